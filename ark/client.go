@@ -28,9 +28,10 @@ type TLS struct{ CertFile, KeyFile, CAFile string }
 
 // Client is a connection to the file system. It is safe for concurrent use.
 type Client struct {
-	core   *client.Client
-	ctx    context.Context // canceled by Close
-	owners atomic.Uint64   // the last lock owner ID assigned
+	core    *client.Client
+	ctx     context.Context // canceled by Close
+	owners  atomic.Uint64   // the last lock owner ID assigned
+	streams *atomic.Int64   // bytes of streamBytes in use
 }
 
 // Dial connects to the file system. It fails if no server responds within ten seconds.
@@ -39,7 +40,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{core: core, ctx: core.Context()}, nil
+	return &Client{core: core, ctx: core.Context(), streams: new(atomic.Int64)}, nil
 }
 
 // Close ends the session and closes the connection. Close any files that are open for writing first.

@@ -205,7 +205,7 @@ func (f *File) read(ctx context.Context, p []byte, off int64) (int, error) {
 	all := f.pieces(p, off, pieceBytes)
 	errs := make([]error, len(all))
 	var g errgroup.Group
-	g.SetLimit(maxParallel)
+	g.SetLimit(f.c.core.Parallelism())
 	for i, one := range all {
 		g.Go(func() error {
 			errs[i] = f.core.Read(ctx, one.index, one.off, one.data)
@@ -262,7 +262,7 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 	}
 	defer f.edits.Add(1)
 	var g errgroup.Group
-	g.SetLimit(maxParallel)
+	g.SetLimit(f.c.core.Parallelism())
 	for i := range ranges {
 		r := &ranges[i]
 		g.Go(func() error {

@@ -8,10 +8,12 @@ const (
 	relocateAfter = 3 * time.Second // wait for a new file's chains before restarting it, once, on others
 	replayBytes   = 1 << 20         // bytes of a stream that are retained for that restart
 
-	pieceBytes        = 1 << 20 // large reads are split into pieces, which any replica may serve
-	readAhead         = 8       // pieces
-	maxParallel       = 8       // concurrent pieces of one ReadAt, or chunks of one WriteAt
-	maxChunksInFlight = 4       // per file, while Write accepts more data
+	pieceBytes  = 1 << 20   // large reads are split into pieces, which any replica may serve
+	readAhead   = 8         // pieces that any sequential reader may have
+	writeBehind = 4         // chunks that any writer may have in flight
+	streamBytes = 256 << 20 // that all files of a client may have beyond those
+
+	smallFilesAtOnce = 64 // that are being moved out of the metadata
 
 	listNames = 1000
 	openTries = 100 // attempts while other clients create and remove the same name

@@ -2,8 +2,11 @@ package ark
 
 import (
 	"io"
+	"runtime"
+	"time"
 
 	"gopherwood/internal/ark/buffer"
+	"gopherwood/internal/ark/client"
 )
 
 // reader holds a file's offset and its read-ahead.
@@ -13,6 +16,9 @@ type reader struct {
 	ahead      []*fetch
 	sequential bool   // the previous read ended here, so read-ahead is worthwhile
 	edits      uint64 // File.edits when it began to read ahead
+	run        int64  // bytes that it has read in sequence
+	window     client.StreamWindow
+	loan       *loan // for the pieces beyond readAhead; nil until there have been any
 }
 
 // fetch is the asynchronous read of one piece.
@@ -50,7 +56,9 @@ func (r *reader) next() ([]byte, error) {
 	}
 	r.prefetch(length)
 	one := r.ahead[0]
+	began := time.Now()
 	<-one.done
+	r.window.Waited(time.Since(began))
 	if one.err != nil {
 		r.drop()
 		return nil, one.err
@@ -71,22 +79,24 @@ func (r *reader) consume(n int) {
 	r.at += int64(n)
 	if one.used == len(one.data) {
 		buffer.Put(one.data)
-		r.ahead = r.ahead[1:]
+		r.ahead, r.run = r.ahead[1:], r.run+int64(one.used)
+		r.window.Advance(time.Now(), int64(one.used), streamBytes)
+		r.repay()
 	}
 }
 
-// prefetch starts fetching pieces: one for the first read, and readAhead once reads are sequential.
+// prefetch starts fetching pieces: one for the first read, and a growing window once reads are sequential.
 func (r *reader) prefetch(length int64) {
 	next := r.at
 	for _, one := range r.ahead {
 		next += int64(len(one.data) - one.used)
 	}
-	want := readAhead
+	want := max(readAhead, int(min(r.run, r.window.Size(streamBytes))/pieceBytes))
 	if !r.sequential {
 		want = 1
 	}
 	r.sequential = true
-	for len(r.ahead) < want && next < length {
+	for len(r.ahead) < want && next < length && (len(r.ahead) < readAhead || r.borrow()) {
 		n := min(pieceBytes-next%pieceBytes, length-next)
 		one := &fetch{data: buffer.Get(int(n)), done: make(chan struct{})}
 		off := next
@@ -99,5 +109,23 @@ func (r *reader) prefetch(length int64) {
 	}
 }
 
+// borrow reports whether there is memory for one more piece.
+func (r *reader) borrow() bool {
+	if r.loan == nil {
+		r.loan = &loan{all: r.f.c.streams}
+		runtime.AddCleanup(r.f, func(l *loan) { l.keep(0) }, r.loan) // the file may never be closed
+	}
+	return r.loan.take(pieceBytes)
+}
+
+func (r *reader) repay() {
+	if r.loan != nil {
+		r.loan.keep(int64(len(r.ahead)-readAhead) * pieceBytes)
+	}
+}
+
 // drop discards the read-ahead data.
-func (r *reader) drop() { r.ahead, r.sequential = nil, false }
+func (r *reader) drop() {
+	r.ahead, r.sequential, r.run, r.window = nil, false, 0, client.StreamWindow{}
+	r.repay()
+}

@@ -15,11 +15,11 @@ import (
 // writer buffers the data of Write, and sends it chunk by chunk.
 type writer struct {
 	f          *File
-	buf        []byte // data of one chunk, starting at off
-	off        int64  // in the file
-	sent       int64  // no data beyond this offset is in flight
-	unflushed  int64  // bytes that were sent since the last flush
-	slots      chan struct{}
+	buf        []byte     // data of one chunk, starting at off
+	off        int64      // in the file
+	sent       int64      // no data beyond this offset is in flight
+	unflushed  int64      // bytes that were sent since the last flush
+	flight     *flight    // nil before the first write
 	discarding bool       // flush has found a failure
 	flushMu    sync.Mutex // serializes flush, which ReadAt and WriteAt may call concurrently
 
@@ -73,8 +73,8 @@ func (w *writer) room(at int64) ([]byte, error) {
 	if at >= w.f.maxLength() {
 		return nil, fs.ErrInvalid
 	}
-	if w.slots == nil {
-		w.slots = make(chan struct{}, maxChunksInFlight)
+	if w.flight == nil {
+		w.flight = newFlight(w.f)
 	}
 	if len(w.buf) > 0 && w.off+int64(len(w.buf)) != at {
 		w.sendAsync()
@@ -142,9 +142,9 @@ func (w *writer) send() {
 		w.wg.Wait()
 	}
 	w.sent, w.unflushed = max(w.sent, off+int64(len(data))), w.unflushed+int64(len(data))
-	w.slots <- struct{}{}
+	w.flight.begin()
 	w.wg.Go(func() {
-		defer func() { <-w.slots }()
+		defer w.flight.end(int64(len(data)))
 		err := w.f.core.Buffered().Write(w.f.ctx, uint32(off/size), chain.Change{Whole: int64(len(data)) == size, Offset: off % size, Data: data})
 		if err != nil {
 			w.fail(err, off)
@@ -161,7 +161,7 @@ func (w *writer) failed() error {
 }
 
 // busy reports whether there may be buffered or in-flight data.
-func (w *writer) busy() bool { return w.slots != nil }
+func (w *writer) busy() bool { return w.flight != nil }
 
 // flush waits until everything is written.
 func (w *writer) flush() error {

@@ -103,7 +103,7 @@ func (c *Client) sendBatches(ctx context.Context, pieces []piece) {
 		bytes  int
 	}
 	var g errgroup.Group
-	g.SetLimit(batchesAtOnce)
+	g.SetLimit(c.Parallelism())
 	send := func(b batch) {
 		g.Go(func() error {
 			c.readBatch(ctx, b.pieces)

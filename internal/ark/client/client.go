@@ -294,7 +294,7 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 	defer cancel()
 	a := &wire.QueryResult{}
 	q.POSIX, q.FileSystem = c.Level() >= topology.LevelPOSIX, c.fileSystem()
-	if err := c.router.Call(ctx, wire.KindQuery, q, a); err != nil {
+	if err := c.router.Lookup(ctx, wire.KindQuery, q, a); err != nil {
 		return nil, mapRefusal(err)
 	}
 	return a, mapError(a.Error)

@@ -66,13 +66,18 @@ func (f *File) readInline(ctx context.Context, index uint32, off int64, p []byte
 	return true, nil
 }
 
-// leaveInline has the metadata servers move the file's inline data to its first chunk, if it has any. They do that for every query
-// about a range.
+// MoveInline has the metadata servers move a file's inline data to its first chunk, if it has any. They do that for
+// every query about a range.
+func (c *Client) MoveInline(ctx context.Context, id namespace.Inode) (*wire.QueryResult, error) {
+	return c.Ask(ctx, &wire.Query{Inode: id, Range: &namespace.Range{}})
+}
+
+// leaveInline is MoveInline for a file that is known to need it.
 func (f *File) leaveInline(ctx context.Context) error {
 	if !f.Reported().Inline {
 		return nil
 	}
-	r, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Range: &namespace.Range{}})
+	r, err := f.c.MoveInline(ctx, f.id)
 	switch {
 	case errors.Is(err, ErrStale):
 		return ErrRemoved
@@ -129,8 +134,9 @@ func (f *File) fitsInline(change *chain.Change) bool {
 	last, cluster := change.Last(), f.c.Cluster()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return cluster.Level >= topology.LevelSmallFiles && !cluster.NoInline && f.attr.MayWriteInline() &&
-		last.Offset+int64(last.Length) <= f.attr.InlineLimit() && len(f.unreported) == 0 && !f.uncertain
+	limit := min(f.attr.InlineLimit(), cluster.InlineLimit())
+	return limit > 0 && f.attr.MayWriteInline() && last.Offset+int64(last.Length) <= limit &&
+		len(f.unreported) == 0 && !f.uncertain
 }
 
 func rangesOf(change *chain.Change) (ranges []namespace.Range) {

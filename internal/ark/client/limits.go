@@ -32,9 +32,19 @@ const (
 	stuckTime    = 2 * time.Second // without moving a byte, after which a transfer no longer counts as in flight
 	windowGrowth = 8               // bytes by which a window grows at most for each byte delivered
 
-	pieceBytes    = 1 << 20 // large ranges are split into pieces, which any replica may serve
-	batchesAtOnce = 8       // requests of one ReadRanges in flight
-	singlesAtOnce = 32      // reads or lookups in flight, of those that can't be batched
+	// MinStreamWindow is where a StreamWindow begins.
+	MinStreamWindow   int64 = 16 << 20
+	minStreamRound          = 100 * time.Millisecond // over which the throughput of a stream is measured
+	maxStreamRound          = 2 * time.Second        // a window that lasts longer than this only fills queues
+	streamGain              = 1.05                   // by which a doubled window must raise it
+	streamWaitShare         = 10                     // a stream that waits for less of the time is limited by its user
+	maxStreamFailures       = 5                      // the pause between probes doubles up to so many times
+
+	pieceBytes      = 1 << 20 // large ranges are split into pieces, which any replica may serve
+	minParallel     = 8       // requests of one call in flight; see Client.Parallelism
+	maxParallel     = 256
+	parallelPerDisk = 2
+	singlesAtOnce   = 32 // reads or lookups in flight, of those that can't be batched
 
 	combineBytes    = 128 << 10        // the largest read that is combined with concurrent ones
 	combinedLookups = 64               // in one request

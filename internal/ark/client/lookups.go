@@ -52,7 +52,7 @@ func (c *Client) askBatch(ctx context.Context, batch []*Lookup) error {
 	c.requests.Add(1)
 	err := c.identity.check()
 	if err == nil {
-		err = c.router.Call(ctx, wire.KindLookups, q, answer)
+		err = c.router.Lookup(ctx, wire.KindLookups, q, answer)
 	}
 	if err == nil && len(answer.Results) != len(batch) {
 		err = errBatchLength

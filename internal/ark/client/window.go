@@ -24,6 +24,7 @@ type window struct {
 // permit is a transfer's share of a window.
 type permit struct {
 	bytes     int64 // 0 once they no longer count as in flight
+	released  bool
 	watch     *time.Timer
 	granted   chan struct{}
 	start     time.Time // zero while it is queued
@@ -48,6 +49,7 @@ func (w *window) acquire(ctx *wire.IdleContext, n int) (*permit, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p.watch = time.AfterFunc(windowTime, func() { w.skipIfStuck(ctx, p) })
+	ctx.WhenSent(func() { w.release(p, n) }) // the rest of the chain does not use the client's link
 	return p, nil
 }
 
@@ -82,7 +84,8 @@ func (w *window) await(ctx *wire.IdleContext, ready <-chan struct{}) error {
 	}
 }
 
-// release ends a transfer that has delivered n bytes, and adapts the limit to the throughput during it.
+// release ends a transfer that has delivered n bytes, and adapts the limit to the throughput during it. Only
+// the first call counts.
 func (w *window) release(p *permit, n int) {
 	if n > 0 {
 		w.progress.Mark()
@@ -92,7 +95,10 @@ func (w *window) release(p *permit, n int) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if p.start.IsZero() {
+	if p.released {
+		return
+	}
+	if p.released = true; p.start.IsZero() {
 		w.queue = slices.DeleteFunc(w.queue, func(q *permit) bool { return q == p })
 		return
 	}

@@ -49,6 +49,7 @@ type Cache struct {
 	ahead, streams atomic.Int64 // read-ahead bytes, and the number of handles that have any
 	written        event        // a write-back has ended
 	closed         atomic.Bool
+	readers        sync.Map    // has each open *Reader that has read ahead as a key
 	full           atomic.Bool // the last write-back to a chain has found no space
 
 	mu      sync.Mutex // guards the fields below, and file.handles
@@ -285,6 +286,9 @@ func (c *Cache) run() {
 			if h.how.Writes {
 				h.f.syncIfDue()
 			}
+		}
+		for r := range c.readers.Range {
+			r.(*Reader).stream.expire()
 		}
 	}
 }

@@ -6,9 +6,9 @@ import "time"
 const CloseWait = time.Minute
 
 const (
-	fileDirtyBytes = 32 << 20 // of one file, beyond which its writers wait
-	sendsAtOnce    = 64       // chunks of one file that are being written back
-	appendBytes    = 4 << 20  // appended bytes that are buffered before their range is reserved
+	dirtyWindows = 2       // a file may have this multiple of its stream window dirty, as a write crosses several links
+	sendsAtOnce  = 64      // chunks of one file that are being written back
+	appendBytes  = 4 << 20 // appended bytes that are buffered before their range is reserved
 
 	tick      = 250 * time.Millisecond
 	idleAfter = time.Second     // without a write, a file is written back and synced
@@ -17,7 +17,7 @@ const (
 
 	blockBytes  = 1 << 20         // that one request reads ahead
 	aheadAfter  = 512 << 10       // sequential bytes after which a handle reads ahead
-	maxAhead    = 16 << 20        // of one handle
+	readerAfter = 8 << 20         // the same for a Reader
 	reorderSpan = 2 << 20         // how far sequential requests may be out of order
 	aheadIdle   = 5 * time.Second // after which what was read ahead is dropped
 )

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/buffer"
+	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
 )
 
-// stream reads ahead for a handle that reads sequentially. The window grows with the sequential run, up to the handle's
-// share of the budget.
+// stream reads ahead for a handle that reads sequentially. The window grows with the sequential run while that helps,
+// up to the handle's share of the budget.
 type stream struct {
 	f *file
 
@@ -21,7 +22,8 @@ type stream struct {
 	last      time.Time        // of the last read, or when a block last arrived
 	arriving  int              // requests in flight
 	blocks    map[int64]*block // by offset
-	edits     [2]uint64        // file.edits and Attr.Edits before the blocks were requested
+	window    client.StreamWindow
+	edits     [2]uint64 // file.edits and Attr.Edits before the blocks were requested
 }
 
 // block is a unit of read-ahead data.
@@ -92,7 +94,7 @@ func (s *stream) advance(off, n int64, a *namespace.Attr) bool {
 	near := off == s.next || s.run > 0 && max(off-s.next, s.next-off) <= min(s.run+n, reorderSpan)
 	if !near || edits != s.edits[0] || !s.f.core.Unchanged(s.edits[1]) {
 		s.dropLocked()
-		s.run, s.next, s.edits = 0, off+n, [2]uint64{edits, a.Edits}
+		s.run, s.next, s.edits, s.window = 0, off+n, [2]uint64{edits, a.Edits}, client.StreamWindow{}
 		return false
 	}
 	if s.next > 0 {
@@ -105,14 +107,22 @@ func (s *stream) advance(off, n int64, a *namespace.Attr) bool {
 		}
 	}
 	if s.run >= aheadAfter {
+		s.window.Advance(s.last, n, s.limit())
 		s.fillLocked(a.Length)
 	}
 	return len(s.blocks) > 0
 }
 
+// limit returns the stream's share of the budget, of which some is left for a new one.
+func (s *stream) limit() int64 {
+	c := s.f.c
+	n := c.streams.Load()
+	return max(c.cfg.Ahead/(n+1), (c.cfg.Ahead-client.MinStreamWindow)/max(n, 1), blockBytes)
+}
+
 func (s *stream) fillLocked(length int64) {
 	c := s.f.c
-	window := min(2*s.run, maxAhead, max(c.cfg.Ahead/(c.streams.Load()+1), blockBytes))
+	window := min(2*s.run, s.window.Size(s.limit()))
 	s.requested = max(s.requested, (s.next+blockBytes-1)/blockBytes*blockBytes)
 	for ; s.requested < min(length, s.next+window) && c.ahead.Load()+blockBytes <= c.cfg.Ahead; s.requested += blockBytes {
 		at := s.requested
@@ -146,9 +156,11 @@ func (s *stream) take(ctx context.Context, at int64, in, n int) *block {
 	}
 	b.users++
 	s.mu.Unlock()
+	began := time.Now()
 	ok := await(ctx, b.done) == nil && b.err == nil && in+n <= len(b.data)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.window.Waited(time.Since(began))
 	if b.read += n; (!ok || b.read >= len(b.data)) && s.blocks[at] == b {
 		s.removeLocked(at)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"time"
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
@@ -21,6 +22,7 @@ type writeBack struct {
 	sending int64             // bytes of the batches that are queued or in flight
 	end     int64             // highest file offset written since the file was last clean
 	next    int64             // where the last write ended
+	window  client.StreamWindow
 }
 
 // admit waits until the file and the cache have room for more.
@@ -40,9 +42,13 @@ func (w *writeBack) admit(ctx context.Context) error {
 		if !full && !w.atLimit() {
 			return nil
 		}
+		began := time.Now()
 		if err := await(ctx, written); err != nil {
 			return err
 		}
+		w.f.mu.Lock()
+		w.window.Waited(time.Since(began))
+		w.f.mu.Unlock()
 	}
 }
 
@@ -51,12 +57,15 @@ func (w *writeBack) admit(ctx context.Context) error {
 func (w *writeBack) atLimit() bool {
 	w.f.mu.Lock()
 	defer w.f.mu.Unlock()
-	crowded := w.bytes >= min(fileDirtyBytes, w.f.c.cfg.Dirty/2)
+	crowded := w.bytes >= dirtyWindows*w.window.Size(w.limit())
 	if crowded && 2*w.sending < w.bytes {
 		w.sendAllLocked()
 	}
 	return crowded
 }
+
+// limit returns the largest window, which leaves a quarter of the budget to other files.
+func (w *writeBack) limit() int64 { return w.f.c.cfg.Dirty * 3 / 4 / dirtyWindows }
 
 // startWriteBack starts writing back all the file's dirty data.
 func (f *file) startWriteBack() {
@@ -164,6 +173,7 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	if err != nil {
 		f.failLocked(err, start)
 	}
+	w.window.Advance(time.Now(), b.bytes/dirtyWindows, w.limit())
 	if w.bytes == 0 {
 		w.end = 0
 	}

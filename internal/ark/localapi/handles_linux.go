@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
 )
 
@@ -20,10 +20,10 @@ type handle interface {
 	close()
 }
 
-type reader struct{ file *client.File }
+type reader struct{ *filecache.Reader }
 
-func (r reader) attr() namespace.Attr { return r.file.Attr() }
-func (r reader) close()               { r.file.Release() }
+func (r reader) attr() namespace.Attr { return r.File().Attr() }
+func (r reader) close()               { r.Close() }
 
 // handles are the files that stay open as long as one connection, their owner. The same user's other connections can
 // use them if they know the key.
@@ -165,7 +165,10 @@ func open(ctx context.Context, c *conn, q *request) (handle, error) {
 	switch {
 	case q.Mode == "r":
 		files, _ := c.openReaders(ctx, q.names) // closing the handle releases the file
-		return reader{files[0].File}, files[0].Err
+		if files[0].Err != nil {
+			return nil, files[0].Err
+		}
+		return reader{c.s.cache.NewReader(files[0].File)}, nil
 	case q.Mode != "w" && q.Mode != "x" && q.Mode != "a":
 		return nil, refuse(syscall.EINVAL, "the mode is r, w, x or a, not %q", q.Mode)
 	case c.s.cfg.ReadOnly:

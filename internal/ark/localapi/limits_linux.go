@@ -18,6 +18,7 @@ const (
 	userRequests    = 32 // in progress; further ones wait
 
 	dirtyShare = 8 // write-back gets this fraction of Config.Memory
+	aheadShare = 6 // and read-ahead this
 
 	writeStep     = 1 << 20  // bytes that enter the write-back cache at a time
 	appendStep    = 16 << 20 // bytes that are appended without those of other writers between them

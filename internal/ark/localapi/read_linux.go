@@ -84,12 +84,12 @@ func serveRead(ctx context.Context, c *conn, q *request, r *response) error {
 	if q.Handle == 0 {
 		files, release := c.openReaders(ctx, q.names)
 		defer release()
-		c.readRanges(ctx, files, q, r)
+		c.readRanges(ctx, c.s.client.ReadRanges, files, q, r)
 		return nil
 	}
 	h, err := handleAs[reader](c, q)
 	if err == nil {
-		c.readRanges(ctx, []client.Opened{{File: h.file}}, q, r)
+		c.readRanges(ctx, h.ReadRanges, []client.Opened{{File: h.File()}}, q, r)
 	}
 	return err
 }
@@ -115,7 +115,9 @@ func (q *request) completeRanges() error {
 }
 
 // readRanges reads as many ranges as fit into the buffer.
-func (c *conn) readRanges(ctx context.Context, files []client.Opened, q *request, r *response) {
+func (c *conn) readRanges(
+	ctx context.Context, read func(context.Context, []client.Range), files []client.Opened, q *request, r *response,
+) {
 	reads, indexes, used := make([]client.Range, 0, len(q.Files)), make([]int, 0, len(q.Files)), 0
 	for i, file := range q.Files {
 		f := files[file]
@@ -137,7 +139,7 @@ func (c *conn) readRanges(ctx context.Context, files []client.Opened, q *request
 		reads, indexes = append(reads, client.Range{File: f.File, Offset: start, Data: c.buffer.bytes[used : used+int(n)]}), append(indexes, i)
 		used += int(n)
 	}
-	c.s.client.ReadRanges(ctx, reads)
+	read(ctx, reads)
 	for k, read := range reads {
 		if read.Err != nil {
 			r.fail(indexes[k], read.Err)

@@ -25,7 +25,7 @@ type Config struct {
 	AllowOther bool     // serves every user, not only this process's and root
 	ReadOnly   bool
 	Owner      *unixmode.Owner // owns root's files; may be nil
-	Memory     int64           // of the process; write-back gets a share
+	Memory     int64           // of the process; write-back and read-ahead get shares
 	// AwaitConnection, if not nil, returns when the client has connected.
 	AwaitConnection func(context.Context) error
 	Logger          *slog.Logger
@@ -56,7 +56,8 @@ func Listen(c *client.Client, cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %q: %v", cfg.Socket, err)
 	}
-	s := &Server{cfg: cfg, client: c, listener: l, cache: filecache.New(c, filecache.Config{Dirty: cfg.Memory / dirtyShare, Logger: cfg.Logger})}
+	budgets := filecache.Config{Dirty: cfg.Memory / dirtyShare, Ahead: cfg.Memory / aheadShare, Logger: cfg.Logger}
+	s := &Server{cfg: cfg, client: c, listener: l, cache: filecache.New(c, budgets)}
 	s.stopped = make(chan struct{})
 	s.ctx, s.cancel = context.WithCancel(c.Context())
 	go s.accept()

@@ -14,6 +14,12 @@ const (
 	pollTime          = 10 * time.Second       // after which a metadata server responds although the topology is unchanged
 )
 
+// The choice of a metadata server for a read.
+const (
+	spreadAfter = time.Millisecond // the average duration from which reads go to all of them
+	spreadPause = 5 * time.Second  // for which one is left out after a failed connection
+)
+
 // The estimates of Speeds.
 const (
 	requestBytes = 32 << 10 // a request costs as much as transferring so many bytes

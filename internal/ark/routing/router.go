@@ -28,6 +28,7 @@ type Router struct {
 	Reads, Uploads Speeds
 	speedTest      atomic.Pointer[detector.SpeedTest]
 	waits          waitLog
+	lookups        lookups
 
 	mu      sync.Mutex // guards the fields below
 	links   map[linkKey]*wire.Link
@@ -180,7 +181,9 @@ func (c *Router) serverLink(id uint16, k linkKey) *wire.Link {
 		return nil
 	}
 	k.addr = s.Addr
-	return c.link(k)
+	link := c.link(k)
+	link.Widen(len(s.Disks)) // so that one process can keep them all busy
+	return link
 }
 
 // Close closes all links.
