@@ -1,6 +1,7 @@
 package ark
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,6 +111,12 @@ type Change struct {
 	HealAfter time.Duration
 	// MoveRate limits the data movement of each server, in bytes per second in each direction.
 	MoveRate int64
+	// DefaultMoveRate returns to the default limit, which applies to each disk.
+	DefaultMoveRate bool
+	// InlineSize is the size up to which mounts keep new files in the metadata, at most 16 KiB. With 0 they keep none.
+	InlineSize *int64
+	// DefaultInlineSize returns to the default: 16 KiB while only the metadata servers have disks, and otherwise 0.
+	DefaultInlineSize bool
 	// PauseRebalancing, if true, cancels and suspends the moves that only balance disk usage. False resumes them.
 	PauseRebalancing *bool
 	// Maintenance suspends self-healing and rebalancing for the given duration. A duration of 0 ends maintenance mode.
@@ -127,7 +134,17 @@ type Change struct {
 func (a Admin) Configure(ctx context.Context, c Change) (*Estimate, error) {
 	q := &wire.ManageRequest{
 		DryRun: c.DryRun, Copies: c.Copies, AllowFewer: c.AllowFewer, HealAfterMs: millisecondsUp(c.HealAfter), MoveRate: c.MoveRate, Paused: c.PauseRebalancing,
-		Roles: c.Roles,
+		Roles: c.Roles, DefaultRate: c.DefaultMoveRate,
+	}
+	switch {
+	case (c.DefaultMoveRate && c.MoveRate != 0) || (c.DefaultInlineSize && c.InlineSize != nil):
+		return nil, &RefusedError{"a setting is given both a value and its default"}
+	case c.InlineSize != nil && *c.InlineSize < 0:
+		return nil, &RefusedError{"the inline size must not be negative"}
+	case c.InlineSize != nil:
+		q.Inline = new(cmp.Or(*c.InlineSize, -1))
+	case c.DefaultInlineSize:
+		q.Inline = new(int64)
 	}
 	if c.Trash != nil {
 		q.TrashMs = new(millisecondsUp(*c.Trash))

@@ -11,11 +11,19 @@ import (
 type Settings struct {
 	Copies            int       `json:"copies"`
 	HealAfterMs       int64     `json:"heal_after_ms"`
-	MoveRate          int64     `json:"move_rate"` // bytes per second and server
+	MoveRate          int64     `json:"move_rate"` // bytes per second and server, or disk
 	RebalancingPaused bool      `json:"rebalancing_paused"`
 	MaintenanceUntil  time.Time `json:"maintenance_until,omitzero"` // zero outside maintenance mode
 	TrashMs           int64     `json:"trash_ms"`                   // 0: the trash is off
 	Roles             bool      `json:"roles"`                      // are required
+
+	MoveRatePerDisk bool `json:"move_rate_per_disk"` // MoveRate is the default, which applies to each disk
+	// InlineSize is the size up to which new files are now kept in the metadata. It is 0 while the metadata servers
+	// have no room, or are fewer than the replicas.
+	InlineSize int64 `json:"inline_size"`
+	// MaxInlineSize is the value of Change.InlineSize, unless DefaultInlineSize is set.
+	MaxInlineSize     int64 `json:"max_inline_size"`
+	DefaultInlineSize bool  `json:"default_inline_size"`
 }
 
 // Movement reports the progress of rebalancing, draining and self-healing.
@@ -54,7 +62,8 @@ type Blocked struct {
 
 func settingsOf(p topology.Policy) Settings {
 	s := Settings{Copies: p.Copies, HealAfterMs: p.HealAfterMs, MoveRate: p.MoveRate, RebalancingPaused: p.Paused, TrashMs: p.TrashMs, Roles: p.Roles}
-	if p.MaintenanceUntilMs != 0 {
+	s.MoveRatePerDisk, s.InlineSize, s.DefaultInlineSize = p.PerDisk, p.InlineLimit, p.Inline == 0
+	if s.MaxInlineSize = max(p.Inline, 0); p.MaintenanceUntilMs != 0 {
 		s.MaintenanceUntil = time.UnixMilli(p.MaintenanceUntilMs)
 	}
 	return s

@@ -50,8 +50,8 @@ func writeEstimate(w io.Writer, e *ark.Estimate) error {
 	case e.Moves > 0 && e.Bytes == 0:
 		fmt.Fprintf(&b, "to change: %d replicas, with no data to copy\n", e.Moves)
 	case e.Moves > 0:
-		fmt.Fprintf(&b, "to copy: %s in %d replicas, about %s at %s/s per server\n",
-			bytesOf(uint64(e.Bytes)), e.Moves, arkadmin.Roughly(e.LeftMs), bytesOf(uint64(e.Settings.MoveRate)))
+		fmt.Fprintf(&b, "to copy: %s in %d replicas, about %s at %s\n",
+			bytesOf(uint64(e.Bytes)), e.Moves, arkadmin.Roughly(e.LeftMs), moveRateOf(e.Settings))
 	}
 	for _, note := range e.Notes {
 		fmt.Fprintf(&b, "note: %s\n", note)

@@ -20,11 +20,15 @@ type arkIntegrityFlags struct {
 	minCopies  int
 	scrubRate  int64
 	quarantine time.Duration
+	flags      *pflag.FlagSet
 }
 
 func (s *arkIntegrityFlags) define(f *pflag.FlagSet) {
+	s.flags = f
 	f.IntVar(&s.minCopies, "min-copies", masters.MaxMinCopies, "up-to-date replicas required for a write: 1 or 2, at most --copies; use the same value on all metadata servers")
-	f.Int64Var(&s.scrubRate, "scrub-rate", storage.DefaultScrubRate>>20, "background scrub rate per disk, in MiB/s; 0 disables it")
+	f.Int64Var(&s.scrubRate, "scrub-rate", storage.DefaultScrubRate>>20,
+		"background scrub rate per disk, in MiB/s; 0 disables it; "+
+			"unless it is given, large disks get enough for a weekly pass")
 	f.DurationVar(&s.quarantine, "quarantine", masters.DefaultQuarantine, "how long orphaned chunks, and chunks that a resync displaced, are kept")
 }
 
@@ -38,5 +42,8 @@ func (s *arkIntegrityFlags) apply(c *server.Config) error {
 		return cliutil.Usagef("--quarantine %v: give at least 1s; gopherwood ark fsck --delete-orphans ends it early", s.quarantine)
 	}
 	c.MinCopies, c.ScrubRate, c.Quarantine = s.minCopies, cmp.Or(s.scrubRate<<20, -1), s.quarantine
+	if !s.flags.Changed("scrub-rate") {
+		c.ScrubRate = 0
+	}
 	return nil
 }

@@ -10,9 +10,6 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// moveRate is a flag in bytes per second. It needs a unit, because --scrub-rate counts in MiB and JSON in bytes.
-type moveRate int64
-
 var (
 	sizeSyntax = regexp.MustCompile(`^(-?[0-9]+(?:\.[0-9]+)?) ?([A-Za-z]*)$`)
 	// sizeUnits has no "Mb" or "Gb", which may mean bits.
@@ -33,26 +30,29 @@ func parseSize(text string) (float64, error) {
 	return n * sizeUnits[parts[2]], nil
 }
 
-// Set implements pflag.Value.
-func (r *moveRate) Set(text string) error {
+// parseMoveRate returns bytes per second. It needs a unit, because --scrub-rate counts in MiB and JSON in bytes.
+func parseMoveRate(text string) (rate int64, auto bool, err error) {
+	if text == "auto" {
+		return 0, true, nil
+	}
 	n, err := parseSize(strings.TrimSuffix(text, "/s"))
-	if err != nil {
-		return err
+	if err == nil && (n < topology.MinMoveRate || n > topology.MaxMoveRate) {
+		err = fmt.Errorf("it is out of range; use %dKiB to %dTiB", topology.MinMoveRate>>10, topology.MaxMoveRate>>40)
 	}
-	if n < topology.MinMoveRate || n > topology.MaxMoveRate {
-		return fmt.Errorf("it is out of range; use %dKiB to %dTiB", topology.MinMoveRate>>10, topology.MaxMoveRate>>40)
-	}
-	*r = moveRate(n)
-	return nil
+	return int64(n), false, err
 }
 
-// String implements pflag.Value.
-func (r *moveRate) String() string {
-	if *r == 0 {
-		return ""
+// parseInlineSize returns bytes, for which it needs no unit.
+func parseInlineSize(text string) (size *int64, auto bool, err error) {
+	if text == "auto" {
+		return nil, true, nil
 	}
-	return strings.ReplaceAll(bytesOf(uint64(*r)), " ", "")
+	if strings.Trim(text, "0123456789") == "" {
+		text += "B"
+	}
+	n, err := parseSize(text)
+	if err != nil || n < 0 || n > topology.MaxInline {
+		return nil, false, fmt.Errorf(`use a size from 0 to %dKiB, such as 4KiB, or "auto"`, topology.MaxInline>>10)
+	}
+	return new(int64(n)), false, nil
 }
-
-// Type implements pflag.Value.
-func (*moveRate) Type() string { return "size" }

@@ -18,12 +18,16 @@ const arkRebalanceHelp = `The cluster moves data by itself: to even out the disk
 command shows all such moves, the time left, and why any are blocked.
 
 --pause cancels and suspends only the moves that even out the disks. --wait returns when no move is running,
-planned or blocked; after Ctrl-C the moves continue.`
+planned or blocked; after Ctrl-C the moves continue.
+
+Small files that are kept in the metadata never move by themselves. --small-files moves those that exceed the
+inline size of "gopherwood ark config" to the storage servers, and returns when it has. After Ctrl-C, only the
+files that it has begun are completed.`
 
 // arkRebalance is the command rebalance.
 type arkRebalance struct {
 	arkShell
-	wait, pause, resume bool
+	wait, pause, resume, smallFiles bool
 }
 
 func newArkRebalanceCmd() *cobra.Command {
@@ -33,6 +37,7 @@ func newArkRebalanceCmd() *cobra.Command {
 	f.BoolVar(&r.wait, "wait", false, "wait until all moves have finished")
 	f.BoolVar(&r.pause, "pause", false, "suspend rebalancing; drains and self-healing continue")
 	f.BoolVar(&r.resume, "resume", false, "resume rebalancing")
+	f.BoolVar(&r.smallFiles, "small-files", false, "move files that exceed the inline size out of the metadata")
 	describeWaitTimeout(cmd)
 	return cmd
 }
@@ -41,10 +46,24 @@ func (r *arkRebalance) validate(cmd *cobra.Command, args []string) error {
 	if r.pause && r.resume {
 		return errors.New("give either --pause or --resume")
 	}
+	if r.smallFiles && (r.pause || r.resume) {
+		return errors.New("--small-files cannot be combined with --pause or --resume")
+	}
 	return cobra.NoArgs(cmd, args)
 }
 
 func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
+	if r.smallFiles {
+		moved, err := c.Admin().MoveSmallFiles(ctx)
+		if err != nil {
+			if moved.Files > 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "at least %d files were moved; the same command moves the others\n",
+					moved.Files)
+			}
+			return err
+		}
+		return r.emit(cmd.OutOrStdout(), moved, movedFiles(moved).write)
+	}
 	if r.pause || r.resume {
 		e, err := c.Admin().Configure(ctx, ark.Change{PauseRebalancing: &r.pause})
 		if err != nil {
@@ -60,6 +79,17 @@ func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Clien
 	}
 	report := movementReport{s.Movement, s.Settings, append(arkadmin.Obstacles(s), arkadmin.Suspensions(s.Settings)...)}
 	return r.emit(cmd.OutOrStdout(), report, report.write)
+}
+
+type movedFiles ark.MovedFiles
+
+func (m movedFiles) write(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "moved %d files with %s to the storage servers\n", m.Files, bytesOf(uint64(m.Bytes)))
+	if err == nil && m.InlineSize > 0 {
+		_, err = fmt.Fprintf(w, "files of up to %s stay in the metadata; see gopherwood ark config --inline-size\n",
+			bytesOf(uint64(m.InlineSize)))
+	}
+	return err
 }
 
 func (r *arkRebalance) status(ctx context.Context, cmd *cobra.Command, c *ark.Client) (*ark.Status, error) {

@@ -43,7 +43,16 @@ func newArkConfigCmd() *cobra.Command {
 	f.IntVar(&change.Copies, "copies", 0, "replication factor")
 	f.BoolVar(&change.AllowFewer, "force", false, "allow a lower replication factor, which deletes replicas")
 	f.DurationVar(&change.HealAfter, "heal-after", 0, "how long a disk is down before its replicas are recreated elsewhere")
-	f.Var((*moveRate)(&change.MoveRate), "move-rate", "data per second that each server sends, and receives, for moves, such as 100MiB")
+	f.Var(funcFlag{"size", func(text string) (err error) {
+		change.MoveRate, change.DefaultMoveRate, err = parseMoveRate(text)
+		return err
+	}}, "move-rate", `data per second that each server sends, and receives, for moves, such as 500MiB; `+
+		`"auto" is 100MiB for each disk`)
+	f.Var(funcFlag{"size", func(text string) (err error) {
+		change.InlineSize, change.DefaultInlineSize, err = parseInlineSize(text)
+		return err
+	}}, "inline-size", `size up to which mounts keep new files in the metadata, from 0 to 16KiB; `+
+		`"auto" is 16KiB while only the metadata servers have disks, and otherwise 0`)
 	f.Var(funcFlag{"duration", func(text string) (err error) {
 		change.Trash, err = parseRetention(text)
 		return err
@@ -142,7 +151,8 @@ func (r settingsResult) writeConfig(w io.Writer) error {
 	s := r.Settings
 	fmt.Fprintf(w, "copies       %d\n", s.Copies)
 	fmt.Fprintf(w, "heal-after   %s\n", arkadmin.Compact(time.Duration(s.HealAfterMs)*time.Millisecond))
-	fmt.Fprintf(w, "move-rate    %s/s\n", bytesOf(uint64(s.MoveRate)))
+	fmt.Fprintf(w, "move-rate    %s\n", moveRateOf(s))
+	fmt.Fprintf(w, "inline-size  %s\n", inlineSizeOf(s))
 	fmt.Fprintf(w, "rebalancing  %s\n", rebalancingOf(s))
 	fmt.Fprintf(w, "maintenance  %s\n", maintenanceOf(s))
 	trash, roles := "off", "off"
@@ -175,6 +185,23 @@ func (r settingsResult) writeConsequences(w io.Writer) error {
 		_, err = fmt.Fprintln(w, "dry run: nothing was changed")
 	}
 	return err
+}
+
+func moveRateOf(s ark.Settings) string {
+	if s.MoveRatePerDisk {
+		return bytesOf(uint64(s.MoveRate)) + "/s per disk"
+	}
+	return bytesOf(uint64(s.MoveRate)) + "/s per server"
+}
+
+func inlineSizeOf(s ark.Settings) string {
+	switch {
+	case s.DefaultInlineSize:
+		return bytesOf(uint64(s.InlineSize)) + " (auto)"
+	case s.InlineSize != s.MaxInlineSize:
+		return fmt.Sprintf("%s (%s for now)", bytesOf(uint64(s.MaxInlineSize)), bytesOf(uint64(s.InlineSize)))
+	}
+	return bytesOf(uint64(s.InlineSize))
 }
 
 func rebalancingOf(s ark.Settings) string {

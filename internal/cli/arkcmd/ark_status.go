@@ -69,7 +69,7 @@ func (s arkStatus) write(w io.Writer) error {
 	case s.Waits != "":
 		fmt.Fprintf(w, "not bootstrapped yet: %s\n", cliutil.Printable(s.Waits))
 	case c.Whole == c.All && s.LastCheck.DamagedFiles == 0:
-		fmt.Fprintf(w, "all data has %d replicas\n", c.Copies)
+		fmt.Fprintf(w, "all data has %d replicas%s\n", c.Copies, s.inlineException())
 	default:
 		fmt.Fprintf(w, "%d chains: %d with all %d replicas, %d degraded, %d unavailable\n", c.All, c.Whole, c.Copies, c.Fewer, c.Waiting)
 	}
@@ -163,4 +163,13 @@ func writeFindings(w io.Writer, all []arkadmin.Finding) error {
 		}
 	}
 	return nil
+}
+
+// inlineException names the data whose replicas do not follow the replication factor.
+func (s arkStatus) inlineException() string {
+	if n := len(s.MetadataServers); s.InlineBytes > 0 && n > 0 && n != s.Chains.Copies {
+		return fmt.Sprintf(", except %s of small files in the metadata, which have %d",
+			bytesOf(uint64(s.InlineBytes)), n)
+	}
+	return ""
 }

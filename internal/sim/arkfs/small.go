@@ -1,16 +1,20 @@
 package arkfs
 
 import (
+	"context"
 	"os"
 
+	"gopherwood/ark"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/sim/bubble"
 )
 
 // editSmallFile has clients take turns with a file that keeps moving between the metadata and its chunks.
 func editSmallFile(s *scene) []outcome {
 	path, limit := s.path(0), min(s.chunkBytes, namespace.MaxInline)
 	var want []byte
+	s.chooseInlineSize(limit)
 	s.newFile(path, nil)
 	for range smallSteps {
 		switch s.Rand.IntN(6) {
@@ -32,6 +36,14 @@ func editSmallFile(s *scene) []outcome {
 		s.think()
 	}
 	return []outcome{{path: path, judge: oneOf(want)}}
+}
+
+// chooseInlineSize may change the setting, whose default is 0 in a cluster with further storage servers.
+func (s *scene) chooseInlineSize(limit int) {
+	p, size := s.anyPeer(), int64(bubble.Pick(s.Rand, []int{limit, limit, limit, limit / 2}))
+	ctx, cancel := context.WithTimeout(p.ctx, statusTimeout)
+	defer cancel()
+	_, _ = p.Admin().Configure(ctx, ark.Change{InlineSize: &size}) // the scene works with any size
 }
 
 func (s *scene) mustOpenCached(path string, flag int) handle {
