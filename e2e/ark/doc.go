@@ -19,6 +19,8 @@
 //
 // TestUpgrade upgrades a cluster of each release under load, and kills servers while they convert their directories.
 //
+// TestLinks measures the throughput of 3 to 24 servers on limited links.
+//
 // TestManyFiles grows a cluster to millions of files, and measures its memory, restarts and maintenance.
 //
 // The other tests are what users do: the commands, wrong directories, certificates, a client that is killed, a disk

@@ -87,9 +87,9 @@ func newFleet(t *testing.T, servers int, more ...string) *fleet {
 }
 
 // newGrowingFleet prepares three servers, and spare ones for grow.
-func newGrowingFleet(t *testing.T, spares int) *fleet {
+func newGrowingFleet(t *testing.T, spares int, more ...string) *fleet {
 	t.Helper()
-	f := newFleet(t, maxMasters+spares)
+	f := newFleet(t, maxMasters+spares, more...)
 	all := f.Servers // the original ensemble ends them all
 	f.Ensemble, f.spares = &ensemble.Ensemble{Target: f.Target, Servers: all[:maxMasters:maxMasters]}, all[maxMasters:]
 	return f

@@ -8,7 +8,8 @@ const (
 	// lookEvery is the pause between two looks at something that is waited for.
 	lookEvery = 20 * time.Millisecond
 
-	maxMasters = 3 // further servers only store data
+	maxMasters   = 3 // further servers only store data
+	upgradeDisks = 3 // of each server that begins with 0.4.0
 
 	writers    = 6
 	readers    = 5

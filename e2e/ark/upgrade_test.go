@@ -9,7 +9,9 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,7 +31,7 @@ func TestUpgrade(t *testing.T) {
 		if setting(t, "GOPHERWOOD_E2E_SECONDS", 25) < longRun {
 			t.Skip("this release is covered by `make ark`")
 		}
-		u := startRelease(t, ensemble.SecondRelease, topology.LevelInitial)
+		u := startRelease(t, ensemble.SecondRelease, topology.LevelInitial, 1)
 		u.backUp() // a snapshot of a chunk table would need four times as many writes as with 0.3.0
 		u.roll()
 		u.addServer()
@@ -38,7 +40,7 @@ func TestUpgrade(t *testing.T) {
 		u.loseDisks()
 	})
 	t.Run("0.3.0", func(t *testing.T) {
-		u := startRelease(t, ensemble.ThirdRelease, topology.LevelPOSIX)
+		u := startRelease(t, ensemble.ThirdRelease, topology.LevelPOSIX, 1)
 		u.snapshotChunkTables()
 		u.backUp()
 		u.roll()
@@ -46,9 +48,10 @@ func TestUpgrade(t *testing.T) {
 		u.restore()
 	})
 	t.Run("0.4.0", func(t *testing.T) {
-		u := startRelease(t, ensemble.Released, topology.LevelSharing)
+		u := startRelease(t, ensemble.Released, topology.LevelSharing, upgradeDisks)
 		u.old.cluster(0, "", "backup", "backup", "--admin", u.Servers[0].AdminURL())
 		u.rollWithoutConversion()
+		u.checkStriping()
 		u.verify()
 		u.restore()
 	})
@@ -68,9 +71,13 @@ type upgrade struct {
 }
 
 // startRelease starts three servers of a release, and writes some files.
-func startRelease(t *testing.T, release ensemble.Target, level uint16) *upgrade {
+func startRelease(t *testing.T, release ensemble.Target, level uint16, disks int) *upgrade {
+	var flags []string
+	for i := 0; i < disks && disks > 1; i++ {
+		flags = append(flags, fmt.Sprint("--disk=disk", i)) // in the server's working directory
+	}
 	r := &run{
-		fleet: newGrowingFleet(t, 1), seconds: setting(t, "GOPHERWOOD_E2E_SECONDS", 25),
+		fleet: newGrowingFleet(t, 1, flags...), seconds: setting(t, "GOPHERWOOD_E2E_SECONDS", 25),
 		seed: setting(t, "GOPHERWOOD_E2E_SEED", int(time.Now().UnixNano()%1e6)),
 	}
 	t.Logf("seed %d", r.seed)
@@ -164,6 +171,44 @@ func (u *upgrade) rollWithoutConversion() {
 	u.awaitStatus(u.look, "the level rises, and backups begin", func(s *ark.Status) bool {
 		return s.FeatureLevel == int(topology.MaxLevel) && len(s.Backup.Servers) == len(u.Servers)
 	})
+}
+
+// checkStriping checks that a file of either client uses all disks, and that the upgrade has moved nothing.
+func (u *upgrade) checkStriping() {
+	u.awaitStatus(u.look, "the new table is made", func(s *ark.Status) bool { return s.Movement.Settled })
+	sum := func(metric string) (byDisk map[string]float64) {
+		byDisk = make(map[string]float64)
+		pattern := regexp.MustCompile(`(?m)^\w*` + metric + `(\{.*\}) (\S+)$`)
+		for _, s := range u.Servers {
+			for _, m := range pattern.FindAllStringSubmatch(u.awaitHTTP(s, "/metrics", http.StatusOK), -1) {
+				byDisk[fmt.Sprint(s.ID, m[1])], _ = strconv.ParseFloat(m[2], 64) // one that is no number counts as 0
+			}
+		}
+		if len(byDisk) != len(u.Servers)*upgradeDisks {
+			u.Fatalf("%s has %v", metric, byDisk)
+		}
+		return byDisk
+	}
+	data := make([]byte, upgradeDisks*chunkBytes)
+	fill(data, 3, 1, 0)
+	for _, pair := range [][2]*shell{{u.old, u.now}, {u.now, u.old}} {
+		before := sum("written_bytes_total")
+		put := pair[0].command(u.Context(), "put", "-", "/striped")
+		put.Stdin = bytes.NewReader(data)
+		if u.must(put.Run()); pair[1].ok("cat", "/striped") != string(data) {
+			u.Error("the other version reads other data")
+		}
+		for disk, bytes := range sum("written_bytes_total") {
+			if bytes-before[disk] < chunkBytes {
+				u.Errorf("%s has written %.0f bytes to disk %s", pair[0].path, bytes-before[disk], disk)
+			}
+		}
+	}
+	for disk, bytes := range sum("moved_bytes_total") {
+		if bytes > 0 {
+			u.Errorf("%.0f bytes have moved from disk %s", bytes, disk)
+		}
+	}
 }
 
 // killsEach is how often a server is killed after a start, in each step.

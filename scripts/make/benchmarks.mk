@@ -1,7 +1,7 @@
 # Benchmarks. They need an idle machine and give no verdict, so no test tier runs them.
 
 .PHONY: bench compare restart-time observe-cost history-cost replica-compare from-zookeeper ark-compare \
-	sim-ark-scale
+	ark-links sim-ark-scale sim-ark-sizing
 
 bench: ## Go benchmarks of every package, or of PACKAGES
 	go test -run '^$$' -bench . -benchmem $(or $(PACKAGES),./...)
@@ -26,9 +26,17 @@ replica-compare: ## benchmark the replica library, hashicorp/raft and dragonboat
 from-zookeeper: ## measure the same service both ways (four minutes)
 	go run ./examples/fsmaster/compare
 
+ark-links: ## measure Ark and MooseFS on limited links (an hour; needs root and iproute2); SERVERS ('3 6 12 24 moosefs-6'), ROUNDS (3), ROWS (a pattern)
+	@scripts/deps ark-compare
+	GOPHERWOOD_LINKS='$(or $(SERVERS),3 6 12 24 moosefs-6)' GOPHERWOOD_LINKS_ROUNDS=$(or $(ROUNDS),3) \
+		GOPHERWOOD_LINKS_ROWS='$(ROWS)' $(call e2e_test,0,./e2e/ark,TestLinks)
+
 ark-compare: ## measure Ark, SeaweedFS and the disk in turns (up to ten minutes; needs root): ARGS='-only disk,ark' leaves SeaweedFS out; ARGS=-mount compares mounts, also of MooseFS and GlusterFS, and takes longer; ARGS=-help lists the flags
 	$(if $(filter -mount --mount,$(ARGS)),@scripts/deps ark-compare)
 	go run ./e2e/ark/compare $(ARGS)
 
 sim-ark-scale: ## measure Ark's metadata leader with SERVERS ('18 180') simulated storage servers; PROFILES is a directory for CPU profiles
 	go test -pgo=off -count=1 -timeout 0 -v -run TestMeasure ./internal/sim/arkscale -arkscale.servers '$(or $(SERVERS),18 180)' -arkscale.profiles '$(abspath $(PROFILES))'
+
+sim-ark-sizing: ## compute bootstrap, balance, healing and fsck for SERVERS ('6 12 180') simulated servers of Ark with 16 disks each
+	go test -pgo=off -count=1 -timeout 0 -v -run TestSizing ./internal/ark/masters -sizing.servers '$(or $(SERVERS),6 12 180)'

@@ -178,6 +178,7 @@ func ark() []stage {
 			stage{name: "others", minutes: 9}),
 		[]stage{
 			{name: "ark-half-broken", minutes: 6, run: "make ark-half-broken", needs: sandbox},
+			{name: "ark-links", minutes: 10, run: "make ark-links SERVERS=6 ROUNDS=1", needs: sandbox},
 			{name: "ark-scaling", minutes: 11, run: "make ark-scaling" + seeded, seeds: 1},
 			{name: "ark-files", minutes: 7, run: "make ark-files FILES=1000000", needs: sandbox},
 			{name: "mount-install", minutes: 2, run: "make .cache/fstools/stamp", needs: "cargo"},

@@ -14,6 +14,8 @@
 // Nothing but the kernel's tun device is needed: no bridge, no firewall, no netem, which not every kernel has. All of it belongs to this
 // process, so it is gone when the process is. Sandbox sees to that for processes and mounts, too.
 //
+// Benchmarks add a Bridge, a second network in the kernel, whose links can be limited.
+//
 // The hosts' side is real; the network is not: there is no link layer and no congestion but what a Weather says. It needs Linux and
 // root. Only end-to-end tests use it.
 package lan

@@ -16,3 +16,12 @@ const (
 	// maxBacklog bounds how long a packet waits for a throttled link; beyond it packets are lost.
 	maxBacklog = 2 * time.Second
 )
+
+// Of a Bridge.
+const (
+	bridgeNet       = "10.74.0."
+	bridgeMTU       = 9000
+	burstsPerSecond = 50
+	hostQueueBytes  = 16 << 20 // a sender's TCP slows down before this is reached
+	portQueueBytes  = 400_000  // at least, for the packets to a host; more are dropped
+)
