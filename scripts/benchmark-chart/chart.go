@@ -29,6 +29,16 @@ text { fill: #ece6df } .note { fill: #a79d92 } .card { fill: #211e1b; stroke: #3
 </style>
 `
 
+// frame returns the beginning of a chart.
+func frame(title string, height int) string {
+	const head = `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">
+<!-- Generated from %s by scripts/benchmark-chart. Do not edit. -->
+<title>%s</title>
+%s<rect class="card" x="0.5" y="0.5" width="%d" height="%d" rx="8"/>
+`
+	return fmt.Sprintf(head, width, height, pagePath, title, style, width-1, height-1)
+}
+
 // draw returns two bar charts side by side, on the same linear scale.
 func draw(results []result) string {
 	most := 1.0
@@ -38,11 +48,7 @@ func draw(results []result) string {
 	scale, bottom := longestBar/most, firstRow+rowHeight*len(results)
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	line(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">`, width, bottom+footer)
-	line(`<!-- Generated from %s by scripts/benchmark-chart. Do not edit. -->`, pagePath)
-	line(`<title>CPU time per operation and throughput of Gopherwood, relative to ZooKeeper</title>`)
-	b.WriteString(style)
-	line(`<rect class="card" x="0.5" y="0.5" width="%d" height="%d" rx="8"/>`, width-1, bottom+footer-1)
+	b.WriteString(frame("CPU time per operation and throughput of Gopherwood, relative to ZooKeeper", bottom+footer))
 	for row, r := range results {
 		y := firstRow + row*rowHeight
 		line(`<text x="%d" y="%d" text-anchor="end">%s</text>`, labelsEnd, y+barHeight-4, html.EscapeString(r.workload))

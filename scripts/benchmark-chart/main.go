@@ -1,4 +1,4 @@
-// Benchmark-chart draws docs/img/benchmarks.svg from the results table in docs/reference/benchmarks.md. Run it in the
+// Benchmark-chart draws the charts in docs/img from the tables in docs/reference/benchmarks.md. Run it in the
 // repository's root, or use `make docs`.
 package main
 
@@ -7,15 +7,14 @@ import (
 	"os"
 )
 
-const (
-	pagePath  = "docs/reference/benchmarks.md"
-	chartPath = "docs/img/benchmarks.svg"
-)
+const pagePath = "docs/reference/benchmarks.md"
 
 func main() {
-	svg, err := generate(pagePath)
-	if err == nil {
-		err = os.WriteFile(chartPath, []byte(svg), 0o644)
+	charts, err := generate(pagePath)
+	for path, svg := range charts {
+		if err == nil {
+			err = os.WriteFile(path, []byte(svg), 0o644)
+		}
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "benchmark-chart:", err)
@@ -23,15 +22,19 @@ func main() {
 	}
 }
 
-// generate returns the chart for a Markdown file.
-func generate(path string) (svg string, err error) {
+// generate returns the charts for a Markdown file, by their paths.
+func generate(path string) (map[string]string, error) {
 	page, err := os.ReadFile(path)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	results, err := parse(string(page))
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return draw(results), nil
+	links, err := drawLinks(string(page))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return map[string]string{"docs/img/benchmarks.svg": draw(results), "docs/img/ark-links.svg": links}, nil
 }

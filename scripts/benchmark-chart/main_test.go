@@ -10,12 +10,14 @@ import (
 
 func TestChartIsCurrent(t *testing.T) {
 	t.Chdir("../..")
-	want, err := generate(pagePath)
+	charts, err := generate(pagePath)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := os.ReadFile(chartPath); err != nil || string(got) != want {
-		t.Errorf("%s does not match the table in %s; run `make docs` (read error: %v)", chartPath, pagePath, err)
+	for path, want := range charts {
+		if got, err := os.ReadFile(path); err != nil || string(got) != want {
+			t.Errorf("%s does not match the table in %s; run `make docs` (read error: %v)", path, pagePath, err)
+		}
 	}
 }
 
