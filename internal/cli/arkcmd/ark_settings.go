@@ -191,7 +191,7 @@ func moveRateOf(s ark.Settings) string {
 	if s.MoveRatePerDisk {
 		return bytesOf(uint64(s.MoveRate)) + "/s per disk"
 	}
-	return bytesOf(uint64(s.MoveRate)) + "/s per server"
+	return bytesOf(uint64(s.MoveRate)) + "/s"
 }
 
 func inlineSizeOf(s ark.Settings) string {
