@@ -342,3 +342,33 @@ func TestAccusedLeaderEvictsNobodyBeforeItsHandover(t *testing.T) {
 		t.Errorf("patience %d, %+v", r.d.Patience(r.now, r.view), r.verdict)
 	}
 }
+
+func TestChangeOfTheWholeNetworkBlamesNobody(t *testing.T) {
+	const fast, slow = 100_000_000, 1_000_000
+	for name, tt := range map[string]struct {
+		othersRepeat, ownRepeats bool
+		text                     string
+	}{
+		"it has become slow, and only one server has measured that": {false, true, ""},
+		"it has recovered, and one server has yet to measure that":  {true, false, ""},
+		"one server is slow": {true, true, "server 4 is slow"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 5)
+			for ms := int64(0); ms < 15_000; ms += 100 {
+				for id, v := range r.vitals {
+					repeats := tt.othersRepeat
+					if v.UploadRate, v.UploadMs, v.UploadAgeMs = fast, 2, ms; id == 4 {
+						v.UploadRate, v.UploadMs, repeats = slow, 200, tt.ownRepeats
+					}
+					if repeats {
+						v.UploadAgeMs %= 2000
+					}
+				}
+				if r.run(100); tt.text == "" || ms > slowAfter {
+					r.wantFaults(tt.text)
+				}
+			}
+		})
+	}
+}

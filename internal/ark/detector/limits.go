@@ -25,15 +25,14 @@ const (
 
 	slowRatio = 5 // by which a slow server or disk is slower than the others
 
-	slowAfter          = 5000 // for which the evidence must last
-	slowTransfersAfter = 2000
-	slowHold           = 30_000    // the least time for which a slow server or disk is avoided
-	idleRatio          = 4         // by which a server that readers avoid sends less than the others
-	busyRatio          = 3         // a server is busy, not slow, if it transfers this fraction of the usual rate
-	busyRate           = 1_000_000 // bytes per second, from which a long round trip may be due to load
-	maxSlowVotes       = 3         // servers whose complaints of slowness suffice in any cluster: all that probe it
+	slowAfter    = 5000      // for which the evidence must last
+	slowHold     = 30_000    // the least time for which a slow server or disk is avoided
+	idleRatio    = 4         // by which a server that readers avoid sends less than the others
+	busyRatio    = 3         // a server is busy, not slow, if it transfers this fraction of the usual rate
+	busyRate     = 1_000_000 // bytes per second, from which a long round trip may be due to load
+	maxSlowVotes = 3         // servers whose complaints of slowness suffice in any cluster: all that probe it
 
-	sameRound = 3000 // within which the rates of several servers count as simultaneous
+	sameRound = 3000 // for which a rate is current; below slowAfter, so that a verdict needs later ones
 
 	testFor      = 15_000 // from the last sign of slowness
 	testMs       = 200    // that a transfer of a speed test should take on the slow link

@@ -3,7 +3,6 @@ package detector
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 
 	"gopherwood/internal/ark/topology"
@@ -21,15 +20,15 @@ func (d *Detector) checkSpeed(now int64, v View, verdict *Verdict) {
 	verdict.SpeedTest = d.planTest(now, live)
 	evidence := make(map[backoffKey]bool)
 	for _, f := range slices.Concat(d.slowDisks(live), d.slowServers(v, live)) {
-		k, lasts := backoffKey{f.Kind, f.Server, f.Disk}, int64(slowAfter)
-		if f.Kind == SlowUpload || f.Kind == SlowDownload { // one backoff for both, which are already averages
-			k.kind, lasts = SlowUpload, slowTransfersAfter
+		k := backoffKey{f.Kind, f.Server, f.Disk}
+		if f.Kind == SlowDownload { // one backoff for both directions
+			k.kind = SlowUpload
 		}
 		if evidence[k] {
 			continue
 		}
 		s := cmp.Or(d.slow[k], &slowness{since: now})
-		if s.fault, d.slow[k], evidence[k] = f, s, true; s.backoff == nil && now-s.since >= lasts {
+		if s.fault, d.slow[k], evidence[k] = f, s, true; s.backoff == nil && d.hasLasted(f, now-s.since) {
 			s.backoff = d.beginBackoff(now, k, slowHold)
 		}
 	}
@@ -46,6 +45,13 @@ func (d *Detector) checkSpeed(now int64, v View, verdict *Verdict) {
 			verdict.StepDown = verdict.StepDown || (k.server == d.self && k.kind != SlowDisk)
 		}
 	}
+}
+
+// hasLasted reports whether evidence of a fault for so many milliseconds suffices. If that is only a server's own
+// upload, it must have been repeated: the whole network may have recovered since.
+func (d *Detector) hasLasted(f Fault, ms int64) bool {
+	s, fromUpload := d.servers[f.Server], f.Kind == SlowDownload && len(f.Servers)+len(f.Clients) == 0
+	return ms >= slowAfter && (!fromUpload || s.UploadAgeMs+s.UploadMs <= ms)
 }
 
 // slowDisks returns the disks whose syncs take much longer than those of most disks.
@@ -67,7 +73,8 @@ func (d *Detector) slowDisks(live []uint16) (faults []Fault) {
 
 // slowServers returns the servers whose links are slow, unless those are half of all.
 func (d *Detector) slowServers(v View, live []uint16) (faults []Fault) {
-	usual := d.usualVitals(live, math.MaxInt64)
+	// Earlier rates may be from before the whole network became slow. They are only a reason for a speed test.
+	usual := d.usualVitals(live, sameRound)
 	votes := make(map[Complaint]*Fault)
 	d.eachObserver(func(w Observer, complaints []lasting) {
 		for _, c := range complaints {
@@ -101,9 +108,7 @@ func (d *Detector) slowServers(v View, live []uint16) (faults []Fault) {
 				faults = append(faults, *f)
 			}
 		}
-		// Earlier rates may be from before the whole network became slow. They are only a reason for a speed test.
-		if s := d.servers[id]; s.sendsSlowly(usual) &&
-			s.sendsSlowly(d.usualVitals(live, s.UploadAgeMs+s.UploadMs+sameRound)) {
+		if d.servers[id].sendsSlowly(usual) {
 			faults = append(faults, Fault{Kind: SlowDownload, Server: id, Disk: topology.AllDisks, Avoid: true})
 		}
 		if len(faults) > before {

@@ -26,6 +26,7 @@ type speed struct {
 	pace     float64
 	took     time.Duration // by the last request
 	ended    time.Time     // when that ended
+	others   float64       // the other servers' pace at that time, if the request was a long one
 	strikes  int           // slow requests in a row, each begun after the one before
 	struck   time.Time
 }
@@ -118,7 +119,10 @@ func (r *Request) End(served bool) {
 	case r.start.After(one.struck):
 		one.strikes, one.struck = one.strikes+1, now
 	}
-	one.pace, one.took, one.ended = (one.pace+pace)/2, took, now
+	one.pace, one.took, one.ended, one.others = (one.pace+pace)/2, took, now, 0
+	if took.Milliseconds() >= detector.SlowRequest {
+		one.others = s.othersPaceLocked(now, r.server)
+	}
 	if !served {
 		return
 	}
@@ -174,6 +178,11 @@ func (s *Speeds) medianLocked(since time.Time, except uint16, value func(*speed)
 	return all[(len(all)-1)/2]
 }
 
+// othersPaceLocked returns the median pace of the other servers that have just been measured; 0 if there are none.
+func (s *Speeds) othersPaceLocked(now time.Time, except uint16) float64 {
+	return s.medianLocked(now.Add(-sameRound), except, func(o *speed) float64 { return o.current(now) })
+}
+
 // Rate returns the bytes per second of the fastest of the servers that were measured last, for how many milliseconds
 // its last request has run, and how many have passed since. The second is 0 if there is only one, which may be slow
 // itself.
@@ -208,20 +217,20 @@ func (s *Speeds) complaints(kind detector.Kind) (all []detector.Complaint) {
 	now := time.Now()
 	for _, id := range slices.Sorted(maps.Keys(s.servers)) {
 		one := s.servers[id]
-		took, began := one.took, one.ended.Add(-one.took)
+		took := one.took
 		if one.inFlight > 0 {
-			if waited := now.Sub(one.progress); waited > took {
-				took, began = waited, one.progress
-			}
+			took = max(took, now.Sub(one.progress))
 		} else if now.Sub(one.ended) > min((testRest+2)*took+probeEvery, recentSpeed) && one.isStale(now) {
 			continue
 		}
 		if took.Milliseconds() < detector.SlowRequest {
 			continue
 		}
-		// Earlier measurements may be from before the whole network became slow.
-		usual := s.medianLocked(began.Add(-sameRound), id, func(o *speed) float64 { return o.current(now) })
-		pace := one.current(now)
+		// The whole network may have become slow or fast, so the others must be faster both then and now.
+		pace, usual := one.current(now), s.othersPaceLocked(now, id)
+		if usual > 0 {
+			usual = max(usual, one.others)
+		}
 		switch c := (detector.Complaint{Kind: kind, Server: id, Rate: int64(1 / pace)}); {
 		case usual == 0 && kind == detector.SlowUpload:
 			all = append(all, c)

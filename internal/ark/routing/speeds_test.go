@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -89,6 +90,29 @@ func TestServerIsComparedOnlyWithRecentMeasurements(t *testing.T) {
 			upload(2, time.Second)
 			if got := s.complaints(detector.SlowUpload); len(got) != 1 || (got[0].Usual > 0) != compared {
 				t.Errorf("after a pause of %v: %+v", pause, got)
+			}
+		}
+	})
+}
+
+func TestComplaintNeedsFasterServersBeforeAndAfter(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const fast, slow = time.Millisecond, time.Second
+		for others, want := range map[[2]time.Duration]bool{{fast, fast}: true, {fast, slow}: false, {slow, fast}: false} {
+			var s Speeds
+			upload := func(server uint16, took time.Duration) {
+				r := s.Begin(server, 1<<20)
+				time.Sleep(took)
+				r.End(true)
+			}
+			upload(1, others[0])
+			upload(2, slow)
+			for range 3 {
+				upload(1, others[1])
+			}
+			all := s.complaints(detector.SlowUpload)
+			if got := slices.ContainsFunc(all, func(c detector.Complaint) bool { return c.Usual > 0 }); got != want {
+				t.Errorf("beside a server that takes %v: %+v", others, all)
 			}
 		}
 	})
