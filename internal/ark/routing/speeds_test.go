@@ -98,7 +98,8 @@ func TestServerIsComparedOnlyWithRecentMeasurements(t *testing.T) {
 func TestComplaintNeedsFasterServersBeforeAndAfter(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const fast, slow = time.Millisecond, time.Second
-		for others, want := range map[[2]time.Duration]bool{{fast, fast}: true, {fast, slow}: false, {slow, fast}: false} {
+		cases := map[[2]time.Duration]bool{{fast, fast}: true, {fast, slow}: false, {slow, fast}: false}
+		for others, want := range cases {
 			var s Speeds
 			upload := func(server uint16, took time.Duration) {
 				r := s.Begin(server, 1<<20)
