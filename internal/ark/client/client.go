@@ -69,7 +69,7 @@ type Client struct {
 	started sync.Once
 	files   atomic.Uint64 // the number of files opened so far
 
-	requests   atomic.Int64 // commands and batches of lookups since the last leader lookup
+	requests   atomic.Int64 // to the metadata servers, since the last search for their leader
 	commitTime atomic.Int64 // latency of the last completed command, in nanoseconds
 	resolving  atomic.Int32 // timed-out commands that resolveLater is resolving
 
@@ -294,6 +294,7 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 	defer cancel()
 	a := &wire.QueryResult{}
 	q.POSIX, q.FileSystem = c.Level() >= topology.LevelPOSIX, c.fileSystem()
+	c.requests.Add(1)
 	if err := c.router.Lookup(ctx, wire.KindQuery, q, a); err != nil {
 		return nil, mapRefusal(err)
 	}

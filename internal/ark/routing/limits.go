@@ -16,8 +16,8 @@ const (
 
 // The choice of a metadata server for a read.
 const (
-	spreadAfter = time.Millisecond // the average duration from which reads go to all of them
-	spreadPause = 5 * time.Second  // for which one is left out after a failed connection
+	spreadAfter = 5 * time.Millisecond // the average duration from which reads go to all of them
+	spreadPause = 5 * time.Second      // for which one is left out after a failed connection
 )
 
 // The estimates of Speeds.

@@ -21,6 +21,7 @@ func TestLookupsSpreadUnderLoad(t *testing.T) {
 		least, most [3]int           // percent
 	}{
 		{"one caller", 1, [3]time.Duration{200 * us, 200 * us, 200 * us}, [3]int{100, 0, 0}, [3]int{100, 0, 0}},
+		{"a few", 4, [3]time.Duration{500 * us, 500 * us, 500 * us}, [3]int{100, 0, 0}, [3]int{100, 0, 0}},
 		{"many", 24, [3]time.Duration{500 * us, 500 * us, 500 * us}, [3]int{25, 25, 25}, [3]int{45, 45, 45}},
 		{"a silent follower", 24, [3]time.Duration{500 * us, 500 * us, never}, [3]int{35, 35, 0}, [3]int{65, 65, 1}},
 	} {
