@@ -74,6 +74,7 @@ const (
 
 	repairEvery  = 250 * time.Millisecond // between checks for corrupt chunks
 	retryRepair  = 5 * time.Second        // before retrying those without a source, if no chain has changed
+	redialAfter  = 150 * time.Millisecond // a failed call to a source; longer than a link remembers a failed dial
 	repairTries  = 3                      // retries for a chunk that is being written
 	pauseWrites  = 500 * time.Millisecond // for how long each retry pauses writes to the chunk
 	fetchTimeout = 5 * time.Second        // without progress

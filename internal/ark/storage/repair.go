@@ -162,15 +162,26 @@ func (r *repair) read() ([]byte, bool) {
 	return nil, false
 }
 
-// call sends a request to a source. An unreachable source is not tried again.
+// call sends a request to a source, and drops the source if it is unreachable. One that serves gets a second attempt:
+// it may just have returned, and the connection may be from before.
 func (r *repair) call(source topology.TargetID, k wire.Kind, q, answer any, into []byte) (int, bool) {
-	ctx := wire.WithIdleTimeout(r.t.s.ctx, fetchTimeout)
-	defer ctx.Cancel()
-	if link := r.t.s.cfg.Router.Server(source.Slot().Server()); link != nil {
-		if n, err := link.Call(ctx, k, q, nil, answer, into); err == nil {
-			return n, true
+	attempt := func() (int, bool) {
+		link := r.t.s.cfg.Router.Server(source.Slot().Server())
+		if link == nil {
+			return 0, false
 		}
+		ctx := wire.WithIdleTimeout(r.t.s.ctx, fetchTimeout)
+		defer ctx.Cancel()
+		n, err := link.Call(ctx, k, q, nil, answer, into)
+		return n, err == nil
 	}
-	r.sources = slices.DeleteFunc(slices.Clone(r.sources), func(t topology.TargetID) bool { return t == source })
-	return 0, false
+	serves := func(m topology.Member) bool { return m.Target == source && m.State == topology.Serving }
+	n, ok := attempt()
+	if !ok && slices.ContainsFunc(r.chain.Members, serves) && r.t.s.sleep(redialAfter) {
+		n, ok = attempt()
+	}
+	if !ok {
+		r.sources = slices.DeleteFunc(slices.Clone(r.sources), func(t topology.TargetID) bool { return t == source })
+	}
+	return n, ok
 }
