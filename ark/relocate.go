@@ -4,18 +4,16 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/topology"
 )
 
-// errRelocate aborts the write of an unnamed file whose chains are unavailable, so that it can restart on other chains.
+// errRelocate aborts the write of an unnamed file whose chains are unsuitable, so that it can restart on other chains.
 var errRelocate = errors.New("the file's chains are not writable")
 
-// writeTemp runs write. If the file's chains are not writable but others are, it returns errRelocate instead of
+// writeTemp runs write. If that takes long, and other chains are more suitable, it returns errRelocate instead of
 // waiting, provided that restart reports that the data can be written again.
 func (c *Client) writeTemp(parent context.Context, f *client.File, restart func() bool, write func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(parent)
@@ -23,9 +21,7 @@ func (c *Client) writeTemp(parent context.Context, f *client.File, restart func(
 	wait := min(relocateAfter, c.core.Timeout()/2)
 	defer time.AfterFunc(wait, func() {
 		for ctx.Err() == nil {
-			cluster := c.core.Cluster()
-			others := cluster.Level >= topology.LevelIntegrity && slices.ContainsFunc(cluster.Chains, func(c topology.Chain) bool { return c.Writable() })
-			if others && !f.Writable() && restart() {
+			if f.HasBetterChains() && restart() {
 				cancel(errRelocate)
 			}
 			select {

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -22,11 +23,11 @@ func (c *Client) CreateTemp(ctx context.Context, mode uint32) (*File, error) {
 	}
 	for fresh := false; ; {
 		f, n := c.takeTemp()
-		if f != nil && (fresh || f.Writable()) {
+		if f != nil && (fresh || !f.HasBetterChains()) {
 			return f, nil
 		}
 		if f != nil {
-			f.Release() // one of its chains has become unavailable since it was allocated
+			f.Release() // one of its chains has become less suitable since it was allocated
 			continue
 		}
 		d, s, err := c.doInAnySession(ctx, &wire.Command{Op: wire.OpCreateTemp, Count: n, Mode: mode})
@@ -79,15 +80,15 @@ func (f *File) Place(ctx context.Context, cmd *wire.Command) error {
 // IsTemp reports whether the file was made by Client.CreateTemp.
 func (f *File) IsTemp() bool { return f.temp }
 
-// Writable reports whether all chains of the file accept writes.
-func (f *File) Writable() bool {
-	topo, l := f.c.Cluster(), f.layout
+// HasBetterChains reports whether a new file would get more suitable chains than this one has.
+func (f *File) HasBetterChains() bool {
+	topo, l, worst := f.c.Cluster(), f.layout, topology.ChainFit
 	for i := uint64(0); i < uint64(l.Stripe) && int(l.Table) < len(topo.Tables); i++ {
-		if t := topo.Tables[l.Table].Chains; !topo.Chains[t[l.Chain(i, len(t))]].Writable() {
-			return false
-		}
+		t := topo.Tables[l.Table].Chains
+		worst = min(worst, topo.FitnessOf(&topo.Chains[t[l.Chain(i, len(t))]]))
 	}
-	return true
+	return worst < topology.ChainFit && topo.Level >= topology.LevelIntegrity &&
+		slices.ContainsFunc(topo.Chains, func(c topology.Chain) bool { return topo.FitnessOf(&c) > worst })
 }
 
 // releaseTemps closes the preallocated files, which would count as files, and whose layouts get out of date.

@@ -63,14 +63,12 @@ func allWritable(f *topology.Cluster) bool {
 
 // writableLayouts leaves out the full chains and the avoided ones too, unless there are no others.
 func writableLayouts(f *topology.Cluster) []namespace.Layout {
-	preferred := func(c *topology.Chain) bool { return c.Writable() && !f.IsFull(c) && !f.IsAvoided(c) }
-	if all := layoutsOn(f, preferred); len(all) > 0 {
-		return all
+	for least := topology.ChainFit; least > topology.ChainUnwritable; least-- {
+		if all := layoutsOn(f, func(c *topology.Chain) bool { return f.FitnessOf(c) >= least }); len(all) > 0 {
+			return all
+		}
 	}
-	if all := layoutsOn(f, func(c *topology.Chain) bool { return c.Writable() && !f.IsFull(c) }); len(all) > 0 {
-		return all
-	}
-	return layoutsOn(f, (*topology.Chain).Writable)
+	return nil
 }
 
 // layoutsOn returns runs of usable chains, which clients of every version can follow; nil if all are usable. Runs

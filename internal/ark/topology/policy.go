@@ -126,6 +126,30 @@ func (f *Cluster) IsAvoided(c *Chain) bool {
 	return f.writesTo(c, func(u Usage) bool { return u.Avoided })
 }
 
+// Fitness says how suitable a chain is for new files. Higher is better.
+type Fitness uint8
+
+// The levels of fitness.
+const (
+	ChainUnwritable Fitness = iota
+	ChainFull
+	ChainAvoided
+	ChainFit
+)
+
+// FitnessOf returns the fitness of a chain.
+func (f *Cluster) FitnessOf(c *Chain) Fitness {
+	switch {
+	case !c.Writable():
+		return ChainUnwritable
+	case f.IsFull(c):
+		return ChainFull
+	case f.IsAvoided(c):
+		return ChainAvoided
+	}
+	return ChainFit
+}
+
 func (f *Cluster) writesTo(c *Chain, matches func(Usage) bool) bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool {
 		s, _ := f.Server(m.Target.Slot().Server())
