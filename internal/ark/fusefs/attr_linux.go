@@ -85,7 +85,7 @@ func (m *mount) dropPages(ctx context.Context, id namespace.Inode, edits uint64)
 	if err := m.stalls.await(ctx, id, opRead, opWrite); err != nil {
 		return err
 	}
-	_ = m.server.InodeNotify(uint64(id), 0, 0) // fails only if the kernel does not have the inode
+	m.kernel.Invalidate(uint64(id), 0, 0)
 	m.inodes.with(id, func(i *inode) { i.pages, i.hasPages = edits, true })
 	return nil
 }

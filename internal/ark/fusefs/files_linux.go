@@ -32,8 +32,8 @@ func (m *mount) withHandle(cancel <-chan struct{}, in *fuse.InHeader, fh uint64,
 	}
 	return m.serve(cancel, in, func(ctx context.Context) error {
 		err := do(ctx, h)
-		if h.interrupted.Store(err != nil && ctx.Err() != nil); err != nil && h.Access().Writes && m.server != nil {
-			_ = m.server.InodeNotify(uint64(h.id), -1, 0) // the kernel's length may include lost data
+		if h.interrupted.Store(err != nil && ctx.Err() != nil); err != nil && h.Access().Writes && m.kernel != nil {
+			m.kernel.Invalidate(uint64(h.id), -1, 0) // the kernel's length may include lost data
 		}
 		return err
 	})
@@ -50,7 +50,7 @@ func (f files) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (result
 	return result, status
 }
 
-// readResult lets go-fuse pass data that were read ahead to the kernel without copying them.
+// readResult lets package fusedev pass data that were read ahead to the kernel without copying them.
 type readResult struct{ filecache.View }
 
 func (r *readResult) Slices() ([][]byte, fuse.Status) { return r.Parts, fuse.OK }
@@ -107,7 +107,7 @@ func (f files) append(ctx context.Context, h *handle, in *fuse.WriteIn, data []b
 		return err
 	}
 	if f.m.stalls.await(ctx, h.id, opRead) == nil {
-		_ = f.m.server.InodeNotify(uint64(h.id), int64(in.Offset), int64(len(data))) // Linux before 6.6 keeps the last page
+		f.m.kernel.Invalidate(uint64(h.id), int64(in.Offset), int64(len(data))) // Linux before 6.6 keeps the last page
 	}
 	if in.Flags&syscall.O_DSYNC == 0 {
 		return nil
@@ -127,7 +127,7 @@ func (f files) dropPrivileges(ctx context.Context, h *handle) error {
 	a, err := f.m.cache.SetAttr(ctx, h.id, &namespace.Update{Mode: new(unixmode.WithoutPrivileges(old))})
 	if err == nil {
 		f.m.inodes.changed(a, requested)
-		_ = f.m.server.InodeNotify(uint64(h.id), -1, 0) // fails only if the kernel has no attributes
+		f.m.kernel.Invalidate(uint64(h.id), -1, 0)
 	}
 	return err
 }

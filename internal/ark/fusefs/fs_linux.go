@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
+	"gopherwood/internal/ark/fusedev"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -39,7 +40,7 @@ type mount struct {
 	cfg      Config
 	client   *client.Client
 	cache    *filecache.Cache
-	server   *fuse.Server
+	kernel   *fusedev.Conn
 	inodes   inodeCache
 	paths    paths
 	openers  openers
@@ -127,7 +128,7 @@ func (m *mount) awaitConnection(ctx context.Context) error {
 func (fs *FS) MountOptions() fuse.MountOptions {
 	o := fuse.MountOptions{
 		Options: []string{"default_permissions"}, MaxWrite: int(min(requestBytes, fs.m.cfg.Memory/requestShare/ioBytes*ioBytes)), MaxBackground: maxBackground,
-		EnableLocks: true, EnableSymlinkCaching: true, DisableSplice: true,
+		EnableLocks: true, EnableSymlinkCaching: true,
 		ExtraCapabilities: fuse.CAP_ASYNC_DIO | fuse.CAP_READDIRPLUS_AUTO | fuse.CAP_HANDLE_KILLPRIV_V2 | fuse.CAP_DIRECT_IO_ALLOW_MMAP,
 		// The kernel would drop a file's pages after each of its own writes. It still does when the length changes.
 		DisabledCapabilities: fuse.CAP_AUTO_INVAL_DATA | fuse.CAP_PASSTHROUGH | fuse.CAP_ALLOW_IDMAP,
@@ -145,8 +146,8 @@ func (fs *FS) Close(ctx context.Context) error { return fs.m.cache.Close(ctx) }
 // String implements fuse.RawFileSystem.
 func (*FS) String() string { return "ark" }
 
-// Init implements fuse.RawFileSystem.
-func (fs *FS) Init(s *fuse.Server) { fs.m.server = s }
+// Attach gives the file system its connection, before the first request.
+func (fs *FS) Attach(c *fusedev.Conn) { fs.m.kernel = c }
 
 // table maps the kernel's file handle numbers to open objects.
 type table[T any] struct {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"gopherwood/internal/ark/fusedev"
 )
 
 // FileSystem is what a mount serves.
@@ -20,6 +22,8 @@ type FileSystem interface {
 	fuse.RawFileSystem
 	// MountOptions must set MaxWrite.
 	MountOptions() fuse.MountOptions
+	// Attach precedes the first request.
+	Attach(*fusedev.Conn)
 	// Close refuses further writes and writes back all data. It fails if any could not be written.
 	Close(ctx context.Context) error
 }
@@ -90,17 +94,14 @@ func kernelOptions(cfg Config, opts *fuse.MountOptions) []string {
 }
 
 func (m *Mount) serve(fd int, opts *fuse.MountOptions) error {
-	opts.DirectMount, opts.DirectMountStrict = false, false
-	if opts.Logger == nil {
-		opts.Logger = slog.NewLogLogger(m.log.Handler(), slog.LevelWarn)
-	}
-	server, err := fuse.NewServer(m.fs, "/dev/fd/"+strconv.Itoa(fd), opts) // go-fuse's name for an open connection
+	conn, err := fusedev.Open(fd, m.fs, *opts, m.log)
 	if err != nil {
 		return err
 	}
+	m.fs.Attach(conn)
 	go func() {
 		defer close(m.ended)
-		server.Serve()
+		conn.Serve()
 	}()
 	e, err := mountedAt(m.dir)
 	if e == nil { // without an error, it has already been unmounted

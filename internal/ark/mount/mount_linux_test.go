@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/ark/fusedev"
 	"gopherwood/internal/testenv"
 
 	"github.com/hanwen/go-fuse/v2/fs"
@@ -21,6 +22,8 @@ type emptyFS struct {
 }
 
 func (emptyFS) MountOptions() fuse.MountOptions { return fuse.MountOptions{MaxWrite: 128 << 10} }
+
+func (emptyFS) Attach(*fusedev.Conn) {}
 
 func (e emptyFS) Close(context.Context) error { return e.close() }
 

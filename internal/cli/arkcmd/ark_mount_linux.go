@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/governor"
 	"gopherwood/internal/logqueue"
 )
 
@@ -42,6 +43,7 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 		defer stop()
 	}
 	defer m.limitMemory()()
+	defer governor.StartProcs()()
 
 	cluster, err := m.newCluster(dir, log)
 	if err != nil {
