@@ -133,7 +133,7 @@ func New(cfg Config) (*Client, error) {
 	c.pool = workerpool.Until(c.ctx.Done())
 	read := func(ctx context.Context, pieces []*piece) { c.askServer(ctx, pieces) }
 	c.smallReads.init(c.ctx, c.pool, wire.SmallBytes, read) // they stay on the shared connection, ahead of bulk data
-	c.bulkReads.init(c.ctx, c.pool, pieceBytes, read)
+	c.bulkReads.init(c.ctx, c.pool, combinedBytes, read)
 	c.lookups.init(c.ctx, c.pool, combinedLookups, func(ctx context.Context, batch []*Lookup) { _ = c.askBatch(ctx, batch) }) // each gets the error
 	for i := range uint32(maxCommands) {
 		c.commandChannels <- &channel{number: i}

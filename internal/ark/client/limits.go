@@ -47,6 +47,7 @@ const (
 	singlesAtOnce   = 32 // reads or lookups in flight, of those that can't be batched
 
 	combineBytes    = 128 << 10        // the largest read that is combined with concurrent ones
+	combinedBytes   = 3 * combineBytes // in one request; with more, the disk and the client would work in turns
 	combinedLookups = 64               // in one request
 	combineWait     = time.Millisecond // the longest that a request waits for others
 

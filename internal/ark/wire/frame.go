@@ -51,6 +51,9 @@ type reader struct {
 
 func newReader(r io.Reader) *reader { return &reader{Reader: bufio.NewReaderSize(r, readBytes)} }
 
+// newBulkReader returns a reader that leaves nearly all data to be read straight into their destination.
+func newBulkReader(r io.Reader) *reader { return &reader{Reader: bufio.NewReaderSize(r, headBytes)} }
+
 // next reads a frame up to its data, which the caller has to read.
 func (r *reader) next() (f frame, err error) {
 	lengths, err := r.Peek(8)

@@ -25,7 +25,8 @@ type lane struct {
 func newLane(nc conn, m *monitor) *lane {
 	c := &lane{conn: nc}
 	_, _, c.kernelCounts = sock.Traffic(nc.raw)
-	c.in = newReader(meter{nc.Conn, func() {
+	c.conn.Conn = sock.Wrap(nc.Conn)
+	c.in = newBulkReader(meter{c.conn.Conn, func() {
 		c.reads.Add(1)
 		m.reads.Add(1)
 	}})
@@ -40,7 +41,7 @@ func (c *lane) traffic() (sent, received uint64) {
 
 func (c *lane) send(k Kind, number uint64, v any, data []byte) error {
 	c.head = appendHead(c.head[:0], k, number, v, len(data))
-	if c.kernelCounts {
+	if c.kernelCounts && len(data) > 0 {
 		parts := net.Buffers{c.head, data}
 		_, err := parts.WriteTo(c.conn.Conn)
 		return err
