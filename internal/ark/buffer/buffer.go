@@ -29,11 +29,11 @@ func Get(n int) []byte {
 	return vfs.AlignedBuffer(1 << (c + smallest))[:n]
 }
 
-// Put returns a buffer from Get to the pool. It must not be used afterward. If that is uncertain, leave it to the
+// Put returns a buffer from Get or Borrow. It must not be used afterward. If that is uncertain, leave it to the
 // garbage collector instead.
 func Put(b []byte) {
 	n := cap(b)
-	if n < 1<<smallest || n > MaxBytes || n&(n-1) != 0 {
+	if huge.put(b) || n < 1<<smallest || n > MaxBytes || n&(n-1) != 0 {
 		return
 	}
 	pools[bits.Len(uint(n))-1-smallest].Put(unsafe.SliceData(b[:n]))

@@ -27,7 +27,7 @@ type plannedRead struct {
 }
 
 // ReadBatch does up to MaxBatch reads of this disk's chunks, with one system call for each file. It returns the
-// concatenated data of those that are not lost, in memory from package buffer.
+// concatenated data of those that are not lost, in memory from buffer.Borrow.
 func (d *Disk) ReadBatch(reads []Read) []byte {
 	plan, size := make([]plannedRead, len(reads)), 0
 	for i, r := range reads {
@@ -39,7 +39,7 @@ func (d *Disk) ReadBatch(reads []Read) []byte {
 		}
 		size += p.bytes()
 	}
-	all := buffer.Get(size)
+	all := buffer.Borrow(size)
 	for i, rest := 0, all; i < len(plan); i++ {
 		plan[i].pages, rest = rest[:plan[i].bytes()], rest[plan[i].bytes():]
 	}

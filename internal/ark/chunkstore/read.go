@@ -87,7 +87,14 @@ type Data struct {
 
 // Read returns up to n bytes at off, fewer if the chunk ends before. It returns ErrLost if they are corrupt; they must
 // then be read from another replica.
-func (c *Chunk) Read(off int64, n int) (Data, error) {
+func (c *Chunk) Read(off int64, n int) (Data, error) { return c.readInto(buffer.Get, off, n) }
+
+// ReadBorrowed is a faster Read for a caller that always returns the memory; see buffer.Borrow.
+func (c *Chunk) ReadBorrowed(off int64, n int) (Data, error) {
+	return c.readInto(buffer.Borrow, off, n)
+}
+
+func (c *Chunk) readInto(allocate func(int) []byte, off int64, n int) (Data, error) {
 	if c.item.Lost && c.item.Place == 0 { // otherwise the checksums tell which parts are intact
 		return Data{}, ErrLost
 	}
@@ -101,7 +108,7 @@ func (c *Chunk) Read(off int64, n int) (Data, error) {
 		return Data{b, sum.Of(b)}, nil
 	}
 	for _, s := range []span{c.pagesOf(off, n), c.partsOf(off, n)} { // the second attempt relies only on the table
-		if data, err := c.read(s); err == nil {
+		if data, err := c.read(s, allocate(s.bytes())); err == nil {
 			return data, nil
 		}
 	}
@@ -132,9 +139,8 @@ func (c *Chunk) mark() {
 	c.d.order.Unlock()
 }
 
-// read reads and verifies a range within the chunk, once.
-func (c *Chunk) read(s span) (Data, error) {
-	b := buffer.Get(s.bytes())
+// read reads and verifies a range within the chunk, once. It takes over b, the span's buffer.
+func (c *Chunk) read(s span, b []byte) (Data, error) {
 	if err := c.readPages(b, s.from); err != nil {
 		return Data{}, err // the kernel may still use the buffer
 	}

@@ -155,7 +155,7 @@ func (d *disk) serveRead(r *wire.Request, q *wire.ReadRequest, a chain.Answer, c
 		r.Reply(&wire.ReadResponse{Answer: moved}, nil, nil)
 		return
 	}
-	data, err := c.Read(q.Offset, q.Bytes)
+	data, err := c.ReadBorrowed(q.Offset, q.Bytes)
 	if err != nil {
 		d.reads.Release(n)
 		r.Reply(&wire.ReadResponse{Answer: a, Lost: true}, nil, nil)
