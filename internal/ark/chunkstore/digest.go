@@ -10,26 +10,18 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// committedVersion is the part of a savedRow that a digest needs.
-type committedVersion struct {
-	Committed struct {
-		Record struct {
-			Version chain.Version `cbor:"1,keyasint"`
-		} `cbor:"1,keyasint"`
-		Lost bool `cbor:"5,keyasint"`
-	} `cbor:"3,keyasint"`
-}
+// The keys of row.Committed, item.Record, chain.Record.Version and item.Lost.
+const committedKey, recordKey, versionKey, lostKey = 3, 1, 1, 5
 
 // Digest returns the digest of up to limit committed chunks of a target, and where to continue; see chain.Host. Servers
 // compare it, so the hash is part of their protocol. It may wait for the disk.
 func (d *Disk) Digest(t topology.TargetID, from, to chain.ChunkID, limit int) (digest chain.Digest, next chain.ChunkID) {
 	var b []byte
-	var saved committedVersion
+	v, lost := new(chain.Version), new(bool)
 	for f := range d.scan(rowsTable, chunksOf(t, from, to)) {
-		saved = committedVersion{}
-		v, lost := &saved.Committed.Record.Version, &saved.Committed.Lost
-		if f.live == nil {
-			d.db.Fail(codec.Decode(f.value, &saved))
+		if *v, *lost = (chain.Version{}), false; f.live == nil {
+			d.db.Fail(codec.DecodeField(f.value, v, committedKey, recordKey, versionKey))
+			d.db.Fail(codec.DecodeField(f.value, lost, committedKey, lostKey))
 		} else if i := f.live.Committed; i != nil {
 			*v, *lost = i.Record.Version, i.Lost
 		}
