@@ -183,6 +183,10 @@ const (
 
 	microseconds = 1000 // per millisecond: storage times are in microseconds, log times in milliseconds
 
+	slowLookup       = 250 * time.Microsecond // a query of a batch that takes this long has waited for the disk
+	helpersPerWait   = 3                      // goroutines that then join in
+	maxLookupHelpers = 15
+
 	maxWatchWait   = 20 * time.Second // longest wait of a topology watch
 	requestTimeout = 10 * time.Second // for a commit or a probe
 )

@@ -1,11 +1,15 @@
 package masters
 
 import (
+	"sync"
+	"sync/atomic"
+	"time"
+
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
-// serveLookups serves many queries after one ReadIndex. They all read the same view.
+// serveLookups serves many queries after one ReadIndex.
 func serveLookups(m *Master, r *wire.Request) error {
 	var batch wire.LookupsRequest
 	if err := r.Decode(&batch); err != nil {
@@ -25,26 +29,79 @@ func serveLookups(m *Master, r *wire.Request) error {
 }
 
 func answerLookups(m *Master, r *wire.Request, queries []*wire.Query) {
-	v := m.state.read()
+	b := newLookupBatch(m.state, queries)
+	if o := b.run(); o != nil {
+		m.obstacles.retryAfter(o, r, func() { answerLookups(m, r, queries) })
+	} else if err := m.checkReads(); err != nil {
+		r.Refuse(err)
+	} else {
+		r.Reply(&wire.LookupsResponse{Results: b.results}, nil, nil)
+	}
+}
+
+// lookupBatch answers the queries of a request. One goroutine does that while the database is cached. Each query that
+// waits for the disk adds further ones, so that the disk gets many reads at a time.
+type lookupBatch struct {
+	state   *State
+	queries []*wire.Query
+	results []wire.QueryResult
+
+	taken    atomic.Int64 // queries
+	bytes    atomic.Int64 // of inline data, including the most that the queries in progress may add
+	hired    atomic.Int32
+	helpers  sync.WaitGroup
+	obstacle atomic.Pointer[obstacle]
+}
+
+func newLookupBatch(s *State, queries []*wire.Query) *lookupBatch {
+	return &lookupBatch{state: s, queries: queries, results: make([]wire.QueryResult, len(queries))}
+}
+
+// run fills in the results. They are void if there is an obstacle.
+func (b *lookupBatch) run() *obstacle {
+	b.work()
+	b.helpers.Wait()
+	return b.obstacle.Load()
+}
+
+func (b *lookupBatch) work() {
+	v := b.state.read()
 	defer v.release()
-	results, bytes := make([]wire.QueryResult, len(queries)), 0
-	for i, q := range queries {
-		if results[i].Error = checkLookup(q); results[i].Error != 0 {
-			continue
-		}
-		q.Data = q.Data && bytes+namespace.MaxInline <= wire.MaxBatchBytes
-		result, o := v.tryQuery(q)
-		if o != nil {
-			m.obstacles.retryAfter(o, r, func() { answerLookups(m, r, queries) })
+	for began := time.Now(); b.obstacle.Load() == nil; {
+		i := int(b.taken.Add(1)) - 1
+		if i >= len(b.queries) {
 			return
 		}
-		results[i], bytes = *result, bytes+len(result.Data)
+		b.answer(v, i)
+		now := time.Now()
+		if now.Sub(began) >= slowLookup {
+			b.hire()
+		}
+		began = now
 	}
-	if err := m.checkReads(); err != nil {
-		r.Refuse(err)
+}
+
+func (b *lookupBatch) hire() {
+	for range min(helpersPerWait, len(b.queries)-int(b.taken.Load())-1) {
+		if b.hired.Add(1) <= maxLookupHelpers {
+			b.helpers.Go(b.work)
+		}
+	}
+}
+
+func (b *lookupBatch) answer(v *value, i int) {
+	q := b.queries[i]
+	if b.results[i].Error = checkLookup(q); b.results[i].Error != 0 {
 		return
 	}
-	r.Reply(&wire.LookupsResponse{Results: results}, nil, nil)
+	q.Data = b.bytes.Add(namespace.MaxInline) <= wire.MaxBatchBytes && q.Data
+	result, o := v.tryQuery(q)
+	if o != nil {
+		b.obstacle.Store(o)
+		return
+	}
+	b.results[i] = *result
+	b.bytes.Add(int64(len(result.Data)) - namespace.MaxInline)
 }
 
 // checkLookup returns the result of a query that may not be in a batch, or 0.

@@ -5,9 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
+	"gopherwood/internal/ark/kv"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -70,6 +73,50 @@ func TestInvalidLookups(t *testing.T) {
 	if got := code(t, link, wire.KindLookups, &q); got != wire.NotReady {
 		t.Errorf("a master that has stopped: code %d", got)
 	}
+}
+
+// coldDB is a database whose snapshots wait for the disk at each read.
+type coldDB struct{ kv.DB }
+
+type coldSnapshot struct{ kv.Snapshot }
+
+const coldRead = time.Millisecond
+
+func (d coldDB) Snapshot() kv.Snapshot { return coldSnapshot{d.DB.Snapshot()} }
+
+func (s coldSnapshot) Get(key []byte) ([]byte, bool) {
+	time.Sleep(coldRead)
+	return s.Snapshot.Get(key)
+}
+
+func TestColdLookupsWaitForTheDiskTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newBuffered(t)
+		c, queries, want := h.caller(topology.LevelBatched), []*wire.Query{}, []namespace.Inode{}
+		for i := range 64 {
+			q := &wire.Query{POSIX: true, Inode: namespace.Root, Name: fmt.Sprint(i)}
+			create := wire.Command{Op: wire.OpCreateAt, Dir: q.Inode, Name: q.Name, Node: &wire.Node{Kind: namespace.Dir},
+				Set: &namespace.Update{Mode: new(uint32(0o755))}}
+			queries, want = append(queries, q), append(want, c.expect(0, create).ID)
+		}
+		saved, err := h.names.Saved(h.storage.db.NewBatch())
+		must(t, err)
+		saved.Release()
+		h.names.Release()
+		h.names = namespace.Open(coldDB{h.storage.db})
+		for _, cache := range []string{"cold", "warm"} {
+			b, began := newLookupBatch(h.State, queries), time.Now()
+			b.run()
+			if took, serial := time.Since(began), 2*64*coldRead; took > serial/6 || (cache == "warm") != (b.hired.Load() == 0) {
+				t.Errorf("%s: took %v with %d helpers; one at a time takes %v", cache, took, b.hired.Load(), serial)
+			}
+			for i, r := range b.results {
+				if r.Attr.ID != want[i] {
+					t.Errorf("%s: query %d has found inode %d, want %d", cache, i, r.Attr.ID, want[i])
+				}
+			}
+		}
+	})
 }
 
 func TestGuards(t *testing.T) {
