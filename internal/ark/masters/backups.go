@@ -166,7 +166,7 @@ func spreadOverRacks(all []backupHolder) (chosen []uint16) {
 
 // take makes a backup, and sends it to the holders.
 func (b *backups) take(ctx context.Context, f *topology.Cluster, holders []uint16) {
-	began, state := time.Now(), b.l.m.state.fingerprint()
+	began, state, rested := time.Now(), b.l.m.state.fingerprint(), b.l.m.state.rested.Load()
 	up := &upload{
 		ctx: ctx, peers: b.l.peers, holders: holders, errs: make([]error, len(holders)),
 		piece: wire.BackupPiece{FileSystem: f.ID, Epoch: f.Epoch, Transfer: rand.Uint64()},
@@ -190,7 +190,7 @@ func (b *backups) take(ctx context.Context, f *topology.Cluster, holders []uint1
 			stored++
 		}
 	}
-	took := time.Since(began) - up.waited
+	took := time.Since(began) - up.waited - time.Duration(b.l.m.state.rested.Load()-rested)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	// The shorter of the last two counts, so that one stall does not delay the next backup for hours.

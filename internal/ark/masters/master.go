@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/foreground"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/ark/workerpool"
@@ -52,6 +53,8 @@ type Config struct {
 	Cache      *database.Cache // nil: a small one
 	Dialer     *wire.Dialer    // connects to storage servers
 	Logger     *slog.Logger
+
+	Clients *foreground.Activity // that snapshots and backups yield to; may be nil
 }
 
 // Master is a metadata server. It is safe for concurrent use.
@@ -101,7 +104,7 @@ func Start(cfg Config) (*Master, error) {
 	m.strangers.since = time.Now()
 	m.state.storage.replaceable = len(cfg.Replica.Peers) > 1
 	m.state.chunkBytes = cmp.Or(cfg.ChunkBytes, ChunkBytes)
-	m.state.clusterChanged = cfg.ClusterChanged
+	m.state.clusterChanged, m.state.clients = cfg.ClusterChanged, cfg.Clients
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.pool = workerpool.Until(m.ctx.Done())
 	var err error

@@ -13,7 +13,10 @@ import (
 )
 
 // view is a point-in-time snapshot of the state.
-type view struct{ *value }
+type view struct {
+	*value
+	of *State
+}
 
 const (
 	// format is the highest snapshot format. A snapshot uses the lowest that can hold it: its feature level plus one.
@@ -70,12 +73,12 @@ func (s *State) View() (replica.View, error) {
 			Peer: one.Peer, Client: one.Client, ReportedAt: one.ReportedAt, ReadRate: one.ReadRate, WriteRate: one.WriteRate, Evicted: one.Evicted,
 		}
 	}
-	return view{v}, nil
+	return view{v, s}, nil
 }
 
 // WriteTo implements replica.View.
 func (v view) WriteTo(w io.Writer) (int64, error) {
-	out, h := &codec.Writer{W: w}, v.header()
+	out, h := &codec.Writer{W: v.of.clients.Writer(w, &v.of.rested)}, v.header()
 	err := out.Write(h)
 	for _, id := range slices.Sorted(maps.Keys(v.sessions)) {
 		if err == nil {

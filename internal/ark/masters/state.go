@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/foreground"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -21,6 +22,8 @@ import (
 type State struct {
 	chunkBytes     uint32                               // of new files
 	clusterChanged func(before, after topology.Cluster) // may be nil
+	clients        *foreground.Activity                 // may be nil
+	rested         atomic.Int64                         // nanoseconds for which snapshots have yielded to those
 
 	mu sync.RWMutex // guards the following fields
 	value

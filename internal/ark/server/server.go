@@ -23,6 +23,7 @@ import (
 
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/detector"
+	"gopherwood/internal/ark/foreground"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/storage"
@@ -105,6 +106,7 @@ type Server struct {
 	budget     descriptorBudget
 	cache      *database.Cache
 	closeCache func()
+	clients    *foreground.Activity
 	wire       *wire.Server
 	listen     net.Listener
 	master     *masters.Master                // nil: not a metadata server
@@ -159,7 +161,8 @@ func Open(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		cfg: cfg, budget: budget,
+		clients: foreground.New(),
+		cfg:     cfg, budget: budget,
 		cache: database.NewCache(cmp.Or(cfg.CacheBytes, database.DefaultCacheBytes), 1+len(cfg.Disks)),
 	}
 	s.closeCache = sync.OnceFunc(s.cache.Close)
@@ -234,7 +237,7 @@ func (s *Server) Join(ctx context.Context) error {
 		CheckMounted: s.cfg.Env.checkMounted(), Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
 		CertificateProblems: func() []wire.CertificateProblem { return certificateProblems(s.source, s.cfg.Addr) },
 		CheckpointBytes:     s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember, Complaints: complaints,
-		Handles: semaphore.NewWeighted(int64(s.budget.handles)),
+		Handles: semaphore.NewWeighted(int64(s.budget.handles)), Clients: s.clients,
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)
@@ -300,7 +303,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
 		KeepRemoved: env.KeepRemoved, Trash: env.Trash, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
 		ClusterChanged: env.ClusterChanged, FS: env.fs(s.cfg.Dir), Cache: s.cache,
-		Addr: s.cfg.Addr, Masters: s.cfg.Masters,
+		Addr: s.cfg.Addr, Masters: s.cfg.Masters, Clients: s.clients,
 	})
 }
 
@@ -337,6 +340,10 @@ func NextPort(addr string) (string, error) {
 
 // serve dispatches a request: the kinds from wire.KindWrite on are for storage, the others for the metadata server.
 func (s *Server) serve(r *wire.Request) {
+	switch r.Kind {
+	case wire.KindQuery, wire.KindLookups, wire.KindCommand, wire.KindRead, wire.KindReads, wire.KindWrite:
+		s.clients.Note()
+	}
 	disks := s.storage.Load()
 	switch refusal := s.authorizeRequest(r); {
 	case refusal != nil:

@@ -45,7 +45,9 @@ func (h host) Digest(from, to chain.ChunkID, limit int, then func(int64, chain.D
 		if h.disk.digests.Acquire(h.s.ctx, 1) != nil {
 			return
 		}
+		began := time.Now()
 		d, next := h.disk.Digest(h.id, from, to, limit)
+		h.s.cfg.Clients.Rest(began)
 		h.disk.digests.Release(1)
 		h.withRows(nil, func(now int64) { then(now, d, next) })
 	})

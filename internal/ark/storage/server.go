@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/detector"
+	"gopherwood/internal/ark/foreground"
 	"gopherwood/internal/ark/leaseclock"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
@@ -52,6 +53,7 @@ type Config struct {
 	CachedRows      int                         // see chunkstore.Config
 	CheckpointBytes int64                       // likewise
 	Handles         *semaphore.Weighted         // likewise
+	Clients         *foreground.Activity        // that comparisons of replicas yield to; may be nil
 
 	ScrubRate  int64         // bytes per second that the scrub reads from each disk; 0: see scrubPace, negative: none
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
