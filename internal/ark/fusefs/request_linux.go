@@ -63,16 +63,21 @@ var namingOps = []uint32{1, 6, 8, 9, 13, 35, 44}
 
 // watch returns when a slow request is over, or is to be interrupted: its caller is killed, has a signal to handle that is meant
 // to stop it, or is exiting and has waited long enough.
+//
+// It polls the caller only after the kernel has reported a signal, and during reads and writes: the kernel reports none
+// for those that it runs in the background.
 func (m *mount) watch(ctx context.Context, signaled <-chan struct{}, pid, opcode uint32) {
 	var exit <-chan struct{}
 	for began := time.Now(); ; {
 		t, known := threadOf(pid)
-		stops := t.pending&^harmless != 0
+		stops, poll, report := t.pending&^harmless != 0, time.After(watchEvery), signaled
 		select {
 		case <-signaled:
-			stops = stops || !known
+			stops, report = stops || !known, nil
 		default:
-			stops = false // it is blocked
+			if stops = false; opcode != opRead && opcode != opWrite { // a pending signal is blocked
+				poll = nil
+			}
 		}
 		if t.killed || stops && time.Since(began) > signalGrace {
 			return
@@ -83,7 +88,8 @@ func (m *mount) watch(ctx context.Context, signaled <-chan struct{}, pid, opcode
 			exit = idleCtx.Done()
 		}
 		select {
-		case <-time.After(watchEvery):
+		case <-poll:
+		case <-report:
 		case <-exit:
 			if ctx.Err() == nil {
 				m.gaveUp.Store(new(time.Now()))
