@@ -8,7 +8,8 @@ import (
 
 // mapHuge reserves an arena that gets transparent huge pages. It returns nil if the kernel refuses.
 func mapHuge() *[arenaBytes]byte {
-	all, err := unix.Mmap(-1, 0, arenaBytes+hugePageBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	const access, flags = unix.PROT_READ | unix.PROT_WRITE, unix.MAP_PRIVATE | unix.MAP_ANON
+	all, err := unix.Mmap(-1, 0, arenaBytes+hugePageBytes, access, flags)
 	if err != nil {
 		return nil
 	}

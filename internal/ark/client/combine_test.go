@@ -75,7 +75,8 @@ func TestCallerThatGivesUpOutlastsItsBatch(t *testing.T) {
 			for _, ctx := range []context.Context{t.Context(), impatient} {
 				callers.Go(func() {
 					ended, began := false, time.Now()
-					if served := c.do(ctx, 0, &ended, 1); served || !ended || time.Since(began) > patience+time.Millisecond {
+					served := c.do(ctx, 0, &ended, 1)
+					if served || !ended || time.Since(began) > patience+time.Millisecond {
 						t.Errorf("served: %v, ended: %v, after %v", served, ended, time.Since(began))
 					}
 				})

@@ -35,7 +35,7 @@ func TestScanRestsOnlyWhileThereAreClients(t *testing.T) {
 			}
 			got := time.Since(began) - steps*tc.work
 			if got < tc.least || got > tc.most || got != time.Duration(rested.Load()) {
-				t.Errorf("%s: rested for %v and counted %v, want %v to %v", tc.name, got, rested.Load(), tc.least, tc.most)
+				t.Errorf("%s: rested %v, counted %v, want %v to %v", tc.name, got, rested.Load(), tc.least, tc.most)
 			}
 		})
 	}

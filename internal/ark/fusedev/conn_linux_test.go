@@ -87,7 +87,8 @@ func connect(t *testing.T) kernel {
 		t.Fatal(err)
 	}
 	k.send(bytesOf(&fuse.InitIn{InHeader: header(opInit, 1), Major: 7, Minor: 36}))
-	if k.conn, err = Open(fds[1], k.fs, fuse.MountOptions{MaxWrite: maxWrite}, slog.New(slog.DiscardHandler)); err != nil {
+	k.conn, err = Open(fds[1], k.fs, fuse.MountOptions{MaxWrite: maxWrite}, slog.New(slog.DiscardHandler))
+	if err != nil {
 		t.Fatal(err)
 	}
 	k.receive()
@@ -126,7 +127,7 @@ func (k kernel) receive() (fuse.OutHeader, []byte) {
 func (k kernel) expect(unique uint64, status fuse.Status, body string) {
 	k.Helper()
 	if head, got := k.receive(); head.Unique != unique || head.Status != -int32(status) || string(got) != body {
-		k.Fatalf("got %+v with %.20q, want request %d, %v, and %d bytes %.20q", head, got, unique, status, len(body), body)
+		k.Fatalf("got %+v with %.20q, want request %d, %v, %d bytes %.20q", head, got, unique, status, len(body), body)
 	}
 }
 

@@ -85,8 +85,8 @@ func (d directReads) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (
 	return nil, status
 }
 
-// reply answers a request. Usually the kernel only copies the reply and wakes the caller. But it completes reads, writes
-// and releases within the call, and may then wait for a page that another request holds.
+// reply answers a request. Usually the kernel only copies the reply and wakes the caller. But it completes reads,
+// writes and releases within the call, and may then wait for a page that another request holds.
 func (c *Conn) reply(to *fuse.InHeader, status fuse.Status, parts ...[]byte) {
 	mayBlock := to.Opcode == opRead || to.Opcode == opWrite || to.Opcode == opRelease || to.Opcode == opReleaseDir
 	switch errno := c.write(fuse.OutHeader{Unique: to.Unique, Status: -int32(status)}, mayBlock, parts...); errno {

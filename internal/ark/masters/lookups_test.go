@@ -95,8 +95,10 @@ func TestColdLookupsWaitForTheDiskTogether(t *testing.T) {
 		c, queries, want := h.caller(topology.LevelBatched), []*wire.Query{}, []namespace.Inode{}
 		for i := range 64 {
 			q := &wire.Query{POSIX: true, Inode: namespace.Root, Name: fmt.Sprint(i)}
-			create := wire.Command{Op: wire.OpCreateAt, Dir: q.Inode, Name: q.Name, Node: &wire.Node{Kind: namespace.Dir},
-				Set: &namespace.Update{Mode: new(uint32(0o755))}}
+			create := wire.Command{
+				Op: wire.OpCreateAt, Dir: q.Inode, Name: q.Name,
+				Node: &wire.Node{Kind: namespace.Dir}, Set: &namespace.Update{Mode: new(uint32(0o755))},
+			}
 			queries, want = append(queries, q), append(want, c.expect(0, create).ID)
 		}
 		saved, err := h.names.Saved(h.storage.db.NewBatch())
@@ -107,7 +109,8 @@ func TestColdLookupsWaitForTheDiskTogether(t *testing.T) {
 		for _, cache := range []string{"cold", "warm"} {
 			b, began := newLookupBatch(h.State, queries), time.Now()
 			b.run()
-			if took, serial := time.Since(began), 2*64*coldRead; took > serial/6 || (cache == "warm") != (b.hired.Load() == 0) {
+			took, serial := time.Since(began), 2*64*coldRead
+			if took > serial/6 || (cache == "warm") != (b.hired.Load() == 0) {
 				t.Errorf("%s: took %v with %d helpers; one at a time takes %v", cache, took, b.hired.Load(), serial)
 			}
 			for i, r := range b.results {
