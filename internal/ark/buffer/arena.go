@@ -9,7 +9,7 @@ import (
 const (
 	hugePageBytes = 2 << 20
 	slotBytes     = 128 << 10
-	arenaBytes    = 64 << 20 // the most that a process keeps in huge pages
+	arenaBytes    = 16 << 20 // the most that a process keeps in huge pages
 )
 
 // Borrow is Get for a read from a disk. If possible, the memory is in a huge page: the device then gets one segment
@@ -28,12 +28,11 @@ func Borrow(n int) []byte {
 
 var huge arena
 
-// arena is memory outside the heap. It is used from its start, and takes memory only as far as it has been used. Huge
-// pages in the heap would instead be split and faulted in again, and such a fault can wait for the kernel to compact
-// memory while it holds one of the scheduler's processors.
+// arena is one allocation that is never freed. It is part of the heap, so that a memory limit counts it. It is used
+// from its start, and is resident only as far as it has been used.
 type arena struct {
-	mapping sync.Once
-	memory  atomic.Pointer[[arenaBytes]byte] // nil before the first use, and if the system has no huge pages
+	allocation sync.Once
+	memory     atomic.Pointer[[arenaBytes]byte] // nil before the first use, and if the system has no huge pages
 
 	mu        sync.Mutex
 	used      [arenaBytes / slotBytes]bool
@@ -42,7 +41,7 @@ type arena struct {
 
 // get returns nil if there is no room.
 func (a *arena) get(n int) []byte {
-	a.mapping.Do(func() { a.memory.Store(mapHuge()) })
+	a.allocation.Do(func() { a.memory.Store(allocateHuge()) })
 	memory, slots := a.memory.Load(), (n+slotBytes-1)/slotBytes
 	if memory == nil {
 		return nil

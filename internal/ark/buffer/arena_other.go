@@ -2,6 +2,6 @@
 
 package buffer
 
-func mapHuge() *[arenaBytes]byte { return nil }
+func allocateHuge() *[arenaBytes]byte { return nil }
 
 func populate([]byte) {}
