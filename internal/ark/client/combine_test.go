@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/virtualtime"
 )
 
 // slowCombiner has batches of up to four requests, which take a second. They mark their requests when they end.
@@ -38,7 +39,7 @@ func slowCombiner(t *testing.T) (c *combiner[*bool], sizes func() []int) {
 }
 
 func TestBatchIsSentWhenFullOrOverdue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c, sizes := slowCombiner(t)
 		var callers sync.WaitGroup
 		defer callers.Wait()
@@ -64,7 +65,7 @@ func TestBatchIsSentWhenFullOrOverdue(t *testing.T) {
 // A batch reads into its callers' memory, so none of them may return before it has ended.
 func TestCallerThatGivesUpOutlastsItsBatch(t *testing.T) {
 	for _, patience := range []time.Duration{combineWait / 2, 10 * combineWait} { // before and after it is sent
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			c, _ := slowCombiner(t)
 			var callers sync.WaitGroup
 			defer callers.Wait()
@@ -87,7 +88,7 @@ func TestCallerThatGivesUpOutlastsItsBatch(t *testing.T) {
 }
 
 func TestSingleCallerGoesAloneAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c, _ := slowCombiner(t)
 		got := []bool{c.enter(), c.enter()}
 		c.leave()

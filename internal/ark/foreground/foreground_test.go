@@ -4,8 +4,9 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/virtualtime"
 )
 
 func TestScanRestsOnlyWhileThereAreClients(t *testing.T) {
@@ -21,7 +22,7 @@ func TestScanRestsOnlyWhileThereAreClients(t *testing.T) {
 		{"one request", 1, time.Millisecond, time.Millisecond, idleAfter / 2},
 		{"slow disk", steps, time.Second, steps * maxRest, steps * maxRest},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			var rested atomic.Int64
 			a, began := New(), time.Now()
 			w := a.Writer(io.Discard, &rested)

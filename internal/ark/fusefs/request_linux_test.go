@@ -4,8 +4,9 @@ import (
 	"context"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/virtualtime"
 )
 
 // Hundreds of calls may wait out an outage, and each poll reads two files.
@@ -15,7 +16,7 @@ func TestWaitingCallerIsPolledOnlyIfNeeded(t *testing.T) {
 		opcode           uint32
 		signaled, polled bool
 	}{{opLookup, false, false}, {opLookup, true, true}, {opRead, false, true}, {opWrite, false, true}} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			allocations := testing.AllocsPerRun(1, func() {
 				ctx, cancel := context.WithTimeout(t.Context(), polls*watchEvery)
 				defer cancel()

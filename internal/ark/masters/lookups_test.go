@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/ark/codec"
@@ -14,6 +13,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/virtualtime"
 )
 
 // TestInvalidLookups: an invalid query fails alone, and an invalid batch as a whole.
@@ -90,7 +90,7 @@ func (s coldSnapshot) Get(key []byte) ([]byte, bool) {
 }
 
 func TestColdLookupsWaitForTheDiskTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		h := newBuffered(t)
 		c, queries, want := h.caller(topology.LevelBatched), []*wire.Query{}, []namespace.Inode{}
 		for i := range 64 {
