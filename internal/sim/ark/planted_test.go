@@ -12,7 +12,7 @@ import (
 const plantedSeeds = 3000
 
 // firstSeed shortens the search for a bug that few seeds show.
-var firstSeed = map[planted.Bug]uint64{planted.AnsweredByOldLeader: 950}
+var firstSeed = map[planted.Bug]uint64{planted.AnsweredByOldLeader: 2423}
 
 // TestPlanted plants one bug after the other and wants each to be found.
 func TestPlanted(t *testing.T) {
