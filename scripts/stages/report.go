@@ -101,7 +101,7 @@ func (r *run) advice(s stage) string {
 		return fmt.Sprintf("%s has failed at this commit, and a retry does not qualify. Commit a fix; "+
 			"if the machine was at fault, run make %s STAGES=%[1]s FRESH=1.", s.name, r.name)
 	case last.Outcome == failed:
-		return "Fix the failures, then repeat the command."
+		return fmt.Sprintf("%s has failed: %s. Fix that, then repeat the command.", s.name, brief(last.Detail))
 	case !r.done[s.name] || last.Revision != r.revision:
 		return fmt.Sprintf("Repeat the command to continue. A BUDGET of %.0fm fits any one stage.", r.limit.Minutes())
 	}
