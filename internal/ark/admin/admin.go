@@ -1,7 +1,7 @@
 // Package admin is the HTTP interface of an Ark server, for operators and monitors.
 //
 //	/healthz      the process has started and works
-//	/readyz       its replicas are up to date and can be read
+//	/readyz       its replicas are up to date and can be read; with ?redundancy, so are all others
 //	/metrics      for Prometheus: its disks and, on the metadata leader, the cluster
 //	/ark/health   the cluster's status, and what is wrong with it
 //	/ui/          the same as a web page; / redirects there
@@ -53,8 +53,9 @@ type Handler struct {
 func New(s *server.Server) *Handler {
 	h := &Handler{s: s, mux: http.NewServeMux(), client: make(chan *ark.Client, 1)}
 	h.client <- nil
-	h.mux.Handle("GET /healthz", probe(func() error { return alive(s) }))
-	h.mux.Handle("GET /readyz", probe(func() error { return Ready(s) }))
+	h.mux.Handle("GET /healthz", probe(func(*http.Request) error { return alive(s) }))
+	ready := &readyProbe{local: func() error { return Ready(s) }, status: h.status}
+	h.mux.Handle("GET /readyz", probe(ready.check))
 	h.mux.Handle("GET /metrics", metricsHandler(s))
 	h.mux.HandleFunc("GET "+HealthPath, h.health)
 	newStatusPage(s.Config().ID, h.examineForPage, func() ownState { return ownStateOf(s) }).route(h.mux)

@@ -8,8 +8,8 @@ const (
 	// pageTimeout replaces it for the status page of a server whose heartbeats are not answered either.
 	pageTimeout = 1500 * time.Millisecond
 
-	// pageStatusAge is how long all open status pages share one answer of the metadata leader.
-	pageStatusAge = time.Second
+	// statusAge is how long all open status pages, or all probes, share one answer of the metadata leader.
+	statusAge = time.Second
 	// maxPageStreams bounds the pages that update themselves. Each holds one of the admin port's connections.
 	maxPageStreams = 32
 	// These bound the rows of the page's lists.

@@ -77,11 +77,11 @@ func (p *statusPage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}{p.id, webui.Hash(content), template.HTML(content)}), http.StatusOK) // the template has escaped it
 }
 
-// recent returns the cluster's health, cached for pageStatusAge.
+// recent returns the cluster's health, cached for statusAge.
 func (p *statusPage) recent(ctx context.Context) Health {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.answered) < pageStatusAge {
+	if time.Since(p.answered) < statusAge {
 		return p.health
 	}
 	health := p.examine(ctx)

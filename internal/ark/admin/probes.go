@@ -2,25 +2,59 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
+	"time"
 
+	"gopherwood/ark"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/ark/topology"
 )
 
-func probe(check func() error) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		if err := check(); err != nil {
+func probe(check func(*http.Request) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := check(r); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		fmt.Fprintln(w, "ok")
 	}
+}
+
+// readyProbe is /readyz. With ?redundancy, it also asks the leader about the other servers.
+type readyProbe struct {
+	local  func() error
+	status func(context.Context) (*ark.Status, error)
+
+	mu      sync.Mutex
+	asked   time.Time
+	verdict error // shared for statusAge, because the route needs no certificate
+}
+
+func (p *readyProbe) check(r *http.Request) error {
+	if err := p.local(); err != nil || !r.URL.Query().Has("redundancy") {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.asked) < statusAge {
+		return p.verdict
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), statusTimeout)
+	defer cancel()
+	if s, err := p.status(ctx); err != nil {
+		p.verdict = errors.New("the metadata leader has not reported the cluster's status")
+	} else if p.verdict = checkRedundancy(s, 0); p.verdict != nil {
+		p.verdict = fmt.Errorf("waiting for full redundancy: %w", p.verdict)
+	}
+	p.asked = time.Now()
+	return p.verdict
 }
 
 var errStarting = errors.New("starting: opening the disks, or waiting for a quorum of the metadata servers (all of them in a new cluster)")

@@ -18,13 +18,15 @@ const restartPoll = 500 * time.Millisecond
 
 const checkRestartHelp = `Changes nothing. Succeeds if the remaining voters are healthy, and keep a quorum while the others are gone
 and one of them restarts. Retries until the timeout, then exits with 11. It finds the members that
---admin leaves out, and warns of settings that differ between them.`
+--admin leaves out, and warns of settings that differ between them.
+
+For Ark, all data must also have its replicas, and the servers that --keep leaves out must be drained or removed.`
 
 func (c *Client) checkRestart() *cobra.Command {
 	var plan restartPlan
 	cmd := c.command("check-restart", "Check that a rolling restart or scale-down keeps the quorum", checkRestartHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
-			report, err := c.awaitRestartable(ctx, plan)
+			report, err := c.awaitRestartable(ctx, &plan)
 			if err != nil {
 				return err
 			}
@@ -43,7 +45,7 @@ func (c *Client) checkRestart() *cobra.Command {
 }
 
 // awaitRestartable examines the ensemble until the plan is safe or ctx ends, and returns the last report.
-func (c *Client) awaitRestartable(ctx context.Context, plan restartPlan) (*doctor.Report, error) {
+func (c *Client) awaitRestartable(ctx context.Context, plan *restartPlan) (*doctor.Report, error) {
 	var last *doctor.Report
 	for {
 		all, _, err := c.askMembers(ctx)
@@ -54,6 +56,7 @@ func (c *Client) awaitRestartable(ctx context.Context, plan restartPlan) (*docto
 			return last, nil
 		}
 		last = plan.examine(toDoctor(all))
+		plan.examineArk(ctx, last, doctor.Best(toDoctor(all)))
 		settings := doctor.Examine(ctx, doctor.Input{Members: toDoctor(all), Only: doctor.SettingsCheck})
 		last.Findings = append(last.Findings, settings.Findings...) // they are only warnings
 		if isConclusive(last, toDoctor(all)) {
@@ -68,7 +71,10 @@ func (c *Client) awaitRestartable(ctx context.Context, plan restartPlan) (*docto
 }
 
 func (p restartPlan) writeText(w io.Writer, r *doctor.Report) error {
-	text := ""
+	text, refused := "", "refused: the restart could lose the quorum"
+	if p.isArk {
+		refused += ", or access to data"
+	}
 	for _, f := range r.Findings {
 		text += fmt.Sprintf("%s: %s\n    %s\n", f.Level, f.What, f.Do)
 	}
@@ -76,9 +82,9 @@ func (p restartPlan) writeText(w io.Writer, r *doctor.Report) error {
 	case r.Healthy:
 		text += "the restart can proceed\n"
 	case p.override != "":
-		text += "refused: the restart could lose the quorum; " + p.override + "\n"
+		text += refused + "; " + p.override + "\n"
 	default:
-		text += "refused: the restart could lose the quorum\n"
+		text += refused + "\n"
 	}
 	_, err := io.WriteString(w, text)
 	return err

@@ -1,13 +1,16 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
 
+	arkadmin "gopherwood/internal/ark/admin"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/replica/admin"
 )
 
@@ -18,6 +21,7 @@ type restartPlan struct {
 	mayBeAbsent bool   // no answer at all means that there is no ensemble
 	descending  bool   // the highest ID restarts first, and each server is ready before the next one stops
 	override    string // how to skip the check
+	isArk       bool   // set by examineArk
 }
 
 // examine reports an error for each reason why the plan could lose the quorum.
@@ -42,6 +46,24 @@ func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
 		p.examineVoters(r, best.Status, all)
 	}
 	return r
+}
+
+// examineArk adds the risks for an Ark cluster's data to a report on its quorum. best may be nil.
+func (p *restartPlan) examineArk(ctx context.Context, r *doctor.Report, best *doctor.Member) {
+	if p.isArk = best != nil && recovery.IsArk(best.Status.Machine); !p.isArk || len(best.Status.Members) == 0 {
+		return
+	}
+	if best.Status.Leader == 0 && (p.mayBeAbsent || len(p.keep) == 0) {
+		return // the change may be the repair
+	}
+	var health arkadmin.Health
+	if best.Status.Leader == 0 || best.Source.Fetch(ctx, arkadmin.HealthPath, &health) != nil || health.Status == nil {
+		r.Add("error", 0, "repair that first: gopherwood cluster doctor", "no leader reports which servers hold data")
+		return
+	}
+	for _, f := range (arkadmin.Restart{Keep: p.keep, Descending: p.descending}).Examine(health.Status) {
+		r.Add(f.Level, 0, f.Do, "%s", f.What)
+	}
 }
 
 // mixesEnsembles reports whether servers of more than one formed ensemble have answered.
