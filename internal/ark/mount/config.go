@@ -19,6 +19,9 @@ type Config struct {
 	// Replaces names the mount on Dir whose process has died; see Mount.Guard. It stays until this one is ready, so that programs
 	// do not write to the directory below.
 	Replaces string
+	// Permanent keeps Dir covered between processes: this mount replaces one that is there, and is left stale when it
+	// stops. Programs then get errors, and never see an empty directory. The caller excludes other processes.
+	Permanent bool
 	// Logger is required.
 	Logger *slog.Logger
 }

@@ -36,11 +36,16 @@ func (kernel) attach(source, dir string, options []string) (int, error) {
 		return fd, nil
 	}
 	_ = unix.Close(fd) // nothing was written
+	return -1, explainDenial(err)
+}
+
+// explainDenial adds a remedy to an error of mount(2), which may be nil.
+func explainDenial(err error) error {
 	if err == unix.EPERM || err == unix.EACCES {
-		return -1, fmt.Errorf("%v; mounting needs CAP_SYS_ADMIN: start the container with --cap-add SYS_ADMIN, "+
+		return fmt.Errorf("%v; mounting needs CAP_SYS_ADMIN: start the container with --cap-add SYS_ADMIN, "+
 			"and with --security-opt apparmor=unconfined if the host uses AppArmor", err)
 	}
-	return -1, err
+	return err
 }
 
 // moveMountBeneath is MOVE_MOUNT_BENEATH of Linux 6.5.

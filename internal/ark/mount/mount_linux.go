@@ -30,24 +30,28 @@ type FileSystem interface {
 
 // Mount is a mounted file system.
 type Mount struct {
-	fs       FileSystem
-	attacher attacher
-	log      *slog.Logger
-	dir      string
-	device   string        // distinguishes this mount from a later one on the same directory
-	ended    chan struct{} // closed when the kernel has ended the connection
-	guard    guard
+	fs        FileSystem
+	attacher  attacher
+	log       *slog.Logger
+	dir       string
+	device    string        // distinguishes this mount from a later one on the same directory
+	ended     chan struct{} // closed when the kernel has ended the connection
+	guard     guard
+	permanent bool // see Config
 }
 
 // New mounts a file system and starts serving it. After it succeeds, the caller must call Wait.
 func New(fs FileSystem, cfg Config) (*Mount, error) {
 	dir, err := cfg.Dir, error(nil)
+	if e, _ := mountedAt(dir); cfg.Permanent && e != nil { // prepare reports an error
+		cfg.Replaces = e.device
+	}
 	if cfg.Replaces == "" {
 		if dir, err = prepare(cfg); err != nil {
 			return nil, err
 		}
 	}
-	m := &Mount{fs: fs, attacher: kernel{}, log: cfg.Logger, dir: dir, ended: make(chan struct{})}
+	m := &Mount{fs: fs, attacher: kernel{}, log: cfg.Logger, dir: dir, ended: make(chan struct{}), permanent: cfg.Permanent}
 	if !isRoot() {
 		if m.attacher, err = findFusermount(); err != nil {
 			return nil, err
@@ -150,9 +154,11 @@ func (m *Mount) Wait(stop, giveUp context.Context) error {
 	return cmp.Or(err, unmounted)
 }
 
-// unmount removes the mount from the table, and lets the kernel hand over the data that it holds.
+// unmount removes the mount from the table unless it is permanent, and lets the kernel hand over the data that it holds.
 func (m *Mount) unmount(giveUp context.Context) (unsynced error) {
 	switch {
+	case m.permanent:
+		return m.syncPages(giveUp)
 	case !m.isOnTop():
 		m.log.Warn("the mount has been detached, moved or mounted over; leaving the mount point as it is")
 	case m.attacher.unmount(m.dir) != nil:

@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"gopherwood/internal/ark/wire"
@@ -38,13 +39,14 @@ var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,252}$`)
 
 // Subject is who gets a certificate.
 type Subject struct {
-	Name string // of a server: its host name or address
+	Name string // of a server: its host name, which may begin with "*.", or its address
 	Role wire.Role
 }
 
 // Check returns an error for a name that can't be in a certificate or a file's name.
 func (s Subject) Check() error {
-	if !validName.MatchString(s.Name) && (s.Role != wire.RoleServer || net.ParseIP(s.Name) == nil) {
+	isHosts := net.ParseIP(s.Name) != nil || validName.MatchString(strings.TrimPrefix(s.Name, "*."))
+	if !validName.MatchString(s.Name) && (s.Role != wire.RoleServer || !isHosts) {
 		return fmt.Errorf("%q is not a valid name: use letters, digits and . _ @ -, and no port", s.Name)
 	}
 	return nil
@@ -54,7 +56,7 @@ func (s Subject) fileName() string {
 	if s.Name == s.Role.String() && s.Role != wire.RoleServer {
 		return s.Name + ".pem"
 	}
-	return s.Role.String() + "-" + s.Name + ".pem"
+	return s.Role.String() + "-" + strings.Replace(s.Name, "*", "_wildcard", 1) + ".pem"
 }
 
 // File describes a file of the directory.

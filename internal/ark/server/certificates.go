@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -109,4 +110,20 @@ func certificateProblems(source *certs.Source, addr string) (all []wire.Certific
 		all = append(all, wire.CertificateProblem{Text: wire.RefusedReload + err.Error()})
 	}
 	return all
+}
+
+// CheckCertificate reads a configuration's TLS files, and returns why others would not accept them from its server.
+func CheckCertificate(cfg Config) error {
+	if cfg.TLS == nil {
+		return nil
+	}
+	source, err := wire.Certs(cfg.TLS.CertFile, cfg.TLS.KeyFile, cfg.TLS.CAFile, cfg.Logger)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	if !source.TrustsItself() {
+		return errors.New("no CA in the CA file has signed the certificate")
+	}
+	return checkOwn(source, cmp.Or(cfg.Addr, cfg.Masters[cfg.ID]))
 }

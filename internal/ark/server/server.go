@@ -55,7 +55,8 @@ type Config struct {
 	MinCopies   int           // up-to-date replicas that a write needs; see masters.Config
 	ScrubRate   int64         // see storage.Config
 	Quarantine  time.Duration // how long orphaned and displaced chunks are kept; default: masters.DefaultQuarantine
-	CacheBytes  int64         // for the namespace and the chunk tables together; default: database.DefaultCacheBytes
+	CacheBytes  int64         // for the namespace and the chunk tables together; default: see cacheBytes
+	MemoryLimit int64         // of the process, in bytes; 0: none
 
 	Env Env
 }
@@ -163,7 +164,7 @@ func Open(cfg Config) (*Server, error) {
 	s := &Server{
 		clients: foreground.New(),
 		cfg:     cfg, budget: budget,
-		cache: database.NewCache(cmp.Or(cfg.CacheBytes, database.DefaultCacheBytes), 1+len(cfg.Disks)),
+		cache: database.NewCache(cacheBytes(&cfg), 1+len(cfg.Disks)),
 	}
 	s.closeCache = sync.OnceFunc(s.cache.Close)
 	if err := s.start(isMaster); err != nil {
@@ -237,7 +238,7 @@ func (s *Server) Join(ctx context.Context) error {
 		CheckMounted: s.cfg.Env.checkMounted(), Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
 		CertificateProblems: func() []wire.CertificateProblem { return certificateProblems(s.source, s.cfg.Addr) },
 		CheckpointBytes:     s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember, Complaints: complaints,
-		Handles: semaphore.NewWeighted(int64(s.budget.handles)), Clients: s.clients,
+		Handles: semaphore.NewWeighted(int64(s.budget.handles)), Clients: s.clients, MemoryLimit: s.cfg.MemoryLimit,
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)

@@ -63,10 +63,11 @@ type disk struct {
 var errHung = errors.New("it does not complete reads or writes")
 
 func newDisk(s *Server, dir string) *disk {
+	readBudget := s.cfg.budget(readBytes, readShare)
 	d := &disk{
 		digests: semaphore.NewWeighted(1),
 		s:       s, dir: dir, fs: vfs.Watch(s.cfg.FS(dir)), log: s.cfg.Logger.With("dir", dir), corrupt: make(chan struct{}, 1), discards: make(chan struct{}, 1),
-		reads:  semaphore.NewWeighted(max(readBytes/int64(len(s.cfg.Dirs)), chunkstore.MaxChunkBytes)),
+		reads:  semaphore.NewWeighted(max(readBudget/int64(len(s.cfg.Dirs)), chunkstore.MaxChunkBytes)),
 		copies: semaphore.NewWeighted(copiesAtOnce), urgent: semaphore.NewWeighted(copiesAtOnce), checks: semaphore.NewWeighted(checksAtOnce),
 	}
 	d.backups.d, d.backups.pieces = d, make(chan backupPiece, 1)

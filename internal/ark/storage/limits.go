@@ -47,6 +47,10 @@ const (
 	callTimeout   = 30 * time.Second
 	purgesAtOnce  = 64 // chunks of one request that are being removed, or trimmed
 
+	// A memory limit bounds writeBytes and readBytes to these fractions of it. A server also holds the writes that other
+	// servers have admitted and forward to it, which are twice as many.
+	writeShare, readShare = 16, 8
+
 	batchTime = time.Second   // after which a batch of reads is answered with the pieces that are ready
 	waveTime  = batchTime / 5 // a longer wave may miss the response
 	firstWave = 8             // reads

@@ -55,8 +55,17 @@ type Config struct {
 	Handles         *semaphore.Weighted         // likewise
 	Clients         *foreground.Activity        // that comparisons of replicas yield to; may be nil
 
-	ScrubRate  int64         // bytes per second that the scrub reads from each disk; 0: see scrubPace, negative: none
-	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
+	MemoryLimit int64         // of the process, in bytes; 0: none
+	ScrubRate   int64         // bytes per second that the scrub reads from each disk; 0: see scrubPace, negative: none
+	Quarantine  time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
+}
+
+// budget returns so many bytes, but at most a fraction of the memory limit that still holds a chunk.
+func (c *Config) budget(bytes, share int64) int64 {
+	if c.MemoryLimit == 0 {
+		return bytes
+	}
+	return min(bytes, max(c.MemoryLimit/share, chunkstore.MaxChunkBytes))
 }
 
 // Server is the storage service for one server's disks. It is safe for concurrent use.
@@ -91,8 +100,9 @@ func newServer(cfg Config) *Server {
 	}
 	cfg.Quarantine = cmp.Or(cfg.Quarantine, masters.DefaultQuarantine)
 	s := &Server{
-		cfg: cfg, clock: leaseclock.New(), writeBudget: semaphore.NewWeighted(writeBytes), pool: workerpool.New(),
-		delegated: semaphore.NewWeighted(maxDelegated),
+		cfg: cfg, clock: leaseclock.New(), pool: workerpool.New(),
+		writeBudget: semaphore.NewWeighted(cfg.budget(writeBytes, writeShare)),
+		delegated:   semaphore.NewWeighted(maxDelegated),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.heartbeater.init(s)

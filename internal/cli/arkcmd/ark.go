@@ -106,6 +106,7 @@ func (s *arkShell) config() (ark.Config, error) {
 		}
 		config.Servers = append(config.Servers, addr)
 	}
+	s.tls.ApplyArkVariables()
 	if err := s.tls.Check(); err != nil {
 		return config, err
 	}

@@ -35,6 +35,7 @@ func (h *hostFlags) register(cmd *cobra.Command) {
 }
 
 func (h *hostFlags) check(f *pflag.FlagSet) error {
+	h.tls.ApplyArkVariables()
 	for _, name := range []string{"tls-cert", "tls-key", "tls-ca", "socket"} { // they are used after the directory changes
 		if path := f.Lookup(name).Value.String(); path != "" {
 			abs, err := filepath.Abs(path)

@@ -18,6 +18,7 @@ import (
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
+	"gopherwood/internal/cli/service"
 	"gopherwood/internal/logqueue"
 	"gopherwood/internal/shutdown"
 )
@@ -52,6 +53,7 @@ func (h *hostFlags) runAgent(cmd *cobra.Command) error {
 	}
 	fmt.Fprintf(logqueue.For(cmd.OutOrStdout()), "serving %s on %s; Ctrl-C stops it\n",
 		cliutil.Escaped(h.servers), cliutil.Escaped(cfg.Socket))
+	defer service.Notify(func() (bool, string) { return true, "serving" }, nil, log).Close()
 	<-signals.Stop.Done()
 	return api.Close(signals.GiveUp)
 }

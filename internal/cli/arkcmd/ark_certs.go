@@ -46,7 +46,8 @@ func newArkCertsCmd() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&c.names[wire.RoleServer], "server", nil, "host names or addresses of servers, as in --masters and --address, without ports")
+	f.StringSliceVar(&c.names[wire.RoleServer], "server", nil,
+		"host names or addresses of servers, as in --masters and --address, without ports; or *.DOMAIN")
 	f.StringSliceVar(&c.names[wire.RoleAdmin], "admin", nil, "names of administrators")
 	f.StringSliceVar(&c.names[wire.RoleWriter], "writer", nil, "names of clients that may change files")
 	f.StringSliceVar(&c.names[wire.RoleReader], "reader", nil, "names of clients that may only read")

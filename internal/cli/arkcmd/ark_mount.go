@@ -32,6 +32,7 @@ type mountFlags struct {
 	metricsAddress string
 	subdir         string
 	deferChanges   bool
+	forContainers  bool
 
 	kernelFlags []string // from options
 }
@@ -69,6 +70,8 @@ could not be written back. A background mount waits for servers that are late, a
 	f.StringVar(&m.subdir, "subdir", "", "mount this directory of the file system instead of its root; it is not a security boundary")
 	f.BoolVar(&m.deferChanges, "defer-changes", false,
 		"let unlink and plain creates return before they are durable; faster, but an outage of this host can lose them")
+	f.BoolVar(&m.forContainers, "for-containers", false,
+		"make DIR a volume that survives restarts of this process, with the mount in DIR/fs; needs root")
 	f.BoolVar(&m.spawned, "spawned", false, "")
 	f.Lookup("spawned").Hidden = true
 	f.StringVar(&m.replaces, "replaces", "", "")
@@ -104,6 +107,10 @@ func (m *mountFlags) check(f *pflag.FlagSet) error {
 	}
 	if m.deferChanges && (slices.Contains(m.kernelFlags, "dirsync") || slices.Contains(m.kernelFlags, "sync")) {
 		return cliutil.Usagef("--defer-changes contradicts the mount options sync and dirsync; omit one of them")
+	}
+	if m.forContainers && (m.background || m.socket != "") {
+		return cliutil.Usagef("--for-containers runs in the foreground, and its socket is DIR/run/ark.sock; " +
+			"omit --background and --socket")
 	}
 	if m.logFile != "" && !m.background {
 		return cliutil.Usagef("--log-file needs --background; in the foreground the log goes to standard error")

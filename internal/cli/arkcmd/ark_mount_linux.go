@@ -28,10 +28,8 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	if err != nil {
 		return err
 	}
-	if m.replaces == "" {
-		if dir, err = mount.Check(dir); err != nil { // before waiting for servers
-			return err
-		}
+	if dir, err = m.mountPoint(dir); err != nil { // before waiting for servers
+		return err
 	}
 	log, _ := cliutil.NewLogger(m.logLevel, "text") // check has seen the error
 	log = log.With("mount", dir)
@@ -62,9 +60,22 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	return m.mountAndServe(cmd, signals, cluster, dir, ready, log)
 }
 
+// mountPoint checks the command's argument, and returns the directory to mount on.
+func (m *mountFlags) mountPoint(dir string) (string, error) {
+	switch {
+	case m.forContainers:
+		volume, err := mount.PrepareVolume(dir)
+		m.socket, m.allowOther = volume.Socket, true // the socket also excludes a second process
+		return volume.MountPoint, err
+	case m.replaces != "":
+		return dir, nil
+	}
+	return mount.Check(dir)
+}
+
 // mountAndServe mounts a cluster on dir, and returns when it is unmounted.
 func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, cluster *mountedCluster, dir string, ready announcement, log *slog.Logger) (err error) {
-	if m.replaces == "" {
+	if m.replaces == "" && !m.forContainers { // otherwise programs are already waiting
 		err = m.connectFirst(signals.Stop, cluster, log)
 	}
 	if signals.Stop.Err() != nil {
@@ -81,7 +92,10 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 	} else {
 		log.Warn("mounting without the local API, which the Python package needs", "error", err)
 	}
-	mounted, err := mount.New(cluster.fs, mount.Config{Dir: dir, Source: m.servers, AllowOther: m.allowOther, Flags: m.kernelFlags, Replaces: m.replaces, Logger: log})
+	mounted, err := mount.New(cluster.fs, mount.Config{
+		Dir: dir, Source: m.servers, AllowOther: m.allowOther, Flags: m.kernelFlags, Replaces: m.replaces,
+		Permanent: m.forContainers, Logger: log,
+	})
 	if err != nil {
 		return err
 	}

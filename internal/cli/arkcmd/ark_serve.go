@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math"
 	"net"
@@ -47,6 +48,9 @@ type arkServeFlags struct {
 	adminPort int
 	logLevel  string
 	logFormat string
+	dryRun    bool
+
+	memoryLimit int64 // of its cgroup; 0: none
 }
 
 func newArkServeCmd() *cobra.Command { return new(arkServeFlags).command() }
@@ -75,9 +79,17 @@ succeeds, or after 30 seconds.
 Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configuration.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !cmd.Flags().Changed("metadata-cache") {
+				s.cache = 0 // the default depends on the memory limit
+			}
+			if s.dryRun {
+				return s.check(cmd.OutOrStdout())
+			}
 			defer governor.StartGC(governor.ArkHeadroom).Stop()
 			defer governor.StartProcs()()
-			defer memlimit.Watch().Close()
+			memory := memlimit.Watch()
+			defer memory.Close()
+			s.memoryLimit = memory.Plan().Limit
 			return s.run(cmd.Context(), cmd.Root().Version)
 		},
 	}
@@ -96,6 +108,7 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	f.IntVar(&s.adminPort, "admin-port", cliutil.ArkPort+2, `HTTP port for the status page, "gopherwood cluster", /healthz, /readyz and /metrics; 0 disables it`)
 	f.StringVar(&s.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
+	f.BoolVar(&s.dryRun, "dry-run", false, "check the flags and the certificates, and exit")
 	s.cache = database.DefaultCacheBytes
 	f.Var(&s.cache, "metadata-cache", "memory for caching the namespace and the chunk tables, which are on disk; at least 8MiB")
 	s.integrity.define(f)
@@ -185,9 +198,27 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if s.tls.Cert != "" {
 		c.TLS = &replica.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
 	}
-	c.CacheBytes = int64(s.cache)
+	c.CacheBytes, c.MemoryLimit = int64(s.cache), s.memoryLimit
 	err = s.integrity.apply(&c)
 	return c, err
+}
+
+// check is --dry-run. It opens no directory and no port.
+func (s *arkServeFlags) check(out io.Writer) error {
+	log, err := cliutil.NewLogger(s.logLevel, s.logFormat)
+	if err != nil {
+		return err
+	}
+	c, err := s.config()
+	if err != nil {
+		return err
+	}
+	c.Logger = log
+	if err := server.CheckCertificate(c); err != nil {
+		return cliutil.Usagef("--tls-cert: %w", err)
+	}
+	_, err = fmt.Fprintln(out, "the configuration is valid")
+	return err
 }
 
 // explain turns what the packages say into a sentence for whoever starts a server.

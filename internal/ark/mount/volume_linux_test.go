@@ -1,0 +1,57 @@
+package mount
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/hanwen/go-fuse/v2/fs"
+	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/testenv"
+)
+
+func TestVolume(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "volume")
+	if _, err := Check(dir); err != nil || !isRoot() {
+		t.Skip("needs root and FUSE: ", err)
+	}
+	v, err := PrepareVolume(dir)
+	if err != nil && strings.Contains(err.Error(), "SYS_ADMIN") {
+		testenv.Missing(t, "FUSE: ", err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
+	for _, name := range []string{dir + "/beside", v.MountPoint + "/below"} {
+		if err := os.WriteFile(name, nil, 0o600); !errors.Is(err, unix.EROFS) {
+			t.Errorf("writing %s: %v", name, err)
+		}
+	}
+
+	for range 3 {
+		if again, err := PrepareVolume(dir); err != nil || again != v {
+			t.Fatalf("prepared again: %v, %v", again, err)
+		}
+		empty := emptyFS{fs.NewNodeFS(new(fs.Inode), &fs.Options{}), func() error { return nil }}
+		config := Config{Dir: v.MountPoint, Source: "a:1", Permanent: true, Logger: slog.New(slog.DiscardHandler)}
+		m, err := New(empty, config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := m.Wait(ended(), t.Context()); err != nil || !m.isOnTop() {
+			t.Fatalf("the mount has not stayed in place: %v", err)
+		}
+	}
+	table, err := os.ReadFile("/proc/self/mountinfo")
+	if n := strings.Count(string(table), " "+dir); err != nil || n != 3 {
+		t.Errorf("the volume has %d mounts, want 3: %v", n, err)
+	}
+
+	if _, err := PrepareVolume(filepath.Dir(dir)); err == nil || !strings.Contains(err.Error(), "not empty") {
+		t.Errorf("a directory with files: %v", err)
+	}
+}
