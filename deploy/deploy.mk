@@ -6,7 +6,7 @@ PROMETHEUS := $(CACHE)/prometheus
 .PHONY: deploy deploy-check deploy-lint deploy-test
 check: deploy-check
 
-deploy: ## generate the plain manifests and the Grafana dashboard
+deploy: ## generate the plain manifests, the Grafana dashboards and the charts' shared templates
 	go -C deploy/check run ./render ../chart/gopherwood ../kubernetes/gopherwood.yaml
 
 # Not from the cache of results, which doesn't see the chart beside the module. Vet reads all of Kubernetes' libraries:
@@ -23,10 +23,18 @@ deploy-lint: ## vet and staticcheck the chart's tests, and check the dashboard w
 $(PROMETHEUS)/promtool:
 	deploy/check/prometheus $(PROMETHEUS)
 
+# The labs have no route to a package index, so they get a copy of this Python, which has Ark's package.
+LAB_PYTHON := $(CACHE)/lab/python
+$(LAB_PYTHON)/stamp: $(wildcard python/src/gopherwood_ark/*.py)
+	@command -v micromamba >/dev/null || { echo "missing prerequisite: micromamba, to install Python"; exit 1; }
+	test -d $(@D) || micromamba create -q -y -p "$(abspath $(@D))" -c conda-forge python=3.12 fsspec
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall ./python
+	touch $@
+
 # The first step says why if this host cannot run the cluster. TESTS selects tests, as go test -run does.
-deploy-test: ## run the Kubernetes page's commands with the image, the chart, Helm and Prometheus in a one-node cluster (needs root)
+deploy-test: ## run the Kubernetes pages' commands with the image, the charts, Helm and Prometheus in a one-node cluster (needs root)
 	@deploy/lab/kube deps
-	$(MAKE) --no-print-directory $(PROMETHEUS)/promtool image IMAGE_ARCHES=$(shell go env GOARCH)
+	$(MAKE) --no-print-directory $(PROMETHEUS)/promtool $(LAB_PYTHON)/stamp image IMAGE_ARCHES=$(shell go env GOARCH)
 	GOPHERWOOD_PROMETHEUS="$(abspath $(PROMETHEUS))/prometheus" \
 		GOPHERWOOD_KUBERNETES="$(CURDIR)/dist/image/gopherwood-$(shell cat VERSION)-$(shell go env GOARCH).tar" \
 		$(call go_test,60m,./e2e/kubernetes)

@@ -8,25 +8,22 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"gopherwood/deploy/check/board"
+	"gopherwood/deploy/check/chart"
 )
 
-// The board in the chart is what package board makes.
-func TestBoardIsCurrent(t *testing.T) {
-	made := filepath.Join(t.TempDir(), "board.json")
-	if err := board.Write(made); err != nil {
-		t.Fatal(err)
-	}
-	want, err := os.ReadFile(made)
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, err := os.ReadFile(chartFolder + "/files/gopherwood.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(got) != string(want) {
-		t.Error("the chart's files/gopherwood.json is not what package board makes; run: make deploy")
+func TestGeneratedFilesAreCurrent(t *testing.T) {
+	for name, write := range chart.Generated("../chart") {
+		made := filepath.Join(t.TempDir(), "made")
+		if err := write(made); err != nil {
+			t.Fatal(err)
+		}
+		want, err := os.ReadFile(made)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := os.ReadFile("../chart/" + name); string(got) != string(want) {
+			t.Errorf("deploy/chart/%s is out of date; run: make deploy", name)
+		}
 	}
 }
 

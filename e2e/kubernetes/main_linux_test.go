@@ -45,7 +45,7 @@ func runInLab(m *testing.M, archive string) (err error) {
 		return err
 	}
 	defer kube.Down()
-	if _, err := kube.Do(nil, "load", archive, repository+":"+version); err != nil {
+	if _, err := kube.Do(nil, "load", archive, repository+":"+version, repository+":next"); err != nil {
 		return err
 	}
 	m.Run()

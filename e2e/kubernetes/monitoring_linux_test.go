@@ -28,7 +28,11 @@ func TestMonitoring(t *testing.T) {
 		t.Fatalf("the dashboard has no panels: %v", err)
 	}
 
-	n.startPrometheus()
+	var targets []string
+	for _, p := range n.pods() {
+		targets = append(targets, p.Status.PodIP+":8080")
+	}
+	n.startPrometheus(targets)
 	n.await("data in all panels", func() error {
 		for _, workload := range []string{"mixed", "create", "connect"} {
 			n.run("kubectl exec gopherwood-1 -- gopherwood bench " + workload + " --connections=4 --duration=1s --server=gopherwood:2181")
@@ -68,15 +72,11 @@ spec:
 }
 
 // startPrometheus scrapes the pods by address, because Debian builds Prometheus without Kubernetes discovery.
-func (n *namespace) startPrometheus() {
+func (n *namespace) startPrometheus(targets []string) {
 	n.Helper()
-	var targets []string
-	for _, p := range n.pods() {
-		targets = append(targets, `"`+p.Status.PodIP+`:8080"`)
-	}
 	n.save("prometheus.yml", `global: {scrape_interval: 1s, evaluation_interval: 1s}
 rule_files: [alerts.yaml]
-scrape_configs: [{job_name: gopherwood, static_configs: [{targets: [`+strings.Join(targets, ", ")+`]}]}]
+scrape_configs: [{job_name: gopherwood, static_configs: [{targets: ["`+strings.Join(targets, `", "`)+`"]}]}]
 `)
 	n.run(fmt.Sprintf("setsid '%s' --config.file=prometheus.yml --storage.tsdb.path=metrics --web.listen-address=%s "+
 		"</dev/null >prometheus.log 2>&1 & echo $! >prometheus.pid", os.Getenv("GOPHERWOOD_PROMETHEUS"), prometheus))

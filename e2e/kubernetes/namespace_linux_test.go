@@ -23,16 +23,24 @@ const (
 // namespace is an operator's terminal: kubectl's current namespace, and a working directory that has the chart.
 type namespace struct {
 	*testing.T
-	dir string
+	dir  string
+	page string // whose commands it runs
+	app  string // the name of the servers' pods
 }
 
-func newNamespace(t *testing.T, name string) *namespace {
+func newTerminal(t *testing.T, page, app string) *namespace {
 	t.Helper()
 	if kube == nil {
 		t.Skip("needs a Kubernetes cluster: make deploy-test")
 	}
-	n := &namespace{T: t, dir: t.TempDir()}
+	n := &namespace{T: t, dir: t.TempDir(), page: page, app: app}
 	n.run("ln -s '" + root + "/deploy' deploy")
+	return n
+}
+
+func newNamespace(t *testing.T, name string) *namespace {
+	t.Helper()
+	n := newTerminal(t, page, "gopherwood")
 	n.run("kubectl create namespace " + name)
 	n.run("kubectl label namespace " + name + " pod-security.kubernetes.io/enforce=restricted")
 	n.run("kubectl config set-context --current --namespace " + name)
@@ -109,14 +117,14 @@ func (n *namespace) save(name, text string) {
 // commands returns the commands of a section of the page that contain part.
 func (n *namespace) commands(section, part string) (all []string) {
 	n.Helper()
-	for _, s := range manual.Steps(n, page, "## "+section) {
+	for _, s := range manual.Steps(n, n.page, "## "+section) {
 		if s.Command != "" && strings.Contains(s.Command, part) {
 			command, _, _ := strings.Cut(s.Command, "  # ") // so that flags can be appended
 			all = append(all, command)
 		}
 	}
 	if len(all) == 0 {
-		n.Fatalf("%s has no command with %q under %q", page, part, section)
+		n.Fatalf("%s has no command with %q under %q", n.page, part, section)
 	}
 	return all
 }
@@ -130,10 +138,10 @@ func (n *namespace) command(section, part string) string {
 // block returns the first file that a section of the page shows.
 func (n *namespace) block(section string) string {
 	n.Helper()
-	steps := manual.Steps(n, page, "## "+section)
+	steps := manual.Steps(n, n.page, "## "+section)
 	i := slices.IndexFunc(steps, func(s manual.Step) bool { return s.Text != "" })
 	if i < 0 {
-		n.Fatalf("%s shows no file under %q", page, section)
+		n.Fatalf("%s shows no file under %q", n.page, section)
 	}
 	return steps[i].Text
 }

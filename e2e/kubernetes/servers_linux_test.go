@@ -47,7 +47,8 @@ func (p pod) restarts() int {
 func (n *namespace) pods() []pod {
 	n.Helper()
 	var list struct{ Items []pod }
-	if err := json.Unmarshal([]byte(n.run("kubectl get pods -l app.kubernetes.io/name=gopherwood -o json")), &list); err != nil {
+	text := n.run("kubectl get pods -o json -l app.kubernetes.io/name=" + n.app)
+	if err := json.Unmarshal([]byte(text), &list); err != nil {
 		n.Fatal(err)
 	}
 	return list.Items

@@ -211,13 +211,16 @@ func deployments() []stage {
 			{name: "packages-tour", minutes: 6, run: "make packages-test PACKAGES=./e2e/packages",
 				needs: "root history", after: "packages-build"},
 		},
-		byTest(stage{name: "packages-systemd", run: "make packages-test PACKAGES=./e2e/systemd", needs: "root history",
-			after: "packages-build"},
+		byTest(stage{name: "packages-systemd", run: "make packages-test PACKAGES=./e2e/systemd",
+			needs: "root history micromamba", after: "packages-build"},
 			stage{name: "upgrade", minutes: 5, tests: ".*Upgrade.* TestFromSource"},
 			stage{name: "others", minutes: 5}),
 		byTest(stage{name: "kubernetes", run: "make deploy-test", needs: "root micromamba", after: "build-image"},
 			stage{name: "operations", minutes: 7, tests: "TestOperations TestScaling"},
 			stage{name: "upgrade", minutes: 6, tests: "TestUpgrade.* TestLogVolume.*", after: "build-releases"},
+			stage{name: "ark-upgrade", minutes: 9, tests: "TestArkUpgrade TestArkRolloutWaits"},
+			stage{name: "ark-failures", minutes: 9, tests: "TestArkFailures TestArkMountRestarts"},
+			stage{name: "ark-scaling", minutes: 9, tests: "TestArkScaling TestArkUnderLoad"},
 			stage{name: "others", minutes: 8}),
 	)
 }

@@ -1,9 +1,7 @@
-// Package board makes Grafana's board of an ensemble out of a table of panels (panels.go):
+// Package board makes the Grafana dashboards out of tables of panels: panels.go for the coordination service, and ark.go.
+// Each begins with the figures that the operator on call needs first, and their history.
 //
-//	what the operator on call needs first: eight figures, and how they came about
-//	a row each for the ensemble, clients, data, disks, writes, names, the move from ZooKeeper and processes
-//
-// It knows no data source: the board has a variable for it, beside job and instance.
+// It knows no data source: a dashboard has a variable for it, beside job and instance.
 package board
 
 import (
@@ -38,30 +36,45 @@ type object = map[string]any
 
 var source = object{"type": "prometheus", "uid": "${datasource}"}
 
-// Write makes the board and writes it to a file.
-func Write(file string) error {
-	text, err := json.MarshalIndent(board(), "", " ")
+// Dashboard is the table of one dashboard.
+type Dashboard struct {
+	title, uid       string
+	tags             []string
+	instances        string // a metric that each server exports
+	figures, history []panel
+	rows             []row
+}
+
+// Gopherwood is the dashboard of the coordination service.
+var Gopherwood = Dashboard{
+	title: "Gopherwood", uid: "gopherwood", tags: []string{"gopherwood", "zookeeper"}, instances: "quorum_size",
+	figures: figures, history: history, rows: rows,
+}
+
+// Write writes the dashboard to a file.
+func (d *Dashboard) Write(file string) error {
+	text, err := json.MarshalIndent(d.object(), "", " ")
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(file, append(text, '\n'), 0o644)
 }
 
-func board() object {
+func (d *Dashboard) object() object {
 	g := &grid{}
-	g.lay(figures, 4)
-	g.lay(history, 7)
-	for _, r := range rows {
+	g.lay(d.figures, 4)
+	g.lay(d.history, 7)
+	for _, r := range d.rows {
 		g.add(object{"type": "row", "title": r.title, "collapsed": false, "panels": []any{}}, columns, 1)
 		g.lay(r.panels, 7)
 	}
 	return object{
-		"title": "Gopherwood", "uid": "gopherwood", "tags": []string{"gopherwood", "zookeeper"}, "schemaVersion": 39, "editable": true,
+		"title": d.title, "uid": d.uid, "tags": d.tags, "schemaVersion": 39, "editable": true,
 		"graphTooltip": 1, "refresh": "30s", "time": object{"from": "now-1h", "to": "now"}, "timezone": "browser", "annotations": object{"list": []any{}}, "panels": g.panels,
 		"templating": object{"list": []object{
 			{"name": "datasource", "label": "Data source", "type": "datasource", "query": "prometheus"},
-			variable("job", "Job", "label_values(quorum_size, job)", object{}),
-			variable("instance", "Instance", `label_values(quorum_size{job="$job"}, instance)`, object{
+			variable("job", "Job", "label_values("+d.instances+", job)", object{}),
+			variable("instance", "Instance", "label_values("+d.instances+`{job="$job"}, instance)`, object{
 				"multi": true, "includeAll": true, "allValue": ".*", "current": object{"text": "All", "value": "$__all"},
 			}),
 		}},

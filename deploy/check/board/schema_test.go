@@ -20,13 +20,15 @@ func TestSchema(t *testing.T) {
 	runtime.RegisterPanelcfgVariant(stat.VariantConfig())
 	runtime.RegisterPanelcfgVariant(timeseries.VariantConfig())
 	runtime.RegisterDataqueryVariant(prometheus.VariantConfig())
-	text, err := os.ReadFile("../../chart/gopherwood/files/gopherwood.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	//lint:ignore SA1019 the newer schema is not what every Grafana imports
-	err = new(dashboard.Dashboard).UnmarshalJSONStrict(text)
-	if errs, ok := err.(cog.BuildErrors); err != nil && !(ok && len(errs) == 0) { // it returns an empty list where all is well
-		t.Error(err)
+	for _, file := range []string{"gopherwood/files/gopherwood.json", "ark/files/ark.json"} {
+		text, err := os.ReadFile("../../chart/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		//lint:ignore SA1019 the newer schema is not what every Grafana imports
+		err = new(dashboard.Dashboard).UnmarshalJSONStrict(text)
+		if errs, ok := err.(cog.BuildErrors); err != nil && !(ok && len(errs) == 0) { // it returns an empty list where all is well
+			t.Error(file, err)
+		}
 	}
 }

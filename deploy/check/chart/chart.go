@@ -74,12 +74,15 @@ func RenderOver(folder string, release common.ReleaseOptions, values map[string]
 // Objects are the manifests of one release, by what they are.
 type Objects struct {
 	StatefulSet *appsv1.StatefulSet
+	DaemonSet   *appsv1.DaemonSet
+	Volumes     []*corev1.PersistentVolume
+	Claims      []*corev1.PersistentVolumeClaim
 	Hooks       map[string]*batchv1.Job // by event, such as pre-upgrade
 	Budget      *policyv1.PodDisruptionBudget
 	Policy      *networkingv1.NetworkPolicy
 	Services    []*corev1.Service
 	ConfigMaps  []*corev1.ConfigMap
-	// Others are objects that Kubernetes doesn't know by itself, by their kind.
+	// Others are the objects that are not read strictly, by their kind.
 	Others map[string]map[string]any
 }
 
@@ -113,6 +116,15 @@ func (o *Objects) add(kind string, text []byte) error {
 	case "apps/v1 StatefulSet":
 		o.StatefulSet = new(appsv1.StatefulSet)
 		return sigs.UnmarshalStrict(text, o.StatefulSet)
+	case "apps/v1 DaemonSet":
+		o.DaemonSet = new(appsv1.DaemonSet)
+		return sigs.UnmarshalStrict(text, o.DaemonSet)
+	case "v1 PersistentVolume":
+		o.Volumes = append(o.Volumes, new(corev1.PersistentVolume))
+		return sigs.UnmarshalStrict(text, o.Volumes[len(o.Volumes)-1])
+	case "v1 PersistentVolumeClaim":
+		o.Claims = append(o.Claims, new(corev1.PersistentVolumeClaim))
+		return sigs.UnmarshalStrict(text, o.Claims[len(o.Claims)-1])
 	case "batch/v1 Job":
 		job := new(batchv1.Job)
 		err := sigs.UnmarshalStrict(text, job)
@@ -130,7 +142,8 @@ func (o *Objects) add(kind string, text []byte) error {
 	case "v1 ConfigMap":
 		o.ConfigMaps = append(o.ConfigMaps, new(corev1.ConfigMap))
 		return sigs.UnmarshalStrict(text, o.ConfigMaps[len(o.ConfigMaps)-1])
-	case "monitoring.coreos.com/v1 ServiceMonitor", "monitoring.coreos.com/v1 PrometheusRule":
+	case "monitoring.coreos.com/v1 ServiceMonitor", "monitoring.coreos.com/v1 PrometheusRule", "v1 ServiceAccount",
+		"rbac.authorization.k8s.io/v1 ClusterRole", "rbac.authorization.k8s.io/v1 ClusterRoleBinding":
 		fields := map[string]any{}
 		o.Others[strings.Fields(kind)[1]] = fields
 		return sigs.UnmarshalStrict(text, &fields)

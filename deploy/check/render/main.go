@@ -1,15 +1,15 @@
-// Command render writes what is made, not written: Grafana's board into the chart's folder, and the manifests that need
+// Command render writes what is made, not written: the charts' dashboards and shared templates, and the manifests that need
 // no Helm, from the chart and its default values:
 //
 //	go run ./render CHART FILE
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
-	"gopherwood/deploy/check/board"
 	"gopherwood/deploy/check/chart"
 )
 
@@ -18,7 +18,11 @@ func main() {
 		fmt.Fprintln(os.Stderr, "render: name the chart's folder and the file to write")
 		os.Exit(2)
 	}
-	err := board.Write(filepath.Join(os.Args[1], "files/gopherwood.json"))
+	var err error
+	charts := filepath.Dir(os.Args[1])
+	for name, write := range chart.Generated(charts) {
+		err = errors.Join(err, write(filepath.Join(charts, name)))
+	}
 	if err == nil {
 		err = chart.WritePlain(os.Args[1], os.Args[2])
 	}

@@ -1,6 +1,6 @@
 # Each alert of Ark has to fire for the job called bad, and none for the other.
 # For: promtool test rules
-rule_files: [../../ark/alerts.yaml]
+rule_files: [../../chart/ark/files/alerts.yaml]
 evaluation_interval: 1m
 tests:
   - name: ArkSilent

@@ -40,27 +40,9 @@
 {{- include "gopherwood.checkName" . -}}
 {{- end }}
 
-{{/* Under another name the servers would get new volumes. */}}
-{{- define "gopherwood.checkName" -}}
-{{- $name := include "gopherwood.fullname" . -}}
-{{- if and .Release.IsUpgrade (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) -}}
-{{- range dig "items" list (lookup "apps/v1" "StatefulSet" .Release.Namespace "") -}}
-{{- $labels := dig "metadata" "labels" dict . -}}
-{{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "helm.sh/chart" | splitList "-" | initial | join "-") $.Chart.Name) -}}
-{{- fail (printf "renaming %s to %s would replace the ensemble with an empty one; restore nameOverride and fullnameOverride" .metadata.name $name) -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- end }}
-
 {{/* What the chart or Kubernetes sets on the pods must not be replaced. */}}
 {{- define "gopherwood.checkCollisions" -}}
-{{- $own := include "gopherwood.selector" . | fromYaml -}}
-{{- range $key, $value := .Values.podLabels -}}
-{{- if or (and (hasKey $own $key) (ne (get $own $key) $value)) (has $key (list "apps.kubernetes.io/pod-index" "statefulset.kubernetes.io/pod-name" "controller-revision-hash")) -}}
-{{- fail (printf "podLabels.%s identifies the pods and cannot be set; remove it" $key) -}}
-{{- end -}}
-{{- end -}}
+{{- include "gopherwood.checkPodLabels" . -}}
 {{- if hasKey .Values.podAnnotations "gopherwood/zoo.cfg" -}}
 {{- fail "podAnnotations.gopherwood/zoo.cfg is the chart's own to set; use config" -}}
 {{- end -}}

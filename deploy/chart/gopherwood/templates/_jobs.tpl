@@ -1,41 +1,7 @@
 {{/* A Helm hook, up to its containers. Takes root, name and hook. */}}
 {{- define "gopherwood.job" -}}
-{{- $values := .root.Values -}}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ .name }}
-  labels: {{- include "gopherwood.labels" .root | nindent 4 }}
-  annotations:
-    helm.sh/hook: {{ .hook }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 0
-  activeDeadlineSeconds: 240 # less than Helm's own timeout
-  ttlSecondsAfterFinished: 600
-  template:
-    metadata:
-      labels: # not the servers' selector: services and the disruption budget must not count this pod
-        {{- $own := include "gopherwood.checkSelector" .root | fromYaml }}
-        {{- merge $own (dict "sidecar.istio.io/inject" "false") $values.podLabels | toYaml | nindent 8 }}
-      annotations:
-        linkerd.io/inject: disabled # a sidecar would keep the job from ending
-        gopherwood/zoo.cfg: {{ include "gopherwood.zooCfg" .root | toJson }}
-    spec:
-      restartPolicy: Never
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      {{- with $values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext: {{- toYaml $values.podSecurityContext | nindent 8 }}
-      {{- with $values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+{{- $annotations := dict "gopherwood/zoo.cfg" (include "gopherwood.zooCfg" .root) -}}
+{{ include "gopherwood.hook" (dict "root" .root "name" .name "hook" .hook "annotations" $annotations "nodes" .root.Values) }}
       volumes: {{- include "gopherwood.configVolumes" .root | nindent 8 }}
 {{- end }}
 

@@ -91,29 +91,3 @@ ssl.quorum.allowReverseDnsLookup=true
 {{ toYaml . }}
 {{- end }}
 {{- end }}
-
-{{/* On which nodes the pods run. */}}
-{{- define "gopherwood.placement" -}}
-{{- $others := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "gopherwood.selector" . | fromYaml)) -}}
-{{- $preset := dict -}}
-{{- if eq .Values.podAntiAffinityPreset "soft" -}}
-{{- $preset = dict "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $others))) -}}
-{{- else if eq .Values.podAntiAffinityPreset "hard" -}}
-{{- $preset = dict "podAntiAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" (list $others)) -}}
-{{- end -}}
-{{- with .Values.affinity | default $preset }}
-affinity: {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- with .Values.topologySpreadConstraints }}
-topologySpreadConstraints: {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- with .Values.nodeSelector }}
-nodeSelector: {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- with .Values.tolerations }}
-tolerations: {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- with .Values.priorityClassName }}
-priorityClassName: {{ . }}
-{{- end }}
-{{- end }}

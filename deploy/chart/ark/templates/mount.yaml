@@ -1,0 +1,95 @@
+{{- if .Values.mount.enabled }}
+{{- $name := include "gopherwood.fullname" . }}
+{{- $mount := .Values.mount }}
+{{- $client := dict "root" . "role" "client" }}
+{{- $parent := printf "%s/%s" $mount.hostPath .Release.Namespace }}
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: {{ $name }}-mount
+  labels: {{- include "gopherwood.labels" . | nindent 4 }}
+spec:
+  updateStrategy: {type: {{ $mount.updateStrategy }}}
+  selector:
+    matchLabels: {{- include "ark.mountSelector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- merge (include "ark.mountSelector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      {{- with include "ark.scrape" (dict "root" . "port" 9409) }}
+      annotations: {{- nindent 8 . }}
+      {{- end }}
+    spec:
+      hostPID: true # the mount tells callers apart, and sees their signals
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 120 # to write back
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- range $key := list "nodeSelector" "tolerations" "priorityClassName" }}
+      {{- with get $mount $key }}
+      {{ $key }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
+      containers:
+        - name: mount
+          image: {{ include "gopherwood.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [gopherwood, ark, mount, --for-containers, /volumes/{{ $name }}]
+          args:
+            - --memory={{ $mount.memory }}
+            - --cache-timeout={{ $mount.cacheTimeout }}
+            - --read-only={{ $mount.readOnly }}
+            - --metrics-address=:9409
+          env: {{- include "ark.env" $client | nindent 12 }}
+          ports:
+            - {name: metrics, containerPort: 9409}
+          readinessProbe: # it has reached the servers, and FUSE responds
+            exec:
+              command:
+                - bash
+                - -c
+                - >-
+                  curl -s --noproxy '*' 127.0.0.1:9409/metrics | grep -x 'ark_mount_connected 1' &&
+                  stat -f -c %T /volumes/{{ $name }}/fs | grep fuse
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{- toYaml $mount.resources | nindent 12 }}
+          securityContext: {privileged: true, runAsUser: 0, readOnlyRootFilesystem: true}
+          volumeMounts:
+            - {name: volumes, mountPath: /volumes, mountPropagation: Bidirectional}
+            {{- include "ark.secretMount" $client | nindent 12 }}
+      volumes:
+        - name: volumes
+          hostPath: {path: {{ $parent }}, type: DirectoryOrCreate}
+        {{- include "ark.secretVolume" $client | nindent 8 }}
+{{- range $namespace := append $mount.namespaces .Release.Namespace | uniq }}
+{{- $volume := printf "ark.%s.%s.%s" $.Release.Namespace $name $namespace }}
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata:
+  name: {{ $volume }}
+  labels: {{- include "gopherwood.labels" $ | nindent 4 }}
+spec:
+  accessModes: [ReadWriteMany]
+  capacity: {storage: 1Gi} # required, and no limit
+  storageClassName: ""
+  persistentVolumeReclaimPolicy: Retain
+  claimRef: {namespace: {{ quote $namespace }}, name: {{ $name }}}
+  # A pod waits until the node's mount has made this directory. A local volume would be chowned for each fsGroup.
+  hostPath: {path: {{ $parent }}/{{ $name }}, type: Directory}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ $name }}
+  namespace: {{ quote $namespace }}
+  labels: {{- include "gopherwood.labels" $ | nindent 4 }}
+spec:
+  accessModes: [ReadWriteMany]
+  resources: {requests: {storage: 1Gi}}
+  storageClassName: ""
+  volumeName: {{ $volume }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,213 @@
+{{/* What the charts gopherwood and ark share. Edit it in the chart gopherwood; "make deploy" copies it. */}}
+
+{{- define "gopherwood.name" -}}
+{{- default .Chart.Name .Values.nameOverride | trunc 40 | trimSuffix "-" }}
+{{- end }}
+
+{{/* The pods' names are this and a number, and a DNS label has 63 characters. */}}
+{{- define "gopherwood.fullname" -}}
+{{- if .Values.fullnameOverride }}
+{{- .Values.fullnameOverride | trunc 50 | trimSuffix "-" }}
+{{- else if contains (include "gopherwood.name" .) .Release.Name }}
+{{- .Release.Name | trunc 50 | trimSuffix "-" }}
+{{- else }}
+{{- printf "%s-%s" .Release.Name (include "gopherwood.name" .) | trunc 50 | trimSuffix "-" }}
+{{- end }}
+{{- end }}
+
+{{- define "gopherwood.selector" -}}
+app.kubernetes.io/name: {{ include "gopherwood.name" . }}
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{/* The pods of the chart's jobs. */}}
+{{- define "gopherwood.checkSelector" -}}
+app.kubernetes.io/name: {{ include "gopherwood.name" . }}-check
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{/* Not empty if upgrades are checked. With --reuse-values the key may be missing. */}}
+{{- define "gopherwood.checksUpgrades" -}}
+{{- if dig "enabled" true (get .Values "upgradeCheck" | default dict) }}true{{ end }}
+{{- end }}
+
+{{- define "gopherwood.labels" -}}
+{{ include "gopherwood.selector" . }}
+app.kubernetes.io/version: {{ include "gopherwood.labelValue" .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ include "gopherwood.labelValue" (printf "%s-%s" .Chart.Name .Chart.Version) }}
+{{- end }}
+
+{{- define "gopherwood.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
+{{/* A version as a valid label value. Flux appends "+REVISION" to the chart's. */}}
+{{- define "gopherwood.labelValue" -}}
+{{ regexReplaceAll "[^-A-Za-z0-9_.]" . "_" | trunc 63 | trimAll "-_." }}
+{{- end }}
+
+{{/* On which nodes the pods run. */}}
+{{- define "gopherwood.placement" -}}
+{{- $others := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "gopherwood.selector" . | fromYaml)) -}}
+{{- $preset := dict -}}
+{{- if eq .Values.podAntiAffinityPreset "soft" -}}
+{{- $preset = dict "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $others))) -}}
+{{- else if eq .Values.podAntiAffinityPreset "hard" -}}
+{{- $preset = dict "podAntiAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" (list $others)) -}}
+{{- end -}}
+{{- with .Values.affinity | default $preset }}
+affinity: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.topologySpreadConstraints }}
+topologySpreadConstraints: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . }}
+{{- end }}
+{{- end }}
+
+{{/* Under another name the servers would get new volumes. */}}
+{{- define "gopherwood.checkName" -}}
+{{- $name := include "gopherwood.fullname" . -}}
+{{- if and .Release.IsUpgrade (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) -}}
+{{- range dig "items" list (lookup "apps/v1" "StatefulSet" .Release.Namespace "") -}}
+{{- $labels := dig "metadata" "labels" dict . -}}
+{{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "helm.sh/chart" | splitList "-" | initial | join "-") $.Chart.Name) -}}
+{{- fail (printf "renaming %s to %s would replace the ensemble with an empty one; restore nameOverride and fullnameOverride" .metadata.name $name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{- define "gopherwood.checkPodLabels" -}}
+{{- $own := include "gopherwood.selector" . | fromYaml -}}
+{{- range $key, $value := .Values.podLabels -}}
+{{- if or (and (hasKey $own $key) (ne (get $own $key) $value)) (has $key (list "apps.kubernetes.io/pod-index" "statefulset.kubernetes.io/pod-name" "controller-revision-hash")) -}}
+{{- fail (printf "podLabels.%s identifies the pods and cannot be set; remove it" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* A Helm hook, up to its volumes and containers. Takes root, name, hook, annotations, and nodes: values with a
+nodeSelector and tolerations. */}}
+{{- define "gopherwood.hook" -}}
+{{- $values := .root.Values -}}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .name }}
+  labels: {{- include "gopherwood.labels" .root | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ .hook }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  activeDeadlineSeconds: 240 # less than Helm's own timeout
+  ttlSecondsAfterFinished: 600
+  template:
+    metadata:
+      labels: # not the servers' selector: services and the disruption budget must not count this pod
+        {{- $own := include "gopherwood.checkSelector" .root | fromYaml }}
+        {{- merge $own (dict "sidecar.istio.io/inject" "false") $values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        linkerd.io/inject: disabled # a sidecar would keep the job from ending
+        {{- range $key, $value := .annotations }}
+        {{ $key }}: {{ toJson $value }}
+        {{- end }}
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      {{- with $values.imagePullSecrets }}
+      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      securityContext: {{- toYaml $values.podSecurityContext | nindent 8 }}
+      {{- with .nodes.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .nodes.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+{{- end }}
+
+{{- define "gopherwood.disruptionBudget" -}}
+{{- if .Values.pdb.create }}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "gopherwood.fullname" . }}
+  labels: {{- include "gopherwood.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "gopherwood.selector" . | nindent 6 }}
+{{- end }}
+{{- end }}
+
+{{/* The objects for the Prometheus operator and Grafana. Takes root, endpoints, and the dashboard's file. */}}
+{{- define "gopherwood.monitoring" -}}
+{{- $endpoints := .endpoints }}
+{{- $dashboard := .dashboard }}
+{{- $root := .root }}
+{{- with $root.Values.metrics }}
+{{- if .serviceMonitor.enabled }}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ include "gopherwood.fullname" $root }}
+  labels:
+    {{- include "gopherwood.labels" $root | nindent 4 }}
+    {{- with .serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "gopherwood.selector" $root | nindent 6 }}
+      app.kubernetes.io/component: headless
+  endpoints:
+    {{- $interval := .serviceMonitor.interval }}
+    {{- range $endpoints }}
+    - path: /metrics
+      {{- toYaml . | nindent 6 }}
+      interval: {{ $interval }}
+      relabelings: # the pod's name, not its address, which changes
+        - sourceLabels: [__meta_kubernetes_pod_name]
+          targetLabel: instance
+        - targetLabel: job # one job per ensemble, as the dashboard and alerts expect
+          replacement: {{ $root.Release.Namespace }}/{{ include "gopherwood.fullname" $root }}
+    {{- end }}
+{{- end }}
+{{- if .prometheusRule.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ include "gopherwood.fullname" $root }}
+  labels:
+    {{- include "gopherwood.labels" $root | nindent 4 }}
+    {{- with .prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  {{- $root.Files.Get "files/alerts.yaml" | nindent 2 }}
+{{- end }}
+{{- if .dashboard.enabled }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "gopherwood.fullname" $root }}-dashboard
+  labels:
+    {{- include "gopherwood.labels" $root | nindent 4 }}
+    {{- with .dashboard.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+data:
+  {{ $dashboard }}: |
+    {{- $root.Files.Get (print "files/" $dashboard) | nindent 4 }}
+{{- end }}
+{{- end }}
+{{- end }}
