@@ -32,6 +32,9 @@ contents:
   - src: root/etc/default/gopherwood-ark
     dst: /etc/default/gopherwood-ark
     type: config|noreplace
+  - src: root/etc/default/gopherwood-ark-agent
+    dst: /etc/default/gopherwood-ark-agent
+    type: config|noreplace
   - src: files/lintian-overrides
     dst: /usr/share/lintian/overrides/gopherwood
     packager: deb

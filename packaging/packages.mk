@@ -12,7 +12,7 @@ install: ## install the program, its manual, completions and units below PREFIX 
 	packaging/install gopherwood
 
 uninstall: ## remove what install has laid there, but neither settings nor data
-	cd $(DESTDIR)$(PREFIX) && rm -f bin/gopherwood sbin/mount.ark lib/systemd/system/gopherwood{,-ark}.service share/man/man1/gopherwood{,-*}.1.gz \
+	cd $(DESTDIR)$(PREFIX) && rm -f bin/gopherwood sbin/mount.ark lib/systemd/system/gopherwood{,-ark,-ark-agent}.service share/man/man1/gopherwood{,-*}.1.gz \
 		share/man/man8/mount.ark.8.gz \
 		share/bash-completion/completions/gopherwood share/zsh/site-functions/_gopherwood share/fish/vendor_completions.d/gopherwood.fish
 
@@ -32,7 +32,7 @@ packages-check: ## look at what the packages hold: scripts, units, manual
 packages-test: ## run the Linux page's commands with the packages on machines that boot systemd: install, reboot, upgrade, remove (needs root)
 	@deploy/lab/machines deps
 	@scripts/deps packages-test
-	$(MAKE) --no-print-directory packages $(RELEASED_PACKAGES)/SHA256SUMS
+	$(MAKE) --no-print-directory packages $(RELEASED_PACKAGES)/SHA256SUMS $(LAB_PYTHON)/stamp
 	lintian --fail-on error,warning dist/gopherwood*.deb
 	GOPHERWOOD_PACKAGES="$(CURDIR)/dist" GOPHERWOOD_PACKAGES_RELEASED="$(abspath $(RELEASED_PACKAGES))" \
 		$(call go_test,30m,$(or $(PACKAGES),./e2e/systemd ./e2e/packages))

@@ -43,7 +43,8 @@ func (m *machine) step(s manual.Step) error {
 	if s.Command == "make packages" {
 		return nil
 	}
-	own := strings.NewReplacer("echo 1 ", fmt.Sprintf("echo %d ", m.id), "_amd64.deb", "_"+runtime.GOARCH+".deb")
+	own := strings.NewReplacer("echo 1 ", fmt.Sprintf("echo %d ", m.id), "_amd64.deb", "_"+runtime.GOARCH+".deb",
+		`'GOPHERWOOD_ARK_ARGS="--id 1 `, fmt.Sprintf(`'GOPHERWOOD_ARK_ARGS="--id %d `, m.id))
 	out, err := m.try(own.Replace(s.Command))
 	if err == nil && s.Output != "" && out != s.Output {
 		return fmt.Errorf("%s prints %q, the page says %q", s.Command, out, s.Output)
