@@ -34,6 +34,7 @@ func (c *Pool) Do(task func()) {
 func (c *Pool) work(task func()) {
 	for ok := true; ok; {
 		task()
+		task = nil // or it would keep its data from being collected
 		select {
 		case c.idle <- struct{}{}:
 		default:

@@ -1,11 +1,16 @@
 package workerpool
 
 import (
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
+	"weak"
 
 	"go.uber.org/goleak"
+
+	"gopherwood/internal/virtualtime"
 )
 
 func TestPool(t *testing.T) {
@@ -22,4 +27,19 @@ func TestPool(t *testing.T) {
 	if n.Load() != 10*maxIdle {
 		t.Errorf("%d tasks were done", n.Load())
 	}
+}
+
+// A task may refer to the data of a whole chunk.
+func TestIdleWorkerForgetsItsTask(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := New()
+		defer c.Close()
+		data := new([1 << 10]byte)
+		kept := weak.Make(data)
+		c.Do(func() { data[0]++ })
+		time.Sleep(time.Second)
+		if runtime.GC(); kept.Value() != nil {
+			t.Error("an idle worker keeps the data of its last task")
+		}
+	})
 }
