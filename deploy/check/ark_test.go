@@ -212,3 +212,27 @@ func TestSchemasAgree(t *testing.T) {
 		}
 	}
 }
+
+func TestArkRefusesWhatARolloutCannotChange(t *testing.T) {
+	installed := mustRenderArk(t, arkTLS)
+	var live []map[string]any
+	for _, object := range []any{installed.StatefulSet, installed.DaemonSet} {
+		text, _ := yaml.Marshal(object)
+		live = append(live, parse(t, string(text)))
+	}
+	for values, want := range map[string]string{
+		"":                                       "tls.enabled is true",
+		"updateStrategy: OnDelete":               "<nil>",
+		arkTLS + "mount: {hostPath: /run/other}": "restore mount.hostPath",
+		arkTLS + "persistence: {disks: {size: 9Gi}}":    "to expand the volumes",
+		arkTLS + "persistence: {disks: {size: 8192Mi}}": "<nil>",
+	} {
+		if _, err := renderArk(t, values, live...); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %q", values, err, want)
+		}
+	}
+	claim := parse(t, "{kind: PersistentVolumeClaim, metadata: {name: ark, deletionTimestamp: now}}")
+	if _, err := renderArk(t, "", claim); !strings.Contains(fmt.Sprint(err), "stop the pods") {
+		t.Errorf("a claim that is being deleted: %v", err)
+	}
+}

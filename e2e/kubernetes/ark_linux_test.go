@@ -31,7 +31,16 @@ func TestArkUpgrade(t *testing.T) {
 		a.refuse(a.upgrade(flags), want)
 	}
 	a.expectReplaced(before, 0)
-	a.check("bad values")
+	a.check("refused values")
+
+	// No check can know this one. The rollout stops at the first pod, and an upgrade repairs that.
+	a.run(a.upgrade("--set resources.requests.cpu=1000"))
+	a.run("until kubectl wait pod/ark-3 --for=condition=PodScheduled=false; do sleep 1; done")
+	a.check("a value that keeps a pod from starting")
+	a.run(a.upgrade("--set resources.requests.cpu=250m"))
+	a.awaitServers(3)
+	a.expectReplaced(before, 1)
+	a.check("its correction")
 }
 
 func TestArkFailures(t *testing.T) {
@@ -48,6 +57,13 @@ func TestArkFailures(t *testing.T) {
 	}
 
 	before := a.pods()
+	for _, part := range []string{"patch pvc", "--cascade=orphan", "helm upgrade"} {
+		a.run(a.command("Storage", part))
+	}
+	a.awaitServers(3)
+	a.expectReplaced(before, 0)
+	a.check("volumes expanded")
+
 	a.run("kubectl delete pod -l app.kubernetes.io/name=ark --wait=false") // it could wait for a pod's successor
 	a.repeat(`test -z "$(kubectl get pods -o jsonpath={..deletionTimestamp})"`)
 	a.awaitServers(3)
@@ -110,9 +126,16 @@ func TestArkMountRestarts(t *testing.T) {
 	a.run("pkill -KILL -f '^gopherwood ark mount'") // the lab has its own process IDs
 	a.checkDespiteErrors("crash of the mount")
 	a.run(countMounts, mounts)
+	a.refuse("kubectl exec trainer -- rm /ark/run/ark.sock", "Read-only file system")
 	a.run("kubectl wait --for=condition=Ready pod -l app.kubernetes.io/name=ark-mount --timeout=1m")
 	a.run("helm test ark")
 	a.check("after the restarts")
+
+	a.run("kubectl -n training delete pod trainer --now; kubectl delete namespace training")
+	a.run("kubectl create namespace training")
+	a.run(a.upgrade(""))
+	a.run("kubectl -n training wait pvc/ark --for=jsonpath={.status.phase}=Bound --timeout=1m")
+	a.run(a.upgrade(""))
 }
 
 // The servers get their racks from a node label, and have the least memory that the chart allows. Prometheus has data

@@ -121,7 +121,7 @@ func (a *arkRelease) awaitServers(size int) {
 	a.repeat("kubectl exec ark-1 -- gopherwood ark status --check")
 	for _, p := range a.pods() {
 		if p.restarts() > 0 {
-			a.Errorf("%s has crashed:\n%s", p.Metadata.Name, a.run("kubectl describe pod "+p.Metadata.Name))
+			a.Errorf("%s has crashed:\n%s", p.Metadata.Name, a.run("kubectl logs --previous --tail=60 "+p.Metadata.Name))
 		}
 	}
 }

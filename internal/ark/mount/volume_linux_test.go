@@ -26,7 +26,13 @@ func TestVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
-	for _, name := range []string{dir + "/beside", v.MountPoint + "/below"} {
+	for range 2 {
+		var written error
+		if err := v.ReplaceSocket(func() { written = os.WriteFile(v.Socket, nil, 0o600) }); err != nil || written != nil {
+			t.Fatalf("replacing the socket: %v, %v", err, written)
+		}
+	}
+	for _, name := range []string{dir + "/beside", v.MountPoint + "/below", v.Socket} {
 		if err := os.WriteFile(name, nil, 0o600); !errors.Is(err, unix.EROFS) {
 			t.Errorf("writing %s: %v", name, err)
 		}

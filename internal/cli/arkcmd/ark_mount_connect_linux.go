@@ -43,7 +43,12 @@ func (m *mountFlags) serveAPI(c *mountedCluster, dir string, log *slog.Logger) (
 	}
 	cfg.AllowOther = cfg.AllowOther && (m.socket != "" || localapi.ReachableByAll(dir))
 	cfg.AwaitConnection = c.fs.AwaitConnection
-	return localapi.Listen(c.client, cfg)
+	if !m.forContainers {
+		return localapi.Listen(c.client, cfg)
+	}
+	var api *localapi.Server
+	remounted := mount.Volume{Socket: m.socket}.ReplaceSocket(func() { api, err = localapi.Listen(c.client, cfg) })
+	return api, cmp.Or(err, remounted)
 }
 
 // connectFirst connects before mounting. A background mount without a timeout goes on if the servers are only late.

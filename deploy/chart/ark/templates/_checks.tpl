@@ -22,6 +22,7 @@
 {{- include "ark.checkMemory" . -}}
 {{- include "gopherwood.checkPodLabels" . -}}
 {{- include "ark.checkClaims" . -}}
+{{- include "ark.checkLive" . -}}
 {{- include "gopherwood.checkName" . -}}
 {{- end }}
 
@@ -77,5 +78,22 @@ gopherwood/persistence.disks.count: {{ int .Values.persistence.disks.count | quo
 {{- $last := include "ark.lastClaim" . | int -}}
 {{- if and .Release.IsInstall (gt $last (int .Values.replicaCount)) -}}
 {{- fail (printf "the volumes of %d servers exist, and may hold data; set replicaCount=%d, or delete the claims of servers that were removed" $last $last) -}}
+{{- end -}}
+{{- end }}
+
+{{/* The changes that a rollout cannot make. */}}
+{{- define "ark.checkLive" -}}
+{{- with get (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "gopherwood.fullname" .)) "spec" -}}
+{{- $hasTLS := has "--tls-ca=/etc/ark-tls/server/ca.crt" (first .template.spec.containers).args -}}
+{{- if and (ne $hasTLS $.Values.tls.enabled) (eq $.Values.updateStrategy "RollingUpdate") -}}
+{{- fail (printf "tls.enabled is %t on the servers, and those with and without TLS cannot communicate; keep the release's values with --reset-then-reuse-values, or see docs/ark/kubernetes.md#tls" $hasTLS) -}}
+{{- end -}}
+{{- range .volumeClaimTemplates -}}
+{{- $kind := eq .metadata.name "data" | ternary "metadata" "disks" -}}
+{{- $was := .spec.resources.requests.storage -}}
+{{- if ne (include "ark.mebibytes" $was) (include "ark.mebibytes" (get $.Values.persistence $kind).size) -}}
+{{- fail (printf "persistence.%s.size is %s in the StatefulSet; to expand the volumes, see docs/ark/kubernetes.md#storage" $kind $was) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- end }}

@@ -26,6 +26,7 @@ volumeMounts: {{- include "ark.secretMount" . | nindent 2 }}
           command: [gopherwood, ark, serve, --dry-run]
           args: {{- include "ark.args" .root | nindent 12 }}
           {{- include "ark.jobContainer" $server | nindent 10 }}
+            {{- include "ark.secretMount" $client | nindent 12 }}{{/* so that it has to exist */}}
         {{- if .stopsServers }}
         - name: check
           command: [gopherwood, cluster, check-restart]

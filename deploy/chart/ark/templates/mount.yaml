@@ -3,6 +3,11 @@
 {{- $mount := .Values.mount }}
 {{- $client := dict "root" . "role" "client" }}
 {{- $parent := printf "%s/%s" $mount.hostPath .Release.Namespace }}
+{{- range dig "spec" "template" "spec" "volumes" list (lookup "apps/v1" "DaemonSet" .Release.Namespace (print $name "-mount")) }}
+{{- if and (eq .name "volumes") (ne .hostPath.path $parent) }}
+{{- fail (printf "running pods use the mounts below %s; restore mount.hostPath" (dir .hostPath.path)) }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -51,7 +56,8 @@ spec:
                 - -c
                 - >-
                   curl -s --noproxy '*' 127.0.0.1:9409/metrics | grep -x 'ark_mount_connected 1' &&
-                  stat -f -c %T /volumes/{{ $name }}/fs | grep fuse
+                  stat -f -c %T /volumes/{{ $name }}/fs | grep fuse &&
+                  test -S /volumes/{{ $name }}/run/ark.sock
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml $mount.resources | nindent 12 }}
@@ -64,7 +70,17 @@ spec:
           hostPath: {path: {{ $parent }}, type: DirectoryOrCreate}
         {{- include "ark.secretVolume" $client | nindent 8 }}
 {{- range $namespace := append $mount.namespaces .Release.Namespace | uniq }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" $namespace $name }}
+{{- if dig "metadata" "deletionTimestamp" "" $claim }}
+{{- fail (printf "the claim %s in %s is being deleted; stop the pods that use it, and repeat the command" $name $namespace) }}
+{{- end }}
+{{- /* A volume cannot be bound again, so a claim that was deleted with its namespace gets a new one. */}}
 {{- $volume := printf "ark.%s.%s.%s" $.Release.Namespace $name $namespace }}
+{{- if hasPrefix $volume (dig "spec" "volumeName" "" $claim) }}
+{{- $volume = $claim.spec.volumeName }}
+{{- else if lookup "v1" "PersistentVolume" "" $volume }}
+{{- $volume = printf "%s.%d" $volume $.Release.Revision }}
+{{- end }}
 ---
 apiVersion: v1
 kind: PersistentVolume
