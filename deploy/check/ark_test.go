@@ -88,7 +88,8 @@ func TestArkPods(t *testing.T) {
 		}
 		for name, pod := range pods {
 			for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
-				if problem := checkContainer(pod, c); problem != "" || (c.SecurityContext.Privileged != nil) != (name == "mount") {
+				problem := checkContainer(pod, c)
+				if problem != "" || (c.SecurityContext.Privileged != nil) != (name == "mount") {
 					t.Errorf("%s: %s/%s: %s %v", values, name, c.Name, problem, c.SecurityContext)
 				}
 			}

@@ -114,7 +114,8 @@ func TestArkRolloutWaits(t *testing.T) {
 // Running pods work again after the mount has stopped or was killed, and not even root writes below it.
 func TestArkMountRestarts(t *testing.T) {
 	a := installArk(t, "")
-	a.run("sed -e '/runAsNonRoot/c\\  securityContext: {runAsUser: 0}' -e /capabilities/d trainer.yaml | kubectl apply -f -")
+	a.run("sed -e '/runAsNonRoot/c\\  securityContext: {runAsUser: 0}' -e /capabilities/d trainer.yaml | " +
+		"kubectl apply -f -")
 	a.run("kubectl wait --for=condition=Ready pod/trainer --timeout=2m")
 	a.startJob("ark")
 	const countMounts = "grep -c gopherwood-volumes /proc/self/mountinfo"
@@ -161,8 +162,8 @@ func TestArkUnderLoad(t *testing.T) {
 	a.startPrometheus(targets)
 
 	a.run(`kubectl exec daemonset/ark-mount -- bash -ec 'seq 24 | while read -r n; do ` +
-		`(head -c 40M /dev/zero | gopherwood ark put - /large-$n && gopherwood ark cat /large-$n | wc -c) & done | cat' | ` +
-		`grep -cx 41943040 | grep -x 24`)
+		`(head -c 40M /dev/zero | gopherwood ark put - /large-$n && gopherwood ark cat /large-$n | wc -c) & ` +
+		`done | cat' | grep -cx 41943040 | grep -x 24`)
 	a.awaitServers(3)
 	a.check("24 writers and readers")
 	a.await("data in all panels", func() error { return checkPanels(dashboard.Panels) })

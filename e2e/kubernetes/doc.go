@@ -1,5 +1,5 @@
-// Package kubernetes runs the commands of docs/install/kubernetes.md, docs/ark/kubernetes.md and Ark's tutorial with the
-// real image, charts, Helm and Kubernetes. `make deploy-test` runs it; without that, its tests are skipped.
+// Package kubernetes runs the commands of docs/install/kubernetes.md, docs/ark/kubernetes.md and Ark's tutorial with
+// the real image, charts, Helm and Kubernetes. `make deploy-test` runs it; without that, its tests are skipped.
 //
 // All tests share one cluster from deploy/lab/kube, whose DNS caches for 30 seconds. They run one at a time, each in a
 // namespace of its own at the restricted pod security level. A client writes through the service meanwhile. The tests

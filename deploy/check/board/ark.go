@@ -85,7 +85,10 @@ var arkRows = []row{
 	}},
 	{"Disks", []panel{
 		{title: "Slowest syncs", unit: "s", queries: eachDisk("topk(10, ark_disk_sync_seconds{@})")},
-		{title: "Busiest readers", unit: "Bps", queries: eachDisk("topk(10, " + perSecond("ark_disk_read_bytes_total") + ")")},
+		{
+			title: "Busiest readers", unit: "Bps",
+			queries: eachDisk("topk(10, " + perSecond("ark_disk_read_bytes_total") + ")"),
+		},
 		{title: "Failed disks and corrupt chunks", queries: []query{
 			{"sum(1 - ark_disk_up{@})", "failed disks"}, {"sum(ark_disk_corrupt_chunks{@})", "corrupt chunks"},
 			cluster("ark_damaged_files", "damaged files"),
@@ -93,7 +96,9 @@ var arkRows = []row{
 	}},
 	{"Healing and rebalancing", []panel{
 		{title: "Data left to move", unit: "bytes", queries: []query{cluster("ark_moves_left_bytes", "left")}},
-		{title: "Moves", queries: []query{cluster("ark_moves_running", "running"), cluster("ark_moves_queued", "queued")}},
+		{title: "Moves", queries: []query{
+			cluster("ark_moves_running", "running"), cluster("ark_moves_queued", "queued"),
+		}},
 		{
 			title: "Blocked chains", about: "gopherwood ark rebalance shows the remedy.",
 			queries: []query{{orZero("max by (cause) (ark_chains_blocked{#} > 0)"), "{{cause}}"}},
@@ -105,7 +110,8 @@ var arkRows = []row{
 			{ofMounts("ark_mount_written_bytes_total", "job"), "written"},
 		}},
 		{title: "Mean latency", unit: "s", queries: []query{{
-			ofMounts("ark_mount_request_seconds_total", "op") + " / (" + ofMounts("ark_mount_requests_total", "op") + " > 0)",
+			ofMounts("ark_mount_request_seconds_total", "op") +
+				" / (" + ofMounts("ark_mount_requests_total", "op") + " > 0)",
 			"{{op}}",
 		}}},
 		{title: "Slow and failed requests", about: "Waiting for over 0.1 s, and EIO per second.", queries: []query{

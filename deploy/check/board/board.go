@@ -1,5 +1,5 @@
-// Package board makes the Grafana dashboards out of tables of panels: panels.go for the coordination service, and ark.go.
-// Each begins with the figures that the operator on call needs first, and their history.
+// Package board makes the Grafana dashboards out of tables of panels: panels.go for the coordination service, and
+// ark.go. Each begins with the figures that the operator on call needs first, and their history.
 //
 // It knows no data source: a dashboard has a variable for it, beside job and instance.
 package board

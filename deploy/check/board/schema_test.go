@@ -27,7 +27,7 @@ func TestSchema(t *testing.T) {
 		}
 		//lint:ignore SA1019 the newer schema is not what every Grafana imports
 		err = new(dashboard.Dashboard).UnmarshalJSONStrict(text)
-		if errs, ok := err.(cog.BuildErrors); err != nil && !(ok && len(errs) == 0) { // it returns an empty list where all is well
+		if errs, ok := err.(cog.BuildErrors); err != nil && !(ok && len(errs) == 0) { // an empty list is no error
 			t.Error(file, err)
 		}
 	}

@@ -1,5 +1,5 @@
-// Command render writes what is made, not written: the charts' dashboards and shared templates, and the manifests that need
-// no Helm, from the chart and its default values:
+// Command render writes what is made, not written: the charts' dashboards and shared templates, and the manifests
+// that need no Helm, from the chart and its default values:
 //
 //	go run ./render CHART FILE
 package main

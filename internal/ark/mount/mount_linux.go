@@ -51,7 +51,9 @@ func New(fs FileSystem, cfg Config) (*Mount, error) {
 			return nil, err
 		}
 	}
-	m := &Mount{fs: fs, attacher: kernel{}, log: cfg.Logger, dir: dir, ended: make(chan struct{}), permanent: cfg.Permanent}
+	m := &Mount{
+		fs: fs, attacher: kernel{}, log: cfg.Logger, dir: dir, ended: make(chan struct{}), permanent: cfg.Permanent,
+	}
 	if !isRoot() {
 		if m.attacher, err = findFusermount(); err != nil {
 			return nil, err
@@ -154,7 +156,7 @@ func (m *Mount) Wait(stop, giveUp context.Context) error {
 	return cmp.Or(err, unmounted)
 }
 
-// unmount removes the mount from the table unless it is permanent, and lets the kernel hand over the data that it holds.
+// unmount removes the mount from the table unless it is permanent, and lets the kernel hand over its data.
 func (m *Mount) unmount(giveUp context.Context) (unsynced error) {
 	switch {
 	case m.permanent:

@@ -28,7 +28,8 @@ func TestVolume(t *testing.T) {
 	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
 	for range 2 {
 		var written error
-		if err := v.ReplaceSocket(func() { written = os.WriteFile(v.Socket, nil, 0o600) }); err != nil || written != nil {
+		err := v.ReplaceSocket(func() { written = os.WriteFile(v.Socket, nil, 0o600) })
+		if err != nil || written != nil {
 			t.Fatalf("replacing the socket: %v, %v", err, written)
 		}
 	}

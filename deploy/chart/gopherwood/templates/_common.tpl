@@ -80,7 +80,7 @@ priorityClassName: {{ . }}
 {{- range dig "items" list (lookup "apps/v1" "StatefulSet" .Release.Namespace "") -}}
 {{- $labels := dig "metadata" "labels" dict . -}}
 {{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "helm.sh/chart" | splitList "-" | initial | join "-") $.Chart.Name) -}}
-{{- fail (printf "renaming %s to %s would replace the ensemble with an empty one; restore nameOverride and fullnameOverride" .metadata.name $name) -}}
+{{- fail (printf "renaming %s to %s would replace the servers with empty ones; restore nameOverride and fullnameOverride" .metadata.name $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
