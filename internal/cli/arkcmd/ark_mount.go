@@ -81,6 +81,7 @@ could not be written back. A background mount waits for servers that are late, a
 	f.StringSliceVar(&m.inherited.Masters, "learned", nil, "")
 	f.Lookup("learned").Hidden = true
 	m.register(cmd)
+	cliutil.GroupFlags(f, "Monitoring", "log-level", "log-file", "metrics-address", "debug-address")
 	return cmd, m
 }
 
