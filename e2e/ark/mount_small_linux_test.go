@@ -130,6 +130,13 @@ func (f *fleet) stoppedServers(do func() error) (returned bool) {
 	for _, s := range f.Servers {
 		f.must(s.Signal(syscall.SIGSTOP))
 	}
+	for _, s := range f.Servers { // its other threads keep serving until one has handled the signal
+		err := error(unix.EINTR)
+		for err == unix.EINTR {
+			err = unix.Waitid(unix.P_PID, s.Pid(), new(unix.Siginfo), unix.WSTOPPED|unix.WNOWAIT, nil)
+		}
+		f.must(err)
+	}
 	done := make(chan error, 1)
 	go func() { done <- do() }()
 	var err error
