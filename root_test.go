@@ -18,7 +18,7 @@ import (
 // importOrder lists the packages: each may import only those after it. A line names a directory and packages in it.
 const importOrder = `
 .:                  replica/replicatest
-internal/sim:       cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
+internal/sim:       planted cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
 internal:           server/servertest ark/arktest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
 internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview cliutil
 internal/cli:       adminlookup service governor watchdog
@@ -35,7 +35,7 @@ internal/ark:       localapi fusefs server filecache storage chunkstore backup c
 internal/ark:       chain detector rebalance fusedev buffer namespace kv topology codec leaseclock placement sum unixmode foreground workerpool
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
-internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit planted poll
+internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit poll
 internal:           logqueue shellword shutdown sock testenv textdiff textfile timetext vfs virtualtime webui
 `
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/planted"
 )
 
 // loss is what has become of a trail's target. A znode that is created at the same path later is another znode.
@@ -25,7 +24,7 @@ func (tr *trail) isMissing() bool {
 	if !tr.gone || tr.restored || tr.equaled || isEphemeral(tr.target) {
 		return false
 	}
-	return tr.current == nil || !tr.canEqual(tr.current) && !planted.UndoTrustsPath.On()
+	return tr.current == nil || !tr.canEqual(tr.current)
 }
 
 // canEqual reports whether n is as good as the target. Two sequential znodes are two items, whatever they hold.

@@ -13,7 +13,6 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -51,10 +50,8 @@ var ErrNoQuorum = errors.New("this server has no quorum, so its state may lack a
 // machine that file is temporary. Commands do not wait for it. After some seconds without a leader it fails with ErrNoQuorum; see Recover and BackupStale.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	began := time.Now()
-	if !planted.BackupWithoutQuorum.On() {
-		if err := r.syncOrGiveUp(ctx); err != nil {
-			return BackupInfo{}, err
-		}
+	if err := r.syncOrGiveUp(ctx); err != nil {
+		return BackupInfo{}, err
 	}
 	return r.backup(ctx, w, BackupInfo{Complete: true, Began: began})
 }

@@ -11,7 +11,6 @@ import (
 
 	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // descent is what a server knows of its data's lineage, and of data that its ensemble lacks. Servers tell each other their
@@ -148,7 +147,7 @@ func (s *descent) offeredBy(server uint16) (lineage.Lineage, bool) {
 // noteFenced remembers a server that is being fenced, if it has newer data. It will not be there to say so itself.
 func (s *descent) noteFenced(server uint16, text string) {
 	v := lineage.Compare(s.ensembleWide(), lineage.Parse(text))
-	if _, listed := s.r.cfg.Peers[server]; !listed || v.Relation == lineage.Contained || planted.NewerPeerIgnored.On() {
+	if _, listed := s.r.cfg.Peers[server]; !listed || v.Relation == lineage.Contained {
 		return
 	}
 	s.mu.Lock()

@@ -15,7 +15,6 @@ import (
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // fencing keeps two ensembles from serving at the same addresses after a restore or a recovery.
@@ -85,7 +84,7 @@ func (f *fencing) refuse(c peer.Caller, e *peer.RefusedError) {
 	case e.Refusal == peer.RefusedService: // its data says nothing about this ensemble
 		f.r.refusals.services.note(server, e.Reason)
 		return
-	case !s.checking && lineage.Replaces(own, cluster) && !planted.OldMembersNotFenced.On():
+	case !s.checking && lineage.Replaces(own, cluster):
 		e.Refusal = peer.RefusedReplaced
 		f.r.descent.noteFenced(server, c.Lineage)
 		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; set the data of server %d aside, and start it with an empty data directory`,
@@ -201,7 +200,7 @@ func (f *fencing) newerData() (holders []string) {
 	r := f.r
 	ours := r.descent.ensembleWide()
 	ancestors := ours.Ancestors()
-	if len(ancestors) == 0 || ancestors.Last().Consent || planted.NewerPeerIgnored.On() {
+	if len(ancestors) == 0 || ancestors.Last().Consent {
 		return nil
 	}
 	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {

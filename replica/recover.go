@@ -14,7 +14,6 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/lineage"
-	"gopherwood/internal/planted"
 )
 
 // ErrDataLoss says that a recovery would lose writes which are known to exist, and RestoreConfig.AllowDataLoss is not set.
@@ -146,15 +145,11 @@ func (s *source) suits(sm StateMachine) error {
 
 // replayTo begins d with a snapshot of the state at the end of the log.
 func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine, descent func() lineage.Lineage) error {
-	var log node.Log = s.log
-	if planted.RecoverCommittedOnly.On() {
-		log = shortLog{s.log, s.Commit}
-	}
 	replicas, err := loadNewest(s.log, newReader(sm))
 	if err == nil {
 		reader := newReader(sm)
 		reader.ensemble, reader.skips = s.cluster, s.skipped
-		_, err = reader.replay(log, replicas)
+		_, err = reader.replay(s.log, replicas)
 	}
 	if err != nil {
 		return err
@@ -184,14 +179,6 @@ func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine, desce
 		currentTerm: c.termAfter(s.currentTerm, s.Time),
 	})
 }
-
-// shortLog is for a planted bug.
-type shortLog struct {
-	node.Log
-	last uint64
-}
-
-func (l shortLog) LastIndex() (uint64, error) { return l.last, nil }
 
 // changed streams what state writes through change.
 func changed(state func(io.Writer) error, change func(io.Reader, io.Writer) error) func(io.Writer) error {

@@ -10,7 +10,6 @@ import (
 
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/lineage"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -36,7 +35,7 @@ type asideLog struct {
 
 // logsSetAside reads the logs in the subdirectories that asidePrefix names.
 func (d *directory) logsSetAside() (all []asideLog) {
-	if d.path == "" || planted.SetAsideIgnored.On() {
+	if d.path == "" {
 		return nil
 	}
 	for _, top := range d.asideIn(d.path, maxAsideDepth) {

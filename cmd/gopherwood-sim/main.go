@@ -24,6 +24,7 @@ import (
 	"golang.org/x/term"
 
 	"gopherwood/internal/sim"
+	"gopherwood/internal/sim/planted"
 )
 
 const (
@@ -114,7 +115,7 @@ func (c *command) parse(args []string) error {
 	f.StringVar(&c.svg, "svg", "", "draw the run (minimized, with -shrink) into this `file`")
 	f.Float64Var(&c.from, "from", 0, "draw from this `second` on")
 	f.Float64Var(&c.to, "to", 0, "draw up to this `second`; to the end if 0")
-	f.StringVar(&plant, "planted", "", plantedUsage)
+	f.StringVar(&plant, "planted", "", "plant this `bug`; needs a build with the overlay of internal/sim/planted")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
@@ -129,8 +130,8 @@ func (c *command) parse(args []string) error {
 	case !c.one() && (c.shrink || c.svg != ""):
 		return errors.New("-shrink and -svg are for one run: name it with -seed or -script")
 	}
-	if err := plantBug(plant); err != nil {
-		return err
+	if err := planted.Plant(plant); err != nil {
+		return fmt.Errorf("-planted: %w", err)
 	}
 	return c.o.Validate()
 }

@@ -16,8 +16,6 @@
 // It has no clock: the caller brings the time, in any unit, from a clock of its own that goes on while the machine sleeps.
 package lease
 
-import "gopherwood/internal/planted"
-
 // Lease is what a client knows of its session. The zero value is in doubt.
 type Lease struct {
 	until  int64
@@ -26,9 +24,6 @@ type Lease struct {
 
 // Answered notes the answer, at now, to a question that was sent at sent.
 func (l *Lease) Answered(sent, now, timeout int64) {
-	if planted.CountedFromAnswer.On() {
-		sent = now
-	}
 	if until := sent + timeout - timeout/reserve; !l.proven || until > l.until {
 		l.until, l.proven = until, true
 	}

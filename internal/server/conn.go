@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/state/watch"
@@ -255,7 +254,7 @@ func (c *conn) holdsLocked(w waitFor) bool {
 	case waitSession:
 		return c.state == stateOpen || c.closing
 	case waitRoom:
-		if c.queue.len == 0 || planted.QueueUnbounded.On() {
+		if c.queue.len == 0 {
 			return true
 		}
 		if limit := c.srv.cfg.Throttle.GlobalOutstanding; limit > 0 && c.srv.outstanding.Load() > int64(limit) {
@@ -289,9 +288,6 @@ func (c *conn) idleLocked() bool { return c.out == nil && !c.writing }
 
 // wakeLocked lets the reader go on if what it waits for has come.
 func (c *conn) wakeLocked() {
-	if planted.LostWakeup.On() && c.waitFor == waitRoom && !c.dead {
-		return
-	}
 	if c.waitFor != waitNothing && (c.endedLocked(c.waitFor) || c.holdsLocked(c.waitFor)) {
 		c.signal()
 	}
@@ -428,7 +424,7 @@ func (c *conn) follow(old *conn) bool {
 		old.followers = append(old.followers, c)
 	}
 	old.mu.Unlock()
-	if ended || planted.SessionNotFollowed.On() {
+	if ended {
 		return true
 	}
 	c.mu.Lock()

@@ -3,7 +3,6 @@ package server
 import (
 	"sync/atomic"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/server/journal"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
@@ -152,7 +151,7 @@ func (r *recording) isReadable() (readable bool) {
 
 // sync makes the journal durable before a snapshot allows the log to be truncated. The caller holds no lock.
 func (r *recording) sync() {
-	if r.journal != nil && !planted.HistoryNotSynced.On() {
+	if r.journal != nil {
 		_ = r.journal.Sync() // it logs failures, which leave a gap at worst
 	}
 }

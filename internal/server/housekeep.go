@@ -3,8 +3,6 @@ package server
 import (
 	"slices"
 	"time"
-
-	"gopherwood/internal/planted"
 )
 
 // Housekeep does one round of the housekeeper and of the chores, with Config.Manual. age is the server's age.
@@ -111,9 +109,6 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 // to reportEvery of it has always passed.
 func (s *Server) patience(timeoutMs int32) time.Duration {
 	timeout := ms(timeoutMs)
-	if planted.HeldWhileCutOff.On() {
-		return leaderMissed + timeout
-	}
 	outage := min(briefOutage, timeout/2) - s.reportEvery()/2 // so that the round at that time lets go
 	return min(max(max(timeout/3, leaderMissed+timeout/6)+s.reportEvery(), outage), timeout*2/3)
 }

@@ -6,7 +6,6 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/sock"
 )
 
@@ -48,11 +47,7 @@ func (l *lease) begin(timeoutMs int32) { l.timeoutNs.Store(int64(ms(timeoutMs)))
 // covers reports whether any output may be sent at nowNs.
 func (l *lease) covers(nowNs int64) bool {
 	timeout := l.timeoutNs.Load()
-	if planted.LeaseCoversTimeout.On() {
-		timeout *= leaseDivisor
-	}
-	return nowNs <= l.provenNs.Load()+timeout/leaseDivisor || timeout == 0 || l.closed.Load() ||
-		planted.NoSessionLease()
+	return nowNs <= l.provenNs.Load()+timeout/leaseDivisor || timeout == 0 || l.closed.Load()
 }
 
 // extendLease records the proof of a probe that began at askedNs, from a leader whose clock may be stale by some time.

@@ -9,7 +9,6 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/follow"
 	"gopherwood/internal/migration/standby"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
@@ -120,7 +119,7 @@ func (h *led) command(e *encoder, r *standby.Request) ([]byte, error) {
 // passLong passes a request on in pieces, when it is its turn.
 func (h *led) passLong(r *standby.Request, data []byte, w passed) error {
 	s := (*Server)(h)
-	for !s.long.tryEnter() && !planted.LongWritesTogether.On() {
+	for !s.long.tryEnter() {
 		if !s.pause(longPoll) {
 			return net.ErrClosed
 		}

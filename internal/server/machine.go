@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/watch"
@@ -317,7 +316,7 @@ func (s *Server) ended(kind tree.Kind, origin uint64, closed []tree.ClosedSessio
 		s.lead.SessionEnded(e.ID)
 		c := s.sessionConn(e.ID)
 		if kind != tree.KindExpire {
-			if c != nil && origin != s.origin() && !planted.MovedNotEnded.On() {
+			if c != nil && origin != s.origin() {
 				c.kill("its session was closed on another server")
 			}
 			continue

@@ -3,7 +3,6 @@ package server
 import (
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
@@ -52,12 +51,10 @@ func (r *run) writeLong(h *wire.RequestHeader, body []byte) error {
 		r.decided(h, zk.ErrUnimplemented, moreReplies)
 		return nil
 	}
-	if !planted.LongWritesTogether.On() {
-		if !s.long.enter(c) {
-			return errEnded
-		}
-		defer s.long.leave(1)
+	if !s.long.enter(c) {
+		return errEnded
 	}
+	defer s.long.leave(1)
 	defer func() { r.enc = nil }() // it is not kept for the next request, nor is the memory that it holds on to
 	return r.propose(h, body, r.proposePieces)
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/replica"
 )
@@ -49,9 +48,6 @@ func (p *probe) send(heard []int64) {
 	c, s := p.contact, p.contact.srv
 	c.stall.probed(p.age)
 	hasLeader := s.ready.Load() && s.leader.Load() != 0
-	if planted.ReportIncomplete.On() && len(p.sessions) > 0 {
-		p.sessions[0] = p.sessions[len(p.sessions)-1] // so the first is taken for acknowledged
-	}
 	if hasLeader {
 		s.report(heard)
 	}

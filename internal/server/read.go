@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -94,7 +93,7 @@ func (r *run) queueRead(h *wire.RequestHeader, body *[]byte) (done bool, err err
 	case h.Type == zk.OpPing && c.mayPingOvertakeLocked(r.startNs):
 		c.answerPingLocked(h)
 		return true, nil
-	case c.queue.head == nil || planted.ReadOvertakes.On():
+	case c.queue.head == nil:
 		return false, nil
 	}
 	expected, fits := r.forecastLocked(h.Type, *body)
@@ -112,9 +111,6 @@ func (r *run) queueRead(h *wire.RequestHeader, body *[]byte) (done bool, err err
 // sent.
 func (r *run) barrierRead(h *wire.RequestHeader, body []byte) error {
 	c := r.c
-	if planted.BarrierReadNotAwaited.On() {
-		return r.read(h, body)
-	}
 	r.release()
 	c.mu.Lock()
 	expected, fits := r.forecastLocked(h.Type, body)

@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
@@ -104,7 +103,7 @@ func (o *opening) revalidate() (again bool, err error) {
 	defer s.outcomes.forget(number)
 	changes := s.leaderChanges.Load()
 	o.askedNs = s.now()
-	if known && o.timeoutMs <= timeoutMs && !planted.ResumeAwaitsDisk.On() {
+	if known && o.timeoutMs <= timeoutMs {
 		s.rep.ToLeader(leadership.RevalidateMessage(number, o.id))
 	}
 	b := newBarrier(s)

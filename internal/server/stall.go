@@ -4,8 +4,6 @@ import (
 	"io"
 	"sync/atomic"
 	"time"
-
-	"gopherwood/internal/planted"
 )
 
 // reasonStalled ends a handshake so that its client can try another server.
@@ -32,7 +30,7 @@ func (c *stallClock) exceeds(limit, now time.Duration) bool {
 // handshakeStallLimit is the longest stall that a handshake waits out, given the session timeout that its client
 // requested. A standalone server has no limit: its clients have no other server to try.
 func handshakeStallLimit(cfg *Config, timeoutMs int32) time.Duration {
-	if cfg.alone() || planted.HandshakeUnanswered.On() {
+	if cfg.alone() {
 		return 0
 	}
 	timeout := ms(cfg.grant(timeoutMs))

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 )
 
@@ -40,7 +39,7 @@ func (g *startGuard) run() {
 		s.Read(func(t *tree.Tree) {
 			_, standby := t.Standby()
 			follows, empty = t.Follows(), t.LastZxid() == 0
-			own = !follows && !empty && !standby && !t.FromZooKeeper() && !planted.FollowIgnoredOnUsedDir.On()
+			own = !follows && !empty && !standby && !t.FromZooKeeper()
 		})
 		switch replayed := g.replayed.Load(); {
 		case own && (replayed || s.now() > int64(replayWait)):
@@ -59,7 +58,7 @@ func (g *startGuard) run() {
 // hasRival reports whether a ZooKeeper that is to be followed can commit, although this ensemble has taken over.
 func (g *startGuard) hasRival() bool {
 	s := g.srv
-	if s.cfg.Follow.Leading == nil || planted.FollowIgnoredOnUsedDir.On() {
+	if s.cfg.Follow.Leading == nil {
 		return false
 	}
 	addr := s.cfg.Follow.Leading()

@@ -1,10 +1,6 @@
 package server
 
 import (
-	"slices"
-	"strings"
-
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/watch"
@@ -28,7 +24,7 @@ func (c *conn) leave(path string, k watch.Kind) {
 
 // forgetWatches takes out all watches of a connection that has ended.
 func (s *Server) forgetWatches(c *conn) {
-	for more := !planted.WatchesOutliveTheirs.On(); more; {
+	for more := true; more; {
 		s.watchMu.Lock()
 		if more = s.watches.Forget(c.handle, maxForget); more {
 			s.memory.watches.leavingNs = s.now() + int64(watchSettling)
@@ -112,10 +108,7 @@ func (c *conn) setWatches(b []byte, op zk.OpCode, body []byte) ([]byte, zk.Code)
 		}
 	}
 	for _, path := range req.ChildWatches {
-		_, mzxid, pzxid, exists := t.WatchState(path)
-		if planted.RearmByMzxid.On() {
-			pzxid = mzxid
-		}
+		_, _, pzxid, exists := t.WatchState(path)
 		switch {
 		case !exists:
 			missed(zk.EventNodeDeleted, path)
@@ -151,10 +144,6 @@ func (s *Server) fire(events []tree.Event) {
 		s.stats.Fired[ev.Type].Add(int64(len(told)))
 		s.loop.event = wire.AppendEventFrame(s.loop.event[:0], ev.Zxid, &wire.WatcherEvent{Type: ev.Type, State: zk.StateSyncConnected, Path: ev.Path})
 		for _, c := range told {
-			if planted.EventAfterReply.On() {
-				s.eventLater(c, ev)
-				continue
-			}
 			c.event(ev, s.loop.event)
 		}
 	}
@@ -202,14 +191,4 @@ func (c *conn) event(ev *tree.Event, frame []byte) {
 		c.settleLocked() // one batch has so much to tell, the end of a session with many nodes: it had no chance to read
 	}
 	c.srv.loop.touch(c)
-}
-
-// eventLater is what a planted bug does with an event.
-func (s *Server) eventLater(c *conn, ev *tree.Event) {
-	later, frame := *ev, slices.Clone(s.loop.event)
-	later.Path = strings.Clone(ev.Path)
-	s.spawn(func() {
-		c.event(&later, frame)
-		c.flushNow()
-	})
 }

@@ -12,7 +12,6 @@ import (
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -73,15 +72,11 @@ func (p *process) writeBatch(batch []*raftlog.Record) {
 		return
 	}
 	p.noteDurable()
-	early := planted.OwnSyncNotAwaited.On() && p.lead.Mine
-	if early {
-		p.report(batch)
-	}
 	delay := p.srv.syncDelay()
 	if until := p.stalled - p.sim.now; until > delay {
 		delay = until
 	}
-	p.background(delay, func() { p.sync(batch, early) })
+	p.background(delay, func() { p.sync(batch) })
 }
 
 // logWrite says in the trace what is about to be written.
@@ -98,16 +93,14 @@ func (p *process) logWrite(batch []*raftlog.Record) {
 	p.sim.log(p.srv.id, "writes %d records, entries from %d to %d", uint64(len(batch)), first, last)
 }
 
-func (p *process) sync(batch []*raftlog.Record, told bool) {
+func (p *process) sync(batch []*raftlog.Record) {
 	if err := p.writer.Sync(); !p.ioDone("sync the log", err) {
 		return
 	}
 	p.noteDurable()
 	p.writing = false
 	p.wakeWriter()
-	if !told {
-		p.report(batch)
-	}
+	p.report(batch)
 }
 
 // report tells the node of what is durable.

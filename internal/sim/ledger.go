@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/planted"
 )
 
 // ledger is a small state machine: registers, sessions, and for each session the number of its last command. What it keeps is sorted, so
@@ -135,9 +134,7 @@ func (l *ledger) write(id, n, register, value uint64) outcome {
 func (l *ledger) expire(c *node.Command, term, id uint64) outcome {
 	if c.Term != term {
 		l.sim.stats.LateExpiries++
-		if !planted.LateExpiry.On() {
-			return outcome{hash: 5}
-		}
+		return outcome{hash: 5}
 	}
 	if l.end(id) {
 		l.sim.expired(term, c.Term)

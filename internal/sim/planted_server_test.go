@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/planted"
+	"gopherwood/internal/sim/planted"
 )
 
 // serverBugSeeds is within how many seeds each of the server's planted bugs has to be found.
@@ -21,16 +21,13 @@ const serverBugSeeds = 2000
 func TestPlantedServer(t *testing.T) {
 	starts := int(envUint("GOPHERWOOD_SIM_STARTS", 1))
 	only := os.Getenv("GOPHERWOOD_SIM_PLANT")
-	defer planted.Plant("")
-	for _, bug := range planted.Server() {
-		if only != "" && !slices.Contains(strings.Split(only, ","), string(bug)) || bug == planted.HeldWhileCutOff {
+	for _, bug := range planted.Names("server") {
+		if only != "" && !slices.Contains(strings.Split(only, ","), bug) || bug == "held-while-cut-off" {
 			continue // the latter has a test of its own
 		}
-		t.Run(string(bug), func(t *testing.T) {
-			if !planted.Plant(string(bug)) {
-				t.Fatal("there is no such bug")
-			}
-			if isFoundByKnownSeed(t, string(bug), starts, serverSearch(0)) {
+		t.Run(bug, func(t *testing.T) {
+			planted.During(t, bug)
+			if isFoundByKnownSeed(t, bug, starts, serverSearch(0)) {
 				return
 			}
 			var needed []int
@@ -51,10 +48,7 @@ func TestPlantedServer(t *testing.T) {
 
 // TestPlantedHeldWhileCutOff: a server that has no leader keeps its clients for so long that their sessions are about to end.
 func TestPlantedHeldWhileCutOff(t *testing.T) {
-	defer planted.Plant("")
-	if !planted.Plant(string(planted.HeldWhileCutOff)) {
-		t.Fatal("there is no such bug")
-	}
+	planted.During(t, "held-while-cut-off")
 	const timeoutMs = 6000
 	seen, violation := cutOffs(1, timeoutMs)
 	if violation != "" || len(seen) == 0 {
@@ -67,11 +61,8 @@ func TestPlantedHeldWhileCutOff(t *testing.T) {
 
 // TestPlantedLease: a client that is wrong about its lease thinks that it has a lock which another one has.
 func TestPlantedLease(t *testing.T) {
-	defer planted.Plant("")
-	for _, bug := range planted.Lease() {
-		if !planted.Plant(string(bug)) {
-			t.Fatal("there is no such bug")
-		}
+	for _, bug := range planted.Names("lease") {
+		planted.During(t, bug)
 		if _, violation := heldThrough(20); !strings.Contains(violation, "has the lock with") {
 			t.Errorf("%s is not found: %q", bug, violation)
 		}
@@ -80,11 +71,8 @@ func TestPlantedLease(t *testing.T) {
 
 // TestPlantedStalls checks that a server which answers without sufficient proof is found out.
 func TestPlantedStalls(t *testing.T) {
-	defer planted.Plant("")
-	for _, bug := range planted.Stalls() {
-		if !planted.Plant(string(bug)) {
-			t.Fatal("there is no such bug")
-		}
+	for _, bug := range planted.Names("stalls") {
+		planted.During(t, bug)
 		seed, violation := uint64(0), ""
 		for violation == "" && seed < stallSeeds {
 			seed++

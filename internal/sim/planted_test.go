@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/planted"
+	"gopherwood/internal/sim/planted"
 )
 
 const (
@@ -62,7 +62,7 @@ func isFoundByKnownSeed(t *testing.T, name string, starts int, o Options) bool {
 
 // search is how a bug is looked for: by every seed that there is, unless it needs something that is rare.
 type search struct {
-	bug  planted.Bug
+	bug  string
 	name string
 	o    Options
 }
@@ -70,45 +70,45 @@ type search struct {
 // searches are one for each bug, and another one for what is found in two ways.
 func searches() []search {
 	var all []search
-	for _, b := range planted.All() {
-		all = append(all, search{bug: b, name: string(b)})
+	for _, b := range planted.Names("engine") {
+		all = append(all, search{bug: b, name: b})
 	}
-	for _, b := range planted.Apply() {
-		all = append(all, search{bug: b, name: string(b), o: applySearch(b)})
+	for _, b := range planted.Names("apply") {
+		all = append(all, search{bug: b, name: b, o: applySearch(b)})
 	}
-	for _, b := range planted.Slowness() {
-		all = append(all, search{bug: b, name: string(b), o: slownessSearch(b)})
+	for _, b := range planted.Names("slowness") {
+		all = append(all, search{bug: b, name: b, o: slownessSearch(b)})
 	}
-	for _, b := range planted.Priority() {
-		all = append(all, search{bug: b, name: string(b), o: Options{Profile: Priority}})
+	for _, b := range planted.Names("priority") {
+		all = append(all, search{bug: b, name: b, o: Options{Profile: Priority}})
 	}
 	// A log that is not synced is found by counting durable copies. It has to be found, too, by what is lost.
-	return append(all, search{bug: planted.SyncLeftOut, name: string(planted.SyncLeftOut) + ", by what is lost", o: Options{Blind: true}})
+	return append(all, search{bug: "sync-left-out", name: "sync-left-out, by what is lost", o: Options{Blind: true}})
 }
 
-// applySearch is the profile in which a bug of planted.Apply shows within a few seeds.
-func applySearch(b planted.Bug) Options {
+// applySearch is the profile in which a bug of the group apply shows within a few seeds.
+func applySearch(b string) Options {
 	switch b {
-	case planted.BarrierBeforeApply, planted.TermBeforeApply, planted.SnapshotStateAhead:
+	case "barrier-before-apply", "term-before-apply", "snapshot-state-ahead":
 		return Options{Profile: Async}
-	case planted.RaftAnsweredEarly:
+	case "raft-answered-early":
 		return Options{Profile: Async, Workload: "ledger", tune: flooded}
-	case planted.HungLeaderStays:
+	case "hung-leader-stays":
 		return Options{Profile: Slow}
-	case planted.RestoreDuringView:
+	case "restore-during-view":
 		return Options{Profile: Async, Servers: 3, tune: lagging}
-	case planted.SnapshotDroppedEarly:
+	case "snapshot-dropped-early":
 		return Options{Profile: Durable, Servers: 3, tune: lagging}
 	}
 	return Options{Profile: Durable}
 }
 
-// slownessSearch is the profile in which a bug of planted.Slowness shows.
-func slownessSearch(b planted.Bug) Options {
+// slownessSearch is the profile in which a bug of the group slowness shows.
+func slownessSearch(b string) Options {
 	switch b {
-	case planted.LateAnswerConfirmsAll:
+	case "late-answer-confirms-all":
 		return Options{Workload: "ledger"}
-	case planted.ExpiringRevalidated:
+	case "expiring-revalidated":
 		return lateReturns()
 	}
 	return Options{Profile: Degraded}
@@ -118,15 +118,12 @@ func slownessSearch(b planted.Bug) Options {
 func TestPlanted(t *testing.T) {
 	starts := int(envUint("GOPHERWOOD_SIM_STARTS", 1))
 	only := os.Getenv("GOPHERWOOD_SIM_PLANT")
-	defer planted.Plant("")
 	for _, s := range searches() {
-		if only != "" && !slices.Contains(strings.Split(only, ","), string(s.bug)) {
+		if only != "" && !slices.Contains(strings.Split(only, ","), s.bug) {
 			continue
 		}
 		t.Run(s.name, func(t *testing.T) {
-			if !planted.Plant(string(s.bug)) {
-				t.Fatal("there is no such bug")
-			}
+			planted.During(t, s.bug)
 			if isFoundByKnownSeed(t, s.name, starts, s.o) {
 				return
 			}
@@ -162,11 +159,10 @@ func (s *search) find(from uint64) (int, string) {
 
 // TestShrink shortens what a planted bug does, and holds that the script shows the same mistake when it is read from text, and none without the bug.
 func TestShrink(t *testing.T) {
-	defer planted.Plant("")
-	for _, bug := range []planted.Bug{planted.StaleRead, planted.LateExpiry} {
-		planted.Plant(string(bug))
+	for _, bug := range []string{"stale-read", "late-expiry"} {
+		planted.During(t, bug)
 		s := search{bug: bug}
-		from := knownSeeds[string(bug)]
+		from := knownSeeds[bug]
 		n, what := s.find(from)
 		k := Shrinking{Options: Options{Seed: from + uint64(n) - 1}, Runs: 150}
 		script, r, err := k.Shrink()
@@ -184,7 +180,7 @@ func TestShrink(t *testing.T) {
 		if got := Run(Options{Script: again}); got.Violation != r.Violation || got.Hash != r.Hash {
 			t.Errorf("%s: read from text, the script breaks %q (%x), not %q (%x)", bug, got.Violation, got.Hash, r.Violation, r.Hash)
 		}
-		planted.Plant("")
+		planted.During(t, "")
 		if got := Run(Options{Script: again}); got.Violation != "" {
 			t.Errorf("without the bug: %s", got)
 		}

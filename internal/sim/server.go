@@ -10,7 +10,6 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -224,8 +223,6 @@ func (v *server) wipe() {
 func (v *server) dropLog() {
 	v.end(true)
 	v.founder = false
-	if !planted.IDReusedAfterWipe.On() {
-		v.incarnate()
-	}
+	v.incarnate()
 	v.newDisk()
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"gopherwood/internal/lease"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
@@ -47,10 +46,6 @@ func (l *locker) prove() {
 				l.lease.Answered(asked, c.clock(), c.timeout())
 				l.alone()
 			}
-		}
-		if planted.PingsProveLife.On() {
-			c.link.request(&zkCall{op: zk.OpPing, then: proven}, nil)
-			return
 		}
 		c.link.request(&zkCall{op: zk.OpSync, path: lockPath, then: proven}, &wire.SyncRequest{Path: lockPath})
 	}

@@ -41,7 +41,8 @@ sim-ark-elastic:
 
 SIMULATORS := $(addprefix ./internal/,sim sim/migration sim/ark sim/ops sim/cutover sim/arkfs)
 planted: ## plant bugs that the SIMULATORS must find
-	$(call go_test,30m,-tags 'planted pebblegozstd' $(SIMULATORS),Planted|Shrink)
+	overlay=$$($(GO) run ./scripts/planted-overlay) && \
+		$(call go_test,30m,-tags 'planted pebblegozstd' -overlay "$$overlay" $(SIMULATORS),Planted|Shrink)
 
 fuzz: ## every fuzz test for FUZZTIME (20s) each; PART=1/3 runs the first third
 	scripts/fuzz $(or $(FUZZTIME),20s) $(PART)

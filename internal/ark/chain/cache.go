@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/planted"
 )
 
 // A target keeps a chunk in memory only while it is dirty, is being resynced, or was used since the last Tick. The host has
@@ -74,7 +73,7 @@ type tombstone struct {
 func (t *Target) expireTombstones() {
 	var ids []ChunkID
 	for _, g := range t.tombstones {
-		if t.expiring || len(ids) == pageChunks || t.now-g.at <= t.times.Retention && !planted.RemovedForgotten.On() {
+		if t.expiring || len(ids) == pageChunks || t.now-g.at <= t.times.Retention {
 			break
 		}
 		ids = append(ids, g.id)
@@ -100,9 +99,7 @@ func (t *Target) expire(g tombstone) {
 	if c == nil || c.pending != nil || c.committed.Version != g.version {
 		return
 	}
-	if !planted.RemovedForgotten.On() {
-		t.since = max(t.since, c.committed.At+1)
-	}
+	t.since = max(t.since, c.committed.At+1)
 	t.host.Barrier(0, t.since)
 	t.remove(c)
 }

@@ -3,8 +3,6 @@ package chain
 import (
 	"cmp"
 	"slices"
-
-	"gopherwood/internal/planted"
 )
 
 // ChunkID names a chunk within a chain.
@@ -63,10 +61,6 @@ func (r *Record) base() Version {
 
 // has reports whether q, or a later request of its client, has been applied.
 func (r *Record) has(q Request) bool {
-	if planted.LastRequestOnly.On() && len(r.Applied) > 0 {
-		last := r.Applied[len(r.Applied)-1]
-		return last.Client == q.Client && last.Seq >= q.Seq
-	}
 	return slices.ContainsFunc(r.Applied, func(d AppliedRequest) bool { return d.Client == q.Client && d.Seq >= q.Seq })
 }
 

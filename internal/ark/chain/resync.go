@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/planted"
 )
 
 // resync is the state of the last serving target while it brings its syncing successor up to date. Each chunk is
@@ -178,7 +177,7 @@ func (t *Target) invalidate(c *chunk, v Version) {
 		return
 	}
 	t.noteVerified(c)
-	if planted.OldCopyTrusted.On() || c.hasPending(v) || !c.lost && c.pending == nil && c.committed.Version == v {
+	if c.hasPending(v) || !c.lost && c.pending == nil && c.committed.Version == v {
 		return
 	}
 	c.committed, c.lost = Record{}, false
@@ -286,7 +285,7 @@ func (t *Target) finishPage(ids []ChunkID, next ChunkID) {
 }
 
 func (t *Target) removeUnverified(c *chunk) {
-	if c.verifiedIn != t.chain.Version && !planted.RemovedStays.On() {
+	if c.verifiedIn != t.chain.Version {
 		t.remove(c)
 	}
 }

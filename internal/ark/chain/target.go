@@ -43,7 +43,6 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/planted"
 )
 
 // Host carries out a target's decisions. Its methods must not call the target. The calls for one chunk become durable
@@ -265,7 +264,7 @@ func (t *Target) reconfigure(c topology.Chain) {
 
 // canServe reports whether the target may act on a request or message of the given chain version.
 func (t *Target) canServe(chain uint64) bool {
-	return chain == t.chain.Version && t.state <= topology.Syncing && (t.now <= t.leaseEnd || planted.NoLease.On())
+	return chain == t.chain.Version && t.state <= topology.Syncing && t.now <= t.leaseEnd
 }
 
 // Current reports whether the target is serving and within its lease, so that it has every acknowledged write.

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/planted"
 )
 
 // Write handles a client's write. Only the head accepts it.
@@ -44,7 +43,7 @@ func (t *Target) accept(c *chunk, w Write) {
 		t.wait(c, w)
 		return
 	}
-	if w.Expires != 0 && t.clusterTime > w.Expires && !planted.NoFencing.On() {
+	if w.Expires != 0 && t.clusterTime > w.Expires {
 		t.host.Answer(w.From, Answer{Outcome: Expired, Time: t.clusterTime})
 		return
 	}
@@ -75,7 +74,7 @@ func (t *Target) trim(c *chunk, w Write) {
 		t.host.Answer(w.From, Answer{Outcome: Busy})
 	case c.pending != nil:
 		c.writes = append(c.writes, w)
-	case r.gone() || r.Truncations >= w.Truncations && !planted.LateTrimCuts.On():
+	case r.gone() || r.Truncations >= w.Truncations:
 		t.replyCommitted(w.From, &r)
 	default:
 		r.Version, r.At = Version{t.chain.Version, t.seq + 1}, max(t.clusterTime, r.At)
@@ -121,7 +120,7 @@ func (t *Target) TryRead(now int64, r Read) Answer {
 	switch c := t.find(r.Chunk); {
 	case c == nil:
 		return Answer{Time: t.clusterTime}
-	case c.pending == nil || planted.ReadsInEffectOnly.On():
+	case c.pending == nil:
 		return t.committedAnswer(&c.committed)
 	}
 	return Answer{Outcome: Busy}
@@ -144,14 +143,8 @@ func (t *Target) advance(c *chunk) {
 	if v == nil || !t.canServe(t.chain.Version) || t.state == topology.Syncing && c.verifiedIn != t.chain.Version {
 		return
 	}
-	if planted.NumberReused.On() && v.sent > 0 && t.chain.Head() == t.id && t.now-v.waitingSince > 4*t.times.Resend && v.waitingSince > 0 {
-		t.clearPending(c)
-		t.host.Drop(c.id)
-		t.seq--
-		return
-	}
 	next := t.chain.Successor(t.id)
-	safe := v.durable && v.safe || planted.CommitUnsafe.On()
+	safe := v.durable && v.safe
 	if safe && (v.copy || next.Target == 0 || v.acked) {
 		if !v.copy && !t.chain.Writable() {
 			t.hold(c)
@@ -296,7 +289,7 @@ func (t *Target) Persisted(now int64, ticket uint64, id ChunkID) {
 // Receive handles a message from the predecessor or the successor.
 func (t *Target) Receive(now int64, m *Message) {
 	t.now = now
-	if (m.Chain > t.chain.Version || m.Chain == t.chain.Version && now > t.leaseEnd && !planted.NoLease.On()) && len(t.early) < maxEarly {
+	if (m.Chain > t.chain.Version || m.Chain == t.chain.Version && now > t.leaseEnd) && len(t.early) < maxEarly {
 		t.early = append(t.early, m)
 		return
 	}

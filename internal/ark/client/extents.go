@@ -10,7 +10,6 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // Reads and writes distinguish holes from lost data. A File knows the ranges written through it; the metadata servers
@@ -103,7 +102,7 @@ func (f *File) readAlone(ctx context.Context, index uint32, off int64, p []byte,
 	}
 	from := off + int64(n)
 	err = f.resolveShort(ctx, index, from, off+int64(len(p)), func(want int64) (met bool, err error) {
-		if want <= from || planted.MissingChunkIsHole.On() {
+		if want <= from {
 			return true, nil
 		}
 		n, _, err = f.c.read(ctx, f, index, off, p, 0) // lost, or written since the first attempt

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
-	"math"
 	"slices"
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // Unreported reports whether there are acknowledged writes that have not been reported to the metadata servers.
@@ -66,9 +64,6 @@ func (f *File) report(ctx context.Context, set *namespace.Update, flags wire.Fla
 
 // boundLocked returns the greatest length that may be reported; see Buffered.
 func (f *File) boundLocked() int64 {
-	if planted.GapsReported.On() {
-		return math.MaxInt64
-	}
 	return max(f.attr.Length, f.completeEnd)
 }
 

@@ -7,7 +7,6 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // lineage is the part of the state that detects a rollback of the metadata or of a disk.
@@ -51,9 +50,6 @@ func (v *value) skipTo(ms uint64) {
 		return last + 1<<shift // the clock is behind
 	}
 	v.lastSession = skip(v.lastSession, topology.EpochShift)
-	if planted.EpochNotAdvanced.On() { // sessions still skip: clients that share one get each other's replies, and fail arbitrarily
-		return
-	}
 	tree := namespace.RecoveryOf(v.names)
 	from := tree.Last()
 	tree.Skip(namespace.Inode(skip(uint64(from), namespace.EpochShift)))

@@ -8,7 +8,6 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // obstacle keeps a request from being served yet. The server that has the request removes it and tries again, so clients of
@@ -55,7 +54,7 @@ func (v *value) obstacleToCommand(c *wire.Command) *obstacle {
 
 // visitSubjects looks up all that a command names.
 func (v *value) visitSubjects(c *wire.Command, conflicts *namespace.Conflicts) {
-	moves := (c.Op == wire.OpRemove || c.Op == wire.OpRename || c.Op == wire.OpRenameAt || c.Op == wire.OpSetQuota) && !planted.AncestorNotRecalled.On()
+	moves := c.Op == wire.OpRemove || c.Op == wire.OpRename || c.Op == wire.OpRenameAt || c.Op == wire.OpSetQuota
 	visit := func(a namespace.Attr, err error) {
 		if conflicts.Add(a.ID); err == nil && moves && a.Kind == namespace.Dir {
 			conflicts.AddBelow(a.ID)
@@ -85,7 +84,7 @@ func (v *value) visitSubjects(c *wire.Command, conflicts *namespace.Conflicts) {
 // topology.LevelIntegrity on ask about a missing one, and then read it again; earlier ones ask only when they open a file.
 func obstacleToQuery(q *wire.Query, r *wire.QueryResult, conflicts *namespace.Conflicts) *obstacle {
 	conflicts.Add(r.Attr.ID)
-	if o := delegationObstacle(conflicts); o != nil && !planted.QueryNotRecalled.On() {
+	if o := delegationObstacle(conflicts); o != nil {
 		return o
 	}
 	if r.Attr.Inline && (q.Range != nil || !q.POSIX && q.Inode == 0) {

@@ -6,7 +6,6 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // Errors for clients below topology.LevelPOSIX, which know nothing of truncation.
@@ -121,7 +120,7 @@ func (t txn) recoverLength(c *wire.Command) *wire.Result {
 func (t txn) reserveAppend(c *wire.Command) *wire.Result {
 	var offset int64
 	var err error
-	if c.Flags&wire.Buffered == 0 || planted.TurnsIgnored.On() {
+	if c.Flags&wire.Buffered == 0 {
 		offset, err = t.contents().Reserve(c.Inode, c.Truncations, c.Length, c.Bytes)
 	} else {
 		offset, err = t.contents().ReserveExclusive(appenderOf(c), c.Inode, c.Truncations, c.Length, c.Bytes)

@@ -8,7 +8,6 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 func (t txn) openSession(c *wire.Command) *wire.Result {
@@ -39,9 +38,7 @@ func (t txn) renew(id uint64) int64 {
 func (t txn) updateOpenFiles(c *wire.Command) *wire.Result {
 	s, h, contents := sessionOf(c), cmp.Or(c.OpenFiles, &wire.OpenFileChanges{}), t.contents()
 	for _, id := range h.Pin {
-		if !planted.PinIgnored.On() {
-			t.pins().Pin(s, id)
-		}
+		t.pins().Pin(s, id)
 	}
 	for _, id := range h.Unpin {
 		t.pins().Unpin(s, id)
@@ -68,9 +65,7 @@ func (t txn) closeSession(c *wire.Command) *wire.Result {
 			return &wire.Result{}
 		}
 		one.Ended, one.saved = true, false
-		if !planted.LengthNotRecovered.On() {
-			t.contents().AbandonAll(id, closeBatch)
-		}
+		t.contents().AbandonAll(id, closeBatch)
 		more = t.pins().CloseSession(id, closeBatch)
 	}
 	if t.cluster.Level >= topology.LevelIntegrity {

@@ -9,7 +9,6 @@ import (
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // recaller ends delegations. Any metadata server can do that, by its own monotonic clock.
@@ -25,10 +24,6 @@ func (r recaller) recall(ctx context.Context, dirs []namespace.Inode) error {
 			return err
 		}
 	}
-	wait := revokeAfter
-	if planted.EarlyRevocation.On() {
-		wait = wire.DelegationLease / 8
-	}
 	for before, deadline, term := []namespace.Delegation(nil), (<-chan time.Time)(nil), uint64(0); ; {
 		changed := r.m.state.nextRecall()
 		left := slices.DeleteFunc(r.current(dirs), func(d namespace.Delegation) bool { return !d.Recalled })
@@ -36,7 +31,7 @@ func (r recaller) recall(ctx context.Context, dirs []namespace.Inode) error {
 			return nil
 		}
 		if slices.ContainsFunc(left, func(d namespace.Delegation) bool { return !slices.Contains(before, d) }) { // a holder is making progress
-			before, deadline, term = left, time.After(wait), r.term()
+			before, deadline, term = left, time.After(revokeAfter), r.term()
 		}
 		select {
 		case <-changed:

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // uptime measures how long commands have been applied without a pause. The leader proposes one every few seconds, so a
@@ -55,7 +54,7 @@ func (r *reaper) expire() {
 	r.fenced = make(map[uint64]fence)
 	for _, s := range r.silent() {
 		f, known := earlier[s.ID]
-		if !s.Ended && (!known || f.lease != s.Lease) && (!s.Evicted || !planted.EvictedUnfenced.On()) {
+		if !s.Ended && (!known || f.lease != s.Lease) {
 			f = r.fence(s.Lease)
 		}
 		if r.fenced[s.ID] = f; s.Ended || time.Since(f.at) > max(MaxLease, revokeAfter) {

@@ -2,8 +2,6 @@ package namespace
 
 import (
 	"math"
-
-	"gopherwood/internal/planted"
 )
 
 // Contents updates the metadata about files' data: their lengths and their written ranges.
@@ -158,7 +156,7 @@ func (c Contents) Abandon(s Session, id Inode) {
 	if err == nil && (a.Nlink > 0 || a.Open > 1 || c.Tree.inTrash(id)) {
 		o, _ := c.Tree.opened.Get(Opened{Session: s, ID: id})
 		c.Tree.edit(id, func(a *Attr) {
-			if a.Edits = c.next(a.Edits); o.Buffered && !planted.GapsMeasured.On() {
+			if a.Edits = c.next(a.Edits); o.Buffered {
 				a.Excess = true
 			} else {
 				a.Recover = a.Edits

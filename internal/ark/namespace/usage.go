@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"gopherwood/internal/ark/kv"
-	"gopherwood/internal/planted"
 )
 
 // Usage is what is below a directory: its entries of any kind, and the lengths of its regular files. A file counts once for each
@@ -175,7 +174,7 @@ func (c Counts) linksOf(n *inode) (all []link) {
 	if n.countedIn != 0 {
 		all = append(all, link{n.countedIn, 1})
 	}
-	if n.moreLinks == 0 || planted.LinksNotCharged.On() {
+	if n.moreLinks == 0 {
 		return all
 	}
 	for k, value := range c.t.store.Scan(kv.Prefix(key(linkTable, n.ID))) {

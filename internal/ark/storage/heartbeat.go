@@ -11,7 +11,6 @@ import (
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // heartbeater reports the targets' state to the metadata leader. A response renews their leases, counted from when the
@@ -111,7 +110,7 @@ func (s *Server) newHeartbeat() *wire.Heartbeat {
 // until it returns to service: it keeps its number, so it would fail again after every restart.
 func (s *Server) checkMarks(marks map[uint64]uint64) {
 	for _, d := range s.disks {
-		if mark := marks[d.number]; mark > 0 && d.Err() == nil && mark > d.Summary().Mark && !d.isRemoved() && !planted.StaleDiskTrusted.On() {
+		if mark := marks[d.number]; mark > 0 && d.Err() == nil && mark > d.Summary().Mark && !d.isRemoved() {
 			d.fail(errors.New("it was rolled back to an older state, as when a virtual machine is reverted; a restart refills it"))
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // registration registers a server and its disks with the metadata servers.
@@ -164,7 +163,7 @@ func (r *registration) checkRollback(d *disk, f *topology.Cluster, mark uint64) 
 		warning = "its disk.json has no disk number"
 	case d.number == 0:
 		warning = "it is unexpectedly empty (replaced, or not mounted?)"
-	case planted.StaleDiskTrusted.On(), !d.isBehind(f, mark):
+	case !d.isBehind(f, mark):
 		return
 	case d.generation == 1:
 		warning = "its chunk table was lost"

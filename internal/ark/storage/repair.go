@@ -10,7 +10,6 @@ import (
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 var errNoIntactReplica = errors.New("no reachable replica has the chunk intact")
@@ -23,7 +22,7 @@ func (r *repairer) run() {
 	var rev uint64
 	var due time.Time
 	known := 0
-	for !planted.CorruptReplicaCounted.On() {
+	for {
 		select {
 		case <-d.corrupt:
 			due = time.Time{}

@@ -10,7 +10,6 @@ import (
 	"gopherwood/internal/ark/heartbeat"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // target is a chain.Target with the state that its host needs.
@@ -83,9 +82,7 @@ func (t *target) report() topology.Report {
 	r, sum := t.core.Report(), t.disk.SummaryOf(t.id)
 	r.Disk, r.Incarnation, r.Fresh = t.disk.number, t.disk.generation<<generationShift|1, sum.Fresh
 	r.Deleted, r.Quarantined, r.Bytes = sum.Deleted, sum.Quarantined > 0, sum.Space
-	if !planted.CorruptReplicaCounted.On() {
-		r.Corrupt = sum.Corrupt
-	}
+	r.Corrupt = sum.Corrupt
 	return r
 }
 

@@ -8,7 +8,6 @@ import (
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/planted"
 )
 
 // trimmer truncates or measures the chunks of a file, as the head of their chain.
@@ -55,7 +54,7 @@ func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok 
 		_, index := wire.SplitChunkID(chunk)
 		start := int64(index) * q.ChunkBytes
 		keep := max(0, q.Length-start)
-		if keep >= q.ChunkBytes || !q.Measure && planted.TrimSkipped.On() {
+		if keep >= q.ChunkBytes {
 			continue
 		}
 		if q.Measure {

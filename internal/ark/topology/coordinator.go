@@ -2,8 +2,6 @@ package topology
 
 import (
 	"slices"
-
-	"gopherwood/internal/planted"
 )
 
 // Report is a process's status of one of its targets, sent several times per lease.
@@ -121,7 +119,7 @@ func (j *Coordinator) Observe(now int64, r Report) bool {
 // MayGrantLease reports whether the leader may confirm chain c to a target, in response to its report.
 func (j *Coordinator) MayGrantLease(c *Chain, t TargetID) bool {
 	m, ok := c.Member(t)
-	if h := j.targets[t]; !ok || h == nil || m.State <= Syncing && (h.Disk != m.Disk || h.Incarnation != m.Incarnation) && !planted.NewProcessAnswered.On() {
+	if h := j.targets[t]; !ok || h == nil || m.State <= Syncing && (h.Disk != m.Disk || h.Incarnation != m.Incarnation) {
 		return false
 	}
 	return !j.changePending(c)
@@ -146,8 +144,7 @@ func (j *Coordinator) Decide(now int64, c *Chain) (next Chain, changed bool) {
 	latest, gone := j.began-1, j.began-1 // latest report of a live serving member, and latest failure of a serving one
 	for i := range m {
 		h := j.targets[m[i].Target]
-		if m[i].State == Syncing && j.isLive(now, m[i]) && h != nil && h.Chain == c.Version && (h.SyncedIn == c.Version || h.SyncedIn > 0 && planted.OldWholeCounts.On() ||
-			m[i].Joining != 0 && planted.EmptyJoinerServes.On()) {
+		if m[i].State == Syncing && j.isLive(now, m[i]) && h != nil && h.Chain == c.Version && h.SyncedIn == c.Version {
 			m[i].State, m[i].WasLast, m[i].Joining, m[i].Replaces = Serving, false, 0, 0
 		}
 		if m[i].State == Serving {

@@ -2,8 +2,6 @@ package topology
 
 import (
 	"slices"
-
-	"gopherwood/internal/planted"
 )
 
 // AllDisks stands for every disk of a server.
@@ -45,9 +43,7 @@ func (j *Coordinator) applyExclusion(now int64, c *Chain) {
 		excluded := e.Covers(m.Target.Slot()) && (e.Peer == 0 || slices.ContainsFunc(c.Members, isPeer)) &&
 			slices.ContainsFunc(c.Members, func(o Member) bool { return j.canReplace(now, c, o, h) })
 		if excluded && !h.excluded {
-			if j.dropReportSet(m.Target.Slot()); planted.EvictedEarly.On() {
-				h.at = now - j.times.Evict - 1
-			}
+			j.dropReportSet(m.Target.Slot())
 		}
 		h.excluded = excluded
 	}

@@ -2,8 +2,6 @@ package topology
 
 import (
 	"slices"
-
-	"gopherwood/internal/planted"
 )
 
 // A replica moves in steps, each a version of its chain:
@@ -97,7 +95,7 @@ func (c *Chain) settled() int {
 // redundancy counts the servers with a serving, confirmed replica that stays, and those of them with an intact one.
 func (j *Coordinator) redundancy(now int64, c *Chain) (serving, intact int) {
 	counts := func(m Member) bool {
-		return (m.State == Serving || m.State == Syncing && planted.RetiredEarly.On()) && m.Stays() && j.Confirmed(now, m)
+		return m.State == Serving && m.Stays() && j.Confirmed(now, m)
 	}
 	return c.Count(counts), c.Count(func(m Member) bool { return counts(m) && j.targets[m.Target].Corrupt == 0 })
 }
@@ -153,7 +151,7 @@ func (j *Coordinator) retire(now int64, next *Chain, version uint64) {
 		switch {
 		case m.Stays() || j.HoldReason(now, next, m) != NotHeld:
 			m.Fenced = false
-		case m.State != Serving || m.Fenced && informed || planted.RemovedUnfenced.On():
+		case m.State != Serving || m.Fenced && informed:
 			continue
 		default:
 			m.Fenced = true

@@ -2,8 +2,6 @@ package topology
 
 import (
 	"slices"
-
-	"gopherwood/internal/planted"
 )
 
 // Freshness is what a target's disk shows about how recent its data are. It is zero from servers of the initial level.
@@ -19,14 +17,12 @@ type Freshness struct {
 
 // behind reports whether o has committed a write that f has never seen.
 func (f Freshness) behind(o Freshness) bool {
-	return o.Served >= f.Served && slices.Compare(o.Committed[:], f.Stored[:]) > 0 && !planted.StaleDiskTrusted.On()
+	return o.Served >= f.Served && slices.Compare(o.Committed[:], f.Stored[:]) > 0
 }
 
 // olderThan reports whether o is the better source for a resync.
 func (f Freshness) olderThan(o Freshness) bool {
 	switch {
-	case planted.StaleDiskTrusted.On():
-		return false
 	case f.Served != o.Served:
 		return f.Served < o.Served
 	case f.behind(o) || o.behind(f):
@@ -48,10 +44,7 @@ func (j *Coordinator) recentReport(now int64, m Member) *targetState {
 // current reports whether a member's disk has every write that the metadata know to be acknowledged. That can hold
 // after a restart, but not for a new disk, or for one that has deleted the replica since.
 func (c *Chain) current(m Member, h *targetState) bool {
-	if planted.TombstoneCounts.On() {
-		return m.State == Last && h.Disk == m.Disk
-	}
-	return m.State == Last && (h.Disk == m.Disk || planted.EmptyDiskServes.On()) && h.Deleted <= m.Admitted || c.Restored != 0 && h.Fresh.Served > c.Restored
+	return m.State == Last && h.Disk == m.Disk && h.Deleted <= m.Admitted || c.Restored != 0 && h.Fresh.Served > c.Restored
 }
 
 // freshest returns the index of the best source among the live members that qualify; -1 if there is none.
@@ -96,14 +89,14 @@ func (j *Coordinator) reconciled(now int64, c *Chain, best *targetState, waited 
 		case h == nil:
 			absent++
 		case c.current(m, h):
-		case best.Fresh.behind(h.Fresh) && !planted.TombstoneCounts.On():
+		case best.Fresh.behind(h.Fresh):
 			return false // it has newer data, and may not have all: an operator decides
 		case h.Disk != m.Disk:
 			replaced++
 		}
 	}
 	leasesOver := now-j.began > j.times.Evict
-	if moved, served := j.movedSinceBackup(now, c); moved && !planted.TombstoneCounts.On() { // the member list does not show which other disks have been members
+	if moved, served := j.movedSinceBackup(now, c); moved { // the member list does not show which other disks have been members
 		return leasesOver && (served >= c.ReplicationFactor() || waited && served > 0 && c.ReplicationFactor()-served < c.Min)
 	}
 	return leasesOver && (absent == 0 || waited && absent+replaced < c.Min)

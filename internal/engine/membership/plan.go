@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Report is a server's list as the others get it (docs/format/peer.md).
@@ -22,9 +21,6 @@ type Report struct {
 // Plan returns the members that the lists ask for, or nil if they ask for no change that can be made now. reports are
 // those of the running servers that have applied the last membership change, by server ID.
 func Plan(members List, reports map[uint16]Report) List {
-	if planted.EditedListsIgnored.On() {
-		return nil
-	}
 	target := maps.Clone(members)
 	for id, e := range members {
 		target[id] = Entry{e.Role, cmp.Or(agreedAddr(id, members, reports), e.Addr)}
@@ -46,7 +42,7 @@ func agreedRoles(members List, reports map[uint16]Report) List {
 		list := reports[server].List
 		if list == nil || !members.Majority(func(id uint16) bool {
 			edited := reports[id].State == Edited || reports[server].Rebuilt && reports[id].State == Unconfirmed
-			return (edited || planted.UneditedListsCount.On()) && reports[id].List.SameRoles(list)
+			return edited && reports[id].List.SameRoles(list)
 		}) {
 			continue
 		}

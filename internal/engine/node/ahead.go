@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"gopherwood/internal/planted"
 )
 
 // Raft hands out a committed entry only when it is on this member's disk too, so one slow disk would slow down all
@@ -69,7 +67,7 @@ func (n *Node) Logged() uint64 {
 
 // outrunsDisk reports whether this member does not wait for its own disk now.
 func (n *Node) outrunsDisk() bool {
-	return (n.queue == nil || n.cfg.Background) && n.disk.records > 0 && n.diskMs() >= slowDiskMs && !n.restoring && !planted.OwnDiskAwaited.On()
+	return (n.queue == nil || n.cfg.Background) && n.disk.records > 0 && n.diskMs() >= slowDiskMs && !n.restoring
 }
 
 // applyAhead applies the committed entries that are not durable here, and reports whether there were any. Raft has no

@@ -4,7 +4,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/planted"
 )
 
 // appendJob is a MsgStorageAppend under way: what it must make durable, and the messages that may go only then.
@@ -34,12 +33,6 @@ func (n *Node) storageAppend(m *pb.Message) {
 		if m.GetSnapshot() != nil {
 			job.record.Snapshot = m.GetSnapshot().GetMetadata()
 		}
-		if planted.VoteNotPersisted.On() {
-			job.record.HardState = &pb.HardState{Term: hard.Term, Vote: new(uint64(0)), Commit: hard.Commit}
-		}
-		if planted.AckBeforeSync.On() {
-			n.plantAcks(&job)
-		}
 		n.ahead.appended(m.GetEntries(), m.GetSnapshot() != nil)
 		n.writeQueued()
 		n.host.Append(job.record)
@@ -47,19 +40,6 @@ func (n *Node) storageAppend(m *pb.Message) {
 	n.hard = hard
 	n.appending = append(n.appending, job)
 	n.finishAppends()
-}
-
-// plantAcks is the planted bug: what the others may hear once the record is durable, they hear now.
-func (n *Node) plantAcks(job *appendJob) {
-	var own []*pb.Message
-	for _, m := range job.responses {
-		if m.GetTo() == n.own || m.GetType() != pb.MsgAppResp {
-			own = append(own, m)
-		} else {
-			n.send(m)
-		}
-	}
-	job.responses = own
 }
 
 // Persisted says that a record is durable, in the order in which they were handed to Append.

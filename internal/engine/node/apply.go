@@ -7,8 +7,6 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
-
-	"gopherwood/internal/planted"
 )
 
 // apply applies committed entries in order, inside one batch of the state machine.
@@ -66,9 +64,6 @@ func (n *Node) applyBatch(e *pb.Entry) {
 	}
 	n.state.timeMs, n.stampMs = max(n.state.timeMs, r.timeMs), r.timeMs
 	c := Command{Index: e.GetIndex(), Term: e.GetTerm(), TimeMs: n.state.timeMs, ClockMs: r.timeMs}
-	if planted.LocalClock.On() {
-		c.TimeMs, c.ClockMs = n.nowMs(), n.nowMs()
-	}
 	var s segment
 	for {
 		more, err := r.next(&s)
@@ -79,7 +74,7 @@ func (n *Node) applyBatch(e *pb.Entry) {
 			n.log.Error("cannot decode a committed entry completely; skipping the remainder", "index", e.GetIndex(), "error", err)
 			return
 		}
-		if !more || n.interrupted || planted.BatchHalf.On() && n.lead != n.cfg.RaftID {
+		if !more || n.interrupted {
 			return
 		}
 	}
@@ -93,7 +88,7 @@ func (n *Node) applySegment(c *Command, s *segment) error {
 		return nil
 	}
 	want, live := n.state.next(s.origin)
-	if !live || s.first > want && !planted.OriginGap.On() || s.last() < want && !planted.OriginDuplicate.On() {
+	if !live || s.first > want || s.last() < want {
 		return nil
 	}
 	c.Origin = s.origin
@@ -104,7 +99,7 @@ func (n *Node) applySegment(c *Command, s *segment) error {
 		}
 		encoded := rest
 		c.Data, rest = slices.Clip(rest[k:k+int(size)]), rest[k+int(size):]
-		if number < want && !planted.OriginDuplicate.On() {
+		if number < want {
 			continue
 		}
 		c.Number = number
@@ -154,7 +149,7 @@ func (n *Node) applyConfChange(e *pb.Entry) {
 	was := n.confState
 	n.confState = n.raw.ApplyConfChange(&cc)
 	votersChanged := len(was.GetVotersOutgoing()) > 0 || !slices.Equal(was.GetVoters(), n.confState.GetVoters())
-	if votersChanged && n.lead == n.cfg.RaftID && !planted.ChangeReportedEarly.On() {
+	if votersChanged && n.lead == n.cfg.RaftID {
 		n.unconfirmed = e.GetIndex()
 	}
 	n.leading.votersTick = n.ticks

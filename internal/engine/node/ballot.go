@@ -5,7 +5,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // ballot keeps a member from disrupting an election that is only slow. Raft's election timeout is short, so that a
@@ -63,9 +62,6 @@ func (n *Node) isOvertaken(m *pb.Message) bool {
 // awaitsElection reports whether the election that this member supports may still succeed.
 func (n *Node) awaitsElection() bool {
 	b := &n.ballot
-	if planted.ElectionNotAwaited.On() {
-		return false
-	}
 	if !b.open || b.granting {
 		return b.granting
 	}

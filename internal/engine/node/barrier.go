@@ -7,7 +7,6 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // barriers turn raft's ReadIndex into "all that was committed when you asked is applied here". Those that arrive while
@@ -129,10 +128,6 @@ func (n *Node) askBarrier() {
 		n.freshness.wanted = false
 	}
 	b.sentTick, b.sentMs, b.repeat = n.ticks, n.clock.monoMs, false
-	if planted.StaleRead.On() && n.lead == n.cfg.RaftID {
-		n.confirmBarriers([]raft.ReadState{{Index: n.applied.index, RequestCtx: n.barrierContext()}})
-		return
-	}
 	n.raw.ReadIndex(n.barrierContext())
 }
 
@@ -161,11 +156,8 @@ func (n *Node) confirmBarriers(states []raft.ReadState) {
 			continue // of an earlier start
 		}
 		number := binary.LittleEndian.Uint64(rs.RequestCtx[8:])
-		if planted.LateAnswerDropped.On() && number != b.number {
-			continue
-		}
 		count := 0
-		for ; count < len(b.inflight) && (b.inflight[count].at <= number || planted.LateAnswerConfirmsAll.On()); count++ {
+		for ; count < len(b.inflight) && b.inflight[count].at <= number; count++ {
 			g := b.inflight[count]
 			if n.freshness.confirmed(readPoint{rs.Index, g.sentMs}); len(g.waiters) > 0 {
 				b.confirmed = append(b.confirmed, barrierGroup{at: rs.Index, waiters: g.waiters})

@@ -2,7 +2,6 @@ package node
 
 import (
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // clock is the time that this member uses: its own wall clock, unless the other voters' clocks contradict it. Their
@@ -75,7 +74,7 @@ func (n *Node) reviewClock() {
 	}
 	own, _ := n.readingOf(n.cfg.RaftID)
 	best := n.bestReading(own, tolerance)
-	switch overruled := !own.agrees(best, tolerance) && !planted.LeaderClockTrusted.On(); {
+	switch overruled := !own.agrees(best, tolerance); {
 	case overruled && !c.overruled:
 		c.overruled, c.baseMs = true, best.wallMs-c.monoMs
 		n.log.Warn("this server's clock differs from the other servers'; using theirs for timestamps; synchronize the clocks, for example with NTP",

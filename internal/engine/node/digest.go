@@ -8,7 +8,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Replicas compare their states. Now and then the leader puts a check into the log: an entry whose only segment has
@@ -108,9 +107,6 @@ func (n *Node) tickDigests() {
 		n.log.Error("this server's state differs from the leader's, and there is no majority to decide which is "+
 			"correct; both keep serving; start all voters, or restart one server at a time", "index", d.dispute.Index,
 			"digest", fmt.Sprintf("%016x", d.dispute.Mine), "leader_digest", fmt.Sprintf("%016x", d.dispute.Theirs))
-		if planted.LeaderDigestWins.On() {
-			n.diverged(d.dispute)
-		}
 	}
 }
 
@@ -177,7 +173,7 @@ func (n *Node) compareDigests() {
 
 // agreed reports whether a majority of the voters has this digest.
 func (n *Node) agreed(d digest) bool {
-	return !planted.LeaderDigestWins.On() && n.majority(func(id member.ID) bool {
+	return n.majority(func(id member.ID) bool {
 		if id == n.cfg.RaftID {
 			return slices.Contains(n.digests.own, d)
 		}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // disk measures this member's log writes. A write begins when its first record is handed to an idle writer, or when
@@ -72,9 +71,6 @@ func (n *Node) OutpacedTicks() uint64 {
 	if n.disk.records == 0 {
 		return 0
 	}
-	if planted.AnyDiskIsBetter.On() {
-		return n.ticks - n.disk.beganTick
-	}
 	last, err := n.storage.LastIndex()
 	if err != nil || n.hard.GetCommit() <= last && n.reports.committed.index <= last || !n.majority(n.hasFasterDisk) {
 		return 0
@@ -84,5 +80,5 @@ func (n *Node) OutpacedTicks() uint64 {
 
 // hasFasterDisk is false for this member itself. One that reports no latency counts as fast.
 func (n *Node) hasFasterDisk(id member.ID) bool {
-	return n.isPresent(id) && (n.links[id].diskMs*fasterDiskFactor <= n.writeAgeMs() || planted.AnyDiskIsBetter.On())
+	return n.isPresent(id) && n.links[id].diskMs*fasterDiskFactor <= n.writeAgeMs()
 }

@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"gopherwood/internal/planted"
 )
 
 // Durable is a state machine that keeps its state on disk, with a Mark (Config.Durable). Its snapshot files are
@@ -94,11 +92,7 @@ func (s *Stored) Resume(log Log) (*Mark, error) {
 	if base.GetIndex() == 0 || len(s.Mark) == 0 && s.Base == nil {
 		return nil, nil
 	}
-	m, err := s.resume(log, base)
-	if _, misplaced := errors.AsType[*MarkError](err); misplaced && planted.MisplacedMarkTrusted.On() {
-		return s.plantTrust(base), nil
-	}
-	return m, err
+	return s.resume(log, base)
 }
 
 func (s *Stored) resume(log Log, base *pb.SnapshotMetadata) (*Mark, error) {
@@ -144,14 +138,6 @@ func (s *Stored) resume(log Log, base *pb.SnapshotMetadata) (*Mark, error) {
 	return m, nil
 }
 
-// plantTrust is the planted bug: the state is taken to be that of the checkpoint.
-func (s *Stored) plantTrust(base *pb.SnapshotMetadata) *Mark {
-	if s.Base == nil {
-		return nil
-	}
-	return &Mark{s.Ensemble, position{base.GetIndex(), base.GetTerm()}, base.GetConfState(), s.Base.clone()}
-}
-
 // Install is Load for a Durable machine, which has the state and its mark on disk afterwards. The caller then writes the
 // checkpoint that it returns, which replaces the snapshot file.
 //
@@ -171,7 +157,7 @@ func Install(r io.Reader, meta *pb.SnapshotMetadata, ensemble uint64, sm StateMa
 		return nil, nil, err
 	}
 	err = commitAlone(sm, d, &Mark{ensemble, position{meta.GetIndex(), meta.GetTerm()}, meta.GetConfState(), state})
-	if err == nil && !planted.SnapshotDroppedEarly.On() {
+	if err == nil {
 		err = d.Flush()
 	}
 	return state, &Snapshot{Meta: meta, state: state.clone(), checkpoint: true}, err
@@ -200,7 +186,7 @@ type resumedLog struct {
 // InitialState implements raft.Storage.
 func (l resumedLog) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	hard, _, err := l.Log.InitialState()
-	if hard.GetCommit() < l.mark.index && !planted.CommitBelowMark.On() {
+	if hard.GetCommit() < l.mark.index {
 		hard = &pb.HardState{Term: new(hard.GetTerm()), Vote: new(hard.GetVote()), Commit: new(l.mark.index)}
 	}
 	return hard, l.mark.conf, err

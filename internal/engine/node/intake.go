@@ -9,7 +9,6 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // intake is the leader's side of the origin streams: what arrived and is not yet proposed. It is empty on other
@@ -65,18 +64,16 @@ func (n *Node) accept(s segment) bool {
 			return true // a stream that its server's later start has ended
 		}
 	}
-	if s.last() < want && !planted.OriginDuplicate.On() {
+	if s.last() < want {
 		return true // repeated
 	}
-	if s.first > want && !planted.OriginGap.On() {
+	if s.first > want {
 		n.reportGap(s.origin, want)
 		return true
 	}
-	if !planted.OriginDuplicate.On() {
-		if err := s.skipTo(want); err != nil {
-			n.log.Error("dropping a malformed command chunk from a member", "origin", uint64(s.origin), "error", err)
-			return true
-		}
+	if err := s.skipTo(want); err != nil {
+		n.log.Error("dropping a malformed command chunk from a member", "origin", uint64(s.origin), "error", err)
+		return true
 	}
 	in.expect[s.origin] = max(want, s.last()+1)
 	in.queue = append(in.queue, s)

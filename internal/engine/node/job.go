@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Job is the work that the node has queued for the state machine: a batch, as a rule, and the calls that belong outside a batch.
@@ -128,7 +127,7 @@ func (j *Job) Run(proceed func() bool) error {
 	case s == nil:
 	case cb.durable == nil:
 		s.view, s.err = cb.sm.View()
-	case !cb.background && !planted.CompactUnflushed.On():
+	case !cb.background:
 		if err := cb.durable.Flush(); err != nil {
 			return err
 		}
@@ -147,7 +146,7 @@ func (j *Job) runBatch(steps []step, proceed func() bool) (ran int, err error) {
 		cb.batcher.BeginBatch()
 	}
 	ran, advanced := j.runSteps(steps, proceed)
-	if cb.durable != nil && (advanced || planted.BarrierBatchCommitted.On()) {
+	if cb.durable != nil && advanced {
 		err = cb.durable.Commit(advanceMark(j.mark, j.partial))
 	}
 	if cb.durable != nil && err == nil {

@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // leaderMayHaveChanged compares what raft says with what it said before.
@@ -38,10 +37,8 @@ func (n *Node) leaderMayHaveChanged() {
 	n.leadTick, n.active, n.leading.votersTick = n.ticks, make(map[member.ID]uint64), n.ticks
 	n.intake.reset()
 	n.changePending, n.makingWay = false, false
-	if !planted.NoResend.On() {
-		n.origin.rewind(n.origin.acked, n.ticks)
-		n.origin.patience = 0
-	}
+	n.origin.rewind(n.origin.acked, n.ticks)
+	n.origin.patience = 0
 	n.retryBarrier()
 	n.leadershipChanged()
 }
@@ -94,7 +91,7 @@ func (n *Node) Leadership() Leadership {
 	}
 	mine := n.lead == n.cfg.RaftID && n.intake.ready
 	if q := n.queue; q != nil {
-		mine = mine && !q.stalled && (q.finished.term == n.term || planted.TermBeforeApply.On())
+		mine = mine && !q.stalled && q.finished.term == n.term
 	}
 	return Leadership{Leader: n.lead, Term: n.term, Mine: mine}
 }

@@ -8,7 +8,6 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // timing is the part of a report that measures its sender. Members of versions up to 0.3.0 send none.
@@ -188,7 +187,7 @@ func (n *Node) repeatsProbe(m *pb.Message) bool {
 // Receiving says that a long message from a member is still arriving. The heartbeats and responses that are queued
 // behind it on a slow link are not missed: the bytes count in their place.
 func (n *Node) Receiving(from member.ID) {
-	if n.fault != nil || planted.SlowLinkIsSilence.On() {
+	if n.fault != nil {
 		return
 	}
 	l := n.linkTo(from)

@@ -8,8 +8,6 @@ import (
 	"hash/crc32"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"gopherwood/internal/planted"
 )
 
 // Mark is the position that a Durable machine stores with its state (docs/format/mark.md). An index is not enough: a
@@ -55,11 +53,7 @@ func (m *Mark) encode() []byte {
 	if m.conf.GetAutoLeave() {
 		autoLeave = 1
 	}
-	state := m.state
-	if planted.MarkWithoutOrigins.On() {
-		state = &State{timeMs: state.timeMs, members: state.members}
-	}
-	b = state.append(append(b, autoLeave))
+	b = m.state.append(append(b, autoLeave))
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, markTable))
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // A member whose disk was lost or condemned comes back under the same server id with a new incarnation, so a new raft
@@ -206,10 +205,6 @@ func (n *Node) proposeConfChange(cc *pb.ConfChangeV2) bool {
 		return false
 	}
 	n.changePending = true
-	if planted.ConfigEarly.On() {
-		n.confState = n.raw.ApplyConfChange(cc)
-		n.membersChanged(cc)
-	}
 	return true
 }
 

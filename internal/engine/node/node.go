@@ -11,7 +11,6 @@ import (
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Host carries out the effects. It is called from within the Node's methods, on their goroutine, and must not call
@@ -458,7 +457,7 @@ func (n *Node) dispatch(m *pb.Message) {
 		n.storageAppend(m)
 	case m.GetTo() == raft.LocalApplyThread:
 		n.applyStored(m.GetEntries())
-		if n.queue != nil && !planted.RaftAnsweredEarly.On() {
+		if n.queue != nil {
 			n.queue.next.responses = append(n.queue.next.responses, m.GetResponses()...)
 			return
 		}
@@ -469,7 +468,7 @@ func (n *Node) dispatch(m *pb.Message) {
 		n.step(m)
 	case m.GetType() == pb.MsgSnap:
 		n.sendSnapshot(m)
-	case m.GetType() == pb.MsgVote && !planted.CampaignBeforeVote.On():
+	case m.GetType() == pb.MsgVote:
 		n.candidacy = append(n.candidacy, m)
 	case m.GetType() == pb.MsgPreVote && n.standsBack():
 	case !n.repeatsProbe(m):

@@ -3,7 +3,6 @@ package node
 import (
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Chunk is a run of commands that the driver collected: what one Submit takes. Data holds one (uvarint length, bytes)
@@ -130,7 +129,7 @@ func (n *Node) tickOrigin() {
 	if n.inTransit(n.lead, o.largeSentMs) {
 		o.progressTick = n.ticks // the wait for its commit begins when it has arrived
 	}
-	if o.acked < o.sent && n.ticks-o.progressTick >= retransmitTicks<<o.patience && !planted.NoResend.On() {
+	if o.acked < o.sent && n.ticks-o.progressTick >= retransmitTicks<<o.patience {
 		o.rewind(o.acked, n.ticks)
 		o.patience = min(o.patience+1, maxPatience) // the way may only be slow, and what is sent twice makes it slower
 	}
@@ -194,7 +193,7 @@ func (n *Node) skipTo(last uint64) {
 		c := o.chunks[0]
 		for c.done < len(c.Waiters) && o.acked < last {
 			n.passBefore(o.acked + 1)
-			if w := c.Waiters[c.done]; w != nil && !planted.RestoreForgetsWaiter.On() {
+			if w := c.Waiters[c.done]; w != nil {
 				n.tell(w, ErrOutcomeUnknown)
 			}
 			c.done++

@@ -9,7 +9,6 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Priorities (Config.Priority) decide among the voters that could lead; they never keep the ensemble without a leader.
@@ -72,7 +71,7 @@ func (n *Node) standsBack() bool {
 	if n.blockage.steppedDownWithin(standBackTimeouts) {
 		return true
 	}
-	if n.cfg.Priority >= 0 || planted.TieBreakerCampaigns.On() ||
+	if n.cfg.Priority >= 0 ||
 		n.ticks-n.leadTick > standBackTimeouts*uint64(n.cfg.ElectionTicks)+2*electionStepWrites*n.quorumWriteTicks() {
 		return false
 	}
@@ -270,9 +269,6 @@ func (n *Node) probationTicks() uint64 {
 // isFit reports whether a voter would keep leadership: it hears a majority, keeps up with the log, and has no reason to give way
 // for its disk (disk.go) or its state machine (queue.go).
 func (n *Node) isFit(id member.ID) bool {
-	if planted.PriorityAtAnyCost.On() {
-		return n.connected[id]
-	}
 	r, l, reached := n.reports.from[id], n.links[id], n.preference.older.index
 	if !n.isPresent(id) || n.ticks-l.answerTick > uint64(n.cfg.ElectionTicks) || r.busy || r.isolated || n.queue != nil && r.finished < reached {
 		return false

@@ -6,7 +6,6 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Applier runs the state machine beside the node (Config.Applier). It is called like a Host.
@@ -102,7 +101,7 @@ func (n *Node) Finished() uint64 { return n.finished().index }
 func (n *Node) tell(w Waiter, err error) {
 	_, internal := w.(*passing)
 	_, reads := w.(Reader)
-	if internal || n.queue == nil || reads && n.queue.finished == n.applied || planted.BarrierBeforeApply.On() {
+	if internal || n.queue == nil || reads && n.queue.finished == n.applied {
 		w.Done(nil, err)
 		return
 	}
@@ -118,7 +117,7 @@ func (n *Node) startJob() {
 		return
 	}
 	j := q.next
-	if q.restoreDue && j.drained() && (n.snap.taking == nil && n.exports.writing == nil || planted.RestoreDuringView.On()) {
+	if q.restoreDue && j.drained() && n.snap.taking == nil && n.exports.writing == nil {
 		q.restoreDue = false
 		n.host.Restore(n.snap.index)
 		return
@@ -162,9 +161,6 @@ func (n *Node) ApplyDone(j *Job) {
 	if s := j.snapshot; s != nil && s.err != nil {
 		n.SnapshotTaken(s, 0, s.err)
 	} else if s != nil {
-		if planted.SnapshotStateAhead.On() {
-			s.state = n.state.clone()
-		}
 		n.snap.awaitsLog = true
 		n.writeSnapshotIfStored()
 	}
@@ -204,7 +200,7 @@ func (n *Node) tickQueue() {
 	if q.running == nil {
 		return
 	}
-	if q.idleTicks++; q.idleTicks == n.cfg.ApplyTimeoutTicks && !planted.HungLeaderStays.On() {
+	if q.idleTicks++; q.idleTicks == n.cfg.ApplyTimeoutTicks {
 		n.log.Warn("the state machine has made no progress within ApplyTimeout; this member does not act as the leader until it does", "applied", q.finished.index)
 		q.stalled, n.reports.due = true, true
 		n.leadershipChanged()

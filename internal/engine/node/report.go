@@ -5,7 +5,6 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // report is what every member tells every other one about once a second, and sooner when it matters
@@ -227,10 +226,8 @@ func (n *Node) receiveReport(from member.ID, body []byte) {
 		r.digests = nil
 	}
 	n.reports.add(from, r)
-	if !planted.OldDirectoryTrusted.On() {
-		n.checkRollback(from, r.witnessed)
-		n.checkSoleVoter(from, r.applied)
-	}
+	n.checkRollback(from, r.witnessed)
+	n.checkSoleVoter(from, r.applied)
 	n.digests.requested = n.digests.requested || r.wantsCheck && n.intake.ready
 	n.compareDigests()
 	n.confirmVoters()

@@ -7,7 +7,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Raft assumes that a disk never goes back in time. An old copy of a data directory, or a reverted virtual machine,
@@ -60,9 +59,6 @@ func (n *Node) checkRollback(witness member.ID, had uint64) {
 // admissible applies the three defences to a Raft message.
 func (n *Node) admissible(m *pb.Message) bool {
 	from := member.ID(m.GetFrom())
-	if planted.OldDirectoryTrusted.On() && m.GetType() != pb.MsgHeartbeat { // on which Raft would panic
-		return true
-	}
 	if !n.soleVoterAdmits(m) {
 		return false
 	}

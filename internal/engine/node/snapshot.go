@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // Snapshot is a picture of the replica to be written to a file: Meta names it, Write writes its payload.
@@ -31,9 +30,6 @@ type Snapshot struct {
 // newSnapshot is one of the present position, without its view.
 func (n *Node) newSnapshot() *Snapshot {
 	at := n.applied
-	if planted.SnapshotShort.On() {
-		at = n.plantShort(at)
-	}
 	return &Snapshot{
 		Meta:     &pb.SnapshotMetadata{Index: &at.index, Term: &at.term, ConfState: proto.CloneOf(n.confState)},
 		commands: n.commands, state: n.state.clone(), async: n.queue != nil,
@@ -202,14 +198,6 @@ func (n *Node) writeSnapshotIfStored() {
 		s.awaitsLog = false
 		n.host.TakeSnapshot(s.taking)
 	}
-}
-
-// plantShort is the planted bug: the snapshot claims the entry after the last one that it holds.
-func (n *Node) plantShort(at position) position {
-	if term, err := n.storage.Term(at.index + 1); err == nil && term != 0 {
-		return position{at.index + 1, term}
-	}
-	return at
 }
 
 // SnapshotStatus says at which index the newest snapshot is, whether another is being written, and why the last attempt

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 )
 
 // A copy of a data directory has the same IDs as its original, and remembers the original's peers. So a server does not
@@ -129,7 +128,7 @@ func (t *Transport) checkInstance(h hello, ip netip.Addr) error {
 	switch {
 	case h.clusterID == 0: // it has no data
 		return nil
-	case t.instances.wasAdmittedLast(h), p != nil && p.hasAnswered(h.instance.ID), planted.CopyAdmitted.On():
+	case t.instances.wasAdmittedLast(h), p != nil && p.hasAnswered(h.instance.ID):
 		return nil
 	case p == nil && joining:
 		return nil

@@ -8,7 +8,6 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -124,9 +123,6 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, error) {
 	l := &Log{o: o, segs: &segments{fs: fsys, dir: segmentDir, o: o}, first: 1}
 	l.terms.reset(position{})
 	l.snaps = &snapshots{fs: fsys, dir: dir, segs: l.segs, older: max(1, o.RetainSnapshots-1)}
-	if planted.RetentionIgnored.On() {
-		l.snaps.older = 1
-	}
 	l.writer = &Writer{segs: l.segs, seed: o.Identity.seed()}
 	if err := l.recover(); err != nil {
 		return nil, errors.Join(err, l.segs.close(), l.mark.close())
@@ -233,9 +229,6 @@ func (l *Log) Compact(index uint64) {
 	if index < l.first {
 		return
 	}
-	if planted.CompactOneTooMany.On() && index+1 < l.terms.last {
-		index++
-	}
 	l.first = index + 1
 	l.terms.forget(index)
 	n := 0
@@ -297,11 +290,7 @@ func (l *Log) NeedsPrepare() bool { return l.segs.wanted() }
 // Watermark writes down which batch is known to be durable, so that if the log's very end rots it is not taken for a torn write. Any goroutine; an
 // error is as fatal as the Writer's.
 func (l *Log) Watermark() error {
-	durable := l.writer.durable.Load()
-	if planted.WatermarkAhead.On() {
-		durable++
-	}
-	return l.mark.write(durable, false)
+	return l.mark.write(l.writer.durable.Load(), false)
 }
 
 // Close writes what was put off, marks the log as closed and closes its files. Nothing else may run.

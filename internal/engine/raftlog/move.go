@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -181,7 +180,7 @@ func copyFile(fsys vfs.FS, from, to string) error {
 	if err != nil {
 		return err
 	}
-	if _, err = io.CopyBuffer(struct{ io.Writer }{dst}, struct{ io.Reader }{src}, make([]byte, copyBytes)); err == nil && !planted.MovedLogNotSynced.On() {
+	if _, err = io.CopyBuffer(struct{ io.Writer }{dst}, struct{ io.Reader }{src}, make([]byte, copyBytes)); err == nil {
 		err = dst.Sync()
 	}
 	return errors.Join(err, dst.Close())

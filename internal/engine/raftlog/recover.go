@@ -11,7 +11,6 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -365,7 +364,7 @@ func (r *recovery) judge() error {
 		durable = max(durable, claimed)
 		beyond = beyond || k > r.end && later > 0
 	}
-	if durable <= r.last.seq || planted.LogCutAtCorruption.On() {
+	if durable <= r.last.seq {
 		return nil
 	}
 	g, off := r.hole(beyond)
@@ -449,10 +448,7 @@ func (r *recovery) finish() error {
 // with the error, and the next sync says that all is well. So what nothing says is durable is written once more, with
 // the same bytes.
 func (r *recovery) settle(cur *segment) error {
-	if planted.RecoveredNotSynced.On() {
-		return nil
-	}
-	if r.doubt.seg == cur && !planted.PageCacheBelieved.On() {
+	if r.doubt.seg == cur {
 		for off := r.doubt.off; off < r.off; {
 			n := min(scanBytes, r.off-off)
 			b, err := r.win.at(cur, off, n)

@@ -11,7 +11,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -59,10 +58,7 @@ func (p *partFile) commit() error {
 	if err := p.err; err != nil {
 		return errors.Join(err, p.abort())
 	}
-	var err error
-	if !planted.SnapshotNotSynced.On() {
-		err = p.f.Sync()
-	}
+	err := p.f.Sync()
 	if err = errors.Join(err, p.f.Close()); err == nil {
 		err = p.snaps.fs.Rename(p.name, p.snaps.path(p.index))
 	}

@@ -9,7 +9,6 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 )
 
@@ -191,10 +190,8 @@ func (w *Writer) Sync() error {
 	if !w.unsynced {
 		return nil
 	}
-	if !planted.SyncLeftOut.On() {
-		if err := w.cur.file.Sync(); err != nil {
-			return w.fail(fmt.Errorf("raftlog: sync segment %d: %w", w.cur.seq, err))
-		}
+	if err := w.cur.file.Sync(); err != nil {
+		return w.fail(fmt.Errorf("raftlog: sync segment %d: %w", w.cur.seq, err))
 	}
 	w.unsynced = false
 	w.durable.Store(w.seq)

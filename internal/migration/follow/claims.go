@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 )
 
@@ -102,9 +101,6 @@ func (l *link) hold(p *pendingRequest, c *claim) bool {
 	default:
 		if c.open == 0 {
 			l.claim(p, 0)
-		}
-		if planted.ClaimedAtOnce.On() {
-			return false
 		}
 	}
 	c.held = append(c.held, p.N)

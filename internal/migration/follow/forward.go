@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -117,9 +116,6 @@ func (l *link) forwardPending() (more bool) {
 	if f.Wrong != 0 {
 		l.fail(fmt.Errorf("digest mismatch with ZooKeeper after transaction 0x%x; resyncing from a full snapshot", f.Wrong))
 		return false
-	}
-	if !a.open && planted.AskedTwice.On() {
-		a.open = true
 	}
 	if !a.open {
 		if !a.barrier {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 )
 
@@ -20,7 +19,6 @@ var ErrStale = errors.New("not following ZooKeeper; this ensemble keeps its data
 func (s *position) verifySnapshot(snapshot *tree.Tree) error {
 	theirs := tree.RollbackMarker(snapshot)
 	switch {
-	case planted.RollbackAdoptsStale.On():
 	case s.follows.Pending && !s.follows.Marked:
 		return fmt.Errorf("%w: its snapshot can't prove that it has transaction 0x%x, because a new server was down or ran an older version during the rollback",
 			ErrStale, s.follows.Handed)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 )
 
@@ -46,7 +45,7 @@ func (f *Follower) Switch(ctx context.Context, timeout time.Duration, p Processe
 	f.ready.Store(true)
 	defer f.ready.Store(false)
 	until := l.e.Now().Add(timeout)
-	for left := l.votersToStop(p); left != 0 && !planted.TakenOverFromMajority.On(); left = l.votersToStop(p) {
+	for left := l.votersToStop(p); left != 0; left = l.votersToStop(p) {
 		switch {
 		case ctx.Err() != nil:
 			return errCanceled
@@ -54,8 +53,6 @@ func (f *Follower) Switch(ctx context.Context, timeout time.Duration, p Processe
 			return fmt.Errorf("%w: a majority of its servers is still running after %v; stop %d more, its leader last; list those that were already down (--gone)", ErrRetryable, timeout, left)
 		case !l.e.Wait(l.switching, switchPoll):
 			return errLinkEnded
-		case l.isClosed() && planted.OldLeaderStoppedFirst.On():
-			return l.proposeAndWait(l.leadCommand())
 		case l.isClosed() && l.endedFor() > maxClosedAge:
 			return errLeaderGone
 		}
@@ -63,7 +60,7 @@ func (f *Follower) Switch(ctx context.Context, timeout time.Duration, p Processe
 	if err := l.drain(ctx, until, p); err != nil {
 		return err
 	}
-	if l.votersToStop(p) != 0 && !planted.TakenOverFromMajority.On() {
+	if l.votersToStop(p) != 0 {
 		return fmt.Errorf("%w: a stopped server is running again; keep it stopped, and retry", ErrRetryable)
 	}
 	if l.isClosed() {

@@ -10,7 +10,6 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/zab"
 	"gopherwood/internal/migration/zkdata"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -179,7 +178,7 @@ func (v *voter) send() {
 			return
 		}
 		v.mu.Lock()
-		for len(v.pending) > 0 && (max(zxid, s.Proposed) >= v.pending[0].zxid || planted.AckedBeforeLogged.On()) {
+		for len(v.pending) > 0 && max(zxid, s.Proposed) >= v.pending[0].zxid {
 			if ack := v.pending[0].ack; ack != 0 {
 				v.v.Ack(ack)
 			}

@@ -7,7 +7,6 @@ import (
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/tree"
 )
 
@@ -105,7 +104,7 @@ func (s *Standby) isOutdated(v *zab.Vote) bool {
 // fence returns the configuration to send to an outdated server, or nil. A server that has had a leader of its own
 // since the cutover may hold the only copy of writes, and is left alone.
 func (s *Standby) fence(v *zab.Vote) []byte {
-	if !s.e.Fences() || planted.FenceOff.On() {
+	if !s.e.Fences() {
 		return nil
 	}
 	var epoch int64

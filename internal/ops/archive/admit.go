@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gopherwood/internal/lineage"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/timetext"
 )
 
@@ -29,7 +28,7 @@ func (a *Archiver) admit(p Point, h head) (uint64, error) {
 	case v.Relation == lineage.Foreign:
 		return 0, refusedf("%s is the archive of ensemble %s, but the servers belong to the unrelated ensemble %s; correct --admin, or use another directory",
 			a.o.Dir, ensembleName(h.ensemble), p.Ensemble)
-	case id == accepted, planted.ArchiveTrustsFamily.On():
+	case id == accepted:
 		return id, nil
 	case id != h.ensemble && lineage.Replaces(id, h.ensemble) && lineage.Outlives(h.untilMs, id):
 		why = fmt.Sprintf("ensemble %s was still running at %s, after theirs had been made from it, so theirs is probably a clone",

@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 	"gopherwood/replica/admin"
 )
 
@@ -22,7 +21,7 @@ type listFinding struct {
 // lists reports where the configured server lists differ from the members. A voter that most lists ask for, and that
 // was not removed on purpose, is an error: the configured redundancy is not there.
 func (r *Report) lists(s *admin.Status) {
-	if planted.DoctorIgnoresLists.On() || s.Leader == 0 { // the members may be outdated, and no command could change them
+	if s.Leader == 0 { // the members may be outdated, and no command could change them
 		return
 	}
 	voters := membership.List{}

@@ -10,7 +10,6 @@ import (
 	"strconv"
 
 	"gopherwood/internal/lineage"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
@@ -72,7 +71,7 @@ func makeWay(name string, info replica.BackupInfo) (kept string, err error) {
 func CheckReplacement(name string, old, new replica.BackupInfo) error {
 	v := lineage.Compare(lineageOf(new), lineageOf(old))
 	concurrent := old.Ensemble == new.Ensemble && new.Complete && old.Time.Sub(new.Time).Abs() < concurrentBackups
-	if v.Relation == lineage.Contained || concurrent || planted.BackupReplacesAny.On() {
+	if v.Relation == lineage.Contained || concurrent {
 		return nil
 	}
 	return fmt.Errorf("%w: %s holds %s, and was not replaced by a backup of ensemble %s. If these are the right servers, move the file away or choose another name",

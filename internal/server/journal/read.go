@@ -7,7 +7,6 @@ import (
 	"math"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/changelog"
 )
 
@@ -113,7 +112,7 @@ func (s *scan) run(ctx context.Context, v *view, r *blockReader) (*block, error)
 
 // continues reports whether no gap lies between a cursor and a block that ends after it.
 func continues(b *block, cursor int64) bool {
-	return b.after <= cursor || planted.HistoryGapUnreported.On()
+	return b.after <= cursor
 }
 
 // firstReset returns the first with a zxid in (after, through], or nil.

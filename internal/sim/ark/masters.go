@@ -5,7 +5,6 @@ import (
 
 	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/planted"
 )
 
 // masters are one replicated state and whoever leads it, or thinks so.
@@ -149,10 +148,7 @@ func (m *masters) heard(reports []topology.Report, reply func([]answer)) {
 	w.after(w.between(1, 4), func() {
 		chains := w.chains
 		if m.leader != l {
-			if !planted.AnsweredByOldLeader.On() || l.chains == nil {
-				return
-			}
-			chains = l.chains
+			return
 		}
 		m.time = max(m.time, 1000*(w.now+l.ahead))
 		var answers []answer

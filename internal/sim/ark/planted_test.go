@@ -5,23 +5,20 @@ package ark
 import (
 	"testing"
 
-	"gopherwood/internal/planted"
+	"gopherwood/internal/sim/planted"
 )
 
 // plantedSeeds is within how many seeds each planted bug has to be found.
 const plantedSeeds = 3000
 
 // firstSeed shortens the search for a bug that few seeds show.
-var firstSeed = map[planted.Bug]uint64{planted.AnsweredByOldLeader: 2423}
+var firstSeed = map[string]uint64{"answered-by-old-leader": 2423}
 
 // TestPlanted plants one bug after the other and wants each to be found.
 func TestPlanted(t *testing.T) {
-	defer planted.Plant("")
-	for _, bug := range planted.Ark() {
-		t.Run(string(bug), func(t *testing.T) {
-			if !planted.Plant(string(bug)) {
-				t.Fatal("there is no such bug")
-			}
+	for _, bug := range planted.Names("chains") {
+		t.Run(bug, func(t *testing.T) {
+			planted.During(t, bug)
 			for seed := firstSeed[bug]; seed < firstSeed[bug]+plantedSeeds; seed++ {
 				if wrong, _, _ := Run(seed, false); wrong != "" {
 					t.Logf("seed %d: %s", seed, wrong)

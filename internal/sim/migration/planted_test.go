@@ -5,7 +5,7 @@ package migration
 import (
 	"testing"
 
-	"gopherwood/internal/planted"
+	"gopherwood/internal/sim/planted"
 )
 
 // plantedSeeds is within how many seeds each planted bug has to be found.
@@ -13,12 +13,9 @@ const plantedSeeds = 400
 
 // TestPlanted plants one bug after the other and wants each to be found.
 func TestPlanted(t *testing.T) {
-	defer planted.Plant("")
-	for _, bug := range planted.Move() {
-		t.Run(string(bug), func(t *testing.T) {
-			if !planted.Plant(string(bug)) {
-				t.Fatal("there is no such bug")
-			}
+	for _, bug := range planted.Names("migration") {
+		t.Run(bug, func(t *testing.T) {
+			planted.During(t, bug)
 			for seed := range uint64(plantedSeeds) {
 				if wrong, _ := Run(seed, nil); wrong != "" {
 					t.Logf("seed %d: %s", seed, wrong)

@@ -3,8 +3,6 @@ package leadership
 import (
 	"iter"
 	"slices"
-
-	"gopherwood/internal/planted"
 )
 
 // livenessOptions are a liveness's units of time.
@@ -129,7 +127,7 @@ func (l *liveness) Touch(id int64) {
 func (l *liveness) Revalidate(id int64) bool {
 	l.Touch(id)
 	i, known := l.byID[id]
-	if !known || (l.sessions[i].expiring && !planted.ExpiringRevalidated.On()) {
+	if !known || l.sessions[i].expiring {
 		return false
 	}
 	l.promise(&l.sessions[i])

@@ -5,7 +5,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/planted"
 	"gopherwood/zk"
 )
 
@@ -174,7 +173,7 @@ func (f *following) findAsk(in *Txn) int {
 			if in.Cxid >= 0 || uint32(in.Cxid)%(1<<askBits) != uint32(a.n%(1<<askBits)) {
 				return false
 			}
-			return in.Err != zk.ErrSessionMoved || in.Cxid == AskCxid(f.link, a.n) || planted.MovedByTheOldLinkCount.On()
+			return in.Err != zk.ErrSessionMoved || in.Cxid == AskCxid(f.link, a.n)
 		}
 		return false
 	})

@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"gopherwood/internal/planted"
 	"gopherwood/zk"
 )
 
@@ -79,9 +78,6 @@ func (im *Importer) create(x *Txn, op *TxnOp) error {
 	parent, id := t.find(parentPath), t.find(op.Path)
 	if parent == 0 || id == root || t.nodes.at(parent).kind() == ephemeral {
 		return nil // the snapshot knows better: the transactions that made it so are still to come
-	}
-	if id != 0 && planted.SnapshotTakenForExact.On() {
-		return nil
 	}
 	im.change(parentPath, parent, func(r *record) {
 		cversion := op.ParentCversion

@@ -8,7 +8,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	hosts "gopherwood/internal/member" // member is a function here
-	"gopherwood/internal/planted"
 	"gopherwood/zk"
 )
 
@@ -201,7 +200,7 @@ func (t *Tree) promise(x *txn, c *Command) {
 			promised++
 		}
 	}
-	if 2*promised > voters || promised > 0 && planted.LedWithoutPromises.On() {
+	if 2*promised > voters {
 		t.takeLead(x)
 	}
 }

@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"gopherwood/internal/planted"
 	"gopherwood/zk"
 )
 
@@ -147,9 +146,6 @@ func (t *Tree) rollback(before totals) {
 		}
 	}
 	t.forget()
-	if planted.HistoryKeepsRollback.On() {
-		t.options.Recorder.commit()
-	}
 	t.options.Recorder.forget()
 	t.sum = before
 }

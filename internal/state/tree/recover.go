@@ -1,7 +1,5 @@
 package tree
 
-import "gopherwood/internal/planted"
-
 // BeginHistory prepares a state from a backup or a survivor for a new ensemble, and returns how many sessions it ends.
 //
 // Clients may have seen writes that this state lacks, and nothing here can tell which clients. So every session ends,
@@ -11,14 +9,9 @@ import "gopherwood/internal/planted"
 func BeginHistory(t *Tree, floor int64) (sessions int) {
 	t.Detach()
 	t.unstage()
-	if !planted.RestoreReusesZxids.On() {
-		t.zxid = max(t.zxid, min(floor, maxRestoredZxid))
-	}
+	t.zxid = max(t.zxid, min(floor, maxRestoredZxid))
 	var r Result
 	for _, id := range t.sessions.ids() {
-		if planted.RestoreKeepsSessions.On() {
-			break
-		}
 		r.reset(t.zxid)
 		t.endSession(&txn{r: &r}, id)
 		sessions++

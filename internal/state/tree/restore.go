@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-
-	"gopherwood/internal/planted"
 )
 
 // The frame of a snapshot, and the flags of its nodes (docs/format/tree-snapshot.md).
@@ -269,9 +267,6 @@ func (d *loader) session() error {
 		return d.in.corrupt("session 0x%x is zero or duplicated", s.id)
 	}
 	d.t.sum.digest += sessionDigest(&s)
-	if planted.SnapshotWithoutSessions.On() {
-		s.owner = 0
-	}
 	d.t.sessions.add(s)
 	return nil
 }

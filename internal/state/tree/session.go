@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/planted"
 	"gopherwood/zk"
 )
 
@@ -36,7 +35,7 @@ func (st *sessionTable) check(id int64, origin uint64) zk.Code {
 	if slot == 0 {
 		return zk.ErrSessionExpired
 	}
-	if st.at(slot).owner != origin && !planted.MovedSessionWrites.On() {
+	if st.at(slot).owner != origin {
 		return zk.ErrSessionMoved
 	}
 	return zk.OK
@@ -160,7 +159,7 @@ func (t *Tree) closeSession(x *txn, c *Command) {
 // expire ends the sessions that the leader of this term has given up; those that have ended meanwhile are passed over. The
 // decision of a deposed leader is void.
 func (t *Tree) expire(x *txn, c *Command) {
-	if c.Term != x.env.Term && !planted.LateExpiry.On() {
+	if c.Term != x.env.Term {
 		return
 	}
 	for _, id := range c.Sessions {
@@ -196,16 +195,10 @@ func (t *Tree) dropSession(x *txn, sid int64) {
 		t.doomed = append(t.doomed, doomed{id: id, start: start, end: len(x.r.paths), czxid: r.czxid})
 		id = r.child
 	}
-	if planted.EphemeralLeft.On() && s.owner>>48 != uint64(sid)>>56 {
-		t.doomed = t.doomed[:0]
-	}
 	path := func(d doomed) string { return alias(x.r.paths[d.start:d.end]) }
 	slices.SortFunc(t.doomed, func(a, b doomed) int {
 		return cmp.Or(cmp.Compare(a.czxid, b.czxid), strings.Compare(path(a), path(b)))
 	})
-	if planted.MapOrder.On() && t.hash.tag("/")&1 != 0 {
-		slices.Reverse(t.doomed)
-	}
 	x.r.ended = append(x.r.ended, len(t.doomed))
 	for _, d := range t.doomed {
 		p := path(d)

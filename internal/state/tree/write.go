@@ -6,7 +6,6 @@ import (
 	"unsafe"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/planted"
 	"gopherwood/zk"
 )
 
@@ -123,17 +122,13 @@ func (t *Tree) create(x *txn, op *Op) OpResult {
 		return failed(zk.ErrNoAuth)
 	}
 	if op.Mode.IsSequential() {
-		n := p.cversion
-		if planted.SequenceByCount.On() {
-			n = p.numChildren()
-		}
-		path = x.sequential(path, n)
+		path = x.sequential(path, p.cversion)
 		name = path[len(parentPath)+1:]
 	}
 	if !isValidPath(path) {
 		return failed(zk.ErrBadArguments)
 	}
-	if path == zk.Root || p.cversion < 0 && op.Mode.IsSequential() && t.level >= LevelSequence && !planted.SequenceWraps.On() {
+	if path == zk.Root || p.cversion < 0 && op.Mode.IsSequential() && t.level >= LevelSequence {
 		return failed(zk.ErrNodeExists)
 	}
 	tag := t.hash.tag(path)

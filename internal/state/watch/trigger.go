@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"gopherwood/internal/planted"
 	"gopherwood/zk"
 )
 
@@ -53,9 +52,7 @@ func (t *Table) fire(dst []Handle, p uint32, match Kind) []Handle {
 		if r.kinds&match != 0 {
 			dst = append(dst, r.watcher)
 			t.owners[r.watcher].mark = t.triggers
-			if !planted.WatchStays.On() {
-				t.keep(i, r.kinds&^(match&oneShot))
-			}
+			t.keep(i, r.kinds&^(match&oneShot))
 		}
 		i = next
 	}
