@@ -67,7 +67,8 @@ func (n *Node) Logged() uint64 {
 
 // outrunsDisk reports whether this member does not wait for its own disk now.
 func (n *Node) outrunsDisk() bool {
-	return (n.queue == nil || n.cfg.Background) && n.disk.records > 0 && n.diskMs() >= slowDiskMs && !n.restoring
+	d := &n.measured.disk
+	return (n.queue == nil || n.cfg.Background) && d.records > 0 && d.latencyMs(n.now()) >= slowDiskMs && !n.restoring
 }
 
 // applyAhead applies the committed entries that are not durable here, and reports whether there were any. Raft has no
@@ -103,8 +104,8 @@ func (n *Node) applyStored(entries []*pb.Entry) {
 // acknowledgement, a new leader sends nothing but the same first entries. This one is of a committed entry, and so
 // promises nothing new.
 func (n *Node) acknowledgeStored(m *pb.Message) {
-	a := &n.ahead
-	if !n.outrunsDisk() || a.stored.index == 0 || n.ticks-n.disk.beganTick < uint64(n.cfg.HeartbeatTicks) || n.ticks-a.ackTick < uint64(n.cfg.HeartbeatTicks) {
+	a, heartbeat := &n.ahead, uint64(n.cfg.HeartbeatTicks)
+	if !n.outrunsDisk() || a.stored.index == 0 || n.ticks-max(n.measured.disk.beganTick, a.ackTick) < heartbeat {
 		return
 	}
 	if s := n.raw.BasicStatus(); s.Lead == m.GetFrom() && s.GetTerm() == m.GetTerm() {

@@ -22,7 +22,7 @@ type appendJob struct {
 // term again, to number other entries alike.
 func (n *Node) storageAppend(m *pb.Message) {
 	job := appendJob{responses: append(m.GetResponses(), n.candidacy...), done: true}
-	n.candidacy, job.grants = nil, n.noteGrants(job.responses)
+	n.candidacy, job.grants = nil, n.ballot.noteGrants(n.own, job.responses)
 	hard := n.hard
 	if m.Term != nil {
 		hard = &pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}
@@ -34,7 +34,7 @@ func (n *Node) storageAppend(m *pb.Message) {
 			job.record.Snapshot = m.GetSnapshot().GetMetadata()
 		}
 		n.ahead.appended(m.GetEntries(), m.GetSnapshot() != nil)
-		n.writeQueued()
+		n.measured.disk.writeQueued(n.now())
 		n.host.Append(job.record)
 	}
 	n.hard = hard
@@ -55,7 +55,7 @@ func (n *Node) Persisted(r *raftlog.Record) {
 		job.done = true
 		n.storage.Stable(r)
 		n.ahead.persisted(r.Entries)
-		n.writeEnded()
+		n.measured.disk.writeEnded(n.now())
 		n.durableCommit = r.HardState.GetCommit()
 		n.reports.due = n.reports.due || r.Commit
 		if r.Snapshot != nil {
@@ -75,7 +75,7 @@ func (n *Node) finishAppends() {
 	for len(n.appending) > 0 && n.appending[0].done && !n.restoring {
 		responses := n.appending[0].responses
 		if n.appending[0].grants {
-			n.grantSent()
+			n.ballot.grantSent(n.ticks)
 		}
 		n.appending[0] = appendJob{}
 		if n.appending = n.appending[1:]; len(n.appending) == 0 {

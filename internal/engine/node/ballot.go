@@ -25,12 +25,11 @@ type ballot struct {
 }
 
 // noteGrants reports whether an append's responses have a grant that this member waits for.
-func (n *Node) noteGrants(responses []*pb.Message) (waits bool) {
-	b := &n.ballot
+func (b *ballot) noteGrants(own uint64, responses []*pb.Message) (waits bool) {
 	for _, m := range responses {
 		switch t := m.GetType(); {
 		case t != pb.MsgVoteResp && t != pb.MsgPreVoteResp || m.GetReject():
-		case m.GetTo() == n.own:
+		case m.GetTo() == own:
 			waits, b.deferring = true, false
 		case t == pb.MsgVoteResp:
 			waits = true
@@ -45,10 +44,7 @@ func (n *Node) noteGrants(responses []*pb.Message) (waits bool) {
 	return waits
 }
 
-func (n *Node) grantSent() {
-	n.ballot.unsent--
-	n.ballot.sentTick = n.ticks
-}
+func (b *ballot) grantSent(tick uint64) { b.unsent, b.sentTick = b.unsent-1, tick }
 
 // isOvertaken reports whether m grants a pre-vote for a term that this member has entered while m waited for the disk.
 func (n *Node) isOvertaken(m *pb.Message) bool {
@@ -65,9 +61,10 @@ func (n *Node) awaitsElection() bool {
 	if !b.open || b.granting {
 		return b.granting
 	}
-	wait := electionStepWrites * n.quorumWriteTicks()
-	if vote := member.ID(n.hard.GetVote()); n.priorityOf(vote) > n.cfg.Priority && vote != n.preference.lostLeader {
-		wait = max(wait, 2*n.roundTripTicks(vote)) // a preferred candidate may be much farther away than a majority
+	now, vote := n.now(), member.ID(n.hard.GetVote())
+	wait := electionStepWrites * n.measured.quorumWriteTicks(now)
+	if n.reports.priorityOf(now, vote) > now.priority && vote != n.preference.lostLeader {
+		wait = max(wait, 2*n.measured.roundTripTicks(now, vote)) // a preferred candidate may be far away
 	}
 	if n.term > n.applied.term+1 {
 		failed := min(n.term-n.applied.term-1, maxElectionDoublings)
@@ -87,7 +84,8 @@ func (n *Node) deferTo(m *pb.Message) {
 	if s.RaftState != raft.StatePreCandidate || m.GetTerm() != s.GetTerm()+1 || b.deferredIn == m.GetTerm() {
 		return
 	}
-	if own, theirs := n.lastEntry(), (position{m.GetIndex(), m.GetLogTerm()}); own.before(theirs) || own == theirs && n.precedes(member.ID(m.GetFrom())) {
+	own, theirs := n.lastEntry(), position{m.GetIndex(), m.GetLogTerm()}
+	if own.before(theirs) || (own == theirs && n.reports.precedes(n.now(), member.ID(m.GetFrom()))) {
 		b.deferring, b.deferredIn = true, m.GetTerm()
 	}
 }

@@ -58,23 +58,18 @@ func (n *Node) Barrier(w Waiter) error {
 // A command behind it may be applied before raft has answered. Then the barrier is over, too: the command was proposed
 // after it was asked for, so everything that was committed before that is applied.
 type passing struct {
-	n         *Node
 	after     uint64 // number of the last command in front of it
 	w         Waiter
 	confirmed bool // by raft
 }
 
-// Done implements Waiter: raft has answered.
-func (p *passing) Done(_ any, err error) {
-	if p.confirmed = err == nil; p.confirmed { // otherwise the node is stopped, and failPassing has told the waiter
-		p.n.passBarriers()
-	}
-}
+// Done implements Waiter. When the node stops, failPassing tells p.w; otherwise tell goes on with passBarriers.
+func (p *passing) Done(_ any, err error) { p.confirmed = err == nil }
 
 // BarrierAfter is Barrier for a waiter that is told behind those of this server's commands up to number after, and
 // before those of the next. after counts withdrawn commands too, and is not below any that was submitted.
 func (n *Node) BarrierAfter(after uint64, w Waiter) error {
-	p := &passing{n: n, after: after - n.origin.withdrawn, w: w}
+	p := &passing{after: after - n.origin.withdrawn, w: w}
 	if err := n.Barrier(p); err != nil {
 		return err
 	}

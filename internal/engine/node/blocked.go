@@ -3,10 +3,8 @@ package node
 import (
 	"encoding/binary"
 	"fmt"
+	"log/slog"
 	"slices"
-
-	"go.etcd.io/raft/v3"
-	"go.etcd.io/raft/v3/tracker"
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
@@ -30,101 +28,95 @@ type passage struct {
 	connections int    // that have ended meanwhile
 	suspectTick uint64 // when the first one ended
 	lastTick    uint64 // when the last one ended
+	flow        flow   // as last observed
 
 	noticeTerm  uint64 // of the other member's last notice
 	noticeUntil uint64 // tick until which that counts
 	flags       uint64 // what it said
 }
 
-// blockage is a member's part in that.
-type blockage struct {
-	n           *Node
-	blocked     []member.ID // the leader, or the leader's followers
-	steppedDown uint64      // tick; 0: never
+// flow is how far the writes to a member have got.
+type flow struct {
+	reached  uint64 // the last command or entry that has got through
+	waiting  bool   // more are waiting
+	snapshot bool   // a snapshot is being sent to it
 }
 
-// progress returns how far the writes to a member have got, and whether more are waiting.
-func (b *blockage) progress(to member.ID) (reached uint64, waiting bool) {
-	n := b.n
-	if n.lead != n.cfg.RaftID {
-		applies := !n.busy() && !n.backlogged()
-		return n.origin.acked, (n.lead == to || n.lead == 0) && applies && n.origin.acked < n.origin.released
-	}
-	n.raw.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if member.ID(id) == to && !n.reports.from[to].busy {
-			reached, waiting = p.Match, p.Match < n.lastEntry().index
-		}
-	})
-	return reached, waiting
+// blockage is a member's part in that.
+type blockage struct {
+	log         *slog.Logger
+	passages    map[member.ID]passage // of members; looked up only
+	blocked     []member.ID           // the leader, or the leader's followers
+	steppedDown uint64                // tick; 0: never
 }
 
 // reconnected counts a connection to a member that has been replaced.
-func (b *blockage) reconnected(to member.ID) {
-	n, p := b.n, &b.n.linkTo(to).passage
-	reached, waiting := b.progress(to)
-	if !b.isStuck(to, p) {
-		p.term, p.reached, p.connections = n.term, reached, 0
+func (b *blockage) reconnected(now instant, to member.ID, f flow) {
+	p := b.passages[to]
+	if p.flow = f; !p.isStuck(now) {
+		p.term, p.reached, p.connections = now.term, f.reached, 0
 	}
-	if p.lastTick = n.ticks; waiting && !b.sendsSnapshot(to) {
+	if p.lastTick = now.tick; f.waiting && !f.snapshot {
 		if p.connections++; p.connections == 1 {
-			p.suspectTick = n.ticks
+			p.suspectTick = now.tick
 		}
 	}
+	b.passages[to] = p
+}
+
+// suspects reports whether review needs a member's flow.
+func (b *blockage) suspects(id member.ID) bool { return b.passages[id].connections > 0 }
+
+// observe takes a member's flow.
+func (b *blockage) observe(to member.ID, f flow) {
+	p := b.passages[to]
+	p.flow = f
+	b.passages[to] = p
 }
 
 // isStuck reports whether connections keep ending while the same write waits.
-func (b *blockage) isStuck(to member.ID, p *passage) bool {
-	n := b.n
-	if p.connections == 0 || p.term != n.term || n.ticks-p.lastTick > lastingConnectionTimeouts*b.timeout() {
-		return false
-	}
-	reached, waiting := b.progress(to)
-	return waiting && reached == p.reached
+func (p passage) isStuck(now instant) bool {
+	return p.connections > 0 && p.term == now.term && now.tick-p.lastTick <= lastingConnectionTimeouts*now.election &&
+		p.flow.waiting && p.flow.reached == p.reached
 }
 
 // cannotSend reports whether enough have ended, and slow disks do not explain the wait.
-func (b *blockage) cannotSend(to member.ID) bool {
-	n, l := b.n, b.n.links[to]
-	if l == nil || l.passage.connections < blockedConnections || !b.isStuck(to, &l.passage) {
+func (b *blockage) cannotSend(now instant, m *measurements, to member.ID) bool {
+	p, l := b.passages[to], m.links[to]
+	if l == nil || p.connections < blockedConnections || !p.isStuck(now) {
 		return false
 	}
-	needed := b.timeout() + 2*max(n.quorumWriteTicks(), n.ticksOf(l.nextWriteMs+l.roundTripMs()))
-	return n.ticks-l.passage.suspectTick >= needed
+	return now.tick-p.suspectTick >= now.election+2*max(m.quorumWriteTicks(now), now.ticksOf(l.writeMs()))
 }
-
-func (b *blockage) sendsSnapshot(to member.ID) bool {
-	return slices.ContainsFunc(b.n.snap.out, func(o outgoing) bool { return o.to == to })
-}
-
-func (b *blockage) timeout() uint64 { return uint64(b.n.cfg.ElectionTicks) }
 
 // notice returns the flags of a member's notice, if it has lately sent one.
-func (b *blockage) notice(from member.ID) (flags uint64, ok bool) {
-	l := b.n.links[from]
-	if l == nil || l.passage.noticeTerm != b.n.term || b.n.ticks >= l.passage.noticeUntil {
+func (b *blockage) notice(now instant, from member.ID) (flags uint64, ok bool) {
+	p := b.passages[from]
+	if p.noticeTerm != now.term || now.tick >= p.noticeUntil {
 		return 0, false
 	}
-	return l.passage.flags, true
+	return p.flags, true
 }
 
 // anySays reports whether the notice from some blocked link has a flag.
-func (b *blockage) anySays(flag uint64) bool {
+func (b *blockage) anySays(now instant, flag uint64) bool {
 	return slices.ContainsFunc(b.blocked, func(id member.ID) bool {
-		flags, _ := b.notice(id)
+		flags, _ := b.notice(now, id)
 		return flags&flag != 0
 	})
 }
 
-// receive takes a notice (peer.TopicBlocked).
-func (b *blockage) receive(from member.ID, body []byte) {
-	n, d := b.n, decoder{b: body}
+// receive takes a notice (peer.TopicBlocked), and reports whether it was a member's and well-formed.
+func (b *blockage) receive(now instant, from member.ID, body []byte) bool {
+	d := decoder{b: body}
 	term, flags := d.uvarint(), d.uvarint()
-	if d.bad || !n.isMember(from) {
-		return
+	if d.bad || !now.isMember(from) {
+		return false
 	}
-	l := n.linkTo(from)
-	l.heardTick, l.passage.noticeTerm, l.passage.flags = n.ticks, term, flags
-	l.passage.noticeUntil = n.ticks + blockedNoticeTimeouts*b.timeout()
+	p := b.passages[from]
+	p.noticeTerm, p.flags, p.noticeUntil = term, flags, now.tick+blockedNoticeTimeouts*now.election
+	b.passages[from] = p
+	return true
 }
 
 // The flags of a notice.
@@ -134,96 +126,91 @@ const (
 	noticeCanLead = 4 // the follower reaches a majority without the leader
 )
 
-func (b *blockage) notify(to member.ID, flags uint64) {
-	body := binary.AppendUvarint(binary.AppendUvarint(nil, b.n.term), flags)
-	b.n.host.Send(peer.NewNotice(b.n.cfg.RaftID, to.Server(), peer.TopicBlocked, body))
-}
-
-// tick reviews the links once per heartbeat.
-func (b *blockage) tick() {
-	n := b.n
-	if n.ticks%uint64(n.cfg.HeartbeatTicks) != 0 {
-		return
-	}
-	was, leads := b.blocked, n.lead == n.cfg.RaftID
+// review decides which links are blocked, and returns the notices to send.
+func (b *blockage) review(now instant, m *measurements) (notices []*peer.Message) {
+	was := b.blocked
 	b.blocked = nil
-	for _, m := range n.state.members {
-		id := m.RaftID
-		flags, told := b.notice(id)
-		if (told && flags&noticeAnswer == 0) || ((leads || id == n.lead) && n.isPresent(id) && b.cannotSend(id)) {
+	for _, other := range now.members {
+		id := other.RaftID
+		flags, told := b.notice(now, id)
+		if (told && flags&noticeAnswer == 0) ||
+			((now.leads() || id == now.lead) && m.isPresent(now, id) && b.cannotSend(now, m, id)) {
 			b.blocked = append(b.blocked, id)
 		}
 	}
 	for _, id := range b.blocked {
 		if !slices.Contains(was, id) {
-			n.log.Warn("writes do not get through between this server and another, although heartbeats do; "+blockedRemedy,
+			b.log.Warn("writes do not get through between this server and another, although heartbeats do; "+blockedRemedy,
 				"peer", id.Number())
 		}
-		if b.sendsSnapshot(id) && b.cannotSend(id) { // its connection now lasts only because it carries no entries
-			n.links[id].passage.lastTick = n.ticks
+		if p := b.passages[id]; p.flow.snapshot && b.cannotSend(now, m, id) {
+			p.lastTick = now.tick // its connection now lasts only because it carries no entries
+			b.passages[id] = p
 		}
 		if slices.Contains(was, id) { // so the tests of the links have begun
-			b.notify(id, b.flagsFor(id))
+			body := binary.AppendUvarint(binary.AppendUvarint(nil, now.term), b.flagsFor(now, m, id))
+			notices = append(notices, peer.NewNotice(now.self, id.Server(), peer.TopicBlocked, body))
 		}
 	}
+	return notices
 }
 
-func (b *blockage) flagsFor(to member.ID) (flags uint64) {
-	n := b.n
-	if n.lead == n.cfg.RaftID {
+func (b *blockage) flagsFor(now instant, m *measurements, to member.ID) (flags uint64) {
+	if now.leads() {
 		sound := func(id member.ID) bool {
-			return id == n.cfg.RaftID || (b.serves(id) && !b.isStuck(id, &n.links[id].passage))
+			return id == now.self || (b.serves(now, m, id) && !b.passages[id].isStuck(now))
 		}
-		if n.majority(sound) {
+		if now.majority(sound) {
 			return noticeGiveWay
 		}
 		return 0
 	}
-	if !b.cannotSend(to) {
+	if !b.cannotSend(now, m, to) {
 		flags |= noticeAnswer
 	}
-	others := func(id member.ID) bool { return id != to && n.reaches(id) }
-	if n.isVoter() && n.majority(others) && !b.steppedDownWithin(lastingTimeouts) {
+	others := func(id member.ID) bool { return id != to && m.reaches(now, id) }
+	if now.isVoter() && now.majority(others) && !b.steppedDownWithin(now, lastingTimeouts) {
 		flags |= noticeCanLead
 	}
 	return flags
 }
 
 // serves reports whether a member is this leader, or responds to it on a link that is not blocked.
-func (b *blockage) serves(id member.ID) bool {
-	n, l := b.n, b.n.links[id]
-	return id == n.cfg.RaftID || (l != nil && n.ticks-l.answerTick < 2*b.timeout() && !slices.Contains(b.blocked, id))
+func (b *blockage) serves(now instant, m *measurements, id member.ID) bool {
+	return id == now.self || (m.responds(now, id) && !slices.Contains(b.blocked, id))
 }
 
 // lacksMajority reports whether blocked links keep the leader from committing.
-func (b *blockage) lacksMajority() bool { return len(b.blocked) > 0 && !b.n.majority(b.serves) }
+func (b *blockage) lacksMajority(now instant, m *measurements) bool {
+	return len(b.blocked) > 0 && !now.majority(func(id member.ID) bool { return b.serves(now, m, id) })
+}
 
 // stepsDown reports whether the leader has to.
-func (b *blockage) stepsDown() bool {
-	if !b.lacksMajority() || !b.anySays(noticeCanLead) {
+func (b *blockage) stepsDown(now instant, m *measurements) bool {
+	if !b.lacksMajority(now, m) || !b.anySays(now, noticeCanLead) {
 		return false
 	}
-	b.n.log.Warn("this leader's writes do not reach a majority, and the other servers reach each other; stepping down")
-	b.steppedDown, b.blocked = b.n.ticks, nil
+	b.log.Warn("this leader's writes do not reach a majority, and the other servers reach each other; stepping down")
+	b.steppedDown, b.blocked = now.tick, nil
 	return true
 }
 
 // steppedDownWithin takes a number of election timeouts.
-func (b *blockage) steppedDownWithin(timeouts uint64) bool {
-	return b.steppedDown != 0 && b.n.ticks-b.steppedDown < timeouts*b.timeout()
+func (b *blockage) steppedDownWithin(now instant, timeouts uint64) bool {
+	return b.steppedDown != 0 && now.tick-b.steppedDown < timeouts*now.election
 }
 
 const blockedRemedy = "check their logs, and the MTU, proxies and firewalls between them"
 
-// reason is Status.Blocked.
-func (b *blockage) reason() string {
-	n, other := b.n, b.n.lead
+// reason is Status.Blocked. mute is Node.isMute.
+func (b *blockage) reason(now instant, m *measurements, mute bool) string {
+	other := now.lead
 	switch {
-	case len(b.blocked) > 0 && (n.lead != n.cfg.RaftID || b.lacksMajority()):
+	case len(b.blocked) > 0 && (!now.leads() || b.lacksMajority(now, m)):
 		other = b.blocked[0]
-	case !n.isMute(): // as when the link loses the large packets of a TLS handshake too
+	case !mute: // as when the link loses the large packets of a TLS handshake too
 		return ""
 	}
 	return fmt.Sprintf("writes do not get through between servers %d and %d, although heartbeats do; %s",
-		n.cfg.RaftID.Number(), other.Number(), blockedRemedy)
+		now.self.Number(), other.Number(), blockedRemedy)
 }

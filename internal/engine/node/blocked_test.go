@@ -209,7 +209,7 @@ func TestPreferredServerLeadsOnlyIfAllVotersReachIt(t *testing.T) {
 			return m.From == f[direction].id && m.To.Server() == f[1-direction].id.Server()
 		}
 		var log strings.Builder
-		leader.node.log, f[0].node.cfg.Priority = slog.New(slog.NewTextHandler(&log, nil)), 1
+		leader.node.preference.log, f[0].node.cfg.Priority = slog.New(slog.NewTextHandler(&log, nil)), 1
 		if c.run(60 * secondTicks); c.leader() != leader {
 			t.Errorf("direction %d: leadership has moved", direction)
 		}

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"log/slog"
+
 	"gopherwood/internal/member"
 )
 
@@ -8,6 +10,8 @@ import (
 // readings are carried forward on the monotonic clock, so a step of the own wall clock is noticed before it is used,
 // and a voter that has stopped counts for a while (docs/decisions/slowness.md).
 type clock struct {
+	log *slog.Logger
+
 	wallMs, monoMs int64 // of the last Now
 	reviewedMs     int64 // wallMs - monoMs at the last review
 
@@ -30,97 +34,82 @@ func (r reading) agrees(o reading, toleranceMs int64) bool {
 
 func abs(v int64) int64 { return max(v, -v) }
 
-// Now sets the time of the events that follow: the wall clock in milliseconds since the Unix epoch, and a monotonic
-// clock in milliseconds since any start.
-func (n *Node) Now(wallMs, monoMs int64) {
-	c := &n.clock
+// set takes the time, and reports whether the wall clock has jumped since the last review.
+func (c *clock) set(wallMs, monoMs int64) (stepped bool) {
 	c.wallMs, c.monoMs = wallMs, monoMs
-	if abs(wallMs-monoMs-c.reviewedMs) > clockStepMs {
-		n.reviewClock()
-		n.reports.due = true
-	}
+	return abs(wallMs-monoMs-c.reviewedMs) > clockStepMs
 }
 
 // nowMs is the ensemble's time.
-func (n *Node) nowMs() int64 {
-	if c := &n.clock; c.overruled {
+func (c *clock) nowMs() int64 {
+	if c.overruled {
 		return c.baseMs + c.monoMs
 	}
-	return n.clock.wallMs
+	return c.wallMs
 }
 
-// TimeAheadMs is how far the log's time is ahead of the ensemble's. It is usually negative.
-func (n *Node) TimeAheadMs() int64 { return n.state.timeMs - n.nowMs() }
+// nextStampMs is the stamp of a batch that the leader proposes now, after one with the stamp lastMs.
+func (c *clock) nextStampMs(lastMs int64) int64 {
+	now := c.nowMs()
+	if lastMs-now <= maxStepBackMs {
+		return max(now, lastMs)
+	}
+	return now
+}
 
 // readingOf is a member's wall clock now. A reading expires once it is so imprecise that it would agree with wrong clocks.
-func (n *Node) readingOf(id member.ID) (r reading, known bool) {
-	if id == n.cfg.RaftID {
-		return reading{wallMs: n.clock.wallMs, monoMs: n.clock.monoMs}, true
+func (c *clock) readingOf(self member.ID, m *measurements, id member.ID) (r reading, known bool) {
+	if id == self {
+		return reading{wallMs: c.wallMs, monoMs: c.monoMs}, true
 	}
-	if l := n.links[id]; l != nil && l.reading != (reading{}) && n.clock.monoMs-l.reading.monoMs <= clockToleranceMs*driftDivisor {
-		return l.reading.at(n.clock.monoMs), true
+	l := m.links[id]
+	if l != nil && l.reading != (reading{}) && c.monoMs-l.reading.monoMs <= clockToleranceMs*driftDivisor {
+		return l.reading.at(c.monoMs), true
 	}
 	return reading{}, false
 }
 
-// reviewClock decides which clock to use. The time jumps as rarely as it can, because state machines measure timeouts
-// with it.
-func (n *Node) reviewClock() {
-	c := &n.clock
+// review decides which clock to use, given the log's last stamp. The time jumps as rarely as it can, because state
+// machines measure timeouts with it.
+func (c *clock) review(r roster, m *measurements, stampMs int64) {
 	c.reviewedMs = c.wallMs - c.monoMs
 	tolerance := int64(clockToleranceMs)
 	if c.overruled {
 		tolerance /= 2
 	}
-	own, _ := n.readingOf(n.cfg.RaftID)
-	best := n.bestReading(own, tolerance)
+	own, _ := c.readingOf(r.self, m, r.self)
+	best := bestReading(r, func(id member.ID) (reading, bool) { return c.readingOf(r.self, m, id) }, stampMs, tolerance)
 	switch overruled := !own.agrees(best, tolerance); {
 	case overruled && !c.overruled:
 		c.overruled, c.baseMs = true, best.wallMs-c.monoMs
-		n.log.Warn("this server's clock differs from the other servers'; using theirs for timestamps; synchronize the clocks, for example with NTP",
-			"offset_ms", own.wallMs-best.wallMs)
-	case overruled && !best.agrees(reading{wallMs: n.nowMs()}, tolerance):
+		c.log.Warn("this server's clock differs from the other servers'; using theirs for timestamps; "+
+			"synchronize the clocks, for example with NTP", "offset_ms", own.wallMs-best.wallMs)
+	case overruled && !best.agrees(reading{wallMs: c.nowMs()}, tolerance):
 		c.baseMs = best.wallMs - c.monoMs
 	case !overruled && c.overruled:
 		c.overruled = false
-		n.log.Info("this server's clock agrees with the other servers' again")
+		c.log.Info("this server's clock agrees with the other servers' again")
 	}
 }
 
 // bestReading is one that a majority of the voters agrees with, if possible this member's own. Without such a majority
 // it is the earliest that the log does not contradict: a stamp in the future does lasting harm, one in the past does not.
-func (n *Node) bestReading(own reading, toleranceMs int64) reading {
+func bestReading(r roster, readingOf func(member.ID) (reading, bool), stampMs, toleranceMs int64) reading {
+	own, _ := readingOf(r.self)
 	all := append(make([]reading, 0, 8), own)
-	for id := range ids(n.confState.GetVoters()) {
-		if r, known := n.readingOf(id); known && id != n.cfg.RaftID {
-			all = append(all, r)
+	for id := range r.voters() {
+		if other, known := readingOf(id); known && id != r.self {
+			all = append(all, other)
 		}
 	}
 	best, found := own, false
-	for _, r := range all {
-		if n.majority(func(id member.ID) bool { o, known := n.readingOf(id); return known && r.agrees(o, toleranceMs) }) {
-			return r
+	for _, one := range all {
+		if r.majority(func(id member.ID) bool { o, known := readingOf(id); return known && one.agrees(o, toleranceMs) }) {
+			return one
 		}
-		if r.wallMs+r.errorMs+maxStepBackMs >= n.lastStampMs() && (!found || r.wallMs < best.wallMs) {
-			best, found = r, true
+		if one.wallMs+one.errorMs+maxStepBackMs >= stampMs && (!found || one.wallMs < best.wallMs) {
+			best, found = one, true
 		}
 	}
 	return best
-}
-
-// lastStampMs is the stamp of the last applied batch, or the log's time if that is not known.
-func (n *Node) lastStampMs() int64 {
-	if n.stampMs != 0 {
-		return n.stampMs
-	}
-	return n.state.timeMs
-}
-
-// nextStampMs is the stamp of a batch that the leader proposes now.
-func (n *Node) nextStampMs() int64 {
-	now := n.nowMs()
-	if last := n.intake.lastMs; last-now <= maxStepBackMs {
-		return max(now, last)
-	}
-	return now
 }

@@ -24,7 +24,7 @@ func (n *Node) rememberCommitted() {
 	n.hard = &pb.HardState{Term: n.hard.Term, Vote: n.hard.Vote, Commit: &index}
 	r := &raftlog.Record{HardState: n.hard, Commit: true}
 	n.appending = append(n.appending, appendJob{record: r})
-	n.writeQueued()
+	n.measured.disk.writeQueued(n.now())
 	n.host.Append(r)
 }
 
@@ -39,12 +39,12 @@ func (n *Node) confirmVoters() {
 	if n.unconfirmed == 0 || n.restoring {
 		return
 	}
-	confirmed := n.majority(func(id member.ID) bool {
+	confirmed := n.roster().majority(func(id member.ID) bool {
 		if id == n.cfg.RaftID {
 			return n.durableCommit >= n.unconfirmed
 		}
 		r, reports := n.reports.from[id]
-		return r.commit >= n.unconfirmed || !reports && n.connected[id]
+		return r.commit >= n.unconfirmed || !reports && n.measured.connected[id]
 	})
 	if confirmed || n.lead != 0 && n.lead != n.cfg.RaftID {
 		n.unconfirmed = 0

@@ -87,7 +87,8 @@ func (d *digests) leaderHas(theirs digest) {
 // tickDigests proposes the checks that are due, and reports a dispute that no majority settles.
 func (n *Node) tickDigests() {
 	d := &n.digests
-	due := n.ticks%digestTicks == 0 && n.commands != d.at && n.ticks-d.atTick >= digestRest*n.quorumWriteTicks()
+	due := n.ticks%digestTicks == 0 && n.commands != d.at &&
+		n.ticks-d.atTick >= digestRest*n.measured.quorumWriteTicks(n.now())
 	if due || d.requested && n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
 		n.proposeCheck()
 	}
@@ -99,7 +100,7 @@ func (n *Node) tickDigests() {
 		return
 	}
 	_, leaderReports := n.reports.from[n.lead]
-	if !n.Current() || leaderReports && n.agreed(digest{d.dispute.Index, d.dispute.Mine}) {
+	if !n.Current() || (leaderReports && d.agreed(n.roster(), &n.reports, digest{d.dispute.Index, d.dispute.Mine})) {
 		return // a later check may settle it, or the leader is about to stop
 	}
 	if d.waited++; d.waited > disputeTimeouts*n.cfg.ElectionTicks && !d.reported {
@@ -120,7 +121,7 @@ func (n *Node) proposeCheck() {
 		last = own[len(own)-1]
 	}
 	s := segment{origin: checkOrigin, first: last.index, count: 1, data: binary.LittleEndian.AppendUint64([]byte{8}, last.sum)}
-	b := appendSegment(appendBatchHeader(nil, n.nextStampMs()), &s)
+	b := appendSegment(appendBatchHeader(nil, n.clock.nextStampMs(n.intake.lastMs)), &s)
 	if err := n.raw.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: &n.own, Entries: []*pb.Entry{{Data: b}}}); err == nil {
 		n.intake.inflight++
 	}
@@ -152,32 +153,40 @@ func (n *Node) checked(c *check) {
 	n.compareDigests()
 }
 
-// compareDigests goes by the newest check on which a majority agrees.
+// compareDigests stops this member if the majority's digest differs from its own.
 func (n *Node) compareDigests() {
-	for _, theirs := range n.reports.from[n.lead].digests {
-		n.digests.leaderHas(theirs)
-	}
-	for _, mine := range slices.Backward(n.digests.own) {
-		if n.agreed(mine) {
-			n.digests.suspect = false
-			return
-		}
-		for id := range ids(n.confState.GetVoters()) {
-			if theirs, ok := find(n.reports.from[id].digests, mine.index); ok && n.agreed(theirs) {
-				n.diverged(&DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, OnDisk: n.digests.suspect || n.durable != nil})
-				return
-			}
-		}
+	if err := n.digests.compare(n.now(), &n.reports); err != nil {
+		err.OnDisk = err.OnDisk || n.durable != nil
+		n.diverged(err)
 	}
 }
 
-// agreed reports whether a majority of the voters has this digest.
-func (n *Node) agreed(d digest) bool {
-	return n.majority(func(id member.ID) bool {
-		if id == n.cfg.RaftID {
-			return slices.Contains(n.digests.own, d)
+// compare goes by the newest check on which a majority agrees.
+func (d *digests) compare(now instant, rs *reports) *DivergedError {
+	for _, theirs := range rs.from[now.lead].digests {
+		d.leaderHas(theirs)
+	}
+	for _, mine := range slices.Backward(d.own) {
+		if d.agreed(now.roster, rs, mine) {
+			d.suspect = false
+			return nil
 		}
-		return slices.Contains(n.reports.from[id].digests, d)
+		for id := range now.voters() {
+			if theirs, ok := find(rs.from[id].digests, mine.index); ok && d.agreed(now.roster, rs, theirs) {
+				return &DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, OnDisk: d.suspect}
+			}
+		}
+	}
+	return nil
+}
+
+// agreed reports whether a majority of the voters has a digest.
+func (d *digests) agreed(r roster, rs *reports, one digest) bool {
+	return r.majority(func(id member.ID) bool {
+		if id == r.self {
+			return slices.Contains(d.own, one)
+		}
+		return slices.Contains(rs.from[id].digests, one)
 	})
 }
 

@@ -37,6 +37,10 @@
 // slow applies what the others have committed (ahead.go), and one whose clock is wrong uses theirs (clock.go).
 // A member whose heartbeats get through, but not its writes, gives way to those that do better (blocked.go).
 //
+// Those measurements and decisions are types of their own, as is the leader's preference for higher priorities
+// (priority.go). They take an instant, which is the time and what Raft says (instant.go), and the Node acts on what
+// they return.
+//
 // # Asynchronous apply
 //
 // With Config.Applier the node queues its calls of the state machine in a Job, which runs elsewhere (queue.go). With

@@ -1,11 +1,10 @@
 package node
 
 import (
-	"slices"
-
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 )
 
@@ -28,27 +27,32 @@ func (n *Node) armEager(delay uint64) {
 
 // electionRank is this member's place among the voters that are not the lost leader and are connected; the order is by
 // priority, and then by raft id.
-func (n *Node) electionRank() uint64 {
-	rank := uint64(0)
-	for id := range ids(n.confState.GetVoters()) {
-		if n.precedes(id) && n.connected[id] {
+func (n *Node) electionRank() (rank uint64) {
+	now := n.now()
+	for id := range now.voters() {
+		if n.reports.precedes(now, id) && n.measured.connected[id] {
 			rank++
 		}
 	}
 	return rank
 }
 
-func (n *Node) isVoter() bool {
-	return slices.Contains(n.confState.GetVoters(), n.own) || slices.Contains(n.confState.GetVotersOutgoing(), n.own)
+// standsBack reports whether this member leaves the election to the others.
+func (n *Node) standsBack() bool {
+	now := n.now()
+	return n.blockage.steppedDownWithin(now, standBackTimeouts) || n.preference.standsBack(now, &n.measured, &n.reports)
 }
 
-func (n *Node) onlyVoter() bool {
-	return len(n.confState.GetVoters()) == 1 && len(n.confState.GetVotersOutgoing()) == 0
-}
-
-// quorumConnected says whether this member and those connected to it are a majority of each half of the configuration.
-func (n *Node) quorumConnected() bool {
-	return n.majority(func(id member.ID) bool { return id == n.cfg.RaftID || n.connected[id] })
+// noteBehind takes a candidate that this member's vote is denied to. If it was the last that this member has stood back for,
+// this member campaigns.
+func (n *Node) noteBehind(id member.ID) {
+	if n.lead != 0 || !n.standsBack() || !n.roster().isMember(id) {
+		return
+	}
+	if n.preference.noteBehind(id); !n.standsBack() {
+		n.ballot.open = n.ballot.unsent > 0
+		n.armEager(0)
+	}
 }
 
 // tryEager campaigns when it is this member's turn.
@@ -58,9 +62,18 @@ func (n *Node) tryEager() {
 		*e = eager{}
 		return
 	}
-	n.answerEarlyPreVotes()
-	n.resumeCampaign()
-	if !e.armed || n.ticks < e.at || !n.isVoter() || !n.quorumConnected() || n.queue != nil && n.queue.stalled || n.awaitsElection() || n.standsBack() {
+	for _, early := range n.preference.takePreVotes() { // as if they had been delayed
+		if from := member.ID(early.request.GetFrom()); !early.isStale(n.now()) && n.measured.connected[from] {
+			n.Deliver(&peer.Message{Kind: peer.KindRaft, From: from, To: n.cfg.RaftID, Raft: early.request})
+		}
+	}
+	if n.preference.resumesCampaign(n.now(), &n.reports, n.hard.GetCommit()) &&
+		n.raw.BasicStatus().RaftState == raft.StateFollower {
+		n.ballot.open = n.ballot.unsent > 0
+		n.armEager(0)
+	}
+	if !e.armed || n.ticks < e.at || !n.roster().isVoter() || !n.QuorumConnected() ||
+		(n.queue != nil && n.queue.stalled) || n.awaitsElection() || n.standsBack() {
 		return
 	}
 	e.tries++
@@ -78,60 +91,9 @@ func (n *Node) campaign() {
 	}
 }
 
-// PeerUp says that messages from a member arrive again.
-func (n *Node) PeerUp(id member.ID) {
-	n.connected[id] = true
-	n.reports.disconnected(id)
-	n.linkTo(id).reconnected()
-	n.resume(id)
-}
-
-// PeerReachable says that a new connection carries the messages to a server. That may be later than PeerUp.
-func (n *Node) PeerReachable(server uint16) {
-	for _, m := range n.state.members {
-		if m.ServerID == server {
-			n.linkTo(m.RaftID).probe = position{}
-			n.blockage.reconnected(m.RaftID)
-			n.resume(m.RaftID)
-		}
-	}
-}
-
-// resume repeats what a member's previous connection may have lost. It needs a report before it votes or accepts
-// entries.
-func (n *Node) resume(id member.ID) {
-	if n.reports.due = true; id == n.lead {
-		n.origin.rewind(n.origin.acked, n.ticks)
-		n.origin.patience = 0
-		n.retryBarrier()
-	}
-	soon := n.eager.armed && n.eager.at <= n.ticks+eagerStartTicks+n.electionRank()
-	if n.lead == 0 && !soon && n.quorumConnected() {
-		n.armEager(eagerStartTicks)
-	}
-}
-
 // eagerStartTicks is how long a member that has just met a quorum waits for the heartbeat of a leader before it
 // campaigns.
 const eagerStartTicks = 4
-
-// PeerDown says that a member's connection has closed. If it led, the election starts at once.
-func (n *Node) PeerDown(id member.ID) {
-	delete(n.connected, id)
-	delete(n.answered, id)
-	if n.lead == n.cfg.RaftID {
-		n.raw.ReportUnreachable(uint64(id))
-		return
-	}
-	if n.lead == 0 && n.eager.armed && n.raw.BasicStatus().GetVote() == uint64(id) {
-		n.ballot.open = false
-		n.armEager(0) // it was about to lead
-	}
-	if id == n.lead && n.lead != 0 {
-		n.forgetLeader(0)
-		n.tryEager()
-	}
-}
 
 // noteCandidate takes a pre-vote. That of the leader shows that it has stepped down, as it does during an outage.
 // Its delayed heartbeats would otherwise have this member ignore all candidates for an election timeout.
@@ -157,8 +119,8 @@ func (n *Node) forgetLeader(delay uint64) {
 // countercampaign answers a pre-vote of a member whose log is behind this one's: it can't win, so there is no need to
 // wait for it to fail.
 func (n *Node) countercampaign(m *pb.Message) {
-	n.keepPreVote(m)
-	if n.lead == 0 && n.eager.armed && n.isVoter() && n.behind(m) {
+	n.preference.keepPreVote(n.now(), m)
+	if n.lead == 0 && n.eager.armed && n.roster().isVoter() && n.behind(m) {
 		n.eager.at = n.ticks
 		if n.ballot.unsent == 0 && !n.ballot.deferring && n.raw.BasicStatus().RaftState == raft.StatePreCandidate {
 			n.ballot.open = false // its own pre-vote was probably denied while the other still followed the lost leader

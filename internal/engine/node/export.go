@@ -88,7 +88,7 @@ func (n *Node) neededByMembers(to uint64) uint64 {
 	}
 	for _, m := range n.state.members {
 		from, keep := n.reports.from[m.RaftID].applied.index, n.cfg.KeepBytes
-		if n.connected[m.RaftID] {
+		if n.measured.connected[m.RaftID] {
 			keep = max(keep, 2*n.exports.bytes) // it may be catching up on what was written during its transfer
 		}
 		if m.RaftID != n.cfg.RaftID && from+1 >= first && from < to && n.storage.BytesSince(from) <= keep {

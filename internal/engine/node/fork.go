@@ -72,15 +72,15 @@ func (f *forks) verdict(id member.ID) uint64 {
 	return 0
 }
 
-// advanceAnchor moves the anchor of a member without a leader up to what it has applied, because its next leader may be
-// an old copy. An anchor that is in dispute stays.
-func (n *Node) advanceAnchor() {
-	inConflict := func(m peer.Member) bool { return n.forks.inConflict(m.RaftID) }
-	if n.lead != 0 || n.ahead.stored.index <= n.forks.own.index || slices.ContainsFunc(n.state.members, inConflict) {
+// advance moves the anchor of a member without a leader up to what it has applied and stored, because its next leader
+// may be an old copy. An anchor that is in dispute stays.
+func (f *forks) advance(now instant, log Log, stored uint64) {
+	inConflict := func(m peer.Member) bool { return f.inConflict(m.RaftID) }
+	if now.lead != 0 || stored <= f.own.index || slices.ContainsFunc(now.members, inConflict) {
 		return
 	}
-	if a := anchorUpTo(n.storage, n.ahead.stored.index); a.index > n.forks.own.index {
-		n.forks.own = a
+	if a := anchorUpTo(log, stored); a.index > f.own.index {
+		f.own = a
 	}
 }
 
@@ -104,10 +104,10 @@ func (n *Node) compareHistories(from member.ID, r *report) bool {
 	}
 	if c != was {
 		n.log.Error("ignoring a server whose log history has diverged; one side was started from an old copy of its data directory", "other", from.Number())
-		n.forgetReport(from)
+		n.reports.forget(from, n.state.members)
 		n.sendReports() // now, as this member may be about to stop
 	}
-	if from == n.lead || !n.majority(func(id member.ID) bool { return !n.forks.inConflict(id) }) {
+	if from == n.lead || !n.roster().majority(func(id member.ID) bool { return !n.forks.inConflict(id) }) {
 		n.fault = n.forkedFrom(from)
 	}
 	return true

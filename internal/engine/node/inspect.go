@@ -16,9 +16,6 @@ import (
 // has both. It is not to be changed.
 func (n *Node) ConfState() *pb.ConfState { return n.confState }
 
-// QuorumConnected says whether this member and those it is connected with can elect a leader.
-func (n *Node) QuorumConnected() bool { return n.quorumConnected() }
-
 // EntryCommand is a command in an entry, as it was proposed: whether it was applied, or is a repeat, depends on what
 // was before.
 type EntryCommand struct {

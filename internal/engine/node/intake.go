@@ -126,7 +126,7 @@ func (n *Node) propose() {
 // proposeBatch makes one entry. It reports false when raft takes none now, as during a transfer: what waits stays.
 func (n *Node) proposeBatch() bool {
 	in := &n.intake
-	stamp := n.nextStampMs()
+	stamp := n.clock.nextStampMs(n.intake.lastMs)
 	size, take := 9, 0
 	for take < len(in.queue) && (take == 0 || size+len(in.queue[take].data) <= maxEntryBytes) {
 		size += len(in.queue[take].data) + 38

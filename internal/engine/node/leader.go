@@ -18,7 +18,7 @@ func (n *Node) leaderMayHaveChanged() {
 		return
 	}
 	deposed := n.lead == n.cfg.RaftID && lead == 0
-	n.reviewPreference(n.lead)
+	n.preference.leaderChanged(n.now(), n.hard.GetCommit(), s.GetCommit())
 	if lead != 0 && s.GetTerm() != n.ledTerm {
 		n.ledTerm = s.GetTerm()
 		n.elections++
@@ -26,7 +26,7 @@ func (n *Node) leaderMayHaveChanged() {
 	n.lead, n.term = lead, s.GetTerm()
 	if n.lead != 0 {
 		n.eager, n.ballot.open = eager{}, false
-	} else if deposed && n.quorumConnected() {
+	} else if deposed && n.QuorumConnected() {
 		delay := uint64(eagerStartTicks) // by one who may not have the votes
 		if vote := member.ID(s.GetVote()); vote != 0 && vote != n.cfg.RaftID {
 			delay = uint64(n.cfg.ElectionTicks) // by one who has this member's, as when leadership is handed over; the others' disks may be slow
@@ -46,7 +46,8 @@ func (n *Node) leaderMayHaveChanged() {
 // forgetSilentLeader is for those who don't vote: raft leaves it to an election to find out that a leader is gone, and
 // they hold none. They may also have been removed, and will be told nothing any more.
 func (n *Node) forgetSilentLeader() {
-	if n.lead != 0 && n.lead != n.cfg.RaftID && !n.isVoter() && n.ticks-n.heardLeader > 2*uint64(n.cfg.ElectionTicks) {
+	if n.lead != 0 && n.lead != n.cfg.RaftID && !n.roster().isVoter() &&
+		n.ticks-n.heardLeader > 2*uint64(n.cfg.ElectionTicks) {
 		if err := n.raw.ForgetLeader(); err != nil {
 			n.log.Error("failed to notify raft that the leader is unresponsive", "error", err)
 		}
@@ -82,7 +83,7 @@ func (n *Node) isMute() bool {
 }
 
 // GivesWay reports whether this follower's writes do not get through, while those of a majority do (blocked.go).
-func (n *Node) GivesWay() bool { return n.blockage.anySays(noticeGiveWay) }
+func (n *Node) GivesWay() bool { return n.blockage.anySays(n.now(), noticeGiveWay) }
 
 // Leadership says who leads, as far as this replica knows.
 func (n *Node) Leadership() Leadership {
@@ -147,30 +148,32 @@ type Status struct {
 
 // Status makes an account of the replica. It allocates; call it for people, not per request.
 func (n *Node) Status() Status {
-	s := n.raw.Status()
+	s, now := n.raw.Status(), n.now()
 	last, err := n.storage.LastIndex()
 	if err != nil {
 		n.log.Error("cannot read the last log index", "error", err)
 	}
 	st := Status{
-		RaftID: n.cfg.RaftID, Origin: n.cfg.Origin, Leadership: n.Leadership(), Role: n.role(s.RaftState),
+		RaftID: n.cfg.RaftID, Origin: n.cfg.Origin, Leadership: n.Leadership(), Role: now.role(s.RaftState),
 		Applied: n.applied.index, Commit: s.GetCommit(), LastIndex: last, SnapshotIndex: n.snap.index,
 		LogBytes: n.storage.BytesSince(n.snap.index), TimeMs: n.state.timeMs, Commands: n.commands,
 		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: n.joint(), Restoring: n.restoring,
-		WriteAgeMs: n.writeAgeMs(), CommitWaitMs: n.msOf(n.ticks - n.commitWait.tick), QuorumPresent: n.QuorumPresent(),
+		WriteAgeMs: n.measured.disk.writeAgeMs(now), CommitWaitMs: now.msOf(n.ticks - n.commitWait.tick),
+		QuorumPresent: n.QuorumPresent(),
 	}
-	st.Disputed, st.Blocked = n.digests.reported, n.blockage.reason()
+	st.Disputed, st.Blocked = n.digests.reported, n.blockage.reason(now, &n.measured, n.isMute())
 	if q := n.queue; q != nil {
 		st.Applied, st.Commands, st.Pending, st.Stalled = q.finished.index, q.commands, int(n.origin.next-1-q.acked), q.stalled
 		st.LagTicks = n.ticks - q.lag.tick
 	}
 	for _, m := range n.state.members {
-		ms := MemberStatus{Member: m, Connected: n.connected[m.RaftID] || m.RaftID == n.cfg.RaftID}
+		ms := MemberStatus{Member: m, Connected: n.measured.connected[m.RaftID] || m.RaftID == n.cfg.RaftID}
 		if p, ok := s.Progress[uint64(m.RaftID)]; ok {
-			ms.Match, ms.Active = p.Match, p.RecentActive || m.RaftID == n.cfg.RaftID || n.hasAnswered(m.RaftID)
+			ms.Match = p.Match
+			ms.Active = p.RecentActive || m.RaftID == now.self || n.measured.hasAnswered(now, m.RaftID)
 			ms.Connected = ms.Connected && (ms.Active || n.heardOf(m.RaftID)) // a frozen process keeps its sockets open
 		}
-		ms.Priority = n.priorityOf(m.RaftID)
+		ms.Priority = n.reports.priorityOf(now, m.RaftID)
 		ms.Application, ms.Announced = n.applicationOf(m.RaftID)
 		n.describeTiming(&ms)
 		st.Members = append(st.Members, ms)
@@ -179,16 +182,17 @@ func (n *Node) Status() Status {
 }
 
 func (n *Node) describeTiming(m *MemberStatus) {
-	r, known := n.readingOf(m.RaftID)
+	r, known := n.clock.readingOf(n.cfg.RaftID, &n.measured, m.RaftID)
 	switch {
 	case m.RaftID == n.cfg.RaftID:
-		m.DiskLatencyMs = n.diskMs()
-	case known && n.isPresent(m.RaftID):
-		m.DiskLatencyMs, m.RoundTripMs = n.links[m.RaftID].diskMs, n.links[m.RaftID].roundTripMs()
+		m.DiskLatencyMs = n.measured.disk.latencyMs(n.now())
+	case known && n.measured.isPresent(n.now(), m.RaftID):
+		l := n.measured.links[m.RaftID]
+		m.DiskLatencyMs, m.RoundTripMs = l.diskMs, l.roundTripMs()
 	default:
 		return
 	}
-	offset := r.wallMs - n.nowMs()
+	offset := r.wallMs - n.clock.nowMs()
 	m.Measured, m.ClockOffsetMs = true, offset-min(max(offset, -r.errorMs), r.errorMs) // as much as is certain
 }
 
@@ -200,18 +204,21 @@ func (n *Node) tickCommitWait() {
 	}
 }
 
-func (n *Node) role(s raft.StateType) string {
+func (now instant) role(s raft.StateType) string {
 	switch {
 	case s == raft.StateLeader:
 		return "leader"
-	case !n.isVoter():
+	case !now.isVoter():
 		return "learner"
-	case s == raft.StateFollower && n.lead != 0:
+	case s == raft.StateFollower && now.lead != 0:
 		return "follower"
 	default:
 		return "candidate"
 	}
 }
+
+// TimeAheadMs is how far the log's time is ahead of the ensemble's. It is usually negative.
+func (n *Node) TimeAheadMs() int64 { return n.state.timeMs - n.clock.nowMs() }
 
 // Elections is in how many terms this member has known a leader since it started.
 func (n *Node) Elections() uint64 { return n.elections }
@@ -220,7 +227,7 @@ func (n *Node) Elections() uint64 { return n.elections }
 func (n *Node) KnownCommit() uint64 { return max(n.hard.GetCommit(), n.reports.committed.index) }
 
 // SoleVoter reports whether no other member can become the leader.
-func (n *Node) SoleVoter() bool { return n.isSoleVoter() }
+func (n *Node) SoleVoter() bool { return n.roster().isSoleVoter() }
 
 // State is the replicated state beside the state machine; it is not to be changed.
 func (n *Node) State() *State { return n.state }

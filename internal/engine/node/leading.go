@@ -37,13 +37,14 @@ func (n *Node) tickLeader() {
 		n.stepLocal(pb.MsgBeat)
 	}
 	timeout := uint64(n.cfg.ElectionTicks)
-	if l := &n.leading; l.transferee != 0 && n.ticks-l.transferTick >= timeout+electionStepWrites*n.quorumWriteTicks() {
+	if l := &n.leading; l.transferee != 0 &&
+		n.ticks-l.transferTick >= timeout+electionStepWrites*n.measured.quorumWriteTicks(n.now()) {
 		n.raw.TransferLeader(n.own) // aborts it
 		l.transferee = 0
 	}
 	switch {
 	case n.lead != n.cfg.RaftID: // until the next Flush
-	case n.hasLostQuorum() || n.blockage.stepsDown():
+	case n.measured.hasLostQuorum(n.now(), n.leading.votersTick) || n.blockage.stepsDown(n.now(), &n.measured):
 		n.stepLocal(pb.MsgCheckQuorum) // clears what Raft knows of activity
 		n.stepLocal(pb.MsgCheckQuorum)
 	case n.ticks%timeout == 0 && n.isQuorumActive():
@@ -51,29 +52,11 @@ func (n *Node) tickLeader() {
 	}
 }
 
-// hasLostQuorum reports whether no majority has responded for two election timeouts. A new leader's first responses
-// take a round trip more.
-func (n *Node) hasLostQuorum() bool {
-	limit := 2 * uint64(n.cfg.ElectionTicks)
-	responds := func(id member.ID) bool {
-		l := n.links[id]
-		return id == n.cfg.RaftID || l != nil && n.ticks-l.answerTick < limit
-	}
-	return !n.majority(responds) && n.ticks-n.leading.votersTick >= limit+n.ticksOf(n.quorumMs(0, (*link).roundTripMs))
-}
-
-// hasAnswered reports whether a member has responded to this leader within the last election timeout. Raft's own flag
-// is cleared at each quorum check.
-func (n *Node) hasAnswered(id member.ID) bool {
-	l := n.links[id]
-	return l != nil && l.answerTick > n.leadTick && n.ticks-l.answerTick < uint64(n.cfg.ElectionTicks)
-}
-
 // isQuorumActive reports whether Raft's own check would pass.
 func (n *Node) isQuorumActive() bool {
 	active := make(map[member.ID]bool) // looked up only
 	n.raw.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) { active[member.ID(id)] = p.RecentActive })
-	return n.majority(func(id member.ID) bool { return active[id] })
+	return n.roster().majority(func(id member.ID) bool { return active[id] })
 }
 
 // stepLocal steps a message that Raft otherwise sends itself from its timers.

@@ -31,28 +31,20 @@ func (n *Node) receiveJoin(m *peer.Message) {
 		reply.Join.Reason = joinNoLeader
 	case n.forks.inConflict(want.RaftID):
 		reply.Join.Reason = "its log has diverged from the leader's; one of them was started from an old copy of its data directory"
-	case n.isMember(want.RaftID):
+	case n.roster().isMember(want.RaftID):
 		reply.Join.OK = true
-	case !n.hasRoomFor(want.RaftID.Server()):
+	case !n.roster().hasRoomFor(want.RaftID.Server()):
 		reply.Join.Reason = fmt.Sprintf("the ensemble is full: it takes %d members, %d of them without a role; remove those that are no longer used", maxMembers, maxGuests)
 		n.forgetSilentObserver()
-	case slices.ContainsFunc(n.votersOf(want.RaftID.Server()), n.heardOf):
+	case slices.ContainsFunc(n.roster().votersOf(want.RaftID.Server()), n.heardOf):
 		reply.Join.Reason = "a server with this id is already running; give each server a unique id, or wait a moment if it has just crashed"
 	default:
 		want.Learner = true
-		want.Observer = n.observes(&want)
+		want.Observer = n.roster().observes(&want)
 		reply.Join.Reason = joinUnderWay
 		n.addLearner(want)
 	}
 	n.host.Send(&reply)
-}
-
-// hasRoomFor reports whether a server may join. Learners never take the room of one that replaces a voter.
-func (n *Node) hasRoomFor(server uint16) bool {
-	if len(n.votersOf(server)) > 0 {
-		return len(n.state.members) < maxReports
-	}
-	return len(n.state.members) < maxMembers && (n.known(server) || n.guests() < maxGuests)
 }
 
 // forgetSilentObserver makes room in a full ensemble, if an observer has been gone for as long as a guest may be.
@@ -71,43 +63,13 @@ func (n *Node) isGone(id member.ID) bool {
 	return n.ticks-max(n.active[id], n.leadTick) > guestGoneTicks
 }
 
-// known says whether some incarnation of a server is a member.
-func (n *Node) known(server uint16) bool {
-	return slices.ContainsFunc(n.state.members, func(k peer.Member) bool { return k.ServerID == server })
-}
-
-// guests counts the learners that are neither observers nor on the way to become voters.
-func (n *Node) guests() int {
-	count := 0
-	for i := range n.state.members {
-		if n.isGuest(&n.state.members[i]) {
-			count++
-		}
-	}
-	return count
-}
-
-func (n *Node) isGuest(m *peer.Member) bool {
-	return m.Learner && !m.Observer && len(n.votersOf(m.ServerID)) == 0
-}
-
-// observes says whether a server that joins stays a learner: what the ensemble knows of it counts for more than what it
-// says itself.
-func (n *Node) observes(m *peer.Member) bool {
-	for _, k := range n.state.members {
-		if k.ServerID == m.ServerID {
-			return k.Observer
-		}
-	}
-	return m.Observer
-}
-
 // superseded reports whether m is a silent observer whose server has come back as another one. addLearner leaves it in
 // place if the successor joins at once, or right after an election.
 func (n *Node) superseded(m *peer.Member) bool {
-	gone := !n.heardOf(m.RaftID) && !n.connected[m.RaftID] // one that was just added is connected, but has not answered yet
+	// One that was just added is connected, but has not answered yet.
+	gone := !n.heardOf(m.RaftID) && !n.measured.connected[m.RaftID]
 	return m.Observer && gone && slices.ContainsFunc(n.state.members, func(k peer.Member) bool {
-		return k.ServerID == m.ServerID && k.Observer && n.heardOf(k.RaftID) && n.connected[k.RaftID]
+		return k.ServerID == m.ServerID && k.Observer && n.heardOf(k.RaftID) && n.measured.connected[k.RaftID]
 	})
 }
 
@@ -119,7 +81,7 @@ func (n *Node) forgetGuests() {
 	for i := range n.state.members {
 		m := &n.state.members[i]
 		switch {
-		case n.isGuest(m) && n.isGone(m.RaftID):
+		case n.roster().isGuest(m) && n.isGone(m.RaftID):
 			n.log.Info("removing a learner that is no longer connected", "server", m.RaftID.Number(), "raft", m.RaftID.String())
 		case n.superseded(m):
 			n.log.Info("an observer rejoined with a new data directory; removing its previous incarnation", "server", m.RaftID.Number(), "raft", m.RaftID.String())
@@ -167,21 +129,6 @@ func (n *Node) heardOf(id member.ID) bool {
 	return n.ticks-max(n.active[id], n.leadTick) <= uint64(n.cfg.ElectionTicks)
 }
 
-// joinAnswered tells the operator why this server is not let in, once per reason, when it is not a matter of moments:
-// after a change of leader everybody is taken for alive at first.
-func (n *Node) joinAnswered(j *peer.Join) {
-	switch {
-	case j.Reason == joinUnderWay, j.Reason == joinNoLeader:
-	case j.OK:
-		n.refusal = refusal{}
-	case j.Reason != n.refusal.reason:
-		n.refusal = refusal{reason: j.Reason, since: n.ticks}
-	case !n.refusal.told && n.ticks-n.refusal.since > 3*uint64(n.cfg.ElectionTicks):
-		n.refusal.told = true
-		n.log.Error("the ensemble rejected this server's join request", "reason", j.Reason)
-	}
-}
-
 // refusal is why this server is not let in.
 type refusal struct {
 	reason string
@@ -189,9 +136,20 @@ type refusal struct {
 	told   bool
 }
 
-func (n *Node) isMember(id member.ID) bool {
-	_, ok := n.state.findMember(id)
-	return ok
+// answered reports whether to tell the operator why this server is not let in. That is once per reason, when it is not
+// a matter of moments: after a change of leader everybody is taken for alive at first.
+func (r *refusal) answered(now instant, j *peer.Join) (tell bool) {
+	switch {
+	case j.Reason == joinUnderWay, j.Reason == joinNoLeader:
+	case j.OK:
+		*r = refusal{}
+	case j.Reason != r.reason:
+		*r = refusal{reason: j.Reason, since: now.tick}
+	case !r.told && now.tick-r.since > 3*now.election:
+		r.told = true
+		return true
+	}
+	return false
 }
 
 // proposeConfChange reports whether raft took the change. It takes one at a time and makes another one an empty entry,
@@ -238,7 +196,7 @@ func (n *Node) promoteLearners() {
 	}
 	for id := range ids(n.confState.GetLearners()) {
 		m, _ := n.state.member(id)
-		old := n.votersOf(id.Server())
+		old := n.roster().votersOf(id.Server())
 		if !m.Learner || len(old) == 0 || !n.caughtUp(id) || slices.ContainsFunc(old, n.heardOf) {
 			continue
 		}
@@ -255,16 +213,6 @@ func (n *Node) promoteLearners() {
 		n.proposeConfChange(cc)
 		return
 	}
-}
-
-func (n *Node) votersOf(server uint16) []member.ID {
-	var voters []member.ID
-	for id := range ids(n.confState.GetVoters()) {
-		if id.Server() == server {
-			voters = append(voters, id)
-		}
-	}
-	return voters
 }
 
 // rivals are the other learners of a learner's server: incarnations that lost their disk before they became voters.
@@ -300,7 +248,8 @@ func (n *Node) membersChanged(cc *pb.ConfChangeV2) {
 		if ch.GetType() == pb.ConfChangeRemoveNode {
 			n.state.removeMember(id)
 			delete(n.reports.from, id)
-			delete(n.links, id)
+			delete(n.measured.links, id)
+			delete(n.blockage.passages, id)
 			continue
 		}
 		was, _ := n.state.member(id)

@@ -72,7 +72,7 @@ func TestDeadObserversKeepNobodyOut(t *testing.T) {
 			c.leader().node.Deliver(&peer.Message{Kind: peer.KindJoin, From: m.id, Join: peer.Join{Member: peer.Member{ServerID: m.id.Server(), RaftID: m.id, Observer: observer}}})
 			c.tick(5)
 		}
-		return c.leader().node.isMember(m.id)
+		return c.leader().node.roster().isMember(m.id)
 	}
 	for server := uint16(4); server <= maxMembers; server++ {
 		if !join(&replica{id: member.MakeID(server, 1)}, true) {
@@ -93,7 +93,7 @@ func TestDeadObserversKeepNobodyOut(t *testing.T) {
 	successor := c.start(member.MakeID(lost.id.Server(), 0x77), 2, nil)
 	c.connect()
 	join(successor, false)
-	if c.tick(200); !successor.node.isVoter() {
+	if c.tick(200); !successor.node.roster().isVoter() {
 		t.Error("a voter with a new disk has not returned")
 	}
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -97,9 +98,8 @@ type Node struct {
 	ballot        ballot
 	leading       leading
 	blockage      blockage
-	disk          disk
+	measured      measurements
 	ahead         ahead
-	links         map[member.ID]*link // looked up only
 	snap          snapshots
 	exports       exports
 	digests       digests
@@ -110,7 +110,6 @@ type Node struct {
 	held          bool // see Config.Hold
 	batchDepth    int
 	active        map[member.ID]uint64 // leader: tick at which a member was last known to answer
-	answered      map[member.ID]uint64 // tick of a member's last answer to a heartbeat on its present connection
 	leadTick      uint64               // tick of the last change of leader or term
 	commitWait    commitSample         // since when a write has been waiting for the commit index to pass that index
 	heardLeader   uint64               // tick of the leader's last message
@@ -118,7 +117,6 @@ type Node struct {
 	changePending bool                 // leader: it has proposed a change of members in this term that is not applied
 	makingWay     bool                 // leader: the last change makes others voters, so that it can hand over to one of them
 	refusal       refusal              // of this server by the leader
-	connected     map[member.ID]bool   // looked up only
 	outOrigin     peer.Message
 	outRaft       peer.Message
 }
@@ -140,12 +138,12 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 	n := &Node{
 		cfg: cfg, own: uint64(cfg.RaftID), log: cfg.Logger, host: host, callbacks: callbacksOf(sm, cfg.Durable, cfg.Background), storage: log,
 		confState: conf, hard: hard, state: state,
-		applied:   position{snap.GetMetadata().GetIndex(), snap.GetMetadata().GetTerm()},
-		origin:    origin{id: cfg.Origin, next: 1},
-		connected: make(map[member.ID]bool), answered: make(map[member.ID]uint64), links: make(map[member.ID]*link),
-		reports: reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
+		applied:  position{snap.GetMetadata().GetIndex(), snap.GetMetadata().GetTerm()},
+		origin:   origin{id: cfg.Origin, next: 1},
+		measured: newMeasurements(), clock: clock{log: cfg.Logger}, preference: preference{log: cfg.Logger},
+		blockage: blockage{log: cfg.Logger, passages: make(map[member.ID]passage)},
+		reports:  reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
 	}
-	n.blockage.n = n
 	n.forks = forks{own: lastAnchor(log), peers: make(map[member.ID]comparison)}
 	n.snap.index, n.snap.bytes = n.applied.index, cfg.LoadedBytes
 	if m := cfg.Resume; m != nil {
@@ -173,7 +171,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		return nil, fmt.Errorf("node: %w", err)
 	}
 	n.term = hard.GetTerm()
-	if n.quorumConnected() {
+	if n.QuorumConnected() {
 		n.armEager(0) // alone: nobody to wait for
 	}
 	return n, nil
@@ -211,6 +209,22 @@ func bootstrapState(conf *pb.ConfState) *State {
 	return s
 }
 
+// Now sets the time of the events that follow: the wall clock in milliseconds since the Unix epoch, and a monotonic
+// clock in milliseconds since any start.
+func (n *Node) Now(wallMs, monoMs int64) {
+	if n.clock.set(wallMs, monoMs) {
+		n.reviewClock()
+		n.reports.due = true
+	}
+}
+
+func (n *Node) reviewClock() {
+	n.clock.review(n.roster(), &n.measured, n.lastStampMs())
+}
+
+// lastStampMs is the stamp of the last applied batch, or the log's time if that is not known.
+func (n *Node) lastStampMs() int64 { return cmp.Or(n.stampMs, n.state.timeMs) }
+
 // Tick is one step of logical time.
 func (n *Node) Tick() {
 	n.ticks++
@@ -221,7 +235,7 @@ func (n *Node) Tick() {
 	n.tickOrigin()
 	n.tickBarrier()
 	n.forgetSilentLeader()
-	n.blockage.tick()
+	n.tickBlockage()
 	n.leadershipChanged() // isMute is a matter of time
 	n.tryEager()
 	n.tickCalm()
@@ -233,7 +247,7 @@ func (n *Node) Tick() {
 	}
 	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
 		n.leaveJoint()
-		n.advanceAnchor()
+		n.forks.advance(n.now(), n.storage, n.ahead.stored.index)
 	}
 	n.tickReports()
 	n.confirmVoters()
@@ -241,10 +255,10 @@ func (n *Node) Tick() {
 	switch {
 	case n.queue != nil:
 		if n.tickQueue(); n.ticker != nil {
-			n.queue.next.tickMs = n.nowMs()
+			n.queue.next.tickMs = n.clock.nowMs()
 		}
 	case n.ticker != nil:
-		n.ticker.Tick(n.nowMs())
+		n.ticker.Tick(n.clock.nowMs())
 	}
 }
 
@@ -258,7 +272,9 @@ func (n *Node) Deliver(m *peer.Message) {
 		return
 	}
 	if body, ok := m.Notice(peer.TopicBlocked); ok {
-		n.blockage.receive(m.From, body)
+		if n.blockage.receive(n.now(), m.From, body) {
+			n.linkTo(m.From).heardTick = n.ticks
+		}
 		return
 	}
 	if m.To != n.cfg.RaftID && m.Kind != peer.KindJoin {
@@ -274,7 +290,9 @@ func (n *Node) Deliver(m *peer.Message) {
 	case peer.KindJoin:
 		n.receiveJoin(m)
 	case peer.KindJoinReply:
-		n.joinAnswered(&m.Join)
+		if n.refusal.answered(n.now(), &m.Join) {
+			n.log.Error("the ensemble rejected this server's join request", "reason", m.Join.Reason)
+		}
 	}
 }
 
@@ -301,7 +319,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 			n.refuse(m, "it carries no request")
 			return
 		}
-		if n.lead == n.cfg.RaftID && (n.held || !n.intake.ready && n.onlyVoter()) {
+		if n.lead == n.cfg.RaftID && (n.held || !n.intake.ready && n.roster().onlyVoter()) {
 			return // as in askBarrier; the asker tries again. Otherwise raft itself waits
 		}
 	case pb.MsgPreVote:
@@ -319,8 +337,8 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	case pb.MsgVoteResp, pb.MsgPreVoteResp:
 		n.learnCommitted(r)
 	case pb.MsgHeartbeatResp:
-		if n.connected[m.From] {
-			n.answered[m.From] = n.ticks
+		if n.measured.connected[m.From] {
+			n.measured.answered[m.From] = n.ticks
 		}
 	case pb.MsgHeartbeat:
 		if r.GetTerm() < n.linkTo(m.From).campaignTerm {

@@ -71,7 +71,7 @@ func (n *Node) Submit(c *Chunk) {
 // sendOrigin gives the leader what it has not had. It is the only place where the stream moves.
 func (n *Node) sendOrigin() {
 	o := &n.origin
-	if n.lead == 0 || o.sent == o.next-1 || !n.isMember(n.cfg.RaftID) {
+	if n.lead == 0 || o.sent == o.next-1 || !n.roster().isMember(n.cfg.RaftID) {
 		return // one who is not let in yet would learn its results from a snapshot only, that is, not at all
 	}
 	flying := 0
@@ -83,7 +83,7 @@ func (n *Node) sendOrigin() {
 			continue
 		}
 		mayShrink := o.mayShrink(c)
-		if mayShrink && n.lead == n.cfg.RaftID && (n.held || !n.quorumConnected()) {
+		if mayShrink && n.lead == n.cfg.RaftID && (n.held || !n.QuorumConnected()) {
 			return // it can't be committed now, and once in the log it can't be withdrawn
 		}
 		if mayShrink && !c.claim() {
@@ -126,7 +126,7 @@ func (n *Node) sendChunk(c *Chunk) bool {
 // knowing.
 func (n *Node) tickOrigin() {
 	o := &n.origin
-	if n.inTransit(n.lead, o.largeSentMs) {
+	if n.measured.inTransit(n.now(), n.lead, o.largeSentMs) {
 		o.progressTick = n.ticks // the wait for its commit begins when it has arrived
 	}
 	if o.acked < o.sent && n.ticks-o.progressTick >= retransmitTicks<<o.patience {

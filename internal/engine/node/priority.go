@@ -1,13 +1,12 @@
 package node
 
 import (
+	"log/slog"
 	"slices"
 
-	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
-	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 )
 
@@ -19,6 +18,8 @@ import (
 
 // preference is a member's part in that.
 type preference struct {
+	log *slog.Logger
+
 	// As the leader.
 	fitSince map[member.ID]uint64 // tick since which a voter with a higher priority has been fit; looked up only
 	older    commitSample         // a fit voter has reached this commit index
@@ -31,7 +32,7 @@ type preference struct {
 
 	// Without a leader.
 	lostLeader member.ID
-	commit     uint64             // when it was lost, or at the last resumeCampaign
+	commit     uint64             // when it was lost, or at the last resumesCampaign
 	behind     map[member.ID]bool // candidates whose logs are behind this member's; looked up only
 	early      []earlyPreVote     // at most one of each member
 }
@@ -42,41 +43,44 @@ type earlyPreVote struct {
 	tick    uint64
 }
 
+// isStale reports whether the leader has outlived the pre-vote: no member takes longer than that to miss it.
+func (e earlyPreVote) isStale(now instant) bool {
+	return e.request.GetTerm() != now.term+1 || now.tick-e.tick > 2*now.election
+}
+
 // priorityOf is 0 for a member that has not reported one.
-func (n *Node) priorityOf(id member.ID) int {
-	if id == n.cfg.RaftID {
-		return n.cfg.Priority
+func (rs *reports) priorityOf(now instant, id member.ID) int {
+	if id == now.self {
+		return now.priority
 	}
-	return n.reports.from[id].priority
+	return rs.from[id].priority
 }
 
 // precedes reports whether a voter comes before this member among candidates with equal logs.
-func (n *Node) precedes(id member.ID) bool {
-	theirs := n.priorityOf(id)
-	return theirs > n.cfg.Priority || theirs == n.cfg.Priority && id < n.cfg.RaftID
+func (rs *reports) precedes(now instant, id member.ID) bool {
+	theirs := rs.priorityOf(now, id)
+	return theirs > now.priority || (theirs == now.priority && id < now.self)
 }
 
-// reviewPreference is called when the leader or the term has changed. was is the leader until then.
-func (n *Node) reviewPreference(was member.ID) {
-	p := &n.preference
-	if p.fitSince, p.behind = nil, nil; was != 0 {
-		p.lostLeader = was
+// leaderChanged is called when the leader or the term has changed; now still has the previous ones. handed is the
+// commit index that Raft has handed out, and commit its own.
+func (p *preference) leaderChanged(now instant, handed, commit uint64) {
+	if p.fitSince, p.behind = nil, nil; now.lead != 0 {
+		p.lostLeader = now.lead
 	}
-	p.older = commitSample{n.hard.GetCommit(), n.ticks}
-	p.newer, p.commit = p.older, n.raw.BasicStatus().GetCommit()
+	p.older = commitSample{handed, now.tick}
+	p.newer, p.commit = p.older, commit
 }
 
-// standsBack reports whether this member leaves the election to the others.
-func (n *Node) standsBack() bool {
-	if n.blockage.steppedDownWithin(standBackTimeouts) {
-		return true
-	}
-	if n.cfg.Priority >= 0 ||
-		n.ticks-n.leadTick > standBackTimeouts*uint64(n.cfg.ElectionTicks)+2*electionStepWrites*n.quorumWriteTicks() {
+// standsBack reports whether this member's negative priority has it leave the election to another voter.
+func (p *preference) standsBack(now instant, m *measurements, rs *reports) bool {
+	if now.priority >= 0 ||
+		now.tick-now.leadTick > standBackTimeouts*now.election+2*electionStepWrites*m.quorumWriteTicks(now) {
 		return false
 	}
-	for id := range ids(n.confState.GetVoters()) {
-		if p := &n.preference; n.priorityOf(id) > n.cfg.Priority && n.connected[id] && !n.seemsBehind(id) && (id != p.lostLeader || n.hasSpokenSinceLeading(id)) {
+	for id := range now.voters() {
+		if rs.priorityOf(now, id) > now.priority && m.connected[id] && !p.seemsBehind(now, rs, id) &&
+			(id != p.lostLeader || m.hasSpokenSinceLeading(now, id)) {
 			return true
 		}
 	}
@@ -85,200 +89,160 @@ func (n *Node) standsBack() bool {
 
 // seemsBehind reports whether a voter's log is behind this member's, or it may never tell: one with a negative priority stands
 // back for a higher candidate whose log is behind, unless its own is longer, and then it campaigns anyway.
-func (n *Node) seemsBehind(id member.ID) bool {
-	behind, priority := n.preference.behind, n.priorityOf(id)
-	for candidate := range ids(n.confState.GetVoters()) {
-		if behind[candidate] && (candidate == id || priority < 0 && n.priorityOf(candidate) > priority) {
+func (p *preference) seemsBehind(now instant, rs *reports, id member.ID) bool {
+	priority := rs.priorityOf(now, id)
+	for candidate := range now.voters() {
+		if p.behind[candidate] && (candidate == id || (priority < 0 && rs.priorityOf(now, candidate) > priority)) {
 			return true
 		}
 	}
 	return false
 }
 
-// hasSpokenSinceLeading tells a leader that has stepped down or restarted from one that is frozen.
-func (n *Node) hasSpokenSinceLeading(id member.ID) bool {
-	l := n.links[id]
-	return l != nil && l.heardTick > n.leadTick
-}
-
-// noteBehind takes a candidate that this member's vote is denied to. If it was the last that this member has stood back for,
-// this member campaigns.
-func (n *Node) noteBehind(id member.ID) {
-	p := &n.preference
-	if n.lead != 0 || !n.standsBack() || !n.isMember(id) {
-		return
-	}
+// noteBehind takes a candidate that this member's vote is denied to.
+func (p *preference) noteBehind(id member.ID) {
 	if p.behind == nil {
 		p.behind = make(map[member.ID]bool)
 	}
-	if p.behind[id] = true; !n.standsBack() {
-		n.ballot.open = n.ballot.unsent > 0
-		n.armEager(0)
-	}
+	p.behind[id] = true
 }
 
 // keepPreVote saves the pre-vote of a candidate that may have missed the leader a moment before this member does. Raft ignores it.
 // Any other voter makes up for that with its own campaign, but one that stands back would wait for the candidate's next.
-func (n *Node) keepPreVote(m *pb.Message) {
-	p := &n.preference
-	if n.cfg.Priority >= 0 || n.lead == 0 || !n.isMember(member.ID(m.GetFrom())) {
+func (p *preference) keepPreVote(now instant, m *pb.Message) {
+	if now.priority >= 0 || now.lead == 0 || !now.isMember(member.ID(m.GetFrom())) {
 		return
 	}
-	p.early = slices.DeleteFunc(p.early, func(e earlyPreVote) bool { return e.request.GetFrom() == m.GetFrom() || n.isStale(e) })
-	p.early = append(p.early, earlyPreVote{m, n.ticks})
+	p.early = slices.DeleteFunc(p.early, func(e earlyPreVote) bool {
+		return e.request.GetFrom() == m.GetFrom() || e.isStale(now)
+	})
+	p.early = append(p.early, earlyPreVote{m, now.tick})
 }
 
-// isStale reports whether the leader has outlived the pre-vote: no member takes longer than that to miss it.
-func (n *Node) isStale(e earlyPreVote) bool {
-	return e.request.GetTerm() != n.term+1 || n.ticks-e.tick > 2*uint64(n.cfg.ElectionTicks)
+// takePreVotes returns the saved pre-votes, and forgets them.
+func (p *preference) takePreVotes() (early []earlyPreVote) {
+	early, p.early = p.early, nil
+	return early
 }
 
-// answerEarlyPreVotes is called without a leader. It takes the saved pre-votes as if they had been delayed.
-func (n *Node) answerEarlyPreVotes() {
-	early := n.preference.early
-	n.preference.early = nil
-	for _, e := range early {
-		if from := member.ID(e.request.GetFrom()); !n.isStale(e) && n.connected[from] {
-			n.Deliver(&peer.Message{Kind: peer.KindRaft, From: from, To: n.cfg.RaftID, Raft: e.request})
+// resumesCampaign reports whether a member without a leader has to campaign again. A refusal that raises the commit
+// index ends a campaign (learnCommitted), though the others may have supported it. The voter that has refused would win
+// instead, unless it stands back.
+func (p *preference) resumesCampaign(now instant, rs *reports, commit uint64) bool {
+	if commit <= p.commit {
+		return false
+	}
+	p.commit = commit
+	for id := range now.voters() {
+		if rs.priorityOf(now, id) < min(now.priority, 0) {
+			return true
 		}
 	}
+	return false
 }
 
-// resumeCampaign is called without a leader. A refusal that raises the commit index ends a campaign (learnCommitted), though the
-// others may have supported it. The voter that has refused would win instead, unless it stands back.
-func (n *Node) resumeCampaign() {
-	p := &n.preference
-	if n.hard.GetCommit() <= p.commit {
-		return
-	}
-	p.commit = n.hard.GetCommit()
-	for id := range ids(n.confState.GetVoters()) {
-		if n.priorityOf(id) < min(n.cfg.Priority, 0) && n.raw.BasicStatus().RaftState == raft.StateFollower {
-			n.ballot.open = n.ballot.unsent > 0
-			n.armEager(0)
-			return
+// sample takes the leader's commit index. A fit voter reaches it within an election timeout and the time that a write
+// takes; distance alone makes none unfit.
+func (p *preference) sample(now instant, m *measurements, rs *reports, commit uint64) {
+	farthest := uint64(0)
+	for id := range now.voters() {
+		if rs.priorityOf(now, id) > now.priority {
+			farthest = max(farthest, m.roundTripTicks(now, id))
 		}
 	}
+	if now.tick-p.newer.tick >= now.election+max(electionStepWrites*m.quorumWriteTicks(now), farthest) {
+		p.older, p.newer = p.newer, commitSample{commit, now.tick}
+	}
 }
 
-// tickPreference is the leader's, once per heartbeat.
-func (n *Node) tickPreference() {
-	p := &n.preference
-	if n.ticks-p.newer.tick >= n.keepUpTicks() {
-		p.older, p.newer = p.newer, commitSample{n.hard.GetCommit(), n.ticks}
+// isFit reports whether a voter would keep leadership: it hears a majority, keeps up with the log, and has no reason to
+// give way for its disk or its state machine.
+func (p *preference) isFit(now instant, m *measurements, id member.ID, r *report, progress tracker.Progress) bool {
+	l := m.links[id]
+	if !m.isPresent(now, id) || now.tick-l.answerTick > now.election || r.busy || r.isolated {
+		return false
 	}
-	n.extendTransfer()
-	served := func(id member.ID) bool {
-		return id == n.cfg.RaftID || (n.exchangesReports(id) && n.blockage.serves(id))
-	}
-	best, bestPriority, highestFit := member.ID(0), n.cfg.Priority, n.cfg.Priority
-	for id := range ids(n.confState.GetVoters()) {
-		priority := n.priorityOf(id)
-		if priority <= n.cfg.Priority || !n.isFit(id) {
-			delete(p.fitSince, id)
+	slowMs := max(now.msOf(now.election)/fasterDiskFactor, 2*max(m.disk.latencyMs(now), m.disk.lastMs))
+	return max(l.diskMs, r.lastWriteMs) <= slowMs &&
+		progress.State == tracker.StateReplicate && progress.Match >= p.older.index
+}
+
+// candidate is a voter, as the leader sees it.
+type candidate struct {
+	id       member.ID
+	priority int
+	fit      bool      // it has a higher priority than the leader, and would keep leadership
+	cutsOff  member.ID // a voter that this leader reaches and the candidate does not; 0: none
+}
+
+// choose returns the voter that the leader should give way to now, or the zero value.
+func (p *preference) choose(now instant, voters []candidate) candidate {
+	best, highestFit, probation := candidate{priority: now.priority}, now.priority, p.probationTicks(now)
+	for _, c := range voters {
+		if !c.fit {
+			delete(p.fitSince, c.id)
 			continue
 		}
 		if p.fitSince == nil {
 			p.fitSince = make(map[member.ID]uint64)
 		}
-		if p.fitSince[id] == 0 {
-			p.fitSince[id] = n.ticks
+		if p.fitSince[c.id] == 0 {
+			p.fitSince[c.id] = now.tick
 		}
-		if i := slices.IndexFunc(n.reports.from[id].unreached, served); i >= 0 {
-			n.explainWithheld(id, n.reports.from[id].unreached[i])
-			continue // it would cut that voter off; its probation goes on, since the voter may have just returned
+		if c.cutsOff != 0 {
+			p.explainWithheld(now, c)
+			continue // its probation goes on, since the other voter may have just returned
 		}
-		highestFit = max(highestFit, priority)
-		if priority > bestPriority && n.ticks-p.fitSince[id] >= n.probationTicks() {
-			best, bestPriority = id, priority
+		highestFit = max(highestFit, c.priority)
+		if c.priority > best.priority && now.tick-p.fitSince[c.id] >= probation {
+			best = c
 		}
 	}
-	if best == 0 || !n.intake.ready || n.held || n.changing() || n.joint() || n.leading.transferee != 0 {
-		return
+	if best.id == 0 || (highestFit > best.priority && now.tick-p.fitSince[best.id] < 2*probation) {
+		return candidate{} // if a better one is on probation, waiting saves a transfer
 	}
-	if highestFit > bestPriority && n.ticks-p.fitSince[best] < 2*n.probationTicks() {
-		return // a better one is on probation, which saves a transfer
-	}
-	if n.transferAmong(func(id member.ID) bool { return id == best }) {
-		n.log.Info("transferring leadership to a server with a higher priority", "to", best.Number(), "priority", bestPriority)
-		if p.failures++; !n.gaveWayLately() {
-			p.failures = 0
-		}
-		p.givenTick, p.fitSince = n.ticks, nil
-	}
+	return best
 }
 
 // explainWithheld logs now and then that only a broken link keeps a preferred voter from leading.
-func (n *Node) explainWithheld(preferred, unreached member.ID) {
-	p := &n.preference
-	if n.ticks-p.fitSince[preferred] < 2*n.probationTicks() ||
-		(p.toldTick != 0 && n.ticks-p.toldTick < withheldLogTimeouts*uint64(n.cfg.ElectionTicks)) {
+func (p *preference) explainWithheld(now instant, c candidate) {
+	if now.tick-p.fitSince[c.id] < 2*p.probationTicks(now) ||
+		(p.toldTick != 0 && now.tick-p.toldTick < withheldLogTimeouts*now.election) {
 		return
 	}
-	p.toldTick = n.ticks
-	n.log.Warn("a server with a higher priority does not get leadership, because it cannot reach another voter; "+
-		blockedRemedy, "preferred", preferred.Number(), "unreachable", unreached.Number())
+	p.toldTick = now.tick
+	p.log.Warn("a server with a higher priority does not get leadership, because it cannot reach another voter; "+
+		blockedRemedy, "preferred", c.id.Number(), "unreachable", c.cutsOff.Number())
 }
 
-// keepUpTicks is how long a fit voter may take to acknowledge what is committed. Distance alone makes none unfit.
-func (n *Node) keepUpTicks() uint64 {
-	farthest := uint64(0)
-	for id := range ids(n.confState.GetVoters()) {
-		if n.priorityOf(id) > n.cfg.Priority {
-			farthest = max(farthest, n.roundTripTicks(id))
-		}
+// gaveWay records that a transfer for priority has begun.
+func (p *preference) gaveWay(now instant) {
+	if p.failures++; !p.gaveWayLately(now) {
+		p.failures = 0
 	}
-	return uint64(n.cfg.ElectionTicks) + max(electionStepWrites*n.quorumWriteTicks(), farthest)
+	p.givenTick, p.fitSince = now.tick, nil
 }
 
-// roundTripTicks is 0 for a member that is not present, and at most Config.SyncLimitTicks.
-func (n *Node) roundTripTicks(id member.ID) uint64 {
-	if !n.isPresent(id) {
-		return 0
-	}
-	return min(n.ticksOf(n.links[id].roundTripMs()), uint64(n.cfg.SyncLimitTicks))
-}
-
-// extendTransfer starts the timeout of a transfer for priority only after the two round trips that it takes. tickLeader allows for
-// those of a majority, which may be much nearer than the preferred voter.
-func (n *Node) extendTransfer() {
-	l, given := &n.leading, n.preference.givenTick
-	if l.transferee != 0 && given != 0 && n.ticks-given < 2*n.roundTripTicks(member.ID(l.transferee)) {
-		l.transferTick = n.ticks
-	}
+// extendsTransfer reports whether a transfer for priority is within the two round trips that it takes, so that its
+// timeout has not started. tickLeader allows for those of a majority, which may be much nearer than the preferred
+// voter.
+func (p *preference) extendsTransfer(now instant, m *measurements, to member.ID) bool {
+	return p.givenTick != 0 && now.tick-p.givenTick < 2*m.roundTripTicks(now, to)
 }
 
 // gaveWayLately reports whether the last transfer for priority has failed, or this member was the leader again soon after it.
-func (n *Node) gaveWayLately() bool {
-	p := &n.preference
-	return p.givenTick != 0 && n.leadTick < p.givenTick+lastingTimeouts*uint64(n.cfg.ElectionTicks)
+func (p *preference) gaveWayLately(now instant) bool {
+	return p.givenTick != 0 && now.leadTick < p.givenTick+lastingTimeouts*now.election
 }
 
 // probationTicks is for how long a voter must have been fit. It doubles while transfers don't last.
-func (n *Node) probationTicks() uint64 {
-	ticks := probationTimeouts * uint64(n.cfg.ElectionTicks)
-	if n.cfg.Priority < 0 {
-		ticks = uint64(n.cfg.ElectionTicks)
+func (p *preference) probationTicks(now instant) uint64 {
+	ticks := probationTimeouts * now.election
+	if now.priority < 0 {
+		ticks = now.election
 	}
-	if n.gaveWayLately() {
-		ticks <<= min(n.preference.failures+1, maxProbationDoublings)
+	if p.gaveWayLately(now) {
+		ticks <<= min(p.failures+1, maxProbationDoublings)
 	}
 	return ticks
-}
-
-// isFit reports whether a voter would keep leadership: it hears a majority, keeps up with the log, and has no reason to give way
-// for its disk (disk.go) or its state machine (queue.go).
-func (n *Node) isFit(id member.ID) bool {
-	r, l, reached := n.reports.from[id], n.links[id], n.preference.older.index
-	if !n.isPresent(id) || n.ticks-l.answerTick > uint64(n.cfg.ElectionTicks) || r.busy || r.isolated || n.queue != nil && r.finished < reached {
-		return false
-	}
-	if max(l.diskMs, r.lastWriteMs) > max(n.msOf(uint64(n.cfg.ElectionTicks))/fasterDiskFactor, 2*max(n.diskMs(), n.disk.lastMs)) {
-		return false
-	}
-	fit := false
-	n.raw.WithProgress(func(of uint64, _ raft.ProgressType, p tracker.Progress) {
-		fit = fit || of == uint64(id) && p.State == tracker.StateReplicate && p.Match >= reached
-	})
-	return fit
 }

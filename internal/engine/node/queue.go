@@ -99,9 +99,14 @@ func (n *Node) Finished() uint64 { return n.finished().index }
 
 // tell gives a waiter its outcome, after everything that was applied before.
 func (n *Node) tell(w Waiter, err error) {
-	_, internal := w.(*passing)
+	if p, internal := w.(*passing); internal {
+		if p.Done(nil, err); p.confirmed {
+			n.passBarriers()
+		}
+		return
+	}
 	_, reads := w.(Reader)
-	if internal || n.queue == nil || reads && n.queue.finished == n.applied {
+	if n.queue == nil || reads && n.queue.finished == n.applied {
 		w.Done(nil, err)
 		return
 	}
@@ -225,7 +230,9 @@ func (n *Node) yieldToFaster() {
 	default:
 		return
 	}
-	n.transferAmong(func(id member.ID) bool { return n.responsive(id) && n.reports.from[id].finished >= past })
+	n.transferAmong(func(id member.ID) bool {
+		return n.measured.responsive(n.now(), id) && n.reports.from[id].finished >= past
+	})
 }
 
 // busy reports whether the state machine is being restored, or hangs.

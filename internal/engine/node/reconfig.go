@@ -80,7 +80,7 @@ func (n *Node) makeWay(next []peer.Member) error {
 		if was, _ := n.state.member(m.RaftID); was.Learner && !m.Observer {
 			cc.Changes = append(cc.Changes, change(pb.ConfChangeAddNode, m.RaftID))
 			cc.Context = appendMember(cc.Context, m)
-			for _, lost := range n.votersOf(m.ServerID) { // earlier incarnations, which present has found silent
+			for _, lost := range n.roster().votersOf(m.ServerID) { // earlier incarnations, which present has found silent
 				cc.Changes = append(cc.Changes, change(pb.ConfChangeRemoveNode, lost))
 			}
 		}
@@ -147,7 +147,7 @@ func (n *Node) incarnations(target []peer.Member) ([]peer.Member, error) {
 // present is the incarnation of a server that counts: its voter that is heard of; otherwise a learner that is, and has
 // caught up if it is to vote; otherwise its voter; otherwise, if it is to observe, an observer that is silent.
 func (n *Node) present(server uint16, vote bool) (peer.Member, bool) {
-	voters := n.votersOf(server)
+	voters := n.roster().votersOf(server)
 	if len(voters) > 0 && (voters[0] == n.cfg.RaftID || n.heardOf(voters[0])) {
 		return n.state.member(voters[0])
 	}
@@ -198,7 +198,7 @@ func (n *Node) difference(next []peer.Member) *pb.ConfChangeV2 {
 			if id := next[i].RaftID; m.Learner && id != n.cfg.RaftID && !n.heardOf(id) {
 				continue // it may be about to take its lost predecessor's place
 			}
-		} else if n.isGuest(&m) {
+		} else if n.roster().isGuest(&m) {
 			continue
 		}
 		add(pb.ConfChangeRemoveNode, m)

@@ -31,7 +31,7 @@ func (c *cluster) knock(observer bool, ids ...uint16) {
 		m := c.start(member.MakeID(s, 7), 1, nil)
 		c.connect()
 		for range 40 {
-			if c.leader().node.isMember(m.id) {
+			if c.leader().node.roster().isMember(m.id) {
 				break
 			}
 			c.wire = append(c.wire, peer.AppendMessage(nil, &peer.Message{
@@ -138,12 +138,12 @@ func TestGuestThatIsGoneIsForgotten(t *testing.T) {
 	c.knock(false, 4)
 	c.tick(2 * guestGoneTicks)
 	id := member.MakeID(4, 7)
-	if !c.leader().node.isMember(id) {
+	if !c.leader().node.roster().isMember(id) {
 		t.Fatal("a guest that is there was forgotten")
 	}
 	c.kill(c.member(id))
 	c.tick(2 * guestGoneTicks)
-	if c.leader().node.isMember(id) {
+	if c.leader().node.roster().isMember(id) {
 		t.Error("a guest that is gone is still a member")
 	}
 	c.wantVoters(1, 2, 3)
@@ -208,7 +208,7 @@ func TestRemovedObserverForgetsItsLeader(t *testing.T) {
 		t.Errorf("it still takes %v for the leader", l)
 	}
 	c.knockAgain(o)
-	if o.node.Leadership().Leader == 0 || !c.leader().node.isMember(o.id) {
+	if o.node.Leadership().Leader == 0 || !c.leader().node.roster().isMember(o.id) {
 		t.Error("it asked to join and follows nobody")
 	}
 }
@@ -236,13 +236,13 @@ func TestReconfigureWhileAServerComesBack(t *testing.T) {
 		c.askToJoin(id)
 		c.tick(1)
 	}
-	if !c.leader().node.isMember(id) {
+	if !c.leader().node.roster().isMember(id) {
 		t.Fatal("the new incarnation was not let in")
 	}
 	if err := c.reconfigure(servers([]uint16{1, 2, 3})); err != nil {
 		t.Fatal(err)
 	}
-	if !c.leader().node.isMember(id) {
+	if !c.leader().node.roster().isMember(id) {
 		t.Error("the new incarnation was removed")
 	}
 	again := c.start(id, 2, nil)
@@ -316,7 +316,7 @@ func TestTheLastVoterForgetsThatItIsOne(t *testing.T) {
 	if again.node, err = New(Config{RaftID: last.id, Origin: member.MakeID(last.id.Server(), 2)}, again.log, nil, again.sm, again); err != nil {
 		t.Fatal(err)
 	}
-	if again.node.onlyVoter() {
+	if again.node.roster().onlyVoter() {
 		t.Fatal("it knows that it is the only voter: this test shows nothing")
 	}
 	c.members = append(c.members, again)
@@ -339,7 +339,7 @@ func TestAChangeIsRememberedAtOnce(t *testing.T) {
 	}
 	c.wantVoters(4, 5, 6)
 	for _, m := range c.members {
-		if !m.node.isVoter() {
+		if !m.node.roster().isVoter() {
 			continue
 		}
 		hard, _, err := m.log.InitialState()

@@ -167,48 +167,44 @@ func (n *Node) applicationOf(id member.ID) (a Application, current bool) {
 		return n.cfg.Application, true
 	}
 	r := n.reports.from[id]
-	return r.application, r.current && n.connected[id]
+	return r.application, r.current && n.measured.connected[id]
 }
 
-// forgetReport drops what a member has reported, as it belongs to another history.
-func (n *Node) forgetReport(id member.ID) {
-	delete(n.reports.from, id)
-	n.reports.committed = position{}
-	for _, m := range n.state.members {
-		if r := n.reports.from[m.RaftID]; n.reports.committed.before(r.applied) {
-			n.reports.committed = r.applied
+// forget drops what a member has reported, as it belongs to another history.
+func (rs *reports) forget(id member.ID, members []peer.Member) {
+	delete(rs.from, id)
+	rs.committed = position{}
+	for _, m := range members {
+		if r := rs.from[m.RaftID]; rs.committed.before(r.applied) {
+			rs.committed = r.applied
 		}
 	}
 }
 
 // tickReports has progress reported with each heartbeat, so that the witnesses of a rollback are at most that far behind.
 func (n *Node) tickReports() {
-	moved := n.ahead.stored != n.reports.sent || n.Finished() != n.reports.finished || n.disk.records > 0
-	if n.ticks%n.reportTicks() == 0 || n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && moved {
+	moved := n.ahead.stored != n.reports.sent || n.Finished() != n.reports.finished || n.measured.disk.records > 0
+	if n.ticks%n.now().reportTicks() == 0 || n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && moved {
 		n.reports.due = true
 	}
 }
 
-// reportTicks is the longest time between two reports.
-func (n *Node) reportTicks() uint64 {
-	return uint64(min(n.cfg.ElectionTicks, reportHeartbeats*n.cfg.HeartbeatTicks))
-}
-
 func (n *Node) sendReports() {
+	now := n.now()
 	n.reports.due, n.reports.sent, n.reports.finished = false, n.ahead.stored, n.Finished()
 	r := report{applied: n.ahead.stored, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
 	r.finished, r.busy, r.application = n.Finished(), n.busy(), n.cfg.Application
-	r.priority, r.isolated, r.lastWriteMs = n.cfg.Priority, !n.QuorumPresent(), n.disk.lastMs
-	r.isolated = r.isolated || n.blockage.steppedDownWithin(lastingTimeouts)
+	r.priority, r.isolated, r.lastWriteMs = n.cfg.Priority, !n.QuorumPresent(), n.measured.disk.lastMs
+	r.isolated = r.isolated || n.blockage.steppedDownWithin(now, lastingTimeouts)
 	for id := range ids(n.confState.GetVoters()) {
-		if !n.reaches(id) {
+		if !n.measured.reaches(now, id) {
 			r.unreached = append(r.unreached, id)
 		}
 	}
 	for _, m := range n.state.members {
 		if m.ServerID != n.cfg.RaftID.Server() {
 			r.to, r.witnessed, r.verdict = m.RaftID, n.reports.from[m.RaftID].applied.index, n.forks.verdict(m.RaftID)
-			r.timing = n.timingFor(m.RaftID)
+			r.timing = n.measured.timingFor(now, n.clock.wallMs, m.RaftID)
 			n.host.Send(peer.NewNotice(n.cfg.RaftID, m.ServerID, peer.TopicProgress, r.append(nil)))
 		}
 	}
@@ -219,7 +215,9 @@ func (n *Node) receiveReport(from member.ID, body []byte) {
 	if !ok || r.to != n.cfg.RaftID || n.compareHistories(from, &r) {
 		return
 	}
-	n.measure(from, r.timing)
+	if n.measured.measure(n.now(), from, r.timing) {
+		n.reviewClock()
+	}
 	if r.applied.term != n.applied.term {
 		// Only entries of one term prove that two logs share a prefix. The last member with writes that the others lost
 		// must stop as forked, and not be told that its state is wrong.
@@ -231,22 +229,6 @@ func (n *Node) receiveReport(from member.ID, body []byte) {
 	n.digests.requested = n.digests.requested || r.wantsCheck && n.intake.ready
 	n.compareDigests()
 	n.confirmVoters()
-}
-
-// majority reports whether the voters for which holds is true are a majority of each half of the configuration.
-func (n *Node) majority(holds func(member.ID) bool) bool {
-	for _, half := range [][]uint64{n.confState.GetVoters(), n.confState.GetVotersOutgoing()} {
-		count := 0
-		for id := range ids(half) {
-			if holds(id) {
-				count++
-			}
-		}
-		if len(half) > 0 && count <= len(half)/2 {
-			return false
-		}
-	}
-	return true
 }
 
 // Current reports whether this member has a leader and has applied what that leader last reported as applied.

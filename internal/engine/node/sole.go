@@ -13,12 +13,10 @@ import (
 // So it has no need to vote for or follow anybody, and once it has led, no other member can lead in that term or a later
 // one. If one does, this member is the old copy, and stops (ForkedError).
 
-func (n *Node) isSoleVoter() bool { return n.onlyVoter() && n.isVoter() }
-
 // noteSoleTerm keeps soleTerm up to date with the applied entries.
 func (n *Node) noteSoleTerm() {
 	switch {
-	case !n.isSoleVoter():
+	case !n.roster().isSoleVoter():
 		n.soleTerm = 0
 	case n.soleTerm == 0 && n.lead == n.cfg.RaftID && n.applied.term == n.term:
 		n.soleTerm = n.term
@@ -27,7 +25,7 @@ func (n *Node) noteSoleTerm() {
 
 // soleVoterAdmits is false for a message that would make a sole voter support another leader.
 func (n *Node) soleVoterAdmits(m *pb.Message) bool {
-	if !n.isSoleVoter() {
+	if !n.roster().isSoleVoter() {
 		return true
 	}
 	switch from := member.ID(m.GetFrom()); m.GetType() {

@@ -58,8 +58,8 @@ func TestOldCopyOfASoleVoterIsFenced(t *testing.T) {
 				c, old := grownFromOne(t)
 				first, b, d := c.members[0], c.members[1], c.members[2]
 				c.startOldCopy(first, old, writes)
-				b.node.forgetReport(first.id) // as in a restart: nobody knows how long its log was
-				d.node.forgetReport(first.id)
+				b.node.reports.forget(first.id, b.node.state.members) // as in a restart: nobody knows how long its log was
+				d.node.reports.forget(first.id, d.node.state.members)
 				c.tick(200)
 				own := slices.Clone(first.sm.commands)
 				if restart { // the leader's messages arrive before it elects itself
@@ -95,7 +95,8 @@ func TestOldCopyOfASoleVoterAdmitsNoMemberOfTheGrownEnsemble(t *testing.T) {
 	c.knockAgain(b)
 	first.submit("later")
 	c.tick(60)
-	if first.node.isMember(b.id) || !slices.Equal(b.sm.commands, want) || b.node.Fault() != nil {
-		t.Errorf("admitted %v, fault %v, commands %q, want %q", first.node.isMember(b.id), b.node.Fault(), b.sm.commands, want)
+	if first.node.roster().isMember(b.id) || !slices.Equal(b.sm.commands, want) || b.node.Fault() != nil {
+		t.Errorf("admitted %v, fault %v, commands %q, want %q",
+			first.node.roster().isMember(b.id), b.node.Fault(), b.sm.commands, want)
 	}
 }

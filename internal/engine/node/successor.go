@@ -2,8 +2,8 @@ package node
 
 import (
 	"cmp"
+	"slices"
 
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
 	"gopherwood/internal/member"
@@ -36,17 +36,18 @@ func (n *Node) transferAmong(may func(id member.ID) bool) bool {
 	if n.lead != n.cfg.RaftID {
 		return false
 	}
-	if s := n.raw.BasicStatus(); s.LeadTransferee != raft.None && may(member.ID(s.LeadTransferee)) && n.connected[member.ID(s.LeadTransferee)] {
+	if to := member.ID(n.raw.BasicStatus().LeadTransferee); to != 0 && may(to) && n.measured.connected[to] {
 		return true // tickLeader ends it if it takes too long
 	}
 	var best successor
 	for number, p := range n.raw.Status().Progress { // the choice does not depend on the order
 		s := successor{id: member.ID(number), match: p.Match}
 		report := n.reports.from[s.id]
-		if s.id == n.cfg.RaftID || p.IsLearner || !may(s.id) || !n.connected[s.id] || p.State == tracker.StateSnapshot || report.busy {
+		if s.id == n.cfg.RaftID || p.IsLearner || !may(s.id) || !n.measured.connected[s.id] ||
+			p.State == tracker.StateSnapshot || report.busy {
 			continue
 		}
-		if n.responsive(s.id) {
+		if n.measured.responsive(n.now(), s.id) {
 			s.responsive = 1
 		}
 		if s.priority = -MaxPriority - 1; p.State == tracker.StateReplicate && p.Match >= n.preference.older.index {
@@ -66,9 +67,65 @@ func (n *Node) transferAmong(may func(id member.ID) bool) bool {
 	return true
 }
 
-// responsive reports whether a member has answered a recent heartbeat on its present connection. One that loads its
-// snapshot, or whose loop is blocked, is connected and has a complete log, but could not take over.
-func (n *Node) responsive(id member.ID) bool {
-	tick, answered := n.answered[id]
-	return answered && n.ticks-tick <= responsiveHeartbeats*uint64(n.cfg.HeartbeatTicks)
+// tickDisk transfers leadership away from a disk that hangs or is full. Heartbeats don't depend on the disk, so its
+// member would lead forever.
+func (n *Node) tickDisk() {
+	now, m := n.now(), &n.measured
+	if m.disk.tick(now); !now.leads() || now.tick%now.heartbeat != 0 || n.leading.transferee != 0 {
+		return
+	}
+	if n.OutpacedTicks() >= now.election && n.transferAmong(func(id member.ID) bool { return m.hasFasterDisk(now, id) }) {
+		n.log.Warn("a write to the Raft log is stalled, and the other servers' disks are faster; transferring leadership",
+			"stalled_ms", m.disk.writeAgeMs(now))
+	}
+}
+
+// OutpacedTicks is how long a write to this member's log has been in flight, if the others can serve without this
+// member: they have committed what it could not write, and a majority of the voters is present with much faster disks.
+// Otherwise it is 0, as when all disks stall at once.
+func (n *Node) OutpacedTicks() uint64 {
+	now, m := n.now(), &n.measured
+	if m.disk.records == 0 {
+		return 0
+	}
+	last, err := n.storage.LastIndex()
+	if err != nil || n.KnownCommit() <= last ||
+		!now.majority(func(id member.ID) bool { return m.hasFasterDisk(now, id) }) {
+		return 0
+	}
+	return now.tick - m.disk.beganTick
+}
+
+// tickPreference transfers leadership to a voter with a higher priority. The leader calls it once per heartbeat.
+func (n *Node) tickPreference() {
+	now, m, p := n.now(), &n.measured, &n.preference
+	p.sample(now, m, &n.reports, n.hard.GetCommit())
+	if l := &n.leading; l.transferee != 0 && p.extendsTransfer(now, m, member.ID(l.transferee)) {
+		l.transferTick = now.tick
+	}
+	served := func(id member.ID) bool {
+		return id == now.self || (m.exchangesReports(now, id) && n.blockage.serves(now, m, id))
+	}
+	var candidates []candidate
+	for id := range now.voters() {
+		r := n.reports.from[id]
+		c := candidate{id: id, priority: n.reports.priorityOf(now, id)}
+		if c.priority > now.priority {
+			progress, _ := n.progressOf(id)
+			c.fit = p.isFit(now, m, id, &r, progress) && (n.queue == nil || r.finished >= p.older.index)
+		}
+		if i := slices.IndexFunc(r.unreached, served); i >= 0 {
+			c.cutsOff = r.unreached[i]
+		}
+		candidates = append(candidates, c)
+	}
+	best := p.choose(now, candidates)
+	if best.id == 0 || !n.intake.ready || n.held || n.changing() || n.joint() || n.leading.transferee != 0 {
+		return
+	}
+	if n.transferAmong(func(id member.ID) bool { return id == best.id }) {
+		n.log.Info("transferring leadership to a server with a higher priority",
+			"to", best.id.Number(), "priority", best.priority)
+		p.gaveWay(now)
+	}
 }
