@@ -3,7 +3,6 @@ package zoocfg
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/textfile"
+	"gopherwood/internal/vfs"
 )
 
 // Follower keeps the files of a configuration true while the ensemble changes, for those who read them: probes,
@@ -70,7 +70,7 @@ func (f *Follower) Follow(config string) error {
 			own.ClientHost = "0.0.0.0"
 			lines[f.self] = own
 		}
-		name, err = f.dynamic, replace(f.dynamic, []byte(lines.String()))
+		name, err = f.dynamic, vfs.ReplaceConfigFile(f.dynamic, []byte(lines.String()))
 	}
 	if err != nil {
 		return fmt.Errorf("write the servers' lines: %w", err)
@@ -100,14 +100,14 @@ func (f *Follower) point(name string, lines []byte, clientPort int) error {
 	if err != nil {
 		return err
 	}
-	if err := replace(name, lines); err != nil {
+	if err := vfs.ReplaceConfigFile(name, lines); err != nil {
 		return err
 	}
 	text := pointed(old, name, clientPort)
 	if f.bound != "" && !slices.ContainsFunc(properties(old), func(p property) bool { return p.key == "clientPortAddress" }) { // see isOwnDynamicFile
 		text += "clientPortAddress=" + f.bound + "\n"
 	}
-	if err := replace(f.path, []byte(text)); err != nil {
+	if err := vfs.ReplaceConfigFile(f.path, []byte(text)); err != nil {
 		return errors.Join(err, os.Remove(name))
 	}
 	return nil
@@ -139,31 +139,4 @@ func pointed(text, name string, clientPort int) string {
 		text += "\n"
 	}
 	return text + "dynamicConfigFile=" + strings.ReplaceAll(name, `\`, `\\`) + "\n"
-}
-
-// replace puts a file in the place of another at once: who reads it sees the old one or the new one, whole. A symbolic
-// link stays, and so do permissions.
-func replace(path string, text []byte) (err error) {
-	if to, err := filepath.EvalSymlinks(path); err == nil {
-		path = to
-	}
-	mode := fs.FileMode(0o644)
-	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
-	}
-	tmp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(tmp.Name()))
-		}
-	}()
-	_, err = tmp.Write(text)
-	err = errors.Join(err, tmp.Chmod(mode), tmp.Sync(), tmp.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), path)
 }

@@ -32,7 +32,7 @@ func (d *Disk) ReadBatch(reads []Read) []byte {
 	plan, size := make([]plannedRead, len(reads)), 0
 	for i, r := range reads {
 		p, c := &plan[i], r.Chunk
-		if p.direct = c.item.Place != 0 && d.smallOf(c.item) == nil; p.direct {
+		if p.direct = c.item.Place != 0 && d.images.smallOf(c.item) == nil; p.direct {
 			p.span = c.pagesOf(r.Offset, r.Bytes)
 		} else {
 			p.to = int64(r.Bytes)

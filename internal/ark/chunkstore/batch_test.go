@@ -113,7 +113,7 @@ func TestReadBatchModel(t *testing.T) {
 					ranges[i].id = chain.ChunkID(fmt.Sprint(r.IntN(len(sizes))))
 					ranges[i].off, ranges[i].n = randomRange(r, len(contents[ranges[i].id]))
 					c := d.Committed(target, ranges[i].id)
-					if d.smallOf(c.item) != nil {
+					if d.images.smallOf(c.item) != nil {
 						inline++
 					} else if c.item.unmerged() != nil {
 						patched++

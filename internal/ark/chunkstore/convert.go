@@ -46,7 +46,8 @@ func (m machine) Restore(r io.Reader) error {
 	m.saving.lock()
 	defer m.saving.unlock()
 	m.mu.Lock()
-	m.rows, m.small.data, m.small.bytes, m.merger.dirty, m.merger.count, m.opening = newRows(), nil, 0, nil, 0, nil // of an interrupted conversion
+	m.rows, m.opening = newRows(), nil // of an interrupted conversion
+	m.images.reset()
 	m.mu.Unlock()
 	c := database.NewConversion(m.cfg.Progress, "the chunk table")
 	err := m.copyRows(codec.NewReader(r), c)
@@ -68,12 +69,12 @@ func (m machine) Restore(r io.Reader) error {
 	return m.loadTable()
 }
 
-func (d *Disk) copyRows(in codec.Reader, c *database.Conversion) error {
+func (t *chunkTable) copyRows(in codec.Reader, c *database.Conversion) error {
 	var old snapshotHeader
 	if err := in.Read(&old); err != nil {
 		return fmt.Errorf("store: invalid chunk table snapshot header: %w", err)
 	}
-	h, b := savedHeader{format, old.table(), d.rows.highest}, d.db.NewBatch()
+	h, b := savedHeader{format, old.table(), t.rows.highest}, t.db.NewBatch()
 	b.Clear(kv.Range{From: []byte{0}, To: []byte{markTable}})
 	b.Clear(kv.Range{From: []byte{markTable + 1}, To: []byte{0xff}})
 	var used usedBlocks

@@ -76,12 +76,12 @@ func TestBadPage(t *testing.T) {
 
 // TestSaveAtStart: a checkpoint may begin while the disk is being opened.
 func TestSaveAtStart(t *testing.T) {
-	m := machineOf(t)
+	d, m := unopenedDisk(t)
 	replayAll(m, sampleChanges()...)
 	want := recordsOf(t, m)
 	for range 500 {
 		var wg sync.WaitGroup
-		wg.Go(func() { m.recoverBlocks() })
+		wg.Go(func() { d.recoverBlocks() })
 		if got := recordsOf(t, m); got != want {
 			t.Errorf("saved\n%s\nwant\n%s", got, want)
 		}

@@ -18,10 +18,10 @@ const committedKey, recordKey, versionKey, lostKey = 3, 1, 1, 5
 func (d *Disk) Digest(t topology.TargetID, from, to chain.ChunkID, limit int) (digest chain.Digest, next chain.ChunkID) {
 	var b []byte
 	v, lost := new(chain.Version), new(bool)
-	for f := range d.scan(rowsTable, chunksOf(t, from, to)) {
+	for f := range d.table.scan(rowsTable, chunksOf(t, from, to)) {
 		if *v, *lost = (chain.Version{}), false; f.live == nil {
-			d.db.Fail(codec.DecodeField(f.value, v, committedKey, recordKey, versionKey))
-			d.db.Fail(codec.DecodeField(f.value, lost, committedKey, lostKey))
+			d.table.db.Fail(codec.DecodeField(f.value, v, committedKey, recordKey, versionKey))
+			d.table.db.Fail(codec.DecodeField(f.value, lost, committedKey, lostKey))
 		} else if i := f.live.Committed; i != nil {
 			*v, *lost = i.Record.Version, i.Lost
 		}

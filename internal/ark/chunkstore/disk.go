@@ -1,11 +1,8 @@
 package chunkstore
 
 import (
-	"cmp"
 	"log/slog"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -14,7 +11,6 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/workerpool"
 	"gopherwood/internal/vfs"
-	"gopherwood/replica"
 )
 
 // Config describes a disk.
@@ -41,88 +37,42 @@ type Config struct {
 // database, chunks seem to be absent: check [Disk.Err] before telling anybody so.
 type Disk struct {
 	cfg       Config
-	fs        vfs.FS
-	id        Identity
-	idFormat  int // of disk.json; 0 if there is none
-	r         *replica.Replica
-	db        *database.DB
+	life      *lifetime
+	identity  identityStore
+	log       *tableLog
+	table     *chunkTable
+	images    *imageSet
 	blocks    *blocks
 	pages     pageSumCache
 	sums      *sumFiles
-	callbacks callbackQueue
+	callbacks *callbackQueue
 	pool      *workerpool.Pool // for writes and for reads of rows, which also count in tasks
 	tasks     sync.WaitGroup
-	closed    chan struct{} // closed when writes are to give up
-	saveDue   chan struct{} // wakes keepSaving
-	opening   []*entry      // held until the disk is open
 
-	canPatch atomic.Bool // disk.json has FormatPOSIX
-	failed   atomic.Pointer[error]
-	broken   chan struct{} // closed when failed is set
-
-	saving   ioLock // held during a save, before applying
-	applying ioLock // held during a batch of the log
-
-	order      sync.Mutex // keeps changes in the same order in live and in the log; guards what follows
-	batch      []*change  // applied to live and not proposed yet
-	scratch    []byte     // their encoding
-	backlog    []proposal // bounded by the writes that the server admits, and by awaitBacklog
-	flushTimer *time.Timer
-
-	mu         sync.Mutex // guards what follows, and blocks and images
-	live       table      // with all changes, durable or not
-	durable    table      // as after a power loss
-	rows       rows
-	mark       []byte      // of the durable table; see replica.Durable
-	running    bool        // the log has been replayed
-	proposed   [][]*change // applied to live and not yet to durable, by proposal
-	unapplied  int         // the changes in it
-	writing    map[key]*write
-	small      small // data that are not in their blocks yet
-	merger     merger
-	torn       map[topology.TargetID]bool // see topology.Freshness
-	unreadable error                      // why the log could not be replayed
+	mu      *sync.Mutex // shared with table and images; guards them, and what follows. It is taken after log.order
+	writing map[key]*write
+	torn    map[topology.TargetID]bool // see topology.Freshness
 }
 
 // Generation returns how often the disk has been opened.
 func (d *Disk) Generation() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.live.Lives
+	return d.table.live.Lives
 }
 
 // Failed is closed when the disk can't be used any more; Err says why.
-func (d *Disk) Failed() <-chan struct{} { return d.broken }
+func (d *Disk) Failed() <-chan struct{} { return d.life.broken }
 
 // Err returns why the disk has failed, or nil.
-func (d *Disk) Err() error {
-	if err := d.failed.Load(); err != nil {
-		return *err
-	}
-	return d.db.Err()
-}
-
-func (d *Disk) fail(err error) {
-	if d.failed.CompareAndSwap(nil, new(cmp.Or(err, replica.ErrClosed))) {
-		close(d.broken)
-	}
-}
-
-func (d *Disk) isClosed() bool {
-	select {
-	case <-d.closed:
-		return true
-	default:
-		return false
-	}
-}
+func (d *Disk) Err() error { return d.table.err() }
 
 // Lookup returns a chunk's state; see chain.Host.
 func (d *Disk) Lookup(t topology.TargetID, id chain.ChunkID) chain.Stored {
-	e := d.lock(key{t, id})
-	defer d.unlock(e)
+	e := d.table.lock(key{t, id})
+	defer d.table.unlock(e)
 	s := e.live.stored()
-	if e.verified.Life == d.live.Lives {
+	if e.verified.Life == d.table.live.Lives {
 		s.VerifiedIn = e.verified.Chain
 	}
 	return s
@@ -130,28 +80,28 @@ func (d *Disk) Lookup(t topology.TargetID, id chain.ChunkID) chain.Stored {
 
 // Describe describes one chunk; its lengths are 0 if there is none.
 func (d *Disk) Describe(t topology.TargetID, id chain.ChunkID) chain.Listed {
-	e := d.lock(key{t, id})
-	defer d.unlock(e)
+	e := d.table.lock(key{t, id})
+	defer d.table.unlock(e)
 	return e.live.listed()
 }
 
 // NoteVerified sets what Lookup returns as VerifiedIn, until the disk is closed; see chain.Host.
 func (d *Disk) NoteVerified(t topology.TargetID, id chain.ChunkID, version uint64) {
-	e := d.lock(key{t, id})
-	defer d.unlock(e)
-	e.verified = verified{d.live.Lives, version}
-	d.rows.noteChange(e)
-	d.wakeSaver()
+	e := d.table.lock(key{t, id})
+	defer d.table.unlock(e)
+	e.verified = verified{d.table.live.Lives, version}
+	d.table.rows.noteChange(e)
+	d.table.wakeSaver()
 }
 
 // Commit commits a chunk's pending version; see chain.Host. It does not wait for a sync: Persist has made the version
 // durable.
 func (d *Disk) Commit(t topology.TargetID, id chain.ChunkID, v chain.Version) {
-	e := d.hold(key{t, id})
-	defer d.release(e)
-	d.order.Lock()
-	defer d.order.Unlock()
-	d.log(e.change(commit, v), nil)
+	e := d.table.hold(key{t, id})
+	defer d.table.release(e)
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
+	d.log.add(e.change(commit, v), nil)
 }
 
 // Drop discards a chunk's pending version.
@@ -161,16 +111,16 @@ func (d *Disk) Drop(t topology.TargetID, id chain.ChunkID) { d.forget(drop, key{
 func (d *Disk) Remove(t topology.TargetID, id chain.ChunkID) { d.forget(remove, key{t, id}) }
 
 func (d *Disk) forget(k kind, at key) {
-	e := d.hold(at)
-	defer d.release(e)
-	d.order.Lock()
-	defer d.order.Unlock()
+	e := d.table.hold(at)
+	defer d.table.release(e)
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
 	d.mu.Lock()
 	delete(d.writing, at)
 	r := e.live
 	d.mu.Unlock()
 	if r.Pending != nil || k == remove && r.Committed != nil {
-		d.log(e.change(k, chain.Version{}), nil)
+		d.log.add(e.change(k, chain.Version{}), nil)
 	}
 }
 
@@ -189,23 +139,70 @@ func (d *Disk) writesInFlight(t topology.TargetID) (all []*write) {
 // Barrier makes since durable; see chain.Host. If done is not nil, it is called once all the target's earlier changes
 // are durable too.
 func (d *Disk) Barrier(t topology.TargetID, since int64, done func()) {
-	d.order.Lock()
-	defer d.order.Unlock()
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
 	c := &change{Kind: settle, Target: t, Since: since}
 	var before []*write
 	if done != nil {
 		before = d.writesInFlight(t)
 	}
 	if len(before) == 0 {
-		d.log(c, done)
+		d.log.add(c, done)
 		return
 	}
 	d.tasks.Go(func() {
 		for _, w := range before {
 			<-w.finished
 		}
-		d.order.Lock()
-		defer d.order.Unlock()
-		d.log(c, done)
+		d.log.order.Lock()
+		defer d.log.order.Unlock()
+		d.log.add(c, done)
 	})
+}
+
+// Load calls f while a chunk's row is in memory, so that the methods for that chunk do not wait for the disk. That is at
+// once if it can be, and otherwise on another goroutine. The calls for one chunk keep their order, until Close begins.
+func (d *Disk) Load(t topology.TargetID, id chain.ChunkID, f func()) {
+	d.mu.Lock()
+	if d.life.isClosed() { // no task may start any more
+		d.mu.Unlock()
+		defer d.Hold(t, id)()
+		f()
+		return
+	}
+	e, isNew := d.table.holdLocked(key{t, id}, true)
+	loaded := e.loaded
+	if loaded == nil && e.waiting == nil {
+		d.mu.Unlock()
+		f()
+		d.table.release(e)
+		return
+	}
+	defer d.mu.Unlock()
+	if e.waiting = append(e.waiting, f); len(e.waiting) > 1 {
+		e.holds-- // the first holds it for all
+		return
+	}
+	d.tasks.Add(1)
+	d.pool.Do(func() {
+		defer d.tasks.Done()
+		if isNew {
+			d.table.read(e)
+		}
+		<-loaded
+		d.table.runWaiting(e)
+	})
+}
+
+// Hold keeps the rows of some chunks in memory, until release. It may wait for the disk.
+func (d *Disk) Hold(t topology.TargetID, ids ...chain.ChunkID) (release func()) {
+	held := make([]*entry, len(ids))
+	for i, id := range ids {
+		held[i] = d.table.hold(key{t, id})
+	}
+	return func() {
+		for _, e := range held {
+			d.table.release(e)
+		}
+	}
 }

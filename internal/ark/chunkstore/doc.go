@@ -36,6 +36,10 @@
 // that are more than one committed version in a block of its own; an index lists the last kind, so a start reads no others.
 // Beyond that a disk takes up to three bits of memory for each block.
 //
+// A [Disk] coordinates its parts, and each part uses only those after it:
+//
+//	tableLog (log.go) → chunkTable (rows.go, listing.go, save.go, machine.go) → imageSet (image.go, small.go) → blocks
+//
 // The methods of a [Disk] that a target's host needs do not block on I/O while the chunk's row is in memory. Their callbacks
 // run on a separate goroutine, one at a time.
 package chunkstore

@@ -52,17 +52,25 @@ func sampleChanges() []*change {
 
 // machineOf is a table that has been read from a log.
 func machineOf(t *testing.T) machine {
+	_, m := unopenedDisk(t)
+	return m
+}
+
+// unopenedDisk is a disk that is about to replay its log, and its table.
+func unopenedDisk(t *testing.T) (*Disk, machine) {
 	b, err := openBlocks(vfs.NewMem(1), "/b", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := machine{newDisk(Config{Dir: "/d", FS: vfs.NewMem(1), Logger: slog.New(slog.DiscardHandler), Progress: slog.New(slog.DiscardHandler), CachedRows: 1})}
+	silent := slog.New(slog.DiscardHandler)
+	d := newDisk(Config{Dir: "/d", FS: vfs.NewMem(1), Logger: silent, Progress: silent, CachedRows: 1})
+	m := machine{d.table}
 	if _, err := m.Open(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = m.db.Close() })
-	m.blocks = b
-	return m
+	d.blocks = b
+	return d, m
 }
 
 func replayAll(m machine, changes ...*change) {
@@ -87,7 +95,7 @@ func recordsOf(t *testing.T, m machine) string {
 // snapshotOf saves a table, and returns what its database has as a snapshot of the disk formats below 5.
 func snapshotOf(t *testing.T, m machine) []byte {
 	t.Helper()
-	if m.r == nil {
+	if m.mark == nil { // no log has committed anything
 		recordsOf(t, m)
 	}
 	var saved savedHeader
@@ -144,15 +152,16 @@ func TestFormat(t *testing.T) {
 	if got, want := snapshotOf(t, restored), snapshotOf(t, old); !bytes.Equal(got, want) {
 		t.Errorf("the snapshot has\n%x\nand the changes come to\n%x", got, want)
 	}
-	if old.durable.Lives != 1 || len(slices.Collect(old.rowsIn(allKeys))) != 3 || old.small.bytes != 2 || restored.small.bytes != 2 {
-		t.Errorf("%d lives, %d chunks, %d and %d small bytes", old.durable.Lives, len(slices.Collect(old.rowsIn(allKeys))), old.small.bytes, restored.small.bytes)
+	if old.durable.Lives != 1 || len(slices.Collect(old.rowsIn(allKeys))) != 3 || old.images.small.bytes != 2 || restored.images.small.bytes != 2 {
+		t.Errorf("%d lives, %d chunks, %d and %d small bytes", old.durable.Lives, len(slices.Collect(old.rowsIn(allKeys))), old.images.small.bytes, restored.images.small.bytes)
 	}
 	codectest.Example(t, "../../../docs/format/ark-disk.md", lines[1])
 }
 
 // TestFormat5: the database's records, and disk.json in the last line, are written exactly as recorded.
 func TestFormat5(t *testing.T) {
-	m, first := machineOf(t), sampleChanges()[1]
+	d, m := unopenedDisk(t)
+	first := sampleChanges()[1]
 	removed, quarantined := sampleChanges()[5], Quarantine{target: first.Target}.key(first.Chunk, 5)
 	patches := samplePatches()
 	replayAll(m, sampleChanges()...)
@@ -162,13 +171,13 @@ func TestFormat5(t *testing.T) {
 		&change{Kind: keep, Target: quarantined.target, Chunk: quarantined.chunk, Item: first.Item, Small: first.Small},
 		&change{Kind: commit, Target: quarantined.target, Chunk: quarantined.chunk, Version: first.Item.Record.Version},
 		patches[0])
-	m.NoteVerified(first.Target, first.Chunk, 3)
+	d.NoteVerified(first.Target, first.Chunk, 3)
 	id := Identity{FileSystem: 5, Disk: 3, Server: 1}
 	cluster := &topology.Cluster{Policy: topology.Policy{Copies: 2, CopiesAtMs: 1000}}
-	if err := errors.Join(m.SetIdentity(id), m.Upgrade(FormatPOSIX), m.NoteTopology(cluster)); err != nil {
+	if err := errors.Join(d.SetIdentity(id), d.Upgrade(FormatPOSIX), d.NoteTopology(cluster)); err != nil {
 		t.Fatal(err)
 	}
-	identity, err := vfs.ReadFile(m.fs, IdentityFile("/d"), 4096)
+	identity, err := vfs.ReadFile(d.cfg.FS, IdentityFile("/d"), 4096)
 	if err != nil {
 		t.Fatal(err)
 	}

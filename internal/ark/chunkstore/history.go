@@ -134,7 +134,8 @@ type Summary struct {
 func (d *Disk) Summary() Summary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return Summary{d.durable.Mark, d.live.Upgraded, d.live.Stored, d.live.Quarantined, d.live.Corrupt, d.live.Highest, d.live.Witnessed}
+	t := &d.table.live
+	return Summary{d.table.durable.Mark, t.Upgraded, t.Stored, t.Quarantined, t.Corrupt, t.Highest, t.Witnessed}
 }
 
 // TargetSummary describes one target's contents.
@@ -150,7 +151,7 @@ type TargetSummary struct {
 func (d *Disk) SummaryOf(t topology.TargetID) TargetSummary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	h := d.live.History[t]
+	h := d.table.live.History[t]
 	return TargetSummary{ServedAt: h.ServedAt, Corrupt: h.Corrupt, Quarantined: h.Quarantined, Space: h.Usage.Space, Deleted: h.Deleted, Fresh: topology.Freshness{
 		Served: h.Served, Stored: [2]uint64{h.Stored.Chain, h.Stored.Seq}, Committed: [2]uint64{h.Committed.Chain, h.Committed.Seq}, Torn: d.torn[t],
 	}}
@@ -159,23 +160,23 @@ func (d *Disk) SummaryOf(t topology.TargetID) TargetSummary {
 // Serve records that a target is up to date in a version of its chain. That is durable before any later write is. It
 // returns false on a disk of format 1, which has no place for it.
 func (d *Disk) Serve(t topology.TargetID, version uint64) bool {
-	d.order.Lock()
-	defer d.order.Unlock()
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
 	d.mu.Lock()
-	upgraded := d.live.Upgraded
+	upgraded := d.table.live.Upgraded
 	delete(d.torn, t)
 	d.mu.Unlock()
 	if upgraded {
-		d.log(&change{Kind: serve, Target: t, Version: chain.Version{Chain: version}}, nil)
+		d.log.add(&change{Kind: serve, Target: t, Version: chain.Version{Chain: version}}, nil)
 	}
 	return upgraded
 }
 
 // Witness records how many changes the metadata have had, so that an older copy of them can be recognized.
 func (d *Disk) Witness(changes uint64) {
-	d.order.Lock()
-	defer d.order.Unlock()
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
 	if s := d.Summary(); s.Upgraded && changes > s.Witnessed {
-		d.log(&change{Kind: witness, Version: chain.Version{Seq: changes}}, nil)
+		d.log.add(&change{Kind: witness, Version: chain.Version{Seq: changes}}, nil)
 	}
 }

@@ -134,15 +134,15 @@ func TestQuarantine(t *testing.T) {
 func TestBlockOfDroppedVersion(t *testing.T) {
 	d := mustOpen(t, vfs.NewMem(1))
 	defer mustClose(t, d)
-	d.order.Lock() // nothing becomes durable
-	defer d.order.Unlock()
+	d.log.order.Lock() // nothing becomes durable
+	defer d.log.order.Unlock()
 	first, second := &write{d: d, item: &item{}}, &write{d: d, item: &item{}}
 	first.useNewBlock(testData(1, 10), nil)
-	e := d.hold(key{target, "a"})
-	defer d.release(e)
-	d.stage(d.keepChange(e, first.item))
+	e := d.table.hold(key{target, "a"})
+	defer d.table.release(e)
+	d.log.stage(d.table.keepChange(e, first.item))
 	(&Chunk{d: d, item: first.item}).Release()
-	d.stage(e.change(drop, chain.Version{}))
+	d.log.stage(e.change(drop, chain.Version{}))
 	if second.useNewBlock(testData(2, 10), nil); second.item.Place == first.item.Place {
 		t.Error("the block is reused")
 	}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"gopherwood/internal/ark/backup"
@@ -95,15 +96,24 @@ func ReplicaIdentity(dir string) string { return path.Join(dir, "identity") }
 // failed.
 type ConfigError struct{ error }
 
-// readIdentity reads disk.json. A directory that has other files instead is refused: they may be a user's.
-func (d *Disk) readIdentity() error {
-	if err := d.fs.MkdirAll(d.cfg.Dir); err != nil {
+// identityStore is a disk's disk.json.
+type identityStore struct {
+	fs       vfs.FS
+	dir      string
+	id       Identity
+	format   int         // of the file; 0 if there is none
+	canPatch atomic.Bool // the file has FormatPOSIX
+}
+
+// read reads disk.json. A directory that has other files instead is refused: they may be a user's.
+func (s *identityStore) read() error {
+	if err := s.fs.MkdirAll(s.dir); err != nil {
 		return fmt.Errorf("open a disk: %w", err)
 	}
-	name := path.Join(d.cfg.Dir, identityName)
-	f, err := d.fs.Open(name)
+	name := path.Join(s.dir, identityName)
+	f, err := s.fs.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return d.checkEmpty()
+		return s.checkEmpty()
 	}
 	if err != nil {
 		return fmt.Errorf("open a disk: %w", err)
@@ -121,36 +131,38 @@ func (d *Disk) readIdentity() error {
 	if err := json.Unmarshal(b, &file); err != nil {
 		return fmt.Errorf("%s can't be read (%w); if the disk is new, remove it, and if it has data, restore the file from a copy", name, err)
 	}
-	if d.id, d.idFormat = file.Identity, file.Format; d.id.Format < 1 || d.id.Format > format {
-		return ConfigError{fmt.Errorf("%s has format %d, and this version reads up to %d: use the version that wrote it, or a later one", name, d.id.Format, format)}
+	if s.id, s.format = file.Identity, file.Format; s.id.Format < 1 || s.id.Format > format {
+		return ConfigError{fmt.Errorf("%s has format %d, and this version reads up to %d: "+
+			"use the version that wrote it, or a later one", name, s.id.Format, format)}
 	}
 	if file.Format == format {
-		d.id.Format = min(max(file.Features, 1), FormatPOSIX)
+		s.id.Format = min(max(file.Features, 1), FormatPOSIX)
 	}
+	s.canPatch.Store(s.id.Format >= FormatPOSIX)
 	return nil
 }
 
 // noteConverted makes earlier versions refuse the disk, whose table they can't read any more.
-func (d *Disk) noteConverted() error {
-	if d.idFormat == 0 {
+func (s *identityStore) noteConverted() error {
+	if s.format == 0 {
 		return nil
 	}
-	if err := d.writeIdentity(d.id); !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
+	if err := s.write(s.id); !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 		return err
 	}
 	return nil
 }
 
 // checkEmpty refuses a directory that has anything but the leftovers of an interrupted first start.
-func (d *Disk) checkEmpty() error {
-	names, err := d.fs.List(d.cfg.Dir)
+func (s *identityStore) checkEmpty() error {
+	names, err := s.fs.List(s.dir)
 	if err != nil {
 		return err
 	}
 	for _, n := range names {
-		own := []string{tableDir, "blocks", backup.DirName, identityName + ".new", "lost+found"}
+		own := []string{tableDir, "blocks", backup.DirName, identityName + ".new", identityName + ".tmp", "lost+found"}
 		if !slices.Contains(own, n) && !isSetAside(n) && !strings.HasPrefix(n, ScrubFile) {
-			return ConfigError{fmt.Errorf("%s contains %q and is not an Ark disk: specify an empty directory", d.cfg.Dir, n)}
+			return ConfigError{fmt.Errorf("%s contains %q and is not an Ark disk: specify an empty directory", s.dir, n)}
 		}
 	}
 	return nil
@@ -161,43 +173,43 @@ func isSetAside(name string) bool {
 }
 
 // Identity returns the disk's identity.
-func (d *Disk) Identity() Identity { return d.id }
+func (d *Disk) Identity() Identity { return d.identity.id }
 
 // SetIdentity stores the disk's identity. It must be called before other goroutines use the disk.
 func (d *Disk) SetIdentity(id Identity) error {
-	id.Format, id.Copies, id.CopiesAtMs = max(d.id.Format, 1), d.id.Copies, d.id.CopiesAtMs
-	id.PlainChains = d.id.PlainChains
-	return d.writeIdentity(id)
+	id.Format, id.Copies, id.CopiesAtMs = max(d.identity.id.Format, 1), d.identity.id.Copies, d.identity.id.CopiesAtMs
+	id.PlainChains = d.identity.id.PlainChains
+	return d.identity.write(id)
 }
 
 // NoteTopology records what older metadata must not undo after a restore. It is called like [Disk.Upgrade].
 func (d *Disk) NoteTopology(f *topology.Cluster) error {
-	id := d.id
+	id := d.identity.id
 	if f.Policy.CopiesAtMs > id.CopiesAtMs {
 		id.Copies, id.CopiesAtMs = f.Policy.Copies, f.Policy.CopiesAtMs
 	}
 	if id.PlainChains == 0 {
 		id.PlainChains = f.PlainChains()
 	}
-	return d.writeIdentity(id)
+	return d.identity.write(id)
 }
 
 // Upgrade gives the disk the features of format 2, 3 or 4, unless it has more. It must be called
 // after SetIdentity, by one goroutine at a time.
 func (d *Disk) Upgrade(to int) error {
-	id := d.id
+	id := d.identity.id
 	id.Format = max(id.Format, to)
-	if err := d.writeIdentity(id); err != nil || d.Summary().Upgraded {
+	if err := d.identity.write(id); err != nil || d.Summary().Upgraded {
 		return err
 	}
-	d.order.Lock()
-	defer d.order.Unlock()
-	d.log(&change{Kind: upgrade}, nil)
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
+	d.log.add(&change{Kind: upgrade}, nil)
 	return nil
 }
 
-func (d *Disk) writeIdentity(id Identity) error {
-	if id == d.id && d.idFormat == format {
+func (s *identityStore) write(id Identity) error {
+	if id == s.id && s.format == format {
 		return nil
 	}
 	file := identityFile{id, id.Format}
@@ -206,29 +218,11 @@ func (d *Disk) writeIdentity(id Identity) error {
 	if err != nil {
 		return err
 	}
-	name := path.Join(d.cfg.Dir, identityName)
-	if err := replace(d.fs, name, append(b, '\n')); err != nil {
+	name := path.Join(s.dir, identityName)
+	if err := vfs.WriteFile(s.fs, name, append(b, '\n')); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
-	d.id, d.idFormat = id, format
-	d.canPatch.Store(id.Format >= FormatPOSIX)
+	s.id, s.format = id, format
+	s.canPatch.Store(id.Format >= FormatPOSIX)
 	return nil
-}
-
-// replace replaces a file's contents atomically.
-func replace(fsys vfs.FS, name string, b []byte) error {
-	f, err := fsys.Create(name + ".new")
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(b); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = fsys.Rename(name+".new", name)
-	}
-	if err == nil {
-		err = fsys.SyncDir(path.Dir(name))
-	}
-	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"time"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/codec"
@@ -42,12 +43,12 @@ type found struct {
 
 // scan yields a table's records in sorted, disjoint ranges, together with the live rows of all active entries there. Each is
 // as it was at some time during the call, and is valid until the next one.
-func (d *Disk) scan(table byte, ranges ...keys) iter.Seq[found] {
+func (t *chunkTable) scan(table byte, ranges ...keys) iter.Seq[found] {
 	return func(yield func(found) bool) {
 		for rest := ranges; len(rest) > 0; {
 			var active []row
 			var some []kv.Range
-			active, some, rest = d.activeIn(table, rest) // first: once an entry is not active, the database has it
+			active, some, rest = t.activeIn(table, rest) // first: once an entry is not active, the database has it
 			yieldBefore := func(end key) bool {
 				for ; len(active) > 0 && active[0].key().compare(end) < 0; active = active[1:] {
 					if !yield(found{key: active[0].key(), live: &active[0]}) {
@@ -56,7 +57,7 @@ func (d *Disk) scan(table byte, ranges ...keys) iter.Seq[found] {
 				}
 				return true
 			}
-			for b, value := range d.db.Scan(some...) {
+			for b, value := range t.db.Scan(some...) {
 				k := keyOf(b)
 				if !yieldBefore(k) || (len(active) == 0 || active[0].key() != k) && !yield(found{key: k, value: value}) {
 					return
@@ -71,11 +72,11 @@ func (d *Disk) scan(table byte, ranges ...keys) iter.Seq[found] {
 
 // activeIn returns the live rows of as many active entries as can be listed without holding the lock for long, the parts of
 // the ranges that they cover, and the rest.
-func (d *Disk) activeIn(table byte, ranges []keys) (active []row, covered []kv.Range, rest []keys) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (t *chunkTable) activeIn(table byte, ranges []keys) (active []row, covered []kv.Range, rest []keys) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for i, r := range ranges {
-		d.rows.active.Ascend(&entry{key: r.from}, func(e *entry) bool {
+		t.rows.active.Ascend(&entry{key: r.from}, func(e *entry) bool {
 			if e.key.compare(r.to) >= 0 {
 				return false
 			}
@@ -86,7 +87,7 @@ func (d *Disk) activeIn(table byte, ranges []keys) (active []row, covered []kv.R
 			active = append(active, e.live)
 			return true
 		})
-		if r.from.compare(r.to) < 0 && (r.from.target != r.to.target || r.from.chunk <= d.rows.highest[r.from.target]) {
+		if r.from.compare(r.to) < 0 && (r.from.target != r.to.target || r.from.chunk <= t.rows.highest[r.from.target]) {
 			covered = append(covered, kv.Range{From: r.from.in(table), To: r.to.in(table)})
 		}
 		if rest != nil {
@@ -97,11 +98,11 @@ func (d *Disk) activeIn(table byte, ranges []keys) (active []row, covered []kv.R
 }
 
 // rowsIn yields the rows that exist.
-func (d *Disk) rowsIn(ranges ...keys) iter.Seq[row] {
+func (t *chunkTable) rowsIn(ranges ...keys) iter.Seq[row] {
 	return func(yield func(row) bool) {
-		for f := range d.scan(rowsTable, ranges...) {
+		for f := range t.scan(rowsTable, ranges...) {
 			if f.live == nil {
-				f.live = new(d.decodeRow(f.key, f.value).row)
+				f.live = new(t.decodeRow(f.key, f.value).row)
 			}
 			if f.live.count() > 0 && !yield(*f.live) {
 				return
@@ -112,11 +113,11 @@ func (d *Disk) rowsIn(ranges ...keys) iter.Seq[row] {
 
 // rowPages yields the rows in a range, some at a time, until the disk is closed. The caller may take long for each page, and
 // may change its rows; see Names.
-func (d *Disk) rowPages(r keys) iter.Seq[[]row] {
+func (t *chunkTable) rowPages(r keys) iter.Seq[[]row] {
 	return func(yield func([]row) bool) {
-		for d.awaitBacklog(); !d.isClosed(); d.awaitBacklog() {
+		for t.awaitBacklog(); !t.life.isClosed(); t.awaitBacklog() {
 			var page []row
-			for one := range d.rowsIn(r) {
+			for one := range t.rowsIn(r) {
 				if page = append(page, one); len(page) == scanActive {
 					break
 				}
@@ -132,7 +133,7 @@ func (d *Disk) rowPages(r keys) iter.Seq[[]row] {
 // List describes up to limit chunks of a target, in order, whose names are at least from and less than to. An empty to
 // is no bound.
 func (d *Disk) List(t topology.TargetID, from, to chain.ChunkID, limit int) (all []chain.Listed) {
-	for r := range d.rowsIn(chunksOf(t, from, to)) {
+	for r := range d.table.rowsIn(chunksOf(t, from, to)) {
 		if r.hasData() {
 			all = append(all, r.listed())
 		}
@@ -161,7 +162,7 @@ func (d *Disk) Chunks(t topology.TargetID, prefixes ...chain.ChunkID) (all []cha
 	for _, p := range slices.Compact(slices.Sorted(slices.Values(prefixes))) {
 		ranges = append(ranges, chunksOf(t, p, endOf(p)))
 	}
-	for r := range d.rowsIn(ranges...) {
+	for r := range d.table.rowsIn(ranges...) {
 		if r.hasData() {
 			all = append(all, r.Chunk)
 		}
@@ -177,8 +178,8 @@ func endOf(prefix chain.ChunkID) chain.ChunkID {
 // Names returns the names of up to limit rows of a target, tombstones too, from one on. It first waits for a backlog of
 // changes, so that a caller who changes each page is no faster than the disk.
 func (d *Disk) Names(t topology.TargetID, from chain.ChunkID, limit int) (all []chain.ChunkID) {
-	d.awaitBacklog()
-	for f := range d.scan(rowsTable, chunksOf(t, from, "")) {
+	d.table.awaitBacklog()
+	for f := range d.table.scan(rowsTable, chunksOf(t, from, "")) {
 		if f.live == nil || f.live.count() > 0 {
 			all = append(all, f.key.chunk)
 		}
@@ -192,10 +193,10 @@ func (d *Disk) Names(t topology.TargetID, from chain.ChunkID, limit int) (all []
 // Stored returns a target's dirty chunks and tombstones, and the since of its last Barrier; see chain.New. It must be called
 // before the target's first change.
 func (d *Disk) Stored(t topology.TargetID) (all []chain.Stored, since int64) {
-	for f := range d.scan(tombstoneTable, chunksOf(t, "", "")) { // dirty chunks are active
+	for f := range d.table.scan(tombstoneTable, chunksOf(t, "", "")) { // dirty chunks are active
 		if f.live == nil {
 			s := chain.Stored{ID: f.key.chunk, Committed: chain.Record{Removed: true}}
-			d.db.Fail(codec.Decode(f.value, &s.Committed.Version))
+			d.table.db.Fail(codec.Decode(f.value, &s.Committed.Version))
 			all = append(all, s)
 		} else if f.live.Pending != nil || f.live.isTombstone() {
 			all = append(all, f.live.stored())
@@ -203,14 +204,14 @@ func (d *Disk) Stored(t topology.TargetID) (all []chain.Stored, since int64) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return all, d.live.Since[t]
+	return all, d.table.live.Since[t]
 }
 
 // Corrupt yields the chunks that are known to be corrupt. The caller may take long for each.
 func (d *Disk) Corrupt(yield func(topology.TargetID, chain.ChunkID) bool) {
 	for from := allKeys.from; ; {
 		var page []key
-		for f := range d.scan(corruptTable, keys{from, allKeys.to}) {
+		for f := range d.table.scan(corruptTable, keys{from, allKeys.to}) {
 			if f.key.target&quarantineBit == 0 && (f.live == nil || f.live.isCorrupt()) {
 				page = append(page, f.key)
 			}
@@ -227,5 +228,19 @@ func (d *Disk) Corrupt(yield func(topology.TargetID, chain.ChunkID) bool) {
 			return
 		}
 		from = page[len(page)-1].next()
+	}
+}
+
+// awaitBacklog waits while many changes are not durable or not saved, unless the disk fails or is closed. Whoever makes
+// changes without waiting for each calls it now and then.
+func (t *chunkTable) awaitBacklog() {
+	for t.err() == nil && !t.life.isClosed() {
+		t.mu.Lock()
+		long := t.unapplied >= maxUnapplied || t.rows.changed >= maxUnsavedRows
+		t.mu.Unlock()
+		if !long {
+			return
+		}
+		time.Sleep(batchDelay)
 	}
 }

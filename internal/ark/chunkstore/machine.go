@@ -6,19 +6,21 @@ import (
 	"fmt"
 	"path"
 
+	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/database"
 	"gopherwood/replica"
 )
 
-// machine is the durable table as a replica.StateMachine. Commands change only memory; see Disk.save.
-type machine struct{ *Disk }
+// machine is the durable table as a replica.StateMachine. Commands change only memory; see chunkTable.save.
+type machine struct{ *chunkTable }
 
 var _ replica.Durable = machine{}
 
 // Open implements replica.Durable.
 func (m machine) Open() (mark []byte, err error) {
-	m.db, err = database.Open(database.Config{FS: m.fs, Dir: path.Join(m.cfg.Dir, tableDir, database.DirName), Cache: m.cfg.Cache, Logger: m.cfg.Logger})
+	dir := path.Join(m.cfg.Dir, tableDir, database.DirName)
+	m.db, err = database.Open(database.Config{FS: m.cfg.FS, Dir: dir, Cache: m.cfg.Cache, Logger: m.cfg.Logger})
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +95,7 @@ func (m machine) replay(cmd replica.Command) {
 		} else {
 			m.mu.Lock()
 		}
-		m.adopt(c.Item, c.Small, c.Patches, committed)
+		m.images.adopt(c.Item, c.Small, c.Patches, committed)
 		m.applyLive(c)
 		if m.applyDurable(c); c.entry != nil {
 			m.releaseLocked(c.entry)
@@ -102,39 +104,58 @@ func (m machine) replay(cmd replica.Command) {
 	}
 }
 
-// applyLive applies a change to the live table. The change keeps its item and its entry until applyDurable. d.mu is held.
-func (d *Disk) applyLive(c *change) {
-	d.use(c.Item, 1) // the live table may drop it before the durable one has it
+// applyLive applies a change to the live table. The change keeps its item and its entry until applyDurable. t.mu is
+// held.
+func (t *chunkTable) applyLive(c *change) {
+	t.images.use(c.Item, 1) // the live table may drop it before the durable one has it
 	if e := c.entry; e != nil {
 		e.staged++
-		d.rows.activate(e)
-		d.live.applyTo(&e.live, c, d.use)
+		t.rows.activate(e)
+		t.live.applyTo(&e.live, c, t.images.use)
 	} else {
-		d.live.apply(c)
+		t.live.apply(c)
 	}
 }
 
-// applyDurable applies a change, which is in the log, to the durable table. d.mu is held.
-func (d *Disk) applyDurable(c *change) {
+// noteProposed keeps the changes of a command for Apply.
+func (t *chunkTable) noteProposed(batch []*change) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.proposed, t.unapplied = append(t.proposed, batch), t.unapplied+len(batch)
+}
+
+// applyDurable applies a change, which is in the log, to the durable table. t.mu is held.
+func (t *chunkTable) applyDurable(c *change) {
 	if e := c.entry; e != nil {
 		e.staged--
-		d.rows.noteChange(e)
-		d.durable.applyTo(&e.durable, c, d.useDurably)
+		t.rows.noteChange(e)
+		t.durable.applyTo(&e.durable, c, t.useDurably)
 	} else {
-		d.durable.apply(c)
+		t.durable.apply(c)
 	}
-	d.use(c.Item, -1)
+	t.images.use(c.Item, -1)
 }
 
 // useDurably is use for the durable table.
-func (d *Disk) useDurably(i *item, by int) {
+func (t *chunkTable) useDurably(i *item, by int) {
 	if i != nil && i.image != nil {
 		b := i.image.block
 		b.durable += by
-		d.rows.used.set(b.place, b.durable > 0)
+		t.rows.used.set(b.place, b.durable > 0)
 	}
-	d.use(i, by)
+	t.images.use(i, by)
 }
 
 // View implements replica.StateMachine. No other member or backup needs one.
 func (machine) View() (replica.View, error) { return nil, errors.ErrUnsupported }
+
+// keepChange returns the change that makes an item the chunk's pending version. tableLog.order is held.
+func (t *chunkTable) keepChange(e *entry, i *item) *change {
+	c := e.change(keep, chain.Version{})
+	if c.Item = i; i.unmerged() != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		c.Kind, c.Patches = keepPatched, i.unmerged().save(e.live.Committed.unmerged())
+	}
+	return c
+}

@@ -86,7 +86,7 @@ func (m *model) step() {
 	case p < 83:
 		m.clearQuarantine()
 	case p < 86:
-		if err := m.d.r.Snapshot(m.Context()); err != nil {
+		if err := m.d.log.r.Snapshot(m.Context()); err != nil {
 			m.Fatal(err)
 		}
 	case p < 91:

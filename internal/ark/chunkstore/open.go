@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"sync"
 	"time"
 
 	"gopherwood/internal/ark/database"
@@ -50,10 +51,9 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 
 func open(ctx context.Context, cfg Config) (*Disk, error) {
 	d := newDisk(cfg)
-	if err := d.readIdentity(); err != nil {
+	if err := d.identity.read(); err != nil {
 		return nil, err
 	}
-	d.canPatch.Store(d.id.Format >= FormatPOSIX)
 	if err := CheckRoom(cfg.FS, cfg.Dir); err != nil {
 		return nil, ConfigError{err}
 	}
@@ -67,70 +67,72 @@ func open(ctx context.Context, cfg Config) (*Disk, error) {
 }
 
 func newDisk(cfg Config) *Disk {
-	d := &Disk{
-		cfg: cfg, fs: cfg.FS, rows: newRows(), writing: make(map[key]*write), torn: make(map[topology.TargetID]bool),
-		broken: make(chan struct{}), closed: make(chan struct{}), saveDue: make(chan struct{}, 1), saving: newIOLock(), applying: newIOLock(),
+	life, mu, callbacks := newLifetime(), new(sync.Mutex), new(callbackQueue)
+	images := newImageSet(life, mu)
+	table := newChunkTable(cfg, images)
+	return &Disk{
+		cfg: cfg, life: life, identity: identityStore{fs: cfg.FS, dir: cfg.Dir}, table: table, images: images,
+		log: &tableLog{table: table, callbacks: callbacks}, callbacks: callbacks,
+		mu: mu, writing: make(map[key]*write), torn: make(map[topology.TargetID]bool),
 	}
-	d.small.more.L, d.merger.changed.L, d.merger.d = &d.mu, &d.mu, d
-	return d
 }
 
 // openTable opens the table, replays its log, and opens the files of blocks.
 func (d *Disk) openTable(ctx context.Context) (err error) {
 	rc := replica.Config{Dir: path.Join(d.cfg.Dir, tableDir), ServerID: 1, SnapshotBytes: cmp.Or(d.cfg.CheckpointBytes, tableLogBytes), Logger: d.cfg.Logger}
-	rc.KeepOn(d.fs)
+	rc.KeepOn(d.cfg.FS)
 	rc.RunAs(peer.Service{Program: "ark"})
-	rc.FlushIn(&background.Flusher{Flush: d.checkpoint}) // a single member applies nothing that is not in its log
-	if d.r, err = replica.Start(rc, machine{d}); err == nil {
-		if err = d.r.Sync(ctx); err == nil {
-			d.blocks, err = openBlocks(d.fs, path.Join(d.cfg.Dir, "blocks"), d.cfg.Handles)
+	rc.FlushIn(&background.Flusher{Flush: d.table.checkpoint}) // a single member applies nothing that is not in its log
+	if d.log.r, err = replica.Start(rc, machine{d.table}); err == nil {
+		if err = d.log.r.Sync(ctx); err == nil {
+			d.blocks, err = openBlocks(d.cfg.FS, path.Join(d.cfg.Dir, "blocks"), d.cfg.Handles)
 		}
 		if err != nil {
-			err = errors.Join(cmp.Or(d.r.Err(), err), d.r.Close())
+			err = errors.Join(cmp.Or(d.log.r.Err(), err), d.log.r.Close())
 		}
 	}
 	if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok { // without the remedies for an ensemble
 		err = corrupt
 	}
-	if err != nil && d.db != nil {
-		err = errors.Join(err, d.db.Close())
+	if err != nil && d.table.db != nil {
+		err = errors.Join(err, d.table.db.Close())
 	}
 	return err
 }
 
 // start recovers from a crash, starts the background tasks, and records that the disk has been opened.
 func (d *Disk) start(ctx context.Context) error {
-	d.sums, d.pool, d.flushTimer = newSumFiles(d.blocks), workerpool.New(), time.AfterFunc(time.Hour, d.flush)
+	d.sums, d.pool, d.log.flushTimer = newSumFiles(d.blocks), workerpool.New(), time.AfterFunc(time.Hour, d.log.flush)
 	slack := d.recoverBlocks()
 	d.callbacks.start()
-	d.tasks.Go(d.keepSaving)
+	d.tasks.Go(d.table.keepSaving)
 	d.tasks.Go(func() {
 		select {
-		case <-d.r.Done():
-		case <-d.db.Failed():
+		case <-d.log.r.Done():
+		case <-d.table.db.Failed():
 		}
-		d.fail(cmp.Or(d.db.Err(), d.r.Err()))
+		d.life.fail(cmp.Or(d.table.db.Err(), d.log.r.Err()))
 	})
 	d.markTruncated()
 	d.dropTorn()
 	d.tasks.Go(d.blocks.punch)
-	d.tasks.Go(d.flushSmall)
-	d.tasks.Go(d.merger.run)
-	d.tasks.Go(func() { d.sums.run(d.closed) })
+	d.tasks.Go(d.images.flushSmall)
+	d.tasks.Go(merger{d.images}.run)
+	d.tasks.Go(func() { d.sums.run(d.life.closed) })
 	d.tasks.Go(func() { d.findSlack(slack) })
 	opened := make(chan struct{})
-	d.order.Lock()
-	d.log(&change{Kind: begin}, func() { close(opened) })
-	d.order.Unlock()
+	d.log.order.Lock()
+	d.log.add(&change{Kind: begin}, func() { close(opened) })
+	d.log.order.Unlock()
 	select {
 	case <-opened:
-	case <-d.broken:
+	case <-d.life.broken:
 		return d.Err()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	d.db.WaitForSpace(true)
-	return d.noteConverted()
+	d.table.db.WaitForSpace(true)
+	return d.identity.noteConverted()
 }
 
 // Close makes all changes durable, unless the disk takes too long. The disk must not be used afterward, and all Chunks
@@ -138,20 +140,17 @@ func (d *Disk) start(ctx context.Context) error {
 func (d *Disk) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	d.db.WaitForSpace(false)
-	if d.Err() == nil && d.sync(ctx) == nil { // an error leaves the disk as a crash would, which is safe
-		_ = d.checkpoint(ctx)
+	d.table.db.WaitForSpace(false)
+	if d.Err() == nil && d.log.sync(ctx) == nil { // an error leaves the disk as a crash would, which is safe
+		_ = d.table.checkpoint(ctx)
 	}
-	close(d.closed)
-	d.mu.Lock()
-	d.small.more.Broadcast()
-	d.merger.changed.Broadcast()
-	d.mu.Unlock()
-	err := d.r.Close()
+	close(d.life.closed)
+	d.images.wake()
+	err := d.log.r.Close()
 	d.callbacks.stop() // a callback may start more writes
 	d.blocks.stop()
 	d.tasks.Wait()
-	d.flushTimer.Stop()
+	d.log.flushTimer.Stop()
 	d.pool.Close()
-	return errors.Join(err, d.db.Close(), d.blocks.close())
+	return errors.Join(err, d.table.db.Close(), d.blocks.close())
 }

@@ -49,9 +49,9 @@ func releasedDisk(t *testing.T) (*vfs.Mem, map[chain.ChunkID][]byte) {
 	d.Quarantine(target).Add("a", time.UnixMicro(5))
 	commitIt(t, d, "a", 2, chain.Change{Offset: 10, Data: testData(4, 10)})
 	want["a"] = overlay(want["a"], 10, testData(4, 10))
-	must(t, d.sync(t.Context()))
-	must(t, d.save(t.Context()))
-	snapshot := snapshotOf(t, machine{d})
+	must(t, d.log.sync(t.Context()))
+	must(t, d.table.save(t.Context()))
+	snapshot := snapshotOf(t, machine{d.table})
 	mustClose(t, d)
 	must(t, mem.Rename(testTable, "/d/converted"))
 	c := replica.RestoreConfig{Dir: testTable, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
@@ -60,7 +60,7 @@ func releasedDisk(t *testing.T) (*vfs.Mem, map[chain.ChunkID][]byte) {
 		_, err := w.Write(snapshot)
 		return err
 	}))
-	must(t, replace(mem, IdentityFile("/d"), []byte(`{"format":4,"file_system":5,"disk":3,"server":1,"place":0}`)))
+	must(t, vfs.WriteFile(mem, IdentityFile("/d"), []byte(`{"format":4,"file_system":5,"disk":3,"server":1,"place":0}`)))
 	return mem, want
 }
 
@@ -147,7 +147,7 @@ func TestTableSetAside(t *testing.T) {
 				for n := range uint64(3) {
 					commitIt(t, d, chain.ChunkID(fmt.Sprint(n)), 1, chain.Change{Data: testData(n, 100_000)})
 				}
-				must(t, d.r.Snapshot(t.Context()))
+				must(t, d.log.r.Snapshot(t.Context()))
 				mustClose(t, d)
 				blocks := readFile(t, mem, "/d/blocks/128k.0")
 				damage(t, mem)

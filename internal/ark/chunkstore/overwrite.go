@@ -46,14 +46,14 @@ func (w *write) patch(length int64) bool {
 	}
 	o := &overwrite{old: &Chunk{d, w.key, base}, length: length, extents: w.extents(), pages: make(map[int64]*pageSums)}
 	o.choosePages()
-	if len(base.unmerged().with(o.patches, length)) > chunkPatches || !d.merger.reserve(len(o.patches)) {
+	if len(base.unmerged().with(o.patches, length)) > chunkPatches || !d.images.patches.reserve(d.life, len(o.patches)) {
 		return false
 	}
 	err := o.build()
 	d.mu.Lock()
-	d.merger.unreserve(len(o.patches))
+	d.images.patches.unreserve(len(o.patches))
 	if err == nil {
-		w.item.image = d.deriveLocked(base.image, length, o.patches)
+		w.item.image = d.images.deriveLocked(base.image, length, o.patches)
 	}
 	d.mu.Unlock()
 	if err != nil {
@@ -71,7 +71,7 @@ func (w *write) patch(length int64) bool {
 }
 
 func (w *write) canPatch(length int64) bool {
-	if !w.d.canPatch.Load() || w.base == nil || w.base.image == nil || classOf(length) > w.base.Place.class() {
+	if !w.d.identity.canPatch.Load() || w.base == nil || w.base.image == nil || classOf(length) > w.base.Place.class() {
 		return false
 	}
 	w.d.mu.Lock()

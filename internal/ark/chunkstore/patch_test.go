@@ -78,7 +78,7 @@ func (f meteredFile) Punch(off, n int64) error {
 func patchCount(d *Disk) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.merger.count
+	return d.images.patches.count
 }
 
 // TestOverwriteCost counts the bytes of I/O, with merging, of changes to a chunk of 4 MiB.

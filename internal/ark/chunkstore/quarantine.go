@@ -31,10 +31,10 @@ func (q Quarantine) key(id chain.ChunkID, at int64) key {
 // Add preserves the current data of a chunk, if it has any, whatever happens to the chunk later. It copies nothing.
 func (q Quarantine) Add(id chain.ChunkID, now time.Time) {
 	d, k := q.d, key{q.target, id}
-	e := d.hold(k)
-	defer d.release(e)
-	d.order.Lock()
-	defer d.order.Unlock()
+	e := d.table.hold(k)
+	defer d.table.release(e)
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
 	d.mu.Lock()
 	r := e.live
 	i := r.Committed
@@ -45,10 +45,10 @@ func (q Quarantine) Add(id chain.ChunkID, now time.Time) {
 		d.mu.Unlock()
 		return
 	}
-	added, _ := d.holdLocked(q.key(id, now.UnixMicro()), false) // the database has no row of this microsecond yet
+	added, _ := d.table.holdLocked(q.key(id, now.UnixMicro()), false) // the database has no row of this microsecond yet
 	d.mu.Unlock()
-	d.insert(added, i)
-	d.release(added)
+	d.log.insert(added, i)
+	d.table.release(added)
 }
 
 // original returns the key of the chunk that a quarantined row has come from, if k is such a row's.
@@ -81,6 +81,6 @@ func (q Quarantine) Versions(id chain.ChunkID, v chain.Version) (all []*Chunk) {
 
 // Delete deletes an entry that List has returned.
 func (q Quarantine) Delete(l chain.Listed) {
-	q.d.awaitBacklog()
+	q.d.table.awaitBacklog()
 	q.d.forget(remove, q.key(l.Chunk, l.Quarantined))
 }

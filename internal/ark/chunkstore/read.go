@@ -22,13 +22,13 @@ type Chunk struct {
 // Committed returns a chunk's committed version, or nil if there is no chunk.
 func (d *Disk) Committed(t topology.TargetID, id chain.ChunkID) *Chunk {
 	k := key{t, id}
-	e := d.lock(k)
-	defer d.unlock(e)
+	e := d.table.lock(k)
+	defer d.table.unlock(e)
 	i := e.live.Committed
 	if i == nil || i.Record.Removed {
 		return nil
 	}
-	d.use(i, 1)
+	d.images.use(i, 1)
 	return &Chunk{d, k, i}
 }
 
@@ -36,15 +36,15 @@ func (d *Disk) Committed(t topology.TargetID, id chain.ChunkID) *Chunk {
 // being written.
 func (d *Disk) Version(t topology.TargetID, id chain.ChunkID, v chain.Version) *Chunk {
 	k := key{t, id}
-	e := d.lock(k)
-	defer d.unlock(e)
+	e := d.table.lock(k)
+	defer d.table.unlock(e)
 	r := e.live
 	if w := d.writing[k]; w != nil && w.record.Version == v {
 		r.Pending = nil
 	}
 	for _, i := range []*item{r.Pending, r.Committed} {
 		if i != nil && i.Record.Version == v {
-			d.use(i, 1)
+			d.images.use(i, 1)
 			return &Chunk{d, k, i}
 		}
 	}
@@ -67,7 +67,7 @@ var closedChan = func() chan struct{} { c := make(chan struct{}); close(c); retu
 func (c *Chunk) Release() {
 	c.d.mu.Lock()
 	defer c.d.mu.Unlock()
-	c.d.use(c.item, -1)
+	c.d.images.use(c.item, -1)
 }
 
 // Length returns the chunk's size in bytes.
@@ -102,7 +102,7 @@ func (c *Chunk) readInto(allocate func(int) []byte, off int64, n int) (Data, err
 	if n <= 0 {
 		return Data{}, nil
 	}
-	if all := c.d.smallOf(c.item); all != nil {
+	if all := c.d.images.smallOf(c.item); all != nil {
 		b := buffer.Get(n)
 		copy(b, all[off:])
 		return Data{b, sum.Of(b)}, nil
@@ -132,11 +132,11 @@ func (c *Chunk) mark() {
 	if c.d.Summary().Upgraded {
 		k = damage
 	}
-	e := c.d.hold(c.key)
-	defer c.d.release(e)
-	c.d.order.Lock()
-	c.d.log(e.change(k, c.item.Record.Version), nil)
-	c.d.order.Unlock()
+	e := c.d.table.hold(c.key)
+	defer c.d.table.release(e)
+	c.d.log.order.Lock()
+	c.d.log.add(e.change(k, c.item.Record.Version), nil)
+	c.d.log.order.Unlock()
 }
 
 // read reads and verifies a range within the chunk, once. It takes over b, the span's buffer.

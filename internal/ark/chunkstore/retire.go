@@ -11,7 +11,7 @@ import (
 func (d *Disk) Targets() (all []topology.TargetID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for t, h := range d.live.History {
+	for t, h := range d.table.live.History {
 		if h.Served > 0 || h.Rows > 0 || h.Quarantined > 0 {
 			all = append(all, t)
 		}
@@ -24,14 +24,14 @@ func (d *Disk) Targets() (all []topology.TargetID) {
 // that what a crash leaves is never taken for a complete replica. The disk must have format 3, and nobody may use the
 // target meanwhile.
 func (d *Disk) Delete(t topology.TargetID, version uint64) {
-	d.order.Lock()
-	d.log(&change{Kind: retire, Target: t, Version: chain.Version{Chain: version}}, nil)
+	d.log.order.Lock()
+	d.log.add(&change{Kind: retire, Target: t, Version: chain.Version{Chain: version}}, nil)
 	writes := d.writesInFlight(t)
-	d.order.Unlock()
+	d.log.order.Unlock()
 	for _, w := range writes {
 		d.forget(remove, w.key)
 	}
-	for page := range d.rowPages(chunksOf(t, "", "")) {
+	for page := range d.table.rowPages(chunksOf(t, "", "")) {
 		for _, r := range page {
 			d.Remove(t, r.Chunk)
 		}

@@ -2,12 +2,52 @@ package chunkstore
 
 import (
 	"container/list"
+	"sync"
 
 	"github.com/tidwall/btree"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/topology"
 )
+
+// chunkTable is the table of a disk's chunks: its rows in memory, and the database that has the others.
+type chunkTable struct {
+	cfg     Config
+	life    *lifetime
+	images  *imageSet
+	db      *database.DB
+	saveDue chan struct{} // wakes keepSaving
+	opening []*entry      // held until the disk is open
+
+	saving   ioLock // held during a save, before applying
+	applying ioLock // held during a batch of the log
+
+	mu         *sync.Mutex // Disk.mu; guards what follows
+	live       table       // with all changes, durable or not
+	durable    table       // as after a power loss
+	rows       rows
+	mark       []byte      // of the durable table; see replica.Durable
+	running    bool        // the log has been replayed
+	proposed   [][]*change // applied to live and not yet to durable, by proposal
+	unapplied  int         // the changes in it
+	unreadable error       // why the log could not be replayed
+}
+
+func newChunkTable(cfg Config, images *imageSet) *chunkTable {
+	return &chunkTable{
+		cfg: cfg, life: images.life, images: images, mu: images.mu, rows: newRows(),
+		saveDue: make(chan struct{}, 1), saving: newIOLock(), applying: newIOLock(),
+	}
+}
+
+// err returns why the disk has failed, or nil.
+func (t *chunkTable) err() error {
+	if err := t.life.failed.Load(); err != nil {
+		return *err
+	}
+	return t.db.Err()
+}
 
 // entry is a row that is in memory. It is active while the database lacks some of it, or while it is more than one
 // committed version in a block of its own. Otherwise it may be evicted, unless it is held. Guarded by Disk.mu.
@@ -42,8 +82,7 @@ type rows struct {
 	unused  list.List // of the entries that are neither active nor held, the least recently used first
 	changed int       // entries
 
-	blocks map[place]*block // those of the entries, and those that readers and writes still use
-	used   usedBlocks
+	used usedBlocks
 	// highest is, for each target, the highest chunk name that the database has ever had. A new file's chunks are above
 	// it, so writing them reads nothing.
 	highest map[topology.TargetID]chain.ChunkID
@@ -55,7 +94,7 @@ func newRows() rows {
 	}
 	return rows{
 		all: make(map[key]*entry), active: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true}),
-		blocks: make(map[place]*block), highest: make(map[topology.TargetID]chain.ChunkID),
+		highest: make(map[topology.TargetID]chain.ChunkID),
 	}
 }
 
@@ -76,8 +115,8 @@ func (r *rows) noteChange(e *entry) {
 }
 
 // holdLocked returns a row's entry, which the caller releases. If it is new and has a channel, the caller loads it.
-func (d *Disk) holdLocked(k key, mayExist bool) (e *entry, isNew bool) {
-	r := &d.rows
+func (t *chunkTable) holdLocked(k key, mayExist bool) (e *entry, isNew bool) {
+	r := &t.rows
 	if e = r.all[k]; e == nil {
 		e, isNew = &entry{key: k, live: row{Target: k.target, Chunk: k.chunk}, durable: row{Target: k.target, Chunk: k.chunk}}, true
 		if r.all[k] = e; mayExist && k.chunk <= r.highest[k.target] {
@@ -91,161 +130,84 @@ func (d *Disk) holdLocked(k key, mayExist bool) (e *entry, isNew bool) {
 	return e, isNew
 }
 
-// hold returns a row's entry, which the caller releases. It may wait for the disk, so neither d.order nor d.mu is held.
-// After an error of the database the row seems to be empty.
-func (d *Disk) hold(k key) *entry {
-	e := d.lock(k)
-	d.mu.Unlock()
+// hold returns a row's entry, which the caller releases. It may wait for the disk, so neither tableLog.order nor t.mu
+// may be held. After an error of the database the row seems to be empty.
+func (t *chunkTable) hold(k key) *entry {
+	e := t.lock(k)
+	t.mu.Unlock()
 	return e
 }
 
-// lock is hold, but returns with d.mu held; see unlock.
-func (d *Disk) lock(k key) *entry {
-	d.mu.Lock()
-	e, isNew := d.holdLocked(k, true)
+// lock is hold, but returns with t.mu held; see unlock.
+func (t *chunkTable) lock(k key) *entry {
+	t.mu.Lock()
+	e, isNew := t.holdLocked(k, true)
 	if loaded := e.loaded; loaded != nil {
-		if d.mu.Unlock(); isNew {
-			d.read(e)
+		if t.mu.Unlock(); isNew {
+			t.read(e)
 		}
 		<-loaded
-		d.mu.Lock()
+		t.mu.Lock()
 	}
 	return e
 }
 
-func (d *Disk) unlock(e *entry) {
-	d.releaseLocked(e)
-	d.mu.Unlock()
+func (t *chunkTable) unlock(e *entry) {
+	t.releaseLocked(e)
+	t.mu.Unlock()
 }
 
-func (d *Disk) release(e *entry) {
-	d.mu.Lock()
-	d.unlock(e)
+func (t *chunkTable) release(e *entry) {
+	t.mu.Lock()
+	t.unlock(e)
 }
 
-// Load calls f while a chunk's row is in memory, so that the methods for that chunk do not wait for the disk. That is at
-// once if it can be, and otherwise on another goroutine. The calls for one chunk keep their order, until Close begins.
-func (d *Disk) Load(t topology.TargetID, id chain.ChunkID, f func()) {
-	d.mu.Lock()
-	if d.isClosed() { // no task may start any more
-		d.mu.Unlock()
-		defer d.Hold(t, id)()
-		f()
-		return
-	}
-	e, isNew := d.holdLocked(key{t, id}, true)
-	loaded := e.loaded
-	if loaded == nil && e.waiting == nil {
-		d.mu.Unlock()
-		f()
-		d.release(e)
-		return
-	}
-	defer d.mu.Unlock()
-	if e.waiting = append(e.waiting, f); len(e.waiting) > 1 {
-		e.holds-- // the first holds it for all
-		return
-	}
-	d.tasks.Add(1)
-	d.pool.Do(func() {
-		defer d.tasks.Done()
-		if isNew {
-			d.read(e)
-		}
-		<-loaded
-		d.runWaiting(e)
-	})
-}
-
-func (d *Disk) runWaiting(e *entry) {
-	d.mu.Lock()
-	defer d.unlock(e)
+func (t *chunkTable) runWaiting(e *entry) {
+	t.mu.Lock()
+	defer t.unlock(e)
 	for i := 0; i < len(e.waiting); i++ {
 		f := e.waiting[i]
-		d.mu.Unlock()
+		t.mu.Unlock()
 		f()
-		d.mu.Lock()
+		t.mu.Lock()
 	}
 	e.waiting = nil
 }
 
-// Hold keeps the rows of some chunks in memory, until release. It may wait for the disk.
-func (d *Disk) Hold(t topology.TargetID, ids ...chain.ChunkID) (release func()) {
-	held := make([]*entry, len(ids))
-	for i, id := range ids {
-		held[i] = d.hold(key{t, id})
-	}
-	return func() {
-		for _, e := range held {
-			d.release(e)
-		}
-	}
-}
-
 // read loads a new entry from the database.
-func (d *Disk) read(e *entry) {
+func (t *chunkTable) read(e *entry) {
 	var saved savedRow
-	if value, found := d.db.Get(e.key.in(rowsTable)); found {
-		saved = d.decodeRow(e.key, value)
+	if value, found := t.db.Get(e.key.in(rowsTable)); found {
+		saved = t.decodeRow(e.key, value)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if saved.Chunk != "" {
-		d.adopt(saved.Committed, saved.Small, saved.Patches, nil)
-		d.adopt(saved.Pending, saved.SmallPending, saved.PatchesPending, saved.Committed)
+		t.images.adopt(saved.Committed, saved.Small, saved.Patches, nil)
+		t.images.adopt(saved.Pending, saved.SmallPending, saved.PatchesPending, saved.Committed)
 		for _, i := range []*item{saved.Committed, saved.Pending} {
-			if d.use(i, 2); i != nil && i.image != nil { // by both tables
+			if t.images.use(i, 2); i != nil && i.image != nil { // by both tables
 				i.image.block.durable++
 			}
 		}
 		e.live, e.durable, e.verified, e.indexes = saved.row, saved.row, saved.Verified, saved.indexes()
 	}
 	if e.indexes&activeIndex != 0 {
-		d.rows.activate(e)
+		t.rows.activate(e)
 	}
 	close(e.loaded)
 	e.loaded = nil
 }
 
-// adopt gives a decoded item its image, which is not in use yet. i may be nil. d.mu is held.
-func (d *Disk) adopt(i *item, small []byte, saved []savedPatch, committed *item) {
-	if i.restore(saved, committed); i == nil || i.image == nil {
-		return
-	}
-	b := d.blockAt(i.Place)
-	if len(b.images) > 0 && b.version != i.Record.Version { // versions share a block only once its small data are flushed
-		for flushed := range d.small.data {
-			if flushed.image.block == b {
-				d.small.forget(flushed)
-			}
-		}
-		small = nil
-	}
-	b.version = i.Record.Version
-	b.add(i.image)
-	d.merger.hold(i.image)
-	d.small.take(i, small)
-}
-
-// blockAt returns a block that is about to get an image. d.mu is held.
-func (d *Disk) blockAt(p place) *block {
-	b := d.rows.blocks[p]
-	if b == nil {
-		b = &block{place: p}
-		d.rows.blocks[p] = b
-	}
-	return b
-}
-
 // releaseLocked undoes holdLocked, and evicts what is too much.
-func (d *Disk) releaseLocked(e *entry) {
-	r := &d.rows
+func (t *chunkTable) releaseLocked(e *entry) {
+	r := &t.rows
 	if e.holds--; e.holds > 0 || e.active {
 		return
 	}
 	e.unused = r.unused.PushBack(e)
-	for tries := 0; r.unused.Len() > d.cfg.CachedRows && tries < evictTries; tries++ {
-		if oldest := r.unused.Front(); d.evict(oldest.Value.(*entry)) {
+	for tries := 0; r.unused.Len() > t.cfg.CachedRows && tries < evictTries; tries++ {
+		if oldest := r.unused.Front(); t.evict(oldest.Value.(*entry)) {
 			r.unused.Remove(oldest)
 		} else {
 			r.unused.MoveToBack(oldest)
@@ -254,13 +216,24 @@ func (d *Disk) releaseLocked(e *entry) {
 }
 
 // evict forgets an unused entry, unless something else uses its block: reading the row again would make a second one.
-func (d *Disk) evict(e *entry) bool {
+func (t *chunkTable) evict(e *entry) bool {
 	if i := e.live.Committed; i != nil && i.image != nil {
 		if len(i.image.block.images) > 1 || i.image.uses > 2 || i.image.small {
 			return false
 		}
-		delete(d.rows.blocks, i.Place)
+		delete(t.images.inUse, i.Place)
 	}
-	delete(d.rows.all, e.key)
+	delete(t.rows.all, e.key)
 	return true
+}
+
+// activeRows returns the live rows of the active entries, which include all that have a pending version.
+func (t *chunkTable) activeRows() (all []row) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.rows.active.Scan(func(e *entry) bool {
+		all = append(all, e.live)
+		return true
+	})
+	return all
 }

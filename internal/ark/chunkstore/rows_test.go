@@ -16,11 +16,11 @@ import (
 // checkRecount compares the used blocks and the summaries of an idle disk with a recount of its rows.
 func checkRecount(t testing.TB, d *Disk) {
 	t.Helper()
-	if err := d.sync(t.Context()); err != nil {
+	if err := d.log.sync(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	want, used := newTable(), usedBlocks{}
-	for r := range d.rowsIn(allKeys) {
+	for r := range d.table.rowsIn(allKeys) {
 		want.updateSummaries(row{}, r)
 		for _, i := range []*item{r.Committed, r.Pending} {
 			if i != nil && i.Place != 0 {
@@ -30,7 +30,7 @@ func checkRecount(t testing.TB, d *Disk) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for i, b := range d.rows.used.class {
+	for i, b := range d.table.rows.used.class {
 		if !slices.Equal(b.words, used.class[i].words) {
 			t.Fatalf("class %d uses the blocks %x, and its rows have %x", i, b.words, used.class[i].words)
 		}
@@ -39,8 +39,9 @@ func checkRecount(t testing.TB, d *Disk) {
 		h := of.History[target]
 		return fmt.Sprint(of.Stored, of.Quarantined, of.Corrupt, of.Needed, h.Rows, h.Corrupt, h.Quarantined, h.Usage)
 	}
-	if summary(d.live) != summary(want) || summary(d.durable) != summary(want) {
-		t.Fatalf("the summaries are\n%s live,\n%s durable, and\n%s in a recount", summary(d.live), summary(d.durable), summary(want))
+	if summary(d.table.live) != summary(want) || summary(d.table.durable) != summary(want) {
+		t.Fatalf("the summaries are\n%s live,\n%s durable, and\n%s in a recount",
+			summary(d.table.live), summary(d.table.durable), summary(want))
 	}
 }
 
@@ -48,10 +49,10 @@ func checkRecount(t testing.TB, d *Disk) {
 func countEntries(d *Disk) (entries, blocks, holds int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, e := range d.rows.all {
+	for _, e := range d.table.rows.all {
 		holds += e.holds
 	}
-	return len(d.rows.all), len(d.rows.blocks), holds
+	return len(d.table.rows.all), len(d.images.inUse), holds
 }
 
 // TestEntriesStayBounded: neither bulk work nor a restart brings all rows into memory.

@@ -104,9 +104,9 @@ func (s savedRow) write(b kv.Batch, before indexes) {
 	set(tombstoneTable, tombstoneIndex, func() any { return s.Committed.Record.Version })
 }
 
-func (d *Disk) decodeRow(k key, value []byte) (s savedRow) {
+func (t *chunkTable) decodeRow(k key, value []byte) (s savedRow) {
 	if err := codec.Decode(value, &s); err != nil {
-		d.db.Fail(fmt.Errorf("a row of the chunk table can't be decoded: %w", err))
+		t.db.Fail(fmt.Errorf("a row of the chunk table can't be decoded: %w", err))
 		return savedRow{}
 	}
 	s.Target, s.Chunk = k.target, k.chunk
@@ -121,9 +121,9 @@ type savedHeader struct {
 }
 
 // loadTable reads what a start needs before the log is replayed.
-func (d *Disk) loadTable() error {
-	h := savedHeader{Table: newTable(), Highest: d.rows.highest}
-	if value, found := d.db.Get([]byte{headerTable}); found {
+func (t *chunkTable) loadTable() error {
+	h := savedHeader{Table: newTable(), Highest: t.rows.highest}
+	if value, found := t.db.Get([]byte{headerTable}); found {
 		if err := codec.Decode(value, &h); err != nil {
 			return fmt.Errorf("the header of the chunk table can't be decoded: %w", err)
 		}
@@ -131,55 +131,55 @@ func (d *Disk) loadTable() error {
 	if h.Format > format {
 		return ConfigError{fmt.Errorf("the chunk table has format %d, and this version reads up to %d: use the version that wrote it, or a later one", h.Format, format)}
 	}
-	d.mu.Lock()
-	d.durable, d.live, d.rows.highest = h.Table, h.Table.clone(), h.Highest
-	d.rows.used.load(d.db)
-	d.mu.Unlock()
-	for k := range d.db.Scan(kv.Prefix([]byte{activeTable})) {
-		d.holdWithOriginal(keyOf(k))
+	t.mu.Lock()
+	t.durable, t.live, t.rows.highest = h.Table, h.Table.clone(), h.Highest
+	t.rows.used.load(t.db)
+	t.mu.Unlock()
+	for k := range t.db.Scan(kv.Prefix([]byte{activeTable})) {
+		t.holdWithOriginal(keyOf(k))
 	}
-	return d.db.Err()
+	return t.db.Err()
 }
 
 // holdWithOriginal reads a row, and for a quarantined one also the row whose block it may share. They stay in memory until
 // the disk is open, and from then on for as long as they share.
-func (d *Disk) holdWithOriginal(k key) {
+func (t *chunkTable) holdWithOriginal(k key) {
 	if original, ok := k.original(); ok {
-		d.opening = append(d.opening, d.hold(original))
+		t.opening = append(t.opening, t.hold(original))
 	}
-	d.opening = append(d.opening, d.hold(k))
+	t.opening = append(t.opening, t.hold(k))
 }
 
 // keepSaving writes the changed rows to the database whenever there are enough, until the disk is closed.
-func (d *Disk) keepSaving() {
+func (t *chunkTable) keepSaving() {
 	for {
 		select {
-		case <-d.saveDue:
-			_ = d.save(context.Background()) // the database keeps the error
-		case <-d.closed:
+		case <-t.saveDue:
+			_ = t.save(context.Background()) // the database keeps the error
+		case <-t.life.closed:
 			return
 		}
 	}
 }
 
-// wakeSaver asks for a save if one is due. d.mu is held.
-func (d *Disk) wakeSaver() {
-	if d.rows.changed >= min(saveRows, d.cfg.CachedRows) {
+// wakeSaver asks for a save if one is due. t.mu is held.
+func (t *chunkTable) wakeSaver() {
+	if t.rows.changed >= min(saveRows, t.cfg.CachedRows) {
 		select {
-		case d.saveDue <- struct{}{}:
+		case t.saveDue <- struct{}{}:
 		default:
 		}
 	}
 }
 
 // save writes the durable table to the database, as of the end of a batch, and lets the saved rows be evicted.
-func (d *Disk) save(ctx context.Context) error {
-	if !d.saving.lockUntil(ctx) {
+func (t *chunkTable) save(ctx context.Context) error {
+	if !t.saving.lockUntil(ctx) {
 		return ctx.Err()
 	}
-	defer d.saving.unlock()
-	b := d.db.NewBatch()
-	saves, err := d.collect(b)
+	defer t.saving.unlock()
+	b := t.db.NewBatch()
+	saves, err := t.collect(b)
 	if err != nil {
 		return err
 	}
@@ -191,14 +191,14 @@ func (d *Disk) save(ctx context.Context) error {
 	if err := b.Commit(); err != nil {
 		return err
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for _, s := range saves {
 		if e := s.entry; !e.changed && e.indexes&activeIndex == 0 && e.staged == 0 {
 			e.active = false
-			d.rows.active.Delete(e)
+			t.rows.active.Delete(e)
 		}
-		d.releaseLocked(s.entry)
+		t.releaseLocked(s.entry)
 	}
 	return nil
 }
@@ -212,46 +212,50 @@ type rowSave struct {
 }
 
 // collect adds all but the rows to a batch, and returns those.
-func (d *Disk) collect(b kv.Batch) (saves []rowSave, err error) {
-	d.applying.lock()
-	defer d.applying.unlock()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if err := errors.Join(d.unreadable, d.db.Err()); err != nil || d.mark == nil {
+func (t *chunkTable) collect(b kv.Batch) (saves []rowSave, err error) {
+	t.applying.lock()
+	defer t.applying.unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := errors.Join(t.unreadable, t.db.Err()); err != nil || t.mark == nil {
 		return nil, err
 	}
-	d.rows.active.Scan(func(e *entry) bool {
-		s := rowSave{entry: e, row: d.savedRowOf(e), before: e.indexes}
+	t.rows.active.Scan(func(e *entry) bool {
+		s := rowSave{entry: e, row: t.savedRowOf(e), before: e.indexes}
 		e.holds, e.indexes = e.holds+1, s.row.indexes()
 		s.rewrite, e.changed = e.changed || e.indexes != s.before || s.row.hasData(), false
 		if e.indexes != 0 {
-			d.rows.highest[e.key.target] = max(d.rows.highest[e.key.target], e.key.chunk)
+			t.rows.highest[e.key.target] = max(t.rows.highest[e.key.target], e.key.chunk)
 		}
 		saves = append(saves, s)
 		return true
 	})
-	d.rows.changed = 0
-	d.rows.used.save(b)
-	b.Set([]byte{headerTable}, codec.Append(nil, savedHeader{format, d.durable, d.rows.highest}))
-	b.Set([]byte{markTable}, d.mark)
+	t.rows.changed = 0
+	t.rows.used.save(b)
+	b.Set([]byte{headerTable}, codec.Append(nil, savedHeader{format, t.durable, t.rows.highest}))
+	b.Set([]byte{markTable}, t.mark)
 	return saves, nil
 }
 
-// savedRowOf returns an entry's durable row. What has been merged or flushed is durable in its block. d.mu is held.
-func (d *Disk) savedRowOf(e *entry) savedRow {
+// savedRowOf returns an entry's durable row. What has been merged or flushed is durable in its block. t.mu is held.
+func (t *chunkTable) savedRowOf(e *entry) savedRow {
 	r := e.durable
 	list := r.Committed.unmerged()
-	s := savedRow{row: r, Small: d.small.data[r.Committed], SmallPending: d.small.data[r.Pending], Patches: list.save(nil), PatchesPending: r.Pending.unmerged().save(list)}
-	if s.Shared = r.Committed != nil && r.Committed.image != nil && r.Committed.image.block.durable > 1; e.verified.Life == d.live.Lives {
+	s := savedRow{
+		row: r, Small: t.images.small.data[r.Committed], SmallPending: t.images.small.data[r.Pending],
+		Patches: list.save(nil), PatchesPending: r.Pending.unmerged().save(list),
+	}
+	s.Shared = r.Committed != nil && r.Committed.image != nil && r.Committed.image.block.durable > 1
+	if e.verified.Life == t.live.Lives {
 		s.Verified = e.verified
 	}
 	return s
 }
 
 // checkpoint makes the durable table durable in the database, so that its log can be dropped.
-func (d *Disk) checkpoint(ctx context.Context) error {
-	if err := d.save(ctx); err != nil {
+func (t *chunkTable) checkpoint(ctx context.Context) error {
+	if err := t.save(ctx); err != nil {
 		return err
 	}
-	return d.db.Flush(ctx)
+	return t.db.Flush(ctx)
 }

@@ -39,31 +39,31 @@ func (s *small) forget(i *item) {
 	i.image.small = false
 }
 
-func (d *Disk) smallOf(i *item) []byte {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.small.data[i]
+func (s *imageSet) smallOf(i *item) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.small.data[i]
 }
 
 // flushSmall writes small data to their blocks in batches, until the disk is closed. Data that have been replaced by
 // then are never written.
-func (d *Disk) flushSmall() {
+func (s *imageSet) flushSmall() {
 	for {
-		items := d.nextSmallBatch()
+		items := s.nextSmallBatch()
 		if items == nil {
 			return
 		}
 		for len(items) > 0 {
 			n := 1
-			for n < len(items) && d.blocks.follows(items[n-1].Place, items[n].Place) {
+			for n < len(items) && s.blocks.follows(items[n-1].Place, items[n].Place) {
 				n++
 			}
-			d.flushSmallRun(items[:n])
+			s.flushSmallRun(items[:n])
 			items = items[n:]
 		}
 		select {
 		case <-time.After(smallFlushInterval):
-		case <-d.closed:
+		case <-s.life.closed:
 			return
 		}
 	}
@@ -71,32 +71,32 @@ func (d *Disk) flushSmall() {
 
 // nextSmallBatch waits for small data, and returns their items sorted by place, or nil if the disk is being closed. The
 // items stay in use until they are flushed.
-func (d *Disk) nextSmallBatch() (items []*item) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for len(d.small.data) == 0 {
+func (s *imageSet) nextSmallBatch() (items []*item) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.small.data) == 0 {
 		select {
-		case <-d.closed:
+		case <-s.life.closed:
 			return nil
 		default:
-			d.small.more.Wait()
+			s.small.more.Wait()
 		}
 	}
-	items = make([]*item, 0, len(d.small.data))
-	for i := range d.small.data {
+	items = make([]*item, 0, len(s.small.data))
+	for i := range s.small.data {
 		if i.image.uses == 0 { // a copy of the item was the last to use it
-			d.small.forget(i)
+			s.small.forget(i)
 			continue
 		}
 		items = append(items, i)
-		d.use(i, 1)
+		s.use(i, 1)
 	}
 	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.Place, b.Place) })
 	return items
 }
 
 // flushSmallRun writes the data of items whose blocks are adjacent.
-func (d *Disk) flushSmallRun(items []*item) {
+func (s *imageSet) flushSmallRun(items []*item) {
 	size := smallestBlock << items[0].Place.class()
 	for len(items) > 0 {
 		some := items[:min(len(items), smallFlushBytes/size)]
@@ -104,21 +104,21 @@ func (d *Disk) flushSmallRun(items []*item) {
 		pages := buffer.Get(len(some) * size)
 		for n, i := range some {
 			block := pages[n*size : (n+1)*size]
-			clear(block[copy(block, d.smallOf(i)):])
+			clear(block[copy(block, s.smallOf(i)):])
 		}
-		err := d.blocks.write(some[0].Place, pages, 0)
+		err := s.blocks.write(some[0].Place, pages, 0)
 		if err == nil {
 			buffer.Put(pages) // after an error the kernel may still use it
 		} else if !errors.Is(err, syscall.ENOSPC) {
-			d.fail(err)
+			s.life.fail(err)
 		}
-		d.mu.Lock()
+		s.mu.Lock()
 		for _, i := range some {
 			if err == nil { // otherwise the next batch retries
-				d.small.forget(i)
+				s.small.forget(i)
 			}
-			d.use(i, -1)
+			s.use(i, -1)
 		}
-		d.mu.Unlock()
+		s.mu.Unlock()
 	}
 }

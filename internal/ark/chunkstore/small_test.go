@@ -14,7 +14,7 @@ func awaitSmallFlushed(t *testing.T, d *Disk) {
 	t.Helper()
 	poll.NoError(t, "small data are in their blocks", func() error {
 		d.mu.Lock()
-		n := len(d.small.data)
+		n := len(d.images.small.data)
 		d.mu.Unlock()
 		return poll.Expect(n == 0, "%d are not", n)
 	})

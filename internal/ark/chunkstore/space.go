@@ -9,11 +9,11 @@ import (
 func (d *Disk) recoverBlocks() (slack [classes]bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, e := range d.opening {
-		d.releaseLocked(e)
+	for _, e := range d.table.opening {
+		d.table.releaseLocked(e)
 	}
-	d.opening, d.running = nil, true
-	return d.blocks.claim(&d.rows.used, d.durable.Needed)
+	d.table.opening, d.table.running, d.images.blocks = nil, true, d.blocks
+	return d.blocks.claim(&d.table.rows.used, d.table.durable.Needed)
 }
 
 // findSlack has the slack of all blocks of some classes punched. It reads all rows, no faster than that happens.
@@ -21,24 +21,24 @@ func (d *Disk) findSlack(in [classes]bool) {
 	if !slices.Contains(in[:], true) {
 		return
 	}
-	for page := range d.rowPages(allKeys) {
+	for page := range d.table.rowPages(allKeys) {
 		for _, r := range page {
 			if i := r.Committed; i != nil && i.Place != 0 && in[i.Place.class()] && hasSlack(i.Place, i.Length) {
 				d.noteSlack(r.key())
 			}
 		}
-		for d.blocks.slackBlocks() >= maxSlack && !d.isClosed() {
+		for d.blocks.slackBlocks() >= maxSlack && !d.life.isClosed() {
 			select {
 			case <-time.After(reclaimEvery):
-			case <-d.closed:
+			case <-d.life.closed:
 			}
 		}
 	}
 }
 
 func (d *Disk) noteSlack(k key) {
-	e := d.lock(k)
-	defer d.unlock(e)
+	e := d.table.lock(k)
+	defer d.table.unlock(e)
 	if i := e.live.Committed; i != nil && i.image != nil {
 		d.blocks.shorten(i.Place, i.image.block.end)
 	}
@@ -54,7 +54,7 @@ func (d *Disk) Reclaim() { d.blocks.reclaim() }
 // file system has their space back, a few seconds later. If it cannot punch holes they count all the same, although
 // only chunks of their size fit: a full disk would otherwise stay full.
 func (d *Disk) Free() (uint64, error) {
-	n, err := d.fs.Free(d.cfg.Dir)
+	n, err := d.cfg.FS.Free(d.cfg.Dir)
 	return n + d.blocks.strandedBytes(), err
 }
 

@@ -19,7 +19,7 @@ func (w *write) truncate(n int64) {
 	if base.image == nil {
 		return
 	}
-	if data := d.smallOf(base); data != nil { // the block does not have them yet
+	if data := d.images.smallOf(base); data != nil { // the block does not have them yet
 		w.small = slices.Clone(data[:n])
 		w.useNewBlock(w.small, nil)
 		return
@@ -37,7 +37,7 @@ func (w *write) truncate(n int64) {
 		buffer.Put(data.Bytes)
 	}
 	d.mu.Lock()
-	i.Place, i.Sums, i.image = base.Place, sums, d.deriveLocked(base.image, n, nil)
+	i.Place, i.Sums, i.image = base.Place, sums, d.images.deriveLocked(base.image, n, nil)
 	d.mu.Unlock()
 	d.notePages(i, last, pages)
 }

@@ -16,9 +16,9 @@ func (d *Disk) markTruncated() {
 	if !d.Summary().Upgraded {
 		return // format 1 would give up their blocks, and the files may yet be put back
 	}
-	pages, n := slices.Values([][]row{d.activeRows()}), 0
+	pages, n := slices.Values([][]row{d.table.activeRows()}), 0
 	if d.filesAreShort() {
-		pages = d.rowPages(allKeys)
+		pages = d.table.rowPages(allKeys)
 	}
 	for page := range pages {
 		for _, r := range page {
@@ -36,7 +36,7 @@ func (d *Disk) markTruncated() {
 // unless the disk was full.
 func (d *Disk) filesAreShort() bool {
 	active := make(map[place]bool)
-	for _, r := range d.activeRows() {
+	for _, r := range d.table.activeRows() {
 		for _, i := range []*item{r.Committed, r.Pending} {
 			if i != nil {
 				active[i.Place] = true
@@ -46,7 +46,7 @@ func (d *Disk) filesAreShort() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i := range d.blocks.class {
-		c, used := &d.blocks.class[i], &d.rows.used.class[i]
+		c, used := &d.blocks.class[i], &d.table.rows.used.class[i]
 		for file, perFile := 0, uint64(fileBytes/c.size); uint64(file)*perFile < c.next; file++ {
 			first := uint64(file) * perFile
 			end := min(first+perFile, c.next)
@@ -73,22 +73,11 @@ func (d *Disk) markIfTruncated(r row) bool {
 		return false
 	}
 	defer c.Release()
-	truncated := d.smallOf(c.item) == nil && c.item.inBlock() > 0 && f.size < off+c.item.inBlock()
+	truncated := d.images.smallOf(c.item) == nil && c.item.inBlock() > 0 && f.size < off+c.item.inBlock()
 	if truncated {
 		c.mark()
 	}
 	return truncated
-}
-
-// activeRows returns the live rows of the active entries, which include all that have a pending version.
-func (d *Disk) activeRows() (all []row) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.rows.active.Scan(func(e *entry) bool {
-		all = append(all, e.live)
-		return true
-	})
-	return all
 }
 
 // inBlock is how far the item's block must have been written.
@@ -99,7 +88,7 @@ func (i *item) inBlock() int64 {
 
 // dropTorn drops pending versions whose data had not all been written when the power failed.
 func (d *Disk) dropTorn() {
-	for _, r := range d.activeRows() {
+	for _, r := range d.table.activeRows() {
 		if r.Pending == nil || r.Pending.Place == 0 || r.Pending.Lost {
 			continue
 		}
@@ -113,7 +102,7 @@ func (d *Disk) dropTorn() {
 // intact reads all data and compares them with their checksums. Unlike Read it does not fill the checksum cache,
 // but it completes the checksum file.
 func (c *Chunk) intact() bool {
-	if c.item.Place == 0 || c.d.smallOf(c.item) != nil {
+	if c.item.Place == 0 || c.d.images.smallOf(c.item) != nil {
 		return true
 	}
 	for range readAttempts {
@@ -159,15 +148,15 @@ func (c *Chunk) Repair(data []byte) error {
 	if w.pages != nil {
 		if err := d.blocks.write(w.item.Place, w.pages, 0); err != nil {
 			if !errors.Is(err, syscall.ENOSPC) {
-				d.fail(err)
+				d.life.fail(err)
 			}
 			return err
 		}
 	}
-	e := d.hold(c.key)
-	defer d.release(e)
-	d.order.Lock()
-	defer d.order.Unlock()
+	e := d.table.hold(c.key)
+	defer d.table.release(e)
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
 	d.mu.Lock()
 	r, busy := e.live, d.writing[c.key] != nil
 	d.mu.Unlock()
@@ -175,15 +164,7 @@ func (c *Chunk) Repair(data []byte) error {
 		return ErrChanged
 	}
 	if r.Committed.Lost { // otherwise another repair was faster
-		d.insert(e, w.item)
+		d.log.insert(e, w.item)
 	}
 	return nil
-}
-
-// insert adds and commits an item whose data are already durable. d.order is held.
-func (d *Disk) insert(e *entry, i *item) {
-	c := d.keepChange(e, i)
-	c.Small = d.smallOf(i)
-	d.stage(c)
-	d.log(e.change(commit, i.Record.Version), nil)
 }

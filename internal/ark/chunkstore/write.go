@@ -60,14 +60,14 @@ func (d *Disk) Persist(t topology.TargetID, id chain.ChunkID, r *chain.Record, c
 // begin registers the write, which supersedes earlier writes of the chunk.
 func (w *write) begin() {
 	d, c := w.d, &w.change
-	w.entry = d.hold(w.key)
-	d.order.Lock()
-	defer d.order.Unlock()
+	w.entry = d.table.hold(w.key)
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if now := w.entry.live.Committed; now != nil && !now.Record.Removed && !c.Whole && !c.Remove {
 		w.base = now
-		d.use(now, 1)
+		d.images.use(now, 1)
 	}
 	d.writing[w.key] = w
 	d.tasks.Add(1)
@@ -77,12 +77,12 @@ func (w *write) begin() {
 func (w *write) end() {
 	d := w.d
 	d.mu.Lock()
-	d.use(w.base, -1)
-	d.use(w.item, -1) // the write's own reference
+	d.images.use(w.base, -1)
+	d.images.use(w.item, -1) // the write's own reference
 	if d.writing[w.key] == w {
 		delete(d.writing, w.key)
 	}
-	d.unlock(w.entry)
+	d.table.unlock(w.entry)
 	close(w.finished)
 	d.tasks.Done()
 }
@@ -96,7 +96,7 @@ func (w *write) writeBlock() {
 		d.blocks.reclaimNow()
 		select {
 		case <-time.After(fullPause):
-		case <-d.closed:
+		case <-d.life.closed:
 			return
 		}
 		if !w.isLatest() {
@@ -105,7 +105,7 @@ func (w *write) writeBlock() {
 		err = d.blocks.write(w.item.Place, w.pages, w.from)
 	}
 	if err != nil {
-		d.fail(err)
+		d.life.fail(err)
 		return
 	}
 	if w.pooled {
@@ -117,31 +117,20 @@ func (w *write) writeBlock() {
 // logItem logs the item as the chunk's pending version. It returns false if the write has been superseded.
 func (w *write) logItem() bool {
 	d := w.d
-	d.order.Lock()
-	defer d.order.Unlock()
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
 	wanted := w.isLatest()
 	if wanted {
-		c := d.keepChange(w.entry, w.item)
+		c := d.table.keepChange(w.entry, w.item)
 		if w.tryInline() {
 			c.Small = w.small
 		}
 		if w.pages == nil {
 			w.durableSteps.Add(1) // there are no data to be written
 		}
-		d.log(c, w.stepDone)
+		d.log.add(c, w.stepDone)
 	}
 	return wanted
-}
-
-// keepChange returns the change that makes an item the chunk's pending version. d.order is held.
-func (d *Disk) keepChange(e *entry, i *item) *change {
-	c := e.change(keep, chain.Version{})
-	if c.Item = i; i.unmerged() != nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		c.Kind, c.Patches = keepPatched, i.unmerged().save(e.live.Committed.unmerged())
-	}
-	return c
 }
 
 // isLatest reports whether the write has not been superseded.
@@ -160,10 +149,10 @@ func (w *write) tryInline() bool {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.small.bytes > maxUnflushedBytes && !w.change.Truncate { // a truncation replaces at least as many bytes
+	if d.images.small.bytes > maxUnflushedBytes && !w.change.Truncate { // a truncation replaces at least as many bytes
 		return false
 	}
-	d.small.take(w.item, w.small)
+	d.images.small.take(w.item, w.small)
 	if w.pooled {
 		buffer.Put(w.pages)
 	}
@@ -245,7 +234,7 @@ func (w *write) markLost() {
 	(&Chunk{w.d, w.key, w.base}).reportCorrupt()
 	w.d.mu.Lock()
 	defer w.d.mu.Unlock()
-	w.d.use(w.item, -1)
+	w.d.images.use(w.item, -1)
 	w.pages, w.item = nil, &item{Record: w.record, Lost: true, Length: w.base.Length}
 }
 
@@ -261,7 +250,7 @@ func (w *write) useNewBlock(data []byte, pages []uint32) {
 	i.Length, i.Sums = int64(len(data)), sum.Parts(0, len(data), pages)
 	i.Place, i.image = w.d.blocks.allocate(i.Length), &image{length: i.Length, uses: 1}
 	w.d.mu.Lock()
-	w.d.blockAt(i.Place).add(i.image)
+	w.d.images.blockAt(i.Place).add(i.image)
 	w.d.mu.Unlock()
 	w.d.notePages(i, 0, pages)
 	w.pages, w.pooled = wholePages(data)
@@ -293,7 +282,7 @@ func (w *write) tryExtend(end int64) bool {
 	if base.unmerged().of(base.Length/sum.PageBytes) != nil {
 		return false
 	}
-	if i.image = d.deriveLocked(base.image, end, nil); i.image == nil {
+	if i.image = d.images.deriveLocked(base.image, end, nil); i.image == nil {
 		return false
 	}
 	i.Place, i.Length = base.Place, end
