@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path"
@@ -22,7 +23,7 @@ internal/sim:       planted cutover ops arkfs . ops/server arkscale migration cu
 internal:           server/servertest ark/arktest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
 internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview cliutil
 internal/cli:       adminlookup service governor watchdog
-internal/ops:       daemon console cutover doctor historyapi adminserver archive recovery locks adminport lockstate trend
+internal/ops:       daemon console cutover safety undoscope doctor historyapi adminserver archive recovery locks adminport lockstate trend
 internal/server:    . journal audit metrics
 internal/migration: preflight migrate follow standby zkdata quorumauth zab
 internal/discovery: feeds . dnsd catalog hosts
@@ -248,6 +249,35 @@ func TestPureStaysPure(t *testing.T) {
 				}
 				return true
 			})
+		}
+	}
+}
+
+// TestTypesStaySmall lets no type get more than 100 methods, and keeps those that have more from growing.
+func TestTypesStaySmall(t *testing.T) {
+	allowed := map[string]int{
+		"internal/engine/node.Node": 220, "internal/state/tree.Tree": 174, "replica.Replica": 124,
+		"internal/server.Server": 122, "internal/server.conn": 113, "internal/ops/adminserver.Operator": 103,
+	}
+	found, _ := packages(t)
+	methods := make(map[string]int)
+	for dir, sources := range found {
+		for _, s := range sources {
+			for _, declaration := range s.file.Decls {
+				if f, ok := declaration.(*ast.FuncDecl); ok && f.Recv != nil {
+					methods[dir+"."+strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*")]++
+				}
+			}
+		}
+	}
+	for name, n := range methods {
+		if limit := max(100, allowed[name]); n > limit {
+			t.Errorf("%s has %d methods, and may have %d; give the new ones a type of their own", name, n, limit)
+		}
+	}
+	for name, limit := range allowed {
+		if methods[name] < limit {
+			t.Errorf("%s has only %d methods; lower its limit of %d in this test", name, methods[name], limit)
 		}
 	}
 }

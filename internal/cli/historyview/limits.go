@@ -1,6 +1,10 @@
 package historyview
 
-import "time"
+import (
+	"time"
+
+	"gopherwood/internal/ops/undoscope"
+)
 
 const (
 	// maxValueRunes is how much of a value a table shows.
@@ -16,10 +20,8 @@ const (
 	lookupGrace = time.Second
 	// lookupAgainAfter is how long a feed fails before it looks for servers that it does not know yet.
 	lookupAgainAfter = 3 * time.Second
-	// deletionLookback is how long before a delete the beginning of its deleteall is first looked for.
-	deletionLookback = 10 * time.Minute
 	// maxHints bounds the undo commands below a listing, and maxSearches the deletions that are examined for them.
-	maxHints    = 10
+	maxHints    = undoscope.MaxPicked
 	maxSearches = 3 * maxHints
 	// windowTries is how often a listing of all history begins, if its oldest part expires at that very moment.
 	windowTries = 3

@@ -12,6 +12,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/ops/undoscope"
 )
 
 // Query selects changes.
@@ -95,7 +96,7 @@ func (w withheld) String() string {
 type listing struct {
 	*View
 	table     table
-	deletions deletionFinder
+	deletions undoscope.Finder
 	withheld  withheld
 	pages     int
 	listed    int // transactions
@@ -106,7 +107,7 @@ type listing struct {
 func (v *View) List(ctx context.Context, q Query) error {
 	v.endSession()
 	for try := 1; ; try++ {
-		l := &listing{View: v, table: table{view: v, paths: q.Recursive}, deletions: deletionFinder{path: v.whole(q.Path)}}
+		l := &listing{View: v, table: table{view: v, paths: q.Recursive}, deletions: undoscope.Finder{Path: v.whole(q.Path)}}
 		err := l.run(ctx, q)
 		if _, expired := errors.AsType[*change.GapError](err); !expired || q.After != nil || l.pages > 0 || try == windowTries {
 			return err
@@ -146,7 +147,7 @@ func (l *listing) add(page change.Page) error {
 	l.withheld.add(page)
 	var b []byte
 	for _, t := range page.Transactions {
-		l.deletions.add(t)
+		l.deletions.Add(t)
 		if l.listed++; !l.cfg.JSON {
 			continue
 		}

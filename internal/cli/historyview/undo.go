@@ -13,6 +13,7 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/ops/undoscope"
 	"gopherwood/zk"
 )
 
@@ -126,7 +127,7 @@ func (v *View) revivedDeletion(ctx context.Context, plan *history.Plan, after in
 	for _, path := range plan.Revived {
 		last[path] = nil
 	}
-	for page, err := range v.history.Pages(ctx, deletesIn(plan.Options.Path), after, plan.To) {
+	for page, err := range v.history.Pages(ctx, undoscope.DeletesIn(plan.Options.Path), after, plan.To) {
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package cluster
+package safety
 
 import (
 	"strings"
@@ -12,7 +12,7 @@ func TestRestartWithoutAQuorum(t *testing.T) {
 	joining := []admin.Difference{{Server: 2, Listed: "voter"}, {Server: 1, Listed: "voter", Actual: "guest"}, {Server: 2, Listed: "voter"}}
 	for name, c := range map[string]struct {
 		voters      int
-		keep        []uint
+		Keep        []uint
 		differences []admin.Difference
 		level, what string
 	}{
@@ -25,7 +25,7 @@ func TestRestartWithoutAQuorum(t *testing.T) {
 	} {
 		all := healthyVoters(c.voters)
 		all[0].Status.Differences = c.differences
-		r := restartPlan{keep: c.keep}.examine(all)
+		r := Restart{Keep: c.Keep}.examine(all)
 		if found := len(r.Findings) > 0; found != (c.level != "") || found && (r.Findings[0].Level != c.level || !strings.Contains(r.Findings[0].What, c.what)) {
 			t.Errorf("%s: %+v, want %s %q", name, r.Findings, c.level, c.what)
 		}

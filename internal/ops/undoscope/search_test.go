@@ -1,4 +1,4 @@
-package historyview
+package undoscope
 
 import (
 	"context"
@@ -83,13 +83,16 @@ func TestDeletionSearch(t *testing.T) {
 	} {
 		var listed history.Deletions
 		listed.Add(c.log[c.asked])
-		g, err := deletionSearch{c.log, "/", c.window}.find(t.Context(), listed.Runs()[0])
-		if got := fmt.Sprintf("%s: %d after %d, truncated %t, %v", g.Path, g.Count, g.UndoTo, g.truncated, related(g)); got != c.want || err != nil {
+		g, err := Search{c.log, "/", c.window}.Find(t.Context(), listed.Runs()[0])
+		if got := fmt.Sprintf("%s: %d after %d, truncated %t, %v", g.Path, g.Count, g.UndoTo, g.Truncated, related(g)); got != c.want || err != nil {
 			t.Errorf("%s: got %s, %v; want %s", name, got, err, c.want)
 		}
 	}
 }
 
-func related(g group) []string {
-	return mapped(g.related, func(r history.Run) string { return fmt.Sprintf("%s: %d after %d", r.Path, r.Count, r.UndoTo) })
+func related(g Group) (all []string) {
+	for _, r := range g.Related {
+		all = append(all, fmt.Sprintf("%s: %d after %d", r.Path, r.Count, r.UndoTo))
+	}
+	return all
 }

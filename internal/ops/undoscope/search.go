@@ -1,4 +1,4 @@
-package historyview
+package undoscope
 
 import (
 	"cmp"
@@ -12,27 +12,36 @@ import (
 	"gopherwood/zk"
 )
 
-// deletionSearch finds the extent of a deletion.
-type deletionSearch struct {
-	source history.Source
-	root   string // the chroot, or "/"
-	window change.Interval
+// Search finds the extent of a deletion.
+type Search struct {
+	Source history.Source
+	Root   string // the chroot, or "/"
+	Window change.Interval
 }
 
-// group is a deletion as a search of its whole subtree has found it. It has no session if an author in it is withheld.
-type group struct {
+// Group is a deletion as a search of its whole subtree has found it. It has no session if an author in it is withheld.
+type Group struct {
 	history.Run
 	after     int64 // where the search began
-	partial   bool  // whole deletes are withheld
-	truncated bool  // it begins right after the search did
-	earlier   []earlier
-	// related are deletions that may be part of the same mistake, and need commands of their own: the session's before a write or
+	Partial   bool  // whole deletes are withheld
+	Truncated bool  // it begins right after the search did
+	Earlier   []Earlier
+	// Related are deletions that may be part of the same mistake, and need commands of their own: the session's before a write or
 	// a pause, or in other subtrees, and interrupted runs from the same address.
-	related []history.Run
+	Related []history.Run
 }
 
-// find widens a deletion to the whole deleteall that it was part of.
-func (s deletionSearch) find(ctx context.Context, d history.Run) (group, error) {
+// Earlier are deletes in the same subtree shortly before, which the command leaves out. They are the session's own, or those
+// of other sessions of the same user and address. An interrupted deleteall leaves the latter, and so do a queue's consumers.
+type Earlier struct {
+	Count int        `json:"count"`
+	To    change.Hex `json:"to"`
+
+	SameSession bool `json:"sameSession,omitempty"` // as far as the reader can tell
+}
+
+// Find widens a deletion to the whole deleteall that it was part of.
+func (s Search) Find(ctx context.Context, d history.Run) (Group, error) {
 	g, err := s.widen(ctx, d)
 	if err != nil {
 		return g, err
@@ -40,77 +49,78 @@ func (s deletionSearch) find(ctx context.Context, d history.Run) (group, error) 
 	return s.finish(ctx, g)
 }
 
-// complete is find for a related deletion, whose extent is known.
-func (s deletionSearch) complete(ctx context.Context, d history.Run) (group, error) {
+// Complete is Find for a related deletion, whose extent is known.
+func (s Search) Complete(ctx context.Context, d history.Run) (Group, error) {
 	after, _, err := s.lookBack(ctx, d.FromMs-deletionLookback.Milliseconds())
 	if err != nil {
-		return group{}, err
+		return Group{}, err
 	}
-	return s.finish(ctx, group{Run: d, after: min(after, d.UndoTo)})
+	return s.finish(ctx, Group{Run: d, after: min(after, d.UndoTo)})
 }
 
 // finish cuts g down to what one command restores, and notes the rest.
-func (s deletionSearch) finish(ctx context.Context, g group) (group, error) {
+func (s Search) finish(ctx context.Context, g Group) (Group, error) {
 	if g.Written > g.UndoTo && g.Author.Session != 0 {
 		last, err := s.sinceLastWrite(ctx, g.Deletion)
 		if err != nil {
 			return g, err
 		}
-		g.Deletion, g.truncated = last, g.truncated && last.UndoTo == g.UndoTo
+		g.Deletion, g.Truncated = last, g.Truncated && last.UndoTo == g.UndoTo
 	}
 	return g, s.noteLeftOut(ctx, &g)
 }
 
 // lookBack returns the zxid at a time, or the start of the history if that is later.
-func (s deletionSearch) lookBack(ctx context.Context, timeMs int64) (after, fromMs int64, err error) {
-	if timeMs <= s.window.FromMs {
-		return s.window.After, s.window.FromMs, nil
+func (s Search) lookBack(ctx context.Context, timeMs int64) (after, fromMs int64, err error) {
+	if timeMs <= s.Window.FromMs {
+		return s.Window.After, s.Window.FromMs, nil
 	}
-	zxid, err := s.source.Resolve(ctx, change.Moment{Time: time.UnixMilli(timeMs), IsTime: true})
+	zxid, err := s.Source.Resolve(ctx, change.Moment{Time: time.UnixMilli(timeMs), IsTime: true})
 	if clock, ok := errors.AsType[*change.ClockError](err); ok {
-		return max(s.window.After, clock.After), timeMs, nil
+		return max(s.Window.After, clock.After), timeMs, nil
 	}
 	if _, tooEarly := errors.AsType[*change.GapError](err); tooEarly {
-		return s.window.After, s.window.FromMs, nil
+		return s.Window.After, s.Window.FromMs, nil
 	}
 	return zxid, timeMs, err
 }
 
 // widen finds the largest deletion that includes d. It goes further back for as long as that may have begun earlier, unless
 // the znodes were still being written: a queue's consumer never pauses either.
-func (s deletionSearch) widen(ctx context.Context, d history.Run) (group, error) {
+func (s Search) widen(ctx context.Context, d history.Run) (Group, error) {
 	top, err := s.topOf(ctx, d.Deletion)
 	if err != nil {
-		return group{}, err
+		return Group{}, err
 	}
 	for span := deletionLookback; ; span *= 4 {
 		after, fromMs, err := s.lookBack(ctx, d.FromMs-span.Milliseconds())
 		if err != nil {
-			return group{}, err
+			return Group{}, err
 		}
 		g, err := s.regroup(ctx, d, top, min(after, d.UndoTo))
-		exhausted := after <= s.window.After
-		g.truncated = g.ReachesBackTo(fromMs) && !(exhausted && (s.window.Reset || s.window.FromMs == 0))
-		if err != nil || !g.truncated || exhausted || g.Written > g.UndoTo {
+		exhausted := after <= s.Window.After
+		g.Truncated = g.ReachesBackTo(fromMs) && !(exhausted && (s.Window.Reset || s.Window.FromMs == 0))
+		if err != nil || !g.Truncated || exhausted || g.Written > g.UndoTo {
 			return g, err
 		}
 	}
 }
 
-func deletesIn(path string) change.Filter {
+// DeletesIn selects the deletes in a subtree.
+func DeletesIn(path string) change.Filter {
 	return change.Filter{Path: path, Scope: change.ScopeSubtree, Op: change.OpDelete}
 }
 
 // regroup returns the largest deletion below top that includes d.
-func (s deletionSearch) regroup(ctx context.Context, d history.Run, top history.Deletion, after int64) (group, error) {
-	whole := group{Run: d, after: after}
+func (s Search) regroup(ctx context.Context, d history.Run, top history.Deletion, after int64) (Group, error) {
+	whole := Group{Run: d, after: after}
 	var groups history.Deletions
 	var lastAnonymous int64
-	for page, err := range s.source.Pages(ctx, deletesIn(top.Path), after, top.Zxid) {
+	for page, err := range s.Source.Pages(ctx, DeletesIn(top.Path), after, top.Zxid) {
 		if err != nil {
 			return whole, err
 		}
-		whole.partial = whole.partial || page.Withheld > 0
+		whole.Partial = whole.Partial || page.Withheld > 0
 		for _, t := range page.Transactions {
 			if t.Cause != d.Cause || !maybeSame(t.Author, d.Author) {
 				continue
@@ -135,10 +145,10 @@ func (s deletionSearch) regroup(ctx context.Context, d history.Run, top history.
 }
 
 // lastUndo is the zxid at which an undo last recreated a znode in the searched history before g; g.after if none has.
-func (s deletionSearch) lastUndo(ctx context.Context, g group) (int64, error) {
+func (s Search) lastUndo(ctx context.Context, g Group) (int64, error) {
 	last := g.after
 	creates := change.Filter{Path: g.Path, Scope: change.ScopeSubtree, Op: change.OpCreate}
-	for page, err := range s.source.Pages(ctx, creates, g.after, g.UndoTo) {
+	for page, err := range s.Source.Pages(ctx, creates, g.after, g.UndoTo) {
 		if err != nil {
 			return 0, err
 		}
@@ -153,7 +163,7 @@ func (s deletionSearch) lastUndo(ctx context.Context, g group) (int64, error) {
 
 // noteLeftOut looks for the deletes around g that an undo of it does not reverse. Those before another undo belong to an earlier
 // incident.
-func (s deletionSearch) noteLeftOut(ctx context.Context, g *group) error {
+func (s Search) noteLeftOut(ctx context.Context, g *Group) error {
 	after, err := s.lastUndo(ctx, *g)
 	if err != nil {
 		return err
@@ -161,7 +171,7 @@ func (s deletionSearch) noteLeftOut(ctx context.Context, g *group) error {
 	var before, outside, others history.Deletions
 	latest := g.Deletion // the session's last delete that follows without a pause
 scan:
-	for page, err := range s.source.Pages(ctx, deletesIn(s.root), after, history.Latest) {
+	for page, err := range s.Source.Pages(ctx, DeletesIn(s.Root), after, history.Latest) {
 		if err != nil {
 			return err
 		}
@@ -183,27 +193,27 @@ scan:
 			}
 		}
 	}
-	g.relate(before.Runs(), earlier{SameSession: true}, func(r history.Run) bool { return !r.Routine && g.Author.Session != 0 })
-	g.relate(others.Runs(), earlier{To: change.Hex(g.UndoTo)}, func(r history.Run) bool { return !r.Routine })
+	g.relate(before.Runs(), Earlier{SameSession: true}, func(r history.Run) bool { return !r.Routine && g.Author.Session != 0 })
+	g.relate(others.Runs(), Earlier{To: change.Hex(g.UndoTo)}, func(r history.Run) bool { return !r.Routine })
 	for _, r := range outside.Runs() {
 		if !r.Routine && g.ReachesBackTo(r.TimeMs) {
-			g.related = append(g.related, r)
+			g.Related = append(g.Related, r)
 		}
 	}
 	return nil
 }
 
-// relate adds the runs that deserve a command to g.related, and sums up the rest in e.
-func (g *group) relate(runs []history.Run, e earlier, deserves func(history.Run) bool) {
+// relate adds the runs that deserve a command to g.Related, and sums up the rest in e.
+func (g *Group) relate(runs []history.Run, e Earlier, deserves func(history.Run) bool) {
 	for _, r := range runs {
 		if deserves(r) {
-			g.related = append(g.related, r)
+			g.Related = append(g.Related, r)
 		} else if e.Count += r.Count; e.To == 0 || change.Hex(r.UndoTo) < e.To {
 			e.To = change.Hex(r.UndoTo)
 		}
 	}
 	if e.Count > 0 {
-		g.earlier = append(g.earlier, e)
+		g.Earlier = append(g.Earlier, e)
 	}
 }
 
@@ -223,10 +233,10 @@ func split(t change.Transaction, top string) (inside, outside change.Transaction
 
 // sinceLastWrite cuts a deletion down to what follows its session's last write in the subtree. An undo from further back
 // would reverse that write too, and so lose what it had created. A multi that both writes and deletes is part of the deletion.
-func (s deletionSearch) sinceLastWrite(ctx context.Context, d history.Deletion) (history.Deletion, error) {
+func (s Search) sinceLastWrite(ctx context.Context, d history.Deletion) (history.Deletion, error) {
 	last := d
 	last.Count = 0
-	for page, err := range s.source.Pages(ctx, change.Filter{Path: d.Path, Scope: change.ScopeSubtree}, d.UndoTo, d.Zxid) {
+	for page, err := range s.Source.Pages(ctx, change.Filter{Path: d.Path, Scope: change.ScopeSubtree}, d.UndoTo, d.Zxid) {
 		if err != nil {
 			return d, err
 		}
@@ -265,8 +275,8 @@ func countPersistent(changes []change.Change) (deletes, writes int) {
 func maybeSame(a, b change.Author) bool { return a.Withheld || b.Withheld || a.Session == b.Session }
 
 // topOf follows the ancestors of d for as long as the same session has deleted them next. It sets Path and Zxid.
-func (s deletionSearch) topOf(ctx context.Context, d history.Deletion) (history.Deletion, error) {
-	for d.Path != s.root && zk.Parent(d.Path) != zk.Root {
+func (s Search) topOf(ctx context.Context, d history.Deletion) (history.Deletion, error) {
+	for d.Path != s.Root && zk.Parent(d.Path) != zk.Root {
 		t, err := s.nextDelete(ctx, zk.Parent(d.Path), d.Zxid-1)
 		if err != nil || t == nil || !maybeSame(t.Author, d.Author) || t.Cause != d.Cause {
 			return d, err
@@ -277,8 +287,8 @@ func (s deletionSearch) topOf(ctx context.Context, d history.Deletion) (history.
 }
 
 // nextDelete returns nil if there is none.
-func (s deletionSearch) nextDelete(ctx context.Context, path string, after int64) (*change.Transaction, error) {
-	for page, err := range s.source.Pages(ctx, change.Filter{Path: path, Op: change.OpDelete}, after, history.Latest) {
+func (s Search) nextDelete(ctx context.Context, path string, after int64) (*change.Transaction, error) {
+	for page, err := range s.Source.Pages(ctx, change.Filter{Path: path, Op: change.OpDelete}, after, history.Latest) {
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,6 @@
-package cluster
+// Package safety decides whether a planned change to an ensemble keeps its quorum: a rolling restart, or the removal of
+// a member. It changes nothing.
+package safety
 
 import (
 	"context"
@@ -6,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	arkadmin "gopherwood/internal/ark/admin"
 	numbers "gopherwood/internal/member"
@@ -14,29 +17,64 @@ import (
 	"gopherwood/replica/admin"
 )
 
-// restartPlan is a rolling restart as a StatefulSet does it: the servers that leave stop first, while they still vote,
+// restartPoll is the time between two examinations.
+const restartPoll = 500 * time.Millisecond
+
+// Restart is a rolling restart as a StatefulSet does it: the servers that leave stop first, while they still vote,
 // and then the others restart one at a time, whether or not the rest is healthy.
-type restartPlan struct {
-	keep        []uint // IDs of the servers that stay; empty: all
-	mayBeAbsent bool   // no answer at all means that there is no ensemble
-	descending  bool   // the highest ID restarts first, and each server is ready before the next one stops
-	override    string // how to skip the check
-	isArk       bool   // set by examineArk
+type Restart struct {
+	Keep        []uint // IDs of the servers that stay; empty: all
+	MayBeAbsent bool   // no answer at all means that there is no ensemble
+	Descending  bool   // the highest ID restarts first, and each server is ready before the next one stops
+}
+
+// Verdict is the result of examining a Restart.
+type Verdict struct {
+	*doctor.Report
+	IsArk bool
+}
+
+// Await examines the members that ask returns until the restart is safe or ctx ends, and returns the last verdict.
+func (p Restart) Await(ctx context.Context, ask func(context.Context) ([]doctor.Member, error)) (Verdict, error) {
+	var last Verdict
+	for {
+		all, err := ask(ctx)
+		if err != nil {
+			return Verdict{}, err
+		}
+		if last.Report != nil && ctx.Err() != nil { // these answers were cut short
+			return last, nil
+		}
+		best := doctor.Best(all)
+		if last = (Verdict{p.examine(all), best != nil && recovery.IsArk(best.Status.Machine)}); last.IsArk {
+			p.examineArk(ctx, last.Report, best)
+		}
+		settings := doctor.Examine(ctx, doctor.Input{Members: all, Only: doctor.SettingsCheck})
+		last.Findings = append(last.Findings, settings.Findings...) // they are only warnings
+		if isConclusive(last.Report, all) {
+			return last, nil
+		}
+		select {
+		case <-time.After(restartPoll):
+		case <-ctx.Done():
+			return last, nil
+		}
+	}
 }
 
 // examine reports an error for each reason why the plan could lose the quorum.
-func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
+func (p Restart) examine(all []doctor.Member) *doctor.Report {
 	r := &doctor.Report{Healthy: true, Findings: []doctor.Finding{}}
 	switch best := doctor.Best(all); {
 	case mixesEnsembles(all):
 		r.Add("error", 0, "correct --admin; gopherwood cluster doctor shows each server's ensemble", "the addresses belong to different ensembles")
-	case best == nil && p.mayBeAbsent && !slices.ContainsFunc(all, isPresent):
+	case best == nil && p.MayBeAbsent && !slices.ContainsFunc(all, isPresent):
 		r.Add("warning", 0, "that is expected before the first installation", "no server answers, so nothing was checked: %s", all[0].Problem)
 	case best == nil:
 		r.Add("error", 0, "check that the servers run, and that their admin ports can be reached from here", "no server answers: %s", all[0].Problem)
 	case len(best.Status.Members) == 0 && best.Status.Forming != "":
 		r.Add("warning", 0, "gopherwood cluster doctor shows what they wait for", "the ensemble has not bootstrapped, so there is no quorum to lose")
-	case best.Status.Leader == 0 && p.descending:
+	case best.Status.Leader == 0 && p.Descending:
 		p.examineOutage(r, best.Status)
 	case best.Status.Leader == 0:
 		r.Add("error", 0, "restore the quorum first: gopherwood cluster doctor", "the ensemble has no leader")
@@ -48,12 +86,12 @@ func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
 	return r
 }
 
-// examineArk adds the risks for an Ark cluster's data to a report on its quorum. best may be nil.
-func (p *restartPlan) examineArk(ctx context.Context, r *doctor.Report, best *doctor.Member) {
-	if p.isArk = best != nil && recovery.IsArk(best.Status.Machine); !p.isArk || len(best.Status.Members) == 0 {
+// examineArk adds the risks for an Ark cluster's data to a report on its quorum.
+func (p Restart) examineArk(ctx context.Context, r *doctor.Report, best *doctor.Member) {
+	if len(best.Status.Members) == 0 {
 		return
 	}
-	if best.Status.Leader == 0 && (p.mayBeAbsent || len(p.keep) == 0) {
+	if best.Status.Leader == 0 && (p.MayBeAbsent || len(p.Keep) == 0) {
 		return // the change may be the repair
 	}
 	var health arkadmin.Health
@@ -61,7 +99,7 @@ func (p *restartPlan) examineArk(ctx context.Context, r *doctor.Report, best *do
 		r.Add("error", 0, "repair that first: gopherwood cluster doctor", "no leader reports which servers hold data")
 		return
 	}
-	for _, f := range (arkadmin.Restart{Keep: p.keep, Descending: p.descending}).Examine(health.Status) {
+	for _, f := range (arkadmin.Restart{Keep: p.Keep, Descending: p.Descending}).Examine(health.Status) {
 		r.Add(f.Level, 0, f.Do, "%s", f.What)
 	}
 }
@@ -81,7 +119,7 @@ func mixesEnsembles(all []doctor.Member) bool {
 func isPresent(m doctor.Member) bool { return m.Cause.IsPresent() }
 
 // examineVoters looks at the voters that view names.
-func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []doctor.Member) {
+func (p Restart) examineVoters(r *doctor.Report, view *admin.Status, all []doctor.Member) {
 	voters := 0
 	var removals []string
 	var healthy, unhealthy []uint64
@@ -97,7 +135,7 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 			r.Add("error", m.Server, "add its admin port to --admin", "server %d is not in --admin, and its admin port was not found", id)
 		} else if problem := voterProblem(m, view, all); problem != "" {
 			unhealthy = append(unhealthy, id)
-			if p.descending {
+			if p.Descending {
 				r.Add("warning", m.Server, "gopherwood cluster doctor shows more", "server %d %s", id, problem)
 			} else {
 				r.Add("error", m.Server, "repair it first: gopherwood cluster doctor", "server %d %s", id, problem)
@@ -111,10 +149,10 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 		return
 	}
 	switch running, quorum, awaited := max(0, voters-len(removals)-1), voters/2+1, p.awaitedVoters(view); {
-	case running >= quorum && p.descending:
+	case running >= quorum && p.Descending:
 		examineOrder(r, healthy, unhealthy, quorum)
 	case running >= quorum:
-	case len(removals) == 0 && len(awaited) > 0 && !p.descending:
+	case len(removals) == 0 && len(awaited) > 0 && !p.Descending:
 		r.Add("error", 0, "wait until they have joined: gopherwood cluster doctor", "servers %d are listed as voters, but have no vote: "+
 			"%d would run during a restart, and the quorum is %d", awaited, running, quorum)
 	case len(removals) == 0: // one or two voters never keep a quorum through a restart, so waiting does not help
@@ -127,8 +165,8 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 
 // localAdmin is the flag that a command needs in a pod. There, GOPHERWOOD_ADMIN names all pods, and only requests to
 // localhost need no credentials.
-func (p restartPlan) localAdmin(all []doctor.Member) string {
-	if !p.descending || len(all) == 0 {
+func (p Restart) localAdmin(all []doctor.Member) string {
+	if !p.Descending || len(all) == 0 {
 		return ""
 	}
 	_, port, err := net.SplitHostPort(strings.TrimPrefix(all[0].Addr, "http://"))
@@ -153,7 +191,7 @@ func examineOrder(r *doctor.Report, healthy, unhealthy []uint64, quorum int) {
 }
 
 // examineOutage judges a change to an ensemble without a leader. It may be the repair, unless too few voters stay.
-func (p restartPlan) examineOutage(r *doctor.Report, view *admin.Status) {
+func (p Restart) examineOutage(r *doctor.Report, view *admin.Status) {
 	voters, staying := 0, 0
 	for _, m := range view.Members {
 		if m.Kind != "voter" {
@@ -171,8 +209,8 @@ func (p restartPlan) examineOutage(r *doctor.Report, view *admin.Status) {
 	r.Add("warning", 0, "run gopherwood cluster doctor after the restart", "the ensemble has no leader, so there is no quorum to lose")
 }
 
-func (p restartPlan) keeps(id uint64) bool {
-	return len(p.keep) == 0 || slices.Contains(p.keep, uint(id))
+func (p Restart) keeps(id uint64) bool {
+	return len(p.Keep) == 0 || slices.Contains(p.Keep, uint(id))
 }
 
 // isConclusive reports whether there is no reason to examine again. Silence and a missing leader may pass: the network may not
@@ -183,7 +221,7 @@ func isConclusive(r *doctor.Report, all []doctor.Member) bool {
 }
 
 // awaitedVoters are the servers that stay, that a list names as voters, and that have not become voters yet.
-func (p restartPlan) awaitedVoters(view *admin.Status) (servers []uint64) {
+func (p Restart) awaitedVoters(view *admin.Status) (servers []uint64) {
 	for _, d := range view.Differences {
 		if p.keeps(d.Server) && d.Listed == "voter" && d.Actual != "voter" && !slices.Contains(servers, d.Server) {
 			servers = append(servers, d.Server)

@@ -1,6 +1,7 @@
-package cluster
+package safety
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,12 +24,12 @@ func healthyVoters(n int) []doctor.Member {
 
 func TestRestartPlan(t *testing.T) {
 	type answers = []doctor.Member
-	keep := func(ids ...uint) restartPlan { return restartPlan{keep: ids} }
-	descending := func(ids ...uint) restartPlan { return restartPlan{keep: ids, descending: true} }
+	keep := func(ids ...uint) Restart { return Restart{Keep: ids} }
+	descending := func(ids ...uint) Restart { return Restart{Keep: ids, Descending: true} }
 	alone := func(a answers) { a[0].Status.Leader, a[0].Status.Leads, a[1].Status, a[2].Status = 0, false, nil, nil }
 	for name, tt := range map[string]struct {
 		voters  int
-		plan    restartPlan
+		plan    Restart
 		change  func(answers)
 		refusal string
 	}{
@@ -52,7 +53,7 @@ func TestRestartPlan(t *testing.T) {
 		"two ensembles":                 {voters: 3, change: func(a answers) { a[2].Status.Ensemble = "other" }, refusal: "different ensembles"},
 		"an address is missing":         {voters: 3, change: func(a answers) { a[2] = a[1] }, refusal: "server 2 is not in --admin"},
 		"unknown IDs":                   {voters: 3, plan: keep(7, 8), refusal: "names none of the voters"},
-		"the client port":               {voters: 1, plan: restartPlan{mayBeAbsent: true}, change: func(a answers) { a[0] = doctor.Member{Cause: doctor.HungUp} }, refusal: "no server answers"},
+		"the client port":               {voters: 1, plan: Restart{MayBeAbsent: true}, change: func(a answers) { a[0] = doctor.Member{Cause: doctor.HungUp} }, refusal: "no server answers"},
 		"the first to restart is down":  {voters: 3, plan: descending(), change: func(a answers) { a[2].Status = nil }},
 		"a later one is down":           {voters: 3, plan: descending(), change: func(a answers) { a[1].Status = nil }, refusal: "while server 2 restarts, 1 healthy voters"},
 		"one of five is down":           {voters: 5, plan: descending(), change: func(a answers) { a[1].Status = nil }},
@@ -62,7 +63,7 @@ func TestRestartPlan(t *testing.T) {
 		"a rollback from 3 to 1":        {voters: 3, plan: descending(0), refusal: "2 of 3 voters would leave"},
 		"the missing voters return":     {voters: 3, plan: descending(0, 1, 2), change: alone},
 		"they stay away":                {voters: 3, plan: descending(0), change: alone, refusal: "1 of 3 voters would stay"},
-		"not installed":                 {voters: 1, plan: restartPlan{mayBeAbsent: true}, change: func(a answers) { a[0].Status = nil }},
+		"not installed":                 {voters: 1, plan: Restart{MayBeAbsent: true}, change: func(a answers) { a[0].Status = nil }},
 	} {
 		all := healthyVoters(tt.voters)
 		if tt.change != nil {
@@ -70,8 +71,8 @@ func TestRestartPlan(t *testing.T) {
 		}
 		report := tt.plan.examine(all)
 		var text strings.Builder
-		if err := tt.plan.writeText(&text, report); err != nil {
-			t.Fatal(err)
+		for _, f := range report.Findings {
+			fmt.Fprintf(&text, "%s: %s\n    %s\n", f.Level, f.What, f.Do)
 		}
 		if report.Healthy != (tt.refusal == "") || !strings.Contains(text.String(), tt.refusal) {
 			t.Errorf("%s: want refusal %q, got:\n%s", name, tt.refusal, &text)
@@ -81,7 +82,7 @@ func TestRestartPlan(t *testing.T) {
 
 // An election must not pass for an ensemble that has no quorum to lose.
 func TestRestartWaitsForALeader(t *testing.T) {
-	all, plan := healthyVoters(1), restartPlan{descending: true}
+	all, plan := healthyVoters(1), Restart{Descending: true}
 	if !isConclusive(plan.examine(all), all) {
 		t.Error("a healthy ensemble is examined again")
 	}
