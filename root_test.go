@@ -36,7 +36,7 @@ internal/ark:       localapi fusefs server filecache storage chunkstore backup c
 internal/ark:       chain detector rebalance fusedev buffer namespace kv topology codec leaseclock placement sum unixmode foreground workerpool
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
-internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit poll
+internal:           sasl/krb5 certs lease lineage sasl certs/keystore bytesize filewatch fstab idle member memlimit poll
 internal:           logqueue shellword shutdown sock testenv textdiff textfile timetext vfs virtualtime webui
 `
 

@@ -29,6 +29,12 @@ func (a Admin) Deny(ctx context.Context, d Denial) error {
 	return err
 }
 
+// CheckDenial returns the error that Deny would, and changes nothing.
+func (a Admin) CheckDenial(ctx context.Context, d Denial) error {
+	_, err := a.manage(ctx, &wire.ManageRequest{Deny: &topology.Denial{Key: d.Key, Name: d.Name}, DryRun: true})
+	return err
+}
+
 // CancelDenial gives a key its access back. It does nothing if the key is not denied.
 func (a Admin) CancelDenial(ctx context.Context, key string) error {
 	_, err := a.manage(ctx, &wire.ManageRequest{Allow: key})

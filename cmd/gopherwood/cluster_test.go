@@ -97,6 +97,9 @@ func TestClusterCommands(t *testing.T) {
 	}
 	cluster(0, "transfer", "1", "--admin", addrs)
 	awaitLeader(ctx, t, "127.0.0.1:"+port["1"])
+	if text := cluster(0, "remove", "3", "--dry-run", "--admin", addrs); !strings.Contains(text, "would remove server 3") {
+		t.Errorf("dry run: %s", text)
+	}
 	cluster(0, "remove", "3", "--admin", addrs)
 	stop(t, three)
 	if text := cluster(cliutil.ExitNoServer, "snapshot", "--admin", "127.0.0.1:"+port["3"]+","+addrs); strings.Count(text, "has a snapshot at") != 2 || !strings.Contains(text, "refused") {

@@ -99,7 +99,8 @@ func TestShell(t *testing.T) {
 		{args: "get none", err: `bad path "none": no slash at the start`, code: cliutil.ExitUsage},
 		{args: "get", err: "accepts 1 arg(s), received 0; usage: gopherwood get PATH [flags]", code: cliutil.ExitUsage},
 		{args: "get /a --what", err: "unknown flag: --what; --help lists the flags", code: cliutil.ExitUsage},
-		{args: "get /a --timeout soon", err: `invalid argument "soon" for "--timeout" flag: time: invalid duration "soon"`, code: cliutil.ExitUsage},
+		{args: "get /a --timeout soon", code: cliutil.ExitUsage, err: `invalid argument "soon" for "--timeout" flag: ` +
+			`"soon" is not a duration: use a form such as 90s, 10m, 1h30m, 7d or 2w`},
 		{args: "get /secret", err: "get /secret: not authorized", code: cliutil.ExitNoAuth},
 		{args: "get /a --sasl plain:bob:sesame", err: `--sasl must be mechanism:user or mechanism:user:password, with digest-md5 or scram-sha-256, as in scram-sha-256:bob`, code: cliutil.ExitUsage},
 		{args: "get /a --sasl digest-md5:bob", err: `--sasl has no password; set the environment variable GOPHERWOOD_SASL_PASSWORD, or append :password`, code: cliutil.ExitUsage},

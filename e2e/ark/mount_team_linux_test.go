@@ -199,6 +199,9 @@ func evictMount(f *fleet, s *shell, _, b *mount) {
 	if page := f.awaitHTTP(f.Servers[0], "/ui/", http.StatusOK); !strings.Contains(page, victim.dir) {
 		f.Error("the status page does not list the mount")
 	}
+	if out := s.ok("evict", id, "--dry-run"); !strings.Contains(out, "exclusive flock") {
+		f.Error(out)
+	}
 	s.ok("evict", id)
 	f.must(unix.Flock(int(f.open(b.path("locked"), os.O_RDWR).Fd()), unix.LOCK_EX|unix.LOCK_NB))
 	_, err := held.WriteString("late")

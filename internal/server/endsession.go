@@ -24,18 +24,10 @@ func EndSession(s *Server, id int64) error {
 		if left <= 0 {
 			return errors.New("timed out waiting for a quorum")
 		}
-		if err := ReadBarrier(s, left); err != nil {
-			return err
-		}
-		var exists, follows bool
-		s.Read(func(t *tree.Tree) { _, exists = t.Session(id); follows = t.Follows() })
-		switch {
-		case !exists && tried:
+		if err := checkEndable(s, id, left); tried && errors.Is(err, ErrNoSession) {
 			return nil
-		case !exists:
-			return ErrNoSession
-		case follows:
-			return ErrNotOurState
+		} else if err != nil {
+			return err
 		}
 		// Like the leader's own decision, it is void if it commits in another term.
 		expire, b := tree.Command{Kind: tree.KindExpire, Term: s.rep.Status().Leadership.Term, Sessions: []int64{id}}, newBarrier(s)
@@ -44,6 +36,32 @@ func EndSession(s *Server, id int64) error {
 		}
 		receive(&s.runner, b.done, left)
 	}
+}
+
+// CanEndSession returns the error that EndSession would, and ends nothing.
+func CanEndSession(s *Server, id int64) error {
+	s.mu.Lock()
+	isLocal := s.locals[id] != nil
+	s.mu.Unlock()
+	if isLocal {
+		return nil
+	}
+	return checkEndable(s, id, endSessionTimeout)
+}
+
+func checkEndable(s *Server, id int64, timeout time.Duration) error {
+	if err := ReadBarrier(s, timeout); err != nil {
+		return err
+	}
+	var exists, follows bool
+	s.Read(func(t *tree.Tree) { _, exists = t.Session(id); follows = t.Follows() })
+	switch {
+	case !exists:
+		return ErrNoSession
+	case follows:
+		return ErrNotOurState
+	}
+	return nil
 }
 
 func endLocal(s *Server, id int64) bool {

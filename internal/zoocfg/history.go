@@ -2,13 +2,12 @@ package zoocfg
 
 import (
 	"errors"
-	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/bytesize"
 	"gopherwood/zk"
 )
 
@@ -35,25 +34,13 @@ func ParseHistoryAge(text string) (time.Duration, error) {
 	return d, nil
 }
 
-var sizePattern = regexp.MustCompile(`(?i)^([0-9]+(?:\.[0-9]+)?) ?(?:([kmgt])(i?))?(b?)$`)
-
-// ParseHistoryBytes parses a size. G, Gi and GiB are powers of 1,024, and GB is a power of 1,000.
+// ParseHistoryBytes parses a size such as 4GiB.
 func ParseHistoryBytes(text string) (int64, error) {
-	size := -1.0
-	if m := sizePattern.FindStringSubmatch(text); m != nil {
-		size, _ = strconv.ParseFloat(m[1], 64) // too many digits give infinity
-		base := 1024.0
-		if m[3] == "" && m[4] != "" {
-			base = 1000
-		}
-		if m[2] != "" {
-			size *= math.Pow(base, float64(1+strings.Index("kmgt", strings.ToLower(m[2]))))
-		}
-	}
-	if size != 0 && size < minHistoryBytes || size >= math.MaxInt64/2 {
+	size, err := bytesize.Parse(text)
+	if err != nil || (size != 0 && size < minHistoryBytes) {
 		return 0, errors.New("is not a size of at least 1MiB; give one such as 512MiB or 4GiB, or 0 to disable history")
 	}
-	return int64(size), nil
+	return size, nil
 }
 
 // CheckHistoryPath checks a subtree to be excluded.

@@ -16,19 +16,25 @@ import (
 	"gopherwood/internal/certs"
 )
 
+// DenialChange modifies what ChangeDenial does.
+type DenialChange struct{ Cancel, DryRun bool }
+
 // ChangeDenial denies a certificate, or cancels its denial. which is a key, the ID of a client, or a PEM file.
-func ChangeDenial(ctx context.Context, c *ark.Client, which string, cancel bool) (ark.Denial, error) {
+func ChangeDenial(ctx context.Context, c *ark.Client, which string, o DenialChange) (ark.Denial, error) {
 	d, err := findCertificate(ctx, c, which)
 	if err != nil {
 		return d, err
 	}
-	if !cancel {
+	if !o.Cancel && o.DryRun {
+		return d, c.Admin().CheckDenial(ctx, d)
+	}
+	if !o.Cancel {
 		if err := c.Admin().Deny(ctx, d); err != nil {
 			return d, err
 		}
 	}
 	all, err := c.Admin().Denials(ctx)
-	i := slices.IndexFunc(all, func(o ark.Denial) bool { return o.Key == d.Key })
+	i := slices.IndexFunc(all, func(other ark.Denial) bool { return other.Key == d.Key })
 	switch {
 	case err != nil:
 		return d, err
@@ -36,7 +42,7 @@ func ChangeDenial(ctx context.Context, c *ark.Client, which string, cancel bool)
 		return d, &ark.RefusedError{
 			Reason: fmt.Sprintf("key %s is not denied: gopherwood ark deny lists those that are", d.Key),
 		}
-	case cancel:
+	case o.Cancel && !o.DryRun:
 		return all[i], c.Admin().CancelDenial(ctx, d.Key)
 	}
 	return all[i], nil

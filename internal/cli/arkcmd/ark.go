@@ -27,6 +27,7 @@ type arkShell struct {
 	servers string
 	timeout time.Duration
 	json    bool
+	dryRun  bool // only some commands have that flag
 	tls     cliutil.PEMFiles
 }
 
@@ -83,8 +84,9 @@ func (s *arkShell) connectionFlags(cmd *cobra.Command) {
 	if servers == "" {
 		servers = fmt.Sprintf("127.0.0.1:%d", cliutil.ArkPort)
 	}
-	f.StringVar(&s.servers, "servers", servers, "metadata servers, as host:port,host:port; overrides "+cliutil.ArkVariable)
-	f.DurationVar(&s.timeout, "timeout", time.Minute, "how long to retry unreachable servers")
+	cliutil.ServersVar(f, &s.servers, "servers", servers,
+		"metadata servers, as host:port,host:port; overrides "+cliutil.ArkVariable)
+	cliutil.DurationVar(f, &s.timeout, "timeout", time.Minute, "how long to retry unreachable servers")
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Connection", "servers", "timeout", "tls-cert", "tls-key", "tls-ca")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
@@ -99,8 +101,12 @@ func (s *arkShell) defaultToLocalCluster(cmd *cobra.Command) {
 
 func (s *arkShell) config() (ark.Config, error) {
 	config := ark.Config{Timeout: s.timeout}
-	for a := range strings.SplitSeq(s.servers, ",") {
-		addr, err := arkAddr(strings.TrimSpace(a))
+	servers := cliutil.SplitList(s.servers)
+	if len(servers) == 0 {
+		return config, cliutil.Usagef("--servers lists no server; use host:port,host:port")
+	}
+	for _, a := range servers {
+		addr, err := arkAddr(a)
 		if err != nil {
 			return config, err
 		}
@@ -126,8 +132,15 @@ func (s *arkShell) dial(ctx context.Context) (*ark.Client, error) {
 	return ark.Dial(ctx, config)
 }
 
+// emit prints JSON if asked to, or else text. After a dry run the text ends with a note.
 func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error {
-	return cliutil.Emit(w, s.json, v, text)
+	return cliutil.Emit(w, s.json, v, func(w io.Writer) error {
+		if err := text(w); err != nil || !s.dryRun {
+			return err
+		}
+		_, err := fmt.Fprintln(w, cliutil.DryRunNote)
+		return err
+	})
 }
 
 // bytesOf is a size for people.

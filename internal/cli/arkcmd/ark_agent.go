@@ -17,7 +17,7 @@ import (
 type hostFlags struct {
 	arkShell
 	readOnly, allowOther bool
-	memory               memorySize
+	memory               int64
 	socket, logLevel     string
 }
 
@@ -25,7 +25,8 @@ func (h *hostFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
 	h.memory = fusefs.DefaultMemory
 	f.BoolVar(&h.readOnly, "read-only", false, "refuse all changes")
-	f.Var(&h.memory, "memory", "memory for the whole process, including read-ahead and write-back")
+	f.Var(cliutil.Size{Bytes: &h.memory, Min: fusefs.MinMemory, Max: maxMountMemory}, "memory",
+		"memory for the whole process, including read-ahead and write-back")
 	f.StringVar(&h.socket, "socket", "", "serve the local API on this Unix socket (default: one that the Python package finds by itself)")
 	f.StringVar(&h.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	h.connectionFlags(cmd)

@@ -61,7 +61,7 @@ func (h *hostFlags) runAgent(cmd *cobra.Command) error {
 // limitMemory applies --memory until stop is called.
 func (h *hostFlags) limitMemory() (stop func()) {
 	governor.ReleaseProgram()
-	debug.SetMemoryLimit(int64(h.memory) - programBytes)
+	debug.SetMemoryLimit(h.memory - programBytes)
 	return governor.StartGC(uint64(h.memory) / garbageShare).Stop
 }
 
@@ -94,7 +94,8 @@ func shownOwner() *unixmode.Owner {
 // apiConfig describes the local API. Its default socket is named after label.
 func (h *hostFlags) apiConfig(label string, log *slog.Logger) (cfg localapi.Config, err error) {
 	cfg = localapi.Config{
-		Socket: h.socket, Servers: strings.Split(h.servers, ","), AllowOther: h.allowOther, ReadOnly: h.readOnly, Owner: shownOwner(), Memory: int64(h.memory), Logger: log,
+		Socket: h.socket, Servers: cliutil.SplitList(h.servers), AllowOther: h.allowOther, ReadOnly: h.readOnly,
+		Owner: shownOwner(), Memory: h.memory, Logger: log,
 	}
 	if cfg.Socket == "" {
 		if cfg.Socket, err = localapi.DefaultSocket(label); err != nil {

@@ -57,8 +57,11 @@ func listSessions(ctx context.Context, sessions ark.Sessions, id uint64) ([]ark.
 
 func newArkEvictCmd() *cobra.Command {
 	s, id := &arkShell{}, uint64(0)
-	return s.adminCommand("evict ID", "Fence a client, and release its locks", arkEvictHelp, sessionArgs(&id, 1),
+	cmd := s.adminCommand("evict ID", "Fence a client, and release its locks", arkEvictHelp, sessionArgs(&id, 1),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
+			if s.dryRun {
+				return s.previewEvict(ctx, cmd.OutOrStdout(), c, id)
+			}
 			if err := c.Sessions().Evict(ctx, id); err != nil {
 				return err
 			}
@@ -67,6 +70,19 @@ func newArkEvictCmd() *cobra.Command {
 				return err
 			})
 		})
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "show the client with its open files and locks")
+	return cmd
+}
+
+func (s *arkShell) previewEvict(ctx context.Context, w io.Writer, c *ark.Client, id uint64) error {
+	session, err := c.Sessions().Get(ctx, id)
+	if err != nil {
+		return err
+	}
+	return s.emit(w, map[string]any{"client": session, "dry_run": true}, func(w io.Writer) error {
+		fmt.Fprintln(w, "would fence this client, and release its locks:")
+		return writeSessions(w, []ark.Session{session}, true)
+	})
 }
 
 func writeSessions(w io.Writer, all []ark.Session, detailed bool) error {

@@ -73,12 +73,12 @@ func (s *arkCopy) run(cmd *cobra.Command, copyFiles func(transfer.Options) error
 	case s.followNone:
 		o.Follow = transfer.FollowNone
 	}
-	display := &copyDisplay{out: cmd.ErrOrStderr()}
-	o.Failed = func(err error) { display.print("", err) }
-	o.Warn = func(err error) { display.print("warning: ", err) }
-	if cliutil.IsTerminal(display.out) && !s.noProgress {
+	display := cliutil.NewProgress(cmd.ErrOrStderr(), 0)
+	o.Failed = func(err error) { printCopyMessage(display, "", err) }
+	o.Warn = func(err error) { printCopyMessage(display, "warning: ", err) }
+	if display.Terminal && !s.noProgress {
 		o.Progress = &transfer.Progress{}
-		defer display.showProgress(o.Progress)()
+		defer showCopyProgress(display, o.Progress)()
 	}
 	return copyOutcome(copyFiles(o))
 }

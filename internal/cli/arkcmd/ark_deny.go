@@ -38,23 +38,29 @@ func newArkDenyCmd() *cobra.Command {
 				}
 				return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeDenials(w, all) })
 			}
-			d, err := arkadmin.ChangeDenial(ctx, c, args[0], cancel)
+			d, err := arkadmin.ChangeDenial(ctx, c, args[0], arkadmin.DenialChange{Cancel: cancel, DryRun: s.dryRun})
 			if err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), d, func(w io.Writer) error { return writeDenial(w, d, cancel) })
+			return s.emit(cmd.OutOrStdout(), d, func(w io.Writer) error { return writeDenial(w, d, cancel, s.dryRun) })
 		})
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "give the certificate its access back")
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "check that the request would be accepted")
 	return cmd
 }
 
-func writeDenial(w io.Writer, d ark.Denial, cancelled bool) error {
+func writeDenial(w io.Writer, d ark.Denial, cancelled, dryRun bool) error {
 	what, state := "key "+d.Key, "is denied"
 	if d.Name != "" {
 		what = fmt.Sprintf("certificate %s (%s)", cliutil.Printable(d.Name), what)
 	}
-	if cancelled {
+	switch {
+	case cancelled && dryRun:
+		state = "would get its access back"
+	case cancelled:
 		state = "is no longer denied"
+	case dryRun:
+		state = "would be denied"
 	}
 	_, err := fmt.Fprintln(w, what, state)
 	return err

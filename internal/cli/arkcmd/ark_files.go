@@ -2,11 +2,14 @@ package arkcmd
 
 import (
 	"context"
+	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/transfer"
+	"gopherwood/internal/cli/cliutil"
 )
 
 func arkFileCommands() []*cobra.Command {
@@ -44,7 +47,10 @@ func arkMv() *cobra.Command {
 func arkRm() *cobra.Command {
 	s, all := &arkShell{}, false
 	cmd := s.command("rm PATH...", "Remove files and empty directories", `They go to the trash if that is on; see "gopherwood ark trash". Otherwise their space is free after 30 seconds.`, cobra.MinimumNArgs(1),
-		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
+		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+			if s.dryRun {
+				return s.emit(cmd.OutOrStdout(), nil, func(w io.Writer) error { return previewRemovals(ctx, w, c, args, all) })
+			}
 			for _, name := range args {
 				if err := transfer.Remove(ctx, c, name, all); err != nil {
 					return err
@@ -53,7 +59,20 @@ func arkRm() *cobra.Command {
 			return nil
 		})
 	cmd.Flags().BoolVarP(&all, "recursive", "r", false, "remove directories and their contents")
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "count what would be removed")
 	return cmd
+}
+
+func previewRemovals(ctx context.Context, w io.Writer, c *ark.Client, names []string, recursive bool) error {
+	for _, name := range names {
+		r, err := transfer.PreviewRemove(ctx, c, name, recursive)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(w, "would remove %s: %d files and directories, %s\n",
+			cliutil.Printable(r.Path), r.Files, bytesOf(uint64(r.Bytes)))
+	}
+	return nil
 }
 
 func arkMkdir() *cobra.Command {

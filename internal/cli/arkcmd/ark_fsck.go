@@ -39,22 +39,27 @@ func newArkFsckCmd() *cobra.Command {
 	}
 	cmd := s.command("fsck", "Verify all files; report corruption and orphaned chunks", arkFsckHelp, validate,
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
-			display := &copyDisplay{out: cmd.ErrOrStderr()}
-			if cliutil.IsTerminal(display.out) {
+			display := cliutil.NewProgress(cmd.ErrOrStderr(), 0)
+			if display.Terminal {
 				o.Progress = func(s ark.CheckSummary) {
-					display.replaceBar(fmt.Sprintf("checked %d chunk replicas, %s", s.CheckedChunks, bytesOf(uint64(s.CheckedBytes))))
+					display.Show(fmt.Sprintf("checked %d chunk replicas, %s", s.CheckedChunks, bytesOf(uint64(s.CheckedBytes))))
 				}
 			}
+			if s.dryRun {
+				o.Salvage, o.DeleteOrphans = false, false
+			}
 			r, err := c.Check(ctx, o)
-			if display.replaceBar(""); err != nil {
+			if display.Clear(); err != nil {
 				return err
 			}
-			return cmp.Or(s.emit(cmd.OutOrStdout(), r, arkReport{r}.writeCheck), arkReport{r}.checkVerdict())
+			return cmp.Or(cliutil.Emit(cmd.OutOrStdout(), s.json, r, arkReport{r}.writeCheck), arkReport{r}.checkVerdict())
 		})
 	f := cmd.Flags()
 	f.BoolVar(&o.Quick, "quick", false, "compare with the disks' chunk tables only, and read no data")
 	f.BoolVar(&o.Salvage, "salvage", false, "turn orphaned chunks into files in /lost+found, and put quarantined chunks back where a file's are lost or older; also accepts overwritten files")
 	f.BoolVar(&o.DeleteOrphans, "delete-orphans", false, "delete orphaned chunks now, and the quarantined chunks of healthy files")
+	f.BoolVar(&s.dryRun, "dry-run", false,
+		"only list what --salvage or --delete-orphans would act on; corrupt replicas are still repaired")
 	f.BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
 }

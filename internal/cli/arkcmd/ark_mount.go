@@ -1,12 +1,9 @@
 package arkcmd
 
 import (
-	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -60,7 +57,8 @@ could not be written back. A background mount waits for servers that are late, a
 	}
 	f := cmd.Flags()
 	f.BoolVar(&m.allowOther, "allow-other", false, "let other users access the mount; unless root, needs user_allow_other in /etc/fuse.conf")
-	f.DurationVar(&m.cacheTimeout, "cache-timeout", fusefs.DefaultCacheTimeout, "how long the kernel caches names and attributes; 0 turns that off")
+	cliutil.DurationVar(f, &m.cacheTimeout, "cache-timeout", fusefs.DefaultCacheTimeout,
+		"how long the kernel caches names and attributes; 0 turns that off")
 	cliutil.AtLeast(f, "cache-timeout", time.Duration(0))
 	f.StringVarP(&m.options, "options", "o", "", "mount options as in /etc/fstab, such as noexec,memory=1GiB; flags override them")
 	f.BoolVar(&m.background, "background", false, "return when the mount is ready, and keep serving in the background")
@@ -129,26 +127,3 @@ func spawnArgs(f *pflag.FlagSet, dir string, more ...string) []string {
 	})
 	return slices.Concat(args, more, []string{"--spawned", "--", dir})
 }
-
-// memorySize is a flag in bytes.
-type memorySize int64
-
-// Set implements pflag.Value.
-func (m *memorySize) Set(text string) error {
-	parts := sizeSyntax.FindStringSubmatch(text)
-	if parts == nil || sizeUnits[parts[2]] == 0 {
-		return errors.New("use a number and a unit, such as 512MiB or 2GiB")
-	}
-	n, err := strconv.ParseFloat(parts[1], 64)
-	if n *= sizeUnits[parts[2]]; err != nil || n < fusefs.MinMemory || n > maxMountMemory {
-		return fmt.Errorf("it is out of range; use %dMiB to %dTiB", fusefs.MinMemory>>20, maxMountMemory>>40)
-	}
-	*m = memorySize(n) >> 20 << 20
-	return nil
-}
-
-// String implements pflag.Value.
-func (m *memorySize) String() string { return fmt.Sprintf("%dMiB", *m>>20) }
-
-// Type implements pflag.Value.
-func (*memorySize) Type() string { return "size" }

@@ -27,7 +27,9 @@ func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster
 	if c.client, err = m.newClient("mount "+dir, m.inherited, log); err != nil {
 		return nil, err
 	}
-	settings := fusefs.Config{Memory: int64(m.memory), CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Owner: shownOwner(), Logger: log}
+	settings := fusefs.Config{
+		Memory: m.memory, CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Owner: shownOwner(), Logger: log,
+	}
 	settings.Subdir, settings.DeferChanges = m.subdir, m.deferChanges
 	if c.fs, err = fusefs.New(c.client, settings); err != nil {
 		closeSession(c.client)

@@ -28,6 +28,7 @@ func newArkPromoteCmd() *cobra.Command {
 	var o ark.PromoteOptions
 	cmd := s.command("promote", "Restart unavailable chains from an older replica", arkPromoteHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
+			o.Apply = o.Apply && !s.dryRun
 			r, err := c.Promote(ctx, o)
 			if err != nil {
 				return err
@@ -36,6 +37,7 @@ func newArkPromoteCmd() *cobra.Command {
 			return cmp.Or(s.emit(cmd.OutOrStdout(), r, p.write), p.verdict())
 		})
 	cmd.Flags().BoolVar(&o.Apply, "apply", false, "promote, and accept the loss")
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "list the files even with --apply")
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
 }

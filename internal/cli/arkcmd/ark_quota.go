@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
+	"gopherwood/internal/bytesize"
 )
 
 const arkQuotaHelp = `Without DIR it lists all quotas, and with DIR those that apply to it. --bytes and --files set DIR's limits, and
@@ -34,7 +35,8 @@ func newArkQuotaCmd() *cobra.Command {
 			}
 			return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeQuotas(w, all) })
 		})
-	cmd.Flags().Var(limitFlag{&limits.Bytes, "size", parseSize}, "bytes", `limit for the lengths of the files, such as 500GiB, or "none"`)
+	cmd.Flags().Var(limitFlag{&limits.Bytes, "size", bytesize.Parse}, "bytes",
+		`limit for the lengths of the files, such as 500GiB, or "none"`)
 	cmd.Flags().Var(limitFlag{&limits.Files, "count", parseCount}, "files", `limit for the number of files and directories, or "none"`)
 	return cmd
 }
@@ -79,15 +81,15 @@ func writeQuotas(w io.Writer, all []ark.Quota) error {
 type limitFlag struct {
 	limit **int64
 	kind  string
-	parse func(string) (float64, error)
+	parse func(string) (int64, error)
 }
 
-func parseCount(text string) (float64, error) {
+func parseCount(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
 		return 0, errors.New(`use a whole number, or "none"`)
 	}
-	return float64(n), nil
+	return n, nil
 }
 
 // Set implements pflag.Value.
@@ -97,10 +99,10 @@ func (f limitFlag) Set(text string) error {
 		return nil
 	}
 	n, err := f.parse(text)
-	if text == "0" || err == nil && (n < 1 || n >= math.MaxInt64/2) {
+	if err == nil && (n < 1 || n >= math.MaxInt64/2) {
 		err = errors.New(`it is out of range; use at least 1, or "none" for no limit`)
 	}
-	*f.limit = new(int64(n))
+	*f.limit = &n
 	return err
 }
 

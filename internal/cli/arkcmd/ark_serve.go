@@ -41,7 +41,7 @@ type arkServeFlags struct {
 	cluster   string
 	servers   int
 	copies    int
-	cache     cacheSize
+	cache     int64
 	integrity arkIntegrityFlags
 	tls       cliutil.PEMFiles
 	admin     string
@@ -110,7 +110,8 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
 	f.BoolVar(&s.dryRun, "dry-run", false, "check the flags and the certificates, and exit")
 	s.cache = database.DefaultCacheBytes
-	f.Var(&s.cache, "metadata-cache", "memory for caching the namespace and the chunk tables, which are on disk; at least 8MiB")
+	f.Var(cliutil.Size{Bytes: &s.cache, Min: database.MinCacheBytes, Max: database.MaxCacheBytes}, "metadata-cache",
+		"memory for caching the namespace and the chunk tables, which are on disk; at least 8MiB")
 	s.integrity.define(f)
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Cluster", "id", "masters", "cluster-name", "address", "listen", "rack", "wait-for", "copies", "min-copies")
@@ -131,6 +132,9 @@ func arkAddr(given string) (string, error) {
 	}
 	addr := given
 	if _, _, err := net.SplitHostPort(addr); err != nil {
+		if strings.HasPrefix(addr, "[") && strings.HasSuffix(addr, "]") {
+			addr = addr[1 : len(addr)-1]
+		}
 		addr = net.JoinHostPort(addr, strconv.Itoa(cliutil.ArkPort))
 	}
 	host, _, err := net.SplitHostPort(addr)
@@ -145,9 +149,12 @@ func arkAddr(given string) (string, error) {
 
 // withDefaultPorts completes the addresses in the value of --masters. It leaves invalid ones for the parser to report.
 func withDefaultPorts(masters string) string {
-	entries := strings.Split(masters, ",")
+	entries := cliutil.SplitList(masters)
+	if len(entries) == 0 {
+		return masters
+	}
 	for i, entry := range entries {
-		id, given, _ := strings.Cut(strings.TrimSpace(entry), "=")
+		id, given, _ := strings.Cut(entry, "=")
 		if addr, err := arkAddr(given); err == nil {
 			entries[i] = id + "=" + addr
 		}
@@ -198,7 +205,7 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if s.tls.Cert != "" {
 		c.TLS = &replica.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
 	}
-	c.CacheBytes, c.MemoryLimit = int64(s.cache), s.memoryLimit
+	c.CacheBytes, c.MemoryLimit = s.cache, s.memoryLimit
 	err = s.integrity.apply(&c)
 	return c, err
 }

@@ -42,55 +42,43 @@ func newArkConfigCmd() *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&change.Copies, "copies", 0, "replication factor")
 	f.BoolVar(&change.AllowFewer, "force", false, "allow a lower replication factor, which deletes replicas")
-	f.DurationVar(&change.HealAfter, "heal-after", 0, "how long a disk is down before its replicas are recreated elsewhere")
-	f.Var(funcFlag{"size", func(text string) (err error) {
+	cliutil.DurationVar(f, &change.HealAfter, "heal-after", 0,
+		"how long a disk is down before its replicas are recreated elsewhere")
+	f.Var(cliutil.Func("size", func(text string) (err error) {
 		change.MoveRate, change.DefaultMoveRate, err = parseMoveRate(text)
 		return err
-	}}, "move-rate", `data per second that each server sends, and receives, for moves, such as 500MiB; `+
+	}), "move-rate", `data per second that each server sends, and receives, for moves, such as 500MiB; `+
 		`"auto" is 100MiB for each disk`)
-	f.Var(funcFlag{"size", func(text string) (err error) {
+	f.Var(cliutil.Func("size", func(text string) (err error) {
 		change.InlineSize, change.DefaultInlineSize, err = parseInlineSize(text)
 		return err
-	}}, "inline-size", `size up to which mounts keep new files in the metadata, from 0 to 16KiB; `+
+	}), "inline-size", `size up to which mounts keep new files in the metadata, from 0 to 16KiB; `+
 		`"auto" is 16KiB while only the metadata servers have disks, and otherwise 0`)
-	f.Var(funcFlag{"duration", func(text string) (err error) {
+	f.Var(cliutil.Func("duration", func(text string) (err error) {
 		change.Trash, err = parseRetention(text)
 		return err
-	}}, "trash", `how long the trash keeps removed files, such as 72h, or "off"`)
-	f.Var(funcFlag{"on|off", func(text string) error {
+	}), "trash", `how long the trash keeps removed files, such as 3d, or "off"`)
+	f.Var(cliutil.Func("on|off", func(text string) error {
 		if change.Roles = new(text == "on"); text != "on" && text != "off" {
 			return errors.New(`use "on" or "off"`)
 		}
 		return nil
-	}}, "roles", "whether certificates without a role are refused")
+	}), "roles", "whether certificates without a role are refused")
 	f.BoolVar(&change.DryRun, "dry-run", false, "show how much would be copied, and change nothing")
 	cliutil.Range(f, "copies", 1, topology.MaxCopies)
 	cliutil.Range(f, "heal-after", topology.MinHealAfterMs*time.Millisecond, topology.MaxHealAfterMs*time.Millisecond)
 	return cmd
 }
 
-// funcFlag is a flag that calls a function. kind names its value in the help.
-type funcFlag struct {
-	kind string
-	set  func(string) error
-}
-
-// Set implements pflag.Value.
-func (f funcFlag) Set(text string) error { return f.set(text) }
-
-// String implements pflag.Value.
-func (funcFlag) String() string { return "" }
-
-// Type implements pflag.Value.
-func (f funcFlag) Type() string { return f.kind }
-
 func parseRetention(text string) (*time.Duration, error) {
 	if text == "off" {
 		return new(time.Duration), nil
 	}
-	d, err := time.ParseDuration(text)
-	if most := topology.MaxTrashMs * time.Millisecond; err != nil || d < time.Second || d > most {
-		return nil, fmt.Errorf(`use a duration from 1s to %s, such as 72h, or "off"`, arkadmin.Compact(most))
+	d, err := cliutil.ParseDuration(text)
+	if most := topology.MaxTrashMs * time.Millisecond; err != nil {
+		return nil, fmt.Errorf(`%w, or "off"`, err)
+	} else if d < time.Second || d > most {
+		return nil, fmt.Errorf(`it is out of range; use 1s to %dd, or "off"`, most/(24*time.Hour))
 	}
 	return &d, nil
 }
@@ -121,7 +109,7 @@ func newArkMaintenanceCmd() *cobra.Command {
 			return s.emit(cmd.OutOrStdout(), r, r.writeMaintenance)
 		})
 	cmd.ValidArgs = []string{"on", "off"}
-	cmd.Flags().DurationVar(&period, "for", time.Hour, "how long the maintenance lasts")
+	cliutil.DurationVar(cmd.Flags(), &period, "for", time.Hour, "how long the maintenance lasts")
 	cliutil.Range(cmd.Flags(), "for", time.Second, topology.MaxMaintenanceMs*time.Millisecond)
 	return cmd
 }
@@ -182,7 +170,7 @@ func (r settingsResult) writeConsequences(w io.Writer) error {
 	}
 	err := writeEstimate(w, r.Estimate)
 	if err == nil && r.DryRun {
-		_, err = fmt.Fprintln(w, "dry run: nothing was changed")
+		_, err = fmt.Fprintln(w, cliutil.DryRunNote)
 	}
 	return err
 }

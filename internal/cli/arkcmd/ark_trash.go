@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
+	"path"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/cli/cliutil"
 )
 
 const arkTrashHelp = `The trash keeps what was removed, or replaced by a rename or an upload, for the time that "gopherwood ark
@@ -44,7 +46,7 @@ func (s *arkShell) trashCommand(use, short, long string, args cobra.PositionalAr
 		return run(ctx, cmd.OutOrStdout(), c.Trash())
 	})
 	cmd.Flags().StringVar(&f.Removal, "removal", "", `only the removal with this ID, from "gopherwood ark trash list"`)
-	cmd.Flags().Var((*sinceFlag)(&f.Since), "since", "only what was removed since then: a duration such as 30m, or a time as the list shows it")
+	cmd.Flags().Var(cliutil.Time(&f.Since), "since", "only what was removed since this time, such as 30m or 14:30")
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
 }
@@ -88,7 +90,10 @@ func newTrashRestoreCmd() *cobra.Command {
 func newTrashEmptyCmd() *cobra.Command {
 	s, f := &arkShell{}, ark.TrashFilter{}
 	const long = "It deletes the entries at or below PATH; / is the whole trash. Their space is free after 30 seconds."
-	return s.trashCommand("empty PATH", "Delete removed files for good", long, onePath, &f, func(ctx context.Context, w io.Writer, t ark.Trash) error {
+	empty := func(ctx context.Context, w io.Writer, t ark.Trash) error {
+		if s.dryRun {
+			return s.previewEmpty(ctx, w, t, f)
+		}
 		files, hidden, err := t.Empty(ctx, f)
 		if err != nil {
 			return err
@@ -97,29 +102,31 @@ func newTrashEmptyCmd() *cobra.Command {
 			fmt.Fprintf(w, "deleted %d files and directories\n", files)
 			return writeHidden(w, hidden)
 		})
-	})
+	}
+	cmd := s.trashCommand("empty PATH", "Delete removed files for good", long, onePath, &f, empty)
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "list the removals that would be deleted")
+	return cmd
 }
 
-// sinceFlag is a time in the past.
-type sinceFlag time.Time
-
-// Set implements pflag.Value.
-func (f *sinceFlag) Set(text string) error {
-	if d, err := time.ParseDuration(text); err == nil && d > 0 {
-		*f = sinceFlag(time.Now().Add(-d))
-		return nil
+func (s *arkShell) previewEmpty(ctx context.Context, w io.Writer, t ark.Trash, f ark.TrashFilter) error {
+	all, hidden, err := t.Removals(ctx, f)
+	if err != nil {
+		return err
 	}
-	for _, layout := range []string{time.RFC3339, time.DateTime, time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			*f = sinceFlag(t)
-			return nil
+	result := struct {
+		removalList
+		Files  int64 `json:"files"`
+		DryRun bool  `json:"dry_run"`
+	}{removalList: removalList{append([]ark.Removal{}, all...), hidden}, DryRun: true}
+	bound, top := "", path.Clean("/"+f.Path)
+	for _, r := range all {
+		if result.Files += r.Files; !namespace.IsWithin(r.Path, top) {
+			bound = ", at most: of a directory that was removed whole, only the part at " + cliutil.Printable(top)
 		}
 	}
-	return errors.New("use a duration such as 30m, or a time such as 2026-01-02T14:30:05Z")
+	return s.emit(w, result, func(w io.Writer) error {
+		err := result.write(w)
+		fmt.Fprintf(w, "would delete %d files and directories%s\n", result.Files, bound)
+		return err
+	})
 }
-
-// String implements pflag.Value.
-func (*sinceFlag) String() string { return "" }
-
-// Type implements pflag.Value.
-func (*sinceFlag) Type() string { return "time" }

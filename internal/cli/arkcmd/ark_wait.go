@@ -24,7 +24,7 @@ type moveWaiter struct {
 
 // until returns the status in which the goal is reached.
 func (w *moveWaiter) until(ctx context.Context, goal moveGoal) (*ark.Status, error) {
-	defer w.display.close()
+	defer w.display.Clear()
 	successes, failures := 0, 0 // consecutive ones
 	for polls := 0; ; polls++ {
 		s, err := w.poll(ctx)
@@ -85,15 +85,12 @@ func pause(ctx context.Context) error {
 // moveDisplay shows progress: on a terminal in a line that is redrawn, and elsewhere in a line now and then. An obstacle
 // is printed when it appears.
 type moveDisplay struct {
-	lines    copyDisplay
-	terminal bool
-	told     map[string]bool // the remedies of the present obstacles
-	last     string          // the last line of progress
-	lastAt   time.Time
+	*cliutil.Progress
+	told map[string]bool // the remedies of the present obstacles
 }
 
 func newMoveDisplay(out io.Writer) *moveDisplay {
-	return &moveDisplay{lines: copyDisplay{out: out}, terminal: cliutil.IsTerminal(out)}
+	return &moveDisplay{Progress: cliutil.NewProgress(out, reportInterval)}
 }
 
 func (d *moveDisplay) show(s *ark.Status) {
@@ -101,9 +98,9 @@ func (d *moveDisplay) show(s *ark.Status) {
 	d.tell(obstacles)
 	switch m := s.Movement; {
 	case len(m.Running)+m.Queued > 0:
-		d.progress(progressOf(m))
-	case len(obstacles) > 0 || d.terminal:
-		d.progress("waiting")
+		d.Show(progressOf(m))
+	case len(obstacles) > 0 || d.Terminal:
+		d.Show("waiting")
 	}
 }
 
@@ -117,20 +114,8 @@ func (d *moveDisplay) tell(obstacles []arkadmin.Finding) {
 		if present[f.Do] = true; !d.told[f.Do] {
 			var text strings.Builder
 			_ = writeFindings(&text, []arkadmin.Finding{f}) // a Builder does not fail
-			d.lines.replaceBar(text.String())
+			d.Print(text.String())
 		}
 	}
 	d.told = present
 }
-
-func (d *moveDisplay) progress(line string) {
-	switch {
-	case d.terminal:
-		d.lines.replaceBar(line[:min(len(line), d.lines.columns()-1)])
-	case line != d.last && time.Since(d.lastAt) >= reportInterval:
-		d.lines.replaceBar(line + "\n")
-		d.last, d.lastAt = line, time.Now()
-	}
-}
-
-func (d *moveDisplay) close() { d.lines.replaceBar("") }

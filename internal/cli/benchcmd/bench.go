@@ -3,7 +3,6 @@ package benchcmd
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"strings"
@@ -21,7 +20,7 @@ type benchFlags struct {
 	server      string
 	connections int
 	depth       int
-	sizeBytes   int
+	sizeBytes   int64
 	keys        int
 	readRatio   float64
 	duration    time.Duration
@@ -63,16 +62,16 @@ Exit codes: 0 success, 1 some operations failed, 2 usage error, 8 cannot connect
 	addBenchServer(cmd, &f.server)
 	fs.IntVar(&f.connections, "connections", 64, "number of connections")
 	fs.IntVar(&f.depth, "depth", 1, "requests in flight on each connection")
-	fs.IntVar(&f.sizeBytes, "size", 100, "bytes of data per znode")
+	f.sizeBytes = 100
+	fs.Var(cliutil.Size{Bytes: &f.sizeBytes, Max: 1 << 30}, "size", "bytes of data per znode")
 	fs.IntVar(&f.keys, "keys", 1000, "number of znodes for set, get and mixed")
 	fs.Float64Var(&f.readRatio, "read-ratio", 0.9, "fraction of reads in mixed")
-	fs.DurationVar(&f.duration, "duration", 10*time.Second, "how long to measure")
-	fs.DurationVar(&f.warmup, "warmup", 2*time.Second, "warm-up time before measuring")
+	cliutil.DurationVar(fs, &f.duration, "duration", 10*time.Second, "how long to measure")
+	cliutil.DurationVar(fs, &f.warmup, "warmup", 2*time.Second, "warm-up time before measuring")
 	fs.IntSliceVar(&f.pids, "pid", nil, "server process IDs, to report CPU time per operation and memory")
 	fs.IntVar(&f.procs, "procs", 1, "CPUs for the load generator; 0 for all")
 	cliutil.AtLeast(fs, "connections", 1)
 	cliutil.AtLeast(fs, "depth", 1)
-	cliutil.AtLeast(fs, "size", 0)
 	cliutil.AtLeast(fs, "keys", 1)
 	cliutil.AtLeast(fs, "duration", time.Millisecond)
 	cliutil.AtLeast(fs, "warmup", time.Duration(0))
@@ -90,7 +89,8 @@ func addBenchServer(cmd *cobra.Command, server *string) {
 	if from == "" {
 		from = cliutil.DefaultServer
 	}
-	cmd.Flags().StringVar(server, "server", from, "servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
+	cliutil.ServersVar(cmd.Flags(), server, "server", from,
+		"servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 }
 
@@ -100,8 +100,8 @@ func (f *benchFlags) run(cmd *cobra.Command, op bench.Op) error {
 		return cliutil.UsageError{Err: err}
 	}
 	cfg := bench.Config{
-		Op: op, Servers: servers, Root: root, Connections: f.connections, Depth: f.depth, SizeBytes: f.sizeBytes, Keys: f.keys,
-		ReadRatio: f.readRatio, Duration: f.duration, Warmup: f.warmup, Pids: f.pids,
+		Op: op, Servers: servers, Root: root, Connections: f.connections, Depth: f.depth, Keys: f.keys,
+		SizeBytes: int(f.sizeBytes), ReadRatio: f.readRatio, Duration: f.duration, Warmup: f.warmup, Pids: f.pids,
 	}
 	if f.floor {
 		self, err := os.Executable()
@@ -116,17 +116,14 @@ func (f *benchFlags) run(cmd *cobra.Command, op bench.Op) error {
 	if f.procs > 0 {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(f.procs))
 	}
-	progress := newProgress(cmd.ErrOrStderr())
-	if progress != nil {
-		cfg.Progress = progress.show
+	progress := cliutil.NewProgress(cmd.ErrOrStderr(), 0)
+	if progress.Terminal {
+		cfg.Progress = func(s bench.Progress) { progress.Show(progressLine(s)) }
 	}
 	ctx, cancel := cliutil.Until(cmd.Context())
 	defer cancel()
 	res, err := bench.Run(ctx, cfg)
-	if progress != nil {
-		progress.clear()
-	}
-	if err != nil {
+	if progress.Clear(); err != nil {
 		return err
 	}
 	if f.json {
@@ -138,32 +135,6 @@ func (f *benchFlags) run(cmd *cobra.Command, op bench.Op) error {
 		err = fmt.Errorf("%d operations failed", res.Failed())
 	}
 	return err
-}
-
-// progress is a line that is overwritten, on a terminal.
-type progress struct {
-	w     io.Writer
-	width int // of the line now
-}
-
-// newProgress is nil if nobody is looking.
-func newProgress(w io.Writer) *progress {
-	if !cliutil.IsTerminal(w) {
-		return nil
-	}
-	return &progress{w: w}
-}
-
-func (p *progress) show(s bench.Progress) {
-	line := progressLine(s)
-	fmt.Fprintf(p.w, "\r%s%s", line, strings.Repeat(" ", max(0, p.width-len([]rune(line)))))
-	p.width = len([]rune(line))
-}
-
-func (p *progress) clear() {
-	if p.width > 0 {
-		fmt.Fprintf(p.w, "\r%s\r", strings.Repeat(" ", p.width))
-	}
 }
 
 func progressLine(s bench.Progress) string {
@@ -219,7 +190,7 @@ set by a single client on the first server.`,
 	}
 	addBenchServer(cmd, &server)
 	cmd.Flags().StringVar(&dir, "dir", ".", "directory to write in, on the servers' file system")
-	cmd.Flags().DurationVar(&duration, "duration", 3*time.Second, "duration of each measurement")
+	cliutil.DurationVar(cmd.Flags(), &duration, "duration", 3*time.Second, "duration of each measurement")
 	cliutil.AtLeast(cmd.Flags(), "duration", time.Millisecond)
 	cmd.Flags().BoolVar(&alone, "no-server", false, "skip the measurement that needs a server")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")

@@ -1,7 +1,6 @@
 package benchcmd
 
 import (
-	"bytes"
 	"testing"
 	"time"
 
@@ -17,16 +16,5 @@ func TestProgressLine(t *testing.T) {
 		if got := progressLine(p); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-	}
-	var b bytes.Buffer
-	line := &progress{w: &b}
-	line.show(bench.Progress{Phase: "prepare", Elapsed: 10 * time.Second})
-	line.show(bench.Progress{Phase: "x", Elapsed: time.Second})
-	line.clear()
-	if got := b.String(); got != "\rprepare 10 s\rx 1 s       \r     \r" {
-		t.Errorf("%q", got)
-	}
-	if newProgress(&b) != nil {
-		t.Error("progress where nobody looks")
 	}
 }

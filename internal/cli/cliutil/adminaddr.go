@@ -1,6 +1,8 @@
 package cliutil
 
 import (
+	"crypto/tls"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -37,4 +39,9 @@ func AdminURL(admin string, secure bool) string {
 		return "https://" + admin
 	}
 	return "http://" + admin
+}
+
+// AdminTransport is how all commands reach admin ports. It honors HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
+func AdminTransport(config *tls.Config) *http.Transport {
+	return &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config}
 }

@@ -11,3 +11,6 @@ const (
 	// MaxSessionTimeout is the longest that the client protocol can carry.
 	MaxSessionTimeout = math.MaxInt32 * time.Millisecond
 )
+
+// defaultColumns is the width of a terminal that reports none.
+const defaultColumns = 80

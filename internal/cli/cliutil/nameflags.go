@@ -35,8 +35,9 @@ func (n *NameFlags) Flags(f *pflag.FlagSet) {
 	f.IntVar(&n.Port, "dns-port", 0, "DNS port (UDP and TCP), such as 8600; 0 disables DNS")
 	f.StringVar(&n.Host, "dns-address", "", "address to bind the DNS port to (default: all interfaces)")
 	f.StringVar(&n.Zones, "dns-zone", catalog.DefaultZone, "comma-separated DNS zones to serve; a zone named consul also answers Consul-style names")
-	f.DurationVar(&n.TTL, "dns-ttl", defaultDNSTTL, "TTL of DNS responses")
-	f.DurationVar(&n.MaxStale, "names-max-stale", defaultMaxStale, "time without quorum contact after which role names (such as primary) and the HTTP feeds fail; 0 for no limit")
+	DurationVar(f, &n.TTL, "dns-ttl", defaultDNSTTL, "TTL of DNS responses")
+	DurationVar(f, &n.MaxStale, "names-max-stale", defaultMaxStale,
+		"time without quorum contact after which role names (such as primary) and the HTTP feeds fail; 0 for no limit")
 }
 
 // Roots are the subtrees; none: nothing has a name.

@@ -44,6 +44,7 @@ type Client struct {
 	addrs   string
 	auth    string
 	json    bool
+	dryRun  bool // only some commands have that flag
 	Timeout time.Duration
 	wait    time.Duration // add, promote: for the server to be up to date
 	tls     cliutil.ClientTLS
@@ -91,7 +92,7 @@ func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run
 	f.StringVar(&c.addrs, "admin", addr, "admin addresses, as host:port,host:port or https://host:port; overrides "+cliutil.AdminVariable)
 	f.StringVar(&c.auth, "auth", "", "credentials, as scheme:credentials (digest:user:password); overrides "+cliutil.AuthVariable+"; not needed by root or the server's user on the server's host")
 	f.BoolVar(&c.json, "json", false, "print JSON")
-	f.DurationVar(&c.Timeout, "timeout", clusterTimeout, "timeout for the whole command")
+	cliutil.DurationVar(f, &c.Timeout, "timeout", clusterTimeout, "timeout for the whole command")
 	cliutil.GroupFlags(f, "Connection", "admin", "auth", "timeout")
 	c.tls.Flags(f)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
@@ -112,7 +113,9 @@ func (c *Client) Clients() ([]*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	by := &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true}}
+	transport := cliutil.AdminTransport(config)
+	transport.DisableKeepAlives = true
+	by := &http.Client{Transport: transport}
 	addrs, err := cliutil.AdminList(strings.Split(c.addrs, ","))
 	if err != nil {
 		return nil, err
@@ -346,7 +349,7 @@ func (c *Client) promote() *cobra.Command {
 }
 
 func (c *Client) waitFlag(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&c.wait, "wait", addWait, "how long to wait for the server to catch up")
+	cliutil.DurationVar(cmd.Flags(), &c.wait, "wait", addWait, "how long to wait for the server to catch up")
 	cliutil.AtLeast(cmd.Flags(), "wait", time.Duration(0))
 }
 
@@ -371,18 +374,6 @@ func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, 
 			return err
 		}
 	}
-}
-
-func (c *Client) remove() *cobra.Command {
-	return c.command("remove ID", "Remove a server from the ensemble", "A removed server that is still running keeps replicating as a learner; stop it.", cobra.ExactArgs(1),
-		func(ctx context.Context, cmd *cobra.Command, args []string) error {
-			id, err := serverArg(args[0])
-			if err != nil {
-				return err
-			}
-			s, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*admin.Status, error) { return cl.Remove(ctx, id) })
-			return c.changed(cmd, s, err)
-		})
 }
 
 func (c *Client) transfer() *cobra.Command {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/history/change"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/logqueue"
 	"gopherwood/internal/ops/archive"
@@ -46,14 +45,14 @@ const (
 
 // archiveFlags are those of archive alone.
 type archiveFlags struct {
-	every, keep longDuration
+	every, keep time.Duration
 	metrics     string
 	accept      string
 	verify      bool
 }
 
 func newArchiveCmd() *cobra.Command {
-	f := archiveFlags{every: longDuration(archive.DefaultEvery), keep: longDuration(archive.DefaultKeep)}
+	f := archiveFlags{}
 	c := &Client{} // of its own, since its timeout has another default
 	cmd := c.command("archive DIR", "Back up an ensemble continuously, for point-in-time restore", "", cobra.ExactArgs(1),
 		func(_ context.Context, cmd *cobra.Command, args []string) error {
@@ -69,8 +68,9 @@ func newArchiveCmd() *cobra.Command {
 		})
 	cmd.Long = cmd.Short + ".\n\n" + archiveHelp // what the others say of Ark and of the leader does not apply
 	flags := cmd.Flags()
-	flags.Var(&f.every, "every", "time between backups")
-	flags.Var(&f.keep, "keep", "how far back points stay restorable, such as 12h, 30d or 8w")
+	cliutil.DurationVar(flags, &f.every, "every", archive.DefaultEvery, "time between backups")
+	cliutil.DurationVar(flags, &f.keep, "keep", archive.DefaultKeep,
+		"how far back points stay restorable, such as 12h, 30d or 8w")
 	flags.Lookup("every").DefValue = fmt.Sprintf("%dh", archive.DefaultEvery/time.Hour)
 	flags.Lookup("keep").DefValue = fmt.Sprintf("%dd", archive.DefaultKeep/(24*time.Hour))
 	cliutil.AtLeast(flags, "every", time.Second)
@@ -119,7 +119,7 @@ func (c *Client) runArchiver(ctx context.Context, dir string, f *archiveFlags) (
 	remote := archive.NewRemote(members, c.Timeout)
 	defer remote.Close()
 	a, err := archive.Open(archive.Options{
-		Dir: dir, Ensemble: remote, Sources: archive.SourcesOf(members), Every: time.Duration(f.every), Keep: time.Duration(f.keep), Accept: f.accept,
+		Dir: dir, Ensemble: remote, Sources: archive.SourcesOf(members), Every: f.every, Keep: f.keep, Accept: f.accept,
 		Tree: server.TreeOptions, Log: log,
 	})
 	if err != nil {
@@ -138,19 +138,3 @@ func (c *Client) runArchiver(ctx context.Context, dir string, f *archiveFlags) (
 	}
 	return a.Run(ctx)
 }
-
-// longDuration is a flag for a duration that may be given in days or weeks.
-type longDuration time.Duration
-
-// Set implements pflag.Value.
-func (d *longDuration) Set(text string) error {
-	v, err := change.ParseDuration(text)
-	*d = longDuration(v)
-	return err
-}
-
-// String implements pflag.Value.
-func (d *longDuration) String() string { return time.Duration(*d).String() }
-
-// Type implements pflag.Value.
-func (d *longDuration) Type() string { return "duration" }

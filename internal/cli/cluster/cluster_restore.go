@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -79,7 +78,7 @@ func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
 
 func newRestoreCmd() *cobra.Command {
 	var f rebuildFlags
-	var at string
+	var at cliutil.Point
 	cmd := &cobra.Command{
 		Use:   "restore FILE|ARCHIVE --data-dir DIR --id ID",
 		Short: "Create a data directory from a backup, a snapshot or an archive",
@@ -94,7 +93,7 @@ func newRestoreCmd() *cobra.Command {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; restoring replaces that file\n", err)
 			}
 			if args[0] != "-" && archive.IsArchive(args[0]) {
-				return f.restoreArchive(cmd, o, args[0], at)
+				return f.restoreArchive(cmd, o, args[0], at.Moment)
 			}
 			if cmd.Flags().Changed("at") {
 				return notAnArchive(args[0])
@@ -113,21 +112,14 @@ func newRestoreCmd() *cobra.Command {
 	}
 	f.declare(cmd, "the ID of the server that will use it")
 	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "leave newer or unrelated data behind, in DIR/old* or on other servers; --at implies it for newer data")
-	cmd.Flags().StringVar(&at, "at", "", "the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")
+	cmd.Flags().Var(&at, "at",
+		"the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")
 	return cmd
 }
 
-func (f *rebuildFlags) restoreArchive(cmd *cobra.Command, o recovery.Options, dir, at string) error {
-	var point *change.Moment
-	if cmd.Flags().Changed("at") {
-		m, err := change.ParseMoment(at, time.Now())
-		if err != nil {
-			return cliutil.Usagef("--at: %v", err)
-		}
-		if m.IsNow {
-			return cliutil.Usagef("--at now: an archive may lack the latest writes; omit --at to restore all that it has")
-		}
-		point = &m
+func (f *rebuildFlags) restoreArchive(cmd *cobra.Command, o recovery.Options, dir string, point *change.Moment) error {
+	if point != nil && point.IsNow {
+		return cliutil.Usagef("--at now: an archive may lack the latest writes; omit --at to restore all that it has")
 	}
 	restored, err := archive.Restore(cmd.Context(), o, dir, point)
 	if err != nil {

@@ -22,7 +22,7 @@ longer works under those locks. "gopherwood stat" shows a znode's ephemeralOwner
 only if its server is in --admin. A session that does not exist exits with 3.`
 
 func (c *Client) endSession() *cobra.Command {
-	return c.command("end-session SESSION_ID", "Expire a client's session", endSessionHelp, cobra.ExactArgs(1),
+	cmd := c.command("end-session SESSION_ID", "Expire a client's session", endSessionHelp, cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			if _, err := adminserver.ParseSessionID(args[0]); err != nil {
 				return cliutil.UsageError{Err: err}
@@ -32,10 +32,16 @@ func (c *Client) endSession() *cobra.Command {
 				return err
 			}
 			return c.Emit(cmd, ended, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "session %s has ended\n", ended.Session)
+				format := "session %s has ended\n"
+				if c.dryRun {
+					format = "would end session %s\n" + cliutil.DryRunNote + "\n"
+				}
+				_, err := fmt.Fprintf(w, format, ended.Session)
 				return err
 			})
 		})
+	cliutil.DryRunVar(cmd.Flags(), &c.dryRun, "check that the session can be ended")
+	return cmd
 }
 
 // endSessionOnAny tries the members in turn: one may be older, lack a quorum, or not have a local session.
@@ -44,16 +50,22 @@ func (c *Client) endSessionOnAny(ctx context.Context, id string) (ended adminser
 	if err != nil {
 		return ended, err
 	}
+	path := adminserver.EndSessionPath
+	cannot := "cannot end sessions; it must be a coordination server of version 0.4.0 or later"
+	if c.dryRun {
+		path = adminserver.EndSessionDryRunPath
+		cannot = "has no dry run; it must be a coordination server of version 0.5.0 or later"
+	}
 	var gone error
 	for _, member := range alive {
-		err := member.Ask(ctx, http.MethodPost, adminserver.EndSessionPath, url.Values{"id": {id}}, &ended)
+		err := member.Ask(ctx, http.MethodPost, path, url.Values{"id": {id}}, &ended)
 		switch refusal, _ := errors.AsType[*admin.Error](err); {
 		case err == nil:
 			return ended, nil
 		case refusal != nil && refusal.Status == http.StatusGone:
 			gone = &cliutil.CodeError{Code: cliutil.ExitNoNode, Err: err}
 		case refusal != nil && (refusal.Status == http.StatusNotFound || refusal.Status == http.StatusMethodNotAllowed):
-			failed = cmp.Or(failed, fmt.Errorf("%s cannot end sessions; it must be a coordination server of version 0.4.0 or later", member.Addr))
+			failed = cmp.Or(failed, fmt.Errorf("%s %s", member.Addr, cannot))
 		default:
 			failed = err
 		}

@@ -49,7 +49,7 @@ func TestEndSession(t *testing.T) {
 		cmd := (&Client{}).endSession()
 		cmd.SilenceErrors, cmd.SilenceUsage = true, true
 		cmd.SetOut(&out)
-		cmd.SetArgs([]string{id, "--admin=" + strings.Join(admins, ",")})
+		cmd.SetArgs(append(strings.Fields(id), "--admin="+strings.Join(admins, ",")))
 		err := cmd.ExecuteContext(t.Context())
 		if err != nil {
 			out.WriteString(cliutil.Explain(err))
@@ -87,21 +87,25 @@ func TestEndSession(t *testing.T) {
 		owner := e.Client(c.at, client.Options{})
 		e.Create(owner, "/lock", "", zk.ModeEphemeral)
 		id := idOf(owner)
+		end(id+" --dry-run", 0, "would end session "+id, c.through)
 		end(id, 0, "session "+id+" has ended\n", c.through)
 		if exists("/lock") {
 			t.Fatal("the ephemeral znode is still there")
 		}
 		expired(owner)
 		end(id, cliutil.ExitNoNode, "there is no session "+id, atLeader, atFollower)
+		end(id+" --dry-run", cliutil.ExitNoNode, "there is no session "+id, atLeader)
 	}
 
 	local := e.Client(follower, client.Options{})
 	end(idOf(local), cliutil.ExitNoNode, "there is no session", atLeader)
+	end(idOf(local)+" --dry-run", 0, "would end", atLeader, atFollower)
 	end(idOf(local), 0, "has ended", atLeader, atFollower)
 	expired(local)
 
 	end("0xnone", cliutil.ExitUsage, "is not a session ID", atLeader)
 	end(idOf(bystander), cliutil.ExitNoAuth, "must authenticate", port(leader, "192.0.2.7:4711"))
+	end(idOf(bystander)+" --dry-run", cliutil.ExitNoAuth, "must authenticate", port(leader, "192.0.2.7:4711"))
 	r, w := httptest.NewRequest("POST", adminserver.EndSessionPath+"?id="+idOf(bystander), nil), httptest.NewRecorder()
 	if operators[leader].Handler().ServeHTTP(w, r); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), admin.Header+" is missing") {
 		t.Errorf("without the header: %d %s", w.Code, w.Body)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gopherwood/internal/cli/cliutil"
 	numbers "gopherwood/internal/member"
 	"gopherwood/replica/admin"
 )
@@ -33,6 +34,7 @@ func (c *Client) snapshot() *cobra.Command {
 			return c.snapshotEach(ctx, cmd, all, (*admin.Client).Snapshot, "")
 		})
 	cmd.Flags().BoolVar(&purge, "purge", false, "on all members, also delete the log and the snapshots before it")
+	cliutil.DryRunVar(cmd.Flags(), &c.dryRun, "show which members would be reached")
 	return cmd
 }
 
@@ -65,7 +67,7 @@ func (c *Client) snapshotEach(ctx context.Context, cmd *cobra.Command, all []*an
 	take func(*admin.Client, context.Context) (*admin.Status, error), suffix string) (failed error) {
 	var wg sync.WaitGroup
 	for _, a := range all {
-		if a.err == nil { // one that has not even sent its status would keep the others waiting
+		if a.err == nil && !c.dryRun { // one that has not even sent its status would keep the others waiting
 			wg.Go(func() { a.Status, a.err = take(a.client, ctx) })
 		}
 	}
@@ -76,12 +78,19 @@ func (c *Client) snapshotEach(ctx context.Context, cmd *cobra.Command, all []*an
 			continue
 		}
 		err := c.Emit(cmd, a.Status, func(w io.Writer) error {
-			_, err := fmt.Fprintf(w, "server %d has a snapshot at %d%s\n", numbers.Number(a.Status.Server), a.Status.Snapshot, suffix)
+			verb, index := "has", a.Status.Snapshot
+			if c.dryRun {
+				verb, index = "would have", a.Status.Applied
+			}
+			_, err := fmt.Fprintf(w, "server %d %s a snapshot at %d%s\n", numbers.Number(a.Status.Server), verb, index, suffix)
 			return err
 		})
 		if err != nil {
 			return err
 		}
+	}
+	if c.dryRun && !c.json {
+		fmt.Fprintln(cmd.OutOrStdout(), cliutil.DryRunNote)
 	}
 	return failed
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -229,10 +228,10 @@ func (r *undoReport) apply(ctx context.Context) error {
 		fmt.Fprintln(r.cfg.Err, "If this is interrupted, finish it with:")
 		r.suggest(r.cfg.Err, r.pinnedCommand())
 	}
-	p := &progress{w: r.cfg.Err, terminal: cliutil.IsTerminal(r.cfg.Err), last: time.Now()}
+	p := &progress{Progress: cliutil.NewProgress(r.cfg.Err, progressInterval), began: time.Now()}
 	r.onRetry = p.retrying
 	result, err := r.history.Apply(ctx, r.plan, history.ApplyOptions{RaiseLevel: r.raisesLevel(), Conn: r.conn, Progress: p.advance})
-	p.clear()
+	p.Clear()
 	if result.Done == 0 && exitCode(err) == cliutil.ExitRefused {
 		return err
 	}
@@ -264,40 +263,22 @@ func (r *undoReport) incomplete() error {
 	return nil
 }
 
-// progress shows how far an undo is: in place on a terminal, and otherwise as an occasional line.
+// progress shows how far an undo is.
 type progress struct {
-	w        io.Writer
-	terminal bool
-	last     time.Time // of the last line
-	drawn    bool      // the cursor is on an unfinished line
-	failing  bool      // a failure was shown, and no batch has succeeded since
+	*cliutil.Progress
+	began   time.Time
+	failing bool // a failure was shown, and no batch has succeeded since
 }
 
 func (p *progress) advance(finished, total int) {
-	p.failing = false
-	text := fmt.Sprintf("Applying: %d of %s (%d%%)", finished, count(total, "step"), 100*finished/max(1, total))
-	switch {
-	case p.terminal:
-		p.clear()
-		p.drawn = true
-		fmt.Fprint(p.w, text)
-	case time.Since(p.last) >= progressInterval:
-		p.last = time.Now()
-		fmt.Fprintln(p.w, text)
+	if p.failing = false; p.Terminal || time.Since(p.began) >= progressInterval {
+		p.Show(fmt.Sprintf("Applying: %d of %s (%d%%)", finished, count(total, "step"), 100*finished/max(1, total)))
 	}
 }
 
 func (p *progress) retrying(err error) {
 	if !p.failing {
 		p.failing = true
-		p.clear()
-		fmt.Fprintln(p.w, "Retrying: "+cliutil.Explain(err))
-	}
-}
-
-func (p *progress) clear() {
-	if p.drawn {
-		p.drawn = false
-		fmt.Fprint(p.w, "\r\x1b[K")
+		p.Print("Retrying: " + cliutil.Explain(err) + "\n")
 	}
 }

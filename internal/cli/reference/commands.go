@@ -13,9 +13,10 @@ import (
 // Commands is the page cli.md.
 func Commands(root *cobra.Command) string {
 	p := &commandPage{page: newPage("Command-line reference", "the commands in internal/cli and cmd/gopherwood"), listed: map[string]*cobra.Command{}}
-	p.prose("This page has the same text as `gopherwood COMMAND --help`. Durations need a unit, as in `500ms` or `2m`. " +
+	p.prose("This page has the same text as `gopherwood COMMAND --help`. " +
 		"Boolean flags that default to true are turned off with `--flag=false`. " +
 		"The [configuration reference](configuration.md) lists `zoo.cfg` keys and environment variables.")
+	p.block("text", cliutil.GrammarHelp)
 	p.subcommands(root)
 	return p.String()
 }

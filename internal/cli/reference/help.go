@@ -42,6 +42,9 @@ func Help(cmd *cobra.Command, columns int) string {
 		}
 		h.list(g.Title, rows)
 	}
+	if !cmd.HasParent() {
+		fmt.Fprintf(h, "\n%s\n", cliutil.GrammarHelp)
+	}
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(h, "\nRun \"%s COMMAND --help\" for details.\n", cmd.CommandPath())
 	}

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -66,8 +67,9 @@ func (s *settings) checkFollow() error {
 	if s.follow == "" {
 		return nil
 	}
+	s.follow = cmp.Or(strings.Join(cliutil.SplitList(s.follow), ","), s.follow)
 	for addr := range strings.SplitSeq(s.follow, ",") {
-		host, port, err := net.SplitHostPort(strings.TrimSpace(addr))
+		host, port, err := net.SplitHostPort(addr)
 		if _, ok := member.ParsePort(port); err != nil || host == "" || !ok {
 			return cliutil.Usagef("invalid ZooKeeper address list %q (--follow, follow); use zk1:2181,zk2:2181,zk3:2181", s.follow)
 		}

@@ -105,7 +105,9 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.adminNames, "admin-hosts", "", "allowed Host headers besides IP addresses and the servers' own names, as a.example.org,b.example.org or * (default: checked only on loopback connections)")
 	f.StringVar(&s.peerListen, "peer-listen", "", "host:port to bind the peer port to (default: this server's address in --peers)")
 	f.Int64Var(&s.tickMs, "tick-ms", 2000, "tickTime, the granularity of session expiry; 3000 with a zoo.cfg that omits it")
-	f.DurationVar(&s.election, "election-timeout", time.Second, "how long the leader may be silent before another is elected, 200ms to 1m; the actual time is up to twice that (electionTimeout)")
+	cliutil.DurationVar(f, &s.election, "election-timeout", time.Second,
+		"how long the leader may be silent before another is elected, 200ms to 1m; "+
+			"the actual time is up to twice that (electionTimeout)")
 	cliutil.Range(f, "election-timeout", zoocfg.MinElectionTimeoutMs*time.Millisecond, zoocfg.MaxElectionTimeoutMs*time.Millisecond)
 	f.IntVar(&s.priority, "leader-priority", 0, "how much this server is preferred as the leader, -1000 to 1000; negative: it leads only if no other can (leaderPriority)")
 	cliutil.Range(f, "leader-priority", -zoocfg.MaxLeaderPriority, zoocfg.MaxLeaderPriority)
@@ -124,7 +126,8 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.BoolVar(&s.reconfig, "reconfig", false, "allow dynamic reconfiguration by clients that may write /zookeeper/config (reconfigEnabled)")
 	f.BoolVar(&s.pprof, "pprof", false, "serve Go profiles under /debug/pprof on the admin port")
 	f.BoolVar(&s.observe, "observe", true, "record latency by operation and write stage, and top talkers (/metrics, /commands/top)")
-	f.DurationVar(&s.slow, "slow-request", defaultSlow, "log requests at least this slow, with the time of each stage; 0 disables it")
+	cliutil.DurationVar(f, &s.slow, "slow-request", defaultSlow,
+		"log requests at least this slow, with the time of each stage; 0 disables it")
 	f.StringVar(&s.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
 	s.identities.flags(f)
@@ -286,8 +289,12 @@ func (s *settings) self() *server.Member {
 // parsePeers reads "1=host:port,2=host:port;clientPort,3=host:port:observer".
 func parsePeers(text string) ([]server.Member, error) {
 	byID := map[uint64]server.Member{}
-	for part := range strings.SplitSeq(text, ",") {
-		number, addr, ok := strings.Cut(strings.TrimSpace(part), "=")
+	parts := cliutil.SplitList(text)
+	if len(parts) == 0 {
+		return nil, cliutil.Usagef("--peers lists no server; use ID=host:port,ID=host:port")
+	}
+	for _, part := range parts {
+		number, addr, ok := strings.Cut(part, "=")
 		id, isNumber := hosts.ParseNumber(number)
 		if !ok || !isNumber {
 			return nil, cliutil.Usagef("--peers: %q is not ID=host:port with an ID from 0 to %d", part, hosts.MaxNumber)

@@ -25,6 +25,14 @@ func newDeleteAllCmd() *cobra.Command {
 			if root == zk.Root || root == "/zookeeper" || strings.HasPrefix(root, "/zookeeper/") {
 				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
 			}
+			if s.dryRun {
+				n, err := countDeletable(ctx, c, root, s.progress)
+				if s.progress.Clear(); err != nil {
+					return err
+				}
+				return s.wouldDo(out, map[string]any{"path": root, "deleted": n},
+					"would delete %s and %d znodes below it", cliutil.Printable(root), n-1)
+			}
 			n, err := deleteUntilInterrupt(ctx, c, root, s.progress)
 			if err != nil {
 				return err
@@ -35,6 +43,7 @@ func newDeleteAllCmd() *cobra.Command {
 			}{root, n}
 			return s.emit(out, v, func(io.Writer) error { return nil })
 		}))
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "count the znodes")
 	cmd.Aliases = []string{"rmr"}
 	return cmd
 }
@@ -61,7 +70,16 @@ func deleteUntilInterrupt(ctx context.Context, c *client.Client, root string, pr
 // nodes first. batchSize 0 is the default.
 func DeleteAll(ctx context.Context, c *client.Client, root string, batchSize int, progress *Progress) (deleted int64, err error) {
 	defer progress.Clear()
-	var total int64
+	total, err := countDeletable(ctx, c, root, progress)
+	if err != nil {
+		return 0, err
+	}
+	progress.verb, progress.total = "deleted", total
+	return c.DeleteAll(ctx, root, client.DeleteAllOptions{BatchSize: batchSize, Progress: progress.Set})
+}
+
+// countDeletable counts the znodes of a subtree, and fails if some are unreadable.
+func countDeletable(ctx context.Context, c *client.Client, root string, progress *Progress) (total int64, err error) {
 	err = WalkReadable(ctx, c, root, client.WalkOptions{Depth: 1, Progress: progress.Set}, func(e client.Entry) error {
 		total = e.Nodes // the root comes last
 		return nil
@@ -69,9 +87,5 @@ func DeleteAll(ctx context.Context, c *client.Client, root string, batchSize int
 	if IsPartial(err) {
 		err = fmt.Errorf("deleteall %s: some subtrees are unreadable: %w", root, err)
 	}
-	if err != nil {
-		return 0, err
-	}
-	progress.verb, progress.total = "deleted", total
-	return c.DeleteAll(ctx, root, client.DeleteAllOptions{BatchSize: batchSize, Progress: progress.Set})
+	return total, err
 }

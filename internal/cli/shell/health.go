@@ -28,8 +28,8 @@ type health struct {
 
 func (h *health) flags(f *pflag.FlagSet) {
 	f.StringVar(&h.check, "check", "", "health check: http://host:port/path (status 2xx), tcp://host:port, or /path on the instance's address (HTTPS with --secure)")
-	f.DurationVar(&h.every, "check-every", 10*time.Second, "health check interval")
-	f.DurationVar(&h.timeout, "check-timeout", 5*time.Second, "health check timeout")
+	cliutil.DurationVar(f, &h.every, "check-every", 10*time.Second, "health check interval")
+	cliutil.DurationVar(f, &h.timeout, "check-timeout", 5*time.Second, "health check timeout")
 	f.IntVar(&h.fails, "check-fails", 2, "consecutive failures that mark the instance unhealthy; one success restores it")
 	cliutil.GroupFlags(f, "Health check", "check", "check-every", "check-timeout", "check-fails")
 	cliutil.AtLeast(f, "check-every", time.Millisecond)

@@ -11,7 +11,7 @@ import (
 
 func newHistoryCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}}
-	var since, after momentFlag
+	var since, after cliutil.Point
 	var recursive, follow, cursors bool
 	cmd := h.command("history PATH", "Show who changed or deleted a znode, and when",
 		`Lists the changes oldest first; the znode need not exist. After a deletion it prints the undo command that reverses
@@ -21,7 +21,7 @@ it. Values need READ and authors need ADMIN, both then and now.
 transaction per line. To resume, pass the last zxid to --after. With --cursors that zxid stays recent on a quiet subtree.
 
 `+momentHelp, cobra.ExactArgs(1), func(args []string) (viewAction, error) {
-			q := historyview.Query{Path: args[0], Recursive: recursive, After: since.moment}
+			q := historyview.Query{Path: args[0], Recursive: recursive, After: since.Moment}
 			if cursors {
 				q.Heartbeat = cursorInterval
 			}
@@ -30,13 +30,13 @@ transaction per line. To resume, pass the last zxid to --after. With --cursors t
 				return nil, cliutil.Usagef("--cursors needs --follow and --json")
 			case h.stale && follow:
 				return nil, cliutil.Usagef("--allow-stale and --follow exclude each other")
-			case after.moment == nil:
-			case since.moment != nil:
+			case after.Moment == nil:
+			case since.Moment != nil:
 				return nil, cliutil.Usagef("--since and --after exclude each other")
-			case after.moment.IsTime:
+			case after.Moment.IsTime:
 				return nil, cliutil.Usagef("--after takes a zxid; use --since for a time")
 			default:
-				q.After = after.moment
+				q.After = after.Moment
 			}
 			return func(ctx context.Context, v *historyview.View) error {
 				if follow {
@@ -67,32 +67,33 @@ func newHistoryStatusCmd() *cobra.Command {
 
 func newHistoryPurgeCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, thorough: true}
-	var before momentFlag
+	var before cliutil.Point
 	cmd := h.command("purge --before TIME", "Delete old history on all servers",
 		`Deletes the history of the whole tree before a time, such as now, 7d or "2026-01-02 14:30". It needs the same right as
 "cluster add", and fails if it misses a server. The Raft log and snapshots keep their values until "cluster snapshot
 --purge", and backups and archives until you delete them.`,
 		cobra.NoArgs, func([]string) (viewAction, error) {
-			if before.moment == nil || !before.moment.IsTime {
+			if before.Moment == nil || !before.Moment.IsTime {
 				return nil, cliutil.Usagef("purge needs --before with a time, such as 7d or now")
 			}
-			return func(ctx context.Context, v *historyview.View) error { return v.Purge(ctx, *before.moment) }, nil
+			return func(ctx context.Context, v *historyview.View) error { return v.Purge(ctx, *before.Moment, h.dryRun) }, nil
 		})
 	cmd.Flags().Var(&before, "before", "delete the history before this time")
+	cliutil.DryRunVar(cmd.Flags(), &h.dryRun, "show the time and the servers")
 	return cmd
 }
 
 func newDiffCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}}
-	var from, to momentFlag
+	var from, to cliutil.Point
 	cmd := h.command("diff PATH --from POINT", "Show how a subtree differs between two points in history",
 		"Lists the znodes that were created, deleted or changed, with a unified diff of each value.\n\n"+momentHelp,
 		cobra.ExactArgs(1), func(args []string) (viewAction, error) {
-			if from.moment == nil {
+			if from.Moment == nil {
 				return nil, cliutil.Usagef("diff needs --from with a zxid or a time, such as 10m")
 			}
 			return func(ctx context.Context, v *historyview.View) error {
-				return v.Diff(ctx, args[0], *from.moment, to.moment)
+				return v.Diff(ctx, args[0], *from.Moment, to.Moment)
 			}, checkPath(args[0])
 		})
 	cmd.Flags().Var(&from, "from", "the earlier zxid or time")

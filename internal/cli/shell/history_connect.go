@@ -9,13 +9,11 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/client"
 	"gopherwood/history"
-	"gopherwood/history/change"
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
@@ -97,7 +95,7 @@ func (h *historyShell) config(cmd *cobra.Command) (cfg historyview.Config, err e
 	}
 	servers, chroot, _ := client.ParseServers(h.Server) // complete has checked it
 	web := &http.Client{
-		Transport:     &http.Transport{TLSClientConfig: o.TLS},
+		Transport:     cliutil.AdminTransport(o.TLS),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	cfg = historyview.Config{
@@ -188,26 +186,3 @@ func confirmer(cmd *cobra.Command) func(context.Context, string) bool {
 		}
 	}
 }
-
-// momentFlag is a flag's zxid or time.
-type momentFlag struct{ moment *change.Moment } // nil: not given
-
-// Set implements pflag.Value.
-func (f *momentFlag) Set(text string) error {
-	m, err := change.ParseMoment(text, time.Now())
-	if err == nil {
-		f.moment = &m
-	}
-	return err
-}
-
-// String implements pflag.Value.
-func (f *momentFlag) String() string {
-	if f.moment == nil {
-		return ""
-	}
-	return f.moment.String()
-}
-
-// Type implements pflag.Value.
-func (*momentFlag) Type() string { return "string" }

@@ -31,7 +31,8 @@ func (h *holder) flags(cmd *cobra.Command) {
 	f.VarP(waitFlag{&h.wait, true}, "within", "w", "give up after this duration or number of seconds, like flock -w; 0 does not wait")
 	f.Var(waitFlag{&h.wait, false}, "wait", "like --within, but 0 waits forever")
 	f.BoolVarP(&h.wait.none, "no-wait", "n", false, "exit with 124 instead of waiting")
-	f.DurationVar(&h.session, "session", cliutil.DefaultTimeout, "session timeout: the longest that others wait if this machine fails")
+	cliutil.DurationVar(f, &h.session, "session", cliutil.DefaultTimeout,
+		"session timeout: the longest that others wait if this machine fails")
 	f.StringVar(&h.names, "names", "", "znode naming scheme: curator, kazoo, or a single recipe (default: match the existing znodes)")
 	cliutil.AtLeast(f, "within", time.Duration(0))
 	cliutil.AtLeast(f, "wait", time.Duration(0))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/client/recipe"
+	"gopherwood/internal/cli/cliutil"
 )
 
 // patience is how long a contender waits for its turn.
@@ -50,7 +51,7 @@ func (f waitFlag) Set(text string) error {
 		f.none = f.none || f.zeroFails && seconds == 0
 		return nil
 	}
-	if f.limit, err = time.ParseDuration(text); err != nil {
+	if f.limit, err = cliutil.ParseDuration(text); err != nil {
 		return errors.New("expected seconds, such as 1.5, or a duration, such as 2m")
 	}
 	return nil

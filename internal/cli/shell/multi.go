@@ -18,7 +18,7 @@ import (
 
 func newMultiCmd() *cobra.Command {
 	s := &Shell{}
-	return s.command("multi OPERATION…", "Run several operations as one atomic transaction",
+	cmd := s.command("multi OPERATION…", "Run several operations as one atomic transaction",
 		`Each argument is one operation. "-" reads operations from standard input and "@file" from a file, one per
 line; # starts a comment.
 
@@ -36,6 +36,12 @@ Put DATA that contains spaces in double quotes, with Go escapes. The paths of cr
 				}
 			}
 			return func(ctx context.Context, c *client.Client) error {
+				if n := txn.Len(); s.dryRun {
+					if err := rehearse(ctx, c, &txn); err != nil {
+						return err
+					}
+					return s.wouldDo(cmd.OutOrStdout(), map[string]any{"operations": n}, "the transaction would succeed")
+				}
 				results, err := c.Multi(ctx, &txn)
 				if err != nil {
 					return err
@@ -43,6 +49,8 @@ Put DATA that contains spaces in double quotes, with Go escapes. The paths of cr
 				return s.results(cmd.OutOrStdout(), results)
 			}, nil
 		})
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "check that the transaction would succeed")
+	return cmd
 }
 
 // results prints what a transaction did.

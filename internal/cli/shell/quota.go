@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -249,7 +250,12 @@ func newQuotaSetCmd() *cobra.Command {
 			}, nil
 		})
 	for i, flag := range QuotaLimitFlags {
-		cmd.Flags().Int64VarP(&f.limits[i], flag.name, flag.Short, 0, flag.set)
+		if strings.HasSuffix(flag.name, "bytes") { // the command checks the range
+			size := cliutil.Size{Bytes: &f.limits[i], Min: math.MinInt64, Max: math.MaxInt64}
+			cmd.Flags().VarP(size, flag.name, flag.Short, flag.set)
+		} else {
+			cmd.Flags().Int64VarP(&f.limits[i], flag.name, flag.Short, 0, flag.set)
+		}
 	}
 	return cmd
 }
@@ -353,7 +359,7 @@ func newQuotaDeleteCmd() *cobra.Command {
 	s := &Shell{}
 	var which [4]bool
 	cmd := s.command("delete PATH", "Remove the given limits, or the whole quota", "", cobra.ExactArgs(1),
-		func(_ *cobra.Command, args []string) (action, error) {
+		func(cmd *cobra.Command, args []string) (action, error) {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
 				return nil, err
 			}
@@ -364,6 +370,9 @@ func newQuotaDeleteCmd() *cobra.Command {
 				}
 			}
 			return func(ctx context.Context, c *client.Client) error {
+				if s.dryRun {
+					return s.previewQuotaDelete(ctx, c, cmd.OutOrStdout(), args[0], change)
+				}
 				if len(change) > 0 {
 					_, err := ChangeQuota(ctx, c, args[0], change)
 					return err
@@ -374,6 +383,7 @@ func newQuotaDeleteCmd() *cobra.Command {
 	for i, flag := range QuotaLimitFlags {
 		cmd.Flags().BoolVarP(&which[i], flag.name, flag.Short, false, flag.remove)
 	}
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "show the limits that would be removed")
 	return cmd
 }
 

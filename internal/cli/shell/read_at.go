@@ -17,13 +17,13 @@ import (
 // withAt gives a reading command the flag --at, with which read runs in its place.
 func (s *Shell) withAt(cmd *cobra.Command, read func(ctx context.Context, past *historyview.Past, path string, out io.Writer) error) *cobra.Command {
 	h := &historyShell{Shell: s, needsSession: true}
-	var at momentFlag
+	var at cliutil.Point
 	cmd.Flags().Var(&at, "at", "read from history, as of this zxid or time (10m, 14:30, RFC 3339); --timeout then applies to each request")
 	h.adminFlag(cmd)
 	cmd.Long = strings.TrimSuffix(cmd.Long, ".") + "; with --at, 12 history is not available for that point."
 	live := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if at.moment == nil {
+		if at.Moment == nil {
 			return live(cmd, args)
 		}
 		path := append(args, zk.Root)[0]
@@ -31,7 +31,7 @@ func (s *Shell) withAt(cmd *cobra.Command, read func(ctx context.Context, past *
 			return err
 		}
 		return h.with(cmd, func(ctx context.Context, v *historyview.View) error {
-			past, err := v.At(ctx, *at.moment)
+			past, err := v.At(ctx, *at.Moment)
 			if err != nil {
 				return err
 			}

@@ -71,8 +71,9 @@ if the machine fails. Without a command, register runs until it is stopped.
 	f.StringVar(&r.id, "id", "", "instance ID (default: its address)")
 	f.StringArrayVar(&r.tags, "tag", nil, "tag to filter by, such as v2; may be repeated")
 	f.BoolVar(&r.secure, "secure", false, "the instance serves TLS")
-	f.DurationVar(&r.session, "session", cliutil.DefaultTimeout, "session timeout: time until deregistration if this machine fails")
-	f.DurationVar(&r.drain, "drain", 0, "delay between deregistering and signaling the command, to drain clients")
+	cliutil.DurationVar(f, &r.session, "session", cliutil.DefaultTimeout,
+		"session timeout: time until deregistration if this machine fails")
+	cliutil.DurationVar(f, &r.drain, "drain", 0, "delay between deregistering and signaling the command, to drain clients")
 	cliutil.Range(f, "session", 0, cliutil.MaxSessionTimeout)
 	cliutil.AtLeast(f, "drain", time.Duration(0))
 	r.health.flags(f)

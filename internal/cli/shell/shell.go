@@ -37,6 +37,7 @@ func Commands() []*cobra.Command {
 type Shell struct {
 	Server  string
 	json    bool
+	dryRun  bool // only some commands have that flag
 	timeout time.Duration
 	auth    []string
 	sasl    string
@@ -86,9 +87,11 @@ func (s *Shell) flags(cmd *cobra.Command) {
 		server = cliutil.DefaultServer
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.Server, "server", server, "servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
+	cliutil.ServersVar(f, &s.Server, "server", server,
+		"servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
 	f.BoolVar(&s.json, "json", false, "print JSON")
-	f.DurationVar(&s.timeout, "timeout", cliutil.DefaultTimeout, "timeout for the whole command; for ls, du, deleteall and ephemerals, for each request")
+	cliutil.DurationVar(f, &s.timeout, "timeout", cliutil.DefaultTimeout,
+		"timeout for the whole command; for ls, du, deleteall and ephemerals, for each request")
 	f.StringArrayVar(&s.auth, "auth", nil, "credentials, as scheme:credentials (digest:user:password); may be repeated; overrides "+cliutil.AuthVariable+
 		", which keeps them out of the process list")
 	f.StringVar(&s.sasl, "sasl", "", "SASL login, as mechanism:user[:password] with digest-md5 or scram-sha-256; the password is otherwise "+

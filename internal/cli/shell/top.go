@@ -58,7 +58,7 @@ Exit codes: 0 success, 1 other failure, 2 usage error, 8 cannot connect.`,
 	fs.StringVar(&f.url, "command-url", "/commands", "URL path of the admin commands (admin.commandURL)")
 	fs.IntVarP(&f.n, "number", "n", 10, "rows per list")
 	fs.BoolVar(&f.json, "json", false, "print JSON, one line for each server")
-	fs.DurationVar(&f.timeout, "timeout", cliutil.DefaultTimeout, "request timeout")
+	cliutil.DurationVar(fs, &f.timeout, "timeout", cliutil.DefaultTimeout, "request timeout")
 	f.tls.Flags(fs)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
@@ -104,7 +104,7 @@ func (f *topFlags) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config}}
+	client := &http.Client{Transport: cliutil.AdminTransport(config)}
 	defer client.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()

@@ -27,15 +27,15 @@ avoids that, and works with mixed versions and during a migration.`
 func newUndoCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, needsSession: true}
 	var u historyview.Undo
-	var to, through momentFlag
+	var to, through cliutil.Point
 	var session string
 	cmd := h.command("undo PATH --to POINT", "Return a subtree to an earlier state", undoHelp+"\n\n"+momentHelp,
 		cobra.ExactArgs(1), func(args []string) (do viewAction, err error) {
-			if to.moment == nil {
+			if to.Moment == nil {
 				return nil, cliutil.Usagef(`undo needs --to with a zxid or a time; "gopherwood history PATH" prints the command for a deletion`)
 			}
-			u.Path, u.To = args[0], *to.moment
-			if m := through.moment; m != nil {
+			u.Path, u.To, u.Apply = args[0], *to.Moment, u.Apply && !h.dryRun
+			if m := through.Moment; m != nil {
 				if u.Through = m.Zxid; m.IsTime || m.Zxid == 0 {
 					return nil, cliutil.Usagef("--through needs the zxid that a plan has printed")
 				}
@@ -64,6 +64,7 @@ func newUndoCmd() *cobra.Command {
 	f.StringVar(&u.Archive, "archive", "", `directory of "cluster archive", for history that the servers no longer have`)
 	f.BoolVar(&u.Plain, "plain", false, "use only ZooKeeper's operations, which cannot restore sequence counters and versions")
 	f.BoolVar(&u.Apply, "apply", false, "carry out the plan")
+	cliutil.DryRunVar(f, &h.dryRun, "print the plan even with --apply")
 	return cmd
 }
 

@@ -85,7 +85,7 @@ func (f *CreateFlags) register(cmd *cobra.Command) {
 	fs.BoolVarP(&f.Ephemeral, "ephemeral", "e", false, "create an ephemeral znode, deleted when this command exits")
 	fs.BoolVarP(&f.Sequential, "sequential", "s", false, "append a sequence number to the name")
 	fs.BoolVarP(&f.Container, "container", "c", false, "create a container, deleted when its last child is gone")
-	fs.DurationVarP(&f.TTL, "ttl", "t", 0, "delete the znode once it is childless and unmodified for this long")
+	fs.VarP(cliutil.Duration(&f.TTL), "ttl", "t", "delete the znode once it is childless and unmodified for this long")
 	fs.BoolVarP(&f.parents, "parents", "p", false, "create missing parents; an existing znode is not an error and keeps its data")
 	fs.StringVar(&f.ACL, "acl", OpenACL, "access control list")
 }
@@ -240,9 +240,19 @@ func newDeleteCmd() *cobra.Command {
 	s := &Shell{}
 	var version int32
 	cmd := s.command("delete PATH", "Delete a znode that has no children", "", cobra.ExactArgs(1),
-		onPath(func(ctx context.Context, c *client.Client, path string, _ io.Writer) error {
-			return c.Delete(ctx, path, version)
+		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+			if !s.dryRun {
+				return c.Delete(ctx, path, version)
+			}
+			if err := rehearse(ctx, c, new(client.Txn).Delete(path, version)); err != nil {
+				if failed, ok := errors.AsType[*client.TxnError](err); ok {
+					return &client.Error{Op: "delete", Path: path, Cause: failed.Code}
+				}
+				return err
+			}
+			return s.wouldDo(out, map[string]any{"path": path}, "would delete %s", cliutil.Printable(path))
 		}))
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "check that the znode can be deleted")
 	cmd.Aliases = []string{"rm"}
 	cmd.Flags().Int32Var(&version, "version", client.AnyVersion, "expected data version; -1 matches any")
 	cliutil.AtLeast(cmd.Flags(), "version", int(client.AnyVersion))

@@ -11,12 +11,17 @@ import (
 	"gopherwood/replica/admin"
 )
 
-// EndSessionPath is where a POST with the parameter id ends a session.
-const EndSessionPath = "/sessions/end"
+const (
+	// EndSessionPath is where a POST with the parameter id ends a session.
+	EndSessionPath = "/sessions/end"
+	// EndSessionDryRunPath is its dry run. It is no parameter, because a server that ignored one would end the session.
+	EndSessionDryRunPath = "/sessions/end/dry-run"
+)
 
 // EndedSession is the answer.
 type EndedSession struct {
 	Session string `json:"session"` // hexadecimal
+	DryRun  bool   `json:"dry_run,omitempty"`
 }
 
 // ParseSessionID reads an ID as the tools print it: hexadecimal after 0x, or decimal, which Java prints with a sign.
@@ -47,20 +52,32 @@ func (e sessionEnder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answerJSON(w, http.StatusBadRequest, admin.Error{Text: err.Error()})
 		return
 	}
-	err = server.EndSession(e.o.srv, id)
-	log := e.o.cfg.Log.With("session", hex(id), "client", r.RemoteAddr)
-	if err != nil {
-		log = log.With("error", err)
+	dryRun := r.URL.Path == EndSessionDryRunPath
+	if dryRun {
+		err = server.CanEndSession(e.o.srv, id)
+	} else {
+		err = e.end(id, r.RemoteAddr)
 	}
-	log.Info("admin request to end a session")
 	switch {
 	case err == nil:
-		answerJSON(w, http.StatusOK, EndedSession{hex(id)})
+		answerJSON(w, http.StatusOK, EndedSession{hex(id), dryRun})
 	case errors.Is(err, server.ErrNoSession):
 		answerJSON(w, http.StatusGone, admin.Error{Text: "there is no session " + hex(id) + "; it may have ended already"})
 	case errors.Is(err, server.ErrNotOurState):
 		answerJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
+	case dryRun:
+		answerJSON(w, http.StatusServiceUnavailable, admin.Error{Text: err.Error()})
 	default:
 		answerJSON(w, http.StatusServiceUnavailable, admin.Error{Text: err.Error() + "; the session may still end"})
 	}
+}
+
+func (e sessionEnder) end(id int64, client string) error {
+	err := server.EndSession(e.o.srv, id)
+	log := e.o.cfg.Log.With("session", hex(id), "client", client)
+	if err != nil {
+		log = log.With("error", err)
+	}
+	log.Info("admin request to end a session")
+	return err
 }

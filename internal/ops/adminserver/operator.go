@@ -59,7 +59,7 @@ func New(cfg Config, srv *server.Server) *Operator {
 //	/exposure             what the settings leave open, as JSON
 //	/settings             those that should be the same on all servers, as JSON
 //	/resources            how near the server is to its limits, as JSON
-//	/sessions/end         POST: ends a session
+//	/sessions/end         POST: ends a session; /sessions/end/dry-run only checks
 //	/commands             the names of the commands (admin.commandURL)
 //	/commands/NAME        one of them, as JSON like ZooKeeper's AdminServer (server.admin.Commands)
 //
@@ -78,6 +78,7 @@ func (o *Operator) Handler() http.Handler {
 	mux.HandleFunc("GET "+SettingsPath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, SettingsOf(o)) })
 	mux.Handle("GET "+ResourcesPath, resourcesHandler(o))
 	mux.Handle("POST "+EndSessionPath, sessionEnder{o})
+	mux.Handle("POST "+EndSessionDryRunPath, sessionEnder{o})
 	mux.HandleFunc("GET /migration", o.migration)
 	mux.Handle("POST /migration/preflight", preflighter{o})
 	mux.HandleFunc("POST /migration/switch", o.migrationStep(o.takeOver))

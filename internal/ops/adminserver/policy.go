@@ -52,7 +52,7 @@ func routes(commandURL string) map[string]policy {
 		"POST /replica/snapshot": forOperators, "POST /replica/purge": forOperators, "POST /replica/transfer": forOperators, "POST /replica/add": forOperators, "POST /replica/remove": forOperators,
 		"POST /migration/preflight": forOperators, "POST /migration/join": forOperators, "POST /migration/switch": forOperators, "POST /migration/rest": forOperators,
 		"POST /migration/back": forOperators, "POST /migration/lead": forOperators, "POST /migration/finish": forOperators,
-		"POST " + EndSessionPath: forOperators,
+		"POST " + EndSessionPath: forOperators, "POST " + EndSessionDryRunPath: forOperators,
 	}
 	if commandURL != "/history" { // else the commands have that path, and the history is not served
 		maps.Copy(all, map[string]policy{
