@@ -69,7 +69,11 @@ func (s Size) Set(text string) error {
 		n, err = bytesize.Parse(text)
 	}
 	if err == nil && (n < s.Min || n > s.Max) {
-		err = fmt.Errorf("it is out of range; use a number and a unit, from %s to %s", exactSize(s.Min), exactSize(s.Max))
+		hint := ""
+		if text == strconv.FormatInt(n, 10) && n > 0 && n < s.Min {
+			hint = "a number and a unit, from "
+		}
+		err = fmt.Errorf("it is out of range; use %s%s to %s", hint, exactSize(s.Min), exactSize(s.Max))
 	}
 	if err == nil {
 		*s.Bytes = n

@@ -23,7 +23,7 @@ import (
 func patternOf(e ast.Expr) string {
 	known := map[string]string{
 		"Prefix": admin.Prefix, "CommandURL": "/commands", "SequencesPath": SequencesPath, "ListingsPath": ListingsPath, "ExposurePath": ExposurePath, "LogTimePath": LogTimePath, "SettingsPath": SettingsPath, "pattern": "page",
-		"ResourcesPath": ResourcesPath, "EndSessionPath": EndSessionPath,
+		"ResourcesPath": ResourcesPath, "EndSessionPath": EndSessionPath, "EndSessionDryRunPath": EndSessionDryRunPath,
 		"PathChanges": historywire.PathChanges, "PathExport": historywire.PathExport, "PathZxid": historywire.PathZxid, "PathStatus": historywire.PathStatus,
 		"PathSession": historywire.PathSession, "PathPurge": historywire.PathPurge, "PathRevive": historywire.PathRevive,
 	}
