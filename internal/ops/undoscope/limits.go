@@ -1,5 +1,5 @@
-// Package undoscope decides what an undo has to cover. A [Finder] picks the deletions in a listing of history that may be
-// mistakes, and a [Search] widens each to the whole operation that it was part of. Neither changes anything.
+// Package undoscope decides what an undo has to cover. A [Finder] picks the deletions in a listing of history that may
+// be mistakes, and a [Search] widens each to the whole operation that it was part of. Neither changes anything.
 package undoscope
 
 import "time"

@@ -26,13 +26,14 @@ type Group struct {
 	Partial   bool  // whole deletes are withheld
 	Truncated bool  // it begins right after the search did
 	Earlier   []Earlier
-	// Related are deletions that may be part of the same mistake, and need commands of their own: the session's before a write or
-	// a pause, or in other subtrees, and interrupted runs from the same address.
+	// Related are deletions that may be part of the same mistake, and need commands of their own: the session's before a
+	// write or a pause, or in other subtrees, and interrupted runs from the same address.
 	Related []history.Run
 }
 
-// Earlier are deletes in the same subtree shortly before, which the command leaves out. They are the session's own, or those
-// of other sessions of the same user and address. An interrupted deleteall leaves the latter, and so do a queue's consumers.
+// Earlier are deletes in the same subtree shortly before, which the command leaves out. They are the session's own, or
+// those of other sessions of the same user and address. An interrupted deleteall leaves the latter, and so do a queue's
+// consumers.
 type Earlier struct {
 	Count int        `json:"count"`
 	To    change.Hex `json:"to"`

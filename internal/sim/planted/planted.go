@@ -1,4 +1,5 @@
-// Package planted holds deliberate bugs that the simulators must find, because a simulator that finds nothing may be blind.
+// Package planted holds deliberate bugs that the simulators must find, because a simulator that finds nothing may be
+// blind.
 //
 // The product's source contains none of them. Each bug is a list of substitutions in a file of the directory bugs:
 //
