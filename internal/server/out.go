@@ -9,7 +9,7 @@ import (
 // role of the writer (conn.writing), which one goroutine has at a time and keeps until the buffer is empty:
 //
 //	the reader     after a run of requests; it may wait for the client to read
-//	a flusher      for what the loop appended in a batch; it never waits
+//	a flusher      for what the loop appended in a batch, or the loop itself for a few connections; it never waits
 //	a writer       takes over from a flusher what is large, needs encryption, or does not fit the socket
 //
 // Every write needs the session's lease. Without it the buffer is held, and the next flush resumes it (lease.go).
