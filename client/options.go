@@ -143,6 +143,9 @@ func (o *Options) validate(servers int) error {
 // last colon is the port, if an address is left before it. A comma too many does no harm.
 func ParseServers(s string) (servers []string, chroot string, err error) {
 	list := s
+	if strings.Contains(s, "://") {
+		return nil, "", fmt.Errorf("client: connect string %q: use host:port, not a URL", s)
+	}
 	if i := strings.IndexByte(s, '/'); i >= 0 {
 		list, chroot = s[:i], s[i:]
 		if err := zk.ValidatePath(chroot); err != nil {
@@ -171,6 +174,9 @@ func ParseServers(s string) (servers []string, chroot string, err error) {
 func parseServer(s string) (string, error) {
 	if s == "" {
 		return "", errors.New("empty server address")
+	}
+	if strings.ContainsAny(s, " ;") {
+		return "", fmt.Errorf("server %q: separate servers with commas", s)
 	}
 	if name, ok := strings.CutSuffix(s, ":"); ok && !strings.Contains(name, ":") { // as ZooKeeper's clients take it
 		s = name

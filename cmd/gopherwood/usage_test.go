@@ -82,7 +82,7 @@ func TestRanges(t *testing.T) {
 		"set /a b --version -2":                 "--version -2 is out of range; use -1 or more",
 		"watch /a -n -1":                        "--count -1 is out of range; use 0 or more",
 		"lock /a --within -1s -- true":          "--within -1s is out of range; use 0s or more",
-		"lock /a --session 1000h -- true":       "--session 1000h0m0s is out of range; use 0s to 596h31m23.647s",
+		"lock /a --session 1000h -- true":       "--session 1000h0m0s is out of range; use 0s to 24h0m0s",
 		"register web 127.0.0.1:80 --drain -1s": "--drain -1s is out of range; use 0s or more",
 	} {
 		code := cliutil.ExitUsage

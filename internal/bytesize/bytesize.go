@@ -32,8 +32,10 @@ func Parse(text string) (int64, error) {
 	switch {
 	case size >= limit:
 		return 0, errors.New("it is out of range; use less than 4096PiB")
+	case m[2]+m[4] == "" && size != math.Trunc(size):
+		return 0, errors.New("a fraction needs a unit, as in 1.5GiB")
 	case size > 0 && size < 1: // 0 turns many things off
-		return 0, errors.New("it is out of range, being less than a byte; add a unit, as in 0.5GiB")
+		return 0, errors.New("it is out of range, being less than a byte")
 	}
 	return int64(size), nil
 }

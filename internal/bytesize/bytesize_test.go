@@ -9,6 +9,7 @@ func TestParse(t *testing.T) {
 		"64.0 KiB": {64 << 10, 64 << 10}, "200mb": {200e6, 200e6}, "1Gb": {1e9, refused}, "200MB/s": {refused, 200e6},
 		"1PiB": {1 << 50, 1 << 50}, "4096PiB": {refused, refused}, "0.5": {refused, refused}, "-1MiB": {refused, refused},
 		"": {refused, refused}, "MiB": {refused, refused}, "1iB": {refused, refused}, "1,5GiB": {refused, refused},
+		"1.5": {refused, refused}, "0.5B": {refused, refused},
 	} {
 		orRefused := func(n int64, err error) int64 {
 			if err != nil {

@@ -125,48 +125,6 @@ func Remove(ctx context.Context, client *ark.Client, name string, recursive bool
 	return client.Remove(ctx, name)
 }
 
-// Removal is what a Remove would take away.
-type Removal struct {
-	Path         string
-	Files, Bytes int64 // every name counts as a file
-}
-
-// PreviewRemove counts what Remove would take away, and changes nothing.
-func PreviewRemove(ctx context.Context, client *ark.Client, name string, recursive bool) (r Removal, err error) {
-	if r.Path, err = resolveEntry(ctx, client, "remove", name); err != nil {
-		return r, err
-	}
-	info, err := client.Lstat(ctx, r.Path)
-	if err == nil {
-		err = r.count(ctx, client, r.Path, info, recursive)
-	}
-	return r, err
-}
-
-func (r *Removal) count(ctx context.Context, client *ark.Client, name string, info fs.FileInfo, recursive bool) error {
-	if r.Files++; info.Mode().IsRegular() {
-		r.Bytes += info.Size()
-	}
-	if !info.IsDir() {
-		return nil
-	}
-	for entry, err := range client.List(ctx, name, ark.ListOptions{}) {
-		if err == nil && !recursive {
-			return &fs.PathError{Op: "remove", Path: name, Err: syscall.ENOTEMPTY}
-		}
-		if err == nil {
-			info, err = entry.Info()
-		}
-		if err == nil {
-			err = r.count(ctx, client, join(name, entry.Name()), info, true)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // others may be removing files too
-			return err
-		}
-	}
-	return nil
-}
-
 // MkdirAll creates every missing directory of a path, as mkdir -p does: also one that is followed by "..".
 func MkdirAll(ctx context.Context, client *ark.Client, name string) error {
 	if dir := throughLastDotDot(name); len(dir) > len("/..") {

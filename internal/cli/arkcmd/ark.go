@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
+	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/dev"
 )
@@ -27,7 +29,8 @@ type arkShell struct {
 	servers string
 	timeout time.Duration
 	json    bool
-	dryRun  bool // only some commands have that flag
+	dryRun  bool      // only some commands have that flag
+	role    wire.Role // that the command needs, which a dry run checks by itself
 	tls     cliutil.PEMFiles
 }
 
@@ -70,6 +73,11 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 					return err
 				}
 				defer closeClient(c)
+				if s.dryRun {
+					if err := arkadmin.CheckRole(s.tlsFiles(), s.role); err != nil {
+						return err
+					}
+				}
 				return run(ctx, cmd, c, args)
 			})
 		},
@@ -117,9 +125,13 @@ func (s *arkShell) config() (ark.Config, error) {
 		return config, err
 	}
 	if s.tls.Cert != "" {
-		config.TLS = &ark.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
+		config.TLS = new(s.tlsFiles())
 	}
 	return config, nil
+}
+
+func (s *arkShell) tlsFiles() ark.TLS {
+	return ark.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
 }
 
 func (s *arkShell) dial(ctx context.Context) (*ark.Client, error) {
@@ -134,7 +146,7 @@ func (s *arkShell) dial(ctx context.Context) (*ark.Client, error) {
 
 // emit prints JSON if asked to, or else text. After a dry run the text ends with a note.
 func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error {
-	return cliutil.Emit(w, s.json, v, func(w io.Writer) error {
+	return cliutil.Emit(w, s.json, cliutil.MarkDryRun(v, s.dryRun), func(w io.Writer) error {
 		if err := text(w); err != nil || !s.dryRun {
 			return err
 		}

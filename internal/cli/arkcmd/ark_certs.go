@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,6 +49,7 @@ func newArkCertsCmd() *cobra.Command {
 	f := cmd.Flags()
 	f.StringSliceVar(&c.names[wire.RoleServer], "server", nil,
 		"host names or addresses of servers, as in --masters and --address, without ports; or *.DOMAIN")
+	cliutil.AliasServers(f, "server")
 	f.StringSliceVar(&c.names[wire.RoleAdmin], "admin", nil, "names of administrators")
 	f.StringSliceVar(&c.names[wire.RoleWriter], "writer", nil, "names of clients that may change files")
 	f.StringSliceVar(&c.names[wire.RoleReader], "reader", nil, "names of clients that may only read")
@@ -65,7 +67,7 @@ func (c *certsFlags) subjects(hasAuthority bool) (all []pki.Subject, err error) 
 			all = append(all, pki.Subject{Name: role.String(), Role: role})
 		}
 		for _, name := range c.names[role] {
-			all = append(all, pki.Subject{Name: name, Role: role})
+			all = append(all, pki.Subject{Name: strings.TrimSpace(name), Role: role})
 			err = cmp.Or(err, all[len(all)-1].Check())
 		}
 	}

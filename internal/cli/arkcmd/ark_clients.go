@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/ark"
 	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/cli/cliutil"
 )
 
@@ -56,7 +57,7 @@ func listSessions(ctx context.Context, sessions ark.Sessions, id uint64) ([]ark.
 }
 
 func newArkEvictCmd() *cobra.Command {
-	s, id := &arkShell{}, uint64(0)
+	s, id := &arkShell{role: wire.RoleAdmin}, uint64(0)
 	cmd := s.adminCommand("evict ID", "Fence a client, and release its locks", arkEvictHelp, sessionArgs(&id, 1),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
 			if s.dryRun {
@@ -79,7 +80,7 @@ func (s *arkShell) previewEvict(ctx context.Context, w io.Writer, c *ark.Client,
 	if err != nil {
 		return err
 	}
-	return s.emit(w, map[string]any{"client": session, "dry_run": true}, func(w io.Writer) error {
+	return s.emit(w, map[string]any{"client": session}, func(w io.Writer) error {
 		fmt.Fprintln(w, "would fence this client, and release its locks:")
 		return writeSessions(w, []ark.Session{session}, true)
 	})

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/ark"
 	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/cli/cliutil"
 )
 
@@ -21,7 +22,7 @@ is lost, and their locks are released after a minute. Without an argument, it li
 It is refused for the command's own certificate, and for one that the metadata quorum or a last replica needs.`
 
 func newArkDenyCmd() *cobra.Command {
-	s, cancel := &arkShell{}, false
+	s, cancel := &arkShell{role: wire.RoleAdmin}, false
 	args := func(cmd *cobra.Command, args []string) error {
 		if cancel && len(args) == 0 {
 			return errors.New("--cancel needs a certificate's file or key")

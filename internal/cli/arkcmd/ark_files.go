@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/transfer"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/cli/cliutil"
 )
 
@@ -45,7 +46,7 @@ func arkMv() *cobra.Command {
 }
 
 func arkRm() *cobra.Command {
-	s, all := &arkShell{}, false
+	s, all := &arkShell{role: wire.RoleWriter}, false
 	cmd := s.command("rm PATH...", "Remove files and empty directories", `They go to the trash if that is on; see "gopherwood ark trash". Otherwise their space is free after 30 seconds.`, cobra.MinimumNArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
 			if s.dryRun {
@@ -64,8 +65,9 @@ func arkRm() *cobra.Command {
 }
 
 func previewRemovals(ctx context.Context, w io.Writer, c *ark.Client, names []string, recursive bool) error {
+	preview := transfer.RemovalPreview{Client: c, Recursive: recursive}
 	for _, name := range names {
-		r, err := transfer.PreviewRemove(ctx, c, name, recursive)
+		r, err := preview.Remove(ctx, name)
 		if err != nil {
 			return err
 		}

@@ -52,7 +52,7 @@ func newArkFsckCmd() *cobra.Command {
 			if display.Clear(); err != nil {
 				return err
 			}
-			return cmp.Or(cliutil.Emit(cmd.OutOrStdout(), s.json, r, arkReport{r}.writeCheck), arkReport{r}.checkVerdict())
+			return cmp.Or(s.emit(cmd.OutOrStdout(), r, arkReport{r}.writeCheck), arkReport{r}.checkVerdict())
 		})
 	f := cmd.Flags()
 	f.BoolVar(&o.Quick, "quick", false, "compare with the disks' chunk tables only, and read no data")

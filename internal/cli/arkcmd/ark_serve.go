@@ -130,6 +130,9 @@ func arkAddr(given string) (string, error) {
 	if strings.Contains(given, "://") {
 		return "", cliutil.Usagef("invalid address %q; use host:port, not a URL (the default port is %d)", given, cliutil.ArkPort)
 	}
+	if strings.ContainsAny(given, " ;") {
+		return "", cliutil.Usagef("invalid address %q; separate servers with commas", given)
+	}
 	addr := given
 	if _, _, err := net.SplitHostPort(addr); err != nil {
 		if strings.HasPrefix(addr, "[") && strings.HasSuffix(addr, "]") {

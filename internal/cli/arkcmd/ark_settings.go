@@ -64,7 +64,7 @@ func newArkConfigCmd() *cobra.Command {
 		}
 		return nil
 	}), "roles", "whether certificates without a role are refused")
-	f.BoolVar(&change.DryRun, "dry-run", false, "show how much would be copied, and change nothing")
+	f.BoolVar(&change.DryRun, "dry-run", false, "show how much would be copied or deleted, and change nothing")
 	cliutil.Range(f, "copies", 1, topology.MaxCopies)
 	cliutil.Range(f, "heal-after", topology.MinHealAfterMs*time.Millisecond, topology.MaxHealAfterMs*time.Millisecond)
 	return cmd
@@ -118,21 +118,28 @@ func newArkMaintenanceCmd() *cobra.Command {
 type settingsResult struct {
 	*ark.Estimate
 	DryRun bool `json:"dry_run,omitempty"`
-	shown  bool // no change was asked for
+	// Expiring counts the files and directories that a shorter --trash would delete. Only a dry run has it.
+	Expiring int64 `json:"trash_expiring,omitempty"`
+	shown    bool  // no change was asked for
 }
 
 // configure makes a change. An empty one only reads the settings, which also works during an upgrade.
 func configure(ctx context.Context, c *ark.Client, change ark.Change) (settingsResult, error) {
 	if change != (ark.Change{DryRun: change.DryRun}) {
 		e, err := c.Admin().Configure(ctx, change)
-		return settingsResult{Estimate: e, DryRun: change.DryRun}, err
+		r := settingsResult{Estimate: e, DryRun: change.DryRun}
+		if err == nil && change.DryRun && change.Trash != nil {
+			r.Expiring, err = arkadmin.CountExpiring(ctx, c.Trash(), *change.Trash)
+		}
+		return r, err
 	}
 	s, err := c.Status(ctx)
 	if err != nil {
 		return settingsResult{}, err
 	}
 	m := s.Movement
-	return settingsResult{&ark.Estimate{Moves: len(m.Running) + m.Queued, Bytes: m.LeftBytes, LeftMs: m.LeftMs, Settings: s.Settings}, change.DryRun, true}, nil
+	e := &ark.Estimate{Moves: len(m.Running) + m.Queued, Bytes: m.LeftBytes, LeftMs: m.LeftMs, Settings: s.Settings}
+	return settingsResult{Estimate: e, DryRun: change.DryRun, shown: true}, nil
 }
 
 func (r settingsResult) writeConfig(w io.Writer) error {
@@ -167,6 +174,9 @@ func (r settingsResult) writeRebalancing(w io.Writer) error {
 func (r settingsResult) writeConsequences(w io.Writer) error {
 	if r.shown {
 		return nil
+	}
+	if r.Expiring > 0 {
+		fmt.Fprintf(w, "would delete %d files and directories from the trash for good\n", r.Expiring)
 	}
 	err := writeEstimate(w, r.Estimate)
 	if err == nil && r.DryRun {

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/cli/cliutil"
 )
 
@@ -88,7 +89,7 @@ func newTrashRestoreCmd() *cobra.Command {
 }
 
 func newTrashEmptyCmd() *cobra.Command {
-	s, f := &arkShell{}, ark.TrashFilter{}
+	s, f := &arkShell{role: wire.RoleAdmin}, ark.TrashFilter{}
 	const long = "It deletes the entries at or below PATH; / is the whole trash. Their space is free after 30 seconds."
 	empty := func(ctx context.Context, w io.Writer, t ark.Trash) error {
 		if s.dryRun {
@@ -104,6 +105,7 @@ func newTrashEmptyCmd() *cobra.Command {
 		})
 	}
 	cmd := s.trashCommand("empty PATH", "Delete removed files for good", long, onePath, &f, empty)
+	cmd.Flags().Lookup("removal").Value = cliutil.Filter(&f.Removal)
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "list the removals that would be deleted")
 	return cmd
 }
@@ -115,9 +117,8 @@ func (s *arkShell) previewEmpty(ctx context.Context, w io.Writer, t ark.Trash, f
 	}
 	result := struct {
 		removalList
-		Files  int64 `json:"files"`
-		DryRun bool  `json:"dry_run"`
-	}{removalList: removalList{append([]ark.Removal{}, all...), hidden}, DryRun: true}
+		Files int64 `json:"files"`
+	}{removalList: removalList{append([]ark.Removal{}, all...), hidden}}
 	bound, top := "", path.Clean("/"+f.Path)
 	for _, r := range all {
 		if result.Files += r.Files; !namespace.IsWithin(r.Path, top) {

@@ -14,7 +14,11 @@ func AdminList(parts []string) (all []string, err error) {
 		if a = strings.TrimSpace(a); a == "" {
 			continue
 		}
-		if u, err := url.Parse(AdminURL(a, false)); err != nil || u.Hostname() == "" || !isPortOrEmpty(u.Port()) {
+		if strings.ContainsAny(a, " ;") {
+			return nil, Usagef("--admin %q is not host:port; separate servers with commas", a)
+		}
+		u, err := url.Parse(AdminURL(a, false))
+		if err != nil || u.Hostname() == "" || !isPortOrEmpty(u.Port()) || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, Usagef("--admin %q is not host:port", a)
 		}
 		all = append(all, a)

@@ -25,7 +25,7 @@ const GrammarHelp = `All commands take the same values:
   point     a time, or a zxid such as 0x1f
   servers   host:port,host:port; --server and --servers are the same flag
 
-Commands that delete data or take access away have --dry-run.`
+Commands whose purpose is to delete data or take access away have --dry-run.`
 
 // ParseDuration is time.ParseDuration with days and weeks. It leaves a negative duration for the range check to refuse.
 func ParseDuration(text string) (time.Duration, error) {
@@ -136,6 +136,17 @@ func Time(t *time.Time) pflag.Value {
 	})
 }
 
+// Filter is the value of a flag that narrows what a command destroys. It refuses an empty text, as from an unset
+// variable, which would select everything.
+func Filter(p *string) pflag.Value {
+	return Func("string", func(text string) error {
+		if *p = text; text == "" {
+			return errors.New("it is empty; to select everything, leave the flag out")
+		}
+		return nil
+	})
+}
+
 // Func is the value of a flag that calls a function. kind names the value in the help.
 func Func(kind string, set func(string) error) pflag.Value { return funcValue{kind, set} }
 
@@ -153,6 +164,11 @@ func (f funcValue) Type() string { return f.kind }
 // ServersVar declares the flag for the servers to connect to. name is "server" or "servers", and the other works too.
 func ServersVar(f *pflag.FlagSet, p *string, name, value, usage string) {
 	f.StringVar(p, name, value, usage)
+	AliasServers(f, name)
+}
+
+// AliasServers makes --server and --servers both mean the flag of that name.
+func AliasServers(f *pflag.FlagSet, name string) {
 	f.SetNormalizeFunc(func(_ *pflag.FlagSet, given string) pflag.NormalizedName {
 		if given == "server" || given == "servers" {
 			given = name
@@ -169,12 +185,4 @@ func SplitList(text string) (items []string) {
 		}
 	}
 	return items
-}
-
-// DryRunNote ends the output of a command with --dry-run.
-const DryRunNote = "dry run: nothing was changed"
-
-// DryRunVar declares --dry-run. shows says what the command does instead.
-func DryRunVar(f *pflag.FlagSet, p *bool, shows string) {
-	f.BoolVar(p, "dry-run", false, shows+", and change nothing")
 }

@@ -8,8 +8,8 @@ import (
 const (
 	// MaxPort is the highest TCP or UDP port.
 	MaxPort = math.MaxUint16
-	// MaxSessionTimeout is the longest that the client protocol can carry.
-	MaxSessionTimeout = math.MaxInt32 * time.Millisecond
+	// MaxSessionTimeout is the longest that package client asks for.
+	MaxSessionTimeout = 24 * time.Hour
 )
 
 // defaultColumns is the width of a terminal that reports none.

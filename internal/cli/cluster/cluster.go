@@ -256,7 +256,7 @@ func (c *Client) Alive(ctx context.Context) ([]*admin.Client, error) {
 
 // Emit prints JSON if asked to, or else text.
 func (c *Client) Emit(cmd *cobra.Command, v any, text func(w io.Writer) error) error {
-	return cliutil.Emit(cmd.OutOrStdout(), c.json, v, text)
+	return cliutil.Emit(cmd.OutOrStdout(), c.json, cliutil.MarkDryRun(v, c.dryRun), text)
 }
 
 func serverArg(text string) (uint16, error) {

@@ -43,11 +43,7 @@ func (c *Client) previewRemoval(ctx context.Context, cmd *cobra.Command, id uint
 	if err != nil {
 		return err
 	}
-	result := struct {
-		*safety.Removal
-		DryRun bool `json:"dry_run"`
-	}{r, true}
-	return c.Emit(cmd, result, func(w io.Writer) error {
+	return c.Emit(cmd, r, func(w io.Writer) error {
 		_, err := fmt.Fprintf(w,
 			"would remove server %d (%s); voters %d would remain, with %d running and a quorum of %d\n%s\n",
 			r.Server, r.Kind, r.Voters, r.Running, r.Quorum, cliutil.DryRunNote)

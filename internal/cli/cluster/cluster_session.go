@@ -31,7 +31,7 @@ func (c *Client) endSession() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.Emit(cmd, ended, func(w io.Writer) error {
+			return cliutil.Emit(cmd.OutOrStdout(), c.json, ended, func(w io.Writer) error {
 				format := "session %s has ended\n"
 				if c.dryRun {
 					format = "would end session %s\n" + cliutil.DryRunNote + "\n"

@@ -120,7 +120,7 @@ func flagSyntax(f *pflag.Flag) string {
 		return syntax
 	case strings.HasSuffix(kind, "Slice"):
 		return syntax + " list"
-	case strings.Contains(kind, "int"):
+	case strings.HasPrefix(strings.TrimPrefix(kind, "u"), "int"):
 		return syntax + " int"
 	default:
 		return syntax + " " + strings.TrimSuffix(strings.TrimSuffix(kind, "Array"), "64")

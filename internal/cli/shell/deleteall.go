@@ -26,7 +26,7 @@ func newDeleteAllCmd() *cobra.Command {
 				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
 			}
 			if s.dryRun {
-				n, err := countDeletable(ctx, c, root, s.progress)
+				n, err := rehearseDeleteAll(ctx, c, root, s.progress)
 				if s.progress.Clear(); err != nil {
 					return err
 				}
@@ -43,7 +43,7 @@ func newDeleteAllCmd() *cobra.Command {
 			}{root, n}
 			return s.emit(out, v, func(io.Writer) error { return nil })
 		}))
-	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "count the znodes")
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "count the znodes, check that you may delete them")
 	cmd.Aliases = []string{"rmr"}
 	return cmd
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
+	"path"
 	"strings"
 
 	"gopherwood/client"
@@ -23,6 +25,52 @@ func rehearse(ctx context.Context, c *client.Client, txn *client.Txn) error {
 		return nil
 	}
 	return err
+}
+
+// rehearseDeleteAll counts the znodes of a subtree, and fails if the ACL of a parent forbids deleting one. The server
+// is asked once for each distinct ACL.
+func rehearseDeleteAll(ctx context.Context, c *client.Client, root string, progress *Progress) (int64, error) {
+	total, err := countDeletable(ctx, c, root, progress)
+	if err != nil {
+		return 0, err
+	}
+	lastParent, allowed := "", map[string]bool{aclText(zk.OpenACL()): true}
+	return total, c.Walk(ctx, root, client.WalkOptions{Progress: progress.Set}, func(e client.Entry) error {
+		parent := path.Dir(e.Path)
+		if parent == lastParent {
+			return nil
+		}
+		lastParent = parent
+		list, _, unreadable := c.ACL(ctx, parent)
+		if unreadable == nil && allowed[aclText(list)] {
+			return nil
+		}
+		err := rehearse(ctx, c, new(client.Txn).Delete(e.Path, client.AnyVersion))
+		if err != nil && !errors.Is(err, zk.ErrNotEmpty) && !errors.Is(err, zk.ErrNoNode) {
+			return err
+		}
+		allowed[aclText(list)] = true
+		return nil
+	})
+}
+
+// previewSetACL asks for a version that no znode has, which the server checks after the ACL and the permission.
+func (s *Shell) previewSetACL(
+	ctx context.Context, c *client.Client, out io.Writer, path string, list []zk.ACL, version int32,
+) error {
+	_, refusal := c.SetACL(ctx, path, list, math.MinInt32)
+	if !errors.Is(refusal, zk.ErrBadVersion) {
+		return refusal
+	}
+	old, stat, err := c.ACL(ctx, path)
+	if err != nil {
+		return err
+	}
+	if version != client.AnyVersion && version != stat.Aversion {
+		return refusal
+	}
+	return s.wouldDo(out, map[string]any{"path": path, "old": aclText(old), "new": aclText(list)},
+		"would replace the ACL of %s, which is:\n%s", cliutil.Printable(path), aclLines(old))
 }
 
 // wouldDo prints the result of a dry run. fields are those of its JSON.

@@ -2,11 +2,13 @@ package shell
 
 import (
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
+	"gopherwood/internal/historywire"
 )
 
 func newHistoryCmd() *cobra.Command {
@@ -74,7 +76,10 @@ func newHistoryPurgeCmd() *cobra.Command {
 --purge", and backups and archives until you delete them.`,
 		cobra.NoArgs, func([]string) (viewAction, error) {
 			if before.Moment == nil || !before.Moment.IsTime {
-				return nil, cliutil.Usagef("purge needs --before with a time, such as 7d or now")
+				return nil, cliutil.Usagef("purge needs --before with a time, such as 7d or now, and takes no zxid")
+			}
+			if time.Until(before.Moment.Time) > historywire.ClockSlack {
+				return nil, cliutil.Usagef("nothing was purged: --before is in the future; use now for all history")
 			}
 			return func(ctx context.Context, v *historyview.View) error { return v.Purge(ctx, *before.Moment, h.dryRun) }, nil
 		})

@@ -58,7 +58,7 @@ func newUndoCmd() *cobra.Command {
 	f := cmd.Flags()
 	f.Var(&to, "to", "the zxid or time to return to")
 	f.Var(&through, "through", "leave znodes alone that changed after this zxid, at which the plan was made")
-	f.StringVar(&session, "session", "", "undo only what the session with this ID did")
+	f.Var(cliutil.Filter(&session), "session", "undo only what the session with this ID did")
 	f.BoolVar(&u.Overwrite, "overwrite", false, "also revert existing znodes, and delete those created since")
 	f.StringVar(&u.Into, "into", "", "restore the znodes that can't be put back in place below this new `path`")
 	f.StringVar(&u.Archive, "archive", "", `directory of "cluster archive", for history that the servers no longer have`)

@@ -305,6 +305,9 @@ func newACLCmd() *cobra.Command {
 				err = checkPath(args[0])
 			}
 			return func(ctx context.Context, c *client.Client) error {
+				if set.dryRun {
+					return set.previewSetACL(ctx, c, cmd.OutOrStdout(), args[0], list, version)
+				}
 				stat, err := c.SetACL(ctx, args[0], list, version)
 				if err != nil {
 					return err
@@ -314,6 +317,7 @@ func newACLCmd() *cobra.Command {
 		})
 	setCmd.Flags().Int32Var(&version, "version", client.AnyVersion, "expected ACL version; -1 matches any")
 	cliutil.AtLeast(setCmd.Flags(), "version", int(client.AnyVersion))
+	cliutil.DryRunVar(setCmd.Flags(), &set.dryRun, "check the new ACL, show the present one")
 	parent.AddCommand(setCmd)
 	return parent
 }
