@@ -25,7 +25,15 @@
 //
 // TestPartial enumerates its faults instead of drawing them: one port, direction, connection or packet size fails on
 // one server (partial_test.go). It also checks progress during the fault, and that /readyz and the doctor agree with
-// it.
+// it. The faults lose these packets:
+//
+//	port-peer, -election, -client, -admin  those of that port
+//	port-outgoing                          those of the connections that the server opens to other servers
+//	direction-in-all, -out-all             those from or to all other servers
+//	direction-in-one, -out-one             those between the leader and one other server
+//	size-in-all, and so on                 the same, but only above 1,400 bytes
+//	connection-1, and up                   those of one existing connection between the leader and one other server
+//	connection-all                         those of all its existing peer connections
 //
 // It needs Linux and root, and skips with the reason otherwise. See docs/testing.md for how to run it and what its faults are.
 package chaos

@@ -67,7 +67,12 @@
 //   - A file has all that was synced, and its length covers no byte that was lost. Resuming it gives the right file.
 //   - A writer without a timeout keeps its data and locks through an outage. New files avoid a full disk.
 //
-// # Repeatability
+// # Workloads and repeatability
+//
+// One seed in eight covers small files, the linearizability of deferred changes, truncation, open files and locks; with
+// -arkfs.sharing, all do. -arkfs.buffering does the same for the mount's cache under failed write-backs, full disks,
+// kills and outages. -arkfs.actions selects others: team for the trash, quotas and eviction, half-broken for closed
+// ports and slow parts, and together for deferral, the trash, quotas, full disks and restores at once.
 //
 // A seed fixes the cluster, the actions, and the random numbers behind faults and clients. It does not fix the order of
 // goroutines, of select cases or of map iteration, nor the chain placement and the client's choice of replicas. So a
