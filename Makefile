@@ -47,7 +47,7 @@ docs: ## regenerate the reference pages and the benchmark chart
 	go test -pgo=off -count=1 -run '^TestReference$$' ./cmd/gopherwood -reference.write
 	go run ./scripts/benchmark-chart
 
-module-path: ## change the module path (MODULE=git.example.org/you/gopherwood)
+module-path: ## change the module path of a fork (MODULE=git.example.org/you/gopherwood)
 	@go run ./scripts/module-path '$(MODULE)'
 
 clean: ## remove what was built and fetched here

@@ -1,11 +1,11 @@
 # Packages, and what they lay on a machine. e2e/systemd and e2e/packages install them.
 
-.PHONY: install uninstall packages packages-check packages-test wheels
+.PHONY: install uninstall packages packages-check packages-test wheels release release-test
 check: packages-check
 
 export PREFIX ?= /usr/local
 export DESTDIR
-RELEASED_PACKAGES := $(CACHE)/packages/c834442
+RELEASED_PACKAGES = $(CACHE)/packages/$(lastword $(shell cat RELEASES))
 
 install: ## install the program, its manual, completions and units below PREFIX (/usr/local), all below DESTDIR
 	@test -x gopherwood || $(MAKE) build
@@ -23,6 +23,14 @@ packages: ## pack it for Debian, Fedora and their relatives, on amd64 and arm64,
 wheels: $(CACHE)/python/stamp ## build the Python package's wheels into dist/: a pure one, and with the program for Linux (ARCHES='amd64 arm64')
 	rm -f dist/gopherwood_ark-*.whl
 	PYTHON=$(CACHE)/python/bin/python packaging/wheels dist $(or $(ARCHES),amd64 arm64)
+
+release: $(CACHE)/python/stamp ## tag a commit that Go can fetch from MODULE=URL, and build its packages, charts and wheels into dist/vVERSION
+	PYTHON=$(CACHE)/python/bin/python scripts/release "$$MODULE" $(or $(ARCHES),amd64 arm64)
+
+release-test: $(CACHE)/python/stamp ## release a copy of the sources on a local git server, and use the result from outside (needs root and micromamba)
+	@test -d $(CACHE)/helm || micromamba create -q -y -p "$(abspath $(CACHE))/helm" -c conda-forge kubernetes-helm
+	go mod download && go -C packaging/tools mod download
+	PATH="$(abspath $(CACHE))/helm/bin:$$PATH" GOPHERWOOD_RELEASE=1 $(call go_test,30m,./e2e/packages,TestRelease)
 
 packages-check: ## look at what the packages hold: scripts, units, manual
 	@scripts/deps packages-check

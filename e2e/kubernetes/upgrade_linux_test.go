@@ -8,16 +8,15 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 )
 
-// The commit of ensemble.ThirdRelease, and the image that its chart names.
-const (
-	releasedCommit = "c834442"
-	releasedImage  = repository + ":0.2.0"
-)
-
 // The latest release, with its own chart and program, is upgraded and rolled back.
 func TestUpgradeFromRelease(t *testing.T) {
 	n := newNamespace(t, "upgrade")
-	program, err := ensemble.Binary(ensemble.ThirdRelease)
+	releasedImage := repository + ":" + ensemble.Released.Version()
+	releasedCommit, err := ensemble.Released.Commit()
+	if err != nil {
+		t.Fatal(err)
+	}
+	program, err := ensemble.Binary(ensemble.Released)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,15 +10,17 @@ import (
 	"gopherwood/internal/testenv"
 )
 
-// made names the directory with the packages.
-const made = "GOPHERWOOD_PACKAGES"
+const (
+	made    = "GOPHERWOOD_PACKAGES" // names the directory with the packages
+	release = "GOPHERWOOD_RELEASE"  // asks for TestRelease
+)
 
 // notHere is why the tests can't run here.
 var notHere error
 
 func TestMain(m *testing.M) {
 	code, isInside := 0, false
-	if os.Getenv(made) == "" {
+	if os.Getenv(made) == "" && os.Getenv(release) == "" {
 		os.Exit(m.Run())
 	}
 	code, isInside, notHere = lan.Sandbox()
@@ -28,10 +30,10 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func need(t *testing.T) {
+func need(t *testing.T, variable string) {
 	t.Helper()
-	if os.Getenv(made) == "" {
-		t.Skip("runs with `make packages-test`")
+	if os.Getenv(variable) == "" {
+		t.Skip("runs with `make packages-test` or `make release-test`")
 	}
 	if notHere != nil {
 		testenv.Missing(t, notHere)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-zookeeper/zk"
 	"golang.org/x/sys/unix"
 
 	"gopherwood/e2e/internal/ensemble"
@@ -21,7 +22,7 @@ import (
 // TestTourWithNothingElse takes the quickstart on a file system that has the package's files and what the kernel
 // gives.
 func TestTourWithNothingElse(t *testing.T) {
-	need(t)
+	need(t, made)
 	for kind, unpack := range map[string]string{
 		"deb": `dpkg-deb --extract "$1" "$0"`,
 		"rpm": `rpm --root "$0" -i --nodeps --noscripts "$2"`,
@@ -145,14 +146,28 @@ func tour(t *testing.T, folder string) {
 		})
 	}
 	seen(1)
+	readWithZooKeeperClient(t, servers())
 	must(t, syscall.Kill(leader(t, servers()), syscall.SIGKILL))
 	seen(strings.Count(output(), "NodeDataChanged /greeting") + 1)
 }
 
+// readWithZooKeeperClient reads the quickstart's znode with go-zookeeper.
+func readWithZooKeeperClient(t *testing.T, printed string) {
+	t.Helper()
+	c, _, err := zk.Connect(devServer.FindStringSubmatch(printed)[2:], 10*time.Second, zk.WithLogInfo(false))
+	must(t, err)
+	defer c.Close()
+	if data, _, err := c.Get("/greeting"); err != nil || len(data) == 0 {
+		t.Errorf("go-zookeeper reads %q from /greeting: %v", data, err)
+	}
+}
+
+var devServer = regexp.MustCompile(`is process (\d+), clients on (\S+),`)
+
 // leader returns the leader's process, from what dev has printed.
 func leader(t *testing.T, printed string) int {
 	t.Helper()
-	for _, m := range regexp.MustCompile(`is process (\d+), clients on (\S+),`).FindAllStringSubmatch(printed, -1) {
+	for _, m := range devServer.FindAllStringSubmatch(printed, -1) {
 		if mode, err := ensemble.Mode(m[2]); err == nil && mode == "leader" {
 			pid, err := strconv.Atoi(m[1])
 			must(t, err)

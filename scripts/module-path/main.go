@@ -1,4 +1,5 @@
-// Command module-path gives this module another path, one that `go get` and `go install` can fetch, for whoever publishes it:
+// Command module-path gives this module another path, one that `go get` and `go install` can fetch, for `make release`
+// and for forks:
 //
 //	make module-path MODULE=git.example.org/you/gopherwood
 //
@@ -37,7 +38,8 @@ func main() {
 	}
 	fmt.Printf("the module's path is %s; %d files changed\n", to, n)
 	if to != unpublished {
-		fmt.Printf("Commit that, tag it with a version and push both. Then everybody can:\n  go install %s/cmd/gopherwood@latest\n  go get %s/replica\n", to, to)
+		fmt.Println("Committing this to main breaks programs that import gopherwood through a replace directive.")
+		fmt.Println("To publish without that, revert it with MODULE=gopherwood, and use make release.")
 	}
 }
 

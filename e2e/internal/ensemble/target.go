@@ -80,7 +80,11 @@ func Binary(target Target) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(root, ".cache", "bin", string(target))
-	if commit, ok := releaseCommits[target]; ok {
+	if target.Version() != "" {
+		commit, err := target.Commit()
+		if err != nil {
+			return "", err
+		}
 		if root, err = releasedSources(root, commit); err != nil {
 			return "", err
 		}
@@ -104,9 +108,30 @@ func Binary(target Target) (string, error) {
 	return path, nil
 }
 
-// releaseCommits are what the released targets are built from.
-var releaseCommits = map[Target]string{
-	FirstRelease: "c9c0059", SecondRelease: "88874ed", ThirdRelease: "c834442", Released: "41f7242",
+// releaseVersions are the versions of the released targets.
+var releaseVersions = map[Target]string{
+	FirstRelease: "0.1.0", SecondRelease: "0.2.0", ThirdRelease: "0.3.0", Released: "0.4.0",
+}
+
+// Version is the version of a released target, and empty for any other.
+func (t Target) Version() string { return releaseVersions[t] }
+
+// Commit returns the commit of a released target, from the file RELEASES.
+func (t Target) Commit() (string, error) {
+	root, err := Root()
+	if err != nil {
+		return "", err
+	}
+	list, err := os.ReadFile(filepath.Join(root, "RELEASES"))
+	if err != nil {
+		return "", err
+	}
+	for line := range strings.Lines(string(list)) {
+		if fields := strings.Fields(line); len(fields) == 3 && fields[0] == t.Version() {
+			return fields[2], nil
+		}
+	}
+	return "", fmt.Errorf("ensemble: RELEASES does not list %s, version %q", t, t.Version())
 }
 
 // binaryVariables name prebuilt binaries. A release never gets this version's, which would make an upgrade test vacuous.
