@@ -1,8 +1,6 @@
 name: Qualify
 
 on:
-  push:
-    tags: ["v*"]
   schedule:
     - cron: "43 1 * * 6"
   workflow_dispatch:
@@ -21,7 +19,8 @@ jobs:
           - stages: build-program migrate upgrade
           - stages: build-program faults chaos slow churn huge-trees ledger split-brain
           - stages: build-program ark mount python
-          - stages: deploy-lint docker packages kubernetes
+          - stages: deploy-lint docker packages release kubernetes
+          - stages: soak
     uses: ./.github/workflows/stages.yml
     with:
       tier: qualify

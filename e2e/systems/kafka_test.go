@@ -3,6 +3,7 @@ package systems
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"os/exec"
 	"strconv"
@@ -26,12 +27,19 @@ var kafkaNodes = []string{"/kafka/controller", "/kafka/brokers/ids/1", "/kafka/b
 func startKafka(b *stage, servers string) *kafka {
 	k := &kafka{b: b, brokers: map[string]*program{}}
 	var addrs []string
+	connection := "zookeeper.session.timeout.ms=6000"
+	if b.keys != nil {
+		connection = fmt.Sprintf(`zookeeper.ssl.client.enable=true
+zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
+zookeeper.ssl.keystore.location=%s
+zookeeper.ssl.truststore.location=%s`, b.keys.own, b.keys.ca)
+	}
 	for _, id := range []string{"1", "2", "3"} {
 		addr, _ := freeAddr(b.T)
 		addrs = append(addrs, addr)
 		config := b.write(id+".properties", strings.Join([]string{
 			"broker.id=" + id, "listeners=PLAINTEXT://" + addr, "log.dirs=" + b.dir + "/" + id,
-			"zookeeper.connect=" + servers + "/kafka", "zookeeper.session.timeout.ms=6000",
+			"zookeeper.connect=" + servers + "/kafka", connection,
 			"min.insync.replicas=2",
 		}, "\n"))
 		k.brokers[id] = b.run("broker"+id, b.java("kafka", "kafka.Kafka", config))

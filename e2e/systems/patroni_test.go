@@ -50,7 +50,12 @@ func startPatroniOn(b *stage, host func(name string) string) *patroni {
 	if out, err := try.CombinedOutput(); err != nil {
 		t.Fatalf("Patroni does not start: %v: %s\nPostgreSQL refuses to run for root, so this test runs it for the user postgres, who must be able to enter the folder of this repository", err, out)
 	}
-	hosts := strings.ReplaceAll(b.servers.Connect(), ",", "', '")
+	connection := "hosts: ['" + strings.ReplaceAll(b.servers.Connect(), ",", "', '") + "']"
+	timeouts := "ttl: 20, loop_wait: 2, retry_timeout: 5"
+	if b.keys != nil {
+		connection += fmt.Sprintf(", use_ssl: true, cacert: '%s', cert: '%s', key: '%[2]s'", b.keys.ca, b.keys.own)
+		timeouts = "ttl: 30, loop_wait: 10, retry_timeout: 10"
+	}
 	var ports []string
 	for _, name := range []string{"a", "b", "c"} {
 		_, port := freeAddr(t)
@@ -61,9 +66,9 @@ func startPatroniOn(b *stage, host func(name string) string) *patroni {
 scope: demo
 name: %[1]s
 restapi: {listen: '%[2]s', connect_address: '%[2]s'}
-zookeeper: {hosts: ['%[3]s']}
+zookeeper: {%[3]s}
 bootstrap:
-  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 5, synchronous_mode: true, postgresql: {parameters: {shared_buffers: 16MB}}}
+  dcs: {%[9]s, synchronous_mode: true, postgresql: {parameters: {shared_buffers: 16MB}}}
   initdb: [{encoding: UTF8}]
 postgresql:
   listen: '%[8]s:%[4]s'
@@ -74,7 +79,8 @@ postgresql:
   authentication: {superuser: {username: postgres, password: secret}, replication: {username: replicator, password: secret}}
   pg_hba: [host all all 127.0.0.0/8 md5, host replication replicator 127.0.0.0/8 md5, local all all trust]
   parameters: {unix_socket_directories: '%[5]s'}
-`, name, api, hosts, port, b.dir, filepath.Dir(postgres[len(postgres)-1]), host(name), strings.Join(slices.Compact([]string{"127.0.0.1", host(name)}), ",")))
+`, name, api, connection, port, b.dir, filepath.Dir(postgres[len(postgres)-1]), host(name),
+			strings.Join(slices.Compact([]string{"127.0.0.1", host(name)}), ","), timeouts))
 		t.Cleanup(func() { killPostgres(b.dir, name) })
 		cmd := exec.Command(python+"patroni", config)
 		cmd.Dir, cmd.SysProcAttr = b.dir, &syscall.SysProcAttr{Credential: become}

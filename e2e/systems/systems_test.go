@@ -32,7 +32,12 @@ type stage struct {
 	servers *ensemble.Ensemble
 	client  *zk.Conn
 	dir     string // that the system writes to
+	// keys makes the systems use TLS, and their default timeouts instead of short ones.
+	keys *keyFiles
 }
+
+// keyFiles are PEM files: a certificate with its key, and the CA.
+type keyFiles struct{ own, ca string }
 
 func newStage(t *testing.T) *stage {
 	t.Helper()

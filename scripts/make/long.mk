@@ -3,7 +3,7 @@
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
-	churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build
+	soak churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build
 
 FIRST_SEED := $(or $(START),$(shell date +%s))
 # $(call simulate,PACKAGE,FLAGS,SEEDS) runs a simulator's TestSeeds.
@@ -71,6 +71,10 @@ chaos-partial: ## fail each port, direction, connection and packet size of each 
 slow: $(JAVA)/lib.stamp ## compare with ZooKeeper on slow disks and slow links (needs root); CELLS=regexp, ONLY=gopherwood reuses ZooKeeper's saved results, PARALLEL
 	GOPHERWOOD_SLOW_CELLS='$(value CELLS)' GOPHERWOOD_SLOW_TARGET='$(ONLY)' GOPHERWOOD_SLOW_PARALLEL='$(PARALLEL)' \
 		$(call e2e_test,3h,./e2e/slow,TestTable)
+
+soak: e2e-program $(SYSTEMS)/kafka/stamp $(SYSTEMS)/patroni/stamp $(CACHE)/python-integration/package.stamp ## run both services for MINUTES (120) under real clients and partial faults; reports and plots in .cache/soak (needs root and micromamba); START
+	GOPHERWOOD_SOAK_MINUTES=$(or $(MINUTES),120) GOPHERWOOD_SOAK_SEED=$(FIRST_SEED) GOPHERWOOD_E2E_BINARY="$(abspath $(RUN))" \
+		$(call e2e_test,0,-p 2 ./e2e/systems ./e2e/ark,^TestSoak$$)
 
 churn: ## create, resize and delete znodes under a memory limit of 256 MiB for CHURN_SECONDS (3600); needs root
 	GOPHERWOOD_E2E_CHURN_SECONDS=$(or $(CHURN_SECONDS),3600) $(call e2e_test,0,./e2e,TestMemoryChurn)

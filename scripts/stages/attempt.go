@@ -38,7 +38,7 @@ type attempt struct {
 
 func newAttempt(t tier, s stage, at revision) *attempt {
 	dir := filepath.Join(t.dir(), string(at))
-	return &attempt{record: record{Stage: s.name, Revision: at}, stage: s, dir: dir, limit: t.limit}
+	return &attempt{record: record{Stage: s.name, Revision: at}, stage: s, dir: dir, limit: cmp.Or(s.limit, t.limit)}
 }
 
 func (a *attempt) end(o outcome, detail string) { a.Outcome, a.Detail = o, detail }

@@ -102,8 +102,10 @@ func (r *run) advice(s stage) string {
 			"if the machine was at fault, run make %s STAGES=%[1]s FRESH=1.", s.name, r.name)
 	case last.Outcome == failed:
 		return fmt.Sprintf("%s has failed: %s. Fix that, then repeat the command.", s.name, brief(last.Detail))
+	case (!r.done[s.name] || last.Revision != r.revision) && s.limit != 0:
+		return fmt.Sprintf("%s needs a BUDGET of %.0fm.", s.name, s.limit.Minutes())
 	case !r.done[s.name] || last.Revision != r.revision:
-		return fmt.Sprintf("Repeat the command to continue. A BUDGET of %.0fm fits any one stage.", r.limit.Minutes())
+		return fmt.Sprintf("Repeat the command to continue. A BUDGET of %.0fm fits any ordinary stage.", r.limit.Minutes())
 	}
 	return ""
 }

@@ -32,7 +32,9 @@ const (
 type stage struct {
 	name    string
 	minutes int // the expected duration on two cores
-	pool    pool
+	// limit replaces the tier's, for a test whose point is its duration.
+	limit time.Duration
+	pool  pool
 	// run is a shell command. Its environment has TESTS and SKIP as regular expressions, START and SEEDS, and RESULTS,
 	// a directory that the stages of one revision share.
 	run   string

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"gopherwood/internal/poll"
 )
@@ -14,7 +15,7 @@ func tiers() []tier {
 		{name: "ci", stages: ciStages(), limit: limit, slots: map[pool]int{waiting: 2}},
 		{
 			name: "qualify", limit: limit, slots: map[pool]int{background: runtime.GOMAXPROCS(0) - 1}, release: true,
-			stages: slices.Concat(simulations(), compatibility(), faults(), ark(), deployments(), fuzzing()),
+			stages: slices.Concat(simulations(), compatibility(), faults(), ark(), deployments(), soak(), fuzzing()),
 		},
 	}
 }
@@ -208,7 +209,8 @@ func deployments() []stage {
 			{name: "build-image", minutes: 4, run: "make image IMAGE_ARCHES=$(go env GOARCH)"},
 			{name: "docker", minutes: 5, run: "make image-test", needs: "root micromamba", after: "build-image"},
 			{name: "packages-build", minutes: 5, run: "make packages"},
-			{name: "packages-tour", minutes: 6, run: "make packages-test PACKAGES=./e2e/packages",
+			{name: "release", minutes: 11, run: "make release-test", needs: "root micromamba"},
+			{name: "packages-tour", minutes: 3, run: "make packages-test PACKAGES=./e2e/packages",
 				needs: "root history", after: "packages-build"},
 		},
 		byTest(stage{name: "packages-systemd", run: "make packages-test PACKAGES=./e2e/systemd",
@@ -223,6 +225,11 @@ func deployments() []stage {
 			stage{name: "ark-scaling", minutes: 9, tests: "TestArkScaling TestArkUnderLoad"},
 			stage{name: "others", minutes: 8}),
 	)
+}
+
+func soak() []stage {
+	return []stage{{name: "soak", minutes: 125, limit: 170 * time.Minute, run: "make soak", seeds: 1,
+		needs: sandbox + " micromamba"}}
 }
 
 // fuzzing comes last, because a failing input is saved in the tree, which ends the run.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -34,7 +35,7 @@ func TestTableIsConsistent(t *testing.T) {
 	for _, tier := range tiers() {
 		must(t, tier.validate())
 		for _, s := range tier.stages {
-			if s.minutes < 1 || time.Duration(s.minutes)*time.Minute > stageLimit*3/4 {
+			if s.minutes < 1 || time.Duration(s.minutes)*time.Minute > cmp.Or(s.limit, stageLimit)*3/4 {
 				t.Errorf("%s expects %d minutes; split it", s.name, s.minutes)
 			}
 			for pattern := range strings.FieldsSeq(s.tests + " " + s.skip) {

@@ -3,10 +3,12 @@ package lan
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -166,6 +168,30 @@ func up(name string, addr netip.Addr) error {
 		r.SetUint16(unix.IFF_UP | unix.IFF_RUNNING)
 		return nil
 	})
+}
+
+// SetQueueLength sets how many packets each present host may have sent that the switch has not read yet. Further ones
+// are lost. The kernel's default is 500.
+func (l *LAN) SetQueueLength(packets uint32) (err error) {
+	l.mu.Lock()
+	hosts := slices.Collect(maps.Values(l.hosts))
+	l.mu.Unlock()
+	for _, h := range hosts {
+		err = errors.Join(err, h.Enter(func() error {
+			fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+			if err != nil {
+				return err
+			}
+			defer unix.Close(fd)
+			request, err := unix.NewIfreq("tun0")
+			if err != nil {
+				return err
+			}
+			request.SetUint32(packets)
+			return unix.IoctlIfreq(fd, unix.SIOCSIFTXQLEN, request)
+		}))
+	}
+	return err
 }
 
 // take gives the host a packet; one that it does not take is lost.

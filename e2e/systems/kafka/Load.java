@@ -18,6 +18,7 @@ import org.apache.kafka.common.serialization.LongSerializer;
 class Load {
   static final int KEYS = 97;
   static final int PARTITIONS = 6;
+  static final int PAUSE_MS = Integer.parseInt(System.getenv().getOrDefault("LOAD_PAUSE_MS", "1"));
 
   public static void main(String[] args) throws Exception {
     Map<String, Object> conf = Map.of("bootstrap.servers", args[0], "acks", "all", "linger.ms", "5");
@@ -35,7 +36,7 @@ class Load {
             System.out.println("READY");
           }
         });
-        Thread.sleep(1);
+        Thread.sleep(PAUSE_MS);
       }
     }
     long read = 0;

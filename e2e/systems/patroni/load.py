@@ -4,11 +4,14 @@ Arguments: the ports of the servers. It prints the longest time between two ackn
 """
 
 import contextlib
+import os
 import select
 import sys
 import time
 
 import psycopg
+
+PAUSE = int(os.environ.get("LOAD_PAUSE_MS", "2")) / 1000
 
 
 def primary(ports):
@@ -26,7 +29,7 @@ def main(ports):
     acked, number, c, last, longest = set(), 0, None, None, 0.0
     told = False
     while True:
-        told = told or bool(select.select([sys.stdin], [], [], 0.002)[0])
+        told = told or bool(select.select([sys.stdin], [], [], PAUSE)[0])
         try:
             c = c or primary(ports)
             if c is None:

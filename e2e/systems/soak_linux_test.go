@@ -1,0 +1,111 @@
+package systems
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/e2e/internal/lan"
+	"gopherwood/e2e/internal/soak"
+	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/testenv"
+)
+
+// noSandbox is why the soak test can't have a network of its own.
+var noSandbox error
+
+func TestMain(m *testing.M) {
+	if os.Getenv(soak.Variable) == "" {
+		os.Exit(m.Run())
+	}
+	if path, err := ensemble.Binary(ensemble.Gopherwood); err == nil { // out here, modules can be fetched
+		_ = os.Setenv("GOPHERWOOD_E2E_BINARY", path)
+	}
+	code, isInside, err := lan.Sandbox()
+	if noSandbox = err; isInside || err != nil {
+		code = m.Run()
+	}
+	os.Exit(code)
+}
+
+// historyLimit is the default of --history-bytes.
+const historyLimit = 1 << 30
+
+const sessionExpired = "session expired"
+
+var soakMessages = slices.Concat(
+	soak.RaftMessages,
+	soak.Routine(sessionExpired),
+	soak.Reactions("this server is the leader", "another server is the leader", "slow request",
+		"a server stopped reporting session activity", "closed a client's connection: "),
+)
+
+// TestSoak runs Kafka, Patroni and a churn of sessions, znodes and locks on three servers, with TLS and otherwise the
+// defaults. Neither Kafka nor Patroni may lose a session or a write. See package soak.
+func TestSoak(t *testing.T) {
+	if noSandbox != nil {
+		testenv.Missing(t, noSandbox)
+	}
+	s := soak.New(t, "coordination", 3)
+	keys, config := makeKeys(t, s.Addresses())
+	o := ensemble.Options{
+		Servers: len(s.Hosts), TickMs: 2000, InitLimit: 10, SyncLimit: 5, ReapMs: 60000, MaxConnections: 60,
+		Config: []string{"sslQuorum=true", "client.portUnification=true"}, // the test's probes are plain text
+	}
+	for _, prefix := range []string{"ssl.", "ssl.quorum."} {
+		o.Config = append(o.Config, prefix+"keyStore.location="+keys.own, prefix+"trustStore.location="+keys.ca)
+	}
+	for _, h := range s.Hosts {
+		o.Hosts = append(o.Hosts, h)
+	}
+	b := stageOn(t, ensemble.Start(t, o))
+	b.keys = &keys
+	t.Setenv("LOAD_PAUSE_MS", "100") // at their full speed, Kafka and PostgreSQL would take two CPUs
+
+	k, p := startKafka(b, b.servers.Connect()), startPatroni(b)
+	before := b.bornAll(slices.Concat(kafkaNodes, patroniNodes))
+	check := startChurn(s, b.servers.Connect(), config)
+	service := soak.Service{Servers: b.servers.Servers, Expected: soakMessages}
+	for _, server := range b.servers.Servers {
+		service.Watched = append(service.Watched, soak.Process{
+			Server: server, Name: fmt.Sprint("server-", server.ID), Metrics: server.AdminURL() + "/metrics",
+			Retained: "history",
+		})
+	}
+	s.Run(service)
+
+	b.compareBorn(before)
+	if abandoned, expired := check(), s.CountLogged(b.servers.Servers, sessionExpired); expired > abandoned {
+		t.Errorf("%d sessions have expired, but only %d were abandoned", expired, abandoned)
+	}
+	for _, server := range b.servers.Servers {
+		used := soak.DiskUse(filepath.Join(server.DataDir(), "history"))
+		if t.Logf("server %d has %d MiB of history", server.ID, used>>20); used == 0 || used > historyLimit*21/20 {
+			t.Errorf("that is not within the limit of %d MiB", historyLimit>>20)
+		}
+	}
+	k.finish()
+	p.finish()
+}
+
+// makeKeys makes one certificate for the servers and their clients, in files that PostgreSQL's user can read.
+func makeKeys(t *testing.T, hosts []string) (keyFiles, *tls.Config) {
+	dir, authority := t.TempDir(), certtest.NewAuthority(t, "authority")
+	keys := keyFiles{
+		own: authority.Issue(t, certtest.Leaf{Name: "soak", Hosts: hosts}).File(t, dir, "own.pem"),
+		ca:  authority.File(t, dir, "ca.pem"),
+	}
+	pair, err := tls.LoadX509KeyPair(keys.own, keys.own)
+	if err = errors.Join(err, os.Chmod(keys.own, 0o644), os.Chmod(keys.ca, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool(), ServerName: hosts[0]}
+	config.RootCAs.AddCert(authority.Cert)
+	return keys, config
+}
