@@ -4,7 +4,7 @@
 PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2) + 1)))
 # The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test other processes.
 NO_RACE := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/history ./internal/sim/migration \
-	./internal/ark/namespace ./internal/ark/placement ./internal/ark/rebalance ./internal/ark/topology \
+	./internal/sim/planted ./internal/ark/namespace ./internal/ark/placement ./internal/ark/rebalance ./internal/ark/topology \
 	./internal/engine/membership ./internal/engine/node ./internal/state/... ./internal/migration/zkdata \
 	./internal/wire ./internal/historywire ./history/change ./zk ./internal/doccheck ./scripts/... ./e2e/...
 # These take longest. Started last, one would run while the other CPUs are idle.
