@@ -37,7 +37,8 @@ func TestTourWithNothingElse(t *testing.T) {
 			must(t, os.Mkdir(root+"/dev", 0o755))
 			must(t, unix.Mknod(root+"/dev/null", unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))))
 			here := t.TempDir()
-			must(t, os.WriteFile(filepath.Join(here, "gopherwood"), []byte("#!/bin/sh\nexec chroot "+root+" /usr/bin/gopherwood \"$@\"\n"), 0o755))
+			script := "#!/bin/sh\nunset TMPDIR\nexec chroot " + root + " /usr/bin/gopherwood \"$@\"\n"
+			must(t, os.WriteFile(filepath.Join(here, "gopherwood"), []byte(script), 0o755))
 			tour(t, here)
 		})
 	}
