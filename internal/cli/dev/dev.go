@@ -153,7 +153,7 @@ func (f *devFlags) dir() (dir string, remove func(), err error) {
 	}
 	dir, err = os.MkdirTemp("", "gopherwood-dev-")
 	if err != nil {
-		return "", nil, err
+		return "", nil, fmt.Errorf("cannot create a temporary directory: %w; correct $TMPDIR, or use --data-dir", err)
 	}
 	return dir, func() {
 		if err := os.RemoveAll(dir); err != nil {
