@@ -33,6 +33,16 @@ func TestLeftBehind(t *testing.T) {
 	}
 }
 
+func TestLeftBehindOnArk(t *testing.T) {
+	for _, dir := range []string{"", "/srv/ark/master/old"} {
+		s := leader()
+		s.Machine = "*masters.State"
+		s.LeftBehind = []admin.LeftBehind{{Server: 3, Dir: dir, Amount: "3 newer writes", Unexpected: true}}
+		expect(t, "directory "+dir, examine([]Member{{Addr: "x", Status: s, At: now}}),
+			Finding{"error", 3, "holds 3 newer writes", "gopherwood ark recover"})
+	}
+}
+
 func TestSettings(t *testing.T) {
 	history := func(maxBytes int64, excluded ...string) change.Status {
 		return change.Status{Enabled: true, MaxAgeMs: 3_600_000, MaxBytes: maxBytes, Excluded: excluded}
