@@ -54,7 +54,7 @@ func TestBadValue(t *testing.T) {
 	before := n.pods()
 	n.refuse(n.upgrade(badValue), "tickTime")
 	n.run("kubectl logs job/gopherwood-check --all-containers", "tickTime")
-	n.refuse(n.upgrade("--set fullnameOverride=zookeeper"), "would replace the ensemble")
+	n.refuse(n.upgrade("--set fullnameOverride=zookeeper"), "would replace the servers with empty ones")
 	n.expectReplaced(before, 0)
 	c.checkSession("bad value refused")
 
