@@ -30,7 +30,8 @@ func (r *Report) leftBehind(all []Member) (servers []uint64) {
 				r.Add(level, member.Inside(l.Server), r.fencedRemedy(),
 					"it was fenced, and its data directory holds %s, which this ensemble lacks", amount)
 			} else {
-				r.Add(level, member.Inside(l.Server), r.getBack(dir)+"; to give it up, move it out of the data directory",
+				r.Add(level, member.Inside(l.Server),
+					r.getBack(dir)+"; to give it up, move it out of the data directory",
 					"%s holds %s, which this ensemble lacks", dir, amount)
 			}
 		}
