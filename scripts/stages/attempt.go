@@ -92,7 +92,7 @@ func (a *attempt) execute(ctx context.Context) {
 		a.end(failed, readErr.Error())
 	case errors.Is(err, errTimeout):
 		timeout := fmt.Sprintf("timed out after %v in %s; on a slow machine, set GOPHERWOOD_TEST_TIMEOUT_SCALE",
-			a.limit, cmp.Or(log.current, "its command"))
+			a.limit, cmp.Or(strings.Join(log.running, " and "), "its command"))
 		a.end(failed, strings.Join(append(log.failures, timeout), ", "))
 	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) && len(log.failures) == 0:
 		a.end(notRun, context.Cause(ctx).Error())

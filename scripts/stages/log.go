@@ -32,7 +32,7 @@ type findings struct {
 	missing          string   // the first missing prerequisite
 	empty            bool     // go test found no test to run in some package
 	unmatched        string   // says which tests should have run, and did not
-	current          string   // the test that started or continued last
+	running          []string // the tests that have started or continued, and have no result
 	tested, untested bool     // some package has passed; some package has no test files
 	note             string
 	excerpt          []string // the lines around failures, or else the last ones
@@ -82,7 +82,7 @@ func (f *findings) add(line string) (passedTest string) {
 	f.tested = f.tested || strings.HasPrefix(line, "ok ")
 	f.untested = f.untested || strings.HasSuffix(line, "[no test files]")
 	if words := strings.Fields(line); len(words) == 3 && words[0] == "===" {
-		f.current = words[2]
+		f.noteProgress(words[1], words[2])
 	}
 	f.note = cmp.Or(f.note, secondAttempt.FindString(line))
 	if m := prerequisite.FindStringSubmatch(line); m != nil {
@@ -95,6 +95,7 @@ func (f *findings) add(line string) (passedTest string) {
 	if m == nil {
 		return ""
 	}
+	f.running = slices.DeleteFunc(f.running, func(name string) bool { return name == m[3] })
 	switch m[1] + m[2] {
 	case "PASS":
 		f.passes++
@@ -107,6 +108,18 @@ func (f *findings) add(line string) (passedTest string) {
 		return m[3]
 	}
 	return ""
+}
+
+// noteProgress follows the lines such as "=== RUN". Subtests get their results only with their parent's, so just the
+// latest subtest of each test is kept.
+func (f *findings) noteProgress(event, test string) {
+	parent, _, _ := strings.Cut(test, "/")
+	f.running = slices.DeleteFunc(f.running, func(name string) bool {
+		return name == parent || strings.HasPrefix(name, parent+"/")
+	})
+	if event != "PAUSE" || test != parent {
+		f.running = append(f.running, test)
+	}
 }
 
 // excerpt collects the lines before each failed test, and those after the start of each crash.

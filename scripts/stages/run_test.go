@@ -209,6 +209,21 @@ func TestBudgetAndTimeout(t *testing.T) {
 	c.refuses(`no stage is named "lon"`, "-stages", "short lon")
 }
 
+func TestRunningTests(t *testing.T) {
+	var found findings
+	for _, line := range []string{
+		"=== RUN   TestHangs", "=== PAUSE TestHangs", "=== RUN   TestWaits", "=== PAUSE TestWaits",
+		"=== CONT  TestHangs", "=== RUN   TestHangs/first", "=== RUN   TestHangs/second",
+		"=== RUN   TestPasses", "=== RUN   TestPasses/one", "--- PASS: TestPasses (1.00s)",
+		"    --- PASS: TestPasses/one (1.00s)",
+	} {
+		found.add(line)
+	}
+	if got := strings.Join(found.running, " "); got != "TestHangs/second" {
+		t.Errorf("the running tests are %q", got)
+	}
+}
+
 func TestPools(t *testing.T) {
 	r := &run{tier: tier{slots: map[pool]int{waiting: 2}}, pending: []stage{
 		{name: "a", pool: background}, {name: "b", pool: background}, {name: "c", pool: waiting, after: "a"},
