@@ -42,11 +42,12 @@ func TestManyFiles(t *testing.T) {
 	}
 	for i, n := range sizes {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			large := min(n, largeEntries)
+			large, limit := min(n, largeEntries), phaseLimit
 			if list == "" {
-				large = shortEntries
+				large, limit = shortEntries, stepLimit
 			}
-			m := &measurement{population: startPopulation(t, filepath.Join(root, fmt.Sprint(n)), n, large), short: list == ""}
+			p := startPopulation(t, filepath.Join(root, fmt.Sprint(n)), n, large, limit)
+			m := &measurement{population: p, short: list == ""}
 			m.run(i == len(sizes)-1)
 		})
 	}
@@ -230,7 +231,8 @@ func (m *measurement) backup() {
 	name := filepath.Join(m.TempDir(), "backup")
 	m.resetPeaks()
 	began := time.Now()
-	m.program("cluster", "backup", name, "--admin", strings.TrimPrefix(s.AdminURL(), "http://"), "--timeout", phaseLimit.String())
+	address := strings.TrimPrefix(s.AdminURL(), "http://")
+	m.program("cluster", "backup", name, "--admin", address, "--timeout", m.limit.String())
 	info, err := os.Stat(name)
 	m.must(err)
 	m.row("backup", "%s, %s, from server %d", since(began), size(info.Size()), s.ID)
@@ -245,7 +247,7 @@ func (m *measurement) automaticBackups() {
 	}
 	c, last := m.dial(), m.status().Backup.Time
 	var oldest time.Duration
-	for rounds, end := 0, time.Now().Add(phaseLimit); rounds < 3; time.Sleep(time.Second) {
+	for rounds, end := 0, time.Now().Add(m.limit); rounds < 3; time.Sleep(time.Second) {
 		m.must(c.Mkdir(m.Context(), "/changed", 0o755), c.Remove(m.Context(), "/changed"))
 		b := m.status().Backup
 		if rounds > 0 {
@@ -306,7 +308,7 @@ func (m *measurement) removeLarge() {
 	m.program("ark", "config", "--trash", "off", "--servers", m.Connect())
 	writes := m.whileWriting(func() {
 		began := time.Now()
-		m.program("ark", "rm", "-r", largeDir, "--servers", m.Connect(), "--timeout", phaseLimit.String())
+		m.program("ark", "rm", "-r", largeDir, "--servers", m.Connect(), "--timeout", m.limit.String())
 		m.row("rm -r: the command", "%s", since(began))
 		m.awaitCollected()
 	})
@@ -372,8 +374,10 @@ func (m *measurement) terminate(servers ...*ensemble.Server) {
 	for _, s := range servers {
 		select {
 		case <-s.Ended():
-		case <-time.After(phaseLimit):
-			m.Fatalf("server %d has not ended within %v of SIGTERM", s.ID, phaseLimit)
+		case <-time.After(m.limit):
+			m.must(s.Signal(syscall.SIGQUIT)) // for the stacks
+			<-s.Ended()
+			m.Fatalf("server %d has not ended within %v of SIGTERM:\n%s", s.ID, m.limit, s.LogTail())
 		}
 		if s.ExitCode() != 0 {
 			m.Errorf("server %d has exited with code %d after SIGTERM:\n%s", s.ID, s.ExitCode(), s.LogTail())
@@ -386,7 +390,7 @@ func (m *measurement) program(args ...string) []byte {
 	m.Helper()
 	path, err := ensemble.Binary(ensemble.Gopherwood)
 	m.must(err)
-	ctx, cancel := context.WithTimeout(m.Context(), phaseLimit)
+	ctx, cancel := context.WithTimeout(m.Context(), m.limit)
 	defer cancel()
 	var stderr strings.Builder
 	c := tool(ctx, path, args...)

@@ -40,6 +40,7 @@ type population struct {
 	*fleet
 	manifest
 	root    string
+	limit   time.Duration     // of each phase
 	core    *client.Client    // for commands and lookups
 	clients []*ark.Client     // for files with data
 	dirs    []namespace.Inode // by number; 0 is largeDir
@@ -47,8 +48,8 @@ type population struct {
 
 // startPopulation starts the cluster in root. If that is new, it has the empty ones of size files, of which large are in its
 // large directory.
-func startPopulation(t *testing.T, root string, size, large int) *population {
-	p := &population{fleet: &fleet{T: t}, manifest: manifest{Size: size, Large: large}, root: root}
+func startPopulation(t *testing.T, root string, size, large int, limit time.Duration) *population {
+	p := &population{fleet: &fleet{T: t}, manifest: manifest{Size: size, Large: large}, root: root, limit: limit}
 	saved, err := os.ReadFile(p.manifestPath())
 	if !errors.Is(err, fs.ErrNotExist) {
 		p.must(err, json.Unmarshal(saved, &p.manifest))
@@ -78,7 +79,7 @@ func startPopulation(t *testing.T, root string, size, large int) *population {
 	p.Logf("the servers are ready after %s", since(began))
 	for range populateClients {
 		cfg := p.config()
-		cfg.Timeout = phaseLimit
+		cfg.Timeout = p.limit
 		c, err := ark.Dial(t.Context(), cfg)
 		p.must(err)
 		t.Cleanup(func() { _ = c.Close() }) // every write has been acknowledged
@@ -101,16 +102,16 @@ func (p *population) save() {
 
 // connect returns a client as soon as a server responds. The caller closes it.
 func (p *population) connect() *client.Client {
-	c, err := client.New(client.Config{Servers: p.config().Servers, Timeout: phaseLimit})
+	c, err := client.New(client.Config{Servers: p.config().Servers, Timeout: p.limit})
 	p.must(err)
 	p.await("a server responds", func(ctx context.Context) error { return c.Connect(ctx) })
 	return c
 }
 
-// await retries something for up to phaseLimit, unless a server has ended.
+// await retries something for up to the limit of a phase, unless a server has ended.
 func (p *population) await(what string, try func(context.Context) error) {
 	p.Helper()
-	poll.Options{Timeout: phaseLimit, Interval: lookEvery}.NoError(p, what, func() error {
+	poll.Options{Timeout: p.limit, Interval: lookEvery}.NoError(p, what, func() error {
 		ctx, cancel := context.WithTimeout(p.Context(), client.DialTime)
 		err := try(ctx)
 		if cancel(); err == nil {
