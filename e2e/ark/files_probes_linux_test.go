@@ -2,21 +2,16 @@ package ark
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/replica/admin"
 )
 
 // resetPeaks sets the servers' peak memory to their current one.
@@ -79,34 +74,7 @@ func caughtUp(ctx context.Context, s, other *ensemble.Server) error {
 	if err != nil {
 		return err
 	}
-	// A wiped server has a new Raft ID, and the old one is a voter until it is replaced.
-	votes := slices.ContainsFunc(want.Members, func(m admin.Member) bool { return m.RaftID == got.RaftID && m.Kind == "voter" })
-	return errorUnless(votes && !want.Joint && !got.Restoring && got.Applied >= want.Commit, fmt.Sprintf("%+v", got))
-}
-
-func raftStatus(ctx context.Context, s *ensemble.Server) (status admin.Status, err error) {
-	body, err := adminGet(ctx, s, admin.Prefix+"status")
-	if err == nil {
-		err = json.Unmarshal(body, &status)
-	}
-	return status, err
-}
-
-func adminGet(ctx context.Context, s *ensemble.Server, path string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.AdminURL()+path, nil)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s of server %d: %s: %s", path, s.ID, resp.Status, body)
-	}
-	return body, err
+	return errorUnless(votes(want, got.RaftID) && !got.Restoring && got.Applied >= want.Commit, fmt.Sprintf("%+v", got))
 }
 
 func errorUnless(ok bool, why string) error {

@@ -24,6 +24,24 @@ func startWithFile(t *testing.T) (*fleet, *shell, string) {
 	return f, s, string(data)
 }
 
+// TestMetadataReplacedInTurn follows the manual without a pause: each metadata server loses its directory as soon as
+// the previous one is ready.
+func TestMetadataReplacedInTurn(t *testing.T) {
+	f, s, want := startWithFile(t)
+	for _, one := range f.Servers {
+		one.Kill()
+		f.must(os.RemoveAll(filepath.Join(dataDir(one), "master")), one.Start())
+		f.awaitHTTP(one, "/readyz", http.StatusOK)
+		got, err := raftStatus(t.Context(), one)
+		if f.must(err); !votes(got, got.RaftID) {
+			t.Fatalf("server %d is ready, but has no vote: %+v", one.ID, got)
+		}
+	}
+	if s.ok("cat", "/early") != want {
+		t.Error("the file differs")
+	}
+}
+
 // TestPromote: both current disks are lost, the third is promoted, and one of them turns up after all.
 func TestPromote(t *testing.T) {
 	f, s, want := startWithFile(t)

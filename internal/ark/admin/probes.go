@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/replica"
 )
 
 func probe(check func(*http.Request) error) http.HandlerFunc {
@@ -72,7 +73,25 @@ func Ready(s *server.Server) error {
 	if err := alive(s); err != nil || disks == nil {
 		return cmp.Or(err, errStarting)
 	}
-	return readiness(s.Cluster(), s.Config().ID, disks.Stats())
+	if err := readiness(s.Cluster(), s.Config().ID, disks.Stats()); err != nil || s.Master() == nil {
+		return err
+	}
+	return metadataReadiness(s.Config().ID, s.Master().Replica().Status())
+}
+
+// metadataReadiness is what a metadata server knows of its own place in the Raft group. The leader's opinion is not
+// enough: for some seconds it takes a server that has lost its data for the voter that it was.
+func metadataReadiness(id uint16, s replica.Status) error {
+	replaces := func(m replica.MemberStatus) bool { return m.ServerID == id && !m.Learner && m.RaftID != s.RaftID }
+	switch {
+	case len(s.Members) == 0 || slices.ContainsFunc(s.Members, replaces):
+		return errors.New("its metadata server has no vote yet: it is joining the Raft group")
+	case s.Joint:
+		return errors.New("a change of the metadata servers is in progress")
+	case s.Leadership.Leader == 0:
+		return errors.New("its metadata server knows no leader: if that lasts, check its Raft port")
+	}
+	return nil
 }
 
 // readiness is Ready for a server that has started. A failed disk beside working ones is no reason to wait, as waiting

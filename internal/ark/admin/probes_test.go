@@ -2,11 +2,13 @@ package admin
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/replica"
 )
 
 func TestReadiness(t *testing.T) {
@@ -36,6 +38,35 @@ func TestReadiness(t *testing.T) {
 		}
 		if got := fmt.Sprint(readiness(f, 1, storage.Stats{Disks: []storage.DiskStats{c.disk}})); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestMetadataReadiness(t *testing.T) {
+	const own, lost = 11, 12
+	member := func(server uint16, raftID uint64, learner bool) replica.MemberStatus {
+		return replica.MemberStatus{Member: replica.Member{ServerID: server, RaftID: raftID, Learner: learner}}
+	}
+	other, voter, learner := member(2, 21, false), member(1, own, false), member(1, own, true)
+	for name, c := range map[string]struct {
+		members           []replica.MemberStatus
+		joint, leaderless bool
+		want              string
+	}{
+		"votes":             {members: []replica.MemberStatus{voter, other}, want: "<nil>"},
+		"is a new server":   {members: []replica.MemberStatus{learner, other}, want: "<nil>"},
+		"has no log":        {want: "no vote yet"},
+		"is not added yet":  {members: []replica.MemberStatus{member(1, lost, false), other}, want: "no vote yet"},
+		"is catching up":    {members: []replica.MemberStatus{member(1, lost, false), learner}, want: "no vote yet"},
+		"is being promoted": {members: []replica.MemberStatus{voter, other}, joint: true, want: "in progress"},
+		"is cut off":        {members: []replica.MemberStatus{voter, other}, leaderless: true, want: "no leader"},
+	} {
+		s := replica.Status{RaftID: own, Members: c.members, Joint: c.joint}
+		if !c.leaderless {
+			s.Leadership.Leader = 2
+		}
+		if got := fmt.Sprint(metadataReadiness(1, s)); !strings.Contains(got, c.want) {
+			t.Errorf("a server that %s: %s, want %s", name, got, c.want)
 		}
 	}
 }
