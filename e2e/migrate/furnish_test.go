@@ -36,6 +36,7 @@ func furnish(ctx context.Context, servers, version string, n amount) (*client.Cl
 	if err != nil {
 		return nil, err
 	}
+	defer keepAwake(ctx, c)()
 	f := furnisher{ctx: ctx, c: c}
 	f.data()
 	f.acls(version)
@@ -52,6 +53,23 @@ func furnish(ctx context.Context, servers, version string, n amount) (*client.Cl
 		return nil, f.err
 	}
 	return c, nil
+}
+
+// keepAwake reads once per second until stop is called. ZooKeeper 3.6.0 to 3.8.0 can overlook a commit until the next
+// request arrives (ZOOKEEPER-4537), and with sessionTimeout the next ping is minutes away.
+func keepAwake(ctx context.Context, c *client.Client) (stop func()) {
+	ctx, stop = context.WithCancel(ctx)
+	go func() {
+		for {
+			select {
+			case <-time.After(time.Second):
+				_, _, _ = c.Get(ctx, "/") // the caller's own requests report errors
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return stop
 }
 
 // furnisher keeps the first error, so that its steps can be written down as a list.
