@@ -220,7 +220,8 @@ func (r *Report) ensemble(s *admin.Status, all []Member) {
 		r.Add("warning", 0, "add or remove a voter", "%d voters tolerate no more failures than %d would", voters, voters-1)
 	}
 	if s.Joint {
-		r.Add("warning", 0, "wait; keep the disks of all members until it completes", "a membership change is in progress (joint consensus)")
+		r.Add("error", 0, "wait; keep the disks of all members until it completes",
+			"a membership change is in progress (joint consensus)")
 	}
 }
 

@@ -96,7 +96,9 @@ func TestExamine(t *testing.T) {
 		}},
 		{"even", func(s *admin.Status) { s.Members = s.Members[:2] }, []Finding{{"warning", 0, "2 voters tolerate no more failures than 1 would", "add or remove a voter"}}},
 		{"alone", func(s *admin.Status) { s.Members = s.Members[:1] }, nil},
-		{"joint", func(s *admin.Status) { s.Joint = true }, []Finding{{"warning", 0, "a membership change is in progress (joint consensus)", "keep the disks"}}},
+		{"joint", func(s *admin.Status) { s.Joint = true }, []Finding{
+			{"error", 0, "a membership change is in progress (joint consensus)", "keep the disks"},
+		}},
 	} {
 		s := leader()
 		c.change(s)
