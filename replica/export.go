@@ -120,7 +120,7 @@ func (e *exporter) awaited(s *node.Snapshot) bool {
 // write returns the file, opened once for each of its readers.
 func (e *exporter) write(s *node.Snapshot, w *snapshotWriter, readers int) ([]vfs.File, error) {
 	began := time.Now()
-	file, err := w.write(s)
+	file, err := w.write(s, e.r.dir.log.CreateExport)
 	if err != nil {
 		return nil, err
 	}

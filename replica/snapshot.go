@@ -101,7 +101,7 @@ func (h *host) TakeSnapshot(s *node.Snapshot) {
 }
 
 func (r *Replica) writeSnapshot(s *node.Snapshot, w *snapshotWriter) (int64, error) {
-	file, err := w.write(s)
+	file, err := w.write(s, r.dir.log.CreateSnapshot)
 	if err != nil {
 		return 0, err
 	}

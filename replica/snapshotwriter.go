@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
 )
@@ -41,9 +43,11 @@ func (r *Replica) snapshotWriter() *snapshotWriter {
 
 // write returns a file with the snapshot's payload, for the caller to commit or detach. It closes the view if that is this
 // goroutine's to do.
-func (p *snapshotWriter) write(s *node.Snapshot) (*raftlog.SnapshotWriter, error) {
+func (p *snapshotWriter) write(
+	s *node.Snapshot, create func(*pb.SnapshotMetadata) (*raftlog.SnapshotWriter, error),
+) (*raftlog.SnapshotWriter, error) {
 	defer s.Release()
-	file, err := p.r.dir.log.CreateSnapshot(s.Meta)
+	file, err := create(s.Meta)
 	if err != nil {
 		return nil, err
 	}

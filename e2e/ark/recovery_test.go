@@ -42,6 +42,25 @@ func TestMetadataReplacedInTurn(t *testing.T) {
 	}
 }
 
+// TestMetadataDeletedEverywhere follows the manual after all metadata directories were deleted under running servers.
+func TestMetadataDeletedEverywhere(t *testing.T) {
+	f, s, want := startWithFile(t)
+	master := func(i int) string { return filepath.Join(dataDir(f.Servers[i]), "master") }
+	f.must(os.RemoveAll(master(0)), os.RemoveAll(master(1)), os.RemoveAll(master(2)))
+	s.ok("put", "file", "/late")
+	s.cluster(0, "", "backup", "ark.backup", "--admin", f.Servers[0].AdminURL())
+	f.restart(func() {
+		f.must(os.RemoveAll(master(0)), os.RemoveAll(master(1)), os.RemoveAll(master(2)))
+		s.cluster(0, "", "restore", "ark.backup", "--data-dir", master(0), "--id", "1")
+	})
+	for _, one := range f.Servers {
+		f.awaitHTTP(one, "/readyz", http.StatusOK)
+	}
+	if s.ok("cat", "/early", "/late") != want+want {
+		t.Error("the files differ")
+	}
+}
+
 // TestPromote: both current disks are lost, the third is promoted, and one of them turns up after all.
 func TestPromote(t *testing.T) {
 	f, s, want := startWithFile(t)

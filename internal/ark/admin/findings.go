@@ -164,9 +164,10 @@ func (f *findings) server(all *ark.Status, s ark.ServerStatus) {
 		return
 	}
 	for _, name := range s.DeletedFiles {
-		f.add(true, "files_deleted", Error, "do not stop any server yet: take a metadata backup, and copy out data "+
-			"that has no other replica; then restart the affected servers one at a time, with the affected directory "+
-			"set aside, and wait for each one's /readyz",
+		f.add(true, "files_deleted", Error, "do not stop any server yet: stop the jobs, take a metadata backup at "+
+			"once, and copy out data that has no other replica; then restart the affected servers one at a time, "+
+			"with the affected directory set aside, and wait for each one's /readyz; if half or more of the "+
+			"metadata servers have lost their whole master directory, restore that backup instead",
 			"server %d has lost %q while running, so data stored there will not survive a restart", s.ID, name)
 	}
 	for i, d := range s.Disks {
