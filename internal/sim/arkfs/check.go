@@ -44,7 +44,8 @@ func (op *operator) check() (lost []string) {
 	return lost
 }
 
-// promote restarts the unavailable chains. Only the files that it lists beforehand may lose anything.
+// promote restarts the unavailable chains. Only the files that it lists beforehand may lose anything, and the
+// orphans, which it can't list, their chunks in those chains.
 func (op *operator) promote() {
 	defer op.pauseClients()()
 	for _, apply := range []bool{false, true} {
@@ -54,6 +55,11 @@ func (op *operator) promote() {
 		for _, f := range r.Files {
 			if !apply {
 				op.model.each(f.Path, func(f *file) { f.mayLose(0) })
+			}
+		}
+		for _, p := range r.Promotions {
+			for _, f := range op.orphans {
+				f.lostChains = append(f.lostChains, p.Chain)
 			}
 		}
 	}

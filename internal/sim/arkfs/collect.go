@@ -42,7 +42,7 @@ func (op *operator) verifyQuarantined(f *file) {
 		return
 	}
 	for _, r := range op.replicasOf(f.attr, f.maxLength()) {
-		if err := f.compare(never, r.off, r.data); err != nil {
+		if err := f.compare(never, r.off, r.data); err != nil && !slices.Contains(f.lostChains, r.target.Chain()) {
 			op.Fatalf("an orphan has not survived its quarantine: %v: %v", r, err)
 		}
 	}

@@ -27,6 +27,8 @@ type file struct {
 	early    bool           // an old copy of the metadata may have taken it before that was noticed, and then dates it after the copy
 	retried  bool           // a restore may have orphaned an earlier attempt to write it, which has the same bytes
 	leftOpen bool           // an Edit or Close has failed, so the session may keep the file from being collected
+
+	lostChains []uint32 // whose current replicas were destroyed while it was an orphan
 }
 
 // write is a WriteAt. One that has failed may take effect at any time, or in part.
