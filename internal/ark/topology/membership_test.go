@@ -256,6 +256,24 @@ func TestRestoreFindsReplicasThatHaveMoved(t *testing.T) {
 	c.want("4 serving, 3 serving, 5 serving") // the third is refilled in its old place
 }
 
+// The backup has one replica. A second one has served since, but the first took the last writes alone.
+func TestRestoreWaitsForAMemberThatCouldWriteAlone(t *testing.T) {
+	c := newCluster(t, 1)
+	backup, first := c.f, c.stop(on(1))
+	c.start(on(2)).Fresh.Served = c.chain().Version + 1
+	first.Fresh.Served = c.chain().Version + 2
+	c.f = backup
+	c.f.BeginEpoch(1)
+	c.elect()
+	if c.run(1000); c.chain().Head() != 0 {
+		t.Fatalf("it goes on without its member: %+v", c.chain())
+	}
+	c.up[first.Target] = first
+	if c.run(100); c.chain().Head() != first.Target {
+		t.Errorf("the source is not the newest replica: %+v", c.chain())
+	}
+}
+
 func TestStrayFromBeforeAPromotionIsCompared(t *testing.T) {
 	c := newCluster(t, 3)
 	moved := restoreAfterMoves(c)

@@ -95,6 +95,9 @@ func (j *Coordinator) reconciled(now int64, c *Chain, best *targetState, waited 
 			replaced++
 		}
 	}
+	if absent > 0 && c.Min <= 1 {
+		return false // that member may have taken writes alone, whatever the others have served
+	}
 	leasesOver := now-j.began > j.times.Evict
 	if moved, served := j.movedSinceBackup(now, c); moved { // the member list does not show which other disks have been members
 		return leasesOver && (served >= c.ReplicationFactor() || waited && served > 0 && c.ReplicationFactor()-served < c.Min)
