@@ -2,6 +2,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -20,7 +21,8 @@ import org.apache.zookeeper.client.StaticHostProvider;
  *
  * <p>Each line of input starts a client: its name, the index of its first server, its session timeout in ms, and
  * whether it writes. The line "size N" instead makes all writers write N bytes. Each line of output is a name and an
- * event: connected, disconnected, expired or wrote. The process ends with its input.
+ * event: connected, disconnected, expired, wrote, or "uses HOST:PORT" before a writer's first write through that
+ * server. The process ends with its input.
  */
 public final class Clients {
     private static volatile byte[] data = new byte[100];
@@ -48,7 +50,7 @@ public final class Clients {
             try {
                 while (true) {
                     Session session = new Session(name);
-                    ZooKeeper zk = new ZooKeeper(connect, timeoutMs, session, false, hosts());
+                    Handle zk = new Handle(connect, timeoutMs, session, hosts());
                     if (writes) {
                         write(zk);
                     }
@@ -62,7 +64,8 @@ public final class Clients {
         }
 
         /** Writes until the session expires. */
-        private void write(ZooKeeper zk) throws InterruptedException, KeeperException {
+        private void write(Handle zk) throws InterruptedException, KeeperException {
+            InetSocketAddress used = null;
             while (zk.getState().isAlive()) {
                 long began = System.nanoTime();
                 try {
@@ -70,6 +73,11 @@ public final class Clients {
                         zk.setData("/" + name, data, -1);
                     } catch (KeeperException.NoNodeException e) {
                         zk.create("/" + name, data, ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
+                    }
+                    if (zk.server() instanceof InetSocketAddress server && !server.equals(used)) {
+                        String host = server.getAddress().getHostAddress();
+                        System.out.println(name + " uses " + host + ":" + server.getPort());
+                        used = server;
                     }
                     System.out.println(name + " wrote");
                 } catch (KeeperException.ConnectionLossException | KeeperException.SessionExpiredException
@@ -93,6 +101,18 @@ public final class Clients {
                     return new StaticHostProvider(servers, seed);
                 }
             }
+        }
+    }
+
+    /** A ZooKeeper handle that tells which server it is connected to. */
+    static final class Handle extends ZooKeeper {
+        Handle(String connect, int timeoutMs, Watcher watcher, StaticHostProvider hosts) throws IOException {
+            super(connect, timeoutMs, watcher, false, hosts);
+        }
+
+        /** Returns null without a connection. */
+        SocketAddress server() {
+            return testableRemoteSocketAddress();
         }
     }
 

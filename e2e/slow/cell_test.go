@@ -111,6 +111,9 @@ func (c cell) servers() int {
 	return len(roles)
 }
 
+// hasSlowSurvivors says whether the leader is killed and the remaining servers have a long round trip between them.
+func (c cell) hasSlowSurvivors() bool { return c.fault == roundTrip && c.kill && c.scope != onLeader }
+
 // affects says whether the server with this index in roles has the fault.
 func (c cell) affects(role int) bool {
 	switch c.scope {

@@ -15,7 +15,7 @@ import (
 type event struct {
 	at     time.Duration // since the start of the fault
 	client string        // its kind and its first server, such as idle-follower1
-	what   string        // connected, disconnected, expired, wrote or served
+	what   string        // connected, disconnected, expired, wrote, served, or "uses HOST:PORT"
 }
 
 // result is what one target did in one cell.
@@ -25,6 +25,7 @@ type result struct {
 	Window  time.Duration
 
 	Writes       int
+	Forwarded    int      // of those, through a follower after the failover; only if cell.hasSlowSurvivors
 	Disconnected []string // the client, once for each time
 	Expired      []string // likewise
 	NewSessions  int      // new clients that got a session
@@ -58,6 +59,25 @@ func count(events []event, window time.Duration) result {
 	}
 	r.NewSessions = len(admitted)
 	return r
+}
+
+// countForwarded counts the writes between the kill and the end of the window that did not go directly to the leader.
+func countForwarded(events []event, window time.Duration, leader string) (n int) {
+	servers := map[string]string{}
+	for _, e := range events {
+		if addr, ok := strings.CutPrefix(e.what, "uses "); ok {
+			servers[e.client] = addr
+		} else if e.what == "wrote" && e.at > killAt && e.at <= window && servers[e.client] != leader {
+			n++
+		}
+	}
+	return n
+}
+
+// directWrites returns how many writes would have fit into the same time with all writers at the leader. A follower
+// takes two round trips for a write, in both systems, and chance decides where the writers are after a failover.
+func (r *result) directWrites(rtt time.Duration) int {
+	return r.Writes + int(time.Duration(r.Forwarded)*rtt/(rtt+writePause))
 }
 
 // arrivalOf returns when a client starts, if it does so during the fault.

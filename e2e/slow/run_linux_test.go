@@ -70,6 +70,10 @@ func (l *lab) measure(t *testing.T, target ensemble.Target, c cell, dir string) 
 	for _, s := range survivors {
 		if !s.Running() {
 			res.Exits++
+		} else if c.hasSlowSurvivors() {
+			if mode, err := ensemble.Mode(s.Addr()); err == nil && mode == "leader" {
+				res.Forwarded = countForwarded(events, c.window, s.Addr())
+			}
 		}
 	}
 	must(t, res.save(dir, events))

@@ -38,11 +38,12 @@ func (r row) excused() []string {
 // worse returns the columns in which Gopherwood is worse than ZooKeeper beyond the margins.
 func (r row) worse() []string {
 	var columns []string
+	ours, zk := r.ours.directWrites(r.cell.amount), r.zk.directWrites(r.cell.amount)
 	for _, c := range []struct {
 		name  string
 		worse bool
 	}{
-		{"writes", r.ours.Writes < r.zk.Writes*(100-writeMarginPercent)/100-writeMargin || r.ours.Writes == 0 && r.zk.Writes > 0},
+		{"writes", ours < zk*(100-writeMarginPercent)/100-writeMargin || (ours == 0 && zk > 0)},
 		{"disconnects", len(r.ours.Disconnected)-len(r.excused()) > len(r.zk.Disconnected)+disconnectMargin},
 		{"expired", len(r.ours.Expired) > len(r.zk.Expired)},
 		{"new sessions", r.ours.NewSessions < r.zk.NewSessions},
@@ -84,8 +85,12 @@ func (r *result) columns() []string {
 		}
 		return fmt.Sprintf("%d (%.1f s)", n, wait.Seconds())
 	}
+	writes := fmt.Sprint(r.Writes)
+	if r.Forwarded > 0 {
+		writes += fmt.Sprintf(" (%d forwarded)", r.Forwarded)
+	}
 	return []string{
-		fmt.Sprint(r.Writes), fmt.Sprint(len(r.Disconnected)), fmt.Sprint(len(r.Expired)),
+		writes, fmt.Sprint(len(r.Disconnected)), fmt.Sprint(len(r.Expired)),
 		timed(r.NewSessions, r.LongestWait), timed(r.Served, r.ServedAfter), fmt.Sprint(r.Exits),
 	}
 }
@@ -131,6 +136,8 @@ func TestVerdict(t *testing.T) {
 		{"ok", func(r *row) { r.ours.Writes = 82 }},
 		{"**worse: writes**", func(r *row) { r.ours.Writes = 81 }},
 		{"**worse: writes**", func(r *row) { r.ours.Writes, r.zk.Writes = 0, 1 }},
+		{"ok", func(r *row) { r.cell.amount, r.ours.Writes, r.ours.Forwarded = time.Second, 68, 36 }},
+		{"**worse: writes**", func(r *row) { r.cell.amount, r.zk.Forwarded = time.Second, 50 }},
 		{"ok", func(r *row) { r.ours.Disconnected = []string{"a", "b"} }},
 		{"**worse: disconnects**", func(r *row) { r.ours.Disconnected = []string{"a", "b", "c"} }},
 		{"ok, with required disconnects", func(r *row) { r.ours.Disconnected = []string{"a", "b", "idle"} }},
@@ -176,5 +183,20 @@ func TestCount(t *testing.T) {
 	}, time.Minute)
 	if want := []string{"1", "2", "1", "1 (1.0 s)", "1 (5.0 s)", "0"}; !slices.Equal(got.columns(), want) {
 		t.Errorf("counted %q, want %q", got.columns(), want)
+	}
+}
+
+func TestCountForwarded(t *testing.T) {
+	got := countForwarded([]event{
+		{-time.Second, "writer-leader", "uses a:1"},
+		{-time.Second, "writer-follower1", "uses b:1"},
+		{time.Second, "writer-leader", "wrote"},
+		{killAt + time.Second, "writer-follower1", "wrote"},
+		{killAt + 2*time.Second, "writer-leader", "uses c:1"},
+		{killAt + 2*time.Second, "writer-leader", "wrote"},
+		{time.Hour, "writer-leader", "wrote"},
+	}, time.Minute, "b:1")
+	if got != 1 {
+		t.Errorf("counted %d forwarded writes, want 1", got)
 	}
 }
