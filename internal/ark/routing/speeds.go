@@ -185,7 +185,7 @@ func (s *Speeds) othersPaceLocked(now time.Time, except uint16) float64 {
 
 // Rate returns the bytes per second of the fastest of the servers that were measured last, for how many milliseconds
 // its last request has run, and how many have passed since. The second is 0 if there is only one, which may be slow
-// itself.
+// itself. A long request counts until a speed test could have repeated it.
 func (s *Speeds) Rate() (rate, ms, ageMs int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -196,7 +196,7 @@ func (s *Speeds) Rate() (rate, ms, ageMs int64) {
 		}
 	}
 	for _, one := range s.servers {
-		if one.pace == 0 || one.ended.Before(since) {
+		if one.pace == 0 || one.ended.Add((testRest+1)*one.took).Before(since) {
 			continue
 		}
 		if measured++; int64(1/one.pace) > rate {

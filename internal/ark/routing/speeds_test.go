@@ -118,3 +118,29 @@ func TestComplaintNeedsFasterServersBeforeAndAfter(t *testing.T) {
 		}
 	})
 }
+
+// A slow sender has traffic on one link. Its other link only has speed tests, which rest for long in between.
+func TestSlowLinksStayComparableBetweenSpeedTests(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const traffic, tested = 1, 2
+		s := &Speeds{}
+		transfer := func(server uint16, took time.Duration) (ms int64) {
+			r := s.Begin(server, 128<<10)
+			time.Sleep(took)
+			r.End(true)
+			_, ms, _ = s.Rate()
+			return ms
+		}
+		transfer(tested, 2*time.Second)
+		for rested := time.Now(); time.Since(rested) < (testRest+1)*2*time.Second; {
+			if ms := transfer(traffic, 500*time.Millisecond); ms != 500 {
+				t.Fatalf("%v after the speed test, the fastest link takes %d ms, want 500", time.Since(rested), ms)
+			}
+		}
+		transfer(tested, 10*time.Millisecond)
+		time.Sleep(sameRound)
+		if ms := transfer(traffic, 500*time.Millisecond); ms != 0 {
+			t.Errorf("a single slow link counts as %d ms, want 0", ms)
+		}
+	})
+}
