@@ -261,6 +261,23 @@ func TestOneSlowLinkIsTestedFromBothEnds(t *testing.T) {
 	}
 }
 
+func TestUnusuallyLateHeartbeatsOnlyStartASpeedTest(t *testing.T) {
+	for others, want := range map[int64]bool{2: true, 300: false} {
+		r := newRig(t, 5)
+		for id, v := range r.vitals {
+			if id != 1 { // the leader's own are always fast
+				v.DelayMs = others
+			}
+		}
+		r.vitals[4].DelayMs = 300
+		r.run(2 * slowAfter)
+		if test := r.verdict.SpeedTest; (test != nil) != want || (want && !slices.Equal(test.Servers, []uint16{4})) {
+			t.Errorf("beside heartbeats of %d ms: %+v", others, test)
+		}
+		r.wantFaults("")
+	}
+}
+
 func TestOnlyLastingAndUnusualSlownessCounts(t *testing.T) {
 	slowUploads := func(r *rig, received int64) {
 		for id, v := range r.vitals {

@@ -15,6 +15,8 @@ type Vitals struct {
 	UploadAgeMs int64 `cbor:"7,keyasint,omitempty"` // of that transfer
 	// SyncMs is, by disk, the duration of a typical sync; negative for a disk that is out of service.
 	SyncMs []int64 `cbor:"5,keyasint,omitempty"`
+	// DelayMs is the latency of its fastest recent heartbeats. The leader copies it from the heartbeat.
+	DelayMs int64 `cbor:"-"`
 }
 
 // server is what is known of a server that has sent a heartbeat.

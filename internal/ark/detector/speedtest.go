@@ -16,7 +16,8 @@ type SpeedTest struct {
 // Covers reports whether a server is being tested.
 func (t *SpeedTest) Covers(id uint16) bool { return slices.Contains(t.Servers, id) }
 
-// planTest returns the test of the slowest link, if that is much slower than the usual one, or nil.
+// planTest returns the test of the slowest link, if that is much slower than the usual one; otherwise that of the
+// servers with unusually late heartbeats, or nil. Those may be the tails of their chains, and have no link to measure.
 func (d *Detector) planTest(now int64, live []uint16) *SpeedTest {
 	usual := d.usualVitals(live, math.MaxInt64)
 	var slowest []uint16
@@ -41,6 +42,9 @@ func (d *Detector) planTest(now int64, live []uint16) *SpeedTest {
 			consider(s.UploadRate, id)
 		}
 	}
+	if slowest == nil {
+		slowest = d.lateServers(live)
+	}
 	if slowest != nil {
 		d.test, d.testUntil = SpeedTest{slowest, min(max(rate/1000*testMs, minTestBytes), MaxTestBytes)}, now+testFor
 	}
@@ -48,4 +52,16 @@ func (d *Detector) planTest(now int64, live []uint16) *SpeedTest {
 		return nil
 	}
 	return new(d.test)
+}
+
+// lateServers returns the servers whose heartbeats take much longer than those of the others.
+func (d *Detector) lateServers(live []uint16) (ids []uint16) {
+	delays := make(map[uint16]int64)
+	for _, id := range live {
+		delays[id] = d.servers[id].DelayMs
+	}
+	for _, c := range SlowRoundTrips(SlowResponse, delays) {
+		ids = append(ids, c.Server)
+	}
+	return ids
 }

@@ -51,8 +51,9 @@ func (l *leader) recordHeartbeat(p *wire.Heartbeat, from *wire.Peer) ([]bool, er
 		time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, *from, p.Vitals.SyncMs,
 		p.MetadataLow, p.MetadataTight, p.MetadataMissing, p.Certificates, p.Backup,
 	}
-	now := l.now()
-	if l.faults.detector.Heard(now, p.Server, p.Vitals); l.rolledBack.Load() {
+	now, vitals := l.now(), p.Vitals
+	vitals.DelayMs = p.DelayMs
+	if l.faults.detector.Heard(now, p.Server, vitals); l.rolledBack.Load() {
 		return nil, errRestored
 	}
 	for i, d := range p.Disks {
