@@ -110,8 +110,9 @@ func (d *Detector) beginBackoff(now int64, k backoffKey, least int64) *backoff {
 	return p
 }
 
-// reset forgets the actions against a server that has restarted, which may have repaired it.
+// reset forgets the complaints of a server that has restarted, and the actions against it: that may have repaired it.
 func (d *Detector) reset(id uint16) {
+	delete(d.observers, Observer{Server: id})
 	maps.DeleteFunc(d.backoffs, func(k backoffKey, _ *backoff) bool { return k.server == id })
 	maps.DeleteFunc(d.slow, func(k backoffKey, _ *slowness) bool { return k.server == id })
 	maps.DeleteFunc(d.stalls, func(s topology.Stall, _ span) bool {

@@ -196,6 +196,56 @@ func TestComplaintsAboutAnAbsenceDoNotCountAfterIt(t *testing.T) {
 	r.vitals[4] = &Vitals{Process: 2}
 	r.run(2500)
 	r.wantExcluded(nobody)
+	r.run(1000)
+	r.wantExcluded(whole(4)) // they have continued
+}
+
+// An observer that exits can't withdraw its complaints.
+func TestComplaintsThatAreNotRepeatedDoNotCountAfterAReturn(t *testing.T) {
+	restart := func(r *rig, ids ...uint16) {
+		for _, id := range ids {
+			r.vitals[id] = &Vitals{Process: 2}
+		}
+	}
+	clientsMissServer := func(r *rig) {
+		r.vitals[4] = nil
+		r.clientMisses("a", 4)
+		r.clientMisses("b", 4)
+		r.run(5000)
+	}
+	for name, events := range map[string]func(*rig){
+		"the accused and its accusers restart": func(r *rig) {
+			r.vitals[4] = nil
+			r.cut(4, 2, 3)
+			r.run(5000)
+			restart(r, 2, 3, 4)
+		},
+		"the accusers of the leader restart": func(r *rig) {
+			r.cut(1, 2, 3)
+			r.run(500)
+			restart(r, 2, 3)
+		},
+		"the clients exit during a partition": func(r *rig) {
+			clientsMissServer(r)
+			r.vitals[4] = &Vitals{Process: 1}
+		},
+		"the clients exit just after a restart": func(r *rig) {
+			clientsMissServer(r)
+			restart(r, 4)
+			r.run(1000)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 5)
+			events(r)
+			clear(r.complaints)
+			for end := r.now + ObservationLife; r.now < end; {
+				if r.run(100); r.verdict.StepDown || len(r.verdict.Faults) > 0 {
+					t.Fatalf("at %d ms: %+v", r.now, r.verdict)
+				}
+			}
+		})
+	}
 }
 
 func TestLeaderSuspectsItselfFirst(t *testing.T) {

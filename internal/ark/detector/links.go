@@ -32,8 +32,9 @@ func (d *Detector) brokenLinks(now, settle int64) (links []link, clients map[uin
 	clients = make(map[uint16][]string)
 	d.eachObserver(func(w Observer, complaints []lasting) {
 		var missed []uint16
+		isSteady := func(id uint16) bool { return d.isSteady(now, d.observers[w].at, id) }
 		for _, c := range complaints {
-			if c.Kind == Unreachable && now-c.since >= settle && (c.Server == d.self || d.isSteady(now, c.Server)) {
+			if c.Kind == Unreachable && now-c.since >= settle && (c.Server == d.self || isSteady(c.Server)) {
 				missed = append(missed, c.Server)
 			}
 		}
@@ -44,7 +45,7 @@ func (d *Detector) brokenLinks(now, settle int64) (links []link, clients map[uin
 			switch {
 			case w.Server == 0:
 				clients[id] = append(clients[id], w.Host)
-			case d.isSteady(now, w.Server) || (id == d.self && len(missed) == 1): // which explains its silence
+			case isSteady(w.Server) || (id == d.self && len(missed) == 1): // which explains its silence
 				links = append(links, link{from: w.Server, to: id, present: true})
 			}
 		}

@@ -107,9 +107,10 @@ func (d *Detector) isLive(now int64, id uint16) bool {
 	return s != nil && now-s.heard <= d.times.Settle
 }
 
-// isSteady reports whether a server has been live for so long that complaints are about its present state.
-func (d *Detector) isSteady(now int64, id uint16) bool {
-	return d.isLive(now, id) && now-d.servers[id].returned >= returnGrace*d.times.Settle
+// isSteady reports whether a server is live, and had been so for long enough at the time of an observation for that to
+// be about its present state. An observer that has exited since can't withdraw its complaints.
+func (d *Detector) isSteady(now, observed int64, id uint16) bool {
+	return d.isLive(now, id) && observed-d.servers[id].returned >= returnGrace*d.times.Settle
 }
 
 // live returns the servers of a view whose heartbeats arrive.
