@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/sim/bubble"
 )
@@ -47,6 +48,20 @@ func (w *world) attach(h *host) {
 	d.dir, d.slot = fmt.Sprintf("/s%d-disk%d", h.id, place), topology.SlotOf(h.id, uint8(place))
 	d.mem, h.disks[place] = w.emptyDisk(d), d
 	w.Trace.Printf("%s has %d TiB", d.dir, d.capacity>>40)
+}
+
+// followPlaces notices that two empty disks have traded places: a server gives the first to a place that is in use.
+func (w *world) followPlaces(h *host) {
+	active := h.activeDisks()
+	for _, d := range active {
+		id, own := chunkstore.PeekIdentity(d.mem, d.dir), int(d.slot.Disk())
+		if id.Disk == 0 || id.Place == own || id.Place >= len(h.disks) || !slices.Contains(active, h.disks[id.Place]) {
+			continue
+		}
+		other := h.disks[id.Place]
+		w.Trace.Printf("%s has taken the place of %s", d.dir, other.dir)
+		h.disks[own], h.disks[id.Place], d.slot, other.slot = other, d, other.slot, d.slot
+	}
 }
 
 func (w *world) metadataHosts() []*host { return w.hosts[:metadataServers] }

@@ -71,6 +71,7 @@ func (w *world) supervise(h *host) {
 		w.Net.PowerOn(h.id)
 		h.process = w.spawn(h)
 	}
+	w.followPlaces(h)
 }
 
 // kill is SIGKILL.
