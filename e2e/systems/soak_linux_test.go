@@ -43,7 +43,7 @@ var soakMessages = slices.Concat(
 	soak.RaftMessages,
 	soak.Routine(sessionExpired),
 	soak.Reactions("this server is the leader", "another server is the leader", "slow request",
-		"a server stopped reporting session activity", "closed a client's connection: "),
+		"too many slow requests", "a server stopped reporting session activity", "closed a client's connection: "),
 )
 
 // TestSoak runs Kafka, Patroni and a churn of sessions, znodes and locks on three servers, with TLS and otherwise the
