@@ -27,8 +27,11 @@ func (m *monitor) run(ctx context.Context) {
 		}
 		s := m.l.status()
 		h := s.Health()
+		m.l.mu.Lock()
+		patienceMs := m.l.faults.detector.Patience(m.l.now(), m.l.faults.view)
+		m.l.mu.Unlock()
 		for i, server := range s.Cluster.Servers {
-			m.server(server, s.Seen[i])
+			m.server(server, s.Seen[i], patienceMs)
 		}
 		m.faults(s)
 		warning := ""
@@ -46,8 +49,11 @@ func (m *monitor) run(ctx context.Context) {
 	}
 }
 
-func (m *monitor) server(s topology.Server, seen wire.ServerState) {
+func (m *monitor) server(s topology.Server, seen wire.ServerState, patienceMs int64) {
 	down := seen.AgoMs < 0 || seen.AgoMs > SilentAfter.Milliseconds()
+	if down && seen.AgoMs >= 0 && seen.AgoMs <= patienceMs {
+		return // the fault may be the leader's own
+	}
 	m.note(s.ID, when(down, "a storage server is down"), "a storage server is back", "id", s.ID, "address", s.Addr)
 	for i := 0; i < len(seen.Disks) && !down; i++ {
 		d, slot := seen.Disks[i], topology.SlotOf(s.ID, uint8(i))
