@@ -43,8 +43,9 @@ var soakMessages = slices.Concat(
 		"a storage server is back", "a metadata server is back", "a server is no longer suspected",
 		"closed a connection that made no progress", "refused a connection: ", "requests are waiting",
 		"handing over the metadata leadership"),
-	soak.Against("id", "a storage server is down", "a metadata server is left out", "a server has a faulty link",
+	soak.Against("id", "a storage server is down", "a metadata server is left out",
 		"a disk can't be reached", "a server is excluded", "new files avoid"),
+	soak.Against("detail", "a server has a faulty link"), // one complaint does not show which end is at fault
 )
 
 // TestSoak runs a training loop and a churn of files and sessions on four servers and a mount, with TLS and otherwise

@@ -17,6 +17,7 @@ type Expected struct {
 	// Routine says that the load causes it. Otherwise it needs a fault.
 	Routine bool
 	// Blames is the attribute that names the server which the action is against. That must be one with the fault.
+	// It is an ID, or a text that names the two ends of a link.
 	Blames string
 }
 
@@ -108,12 +109,21 @@ func (a *audit) cause(at time.Time, fields map[string]string) (cause string, exp
 	case i < 0:
 		return "unexpected at " + fault.name, false
 	case a.expected[i].Blames != "":
-		blamed, _ := strconv.Atoi(fields[a.expected[i].Blames])
-		if blamed == 0 || (blamed != fault.server && blamed != fault.partner) {
+		if !names(fields[a.expected[i].Blames], fault) {
 			return "against another server at the " + fault.String(), false
 		}
 	}
 	return "fault", true
+}
+
+var serverID = regexp.MustCompile(`(?:^|server )(\d+)`)
+
+// names reports whether an attribute names a server with the fault.
+func names(value string, fault incident) bool {
+	return slices.ContainsFunc(serverID.FindAllStringSubmatch(value, -1), func(m []string) bool {
+		id, _ := strconv.Atoi(m[1])
+		return id != 0 && (id == fault.server || id == fault.partner)
+	})
 }
 
 func (a *audit) summary() (lines []string) {

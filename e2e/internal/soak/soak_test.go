@@ -71,6 +71,8 @@ func TestAudit(t *testing.T) {
 		{70, `msg=excluded which=2 why="which=3"`, true},
 		{70, `msg=excluded which=3`, false},
 		{70, `msg=excluded`, false},
+		{70, `msg=excluded which="server 1 can't reach server 2"`, true},
+		{70, `msg=excluded which="disk 2 of server 1 does not acknowledge the writes of server 3"`, false},
 		{10, "msg=\"snapshot written\"\npanic: oops", false},
 	} {
 		a, at := newAudit(l, expected), l.began.Add(time.Duration(c.second)*time.Second)
