@@ -118,7 +118,10 @@ func TestTrashStopsGivingUpWithoutEffect(t *testing.T) {
 	withTrashedFiles(t, func(m *memoryCluster, c *ark.Client, disk *tightDisk) {
 		m.lack(disk, mib, time.Hour)
 		for began := time.Now(); time.Since(began) < 90*time.Second; time.Sleep(5 * time.Second) {
-			m.fails(c.WriteFile(m.ctx, "/new", []byte("new")), ark.ErrNoSpace)
+			sent := time.Now() // the wait for freed space is 40 s, and the next attempt or two must see the refusal
+			if m.fails(c.WriteFile(m.ctx, "/new", []byte("new")), ark.ErrNoSpace); time.Since(sent) > 48*time.Second {
+				t.Errorf("the write was refused only after %v", time.Since(sent))
+			}
 		}
 		m.restore(c, under("/d"), lostEarly("/d/1", "/d/2", "/d/3")...)
 	})

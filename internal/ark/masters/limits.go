@@ -156,7 +156,7 @@ const (
 	planRest       = 10       // the pause after a search that has found nothing to drop, as a multiple of its duration
 
 	reclaimPause = 2 * time.Second  // after which the collection of a drop is no longer watched
-	refuseTime   = time.Second      // for which calls get ENOSPC before the trash is searched again
+	refuseTime   = 3 * time.Second  // of ENOSPC, before the trash is searched again; clients retry within 2 s
 	reclaimTime  = 40 * time.Second // for which they wait for freed space; btrfs commits every 30 s
 	settleTime   = 20 * time.Second // without a change, after which a drop has had all its effect
 	lateFreeTime = 10 * time.Minute // after which a drop without any effect is repeated
