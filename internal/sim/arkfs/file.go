@@ -92,6 +92,16 @@ func (f *file) sync(opened, now moment, length int) {
 	}
 }
 
+// goBackTo notes that restored metadata have no record of the later writes, although the chunks have their data.
+func (f *file) goBackTo(s snapshot) {
+	f.synced = s.synced[f]
+	for _, w := range f.writes {
+		if w.synced > s.began {
+			w.synced = never
+		}
+	}
+}
+
 // mayLose accepts read errors, and the loss of the writes that were synced after a moment.
 func (f *file) mayLose(after moment) {
 	f.atRisk = true
