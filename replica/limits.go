@@ -137,6 +137,8 @@ const (
 	snapshotStep = 256 << 10
 	// snapshotBytesPerSecond bounds a snapshot on its way to another member.
 	snapshotBytesPerSecond = 256 << 20
+	// snapshotResendTicks is the pause after a snapshot file could not be sent.
+	snapshotResendTicks = 50
 )
 
 // The bounds of a log segment.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -127,6 +128,7 @@ func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 		err := r.streamSnapshot(m, open)
 		if err != nil && !errors.Is(err, peer.ErrSnapshotsBusy) { // then it only waits for its turn
 			r.log.Warn("failed to send a snapshot to a member; will retry", "member", to.Number(), "index", index, "error", err)
+			r.pauseBeforeResending()
 		}
 		r.call(func() {
 			r.following.sent(to, err == nil)
@@ -136,6 +138,17 @@ func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 			}
 		}, nil)
 	}()
+}
+
+// pauseBeforeResending delays the report of a failed transfer, because Raft repeats it at the member's next response.
+func (r *Replica) pauseBeforeResending() {
+	if r.database != nil {
+		return // the node postpones the next export itself
+	}
+	select {
+	case <-time.After(snapshotResendTicks * r.cfg.Tick):
+	case <-r.ctx.Done():
+	}
 }
 
 func (r *Replica) streamSnapshot(m *pb.Message, open func() (vfs.File, error)) error {
@@ -154,9 +167,19 @@ func (r *Replica) streamSnapshot(m *pb.Message, open func() (vfs.File, error)) e
 	}, io.NewSectionReader(f, 0, size), size, snapshotBytesPerSecond)
 }
 
-// Snapshot stores a snapshot file that another member sends, and then lets raft know.
+// Snapshot stores a snapshot that another member sends. It replaces log entries, so a disk error stops this member as
+// it does in a log write. The leader sends the snapshot again after any other error, such as a full disk.
 func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 	r := (*Replica)(p)
+	err := r.receiveSnapshot(h, src)
+	if errors.Is(err, syscall.EIO) {
+		r.fatal(fmt.Errorf("replica: store the leader's snapshot: %w", err))
+	}
+	return err
+}
+
+// receiveSnapshot writes the file, and then lets raft know.
+func (r *Replica) receiveSnapshot(h peer.SnapshotHeader, src io.Reader) error {
 	ready := make(chan bool, 1)
 	r.call(func() { ready <- r.node != nil }, func() { ready <- false })
 	if !<-ready {
