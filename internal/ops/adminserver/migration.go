@@ -218,7 +218,10 @@ func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc 
 			defer func() { _ = rc.SetReadDeadline(time.Time{}) }()
 			return body.Read(p)
 		}))
-		err := do(r)
+		err := server.ErrNotLeader // another server's state may be outdated, so it does not check the step either
+		if o.srv.IsLeading() {
+			err = do(r)
+		}
 		o.cfg.Log.Info("admin request received", "what", r.URL.RequestURI(), "client", r.RemoteAddr, "error", err)
 		switch {
 		case errors.Is(err, server.ErrNotLeader):

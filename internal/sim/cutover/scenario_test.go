@@ -213,3 +213,19 @@ func TestRollbackDoesNotWaitForALeaderWithoutFollowers(t *testing.T) {
 		op.expectPhase(phaseFollowing)
 	})
 }
+
+// A server that was down during a rollback does not know of it when it starts, so the leader has to answer.
+func TestUndoThroughAServerThatMissedTheRollback(t *testing.T) {
+	scenario(t, zooKeeper38, func(op *operator) {
+		op.succeed(switchByReconfig, finishByForce)
+		op.stopAllOld()
+		op.stopNew(op.news[0])
+		op.until(recoverWithin, func() bool { return op.newLeader() != nil }, "the new servers have a leader")
+		_, err := op.invoke(backByFiles, plan{}, false)
+		op.Must(err, backByFiles.name)
+		op.stopAllOld()
+		op.startNew(op.news[0])
+		op.succeed(undo)
+		op.expectPhase(phaseFinished)
+	})
+}
