@@ -77,8 +77,14 @@ func commonStage(ours, theirs Lineage) (i, j int) {
 	return -1, -1
 }
 
+// find returns the place of an ensemble, or -1. If a malformed lineage repeats the ensemble, its newest stage counts.
 func (l Lineage) find(ensemble uint64) int {
-	return slices.IndexFunc(l, func(s Stage) bool { return s.Ensemble == ensemble })
+	for i, s := range slices.Backward(l) {
+		if s.Ensemble == ensemble {
+			return i
+		}
+	}
+	return -1
 }
 
 // Amount describes their data, as the object of "holds". writes is how many are known to follow the fork; 0: none were
