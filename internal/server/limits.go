@@ -60,6 +60,9 @@ const (
 	// (znode.container.checkIntervalMs).
 	DefaultReapInterval = time.Minute
 
+	// replicaTick is the default of replica.Config.Tick. A shorter Config.ReapInterval needs the sweeper.
+	replicaTick = 20 * time.Millisecond
+
 	// DefaultMaxReap bounds the nodes that one such look deletes (znode.container.maxPerMinute).
 	DefaultMaxReap = 10000
 

@@ -182,6 +182,9 @@ func (s *Server) Attach(rep Replicator) {
 	if !s.cfg.Manual {
 		s.spawn(s.house.run)
 		s.spawn(s.chores.run)
+		if s.cfg.ReapInterval < replicaTick {
+			s.spawn((&sweeper{srv: s}).run)
+		}
 	}
 	s.migration.start()
 }

@@ -175,7 +175,7 @@ func (l *Leader) Tick() {
 	}
 	if nowMs >= l.reapMs || nowMs < l.reapMs-2*l.opts.ReapMs { // the clock may have been put back
 		l.reapMs = nowMs + l.opts.ReapMs
-		l.reap()
+		l.reap(nowMs)
 	}
 	if nowMs >= l.configMs || nowMs < l.configMs-configEveryMs {
 		l.configMs = nowMs + configEveryMs
@@ -183,9 +183,16 @@ func (l *Leader) Tick() {
 	}
 }
 
+// Sweep looks for container and TTL nodes to delete between two Ticks.
+func (l *Leader) Sweep(nowMs int64) {
+	if l.leadership.Mine && !l.fresh && !l.state.Follows() {
+		l.reap(max(nowMs, l.nowMs))
+	}
+}
+
 // reap proposes to delete the container and TTL nodes that are due.
-func (l *Leader) reap() {
-	stampMs := l.nowMs // that the command will get
+func (l *Leader) reap(nowMs int64) {
+	stampMs := nowMs // that the command will get
 	if l.state.Level() < tree.LevelClock {
 		stampMs = max(stampMs, l.timeMs)
 	}

@@ -46,6 +46,8 @@ type stage struct {
 //	silent SERVER                a server reports no more
 //	address SERVER HOST:PORT     a server says where its clients reach it
 //	container PATH               one that has had a child
+//	ttl PATH MS                  a TTL node
+//	sweep MS                     the clock shows that between two ticks, and the server sweeps
 //	reconfig SERVER NUMBER LEAVING JOINING    a client wants other members; - is none
 //	begun, refused               the replica makes the change, or does not
 //	absent SERVER …              it does not, for these servers are not there
@@ -187,6 +189,14 @@ func (s *stage) run(f []string) {
 			{Code: zk.OpDelete, Path: child, Version: -1}} {
 			s.apply(&tree.Command{Kind: tree.KindWrite, Session: session, Ops: []tree.Op{op}}, 0)
 		}
+	case "ttl":
+		session := int64(s.index)
+		s.apply(&tree.Command{Kind: tree.KindCreateSession, Session: session, Timeout: 10_000}, 0)
+		op := tree.Op{Code: zk.OpCreateTTL, Path: f[1], Mode: zk.ModeTTL, TTL: s.number(f[2]), ACL: zk.OpenACL()}
+		s.apply(&tree.Command{Kind: tree.KindWrite, Session: session, Ops: []tree.Op{op}}, 0)
+	case "sweep":
+		s.ms = s.number(f[1])
+		s.l.Sweep(s.ms)
 	case "reconfig":
 		req := wire.ReconfigRequest{CurConfigID: -1}
 		if f[3] != "-" {
