@@ -202,14 +202,14 @@ func (d *decoder) entries(v visitor) error {
 		return fmt.Errorf("%w: %d entries from %d", errRecord, count, at.index)
 	}
 	v.run(at.index, count)
-	for range count {
+	for i := range count {
 		kind, size := d.uvarint(), d.uvarint()
 		var data []byte
 		if size > 0 {
 			data = d.bytes(size - 1)
 		}
 		at.term += kind >> 2
-		if d.bad || kind&3 > uint64(pb.EntryConfChangeV2) {
+		if d.bad || kind&3 > uint64(pb.EntryConfChangeV2) || (i == 0 && kind>>2 != 0) { // the first has firstTerm
 			return fmt.Errorf("%w: entry %d", errRecord, at.index)
 		}
 		v.entry(at, pb.EntryType(kind&3), data)
