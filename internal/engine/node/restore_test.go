@@ -149,6 +149,25 @@ func TestBarriersAreBounded(t *testing.T) {
 	}
 }
 
+// A server that starts on a full disk can fail before its first tick.
+func TestSnapshotThatFailsBeforeTheFirstTickIsNotTakenAgainAtOnce(t *testing.T) {
+	c := newCluster(t, 3)
+	c.tick(10)
+	l := c.leader()
+	l.submit("a")
+	c.settle()
+	l.node.ticks = 0
+	if err := l.node.TakeSnapshot(); err != nil {
+		t.Fatal(err)
+	}
+	s := l.snapshot[0]
+	l.snapshot = nil
+	l.node.SnapshotTaken(s, 0, raftlog.ErrNoSpace)
+	if l.node.maybeSnapshot(); len(l.snapshot) > 0 {
+		t.Error("another snapshot is taken right after one failed")
+	}
+}
+
 // A leader whose disk is full tries again now and then, not whenever a member asks for a snapshot.
 func TestFailedSnapshotIsNotTakenAgainAtOnce(t *testing.T) {
 	c := newCluster(t, 3)

@@ -105,7 +105,7 @@ type snapshots struct {
 	taking    *Snapshot
 	awaitsLog bool        // taking is not being written yet, because the log is not durable up to its index
 	ended     []*Snapshot // written, and to be closed once the state machine is restored
-	failed    uint64      // tick of the last failure, to wait a while
+	retryTick uint64      // no attempt is made before it, because the last one has failed
 	err       error       // of the last attempt
 	out       []outgoing  // being streamed to others
 	at        uint64      // commands applied when it was taken or restored
@@ -115,9 +115,7 @@ type snapshots struct {
 // snapshotRetryTicks is how long the node waits after a snapshot could not be written, for want of space for example.
 const snapshotRetryTicks = 500
 
-func (s *snapshots) resting(tick uint64) bool {
-	return s.failed != 0 && tick-s.failed < snapshotRetryTicks
-}
+func (s *snapshots) resting(tick uint64) bool { return tick < s.retryTick }
 
 // maybeSnapshot starts a snapshot when the log since the last one has outgrown the bound, so that a log is at most as
 // long as twice what it describes. Once a burst of commands is over, a part of that is enough: now it disturbs nobody,
@@ -183,7 +181,7 @@ func (n *Node) TakeSnapshot() error {
 	}
 	view, err := n.sm.View()
 	if n.snap.err = err; err != nil {
-		n.snap.failed = n.ticks
+		n.snap.retryTick = n.ticks + snapshotRetryTicks
 		return fmt.Errorf("node: view of the state machine at %d: %w", n.applied.index, err)
 	}
 	n.snap.taking = n.newSnapshot()
@@ -227,11 +225,11 @@ func (n *Node) SnapshotTaken(s *Snapshot, bytes int64, err error) {
 		return // Applier.CancelViews
 	}
 	if n.snap.err = err; err != nil {
-		n.snap.failed = n.ticks
+		n.snap.retryTick = n.ticks + snapshotRetryTicks
 		n.log.Error("failed to write a snapshot; the Raft log grows until a snapshot succeeds", "index", s.Meta.GetIndex(), "error", err)
 		return
 	}
-	n.snap.failed = 0
+	n.snap.retryTick = 0
 	if s.Meta.GetIndex() <= n.snap.index {
 		return // one from the leader came meanwhile
 	}
