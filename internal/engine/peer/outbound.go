@@ -295,7 +295,7 @@ func (p *outbound) serve(conn net.Conn, r route) error {
 		beside.Go(func() { p.keepUrgent(ctx, r) })
 	}
 	if p.reversed { // only this goroutine writes it
-		beside.Go(func() { p.awaitDirect(ctx) })
+		beside.Go(func() { p.awaitDirect(ctx, conn) })
 	} else {
 		p.dropUnusedReverse()
 	}

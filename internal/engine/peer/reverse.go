@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -184,30 +185,50 @@ func (t *Transport) ConnectsOnlyOutwards(server uint16) bool {
 }
 
 // awaitDirect runs beside a reverse main connection, until the peer answers at its address. The cause may have been
-// temporary, such as a name that did not resolve yet.
-func (p *outbound) awaitDirect(ctx context.Context) {
-	for !p.answersDirectly(ctx) {
+// temporary, such as a name that did not resolve yet. If another instance answers there, conn is that of a copy.
+func (p *outbound) awaitDirect(ctx context.Context, conn net.Conn) {
+	instance := p.instanceAtAddress(ctx)
+	for instance == 0 {
 		if !sleep(ctx, reverseAfter) {
 			return
 		}
+		instance = p.instanceAtAddress(ctx)
 	}
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.direct = true
+	same := instance == p.instance
+	p.direct, p.wasDialled = same, p.wasDialled || !same
+	p.mu.Unlock()
+	if !same {
+		p.dropUnusedReverse()
+		p.retryNow()
+		p.main.drop(conn, errOriginalAnswers)
+	}
 }
 
-func (p *outbound) answersDirectly(ctx context.Context) bool {
+var errOriginalAnswers = errors.New("peer: another server with this ID answers at its address, so this may be a copy")
+
+// instanceAtAddress returns the instance of the peer that answers at its address, or 0.
+func (p *outbound) instanceAtAddress(ctx context.Context) uint64 {
 	r := route{addr: p.whereabouts().addr}
 	dialling, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	tcp, _, err := p.t.dialFirst(dialling, []route{r})
 	if err != nil {
-		return false
+		return 0
 	}
 	conn, release, err := p.secureSide(ctx, tcp, r)
 	if err != nil {
-		return false
+		return 0
 	}
 	defer release()
-	return greet(conn, versionQuery(p.t.cfg.ServerID, p.server), p.t.cfg.HandshakeTimeout) == nil
+	answer, err := exchange(conn, versionQuery(p.t.cfg.ServerID, p.server), p.t.cfg.HandshakeTimeout)
+	if err != nil || answer.instance == 0 {
+		return 0
+	}
+	// Any server answers that query, and an address behind a NAT may lead to a different one. A hello names the peer.
+	err = greet(conn, p.hello(instanceVersion, purposeEcho, r, *p.t.own.Load()), p.t.cfg.HandshakeTimeout)
+	if err != nil && refusalOf(err) != RefusedInstance {
+		return 0
+	}
+	return answer.instance
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -101,4 +102,44 @@ func TestReverseConnectionOfACopyIsRefused(t *testing.T) {
 	original.Close()
 	guarded.Until(t, "disconnected", func() bool { return !a.Connected(2) })
 	refused("while its original restarts", func(*hello) {})
+}
+
+// A voter that has just started cannot tell a copy from an observer behind a NAT, until the original is back.
+func TestOriginalReplacesTheReverseConnectionOfItsCopy(t *testing.T) {
+	t.Parallel()
+	var reachable atomic.Bool
+	voter := start(t, 1, options(observerIs(2), func(c *Config, _ *recorder) {
+		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if !reachable.Load() {
+				return nil, syscall.ECONNREFUSED
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		}
+	}))
+	original, clone := start(t, 2, observerIs(2)), start(t, 2, observerIs(2))
+	peers := map[uint16]string{1: voter.addr(), 2: original.addr()}
+	voter.SetPeers(peers)
+	clone.SetPeers(peers)
+	guarded.Until(t, "the copy is connected", func() bool { return voter.Connected(2) && clone.Connected(1) })
+	original.SetPeers(peers)
+	reachable.Store(true)
+	guarded.Until(t, "the original is connected", func() bool {
+		return voter.Connected(2) && (*voter.peers.Load())[2].hasAnswered(original.cfg.Instance.ID)
+	})
+	wantDelivery(t, voter, original, &Message{Kind: KindProbe})
+	guarded.Until(t, "the original is admitted", func() bool { return original.Connected(1) })
+	wantDelivery(t, original, voter, &Message{Kind: KindProbe})
+}
+
+func TestAnotherServerAtAnObserversAddressIsNotItsOriginal(t *testing.T) {
+	t.Parallel()
+	voter, other := start(t, 1, observerIs(2)), start(t, 3, nil)
+	voter.SetPeers(map[uint16]string{2: other.addr(), 3: other.addr()})
+	peers := *voter.peers.Load()
+	if got := peers[2].instanceAtAddress(testContext(t)); got != 0 {
+		t.Errorf("instance %x answers for the observer", got)
+	}
+	if got := peers[3].instanceAtAddress(testContext(t)); got != other.cfg.Instance.ID {
+		t.Errorf("instance %x answers for server 3", got)
+	}
 }
