@@ -128,7 +128,12 @@ func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 		err := r.streamSnapshot(m, open)
 		if err != nil && !errors.Is(err, peer.ErrSnapshotsBusy) { // then it only waits for its turn
 			r.log.Warn("failed to send a snapshot to a member; will retry", "member", to.Number(), "index", index, "error", err)
-			r.pauseBeforeResending()
+			if r.database == nil { // otherwise the node postpones the next export itself
+				select { // Raft repeats the transfer at the member's next response
+				case <-time.After(snapshotResendTicks * r.cfg.Tick):
+				case <-r.ctx.Done():
+				}
+			}
 		}
 		r.call(func() {
 			r.following.sent(to, err == nil)
@@ -138,17 +143,6 @@ func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 			}
 		}, nil)
 	}()
-}
-
-// pauseBeforeResending delays the report of a failed transfer, because Raft repeats it at the member's next response.
-func (r *Replica) pauseBeforeResending() {
-	if r.database != nil {
-		return // the node postpones the next export itself
-	}
-	select {
-	case <-time.After(snapshotResendTicks * r.cfg.Tick):
-	case <-r.ctx.Done():
-	}
 }
 
 func (r *Replica) streamSnapshot(m *pb.Message, open func() (vfs.File, error)) error {
@@ -171,7 +165,7 @@ func (r *Replica) streamSnapshot(m *pb.Message, open func() (vfs.File, error)) e
 // it does in a log write. The leader sends the snapshot again after any other error, such as a full disk.
 func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 	r := (*Replica)(p)
-	err := r.receiveSnapshot(h, src)
+	err := p.receiveSnapshot(h, src)
 	if errors.Is(err, syscall.EIO) {
 		r.fatal(fmt.Errorf("replica: store the leader's snapshot: %w", err))
 	}
@@ -179,7 +173,8 @@ func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 }
 
 // receiveSnapshot writes the file, and then lets raft know.
-func (r *Replica) receiveSnapshot(h peer.SnapshotHeader, src io.Reader) error {
+func (p *peerHandler) receiveSnapshot(h peer.SnapshotHeader, src io.Reader) error {
+	r := (*Replica)(p)
 	ready := make(chan bool, 1)
 	r.call(func() { ready <- r.node != nil }, func() { ready <- false })
 	if !<-ready {
