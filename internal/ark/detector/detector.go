@@ -60,6 +60,7 @@ func New(times Times, self uint16, now int64) *Detector {
 type View struct {
 	Servers     []uint16 // that have replicas, in order
 	ClientHosts []string // that have recently transferred data
+	Followers   []uint16 // the other voters that respond on their Raft connections
 }
 
 // Verdict is what the leader is to do.

@@ -410,6 +410,34 @@ func TestAccusedLeaderEvictsNobodyBeforeItsHandover(t *testing.T) {
 	}
 }
 
+func TestLeaderWaitsForTheLateComplaintsOfItsFollowers(t *testing.T) {
+	for name, tt := range map[string]struct {
+		followers, accusers []uint16
+		evictsAfter         int64
+	}{
+		"no complaint has arrived":          {[]uint16{2, 3}, nil, 9600},
+		"one follower has no replicas":      {[]uint16{2, 6}, nil, 9600},
+		"one follower and one complaint":    {[]uint16{2}, []uint16{4}, 9600},
+		"the only follower has complained":  {[]uint16{2}, []uint16{2}, 4800},
+		"the silent servers do not respond": {[]uint16{5}, nil, 4800},
+	} {
+		r := newRig(t, 6)
+		r.view.Servers, r.view.Followers = r.view.Servers[:5], tt.followers
+		r.vitals[2], r.vitals[3], r.vitals[4], r.vitals[6] = nil, nil, nil, nil
+		r.cut(1, tt.accusers...)
+		heard := r.d.lastHeard(2)
+		for r.now-heard <= r.d.Patience(r.now, r.view) {
+			r.run(100)
+		}
+		if silence := r.now - heard; silence != tt.evictsAfter+100 {
+			t.Errorf("%s: they are evicted after %d ms", name, silence)
+		}
+		if r.repair(); r.d.Patience(r.now, r.view) > r.d.times.MaxPatience {
+			t.Errorf("%s: they delay the next failover", name)
+		}
+	}
+}
+
 func TestChangeOfTheWholeNetworkBlamesNobody(t *testing.T) {
 	const fast, slow = 100_000_000, 1_000_000
 	for name, tt := range map[string]struct {

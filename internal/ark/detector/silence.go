@@ -60,18 +60,29 @@ func (s *server) age(now int64) {
 
 // Patience returns for how long a server may be silent, if leases do not require more. It is a multiple of the longest
 // recent gap in the heartbeats of the leader's own server, or of most others; a present silence counts as a gap.
-// While several servers complain that they can't reach the leader, it is long enough for a handover.
+// While several servers run but can't reach the leader, it is long enough for a handover.
 func (d *Detector) Patience(now int64, v View) int64 {
-	accusers := 0
-	for _, id := range v.Servers {
-		if o := d.observers[Observer{Server: id}]; o != nil && slices.ContainsFunc(o.complaints, d.isAboutLeader) {
-			accusers++
+	cutOff := 0
+	for _, id := range sortedSet(slices.Concat(v.Servers, v.Followers)) { // a follower may have no replicas
+		if d.missesLeader(now, id, v) {
+			cutOff++
 		}
 	}
-	if accusers >= 2 {
+	if cutOff >= 2 {
 		return 2 * d.times.MaxPatience
 	}
 	return d.usualSilence(now, v)
+}
+
+// missesLeader reports whether a server runs but can't reach the leader. Its complaint may take longer than
+// MaxPatience, because a server that is sending data waits longer for a response. A follower needs no complaint: its
+// Raft connection shows that it runs. It counts only shortly before MaxPatience, when a dead one has left the view.
+func (d *Detector) missesLeader(now int64, id uint16, v View) bool {
+	if o := d.observers[Observer{Server: id}]; o != nil && slices.ContainsFunc(o.complaints, d.isAboutLeader) {
+		return true
+	}
+	gap := now - d.lastHeard(id)
+	return slices.Contains(v.Followers, id) && gap > d.times.MaxPatience-d.times.Settle && gap <= 2*d.times.MaxPatience
 }
 
 func (d *Detector) isAboutLeader(c lasting) bool { return c.Kind == Unreachable && c.Server == d.self }

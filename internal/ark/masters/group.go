@@ -28,7 +28,7 @@ func (g *group) run(ctx context.Context) {
 		voters, hosts := g.survey(l.m.r.Status()), l.m.state.activeClientHosts()
 		l.mu.Lock()
 		if l.faults.view.ClientHosts = hosts; len(voters) > 0 {
-			g.voters = voters
+			g.voters, l.faults.view.Followers = voters, followersOf(l.m.r.ServerID(), voters)
 		}
 		suspected := l.faults.verdict.StepDown
 		l.mu.Unlock()
@@ -64,6 +64,16 @@ func (g *group) survey(s replica.Status) (voters []wire.MetadataServer) {
 		})
 	}
 	return voters
+}
+
+// followersOf returns the voters that respond to a leader.
+func followersOf(leader uint16, voters []wire.MetadataServer) (ids []uint16) {
+	for _, v := range voters {
+		if v.ID != leader && !v.Silent {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
 }
 
 // isLeftOut reports whether a server is a voter that does not follow the log. The leader's mu is held.
