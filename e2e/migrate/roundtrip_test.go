@@ -91,8 +91,9 @@ func roundTrips(t *testing.T, theirs, ours *ensemble.Ensemble, a access, trips i
 		startAll(t, theirs) // a designated leader that was too slow waits for followers until initLimit
 	}
 	logTimeline(t, c.step(t, "ZooKeeper's own failover", func() { failOver(t, theirs) }), theirs, ours)
-	startAll(t, theirs)
+	// Under load, the killed server could get a fuzzy snapshot from its leader, and would count wrong digests.
 	c.stopWriting(t)
+	startAll(t, theirs)
 	nothingLost(t, before, theirs, ours)
 	c.wantSessions(t, "at the end")
 }
