@@ -109,6 +109,8 @@ func (loc placement) tidy(fsys vfs.FS, dir string) error {
 		if err := removeFiles(fsys, stale, func(string) bool { return true }); err != nil {
 			return err
 		}
+	}
+	if exists(fsys, loc.Discard.Parent) { // a process may have died before its removal of the copy was durable
 		if err := removeDurably(fsys, loc.Discard.Parent, loc.Discard.Name); err != nil {
 			return err
 		}
