@@ -99,7 +99,10 @@ func (c *catalog) restore(ctx context.Context, o recovery.Options, at *change.Mo
 	}
 	defer f.Close()
 	o.RollsBack = at != nil // whoever names a point means to lose what follows it
-	summary, err := recovery.RestoreTree(o, f, s.tree, int64(max(r.Time, r.LastChange)), c.marks())
+	// Old servers are compared by the timestamp of their last write. The chain may lack a write that has an earlier
+	// timestamp than its end, and was acknowledged after it.
+	completeMs := min(int64(r.Time), ch.end().untilMs-commitSlack.Milliseconds())
+	summary, err := recovery.RestoreTree(o, f, s.tree, max(completeMs, int64(r.LastChange)), c.marks())
 	if err != nil {
 		return nil, err
 	}

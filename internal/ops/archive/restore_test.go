@@ -6,11 +6,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gopherwood/history"
 	"gopherwood/history/change"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/state/tree"
+	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -49,6 +52,34 @@ func TestEveryPointIsRestored(t *testing.T) {
 	}
 	if report := r.verify(); report.Compared != 2 || len(report.Ranges) != 1 || len(report.Damage)+len(report.Notes) > 0 {
 		t.Error(report)
+	}
+}
+
+// A write that is in progress during the archiver's last poll has an earlier timestamp than the archive's end. An old
+// server that holds it must not count as contained in the restored ensemble.
+func TestWriteInProgressAtTheEndCountsAsNewer(t *testing.T) {
+	for _, idle := range []time.Duration{0, 2 * commitSlack} {
+		r := newRig(t)
+		r.backup()
+		last := r.archive(1)[0]
+		r.nowMs += idle.Milliseconds()
+		r.poll()
+		must(t, r.a.Close())
+		for _, at := range []*change.Moment{nil, atMs(r.nowMs)} {
+			disk := r.disk.Crash(nil)
+			_, err := Restore(t.Context(), recovery.Options{FS: disk, Dir: "/new", ServerID: 1}, archiveDir, at)
+			must(t, err)
+			c := replica.RestoreConfig{}
+			c.KeepOn(disk)
+			restored, err := replica.Survey("/new", c)
+			must(t, err)
+			for stampMs, want := range map[int64]lineage.Relation{last.timeMs: lineage.Contained, r.nowMs - 1: lineage.Newer} {
+				old := lineage.Of("", original, lineage.Point{Term: 2, Index: 9, TimeMs: stampMs})
+				if got := lineage.Compare(lineage.Parse(restored.Ancestors), old).Relation; got != want {
+					t.Errorf("idle for %v, at %v: a last write at %d has relation %d, want %d", idle, at, stampMs, got, want)
+				}
+			}
+		}
 	}
 }
 

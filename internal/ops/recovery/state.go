@@ -51,7 +51,7 @@ type Mark struct {
 }
 
 // RestoreTree is Restore with t, which it modifies, in place of the backup's own tree. New zxids also exceed all that can
-// have followed the marks. t has all writes up to untilMs.
+// have followed the marks. t has all writes with a timestamp up to untilMs.
 func RestoreTree(o Options, backup io.Reader, t *tree.Tree, untilMs int64, marks []Mark) (s Summary, err error) {
 	c, zxid := o.config(), t.LastZxid()
 	c.LeftBehind = noteLeftBehind(&s.LeftBehind)
