@@ -59,3 +59,62 @@ func TestHandlesStayWithinTheirBudget(t *testing.T) {
 		})
 	}
 }
+
+func TestSpareHandlesReturnToTheBudget(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const burst = 8
+		budget := semaphore.NewWeighted(burst)
+		b, err := openBlocks(vfs.NewMem(1), "/b", budget)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f, _, err := b.file(b.allocate(smallestBlock))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var background sync.WaitGroup
+		b.reclaim()
+		background.Go(b.punch)
+		time.Sleep(time.Second / 2) // so that no read begins or ends just as handles are closed
+		var used sync.Map           // all handles that were ever lent
+		read := func(h vfs.File) error {
+			used.Store(h, nil)
+			time.Sleep(time.Second)
+			return nil
+		}
+		load := func(readers int) {
+			var all sync.WaitGroup
+			for range readers {
+				all.Go(func() {
+					for range 3 * spareHandlesEvery / (2 * time.Second) {
+						if err := f.handles.lend(&f.handles.reads, read); err != nil {
+							t.Error(err)
+						}
+						time.Sleep(time.Second)
+					}
+				})
+			}
+			all.Wait()
+		}
+		for _, step := range []struct{ readers, further int }{{burst, burst - 1}, {2, 2}, {0, 0}} {
+			if load(step.readers); step.readers == 0 {
+				time.Sleep(3 * spareHandlesEvery)
+			}
+			free := int64(burst - step.further)
+			if !budget.TryAcquire(free) || budget.TryAcquire(1) {
+				t.Errorf("%d readers do not leave %d of the budget", step.readers, free)
+				break
+			}
+			budget.Release(free)
+		}
+		opened := 0
+		for range used.Range {
+			opened++
+		}
+		b.stop()
+		background.Wait()
+		if err := b.close(); err != nil || opened != burst {
+			t.Errorf("%d handles were used, want %d, as none that is needed is closed; %v", opened, burst, err)
+		}
+	})
+}

@@ -19,6 +19,8 @@ const (
 	zeroedBlock   = 64 << 10 // the largest block size whose files are zero-filled
 	readAttempts  = 2        // before data count as corrupt
 
+	spareHandlesEvery = time.Minute // a further handle of a file of blocks that was not needed for that long is closed
+
 	reclaimEvery = 2 * time.Second // a free block that was not needed for that long is punched
 	releaseBytes = 64 << 20        // the most that one call punches or truncates, so that it does not look like a hung disk
 	slackShare   = 64              // unused space up to this fraction of the data is not worth a punch

@@ -3,11 +3,14 @@ package chunkstore
 import (
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"gopherwood/internal/vfs"
 )
 
 // punch returns unused space to the file system, from reclaim until stop. A free block keeps its space while it is
-// likely to be reused: each round punches as many as were not needed during the round before.
+// likely to be reused: each round punches as many as were not needed during the round before. It also closes
+// spare handles.
 //
 // After an error the space stays where it is until the next round. A write that meets the same error reports it.
 func (b *blocks) punch() {
@@ -18,6 +21,8 @@ func (b *blocks) punch() {
 	}
 	round := time.NewTicker(reclaimEvery)
 	defer round.Stop()
+	spareHandles := time.NewTicker(spareHandlesEvery)
+	defer spareHandles.Stop()
 	b.markAllUnused()
 	b.beginRound()
 	for {
@@ -31,6 +36,8 @@ func (b *blocks) punch() {
 		case <-more:
 		case <-round.C:
 			b.beginRound()
+		case <-spareHandles.C:
+			b.closeSpareHandles()
 		case <-b.full:
 			b.markAllUnused()
 			b.beginRound()
@@ -38,6 +45,17 @@ func (b *blocks) punch() {
 			return
 		}
 	}
+}
+
+// closeSpareHandles ignores errors: an idle handle has no writes that are not durable.
+func (b *blocks) closeSpareHandles() {
+	var g errgroup.Group
+	for i := range b.class {
+		for _, f := range b.class[i].openFiles() {
+			f.handles.closeSpare(&g)
+		}
+	}
+	_ = g.Wait()
 }
 
 // reclaimNow has all free blocks punched now: the disk is full, and blocks of another size need the space.
