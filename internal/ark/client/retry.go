@@ -23,8 +23,8 @@ type retry struct {
 	spent time.Duration // on failed attempts and pauses
 	wait  time.Duration
 	last  error
-	chain topology.Chain // of the last attempt
-	began time.Time      // of the first
+	chain topology.Chain // of the last attempt, if known
+	began time.Time      // of the first attempt or pause
 }
 
 // attempt runs try when the window has room for n bytes. try returns how many it has delivered. It should look up the
@@ -35,9 +35,7 @@ func (r *retry) attempt(ctx *wire.IdleContext, w *window, n int, try func() int)
 		return r.timedOut()
 	}
 	start := time.Now()
-	if r.began.IsZero() {
-		r.began = start
-	}
+	r.began = cmp.Or(r.began, start)
 	w.release(p, try())
 	r.spent += min(time.Since(start), r.c.cfg.Timeout/slowAttempts)
 	return nil
@@ -50,6 +48,7 @@ func (r *retry) backoff(ctx context.Context, changed <-chan struct{}, why error)
 		r.last = why
 	}
 	start := time.Now()
+	r.began = cmp.Or(r.began, start)
 	r.logWait()
 	r.wait = min(max(2*r.wait, firstWait), max(longWait, r.spent/8), longestWait)
 	// Other errors leave the topology unchanged.
@@ -94,7 +93,8 @@ func (r *retry) logWait() {
 		missing = all
 	}
 	slices.Sort(missing)
-	r.c.router.NoteWait(strings.Join(missing, ", "), time.Since(r.began), cmp.Or(r.last, errNoReplica))
+	whom := cmp.Or(strings.Join(missing, ", "), "the servers of a file")
+	r.c.router.NoteWait(whom, time.Since(r.began), cmp.Or(r.last, errNoReplica))
 }
 
 // refresher lets all waiting operations of a client share the refreshes of the topology.
