@@ -174,6 +174,31 @@ func TestMountBackground(t *testing.T) {
 	}
 }
 
+// TestMountGuardSparesNextMount: a process is slow to exit after an unmount, and the next mount gets its device number.
+func TestMountGuardSparesNextMount(t *testing.T) {
+	needFUSE(t)
+	f := newFleet(t, 1)
+	f.start()
+	device := func(m *mount) uint64 {
+		var s unix.Stat_t
+		f.must(unix.Stat(m.dir, &s))
+		return s.Dev
+	}
+	first := f.mountInBackground()
+	pid, guard := f.process(first, 0)
+	freed := device(first.mount)
+	f.must(unix.Kill(pid, unix.SIGSTOP))
+	defer func() { f.must(unix.Kill(pid, unix.SIGKILL)) }()
+	first.abort()
+	next := f.mount()
+	if device(next) != freed {
+		t.Skip("another program has taken or freed a device number")
+	}
+	f.must(unix.Kill(guard, unix.SIGWINCH)) // as when the process begins to exit
+	time.Sleep(2 * time.Second)             // the guard acts after half a second
+	f.must(os.WriteFile(next.path("file"), nil, 0o644))
+}
+
 func comesBack(f *fleet) {
 	m, kills := f.mountInBackground(), mountSize(f.T, "RESTARTS", 3, 30)
 	f.must(os.WriteFile(m.path("file"), []byte("kept"), 0o644))

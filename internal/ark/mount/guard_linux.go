@@ -23,17 +23,19 @@ import (
 // process is stuck in the kernel. If it has a restart command, it then executes that to serve the mount again.
 //
 // It reads its configuration from standard input, which reaches EOF when the serving process has exited. parentDied
-// arrives even if that process is stuck.
+// arrives even if that process is stuck. It inherits the connection's abort file as abortFD.
 
 const (
 	guardName  = "ark-guard"      // without the program's name, so that pkill does not end both
 	parentDied = syscall.SIGWINCH // harmless by default: it comes again for each thread that ends, even after the guard's exec
+	abortFD    = 3
 )
 
 // guardConfig is sent to the guard process. Each message replaces the previous one.
 type guardConfig struct {
 	Dir, Device string
 	Restart     []string // the command that replaces the mount; nil: none
+	CanAbort    bool     // abortFD is open
 }
 
 // guard is the serving process's side.
@@ -42,6 +44,7 @@ type guard struct {
 	config guardConfig
 	ending bool
 	pipe   io.Writer // nil while there is no guard
+	abort  *os.File  // nil if it cannot be opened
 }
 
 // supervise runs a guard until this process exits, and replaces one that is killed. It calls started after each
@@ -60,7 +63,7 @@ func (g *guard) supervise(output *os.File, log *slog.Logger, started func()) {
 
 func (g *guard) start(output *os.File) (*exec.Cmd, error) {
 	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{guardName}, Dir: "/", SysProcAttr: &syscall.SysProcAttr{Setsid: true, Pdeathsig: parentDied}}
-	if output != nil {
+	if cmd.ExtraFiles = []*os.File{g.abort}; output != nil {
 		cmd.Stdout, cmd.Stderr = output, output
 	}
 	pipe, err := cmd.StdinPipe()
@@ -101,7 +104,8 @@ func (g *guard) setRestart(command []string) {
 // a value for Config.Replaces, and is polled for changes; output is then its log. The program must call RunGuard at the
 // start of main.
 func (m *Mount) Guard(restart func(replaces string) []string, output *os.File) {
-	if m.guard.config = (guardConfig{Dir: m.dir, Device: m.device}); restart != nil {
+	m.guard.abort, _ = openAbort(m.device) // without it, the guard uses forceAbort
+	if m.guard.config = (guardConfig{Dir: m.dir, Device: m.device, CanAbort: m.guard.abort != nil}); restart != nil {
 		m.guard.setRestart(restart(m.device))
 		go m.updateRestart(restart)
 	}
@@ -128,6 +132,7 @@ func RunGuard(argv []string) (is bool, err error) {
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte(guardName), 0)                               // for ps
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // unlike Ignore, this is not inherited
+	unix.CloseOnExec(abortFD)
 	began := time.Now()
 	o := awaitExit()
 	if o.Restart == nil || !isOnTop(o.Dir, o.Device) {
@@ -162,31 +167,43 @@ func awaitExit() (last guardConfig) {
 		case <-died:
 			stuck = time.After(exitWait)
 		case <-stuck:
-			if abort(last.Device) != nil && isOnTop(last.Dir, last.Device) {
-				forceAbort(last.Dir)
-			}
+			last.abort()
 		}
 	}
 }
 
-// abort ends the FUSE connection of a device. Root does not need the control file system to be mounted.
-func abort(device string) error {
+// abort ends the mount's FUSE connection, if it still exists.
+func (o guardConfig) abort() {
+	if o.CanAbort {
+		if _, err := unix.Write(abortFD, []byte("1")); err == nil {
+			return
+		}
+	}
+	if isOnTop(o.Dir, o.Device) {
+		forceAbort(o.Dir)
+	}
+}
+
+// openAbort opens the file that ends the FUSE connection of a mounted device. The open file stays with that connection,
+// whereas the device number goes to the next mount after an unmount. Root does not need the control file system to be
+// mounted.
+func openAbort(device string) (*os.File, error) {
 	_, connection, _ := strings.Cut(device, ":")
-	if os.WriteFile("/sys/fs/fuse/connections/"+connection+"/abort", []byte("1"), 0) == nil {
-		return nil
+	if f, err := os.OpenFile("/sys/fs/fuse/connections/"+connection+"/abort", os.O_WRONLY, 0); err == nil {
+		return f, nil
 	}
 	config, err := unix.Fsopen("fusectl", unix.FSOPEN_CLOEXEC)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer unix.Close(config)
 	created := unix.FsconfigCreate(config)
 	root, err := unix.Fsmount(config, unix.FSMOUNT_CLOEXEC, 0)
 	if err != nil {
-		return errors.Join(created, err)
+		return nil, errors.Join(created, err)
 	}
 	defer unix.Close(root)
-	return os.WriteFile(fmt.Sprintf("/proc/self/fd/%d/%s/abort", root, connection), []byte("1"), 0)
+	return os.OpenFile(fmt.Sprintf("/proc/self/fd/%d/%s/abort", root, connection), os.O_WRONLY, 0)
 }
 
 // forceAbort is abort in a user namespace. The mount is kept busy, so that it stays in the table.
