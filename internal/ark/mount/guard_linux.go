@@ -63,7 +63,8 @@ func (g *guard) supervise(output *os.File, log *slog.Logger, started func()) {
 
 func (g *guard) start(output *os.File) (*exec.Cmd, error) {
 	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{guardName}, Dir: "/", SysProcAttr: &syscall.SysProcAttr{Setsid: true, Pdeathsig: parentDied}}
-	if cmd.ExtraFiles = []*os.File{g.abort}; output != nil {
+	cmd.ExtraFiles = []*os.File{g.abort}
+	if output != nil {
 		cmd.Stdout, cmd.Stderr = output, output
 	}
 	pipe, err := cmd.StdinPipe()
@@ -105,7 +106,8 @@ func (g *guard) setRestart(command []string) {
 // start of main.
 func (m *Mount) Guard(restart func(replaces string) []string, output *os.File) {
 	m.guard.abort, _ = openAbort(m.device) // without it, the guard uses forceAbort
-	if m.guard.config = (guardConfig{Dir: m.dir, Device: m.device, CanAbort: m.guard.abort != nil}); restart != nil {
+	m.guard.config = guardConfig{Dir: m.dir, Device: m.device, CanAbort: m.guard.abort != nil}
+	if restart != nil {
 		m.guard.setRestart(restart(m.device))
 		go m.updateRestart(restart)
 	}
