@@ -104,6 +104,7 @@ func Start(cfg Config) (*Master, error) {
 	m.state.storage.replaceable = len(cfg.Replica.Peers) > 1
 	m.state.chunkBytes = cmp.Or(cfg.ChunkBytes, ChunkBytes)
 	m.state.clusterChanged, m.state.clients = cfg.ClusterChanged, cfg.Clients
+	m.state.sessionExpired = m.logExpiry
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.pool = workerpool.Until(m.ctx.Done())
 	var err error

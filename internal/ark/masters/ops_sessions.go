@@ -60,10 +60,16 @@ func (t txn) updateOpenFiles(c *wire.Command) *wire.Result {
 // renewed since the leader read Until.
 func (t txn) closeSession(c *wire.Command) *wire.Result {
 	id, one, more := namespace.Session(c.ID), t.sessions[c.ID], false
-	if t.cluster.Level >= topology.LevelPOSIX && one != nil {
-		if c.Session == 0 && c.Until != one.Lease {
+	leased := t.cluster.Level >= topology.LevelPOSIX && one != nil
+	if c.Session == 0 && one != nil {
+		if leased && c.Until != one.Lease {
 			return &wire.Result{}
 		}
+		if !one.Ended && t.sessionExpired != nil {
+			t.sessionExpired(one)
+		}
+	}
+	if leased {
 		one.Ended, one.saved = true, false
 		t.contents().AbandonAll(id, closeBatch)
 		more = t.pins().CloseSession(id, closeBatch)

@@ -42,7 +42,7 @@ func (r *reaper) silent() (silent []session) {
 	state.mu.RLock()
 	for _, s := range state.sessions {
 		if s.Ended || s.Evicted && s.Lease <= reach || time.Since(state.lastActive[s.ID]) > idleLimit && time.Since(r.l.began) > idleLimit && state.uptime.exceeds(idleLimit) {
-			silent = append(silent, session{ID: s.ID, Lease: s.Lease, Ended: s.Ended, Evicted: s.Evicted, Peer: s.Peer, Client: s.Client})
+			silent = append(silent, session{ID: s.ID, Lease: s.Lease, Ended: s.Ended, Evicted: s.Evicted})
 		}
 	}
 	state.mu.RUnlock()
@@ -58,9 +58,17 @@ func (r *reaper) expire() {
 			f = r.fence(s.Lease)
 		}
 		if r.fenced[s.ID] = f; s.Ended || time.Since(f.at) > max(MaxLease, revokeAfter) {
-			r.l.m.cfg.Logger.Info("closing the session of a client that is silent or evicted", "session", s.ID, "client", s.label())
 			r.l.propose(&wire.Command{Op: wire.OpCloseSession, ID: s.ID, Until: s.Lease})
 		}
+	}
+}
+
+// logExpiry is called when the reaper's command takes effect. A proposal is no evidence: the reaper repeats it, and it
+// has no effect if the leader is cut off or the lease was renewed.
+func (m *Master) logExpiry(s *session) {
+	if m.activeLeader.Load() != nil {
+		m.cfg.Logger.Info("closing the session of a client that is silent or evicted",
+			"session", s.ID, "client", s.label())
 	}
 }
 

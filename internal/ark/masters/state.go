@@ -22,6 +22,7 @@ import (
 type State struct {
 	chunkBytes     uint32                               // of new files
 	clusterChanged func(before, after topology.Cluster) // may be nil
+	sessionExpired func(*session)                       // may be nil
 	clients        *foreground.Activity                 // may be nil
 	rested         atomic.Int64                         // nanoseconds for which snapshots have yielded to those
 
