@@ -67,7 +67,6 @@ const (
 	handoverPause    = 5 * time.Second        // between handovers of a leader that suspects itself; it doubles
 	maxHandoverPause = 20 * time.Minute
 	handoverTimeout  = 2 * time.Second
-	handoverGrace    = 30 * time.Second // for which an excluded leader does not log others as down
 	activeClient     = 15 * time.Second // for which a client that has reported traffic counts as active
 	maxObservations  = 4096             // that wait for the failure detector
 	maxNamedClients  = 8                // hosts that the status names for one problem

@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"time"
 
 	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
@@ -15,15 +14,11 @@ import (
 // monitor logs failures and recoveries of servers, disks and chains.
 type monitor struct {
 	l        *leader
-	self     uint16
 	log      *slog.Logger
 	warnings map[any]string // the last warning, by server, disk or topic
-	trusted  time.Time      // when the leader was last seen not to be excluded
 }
 
-func newMonitor(l *leader) *monitor {
-	return &monitor{l, l.m.r.ServerID(), l.m.cfg.Logger, make(map[any]string), time.Now()}
-}
+func newMonitor(l *leader) *monitor { return &monitor{l, l.m.cfg.Logger, make(map[any]string)} }
 
 func (m *monitor) run(ctx context.Context) {
 	for wait := SilentAfter; sleep(ctx, wait); wait = SilentAfter / 2 {
@@ -31,57 +26,30 @@ func (m *monitor) run(ctx context.Context) {
 			continue // all servers still seem silent
 		}
 		s := m.l.status()
+		h := s.Health()
 		m.l.mu.Lock()
 		patienceMs := m.l.faults.detector.Patience(m.l.now(), m.l.faults.view)
 		m.l.mu.Unlock()
-		m.report(time.Now(), s, patienceMs)
-	}
-}
-
-// report logs what has changed in a status. To a leader with a broken network all others seem to be down, so it leaves
-// them to its successor.
-func (m *monitor) report(now time.Time, s *wire.Status, patienceMs int64) {
-	handingOver := m.isHandingOver(now, s)
-	for i, server := range s.Cluster.Servers {
-		if !handingOver || server.ID == m.self {
+		if m.l.m.r.Sync(ctx) != nil || ctx.Err() != nil {
+			continue // to a leader that can't commit, all others seem to be down
+		}
+		for i, server := range s.Cluster.Servers {
 			m.server(server, s.Seen[i], patienceMs)
 		}
+		m.faults(s)
+		warning := ""
+		switch {
+		case h.Unavailable > 0:
+			warning = "data is unavailable: start the missing servers, or see gopherwood ark promote"
+		case h.ReadOnly > 0:
+			warning = "some data has one replica left and is read-only"
+		case h.Degraded > 0:
+			warning = "some data has fewer replicas than configured"
+		}
+		m.note("chains", warning, "all chains are fully replicated again", "unavailable", h.Unavailable, "read_only", h.ReadOnly, "degraded", h.Degraded)
+		m.note("files", when(s.Checked.Damaged > 0, "files have missing or corrupt data: gopherwood ark fsck lists them"), "no file has missing or corrupt data any more", "files", s.Checked.Damaged)
+		m.note("orphans", when(s.Checked.OrphanChunks > 0, "orphaned chunks are quarantined: see gopherwood ark fsck"), "no orphaned chunks are left", "chunks", s.Checked.OrphanChunks)
 	}
-	if m.faults(s); !handingOver {
-		m.group(s)
-		m.data(s)
-	}
-}
-
-// isHandingOver reports whether the leader has recently been excluded itself, and another voter can take over.
-func (m *monitor) isHandingOver(now time.Time, s *wire.Status) bool {
-	if !slices.ContainsFunc(s.Faults, func(f detector.Fault) bool {
-		return f.Server == m.self && f.Excluded && f.Kind != detector.Stalled
-	}) {
-		m.trusted = now
-		return false
-	}
-	return len(s.Metadata) > 1 && now.Sub(m.trusted) < handoverGrace
-}
-
-// data logs missing replicas and damaged files.
-func (m *monitor) data(s *wire.Status) {
-	h := s.Health()
-	warning := ""
-	switch {
-	case h.Unavailable > 0:
-		warning = "data is unavailable: start the missing servers, or see gopherwood ark promote"
-	case h.ReadOnly > 0:
-		warning = "some data has one replica left and is read-only"
-	case h.Degraded > 0:
-		warning = "some data has fewer replicas than configured"
-	}
-	m.note("chains", warning, "all chains are fully replicated again",
-		"unavailable", h.Unavailable, "read_only", h.ReadOnly, "degraded", h.Degraded)
-	m.note("files", when(s.Checked.Damaged > 0, "files have missing or corrupt data: gopherwood ark fsck lists them"),
-		"no file has missing or corrupt data any more", "files", s.Checked.Damaged)
-	m.note("orphans", when(s.Checked.OrphanChunks > 0, "orphaned chunks are quarantined: see gopherwood ark fsck"),
-		"no orphaned chunks are left", "chunks", s.Checked.OrphanChunks)
 }
 
 func (m *monitor) server(s topology.Server, seen wire.ServerState, patienceMs int64) {
@@ -102,16 +70,15 @@ func (m *monitor) server(s topology.Server, seen wire.ServerState, patienceMs in
 	}
 }
 
-type topic struct {
-	name string
-	id   uint16
-}
-
-// faults logs what the failure detector has found.
+// faults logs what the failure detector has found, and the metadata servers that are left out.
 func (m *monitor) faults(s *wire.Status) {
 	found := make(map[uint16]detector.Fault)
 	for _, f := range slices.Backward(s.Faults) {
 		found[f.Server] = f
+	}
+	type topic struct {
+		name string
+		id   uint16
 	}
 	for _, one := range s.Cluster.Servers {
 		f, faulty := found[one.ID]
@@ -121,10 +88,6 @@ func (m *monitor) faults(s *wire.Status) {
 		m.note(topic{"fault", one.ID}, warning, "a server is no longer suspected", "id", one.ID, "detail",
 			when(faulty, f.String()))
 	}
-}
-
-// group logs the metadata servers that are left out.
-func (m *monitor) group(s *wire.Status) {
 	for _, v := range s.Metadata {
 		m.note(topic{"group", v.ID}, when(v.Silent || v.Behind, "a metadata server is left out of the Raft group"),
 			"a metadata server is back in the Raft group", "id", v.ID)
