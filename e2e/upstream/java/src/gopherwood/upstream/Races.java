@@ -1,74 +1,124 @@
 package gopherwood.upstream;
 
-import java.io.PrintStream;
+import static java.util.Map.entry;
+import static net.bytebuddy.matcher.ElementMatchers.named;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.HashMap;
 import java.util.Map;
+import net.bytebuddy.ByteBuddy;
+import net.bytebuddy.agent.ByteBuddyAgent;
+import net.bytebuddy.asm.Advice;
+import net.bytebuddy.description.type.TypeDescription;
+import net.bytebuddy.dynamic.loading.ClassReloadingStrategy;
+import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.engine.TestSource;
 import org.junit.platform.engine.support.descriptor.ClassSource;
+import org.junit.platform.engine.support.descriptor.MethodSource;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 
 /**
- * Decides races between two threads of a test's own JVM, so that the test needs no second attempt. The thread that the
- * test expects to be slower pauses at a line that it prints. No assertion changes, and the server is not delayed. Each
- * class runs in its own JVM, so nothing is restored afterwards. JUnit finds this class by its services file.
+ * Decides races between two threads of a test's own JVM, so that the test needs no second attempt. While the test
+ * runs, the thread that it expects to be slower pauses on entry to a method. No assertion changes, and the server is
+ * not delayed. JUnit finds this class by its services file.
  */
 public final class Races implements TestExecutionListener {
     private static final long PAUSE_MS = 200;
     private static final String CURATOR = "org.apache.curator.";
+    private static final String IMPS = CURATOR + "framework.imps.";
+    private static final String RECIPES = CURATOR + "framework.recipes.";
+    private static final String LATCH_TEST = RECIPES + "leader.TestLeaderLatch#";
+    private static final String ASSERTIONS = "org.junit.jupiter.api.Assertions";
 
-    /** A part of the line to pause at, and the logger that must be enabled to print it, or null. */
-    private record Pause(String text, String logger) {}
+    /** The method to pause at, with all of its overloads. */
+    private record Pause(String type, String method) {}
 
-    private static final Map<String, Pause> PAUSES = Map.of(
+    /** The pauses by test class, or by class#method for a single test. */
+    private static final Map<String, Pause> PAUSES = Map.ofEntries(
             // It fetches the expired handle while the event thread replaces it.
-            CURATOR + "TestRetryLoop",
-            new Pause("Session expired event received", null),
+            entry(CURATOR + "TestRetryLoop", new Pause(CURATOR + "ConnectionState", "handleExpiredSession")),
             // It adds its listener after it has started the client, and expects the first event.
-            CURATOR + "framework.imps.TestEnabledSessionExpiredState",
-            new Pause("State change: CONNECTED", CURATOR + "framework.state.ConnectionStateManager"),
+            entry(IMPS + "TestEnabledSessionExpiredState",
+                    new Pause(CURATOR + "framework.state.ConnectionStateManager", "postState")),
             // It compares its own read of the configuration with one that runs in the background.
-            CURATOR + "framework.imps.TestReconfiguration",
-            new Pause(":participant", null),
+            entry(IMPS + "TestReconfiguration#testBasicGetConfig",
+                    new Pause(IMPS + "TestReconfiguration", "assertConfig")),
             // It assumes that the first connection event has been delivered when checkExists returns.
-            CURATOR + "framework.recipes.shared.TestSharedCount",
-            new Pause("ExistsBuilderImpl", CURATOR + "utils.DefaultTracerDriver"),
-            // It assumes that the connection event is in its queue when its first request, addWatch (106), returns.
-            "org.apache.zookeeper.test.PersistentWatcherTest",
-            new Pause("header:: 1,106", "org.apache.zookeeper.ClientCnxn"));
+            entry(RECIPES + "shared.TestSharedCount", new Pause(RECIPES + "shared.SharedCount", "start")),
+            // Their listeners wake the test's thread before they update the counter that it compares.
+            entry(LATCH_TEST + "testNoServerAtStart", new Pause(ASSERTIONS, "assertTrue")),
+            entry(LATCH_TEST + "testCallbackNotifyLeader", new Pause(ASSERTIONS, "assertEquals")),
+            // It assumes that a pool thread starts the second latch's reset before that latch becomes the leader.
+            entry(LATCH_TEST + "testResettingOfLeadershipAfterConcurrentLeadershipChange",
+                    new Pause(RECIPES + "leader.LeaderLatch", "checkLeadership")),
+            // It assumes that the event thread lists the items again before a consumer has deleted its lock.
+            entry(RECIPES + "queue.TestDistributedQueue#testCustomExecutor",
+                    new Pause(IMPS + "DeleteBuilderImpl", "guaranteed")),
+            // It assumes that the connection event is in its queue when its first request returns.
+            entry("org.apache.zookeeper.test.PersistentWatcherTest",
+                    new Pause("org.apache.zookeeper.ZooKeeper", "addWatch")));
+
+    /** The code that is copied to the start of a method. */
+    private static final class Sleep {
+        @Advice.OnMethodEnter
+        static void enter() {
+            try {
+                Thread.sleep(PAUSE_MS);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    /** The class that each running test has changed. */
+    private final Map<TestIdentifier, Class<?>> changed = new HashMap<>();
 
     @Override
     public void executionStarted(TestIdentifier test) {
-        if (!(test.getSource().orElse(null) instanceof ClassSource source)) {
-            return;
-        }
-        Pause pause = PAUSES.get(source.getClassName());
+        Pause pause = test.getSource().map(Races::name).map(PAUSES::get).orElse(null);
         if (pause == null) {
             return;
         }
-        if (pause.logger() != null) {
-            System.setProperty("org.slf4j.simpleLogger.log." + pause.logger(), "trace");
-        }
-        System.setOut(pausing(System.out, pause.text()));
-        System.setErr(pausing(System.err, pause.text()));
+        Class<?> type = find(pause);
+        ByteBuddyAgent.install();
+        new ByteBuddy().redefine(type).visit(Advice.to(Sleep.class).on(named(pause.method()))).make()
+                .load(type.getClassLoader(), ClassReloadingStrategy.fromInstalledAgent());
+        changed.put(test, type);
     }
 
-    private static PrintStream pausing(PrintStream out, String text) {
-        return new PrintStream(out, true) {
-            @Override
-            public void println(Object line) {
-                println(String.valueOf(line));
-            }
+    @Override
+    public void executionFinished(TestIdentifier test, TestExecutionResult result) {
+        Class<?> type = changed.remove(test);
+        if (type == null) {
+            return;
+        }
+        try {
+            ClassReloadingStrategy.fromInstalledAgent().reset(type);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
 
-            @Override
-            public void println(String line) {
-                super.println(line);
-                if (line != null && line.contains(text)) {
-                    try {
-                        Thread.sleep(PAUSE_MS);
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
-                }
-            }
-        };
+    private static String name(TestSource source) {
+        if (source instanceof MethodSource method) {
+            return method.getClassName() + "#" + method.getMethodName();
+        }
+        return source instanceof ClassSource type ? type.getClassName() : null;
+    }
+
+    /** Returns the class of a pause. If a new release has renamed the class or method, JUnit logs the exception. */
+    private static Class<?> find(Pause pause) {
+        Class<?> type;
+        try {
+            type = Class.forName(pause.type());
+        } catch (ClassNotFoundException e) {
+            throw new IllegalStateException("no class for " + pause, e);
+        }
+        if (TypeDescription.ForLoadedType.of(type).getDeclaredMethods().filter(named(pause.method())).isEmpty()) {
+            throw new IllegalStateException("no method for " + pause);
+        }
+        return type;
     }
 }
