@@ -125,16 +125,22 @@ var halfFaults = []halfFault{
 	}},
 }
 
-// TestHalfBroken breaks one port, direction or disk of the leader, a follower or a storage server. Clients must make
-// progress, no healthy server may stay evicted, and the status must name the cause. It logs the longest pauses.
-func TestHalfBroken(t *testing.T) {
-	needFUSE(t)
+// newFragileNetwork returns a network for fragile fleets, and the test's own address in it.
+func newFragileNetwork(t *testing.T) (*lan.LAN, netip.Addr) {
 	here := netip.MustParseAddr("10.73.0.254")
 	network, err := lan.New(1, here)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer network.Close()
+	t.Cleanup(func() { _ = network.Close() }) // after the servers have ended
+	return network, here
+}
+
+// TestHalfBroken breaks one port, direction or disk of the leader, a follower or a storage server. Clients must make
+// progress, no healthy server may stay evicted, and the status must name the cause. It logs the longest pauses.
+func TestHalfBroken(t *testing.T) {
+	needFUSE(t)
+	network, here := newFragileNetwork(t)
 	all, hosts := os.Getenv("GOPHERWOOD_MOUNT") == "full", 0
 	var cells errgroup.Group
 	cells.SetLimit(halfBrokenAtOnce)

@@ -1,14 +1,12 @@
 package ark
 
 import (
-	"net/netip"
 	"os"
 	"regexp"
 	"testing"
 	"time"
 
 	"gopherwood/e2e/internal/baddisk"
-	"gopherwood/e2e/internal/lan"
 )
 
 const stalledFor = 13 * time.Second // longer than a leader waits for lost heartbeats
@@ -17,12 +15,7 @@ const stalledFor = 13 * time.Second // longer than a leader waits for lost heart
 // wrong MTU and a large log entry. It must not log the running storage servers as down.
 func TestStalledLeaderBlamesNobody(t *testing.T) {
 	needFUSE(t)
-	here := netip.MustParseAddr("10.73.0.254")
-	network, err := lan.New(1, here)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = network.Close() }) // after the servers have ended
+	network, here := newFragileNetwork(t)
 	w := newFragileFleet(t, network, here, 0)
 	w.start()
 	c := w.dial()
