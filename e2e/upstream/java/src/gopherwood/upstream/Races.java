@@ -30,6 +30,7 @@ public final class Races implements TestExecutionListener {
     private static final String IMPS = CURATOR + "framework.imps.";
     private static final String RECIPES = CURATOR + "framework.recipes.";
     private static final String LATCH_TEST = RECIPES + "leader.TestLeaderLatch#";
+    private static final String STATE_MANAGER = CURATOR + "framework.state.ConnectionStateManager";
     private static final String ASSERTIONS = "org.junit.jupiter.api.Assertions";
 
     /** The method to pause at, with all of its overloads. */
@@ -39,17 +40,20 @@ public final class Races implements TestExecutionListener {
     private static final Map<String, Pause> PAUSES = Map.ofEntries(
             // It fetches the expired handle while the event thread replaces it.
             entry(CURATOR + "TestRetryLoop", new Pause(CURATOR + "ConnectionState", "handleExpiredSession")),
-            // It adds its listener after it has started the client, and expects the first event.
-            entry(IMPS + "TestEnabledSessionExpiredState",
-                    new Pause(CURATOR + "framework.state.ConnectionStateManager", "postState")),
+            // They add their listener after they have started the client, and expect the first event.
+            entry(IMPS + "TestEnabledSessionExpiredState", new Pause(STATE_MANAGER, "postState")),
+            entry(RECIPES + "cache.TestPathChildrenCache#testParentContainerMissing",
+                    new Pause(STATE_MANAGER, "postState")),
             // It compares its own read of the configuration with one that runs in the background.
             entry(IMPS + "TestReconfiguration#testBasicGetConfig",
                     new Pause(IMPS + "TestReconfiguration", "assertConfig")),
             // It assumes that the first connection event has been delivered when checkExists returns.
             entry(RECIPES + "shared.TestSharedCount", new Pause(RECIPES + "shared.SharedCount", "start")),
-            // Their listeners wake the test's thread before they update the counter that it compares.
+            // Another thread wakes the test's thread before it updates the counter that the test compares.
             entry(LATCH_TEST + "testNoServerAtStart", new Pause(ASSERTIONS, "assertTrue")),
             entry(LATCH_TEST + "testCallbackNotifyLeader", new Pause(ASSERTIONS, "assertEquals")),
+            entry(RECIPES + "locks.TestInterProcessSemaphoreCluster#testKilledServerWithEnsembleProvider",
+                    new Pause(ASSERTIONS, "assertTrue")),
             // It assumes that a pool thread starts the second latch's reset before that latch becomes the leader.
             entry(LATCH_TEST + "testResettingOfLeadershipAfterConcurrentLeadershipChange",
                     new Pause(RECIPES + "leader.LeaderLatch", "checkLeadership")),
