@@ -135,7 +135,8 @@ func forEachRelease(t *testing.T, test func(*testing.T, ensemble.Target)) {
 	}
 	releases := []ensemble.Target{ensemble.Released}
 	if rounds(t) > 1 { // `make upgrade`; `make ci` has time for the last release only
-		releases = append(releases, ensemble.ThirdRelease, ensemble.SecondRelease, ensemble.FirstRelease)
+		releases = append(releases,
+			ensemble.FourthRelease, ensemble.ThirdRelease, ensemble.SecondRelease, ensemble.FirstRelease)
 	}
 	for _, release := range releases {
 		t.Run(string(release), func(t *testing.T) { test(t, release) })

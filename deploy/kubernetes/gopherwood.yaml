@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   podSelector:
     matchLabels:
@@ -32,7 +32,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -48,7 +48,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   type: ClusterIP
   selector:
@@ -67,7 +67,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: headless
 spec:
   clusterIP: None
@@ -93,7 +93,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   replicas: 3
   serviceName: gopherwood-headless
@@ -145,7 +145,7 @@ spec:
             weight: 100
       containers:
         - name: gopherwood
-          image: gopherwood:0.5.0
+          image: gopherwood:0.6.0
           imagePullPolicy: IfNotPresent
           command: [gopherwood, serve]
           args:

@@ -9,7 +9,7 @@ const (
 	lookEvery = 20 * time.Millisecond
 
 	maxMasters   = 3 // further servers only store data
-	upgradeDisks = 3 // of each server that begins with 0.4.0
+	upgradeDisks = 3 // of each server that begins with 0.4.0 or later
 
 	writers    = 6
 	readers    = 5

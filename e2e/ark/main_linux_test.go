@@ -22,6 +22,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("GOPHERWOOD_E2E_SECONDS") != "" || os.Getenv("GOPHERWOOD_MOUNT") != "" { // the long runs
 		prebuild("GOPHERWOOD_E2E_SECOND_RELEASE", ensemble.SecondRelease)
 		prebuild("GOPHERWOOD_E2E_THIRD_RELEASE", ensemble.ThirdRelease)
+		prebuild("GOPHERWOOD_E2E_FOURTH_RELEASE", ensemble.FourthRelease)
 	}
 	code, isInside, err := lan.Sandbox()
 	if isInside || err != nil {

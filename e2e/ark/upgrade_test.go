@@ -52,13 +52,22 @@ func TestUpgrade(t *testing.T) {
 		u.restore()
 	})
 	t.Run("0.4.0", func(t *testing.T) {
-		u := startRelease(t, ensemble.Released, topology.LevelSharing, upgradeDisks)
-		u.old.cluster(0, "", "backup", "backup", "--admin", u.Servers[0].AdminURL())
-		u.rollWithoutConversion()
-		u.checkStriping()
-		u.verify()
-		u.restore()
+		needLongRun(t)
+		upgradeWithoutConversion(t, ensemble.FourthRelease, topology.LevelSharing)
 	})
+	t.Run("0.5.0", func(t *testing.T) {
+		upgradeWithoutConversion(t, ensemble.Released, topology.LevelStriping)
+	})
+}
+
+// upgradeWithoutConversion tests a release whose data directories this version uses as they are.
+func upgradeWithoutConversion(t *testing.T, release ensemble.Target, level uint16) {
+	u := startRelease(t, release, level, upgradeDisks)
+	u.old.cluster(0, "", "backup", "backup", "--admin", u.Servers[0].AdminURL())
+	u.rollWithoutConversion()
+	u.checkStriping()
+	u.verify()
+	u.restore()
 }
 
 // upgrade is a cluster that begins with a release.

@@ -106,7 +106,7 @@ func compatibility() []stage {
 		[]stage{
 			{name: "build-program", minutes: 3, run: "make e2e-program"},
 			{name: "build-releases", minutes: 3, needs: "history",
-				run: "make e2e-releases OLDER='third-release second-release'"},
+				run: "make e2e-releases OLDER='fourth-release third-release second-release'"},
 			{name: "split-brain", minutes: 1, run: "make split-brain"},
 			{name: "configs", minutes: 3, run: "make configs"},
 			{name: "clickhouse", minutes: 4, run: "make clickhouse"},

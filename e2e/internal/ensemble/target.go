@@ -28,7 +28,9 @@ const (
 	SecondRelease Target = "gopherwood-second-release"
 	// ThirdRelease is 0.3.0, built likewise. It is the last one that keeps Ark's metadata in memory.
 	ThirdRelease Target = "gopherwood-third-release"
-	// Released is the latest released server, 0.4.0, built likewise.
+	// FourthRelease is 0.4.0, built likewise. It is the last one that does not stripe Ark's files over all disks.
+	FourthRelease Target = "gopherwood-fourth-release"
+	// Released is the latest released server, 0.5.0, built likewise.
 	Released Target = "gopherwood-released"
 	// ZooKeeper is Apache ZooKeeper from the libraries of the Java suites.
 	ZooKeeper Target = "zookeeper"
@@ -93,7 +95,7 @@ func Binary(target Target) (string, error) {
 	switch target {
 	case GopherwoodRace:
 		args, cgo = append(args, "-race", "-pgo=off"), "CGO_ENABLED=1"
-	case FirstRelease, SecondRelease, ThirdRelease, Released:
+	case FirstRelease, SecondRelease, ThirdRelease, FourthRelease, Released:
 		args = append(args, "-pgo=off", "-gcflags=./...=-l -dwarf=false") // it need not be fast, but soon there
 	}
 	cmd := exec.Command("go", append(args, "./cmd/gopherwood")...)
@@ -110,7 +112,7 @@ func Binary(target Target) (string, error) {
 
 // releaseVersions are the versions of the released targets.
 var releaseVersions = map[Target]string{
-	FirstRelease: "0.1.0", SecondRelease: "0.2.0", ThirdRelease: "0.3.0", Released: "0.4.0",
+	FirstRelease: "0.1.0", SecondRelease: "0.2.0", ThirdRelease: "0.3.0", FourthRelease: "0.4.0", Released: "0.5.0",
 }
 
 // Version is the version of a released target, and empty for any other.
@@ -140,6 +142,7 @@ var binaryVariables = map[Target]string{
 	GopherwoodRace: "GOPHERWOOD_E2E_BINARY",
 	SecondRelease:  "GOPHERWOOD_E2E_SECOND_RELEASE",
 	ThirdRelease:   "GOPHERWOOD_E2E_THIRD_RELEASE",
+	FourthRelease:  "GOPHERWOOD_E2E_FOURTH_RELEASE",
 	Released:       "GOPHERWOOD_E2E_RELEASED",
 }
 
