@@ -32,7 +32,8 @@
 // They run with GOPHERWOOD_E2E=1, which `make e2e` sets. More variables:
 //
 //	GOPHERWOOD_E2E_SECONDS=600   how long TestKills has load (default 25); from 60 on a disk is emptied, and slow things are waited for;
-//	                             each 60 add a kill to each step of TestUpgrade, which from 60 on also covers 0.2.0
+//	                             each 60 add a kill to each step of TestUpgrade, which from 60 on also covers older releases;
+//	                             also how long TestMountCoherence runs (default 12)
 //	GOPHERWOOD_E2E_PAUSE=10      seconds between two kills, at least
 //	GOPHERWOOD_E2E_SEED=1        what the load draws its choices and data from
 //	GOPHERWOOD_E2E_MIB=1536      how much data TestScaling moves around; if set, it also measures a round without kills

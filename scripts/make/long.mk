@@ -3,7 +3,7 @@
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
-	soak churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build
+	ark-coherence soak churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build
 
 FIRST_SEED := $(or $(START),$(shell date +%s))
 # $(call simulate,PACKAGE,FLAGS,SEEDS) runs a simulator's TestSeeds.
@@ -116,6 +116,7 @@ migrate-round-trips: $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## switch and go back f
 	GOPHERWOOD_MIGRATE_ROUND_TRIPS=$(or $(GOPHERWOOD_MIGRATE_ROUND_TRIPS),5) \
 		$(call e2e_test,90m,./e2e/migrate,TestRoundTrips)
 
+ark: SKIP ?= TestMountCoherence
 ark: ## kill one server of the file system after the other while programs write and read, and judge every byte (20 minutes)
 	GOPHERWOOD_E2E_SECONDS=$(or $(GOPHERWOOD_E2E_SECONDS),600) $(call e2e_test,60m,./e2e/ark)
 
@@ -123,6 +124,10 @@ ark-mount: $(CACHE)/fstools/stamp ## test Ark's mount with pjdfstest, fsx, fio, 
 	@scripts/deps ark-mount
 	PATH="$(abspath $(CACHE))/fstools/bin:$$PATH" GOPHERWOOD_MOUNT=$(or $(SIZE),full) \
 		$(call e2e_test,3h,./e2e/ark,TestMount)
+
+ark-coherence: ## judge random operations on three mounts of Ark against a model, half of the time under pauses and kills (30 minutes; needs root)
+	GOPHERWOOD_E2E_SECONDS=$(or $(GOPHERWOOD_E2E_SECONDS),1800) GOPHERWOOD_MOUNT=full \
+		$(call e2e_test,0,./e2e/ark,TestMountCoherence)
 
 ark-half-broken: ## break each port, direction and disk of Ark's leader, a follower and a storage server; report the pauses (six minutes; needs root)
 	GOPHERWOOD_MOUNT=full $(call e2e_test,30m,./e2e/ark,TestHalfBroken)

@@ -181,6 +181,8 @@ func ark() []stage {
 			stage{name: "upgrade", minutes: 6, tests: "TestUpgrade", after: "build-releases"},
 			stage{name: "others", minutes: 9}),
 		[]stage{
+			{name: "ark-coherence", minutes: 32, limit: 45 * time.Minute, run: "make ark-coherence" + seeded, seeds: 1,
+				needs: sandbox},
 			{name: "ark-half-broken", minutes: 6, run: "make ark-half-broken", needs: sandbox},
 			{name: "ark-links", minutes: 10, run: "make ark-links SERVERS=6 ROUNDS=1", needs: sandbox},
 			{name: "ark-scaling", minutes: 11, run: "make ark-scaling" + seeded, seeds: 1},
