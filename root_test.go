@@ -33,7 +33,7 @@ internal/state:     leadership tree changelog timeline watch
 internal/ark:       admin transfer mount pki
 .:                  ark
 internal/ark:       localapi fusefs server filecache storage chunkstore backup client masters database fsck heartbeat routing settle wire
-internal/ark:       chain detector rebalance fusedev buffer namespace kv topology codec leaseclock placement sum unixmode foreground workerpool
+internal/ark:       chain detector rebalance fusedev buffer namespace kv topology codec leaseclock recent placement sum unixmode foreground workerpool
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
 internal:           sasl/krb5 certs lease lineage sasl certs/keystore bytesize filewatch fstab idle member memlimit poll

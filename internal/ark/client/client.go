@@ -5,8 +5,8 @@
 // chunk.go). A write is durable when it returns, but the file's length grows only with a report: a command that gives
 // the metadata servers the length and the written ranges (report.go).
 //
-// No data are buffered here; [Buffered] is for callers that have a buffer. Only [Dirs] defers commands. Any goroutine may use a
-// [Client] and a [File].
+// No data are buffered here; [Buffered] is for callers that have a buffer. Any goroutine may use a [Client] and a
+// [File].
 package client
 
 import (
@@ -39,7 +39,7 @@ type Config struct {
 	Purpose string       // of a mount or an agent, for the list of clients
 	Logger  *slog.Logger // is told of long waits and of reloaded certificates; may be nil
 
-	LeaseClock func() time.Time // measures the leases of delegations; nil: a leaseclock.Clock. For tests
+	LeaseClock func() time.Time // measures the leases on names; nil: a leaseclock.Clock. For tests
 
 	Inherited routing.Identity // of the client that this one replaces
 }
@@ -62,8 +62,7 @@ type Client struct {
 	identity        identity
 	refresher       refresher
 	holds           holds
-	dirs            Dirs
-	deferred        queue
+	names           Names
 	pool            *workerpool.Pool // for batches; it ends with ctx
 
 	started sync.Once
@@ -128,8 +127,7 @@ func New(cfg Config) (*Client, error) {
 	c.ctx, c.end = context.WithCancel(context.Background())
 	c.identity.init(cfg.Purpose)
 	c.holds.init(c)
-	c.dirs.init(c)
-	c.deferred.init(c)
+	c.names.init(c)
 	c.pool = workerpool.Until(c.ctx.Done())
 	read := func(ctx context.Context, pieces []*piece) { c.askServer(ctx, pieces) }
 	c.smallReads.init(c.ctx, c.pool, wire.SmallBytes, read) // they stay on the shared connection, ahead of bulk data
@@ -172,8 +170,8 @@ func (c *Client) Close() error {
 	// Not simply Config.Timeout: a program should exit soon when the cluster is down.
 	ctx, cancel := context.WithTimeout(c.ctx, DialTime+min(closeCommits*time.Duration(c.commitTime.Load()), c.cfg.Timeout))
 	defer cancel()
-	_ = c.deferred.flush(ctx) // Dirs.Close reports what is lost
 	c.holds.drain(ctx)
+	c.names.leases.abandon()
 	c.mu.Lock()
 	s := c.session
 	c.session, c.closed = nil, true
@@ -280,13 +278,10 @@ func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.QueryResult, err
 	if err := c.identity.check(); err != nil {
 		return nil, err
 	}
-	if q.Inode != 0 {
-		q.Holder = c.dirs.currentHolder()
-	}
 	if q.IsLookup() {
-		return c.deferred.ask(ctx, q, c.askCombined)
+		return c.askCombined(ctx, q)
 	}
-	return c.deferred.ask(ctx, q, c.askAlone)
+	return c.askAlone(ctx, q)
 }
 
 func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult, error) {

@@ -101,6 +101,7 @@ var errnos = []struct {
 	{ErrQuota, syscall.EDQUOT},
 	{wire.ErrForbidden, syscall.EACCES},
 	{ErrLocked, syscall.EAGAIN},
+	{namespace.MappedElsewhere, syscall.ENOLCK},
 	{ErrNoAttribute, errnoNoAttribute},
 	{fs.ErrNotExist, syscall.ENOENT},
 	{fs.ErrExist, syscall.EEXIST},

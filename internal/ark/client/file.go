@@ -23,8 +23,7 @@ type File struct {
 	locks  Locks
 	number uint64 // within the client
 
-	created   *creation // nil unless it was created in a delegated directory
-	firstRoom *int64    // in its quotas when Client.Writer opened it; nil is unlimited
+	firstRoom *int64 // in its quotas when Client.Writer opened it; nil is unlimited
 
 	unpinned  atomic.Bool
 	buffered  atomic.Bool             // the metadata servers know that writes are buffered; see Buffered

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/namespace"
@@ -27,6 +26,16 @@ func (f *File) Preload(r *wire.QueryResult) {
 	if len(r.Data) > 0 {
 		f.inline.Store(&inlineData{r.Attr.Edits, r.Data})
 	}
+}
+
+// RefreshWithData is Refresh that also fetches inline data.
+func (f *File) RefreshWithData(ctx context.Context) error {
+	r, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Data: true, POSIX: true})
+	if err == nil {
+		f.Observe(r.Attr)
+		f.Preload(r)
+	}
+	return err
 }
 
 // loaded returns the inline data for a value of Attr.Edits; nil unless they are in memory.
@@ -113,7 +122,7 @@ func (b Buffered) WriteInline(ctx context.Context, change chain.Change, set *nam
 	f.mu.Lock()
 	cmd := &wire.Command{Op: wire.OpWriteInline, Level: topology.LevelSmallFiles, Inode: f.id, Truncations: f.truncations, Set: set}
 	f.mu.Unlock()
-	cmd.Written, cmd.Data = rangesOf(&change), slices.Clone(change.Data) // a batch may outlast this call
+	cmd.Written, cmd.Data = rangesOf(&change), change.Data
 	d, err := f.c.doInSession(ctx, s, cmd)
 	if errors.Is(err, namespace.NotInline) || errors.Is(err, namespace.Behind) {
 		f.Observe(d.Files[0])

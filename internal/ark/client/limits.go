@@ -51,20 +51,11 @@ const (
 	combinedLookups = 64               // in one request
 	combineWait     = time.Millisecond // the longest that a request waits for others
 
-	deferDelay    = 20 * time.Millisecond // the longest that a deferred change waits for others
-	busyWindow    = time.Second           // a client asks for a delegation if it has changed a directory this recently
-	idleRelease   = time.Second           // after which an unused delegation is released
-	lossWindow    = time.Second           // from the first call that fails because of a lost change, for which others do too
-	maxDelegated  = 128                   // directories of one client
-	maxKnownNames = 16 << 10              // of one of them
-	maxAllNames   = 64 << 10              // of all of them
-	maxFailedDirs = 1024                  // whose lost changes are remembered one by one
-
-	firstAhead   = 256 // entries that a client lists to save the lookups of removals, at first
-	minAhead     = 64
-	maxAhead     = 512
-	aheadPerHit  = 4 // entries that it may list for each lookup saved
-	aheadPerMiss = 2 // and for each that it could not save
+	cachedNames    = 16 << 10             // in each of the two generations of Names
+	removalStripes = 256                  // groups of directories in which Names counts removals
+	leaseIdle      = 5 * time.Second      // after which an unused lease on names is released
+	leaseBatchWait = 2 * time.Millisecond // between the commands that change those leases
+	surelyAlive    = 30 * time.Second     // after a command was sent that the servers have answered; half of a session's timeout
 
 	slowAttempts = 3               // an operation survives this many failed attempts, however slow
 	readTry      = 2 * time.Second // without progress, before another replica is asked

@@ -27,6 +27,7 @@ type Locks struct {
 	owners  map[owner]bool // owners that hold locks, or may
 	last    chan struct{}  // closed when the latest command completes; nil if there was none
 	changed chan struct{}  // closed by the next local unlock; nil without waiters
+	claimed bool           // Claim has succeeded, and byte-range locks have been held ever since
 }
 
 type owner struct {
@@ -50,6 +51,62 @@ func (l *Locks) Holds(flock bool, id uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.owners[owner{flock, id}]
+}
+
+// HoldsAny reports whether any owner may have a lock of one kind.
+func (l *Locks) HoldsAny(flock bool) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.holdsAnyLocked(flock)
+}
+
+func (l *Locks) holdsAnyLocked(flock bool) bool {
+	for o := range l.owners {
+		if o.flock == flock {
+			return true
+		}
+	}
+	return false
+}
+
+// Claimed reports whether a Claim is in effect.
+func (l *Locks) Claimed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.claimed
+}
+
+// Claim is namespace.Locks.Claim. It does nothing without a byte-range lock, or below topology.LevelLeases.
+func (l *Locks) Claim(ctx context.Context) error {
+	if l.Claimed() || l.f.c.Level() < topology.LevelLeases {
+		return nil
+	}
+	result := make(chan error, 1)
+	if !l.queue(func() { result <- l.claim() }) {
+		return ErrClosed
+	}
+	ctx, cancel := l.f.c.opContext(ctx)
+	defer cancel()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+	}
+}
+
+func (l *Locks) claim() error {
+	l.mu.Lock()
+	s, needed := l.session, !l.claimed && l.holdsAnyLocked(false)
+	l.mu.Unlock()
+	if !needed {
+		return nil
+	}
+	_, err := l.f.c.send(l.f.c.ctx, s, &wire.Command{Op: wire.OpClaimMapped, Level: topology.LevelLeases, Inode: l.f.id})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.claimed = err == nil
+	return err
 }
 
 // Set locks or unlocks a range, or returns ErrLocked. After a lock the file knows all that earlier holders have reported.
@@ -98,9 +155,7 @@ func (l *Locks) set(ctx context.Context, want namespace.Lock, result chan<- erro
 	case ctx.Err() != nil:
 		return
 	default:
-		if err = l.f.AwaitDeferred(ctx); err == nil { // otherwise another client may lock another file of this name
-			err = l.send(want)
-		}
+		err = l.send(want)
 		if err == nil {
 			err = l.f.CatchUp(ctx)
 		}
@@ -186,6 +241,7 @@ func (l *Locks) forget(o owner) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.owners, o)
+	l.claimed = l.claimed && l.holdsAnyLocked(false)
 }
 
 func (l *Locks) wake() {

@@ -18,9 +18,17 @@ type session struct {
 	id    uint64
 	lease atomic.Int64 // cluster time until which storage accepts its writes
 	ended atomic.Bool
+	// confirmed is when a command was sent that has kept it alive, by Config.LeaseClock; nil before the first.
+	confirmed atomic.Pointer[time.Time]
 
 	temps []namespace.Attr // guarded by Client.mu
 	more  int              // size of the next batch of unnamed files
+}
+
+// isAliveAt reports whether the servers can't expire the session until well after a time of Config.LeaseClock.
+func (s *session) isAliveAt(now time.Time) bool {
+	confirmed := s.confirmed.Load()
+	return confirmed != nil && now.Sub(*confirmed) < surelyAlive
 }
 
 // currentSession returns the live session, or nil if there is none.
@@ -109,42 +117,37 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 	if s.ended.Load() {
 		return nil, ErrSession
 	}
-	if c.dirs.lost != nil && rewrites(cmd) {
-		if err := c.dirs.checkChange(ctx, cmd); err != nil {
-			return nil, err
-		}
-	}
-	if d, sent, err := c.deferred.precede(ctx, s, cmd); sent {
-		return d, err
-	} else if err != nil {
-		c.resolveLater(s, *cmd, nil)
-		return nil, err
-	}
 	var ch *channel
 	select {
 	case ch = <-c.commandChannels:
 	case <-ctx.Done():
-		c.resolveLater(s, *cmd, nil)
+		if closes(cmd) {
+			c.holds.close(s, cmd.Inode, true)
+		}
 		return nil, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 	}
 	ch.seq++
 	c.requests.Add(1)
 	cmd.Session, cmd.Channel, cmd.Seq = s.id, ch.number, ch.seq
-	d := &wire.Result{}
-	c.dirs.identify(cmd)
-	sent, leased := time.Now(), c.cfg.LeaseClock()
-	err := c.router.Call(ctx, wire.KindCommand, c.addressed(cmd), d)
-	if err == nil {
-		c.commitTime.Store(int64(time.Since(sent)))
-	}
-	if err == nil || ctx.Err() == nil || !c.resolveLater(s, *cmd, ch) {
+	d, endChange := &wire.Result{}, c.names.beginChange(cmd)
+	finish := func() {
+		endChange()
 		c.commandChannels <- ch
+	}
+	sent, leaseTime := time.Now(), c.cfg.LeaseClock()
+	err := c.router.Call(ctx, wire.KindCommand, c.addressed(cmd), d)
+	if err == nil || ctx.Err() == nil || !c.resolveLater(s, *cmd, finish) {
+		finish()
 	}
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
-	if c.dirs.observe(s, cmd, d, leased, err); err != nil {
+	if err != nil {
 		return nil, mapRefusal(err)
+	}
+	c.commitTime.Store(int64(time.Since(sent)))
+	if !d.NoSession {
+		s.confirmed.Store(&leaseTime)
 	}
 	return c.received(s, cmd, d)
 }
@@ -177,7 +180,7 @@ func (c *Client) addressed(cmd *wire.Command) *wire.Command {
 		if cmd.Op == wire.OpOpen && f.Level >= topology.LevelSmallFiles {
 			cmd.Level = topology.LevelSmallFiles
 		}
-		if f.Level >= topology.LevelSharing && (cmd.By != nil || cmd.Op == wire.OpBatch) {
+		if f.Level >= topology.LevelSharing && cmd.By != nil {
 			cmd.Level = max(cmd.Level, topology.LevelSharing)
 		}
 	}
@@ -188,16 +191,15 @@ func opens(cmd *wire.Command) bool {
 	return cmd.Op == wire.OpOpen || cmd.Op == wire.OpCreate || cmd.Op == wire.OpCreateTemp || cmd.Flags&wire.Opens != 0
 }
 
+func closes(cmd *wire.Command) bool { return cmd.Op == wire.OpClose || cmd.Flags&wire.Closes != 0 }
+
 // resolveLater determines the outcome of a timed-out command that opens or closes files, and closes them. They would
-// otherwise stay open as long as the session, and keep their space after they are removed.
+// otherwise stay open as long as the session, and keep their space after they are removed. It also settles a command
+// that removes an entry, which must not be applied once that entry may be cached again.
 //
-// ch is the channel that the command was sent on, or nil. resolveLater reports whether it has taken it over.
-func (c *Client) resolveLater(s *session, cmd wire.Command, ch *channel) bool {
-	closes := cmd.Op == wire.OpClose || cmd.Flags&wire.Closes != 0
-	if ch == nil && closes {
-		c.holds.close(s, cmd.Inode, true)
-	}
-	if ch == nil || !closes && !opens(&cmd) {
+// It reports whether it has taken the command over, and then calls finish when the outcome is final.
+func (c *Client) resolveLater(s *session, cmd wire.Command, finish func()) bool {
+	if !closes(&cmd) && !opens(&cmd) && !cmd.RemovesEntry() {
 		return false
 	}
 	c.resolving.Add(1)
@@ -210,12 +212,12 @@ func (c *Client) resolveLater(s *session, cmd wire.Command, ch *channel) bool {
 			probe = &cmd
 		}
 		err := c.router.Call(c.ctx, wire.KindCommand, c.addressed(probe), d)
-		c.commandChannels <- ch
+		finish()
 		switch applied := d.Time == 0 && d.Error == 0; {
 		case err != nil || d.NoSession:
-		case closes && !applied:
+		case closes(&cmd) && !applied:
 			c.holds.close(s, cmd.Inode, true)
-		case !closes && applied && d.Text == "":
+		case opens(&cmd) && applied && d.Text == "":
 			for _, a := range d.Files {
 				if a.Kind == namespace.File {
 					c.holds.close(s, a.ID, false)

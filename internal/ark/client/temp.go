@@ -90,10 +90,3 @@ func (f *File) HasBetterChains() bool {
 	return worst < topology.ChainFit && topo.Level >= topology.LevelIntegrity &&
 		slices.ContainsFunc(topo.Chains, func(c topology.Chain) bool { return topo.FitnessOf(&c) > worst })
 }
-
-// releaseTemps closes the preallocated files, which would count as files, and whose layouts get out of date.
-func (c *Client) releaseTemps() {
-	for f, _ := c.takeTemp(); f != nil; f, _ = c.takeTemp() {
-		f.Release()
-	}
-}

@@ -11,10 +11,8 @@
 package filecache
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -76,7 +74,7 @@ func (c *Cache) LoggerOf(id namespace.Inode) *slog.Logger {
 }
 
 // Access is the mode in which a file is opened.
-type Access struct{ Writes, Appends, Exclusive bool }
+type Access struct{ Writes, Appends bool }
 
 // Open opens a regular file, and fetches its attributes.
 func (c *Cache) Open(ctx context.Context, id namespace.Inode, how Access) (*Handle, error) {
@@ -119,11 +117,10 @@ func (c *Cache) openFirst(ctx context.Context, a namespace.Attr, writes bool) (*
 	return c.client.Reader(a), nil
 }
 
-// Create executes a wire.OpCreateAt that opens the file, or defers it; see client.Dirs. It also returns the other inodes that it
-// has changed.
+// Create executes a wire.OpCreateAt that opens the file. It also returns the other inodes that it has changed.
 func (c *Cache) Create(ctx context.Context, cmd *wire.Command, how Access) (*Handle, []namespace.Attr, error) {
 	cmd.Flags |= wire.Buffered
-	core, changed, err := c.client.Dirs().Create(ctx, cmd, how.Exclusive || !how.Writes) // only a writer's close syncs
+	core, changed, err := c.client.Writer(ctx, cmd)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -192,25 +189,11 @@ func (c *Cache) Dirty() int64 { return c.dirty.Load() }
 // NoteFull makes writes wait for their write-back, until one ends without client.ErrNoSpace.
 func (c *Cache) NoteFull() { c.full.Store(true) }
 
-// Unchanged reports whether a file is open, and whether only this cache has changed its data since Attr.Edits was
-// edits.
-func (c *Cache) Unchanged(id namespace.Inode, edits uint64) (open, unchanged bool) {
-	f := c.acquire(id)
-	if f == nil {
-		return false, false
-	}
-	defer c.release(f)
-	return true, f.unchanged(edits)
-}
-
 // SetAttr applies set to an inode of any kind, after all pending writes. It returns the attributes as the metadata
 // servers have them.
 func (c *Cache) SetAttr(ctx context.Context, id namespace.Inode, set *namespace.Update) (namespace.Attr, error) {
 	if f := c.acquire(id); f != nil {
 		defer c.release(f)
-		if f.deferSet(ctx, set) {
-			return f.core.Reported(), nil
-		}
 		if applied, err := f.sync(ctx, set); applied || err != nil {
 			return f.core.Reported(), err
 		}
@@ -238,37 +221,6 @@ func (c *Cache) openHandles() []*Handle {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Collect(maps.Keys(c.handles))
-}
-
-// Flush syncs all files. It also fails if an open file has lost data before.
-func (c *Cache) Flush(ctx context.Context) error {
-	all := c.openHandles()
-	errs := make([]error, len(all))
-	var syncs sync.WaitGroup
-	for i, h := range all {
-		if h.how.Writes {
-			syncs.Go(func() { errs[i] = h.Sync(ctx) })
-		}
-	}
-	syncs.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Close refuses further writes, and flushes. It gives up after CloseWait without progress.
-func (c *Cache) Close(parent context.Context) error {
-	c.closed.Store(true)
-	ctx, cancel := c.client.WhileWriting(parent, CloseWait)
-	defer cancel()
-	err := cmp.Or(c.Flush(ctx), c.client.Dirs().Close(ctx))
-	if err != nil && ctx.Err() != nil && parent.Err() == nil {
-		return fmt.Errorf("the servers have not responded for %v", CloseWait)
-	}
-	return err
 }
 
 // run periodically writes back old dirty data, and drops unused read-ahead data.

@@ -30,14 +30,13 @@ type file struct {
 
 	mu       sync.Mutex // guards the fields below
 	dirty    writeBack
-	tail     []byte            // appended data that has no range yet
-	placing  int64             // appended bytes whose range is being reserved
-	modified time.Time         // of the last write, until it is reported
-	setTime  *namespace.Update // nil, or what has set the modification time since then
-	since    time.Time         // of the first unreported write
-	failures uint64            // of write-back
-	failure  error             // the last
-	loss     *loss             // nil unless a failure is being dealt with
+	tail     []byte    // appended data that has no range yet
+	placing  int64     // appended bytes whose range is being reserved
+	modified time.Time // of the last write, until it is reported
+	since    time.Time // of the first unreported write
+	failures uint64    // of write-back
+	failure  error     // the last
+	loss     *loss     // nil unless a failure is being dealt with
 	lockers  map[lockOwner]*Handle
 }
 
@@ -95,36 +94,10 @@ func (f *file) attr() namespace.Attr {
 	a := f.core.Attr()
 	a.Length = f.endLocked() + f.placing + int64(len(f.tail))
 	if !f.modified.IsZero() {
-		ms, ns := modificationTime(f.modified, f.setTime)
-		a.Modified, a.ModifiedNs, a.Changed, a.Holes = *ms, ns, max(a.Changed, f.modified.UnixMilli()), 0
+		a.Modified, a.ModifiedNs = unixmode.SplitTime(f.modified)
+		a.Changed, a.Holes = max(a.Changed, f.modified.UnixMilli()), 0
 	}
 	return a
-}
-
-// modificationTime returns the time of a write, unless another has been set since.
-func modificationTime(written time.Time, set *namespace.Update) (*int64, uint32) {
-	if set != nil {
-		return set.Modified, set.ModifiedNs
-	}
-	ms, ns := unixmode.SplitTime(written)
-	return &ms, ns
-}
-
-// deferSet applies set without a commit if the file is still being created, and reports whether it has.
-func (f *file) deferSet(ctx context.Context, set *namespace.Update) bool {
-	if f.exclusive.acquire(ctx) != nil {
-		return false
-	}
-	defer f.exclusive.release()
-	if !f.core.DeferSet(ctx, set) {
-		return false
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if set.Modified != nil {
-		f.setTime = set
-	}
-	return true
 }
 
 // placed is attr without the appended data that have no range yet.
@@ -149,7 +122,7 @@ func (f *file) touchLocked() {
 	if f.modified.IsZero() {
 		f.since = now
 	}
-	f.modified, f.setTime = now, nil
+	f.modified = now
 	f.edits.Add(1)
 }
 
@@ -173,7 +146,7 @@ func (f *file) sync(ctx context.Context, set *namespace.Update) (applied bool, e
 // syncExclusive is sync for a caller that holds f.exclusive.
 func (f *file) syncExclusive(ctx context.Context, set *namespace.Update) (applied bool, err error) {
 	f.mu.Lock()
-	modified, setTime, timeouts := f.modified, f.setTime, f.timeouts.Load()
+	modified, timeouts := f.modified, f.timeouts.Load()
 	f.mu.Unlock()
 	if modified.IsZero() {
 		return false, nil
@@ -183,7 +156,8 @@ func (f *file) syncExclusive(ctx context.Context, set *namespace.Update) (applie
 		all = *set
 	}
 	if all.Modified == nil {
-		all.Modified, all.ModifiedNs = modificationTime(modified, setTime)
+		ms, ns := unixmode.SplitTime(modified)
+		all.Modified, all.ModifiedNs = &ms, ns
 	}
 	if err := f.placeTail(ctx); err != nil {
 		return false, err

@@ -47,6 +47,9 @@ func (h *Handle) Attr() namespace.Attr { return h.f.attr() }
 // Reported returns the latest attributes as the metadata servers have sent them.
 func (h *Handle) Reported() namespace.Attr { return h.f.core.Reported() }
 
+// Locks returns the locks that are held on the file. Change them only through the handle.
+func (h *Handle) Locks() *client.Locks { return h.f.core.Locks() }
+
 // Preload is [client.File.Preload].
 func (h *Handle) Preload(r *wire.QueryResult) { h.f.core.Preload(r) }
 
@@ -84,7 +87,7 @@ func (h *Handle) failureLocked() error {
 	if h.f.failures != h.failures {
 		return h.f.failure
 	}
-	return cmp.Or(h.f.core.DeferredErr(), h.lost())
+	return h.lost()
 }
 
 // Read fills p, or as much of it as the file has.
@@ -100,6 +103,28 @@ func (h *Handle) Read(ctx context.Context, p []byte, off int64) (int, error) {
 
 // View is like Read, but leaves data that were read ahead where they are. It uses p for the others.
 func (h *Handle) View(ctx context.Context, p []byte, off int64) (View, error) {
+	return h.view(ctx, p, off, h.stream.read)
+}
+
+// ViewDirect is like View, but relies on nothing that is cached, so it sees all that other clients have synced.
+func (h *Handle) ViewDirect(ctx context.Context, p []byte, off int64) (View, error) {
+	if a := h.f.placed(); a.Inline || off+int64(len(p)) > a.Length { // otherwise the chunks reveal any change
+		if err := h.f.core.RefreshWithData(ctx); err != nil {
+			return View{}, err
+		}
+	}
+	return h.view(ctx, p, off, func(ctx context.Context, p []byte, off int64, _ *namespace.Attr) (View, error) {
+		if err := h.f.read(ctx, p, off); err != nil {
+			return View{}, err
+		}
+		return View{Parts: [][]byte{p}}, nil
+	})
+}
+
+// readFunc returns as many bytes as p has. a are the file's attributes. After an error the view is empty.
+type readFunc func(ctx context.Context, p []byte, off int64, a *namespace.Attr) (View, error)
+
+func (h *Handle) view(ctx context.Context, p []byte, off int64, read readFunc) (View, error) {
 	f := h.f
 	if err := h.lost(); err != nil {
 		return View{}, err
@@ -111,7 +136,7 @@ func (h *Handle) View(ctx context.Context, p []byte, off int64) (View, error) {
 	if p = p[:max(0, min(int64(len(p)), a.Length-off))]; len(p) == 0 {
 		return View{}, nil
 	}
-	v, err := h.stream.read(ctx, p, off, &a)
+	v, err := read(ctx, p, off, &a)
 	v.shorten(f.placed().Length - off) // a read may find that the file has been truncated
 	return v, err
 }
@@ -211,9 +236,6 @@ func (h *Handle) Sync(ctx context.Context) error {
 		return err
 	}
 	_, err := h.f.sync(ctx, nil)
-	if err == nil {
-		err = h.f.core.AwaitDeferred(ctx)
-	}
 	if failure := h.failureAfterTrim(ctx); failure != nil {
 		return failure
 	}

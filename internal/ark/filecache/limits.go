@@ -10,6 +10,8 @@ const (
 	sendsAtOnce  = 64      // chunks of one file that are being written back
 	appendBytes  = 4 << 20 // appended bytes that are buffered before their range is reserved
 
+	maxNamedFiles = 10 // in the error of Cache.Close
+
 	tick      = 250 * time.Millisecond
 	idleAfter = time.Second     // without a write, a file is written back and synced
 	maxAge    = 5 * time.Second // maximum interval between syncs of a file that is being written

@@ -63,7 +63,7 @@ func (v *View) shorten(n int64) {
 	}
 }
 
-// read returns as many bytes as p has. a are the file's attributes. After an error the view is empty.
+// read is a readFunc.
 func (s *stream) read(ctx context.Context, p []byte, off int64, a *namespace.Attr) (View, error) {
 	v, ahead := View{stream: s}, s.advance(off, int64(len(p)), a)
 	for len(p) > 0 {

@@ -111,6 +111,14 @@ func (c *Conn) Invalidate(node uint64, off, n int64) {
 		bytesOf(&fuse.NotifyInvalInodeOut{Ino: node, Off: off, Length: n}))
 }
 
+// Store puts data into the kernel's pages of an inode, and raises its length to their end. It waits for requests that
+// hold those pages.
+func (c *Conn) Store(node uint64, off int64, data []byte) {
+	// It fails only if the kernel does not have the inode.
+	_ = c.write(fuse.OutHeader{Status: -fuse.NOTIFY_STORE_CACHE}, true,
+		bytesOf(&fuse.NotifyStoreOut{Nodeid: node, Offset: uint64(off), Size: uint32(len(data))}), data)
+}
+
 // write sends a message to the kernel. Unless that may block, the scheduler is not told of the call.
 func (c *Conn) write(head fuse.OutHeader, mayBlock bool, parts ...[]byte) (errno unix.Errno) {
 	vectors := make([]unix.Iovec, 0, replyVectors)

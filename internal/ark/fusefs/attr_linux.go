@@ -30,6 +30,9 @@ func (m *mount) fill(a *namespace.Attr, out *fuse.Attr) {
 		out.Atime, out.Atimensec = stamp(a.Accessed, a.AccessedNs)
 	}
 	switch {
+	case a.Kind == namespace.File && a.Length > 0 && a.Writers() > 0:
+		// Its data may be in a map. Programs such as tar take a file without blocks for one hole.
+		out.Blocks = max(out.Blocks, blockBytes/512)
 	case a.Kind == namespace.Link:
 		out.Size = uint64(len(a.Target))
 	case a.Kind == namespace.Dir && (a.Nlink > 0 || a.ID == namespace.Root):
@@ -43,60 +46,47 @@ func (m *mount) remainingTTL(requested time.Time) time.Duration {
 	return max(0, m.cfg.CacheTimeout-time.Since(requested))
 }
 
-// fillEntry fills the kernel's directory entry for an inode whose attributes were requested at the given time.
-func (m *mount) fillEntry(n entryName, a namespace.Attr, requested time.Time, out *fuse.EntryOut) {
-	m.fillUncached(n, a, requested, out)
-	timeout := m.remainingTTL(requested)
-	if a.Kind == namespace.Link || n.name == "" { // symlinks are swapped to publish files, and an open could not detect that
-		timeout = 0
-	}
-	out.SetEntryTimeout(m.paths.cache(a.ID, n, timeout))
+// timestamp is a time as the kernel has it.
+type timestamp struct {
+	seconds     uint64
+	nanoseconds uint32
 }
 
-// fillUncached is fillEntry for a name that the kernel has to look up each time. An earlier record that it is
-// cached stays: the kernel may apply concurrent replies in any order.
-func (m *mount) fillUncached(n entryName, a namespace.Attr, requested time.Time, out *fuse.EntryOut) {
-	a = m.current(m.inodes.fetched(a, requested))
-	m.inodes.with(a.ID, func(i *inode) {
-		i.looked, i.lookedAt, i.length, i.dir, i.name = versionOf(&a), time.Now(), a.Length, n.dir, n.name
-	})
-	out.NodeId = uint64(a.ID)
+func modifiedOf(a *fuse.Attr) timestamp { return timestamp{a.Mtime, a.Mtimensec} }
+
+// noteShown records the attributes in a reply.
+func (i *inode) noteShown(a *namespace.Attr, out *fuse.Attr) {
+	i.shown = shownAttr{modifiedOf(out), a.Length, accessRights(a)}
+}
+
+// fillEntry fills in an entry of a parent node, which the kernel does not cache. a are the newest known attributes.
+func (m *mount) fillEntry(parent uint64, n entryName, a namespace.Attr, requested time.Time, out *fuse.EntryOut) {
+	a = m.current(a)
+	out.NodeId = m.nodes.add(parent, &a)
 	out.SetAttrTimeout(m.remainingTTL(requested))
 	m.fill(&a, &out.Attr)
+	m.inodes.with(a.ID, func(i *inode) {
+		i.noteShown(&a, &out.Attr)
+		i.dir, i.name = n.dir, n.name
+	})
 }
 
-// current adds local writes to a file's attributes. If another client has changed an open file, it invalidates the
-// kernel's pages.
+// current adds local writes to a file's attributes.
 func (m *mount) current(a namespace.Attr) namespace.Attr {
 	if a.Kind != namespace.File {
 		return a
 	}
-	a = m.cache.Observe(a)
-	if i := m.inodes.get(a.ID); i.hasPages && i.pages != a.Edits {
-		if open, unchanged := m.cache.Unchanged(a.ID, i.pages); open && !unchanged {
-			go m.dropPages(m.client.Context(), a.ID, a.Edits) // the caller may hold the page locks
-		}
-	}
-	return a
+	return m.cache.Observe(a)
 }
 
-// dropPages invalidates the kernel's pages and attributes of a file, and records that later pages are valid for edits.
-func (m *mount) dropPages(ctx context.Context, id namespace.Inode, edits uint64) error {
-	if err := m.stalls.await(ctx, id, opRead, opWrite); err != nil {
-		return err
-	}
-	m.kernel.Invalidate(uint64(id), 0, 0)
-	m.inodes.with(id, func(i *inode) { i.pages, i.hasPages = edits, true })
-	return nil
-}
-
-// stat returns an inode's attributes, at most Config.CacheTimeout old, and when they were requested.
+// stat returns an inode's attributes, at most Config.CacheTimeout old, and when they were requested. They are current
+// if the kernel may be asking because those of a cached lookup have denied an access.
 func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, time.Time, error) {
 	if id == m.inodes.rootID() {
 		a, requested := m.point.attr()
 		return a, requested, nil
 	}
-	if i := m.inodes.get(id); m.remainingTTL(i.fetched) > 0 {
+	if i := m.inodes.get(id); m.remainingTTL(i.fetched) > 0 && !i.unverified {
 		return m.current(i.attr), i.fetched, nil
 	}
 	requested := time.Now()
@@ -104,35 +94,24 @@ func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, t
 	if err != nil {
 		return a, requested, err
 	}
+	m.inodes.with(id, func(i *inode) { i.unverified = false })
 	return m.current(m.inodes.fetched(a, requested)), requested, nil
 }
 
-// change executes a command, and returns the inode that it applies to and when it was sent. It converts the kernel's numbers.
-func (m *mount) change(ctx context.Context, cmd *wire.Command) (namespace.Attr, time.Time, error) {
+// change executes a command, and returns the inodes that it has changed, the subject first, and when it was sent. It
+// converts the kernel's numbers.
+func (m *mount) change(ctx context.Context, cmd *wire.Command) ([]namespace.Attr, time.Time, error) {
 	cmd.Inode, cmd.Dir, cmd.ToDir = m.inode(cmd.Inode), m.inode(cmd.Dir), m.inode(cmd.ToDir)
 	requested := time.Now()
-	changed, err := m.client.Dirs().Change(ctx, cmd)
-	if err != nil {
-		return namespace.Attr{}, requested, err
+	changed, err := m.client.Change(ctx, cmd)
+	if err == nil && len(changed) == 0 {
+		err = syscall.EIO
 	}
 	for _, a := range changed {
 		m.inodes.changed(a, requested)
 		m.cache.Observe(a)
 	}
-	if len(changed) == 0 {
-		return namespace.Attr{}, requested, syscall.EIO
-	}
-	from, to := entryName{cmd.Dir, cmd.Name}, entryName{cmd.ToDir, cmd.ToName}
-	if cmd.Op == wire.OpRenameAt || cmd.Op == wire.OpUnlinkAt {
-		m.paths.rename(changed[0].ID, from, to)
-	}
-	if cmd.Op == wire.OpRenameAt && len(changed) > 1 && changed[1].ID != cmd.Dir {
-		if cmd.Flags&wire.Exchange == 0 {
-			from = entryName{}
-		}
-		m.paths.rename(changed[1].ID, to, from)
-	}
-	return changed[0], requested, nil
+	return changed, requested, err
 }
 
 // updateOf returns what a request sets besides the length; nil if nothing.

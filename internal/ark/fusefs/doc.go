@@ -1,9 +1,10 @@
 // Package fusefs is Ark as a FUSE file system, on Linux.
 //
-// Node IDs are Ark's inode numbers, so nothing has to be kept for what the kernel has looked up. The kernel checks
-// permissions, and caches names, attributes and clean pages; dirty data are in package filecache.
+// The kernel checks permissions, and caches attributes and clean pages; dirty data are in package filecache. It caches
+// no names, so it looks up every element of every path, and each answer is current: it comes from the servers, or from
+// client.Names under a lease (lookup_linux.go).
 //
-// An open fetches the file's attributes and checks the cached names that lead to it, unless the lookup of its own system call
-// has done so (see openers). If one is out of date, the open fails with ESTALE, once, which makes the kernel resolve the
-// path again.
+// The kernel's pages and length of a file are invalidated when they predate another host's change. An open and a lock
+// check that with the servers. Otherwise the kernel asks before a read if its attributes have expired, and a timer covers
+// the accesses for which it does not ask (pages_linux.go).
 package fusefs

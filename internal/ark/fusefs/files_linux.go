@@ -20,6 +20,8 @@ type files struct{ m *mount }
 type handle struct {
 	*filecache.Handle
 	id          namespace.Inode
+	file        *openFile
+	uncached    bool        // it bypasses the page cache
 	wrote       atomic.Bool // since the last sync
 	interrupted atomic.Bool // the caller of its last request has given up waiting
 }
@@ -32,7 +34,7 @@ func (m *mount) withHandle(cancel <-chan struct{}, in *fuse.InHeader, fh uint64,
 	}
 	return m.serve(cancel, in, func(ctx context.Context) error {
 		err := do(ctx, h)
-		if h.interrupted.Store(err != nil && ctx.Err() != nil); err != nil && h.Access().Writes && m.kernel != nil {
+		if h.interrupted.Store(err != nil && ctx.Err() != nil); err != nil && h.Access().Writes {
 			m.kernel.Invalidate(uint64(h.id), -1, 0) // the kernel's length may include lost data
 		}
 		return err
@@ -41,13 +43,28 @@ func (m *mount) withHandle(cancel <-chan struct{}, in *fuse.InHeader, fh uint64,
 
 func (f files) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (result fuse.ReadResult, status fuse.Status) {
 	status = f.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
-		v, err := h.View(ctx, buf[:min(len(buf), int(in.Size))], int64(in.Offset))
+		v, err := f.read(ctx, h, in, buf[:min(len(buf), int(in.Size))])
 		if err == nil { // go-fuse would take a result for success
 			result = &readResult{v}
 		}
 		return err
 	})
 	return result, status
+}
+
+func (f files) read(ctx context.Context, h *handle, in *fuse.ReadIn, buf []byte) (filecache.View, error) {
+	if err := f.m.stop.check(h.file.state().writers > 0); err != nil {
+		return filecache.View{}, err
+	}
+	if in.Flags&syscall.O_DIRECT != 0 {
+		return h.ViewDirect(ctx, buf, int64(in.Offset))
+	}
+	if h.uncached { // the kernel has not checked the attributes
+		if _, _, err := f.m.stat(ctx, h.id); err != nil {
+			return filecache.View{}, err
+		}
+	}
+	return h.View(ctx, buf, int64(in.Offset))
 }
 
 // readResult lets package fusedev pass data that were read ahead to the kernel without copying them.
@@ -74,19 +91,10 @@ func (r *readResult) Bytes(buf []byte) ([]byte, fuse.Status) {
 // Write copies data into the file cache. They are durable after Fsync or Flush, or on return if needsSync.
 func (f files) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
 	status := f.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
-		if in.WriteFlags&fuse.WRITE_KILL_SUIDGID != 0 {
-			if err := f.dropPrivileges(ctx, h); err != nil {
-				return err
-			}
+		if in.WriteFlags&fuse.WRITE_CACHE != 0 {
+			return f.writeBack(ctx, h, data, int64(in.Offset))
 		}
-		h.wrote.Store(true)
-		if h.Access().Appends && in.Flags&syscall.O_APPEND != 0 && in.WriteFlags&fuse.WRITE_CACHE == 0 {
-			return f.append(ctx, h, in, data)
-		}
-		if err := h.Write(ctx, data, int64(in.Offset)); err != nil || !needsSync(h, in) {
-			return err
-		}
-		return f.sync(ctx, h)
+		return f.write(ctx, h, in, data)
 	})
 	if !status.Ok() {
 		return 0, status
@@ -94,10 +102,43 @@ func (f files) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uin
 	return uint32(len(data)), fuse.OK
 }
 
+func (f files) write(ctx context.Context, h *handle, in *fuse.WriteIn, data []byte) error {
+	if in.WriteFlags&fuse.WRITE_KILL_SUIDGID != 0 {
+		if err := f.dropPrivileges(ctx, h); err != nil {
+			return err
+		}
+	}
+	if err := f.m.stop.check(true); err != nil {
+		return err
+	}
+	h.wrote.Store(true)
+	f.m.inodes.with(h.id, func(i *inode) { i.shown.length = max(i.shown.length, int64(in.Offset)+int64(len(data))) })
+	if h.Access().Appends && in.Flags&syscall.O_APPEND != 0 {
+		return f.append(ctx, h, in, data)
+	}
+	if err := h.Write(ctx, data, int64(in.Offset)); err != nil || !needsSync(h, in) {
+		return err
+	}
+	return f.sync(ctx, h)
+}
+
+// writeBack takes pages that have been modified through a map.
+func (f files) writeBack(ctx context.Context, h *handle, data []byte, off int64) (err error) {
+	end := f.m.stop.beginWriteBack(h.id)
+	defer func() { end(err) }()
+	if h.file.maps.noteWriteBack(h, namespace.Range{Start: off, End: off + int64(len(data))}) {
+		if err := h.Locks().Claim(ctx); err != nil {
+			return f.m.explainClaim(h, err)
+		}
+	}
+	h.wrote.Store(true)
+	return h.Write(ctx, data, off)
+}
+
 // needsSync reports whether a write must be durable, and the kernel may not send an fsync for it. It sends none for
 // asynchronous direct I/O, or for a descriptor that was opened to bypass its cache.
 func needsSync(h *handle, in *fuse.WriteIn) bool {
-	return in.Flags&syscall.O_DSYNC != 0 && (in.Flags&syscall.O_DIRECT != 0 || h.Access().Appends)
+	return in.Flags&syscall.O_DSYNC != 0 && (in.Flags&syscall.O_DIRECT != 0 || h.uncached)
 }
 
 // append appends data and does the invalidation and sync that the kernel omits for a descriptor that bypasses its
@@ -141,6 +182,7 @@ func (f files) sync(ctx context.Context, h *handle) error {
 		h.wrote.Store(true)
 	case wrote:
 		f.m.inodes.changed(h.Reported(), requested)
+		f.m.kernel.Invalidate(uint64(h.id), -1, 0) // the kernel may have a provisional change time
 	}
 	return err
 }
@@ -169,9 +211,14 @@ func (f files) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 
 // Release is called after the last close(2) or munmap(2). No process waits for it.
 func (f files) Release(_ <-chan struct{}, in *fuse.ReleaseIn) {
-	if h := f.m.open.remove(in.Fh); h != nil && h.Access().Writes {
+	h := f.m.open.remove(in.Fh)
+	if h == nil {
+		return
+	}
+	f.m.files.remove(h)
+	if h.Access().Writes {
 		go f.release(h) // during an outage it would use up the kernel's background requests
-	} else if h != nil {
+	} else {
 		f.release(h)
 	}
 }
@@ -180,12 +227,11 @@ func (f files) release(h *handle) {
 	if h.wrote.Load() {
 		_ = f.sync(f.m.client.Context(), h) // the cache logs what is lost
 	}
-	a, i := h.Reported(), f.m.inodes.get(h.id)
-	good := i.hasPages && h.Unchanged(i.pages)
+	a, pages := h.Reported(), f.m.nodes.pages(h.id)
+	if h.Unchanged(pages) {
+		f.m.nodes.advancePages(h.id, pages, a.Edits)
+	}
 	f.m.inodes.with(h.id, func(now *inode) {
-		if now.pages == i.pages {
-			now.pages, now.hasPages = a.Edits, good
-		}
 		if newer(&a, &now.attr) { // the attributes must not regress once the file is closed
 			now.attr, now.fetched, now.changed = a, time.Time{}, time.Now()
 		}

@@ -16,7 +16,6 @@ import (
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/fusedev"
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
 )
 
 // FS is the file system: a fuse.RawFileSystem. Each group of requests has a type of its own.
@@ -42,8 +41,10 @@ type mount struct {
 	cache    *filecache.Cache
 	kernel   *fusedev.Conn
 	inodes   inodeCache
-	paths    paths
-	openers  openers
+	nodes    nodes
+	lookups  recentLookups
+	files    openFiles
+	stop     stopping
 	callers  callers
 	counters counters
 	stalls   stalls
@@ -51,9 +52,8 @@ type mount struct {
 	open     table[*handle]
 	listing  table[*listing]
 
-	connected  chan struct{}             // closed by Connect
-	generation atomic.Uint64             // see wire.QueryResult; as last received
-	gaveUp     atomic.Pointer[time.Time] // when an exiting process last stopped waiting for the servers
+	connected chan struct{}             // closed by Connect
+	gaveUp    atomic.Pointer[time.Time] // when an exiting process last stopped waiting for the servers
 }
 
 // New returns the file system of a client, which need not be connected. Requests wait for Connect, except those that
@@ -65,19 +65,11 @@ func New(c *client.Client, cfg Config) (*FS, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	m := &mount{cfg: cfg, client: c, connected: make(chan struct{})}
 	spare := cfg.Memory - baseMemory
-	m.inodes.limit, m.paths.inodes, m.point.m = int(spare/inodeCacheShare), &m.inodes, m
+	m.inodes.all.Limit, m.point.m = int(spare/inodeCacheShare), m
+	m.nodes.init()
 	m.point.space.Store(&cachedSpace{})
 	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger, Path: m.inodes.path})
-	if cfg.DeferChanges {
-		c.Dirs().Defer(m.noteLost)
-	}
 	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}, nil
-}
-
-// noteLost logs a deferred change that has failed.
-func (m *mount) noteLost(cmd *wire.Command, err error) {
-	m.counters.lost.Add(1)
-	m.cache.LoggerOf(cmp.Or(cmd.Dir, cmd.Inode)).Error("a change in a directory is lost; the directory's next fsync fails, and so does the close of a new file", "name", cmd.Name, "err", err)
 }
 
 // Connect waits for the servers, and for a new cluster to bootstrap. It may be repeated, but not concurrently.
@@ -129,9 +121,9 @@ func (fs *FS) MountOptions() fuse.MountOptions {
 	o := fuse.MountOptions{
 		Options: []string{"default_permissions"}, MaxWrite: int(min(requestBytes, fs.m.cfg.Memory/requestShare/ioBytes*ioBytes)), MaxBackground: maxBackground,
 		EnableLocks: true, EnableSymlinkCaching: true,
-		ExtraCapabilities: fuse.CAP_ASYNC_DIO | fuse.CAP_READDIRPLUS_AUTO | fuse.CAP_HANDLE_KILLPRIV_V2 | fuse.CAP_DIRECT_IO_ALLOW_MMAP,
-		// The kernel would drop a file's pages after each of its own writes. It still does when the length changes.
-		DisabledCapabilities: fuse.CAP_AUTO_INVAL_DATA | fuse.CAP_PASSTHROUGH | fuse.CAP_ALLOW_IDMAP,
+		ExtraCapabilities: fuse.CAP_ASYNC_DIO | fuse.CAP_HANDLE_KILLPRIV_V2 | fuse.CAP_DIRECT_IO_ALLOW_MMAP,
+		// The kernel has no use for the entries of a listing, as it caches no names.
+		DisabledCapabilities: fuse.CAP_READDIRPLUS | fuse.CAP_PASSTHROUGH | fuse.CAP_ALLOW_IDMAP,
 	}
 	if fs.m.cfg.ReadOnly {
 		o.Options = append(o.Options, "ro")
@@ -139,15 +131,14 @@ func (fs *FS) MountOptions() fuse.MountOptions {
 	return o
 }
 
-// Close refuses further writes, and writes back all that is dirty. It also fails if an open file has lost data before.
-// Files and locks are released when the client is closed.
-func (fs *FS) Close(ctx context.Context) error { return fs.m.cache.Close(ctx) }
-
 // String implements fuse.RawFileSystem.
 func (*FS) String() string { return "ark" }
 
 // Attach gives the file system its connection, before the first request.
-func (fs *FS) Attach(c *fusedev.Conn) { fs.m.kernel = c }
+func (fs *FS) Attach(c *fusedev.Conn) {
+	fs.m.kernel = c
+	go fs.m.refresh()
+}
 
 // table maps the kernel's file handle numbers to open objects.
 type table[T any] struct {

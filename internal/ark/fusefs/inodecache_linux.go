@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/recent"
 )
 
-// inodeCache holds the state of recently used inodes, in two generations. An eviction only costs time.
+// inodeCache holds the state of recently used inodes. An eviction only costs time.
 type inodeCache struct {
-	limit int           // of each generation
-	root  atomic.Uint64 // the subdirectory that is mounted, or 0
+	root atomic.Uint64 // the subdirectory that is mounted, or 0
 
-	mu       sync.Mutex
-	now, old map[namespace.Inode]*inode
+	mu  sync.Mutex
+	all recent.Map[namespace.Inode, *inode]
 }
 
 type inode struct {
@@ -23,34 +23,27 @@ type inode struct {
 	fetched time.Time      // attr was current at some time after this
 	changed time.Time      // last change by this mount; results requested earlier may be older than attr
 
-	looked   version // at the kernel's last lookup
-	lookedAt time.Time
-	length   int64 // reported in that lookup
-
-	pages      uint64 // the Attr.Edits for which the kernel's pages are valid, if hasPages
-	hasPages   bool
-	generation uint64 // of the cluster, when it was last opened
+	shown      shownAttr
+	unverified bool // of a file: a lookup has been answered from the cache, and the servers have not been asked since
+	volatile   bool // an open has found such an answer out of date, so lookups ask the servers
+	listed     bool // attr came with a listing, and has saved no lookup yet
+	ahead      aheadCredit
 
 	dir  namespace.Inode // dir and name are the entry that this mount last saw
 	name string
-
-	cached []cachedName // see paths; copy-on-write
 }
 
-// version differs after any change of a file or its names.
-type version struct {
-	names   uint32
-	changed int64
-	edits   uint64
-	access  access
+// shownAttr is what the kernel was last told about an inode.
+type shownAttr struct {
+	modified timestamp
+	length   int64 // or the end of a later write
+	access   access
 }
 
 // access is what the kernel checks before an open.
 type access struct{ mode, uid, gid uint32 }
 
-func versionOf(a *namespace.Attr) version {
-	return version{a.Nlink, a.Changed, a.Edits, access{a.Mode, a.UID, a.GID}}
-}
+func accessRights(a *namespace.Attr) access { return access{a.Mode, a.UID, a.GID} }
 
 // newer reports whether the metadata servers have certainly sent a after b.
 func newer(a, b *namespace.Attr) bool {
@@ -65,15 +58,10 @@ func (k *inodeCache) rootID() namespace.Inode {
 func (k *inodeCache) with(id namespace.Inode, use func(*inode)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	i := k.now[id]
-	if i == nil {
-		if i = k.old[id]; i == nil {
-			i = &inode{}
-		}
-		if k.now == nil || len(k.now) >= k.limit {
-			k.old, k.now = k.now, make(map[namespace.Inode]*inode)
-		}
-		k.now[id] = i
+	i, found := k.all.Get(id)
+	if !found {
+		i = &inode{}
+		k.all.Set(id, i)
 	}
 	use(i)
 }
@@ -86,13 +74,17 @@ func (k *inodeCache) get(id namespace.Inode) (found inode) {
 // fetched records attributes that were requested at the given time. It returns the newest known attributes.
 func (k *inodeCache) fetched(a namespace.Attr, requested time.Time) namespace.Attr {
 	k.with(a.ID, func(i *inode) {
-		overtaken := i.changed.After(requested) || i.fetched.After(requested)
-		if !overtaken || newer(&a, &i.attr) {
-			i.attr, i.fetched = a, requested
-		}
+		i.noteFetched(&a, requested)
 		a = i.attr
 	})
 	return a
+}
+
+func (i *inode) noteFetched(a *namespace.Attr, requested time.Time) {
+	overtaken := i.changed.After(requested) || i.fetched.After(requested)
+	if !overtaken || newer(a, &i.attr) {
+		i.attr, i.fetched = *a, requested
+	}
 }
 
 // changed records the attributes after a change that this mount requested at the given time.
@@ -101,15 +93,8 @@ func (k *inodeCache) changed(a namespace.Attr, requested time.Time) {
 		if overtaken := i.changed.After(requested) || i.fetched.After(requested); !overtaken || !newer(&i.attr, &a) {
 			i.attr, i.fetched = a, requested
 		}
-		if i.changed = time.Now(); a.Nlink > 0 {
-			i.looked = versionOf(&a)
-		}
+		i.changed = time.Now()
 	})
-}
-
-// unlinked records a deferred removal of one of an inode's names. The next use fetches its attributes.
-func (k *inodeCache) unlinked(id namespace.Inode) {
-	k.with(id, func(i *inode) { i.attr.Nlink, i.fetched, i.changed = max(i.attr.Nlink, 1)-1, time.Time{}, time.Now() })
 }
 
 // path returns the path under which this mount last saw an inode. It starts with "..." if a directory was forgotten, and

@@ -16,23 +16,30 @@ const (
 
 	maxLoggedDepth = 64 // names in a path; those that the mount remembers can form a cycle after another host's renames
 
-	watchEvery      = 100 * time.Millisecond // interval for polling the caller of a slow request
-	signalGrace     = 3 * time.Second        // how long a request continues after a signal that the caller handles
-	retryWindow     = time.Second            // an open within this time is the kernel's retry after ESTALE
-	maxRetrying     = 4096                   // threads and stale names that are tracked for those retries
-	volatileFor     = 5 * time.Second        // how long a stale name is not cached
-	maxCachedNames  = 8                      // of one inode
-	maxCheckedDepth = 256                    // directories above an inode whose names an open checks
+	watchEvery  = 100 * time.Millisecond // interval for polling the caller of a slow request
+	signalGrace = 3 * time.Second        // how long a request continues after a signal that the caller handles
 
-	maxOpeners  = 4096             // threads whose last lookup is remembered
+	minAhead    = 16              // entries that are worth fetching ahead of their lookups
+	firstAhead  = 128             // that a listing earns
+	aheadPerHit = 2               // that each saved lookup earns
+	aheadFor    = 5 * time.Second // after which unused credit is void
+
+	lookupSlots = 256              // recent lookups that an open may reuse
 	reuseWindow = time.Millisecond // from the answer to a lookup to the open that reuses it
-	statPause   = time.Second      // for which a thread gets cached names after it has not opened an uncached one
+	dataLookups = 16               // after an open, that also fetch the data of small files
+
+	nodeBytes = 64 // that a record of nodes takes in its map
+
+	refreshEvery   = 250 * time.Millisecond // between checks of the open files
+	maxRefreshed   = 512                    // files whose attributes one check fetches
+	writeBackPause = 50 * time.Millisecond  // without a write-back of mapped pages, after which no more are queued
 
 	callersFor = time.Second // for which the process of a thread is remembered
 
 	exitWait        = 30 * time.Second       // without progress, for the write-back of an exiting process
+	nextCloseWithin = time.Second            // after it has given up, in which it closes its next file
 	hiddenCloseWait = 30 * time.Minute       // the same for any close(2) of a caller outside the mount's PID namespace
-	refreshWait     = 250 * time.Millisecond // wait for fresh attributes or space of the mount point
+	refreshWait     = 250 * time.Millisecond // wait for an answer that the mount can do without
 
 	flockTries = 4 // for a non-blocking flock(2): the kernel releases a lock only after close(2) has returned
 	flockPause = 10 * time.Millisecond

@@ -81,17 +81,20 @@ func (l locks) SetLkw(signaled <-chan struct{}, in *fuse.LkIn) fuse.Status {
 func (l locks) set(cancel <-chan struct{}, in *fuse.LkIn, lock func(context.Context, *handle, namespace.Lock) error) fuse.Status {
 	return l.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
 		want, requested := lockOf(in), time.Now()
-		if want.Mode == namespace.Unlocked {
+		err := l.m.beforeLock(ctx, h, &want)
+		if err == nil && want.Mode == namespace.Unlocked {
 			return h.Unlock(ctx, want)
 		}
-		switch err := lock(ctx, h, want); {
-		case errors.Is(err, namespace.TooMany):
-			return syscall.ENOLCK
-		case err != nil:
-			return err
+		if err == nil {
+			err = lock(ctx, h, want)
 		}
-		a := h.Attr()
+		if errors.Is(err, namespace.TooMany) {
+			return syscall.ENOLCK
+		} else if err != nil {
+			return l.m.explainClaim(h, err)
+		}
+		h.file.maps.noteLock(&want)
 		l.m.inodes.fetched(h.Reported(), requested)
-		return files(l).revalidate(l.m.client.Context(), h.Handle, &a) // not interrupted: the lock is held
+		return l.m.revalidate(l.m.client.Context(), h) // not interrupted: the lock is held
 	})
 }

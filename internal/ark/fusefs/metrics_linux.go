@@ -12,13 +12,12 @@ import (
 // opNames are FUSE's operations that mount.serve executes, by their codes.
 var opNames = [...]string{
 	1: "lookup", 3: "getattr", 4: "setattr", 5: "readlink", 6: "symlink", 8: "mknod", 9: "mkdir", 10: "unlink", 11: "rmdir", 12: "rename", 13: "link",
-	14: "open", 15: "read", 16: "write", 20: "fsync", 21: "setxattr", 22: "getxattr", 23: "listxattr", 24: "removexattr", 25: "flush", 27: "opendir",
-	28: "readdir", 30: "fsyncdir", 31: "getlk", 32: "setlk", 33: "setlkw", 35: "create", 43: "fallocate", 44: "readdirplus", 45: "rename", 51: "create",
+	14: "open", 15: "read", 16: "write", 20: "fsync", 21: "setxattr", 22: "getxattr", 23: "listxattr", 24: "removexattr", 25: "flush",
+	28: "readdir", 31: "getlk", 32: "setlk", 33: "setlkw", 35: "create", 43: "fallocate", 45: "rename", 51: "create",
 }
 
 // counters are a mount's statistics.
 type counters struct {
-	lost     atomic.Int64
 	requests [len(opNames)]struct{ count, nanoseconds atomic.Int64 }
 
 	mu     sync.Mutex
@@ -46,7 +45,7 @@ func (fs *FS) Stats() Stats {
 	m := fs.m
 	s := Stats{
 		Connected: m.isConnected(), Evicted: m.client.Evicted(), Requests: make(map[string]Requests), Errors: make(map[string]int64), Slow: m.stalls.len(),
-		OpenFiles: m.open.len(), DirtyBytes: m.cache.Dirty(), LostChanges: m.counters.lost.Load(),
+		OpenFiles: m.open.len(), DirtyBytes: m.cache.Dirty(),
 	}
 	s.ReadBytes, s.WrittenBytes = m.client.Traffic()
 	m.counters.mu.Lock()

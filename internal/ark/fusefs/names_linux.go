@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"syscall"
 	"time"
 
@@ -27,47 +26,7 @@ func (m *mount) inode(id namespace.Inode) namespace.Inode {
 	if id == namespace.Root {
 		return m.inodes.rootID()
 	}
-	return id
-}
-
-func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
-	return n.m.serve(cancel, in, func(ctx context.Context) error {
-		if n.lookupRecent(ctx, in, name, out) {
-			return nil
-		}
-		requested := time.Now()
-		a, err := n.m.queryVia(ctx, node(in), name, n.m.openers.opens(in.Pid))
-		next := resolving
-		if err != nil {
-			next = notFound
-		}
-		// An open checks the path to the result. But no open follows for a missing name, and it sees only a symlink's
-		// target.
-		at, final := n.m.paths.retries.note(in.Pid, requested, next), errors.Is(err, fs.ErrNotExist) || a.Attr.Kind == namespace.Link
-		switch gone := errors.Is(err, client.ErrStale); {
-		case (gone || final && len(a.Moved) > 0) && n.m.paths.mayRefuse(ctx, in, at):
-			return syscall.ESTALE
-		case gone:
-			return syscall.ENOENT
-		case err == nil && a.Attr.Kind == namespace.File && n.m.openers.noteLookup(in.Pid, a, requested):
-			n.m.fillUncached(entryName{node(in), name}, a.Attr, requested, out)
-		case err == nil:
-			n.m.fillEntry(entryName{node(in), name}, a.Attr, requested, out)
-		}
-		return err
-	})
-}
-
-// lookupRecent answers a lookup with attributes that were fetched ahead, if there are any. A retry needs current ones.
-func (n names) lookupRecent(ctx context.Context, in *fuse.InHeader, name string, out *fuse.EntryOut) bool {
-	m := n.m
-	a, requested, ok := m.client.Dirs().Recent(ctx, node(in), name, m.cfg.CacheTimeout)
-	if !ok || m.paths.retries.expects(in.Pid) || m.inodes.get(a.ID).changed.After(requested) {
-		return false
-	}
-	m.openers.forget(in.Pid)
-	m.fillEntry(entryName{node(in), name}, a, requested, out)
-	return true
+	return m.nodes.inode(uint64(id))
 }
 
 func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
@@ -79,29 +38,47 @@ func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.Att
 	}
 	return n.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
 		a, requested, err := n.m.stat(ctx, node(&in.InHeader))
-		if i := n.m.inodes.get(node(&in.InHeader)); errors.Is(err, client.ErrStale) && i.attr.ID != 0 && i.attr.Nlink == 0 {
-			a, err = i.attr, nil // removed by this mount, but still open or a working directory
-		} else if errors.Is(err, client.ErrStale) {
-			if last, open := dirs(n).removed(node(&in.InHeader)); open { // the kernel can't retry an fstat
-				n.m.fill(&last, &out.Attr)
-				return nil
-			}
+		if errors.Is(err, client.ErrStale) {
+			a, err = n.m.removed(node(&in.InHeader))
 		}
-		if err == nil {
+		if err != nil {
+			return err
+		}
+		n.m.fill(&a, &out.Attr)
+		cacheable := true
+		if h := n.m.open.get(in.Fh()); h != nil { // fstat(2) passes no handle
+			cacheable, err = n.m.prepareRead(ctx, h, &out.Attr)
+		}
+		if cacheable {
 			out.SetTimeout(n.m.remainingTTL(requested))
-			n.m.fill(&a, &out.Attr)
 		}
+		n.m.inodes.with(a.ID, func(i *inode) { i.noteShown(&a, &out.Attr) })
 		return err
 	})
 }
 
+// removed returns the last known attributes of an inode that no longer exists, but is still open or a working directory.
+func (m *mount) removed(id namespace.Inode) (namespace.Attr, error) {
+	a := m.inodes.get(id).attr
+	if a.ID == 0 {
+		l, open := m.listing.find(func(l *listing) bool { return l.dir.ID == id })
+		if !open {
+			return a, syscall.ENOENT
+		}
+		a = l.dir
+	}
+	a.Nlink = 0
+	return m.current(a), nil
+}
+
 func (n names) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
-	return n.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
+	return n.m.serveByPath(cancel, &in.InHeader, func(ctx context.Context) error {
 		requested := time.Now()
 		a, err := n.setAttr(ctx, in)
 		if err == nil {
 			out.SetTimeout(n.m.remainingTTL(requested))
 			n.m.fill(&a, &out.Attr)
+			n.m.inodes.with(a.ID, func(i *inode) { i.noteShown(&a, &out.Attr) })
 		}
 		return err
 	})
@@ -144,10 +121,11 @@ func makeCommand(in *fuse.InHeader, name string, what wire.Node, mode uint32) *w
 
 // add executes a command that adds a name.
 func (n names) add(cancel <-chan struct{}, in *fuse.InHeader, cmd *wire.Command, out *fuse.EntryOut) fuse.Status {
-	return n.m.serve(cancel, in, func(ctx context.Context) error {
-		a, requested, err := n.m.change(ctx, cmd)
+	parent := in.NodeId
+	return n.m.serveByPath(cancel, in, func(ctx context.Context) error {
+		changed, requested, err := n.m.change(ctx, cmd)
 		if err == nil {
-			n.m.fillEntry(entryName{cmd.Dir, cmd.Name}, a, requested, out)
+			n.m.fillEntry(parent, entryName{cmd.Dir, cmd.Name}, changed[0], requested, out)
 		}
 		return err
 	})
@@ -178,7 +156,7 @@ func (n names) Link(cancel <-chan struct{}, in *fuse.LinkIn, name string, out *f
 }
 
 func (n names) Readlink(cancel <-chan struct{}, in *fuse.InHeader) (target []byte, status fuse.Status) {
-	status = n.m.serve(cancel, in, func(ctx context.Context) (err error) {
+	status = n.m.serveByPath(cancel, in, func(ctx context.Context) (err error) {
 		a := n.m.inodes.get(node(in)).attr // a link's target never changes
 		if a.ID == 0 {
 			a, _, err = n.m.stat(ctx, node(in))
@@ -191,27 +169,14 @@ func (n names) Readlink(cancel <-chan struct{}, in *fuse.InHeader) (target []byt
 
 // do executes a command whose reply the kernel does not need.
 func (m *mount) do(cancel <-chan struct{}, in *fuse.InHeader, cmd *wire.Command) fuse.Status {
-	return m.serve(cancel, in, func(ctx context.Context) error {
+	return m.serveByPath(cancel, in, func(ctx context.Context) error {
 		_, _, err := m.change(ctx, cmd)
 		return err
 	})
 }
 
 func (n names) Unlink(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
-	m := n.m
-	return m.serve(cancel, in, func(ctx context.Context) error {
-		requested, by := time.Now(), m.remover(in)
-		deferred, err := m.client.Dirs().Unlink(ctx, node(in), name, by)
-		switch {
-		case deferred != nil:
-			m.inodes.changed(deferred.Dir, requested)
-			m.inodes.unlinked(deferred.Inode)
-			m.paths.rename(deferred.Inode, entryName{node(in), name}, entryName{})
-		case err == nil:
-			_, _, err = m.change(ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: node(in), Name: name, By: by})
-		}
-		return err
-	})
+	return n.m.do(cancel, in, &wire.Command{Op: wire.OpUnlinkAt, Dir: node(in), Name: name, By: n.m.remover(in)})
 }
 
 func (n names) Rmdir(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
@@ -229,5 +194,22 @@ func (n names) Rename(cancel <-chan struct{}, in *fuse.RenameIn, name, toName st
 	default:
 		return fuse.EINVAL
 	}
-	return n.m.do(cancel, &in.InHeader, cmd)
+	from, to := in.NodeId, in.Newdir
+	return n.m.serveByPath(cancel, &in.InHeader, func(ctx context.Context) error {
+		changed, _, err := n.m.change(ctx, cmd)
+		if err != nil {
+			return err
+		}
+		n.m.noteMove(changed[0].ID, from, to, entryName{cmd.ToDir, toName})
+		if cmd.Flags == wire.Exchange && len(changed) > 1 {
+			n.m.noteMove(changed[1].ID, to, from, entryName{cmd.Dir, name})
+		}
+		return nil
+	})
+}
+
+// noteMove follows a rename from one parent node to another.
+func (m *mount) noteMove(id namespace.Inode, from, to uint64, entry entryName) {
+	m.nodes.move(id, from, to)
+	m.inodes.with(id, func(i *inode) { i.dir, i.name = entry.dir, entry.name })
 }

@@ -1,6 +1,7 @@
 package fusefs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -18,121 +19,84 @@ import (
 
 func accessOf(flags uint32) filecache.Access {
 	writes := flags&syscall.O_ACCMODE != syscall.O_RDONLY
-	return filecache.Access{Writes: writes, Appends: writes && flags&syscall.O_APPEND != 0, Exclusive: flags&syscall.O_EXCL != 0}
-}
-
-// verified is the result of a query for an open, and the newest known attributes.
-type verified struct {
-	attr   namespace.Attr
-	result *wire.QueryResult
-}
-
-// verify fetches the attributes for an open. It returns ESTALE if the kernel reached the inode by a stale name, or
-// checked stale permissions. It also returns the previously cached state. own may be nil; see ownLookup.
-func (m *mount) verify(ctx context.Context, in *fuse.InHeader, own *lookup, data bool) (*verified, inode, error) {
-	before, requested := m.inodes.get(node(in)), time.Now()
-	at := m.paths.retries.note(in.Pid, requested, noRetry)
-	if at == notFound {
-		at = noRetry
-	}
-	var a *wire.QueryResult
-	var err error
-	if own != nil {
-		a, requested = own.result, own.requested
-	} else {
-		a, err = m.queryVia(ctx, node(in), "", data)
-	}
-	gone := errors.Is(err, client.ErrStale)
-	if err != nil && !gone {
-		return nil, before, err
-	}
-	forgotten := before.lookedAt.IsZero() && node(in) != m.inodes.rootID() && (in.Pid != 0 || a.Attr.Nlink == 0)
-	byName := requested.Sub(before.lookedAt) < m.cfg.CacheTimeout+retryWindow
-	stale := gone || forgotten || len(a.Moved) > 0 || byName && before.looked.access != versionOf(&a.Attr).access
-	switch {
-	case stale && m.paths.mayRefuse(ctx, in, at):
-		return nil, before, syscall.ESTALE
-	case gone:
-		return nil, before, syscall.ENOENT
-	case before.generation != a.Generation:
-		before.hasPages = false
-		m.inodes.with(a.Attr.ID, func(i *inode) { i.hasPages = false })
-	}
-	return &verified{m.inodes.fetched(a.Attr, requested), a}, before, nil
-}
-
-// ownLookup returns the lookup that an open's system call has made, or nil if the open may have done without one.
-func (m *mount) ownLookup(in *fuse.InHeader) *lookup {
-	own := m.openers.noteOpen(in.Pid, node(in))
-	if own == nil || m.paths.hasCachedName(node(in)) {
-		return nil
-	}
-	if open, _ := m.cache.Unchanged(node(in), 0); open { // it may be reopened through /proc
-		return nil
-	}
-	return own
+	return filecache.Access{Writes: writes, Appends: writes && flags&syscall.O_APPEND != 0}
 }
 
 func (f files) Open(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	m := f.m
-	return m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
-		requested, generation := time.Now(), m.generation.Load()
-		own := m.ownLookup(&in.InHeader)
-		if own != nil {
-			requested = own.requested
-		}
-		current, before, err := m.verify(ctx, &in.InHeader, own, in.Flags&syscall.O_ACCMODE != syscall.O_WRONLY)
+	return m.serveByPath(cancel, &in.InHeader, func(ctx context.Context) error {
+		r, requested, err := m.fetchForOpen(ctx, in)
 		if err != nil {
 			return err
 		}
-		h, err := m.cache.OpenWithAttr(ctx, current.attr, accessOf(in.Flags))
+		a := m.inodes.fetched(r.Attr, requested)
+		if m.wasMisled(m.current(a)) {
+			return syscall.ESTALE
+		}
+		opened, err := m.cache.OpenWithAttr(ctx, a, accessOf(in.Flags))
 		if err != nil {
 			return err
 		}
-		h.Preload(current.result)
-		a := h.Attr()
-		m.inodes.fetched(h.Reported(), requested)
-		if before.hasPages || before.looked != versionOf(&a) || before.length != a.Length { // otherwise the kernel drops whatever pages it has
-			if err := f.revalidate(ctx, h, &a); err != nil {
-				go h.Close() // it may wait for the servers
-				return err
-			}
-			out.OpenFlags = fuse.FOPEN_KEEP_CACHE
-		}
-		f.registerHandle(h, &a, generation, out)
-		return nil
+		opened.Preload(r)
+		m.inodes.fetched(opened.Reported(), requested)
+		return f.register(ctx, opened, in.Flags, requested, out)
 	})
 }
 
-// revalidate invalidates the kernel's pages of a file, unless they are valid for the attributes that were just fetched.
-func (f files) revalidate(ctx context.Context, h *filecache.Handle, a *namespace.Attr) error {
-	if i := f.m.inodes.get(a.ID); !i.hasPages || !h.Unchanged(i.pages) {
-		return f.m.dropPages(ctx, a.ID, a.Edits)
+// fetchForOpen returns a file's current attributes, and when they were requested.
+func (m *mount) fetchForOpen(ctx context.Context, in *fuse.OpenIn) (*wire.QueryResult, time.Time, error) {
+	id := node(&in.InHeader)
+	if l, ok := m.lookups.forOpen(id); ok && m.files.get(id) == nil { // an open file may be reopened through /proc
+		return l.result, l.requested, nil
+	}
+	requested := time.Now()
+	r, err := m.client.Ask(ctx, &wire.Query{Inode: id, Data: in.Flags&syscall.O_ACCMODE != syscall.O_WRONLY})
+	if err == nil {
+		m.nodes.noteGeneration(r.Generation)
+	}
+	return r, requested, err
+}
+
+// wasMisled reports whether a cached lookup has given the kernel a mode, an owner or a length that is out of date. ESTALE
+// then makes it repeat the open, which it does once. That is enough, as the file's lookups are no longer cached.
+func (m *mount) wasMisled(a namespace.Attr) (misled bool) {
+	m.inodes.with(a.ID, func(i *inode) {
+		misled = i.unverified && (i.shown.access != accessRights(&a) || i.shown.length != a.Length)
+		i.unverified, i.volatile = false, i.volatile || misled
+	})
+	return misled
+}
+
+// register gives the kernel a handle for a file whose attributes were requested at the given time. On failure it closes
+// the file.
+func (f files) register(ctx context.Context, opened *filecache.Handle, flags uint32, requested time.Time, out *fuse.OpenOut) error {
+	m, a, how := f.m, opened.Attr(), opened.Access()
+	// The kernel does not know where appended data will go, and would end a direct read at its cached length.
+	h := &handle{Handle: opened, id: a.ID, uncached: how.Appends || flags&syscall.O_DIRECT != 0}
+	m.files.add(h, requested)
+	if err := cmp.Or(m.stop.check(how.Writes), m.revalidate(ctx, h)); err != nil {
+		m.files.remove(h)
+		go h.Close() // it may wait for the servers
+		return err
+	}
+	if how.Writes && a.Length > 0 && a.Holes == a.Length { // it no longer counts as one hole
+		m.kernel.Invalidate(uint64(h.id), -1, 0)
+	}
+	out.Fh, out.OpenFlags = m.open.add(h), fuse.FOPEN_KEEP_CACHE
+	if h.uncached {
+		out.OpenFlags |= fuse.FOPEN_DIRECT_IO
 	}
 	return nil
 }
 
-// registerHandle registers a handle, and records the version of the file for which the kernel's pages are valid.
-func (f files) registerHandle(h *filecache.Handle, a *namespace.Attr, generation uint64, out *fuse.OpenOut) {
-	f.m.inodes.with(a.ID, func(i *inode) { i.pages, i.hasPages, i.generation = a.Edits, true, generation })
-	if h.Access().Appends { // the kernel does not know where the data will go
-		out.OpenFlags |= fuse.FOPEN_DIRECT_IO
-	}
-	out.Fh = f.m.open.add(&handle{Handle: h, id: a.ID})
-}
-
-// Create creates and opens a file with one metadata command. If the name exists and O_EXCL is not set, ESTALE makes the
-// kernel look it up again and open it. The kernel retries only once, so on the retry Create opens the file itself.
+// Create creates and opens a file with one metadata command. Without O_EXCL, it opens one that another host has created
+// since the lookup.
 func (f files) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
-	m := f.m
-	return m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
+	m, parent := f.m, in.NodeId
+	return m.serveByPath(cancel, &in.InHeader, func(ctx context.Context) error {
 		requested := time.Now()
-		at := m.paths.retries.note(in.Pid, requested, noRetry)
 		h, err := f.create(ctx, in, name)
-		for errors.Is(err, fs.ErrExist) && in.Flags&syscall.O_EXCL == 0 { // another client was first
-			if in.Pid != 0 && at == noRetry {
-				return syscall.ESTALE
-			}
+		for errors.Is(err, fs.ErrExist) && in.Flags&syscall.O_EXCL == 0 {
 			if h, err = f.openExisting(ctx, in, name); errors.Is(err, fs.ErrNotExist) && !errors.Is(err, client.ErrStale) {
 				h, err = f.create(ctx, in, name)
 			}
@@ -140,12 +104,14 @@ func (f files) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, ou
 		if err != nil {
 			return err
 		}
-		a := h.Reported()
-		if m.fillEntry(entryName{node(&in.InHeader), name}, a, requested, &out.EntryOut); name == "" { // O_TMPFILE
+		m.fillEntry(parent, entryName{node(&in.InHeader), name}, m.inodes.fetched(h.Reported(), requested), requested, &out.EntryOut)
+		if name == "" { // O_TMPFILE
 			out.Nlink = 1 // the kernel decrements it
 		}
-		f.registerHandle(h, &a, m.generation.Load(), &out.OpenOut)
-		return nil
+		if err = f.register(ctx, h, in.Flags, requested, &out.OpenOut); err != nil {
+			m.nodes.forget(out.NodeId, 1)
+		}
+		return err
 	})
 }
 
@@ -164,7 +130,7 @@ func (f files) create(ctx context.Context, in *fuse.CreateIn, name string) (*fil
 }
 
 // openExisting opens a file that a create request found to exist. The kernel assumes that the file is new, so the
-// permission check and the truncation are done here.
+// permission check and the truncation are done here. In doubt, ESTALE makes the kernel look it up and open it.
 func (f files) openExisting(ctx context.Context, in *fuse.CreateIn, name string) (*filecache.Handle, error) {
 	a, err := f.m.client.Lookup(ctx, node(&in.InHeader), name)
 	if err != nil {
@@ -174,10 +140,8 @@ func (f files) openExisting(ctx context.Context, in *fuse.CreateIn, name string)
 	switch f.m.fill(&a, &shown); {
 	case a.Kind == namespace.Dir:
 		return nil, syscall.EISDIR
-	case a.Kind != namespace.File:
+	case a.Kind != namespace.File || !permits(&shown, in.Owner, in.Flags):
 		return nil, syscall.ESTALE
-	case !permits(&shown, in.Owner, in.Flags):
-		return nil, syscall.EACCES
 	}
 	h, err := f.m.cache.Open(ctx, a.ID, accessOf(in.Flags))
 	if err == nil && in.Flags&syscall.O_TRUNC != 0 {

@@ -29,7 +29,6 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 		m.watch(ctx, signaled, pid, request.opcode)
 		cancel()
 	}).Stop()
-	m.paths.noteCaller(in)
 	err := m.awaitConnection(ctx)
 	if err == nil {
 		in.NodeId = uint64(m.inode(node(in)))
@@ -42,13 +41,22 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 		return fuse.EINTR
 	}
 	errno := client.Errno(err)
-	switch m.counters.noteError(errno); errno {
-	case syscall.ESTALE:
-		m.paths.retries.expect(pid)
-	case syscall.EIO:
+	m.counters.noteError(errno)
+	if errno == syscall.EIO {
 		m.cache.LoggerOf(node(in)).Warn("a request failed with EIO", "pid", pid, "err", err)
 	}
 	return fuse.Status(errno)
+}
+
+// serveByPath is serve for a request that names an inode by a path. If that has just been removed, or is a removed
+// directory that a program still uses, the result is ENOENT, as on a local file system.
+func (m *mount) serveByPath(signaled <-chan struct{}, in *fuse.InHeader, do func(context.Context) error) fuse.Status {
+	return m.serve(signaled, in, func(ctx context.Context) error {
+		if err := do(ctx); !errors.Is(err, client.ErrStale) {
+			return err
+		}
+		return syscall.ENOENT
+	})
 }
 
 // FUSE's operation codes.
@@ -57,9 +65,6 @@ const (
 	opWrite = 16
 	opFlush = 25
 )
-
-// namingOps are those whose replies have names: LOOKUP, SYMLINK, MKNOD, MKDIR, LINK, CREATE and READDIRPLUS.
-var namingOps = []uint32{1, 6, 8, 9, 13, 35, 44}
 
 // watch returns when a slow request is over, or is to be interrupted: its caller is killed, has a signal to handle that is meant
 // to stop it, or is exiting and has waited long enough.
@@ -107,7 +112,7 @@ func (m *mount) exitTimeout(knownToExit bool) time.Duration {
 	switch last := m.gaveUp.Load(); {
 	case !knownToExit:
 		return hiddenCloseWait
-	case last != nil && time.Since(*last) < retryWindow:
+	case last != nil && time.Since(*last) < nextCloseWithin:
 		return 0
 	}
 	return exitWait

@@ -15,7 +15,7 @@ type Stats struct {
 	Errors                  map[string]int64    // by errno
 	Slow, OpenFiles         int
 	ReadBytes, WrittenBytes int64
-	DirtyBytes, LostChanges int64
+	DirtyBytes              int64
 }
 
 // Requests are the kernel's requests of one kind.
@@ -45,7 +45,7 @@ func (s Stats) Collect(to chan<- prometheus.Metric) {
 	emit(gauge, "dirty_bytes", nil, float64(s.DirtyBytes), "Data that is not written back yet.")
 	emit(counter, "read_bytes_total", nil, float64(s.ReadBytes), "File data read from the servers, also for the local API.")
 	emit(counter, "written_bytes_total", nil, float64(s.WrittenBytes), "File data written to them.")
-	emit(counter, "lost_changes_total", nil, float64(s.LostChanges), "Deferred changes that have failed.")
+	emit(counter, "lost_changes_total", nil, 0, "Always 0: a mount defers no changes.")
 	emit(counter, "log_lines_dropped_total", nil, float64(logqueue.Dropped()), logqueue.DroppedHelp)
 }
 

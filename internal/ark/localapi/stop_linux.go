@@ -37,7 +37,7 @@ func (s *Server) close(giveUp context.Context) error {
 	err := s.cache.Close(giveUp)
 	slow.Stop()
 	if err != nil && giveUp.Err() != nil {
-		err = errors.New("interrupted while writing back; recent writes through the local API may be lost")
+		err = fmt.Errorf("interrupted while writing back; recent writes through the local API may be lost: %v", err)
 	} else if err != nil {
 		err = fmt.Errorf("some data written through the local API could not be written back and are lost: %v", err)
 	}

@@ -136,9 +136,11 @@ const (
 	moveTimeout = 20 * time.Second // for moving a file's inline data to its chunk
 	moveClient  = 1                // the chain.Request.Client of those writes; no session has that number
 
-	revokeAfter  = wire.DelegationLease * 5 / 4 // from a recall; the margin is for clock drift
-	maxGrantList = 256                          // names that come with a delegation
-	maxDeferral  = time.Minute                  // the time of a deferred change may differ from the log's by this much
+	revokeLeaseAfter = wire.NameLease * 5 / 4 // from a recall; the margin is for clock drift
+
+	revokeAfter  = 2500 * time.Millisecond // the same for a delegation, whose lease lasts 2 s
+	maxGrantList = 256                     // names that come with a delegation
+	maxDeferral  = time.Minute             // the time of a deferred change may differ from the log's by this much
 
 	deferredFiles = 4 * wire.MaxCommands // room in a quota that a delegation needs; a holder has up to three batches queued
 	countBatch    = 1000                 // entries that one command counts

@@ -192,7 +192,9 @@ func (m *Master) Serve(r *wire.Request) {
 	case wire.KindLookups:
 		err = serveLookups(m, r)
 	case wire.KindRenew:
-		err = serveRenew(m, r)
+		r.Reply(struct{}{}, nil, nil)
+	case wire.KindLeases:
+		err = serveLeases(m, r)
 	case wire.KindTrash:
 		err = serveTrash(m, r)
 	case wire.KindQuotas:

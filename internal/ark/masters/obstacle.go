@@ -13,9 +13,10 @@ import (
 // obstacle keeps a request from being served yet. The server that has the request removes it and tries again, so clients of
 // any version only see a delay.
 type obstacle struct {
-	delegated []namespace.Inode // directories to recall
-	inline    namespace.Inode   // or else a file whose data have to be in a chunk
-	uncounted namespace.Inode   // or else a directory whose usage has to be known
+	leased    []namespace.HeldLease // recalls that have to end
+	delegated []namespace.Inode     // or else directories to recall
+	inline    namespace.Inode       // or else a file whose data have to be in a chunk
+	uncounted namespace.Inode       // or else a directory whose usage has to be known
 }
 
 func delegationObstacle(c *namespace.Conflicts) *obstacle {
@@ -111,6 +112,9 @@ func (all obstacles) retryAfter(o *obstacle, r *wire.Request, retry func()) {
 }
 
 func (all obstacles) remove(ctx context.Context, o *obstacle) error {
+	if len(o.leased) > 0 {
+		return all.awaitRelease(ctx, o.leased)
+	}
 	if len(o.delegated) > 0 {
 		return recaller{all}.recall(ctx, o.delegated)
 	}

@@ -50,6 +50,7 @@ const (
 	sharing   = topology.LevelSharing
 	recovery  = topology.LevelRecovery
 	striping  = topology.LevelStriping
+	leasing   = topology.LevelLeases
 
 	reader = wire.RoleReader
 	writer = wire.RoleWriter
@@ -114,7 +115,12 @@ var operations = map[wire.Op]operation{
 	wire.OpRemoveXattr: {fromSession, writer, posix, checkSizes, txn.removeXattr, changesFiles},
 
 	// ops_locks.go
-	wire.OpSetLock: {fromSession, reader, posix, checkLock, txn.setLock, usesFiles},
+	wire.OpSetLock:     {fromSession, reader, posix, checkLock, txn.setLock, usesFiles},
+	wire.OpClaimMapped: {fromSession, writer, leasing, nil, txn.claimMapped, noFiles},
+
+	// ops_leases.go
+	wire.OpUpdateLeases: {fromSession, reader, leasing, checkLeases, txn.updateLeases, noFiles},
+	wire.OpRevokeLeases: {fromLeader, server, leasing, nil, txn.revokeLeases, noFiles},
 
 	// ops_quotas.go
 	wire.OpSetQuota: {fromSession, admin, sharing, checkSetQuota, txn.setQuota, changesFiles},

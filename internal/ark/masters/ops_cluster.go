@@ -90,6 +90,7 @@ func (t txn) configure(c *wire.Command) *wire.Result {
 func (t txn) reserveTime(c *wire.Command) *wire.Result {
 	t.reservedUntil = max(t.reservedUntil, c.Until)
 	t.delegations().Expire(t.now)
+	t.nameLeases().Expire(t.now)
 	if t.cluster.Level >= topology.LevelIntegrity {
 		t.lineage.MaxLeadMs = max(t.lineage.MaxLeadMs, t.reservedUntil/1000-t.now)
 	}

@@ -17,3 +17,7 @@ func (t txn) setLock(c *wire.Command) *wire.Result {
 	d.More = holds
 	return d
 }
+
+func (t txn) claimMapped(c *wire.Command) *wire.Result {
+	return reply(namespace.Attr{}, namespace.LocksOf(t.names).Claim(c.Inode, sessionOf(c)))
+}

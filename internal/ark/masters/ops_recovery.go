@@ -3,6 +3,7 @@ package masters
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -39,6 +40,9 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 	}
 	namespace.RecoveryOf(t.names).CloseAll(t.now, limit)
 	t.delegations().EndAll(t.now, func(namespace.Delegation) bool { return true })
+	for _, id := range slices.Sorted(maps.Keys(t.sessions)) {
+		t.nameLeases().ReleaseAll(t.now, namespace.Session(id))
+	}
 	clear(t.sessions)
 	return &wire.Result{}
 }

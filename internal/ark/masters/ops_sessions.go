@@ -79,6 +79,7 @@ func (t txn) closeSession(c *wire.Command) *wire.Result {
 	}
 	if more = t.contents().CloseSession(id, closeBatch) || more; !more {
 		namespace.LocksOf(t.names).CloseSession(id)
+		t.nameLeases().ReleaseAll(t.now, id)
 		t.delegations().EndAll(t.now, func(d namespace.Delegation) bool { return d.Session == id })
 		delete(t.sessions, c.ID)
 		delete(t.lastActive, c.ID)
@@ -86,7 +87,7 @@ func (t txn) closeSession(c *wire.Command) *wire.Result {
 	return &wire.Result{More: more}
 }
 
-// evict stops a session from renewing its write lease and its delegations. It keeps its locks until the reaper has fenced it.
+// evict stops a session from renewing any lease or delegation. It keeps its locks until the reaper has fenced it.
 func (t txn) evict(c *wire.Command) *wire.Result {
 	s := t.sessions[c.ID]
 	if s == nil {
@@ -96,6 +97,7 @@ func (t txn) evict(c *wire.Command) *wire.Result {
 		s.Evicted, s.saved = true, false
 		t.evicted = append(slices.Clone(t.evicted[max(0, len(t.evicted)+1-maxEvicted):]), s.ID)
 	}
+	t.nameLeases().RecallAll(namespace.Session(s.ID))
 	for _, d := range slices.Collect(t.delegations().All) {
 		if d.Session == namespace.Session(s.ID) {
 			t.delegations().Recall(d.Dir)

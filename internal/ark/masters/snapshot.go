@@ -143,8 +143,8 @@ func (s *State) Restore(r io.Reader) error {
 	s.names.Release()
 	s.value, s.layouts = v, layouts{}
 	clear(s.lastActive)
-	close(s.changed)
-	s.changed = make(chan struct{})
-	s.signalRecall()
+	broadcast(&s.changed)
+	broadcast(&s.recalled)
+	broadcast(&s.leaseRecalled)
 	return nil
 }

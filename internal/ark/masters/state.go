@@ -28,13 +28,14 @@ type State struct {
 
 	mu sync.RWMutex // guards the following fields
 	value
-	changed      chan struct{} // closed when the topology changes
-	recalled     chan struct{} // closed when namespace.Delegations.Recalls changes
-	layouts      layouts
-	unmapped     uint64               // commands from clients that do not report written ranges
-	unwritableAt time.Time            // when an unwritable chain last changed; not replicated
-	lastActive   map[uint64]time.Time // when each session last had a command applied; not replicated
-	uptime       uptime               // not replicated
+	changed       chan struct{} // closed when the topology changes
+	recalled      chan struct{} // closed when namespace.Tree.Recalls changes
+	leaseRecalled chan struct{} // closed when namespace.Leases.LastRecall changes
+	layouts       layouts
+	unmapped      uint64               // commands from clients that do not report written ranges
+	unwritableAt  time.Time            // when an unwritable chain last changed; not replicated
+	lastActive    map[uint64]time.Time // when each session last had a command applied; not replicated
+	uptime        uptime               // not replicated
 
 	viewing sync.Mutex // with mu held for reading: taking a view of a tree changes it
 	storage storage
@@ -92,8 +93,8 @@ type lastCommand struct {
 func NewState(cfg database.Config) *State {
 	return &State{
 		chunkBytes: ChunkBytes, changed: make(chan struct{}), recalled: make(chan struct{}), lastActive: make(map[uint64]time.Time),
-		observations: make(chan []byte, maxObservations),
-		storage:      storage{cfg: cfg, turn: make(chan struct{}, 1), sessions: make(map[uint64]bool)},
+		leaseRecalled: make(chan struct{}), observations: make(chan []byte, maxObservations),
+		storage: storage{cfg: cfg, turn: make(chan struct{}, 1), sessions: make(map[uint64]bool)},
 	}
 }
 
@@ -127,7 +128,7 @@ func (s *State) Apply(c replica.Command) (result any) {
 		s.lineage.Term, s.lineage.TermBegan = c.Term, s.lineage.WrittenBy
 		s.skipTo(uint64(c.TimeMs))
 	}
-	before, recalls := s.cluster, s.delegations().Recalls()
+	before, recalls, lastRecall := s.cluster, s.names.Recalls(), s.nameLeases().LastRecall()
 	s.uptime.tick()
 	s.storage.unflushed++
 	d := newTxn(s, &c).applyOnce(&cmd)
@@ -135,11 +136,13 @@ func (s *State) Apply(c replica.Command) (result any) {
 		if s.clusterChanged != nil {
 			s.clusterChanged(before, s.cluster)
 		}
-		close(s.changed)
-		s.changed = make(chan struct{})
+		broadcast(&s.changed)
 	}
-	if s.delegations().Recalls() != recalls {
-		s.signalRecall()
+	if s.names.Recalls() != recalls {
+		broadcast(&s.recalled)
+	}
+	if s.nameLeases().LastRecall() != lastRecall {
+		broadcast(&s.leaseRecalled)
 	}
 	return d
 }
@@ -165,6 +168,9 @@ func (t txn) applyOnce(c *wire.Command) any {
 	if o := s.obstacleToCommand(c); o != nil {
 		return o
 	}
+	if recalled := t.recallLeases(c); len(recalled) > 0 {
+		return &obstacle{leased: recalled}
+	}
 	v.describe(c, now)
 	d := t.do(c)
 	if v.Last == nil {
@@ -176,12 +182,13 @@ func (t txn) applyOnce(c *wire.Command) any {
 	return d
 }
 
-func (s *State) signalRecall() {
-	close(s.recalled)
-	s.recalled = make(chan struct{})
+// broadcast wakes all that wait on a channel, and replaces it.
+func broadcast(c *chan struct{}) {
+	close(*c)
+	*c = make(chan struct{})
 }
 
-// nextRecall returns a channel that is closed when a delegation is recalled, or a recalled one changes.
+// nextRecall returns a channel that is closed when namespace.Tree.Recalls changes.
 func (s *State) nextRecall() <-chan struct{} {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

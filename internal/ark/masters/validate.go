@@ -16,7 +16,11 @@ func validate(c *wire.Command) error {
 	if op.from&fromAnyone == 0 && (op.from&fromSession == 0 || c.Session == 0) {
 		return errUnsupported(c)
 	}
-	c.Term, c.Peer, c.Clock, c.Fate = 0, nil, 0, 0
+	c.Term, c.Peer, c.Clock, c.Fate, c.Expired = 0, nil, 0, 0, nil
+	c.Flags &^= wire.Delegate
+	if c.Lock != nil {
+		c.Lock.MappedBy = 0
+	}
 	if c.Op == wire.OpCloseSession {
 		c.ID, c.Until = c.Session, 0
 	}
@@ -53,6 +57,8 @@ func levelOf(c *wire.Command) uint16 { return max(operations[c.Op].level, levelO
 
 func levelOfFields(c *wire.Command) uint16 {
 	switch {
+	case c.Leases != nil:
+		return topology.LevelLeases
 	case c.Edit != nil && c.Edit.Policy != nil && c.Edit.Policy.Inline != 0:
 		return topology.LevelStriping
 	case c.Flags >= wire.Owned, c.Fate != 0, c.Op == wire.OpRestore && (c.All || c.Replace), c.Checked != nil,

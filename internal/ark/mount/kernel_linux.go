@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -109,9 +108,4 @@ func splitFlags(options []string) (flags uintptr, data []string) {
 		}
 	}
 	return flags, data
-}
-
-// raiseReadAhead must follow FUSE's INIT, which can only lower the value.
-func raiseReadAhead(device string) error {
-	return os.WriteFile("/sys/class/bdi/"+device+"/read_ahead_kb", []byte(strconv.Itoa(readAheadKiB)), 0)
 }

@@ -3,12 +3,11 @@ package mount
 import "time"
 
 const (
-	// readAheadKiB makes the kernel read through the page cache in requests of 1 MiB instead of 128 KiB.
-	readAheadKiB = 1024
 	// probeTimeout bounds the wait for an existing mount to show whether its process is alive.
 	probeTimeout = 2 * time.Second
-	// syncTimeout bounds the wait for the kernel to write the modified pages of a busy mount.
-	syncTimeout = 30 * time.Second
+	// abortGrace is how long a mount whose connection has ended may stay in the table before it counts as aborted:
+	// umount -f ends the connection first.
+	abortGrace = 250 * time.Millisecond
 	// drainTimeout is how long requests are still served after unmounting. It is used up only if files are still open,
 	// or the file system is also mounted elsewhere.
 	drainTimeout = time.Second

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -24,7 +24,8 @@ type FileSystem interface {
 	MountOptions() fuse.MountOptions
 	// Attach precedes the first request.
 	Attach(*fusedev.Conn)
-	// Close refuses further writes and writes back all data. It fails if any could not be written.
+	// Close refuses further writes and writes back all data, including that of memory maps. It fails if any could not be
+	// written, and returns soon after ctx ends.
 	Close(ctx context.Context) error
 }
 
@@ -114,58 +115,62 @@ func (m *Mount) serve(fd int, opts *fuse.MountOptions) error {
 		return err
 	}
 	m.device = e.device
-	if isRoot() {
-		if err := raiseReadAhead(e.device); err != nil {
-			m.log.Warn("cannot raise the kernel's read-ahead; sequential reads will be slower", "error", err)
-		}
-	}
 	return nil
 }
 
 // Wait serves until the file system is unmounted or stop ends, and then unmounts and closes it. If giveUp ends before
-// all data is written back, Wait fails at once. The process should exit afterward: that ends the connection of a mount
-// that was still busy.
+// all data is written back, Wait fails at once. It also fails if the connection is aborted, and the guard then treats
+// that as a crash. The process should exit afterward: that ends the connection of a mount that was still busy.
 func (m *Mount) Wait(stop, giveUp context.Context) error {
-	var unmounted error
+	var failure error
 	select {
 	case <-m.ended:
-		m.guard.cancelRestart()
+		if failure = m.checkAbort(); failure == nil {
+			m.guard.cancelRestart()
+		}
 	case <-stop.Done():
 		m.guard.cancelRestart()
-		unmounted = m.unmount(giveUp)
+		failure = m.unmount(giveUp)
 	}
-	closed := make(chan error, 1)
-	go func() { closed <- m.fs.Close(giveUp) }()
+	defer context.AfterFunc(stop, m.guard.cancelRestart)()
 	slow := time.AfterFunc(drainTimeout, func() {
 		m.log.Warn("still writing data back; another SIGINT or SIGTERM discards it")
 	})
 	defer slow.Stop()
-	var err error
-	select {
-	case err = <-closed:
-	case <-giveUp.Done():
-	}
-	if giveUp.Err() != nil {
-		err = fmt.Errorf("interrupted while writing back; recent writes to %q may be lost", m.dir)
+	err := m.fs.Close(giveUp)
+	if err != nil && giveUp.Err() != nil {
+		err = fmt.Errorf("interrupted while writing back; recent writes to %q may be lost: %v", m.dir, err)
 	} else if err != nil {
 		err = fmt.Errorf("some data written to %q could not be written back and is lost: %v", m.dir, err)
 	}
-	if err != nil && unmounted != nil {
-		return fmt.Errorf("%w; %w", err, unmounted)
+	if err != nil && failure != nil {
+		return fmt.Errorf("%w; %w", err, failure)
 	}
-	return cmp.Or(err, unmounted)
+	return cmp.Or(err, failure)
 }
 
-// unmount removes the mount from the table unless it is permanent, and lets the kernel hand over its data.
-func (m *Mount) unmount(giveUp context.Context) (unsynced error) {
+// checkAbort returns an error if the connection has ended without an unmount.
+func (m *Mount) checkAbort() error {
+	if !m.isOnTop() {
+		return nil
+	}
+	time.Sleep(abortGrace)
+	if !m.isOnTop() || !errors.Is(probe(m.dir), syscall.ENOTCONN) { // a new mount may have got the same device number
+		return nil
+	}
+	return fmt.Errorf("the FUSE connection of %q was aborted, as by umount -f or a timeout of the kernel; "+
+		"changes to memory-mapped files that were not synced are lost", m.dir)
+}
+
+// unmount removes the mount from the table unless it is permanent.
+func (m *Mount) unmount(giveUp context.Context) error {
 	switch {
 	case m.permanent:
-		return m.syncPages(giveUp)
+		return nil
 	case !m.isOnTop():
 		m.log.Warn("the mount has been detached, moved or mounted over; leaving the mount point as it is")
 	case m.attacher.unmount(m.dir) != nil:
 		m.log.Warn("the mount is busy; detaching it. Programs that still use it will get errors")
-		unsynced = m.syncPages(giveUp)
 		if err := m.attacher.detach(m.dir); err != nil && m.isOnTop() { // another process may have unmounted it
 			return fmt.Errorf("cannot unmount %q: %v", m.dir, err)
 		}
@@ -175,7 +180,7 @@ func (m *Mount) unmount(giveUp context.Context) (unsynced error) {
 	case <-giveUp.Done():
 	case <-time.After(drainTimeout):
 	}
-	return unsynced
+	return nil
 }
 
 // isOnTop reports whether unmounting the directory would remove this mount.
@@ -184,26 +189,4 @@ func (m *Mount) isOnTop() bool { return isOnTop(m.dir, m.device) }
 func isOnTop(dir, device string) bool {
 	e, _ := mountedAt(dir) // Check could read the table
 	return e != nil && e.device == device
-}
-
-// syncPages makes the kernel write the pages that programs have modified through mmap. Another process has to ask for
-// that; see the package comment.
-func (m *Mount) syncPages(giveUp context.Context) error {
-	ctx, cancel := context.WithTimeout(giveUp, syncTimeout)
-	defer cancel()
-	program, err := exec.LookPath("sync")
-	if err != nil {
-		program = "/bin/sync" // mount(8) runs its helpers without a PATH
-	}
-	done := make(chan error, 1)
-	go func() { done <- run(exec.CommandContext(ctx, program, "-f", m.dir)) }()
-	select {
-	case err = <-done:
-	case <-ctx.Done(): // killing does not end a process that waits for a FUSE reply
-		err = ctx.Err()
-	}
-	if err != nil && giveUp.Err() == nil && m.isOnTop() {
-		return fmt.Errorf("changes to memory-mapped files in %q may be lost: sync: %v", m.dir, err)
-	}
-	return nil
 }

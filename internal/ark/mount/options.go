@@ -21,14 +21,14 @@ type Setting struct{ Flag, Value string }
 var (
 	// kernelFlags are understood by both mount(2) and fusermount3.
 	kernelFlags = strings.Fields("suid nosuid dev nodev exec noexec sync async dirsync atime noatime")
-	// ignored options are meant for mount(8), are always in effect, or tune access times, which reads never update.
+	// ignored options are meant for mount(8), are always in effect, tune access times, which reads never update, or
+	// allow what a mount never does.
 	ignored = strings.Fields(`defaults auto noauto nofail _netdev user nouser users owner group comment
 		default_permissions nonempty relatime norelatime strictatime nostrictatime diratime nodiratime lazytime nolazytime
-		iversion noiversion nomand silent loud`)
+		iversion noiversion nomand silent loud defer_changes`)
 	// switches are Ark's options without a value.
 	switches = map[string]Setting{
 		"ro": {"read-only", "true"}, "rw": {"read-only", "false"}, "allow_other": {"allow-other", "true"},
-		"defer_changes": {"defer-changes", "true"},
 	}
 	// valued are Ark's options with a value, and an example of each.
 	valued = map[string]string{
@@ -46,7 +46,7 @@ func ParseOptions(list string) (Options, error) {
 		name = strings.ReplaceAll(name, "-", "_")
 		switch {
 		case !isKnown(option):
-			return o, fmt.Errorf("unknown mount option %q; Ark's options are ro, allow_other, defer_changes, %s",
+			return o, fmt.Errorf("unknown mount option %q; Ark's options are ro, allow_other, %s",
 				option, strings.Join(slices.Sorted(maps.Keys(valued)), ", "))
 		case name == "remount":
 			return o, fmt.Errorf("mount option %q is not supported; unmount, and mount again with the new options", name)

@@ -7,6 +7,8 @@ type Holder uint64
 
 // Delegation is the right of one client to change a directory before it tells the metadata servers. Nobody else may use the
 // directory, or rename or remove one above it, until that right has been recalled and has ended.
+//
+// Only servers up to version 0.5.0 log a request for one. Their logs must replay, and their delegations must end.
 type Delegation struct {
 	Dir     Inode   `cbor:"1,keyasint"`
 	Holder  Holder  `cbor:"2,keyasint,omitempty"` // 0: it has ended after a recall, at EndedAt
@@ -42,9 +44,6 @@ func (ds Delegations) Of(dir Inode) Delegation {
 func (ds Delegations) All(yield func(Delegation) bool) {
 	ds.t.delegations.Scan(func(d Delegation) bool { return d.Holder == 0 || yield(d) })
 }
-
-// Recalls returns a number that changes when a delegation is recalled, and when a recalled one changes.
-func (ds Delegations) Recalls() uint64 { return ds.t.totals.Recalls }
 
 // Grant delegates a directory that has a name, and reports whether it has. It refuses one that is delegated or contended, and a
 // holder that has a recall to answer.

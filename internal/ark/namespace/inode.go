@@ -189,6 +189,10 @@ const (
 	// This needs topology.LevelSharing.
 
 	OverQuota
+
+	// This needs topology.LevelLeases.
+
+	MappedElsewhere // another client has claimed the file; see Locks.Claim
 )
 
 // Error implements error.
@@ -232,6 +236,8 @@ func (e Error) Error() string {
 		return "another client took over the directory while this one was unreachable"
 	case OverQuota:
 		return "disk quota exceeded: remove files, or see gopherwood ark quota"
+	case MappedElsewhere:
+		return "another host uses the file as shared memory, which can't be shared between hosts"
 	}
 	return fmt.Sprintf("error %d", uint8(e))
 }

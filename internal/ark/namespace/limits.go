@@ -1,6 +1,10 @@
 package namespace
 
-import "gopherwood/internal/ark/topology"
+import (
+	"time"
+
+	"gopherwood/internal/ark/topology"
+)
 
 const (
 	// MaxName and MaxTarget bound the bytes of a name and of a symbolic link's target, as on Linux.
@@ -31,6 +35,12 @@ const (
 	MaxQuotas = 10_000
 	// MaxKeptPath bounds the path of what goes to the trash, to four times what a system call accepts.
 	MaxKeptPath = 16 << 10
+	// MaxSessionLeases bounds the leases on names that one session holds.
+	MaxSessionLeases = 512
+	// LeaseContention is how long a lease is not granted after it was recalled.
+	LeaseContention = 2 * time.Second
+
+	maxLeases = 1 << 20 // in a cluster
 
 	countPage = 32 // entries of a directory that are counted at a time
 

@@ -25,6 +25,9 @@ type Lock struct {
 	End     int64    `cbor:"6,keyasint,omitempty"` // math.MaxInt64: however long the file gets
 	Mode    LockMode `cbor:"7,keyasint,omitempty"`
 	PID     uint32   `cbor:"8,keyasint,omitempty"` // on the owner's host; for information
+
+	// MappedBy is the session that has claimed the file, or 0; see Locks.Claim. It needs topology.LevelLeases.
+	MappedBy Session `cbor:"9,keyasint,omitempty"`
 }
 
 // Valid reports whether the range and the mode are possible.
@@ -83,9 +86,14 @@ func (l Locks) Set(want Lock) (holds bool, err error) {
 	first := want
 	first.Start = 0
 	own, _ := l.t.locks.upTo(math.MaxInt, first, func(o Lock) bool { return o.sameOwner(&want) })
+	if !want.Flock {
+		want.MappedBy = l.claimant(want.ID)
+	}
 	switch {
 	case l.Conflict(want) != nil:
 		return len(own) > 0, Locked
+	case want.Mode != Unlocked && want.MappedBy != 0 && want.MappedBy != want.Session:
+		return len(own) > 0, MappedElsewhere
 	case want.Mode != Unlocked && l.t.locks.Len() >= MaxLocks && len(l.of(want.ID)) >= MaxLocks:
 		return len(own) > 0, TooMany
 	}
@@ -113,6 +121,33 @@ func (l Locks) Set(want Lock) (holds bool, err error) {
 		l.t.locks.Set(merged)
 	}
 	return holds || want.Mode != Unlocked, nil
+}
+
+// Claim records that a session uses a file as shared memory, which no other host can share. Other sessions then get no
+// byte-range lock on it, until all its byte-range locks have been released. That includes those which they hold already:
+// databases take a lock of another process to mean that the file's contents are valid.
+func (l Locks) Claim(id Inode, s Session) error {
+	if other := l.claimant(id); other != 0 && other != s {
+		return MappedElsewhere
+	}
+	for _, o := range l.of(id) {
+		if !o.Flock {
+			o.MappedBy = s
+			l.t.locks.Set(o)
+		}
+	}
+	return nil
+}
+
+// claimant returns the session that has claimed a file, or 0. All byte-range locks of a file name the same one.
+func (l Locks) claimant(id Inode) (s Session) {
+	l.t.locks.Ascend(Lock{ID: id}, func(o Lock) bool {
+		if o.ID == id {
+			s = o.MappedBy
+		}
+		return false
+	})
+	return s
 }
 
 // CloseSession releases the locks of a session.

@@ -19,6 +19,7 @@ const (
 	expiredTable     = 'j' // those of the garbage that need not wait for readers
 	linkTable        = 'k' // inode, directory: further counted entries
 	lockTable        = 'l' // inode, flock, session, owner, start: a Lock
+	leaseTable       = 'n' // session, directory, subtree: a HeldLease
 	openedTable      = 'o' // session, inode: an Opened
 	pinTable         = 'p' // session, inode: a Pin
 	quotaTable       = 'q' // directory: a Quota

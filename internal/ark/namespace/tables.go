@@ -20,8 +20,8 @@ type totals struct {
 	Unsettled   int   `cbor:"7,keyasint,omitempty"`
 
 	InlineBytes int64  `cbor:"8,keyasint,omitempty"`
-	Serial      uint64 `cbor:"9,keyasint,omitempty"`  // the highest Delegation.Serial
-	Recalls     uint64 `cbor:"10,keyasint,omitempty"` // see Delegations.Recalls
+	Serial      uint64 `cbor:"9,keyasint,omitempty"`  // the highest HeldLease.Recall or Delegation.Serial
+	Recalls     uint64 `cbor:"10,keyasint,omitempty"` // see Tree.Recalls
 
 	Naming  bool        `cbor:"11,keyasint,omitempty"` // see DirNames
 	NamedTo string      `cbor:"12,keyasint,omitempty"` // the key of the last entry that it has visited; empty: all

@@ -3,6 +3,8 @@ package namespace
 import (
 	"cmp"
 
+	"github.com/tidwall/btree"
+
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/kv"
 )
@@ -23,6 +25,9 @@ type Tree struct {
 
 	delegations cached[Delegation]
 	conflicts   *Conflicts // nil unless searches are being watched
+
+	leases  cached[HeldLease]
+	holders *btree.BTreeG[HeldLease] // the leases that have a session, by lease
 
 	quotas  cached[Quota]
 	remover *Remover // nil: removals are final
@@ -82,6 +87,7 @@ func load(db kv.DB) *Tree {
 		locks: loadCached(store, lockTable, lockKey, lockLess), delegations: loadCached(store, delegationTable, delegationKey, delegationLess),
 		quotas: loadCached(store, quotaTable, quotaKey, quotaLess),
 	}
+	LeasesOf(t).load()
 	if value, found := store.Get([]byte{totalsTable}); found {
 		t.fail(codec.Decode(value, &t.totals))
 	}
@@ -110,7 +116,7 @@ func (t *Tree) Saved(b kv.Batch) (*Tree, error) {
 	store, err := t.store.Spilled(b)
 	saved := *t
 	saved.store, saved.opened.store, saved.pins.store, saved.locks.store, saved.delegations.store = store, store, store, store, store
-	saved.quotas.store = store
+	saved.quotas.store, saved.leases.store = store, store
 	return &saved, err
 }
 
@@ -124,6 +130,10 @@ func (t *Tree) Len() int { return t.totals.Inodes }
 
 // Names returns the number of directory entries.
 func (t *Tree) Names() int { return t.totals.Names }
+
+// Recalls returns a number that changes when a recalled lease ends, and when a delegation is recalled or a recalled one
+// changes.
+func (t *Tree) Recalls() uint64 { return t.totals.Recalls }
 
 // Stat returns an inode's attributes.
 func (t *Tree) Stat(id Inode) (Attr, error) {

@@ -40,3 +40,8 @@ func (u *Update) Apply(a *Attr) {
 		a.Accessed, a.AccessedNs, a.HasAccessed = *u.Accessed, u.AccessedNs, true
 	}
 }
+
+// ChangesAccess reports whether the update, which may be nil, sets the mode or the owner.
+func (u *Update) ChangesAccess() bool {
+	return u != nil && (u.Mode != nil || u.UID != nil || u.GID != nil)
+}

@@ -18,6 +18,7 @@ var roles = map[wire.Kind]wire.Role{
 	wire.KindTrash:   wire.RoleReader,
 	wire.KindQuotas:  wire.RoleReader,
 	wire.KindClients: wire.RoleReader,
+	wire.KindLeases:  wire.RoleReader,
 	wire.KindObserve: wire.RoleReader,
 	wire.KindRead:    wire.RoleReader,
 	wire.KindReads:   wire.RoleReader,

@@ -64,6 +64,11 @@ const (
 	OpRestore   // takes Items out of the trash; Replace and All are namespace.Restorer's Adopts and Privileged
 	OpDropTrash // deletes Items of the trash; All, from the leader: no reader can still pin them
 	OpEvict     // refuses all further commands of session ID, which the leader then fences and closes
+
+	// These need topology.LevelLeases.
+
+	OpUpdateLeases // applies Leases; the result has those that were granted
+	OpClaimMapped  // claims Inode, which the session uses as shared memory; see namespace.Locks.Claim
 )
 
 // Flags modify commands of topology.LevelPOSIX.
@@ -81,7 +86,8 @@ const (
 	// Buffered, with OpOpen, OpCreateAt, OpSync and OpReserveAppend, means that the session buffers its writes to the
 	// file. OpReserveAppend then waits until appender ID gets the append lock. It needs topology.LevelBuffered.
 	Buffered
-	// Delegate, with OpCreateAt and OpUnlinkAt, asks that Dir be delegated to Holder. It needs topology.LevelSmallFiles.
+	// Delegate, with OpCreateAt and OpUnlinkAt, asks that Dir be delegated to Holder. It occurs only in logs up to
+	// version 0.5.0: servers clear it.
 	Delegate
 
 	// These need topology.LevelRecovery. They modify the commands that create by path.
@@ -145,6 +151,9 @@ const (
 
 	OpStripe // is OpAddTables for at most one table, and makes a table of all chains instead
 
+	// This needs topology.LevelLeases. Any metadata server may propose it.
+
+	OpRevokeLeases // ends all leases of the sessions that have not answered the recalls in Expired
 )
 
 // Command is a change to the replicated metadata.
@@ -226,6 +235,11 @@ type Command struct {
 	// These need topology.LevelRecovery.
 	Checked *CheckSummary  `cbor:"56,keyasint,omitempty"`
 	Fate    namespace.Fate `cbor:"55,keyasint,omitempty"` // with the leader's OpDropTrash; none: Items are records
+
+	// These need topology.LevelLeases.
+
+	Leases  *LeaseChanges         `cbor:"57,keyasint,omitempty"`
+	Expired []namespace.HeldLease `cbor:"58,keyasint,omitempty"`
 }
 
 // MakesFile reports whether the command creates regular files, which need chains assigned.
@@ -291,6 +305,8 @@ type Result struct {
 	Room     *int64               `cbor:"17,keyasint,omitempty"` // bytes by which the first of Files may grow; nil: no quota applies
 	Restored []namespace.Restored `cbor:"18,keyasint,omitempty"` // one for each of Command.Items
 	Evicted  bool                 `cbor:"19,keyasint,omitempty"` // with NoSession: it has been evicted, or the session ID before it
+
+	Leases []namespace.Lease `cbor:"20,keyasint,omitempty"` // that OpUpdateLeases has granted
 }
 
 // Query looks up Path, or lists the directory there.

@@ -29,9 +29,9 @@ const (
 	// MaxListedFiles bounds the files of a [SessionInfo].
 	MaxListedFiles = 1000
 
-	// DelegationLease is how long a holder may use a delegation after it has asked for it, or for its renewal.
-	DelegationLease = 2 * time.Second
-	// RenewWait is how long a [RenewRequest] waits for a recall. A client would send a slower request to other servers too.
+	// NameLease is how long a client may use a lease on names after it has asked for it, or for its renewal.
+	NameLease = time.Second
+	// RenewWait is how long a [LeasesRequest] waits for a recall. A client would send a slower request to other servers too.
 	RenewWait = 250 * time.Millisecond
 
 	copyBytes   = 16 << 10 // most data that are copied to be batched with other frames

@@ -38,11 +38,12 @@ const (
 	KindManage    Kind = 22 // ManageRequest → Estimate: leader only
 	KindStatFS    Kind = 23 // SpaceRequest or nothing → Space: leader only
 	KindLookups   Kind = 24 // LookupsRequest → LookupsResponse: like KindQuery
-	KindRenew     Kind = 25 // RenewRequest → RenewResponse: long poll, on any metadata server
+	KindRenew     Kind = 25 // from a mount of version 0.5.0 → an empty record: it has to release its delegations
 	KindTrash     Kind = 26 // TrashRequest → TrashPage: like KindQuery, as are the next two
 	KindQuotas    Kind = 27 // SpaceRequest → []QuotaInfo: those that apply to Dir, or all
 	KindClients   Kind = 28 // ClientsRequest → []SessionInfo
 	KindObserve   Kind = 29 // Observation → nothing: any metadata server passes it on to the leader
+	KindLeases    Kind = 30 // LeasesRequest → LeasesResponse: long poll, on any metadata server
 )
 
 // Requests to storage servers.

@@ -28,7 +28,6 @@ type mountFlags struct {
 	debugAddress   string
 	metricsAddress string
 	subdir         string
-	deferChanges   bool
 	forContainers  bool
 
 	kernelFlags []string // from options
@@ -58,7 +57,7 @@ could not be written back. A background mount waits for servers that are late, a
 	f := cmd.Flags()
 	f.BoolVar(&m.allowOther, "allow-other", false, "let other users access the mount; unless root, needs user_allow_other in /etc/fuse.conf")
 	cliutil.DurationVar(f, &m.cacheTimeout, "cache-timeout", fusefs.DefaultCacheTimeout,
-		"how long the kernel caches names and attributes; 0 turns that off")
+		"how long stat and the reads of open files may lag behind other hosts; 0: not at all")
 	cliutil.AtLeast(f, "cache-timeout", time.Duration(0))
 	f.StringVarP(&m.options, "options", "o", "", "mount options as in /etc/fstab, such as noexec,memory=1GiB; flags override them")
 	f.BoolVar(&m.background, "background", false, "return when the mount is ready, and keep serving in the background")
@@ -66,8 +65,7 @@ could not be written back. A background mount waits for servers that are late, a
 	f.StringVar(&m.debugAddress, "debug-address", "", "serve Go profiles at /debug/pprof/ on this loopback address, such as 127.0.0.1:6060")
 	f.StringVar(&m.metricsAddress, "metrics-address", "", "serve Prometheus metrics at /metrics on this host:port, without TLS, such as :9409")
 	f.StringVar(&m.subdir, "subdir", "", "mount this directory of the file system instead of its root; it is not a security boundary")
-	f.BoolVar(&m.deferChanges, "defer-changes", false,
-		"let unlink and plain creates return before they are durable; faster, but an outage of this host can lose them")
+	f.Bool("defer-changes", false, "has no effect: every change is durable when its call returns")
 	f.BoolVar(&m.forContainers, "for-containers", false,
 		"make DIR a volume that survives restarts of this process, with the mount in DIR/fs; needs root")
 	f.BoolVar(&m.spawned, "spawned", false, "")
@@ -103,9 +101,6 @@ func (m *mountFlags) check(f *pflag.FlagSet) error {
 	}
 	if f.Changed("subdir") && m.subdir == "" {
 		return cliutil.Usagef("--subdir is empty; give a directory, or / for the root")
-	}
-	if m.deferChanges && (slices.Contains(m.kernelFlags, "dirsync") || slices.Contains(m.kernelFlags, "sync")) {
-		return cliutil.Usagef("--defer-changes contradicts the mount options sync and dirsync; omit one of them")
 	}
 	if m.forContainers && (m.background || m.socket != "") {
 		return cliutil.Usagef("--for-containers runs in the foreground, and its socket is DIR/run/ark.sock; " +

@@ -30,7 +30,7 @@ func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster
 	settings := fusefs.Config{
 		Memory: m.memory, CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Owner: shownOwner(), Logger: log,
 	}
-	settings.Subdir, settings.DeferChanges = m.subdir, m.deferChanges
+	settings.Subdir = m.subdir
 	if c.fs, err = fusefs.New(c.client, settings); err != nil {
 		closeSession(c.client)
 	}

@@ -7,10 +7,13 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"gopherwood/internal/ark/fusefs"
 	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
@@ -52,12 +55,30 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 			closeSession(cluster.client)
 		}
 	}()
+	defer m.followKernelCache(cluster.fs)()
 	stopMetrics, err := m.serveMetrics(cluster.fs, log)
 	if err != nil {
 		return err
 	}
 	defer stopMetrics()
 	return m.mountAndServe(cmd, signals, cluster, dir, ready, log)
+}
+
+// followKernelCache raises the memory limit by what the mount keeps for the kernel's cached inodes, until stop is called.
+// The kernel bounds those by the host's memory.
+func (m *mountFlags) followKernelCache(fs *fusefs.FS) (stop context.CancelFunc) {
+	ctx, stop := context.WithCancel(context.Background())
+	go func() {
+		for clock := time.Tick(time.Second); ; {
+			select {
+			case <-clock:
+				debug.SetMemoryLimit(m.memory - programBytes + fs.KernelCacheBytes())
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return stop
 }
 
 // mountPoint checks the command's argument, and returns the directory to mount on.

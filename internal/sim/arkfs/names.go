@@ -7,9 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
-	"time"
 
-	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
@@ -29,26 +27,17 @@ type sharedNames struct {
 type mounted struct {
 	*peer
 	*sharedNames
-	open   []*filecache.Handle
-	losses atomic.Int32
+	open []*filecache.Handle
 }
 
 // shareNames checks that delegations can't be noticed, except by their holder when it was cut off.
 func shareNames(s *scene) (all []outcome) {
-	var current atomic.Pointer[sharedNames]
 	mounts := make([]*mounted, 2)
 	for i := range mounts {
-		m := &mounted{peer: s.newPeer(fmt.Sprint("mount ", i), 0)}
-		m.core.Dirs().Defer(func(cmd *wire.Command, err error) {
-			s.Count("client: lost change", m.name, ": ", cmd.Name, ": ", err)
-			m.losses.Add(1)
-			current.Load().noteLost(m.name, cmd)
-		})
-		mounts[i] = m
+		mounts[i] = &mounted{peer: s.newPeer(fmt.Sprint("mount ", i), 0)}
 	}
 	for round := range nameRounds {
 		d := s.newSharedNames(s.path(round))
-		current.Store(d)
 		for _, m := range mounts {
 			m.sharedNames = d
 		}
@@ -103,7 +92,6 @@ func (s *scene) contend(d *sharedNames, holder, other *mounted) {
 
 // work changes the first names of the directory, and syncs it.
 func (m *mounted) work(s *scene, steps, names int) {
-	losses := m.losses.Load()
 	for range steps {
 		i := s.Rand.IntN(names)
 		switch id, ok := m.lookup(s, i); {
@@ -121,37 +109,21 @@ func (m *mounted) work(s *scene, steps, names int) {
 		s.sleep(bubble.UpTo(s.Rand, maxThinkTime>>s.Rand.IntN(8)))
 	}
 	m.closeFiles(s)
-	if err := m.core.Dirs().Sync(m.ctx, m.dir); m.losses.Load() > losses {
-		s.refused(err, client.ErrDeferredLost, "sync a directory that has lost a change")
-	} else {
-		s.did(err, "%s syncs the directory", m.name)
-	}
 }
 
 func (m *mounted) lookup(s *scene, i int) (_ namespace.Inode, ok bool) {
 	op := m.begin(m.name, i)
-	if a, _, ok := m.core.Dirs().Recent(m.ctx, m.dir, strconv.Itoa(i), time.Second); ok {
-		s.CountSilently("client: lookup from a listing")
-		m.end(op, fmt.Sprintf("%d is listed as %d", i, a.ID), func(d *directory) bool { return d.names[i] == a.ID })
-		return a.ID, true
+	if id, ok := m.core.Names().Cached(m.dir, strconv.Itoa(i)); ok {
+		s.CountSilently("client: cached lookup")
+		m.end(op, fmt.Sprintf("%d is cached as %d", i, id), func(d *directory) bool { return d.names[i] == id })
+		return id, true
 	}
-	r, err := m.core.Dirs().Lookup(m.ctx, &wire.Query{Inode: m.dir, Name: strconv.Itoa(i), Via: m.via})
-	if m.toldOfLoss(s, err) {
-		return 0, false
-	}
+	m.core.Names().Cover(m.dir)
+	r, err := m.core.Names().Ask(m.ctx, &wire.Query{Inode: m.dir, Name: strconv.Itoa(i), Via: m.via})
 	s.found(err, "look up")
 	id, moved := r.Attr.ID, len(r.Moved) > 0
 	m.end(op, fmt.Sprintf("%d is %d; moved: %v", i, id, moved), func(d *directory) bool { return d.names[i] == id && d.moved == moved })
 	return id, true
-}
-
-// toldOfLoss reports whether a call has done nothing because an earlier change was lost.
-func (m *mounted) toldOfLoss(s *scene, err error) bool {
-	told := errors.Is(err, client.ErrDeferredLost)
-	if told && m.losses.Load() == 0 {
-		s.Fatalf("%s reports a loss that it has not had", m.name)
-	}
-	return told
 }
 
 // found reports whether a call has succeeded. It may only fail for a missing name.
@@ -164,57 +136,40 @@ func (s *scene) found(err error, what string) bool {
 
 func (m *mounted) create(s *scene, i int) {
 	op := m.begin(m.name, i)
-	h, err := m.createFile(strconv.Itoa(i), s.OneIn(4))
-	if m.toldOfLoss(s, err) {
-		return
-	}
+	h, err := m.createFile(strconv.Itoa(i))
 	if errors.Is(err, fs.ErrExist) {
 		m.end(op, fmt.Sprint(i, " exists"), func(d *directory) bool { return d.names[i] != 0 })
 		return
 	}
 	s.Must(err, "create")
 	id := h.Attr().ID
-	op.change, op.changed, m.open = wire.OpDeferredCreate, id, append(m.open, h)
+	m.open = append(m.open, h)
 	m.end(op, fmt.Sprint("create ", i, " as ", id), func(d *directory) bool {
 		free := d.names[i] == 0
 		d.names[i] = id
 		return free
 	})
-	if err := h.Write(m.ctx, s.fill(patternBytes), 0); !errors.Is(err, client.ErrDeferredLost) {
-		s.Must(err, "write a new file")
-	}
+	s.Must(h.Write(m.ctx, s.fill(patternBytes), 0), "write a new file")
 }
 
-func (m *mounted) createFile(name string, exclusive bool) (*filecache.Handle, error) {
+func (m *mounted) createFile(name string) (*filecache.Handle, error) {
 	cmd := &wire.Command{Op: wire.OpCreateAt, Flags: wire.Opens, Dir: m.dir, Name: name, Node: &wire.Node{}, Set: &namespace.Update{}}
-	h, _, err := m.cache.Create(m.ctx, cmd, filecache.Access{Writes: true, Exclusive: exclusive})
+	h, _, err := m.cache.Create(m.ctx, cmd, filecache.Access{Writes: true})
 	return h, err
 }
 
 func (m *mounted) closeFiles(s *scene) {
 	for _, h := range m.open {
-		if err := h.Sync(m.ctx); m.isLost(wire.OpDeferredCreate, h.Attr().ID) {
-			s.refused(err, client.ErrDeferredLost, "close a file whose name is lost")
-		} else {
-			s.did(err, "%s closes %d", m.name, h.Attr().ID)
-		}
+		s.did(h.Sync(m.ctx), "%s closes %d", m.name, h.Attr().ID)
 		h.Close()
 	}
 	m.open = nil
 }
 
 func (m *mounted) unlink(s *scene, i int) {
-	op, dirs := m.begin(m.name, i), m.core.Dirs()
-	deferred, err := dirs.Unlink(m.ctx, m.dir, strconv.Itoa(i), nil)
-	if deferred != nil {
-		s.CountSilently("client: deferred removal")
-		op.change, op.changed = wire.OpDeferredUnlink, deferred.Inode
-	} else if err == nil {
-		_, err = dirs.Change(m.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: m.dir, Name: strconv.Itoa(i)})
-	}
-	if !m.toldOfLoss(s, err) {
-		m.endRemoval(op, s.found(err, "unlink"))
-	}
+	op := m.begin(m.name, i)
+	_, err := m.core.Change(m.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: m.dir, Name: strconv.Itoa(i)})
+	m.endRemoval(op, s.found(err, "unlink"))
 }
 
 func (d *sharedNames) endRemoval(op *nameOp, found bool) {
@@ -227,10 +182,7 @@ func (d *sharedNames) endRemoval(op *nameOp, found bool) {
 
 func (m *mounted) rename(s *scene, from, to int) {
 	op := m.begin(m.name, -1)
-	_, err := m.core.Dirs().Change(m.ctx, &wire.Command{Op: wire.OpRenameAt, Dir: m.dir, Name: strconv.Itoa(from), ToDir: m.dir, ToName: strconv.Itoa(to)})
-	if m.toldOfLoss(s, err) {
-		return
-	}
+	_, err := m.core.Change(m.ctx, &wire.Command{Op: wire.OpRenameAt, Dir: m.dir, Name: strconv.Itoa(from), ToDir: m.dir, ToName: strconv.Itoa(to)})
 	found := s.found(err, "rename")
 	m.end(op, fmt.Sprint("rename ", from, " to ", to, ": ", found), func(d *directory) bool {
 		id := d.names[from]
@@ -279,7 +231,7 @@ func (s *scene) killHolder(m *mounted) (all []outcome) {
 	m.sharedNames = s.newSharedNames(s.path(nameRounds))
 	for i := range nameCount {
 		m.lookup(s, i)
-		h, err := m.createFile(strconv.Itoa(i), false)
+		h, err := m.createFile(strconv.Itoa(i))
 		data := s.fill(patternBytes)
 		s.Must(err, "create")
 		if s.Must(h.Write(m.ctx, data, 0), "write"); i < nameCount-1 {

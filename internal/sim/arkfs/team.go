@@ -140,14 +140,13 @@ func (s *scene) resize(p *peer, name string, data []byte) error {
 // deferChanges creates and removes files as a busy mount does.
 func (s *scene) deferChanges(dir string) {
 	p, id := s.newPeer("busy mount", 0), s.stat(dir).ID
-	p.core.Dirs().Defer(func(*wire.Command, error) {})
 	for i := range quotaSteps {
 		cmd := &wire.Command{Op: wire.OpCreateAt, Flags: wire.Opens, Dir: id, Name: fmt.Sprint(i), Node: &wire.Node{}, Set: &namespace.Update{}}
 		if h, _, err := p.cache.Create(s.ctx, cmd, filecache.Access{Writes: true}); err == nil { // a revocation may fail any of these
 			_ = h.Write(s.ctx, s.fill(patternBytes), 0)
 			h.Close()
 		}
-		_, _ = p.core.Dirs().Unlink(s.ctx, id, fmt.Sprint(i-2), nil)
+		_, _ = p.core.Change(s.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: id, Name: fmt.Sprint(i - 2)})
 	}
 	s.did(p.Close(), "close the busy mount")
 }

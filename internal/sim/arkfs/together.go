@@ -97,9 +97,6 @@ type job struct {
 // Each of its files must be back or be named, and none of another version.
 func replaceAndUndo(s *scene) (all []outcome) {
 	j := &job{peer: s.newPeer(s.name+" mount", client.Forever), top: s.path(0), dir: s.path(0) + "/set"}
-	j.core.Dirs().Defer(func(cmd *wire.Command, err error) {
-		s.Count("client: lost change", j.name, ": ", cmd.Name, ": ", err)
-	})
 	s.did(j.Mkdir(s.ctx, j.top, 0o755), "make %s", j.top)
 	limit := int64(s.chunkBytes * (2 + s.Rand.IntN(2*jobFiles)))
 	if s.OneIn(2) {
@@ -140,7 +137,7 @@ func (j *job) intrude(s *scene) {
 // allows ends the run unless an error is one that a job has to expect.
 func (j *job) allows(s *scene, err error, what string) {
 	s.Trace.Logf(s.name, "%s: %v", what, err)
-	for _, expected := range []error{client.ErrDeferredLost, ark.ErrQuota, ark.ErrNoSpace} {
+	for _, expected := range []error{ark.ErrQuota, ark.ErrNoSpace} {
 		if errors.Is(err, expected) {
 			return
 		}
@@ -182,29 +179,14 @@ func (j *job) list(s *scene) []string {
 	return r.Names
 }
 
-// remove is rm -r, repeated while deferred removals are lost. The mount has to report those.
+// remove is rm -r.
 func (j *job) remove(s *scene) {
-	dirs, top, dir := j.core.Dirs(), s.stat(j.top).ID, j.id
-	for names := j.list(s); len(names) > 0; {
-		var failed error
-		for _, name := range names {
-			deferred, err := dirs.Unlink(s.ctx, dir, name, nil)
-			if deferred != nil {
-				s.CountSilently("client: deferred removal")
-			} else if err == nil {
-				_, err = dirs.Change(s.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: dir, Name: name})
-			}
-			failed = errors.Join(failed, err)
-		}
-		failed = errors.Join(failed, dirs.Sync(s.ctx, dir))
-		j.allows(s, failed, "remove the files of "+j.dir)
-		if names = j.list(s); len(names) > 0 && failed == nil {
-			s.Fatalf("the removal of %v is lost in silence", names)
-		}
+	for _, name := range j.list(s) {
+		_, err := j.core.Change(s.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: j.id, Name: name})
+		s.did(err, "remove %s", name)
 	}
-	_ = dirs.Sync(s.ctx, dir) // a lost creation has been reported by its file
-	_, err := dirs.Change(s.ctx,
-		&wire.Command{Op: wire.OpUnlinkAt, Flags: wire.IsDir, Dir: top, Name: path.Base(j.dir)})
+	_, err := j.core.Change(s.ctx,
+		&wire.Command{Op: wire.OpUnlinkAt, Flags: wire.IsDir, Dir: s.stat(j.top).ID, Name: path.Base(j.dir)})
 	s.did(err, "remove %s", j.dir)
 }
 

@@ -1,0 +1,137 @@
+package fusefs
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
+)
+
+// pagesValid reports whether only this mount is known to have changed a file since the kernel's pages were read.
+func (m *mount) pagesValid(h *handle) bool { return h.Unchanged(m.nodes.pages(h.id)) }
+
+// revalidate invalidates the kernel's pages and attributes of a file, unless they are valid for the latest attributes.
+// The kernel then fetches the length before it reads or seeks. The caller's request must hold no page.
+func (m *mount) revalidate(ctx context.Context, h *handle) error {
+	// This also waits for an invalidation in progress, which would make the kernel discard the attributes that it
+	// fetches next.
+	if err := h.file.dropping.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer h.file.dropping.Release(1)
+	return m.dropStalePages(ctx, h)
+}
+
+// dropStalePages is revalidate for a caller that holds openFile.dropping.
+func (m *mount) dropStalePages(ctx context.Context, h *handle) error {
+	pages, a := m.nodes.pages(h.id), h.Attr()
+	if h.Unchanged(pages) {
+		return nil
+	}
+	if err := m.invalidate(ctx, h.id, 0, 0); err != nil {
+		return err
+	}
+	m.nodes.advancePages(h.id, pages, a.Edits)
+	if a.Length > m.inodes.get(h.id).shown.length {
+		m.raiseLength(ctx, h, a.Length)
+	}
+	return nil
+}
+
+// invalidate is fusedev.Conn.Invalidate for pages. The kernel first writes back those that were modified through a map.
+// That call can't be interrupted, so invalidate waits for the slow requests which hold pages before it makes it.
+func (m *mount) invalidate(ctx context.Context, id namespace.Inode, off, n int64) error {
+	if err := m.stalls.await(ctx, id, opRead, opWrite); err != nil {
+		return err
+	}
+	m.kernel.Invalidate(uint64(id), off, n)
+	return nil
+}
+
+// raiseLength tells the kernel that a file has grown. Page faults, splice(2) and asynchronous direct reads go by the
+// length that it has, and do not fetch a new one. A shorter length reaches those in the reply to a read.
+func (m *mount) raiseLength(parent context.Context, h *handle, length int64) {
+	ctx, cancel := context.WithTimeout(parent, refreshWait)
+	defer cancel()
+	last := make([]byte, 1)
+	if n, _ := h.Read(ctx, last, length-1); n == 0 { // the program's own read reports an error
+		return
+	}
+	m.kernel.Store(uint64(h.id), length-1, last)
+	m.kernel.Invalidate(uint64(h.id), length-1, 1) // a local write may have changed that byte meanwhile
+	m.inodes.with(h.id, func(i *inode) { i.shown.length = length })
+}
+
+// prepareRead adjusts the attributes that the kernel fetches before it reads an open file, and reports whether it may
+// cache them. It drops the file's pages if the modification time has changed.
+func (m *mount) prepareRead(ctx context.Context, h *handle, out *fuse.Attr) (cacheable bool, err error) {
+	shown, file := m.inodes.get(h.id).shown.modified, h.file.state()
+	switch valid, same := m.pagesValid(h), shown == modifiedOf(out); {
+	case !valid && same: // another host has written the file, and has set its time back
+		return true, m.revalidate(ctx, h)
+	case valid && !same && shown != (timestamp{}) && file.writers > 0 && file.uncached == 0:
+		// The pages already have this mount's own writes. Programs never see this time, as it is not cached.
+		out.Mtime, out.Mtimensec = shown.seconds, shown.nanoseconds
+		return false, nil
+	}
+	return true, nil
+}
+
+// refresh keeps open files current for the accesses before which the kernel fetches no attributes, such as those
+// through a map. It runs until the client is closed.
+func (m *mount) refresh() {
+	ctx, clock := m.client.Context(), time.NewTicker(refreshEvery)
+	defer clock.Stop()
+	for {
+		select {
+		case <-clock.C:
+		case <-ctx.Done():
+			return
+		}
+		files := m.files.list()
+		m.fetchOldest(ctx, files)
+		for _, f := range files {
+			h := f.state().newest
+			if h == nil || (m.pagesValid(h) && !f.maps.mayClaim(h)) || !f.dropping.TryAcquire(1) {
+				continue
+			}
+			go func() { // it may wait for a slow read of this file
+				defer f.dropping.Release(1)
+				_ = m.dropStalePages(ctx, h) // these fail only when the client is closed
+				_ = m.probeMaps(ctx, h)
+			}()
+		}
+	}
+}
+
+// fetchOldest fetches the attributes of those files whose time is half over, up to maxRefreshed.
+func (m *mount) fetchOldest(ctx context.Context, files []*openFile) {
+	type dueFile struct {
+		*openFile
+		since time.Time
+	}
+	var due []dueFile
+	for _, f := range files {
+		if since := f.state().refreshed; time.Since(since) >= max(m.cfg.CacheTimeout/2, refreshEvery/2) {
+			due = append(due, dueFile{f, since})
+		}
+	}
+	slices.SortFunc(due, func(a, b dueFile) int { return a.since.Compare(b.since) })
+	lookups, requested := make([]client.Lookup, min(len(due), maxRefreshed)), time.Now()
+	for i := range lookups {
+		lookups[i].Query = wire.Query{Inode: due[i].id}
+		due[i].noteRefreshed(requested)
+	}
+	m.client.LookupAll(ctx, lookups)
+	for _, l := range lookups {
+		if l.Err == nil { // programs get an error from their own requests
+			m.nodes.noteGeneration(l.Result.Generation)
+			m.cache.Observe(m.inodes.fetched(l.Result.Attr, requested))
+		}
+	}
+}
