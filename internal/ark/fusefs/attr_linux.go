@@ -65,10 +65,15 @@ func (m *mount) fillEntry(parent uint64, n entryName, a namespace.Attr, requeste
 	out.NodeId = m.nodes.add(parent, &a)
 	out.SetAttrTimeout(m.remainingTTL(requested))
 	m.fill(&a, &out.Attr)
+	var before shownAttr
 	m.inodes.with(a.ID, func(i *inode) {
+		before, i.dir, i.name = i.shown, n.dir, n.name
 		i.noteShown(&a, &out.Attr)
-		i.dir, i.name = n.dir, n.name
 	})
+	if before != (shownAttr{}) && before.access != accessRights(&a) {
+		// Of two concurrent replies the kernel keeps the one that it applies first, which may have the old mode.
+		m.kernel.Invalidate(out.NodeId, -1, 0)
+	}
 }
 
 // current adds local writes to a file's attributes.
@@ -79,14 +84,13 @@ func (m *mount) current(a namespace.Attr) namespace.Attr {
 	return m.cache.Observe(a)
 }
 
-// stat returns an inode's attributes, at most Config.CacheTimeout old, and when they were requested. They are current
-// if the kernel may be asking because those of a cached lookup have denied an access.
+// stat returns an inode's attributes, at most Config.CacheTimeout old, and when they were requested.
 func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, time.Time, error) {
 	if id == m.inodes.rootID() {
 		a, requested := m.point.attr()
 		return a, requested, nil
 	}
-	if i := m.inodes.get(id); m.remainingTTL(i.fetched) > 0 && !i.unverified {
+	if i := m.inodes.get(id); m.remainingTTL(i.fetched) > 0 {
 		return m.current(i.attr), i.fetched, nil
 	}
 	requested := time.Now()
@@ -94,7 +98,6 @@ func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, t
 	if err != nil {
 		return a, requested, err
 	}
-	m.inodes.with(id, func(i *inode) { i.unverified = false })
 	return m.current(m.inodes.fetched(a, requested)), requested, nil
 }
 

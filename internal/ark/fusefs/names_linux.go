@@ -37,6 +37,11 @@ func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.Att
 		return fuse.OK
 	}
 	return n.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
+		n.m.inodes.with(node(&in.InHeader), func(i *inode) {
+			if i.unverified { // the kernel may be asking because a cached mode has denied an access
+				i.unverified, i.fetched = false, time.Time{}
+			}
+		})
 		a, requested, err := n.m.stat(ctx, node(&in.InHeader))
 		if errors.Is(err, client.ErrStale) {
 			a, err = n.m.removed(node(&in.InHeader))
