@@ -61,9 +61,9 @@ func (c *coherence) writeFile(h *mountHost) {
 	if written.failed() {
 		return
 	}
-	c.mtimes[written.inode] = 0 // the next stat shows the final time
+	c.mtimes[written.inode] = 0 // the next open shows the final time
 	if c.rand.IntN(2) == 0 {
-		c.stat(l, 0)
+		c.read(l, 0)
 	}
 }
 

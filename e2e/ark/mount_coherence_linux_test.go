@@ -141,16 +141,28 @@ func (c *coherence) change(h *mountHost, what string, call twinCall) callResult 
 func (c *coherence) compare(h *mountHost, what string, call twinCall) callResult {
 	want := resultOf(call(onReference))
 	c.note("%v: %s; want %v", h, what, want)
+	first := c.oldestCached(time.Now())
 	got := c.callMount(h, call)
 	c.states.commit()
 	c.states.pair(got.inode, want.inode)
 	got.inode = c.states.inModel[got.inode]
+	if got.mayLag && got.inode == want.inode {
+		w := c.states.window(first, c.states.returned.Load())
+		if w == nil || w.checkAttributes(got.inode, got) == nil {
+			got.shownAttributes, got.mtime = want.shownAttributes, 0
+		}
+	}
 	if err := got.differs(want); err != nil {
 		c.failf("%v: %s: %v", h, what, err)
 	}
 	c.checkMtime(want.inode, got.mtime)
 	c.judgePolls()
 	return want
+}
+
+// oldestCached returns the first state that a cache may still show to a call which has begun at a time.
+func (c *coherence) oldestCached(began time.Time) int64 {
+	return c.states.currentAt(began.Add(-poll.Scale(staleLimit)))
 }
 
 // callMount makes a call on a mount, with a time limit.

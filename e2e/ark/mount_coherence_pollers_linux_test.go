@@ -31,6 +31,7 @@ type pollResult struct {
 	host        *mountHost
 	call, path  string // the call is "stat" or "read"
 	first, last int64  // the states that existed meanwhile
+	began       time.Time
 	got         callResult
 }
 
@@ -66,7 +67,7 @@ func (p *poller) drawPath(r *rand.Rand) string {
 }
 
 func (p *poller) call(call, path string) pollResult {
-	result := pollResult{host: p.host, call: call, path: path, first: p.states.returned.Load()}
+	result := pollResult{host: p.host, call: call, path: path, first: p.states.returned.Load(), began: time.Now()}
 	absolute := p.host.roots[onMount] + "/" + path
 	if call == "stat" {
 		result.got = resultOf(statResult(unix.AT_FDCWD, absolute, 0))
@@ -93,20 +94,25 @@ func (c *coherence) judgePolls() {
 	for range len(c.polls.results) {
 		p := <-c.polls.results
 		w := c.states.window(p.first, p.last)
-		if w == nil {
+		shown := w
+		if p.got.mayLag {
+			shown = c.states.window(min(p.first, c.oldestCached(p.began)), p.last)
+		}
+		if w == nil || shown == nil {
 			c.polls.unjudged++
 			continue
 		}
 		c.polls.judged++
 		p.got.inode = c.states.inModel[p.got.inode]
-		if err := p.check(w); err != nil {
+		if err := p.check(w, shown); err != nil {
 			c.failf("%v: a poller's %s of %s during the states %d to %d got %v: %v",
 				p.host, p.call, p.path, p.first, p.last, p.got, err)
 		}
 	}
 }
 
-func (p pollResult) check(w stateWindow) error {
+// check judges the path and the content by w, and the attributes of a stat by shown.
+func (p pollResult) check(w, shown stateWindow) error {
 	ends := w.resolve(p.path)
 	if p.call == "read" && p.got.errno == unix.ENOENT && slices.ContainsFunc(ends, w.isRemovedDir) {
 		return nil // as getdents does on a local file system
@@ -117,7 +123,7 @@ func (p pollResult) check(w stateWindow) error {
 	case p.got.failed():
 		return nil
 	case p.call == "stat":
-		return w.checkAttributes(p.got.inode, p.got)
+		return shown.checkAttributes(p.got.inode, p.got)
 	}
 	return w.checkContent(p.got.inode, p.got)
 }

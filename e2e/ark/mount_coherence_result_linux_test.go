@@ -17,7 +17,9 @@ type callResult struct {
 	errno unix.Errno
 	other string // an error without a number
 	inode uint64
-	mtime int64 // of a regular file, in nanoseconds
+	mtime int64 // of a regular file that has just been opened or locked, in nanoseconds
+	// mayLag means that the attributes may be from any recent state: those of stat, for anything but a directory.
+	mayLag bool
 	shownAttributes
 	data string // of a file; the target of a symbolic link; or a directory's names, each with its type
 }
@@ -79,7 +81,7 @@ func (r callResult) differs(want callResult) error {
 	return err
 }
 
-// statResult returns the attributes that are current after stat by path.
+// statResult returns the attributes of stat by path.
 func statResult(dir int, path string, flags int) (callResult, error) {
 	var st unix.Stat_t
 	if err := unix.Fstatat(dir, path, &st, flags); err != nil {
@@ -88,7 +90,7 @@ func statResult(dir int, path string, flags int) (callResult, error) {
 	r := callResult{inode: st.Ino}
 	r.format, r.mode, r.owner = st.Mode&unix.S_IFMT, st.Mode&^unix.S_IFMT, st.Uid
 	if r.format != unix.S_IFDIR {
-		r.links = uint64(st.Nlink)
+		r.links, r.mayLag = uint64(st.Nlink), true
 	}
 	if r.format == unix.S_IFREG {
 		r.size, r.mtime = st.Size, st.Mtim.Nano()
@@ -99,7 +101,8 @@ func statResult(dir int, path string, flags int) (callResult, error) {
 // fstatResult returns the attributes that are current after open or a lock.
 func fstatResult(file *os.File) (callResult, error) {
 	r, err := statResult(int(file.Fd()), "", unix.AT_EMPTY_PATH)
-	return callResult{inode: r.inode, shownAttributes: shownAttributes{format: r.format, size: r.size}}, err
+	shown := shownAttributes{format: r.format, size: r.size}
+	return callResult{inode: r.inode, mtime: r.mtime, shownAttributes: shown}, err
 }
 
 // contentResult reads a file to its end, or lists a directory. It calls fstat last, because that may refresh a cache.
