@@ -24,7 +24,7 @@ spec:
       annotations: {{- nindent 8 . }}
       {{- end }}
     spec:
-      hostPID: true # the mount tells callers apart, and sees their signals
+      hostPID: true # the mount sees its callers' signals, and names them in the trash
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 120 # to write back
