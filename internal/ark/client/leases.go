@@ -47,7 +47,7 @@ func (ls *leases) init(c *Client) {
 func (ls *leases) wantLocked(l namespace.Lease) {
 	_, asked := ls.wanted[l]
 	refusedAt, _ := ls.refused.Get(l)
-	if asked || ls.held[l] != nil || time.Since(refusedAt) < namespace.LeaseContention {
+	if asked || ls.held[l] != nil || time.Since(refusedAt) < namespace.LeaseContentionMs*time.Millisecond {
 		return
 	}
 	if len(ls.held)+len(ls.wanted)+len(ls.releases) < namespace.MaxSessionLeases && ls.c.Level() >= topology.LevelLeases {

@@ -107,7 +107,7 @@ func (ls Leases) Grant(now int64, s Session, wanted []Lease) (granted []Lease) {
 }
 
 func (h HeldLease) isRecent(now int64) bool {
-	return max(now-h.ContendedAt, h.ContendedAt-now) < LeaseContention.Milliseconds() // the clock may have been set back
+	return max(now-h.ContendedAt, h.ContendedAt-now) < LeaseContentionMs // the clock may have been set back
 }
 
 func (ls Leases) set(h HeldLease) {

@@ -1,10 +1,6 @@
 package namespace
 
-import (
-	"time"
-
-	"gopherwood/internal/ark/topology"
-)
+import "gopherwood/internal/ark/topology"
 
 const (
 	// MaxName and MaxTarget bound the bytes of a name and of a symbolic link's target, as on Linux.
@@ -37,8 +33,8 @@ const (
 	MaxKeptPath = 16 << 10
 	// MaxSessionLeases bounds the leases on names that one session holds.
 	MaxSessionLeases = 512
-	// LeaseContention is how long a lease is not granted after it was recalled.
-	LeaseContention = 2 * time.Second
+	// LeaseContentionMs is how long a lease is not granted after it was recalled.
+	LeaseContentionMs = 2000
 
 	maxLeases = 1 << 20 // in a cluster
 
