@@ -40,7 +40,7 @@ func (t txn) recallLeases(c *wire.Command) (pending []namespace.HeldLease) {
 		return nil
 	}
 	var own namespace.Session
-	if c.Path == "" && c.To == "" {
+	if c.Path == "" && c.To == "" && c.Op != wire.OpRestore {
 		own = sessionOf(c)
 	}
 	for _, e := range t.entriesAtStake(c) {
@@ -79,13 +79,21 @@ func (t txn) entriesAtStake(c *wire.Command) (all []namespace.Entry) {
 	case c.RemovesEntry():
 		add(c.Dir, c.Name)
 		add(c.ToDir, c.ToName)
-	case c.Op == wire.OpRemove, c.Op == wire.OpRename, c.Op == wire.OpCreate, c.Op == wire.OpLinkTemp, c.Replace:
-		addPath(c.Path)
-		addPath(c.To)
+	case c.Op == wire.OpBatch:
+		for _, one := range c.Batch {
+			all = append(all, t.entriesAtStake(one)...)
+		}
+	case c.Op == wire.OpRestore && c.Replace: // a directory that is there adopts the mode and owner of the removed one
+		for _, item := range c.Items {
+			addPath(item.To)
+		}
 	case (c.Op == wire.OpSetAttr || c.Op == wire.OpSync) && c.Set.ChangesAccess():
 		if a, err := t.subject(c); err == nil && a.Kind == namespace.Dir {
 			all = append(all, namespace.Entry{Dir: a.Parent, ID: a.ID, Kind: a.Kind})
 		}
+	case c.Op == wire.OpRemove, c.Op == wire.OpRename, c.Op == wire.OpCreate, c.Op == wire.OpLinkTemp, c.Replace:
+		addPath(c.Path)
+		addPath(c.To)
 	}
 	return all
 }
