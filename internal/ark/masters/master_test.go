@@ -65,7 +65,7 @@ func TestRequests(t *testing.T) {
 	}{
 		{wire.KindCommand, &wire.Command{Op: wire.OpOpenSession}, 99},
 		{wire.KindCommand, &wire.Command{Op: wire.OpReserveTime, Session: 1, Until: 1 << 60}, wire.Unknown},
-		{wire.KindCommand, &wire.Command{Op: wire.OpEvict + 1, Session: 1}, wire.Unknown},
+		{wire.KindCommand, &wire.Command{Op: wire.OpClaimMapped + 1, Session: 1}, wire.Unknown},
 		{wire.KindCommand, &wire.Command{Op: wire.OpRegisterServer}, wire.Unknown},
 		{wire.KindCommand, &wire.Command{Op: wire.OpMkdir, Path: "/a"}, wire.Unknown},
 		{wire.KindCommand, &wire.Command{Op: wire.OpMkdir, Session: 1, Path: "a"}, wire.Invalid},

@@ -127,11 +127,33 @@ func TestReleasedClientsNeedChunks(t *testing.T) {
 	}
 }
 
-// delegate makes a directory with the file "f", and reports whether it is delegated to holder.
+// delegate makes a directory with the file "f", and reports whether it is delegated to holder. The request skips
+// validate, like one in a log of version 0.5.0.
 func (c *caller) delegate(path string) (dir namespace.Inode, granted bool) {
 	dir = c.expect(0, wire.Command{Op: wire.OpMkdir, Path: path, All: true, Holder: holder}).ID
 	c.send(wire.Command{Op: wire.OpUnlinkAt, Dir: dir, Name: "f", Holder: holder})
-	return dir, c.send(wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: "f", Node: &wire.Node{}, Flags: wire.Delegate, Holder: holder}).Grant != nil
+	c.seq++
+	cmd := askForDelegation(dir)
+	cmd.Session, cmd.Seq, cmd.Level = c.id, c.seq, c.level
+	return dir, c.apply(&cmd).Grant != nil
+}
+
+func askForDelegation(dir namespace.Inode) wire.Command {
+	return wire.Command{
+		Op: wire.OpCreateAt, Dir: dir, Name: "f", Node: &wire.Node{}, Flags: wire.Delegate, Holder: holder,
+	}
+}
+
+func TestNewDelegationIsRefused(t *testing.T) {
+	c := newRecovering(t)
+	dir := c.expect(0, wire.Command{Op: wire.OpMkdir, Path: "/x"}).ID
+	for _, cmd := range []wire.Command{
+		askForDelegation(dir), {Op: wire.OpUnlinkAt, Dir: dir, Name: "f", Flags: wire.Delegate, Holder: holder},
+	} {
+		if d := c.send(cmd); d.Error != 0 || d.Grant != nil || c.delegations().Holds(holder, dir) {
+			t.Errorf("operation %d: %+v, want success without a delegation", cmd.Op, d)
+		}
+	}
 }
 
 func TestWhatRecallsADelegation(t *testing.T) {

@@ -24,12 +24,12 @@ import (
 // lowestRoles lists every request and every command, by the lowest role that may send it.
 var lowestRoles = map[wire.Role]string{
 	wire.RoleReader: `KindQuery KindLookups KindCommand KindWatch KindStatus KindStatFS KindTrash KindQuotas KindClients
-		KindObserve KindRead KindReads
-		OpOpenSession OpKeepAlive OpUpdateOpenFiles OpCloseSession OpSetLock`,
+		KindLeases KindObserve KindRead KindReads
+		OpOpenSession OpKeepAlive OpUpdateOpenFiles OpCloseSession OpSetLock OpUpdateLeases`,
 	wire.RoleWriter: `KindRenew KindWrite KindTrim
 		OpMkdir OpCreate OpCreateTemp OpLinkTemp OpOpen OpExtend OpClose OpRemove OpRename OpMknod OpLink OpSetAttr OpCreateAt OpLinkAt OpUnlinkAt
 		OpRenameAt OpSync OpReserveAppend OpTruncate OpFinishTruncate OpRecoverLength OpSetXattr OpRemoveXattr OpDiscardUnsynced OpWriteInline
-		OpBatch OpRestore`,
+		OpBatch OpRestore OpClaimMapped`,
 	wire.RoleAdmin: `KindCheck KindManage OpSetQuota OpDropTrash OpEvict`,
 	wire.RoleServer: `KindHeartbeat KindCopy KindForward KindPurge KindList KindFetch KindRelease KindIdentify
 		KindBackup
@@ -37,7 +37,7 @@ var lowestRoles = map[wire.Role]string{
 	nobody: `OpDeferredCreate OpDeferredUnlink OpRelease
 		OpBootstrap OpCreateTables OpUpdateChain OpReserveTime OpPurgeDir OpDeleteInodes OpUpgrade OpNewEpoch OpSetWatermarks OpRecordWritten
 		OpRecordOrphans OpAdoptOrphans OpExtendLeases OpUpdateChains OpConfigure OpAddTables OpMarkForGC OpInvalidateCaches OpBeginMove
-		OpFinishMove OpRecall OpRevoke OpNameDirs OpCount OpRecordCheck OpStripe`,
+		OpFinishMove OpRecall OpRevoke OpNameDirs OpCount OpRecordCheck OpStripe OpRevokeLeases`,
 }
 
 // nobody may send a command by itself: it is part of a batch, or a metadata server proposes it.
