@@ -188,10 +188,13 @@ func TestFailedWriteBack(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		later := c.open(cache, id, writes)
 		c.must(errors.Join(later.Write(c.ctx, []byte("!"), 4), later.Sync(c.ctx)))
-		for _, err := range []error{h.Sync(c.ctx), other.Sync(c.ctx), reader.Sync(c.ctx), other.Write(c.ctx, []byte{1}, 0), cache.Flush(c.ctx)} {
+		for _, err := range []error{
+			h.Sync(c.ctx), other.Sync(c.ctx), reader.Sync(c.ctx), other.Write(c.ctx, []byte{1}, 0),
+		} {
 			c.fails(err, client.ErrNoSpace)
 		}
 		c.has(cache, id, []byte("kept!"))
+		c.fails(cache.Close(c.ctx), client.ErrNoSpace)
 		for _, h := range []*Handle{h, other, reader, later} {
 			h.Close()
 		}

@@ -1,20 +1,25 @@
 package fusefs
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
 
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/fusedev"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
@@ -38,7 +43,30 @@ func inMemory(t *testing.T, disk *vfs.Mem, log *slog.Logger) *FS {
 	if err != nil {
 		t.Fatal(err)
 	}
+	fs.m.kernel = fakeKernel(t, fs)
 	return fs
+}
+
+// fakeKernel returns a connection that ends after its INIT, so notifications go nowhere.
+func fakeKernel(t *testing.T, fs *FS) *fusedev.Conn {
+	t.Helper()
+	const opInit, major, minor = 26, 7, 38
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	kernel := os.NewFile(uintptr(fds[1]), "kernel")
+	in := fuse.InitIn{InHeader: fuse.InHeader{Opcode: opInit, Unique: 1}, Major: major, Minor: minor}
+	in.Length = uint32(binary.Size(in))
+	if err := binary.Write(kernel, binary.NativeEndian, in); err != nil {
+		t.Fatal(err)
+	}
+	conn, err := fusedev.Open(fds[0], fs, fs.MountOptions(), slog.New(slog.DiscardHandler))
+	if err := errors.Join(err, kernel.Close()); err != nil {
+		t.Fatal(err)
+	}
+	conn.Serve() // it closes its descriptor
+	return conn
 }
 
 // TestListing has a directory of just one full page, and then of a little more.
@@ -60,22 +88,14 @@ func TestListing(t *testing.T) {
 			all.Wait()
 		}
 		var dir fuse.OpenOut
-		// lists reads from an offset to the end, as the kernel does with a buffer for 100 entries. Every third
-		// request asks for attributes.
+		// lists reads from an offset to the end, as the kernel does with a buffer for 100 entries.
 		lists := func(offset uint64, want []string) {
 			t.Helper()
 			var got []string
 			for from, before := offset, -1; len(got) > before && len(got) <= len(want); {
 				before = len(got)
-				status := fs.list(nil, &fuse.ReadIn{InHeader: root, Fh: dir.Fh, Offset: from}, len(got)%300 == 100, func(e fuse.DirEntry, _ *namespace.Attr, _ time.Time) bool {
-					if len(got)-before == 100 {
-						return false
-					}
+				for _, e := range readDir(t, fs, &fuse.ReadIn{InHeader: root, Fh: dir.Fh, Offset: from}) {
 					got, from = append(got, e.Name), e.Off
-					return true
-				})
-				if !status.Ok() {
-					t.Fatal(status)
 				}
 			}
 			if !slices.Equal(got, want) {
@@ -107,55 +127,60 @@ func TestListing(t *testing.T) {
 	})
 }
 
-// TestListingAttributes: READDIR fetches no attributes, and READDIRPLUS adds them to the same page, even after changes.
-func TestListingAttributes(t *testing.T) {
+// readDir returns the entries of one reply, which has room for 100 short names.
+func readDir(t *testing.T, fs *FS, in *fuse.ReadIn) (all []fuse.DirEntry) {
+	t.Helper()
+	const headBytes, entryBytes = 24, 32 // of struct fuse_dirent, without and with a name of up to 8 bytes
+	reply := make([]byte, 100*entryBytes)
+	succeeds(t, fs.ReadDir(nil, in, fuse.NewDirEntryList(reply, in.Offset)))
+	for b := range slices.Chunk(reply, entryBytes) {
+		length := binary.NativeEndian.Uint32(b[16:])
+		if length == 0 {
+			break
+		}
+		all = append(all, fuse.DirEntry{
+			Ino: binary.NativeEndian.Uint64(b), Off: binary.NativeEndian.Uint64(b[8:]),
+			Mode: binary.NativeEndian.Uint32(b[20:]) << 12, Name: string(b[headBytes:][:length]),
+		})
+	}
+	return all
+}
+
+// TestListingUnderALease: a listing has the same entries with a subtree lease, and then also fills the caches.
+func TestListingUnderALease(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		fs, root := inMemory(t, vfs.NewMem(1), nil), fuse.InHeader{NodeId: uint64(namespace.Root)}
-		must := func(status fuse.Status) {
-			t.Helper()
-			if !status.Ok() {
-				t.Fatal(status)
-			}
-		}
-		inodes := map[string]uint64{}
-		create := func(name string) uint64 {
+		fs := inMemory(t, vfs.NewMem(1), nil)
+		var want []fuse.DirEntry
+		for i, name := range []string{"a", "b", "c"} {
 			var out fuse.EntryOut
-			must(fs.Mknod(nil, &fuse.MknodIn{InHeader: root, Mode: syscall.S_IFIFO}, name, &out))
-			return out.NodeId
-		}
-		for _, name := range []string{"a", "b", "c", "d", "e"} {
-			inodes[name] = create(name)
+			succeeds(t, fs.Mknod(nil, &fuse.MknodIn{InHeader: inRoot, Mode: syscall.S_IFIFO}, name, &out))
+			e := fuse.DirEntry{Mode: syscall.S_IFIFO, Name: name, Ino: out.NodeId, Off: uint64(dots + i + 1)}
+			want = append(want, e)
 		}
 		var dir fuse.OpenOut
-		must(fs.OpenDir(nil, &fuse.OpenIn{InHeader: root}, &dir))
-		// lists expects names, each followed by "+" if it has attributes.
-		lists := func(offset uint64, need detail, want string) {
+		succeeds(t, fs.OpenDir(nil, &fuse.OpenIn{InHeader: inRoot}, &dir))
+		lists := func(want []fuse.DirEntry, wantCached bool) {
 			t.Helper()
-			got := ""
-			must(fs.list(nil, &fuse.ReadIn{InHeader: root, Fh: dir.Fh, Offset: offset}, need, func(e fuse.DirEntry, a *namespace.Attr, _ time.Time) bool {
-				if e.Off > dots && (e.Ino != inodes[e.Name] || e.Mode != syscall.S_IFIFO) {
-					t.Errorf("%+v, want a FIFO with inode %d", e, inodes[e.Name])
+			if got := readDir(t, fs, &fuse.ReadIn{InHeader: inRoot, Fh: dir.Fh}); !slices.Equal(got[dots:], want) {
+				t.Errorf("got %v, want %v", got[dots:], want)
+			}
+			for _, e := range want {
+				a, _, cached := fs.m.cachedEntry(entryName{namespace.Root, e.Name})
+				if cached != wantCached || cached && uint64(a.ID) != e.Ino {
+					t.Errorf("%v is cached: %v, as inode %d", e, cached, a.ID)
 				}
-				if got += e.Name; a != nil && uint64(a.ID) == e.Ino {
-					got += "+"
-				} else if a != nil {
-					t.Errorf("%+v has the attributes of inode %d", e, a.ID)
-				}
-				return true
-			}))
-			if got != want {
-				t.Errorf("from offset %d: %q, want %q", offset, got, want)
 			}
 		}
-		lists(0, withAttrs, "...a+b+c+d+e+")
-		lists(dots+1, namesOnly, "b+c+d+e+") // the page is also what an older server answers to NamesOnly
+		lists(want, false)
+		names := fs.m.client.Names()
+		names.Cover(namespace.Root)
+		poll.Until(t, "the lease is granted", func() bool { return names.Covers(namespace.Root) })
+		lists(want, true)
 
-		must(fs.ReadDir(nil, &fuse.ReadIn{InHeader: root, Fh: dir.Fh}, fuse.NewDirEntryList(make([]byte, 4096), 0)))
-		lists(dots, namesOnly, "abcde")
-		for _, name := range []string{"a", "c", "d"} {
-			must(fs.Unlink(nil, &root, name))
+		succeeds(t, fs.Unlink(nil, &inRoot, "c"))
+		if status := fs.Lookup(nil, &inRoot, "c", &fuse.EntryOut{}); status != fuse.ENOENT {
+			t.Errorf("a removed name: %v", status)
 		}
-		create("d")
-		lists(dots+1, withAttrs, "b+cde+")
+		lists(want[:2], true)
 	})
 }

@@ -58,7 +58,8 @@ func TestFailedWriteBackLogsThePath(t *testing.T) {
 }
 
 func TestPathsThatAreNotKnown(t *testing.T) {
-	k := inodeCache{limit: 100}
+	var k inodeCache
+	k.all.Limit = 100
 	k.with(10, func(i *inode) { i.dir, i.name = 11, "orphan" })
 	k.with(20, func(i *inode) { i.dir, i.name = 20, "x" })
 	for id, want := range map[namespace.Inode]string{

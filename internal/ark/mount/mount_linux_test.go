@@ -80,8 +80,39 @@ func TestBusyMountIsDetachedAndLostDataReported(t *testing.T) {
 	wantError(t, m.Wait(ended(), t.Context()), "could not be written back and is lost: no space left")
 }
 
+func TestAbortedConnectionIsAFailure(t *testing.T) {
+	closed := false
+	m := mountEmpty(t, func() error {
+		closed = true
+		return nil
+	})
+	if !isRoot() {
+		defer m.Wait(ended(), t.Context())
+		testenv.Missing(t, "root, for a forced unmount")
+	}
+	fd, err := unix.Open(m.dir, unix.O_PATH|unix.O_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Close(fd)
+	if err := unix.Unmount(m.dir, unix.MNT_FORCE); err != unix.EBUSY { // it aborts the connection all the same
+		t.Fatalf("the forced unmount of a busy mount: %v", err)
+	}
+	err = m.Wait(t.Context(), t.Context())
+	if err := m.attacher.detach(m.dir); err != nil {
+		t.Error(err)
+	}
+	wantError(t, err, "was aborted")
+	if !closed {
+		t.Error("the buffered data were not written back")
+	}
+}
+
 func TestGivingUp(t *testing.T) {
 	giveUp, cancel := context.WithCancel(t.Context())
-	m := mountEmpty(t, func() error { cancel(); <-t.Context().Done(); return nil })
+	m := mountEmpty(t, func() error {
+		cancel()
+		return giveUp.Err()
+	})
 	wantError(t, m.Wait(ended(), giveUp), "recent writes")
 }

@@ -13,10 +13,12 @@ func TestParseOptions(t *testing.T) {
 		`x-note="a,b",noexec,suid,noatime`: "{[noexec suid noatime] []}",
 		"rw,ro,allow_other":                "{[] [{read-only false} {read-only true} {allow-other true}]}",
 		"cache_timeout=0,tls-ca=/a-b=c":    "{[] [{cache-timeout 0} {tls-ca /a-b=c}]}",
-		"ro,memroy=1GiB":                   `unknown mount option "memroy=1GiB"; Ark's options are ro, allow_other, defer_changes, cache_timeout`,
-		"memory":                           `mount option "memory" needs a value, as in memory=1GiB`,
-		"allow_other=0":                    `mount option "allow_other" takes no value`,
-		"remount,ro":                       `mount option "remount" is not supported`,
+		"ro,memroy=1GiB": `unknown mount option "memroy=1GiB"; ` +
+			"Ark's options are ro, allow_other, cache_timeout",
+		"defer_changes,ro": "{[] [{read-only true}]}",
+		"memory":           `mount option "memory" needs a value, as in memory=1GiB`,
+		"allow_other=0":    `mount option "allow_other" takes no value`,
+		"remount,ro":       `mount option "remount" is not supported`,
 	} {
 		o, err := ParseOptions(list)
 		if got := outcome(o, err); !strings.HasPrefix(got, want) {
