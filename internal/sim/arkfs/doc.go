@@ -21,8 +21,8 @@
 // The action "buffer" writes through that cache while a mishap (mishapTable) makes part of the write-back fail, fills a disk,
 // kills the client, or stops the whole cluster for minutes. The writer keeps its own record of every byte.
 //
-// The action "together" combines deferred changes, quotas, the trash and a disk that fills up, undoes removals, and
-// then restores metadata whose trash has files that are in use again.
+// The action "together" combines quotas, the trash and a disk that fills up, undoes removals, and then restores
+// metadata whose trash has files that are in use again.
 //
 // Most runs give the embedded databases (the namespace and the chunk tables) tiny caches and frequent checkpoints, so that
 // rows are saved, evicted and read again, and power cuts fall into flushes and compactions. The actions
@@ -54,8 +54,8 @@
 //     expires; its acknowledged writes are then visible, and its late ones never land.
 //   - Appended records are neither lost nor overwritten. An exclusive create has one winner.
 //   - A small file has the same contents inline, while it moves to its chunk, and afterwards, also for released readers.
-//   - Names are linearizable while a client defers changes, is cut off, and has a drifting clock. A change that is lost has no
-//     effect, and is reported by the directory's sync and by the file's close.
+//   - Names are linearizable while mounts cache them under leases, are cut off, have drifting clocks, and give up on
+//     their own commands. Without server faults, a dead mount delays other clients once, by at most 2 s.
 //
 // Of the trash:
 //
@@ -69,10 +69,10 @@
 //
 // # Workloads and repeatability
 //
-// One seed in eight covers small files, the linearizability of deferred changes, truncation, open files and locks; with
+// One seed in eight covers small files, the linearizability of cached names, truncation, open files and locks; with
 // -arkfs.sharing, all do. -arkfs.buffering does the same for the mount's cache under failed write-backs, full disks,
 // kills and outages. -arkfs.actions selects others: team for the trash, quotas and eviction, half-broken for closed
-// ports and slow parts, and together for deferral, the trash, quotas, full disks and restores at once.
+// ports and slow parts, and together for the trash, quotas, full disks and restores at once.
 //
 // A seed fixes the cluster, the actions, and the random numbers behind faults and clients. It does not fix the order of
 // goroutines, of select cases or of map iteration, nor the chain placement and the client's choice of replicas. So a

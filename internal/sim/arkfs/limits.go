@@ -121,14 +121,18 @@ const (
 	removedReads    = 4
 	smallSteps      = 24
 	nameRounds      = 3
-	holderSteps     = 24
-	intruderSteps   = 5
 	// jobFiles are in each version of a dataset, and pressureWriters write while a disk is full.
 	jobFiles, pressureWriters = 6, 3
-	// nameCount is how many names the clients compete for, and maxFreeze bounds the time for which the first is cut off.
-	nameCount = 4
+	// Each client changes names in nameBursts bursts of up to maxBurst changes, up to maxBurstGap apart.
+	nameBursts, maxBurst = 2, 3
+	maxBurstGap          = 5 * time.Second
+	// maxNameTimeouts bounds the changes of one round that may time out. Each doubles the search for a linearization.
+	maxNameTimeouts = 3
+	// maxFreeze bounds the time for which a holder of leases on names is cut off.
 	maxFreeze = 6 * time.Second
-	// maxDrift bounds the error in the rate of a client's clock. Delegations tolerate a fifth.
+	// deadHolderDelay bounds the time for which a dead one delays another client.
+	deadHolderDelay = 2 * time.Second
+	// maxDrift bounds the error in the rate of a client's clock. Leases on names tolerate a fifth.
 	maxDrift = 0.19
 	// maxCacheShift bounds the binary logarithm of the chunks that a cache holds.
 	maxCacheShift = 8

@@ -5,125 +5,170 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strconv"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/sim/bubble"
 )
 
-// sharedNames is a directory that one mount works in, while other clients intrude.
+// sharedNames is a few directories whose entries mounts cache, while they and other clients change them.
 type sharedNames struct {
 	nameHistory
-	top string // the path of the directory above it, unless that has been renamed
-	dir namespace.Inode
-	via []namespace.Entry
+	dirs     [dirCount]namespace.Inode
+	paths    [movingDir]string // of the directories that do not move
+	mounts   []*peer
+	timeouts atomic.Int32 // commands that were given a short timeout
 }
 
-// mounted is a peer that uses a sharedNames as a kernel does.
-type mounted struct {
-	*peer
-	*sharedNames
-	open []*filecache.Handle
-}
-
-// shareNames checks that delegations can't be noticed, except by their holder when it was cut off.
-func shareNames(s *scene) (all []outcome) {
-	mounts := make([]*mounted, 2)
-	for i := range mounts {
-		mounts[i] = &mounted{peer: s.newPeer(fmt.Sprint("mount ", i), 0)}
-	}
+// shareNames checks that a cache of names can't be noticed, except by a short delay when its mount is dead.
+func shareNames(s *scene) []outcome {
+	mounts := []*peer{s.newPeer("mount 0", 0), s.newPeer("mount 1", 0)}
 	for round := range nameRounds {
-		d := s.newSharedNames(s.path(round))
-		for _, m := range mounts {
-			m.sharedNames = d
-		}
-		s.contend(d, mounts[round%2], mounts[1-round%2])
+		d := s.newSharedNames(s.path(round), mounts)
+		d.contend(s, mounts[round%2], mounts[1-round%2])
 		s.Must(d.check(), "share names")
 		s.CountSilently("check: linearizable names")
 	}
 	s.did(mounts[1].Close(), "close a mount")
-	return s.killHolder(mounts[0])
+	return s.newSharedNames(s.path(nameRounds), nil).killHolder(s, mounts[0])
 }
 
-func (s *scene) newSharedNames(top string) *sharedNames {
-	s.did(s.anyPeer().MkdirAll(s.ctx, top+"/d", 0o755), "make %s", top)
-	d := &sharedNames{top: top, dir: s.stat(top + "/d").ID}
-	above := s.stat(top)
-	d.via = []namespace.Entry{{Dir: above.ID, Name: "d", ID: d.dir}, {Dir: above.Parent, Name: top[len(sharedDir)+1:], ID: above.ID}}
+// newSharedNames makes the directories, with all their entries.
+func (s *scene) newSharedNames(root string, mounts []*peer) *sharedNames {
+	d := &sharedNames{mounts: mounts, paths: [...]string{root + "/top", root + "/top/child", root + "/outside"}}
+	p := s.anyPeer()
+	for dir, path := range append(d.paths[:], d.paths[innerDir]+"/child") {
+		s.did(p.MkdirAll(s.ctx, path, 0o755), "make %s", path)
+		d.dirs[dir] = s.stat(path).ID
+		for name := range childDir {
+			made, err := p.core.Change(s.ctx, d.creation(slot{dir, name}))
+			s.Must(err, "create")
+			d.initial[dir][name] = made[0].ID
+		}
+	}
+	d.initial[topDir][childDir], d.initial[innerDir][childDir] = d.dirs[innerDir], d.dirs[movingDir]
 	return d
 }
 
-// contend runs a holder, which may be cut off for a while, beside another mount and a client that uses paths.
-func (s *scene) contend(d *sharedNames, holder, other *mounted) {
+// contend runs a holder of leases, which may be cut off for a while, beside another mount and a client that uses paths.
+// Changes are rare, because a lease is not granted for a while after a recall.
+func (d *sharedNames) contend(s *scene, holder, other *peer) {
+	changers := []func(*scene){
+		func(s *scene) { d.changeEntry(s, holder) },
+		func(s *scene) { d.changeEntry(s, other) },
+		func(s *scene) { d.changePath(s, bubble.Pick(s.Rand, []*peer{holder, s.anyPeer()})) },
+	}
 	var finished atomic.Bool
+	repeat := func(s *scene, do func()) {
+		for !finished.Load() {
+			do()
+			s.think()
+		}
+	}
+	read := func(s *scene, m *peer) {
+		subtree := bubble.Pick(s.Rand, [][]int{nil, {topDir}, {topDir}, {topDir, outsideDir}, {movingDir}})
+		repeat(s, func() { d.walk(s, m, subtree) })
+	}
 	roles := []func(*scene){
+		func(s *scene) { read(s, holder) },
+		func(s *scene) { read(s, other) },
+		func(s *scene) { repeat(s, func() { d.readCaches(s) }) }, // it goes on while the others wait for the servers
+		func(s *scene) { s.freezeForAWhile(holder) },
 		func(s *scene) {
 			defer finished.Store(true)
-			holder.work(s, holderSteps, nameCount-1)
-		},
-		func(s *scene) { // it goes on while the holder's other thread waits for the servers
-			for ; !finished.Load(); s.think() {
-				holder.lookup(s, nameCount-1)
-			}
-		},
-		func(s *scene) {
-			if s.sleep(bubble.UpTo(s.Rand, maxPause/2)); s.OneIn(2) {
-				s.Count("fault: frozen client", holder.name)
-				holder.gate.freeze()
-				s.sleep(bubble.UpTo(s.Rand, maxFreeze))
-				holder.gate.thaw()
-			}
-		},
-		func(s *scene) {
-			s.sleep(bubble.UpTo(s.Rand, maxPause))
-			other.work(s, intruderSteps, nameCount)
-		},
-		func(s *scene) {
-			s.sleep(bubble.UpTo(s.Rand, maxPause))
-			d.usePaths(s, s.anyPeer())
+			s.each(len(changers), func(s *scene, i int) {
+				for range nameBursts {
+					s.sleep(bubble.UpTo(s.Rand, maxBurstGap))
+					for range 1 + s.Rand.IntN(maxBurst) {
+						changers[i](s)
+						d.readCaches(s)
+					}
+				}
+			})
 		},
 	}
 	s.each(len(roles), func(s *scene, i int) { roles[i](s) })
 }
 
-// work changes the first names of the directory, and syncs it.
-func (m *mounted) work(s *scene, steps, names int) {
-	for range steps {
-		i := s.Rand.IntN(names)
-		switch id, ok := m.lookup(s, i); {
-		case !ok:
-		case id == 0:
-			m.create(s, i)
-		case s.OneIn(5):
-			m.rename(s, i, s.Rand.IntN(names))
-		default:
-			m.unlink(s, i)
-		}
-		if len(m.open) > 0 && s.OneIn(3) {
-			m.closeFiles(s)
-		}
-		s.sleep(bubble.UpTo(s.Rand, maxThinkTime>>s.Rand.IntN(8)))
+func (s *scene) freezeForAWhile(p *peer) {
+	s.sleep(bubble.UpTo(s.Rand, maxPause))
+	if s.OneIn(2) {
+		return
 	}
-	m.closeFiles(s)
+	s.Count("fault: frozen client", p.name)
+	p.gate.freeze()
+	s.sleep(bubble.UpTo(s.Rand, maxFreeze))
+	p.gate.thaw()
 }
 
-func (m *mounted) lookup(s *scene, i int) (_ namespace.Inode, ok bool) {
-	op := m.begin(m.name, i)
-	if id, ok := m.core.Names().Cached(m.dir, strconv.Itoa(i)); ok {
-		s.CountSilently("client: cached lookup")
-		m.end(op, fmt.Sprintf("%d is cached as %d", i, id), func(d *directory) bool { return d.names[i] == id })
-		return id, true
+// walk asks for leases on some subtrees, and looks up or lists all names from the top down.
+func (d *sharedNames) walk(s *scene, m *peer, subtrees []int) {
+	for _, dir := range subtrees {
+		m.core.Names().Cover(d.dirs[dir])
 	}
-	m.core.Names().Cover(m.dir)
-	r, err := m.core.Names().Ask(m.ctx, &wire.Query{Inode: m.dir, Name: strconv.Itoa(i), Via: m.via})
-	s.found(err, "look up")
-	id, moved := r.Attr.ID, len(r.Moved) > 0
-	m.end(op, fmt.Sprintf("%d is %d; moved: %v", i, id, moved), func(d *directory) bool { return d.names[i] == id && d.moved == moved })
-	return id, true
+	for dir := range dirCount {
+		if s.OneIn(3) {
+			d.list(s, m, dir)
+			continue
+		}
+		for name := range nameCount {
+			d.lookup(s, m, slot{dir, name})
+		}
+	}
+}
+
+// readCaches records all that the mounts would answer without the servers.
+func (d *sharedNames) readCaches(s *scene) {
+	for _, m := range d.mounts {
+		for dir := range dirCount {
+			for name := range nameCount {
+				d.cached(s, m, slot{dir, name})
+			}
+		}
+	}
+}
+
+func (d *sharedNames) cached(s *scene, m *peer, at slot) bool {
+	op := d.begin(m.name)
+	id, ok := m.core.Names().Cached(d.dirs[at.dir], entryNames[at.name])
+	if !ok {
+		return false
+	}
+	d.end(op, fmt.Sprint(at, " is cached as ", id), func(n *nameState) bool { return *n.at(at) == id })
+	switch {
+	case !m.core.Names().Covers(d.dirs[at.dir]):
+		s.CountSilently("client: name under a plain lease")
+	case at.dir == innerDir: // no mount asks for its lease
+		s.CountSilently("client: name under an ancestor's lease")
+	}
+	return true
+}
+
+func (d *sharedNames) lookup(s *scene, m *peer, at slot) {
+	if d.cached(s, m, at) {
+		return
+	}
+	op := d.begin(m.name)
+	r, err := m.core.Names().Ask(m.ctx, &wire.Query{Inode: d.dirs[at.dir], Name: entryNames[at.name]})
+	var id namespace.Inode
+	if s.found(err, "look up") {
+		id = r.Attr.ID
+	}
+	d.end(op, fmt.Sprint(at, " is ", id), func(n *nameState) bool { return *n.at(at) == id })
+}
+
+func (d *sharedNames) list(s *scene, m *peer, dir int) {
+	op := d.begin(m.name)
+	r, err := m.core.Names().Ask(m.ctx, &wire.Query{Inode: d.dirs[dir], List: true, Count: nameCount})
+	s.Must(err, "list")
+	var listed [nameCount]namespace.Inode
+	for i, name := range r.Names {
+		listed[slices.Index(entryNames[:], name)] = r.Attrs[i].ID
+	}
+	d.end(op, fmt.Sprint(dirNames[dir], " has ", listed), func(n *nameState) bool { return n[dir] == listed })
 }
 
 // found reports whether a call has succeeded. It may only fail for a missing name.
@@ -134,116 +179,55 @@ func (s *scene) found(err error, what string) bool {
 	return err == nil
 }
 
-func (m *mounted) create(s *scene, i int) {
-	op := m.begin(m.name, i)
-	h, err := m.createFile(strconv.Itoa(i))
-	if errors.Is(err, fs.ErrExist) {
-		m.end(op, fmt.Sprint(i, " exists"), func(d *directory) bool { return d.names[i] != 0 })
-		return
-	}
-	s.Must(err, "create")
-	id := h.Attr().ID
-	m.open = append(m.open, h)
-	m.end(op, fmt.Sprint("create ", i, " as ", id), func(d *directory) bool {
-		free := d.names[i] == 0
-		d.names[i] = id
-		return free
-	})
-	s.Must(h.Write(m.ctx, s.fill(patternBytes), 0), "write a new file")
-}
-
-func (m *mounted) createFile(name string) (*filecache.Handle, error) {
-	cmd := &wire.Command{Op: wire.OpCreateAt, Flags: wire.Opens, Dir: m.dir, Name: name, Node: &wire.Node{}, Set: &namespace.Update{}}
-	h, _, err := m.cache.Create(m.ctx, cmd, filecache.Access{Writes: true})
-	return h, err
-}
-
-func (m *mounted) closeFiles(s *scene) {
-	for _, h := range m.open {
-		s.did(h.Sync(m.ctx), "%s closes %d", m.name, h.Attr().ID)
-		h.Close()
-	}
-	m.open = nil
-}
-
-func (m *mounted) unlink(s *scene, i int) {
-	op := m.begin(m.name, i)
-	_, err := m.core.Change(m.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: m.dir, Name: strconv.Itoa(i)})
-	m.endRemoval(op, s.found(err, "unlink"))
-}
-
-func (d *sharedNames) endRemoval(op *nameOp, found bool) {
-	d.end(op, fmt.Sprint("remove ", op.name, ": ", found), func(d *directory) bool {
-		had := d.names[op.name] != 0
-		d.names[op.name] = 0
-		return had == found
-	})
-}
-
-func (m *mounted) rename(s *scene, from, to int) {
-	op := m.begin(m.name, -1)
-	_, err := m.core.Change(m.ctx, &wire.Command{Op: wire.OpRenameAt, Dir: m.dir, Name: strconv.Itoa(from), ToDir: m.dir, ToName: strconv.Itoa(to)})
-	found := s.found(err, "rename")
-	m.end(op, fmt.Sprint("rename ", from, " to ", to, ": ", found), func(d *directory) bool {
-		id := d.names[from]
-		if id != 0 {
-			d.names[from] = 0
-			d.names[to] = id
-		}
-		return (id != 0) == found
-	})
-}
-
-// usePaths is a client that knows no delegations.
-func (d *sharedNames) usePaths(s *scene, p *peer) {
-	top, other := d.top, d.top+".moved"
-	for range intruderSteps {
-		i := s.Rand.IntN(nameCount)
-		op, path := d.begin(p.name, i), fmt.Sprint(top, "/d/", i)
-		switch s.Rand.IntN(4) {
-		case 0:
-			s.did(p.Rename(s.ctx, top, other), "rename %s", top)
-			top, other = other, top
-			d.end(op, "move", func(d *directory) bool { d.moved = !d.moved; return true })
-		case 1:
-			d.endRemoval(op, s.found(p.Remove(s.ctx, path), "remove"))
-		case 2:
-			r, err := p.core.Do(s.ctx, &wire.Command{Op: wire.OpMknod, Level: topology.LevelIntegrity, Path: path, Node: &wire.Node{Kind: namespace.FIFO}, Replace: true})
-			s.Must(err, "replace")
-			d.end(op, fmt.Sprint("replace ", i, " by ", r.Files[0].ID), func(d *directory) bool { d.names[i] = r.Files[0].ID; return true })
-		default:
-			r, err := p.core.Ask(s.ctx, &wire.Query{Path: top + "/d", List: true, Count: nameCount})
-			s.Must(err, "list")
-			var names [nameCount]namespace.Inode
-			for i := range names {
-				if at := slices.Index(r.Names, strconv.Itoa(i)); at >= 0 {
-					names[i] = r.Attrs[at].ID
-				}
-			}
-			d.end(op, fmt.Sprint("list ", names), func(d *directory) bool { return d.names == names })
-		}
-		s.think()
-	}
-}
-
-// killHolder kills a mount that has a delegation. What it has closed must be there.
-func (s *scene) killHolder(m *mounted) (all []outcome) {
-	m.sharedNames = s.newSharedNames(s.path(nameRounds))
-	for i := range nameCount {
-		m.lookup(s, i)
-		h, err := m.createFile(strconv.Itoa(i))
-		data := s.fill(patternBytes)
+// killHolder kills a mount that has leases on two subtrees. What it has closed must be there.
+func (d *sharedNames) killHolder(s *scene, m *peer) (all []outcome) {
+	for _, name := range []string{"closed", "also closed", "open"} {
+		h, err := m.createFile(d.dirs[topDir], name)
 		s.Must(err, "create")
-		if s.Must(h.Write(m.ctx, data, 0), "write"); i < nameCount-1 {
-			s.did(h.Sync(m.ctx), "%s closes %d", m.name, i)
-			all = append(all, outcome{path: fmt.Sprint(m.top, "/d/", i), judge: oneOf(data)})
+		data := s.fill(patternBytes)
+		s.Must(h.Write(m.ctx, data, 0), "write")
+		if name != "open" {
+			s.did(h.Sync(m.ctx), "%s closes %s", m.name, name)
+			all = append(all, outcome{path: d.paths[topDir] + "/" + name, judge: oneOf(data)})
 		}
 	}
+	first, second := slot{innerDir, firstFile}, slot{outsideDir, firstFile}
+	s.eventually("the holder has its leases", func() error {
+		m.core.Names().Cover(d.dirs[topDir])
+		m.core.Names().Cover(d.dirs[outsideDir])
+		for _, at := range []slot{{topDir, childDir}, first, second} {
+			d.lookup(s, m, at)
+		}
+		if !d.cached(s, m, first) || !d.cached(s, m, second) {
+			return errors.New("a name is not cached")
+		}
+		return nil
+	})
 	s.Count("fault: killed client", m.name)
 	m.kill()
+	d.removeWithin(s, first, deadHolderDelay)
+	d.removeWithin(s, second, wire.NameLease)
 	for _, o := range all {
 		s.Must(o.judge(s.readFile(o.path)), "wrong read of a dead holder's file")
 	}
 	s.CountSilently("check: closed file of a dead holder")
 	return all
+}
+
+// removeWithin removes an entry. The limit applies only to a run without server faults.
+func (d *sharedNames) removeWithin(s *scene, at slot, limit time.Duration) {
+	began := time.Now()
+	s.did(s.anyPeer().Remove(s.ctx, d.paths[at.dir]+"/"+entryNames[at.name]), "remove %v", at)
+	if took := time.Since(began); s.op.noFaults && took > limit {
+		s.Fatalf("a dead holder has delayed the removal of %v by %v, want at most %v", at, took, limit)
+	}
+}
+
+// createFile creates and opens a file as a mount does.
+func (p *peer) createFile(dir namespace.Inode, name string) (*filecache.Handle, error) {
+	cmd := &wire.Command{
+		Op: wire.OpCreateAt, Flags: wire.Opens, Dir: dir, Name: name, Node: &wire.Node{}, Set: &namespace.Update{},
+	}
+	h, _, err := p.cache.Create(p.ctx, cmd, filecache.Access{Writes: true})
+	return h, err
 }

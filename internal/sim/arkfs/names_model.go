@@ -2,44 +2,82 @@ package arkfs
 
 import (
 	"fmt"
-	"slices"
+	"math"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/anishathalye/porcupine"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
 )
 
-// directory is the state that the clients of shareNames see.
-type directory struct {
-	names [nameCount]namespace.Inode // 0: absent
-	moved bool                       // the directory above it has been renamed
+// The directories of shareNames:
+//
+//	top/inner/moving ◀──▶ outside/moving
+const (
+	topDir = iota
+	innerDir
+	outsideDir
+	movingDir
+	dirCount
+)
+
+var dirNames = [dirCount]string{"top", "inner", "outside", "moving"}
+
+// The names in each of them.
+const (
+	firstFile = iota
+	secondFile
+	emptyDir
+	childDir // innerDir in topDir; movingDir in innerDir or outsideDir
+	nameCount
+)
+
+var entryNames = [nameCount]string{"f", "g", "empty", "child"}
+
+// slot is a name in a directory.
+type slot struct{ dir, name int }
+
+// String implements fmt.Stringer.
+func (at slot) String() string { return dirNames[at.dir] + "/" + entryNames[at.name] }
+
+// nameState is the inode of each slot, or 0.
+type nameState [dirCount][nameCount]namespace.Inode
+
+func (n *nameState) at(s slot) *namespace.Inode { return &n[s.dir][s.name] }
+
+// remove reports whether there was an entry.
+func (n *nameState) remove(s slot) bool {
+	found := *n.at(s) != 0
+	*n.at(s) = 0
+	return found
 }
 
-// nameOp is a completed operation.
+// rename reports whether there was an entry.
+func (n *nameState) rename(from, to slot) bool {
+	id := *n.at(from)
+	if id != 0 {
+		*n.at(from) = 0
+		*n.at(to) = id
+	}
+	return id != 0
+}
+
+// nameOp is an operation on names.
 type nameOp struct {
-	client      string
-	text        string
-	name        int // that it concerns; -1: none, or several
-	step        func(*directory) (possible bool)
-	call, ret   int64
-	began       time.Time
-	local       bool            // it has taken no time, so no server has answered it
-	change      wire.Op         // what it is if it was deferred
-	changed     namespace.Inode // likewise
-	lost        bool
-	lostKnownAt int64
+	client    string
+	text      string
+	step      func(*nameState) (possible bool)
+	call, ret int64
 }
 
-// nameHistory records operations on a directory. Any goroutine may use it.
+// nameHistory records operations on names. Any goroutine may use it.
 type nameHistory struct {
-	mu   sync.Mutex
-	now  int64
-	all  []*nameOp
-	lost []*nameOp // only client, change, changed and lostKnownAt are set
+	initial nameState
+
+	mu  sync.Mutex
+	now int64
+	all []*nameOp
 }
 
 func (h *nameHistory) tick() int64 {
@@ -49,60 +87,41 @@ func (h *nameHistory) tick() int64 {
 	return h.now
 }
 
-func (h *nameHistory) begin(client string, name int) *nameOp {
-	return &nameOp{client: client, name: name, call: h.tick(), began: time.Now()}
+func (h *nameHistory) begin(client string) *nameOp { return &nameOp{client: client, call: h.tick()} }
+
+func (h *nameHistory) end(op *nameOp, text string, step func(*nameState) bool) {
+	op.ret, op.text, op.step = h.tick(), text, step
+	h.add(op)
 }
 
-func (h *nameHistory) end(op *nameOp, text string, step func(*directory) bool) {
-	op.ret, op.text, op.step, op.local = h.tick(), text, step, time.Since(op.began) == 0
+// abandon records an operation that may take effect at any later time, or never.
+func (h *nameHistory) abandon(op *nameOp, text string, change func(*nameState) bool) {
+	op.ret, op.text = math.MaxInt64, text
+	op.step = func(n *nameState) bool {
+		change(n)
+		return true
+	}
+	h.add(op)
+}
+
+func (h *nameHistory) add(op *nameOp) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.all = append(h.all, op)
 }
 
-// noteLost records that a client has learned that a deferred change has failed.
-func (h *nameHistory) noteLost(client string, cmd *wire.Command) {
-	at := h.tick()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.lost = append(h.lost, &nameOp{client: client, change: cmd.Op, changed: cmd.Inode, lostKnownAt: at})
-}
-
-func (h *nameHistory) isLost(change wire.Op, id namespace.Inode) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return slices.ContainsFunc(h.lost, func(l *nameOp) bool { return l.change == change && l.changed == id })
-}
-
-// dropLost marks the lost changes, and what their client has concluded from them before it learned of the loss.
-func (h *nameHistory) dropLost() {
-	for _, l := range h.lost {
-		for _, op := range h.all {
-			if op.change != l.change || op.changed != l.changed || op.client != l.client || op.call > l.lostKnownAt {
-				continue
-			}
-			op.lost = true
-			for _, later := range h.all {
-				later.lost = later.lost || later.client == op.client && later.name == op.name && later.local && later.change == 0 && later.ret > op.call && later.call < l.lostKnownAt
-			}
-		}
-	}
-}
-
 // check returns an error unless the operations are linearizable. None may be running.
 func (h *nameHistory) check() error {
-	h.dropLost()
 	var ops []porcupine.Operation
 	var text strings.Builder
 	for _, op := range h.all {
-		if fmt.Fprintf(&text, "\n%d-%d %s: %s; lost: %v", op.call, op.ret, op.client, op.text, op.lost); !op.lost {
-			ops = append(ops, porcupine.Operation{Input: op, Call: op.call, Return: op.ret})
-		}
+		fmt.Fprintf(&text, "\n%d-%d %s: %s", op.call, op.ret, op.client, op.text)
+		ops = append(ops, porcupine.Operation{Input: op, Call: op.call, Return: op.ret})
 	}
 	model := porcupine.Model{
-		Init: func() any { return directory{} },
+		Init: func() any { return h.initial },
 		Step: func(state, input, _ any) (bool, any) {
-			next := state.(directory)
+			next := state.(nameState)
 			possible := input.(*nameOp).step(&next)
 			return possible, next
 		},

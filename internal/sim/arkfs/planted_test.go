@@ -30,11 +30,15 @@ var symptoms = map[string]struct{ action, failure string }{
 	"gaps-measured":           {"buffer+gap", "covers a lost byte|written data are missing"},
 	"gaps-reported":           {"buffer+timeout", "covers a lost byte|written data are missing"},
 	"turns-ignored":           {"buffer+append", "no record begins|written data are missing"},
-	"query-not-recalled":      {"share+names", "not linearizable"},
-	"ancestor-not-recalled":   {"share+names", "not linearizable"},
 	"links-not-charged":       {"team", "differs from a recount"},
 	"evicted-unfenced":        {"team", "a late write has landed"},
-	"early-revocation":        {"share+names", "not linearizable"},
+	"ancestor-lease-kept":     {"share+names", "not linearizable"},
+	"plain-lease-kept":        {"share+names", "not linearizable"},
+	"own-move-not-recalled":   {"share+names", "not linearizable"},
+	"own-removal-cached":      {"share+names", "not linearizable"},
+	"timeout-not-settled":     {"share+names", "not linearizable"},
+	"lease-revoked-early":     {"share+names", "not linearizable"},
+	"one-lease-revoked":       {"share+names", "a dead holder has delayed"},
 }
 
 func TestPlanted(t *testing.T) {

@@ -61,7 +61,9 @@ var sharingVariants = []string{
 	"client: truncation down", "client: truncation up", "check: truncation under a writer", "check: interrupted truncation",
 	"check: removed while open", "check: increment under a lock", "check: recovered length", "check: fenced write",
 	"check: exclusive create", "check: shared file", "client: cached file", "check: stale writer after a truncation",
-	"check: inline data", "client: released reader", "check: linearizable names", "client: deferred removal", "client: lookup from a listing", "client: lost change", "check: closed file of a dead holder",
+	"check: inline data", "client: released reader", "check: linearizable names",
+	"client: name under a plain lease", "client: name under an ancestor's lease", "client: timed-out change of a name",
+	"check: closed file of a dead holder",
 }
 
 // teamVariants are the branches within shareWithTeam.
@@ -142,13 +144,19 @@ func TestSharing(t *testing.T) {
 	mustPass(t, Options{Seed: 1, Sharing: true})
 }
 
+// TestNames runs without server faults, so that it also bounds the delay which a dead holder of leases causes.
+func TestNames(t *testing.T) {
+	skipUnderRace(t)
+	mustPass(t, Options{Seed: 1, Actions: []string{"share+names"}, NoFaults: true})
+}
+
 // TestTeam runs the workloads of the trash, quotas and eviction; -arkfs.actions team runs more seeds.
 func TestTeam(t *testing.T) {
 	skipUnderRace(t)
 	mustPass(t, Options{Seed: 1, Actions: []string{teamAction}})
 }
 
-// TestTogether combines deferral, quotas, the trash, a full disk and restores; -arkfs.actions together runs more seeds.
+// TestTogether combines quotas, the trash, a full disk and restores; -arkfs.actions together runs more seeds.
 func TestTogether(t *testing.T) {
 	testenv.Long(t)
 	skipUnderRace(t)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/sim/bubble"
@@ -68,7 +67,7 @@ func useQuotas(s *scene) []outcome {
 				limit(dirs[2], int64(3*s.chunkBytes), 0)
 			default:
 				limit(top, 1<<40, 0)
-				s.deferChanges(dirs[3])
+				s.churn(dirs[3])
 			}
 		})
 		s.recount(top)
@@ -137,16 +136,16 @@ func (s *scene) resize(p *peer, name string, data []byte) error {
 	return err
 }
 
-// deferChanges creates and removes files as a busy mount does.
-func (s *scene) deferChanges(dir string) {
+// churn creates and removes files as a busy mount does.
+func (s *scene) churn(dir string) {
 	p, id := s.newPeer("busy mount", 0), s.stat(dir).ID
 	for i := range quotaSteps {
-		cmd := &wire.Command{Op: wire.OpCreateAt, Flags: wire.Opens, Dir: id, Name: fmt.Sprint(i), Node: &wire.Node{}, Set: &namespace.Update{}}
-		if h, _, err := p.cache.Create(s.ctx, cmd, filecache.Access{Writes: true}); err == nil { // a revocation may fail any of these
-			_ = h.Write(s.ctx, s.fill(patternBytes), 0)
-			h.Close()
-		}
-		_, _ = p.core.Change(s.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: id, Name: fmt.Sprint(i - 2)})
+		h, err := p.createFile(id, fmt.Sprint(i))
+		s.did(err, "create %d in %s", i, dir)
+		s.did(h.Write(s.ctx, s.fill(patternBytes), 0), "write it")
+		h.Close()
+		_, err = p.core.Change(s.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: id, Name: fmt.Sprint(i - 2)})
+		s.found(err, "remove an earlier file")
 	}
 	s.did(p.Close(), "close the busy mount")
 }

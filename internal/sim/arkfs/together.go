@@ -22,8 +22,8 @@ import (
 // togetherAction is the name of combineFeatures.
 const togetherAction = "together"
 
-// combineFeatures runs jobs that defer their changes under a quota, and whose removals are undone, while a disk fills
-// up and the trash has to give way. Then it restores metadata whose trash has files that are in use again.
+// combineFeatures runs jobs under a quota, whose removals are undone, while a disk fills up and the trash has to give
+// way. Then it restores metadata whose trash has files that are in use again.
 func combineFeatures(op *operator) {
 	op.setTrash(time.Hour)
 	_, tight := op.anyDisk()
@@ -85,7 +85,7 @@ func (s *scene) storedOn(d *disk) int64 {
 	return 0
 }
 
-// job is a mount that defers changes, and its own record of what the servers have acknowledged.
+// job is a mount, and its own record of what the servers have acknowledged.
 type job struct {
 	*peer
 	top, dir string
@@ -100,7 +100,7 @@ func replaceAndUndo(s *scene) (all []outcome) {
 	s.did(j.Mkdir(s.ctx, j.top, 0o755), "make %s", j.top)
 	limit := int64(s.chunkBytes * (2 + s.Rand.IntN(2*jobFiles)))
 	if s.OneIn(2) {
-		limit = 1 << 40 // near a quota, nothing is deferred
+		limit = 1 << 40 // only the full disk stops the job
 	}
 	_, err := j.Quotas().Set(s.ctx, j.top, ark.Limits{Bytes: &limit})
 	s.did(err, "limit %s", j.top)
