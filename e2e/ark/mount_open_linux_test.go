@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestMountOpenAfterLookup: an open may reuse the lookup of its own system call, but never that of an earlier one. The
-// mount tracks that by thread, and only for threads that open what they look up.
+// TestMountOpenAfterLookup: an open may reuse the lookup of its own system call, but never that of an earlier one,
+// even on a thread that usually opens what it looks up.
 func TestMountOpenAfterLookup(t *testing.T) {
 	needFUSE(t)
 	f := newFleet(t, 3)

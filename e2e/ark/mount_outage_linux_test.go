@@ -58,8 +58,8 @@ func TestMountOutageBounds(t *testing.T) {
 	t.Parallel() // other tests run meanwhile
 	f.result(exiting)
 	givesUp(unmounted, "could not be written back")
-	if log := unmounted.LogTail(); strings.Contains(log, "memory-mapped") {
-		t.Errorf("the kernel could not hand over its pages without the servers:\n%s", log)
+	if log := unmounted.LogTail(); !strings.Contains(log, `incomplete files: "/unmounted"`) {
+		t.Errorf("the log does not name the file:\n%s", log)
 	}
 	t.Logf("FIGURE in an outage, a process with unsynced data in 5 files exited after %.0f s, and a mount with some ended %.0f s after SIGTERM",
 		exiting.end.Sub(began).Seconds(), (<-ended).Sub(began).Seconds())

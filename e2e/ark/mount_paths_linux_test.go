@@ -19,7 +19,7 @@ import (
 	"gopherwood/ark"
 )
 
-// TestMountPaths opens paths that another host has changed, and of which the kernel has cached every name.
+// TestMountPaths opens paths that another host has changed, and of which this host has just looked up every name.
 func TestMountPaths(t *testing.T) {
 	needFUSE(t)
 	f := newFleet(t, 1)
@@ -134,7 +134,7 @@ func replacedLink(f *fleet, here, there string) {
 	f.expect(here+"/latest", []byte("new"))
 }
 
-// renamedDirectory opens by the new name of a directory whose old one is still cached.
+// renamedDirectory opens by the new name of a directory whose old one has just been used.
 func renamedDirectory(f *fleet, here, there string) {
 	f.must(plant(there+"/before", "old"))
 	f.expect(here+"/before/file", []byte("old"))

@@ -18,27 +18,22 @@ import (
 	"gopherwood/internal/ark/namespace"
 )
 
-const deferring = "--defer-changes"
-
-// TestMountSmallFiles checks inline data and deferred changes.
+// TestMountSmallFiles checks inline data, and the creation and removal of small files.
 func TestMountSmallFiles(t *testing.T) {
 	needFUSE(t)
-	f := newFleet(t, 3)
-	f.start()
-	a, b := f.mount(deferring), f.mount(deferring)
+	f, a, b := startMounted(t)
 	for _, part := range []struct {
 		name string
 		run  func(f *fleet, a, b *mount)
 	}{
-		{"Inline", inlineFiles}, {"Recall", deferredChangesAreSeen}, {"Attributes", attributesOfNewFiles}, {"Released", releasedClients},
-		{"FrozenHolder", frozenHolder}, {"UnreportedLoss", unreportedLoss}, {"AfterALoss", callsAfterALoss}, {"Removals", removalsSeeChanges},
-		{"DirSync", dirSync}, {"Races", exclusiveRaces},
+		{"Inline", inlineFiles}, {"Attributes", attributesOfNewFiles}, {"Released", releasedClients},
+		{"Removals", removalsSeeChanges}, {"Races", exclusiveRaces},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.run(f.in(t), a, b) })
 	}
 }
 
-// busyDir makes a directory with the files 0 to 2, which is then delegated to the mount.
+// busyDir makes a directory with the files 0 to 2.
 func (f *fleet) busyDir(m *mount, dir string) {
 	f.must(os.Mkdir(m.path(dir), 0o755))
 	for i := range 3 {
@@ -64,20 +59,6 @@ func inlineFiles(f *fleet, a, b *mount) {
 	f.must(err, file.Close())
 	if f.expect(a.path("grows"), want); chunks() == 0 {
 		f.Error("a file that has grown has no chunk")
-	}
-}
-
-func deferredChangesAreSeen(f *fleet, a, b *mount) {
-	for round := range 10 {
-		dir := fmt.Sprint("seen", round)
-		f.busyDir(a, dir)
-		file := f.open(a.path(dir, "open"), os.O_WRONLY|os.O_CREATE)
-		f.must(os.Remove(a.path(dir, "0")))
-		_, created := os.Stat(b.path(dir, "open"))
-		if _, removed := os.Stat(b.path(dir, "0")); created != nil || !errors.Is(removed, fs.ErrNotExist) {
-			f.Errorf("the new file: %v; the removed one: %v", created, removed)
-		}
-		f.must(file.Close())
 	}
 }
 
@@ -110,7 +91,7 @@ func attributesOfNewFiles(f *fleet, a, b *mount) {
 func releasedClients(f *fleet, a, _ *mount) {
 	releases := []ensemble.Target{ensemble.Released}
 	if os.Getenv("GOPHERWOOD_MOUNT") != "" {
-		releases = append(releases, ensemble.ThirdRelease, ensemble.SecondRelease)
+		releases = append(releases, ensemble.FourthRelease, ensemble.ThirdRelease, ensemble.SecondRelease)
 	}
 	for i, release := range releases {
 		program, err := ensemble.Binary(release)
@@ -125,118 +106,7 @@ func releasedClients(f *fleet, a, _ *mount) {
 	}
 }
 
-// stoppedServers runs do while no server responds. It reports whether do has returned meanwhile.
-func (f *fleet) stoppedServers(do func() error) (returned bool) {
-	for _, s := range f.Servers {
-		f.must(s.Signal(syscall.SIGSTOP))
-	}
-	for _, s := range f.Servers { // its other threads keep serving until one has handled the signal
-		err := error(unix.EINTR)
-		for err == unix.EINTR {
-			err = unix.Waitid(unix.P_PID, s.Pid(), new(unix.Siginfo), unix.WSTOPPED|unix.WNOWAIT, nil)
-		}
-		f.must(err)
-	}
-	done := make(chan error, 1)
-	go func() { done <- do() }()
-	var err error
-	select {
-	case err = <-done:
-		returned = true
-	case <-time.After(stoppedFor):
-	}
-	for _, s := range f.Servers {
-		f.must(s.Signal(syscall.SIGCONT))
-	}
-	if !returned {
-		err = <-done
-	}
-	f.must(err)
-	return returned
-}
-
-// dirSync shows that a removal returns without the servers only if it may be deferred.
-func dirSync(f *fleet, a, _ *mount) {
-	deferred := func(m *mount, dir string) bool {
-		f.busyDir(m, dir)
-		_, err := os.Stat(m.path(dir, "0"))
-		f.must(err)
-		return f.stoppedServers(func() error { return syscall.Unlink(m.path(dir, "0")) })
-	}
-	attempt := 0
-	f.until("a removal is deferred", func() (bool, string) { // a slow machine may let the delegation expire
-		attempt++
-		return deferred(a, fmt.Sprint("async", attempt)), ""
-	})
-	if deferred(f.mount(), "default") || deferred(f.mount("-o", "dirsync"), "dirsync") {
-		f.Error("a removal has returned while no server was running")
-	}
-}
-
-// frozenHolder stops a mount just after it has deferred changes. Either they are there, or it reports them as lost.
-func frozenHolder(f *fleet, _, b *mount) {
-	a := f.mount(deferring)
-	f.busyDir(a, "frozen")
-	dir, file := f.open(a.path("frozen"), os.O_RDONLY), f.open(a.path("frozen/new"), os.O_WRONLY|os.O_CREATE)
-	f.must(a.Signal(syscall.SIGSTOP))
-	began := time.Now()
-	other, taken := os.OpenFile(b.path("frozen/new"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	f.Logf("FIGURE a frozen holder has delayed another mount by %s", since(began))
-	f.must(a.Signal(syscall.SIGCONT))
-	closed, synced := file.Close(), dir.Sync()
-	switch f.must(dir.Close()); {
-	case taken == nil && errors.Is(closed, unix.EIO) && errors.Is(synced, unix.EIO):
-		f.must(other.Close())
-	case !errors.Is(taken, fs.ErrExist) || closed != nil || synced != nil:
-		f.Errorf("the other mount's exclusive create: %v; the holder's close: %v, and its fsync of the directory: %v", taken, closed, synced)
-	}
-	f.expect(b.path("frozen/2"), pattern(1, 100))
-}
-
-// unreportedLoss unmounts after a removal was lost, and no fsync has reported that.
-func unreportedLoss(f *fleet, _, b *mount) {
-	a, attempt := f.mount(deferring), 0
-	f.until("a removal is lost", func() (bool, string) { // it may be committed before the mount stops
-		attempt++
-		dir := fmt.Sprint("lost", attempt)
-		f.busyDir(a, dir)
-		f.must(syscall.Unlink(a.path(dir, "0")), a.Signal(syscall.SIGSTOP))
-		_, err := os.Stat(b.path(dir, "0"))
-		f.must(a.Signal(syscall.SIGCONT))
-		return err == nil, a.LogTail()
-	})
-	a.mayFail = true
-	f.must(a.Signal(syscall.SIGTERM))
-	if f.awaitExit(a); a.ExitCode() != 1 {
-		f.Errorf("the mount exited with code %d:\n%s", a.ExitCode(), a.LogTail())
-	}
-}
-
-// callsAfterALoss goes on like a program that does not know that its new file was lost.
-func callsAfterALoss(f *fleet, _, b *mount) {
-	a, attempt := f.mount(deferring), 0
-	a.mayFail = true
-	f.until("a creation is lost", func() (bool, string) {
-		attempt++
-		dir := fmt.Sprint("after", attempt)
-		f.busyDir(a, dir)
-		file := f.open(a.path(dir, "new"), os.O_RDWR|os.O_CREATE)
-		f.must(a.Signal(syscall.SIGSTOP))
-		taken := syscall.Link(b.path(dir, "1"), b.path(dir, "new"))
-		f.must(a.Signal(syscall.SIGCONT))
-		locked, renamed := unix.Flock(int(file.Fd()), unix.LOCK_EX), syscall.Rename(a.path(dir, "new"), a.path(dir, "2"))
-		if closed := file.Close(); taken == nil && (locked != unix.EIO || renamed != unix.EIO || closed == nil) {
-			f.Errorf("flock: %v; rename: %v; close: %v", locked, renamed, closed)
-		}
-		return taken == nil, a.LogTail()
-	})
-	f.until("the mount renames again", func() (bool, string) {
-		return syscall.Rename(a.path("after1/0"), a.path("after1/3")) == nil, a.LogTail()
-	})
-	f.crash(a)
-}
-
-// removalsSeeChanges changes a directory from one mount while the other has listed it ahead of its removals.
+// removalsSeeChanges changes a directory from one mount while the other is removing its files.
 func removalsSeeChanges(f *fleet, a, b *mount) {
 	name := func(m *mount, i int) string { return m.path("removals", fmt.Sprint("file", i)) }
 	f.must(os.Mkdir(b.path("removals"), 0o755))
@@ -253,7 +123,7 @@ func removalsSeeChanges(f *fleet, a, b *mount) {
 	f.must(os.Remove(name(b, 7)), os.Mkdir(name(a, 7), 0o755))
 }
 
-// exclusiveRaces has two mounts compete for names in a directory that one of them holds, while that is frozen or killed.
+// exclusiveRaces has two mounts compete for names in a directory, while one of them is frozen or killed.
 func exclusiveRaces(f *fleet, _, b *mount) {
 	claims := []func(m *mount, dir, name string) error{
 		func(m *mount, dir, name string) error {
@@ -274,7 +144,7 @@ func exclusiveRaces(f *fleet, _, b *mount) {
 		},
 	}
 	for round := range mountSize(f.T, "RACES", 2, 12) {
-		a, dir := f.mount(deferring), fmt.Sprint("race", round)
+		a, dir := f.mount(), fmt.Sprint("race", round)
 		f.busyDir(a, dir)
 		var winners [raceNames]atomic.Int32
 		var g errgroup.Group
@@ -302,7 +172,7 @@ func exclusiveRaces(f *fleet, _, b *mount) {
 	}
 }
 
-// strike kills a mount, or freezes it for longer than its delegations last.
+// strike kills a mount, or freezes it for longer than its leases last.
 func (f *fleet) strike(m *mount, kill bool, thaw *errgroup.Group) {
 	if kill {
 		m.mayFail = true
@@ -317,7 +187,6 @@ func (f *fleet) strike(m *mount, kill bool, thaw *errgroup.Group) {
 }
 
 const (
-	raceNames  = 16
-	frozenFor  = 3 * time.Second
-	stoppedFor = 300 * time.Millisecond
+	raceNames = 16
+	frozenFor = 3 * time.Second
 )

@@ -80,8 +80,6 @@ func (s *schedule) plan(ctx context.Context, dir string) error {
 		switch m.name {
 		case onlyArk:
 			j.Program, j.Profiles, version = s.program, s.profiles, s.program
-		case arkDeferred:
-			j.Program, version = s.program, s.program+" with --defer-changes"
 		case arkBaseline:
 			j.Program, version = s.baseline, s.baseline+"; batch-go uses this tree's client"
 		case onlySeaweed:
@@ -116,7 +114,7 @@ func firstLine(program string, args ...string) (string, error) {
 func (j job) isArk() bool { return isArk(j.System) }
 
 func isArk(system string) bool {
-	return system == onlyArk || system == arkDeferred || system == arkBaseline
+	return system == onlyArk || system == arkBaseline
 }
 
 // with returns the job with those of the read-only or the other workloads that its system can run.

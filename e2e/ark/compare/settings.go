@@ -35,7 +35,6 @@ type settings struct {
 const (
 	onlyDisk    = "disk"
 	onlyArk     = "ark"
-	arkDeferred = "ark-deferred" // with -mount
 	onlySeaweed = "seaweed"
 	onlyMoose   = "moosefs"
 	onlyGluster = "glusterfs"
@@ -50,7 +49,7 @@ func parse() (*settings, error) {
 	o, only, rows := &settings{}, "", ""
 	flag.IntVar(&o.rounds, "rounds", 3, "how often everything is measured")
 	flag.StringVar(&only, "only", "",
-		"what is measured: disk, ark, seaweed; with -mount also ark-deferred, moosefs, glusterfs (default all)")
+		"what is measured: disk, ark, seaweed; with -mount also moosefs, glusterfs (default all)")
 	flag.StringVar(&o.dir, "dir", cache, "directory on the disk to measure; 8 GiB have to be free, 32 GiB for all of -mount")
 	flag.StringVar(&o.profiles, "profile", "", "directory for CPU profiles of Ark; its servers are then built from this tree")
 	flag.BoolVar(&o.mount, "mount", false, "measure through the FUSE mounts")
@@ -101,14 +100,14 @@ func parse() (*settings, error) {
 func selectSystems(only string, mount bool) ([]string, error) {
 	all := []string{onlyDisk, onlyArk, onlySeaweed}
 	if mount {
-		all = append(all, arkDeferred, onlyMoose, onlyGluster)
+		all = append(all, onlyMoose, onlyGluster)
 	}
 	if only == "" {
 		return all, nil
 	}
 	names := strings.Split(only, ",")
 	for _, name := range names {
-		if !mount && (name == arkDeferred || name == onlyMoose || name == onlyGluster) {
+		if !mount && (name == onlyMoose || name == onlyGluster) {
 			return nil, fmt.Errorf("-only %s needs -mount", name)
 		}
 		if !slices.Contains(all, name) {

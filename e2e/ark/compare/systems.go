@@ -23,7 +23,6 @@ type mountable struct {
 // mountables are in the order of the table.
 var mountables = []mountable{
 	{name: onlyArk, title: "Ark", durability: "at close", start: (*bench).startArk},
-	{name: arkDeferred, title: "Ark, deferred", durability: "at close; removals later", start: (*bench).startArk},
 	{name: arkBaseline, title: "Ark baseline", durability: "at close", start: (*bench).startArk},
 	{name: onlyMoose, title: "MooseFS", durability: "neither at close nor at fsync", peer: true,
 		version: []string{"mfsmaster", "-v"}, start: (*bench).startMoose},
@@ -51,9 +50,6 @@ func (b *bench) startArk(ctx context.Context) (err error) {
 		m.remote = &remoteProfile{address: fmt.Sprint("127.0.0.1:", port)}
 		m.command = []string{b.Program, "ark", "mount", m.dir, "--servers", strings.Join(b.ark.addrs, ","),
 			"--debug-address", m.remote.address}
-		if b.System == arkDeferred {
-			m.command = append(m.command, "--defer-changes")
-		}
 		if b.HasSocket && m.dir == b.reader {
 			m.command, m.scratch = append(m.command, "--socket", b.socket), b.socket
 		}
