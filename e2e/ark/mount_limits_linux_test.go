@@ -27,6 +27,20 @@ const (
 	stallChunks = 12 // of each; some are on the server that is stopped
 	openers     = 4  // threads that open one path
 
+	pageBytes  = 4096
+	stoppedFor = 300 * time.Millisecond // that a call gets to return while the servers are paused
+
+	leasedDirs    = 12                     // that a mount uses before it stops
+	leastDelay    = 500 * time.Millisecond // half of a lease
+	greatestDelay = 6 * time.Second        // less than half of a lease for each of leasedDirs
+	visibleLimit  = 10 * time.Second       // ten times the default of --cache-timeout
+	listedFiles   = 40                     // enough for a mount to fetch their attributes ahead
+
+	pageFaults    = 64        // one in each MiB of a file
+	bytesPerFault = 192 << 10 // 128 KiB, and a margin
+	epochFiles    = 5000      // more than the attribute cache of a mount with 64 MiB holds
+	epochReaders  = 8         // goroutines
+
 	memoryJobs      = 32  // writers, and as many readers
 	listingCreators = 128 // goroutines
 )

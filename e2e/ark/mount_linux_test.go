@@ -82,6 +82,14 @@ func startMounted(t *testing.T) (f *fleet, a, b *mount) {
 	return f, f.mount(), f.mount()
 }
 
+// startAlone starts a cluster of one server.
+func startAlone(t *testing.T) *fleet {
+	t.Helper()
+	f := newFleet(t, 1)
+	f.start()
+	return f
+}
+
 // in returns the same servers for a subtest.
 func (f *fleet) in(t *testing.T) *fleet {
 	sub := *f
@@ -98,12 +106,26 @@ func (f *fleet) mount(flags ...string) *mount {
 // mountOn is mount with a process that enter starts, such as on another host.
 func (f *fleet) mountOn(enter func(func() error) error, flags ...string) *mount {
 	f.Helper()
+	m := f.newMount(flags...)
+	f.must(enter(m.Start))
+	f.superviseMount(m)
+	return m
+}
+
+// newMount prepares a mount without starting it.
+func (f *fleet) newMount(flags ...string) *mount {
+	f.Helper()
 	m := &mount{dir: publicDir(f.T)}
 	m.Server = ensemble.Programs(f.T, 1, func(*ensemble.Ensemble, *ensemble.Server) []string {
 		return append([]string{"ark", "mount", "--servers", f.Connect(), m.dir}, flags...)
 	}).Servers[0]
 	m.ID = firstMountID + int(mounts.Add(1)) // names its log
-	f.must(enter(m.Start))
+	return m
+}
+
+// superviseMount waits until a mount that has been started is ready, and ends it with the test.
+func (f *fleet) superviseMount(m *mount) {
+	f.Helper()
 	if deadline, ok := f.Deadline(); ok { // logs the mount's goroutines, and ends the calls that hang in it
 		watchdog := time.AfterFunc(time.Until(deadline)-watchdogLead, func() { _ = m.Signal(syscall.SIGQUIT) })
 		f.Cleanup(func() { watchdog.Stop() })
@@ -119,7 +141,6 @@ func (f *fleet) mountOn(enter func(func() error) error, flags ...string) *mount 
 		m.abort() // only a mount that died is still there
 	})
 	f.awaitMounted(m)
-	return m
 }
 
 func (f *fleet) awaitMounted(m *mount) {

@@ -60,7 +60,8 @@ func ciStages() []stage {
 			stage{name: "clients", minutes: 6, tests: "TestClients"},
 			stage{name: "others", minutes: 7}),
 		byTest(e2e(stage{name: "ark", seeds: 1, run: "GOPHERWOOD_E2E_SEED=$START"}, "./e2e/ark"),
-			stage{name: "upgrade", minutes: 2, tests: "TestUpgrade TestMountSmallFiles", after: "build-releases"},
+			stage{name: "upgrade", minutes: 2, tests: "TestUpgrade TestMountSmallFiles TestMountUpgrade",
+				after: "build-releases"},
 			stage{name: "mount", minutes: 4, tests: "TestMount.*", needs: sandbox, after: "install"},
 			stage{name: "others", minutes: 3}),
 		[]stage{
