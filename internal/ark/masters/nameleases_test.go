@@ -130,6 +130,8 @@ func (lt *leasedTree) recallCases() map[string]recallCase {
 		"link over a file":   byPath(command{Op: wire.OpLink, Inode: h, To: "/a/b/f", Replace: true}, fileInB),
 		"remove a file":      byPath(command{Op: wire.OpRemove, Path: "/a/b/f"}, fileInB),
 		"remove a directory": byPath(command{Op: wire.OpRemove, Path: "/a/b/d"}, dirInB+" /a/b/d /a/b/d*"),
+		"remove a tree": byPath(command{Op: wire.OpRemove, Path: "/x/y", All: true},
+			"/* /x /x* /x/y /x/y* /x/y/z /x/y/z*"),
 		"rename over a file": byPath(command{Op: wire.OpRename, Path: "/a/b/f", To: "/x/h"}, fileInB+" /x*"),
 		"rename a directory": byPath(command{Op: wire.OpRename, Path: "/a/b/d", To: "/x/new"}, dirInB),
 		"chmod a directory":  byPath(command{Op: wire.OpSetAttr, Path: "/a/b/d", Set: mode}, dirInB),
@@ -286,6 +288,16 @@ func TestWhatEndsLeases(t *testing.T) {
 }
 
 // An evicted client may use its leases until they expire, but can't renew them.
+func TestRemovedTreeIsNotLeased(t *testing.T) {
+	c := newLeasing(t)
+	inner := c.expect(0, wire.Command{Op: wire.OpMkdir, Path: "/x/y", All: true}).ID
+	c.expect(0, wire.Command{Op: wire.OpRemove, Path: "/x", All: true})
+	changes := &wire.LeaseChanges{Acquire: []namespace.Lease{{Dir: inner, Subtree: true}}}
+	if d := c.send(wire.Command{Op: wire.OpUpdateLeases, Leases: changes}); d.Error != 0 || len(d.Leases) > 0 {
+		t.Errorf("got %+v, want no lease", d)
+	}
+}
+
 func TestEvictionRecallsLeases(t *testing.T) {
 	lt := newLeasedTree(t)
 	_, recalled := lt.holder.leasesOf(namespace.Session(lt.holder.id))

@@ -52,9 +52,9 @@ func (t txn) recallLeases(c *wire.Command) (pending []namespace.HeldLease) {
 		switch c.Op {
 		case wire.OpRenameAt:
 			pending = append(pending, leases.RecallSubtrees(t.now, e.Dir, 0)...)
-		case wire.OpRemove: // the directory's own entries go with it
-			pending = append(pending, leases.Recall(t.now, namespace.Lease{Dir: e.ID}, own)...)
-			pending = append(pending, leases.RecallSubtrees(t.now, e.ID, own)...)
+		case wire.OpRemove: // all below it goes with it
+			pending = append(pending, leases.RecallSubtrees(t.now, e.Dir, own)...)
+			pending = append(pending, leases.RecallBelow(t.now, e.ID)...)
 		default:
 			pending = append(pending, leases.RecallSubtrees(t.now, e.Dir, own)...)
 		}

@@ -3,6 +3,7 @@ package namespace
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"github.com/tidwall/btree"
 )
@@ -98,7 +99,7 @@ func (ls Leases) Grant(now int64, s Session, wanted []Lease) (granted []Lease) {
 		if marked && mark.isRecent(now) {
 			continue
 		}
-		if _, err := ls.t.dir(l.Dir); err == nil {
+		if _, err := ls.t.dir(l.Dir); err == nil && ls.t.inside(l.Dir, Root) { // a removed tree is purged without recalls
 			ls.set(HeldLease{Session: s, Lease: l})
 			granted = append(granted, l)
 		}
@@ -161,6 +162,29 @@ func (ls Leases) RecallSubtrees(now int64, dir Inode, except Session) (pending [
 		dir = a.Parent
 	}
 	return pending
+}
+
+// RecallBelow is Recall for all leases on a directory and below it.
+func (ls Leases) RecallBelow(now int64, top Inode) (pending []HeldLease) {
+	n, _ := ls.t.get(top)
+	dirs := []Inode{top}
+	if n.subdirs > 0 {
+		dirs = slices.DeleteFunc(ls.leasedDirs(), func(dir Inode) bool { return !ls.t.inside(dir, top) })
+	}
+	for _, dir := range dirs {
+		pending = append(pending, ls.Recall(now, Lease{Dir: dir}, 0)...)
+		pending = append(pending, ls.Recall(now, Lease{Dir: dir, Subtree: true}, 0)...)
+	}
+	return pending
+}
+
+func (ls Leases) leasedDirs() (dirs []Inode) {
+	it := ls.t.holders.Iter()
+	defer it.Release()
+	for more := it.First(); more; more = it.Seek(HeldLease{Lease: Lease{Dir: it.Item().Lease.Dir + 1}}) {
+		dirs = append(dirs, it.Item().Lease.Dir)
+	}
+	return dirs
 }
 
 // RecallAll recalls all leases of a session.
