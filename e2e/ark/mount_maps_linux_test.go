@@ -56,6 +56,13 @@ func lmdbLocks(f *fleet, a, b *mount) {
 		return err == nil, fmt.Sprint(err)
 	})
 	f.must(readerByPread(f, second).expect(want))
+
+	// A process that joins a database downgrades no lock, and commits before it has touched its locks again.
+	f.must(lockRange(second, unix.F_SETLK, unix.F_UNLCK, 0, 1), lockRange(second, unix.F_SETLKW, unix.F_RDLCK, 0, 1))
+	third := f.open(a.path("lock.mdb"), os.O_RDWR)
+	if err := lockRange(third, unix.F_SETLKW, unix.F_RDLCK, 0, 1); !errors.Is(err, unix.ENOLCK) {
+		f.Fatalf("a shared lock beside a host that has only joined: got %v, want ENOLCK", err)
+	}
 }
 
 // differentPages has each host modify every other page, without locks and with a lock on each page.

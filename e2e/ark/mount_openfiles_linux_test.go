@@ -54,6 +54,29 @@ func TestMountOpenFiles(t *testing.T) {
 	}
 }
 
+// TestMountLengthUnderLock has another host shorten and extend a file between locks. The accesses are those before which
+// the kernel fetches no length, after a write that makes it ignore the replies to its read-ahead.
+func TestMountLengthUnderLock(t *testing.T) {
+	needFUSE(t)
+	f := startAlone(t)
+	writer, m := f.mount(), f.mount()
+	f.must(os.WriteFile(writer.path("table"), nil, 0o644))
+	there, here := f.open(writer.path("table"), os.O_RDWR), f.open(m.path("table"), os.O_RDWR)
+	read, mapped := readerBySendfile(f, here), f.mapShared(here, openFileBytes, readWrite)
+	for round := range 30 {
+		want := pattern(uint64(round+1), []int{openFileBytes, 5000, 4*pageBytes + 1}[round%3])
+		_, err := there.WriteAt(want, 0)
+		f.must(err, there.Truncate(int64(len(want))), there.Sync(), flock(here, unix.LOCK_EX))
+		last := len(want) - 1
+		_, err = here.WriteAt(want[last:], int64(last))
+		f.must(err, read.expect(want))
+		want[last]++
+		mapped[last]++
+		f.must(flock(here, unix.LOCK_UN))
+		f.expect(writer.path("table"), want)
+	}
+}
+
 var remoteChanges = map[string]func(*os.File) error{
 	"overwrite": func(file *os.File) error { return writeNewPages(file, 0) },
 	"growth":    func(file *os.File) error { return writeNewPages(file, openFileBytes) },

@@ -27,7 +27,7 @@ type Locks struct {
 	owners  map[owner]bool // owners that hold locks, or may
 	last    chan struct{}  // closed when the latest command completes; nil if there was none
 	changed chan struct{}  // closed by the next local unlock; nil without waiters
-	claimed bool           // Claim has succeeded, and byte-range locks have been held ever since
+	claimed bool           // it has claimed the file, and has held byte-range locks ever since
 }
 
 type owner struct {
@@ -102,11 +102,20 @@ func (l *Locks) claim() error {
 	if !needed {
 		return nil
 	}
-	_, err := l.f.c.send(l.f.c.ctx, s, &wire.Command{Op: wire.OpClaimMapped, Level: topology.LevelLeases, Inode: l.f.id})
+	d, err := l.f.c.send(l.f.c.ctx, s, &wire.Command{Op: wire.OpClaimMapped, Level: topology.LevelLeases, Inode: l.f.id})
+	l.observe(d, err == nil)
+	return err
+}
+
+// observe records a reply, which may be nil. claims means that the command has claimed a file of shared memory.
+func (l *Locks) observe(d *wire.Result, claims bool) {
+	if d == nil || len(d.Files) == 0 {
+		return
+	}
+	l.f.Observe(d.Files[0])
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.claimed = err == nil
-	return err
+	l.claimed = l.claimed || (claims && d.Files[0].SharedMemory)
 }
 
 // Set locks or unlocks a range, or returns ErrLocked. After a lock the file knows all that earlier holders have reported.
@@ -184,9 +193,7 @@ func (l *Locks) send(want namespace.Lock) error {
 			return err
 		}
 		d, err := c.send(c.ctx, s, &wire.Command{Op: wire.OpSetLock, Level: topology.LevelPOSIX, Inode: l.f.id, Lock: &want})
-		if d != nil && len(d.Files) > 0 {
-			l.f.Observe(d.Files[0])
-		}
+		l.observe(d, err == nil && !want.Flock && want.Mode != namespace.Unlocked)
 		if d != nil && !d.More || d == nil && fresh {
 			l.forget(o)
 		}

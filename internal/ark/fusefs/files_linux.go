@@ -44,11 +44,18 @@ func (m *mount) withHandle(cancel <-chan struct{}, in *fuse.InHeader, fh uint64,
 func (f files) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (result fuse.ReadResult, status fuse.Status) {
 	status = f.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
 		v, err := f.read(ctx, h, in, buf[:min(len(buf), int(in.Size))])
-		if err == nil { // go-fuse would take a result for success
+		switch {
+		case err != nil:
+		case f.m.acceptRead(h, in, (&readResult{v}).Size()):
 			result = &readResult{v}
+		default:
+			v.Release()
 		}
 		return err
 	})
+	if status.Ok() && result == nil {
+		return nil, fuse.EAGAIN
+	}
 	return result, status
 }
 
@@ -131,6 +138,11 @@ func (f files) writeBack(ctx context.Context, h *handle, data []byte, off int64)
 			return f.m.explainClaim(h, err)
 		}
 	}
+	// A map can't extend a file, but the kernel may not know yet that another host has shortened it.
+	data = data[:max(0, min(int64(len(data)), h.Attr().Length-off))]
+	if len(data) == 0 {
+		return nil
+	}
 	h.wrote.Store(true)
 	return h.Write(ctx, data, off)
 }
@@ -202,6 +214,9 @@ func (f files) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 		if h.Access().Writes {
 			err = f.sync(ctx, h)
 		}
+		if h.Locks().Holds(false, in.LockOwner) {
+			f.m.syncDatabase(ctx, h)
+		}
 		if err = cmp.Or(err, h.UnlockAll(ctx, in.LockOwner)); err != nil && ctx.Err() != nil {
 			return syscall.EINTR
 		}
@@ -227,6 +242,7 @@ func (f files) release(h *handle) {
 	if h.wrote.Load() {
 		_ = f.sync(f.m.client.Context(), h) // the cache logs what is lost
 	}
+	f.m.syncDatabase(f.m.client.Context(), h) // for the locks of the open file description
 	a, pages := h.Reported(), f.m.nodes.pages(h.id)
 	if h.Unchanged(pages) {
 		f.m.nodes.advancePages(h.id, pages, a.Edits)

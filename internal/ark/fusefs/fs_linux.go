@@ -52,8 +52,9 @@ type mount struct {
 	open     table[*handle]
 	listing  table[*listing]
 
-	connected chan struct{}             // closed by Connect
-	gaveUp    atomic.Pointer[time.Time] // when an exiting process last stopped waiting for the servers
+	connected    chan struct{}             // closed by Connect
+	sharesMemory atomic.Bool               // a lock has been requested on a file of shared memory
+	gaveUp       atomic.Pointer[time.Time] // when an exiting process last stopped waiting for the servers
 }
 
 // New returns the file system of a client, which need not be connected. Requests wait for Connect, except those that

@@ -83,11 +83,14 @@ func (l locks) set(cancel <-chan struct{}, in *fuse.LkIn, lock func(context.Cont
 		want, requested := lockOf(in), time.Now()
 		err := l.m.beforeLock(ctx, h, &want)
 		if err == nil && want.Mode == namespace.Unlocked {
+			h.file.maps.noteLock(&want)
 			return h.Unlock(ctx, want)
 		}
+		claimed := h.Locks().Claimed()
 		if err == nil {
 			err = lock(ctx, h, want)
 		}
+		takesOver := l.m.mayTakeOver(h) || (h.Locks().Claimed() && !claimed)
 		if errors.Is(err, namespace.TooMany) {
 			return syscall.ENOLCK
 		} else if err != nil {
@@ -95,6 +98,10 @@ func (l locks) set(cancel <-chan struct{}, in *fuse.LkIn, lock func(context.Cont
 		}
 		h.file.maps.noteLock(&want)
 		l.m.inodes.fetched(h.Reported(), requested)
-		return l.m.revalidate(l.m.client.Context(), h) // not interrupted: the lock is held
+		ctx = l.m.client.Context() // not interrupted: the lock is held
+		if takesOver {
+			return l.m.revalidateDatabase(ctx, h)
+		}
+		return l.m.revalidate(ctx, h)
 	})
 }

@@ -11,14 +11,16 @@ import (
 
 // mappedLocks reconciles a file's locks with its shared maps, of which the kernel reveals only the write-back.
 //
-// Pages that were modified under an exclusive lock are written back before it is released. A program that modifies
-// pages which it has not locked, while it holds a shared byte-range lock, uses the file as shared memory: SQLite in WAL
-// mode and LMDB do. That can't work between hosts, so the mount claims the file, and other hosts get no lock on it.
+// Pages that were modified under an exclusive lock are written back before it is released.
+//
+// Databases such as SQLite in WAL mode and LMDB use a file as shared memory. Each process shows its presence with a
+// shared lock on a single byte, and modifies that byte's page through a map. That can't work between hosts, so the
+// mount then claims the file, and other hosts get no lock on it.
 type mappedLocks struct {
-	mu       sync.Mutex
-	owners   map[lockOwner]lockedRanges
-	unlocked bool // a page has been written back that no exclusive lock covered
-	logged   bool // another host's claim
+	mu      sync.Mutex
+	owners  map[lockOwner]lockedRanges
+	written namespace.Range // encloses the pages that were written back while there have been owners
+	logged  bool            // another host's claim
 }
 
 type lockOwner struct {
@@ -29,7 +31,7 @@ type lockOwner struct {
 // lockedRanges encloses what an owner has locked since it last had no lock.
 type lockedRanges struct {
 	exclusive namespace.Range
-	shared    namespace.Range // the first bytes of its shared byte-range locks
+	shared    namespace.Range // of its shared locks on single bytes
 }
 
 func enclose(a, b namespace.Range) namespace.Range {
@@ -42,7 +44,18 @@ func enclose(a, b namespace.Range) namespace.Range {
 	return namespace.Range{Start: min(a.Start, b.Start), End: max(a.End, b.End)}
 }
 
-// noteLock records a lock that has been taken.
+func rangeOf(l *namespace.Lock) namespace.Range { return namespace.Range{Start: l.Start, End: l.End} }
+
+// contains reports whether inner is not empty, and lies within outer.
+func contains(outer, inner namespace.Range) bool {
+	return outer.Start <= inner.Start && inner.Start < inner.End && inner.End <= outer.End
+}
+
+func showsPresence(l *namespace.Lock) bool {
+	return !l.Flock && l.Mode == namespace.Shared && l.End-l.Start == 1
+}
+
+// noteLock records a lock that has been taken or released.
 func (ml *mappedLocks) noteLock(l *namespace.Lock) {
 	ml.mu.Lock()
 	defer ml.mu.Unlock()
@@ -51,10 +64,13 @@ func (ml *mappedLocks) noteLock(l *namespace.Lock) {
 	}
 	owner := lockOwner{l.Flock, l.Owner}
 	r := ml.owners[owner]
+	if showsPresence(l) {
+		r.shared = enclose(r.shared, rangeOf(l))
+	} else if contains(rangeOf(l), r.shared) {
+		r.shared = namespace.Range{}
+	}
 	if l.Mode == namespace.Exclusive {
-		r.exclusive = enclose(r.exclusive, namespace.Range{Start: l.Start, End: l.End})
-	} else if !l.Flock {
-		r.shared = enclose(r.shared, namespace.Range{Start: l.Start, End: l.Start + 1})
+		r.exclusive = enclose(r.exclusive, rangeOf(l))
 	}
 	ml.owners[owner] = r
 }
@@ -62,15 +78,17 @@ func (ml *mappedLocks) noteLock(l *namespace.Lock) {
 // pruneLocked forgets the owners that hold no lock.
 func (ml *mappedLocks) pruneLocked(h *handle) {
 	maps.DeleteFunc(ml.owners, func(o lockOwner, _ lockedRanges) bool { return !h.Locks().Holds(o.flock, o.id) })
-	ml.unlocked = ml.unlocked && len(ml.owners) > 0
+	if len(ml.owners) == 0 {
+		ml.written = namespace.Range{}
+	}
 }
 
-// rangesOf returns what an owner has locked, and mappedLocks.unlocked.
-func (ml *mappedLocks) rangesOf(h *handle, owner lockOwner) (r lockedRanges, unlocked bool) {
+// rangesOf returns what an owner has locked, and mappedLocks.written.
+func (ml *mappedLocks) rangesOf(h *handle, owner lockOwner) (r lockedRanges, written namespace.Range) {
 	ml.mu.Lock()
 	defer ml.mu.Unlock()
 	ml.pruneLocked(h)
-	return ml.owners[owner], ml.unlocked
+	return ml.owners[owner], ml.written
 }
 
 // sharedRange encloses lockedRanges.shared of all owners.
@@ -94,16 +112,14 @@ func (ml *mappedLocks) mayClaim(h *handle) bool {
 func (ml *mappedLocks) noteWriteBack(h *handle, written namespace.Range) bool {
 	ml.mu.Lock()
 	defer ml.mu.Unlock()
+	ml.written = enclose(ml.written, written)
 	ml.pruneLocked(h)
-	shared := false
 	for _, r := range ml.owners {
-		if r.exclusive.Start <= written.Start && written.End <= r.exclusive.End {
-			return false
+		if max(r.shared.Start, written.Start) < min(r.shared.End, written.End) {
+			return true
 		}
-		shared = shared || r.shared.Start < r.shared.End
 	}
-	ml.unlocked = len(ml.owners) > 0
-	return shared
+	return false
 }
 
 // beforeLock precedes any change of an owner's locks. Before a release or a downgrade, it has the kernel write back the
@@ -111,13 +127,20 @@ func (ml *mappedLocks) noteWriteBack(h *handle, written namespace.Range) bool {
 func (m *mount) beforeLock(ctx context.Context, h *handle, want *namespace.Lock) error {
 	owner := lockOwner{want.Flock, want.Owner}
 	r, _ := h.file.maps.rangesOf(h, owner)
-	if want.Mode == namespace.Exclusive || (!want.Flock && h.Locks().Claimed()) {
+	switch {
+	case want.Mode == namespace.Exclusive:
+		return nil
+	case !want.Flock && h.Locks().Claimed():
+		if want.Mode == namespace.Unlocked && contains(rangeOf(want), r.shared) {
+			m.syncDatabase(ctx, h)
+		}
 		return nil
 	}
 	if err := m.writeBackMapped(ctx, h, enclose(r.exclusive, r.shared)); err != nil {
 		return err
 	}
-	if _, unlocked := h.file.maps.rangesOf(h, owner); unlocked && want.Mode == namespace.Shared && !want.Flock {
+	_, written := h.file.maps.rangesOf(h, owner)
+	if showsPresence(want) && contains(r.exclusive, rangeOf(want)) && contains(written, rangeOf(want)) {
 		return h.Locks().Claim(ctx) // before the downgrade lets another host in
 	}
 	return nil

@@ -17,7 +17,7 @@ func TestWriteBackThatRevealsSharedMemory(t *testing.T) {
 	lock := func(owner uint64, kind uint32, start, last uint64) fuse.LkIn {
 		return fuse.LkIn{Owner: owner, Lk: fuse.FileLock{Typ: kind, Start: start, End: last}}
 	}
-	reader, flock := lock(1, syscall.F_RDLCK, 128, 128), lock(1, syscall.F_RDLCK, 0, math.MaxInt64)
+	reader, flock := lock(1, syscall.F_RDLCK, page+128, page+128), lock(1, syscall.F_RDLCK, 0, math.MaxInt64)
 	flock.LkFlags = fuse.LK_FLOCK
 	virtualtime.Test(t, func(t *testing.T) {
 		fs := inMemory(t, vfs.NewMem(1), nil)
@@ -26,12 +26,13 @@ func TestWriteBackThatRevealsSharedMemory(t *testing.T) {
 			want  bool
 		}{
 			"no lock":                {nil, false},
-			"a shared range":         {[]fuse.LkIn{reader}, true},
+			"a shared byte":          {[]fuse.LkIn{reader}, true},
+			"a byte of another page": {[]fuse.LkIn{lock(1, syscall.F_RDLCK, 128, 128)}, false},
+			"a shared header":        {[]fuse.LkIn{lock(1, syscall.F_RDLCK, page, page+127)}, false},
 			"a shared flock":         {[]fuse.LkIn{flock}, false},
-			"a released range":       {[]fuse.LkIn{reader, lock(1, syscall.F_UNLCK, 0, math.MaxInt64)}, false},
-			"an exclusive range":     {[]fuse.LkIn{lock(1, syscall.F_WRLCK, 0, 0)}, false},
-			"the page is locked":     {[]fuse.LkIn{reader, lock(2, syscall.F_WRLCK, page, 2*page-1)}, false},
-			"another page is locked": {[]fuse.LkIn{reader, lock(2, syscall.F_WRLCK, 2*page, 3*page-1)}, true},
+			"a released byte":        {[]fuse.LkIn{reader, lock(1, syscall.F_UNLCK, 0, math.MaxInt64)}, false},
+			"an exclusive byte":      {[]fuse.LkIn{lock(1, syscall.F_WRLCK, page, page)}, false},
+			"another byte is locked": {[]fuse.LkIn{reader, lock(1, syscall.F_WRLCK, page, page)}, true},
 		} {
 			w := created(t, fs, inRoot, name, syscall.O_RDWR)
 			for _, in := range tt.locks {

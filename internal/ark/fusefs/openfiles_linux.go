@@ -20,6 +20,7 @@ type openFiles struct {
 // openFile is what the handles of a file share.
 type openFile struct {
 	id       namespace.Inode
+	dir      namespace.Inode     // through which it was opened; 0 if that is not known
 	dropping *semaphore.Weighted // held while stale pages are invalidated
 	maps     mappedLocks
 
@@ -31,7 +32,7 @@ type openFile struct {
 }
 
 // add registers a handle whose attributes were requested at the given time, and sets its file.
-func (o *openFiles) add(h *handle, requested time.Time) {
+func (o *openFiles) add(h *handle, dir namespace.Inode, requested time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.all == nil {
@@ -39,7 +40,7 @@ func (o *openFiles) add(h *handle, requested time.Time) {
 	}
 	f := o.all[h.id]
 	if f == nil {
-		f = &openFile{id: h.id, dropping: semaphore.NewWeighted(1)}
+		f = &openFile{id: h.id, dir: dir, dropping: semaphore.NewWeighted(1)}
 		o.all[h.id] = f
 	}
 	h.file = f
@@ -73,6 +74,11 @@ func (o *openFiles) list() []*openFile {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Collect(maps.Values(o.all))
+}
+
+// beside returns the open files that may be in the same directory as one, including that.
+func (o *openFiles) beside(f *openFile) []*openFile {
+	return slices.DeleteFunc(o.list(), func(other *openFile) bool { return other.dir != f.dir && min(other.dir, f.dir) != 0 })
 }
 
 func (f *openFile) countLocked(h *handle, by int) {

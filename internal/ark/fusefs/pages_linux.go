@@ -2,7 +2,10 @@ package fusefs
 
 import (
 	"context"
+	"errors"
+	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -33,12 +36,13 @@ func (m *mount) dropStalePages(ctx context.Context, h *handle) error {
 	if h.Unchanged(pages) {
 		return nil
 	}
+	last := m.lastByte(ctx, h, a.Length)
 	if err := m.invalidate(ctx, h.id, 0, 0); err != nil {
 		return err
 	}
 	m.nodes.advancePages(h.id, pages, a.Edits)
-	if a.Length > m.inodes.get(h.id).shown.length {
-		m.raiseLength(ctx, h, a.Length)
+	if last != nil {
+		m.raiseLength(h.id, a.Length, last)
 	}
 	return nil
 }
@@ -53,30 +57,57 @@ func (m *mount) invalidate(ctx context.Context, id namespace.Inode, off, n int64
 	return nil
 }
 
-// raiseLength tells the kernel that a file has grown. Page faults, splice(2) and asynchronous direct reads go by the
-// length that it has, and do not fetch a new one. A shorter length reaches those in the reply to a read.
-func (m *mount) raiseLength(parent context.Context, h *handle, length int64) {
+// lastByte returns the last byte of a file that is longer than the kernel knows, or nil.
+func (m *mount) lastByte(parent context.Context, h *handle, length int64) []byte {
+	if length <= m.inodes.get(h.id).shown.length {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(parent, refreshWait)
 	defer cancel()
 	last := make([]byte, 1)
 	if n, _ := h.Read(ctx, last, length-1); n == 0 { // the program's own read reports an error
-		return
+		return nil
 	}
-	m.kernel.Store(uint64(h.id), length-1, last)
-	m.kernel.Invalidate(uint64(h.id), length-1, 1) // a local write may have changed that byte meanwhile
-	m.inodes.with(h.id, func(i *inode) { i.shown.length = length })
+	return last
+}
+
+// raiseLength tells the kernel that a file has grown. Page faults, splice(2) and asynchronous direct reads go by the
+// length that it has, and do not fetch a new one. For a shorter length, see acceptRead.
+func (m *mount) raiseLength(id namespace.Inode, length int64, last []byte) {
+	m.kernel.Store(uint64(id), length-1, last)
+	m.kernel.Invalidate(uint64(id), length-1, 1) // a local write may have changed that byte meanwhile
+	m.inodes.with(id, func(i *inode) { i.shown.length = length })
+}
+
+// acceptRead reports whether a read may be answered with n bytes.
+//
+// The kernel fills the rest of a short read with zeros, and takes the file's new length from it, unless something else
+// has changed the attributes since it sent the request. That is likely for read-ahead, which does not block the program.
+// So that fails at a length that the kernel does not know, and the kernel then reads the pages that it needs one by one.
+func (m *mount) acceptRead(h *handle, in *fuse.ReadIn, n int) (accepted bool) {
+	if n == int(in.Size) || h.uncached || in.Flags&syscall.O_DIRECT != 0 {
+		return true
+	}
+	end, page := int64(in.Offset)+int64(n), os.Getpagesize()
+	m.inodes.with(h.id, func(i *inode) {
+		accepted = int(in.Size) <= page || (int(in.Size)-n < page && i.shown.length <= end)
+		if accepted {
+			i.shown.length = min(i.shown.length, end)
+		}
+	})
+	return accepted
 }
 
 // prepareRead adjusts the attributes that the kernel fetches before it reads an open file, and reports whether it may
-// cache them. It drops the file's pages if the modification time has changed.
+// cache them. It drops the file's pages if the length or the modification time has changed.
 func (m *mount) prepareRead(ctx context.Context, h *handle, out *fuse.Attr) (cacheable bool, err error) {
-	shown, file := m.inodes.get(h.id).shown.modified, h.file.state()
-	switch valid, same := m.pagesValid(h), shown == modifiedOf(out); {
-	case !valid && same: // another host has written the file, and has set its time back
+	shown, file := m.inodes.get(h.id).shown, h.file.state()
+	switch valid, same := m.pagesValid(h), shown.modified == modifiedOf(out); {
+	case !valid && same && shown.length == int64(out.Size): // another host has written the file, and has set its time back
 		return true, m.revalidate(ctx, h)
-	case valid && !same && shown != (timestamp{}) && file.writers > 0 && file.uncached == 0:
+	case valid && !same && shown != (shownAttr{}) && file.writers > 0 && file.uncached == 0:
 		// The pages already have this mount's own writes. Programs never see this time, as it is not cached.
-		out.Mtime, out.Mtimensec = shown.seconds, shown.nanoseconds
+		out.Mtime, out.Mtimensec = shown.modified.seconds, shown.modified.nanoseconds
 		return false, nil
 	}
 	return true, nil
@@ -97,7 +128,11 @@ func (m *mount) refresh() {
 		m.fetchOldest(ctx, files)
 		for _, f := range files {
 			h := f.state().newest
-			if h == nil || (m.pagesValid(h) && !f.maps.mayClaim(h)) || !f.dropping.TryAcquire(1) {
+			if h == nil || (m.pagesValid(h) && !f.maps.mayClaim(h)) {
+				continue
+			}
+			// An invalidation would make the kernel discard a new length that it has yet to apply.
+			if time.Since(m.inodes.get(f.id).resized) < refreshEvery/2 || !f.dropping.TryAcquire(1) {
 				continue
 			}
 			go func() { // it may wait for a slow read of this file
@@ -122,16 +157,28 @@ func (m *mount) fetchOldest(ctx context.Context, files []*openFile) {
 		}
 	}
 	slices.SortFunc(due, func(a, b dueFile) int { return a.since.Compare(b.since) })
-	lookups, requested := make([]client.Lookup, min(len(due), maxRefreshed)), time.Now()
-	for i := range lookups {
-		lookups[i].Query = wire.Query{Inode: due[i].id}
-		due[i].noteRefreshed(requested)
+	oldest := make([]*openFile, min(len(due), maxRefreshed))
+	for i := range oldest {
+		oldest[i] = due[i].openFile
+	}
+	_ = m.fetch(ctx, oldest) // programs get an error from their own requests
+}
+
+// fetch fetches the attributes of open files. It ignores those that no longer exist.
+func (m *mount) fetch(ctx context.Context, files []*openFile) (err error) {
+	lookups, requested := make([]client.Lookup, len(files)), time.Now()
+	for i, f := range files {
+		lookups[i].Query = wire.Query{Inode: f.id}
+		f.noteRefreshed(requested)
 	}
 	m.client.LookupAll(ctx, lookups)
 	for _, l := range lookups {
-		if l.Err == nil { // programs get an error from their own requests
+		if l.Err == nil {
 			m.nodes.noteGeneration(l.Result.Generation)
 			m.cache.Observe(m.inodes.fetched(l.Result.Attr, requested))
+		} else if !errors.Is(l.Err, client.ErrStale) {
+			err = l.Err
 		}
 	}
+	return err
 }

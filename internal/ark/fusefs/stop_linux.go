@@ -2,9 +2,12 @@ package fusefs
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
@@ -63,23 +66,20 @@ func (fs *FS) Close(parent context.Context) error {
 // collectMappedPages takes all modified pages from the kernel. Invalidating a page writes it back, and as no further
 // pages are read, programs can't modify it again.
 func (m *mount) collectMappedPages(ctx context.Context) {
+	writable := slices.DeleteFunc(m.files.list(), func(f *openFile) bool { return f.state().writers == 0 })
+	if len(writable) == 0 {
+		return
+	}
 	for ctx.Err() == nil {
 		before := m.stop.writeBacks.Load()
-		var all sync.WaitGroup
-		slots := make(chan struct{}, maxBackground)
-		for _, f := range m.files.list() {
-			if f.state().writers == 0 {
-				continue
-			}
-			slots <- struct{}{}
-			all.Go(func() {
-				defer func() { <-slots }()
-				if err := m.invalidateUntil(ctx, f.id); err != nil {
-					m.stop.noteLost(f.id, err)
-				}
-			})
+		var all errgroup.Group
+		all.SetLimit(maxBackground)
+		for _, f := range writable {
+			all.Go(func() error { return m.invalidateUntil(ctx, f.id) })
 		}
-		all.Wait()
+		if all.Wait() != nil {
+			break
+		}
 		// A page stays if it was modified again during its write-back. And before Linux 6.16, the kernel does not wait
 		// for a write-back that it had already begun.
 		time.Sleep(writeBackPause)
@@ -87,10 +87,8 @@ func (m *mount) collectMappedPages(ctx context.Context) {
 			return
 		}
 	}
-	for _, f := range m.files.list() {
-		if f.state().writers > 0 {
-			m.stop.noteLost(f.id, ctx.Err())
-		}
+	for _, f := range writable {
+		m.stop.noteLost(f.id, ctx.Err())
 	}
 }
 

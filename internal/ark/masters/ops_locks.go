@@ -19,5 +19,5 @@ func (t txn) setLock(c *wire.Command) *wire.Result {
 }
 
 func (t txn) claimMapped(c *wire.Command) *wire.Result {
-	return reply(namespace.Attr{}, namespace.LocksOf(t.names).Claim(c.Inode, sessionOf(c)))
+	return t.describe(c, namespace.LocksOf(t.names).Claim(c.Inode, sessionOf(c)), c.Inode)
 }

@@ -27,5 +27,6 @@ func TestClaimKeepsOtherSessionsFromLocking(t *testing.T) {
 	set(Lock{ID: file, Session: late, Mode: Shared}, MappedElsewhere)
 	set(Lock{ID: file, Session: other, Mode: Unlocked}, nil)
 	set(Lock{ID: file, Session: late, Mode: Shared}, nil)
+	set(Lock{ID: file, Session: other, Mode: Shared}, MappedElsewhere) // that lock has claimed the file
 	is(t, locks.Claim(file, late), nil)
 }

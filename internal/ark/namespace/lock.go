@@ -87,7 +87,7 @@ func (l Locks) Set(want Lock) (holds bool, err error) {
 	first.Start = 0
 	own, _ := l.t.locks.upTo(math.MaxInt, first, func(o Lock) bool { return o.sameOwner(&want) })
 	if !want.Flock {
-		want.MappedBy = l.claimant(want.ID)
+		want.MappedBy = l.claimant(want.ID, want.Session)
 	}
 	switch {
 	case l.Conflict(want) != nil:
@@ -126,10 +126,17 @@ func (l Locks) Set(want Lock) (holds bool, err error) {
 // Claim records that a session uses a file as shared memory, which no other host can share. Other sessions then get no
 // byte-range lock on it, until all its byte-range locks have been released. That includes those which they hold already:
 // databases take a lock of another process to mean that the file's contents are valid.
+//
+// From then on, the first session to take a byte-range lock claims the file by that. A program that joins an existing
+// database may commit before its host has seen the map.
 func (l Locks) Claim(id Inode, s Session) error {
-	if other := l.claimant(id); other != 0 && other != s {
+	if _, err := l.t.file(id); err != nil {
+		return err
+	}
+	if other := l.claimant(id, s); other != 0 && other != s {
 		return MappedElsewhere
 	}
+	l.t.edit(id, func(a *Attr) { a.SharedMemory = true })
 	for _, o := range l.of(id) {
 		if !o.Flock {
 			o.MappedBy = s
@@ -139,15 +146,17 @@ func (l Locks) Claim(id Inode, s Session) error {
 	return nil
 }
 
-// claimant returns the session that has claimed a file, or 0. All byte-range locks of a file name the same one.
-func (l Locks) claimant(id Inode) (s Session) {
-	l.t.locks.Ascend(Lock{ID: id}, func(o Lock) bool {
-		if o.ID == id {
-			s = o.MappedBy
-		}
-		return false
-	})
-	return s
+// claimant returns the session whose claim a byte-range lock of s would be subject to, or 0. All byte-range locks of a
+// file name the same one.
+func (l Locks) claimant(id Inode, s Session) Session {
+	first, _ := l.t.locks.upTo(1, Lock{ID: id}, func(o Lock) bool { return o.ID == id && !o.Flock })
+	if len(first) > 0 {
+		return first[0].MappedBy
+	}
+	if a, _ := l.t.Stat(id); a.SharedMemory {
+		return s
+	}
+	return 0
 }
 
 // CloseSession releases the locks of a session.
