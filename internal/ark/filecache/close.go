@@ -57,7 +57,7 @@ func (c *Cache) Explain(ctx context.Context, lost map[namespace.Inode]error) err
 	ids := slices.Sorted(maps.Keys(lost))
 	var names []string
 	for _, id := range ids {
-		c.LoggerOf(id).Error("the file is incomplete", "err", lost[id])
+		c.LoggerOf(id).Error("the file may be incomplete", "err", lost[id])
 		if len(names) < maxNamedFiles {
 			names = append(names, c.nameOf(id))
 		}

@@ -56,9 +56,7 @@ func modifiedOf(a *fuse.Attr) timestamp { return timestamp{a.Mtime, a.Mtimensec}
 
 // noteShown records the attributes in a reply.
 func (i *inode) noteShown(a *namespace.Attr, out *fuse.Attr) {
-	if a.Length != i.shown.length {
-		i.resized = time.Now()
-	}
+	i.noteLength(a.Length)
 	i.shown = shownAttr{modifiedOf(out), a.Length, accessRights(a)}
 }
 

@@ -46,7 +46,7 @@ func (f files) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (result
 		v, err := f.read(ctx, h, in, buf[:min(len(buf), int(in.Size))])
 		switch {
 		case err != nil:
-		case f.m.acceptRead(h, in, (&readResult{v}).Size()):
+		case f.m.acceptRead(ctx, h, in, (&readResult{v}).Size()):
 			result = &readResult{v}
 		default:
 			v.Release()

@@ -24,10 +24,10 @@ type inode struct {
 	changed time.Time      // last change by this mount; results requested earlier may be older than attr
 
 	shown      shownAttr
-	resized    time.Time // when the kernel was last shown another length
-	unverified bool      // of a file: a lookup has been answered from the cache, and the servers have not been asked since
-	volatile   bool      // an open has found such an answer out of date, so lookups ask the servers
-	listed     bool      // attr came with a listing, and has saved no lookup yet
+	resizing   resizing
+	unverified bool // of a file: a lookup has been answered from the cache, and the servers have not been asked since
+	volatile   bool // an open has found such an answer out of date, so lookups ask the servers
+	listed     bool // attr came with a listing, and has saved no lookup yet
 	ahead      aheadCredit
 
 	dir  namespace.Inode // dir and name are the entry that this mount last saw

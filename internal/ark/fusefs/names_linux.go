@@ -101,6 +101,9 @@ func (n names) setAttr(ctx context.Context, in *fuse.SetAttrIn) (a namespace.Att
 		}
 	}
 	size, resizes := in.GetSize()
+	if resizes {
+		defer m.beginTruncate(id, int64(size))()
+	}
 	fh, _ := in.GetFh()
 	switch h := m.open.get(fh); {
 	case resizes && h != nil:

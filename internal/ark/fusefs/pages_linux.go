@@ -3,9 +3,7 @@ package fusefs
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -72,30 +70,11 @@ func (m *mount) lastByte(parent context.Context, h *handle, length int64) []byte
 }
 
 // raiseLength tells the kernel that a file has grown. Page faults, splice(2) and asynchronous direct reads go by the
-// length that it has, and do not fetch a new one. For a shorter length, see acceptRead.
+// length that it has, and do not fetch a new one. For a shorter length, see shortread_linux.go.
 func (m *mount) raiseLength(id namespace.Inode, length int64, last []byte) {
 	m.kernel.Store(uint64(id), length-1, last)
 	m.kernel.Invalidate(uint64(id), length-1, 1) // a local write may have changed that byte meanwhile
 	m.inodes.with(id, func(i *inode) { i.shown.length = length })
-}
-
-// acceptRead reports whether a read may be answered with n bytes.
-//
-// The kernel fills the rest of a short read with zeros, and takes the file's new length from it, unless something else
-// has changed the attributes since it sent the request. That is likely for read-ahead, which does not block the program.
-// So that fails at a length that the kernel does not know, and the kernel then reads the pages that it needs one by one.
-func (m *mount) acceptRead(h *handle, in *fuse.ReadIn, n int) (accepted bool) {
-	if n == int(in.Size) || h.uncached || in.Flags&syscall.O_DIRECT != 0 {
-		return true
-	}
-	end, page := int64(in.Offset)+int64(n), os.Getpagesize()
-	m.inodes.with(h.id, func(i *inode) {
-		accepted = int(in.Size) <= page || (int(in.Size)-n < page && i.shown.length <= end)
-		if accepted {
-			i.shown.length = min(i.shown.length, end)
-		}
-	})
-	return accepted
 }
 
 // prepareRead adjusts the attributes that the kernel fetches before it reads an open file, and reports whether it may
@@ -132,7 +111,7 @@ func (m *mount) refresh() {
 				continue
 			}
 			// An invalidation would make the kernel discard a new length that it has yet to apply.
-			if time.Since(m.inodes.get(f.id).resized) < refreshEvery/2 || !f.dropping.TryAcquire(1) {
+			if time.Since(m.inodes.get(f.id).resizing.shown) < refreshEvery/2 || !f.dropping.TryAcquire(1) {
 				continue
 			}
 			go func() { // it may wait for a slow read of this file

@@ -2,6 +2,7 @@ package fusefs
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,8 @@ import (
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
 )
+
+var errAborted = errors.New("the kernel has discarded any changes to memory maps that were not synced")
 
 // stopping is the state of a mount that writes its data back for the last time.
 type stopping struct {
@@ -45,6 +48,17 @@ func (s *stopping) noteLost(id namespace.Inode, err error) {
 	s.lost[id] = err
 }
 
+// Aborted precedes Close if the kernel has ended the connection without writing back its mapped pages.
+func (fs *FS) Aborted() {
+	for _, f := range fs.m.writableFiles() {
+		fs.m.stop.noteLost(f.id, errAborted)
+	}
+}
+
+func (m *mount) writableFiles() []*openFile {
+	return slices.DeleteFunc(m.files.list(), func(f *openFile) bool { return f.state().writers == 0 })
+}
+
 // Close writes back all that is dirty, including the pages of memory maps, and refuses further writes. Its error names
 // the files that have lost data, also earlier while they were open. It gives up when ctx ends, or after
 // filecache.CloseWait without progress. Files and locks are released when the client is closed.
@@ -66,7 +80,7 @@ func (fs *FS) Close(parent context.Context) error {
 // collectMappedPages takes all modified pages from the kernel. Invalidating a page writes it back, and as no further
 // pages are read, programs can't modify it again.
 func (m *mount) collectMappedPages(ctx context.Context) {
-	writable := slices.DeleteFunc(m.files.list(), func(f *openFile) bool { return f.state().writers == 0 })
+	writable := m.writableFiles()
 	if len(writable) == 0 {
 		return
 	}

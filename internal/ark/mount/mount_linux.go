@@ -24,6 +24,8 @@ type FileSystem interface {
 	MountOptions() fuse.MountOptions
 	// Attach precedes the first request.
 	Attach(*fusedev.Conn)
+	// Aborted precedes Close if the connection has ended without an unmount.
+	Aborted()
 	// Close refuses further writes and writes back all data, including that of memory maps. It fails if any could not be
 	// written, and returns soon after ctx ends.
 	Close(ctx context.Context) error
@@ -125,7 +127,9 @@ func (m *Mount) Wait(stop, giveUp context.Context) error {
 	var failure error
 	select {
 	case <-m.ended:
-		if failure = m.checkAbort(); failure == nil {
+		if failure = m.checkAbort(); failure != nil {
+			m.fs.Aborted()
+		} else {
 			m.guard.cancelRestart()
 		}
 	case <-stop.Done():
@@ -158,8 +162,7 @@ func (m *Mount) checkAbort() error {
 	if !m.isOnTop() || !errors.Is(probe(m.dir), syscall.ENOTCONN) { // a new mount may have got the same device number
 		return nil
 	}
-	return fmt.Errorf("the FUSE connection of %q was aborted, as by umount -f or a timeout of the kernel; "+
-		"changes to memory-mapped files that were not synced are lost", m.dir)
+	return fmt.Errorf("the FUSE connection of %q was aborted, as by umount -f or a timeout of the kernel", m.dir)
 }
 
 // unmount removes the mount from the table unless it is permanent.

@@ -25,6 +25,8 @@ func (emptyFS) MountOptions() fuse.MountOptions { return fuse.MountOptions{MaxWr
 
 func (emptyFS) Attach(*fusedev.Conn) {}
 
+func (emptyFS) Aborted() {}
+
 func (e emptyFS) Close(context.Context) error { return e.close() }
 
 func mountEmpty(t *testing.T, onClose func() error) *Mount {
