@@ -54,8 +54,8 @@ func TestMountOpenFiles(t *testing.T) {
 	}
 }
 
-// TestMountLengthUnderLock has another host shorten and extend a file between locks. The accesses are those before which
-// the kernel fetches no length, after a write that makes it ignore the replies to its read-ahead.
+// TestMountLengthUnderLock has another host shorten and extend a file between locks. The accesses are those before
+// which the kernel fetches no length, after a write that makes it ignore the replies to its read-ahead.
 func TestMountLengthUnderLock(t *testing.T) {
 	needFUSE(t)
 	f := startAlone(t)

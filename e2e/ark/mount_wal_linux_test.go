@@ -77,7 +77,8 @@ func (f *fleet) expectCommits(path string, keys []string) {
 	found := strings.Fields(f.tool("python3", "testdata/sqlite_wal.py", "check", path))
 	for _, key := range keys {
 		if !slices.Contains(found, key) {
-			f.Fatalf("the acknowledged commit %s is lost; %d were acknowledged, and %d are left", key, len(keys), len(found))
+			f.Fatalf("the acknowledged commit %s is lost; %d were acknowledged, and %d are left",
+				key, len(keys), len(found))
 		}
 	}
 }

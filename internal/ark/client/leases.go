@@ -50,7 +50,8 @@ func (ls *leases) wantLocked(l namespace.Lease) {
 	if asked || ls.held[l] != nil || time.Since(refusedAt) < namespace.LeaseContentionMs*time.Millisecond {
 		return
 	}
-	if len(ls.held)+len(ls.wanted)+len(ls.releases) < namespace.MaxSessionLeases && ls.c.Level() >= topology.LevelLeases {
+	inUse := len(ls.held) + len(ls.wanted) + len(ls.releases)
+	if inUse < namespace.MaxSessionLeases && ls.c.Level() >= topology.LevelLeases {
 		ls.wanted[l] = true
 		ls.startUpdateLocked()
 	}
@@ -81,7 +82,8 @@ func (ls *leases) update() {
 		s, err := c.ensureSession(c.ctx)
 		if err == nil {
 			// If this fails, the servers revoke the leases when they are in the way.
-			d, _ := c.send(c.ctx, s, &wire.Command{Op: wire.OpUpdateLeases, Level: topology.LevelLeases, Leases: changes})
+			cmd := &wire.Command{Op: wire.OpUpdateLeases, Level: topology.LevelLeases, Leases: changes}
+			d, _ := c.send(c.ctx, s, cmd)
 			if d != nil {
 				granted = d.Leases
 			}
@@ -129,7 +131,8 @@ func (ls *leases) renew() {
 		s, sent := asked[0].session, c.cfg.LeaseClock()
 		var answer wire.LeasesResponse
 		ctx, cancel := context.WithTimeout(c.ctx, wire.NameLease)
-		err := c.router.Call(ctx, wire.KindLeases, &wire.LeasesRequest{FileSystem: c.fileSystem(), Session: s.id}, &answer)
+		request := &wire.LeasesRequest{FileSystem: c.fileSystem(), Session: s.id}
+		err := c.router.Call(ctx, wire.KindLeases, request, &answer)
 		cancel()
 		if err == nil {
 			ls.noteRenewal(asked, &answer, sent)

@@ -55,7 +55,7 @@ const (
 	removalStripes = 256                  // groups of directories in which Names counts removals
 	leaseIdle      = 5 * time.Second      // after which an unused lease on names is released
 	leaseBatchWait = 2 * time.Millisecond // between the commands that change those leases
-	surelyAlive    = 30 * time.Second     // after a command was sent that the servers have answered; half of a session's timeout
+	surelyAlive    = 30 * time.Second     // after a command that was answered; half of a session's timeout
 
 	slowAttempts = 3               // an operation survives this many failed attempts, however slow
 	readTry      = 2 * time.Second // without progress, before another replica is asked

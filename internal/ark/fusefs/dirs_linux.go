@@ -97,7 +97,8 @@ func (d dirs) fetch(ctx context.Context, after entryName) (r *wire.QueryResult, 
 	if after.name == "" && m.cfg.CacheTimeout > 0 && m.client.Names().Covers(after.dir) {
 		r, err = m.listAttrs(ctx, after, listNames)
 	} else {
-		r, err = m.client.Ask(ctx, &wire.Query{Inode: after.dir, List: true, After: after.name, Count: listNames, NamesOnly: true})
+		q := &wire.Query{Inode: after.dir, List: true, After: after.name, Count: listNames, NamesOnly: true}
+		r, err = m.client.Ask(ctx, q)
 	}
 	if err == nil {
 		m.inodes.with(after.dir, func(dir *inode) { dir.ahead.add(max(0, firstAhead-dir.ahead.available())) })

@@ -5,6 +5,6 @@
 // client.Names under a lease (lookup_linux.go).
 //
 // The kernel's pages and length of a file are invalidated when they predate another host's change. An open and a lock
-// check that with the servers. Otherwise the kernel asks before a read if its attributes have expired, and a timer covers
-// the accesses for which it does not ask (pages_linux.go).
+// check that with the servers. Otherwise the kernel asks before a read if its attributes have expired, and a timer
+// covers the accesses for which it does not ask (pages_linux.go).
 package fusefs

@@ -119,7 +119,7 @@ func (f files) write(ctx context.Context, h *handle, in *fuse.WriteIn, data []by
 		return err
 	}
 	h.wrote.Store(true)
-	f.m.inodes.with(h.id, func(i *inode) { i.shown.length = max(i.shown.length, int64(in.Offset)+int64(len(data))) })
+	f.m.noteExtension(h.id, int64(in.Offset)+int64(len(data)))
 	if h.Access().Appends && in.Flags&syscall.O_APPEND != 0 {
 		return f.append(ctx, h, in, data)
 	}
@@ -253,6 +253,7 @@ func (f files) release(h *handle) {
 		}
 	})
 	h.Close()
+	f.m.inodes.unpin(h.id)
 }
 
 func (f files) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Status {
@@ -264,6 +265,7 @@ func (f files) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Stat
 		err := h.Extend(ctx, int64(in.Offset+in.Length))
 		if err == nil {
 			f.m.inodes.changed(h.Reported(), requested)
+			f.m.noteExtension(h.id, int64(in.Offset+in.Length))
 		}
 		return err
 	})

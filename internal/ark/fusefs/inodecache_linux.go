@@ -14,8 +14,9 @@ import (
 type inodeCache struct {
 	root atomic.Uint64 // the subdirectory that is mounted, or 0
 
-	mu  sync.Mutex
-	all recent.Map[namespace.Inode, *inode]
+	mu     sync.Mutex
+	all    recent.Map[namespace.Inode, *inode]
+	pinned map[namespace.Inode]*inode // of open files
 }
 
 type inode struct {
@@ -29,6 +30,7 @@ type inode struct {
 	volatile   bool // an open has found such an answer out of date, so lookups ask the servers
 	listed     bool // attr came with a listing, and has saved no lookup yet
 	ahead      aheadCredit
+	pins       int
 
 	dir  namespace.Inode // dir and name are the entry that this mount last saw
 	name string
@@ -59,12 +61,36 @@ func (k *inodeCache) rootID() namespace.Inode {
 func (k *inodeCache) with(id namespace.Inode, use func(*inode)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	i, found := k.all.Get(id)
-	if !found {
+	i := k.pinned[id]
+	if i == nil {
+		i, _ = k.all.Get(id)
+	}
+	if i == nil {
 		i = &inode{}
 		k.all.Set(id, i)
 	}
 	use(i)
+}
+
+// pin keeps an inode's record until unpin has been called as often.
+func (k *inodeCache) pin(id namespace.Inode) {
+	k.with(id, func(i *inode) {
+		if k.pinned == nil {
+			k.pinned = make(map[namespace.Inode]*inode)
+		}
+		i.pins++
+		k.pinned[id] = i
+	})
+}
+
+func (k *inodeCache) unpin(id namespace.Inode) {
+	k.with(id, func(i *inode) {
+		i.pins--
+		if i.pins == 0 {
+			delete(k.pinned, id)
+			k.all.Set(id, i)
+		}
+	})
 }
 
 func (k *inodeCache) get(id namespace.Inode) (found inode) {

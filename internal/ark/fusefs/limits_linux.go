@@ -35,6 +35,7 @@ const (
 
 	refreshEvery   = 250 * time.Millisecond // between checks of the open files
 	maxRefreshed   = 512                    // files whose attributes one check fetches
+	lastByteWait   = 5 * time.Second        // for the read by which the kernel learns a greater length
 	writeBackPause = 50 * time.Millisecond  // without a write-back of mapped pages, after which no more are queued
 
 	callersFor = time.Second // for which the process of a thread is remembered
@@ -42,7 +43,7 @@ const (
 	exitWait        = 30 * time.Second       // without progress, for the write-back of an exiting process
 	nextCloseWithin = time.Second            // after it has given up, in which it closes its next file
 	hiddenCloseWait = 30 * time.Minute       // the same for any close(2) of a caller outside the mount's PID namespace
-	refreshWait     = 250 * time.Millisecond // wait for an answer that the mount can do without
+	refreshWait     = 250 * time.Millisecond // wait for fresh attributes or space of the mount point
 
 	flockTries = 4 // for a non-blocking flock(2): the kernel releases a lock only after close(2) has returned
 	flockPause = 10 * time.Millisecond

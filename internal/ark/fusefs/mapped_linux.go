@@ -173,8 +173,8 @@ func (m *mount) explainClaim(h *handle, err error) error {
 	ml.logged = true
 	ml.mu.Unlock()
 	if !logged {
-		m.cache.LoggerOf(h.id).Warn("refusing a lock: another host uses the file as shared memory, as SQLite in WAL mode " +
-			"and LMDB do. Use such a database from one host at a time, or SQLite with a rollback journal")
+		m.cache.LoggerOf(h.id).Warn("refusing a lock: another host uses the file as shared memory, as SQLite in " +
+			"WAL mode and LMDB do. Use such a database from one host at a time, or SQLite with a rollback journal")
 	}
 	return err
 }

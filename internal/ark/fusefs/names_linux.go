@@ -62,7 +62,7 @@ func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.Att
 	})
 }
 
-// removed returns the last known attributes of an inode that no longer exists, but is still open or a working directory.
+// removed returns the last known attributes of an inode that is gone, but is still open or a working directory.
 func (m *mount) removed(id namespace.Inode) (namespace.Attr, error) {
 	a := m.inodes.get(id).attr
 	if a.ID == 0 {

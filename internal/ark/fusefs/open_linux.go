@@ -57,8 +57,8 @@ func (m *mount) fetchForOpen(ctx context.Context, in *fuse.OpenIn) (*wire.QueryR
 	return r, requested, err
 }
 
-// wasMisled reports whether a cached lookup has given the kernel a mode, an owner or a length that is out of date. ESTALE
-// then makes it repeat the open, which it does once. That is enough, as the file's lookups are no longer cached.
+// wasMisled reports whether a cached lookup has given the kernel a mode, an owner or a length that is out of date.
+// ESTALE then makes it repeat the open, which it does once. That is enough, as the file's lookups are no longer cached.
 func (m *mount) wasMisled(a namespace.Attr) (misled bool) {
 	m.inodes.with(a.ID, func(i *inode) {
 		misled = i.unverified && (i.shown.access != accessRights(&a) || i.shown.length != a.Length)
@@ -69,7 +69,9 @@ func (m *mount) wasMisled(a namespace.Attr) (misled bool) {
 
 // register gives the kernel a handle for a file whose attributes were requested at the given time. On failure it closes
 // the file.
-func (f files) register(ctx context.Context, opened *filecache.Handle, flags uint32, requested time.Time, out *fuse.OpenOut) error {
+func (f files) register(
+	ctx context.Context, opened *filecache.Handle, flags uint32, requested time.Time, out *fuse.OpenOut,
+) error {
 	m, a, how := f.m, opened.Attr(), opened.Access()
 	// The kernel does not know where appended data will go, and would end a direct read at its cached length.
 	h := &handle{Handle: opened, id: a.ID, uncached: how.Appends || flags&syscall.O_DIRECT != 0}
@@ -82,6 +84,7 @@ func (f files) register(ctx context.Context, opened *filecache.Handle, flags uin
 	if how.Writes && a.Length > 0 && a.Holes == a.Length { // it no longer counts as one hole
 		m.kernel.Invalidate(uint64(h.id), -1, 0)
 	}
+	m.inodes.pin(h.id)
 	out.Fh, out.OpenFlags = m.open.add(h), fuse.FOPEN_KEEP_CACHE
 	if h.uncached {
 		out.OpenFlags |= fuse.FOPEN_DIRECT_IO
@@ -104,7 +107,8 @@ func (f files) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, ou
 		if err != nil {
 			return err
 		}
-		m.fillEntry(parent, entryName{node(&in.InHeader), name}, m.inodes.fetched(h.Reported(), requested), requested, &out.EntryOut)
+		a := m.inodes.fetched(h.Reported(), requested)
+		m.fillEntry(parent, entryName{node(&in.InHeader), name}, a, requested, &out.EntryOut)
 		if name == "" { // O_TMPFILE
 			out.Nlink = 1 // the kernel decrements it
 		}

@@ -78,7 +78,9 @@ func (o *openFiles) list() []*openFile {
 
 // beside returns the open files that may be in the same directory as one, including that.
 func (o *openFiles) beside(f *openFile) []*openFile {
-	return slices.DeleteFunc(o.list(), func(other *openFile) bool { return other.dir != f.dir && min(other.dir, f.dir) != 0 })
+	return slices.DeleteFunc(o.list(), func(other *openFile) bool {
+		return other.dir != f.dir && min(other.dir, f.dir) != 0
+	})
 }
 
 func (f *openFile) countLocked(h *handle, by int) {

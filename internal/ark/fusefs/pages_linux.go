@@ -34,13 +34,15 @@ func (m *mount) dropStalePages(ctx context.Context, h *handle) error {
 	if h.Unchanged(pages) {
 		return nil
 	}
-	last := m.lastByte(ctx, h, a.Length)
+	last, lastErr := m.lastByte(ctx, h, a.Length)
 	if err := m.invalidate(ctx, h.id, 0, 0); err != nil {
 		return err
 	}
-	m.nodes.advancePages(h.id, pages, a.Edits)
-	if last != nil {
+	if len(last) > 0 {
 		m.raiseLength(h.id, a.Length, last)
+	}
+	if lastErr == nil { // otherwise mount.refresh tries again, and the program's own read reports the error
+		m.nodes.advancePages(h.id, pages, a.Edits)
 	}
 	return nil
 }
@@ -55,18 +57,16 @@ func (m *mount) invalidate(ctx context.Context, id namespace.Inode, off, n int64
 	return nil
 }
 
-// lastByte returns the last byte of a file that is longer than the kernel knows, or nil.
-func (m *mount) lastByte(parent context.Context, h *handle, length int64) []byte {
+// lastByte returns the last byte of a file that is longer than the kernel knows, or nothing.
+func (m *mount) lastByte(parent context.Context, h *handle, length int64) ([]byte, error) {
 	if length <= m.inodes.get(h.id).shown.length {
-		return nil
+		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(parent, refreshWait)
+	ctx, cancel := context.WithTimeout(parent, lastByteWait)
 	defer cancel()
 	last := make([]byte, 1)
-	if n, _ := h.Read(ctx, last, length-1); n == 0 { // the program's own read reports an error
-		return nil
-	}
-	return last
+	n, err := h.Read(ctx, last, length-1)
+	return last[:n], err
 }
 
 // raiseLength tells the kernel that a file has grown. Page faults, splice(2) and asynchronous direct reads go by the
@@ -82,7 +82,7 @@ func (m *mount) raiseLength(id namespace.Inode, length int64, last []byte) {
 func (m *mount) prepareRead(ctx context.Context, h *handle, out *fuse.Attr) (cacheable bool, err error) {
 	shown, file := m.inodes.get(h.id).shown, h.file.state()
 	switch valid, same := m.pagesValid(h), shown.modified == modifiedOf(out); {
-	case !valid && same && shown.length == int64(out.Size): // another host has written the file, and has set its time back
+	case !valid && same && shown.length == int64(out.Size): // another host has written it, and set its time back
 		return true, m.revalidate(ctx, h)
 	case valid && !same && shown != (shownAttr{}) && file.writers > 0 && file.uncached == 0:
 		// The pages already have this mount's own writes. Programs never see this time, as it is not cached.

@@ -35,17 +35,20 @@ func (i *inode) noteLength(length int64) {
 
 // beginTruncate counts a truncation until end is called.
 func (m *mount) beginTruncate(id namespace.Inode, length int64) (end func()) {
-	var record *inode // which may be evicted meanwhile
-	m.inodes.with(id, func(i *inode) {
-		record = i
-		i.resizing.truncates++
-	})
+	m.inodes.pin(id)
+	m.inodes.with(id, func(i *inode) { i.resizing.truncates++ })
 	return func() {
 		m.inodes.with(id, func(i *inode) {
-			record.resizing.truncates--
+			i.resizing.truncates--
 			i.resizing.truncated, i.shown.length = time.Now(), min(i.shown.length, length)
 		})
+		m.inodes.unpin(id)
 	}
+}
+
+// noteExtension records that the kernel raises its length to the end of a write or an allocation.
+func (m *mount) noteExtension(id namespace.Inode, end int64) {
+	m.inodes.with(id, func(i *inode) { i.shown.length = max(i.shown.length, end) })
 }
 
 // acceptRead reports whether a read may be answered with n bytes, and waits until it may.
@@ -53,7 +56,7 @@ func (m *mount) beginTruncate(id namespace.Inode, length int64) (end func()) {
 // Read-ahead does not block the program, whose next write would change the attributes. So it fails at a length that the
 // kernel does not know, and the kernel then reads the pages that it needs one by one.
 func (m *mount) acceptRead(ctx context.Context, h *handle, in *fuse.ReadIn, n int) (accepted bool) {
-	if n == int(in.Size) || in.ReadFlags&fuse.READ_LOCKOWNER != 0 { // only reads that bypass the page cache have an owner
+	if n == int(in.Size) || in.ReadFlags&fuse.READ_LOCKOWNER != 0 { // only direct reads have an owner
 		return true
 	}
 	end, page := int64(in.Offset)+int64(n), os.Getpagesize()

@@ -109,7 +109,7 @@ type Attr struct {
 	// when a truncation or a failed writer leaves such chunks. It needs topology.LevelStriping.
 	Reach int64 `cbor:"35,keyasint,omitempty"`
 
-	// SharedMemory means that a client has claimed the file at some time; see Locks.Claim. It needs topology.LevelLeases.
+	// SharedMemory means that a client has ever claimed the file; see Locks.Claim. It needs topology.LevelLeases.
 	SharedMemory bool `cbor:"36,keyasint,omitempty"`
 
 	// These are only in replies.

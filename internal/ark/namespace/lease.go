@@ -99,7 +99,8 @@ func (ls Leases) Grant(now int64, s Session, wanted []Lease) (granted []Lease) {
 		if marked && mark.isRecent(now) {
 			continue
 		}
-		if _, err := ls.t.dir(l.Dir); err == nil && ls.t.inside(l.Dir, Root) { // a removed tree is purged without recalls
+		// A removed tree is purged without recalls.
+		if _, err := ls.t.dir(l.Dir); err == nil && ls.t.inside(l.Dir, Root) {
 			ls.set(HeldLease{Session: s, Lease: l})
 			granted = append(granted, l)
 		}

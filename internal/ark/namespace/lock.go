@@ -124,7 +124,7 @@ func (l Locks) Set(want Lock) (holds bool, err error) {
 }
 
 // Claim records that a session uses a file as shared memory, which no other host can share. Other sessions then get no
-// byte-range lock on it, until all its byte-range locks have been released. That includes those which they hold already:
+// byte-range lock on it, until all its byte-range locks have been released. That includes those which they hold, as
 // databases take a lock of another process to mean that the file's contents are valid.
 //
 // From then on, the first session to take a byte-range lock claims the file by that. A program that joins an existing

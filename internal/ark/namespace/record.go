@@ -92,8 +92,8 @@ func (n *inode) numbers(f *fields) {
 	number(f, &n.Modified)
 	f.time(&n.Changed, n.Modified)
 	f.time(&n.Accessed, n.Modified)
-	f.flags(&n.HasAccessed, &n.Mapped, &n.Sealed, &n.removed, &n.markedForGC, &n.Excess, &n.Inline, &n.expired, &n.tracked, &n.complete,
-		&n.SharedMemory)
+	f.flags(&n.HasAccessed, &n.Mapped, &n.Sealed, &n.removed, &n.markedForGC, &n.Excess, &n.Inline, &n.expired,
+		&n.tracked, &n.complete, &n.SharedMemory)
 	number(f, &n.Layout.ChunkBytes)
 	number(f, &n.Layout.First)
 	number(f, &n.Layout.Stripe)

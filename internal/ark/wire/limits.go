@@ -31,7 +31,7 @@ const (
 
 	// NameLease is how long a client may use a lease on names after it has asked for it, or for its renewal.
 	NameLease = time.Second
-	// RenewWait is how long a [LeasesRequest] waits for a recall. A client would send a slower request to other servers too.
+	// RenewWait is how long a [LeasesRequest] waits for a recall. A client would hedge a slower request.
 	RenewWait = 250 * time.Millisecond
 
 	copyBytes   = 16 << 10 // most data that are copied to be batched with other frames

@@ -64,8 +64,8 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	return m.mountAndServe(cmd, signals, cluster, dir, ready, log)
 }
 
-// followKernelCache raises the memory limit by what the mount keeps for the kernel's cached inodes, until stop is called.
-// The kernel bounds those by the host's memory.
+// followKernelCache raises the memory limit by what the mount keeps for the kernel's cached inodes, until stop is
+// called. The kernel bounds those by the host's memory.
 func (m *mountFlags) followKernelCache(fs *fusefs.FS) (stop context.CancelFunc) {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
