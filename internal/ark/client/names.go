@@ -17,7 +17,7 @@ import (
 type Names struct {
 	leases leases // its mutex guards the fields below
 
-	entries  recent.Map[entryKey, cachedEntry]
+	entries  recent.Map[entryKey, leasedEntry]
 	subtrees recent.Map[namespace.Inode, *lease] // of directories that are below one with a subtree lease
 	removals [removalStripes]removals            // by directory
 }
@@ -27,8 +27,14 @@ type entryKey struct {
 	name string
 }
 
-type cachedEntry struct {
-	id    namespace.Inode
+// CachedEntry is what a name refers to. Of a directory, no other client has changed the mode or the owner.
+type CachedEntry struct {
+	ID             namespace.Inode
+	Mode, UID, GID uint32
+}
+
+type leasedEntry struct {
+	CachedEntry
 	kind  namespace.Kind
 	lease *lease
 }
@@ -51,20 +57,20 @@ func (n *Names) init(c *Client) {
 	n.entries.Limit, n.subtrees.Limit = cachedNames, cachedNames
 }
 
-// Cached returns the inode that a name refers to now, or false if the servers have to be asked.
-func (n *Names) Cached(dir namespace.Inode, name string) (namespace.Inode, bool) {
+// Cached returns what a name refers to now, or false if the servers have to be asked.
+func (n *Names) Cached(dir namespace.Inode, name string) (CachedEntry, bool) {
 	n.leases.mu.Lock()
 	defer n.leases.mu.Unlock()
 	e, _ := n.entries.Get(entryKey{dir, name})
 	now := n.leases.c.cfg.LeaseClock()
 	if !e.lease.isHeld() || !now.Before(e.lease.until) {
-		return 0, false
+		return CachedEntry{}, false
 	}
 	e.lease.used = now
 	if e.kind == namespace.Dir {
-		n.inheritLocked(e.id, n.subtreeLocked(dir))
+		n.inheritLocked(e.ID, n.subtreeLocked(dir))
 	}
-	return e.id, true
+	return e.CachedEntry, true
 }
 
 // Ask is [Client.Ask] for a name in a directory, or for a listing with attributes. It caches the entries that its
@@ -136,7 +142,7 @@ func (n *Names) learnLocked(covered *coverage, name string, a *namespace.Attr) {
 		}
 	}
 	if l.isHeld() {
-		n.entries.Set(entryKey{covered.dir, name}, cachedEntry{a.ID, a.Kind, l})
+		n.entries.Set(entryKey{covered.dir, name}, leasedEntry{CachedEntry{a.ID, a.Mode, a.UID, a.GID}, a.Kind, l})
 	}
 }
 

@@ -57,6 +57,9 @@ func modifiedOf(a *fuse.Attr) timestamp { return timestamp{a.Mtime, a.Mtimensec}
 // noteShown records the attributes in a reply.
 func (i *inode) noteShown(a *namespace.Attr, out *fuse.Attr) {
 	i.noteLength(a.Length)
+	if i.shown != (shownAttr{}) && i.shown.access != accessRights(a) {
+		i.accessChanges++
+	}
 	i.shown = shownAttr{modifiedOf(out), a.Length, accessRights(a)}
 }
 
@@ -66,14 +69,17 @@ func (m *mount) fillEntry(parent uint64, n entryName, a namespace.Attr, requeste
 	out.NodeId = m.nodes.add(parent, &a)
 	out.SetAttrTimeout(m.remainingTTL(requested))
 	m.fill(&a, &out.Attr)
-	var before shownAttr
+	var needed, done invalidation
 	m.inodes.with(a.ID, func(i *inode) {
-		before, i.dir, i.name = i.shown, n.dir, n.name
+		i.dir, i.name = n.dir, n.name
 		i.noteShown(&a, &out.Attr)
+		needed, done = invalidation{out.NodeId, i.accessChanges}, i.invalidated
 	})
-	if before != (shownAttr{}) && before.access != accessRights(&a) {
-		// Of two concurrent replies the kernel keeps the one that it applies first, which may have the old mode.
+	// Of two concurrent replies the kernel keeps the one that it applies first, which may have the old mode. So after a
+	// change, no entry is sent until an invalidation has returned. That makes the kernel ignore all earlier requests.
+	if needed.accessChanges > 0 && needed != done {
 		m.kernel.Invalidate(out.NodeId, -1, 0)
+		m.inodes.with(a.ID, func(i *inode) { i.invalidated = needed })
 	}
 }
 

@@ -32,6 +32,9 @@ type inode struct {
 	ahead      aheadCredit
 	pins       int
 
+	accessChanges uint64       // of shown.access
+	invalidated   invalidation // the last one that has returned
+
 	dir  namespace.Inode // dir and name are the entry that this mount last saw
 	name string
 }
@@ -42,6 +45,9 @@ type shownAttr struct {
 	length   int64 // or the end of a later write
 	access   access
 }
+
+// invalidation has made the kernel drop a node's attributes, after a number of changes of its mode or owner.
+type invalidation struct{ node, accessChanges uint64 }
 
 // access is what the kernel checks before an open.
 type access struct{ mode, uid, gid uint32 }

@@ -44,21 +44,21 @@ func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, ou
 
 // cachedEntry returns the attributes of an entry, and when they were requested, if it can do without the servers.
 func (m *mount) cachedEntry(entry entryName) (a namespace.Attr, requested time.Time, ok bool) {
-	id, cached := m.client.Names().Cached(entry.dir, entry.name)
+	e, cached := m.client.Names().Cached(entry.dir, entry.name)
 	if !cached {
 		return a, requested, false
 	}
 	listed := false
-	m.inodes.with(id, func(i *inode) {
+	m.inodes.with(e.ID, func(i *inode) {
 		a, requested = i.attr, i.fetched
-		ok = m.remainingTTL(requested) > 0 && !i.volatile
+		ok = m.remainingTTL(requested) > 0 && !i.volatile && accessRights(&a) == access{e.Mode, e.UID, e.GID}
 		if ok {
 			listed, i.listed = i.listed, false
 			i.unverified = a.Kind == namespace.File
 		}
 	})
 	if ok && a.Kind == namespace.File {
-		m.lookups.record(id, nil, time.Now())
+		m.lookups.record(e.ID, nil, time.Now())
 	}
 	if listed {
 		m.inodes.with(entry.dir, func(dir *inode) { dir.ahead.add(aheadPerHit) })

@@ -133,11 +133,11 @@ func (d *sharedNames) readCaches(s *scene) {
 
 func (d *sharedNames) cached(s *scene, m *peer, at slot) bool {
 	op := d.begin(m.name)
-	id, ok := m.core.Names().Cached(d.dirs[at.dir], entryNames[at.name])
+	e, ok := m.core.Names().Cached(d.dirs[at.dir], entryNames[at.name])
 	if !ok {
 		return false
 	}
-	d.end(op, fmt.Sprint(at, " is cached as ", id), func(n *nameState) bool { return *n.at(at) == id })
+	d.end(op, fmt.Sprint(at, " is cached as ", e.ID), func(n *nameState) bool { return *n.at(at) == e.ID })
 	switch {
 	case !m.core.Names().Covers(d.dirs[at.dir]):
 		s.CountSilently("client: name under a plain lease")
