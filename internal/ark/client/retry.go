@@ -44,6 +44,9 @@ func (r *retry) attempt(ctx *wire.IdleContext, w *window, n int, try func() int)
 // backoff waits before a retry: until the topology changes, or for an exponentially growing time. At the longest wait
 // it also refreshes the topology.
 func (r *retry) backoff(ctx context.Context, changed <-chan struct{}, why error) error {
+	if errors.Is(why, ErrEvicted) { // no wait changes that
+		return why
+	}
 	if why != nil {
 		r.last = why
 	}
