@@ -25,7 +25,7 @@ func TestMountKilledWhileStalled(t *testing.T) {
 	f := newFleet(t, 4, "--copies", "1")
 	f.start()
 	f.pauseRebalancing()
-	a, b := f.mount(), f.mount()
+	a, b := f.mount("--cache-timeout", "1h"), f.mount() // so that only an open drops the pages
 	files := make([]*os.File, stallTries)
 	for i := range files {
 		writer := f.open(b.path(fmt.Sprint(i)), os.O_WRONLY|os.O_CREATE)
