@@ -203,8 +203,8 @@ func evictMount(f *fleet, s *shell, _, b *mount) {
 		f.Error(out)
 	}
 	s.ok("evict", id)
+	f.must(statAll(held.Name())) // the mount learns that the length needs a recovery, which it may no longer do
 	f.must(unix.Flock(int(f.open(b.path("locked"), os.O_RDWR).Fd()), unix.LOCK_EX|unix.LOCK_NB))
-	_, _ = os.Stat(held.Name()) // the mount may learn that the length needs recovery, which it is not allowed to do
 	_, err := held.WriteString("late")
 	if err = errors.Join(err, held.Close()); !errors.Is(err, unix.EIO) || !errors.Is(os.Mkdir(victim.path("again"), 0o755), unix.EIO) {
 		f.Errorf("the evicted mount can still make changes: %v", err)
