@@ -23,7 +23,7 @@ internal/sim:       planted cutover ops arkfs . ops/server arkscale migration cu
 internal:           server/servertest ark/arktest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
 internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview cliutil
 internal/cli:       adminlookup service governor watchdog
-internal/ops:       daemon console cutover safety undoscope doctor historyapi adminserver archive recovery locks adminport lockstate trend
+internal/ops:       daemon console cutover safety undoscope doctor historyapi adminserver access archive recovery locks adminport lockstate trend
 internal/server:    . journal audit metrics
 internal/migration: preflight migrate follow standby zkdata quorumauth zab
 internal/discovery: feeds . dnsd catalog hosts
@@ -37,7 +37,7 @@ internal/ark:       chain detector rebalance fusedev buffer namespace kv topolog
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
 internal:           sasl/krb5 certs lease lineage sasl certs/keystore bytesize filewatch fstab idle member memlimit poll
-internal:           logqueue shellword shutdown sock testenv textdiff textfile timetext vfs virtualtime webui
+internal:           logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs virtualtime webui
 `
 
 // programs are the directories that may import any package, and that no listed package may import.
@@ -257,7 +257,7 @@ func TestPureStaysPure(t *testing.T) {
 func TestTypesStaySmall(t *testing.T) {
 	allowed := map[string]int{
 		"internal/engine/node.Node": 220, "internal/state/tree.Tree": 174, "replica.Replica": 124,
-		"internal/server.Server": 122, "internal/server.conn": 113, "internal/ops/adminserver.Operator": 103,
+		"internal/server.Server": 121, "internal/server.conn": 113,
 	}
 	found, _ := packages(t)
 	methods := make(map[string]int)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/historywire"
 )
 
 // Options says how a Client behaves. The zero value works.
@@ -80,7 +81,7 @@ func New(addrs []string, o Options) (*Client, error) {
 	if c.http == nil {
 		c.http = &http.Client{
 			Transport: &http.Transport{
-				Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
+				Proxy: historywire.Proxy, DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
 				TLSClientConfig: o.TLS.Clone(), IdleConnTimeout: idleTimeout,
 			},
 			// No history route redirects, and credentials are for the given addresses only.

@@ -121,12 +121,19 @@ func (c *Client) Purge(ctx context.Context, before change.Moment) error {
 			return fmt.Errorf("nothing was purged: %w", answer.Err)
 		}
 	}
+	return c.onEach(answers, func(s server) error {
+		r := request{path: historywire.PathPurge, values: historywire.PurgeValues(cutoff), post: true}
+		return c.sendJSON(ctx, s, r, new(change.Status))
+	})
+}
+
+// onEach calls do for the servers that have sent their status. Its error names all that have not, or that failed.
+func (c *Client) onEach(answers []ServerStatus, do func(server) error) error {
 	errs := c.everywhere(func(i int, s server) error {
 		if answers[i].Err != nil {
 			return answers[i].Err
 		}
-		r := request{path: historywire.PathPurge, values: historywire.PurgeValues(cutoff), post: true}
-		if err := c.sendJSON(ctx, s, r, new(change.Status)); err != nil {
+		if err := do(s); err != nil {
 			return serverError(s, err)
 		}
 		return nil
@@ -142,3 +149,18 @@ func (c *Client) Purge(ctx context.Context, before change.Moment) error {
 	}
 	return nil
 }
+
+// CheckPurge returns the error that Purge would return because of servers that refuse the caller or do not answer. It
+// changes nothing.
+func (c *Client) CheckPurge(ctx context.Context) error {
+	return c.onEach(c.Status(ctx), func(s server) error {
+		err := c.sendJSON(ctx, s, request{path: authorizePath, post: true}, &struct{}{})
+		if e, ok := errors.AsType[*historywire.Error](err); ok && e.Code == historywire.CodeUnsupported {
+			return nil // that server can't tell
+		}
+		return err
+	})
+}
+
+// authorizePath is the route of package replica/admin that checks the right to change the ensemble.
+const authorizePath = "/replica/authorize"

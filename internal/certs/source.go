@@ -237,7 +237,7 @@ func (s *Source) load(cas *material) (*material, error) {
 	}
 	if o.AnyServerName {
 		m.client.InsecureSkipVerify = true // replaced by:
-		m.client.VerifyConnection = verifyChain(roots)
+		m.client.VerifyConnection = verifyChain(roots, x509.ExtKeyUsageServerAuth)
 	}
 	if o.DialOnly {
 		return m, nil
@@ -260,13 +260,13 @@ func (a ClientAuth) tls() tls.ClientAuthType {
 	return tls.RequireAndVerifyClientCert
 }
 
-// verifyChain is the check of a server's certificate without that of its name.
-func verifyChain(roots *x509.CertPool) func(tls.ConnectionState) error {
+// verifyChain is the check of a certificate without that of its name.
+func verifyChain(roots *x509.CertPool, usage x509.ExtKeyUsage) func(tls.ConnectionState) error {
 	return func(state tls.ConnectionState) error {
 		if len(state.PeerCertificates) == 0 {
 			return errors.New("the server presented no certificate")
 		}
-		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
 		for _, c := range state.PeerCertificates[1:] {
 			o.Intermediates.AddCert(c)
 		}
@@ -326,7 +326,7 @@ func (s *Source) Client(nc net.Conn, host string) *Conn {
 	config := s.material.Load().client.Clone()
 	config.ServerName = host
 	if s.opts.CommonNames && !s.opts.AnyServerName {
-		chain := verifyChain(config.RootCAs)
+		chain := verifyChain(config.RootCAs, x509.ExtKeyUsageServerAuth)
 		config.InsecureSkipVerify = true // replaced by:
 		config.VerifyConnection = func(state tls.ConnectionState) error {
 			if err := chain(state); err != nil {
@@ -397,4 +397,12 @@ func (s *Source) CheckClientName(ctx context.Context, state tls.ConnectionState,
 		}
 	}
 	return fmt.Errorf("its certificate (%s) is valid for neither its address %s nor its host", Subject(leaf), address)
+}
+
+// VerifyClient returns an error unless Server would accept the certificate of a connection that was made to another port.
+func (s *Source) VerifyClient(ctx context.Context, state tls.ConnectionState, remote net.Addr) error {
+	if err := verifyChain(s.material.Load().server.ClientCAs, x509.ExtKeyUsageClientAuth)(state); err != nil {
+		return err
+	}
+	return s.CheckClientName(ctx, state, remote)
 }

@@ -19,7 +19,7 @@ func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Resu
 	if c.Origin != s.origin() || len(cmd.Ops) == 0 {
 		return
 	}
-	e := audit.Event{Session: cmd.Session, User: auditUsers(cmd.Auth), Result: audit.Success}
+	e := audit.Event{Session: cmd.Session, User: AuditUsers(cmd.Auth), Result: audit.Success}
 	if len(cmd.Auth) > 0 && cmd.Auth[0].Scheme == schemeIP {
 		e.IP = cmd.Auth[0].ID
 	}
@@ -80,15 +80,15 @@ func (s *Server) auditOp(e audit.Event, o *tree.Op, made string) {
 
 // auditReconfig is the line of a client's reconfig. Its connection's reader calls it.
 func (s *Server) auditReconfig(c *conn, code zk.Code) {
-	e := audit.Event{Session: c.session, User: auditUsers(c.auth), IP: c.auth[0].ID, Operation: audit.OpReconfig, Result: audit.Failure}
+	e := audit.Event{Session: c.session, User: AuditUsers(c.auth), IP: c.auth[0].ID, Operation: audit.OpReconfig, Result: audit.Failure}
 	if code == zk.OK {
 		e.Znode, e.Result = leadership.ConfigPath, audit.Success
 	}
 	s.cfg.Audit.Add(&e)
 }
 
-// auditUsers are the names of a client, without those of its digests' hashes (AuthUtil.getUsers).
-func auditUsers(ids []zk.ID) string {
+// AuditUsers are the names of a client, without those of its digests' hashes (AuthUtil.getUsers).
+func AuditUsers(ids []zk.ID) string {
 	var all []string
 	for _, id := range ids {
 		if id.Scheme == schemeAnySASL {

@@ -31,7 +31,7 @@ const (
 var (
 	errScheme            = errors.New("unknown scheme; digest, ip and x509 are supported, and SASL uses its own requests")
 	errEnsemble          = errors.New("the client expects a different ensemble (ensembleAuthName)")
-	errNoCertificate     = errors.New("the client presented no certificate")
+	errNoCertificate     = errors.New("the client presented no certificate, or one without a subject")
 	errNoCredentials     = errors.New("no credentials")
 	errTooManyIdentities = errors.New("too many or too long identities on one connection")
 )
@@ -150,7 +150,8 @@ func (s *Server) Identities(scheme, secret string, state *tls.ConnectionState) (
 		return nil, true
 	case schemeX509: // the certificate is the secret
 		if state != nil && len(state.PeerCertificates) > 0 {
-			return s.cfg.certificateIdentities(state), true
+			ids = s.cfg.certificateIdentities(state)
+			return ids, len(ids) > 0
 		}
 	case schemeDigest:
 		if strings.Contains(secret, ":") && !s.cfg.Security.NoDigest {

@@ -86,7 +86,7 @@ func newEnsemble(t testing.TB, n int, change func(*Config)) *ensemble {
 		if n > 1 { // something stands in /zookeeper/config, so that they serve without the leader's Tick
 			s.tree.Apply(tree.Env{}, &tree.Command{Kind: tree.KindConfig, Ops: []tree.Op{{Code: zk.OpSetData, Data: []byte(noConfig)}}}, &s.loop.res)
 		}
-		s.AnswerWords(map[string]func() []byte{"ruok": func() []byte { return []byte("imok") }})
+		s.AnswerWords(map[string]func(Asker) []byte{"ruok": func(Asker) []byte { return []byte("imok") }})
 		s.Attach(m)
 	}
 	if *overTLS {

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"io"
+	"net"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -101,10 +102,21 @@ func (c *conn) firstFrame() ([]byte, error) {
 	}
 }
 
+// Asker is the sender of a four-letter word.
+type Asker struct {
+	IDs              []zk.ID // its address, then its certificate's identities
+	Remote, Local    net.Addr
+	TLS, Certificate bool
+}
+
 // word answers a four-letter word, after which the connection ends.
-func (c *conn) word(answer func() []byte) error {
+func (c *conn) word(answer func(Asker) []byte) error {
 	c.srv.stats.Received.Add(1)
-	text := answer()
+	a := Asker{IDs: c.auth, Remote: c.nc.RemoteAddr(), Local: c.nc.LocalAddr()}
+	if t, ok := c.stream.(*certs.Conn); ok {
+		a.TLS, a.Certificate = true, len(t.ConnectionState().PeerCertificates) > 0
+	}
+	text := answer(a)
 	c.mu.Lock()
 	c.state = stateCommand
 	out := c.outLocked()

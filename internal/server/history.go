@@ -15,6 +15,7 @@ import (
 type History struct {
 	srv       *Server // constant
 	recording recording
+	past      pastACLs
 	ensemble  atomic.Pointer[string] // its ID, once known
 }
 

@@ -1,20 +1,37 @@
 package server
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"slices"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/server/journal"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 
 // Redact removes from a page, which f has selected, what the identities may not see.
 //
-// An image needs READ under its own ACL and under today's ACL of the node or its nearest existing ancestor. Password hashes
-// and authors need ADMIN under both. A change is dropped, and counted, if nothing of the node is readable and the reader
-// could neither have listed its path nor has asked for it.
-func (h *History) Redact(ids []zk.ID, f change.Filter, p *change.Page) {
-	r := redactor{ids: ids, asked: f.Path, today: h.currentACLs(p.Transactions)}
+// An image needs READ under its own ACL, and under the znode's present one, or its last one if it was deleted. Password
+// hashes and authors need ADMIN under both. A change is dropped, and counted, unless the reader has asked for its path,
+// or may list all znodes from the one that it has asked for down to the parent, both then and now.
+func (h *History) Redact(ctx context.Context, ids []zk.ID, f change.Filter, p *change.Page) error {
+	r := redactor{ids: ids, asked: f.Path, past: &h.past}
+	r.super = slices.ContainsFunc(ids, func(id zk.ID) bool { return id.Scheme == schemeSuper })
+	if !r.super && len(p.Transactions) > 0 {
+		r.lookUp(h.srv, p.Transactions) // first, so that the journal has all that has led to this state
+		h.past.mu.Lock()
+		defer h.past.mu.Unlock()
+		err := h.past.update(ctx, h.Journal(), p.Ensemble)
+		if err == nil {
+			err = r.findUnseenDeletions(ctx, h.Journal(), p.Transactions)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot read the earlier ACLs from the history: %w", err)
+		}
+	}
 	kept := p.Transactions[:0]
 	for _, t := range p.Transactions {
 		selected := len(t.Changes)
@@ -25,77 +42,184 @@ func (h *History) Redact(ids []zk.ID, f change.Filter, p *change.Page) {
 	}
 	clear(p.Transactions[len(kept):])
 	p.Transactions = kept
+	return nil
 }
 
-// currentACL is today's ACL of a changed node and of its parent, or of their nearest existing ancestors.
-type currentACL struct{ node, parent []zk.ACL }
+// redactor applies one reader's permissions to one page.
+type redactor struct {
+	ids   []zk.ID
+	super bool
+	asked string // the path that the reader knows already
 
-// currentACLs has an element for each change, in order. It holds the tree's lock for few lookups at a time.
-func (h *History) currentACLs(transactions []change.Transaction) []currentACL {
+	present   map[string]presentZnode // the changed znodes and their ancestors
+	protected bool                    // the tree has, or has had, ACLs
+	past      *pastACLs
+	unseen    map[incarnation]bool // deleted during a gap, so their last ACLs are unknown
+}
+
+// presentZnode is a path in today's tree.
+type presentZnode struct {
+	acl    []zk.ACL
+	czxid  int64
+	exists bool
+}
+
+// incarnation is one of the znodes that a path has had.
+type incarnation struct {
+	path  string
+	czxid int64
+}
+
+func incarnationOf(c *change.Change) incarnation {
+	return incarnation{c.Path, cmp.Or(c.After, c.Before).Stat.Czxid}
+}
+
+// lookUp fills present. It holds the tree's lock for few lookups at a time.
+func (r *redactor) lookUp(s *Server, transactions []change.Transaction) {
+	r.present = map[string]presentZnode{}
 	var paths []string
 	for i := range transactions {
-		for j := range transactions[i].Changes {
-			paths = append(paths, transactions[i].Changes[j].Path)
+		for _, c := range transactions[i].Changes {
+			for path := c.Path; ; path = zk.Parent(path) {
+				if _, listed := r.present[path]; listed {
+					break
+				}
+				r.present[path], paths = presentZnode{}, append(paths, path)
+			}
 		}
 	}
-	all := make([]currentACL, 0, len(paths))
 	for chunk := range slices.Chunk(paths, historyLookups) {
-		h.srv.Read(func(t *tree.Tree) {
+		s.Read(func(t *tree.Tree) {
 			for _, path := range chunk {
-				all = append(all, currentACL{tree.NearestACL(t, path), tree.NearestACL(t, zk.Parent(path))})
+				acl, czxid, exists := tree.ACLOf(t, path)
+				r.present[path] = presentZnode{acl, czxid, exists}
 			}
 		})
 	}
-	return all
+	s.Read(func(t *tree.Tree) {
+		protection := tree.ProtectionOf(t)
+		r.protected = protection.Now || protection.Earlier
+	})
 }
 
-// redactor applies one reader's permissions.
-type redactor struct {
-	ids   []zk.ID
-	asked string       // the path that the reader knows already
-	today []currentACL // of the changes still to come
-}
-
-func (r *redactor) may(perm zk.Perms, then, today []zk.ACL) bool {
-	return TreeOptions.Grants(then, perm, r.ids) && TreeOptions.Grants(today, perm, r.ids)
+// findUnseenDeletions fills unseen. Without any sign of ACLs, a znode is taken to have stayed open during a gap.
+func (r *redactor) findUnseenDeletions(ctx context.Context, j *journal.Journal, transactions []change.Transaction) error {
+	first := transactions[0].Zxid
+	if first > r.past.breakAt || !r.protected && r.past.count == 0 {
+		return nil
+	}
+	r.unseen = map[incarnation]bool{}
+	paths := map[string]bool{}
+	for _, t := range transactions {
+		for i := range t.Changes {
+			one, now := incarnationOf(&t.Changes[i]), r.present[t.Changes[i].Path]
+			if !now.exists || now.czxid != one.czxid {
+				r.unseen[one], paths[one.path] = true, true
+			}
+		}
+	}
+	if len(paths) == 0 {
+		return nil
+	}
+	return scanChanges(ctx, j, first-1,
+		func(op change.Op, path string) bool { return op == change.OpDelete && paths[path] },
+		func(_ int64, c *change.Change) { delete(r.unseen, incarnationOf(c)) },
+		func(_, _ int64) bool { return len(r.unseen) > 0 })
 }
 
 // transaction shows the author to whoever administers one of the nodes.
 func (r *redactor) transaction(t *change.Transaction) {
 	kept, isAdmin := t.Changes[:0], false
 	for _, c := range t.Changes {
-		today := r.today[0]
-		r.today = r.today[1:]
-		visible, administers := c.Path == r.asked, true
+		known := r.super || t.Zxid > r.past.floor && !r.unseen[incarnationOf(&c)]
+		if c.Path != r.asked && !(known && r.mayFind(&c, t.Zxid)) {
+			continue
+		}
+		administers := known
 		for _, n := range [...]*change.Node{c.Before, c.After} {
-			if n != nil {
-				administers = r.image(n, today.node) && administers
-				visible = visible || !n.Withheld
+			switch {
+			case n == nil:
+			case known:
+				administers = r.image(n, c.Path, t.Zxid) && administers
+			default:
+				*n = change.Node{Withheld: true}
 			}
+		}
+		if c.Path != r.asked && c.Parent == nil && c.Before.Withheld && c.After.Withheld {
+			continue // the parent's listing does not show it
 		}
 		if c.Parent != nil {
-			listable := r.may(zk.PermRead, c.Parent.ACL, today.parent)
-			if visible, c.Parent.ACL = visible || listable, nil; !listable {
+			if !known || !r.may(zk.PermRead, zk.Parent(c.Path), t.Zxid, c.Parent.ACL) {
 				*c.Parent = change.Parent{}
 			}
+			c.Parent.ACL = nil
 		}
-		if visible {
-			kept, isAdmin = append(kept, c), isAdmin || administers
-		}
+		kept, isAdmin = append(kept, c), isAdmin || administers
 	}
 	if t.Changes = kept; !isAdmin && t.Cause != change.CauseReset {
 		t.Author = change.Author{Withheld: true}
 	}
 }
 
+// mayFind reports whether the reader may list the znodes from the one that it has asked for to a change's parent.
+func (r *redactor) mayFind(c *change.Change, zxid int64) bool {
+	for path := c.Path; !r.super && path != r.asked && path != zk.Root; {
+		isParent := path == c.Path
+		path = zk.Parent(path)
+		var then []zk.ACL // the present ACL, which is checked anyway, unless another one has ended since
+		if isParent && c.Parent != nil {
+			then = c.Parent.ACL
+		} else if ends := r.past.since(path, zxid); len(ends) > 0 {
+			then = ends[0].acl
+		}
+		if !r.may(zk.PermRead, path, zxid, then) {
+			return false
+		}
+	}
+	return true
+}
+
 // image redacts n, and reports whether the reader administers it.
-func (r *redactor) image(n *change.Node, today []zk.ACL) (administers bool) {
-	administers = r.may(zk.PermAdmin, n.ACL, today)
-	if !r.may(zk.PermRead, n.ACL, today) {
+func (r *redactor) image(n *change.Node, path string, zxid int64) (administers bool) {
+	administers = r.may(zk.PermAdmin, path, zxid, n.ACL)
+	if !r.may(zk.PermRead, path, zxid, n.ACL) {
 		*n = change.Node{Withheld: true}
 	} else if !administers {
 		masked := tree.Masked(n.ACL)
 		n.ACL, n.ACLMasked = masked, !slices.Equal(masked, n.ACL)
 	}
 	return administers
+}
+
+// may reports whether the reader has a permission for what was at a path at a zxid, under the ACL then.
+func (r *redactor) may(perm zk.Perms, path string, zxid int64, then []zk.ACL) bool {
+	if r.super {
+		return true
+	}
+	if !r.granted(perm, then) {
+		return false
+	}
+	for _, end := range r.past.since(path, zxid) {
+		if end.deleted && !r.granted(perm, end.acl) {
+			return false
+		}
+	}
+	above := path
+	for !r.present[above].exists && above != zk.Root {
+		above = zk.Parent(above)
+	}
+	now := r.present[above]
+	if TreeOptions.Grants(now.acl, perm, r.ids) {
+		return true
+	}
+	// A deleted znode is also closed to whoever has lost the permission for its nearest ancestor since.
+	ends := r.past.since(above, zxid)
+	lost := now.czxid > zxid || zxid <= r.past.breakAt || len(ends) > 0 && r.granted(perm, ends[0].acl)
+	return above != path && !lost
+}
+
+// granted reports whether an earlier ACL gives the reader a permission, also through a password that it had before.
+func (r *redactor) granted(perm zk.Perms, acl []zk.ACL) bool {
+	return TreeOptions.Grants(acl, perm, r.ids) ||
+		len(r.past.rotations) > 0 && TreeOptions.Grants(r.past.withRotations(acl), perm, r.ids)
 }

@@ -253,7 +253,7 @@ const (
 const (
 	// historyBatchBytes is the size from which records are passed to the journal before the end of a batch.
 	historyBatchBytes = 128 << 10
-	// historyLookups is how many changes have their ACLs looked up under one read lock.
+	// historyLookups is how many paths have their ACLs looked up under one read lock.
 	historyLookups = 128
 	// reviveTimeout bounds the wait for the outcome of a batch of an undo.
 	reviveTimeout = 10 * time.Second
@@ -383,4 +383,13 @@ const (
 	limitNoticeLasts = time.Minute
 	// endSessionTimeout bounds the wait for a session's end.
 	endSessionTimeout = 10 * time.Second
+)
+
+const (
+	// maxPastACLs bounds the ended ACLs that the server remembers for redacting history, at about 100 bytes each. Beyond
+	// that, only superusers can read the older half. An ACL counts once more for each entriesPerPastACL entries.
+	maxPastACLs       = 1 << 20
+	entriesPerPastACL = 8
+	// maxRotations bounds the later passwords that are known for one password.
+	maxRotations = 256
 )

@@ -73,7 +73,7 @@ type Server struct {
 	configured member.Lines // Config.Members
 	log        *slog.Logger
 	noisy      *limiter
-	words      map[string]func() []byte // see AnswerWords
+	words      map[string]func(Asker) []byte // see AnswerWords
 	rep        Replicator
 	auditUser  string // who the server is in its audit log
 	slow       *metrics.SlowLog
@@ -202,7 +202,7 @@ func (s *Server) lastZxid() int64 { return s.zxid.Load() }
 
 // AnswerWords says what answers a connection that begins with a four-letter word in place of a frame's length. Call it
 // before Serve.
-func (s *Server) AnswerWords(words map[string]func() []byte) { s.words = words }
+func (s *Server) AnswerWords(words map[string]func(Asker) []byte) { s.words = words }
 
 // beginToCatchUp makes this server serve once it has applied everything that is committed now, as a follower of
 // ZooKeeper's does (Learner.syncWithLeader). A client that came earlier would wait, or be sent away when a snapshot

@@ -117,14 +117,18 @@ func (c *conn) identify(state *tls.ConnectionState) error {
 	c.mu.Lock()
 	c.auth = append(c.auth[:1:1], c.x509...)
 	c.mu.Unlock()
-	c.srv.log.Debug("client presented a certificate", "client", c, "subject", c.x509[len(c.x509)-1].ID)
+	c.srv.log.Debug("client presented a certificate", "client", c, "subject", certs.Subject(state.PeerCertificates[0]))
 	return nil
 }
 
-// certificateIdentities is what the certificate of a client proves, the super user first.
+// certificateIdentities is what the certificate of a client proves, the super user first. A certificate without a
+// subject proves no identity, as it could not be told from others.
 func (c *Config) certificateIdentities(state *tls.ConnectionState) (ids []zk.ID) {
 	name := certs.Subject(state.PeerCertificates[0])
-	if name == c.X509SuperUser && name != "" {
+	if name == "" {
+		return nil
+	}
+	if name == c.X509SuperUser {
 		ids = append(ids, zk.ID{Scheme: schemeSuper, ID: name})
 	}
 	return append(ids, zk.ID{Scheme: schemeX509, ID: name})

@@ -12,19 +12,10 @@ import (
 // People who come by another way than a client's connection, as to the console: the same rights, by the same
 // identities.
 
-// Entitled is ids, of which the first is an address, with what this server's configuration gives whoever has them. ok
-// is false if they have to prove more before they may do anything (enforce.auth.schemes).
-func (s *Server) Entitled(ids []zk.ID) (entitled []zk.ID, ok bool) {
-	if s.cfg.Security.SkipACL {
-		ids = append(slices.Clip(ids), zk.ID{Scheme: schemeSuper})
-	}
-	return ids, s.cfg.Security.isAdmitted(ids)
-}
-
 // ServeConnAs is ServeConn for somebody whose identities are known, the address first.
 func (s *Server) ServeConnAs(nc net.Conn, ids []zk.ID) {
 	c := s.newConn(nc, nil)
-	c.auth, _ = s.Entitled(ids)
+	c.auth = ids
 	s.admitConn(c)
 }
 

@@ -38,9 +38,6 @@ func TestServeConnAs(t *testing.T) {
 	e := newEnsemble(t, 1, func(c *Config) { c.Security.Enforce = []string{"digest"} })
 	s := e.members[0].server
 	bob := []zk.ID{{Scheme: "ip", ID: "192.0.2.7"}, {Scheme: "digest", ID: "bob:x"}}
-	if _, ok := s.Entitled(bob[:1]); ok {
-		t.Error("an address alone is enough")
-	}
 	near, far := net.Pipe()
 	s.ServeConnAs(far, bob)
 	t.Cleanup(func() { near.Close() })

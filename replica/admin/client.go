@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -189,4 +190,14 @@ func (t *backupWriter) Write(b []byte) (int, error) {
 		t.err = err
 	}
 	return n, err
+}
+
+// Authorize returns the error with which the member would refuse a change by this client, and changes nothing. It
+// returns nil for a member that is too old to tell.
+func (c *Client) Authorize(ctx context.Context) error {
+	err := c.ask(ctx, http.MethodPost, "authorize", nil, &struct{}{})
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
+		return nil
+	}
+	return err
 }

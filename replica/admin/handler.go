@@ -57,8 +57,11 @@ func Handler(r *replica.Replica, o Options) http.Handler {
 	mux.HandleFunc("POST "+Prefix+"transfer", h.guarded(h.change(h.transfer)))
 	mux.HandleFunc("POST "+Prefix+"add", h.guarded(h.change(h.add)))
 	mux.HandleFunc("POST "+Prefix+"remove", h.guarded(h.change(h.remove)))
+	mux.HandleFunc("POST "+Prefix+"authorize", h.guarded(func(w http.ResponseWriter, _ *http.Request) {
+		writeJSON(w, struct{}{})
+	}))
 	mux.HandleFunc(Prefix, func(w http.ResponseWriter, req *http.Request) {
-		fail(w, &Error{Status: http.StatusNotFound, Text: req.Method + " " + req.URL.Path + " is unknown; use GET for status, metrics, log and backup, and POST for snapshot, purge, transfer, add and remove"})
+		fail(w, &Error{Status: http.StatusNotFound, Text: req.Method + " " + req.URL.Path + " is unknown; use GET for status, metrics, log and backup, and POST for snapshot, purge, transfer, add, remove and authorize"})
 	})
 	return mux
 }

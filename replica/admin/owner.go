@@ -4,6 +4,8 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+
+	"gopherwood/internal/sockowner"
 )
 
 // FromOwner reports whether a request is local ([FromHere]) and was made by root or by the user that runs this process.
@@ -18,5 +20,9 @@ func FromOwner(req *http.Request) bool {
 		return true // a call within this process
 	}
 	remote, err := netip.ParseAddrPort(req.RemoteAddr)
-	return err == nil && isOwnerSocket(remote, local.AddrPort())
+	if err != nil {
+		return false
+	}
+	_, trusted := sockowner.Trusted(remote, local.AddrPort())
+	return trusted
 }

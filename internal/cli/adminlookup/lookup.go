@@ -27,8 +27,8 @@ type Options struct {
 
 	TLS  *tls.Config  // of the client ports; nil: plain
 	HTTP *http.Client // for the admin ports
-	// NeedTLS refuses a plain admin port on another host, unless its URL was given. Set it if a password that TLS protects
-	// on the client port would be sent there.
+	// NeedTLS refuses a plain admin port on another host, unless its URL was given. Set it if a password that TLS or
+	// SASL protects elsewhere would be sent there.
 	NeedTLS bool
 
 	// NoWords says that the client ports are another service's. All members are then expected to use the same admin port.

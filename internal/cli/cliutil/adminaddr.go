@@ -1,11 +1,17 @@
 package cliutil
 
 import (
+	"cmp"
 	"crypto/tls"
+	"net"
 	"net/http"
 	"net/url"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
+
+	"gopherwood/internal/historywire"
 )
 
 // AdminList is the addresses of --admin; a comma too many does no harm.
@@ -45,7 +51,41 @@ func AdminURL(admin string, secure bool) string {
 	return "http://" + admin
 }
 
-// AdminTransport is how all commands reach admin ports. It honors HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
-func AdminTransport(config *tls.Config) *http.Transport {
-	return &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config}
+// AdminClient is how all commands reach admin ports. It follows no redirect, which could lead a password elsewhere.
+func AdminClient(config *tls.Config) *http.Client {
+	return &http.Client{
+		Transport:     &http.Transport{Proxy: historywire.Proxy, TLSClientConfig: config},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+// AnyHTTPS reports whether an admin address asks for TLS.
+func AnyHTTPS(addrs []string) bool {
+	return slices.ContainsFunc(addrs, func(a string) bool { return strings.HasPrefix(strings.ToLower(a), "https://") })
+}
+
+// AdminAuthorization returns the Authorization header for the value of --auth, or for AuthVariable.
+func AdminAuthorization(flag string) (string, error) {
+	auth := cmp.Or(flag, os.Getenv(AuthVariable))
+	if auth == "" {
+		return historywire.NoCredentials, nil
+	}
+	scheme, secret, ok := strings.Cut(auth, ":")
+	if !ok || scheme == "" {
+		return "", ErrAuthFlag
+	}
+	return scheme + " " + secret, nil
+}
+
+// AdminURLs adds schemes to the addresses of --admin. Unless an address has "http://", a password leaves this host only
+// over TLS if it is a SASL password, or if any flag, variable or address asks for TLS.
+func AdminURLs(addrs []string, t *ClientTLS, config *tls.Config, authorization string) (urls []string) {
+	needsTLS := authorization != historywire.NoCredentials &&
+		(config != nil || AnyHTTPS(addrs) || strings.HasPrefix(authorization, "sasl "))
+	for _, addr := range addrs {
+		u, _ := url.Parse(AdminURL(addr, false)) // AdminList has checked it
+		isLocal := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
+		urls = append(urls, AdminURL(addr, t.Asked() || needsTLS && !isLocal))
+	}
+	return urls
 }

@@ -129,6 +129,9 @@ func Explain(err error) string {
 	if _, ok := errors.AsType[*url.Error](err); ok && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
 		s += ": connection closed without a response; --admin takes admin ports, not client ports"
 	}
+	if errors.Is(err, http.ErrSchemeMismatch) {
+		s += "; to accept a connection without TLS, also for a password, write http:// in --admin"
+	}
 	if _, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		s += "; --help lists the flags"
 	}

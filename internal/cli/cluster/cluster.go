@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,28 +100,23 @@ func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run
 
 // Clients are those of --admin.
 func (c *Client) Clients() ([]*admin.Client, error) {
-	authorization := "ip self" // as much as is known without credentials
-	if auth := cmp.Or(c.auth, os.Getenv(cliutil.AuthVariable)); auth != "" {
-		scheme, secret, ok := strings.Cut(auth, ":")
-		if !ok || scheme == "" {
-			return nil, cliutil.ErrAuthFlag
-		}
-		authorization = scheme + " " + secret
+	authorization, err := cliutil.AdminAuthorization(c.auth)
+	if err != nil {
+		return nil, err
 	}
 	config, err := c.tls.Config()
 	if err != nil {
 		return nil, err
 	}
-	transport := cliutil.AdminTransport(config)
-	transport.DisableKeepAlives = true
-	by := &http.Client{Transport: transport}
+	by := cliutil.AdminClient(config)
+	by.Transport.(*http.Transport).DisableKeepAlives = true
 	addrs, err := cliutil.AdminList(strings.Split(c.addrs, ","))
 	if err != nil {
 		return nil, err
 	}
 	var all []*admin.Client
-	for _, addr := range addrs {
-		all = append(all, &admin.Client{Addr: cliutil.AdminURL(addr, c.tls.Asked()), Authorization: authorization, HTTP: by})
+	for _, addr := range cliutil.AdminURLs(addrs, &c.tls, config, authorization) {
+		all = append(all, &admin.Client{Addr: addr, Authorization: authorization, HTTP: by})
 	}
 	return all, nil
 }

@@ -67,10 +67,16 @@ func askFound(ctx context.Context, found *adminlookup.Ensemble, server uint64, l
 		return nil, "it has left the ensemble"
 	}
 	client := *like
-	if client.Addr = found.Ports[i].URL; strings.HasPrefix(like.Addr, "https://") && !strings.HasPrefix(client.Addr, "https://") {
+	if client.Addr = found.Ports[i].URL; needsTLS(like) && !strings.HasPrefix(client.Addr, "https://") {
 		client.Authorization = "" // it is meant for TLS
 	}
 	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
 	defer cancel()
 	return askStatus(ctx, &client), ""
+}
+
+// needsTLS reports whether a client's credentials may go to a member that --admin does not list only over TLS.
+func needsTLS(c *admin.Client) bool {
+	config := c.HTTP.Transport.(*http.Transport).TLSClientConfig
+	return config != nil || strings.HasPrefix(c.Addr, "https://") || strings.HasPrefix(c.Authorization, "sasl ")
 }

@@ -34,6 +34,9 @@ func (c *Client) remove() *cobra.Command {
 
 func (c *Client) previewRemoval(ctx context.Context, cmd *cobra.Command, id uint16) error {
 	r, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*safety.Removal, error) {
+		if err := cl.Authorize(ctx); err != nil {
+			return nil, err
+		}
 		status, err := cl.Status(ctx)
 		if err != nil {
 			return nil, err

@@ -67,7 +67,11 @@ func (c *Client) snapshotEach(ctx context.Context, cmd *cobra.Command, all []*an
 	take func(*admin.Client, context.Context) (*admin.Status, error), suffix string) (failed error) {
 	var wg sync.WaitGroup
 	for _, a := range all {
-		if a.err == nil && !c.dryRun { // one that has not even sent its status would keep the others waiting
+		switch {
+		case a.err != nil: // one that has not even sent its status would keep the others waiting
+		case c.dryRun:
+			wg.Go(func() { a.err = a.client.Authorize(ctx) })
+		default:
 			wg.Go(func() { a.Status, a.err = take(a.client, ctx) })
 		}
 	}

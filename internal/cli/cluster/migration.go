@@ -124,7 +124,7 @@ func (m *MigrationClient) CheckAllowed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = a.client.Log(ctx, a.Status.Last, 1) // it is guarded like a step
+	err = a.client.Authorize(ctx)
 	if e, ok := errors.AsType[*admin.Error](err); ok && (e.Status == http.StatusForbidden || e.Status == http.StatusUnauthorized) {
 		return err
 	}

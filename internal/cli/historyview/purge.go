@@ -17,7 +17,7 @@ import (
 func (v *View) Purge(ctx context.Context, before change.Moment, dryRun bool) error {
 	var err error
 	if dryRun {
-		err = v.reachAll(ctx)
+		err = v.history.CheckPurge(ctx)
 	} else {
 		err = v.history.Purge(ctx, before)
 	}
@@ -67,18 +67,4 @@ func (v *View) Purge(ctx context.Context, before change.Moment, dryRun bool) err
 		texts = append(texts, fmt.Sprintf("server %d (%s)", m.Server, m.Error))
 	}
 	return &cliutil.CodeError{Code: cliutil.ExitNoServer, Err: fmt.Errorf("not purged: %s; repeat the command when all servers are up and upgraded", strings.Join(texts, ", "))}
-}
-
-// reachAll names the servers that do not answer, as a purge would.
-func (v *View) reachAll(ctx context.Context) error {
-	var failed history.UnavailableError
-	for i, s := range v.history.Status(ctx) {
-		if s.Err != nil {
-			failed.Servers = append(failed.Servers, &history.ServerError{Addr: v.ensemble.Ports[i].URL, Err: s.Err})
-		}
-	}
-	if len(failed.Servers) == 0 {
-		return nil
-	}
-	return &failed
 }

@@ -103,9 +103,3 @@ func (s *settings) adminHosts() (h adminserver.Hosts) {
 	h.Listed = strings.FieldsFunc(s.adminNames, func(r rune) bool { return r == ',' || r == ' ' })
 	return h
 }
-
-// isAdminPrivate says whether the admin port is closed to strangers, by its address or by certificates.
-func (s *settings) isAdminPrivate() bool {
-	certified := (s.file.Secure.AdminClientAuth || s.admin.files.CA != "") && !s.adminMixed()
-	return certified || s.adminHost == "localhost" || net.ParseIP(s.adminHost).IsLoopback()
-}

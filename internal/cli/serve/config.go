@@ -111,7 +111,7 @@ func (s *settings) operatorConfig() adminserver.Config {
 		NoSnapshot: f.NoAdminSnapshot, NoRestore: f.NoAdminRestore, NoRuntimeStats: f.NoRuntimeMetrics, ForwardedFor: f.ForwardedFor,
 		Version: s.version, DirBytes: dirBytes,
 		Prometheus: f.Prometheus, ConfigText: f.Text,
-		Hosts: s.adminHosts(), Private: s.isAdminPrivate(),
+		Hosts: s.adminHosts(),
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
+	"gopherwood/internal/historywire"
 )
 
 const (
@@ -94,16 +94,13 @@ func (h *historyShell) config(cmd *cobra.Command) (cfg historyview.Config, err e
 		return cfg, err
 	}
 	servers, chroot, _ := client.ParseServers(h.Server) // complete has checked it
-	web := &http.Client{
-		Transport:     cliutil.AdminTransport(o.TLS),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	web := cliutil.AdminClient(o.TLS)
 	cfg = historyview.Config{
 		Chroot: chroot, Thorough: h.thorough, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), JSON: h.json, ACLText: aclText,
 		Confirm: confirmer(cmd), Flags: connectionFlags(cmd), Authenticated: len(h.auth) > 0 || h.sasl != "",
 		History: history.Options{Authorization: authorization(o), HTTP: web, Timeout: h.timeout, Archive: h.archive, Stale: h.stale},
 		Lookup: adminlookup.Options{
-			Servers: servers, TLS: o.TLS, HTTP: web, NeedTLS: o.TLS != nil && (o.Auth != nil || o.SASL != nil),
+			Servers: servers, TLS: o.TLS, HTTP: web,
 			DefaultPort: cliutil.DefaultAdminPort, Timeout: h.timeout,
 		},
 	}
@@ -117,6 +114,9 @@ func (h *historyShell) config(cmd *cobra.Command) (cfg historyview.Config, err e
 	case listed != "":
 		cfg.Lookup.Hints, err = cliutil.AdminList(strings.Split(listed, ","))
 	}
+	// SASL never sends the password to the client port, but the admin port needs it.
+	usesTLS := o.TLS != nil || cliutil.AnyHTTPS(cfg.Lookup.Only) || cliutil.AnyHTTPS(cfg.Lookup.Hints)
+	cfg.Lookup.NeedTLS = o.SASL != nil || o.Auth != nil && usesTLS
 	if h.stale && err == nil { // there is no session by which to recognize the ensemble's ports
 		if cfg.Lookup.Only = append(cfg.Lookup.Only, cfg.Lookup.Hints...); cfg.Lookup.Only == nil {
 			err = cliutil.Usagef("--allow-stale needs the servers' admin ports in --admin")
@@ -143,7 +143,7 @@ func authorization(o client.Options) (headers []string) {
 		headers = append(headers, "sasl "+o.SASL.User+":"+o.SASL.Password)
 	}
 	if headers == nil {
-		return []string{"ip self"} // as much as is known without credentials
+		return []string{historywire.NoCredentials}
 	}
 	return headers
 }

@@ -27,6 +27,7 @@ const (
 // topFlags is what top was told.
 type topFlags struct {
 	admin   []string
+	auth    string
 	url     string
 	n       int
 	json    bool
@@ -43,7 +44,8 @@ func newTopCmd() *cobra.Command {
 about the last 90 seconds.
 
 Each server reports only its own clients, so list the admin ports of all servers. A request counts toward
-every prefix of its path, so the shares of prefixes add up to more than 100%.
+every prefix of its path, so the shares of prefixes add up to more than 100%. Paths that you could not list are
+left out, or end in "*".
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 8 cannot connect.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
@@ -55,6 +57,8 @@ Exit codes: 0 success, 1 other failure, 2 usage error, 8 cannot connect.`,
 	}
 	fs := cmd.Flags()
 	fs.StringSliceVar(&f.admin, "admin", strings.Split(admin, ","), "admin addresses, as host:port,host:port or https://host:port; overrides "+cliutil.AdminVariable)
+	fs.StringVar(&f.auth, "auth", "", "credentials, as scheme:credentials (digest:user:password); overrides "+
+		cliutil.AuthVariable)
 	fs.StringVar(&f.url, "command-url", "/commands", "URL path of the admin commands (admin.commandURL)")
 	fs.IntVarP(&f.n, "number", "n", 10, "rows per list")
 	fs.BoolVar(&f.json, "json", false, "print JSON, one line for each server")
@@ -104,7 +108,12 @@ func (f *topFlags) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	client := &http.Client{Transport: cliutil.AdminTransport(config)}
+	authorization, err := cliutil.AdminAuthorization(f.auth)
+	if err != nil {
+		return err
+	}
+	urls := cliutil.AdminURLs(admins, &f.tls, config, authorization)
+	client := cliutil.AdminClient(config)
 	defer client.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
@@ -114,10 +123,10 @@ func (f *topFlags) run(ctx context.Context, out io.Writer) error {
 		err    error
 	}
 	replies := make([]chan reply, len(admins)) // all are asked at once: a dead one takes no time from the others
-	for i, admin := range admins {
+	for i := range admins {
 		replies[i] = make(chan reply, 1)
 		go func() {
-			text, answer, err := f.ask(ctx, client, cliutil.AdminURL(admin, f.tls.Asked()))
+			text, answer, err := f.ask(ctx, client, urls[i], authorization)
 			replies[i] <- reply{text, answer, err}
 		}()
 	}
@@ -140,7 +149,8 @@ func (f *topFlags) run(ctx context.Context, out io.Writer) error {
 }
 
 // ask gets one server's answer, also as compact JSON.
-func (f *topFlags) ask(ctx context.Context, client *http.Client, admin string) ([]byte, *topAnswer, error) {
+func (f *topFlags) ask(ctx context.Context, client *http.Client, admin, authorization string,
+) ([]byte, *topAnswer, error) {
 	u, err := url.Parse(admin)
 	if err != nil || u.Host == "" {
 		return nil, nil, cliutil.Usagef("--admin %q is not host:port", admin)
@@ -150,6 +160,7 @@ func (f *topFlags) ask(ctx context.Context, client *http.Client, admin string) (
 	if err != nil {
 		return nil, nil, cliutil.UsageError{Err: err}
 	}
+	req.Header.Set("Authorization", authorization)
 	resp, err := client.Do(req)
 	if err != nil {
 		return nil, nil, err

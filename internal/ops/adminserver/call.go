@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"gopherwood/internal/ops/access"
 )
 
 // call is one request to a command, with its answer.
@@ -14,8 +16,9 @@ type call struct {
 	object
 	request *http.Request
 	writer  http.ResponseWriter
-	status  int // 0: 200
-	err     any // text, nil for none
+	caller  *access.Caller // nil unless the command needs an identity
+	status  int            // 0: 200
+	err     any            // text, nil for none
 
 	// stream, if not nil, sends the answer in place of the JSON; the headers are set.
 	stream func(w io.Writer) error

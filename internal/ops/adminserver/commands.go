@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"gopherwood/internal/ops/access"
 )
 
 // command is a command of the admin port under its names, the first of which it is called by in its answer.
@@ -12,8 +14,8 @@ type command struct {
 	names   []string
 	serving bool // it needs a server that serves
 	run     func(*Operator, *call)
-	post    bool // it is sent with POST
-	auth    bool // it needs an identity with all permissions on the root
+	post    bool          // it is sent with POST
+	action  access.Action // if it needs an identity; else 0
 }
 
 var commands = []command{
@@ -32,19 +34,23 @@ var commands = []command{
 	{names: []string{"monitor", "mntr"}, run: (*Operator).putMonitor},
 	{names: []string{"observer_connection_stat_reset", "orst"}, serving: true, run: func(*Operator, *call) {}}, // nothing of it is counted
 	{names: []string{"observers", "obsr"}, serving: true, run: (*Operator).putObservers},
-	{names: []string{"restore", "rest"}, serving: true, run: (*Operator).restore, post: true, auth: true},
+	{names: []string{"restore", "rest"}, serving: true, run: (*Operator).restore, post: true, action: access.Restore},
 	{names: []string{"ruok"}, serving: true, run: func(*Operator, *call) {}},
 	{names: []string{"server_stats", "srvr"}, serving: true, run: func(o *Operator, c *call) { o.putSrvr(c) }},
 	{names: []string{"set_trace_mask", "stmk"}, run: (*Operator).setTraceMask},
-	{names: []string{"snapshot", "snap"}, run: (*Operator).snapshot, auth: true}, // checks for a quorum itself
+	{names: []string{"snapshot", "snap"}, run: (*Operator).snapshot, action: access.Export}, // checks for a quorum itself
 	{names: []string{"stat_reset", "srst"}, serving: true, run: func(o *Operator, _ *call) { o.srv.ResetStats() }},
 	{names: []string{"stats", "stat"}, serving: true, run: (*Operator).putStat},
 	{names: []string{"system_properties", "sysp"}, run: (*Operator).putProperties},
 	{names: []string{"top"}, run: (*Operator).putTop},
 	{names: []string{"voting_view"}, serving: true, run: (*Operator).putVoters},
 	{names: []string{"watch_summary", "wchs"}, serving: true, run: (*Operator).putWatches},
-	{names: []string{"watches", "wchc"}, serving: true, run: func(o *Operator, c *call) { c.put("session_id_to_watched_paths", byText(o.watched())) }},
-	{names: []string{"watches_by_path", "wchp"}, serving: true, run: func(o *Operator, c *call) { c.put("path_to_session_ids", byPath(o.watched())) }},
+	{names: []string{"watches", "wchc"}, serving: true, run: func(o *Operator, c *call) {
+		c.put("session_id_to_watched_paths", byText(o.watched(o.Gate.Paths(c.request))))
+	}},
+	{names: []string{"watches_by_path", "wchp"}, serving: true, run: func(o *Operator, c *call) {
+		c.put("path_to_session_ids", byPath(o.watched(o.Gate.Paths(c.request))))
+	}},
 	{names: []string{"zabstate"}, run: (*Operator).putZabState},
 }
 
@@ -79,9 +85,14 @@ func (o *Operator) serveCommand(w http.ResponseWriter, r *http.Request) {
 		c.fail(http.StatusMethodNotAllowed, "this command requires POST")
 	case cmd.serving && o.isSilent():
 		c.fail(0, strings.TrimSpace(notServing))
-	case cmd.auth && !o.mayAll(c):
+	case cmd.action == access.Export && o.cfg.NoSnapshot && r.Header.Get("Authorization") != "":
+		c.fail(http.StatusServiceUnavailable, "the command is disabled by admin.snapshot.enabled")
+	case cmd.action != 0 && !o.Gate.admitCommand(c, cmd.action):
 	default:
 		cmd.run(o, c)
+	}
+	if c.caller != nil {
+		o.Gate.audit(r, c.caller, cmd.action, c.err == nil)
 	}
 	c.answer(o, w, cmd.names[0])
 }

@@ -56,7 +56,7 @@ func TestHandler(t *testing.T) {
 	}
 	for _, c := range commands {
 		for _, name := range c.names {
-			if c.auth || c.names[0] == "set_trace_mask" { // see the other tests
+			if c.action != 0 || c.names[0] == "set_trace_mask" { // see the other tests
 				continue
 			}
 			body := m.get("/commands/" + name)

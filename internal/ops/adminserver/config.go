@@ -4,7 +4,9 @@ import (
 	"log/slog"
 	"time"
 
+	"gopherwood/internal/certs"
 	"gopherwood/internal/migration/migrate"
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/vfs"
 )
 
@@ -32,11 +34,11 @@ type Config struct {
 	ListenBacklog    int                    // clientPortListenBacklog; 0: -1, the system's default
 	ConfigText       string                 // the configuration file, shown by initial_configuration without its secrets; "" there was none
 
-	Hosts   Hosts // under which the admin port answers
-	Private bool  // it is on loopback, or asks for a certificate
+	Hosts Hosts // under which the admin port answers
 
-	ClientTLS bool            // clients can show certificates
-	Network   migrate.Network // on which ZooKeeper's servers are probed
+	ClientPorts func() []access.ClientPort // returns what they require now; nil: nothing
+	ClientTLS   *certs.Source              // of the client ports; nil: they have no TLS
+	Network     migrate.Network            // on which ZooKeeper's servers are probed
 
 	// More are figures of what else the process does; nil: nothing.
 	More func() []Figure
@@ -77,6 +79,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.DirBytes == nil {
 		c.DirBytes = func(string) int64 { return 0 }
+	}
+	if c.ClientPorts == nil {
+		c.ClientPorts = func() []access.ClientPort { return nil }
 	}
 	if c.HistoryWaiting == nil {
 		c.HistoryWaiting = func() int { return 0 }

@@ -15,5 +15,5 @@
 // # What it does not do
 //
 // It listens nowhere: the program has the ports, with their TLS. The members' own endpoint is package replica/admin;
-// Authorize guards it.
+// Guard is in front of it, and of all other routes, and applies the decision of package access.
 package adminserver

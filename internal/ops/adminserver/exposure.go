@@ -1,7 +1,7 @@
 package adminserver
 
 import (
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/ops/access"
 	"gopherwood/zk"
 )
 
@@ -10,16 +10,11 @@ const ExposurePath = "/exposure"
 
 // Exposure is what a server's settings leave open.
 type Exposure struct {
-	// Export says that some znodes are closed by their ACLs, and that anybody who reaches the admin port can export them.
+	// Export says that ACLs protect some znodes, and that a caller with an invented password could export them.
 	Export bool `json:"export"`
 }
 
-// ExposureOf looks at a server's settings and ACLs.
-func ExposureOf(o *Operator) (e Exposure) {
-	anybody := []zk.ID{{Scheme: "ip"}, {Scheme: "digest", ID: "anybody:"}}
-	if _, admitted := o.srv.Entitled(anybody); !admitted || o.cfg.NoSnapshot || o.cfg.Private || o.limits.Security.SkipACL {
-		return e
-	}
-	o.srv.Read(func(t *tree.Tree) { e.Export = t.Permits("/", zk.PermAll, anybody) && tree.HasUnreadable(t) })
-	return e
+func exposureOf(p *access.Policy) Exposure {
+	stranger := &access.Caller{IDs: []zk.ID{{Scheme: "ip"}, {Scheme: "digest", ID: "anybody:"}}}
+	return Exposure{Export: p.Protected && access.Decide(stranger, access.Export, p) == nil}
 }

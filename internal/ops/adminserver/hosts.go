@@ -23,7 +23,11 @@ func (h *Hosts) foreign(r *http.Request) string {
 	if len(h.Listed) == 0 && !net.ParseIP(from).IsLoopback() {
 		return ""
 	}
-	name := r.Host
+	return h.unknown(r.Host)
+}
+
+// unknown is the name in a Host header if it is neither this server's nor private; else "".
+func (h *Hosts) unknown(name string) string {
 	if host, _, err := net.SplitHostPort(name); err == nil {
 		name = host
 	}

@@ -40,7 +40,7 @@ func (o *Operator) serveIndex(w http.ResponseWriter, _ *http.Request) {
 		page.Mode = o.srv.Mode()
 	}
 	for _, c := range commands {
-		if !c.post && !c.auth && !strings.HasSuffix(c.names[0], "_reset") && !strings.HasPrefix(c.names[0], "set_") {
+		if !c.post && c.action == 0 && !strings.HasSuffix(c.names[0], "_reset") && !strings.HasPrefix(c.names[0], "set_") {
 			page.Names = append(page.Names, c.names[0])
 		}
 	}

@@ -60,3 +60,11 @@ const maxReadyCommitWait = 10 * time.Second
 // restoreMemoryFactor is the memory that restoring a snapshot may need, in multiples of its size: it is staged, and loaded
 // beside the state.
 const restoreMemoryFactor = 4
+
+const (
+	// pathsPerLock is how many paths are checked against the ACLs while writes wait.
+	pathsPerLock = 1000
+	// archiveAuditPeriod is how often the audit log notes that an archiver is reading, for up to maxArchivers of them.
+	archiveAuditPeriod = time.Minute
+	maxArchivers       = 1000
+)

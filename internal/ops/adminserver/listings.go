@@ -2,7 +2,9 @@ package adminserver
 
 import (
 	"net/http"
+	"slices"
 
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/state/tree"
 )
 
@@ -10,8 +12,18 @@ import (
 const ListingsPath = "/listings"
 
 // WideListingsOf returns the znodes whose listings approach or exceed clients' limits, largest first.
-func WideListingsOf(o *Operator) []tree.Width { return o.listings.Widest(o.srv) }
+func WideListingsOf(o *Operator, shown access.Paths) []tree.Width {
+	all := slices.Clone(o.listings.Widest(o.srv))
+	o.srv.Read(func(t *tree.Tree) {
+		for i := range all {
+			all[i].Path = shown.Mask(t, all[i].Path)
+		}
+	})
+	return all
+}
 
 func listingsHandler(o *Operator) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, WideListingsOf(o)) }
+	return func(w http.ResponseWriter, r *http.Request) {
+		answerJSON(w, http.StatusOK, WideListingsOf(o, o.Gate.Paths(r)))
+	}
 }

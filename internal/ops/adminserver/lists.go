@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/state/tree"
 )
 
@@ -24,14 +25,14 @@ func (o *Operator) sessions() (infos []tree.SessionInfo) {
 }
 
 // ephemerals are the ephemeral nodes by their session.
-func (o *Operator) ephemerals() map[int64][]string {
+func (o *Operator) ephemerals(shown access.Paths) map[int64][]string {
 	owners := o.sessions()
 	all := make(map[int64][]string)
 	n := 0
 	o.srv.Read(func(t *tree.Tree) {
 		for _, owner := range owners {
 			t.Ephemerals(owner.ID, "/", func(path string) bool {
-				all[owner.ID] = append(all[owner.ID], path)
+				all[owner.ID] = append(all[owner.ID], shown.Mask(t, path))
 				n++
 				return n < maxListed
 			})
@@ -44,9 +45,16 @@ func (o *Operator) ephemerals() map[int64][]string {
 }
 
 // watched are the server's watches: which session watches which paths.
-func (o *Operator) watched() map[int64][]string {
+func (o *Operator) watched(shown access.Paths) map[int64][]string {
 	all := o.srv.Watched(maxListed)
 	for _, paths := range all {
+		for some := range slices.Chunk(paths, pathsPerLock) {
+			o.srv.Read(func(t *tree.Tree) {
+				for i, path := range some {
+					some[i] = shown.Mask(t, path)
+				}
+			})
+		}
 		slices.Sort(paths)
 	}
 	return all

@@ -310,7 +310,7 @@ func peerState(mode string) string {
 
 // authFailures are those of clients and of requests to the admin port.
 func (o *Operator) authFailures(a *server.Account) int64 {
-	return a.Stats.AuthFails.Load() + o.authFails.Load()
+	return a.Stats.AuthFails.Load() + o.Gate.authFails.Load()
 }
 
 func quotas(q *server.QuotaFigures) []sample {

@@ -204,7 +204,7 @@ func TestReadOnlyLine(t *testing.T) {
 func TestBacklog(t *testing.T) {
 	for backlog, want := range map[int]string{0: "-1", 128: "128"} {
 		m := newRig(t, 1, func(_ *server.Config, c *Config) { c.ListenBacklog = backlog }).members[0]
-		if got := string(m.op.Word("conf")); !strings.Contains(got, "\nclientPortListenBacklog="+want+"\n") {
+		if got := string(m.op.Word("conf", nil)); !strings.Contains(got, "\nclientPortListenBacklog="+want+"\n") {
 			t.Errorf("%s", got)
 		}
 		if got := m.get("/commands/conf"); !strings.Contains(got, `"client_port_listen_backlog": `+want) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/vfs"
@@ -14,6 +15,7 @@ import (
 
 // Operator answers for one server. All methods may be called on any goroutine but the replica's loop.
 type Operator struct {
+	Gate     *Gate // decides who may do what
 	listings server.ListingSurvey
 
 	// constant
@@ -26,9 +28,6 @@ type Operator struct {
 	rivals              rivals
 	oldServers          oldServersRecord
 
-	passwords passwords
-
-	authFails                      atomic.Int64 // requests with an identity that was not proved
 	snapshotErrors, restoreErrors  atomic.Int64
 	snapshotsLimited, restsLimited atomic.Int64 // asked for too often
 	restoreTimes                   metrics.Latency
@@ -37,11 +36,14 @@ type Operator struct {
 // New makes the Operator of a server that does not serve yet, and has it answer the server's four-letter words.
 func New(cfg Config, srv *server.Server) *Operator {
 	o := &Operator{cfg: cfg.withDefaults(), srv: srv, limits: srv.Config()}
+	o.Gate = &Gate{cfg: &o.cfg, srv: srv}
 	o.oldServers.fs, o.oldServers.dir = cmp.Or(cfg.FS, vfs.OS()), cfg.DataDir
 	o.allowed = allowedWords(o.cfg.FourLetterWords, o.limits.ReadOnly)
-	answers := make(map[string]func() []byte, len(words))
+	answers := make(map[string]func(server.Asker) []byte, len(words))
 	for name := range words {
-		answers[name] = func() []byte { return o.Word(name) }
+		answers[name] = func(a server.Asker) []byte {
+			return o.Word(name, func() access.Paths { return access.StatusPaths(wordCaller(a), o.Gate.Policy()) })
+		}
 	}
 	srv.AnswerWords(answers)
 	return o
@@ -63,18 +65,19 @@ func New(cfg Config, srv *server.Server) *Operator {
 //	/commands             the names of the commands (admin.commandURL)
 //	/commands/NAME        one of them, as JSON like ZooKeeper's AdminServer (server.admin.Commands)
 //
-// Only POST changes anything but counters. Two commands need an identity (authorize.go): what they
-// show, or change, is not for every client.
+// Only POST changes anything but counters. Guard must be in front of the handler.
 func (o *Operator) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", o.serveIndex)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, "ok\n") })
 	mux.HandleFunc("GET /readyz", o.serveReady)
 	mux.Handle("GET /metrics", o.metricsHandler())
-	mux.Handle("GET "+SequencesPath, sequenceReport{o.srv})
+	mux.Handle("GET "+SequencesPath, sequencesHandler(o))
 	mux.Handle("GET "+LogTimePath, logTimeReport{o.srv})
 	mux.Handle("GET "+ListingsPath, listingsHandler(o))
-	mux.HandleFunc("GET "+ExposurePath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, ExposureOf(o)) })
+	mux.HandleFunc("GET "+ExposurePath, func(w http.ResponseWriter, _ *http.Request) {
+		answerJSON(w, http.StatusOK, exposureOf(o.Gate.Policy()))
+	})
 	mux.HandleFunc("GET "+SettingsPath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, SettingsOf(o)) })
 	mux.Handle("GET "+ResourcesPath, resourcesHandler(o))
 	mux.Handle("POST "+EndSessionPath, sessionEnder{o})

@@ -12,9 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/client"
 	"gopherwood/internal/historywire"
-	"gopherwood/internal/server"
-	"gopherwood/internal/state/tree"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
@@ -85,54 +84,35 @@ func TestEveryRouteHasAPolicy(t *testing.T) {
 	}
 }
 
-// TestExports: no route gives data to a stranger once any of the settings forbids it, and the doctor is told until then.
-func TestExports(t *testing.T) {
-	for name, c := range map[string]struct {
-		edit    func(*server.Config, *Config)
-		rootACL bool
-		open    bool
-	}{
-		"defaults":                {open: true},
-		"admin.snapshot.enabled":  {edit: func(_ *server.Config, c *Config) { c.NoSnapshot = true }},
-		"enforced authentication": {edit: func(c *server.Config, _ *Config) { c.Security.Enforce = []string{"x509"} }},
-		"an ACL on the root":      {rootACL: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := newRig(t, 1, c.edit).members[0]
-			if ExposureOf(m.op).Export {
-				t.Error("exposed without protected data")
-			}
-			m.protect(t, map[bool]string{true: "/", false: "/zookeeper/quota"}[c.rootACL])
-			if got := ExposureOf(m.op).Export; got != c.open {
-				t.Errorf("exposed: %v", got)
-			}
-			mux := http.NewServeMux()
-			mux.Handle("/", m.op.Handler())
-			mux.Handle(admin.Prefix, admin.Handler(m.rep, admin.Options{Authorize: m.op.Authorize}))
-			for _, path := range []string{"/commands/snapshot", "/replica/backup", "/replica/log"} {
-				r, w := httptest.NewRequest("GET", path, nil), httptest.NewRecorder()
-				r.Header.Set("Authorization", "digest nobody:anything")
-				r.Header.Set(admin.Header, "1")
-				if Guard(m.op, mux).ServeHTTP(w, r); (w.Code == http.StatusOK) != c.open {
-					t.Errorf("%s: status %d", path, w.Code)
-				}
-			}
-			mux.HandleFunc("/names/", func(http.ResponseWriter, *http.Request) {})
-			w := httptest.NewRecorder()
-			if Guard(m.op, mux).ServeHTTP(w, httptest.NewRequest("GET", "/names/prometheus", nil)); (w.Code == http.StatusOK) == (name == "enforced authentication") {
-				t.Errorf("a feed: status %d", w.Code)
-			}
-		})
+func TestForwardedFor(t *testing.T) {
+	m := newRig(t, 1, nil).members[0]
+	r := httptest.NewRequest("GET", "/commands/snapshot", nil)
+	r.Header.Add("X-Forwarded-For", "10.1.2.3")
+	r.Header.Add("X-Forwarded-For", "10.1.2.4, 10.0.0.1")
+	r.RemoteAddr = "127.0.0.1:4711"
+	for trusted, want := range map[bool]string{false: "127.0.0.1", true: "10.0.0.1"} {
+		m.op.cfg.ForwardedFor = trusted
+		if c, _ := m.op.Gate.Caller(r); c.IDs[0].ID != want || !c.Proxied {
+			t.Errorf("with usexforwardedfor=%v: %+v", trusted, c)
+		}
 	}
 }
 
-// protect closes a node to everybody but one user.
-func (m *rigMember) protect(t *testing.T, path string) {
-	acl := []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "digest", ID: "app:aGFzaA=="}}}
-	c := tree.Command{Kind: tree.KindWrite, Session: 1, Local: true, Ops: []tree.Op{{Code: zk.OpSetACL, Path: path, ACL: acl, Version: -1}}}
-	done := make(outcome, 1)
-	if err := m.rep.Propose(c.Append(nil), done); err != nil || <-done != nil {
-		t.Fatal("the ACL is not set", err)
+// A server that is behind may not know of an ACL when the request arrives, but does when its backup is ready.
+func TestExportIsDecidedOnItsData(t *testing.T) {
+	r := newRig(t, 1, nil)
+	m := r.members[0]
+	backup := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		acl := []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "digest", ID: "app:aGFzaA=="}}}
+		if _, err := r.client(m).Create(t.Context(), "/new", nil, client.CreateOptions{ACL: acl}); err != nil {
+			t.Error(err)
+		}
+		_, _ = w.Write([]byte("the tree"))
+	})
+	w := httptest.NewRecorder()
+	Guard(m.op, backup).ServeHTTP(w, httptest.NewRequest("GET", "/replica/backup", nil))
+	if w.Code != http.StatusForbidden || strings.Contains(w.Body.String(), "the tree") {
+		t.Errorf("status %d: %s", w.Code, w.Body)
 	}
 }
 

@@ -86,7 +86,7 @@ func (p preflighter) settings() preflight.Settings {
 	c := &p.limits
 	return preflight.Settings{
 		SkipACL: c.Security.SkipACL, MaxBuffer: c.MaxFrame, MinSessionMs: c.MinSessionTimeoutMs, MaxSessionMs: c.MaxSessionTimeoutMs,
-		MaxPerIP: c.MaxConnsPerIP, SuperUser: c.SuperDigest != "", SASL: len(c.Security.SASL) > 0, TLS: p.cfg.ClientTLS,
+		MaxPerIP: c.MaxConnsPerIP, SuperUser: c.SuperDigest != "", SASL: len(c.Security.SASL) > 0, TLS: p.cfg.ClientTLS != nil,
 		EnforceQuota: c.EnforceQuota, InitMs: c.StandbyDoor.InitTimeout().Milliseconds(),
 	}
 }
@@ -96,7 +96,7 @@ func (p preflighter) canProve(scheme string) bool {
 	case "sasl":
 		return len(p.limits.Security.SASL) > 0
 	case "x509":
-		return p.cfg.ClientTLS
+		return p.cfg.ClientTLS != nil
 	case "digest":
 		return !p.limits.Security.NoDigest
 	}

@@ -118,7 +118,7 @@ func (r *rig) word(m *rigMember, word string) string {
 // ask sends one request to the admin port.
 func (m *rigMember) ask(method, path, auth string, body io.Reader) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, body)
-	r.RemoteAddr = "127.0.0.1:4711"
+	r.RemoteAddr, r.Host = "127.0.0.1:4711", "localhost"
 	if auth != "" {
 		r.Header.Set("Authorization", auth)
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/server"
 )
 
@@ -48,16 +49,12 @@ func (g *gate) leave() {
 // The state is that of one moment; taking it stops nobody for longer than it takes to note which pages there are.
 // It is used as a backup, so it holds every write that was acknowledged before the request.
 func (o *Operator) snapshot(c *call) {
-	if o.cfg.NoSnapshot {
-		c.fail(http.StatusServiceUnavailable, "the command is disabled by admin.snapshot.enabled")
-		return
-	}
 	if err := server.ReadBarrier(o.srv, snapshotBarrierTimeout); err != nil { // first, so that a retry is not rate limited
 		o.snapshotErrors.Add(1)
 		c.fail(http.StatusServiceUnavailable, "a snapshot could miss acknowledged writes: "+err.Error()+"; "+quorumRemedy(o.srv.Replica()))
 		return
 	}
-	if !o.mayAll(c) { // again: the first check may have seen a stale ACL, or the empty tree of a server that is starting
+	if !o.Gate.admitCommand(c, access.Export) { // again: the first check may have seen a stale ACL, or the empty tree of a server that is starting
 		return
 	}
 	if !o.snapshots.enter(o.cfg.Interval) {

@@ -2,10 +2,13 @@ package adminserver
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/server/metrics"
+	"gopherwood/internal/state/tree"
 )
 
 // putTop is the command top: requests per second, faded over about a minute and a half.
@@ -25,6 +28,7 @@ func (o *Operator) putTop(c *call) {
 		n = v
 	}
 	top := talkers.Top(n, int64(o.srv.Age()))
+	maskTalkers(o, top, o.Gate.Paths(c.request))
 	c.put("half_life_seconds", top.HalfLifeSeconds)
 	c.put("looked_at_one_of", top.LookedAtOneOf)
 	c.put("requests_per_second", top.RequestsPerSecond)
@@ -53,4 +57,17 @@ func (o *Operator) putTop(c *call) {
 		}
 		c.put(list.name, shown)
 	}
+}
+
+// maskTalkers hides the parts of paths that the caller may not see. A hidden prefix is left out, as its requests also
+// count toward those above it.
+func maskTalkers(o *Operator, top *metrics.Top, shown access.Paths) {
+	o.srv.Read(func(t *tree.Tree) {
+		top.Prefixes = slices.DeleteFunc(top.Prefixes, func(p metrics.Talker) bool { return !shown.Shows(t, p.Key) })
+		for i, one := range top.Combinations {
+			if fields := strings.SplitN(one.Key, " ", 3); len(fields) == 3 {
+				top.Combinations[i].Key = fields[0] + " " + fields[1] + " " + shown.Mask(t, fields[2])
+			}
+		}
+	})
 }

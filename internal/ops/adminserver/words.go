@@ -7,13 +7,20 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/server"
 )
 
 // word is a four-letter word: a client sends four letters where a frame's length would be, and gets a text.
 type word struct {
-	write   func(*Operator, *bytes.Buffer)
+	write   func(*Operator, *wordAnswer)
 	serving bool // it needs a server that serves
+}
+
+// wordAnswer is the answer to a word while it is written.
+type wordAnswer struct {
+	bytes.Buffer
+	paths func() access.Paths // returns those that it may show
 }
 
 // words are those that are known.
@@ -56,9 +63,9 @@ func allowedWords(list []string, readOnly bool) map[string]bool {
 	return allowed
 }
 
-// Word is the answer to a four-letter word.
-func (o *Operator) Word(name string) []byte {
-	var b bytes.Buffer
+// Word is the answer to a four-letter word. Only the words that show paths call paths.
+func (o *Operator) Word(name string, paths func() access.Paths) []byte {
+	b := wordAnswer{paths: paths}
 	w, known := words[name]
 	switch {
 	case !o.allowed[name]:
@@ -73,9 +80,9 @@ func (o *Operator) Word(name string) []byte {
 	return b.Bytes()
 }
 
-func (o *Operator) writeRuok(b *bytes.Buffer) { b.WriteString("imok") }
+func (o *Operator) writeRuok(b *wordAnswer) { b.WriteString("imok") }
 
-func (o *Operator) writeIsro(b *bytes.Buffer) {
+func (o *Operator) writeIsro(b *wordAnswer) {
 	switch {
 	case o.srv.IsServing():
 		b.WriteString("rw")
@@ -86,11 +93,11 @@ func (o *Operator) writeIsro(b *bytes.Buffer) {
 	}
 }
 
-func (o *Operator) writeSrvr(b *bytes.Buffer) { o.writeStats(b, nil) }
-func (o *Operator) writeStat(b *bytes.Buffer) { o.writeStats(b, o.srv.Connections()) }
+func (o *Operator) writeSrvr(b *wordAnswer) { o.writeStats(b, nil) }
+func (o *Operator) writeStat(b *wordAnswer) { o.writeStats(b, o.srv.Connections()) }
 
 // writeStats tells of the server, and of clients if that is not nil.
-func (o *Operator) writeStats(b *bytes.Buffer, clients []server.Connection) {
+func (o *Operator) writeStats(b *wordAnswer, clients []server.Connection) {
 	fmt.Fprintf(b, "Zookeeper version: %s\n", o.version())
 	if o.srv.IsReadOnly() {
 		b.WriteString("READ-ONLY mode; serving only read-only clients\n")
@@ -113,7 +120,7 @@ func (o *Operator) writeStats(b *bytes.Buffer, clients []server.Connection) {
 	}
 }
 
-func (o *Operator) writeCons(b *bytes.Buffer) {
+func (o *Operator) writeCons(b *wordAnswer) {
 	clients := o.srv.Connections()
 	for i := range clients {
 		writeConnection(b, &clients[i], true)
@@ -122,7 +129,7 @@ func (o *Operator) writeCons(b *bytes.Buffer) {
 }
 
 // writeConnection writes a line about a connection (ServerCnxn.dumpConnectionInfo).
-func writeConnection(b *bytes.Buffer, c *server.Connection, full bool) {
+func writeConnection(b *wordAnswer, c *server.Connection, full bool) {
 	interest := "1" // it wants to read, as a SelectionKey says it
 	if c.Sending {
 		interest = "5"
@@ -146,7 +153,7 @@ func lastOp(c *server.Connection) string {
 	return c.LastOp
 }
 
-func (o *Operator) writeConf(b *bytes.Buffer) {
+func (o *Operator) writeConf(b *wordAnswer) {
 	for _, f := range o.configuration() {
 		fmt.Fprintf(b, "%s=%v\n", f.text, f.value)
 	}
@@ -155,46 +162,46 @@ func (o *Operator) writeConf(b *bytes.Buffer) {
 	}
 }
 
-func (o *Operator) writeDirs(b *bytes.Buffer) {
+func (o *Operator) writeDirs(b *wordAnswer) {
 	d := o.dirs()
 	fmt.Fprintf(b, "datadir_size: %d\nlogdir_size: %d\n", d.dataBytes, d.logBytes)
 }
 
-func (o *Operator) writeWchs(b *bytes.Buffer) {
+func (o *Operator) writeWchs(b *wordAnswer) {
 	n := o.srv.Account().Watches
 	fmt.Fprintf(b, "%d connections watching %d paths\nTotal watches:%d\n", n.Watchers, n.Paths, n.Records)
 }
 
-func (o *Operator) writeSrst(b *bytes.Buffer) {
+func (o *Operator) writeSrst(b *wordAnswer) {
 	o.srv.ResetStats()
 	b.WriteString("Server stats reset.\n")
 }
 
-func (o *Operator) writeCrst(b *bytes.Buffer) {
+func (o *Operator) writeCrst(b *wordAnswer) {
 	o.srv.ResetConnections()
 	b.WriteString("Connection stats reset.\n")
 }
 
-func (o *Operator) writeMntr(b *bytes.Buffer) {
+func (o *Operator) writeMntr(b *wordAnswer) {
 	o.eachFigure(func(name string, value any) { fmt.Fprintf(b, "zk_%s\t%v\n", name, value) })
 }
 
-func (o *Operator) writeEnvi(b *bytes.Buffer) {
+func (o *Operator) writeEnvi(b *wordAnswer) {
 	b.WriteString("Environment:\n")
 	for _, e := range o.environment() {
 		b.WriteString(e[0] + "=" + e[1] + "\n")
 	}
 }
 
-func (o *Operator) writeHash(b *bytes.Buffer) {
+func (o *Operator) writeHash(b *wordAnswer) {
 	zxid, digest := o.digest()
 	fmt.Fprintf(b, "%x: %d\n", zxid, int64(digest))
 }
 
 // There is no trace to mask: what a server does is in its log, by level.
-func (o *Operator) writeTraceMask(b *bytes.Buffer) { b.WriteString("0") }
+func (o *Operator) writeTraceMask(b *wordAnswer) { b.WriteString("0") }
 
-func (o *Operator) writeDump(b *bytes.Buffer) {
+func (o *Operator) writeDump(b *wordAnswer) {
 	b.WriteString("SessionTracker dump:\n")
 	infos := o.sessions()
 	if due, ok := o.srv.Expiries(maxListed); ok {
@@ -213,7 +220,7 @@ func (o *Operator) writeDump(b *bytes.Buffer) {
 			fmt.Fprintf(b, "%s\t%dms\n", hex(i.ID), i.TimeoutMs)
 		}
 	}
-	paths := o.ephemerals()
+	paths := o.ephemerals(b.paths())
 	fmt.Fprintf(b, "ephemeral nodes dump:\nSessions with Ephemerals (%d):\n", len(paths))
 	for _, id := range slices.Sorted(maps.Keys(paths)) {
 		b.WriteString(hex(id) + ":\n")
@@ -229,7 +236,7 @@ const javaDate = "Mon Jan 02 15:04:05 MST 2006"
 
 // writeConnSets lists connections by when they end for want of a sign of life (NIOServerCnxnFactory.dumpConnections).
 // Here only those without a session have such a time of their own: the others end with their sessions.
-func (o *Operator) writeConnSets(b *bytes.Buffer) {
+func (o *Operator) writeConnSets(b *wordAnswer) {
 	clients := o.srv.Connections()
 	fmt.Fprintf(b, "Connections dump:\nConnections Sets (%d)/(%d):\n", min(1, len(clients)), len(clients))
 	if len(clients) == 0 {
@@ -241,8 +248,8 @@ func (o *Operator) writeConnSets(b *bytes.Buffer) {
 	}
 }
 
-func (o *Operator) writeWchc(b *bytes.Buffer) {
-	watched := o.watched()
+func (o *Operator) writeWchc(b *wordAnswer) {
+	watched := o.watched(b.paths())
 	for _, id := range slices.Sorted(maps.Keys(watched)) {
 		b.WriteString(hex(id) + "\n")
 		for _, p := range watched[id] {
@@ -252,8 +259,8 @@ func (o *Operator) writeWchc(b *bytes.Buffer) {
 	b.WriteByte('\n')
 }
 
-func (o *Operator) writeWchp(b *bytes.Buffer) {
-	paths := byPath(o.watched())
+func (o *Operator) writeWchp(b *wordAnswer) {
+	paths := byPath(o.watched(b.paths()))
 	for _, p := range slices.Sorted(maps.Keys(paths)) {
 		b.WriteString(p + "\n")
 		for _, id := range paths[p] {

@@ -52,7 +52,7 @@ func TestFourLetterWordsWithoutLeader(t *testing.T) {
 	}
 	o := New(Config{}, srv)
 	for word, want := range map[string]string{"ruok": "imok", "isro": "null", "srvr": notServing, "stat": notServing, "mntr": notServing} {
-		if got := string(o.Word(word)); got != want {
+		if got := string(o.Word(word, nil)); got != want {
 			t.Errorf("%s: %q", word, got)
 		}
 	}

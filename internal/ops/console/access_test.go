@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/client"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/server"
@@ -302,12 +303,13 @@ func TestForeignPages(t *testing.T) {
 	}
 }
 
-// TestCertified: where clients need a certificate, the console is no way around it.
-func TestCertified(t *testing.T) {
+// TestEnforcedLogin: where clients have to log in, the console is no way around it.
+func TestEnforcedLogin(t *testing.T) {
 	t.Parallel()
-	mechanisms := mechanismsFor(t, "alice")
-	r := newRig(t, 1, func(sc *server.Config, c *Config) { c.Certified, sc.Security.SASL = true, mechanisms })
-	r.Create(r.client(), "/a", "silver", zk.ModePersistent)
+	security := server.Security{SASL: mechanismsFor(t, "alice"), Enforce: []string{"sasl"}}
+	r := newRig(t, 1, func(sc *server.Config, _ *Config) { sc.Security = security })
+	alice := r.Client(r.Members[0], client.Options{SASL: &client.SASL{Mechanism: "SCRAM-SHA-256", User: "alice", Password: "secret"}})
+	r.Create(alice, "/a", "silver", zk.ModePersistent)
 	for _, b := range []*browser{r.sites[0].browser(t), r.sites[0].loggedIn(t, bob)} {
 		for _, page := range []string{"tree?path=/a", "names", "locks", "clients", "history?path=/a", "deleted"} {
 			b.get(page).has(401, "Authentication required")

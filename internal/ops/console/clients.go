@@ -76,7 +76,7 @@ func (c *Console) session(v *visit, id int64) (any, error) {
 			return
 		}
 		t.Ephemerals(id, zk.Root, func(path string) bool {
-			if len(one.Ephemerals) < rowsShown && v.sees(t, path) {
+			if len(one.Ephemerals) < rowsShown && v.paths.Shows(t, path) {
 				one.Ephemerals = append(one.Ephemerals, path)
 			} else {
 				one.Hidden++
@@ -106,7 +106,7 @@ func (c *Console) session(v *visit, id int64) (any, error) {
 	slices.Sort(watched)
 	c.Server.Read(func(t *tree.Tree) {
 		for _, path := range watched {
-			if len(one.Watches) < rowsShown && v.sees(t, path) {
+			if len(one.Watches) < rowsShown && v.paths.Shows(t, path) {
 				one.Watches = append(one.Watches, path)
 			} else {
 				one.WatchesToo++

@@ -28,9 +28,6 @@ type Config struct {
 	// DNSPort and Zone are where they can be asked for; 0: nowhere.
 	DNSPort int
 	Zone    string
-	// Certified says that clients have to show a certificate: then nobody sees anything of the tree here who has not
-	// shown one, or a SASL user's password. The scheme digest proves nothing.
-	Certified bool
 	// Write lets whoever is logged in change nodes, within his rights.
 	Write bool
 	Log   *slog.Logger

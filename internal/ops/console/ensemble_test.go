@@ -20,11 +20,11 @@ func TestWhatMembersSay(t *testing.T) {
 	c := r.client()
 	r.Create(c, "/a", "", zk.ModePersistent)
 	poll.Until(t, "the request is counted", func() bool { return s.Server.Connections()[0].Received > 0 })
-	f := parseFigures(string(s.pages.Operator.Word("mntr")))
+	f := parseFigures(string(s.pages.Operator.Word("mntr", nil)))
 	if f["server_state"] != "standalone" || f.int("znode_count") < 2 || f.int("num_alive_connections") != 1 || !strings.Contains(f["version"], "1.2.3") || f.int("none") != 0 {
 		t.Errorf("mntr: %v", f)
 	}
-	all := parseConnections(string(s.pages.Operator.Word("cons")), 7)
+	all := parseConnections(string(s.pages.Operator.Word("cons", nil)), 7)
 	if len(all) != 1 {
 		t.Fatalf("cons: %+v", all)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -74,16 +75,17 @@ func (s visibleSource) Fetch(ctx context.Context, path string, answer any) error
 			s.hide(&(*a)[i].Path)
 		}
 	case *change.Status:
-		if !s.v.allowed {
-			a.Excluded = nil
-		}
+		s.srv.Read(func(t *tree.Tree) {
+			hidden := func(path string) bool { return !s.v.paths.Shows(t, path) }
+			a.Excluded = slices.DeleteFunc(slices.Clone(a.Excluded), hidden)
+		})
 	}
 	return err
 }
 
 func (s visibleSource) hide(path *string) {
 	s.srv.Read(func(t *tree.Tree) {
-		if !s.v.allowed || !s.v.sees(t, *path) {
+		if !s.v.paths.Shows(t, *path) {
 			*path = ""
 		}
 	})

@@ -61,7 +61,7 @@ func (c *Console) locks(v *visit) (any, error) {
 	at := c.members.places()
 	find := strings.ToLower(view.Find)
 	c.keep(view, func(t *tree.Tree, r *lockRow) bool {
-		if !v.sees(t, r.Path) || r.Office == "" && !t.Permits(r.Path, zk.PermRead, v.auth) {
+		if !v.paths.Shows(t, r.Path) || r.Office == "" && !t.Permits(r.Path, zk.PermRead, v.auth) {
 			return false
 		}
 		if find != "" {

@@ -293,7 +293,7 @@ func (c *Console) busiest(v *visit, view *overviewView) {
 	c.Server.Read(func(t *tree.Tree) {
 		for _, s := range slow[:min(len(slow), talkersShown)] {
 			row := slowRow{At: s.At, Took: s.Total, Op: s.Op, Client: s.Client, Session: s.Session}
-			if row.Path = s.Path; s.Path != "" && !(v.allowed && v.sees(t, s.Path)) {
+			if row.Path = s.Path; s.Path != "" && !v.paths.Shows(t, s.Path) {
 				row.Path, row.Hidden = "", true
 			}
 			view.Slow = append(view.Slow, row)
@@ -302,7 +302,7 @@ func (c *Console) busiest(v *visit, view *overviewView) {
 			return
 		}
 		for _, p := range top.Prefixes {
-			if v.allowed && v.sees(t, p.Key) {
+			if v.paths.Shows(t, p.Key) {
 				view.Paths = append(view.Paths, talkerOf(p))
 			}
 		}

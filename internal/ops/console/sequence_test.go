@@ -13,7 +13,11 @@ import (
 func TestSequenceFinding(t *testing.T) {
 	snapshot := treetest.WithCounters(t, map[string]int32{"/busy-queue": tree.SequenceHigh})
 	for _, hidden := range []bool{false, true} {
-		r := newRig(t, 1, func(_ *server.Config, c *Config) { c.Certified = hidden })
+		r := newRig(t, 1, func(c *server.Config, _ *Config) {
+			if hidden {
+				c.Security.Enforce = []string{"x509"}
+			}
+		})
 		s := r.sites[0]
 		for _, c := range []tree.Command{{Kind: tree.KindStage, Stage: 1, Data: snapshot}, {Kind: tree.KindRestore, Stage: 1, Offset: uint64(len(snapshot))}} {
 			if err := s.Replica.Propose(c.Append(nil), nil); err != nil {

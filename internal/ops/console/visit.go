@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
@@ -24,17 +25,23 @@ type visit struct {
 	ids     []zk.ID // the address first, then what was proved
 	auth    []zk.ID // ids with what the server gives them
 	allowed bool    // to see anything of the tree
-	user    *user   // who is logged in; nil: nobody
+	refusal error   // why not
+	paths   access.Paths
+	user    *user // who is logged in; nil: nobody
 }
 
 func (c *Console) visit(r *http.Request) *visit {
-	v := &visit{request: r, query: r.URL.Query(), ids: c.Operator.Visitor(r)}
+	v := &visit{request: r, query: r.URL.Query()}
+	caller, _ := c.Operator.Gate.Caller(r) // a proxy may pass on credentials of its own, which count as none
 	if sent, err := r.Cookie(cookie(r)); err == nil {
 		if v.user = c.logins.find(sent.Value, !v.query.Has("live")); v.user != nil { // a page that is left open does nothing
-			v.ids = append(v.ids, v.user.ids...)
+			caller.IDs = append(caller.IDs, v.user.ids...)
 		}
 	}
-	v.auth, v.allowed = adminserver.Admit(c.Server, v.ids, c.Certified)
+	policy := c.Operator.Gate.Policy()
+	v.ids, v.auth = caller.IDs, access.Identities(caller, policy)
+	v.refusal, v.paths = access.Decide(caller, access.Read, policy), access.ClientPaths(caller, policy)
+	v.allowed = v.refusal == nil
 	return v
 }
 
@@ -80,20 +87,13 @@ func (v *visit) here() string {
 
 // may is an error for whoever may see nothing of the tree.
 func (v *visit) may() error {
-	if !v.allowed {
-		return trouble{status: http.StatusUnauthorized, text: "Authentication required. Log in or present a client certificate."}
+	switch {
+	case v.allowed:
+		return nil
+	case adminserver.NeedsLogin(v.refusal):
+		return trouble{status: http.StatusUnauthorized, text: "Authentication required: " + v.refusal.Error() + "."}
 	}
-	return nil
-}
-
-// sees says whether a node's path may be shown: to whoever may list all nodes above it, and so could have found it.
-func (v *visit) sees(t *tree.Tree, path string) bool {
-	for path != zk.Root {
-		if path = zk.Parent(path); !t.Permits(path, zk.PermRead, v.auth) {
-			return false
-		}
-	}
-	return true
+	return trouble{status: http.StatusForbidden, text: "Access denied: " + v.refusal.Error() + "."}
 }
 
 // super may read everything. What is read so is shown only to who may, or used as it is.

@@ -149,7 +149,7 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *edit) error {
 	defer cancel()
 	cl, err := client.Connect(connecting, "localhost", client.Options{RequestTimeout: writeTimeout, Dial: func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
-		c.Server.ServeConnAs(far, v.ids)
+		c.Server.ServeConnAs(far, v.auth)
 		return near, nil
 	}})
 	if err != nil {

@@ -93,6 +93,9 @@ func (a *adminPorts) listen(c *Config) error {
 	case l != nil && source != nil:
 		secure := adminport.Listener{Listener: l, Scheme: "https", Config: source.ServerConfig(), Mixed: c.Admin.AlsoPlain}
 		a.listeners = append(a.listeners, secure)
+	case l != nil && c.Clients.TLS != nil: // clients can then read history and export as they connect to the client port
+		both := adminport.Listener{Listener: l, Scheme: "http", Config: c.Clients.TLS.ServerConfig(), Mixed: true}
+		a.listeners = append(a.listeners, both)
 	case l != nil:
 		a.listeners = append(a.listeners, adminport.Listener{Listener: l, Scheme: "http"})
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"gopherwood/internal/certs"
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/server"
 )
 
@@ -37,9 +38,16 @@ func openClientPorts(c *Config) (_ *clientPorts, err error) {
 	return p, nil
 }
 
-// certified says whether nobody is a client without a certificate.
-func (p *clientPorts) certified() bool {
-	return p.plain == nil && p.secure != nil && p.source.NeedsClients()
+// requirements returns what each open port asks of a client.
+func (p *clientPorts) requirements() (all []access.ClientPort) {
+	for _, l := range p.listeners() {
+		port := access.ClientPort{Addr: l.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()}
+		if l == p.secure {
+			port.NeedsTLS, port.NeedsCertificate = true, p.source.NeedsClients()
+		}
+		all = append(all, port)
+	}
+	return all
 }
 
 func (p *clientPorts) listeners() (all []net.Listener) {

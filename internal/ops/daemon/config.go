@@ -31,7 +31,7 @@ type Config struct {
 	// callbacks.
 	Server server.Config
 	// Operator configures the four-letter words and the admin API. Start sets SecureClientAddr, AdminPort, DataDir, LogDir,
-	// FS, InitLimit, SyncLimit, ListenBacklog, ClientTLS, Network, More, HistoryWaiting and Log.
+	// FS, InitLimit, SyncLimit, ListenBacklog, ClientPorts, ClientTLS, Network, More, HistoryWaiting and Log.
 	Operator adminserver.Config
 
 	DataDir         string // required

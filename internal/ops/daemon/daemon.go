@@ -123,9 +123,10 @@ func (d *Daemon) openServer() (err error) {
 
 // openOperator opens the admin port, with the admin API, the history, service discovery and the console.
 func (d *Daemon) openOperator() (err error) {
-	c, certified := &d.cfg, d.clients.certified()
+	c := &d.cfg
 	config := c.Operator
-	config.SecureClientAddr, config.ClientTLS = d.clients.secureAddr(), c.Clients.TLS != nil
+	config.SecureClientAddr, config.ClientTLS = d.clients.secureAddr(), c.Clients.TLS
+	config.ClientPorts = d.clients.requirements
 	config.AdminPort, config.DataDir, config.ListenBacklog = c.Admin.HTTP.Port, c.DataDir, c.Clients.Backlog
 	config.LogDir = c.LogDir
 	config.FS, config.InitLimit, config.SyncLimit = c.Env.FS, c.InitLimit, c.SyncLimit
@@ -134,14 +135,14 @@ func (d *Daemon) openOperator() (err error) {
 	config.HistoryWaiting = func() int { return history.Waiting() }
 	d.operator = adminserver.New(config, d.server)
 	history = historyapi.New(historyapi.Config{
-		Server: d.server, Operator: d.operator, Certified: certified, MaxWaiting: c.Admin.MaxFeeds, Log: d.log,
+		Server: d.server, Operator: d.operator, MaxWaiting: c.Admin.MaxFeeds, Log: d.log,
 	})
 	if d.admin, err = openAdmin(c, d.operator, history); err != nil {
 		return err
 	}
 	d.onStop(d.admin.close)
 	d.names.handle(d.admin.mux)
-	pages := console.Config{Server: d.server, Operator: d.operator, History: history, Certified: certified, Log: d.log}
+	pages := console.Config{Server: d.server, Operator: d.operator, History: history, Log: d.log}
 	d.console.open(c, d.admin.mux, pages, d.names)
 	return nil
 }
@@ -149,7 +150,8 @@ func (d *Daemon) openOperator() (err error) {
 // serve connects the server to its replica, accepts clients and starts the background goroutines.
 func (d *Daemon) serve() {
 	d.server.Attach(d.replica)
-	options := replicaadmin.Options{Authorize: d.operator.Authorize, Logger: d.log}
+	checked := func(*http.Request) error { return nil } // adminserver.Guard is in front of it
+	options := replicaadmin.Options{Authorize: checked, Logger: d.log}
 	d.admin.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(d.replica, options))
 	d.announce()
 	d.clients.serve(d.server, d.portFailed)

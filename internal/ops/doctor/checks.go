@@ -41,7 +41,6 @@ func checks() []check {
 		}),
 		{"time ahead", nil, checkTimeAhead},
 		eachAnswer(listingsRoute, func(e *exam, _ *Member, all []tree.Width) { e.listings(all) }),
-		{"exposure", []*route{exposureRoute}, checkExposure},
 		eachAnswer(resourcesRoute, func(e *exam, m *Member, r adminserver.Resources) { e.resources(r, m.Status.Server) }),
 		eachAnswer(historyRoute, func(e *exam, m *Member, s change.Status) { e.history(s, m.Status.Server, m.At) }),
 		eachAnswer(arkRoute, func(e *exam, _ *Member, h arkadmin.Health) {
@@ -58,7 +57,6 @@ var (
 	settingsRoute  = routeOf[adminserver.Settings](route{path: adminserver.SettingsPath, subject: "settings"})
 	historyRoute   = routeOf[change.Status](route{path: historywire.PathStatus, subject: "history"})
 	migrationRoute = routeOf[adminserver.Migration](route{path: "/migration", subject: "migration"})
-	exposureRoute  = routeOf[adminserver.Exposure](route{path: adminserver.ExposurePath, subject: "exposure"})
 	resourcesRoute = routeOf[adminserver.Resources](route{path: adminserver.ResourcesPath, subject: "limits", vital: true})
 	sequencesRoute = routeOf[[]tree.Sequence](route{path: adminserver.SequencesPath, subject: "sequences", shared: true})
 	logTimeRoute   = routeOf[adminserver.LogTime](route{path: adminserver.LogTimePath, subject: "log time", shared: true})

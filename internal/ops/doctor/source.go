@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/historyapi"
 	"gopherwood/internal/state/tree"
@@ -74,16 +75,14 @@ func (l Local) Fetch(_ context.Context, path string, answer any) (err error) {
 		*a = adminserver.SettingsOf(l.Operator)
 	case *adminserver.Migration:
 		*a = *l.Operator.Migration()
-	case *adminserver.Exposure:
-		*a = adminserver.ExposureOf(l.Operator)
 	case *adminserver.Resources:
 		*a = adminserver.ResourcesOf(l.Operator)
 	case *adminserver.LogTime:
 		*a = adminserver.LogTimeOf(l.Operator)
 	case *[]tree.Sequence:
-		*a = adminserver.SequencesOf(l.Operator)
+		*a = adminserver.SequencesOf(l.Operator, access.Paths{All: true})
 	case *[]tree.Width:
-		*a = adminserver.WideListingsOf(l.Operator)
+		*a = adminserver.WideListingsOf(l.Operator, access.Paths{All: true})
 	case *change.Status:
 		if l.History != nil {
 			*a, err = l.History.Status()

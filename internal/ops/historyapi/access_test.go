@@ -3,12 +3,13 @@ package historyapi
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"strings"
 	"testing"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/historywire"
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/server"
@@ -85,8 +86,10 @@ var create = []change.Revival{{Action: change.ActionCreate, Path: "/a", ACL: zk.
 // TestAdmission: whoever could not have a session can neither read nor write here.
 func TestAdmission(t *testing.T) {
 	for name, o := range map[string]options{
-		"enforced":  {server: func(c *server.Config) { c.Security.Enforce = []string{"sasl", "x509"} }},
-		"certified": {api: Config{Certified: true}},
+		"enforced": {server: func(c *server.Config) { c.Security.Enforce = []string{"sasl", "x509"} }},
+		"certified": {admin: adminserver.Config{ClientPorts: func() []access.ClientPort {
+			return []access.ClientPort{{NeedsTLS: true, NeedsCertificate: true}}
+		}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			enforce := o.server
@@ -109,10 +112,13 @@ func TestAdmission(t *testing.T) {
 			if w := r.get("/status", owner); w.Code != 200 {
 				t.Errorf("the owner's status: %s", w.Body)
 			}
-			r.page(r.get("?path=/", "Authorization: sasl alice:secret"))
+			if w := r.get("?path=/", "Authorization: sasl alice:secret"); (w.Code == 200) != (name == "enforced") {
+				t.Errorf("with a password: %s", w.Body)
+			}
 			r.refused(r.get("?path=/", "Authorization: sasl alice:wrong"), historywire.CodeUnauthenticated, "SASL") // the right one is remembered
 			certified := r.request("GET", "?path=/", nil)
-			certified.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "carol"}}}}
+			carol := certtest.NewAuthority(t, "ca").Issue(t, certtest.Leaf{Name: "carol"})
+			certified.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{carol.Cert}}
 			r.page(r.serve(certified))
 		})
 	}

@@ -21,6 +21,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/historywire"
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/journal"
@@ -31,8 +32,6 @@ import (
 type Config struct {
 	Server   *server.Server
 	Operator *adminserver.Operator
-	// Certified says that the client port requires certificates.
-	Certified bool
 	// MaxWaiting bounds the requests with a wait parameter; 0: MaxWaiting. Others get an eighth as many on top.
 	MaxWaiting int
 	Log        *slog.Logger
@@ -119,7 +118,7 @@ func (a *API) brief(answer func(http.ResponseWriter, *http.Request) (any, error)
 
 func (a *API) resolve(_ http.ResponseWriter, r *http.Request) (any, error) {
 	t, err := historywire.ParseZxid(r.URL.RawQuery, time.Now())
-	if err = cmp.Or(err, a.admitOrOwner(r), a.enabled()); err != nil {
+	if err = cmp.Or(err, a.mayDiscover(r), a.enabled()); err != nil {
 		return nil, err
 	}
 	ensemble, err := a.ensemble(true)
@@ -131,10 +130,23 @@ func (a *API) resolve(_ http.ResponseWriter, r *http.Request) (any, error) {
 }
 
 func (a *API) status(_ http.ResponseWriter, r *http.Request) (any, error) {
-	if err := cmp.Or(historywire.ParseStatus(r.URL.RawQuery), a.admitOrOwner(r)); err != nil {
+	if err := cmp.Or(historywire.ParseStatus(r.URL.RawQuery), a.mayDiscover(r)); err != nil {
 		return nil, err
 	}
-	return a.Status()
+	s, err := a.Status()
+	if len(s.Excluded) > 0 {
+		s.Excluded = a.maskPaths(s.Excluded, a.cfg.Operator.Gate.Paths(r))
+	}
+	return s, err
+}
+
+func (a *API) maskPaths(paths []string, shown access.Paths) (masked []string) {
+	a.cfg.Server.Read(func(t *tree.Tree) {
+		for _, path := range paths {
+			masked = append(masked, shown.Mask(t, path))
+		}
+	})
+	return masked
 }
 
 // Status describes this server's history.

@@ -12,19 +12,21 @@ import (
 )
 
 func (a *API) serveChanges(w http.ResponseWriter, r *http.Request) error {
-	ids, err := a.admit(r)
+	ids, err := a.reader(r)
 	if err != nil {
 		return err
 	}
-	return a.servePage(w, r, func(f change.Filter, p *change.Page) { a.history.Redact(ids, f, p) })
+	return a.servePage(w, r, func(f change.Filter, p *change.Page) error {
+		return a.history.Redact(r.Context(), ids, f, p)
+	})
 }
 
 // serveExport relies on the guard.
 func (a *API) serveExport(w http.ResponseWriter, r *http.Request) error {
-	return a.servePage(w, r, func(change.Filter, *change.Page) {})
+	return a.servePage(w, r, func(change.Filter, *change.Page) error { return nil })
 }
 
-func (a *API) servePage(w http.ResponseWriter, r *http.Request, redact func(change.Filter, *change.Page)) error {
+func (a *API) servePage(w http.ResponseWriter, r *http.Request, redact func(change.Filter, *change.Page) error) error {
 	q, err := historywire.ParseQuery(r.URL.RawQuery, time.Now())
 	if err != nil {
 		return err
@@ -47,7 +49,9 @@ func (a *API) servePage(w http.ResponseWriter, r *http.Request, redact func(chan
 		if err := out.fit(p); err != nil {
 			return err
 		}
-		redact(q.Filter, p)
+		if err := redact(q.Filter, p); err != nil {
+			return err
+		}
 		return out.encode(p)
 	})
 	if err == nil {
@@ -60,7 +64,9 @@ func (a *API) servePage(w http.ResponseWriter, r *http.Request, redact func(chan
 // calls use with the redacted page. Meanwhile one of the few scans is blocked, which bounds the pages in memory.
 func (a *API) Read(ctx context.Context, ids []zk.ID, q historywire.Query, use func(*change.Page)) error {
 	return a.query(ctx, q, func(p *change.Page) error {
-		a.history.Redact(ids, q.Filter, p)
+		if err := a.history.Redact(ctx, ids, q.Filter, p); err != nil {
+			return err
+		}
 		use(p)
 		return nil
 	})

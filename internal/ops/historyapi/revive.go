@@ -8,9 +8,9 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/historywire"
+	"gopherwood/internal/ops/access"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
-	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
 
@@ -20,7 +20,7 @@ func (a *API) revive(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	ids, err := a.admit(r)
+	ids, err := a.reader(r)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,11 @@ func readBatch(w http.ResponseWriter, r *http.Request) ([]change.Revival, error)
 
 func (a *API) mayRaiseLevel(r *http.Request, ids []zk.ID) (may bool) {
 	a.cfg.Server.Read(func(t *tree.Tree) { may = t.Permits(zk.Root, zk.PermAll, ids) })
-	return may || admin.FromOwner(r)
+	if may {
+		return true
+	}
+	_, err := a.admit(r, access.Manage)
+	return err == nil
 }
 
 func reviveError(err error) error {

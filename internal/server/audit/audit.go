@@ -39,7 +39,11 @@ const (
 	OpReconfig        = "reconfig"
 	OpDeleteEphemeral = "ephemeralZNodeDeletionOnSessionCloseOrExpire"
 
-	opLost = "auditLinesLost" // ours
+	// These are not ZooKeeper's.
+	OpExport  = "export"
+	OpRestore = "restore"
+	OpManage  = "manage"
+	opLost    = "auditLinesLost"
 )
 
 // Event is a line. Fields that are empty are left out.
@@ -51,6 +55,7 @@ type Event struct {
 	Znode     string
 	ZnodeType string
 	ACL       string
+	Request   string // to the admin port
 	Result    Result
 }
 
@@ -251,7 +256,7 @@ func (e *Event) append(b []byte) []byte {
 		b = field(b, start, "session", "0x"+strconv.FormatUint(uint64(e.Session), 16))
 	}
 	for _, f := range [...][2]string{{"user", e.User}, {"ip", e.IP}, {"operation", e.Operation}, {"znode", e.Znode}, {"znode_type", e.ZnodeType}, {"acl", e.ACL},
-		{"result", string(e.Result)}} {
+		{"request", e.Request}, {"result", string(e.Result)}} {
 		if f[1] != "" {
 			b = field(b, start, f[0], f[1])
 		}

@@ -41,6 +41,8 @@ type aclTable struct {
 	key     []byte   // scratch
 	bytes   int64    // memory of the lists that some node has
 	peak    int      // the most keys that byKey has had
+	loaded  bool     // the tree is from a snapshot with a past, whose lists are unknown
+	lifted  bool     // some node has lost a list other than the open one
 }
 
 type aclList struct {
@@ -100,6 +102,7 @@ func (a *aclTable) hold(id uint32) {
 func (a *aclTable) drop(id uint32) {
 	l := a.lists[id]
 	l.refs--
+	a.lifted = a.lifted || id != openID
 	if l.refs == 0 && id != openID {
 		a.bytes -= ACLFootprint(l.list)
 		a.dropped = append(a.dropped, id)
@@ -299,12 +302,4 @@ func parseAddr(s string) (netip.Addr, bool) {
 		b[i], s = byte(n), rest
 	}
 	return netip.AddrFrom4(b), true
-}
-
-// HasUnreadable says whether some node's ACL keeps anonymous clients from reading it.
-func HasUnreadable(t *Tree) bool {
-	public := func(a zk.ACL) bool { return a.ID == zk.WorldAnyone && a.Perms&zk.PermRead != 0 }
-	return slices.ContainsFunc(t.acls.lists, func(l *aclList) bool {
-		return l != nil && l.refs > 0 && len(l.list) > 0 && !slices.ContainsFunc(l.list, public)
-	})
 }

@@ -6,7 +6,6 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/state/changelog"
-	"gopherwood/zk"
 )
 
 // Recorder collects the changes of a tree as history records (package changelog), one per zxid that changed nodes. It is
@@ -214,14 +213,4 @@ func fillImage(t *Tree, n *change.Node, id uint32) {
 
 func countersOf(r *record) change.Counters {
 	return change.Counters{Sequence: r.cversion, NumChildren: r.numChildren(), Pzxid: r.pzxid}
-}
-
-// NearestACL is the ACL of the node at path, or of its nearest existing ancestor. The list is immutable.
-func NearestACL(t *Tree, path string) []zk.ACL {
-	id := t.find(path)
-	for id == 0 {
-		path, _, _ = split(path)
-		id = t.find(path)
-	}
-	return t.acls.at(t.nodes.at(id).acl).list
 }

@@ -61,6 +61,7 @@ func (t *Tree) restore(d *loader) error {
 		t.reset()
 		return err
 	}
+	t.acls.loaded = t.LastZxid() > 0
 	return nil
 }
 

@@ -1,33 +1,10 @@
-package admin
+package sockowner
 
 import (
-	"io"
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/netip"
-	"strconv"
 	"strings"
 	"testing"
 )
-
-func TestFromOwner(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.WriteString(w, strconv.FormatBool(FromOwner(r)))
-	}))
-	defer s.Close()
-	res, err := s.Client().Get(s.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
-	if b, _ := io.ReadAll(res.Body); string(b) != "true" {
-		t.Errorf("this process's own request: %s", b)
-	}
-	if isOwnerSocket(netip.MustParseAddrPort("127.0.0.1:1"), s.Listener.Addr().(*net.TCPAddr).AddrPort()) {
-		t.Error("a connection that nobody has is the owner's")
-	}
-}
 
 func TestSocketUser(t *testing.T) {
 	const table = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n" +
@@ -39,5 +16,11 @@ func TestSocketUser(t *testing.T) {
 	}
 	if _, found := socketUser(strings.NewReader(table), "A:0002", "S:1F90"); found {
 		t.Error("a closed one counts as root's")
+	}
+}
+
+func TestConnectionThatNobodyHas(t *testing.T) {
+	if _, trusted := Trusted(netip.MustParseAddrPort("127.0.0.1:1"), netip.MustParseAddrPort("127.0.0.1:2")); trusted {
+		t.Error("it is trusted")
 	}
 }

@@ -1,4 +1,4 @@
-package admin
+package sockowner
 
 import (
 	"bufio"
@@ -11,8 +11,7 @@ import (
 	"strings"
 )
 
-// isOwnerSocket reports whether the local socket with the given endpoints belongs to root or to this process's user.
-func isOwnerSocket(from, to netip.AddrPort) bool {
+func user(from, to netip.AddrPort) (uid int, found bool) {
 	for _, table := range []struct {
 		name string
 		v6   bool
@@ -24,10 +23,10 @@ func isOwnerSocket(from, to netip.AddrPort) bool {
 		uid, found := socketUser(f, procAddr(from, table.v6), procAddr(to, table.v6))
 		_ = f.Close() // it was only read
 		if found {
-			return uid == 0 || uid == os.Geteuid()
+			return uid, true
 		}
 	}
-	return false
+	return 0, false
 }
 
 // The columns of /proc/net/tcp.
