@@ -78,7 +78,7 @@ var supported = []Section{
 	{"History", []KeyDoc{
 		{"history.maxAge", "history", "7d", "How long old values and their authors are kept; 0 disables history and deletes it. Gopherwood only."},
 		{"history.maxBytes", "history-bytes", "1GiB", "Limit on the history's size on disk, at least 1MiB; 0 disables history and deletes it. Gopherwood only."},
-		{"history.exclude", "history-exclude", "", "Comma-separated subtrees whose data is not recorded. The flag adds to them. Gopherwood only."},
+		{"history.exclude", "history-exclude", "", "Comma-separated subtrees whose data is not recorded. The flag and further lines add to them. Gopherwood only."},
 	}},
 	{"Clients and sessions", []KeyDoc{
 		{"clientPort", "client-port", "2181", "Client port; 0 picks a free one."},
@@ -100,7 +100,7 @@ var supported = []Section{
 	}},
 	{"Quotas and throttling", []KeyDoc{
 		{"memoryLimitError", "", "QUOTAEXCEEDED", "The error of writes that are refused at a memory limit. Set `SYSTEMERROR` if some clients do not know QUOTAEXCEEDED. Gopherwood only."},
-		{"enforceQuota", "", "false", "Reject writes that exceed a hard quota."},
+		{"enforceQuota", "", "", "Which hard quotas reject writes: all if true, none if false, and without the key those set by Gopherwood's commands."},
 		{"globalOutstandingLimit", "", "no limit", "Above this many outstanding requests, stop reading from connections that have one."},
 		{"request_throttle_max_requests", "", "0", "Limit on writes and syncs in flight; others queue. 0 for no limit."},
 		{"throttled_op_wait_time", "", "0", "Queue time, in ms, after which a request fails with THROTTLEDOP; 0 for no limit."},

@@ -36,6 +36,9 @@ func (c *Config) takeEnvironment(getenv func(string) string, dir string) error {
 			vars.source(filepath.Join(dir, name))
 		}
 	}
+	if len(vars.unreadable) > 0 {
+		return vars.unreadable[0]
+	}
 	c.Warnings = append(c.Warnings, vars.warnings...)
 	variables := FlagVariables()
 	if _, set := vars.vars[debianVariable]; set {
@@ -162,7 +165,7 @@ func (c *Config) takeProperty(name, value string) (bad string) {
 	case !honoured && !isFamily(key) && !pending[key]:
 		c.Properties = append(c.Properties, name)
 		return ""
-	case c.given[key] && !bareProperties[name]:
+	case c.given[key] && !bareProperties[name] && key != historyExcludeKey:
 		return ""
 	}
 	if strings.Contains(value, unknowable) && protects(key) {

@@ -65,7 +65,7 @@ func TestSystemProperties(t *testing.T) {
 		{"the other variable wins", "", "", map[string]string{"SERVER_JVMFLAGS": "-Djute.maxbuffer=4000000", "JVMFLAGS": "-Djute.maxbuffer=2000000"}, "MaxFrame=2000000", nil},
 		{"the file wins", "skipACL=no", "", map[string]string{"JVMFLAGS": "-Dzookeeper.skipACL=yes"}, "", nil},
 		{"but not where ZooKeeper does not look there", "readonlymode.enabled=false", "", map[string]string{"JVMFLAGS": "-Dreadonlymode.enabled=true"}, "ReadOnlyMode=true", nil},
-		{"without a value", "", "", map[string]string{"JVMFLAGS": "-Dzookeeper.audit.enable"}, "warns", nil},
+		{"without a value", "", "", map[string]string{"JVMFLAGS": "-Dzookeeper.clientTcpKeepAlive"}, "warns", nil},
 		{"names that mean nothing", "", "", map[string]string{"JVMFLAGS": "-DskipACL=yes -Dzookeeper.zookeeper.skipACL=yes -Dzookeeper.tickTime=1 -Dzookeeper.jute.maxbuffer=5000 -Dzookeeper.snapCount=1 -Dcom.sun.x"},
 			"", []string{"skipACL", "zookeeper.zookeeper.skipACL", "zookeeper.tickTime", "zookeeper.jute.maxbuffer", "zookeeper.snapCount", "com.sun.x"}},
 		{"java.env", "", `export SERVER_JVMFLAGS="$SERVER_JVMFLAGS -Dzookeeper.maxCnxns=5"`, map[string]string{"SERVER_JVMFLAGS": "-Djute.maxbuffer=4000000"},

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"gopherwood/history/change"
 	"gopherwood/internal/bytesize"
@@ -43,8 +44,16 @@ func ParseHistoryBytes(text string) (int64, error) {
 	return size, nil
 }
 
-// CheckHistoryPath checks a subtree to be excluded.
+// historyExcludeKey may be given several times, and all of its paths apply.
+const historyExcludeKey = "history.exclude"
+
+// CheckHistoryPath checks a subtree to be excluded. A comment or a second path would make it a valid path that matches
+// nothing.
 func CheckHistoryPath(path string) error {
+	if strings.ContainsAny(path, "#,;|") || strings.Contains(path, ":/") || strings.ContainsFunc(path, unicode.IsSpace) {
+		return errors.New("looks like several paths, or has a comment; give one path for each entry, " +
+			"and exclude the parent of a znode with such a name")
+	}
 	if zk.ValidatePath(path) != nil {
 		return errors.New("is not a znode path; give one such as /app/secrets, without a trailing slash")
 	}

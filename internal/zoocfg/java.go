@@ -81,8 +81,10 @@ func number(low, high int64, what string, take func(*Config, int64)) setter {
 	return func(c *Config, v string) string {
 		n, ok := c.integer(v)
 		switch {
-		case !ok && !c.strict:
+		case !ok && !c.strict && !c.whole:
 			return c.tolerate("is not a number %s, so the default applies, as in ZooKeeper", what)
+		case !ok && !c.strict:
+			return "is not a number " + what
 		case !ok || n < low || n > high:
 			return fmt.Sprintf("is not a number %s; give one from %d to %d", what, low, high)
 		}
@@ -121,7 +123,7 @@ func boolean(take func(*Config, bool)) setter {
 	return func(c *Config, v string) string {
 		on := strings.EqualFold(v, "true")
 		known := on || strings.EqualFold(v, "false")
-		if !known && c.strict {
+		if !known && (c.strict || c.whole) {
 			return "is neither true nor false; give one of them"
 		}
 		take(c, on)

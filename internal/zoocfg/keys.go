@@ -3,6 +3,7 @@ package zoocfg
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,8 @@ const MaxFrame = tree.MaxDataBytes
 
 // maxTokens is the highest number of tokens, and of milliseconds to fill them in: their products stay exact.
 const maxTokens = 1 << 24
+
+var fourLetterWord = regexp.MustCompile(`^([a-z]{4}|\*)$`)
 
 // setter takes a value, or says what is wrong with it: the end of a sentence that starts with "key=value ".
 type setter func(c *Config, value string) (bad string)
@@ -45,8 +48,11 @@ var keys = map[string]setter{
 	"4lw.commands.whitelist": func(c *Config, v string) string {
 		c.Whitelist = []string{}
 		for w := range strings.SplitSeq(v, ",") {
-			if w = strings.TrimSpace(w); w != "" {
+			switch w = strings.TrimSpace(w); {
+			case fourLetterWord.MatchString(w):
 				c.Whitelist = append(c.Whitelist, w)
+			case w != "":
+				return fmt.Sprintf("has %q, which is not a four-letter word; separate the words by commas, without a comment", w)
 			}
 		}
 		return ""
@@ -59,7 +65,7 @@ var keys = map[string]setter{
 		return ""
 	},
 	"znode.container.checkIntervalMs": within(1, math.MaxInt32, "in milliseconds", func(c *Config, n int64) { c.ReapMs = n }),
-	"admin.enableServer":              exactly("false", "true", func(c *Config, off bool) { c.AdminDisabled = off }),
+	"admin.enableServer":              boolean(func(c *Config, on bool) { c.AdminDisabled = !on }),
 	"admin.serverPort":                setAdminPort,
 	"admin.serverAddress":             host(func(c *Config) *string { return &c.AdminAddress }),
 	"metricsProvider.httpPort":        port(0, func(c *Config) *int { return &c.MetricsPort }),
@@ -75,7 +81,7 @@ var keys = map[string]setter{
 	"quorumListenOnAllIPs": boolean(func(c *Config, on bool) { c.QuorumOnAllIPs = on }),
 	"dynamicConfigFile":    text(func(c *Config) *string { return &c.dynamicConfigFile }),
 
-	"history.maxAge": setHistoryAge, "history.maxBytes": setHistoryBytes, "history.exclude": setHistoryExclude, // no keys of ZooKeeper's
+	"history.maxAge": setHistoryAge, "history.maxBytes": setHistoryBytes, historyExcludeKey: setHistoryExclude, // no keys of ZooKeeper's
 
 	"admin.commandURL": func(c *Config, v string) string {
 		v = strings.TrimRight(v, "/")
@@ -207,13 +213,16 @@ func (c *Config) take(name, key, value string) (bad string) {
 	set, ok := keyOf(key)
 	switch {
 	case ok:
-		c.strict, c.remark = endsZooKeeper(key), ""
+		c.strict, c.whole, c.remark = endsZooKeeper(key), protects(key) || loadLimits[key], ""
 		if bad := set(c, value); bad != "" {
 			return fmt.Sprintf("%s=%s %s", name, shown(key, value), bad)
 		}
 		if c.remark != "" {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s=%s %s", name, shown(key, value), c.remark))
 		}
+	case value != "" && (key == "metricsProvider.httpsPort" || strings.HasPrefix(key, "metricsProvider.ssl.")):
+		return name + " asks for a metrics port with TLS, which is not supported; remove the metricsProvider keys, " +
+			"and scrape /metrics on the admin port with admin.forceHttps=true"
 	case c.knows(key):
 		c.Ignored = append(c.Ignored, name)
 	default:
@@ -345,10 +354,10 @@ func setPeerType(c *Config, v string) string {
 	return ""
 }
 
-// refusedIf refuses one value; with others the key means nothing.
-func refusedIf(value, why string) setter {
+// onlyFalse refuses all values but false; an empty one is none.
+func onlyFalse(why string) setter {
 	return func(_ *Config, v string) string {
-		if strings.EqualFold(v, value) {
+		if v != "" && !strings.EqualFold(v, "false") {
 			return why
 		}
 		return ""

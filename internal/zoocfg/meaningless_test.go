@@ -133,8 +133,8 @@ func TestHowKeysAreRead(t *testing.T) {
 		default:
 			continue
 		}
-		if key.name == "ssl.crl" || key.name == "ssl.ocsp" || key.name == "ssl.quorum.crl" || key.name == "ssl.quorum.ocsp" {
-			want = "" // only true is refused
+		if (protects(key.name) || loadLimits[key.name]) && key.kind != "true" && key.kind != "yes" {
+			want = "ends" // unlike ZooKeeper; the exceptions fall back to their stricter value
 		}
 		if got := as(odd); got != want {
 			t.Errorf("%s=%s (%s): %q, want %q", key.name, odd, key.kind, got, want)

@@ -126,8 +126,15 @@ func (c *Config) setSecurity(key, value string) (known bool) {
 func protects(key string) bool {
 	_, security := securityKeys[key]
 	_, secure := secureKeys[key]
-	return security || secure || key == "4lw.commands.whitelist" || key == "admin.enableServer" || key == "admin.serverAddress"
+	return security || secure || restrictingKeys[key]
 }
+
+// restrictingKeys are the keys besides those of security and TLS that protect data.
+var restrictingKeys = set(`4lw.commands.whitelist admin.enableServer admin.serverAddress admin.snapshot.enabled
+	admin.restore.enabled history.exclude enforceQuota`)
+
+// loadLimits are the keys whose default, in place of an unreadable number, would lift a limit on clients.
+var loadLimits = set(`maxCnxns connection_throttle_tokens request_throttle_max_requests admin.rateLimiterIntervalInMS`)
 
 // shown is a value as an error may repeat it.
 func shown(key, value string) string {

@@ -118,7 +118,7 @@ func TestProtocolsAndSuites(t *testing.T) {
 		{text: "ssl.enabledProtocols=TLSv1.2,TLSv1.3\nssl.protocol=TLSv1.3", min: v12, max: v13},
 		{text: "ssl.enabledProtocols=TLSv1.2,TLSv1.1,TLSv1", min: v12, max: v12, warn: "versions before TLSv1.2, which stay disabled"},
 		{text: "ssl.quorum.enabledProtocols=TLSv1.1,TLSv1.2,TLSv1.3", min: v12, max: v13, warn: "versions before TLSv1.2, which stay disabled"},
-		{text: "ssl.ciphersuites=TLS_AES_256_GCM_SHA384", warn: "cannot restrict the suites of TLS 1.3"},
+		{text: "ssl.ciphersuites=TLS_AES_256_GCM_SHA384", err: "cannot restrict the suites of TLS 1.3"},
 		{text: "ssl.ciphersuites=TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384," + gcm, suites: 1},
 		{text: "ssl.ciphersuites=TLS_ECDHE_RSA_WITH_RC4_128_SHA,TLS_RSA_WITH_3DES_EDE_CBC_SHA," + gcm, suites: 1},
 		{text: "ssl.ciphersuites=TLS_ECDHE_RSA_WITH_RC4_128_SHA", err: "lists no supported cipher suite"},

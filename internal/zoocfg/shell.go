@@ -2,10 +2,12 @@ package zoocfg
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 
 	"gopherwood/internal/textfile"
 )
@@ -19,10 +21,11 @@ import (
 //
 // It runs no program and decides no condition. Lines that would need it and are about flags for Java are skipped.
 type shell struct {
-	getenv   func(string) string
-	vars     map[string]string
-	skipped  []skippedLine
-	warnings []string
+	getenv     func(string) string
+	vars       map[string]string
+	skipped    []skippedLine
+	warnings   []string
+	unreadable []*Error // files, which may hold security settings
 
 	file        string
 	text        string // what is left of it
@@ -56,9 +59,9 @@ func newShell(getenv func(string) string, dir string) *shell {
 func (s *shell) source(file string) {
 	text, err := textfile.Read(file, maxFileBytes)
 	switch {
-	case os.IsNotExist(err):
+	case os.IsNotExist(err), errors.Is(err, syscall.EISDIR):
 	case err != nil:
-		s.warnings = append(s.warnings, fmt.Sprintf("%s can't be read (%v), so its JVM flags are ignored; correct its permissions", file, err))
+		s.unreadable = append(s.unreadable, unreadable(file, "this file of JVM flags", "correct or remove it", err))
 	default:
 		s.file = file
 		s.run(text)
@@ -73,6 +76,7 @@ func (s *shell) include(file string, conditional bool) {
 	inner := shell{getenv: s.getenv, vars: s.vars, nesting: s.nesting + 1, conditional: conditional}
 	inner.source(file)
 	s.skipped, s.warnings = append(s.skipped, inner.skipped...), append(s.warnings, inner.warnings...)
+	s.unreadable = append(s.unreadable, inner.unreadable...)
 }
 
 // output is what the simplest commands print.

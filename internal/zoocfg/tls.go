@@ -136,15 +136,16 @@ func materialSetters(all map[string]setter, prefix string, of func(*Config) *cer
 	}
 	all[prefix+"ciphersuites"] = func(c *Config, v string) (bad string) {
 		if of(c).Suites, bad = certs.ParseSuites(v); bad == "" && of(c).Suites.TLS13 && !(strings.Contains(v, "TLS_AES_128_GCM_SHA256") && strings.Contains(v, "TLS_AES_256_GCM_SHA384")) {
-			return c.tolerate("cannot restrict the suites of TLS 1.3: AES-128, AES-256 and ChaCha20 are all enabled")
+			return "cannot restrict the suites of TLS 1.3, which include ChaCha20; " +
+				"list both TLS_AES_128_GCM_SHA256 and TLS_AES_256_GCM_SHA384, or only suites of TLS 1.2"
 		}
 		return bad
 	}
 	all[prefix+"hostnameVerification"] = boolean(func(c *Config, on bool) { of(c).AnyServerName = !on })
 	all[prefix+"allowReverseDnsLookup"] = boolean(func(c *Config, on bool) { of(c).ReverseDNS = on })
 	const revoked = "enables revocation checks, which are not supported; remove it, and use short-lived certificates"
-	all[prefix+"crl"] = refusedIf("true", revoked)
-	all[prefix+"ocsp"] = refusedIf("true", revoked)
+	all[prefix+"crl"] = onlyFalse(revoked)
+	all[prefix+"ocsp"] = onlyFalse(revoked)
 	all[prefix+"context.supplier.class"] = refused("names a Java class, which can't be loaded here; give " + prefix + "keyStore.location and trustStore.location")
 }
 

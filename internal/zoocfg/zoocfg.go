@@ -86,6 +86,7 @@ type Config struct {
 
 	// Of the key that is being read.
 	strict bool   // ZooKeeper ends if it can't read the value
+	whole  bool   // it restricts something, so a value that is not understood is refused
 	remark string // what to say of a value that is taken all the same
 
 	// System are all system properties, for the ${name} of a JAAS file.
@@ -177,7 +178,8 @@ func (c *Config) read(path string, dynamic bool) error {
 	}
 	all := properties(text)
 	for i, p := range all {
-		if slices.ContainsFunc(all[i+1:], func(later property) bool { return later.key == p.key }) {
+		repeated := slices.ContainsFunc(all[i+1:], func(later property) bool { return later.key == p.key })
+		if repeated && p.key != historyExcludeKey {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s is set twice; the last line applies", p.key))
 			continue
 		}

@@ -18,9 +18,9 @@ func TestHistorySettings(t *testing.T) {
 		"--history-bytes 1.5Gi": "true {168h0m0s 1610612736 []}",
 		"--history-bytes 64m":   "true {168h0m0s 67108864 []}",
 		file:                    "true {36h0m0s 2000000000 [/a /b]}",
-		file + " --history 1h --history-exclude /c,d --history-exclude /a": "true {1h0m0s 2000000000 [/a /b /c,d]}",
-		config("history.maxAge=0"):                   "false {0s 1073741824 []}",
-		config("history.maxAge=0") + " --history 2w": "true {336h0m0s 1073741824 []}",
+		file + " --history 1h --history-exclude /c --history-exclude /a": "true {1h0m0s 2000000000 [/a /b /c]}",
+		config("history.maxAge=0"):                                       "false {0s 1073741824 []}",
+		config("history.maxAge=0") + " --history 2w":                     "true {336h0m0s 1073741824 []}",
 
 		"--history 7":                   `--history "7" is not a duration`,
 		"--history 7ms":                 "at least 1s",
