@@ -253,11 +253,11 @@ func (r *run) write(h *wire.RequestHeader, body []byte) error {
 // propose makes a command of a write, and gives it to do.
 func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replica.Waiter) error) error {
 	c := r.c
-	data, err := r.enc.command(&c.srv.cfg, c.asker(), h.Type, body)
+	data, err := r.enc.command(c.srv, c.asker(), h.Type, body, r.release)
 	if err != nil {
 		return r.malformed(h, err)
 	}
-	if c.srv.sequences.refuse(r, h) {
+	if c.srv.quotas.refuse(r, h) || c.srv.sequences.refuse(r, h) {
 		return nil
 	}
 	grant, refused := c.srv.memory.refuse(r, h)
@@ -269,7 +269,7 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 		if err := c.upgrade(); err != nil {
 			return err
 		}
-		if data, err = r.enc.command(&c.srv.cfg, c.asker(), h.Type, body); err != nil {
+		if data, err = r.enc.command(c.srv, c.asker(), h.Type, body, r.release); err != nil {
 			return r.malformed(h, err)
 		}
 	}
@@ -368,6 +368,15 @@ const (
 // decided sends a reply that consists of a code, in its turn.
 func (r *run) decided(h *wire.RequestHeader, code zk.Code, f finality) {
 	r.decidedWith(h, code, nil, f)
+}
+
+// refuseOp answers the write that r has just encoded with the failure of one of its operations.
+func (r *run) refuseOp(h *wire.RequestHeader, failed int, code zk.Code) {
+	if h.Type == zk.OpMulti {
+		r.decidedWith(h, zk.OK, failedMulti(len(r.enc.cmd.Ops), failed, code), moreReplies)
+	} else {
+		r.decided(h, code, moreReplies)
+	}
 }
 
 // decidedWith sends a reply that is there already, a code and a record, in its turn. Like a request it waits for room

@@ -105,6 +105,8 @@ type Config struct {
 
 	// EnforceQuota makes the writes of this server's clients fail that would exceed a hard quota (enforceQuota).
 	EnforceQuota bool
+	// IgnoreQuotaMarks (enforceQuota=false) enforces no hard quota. With neither setting, marked quotas are enforced.
+	IgnoreQuotaMarks bool
 
 	ClientAddr   string // "host:port" where clients reach this server, announced to the ensemble; "" is not announced
 	NoClientAddr bool   // no server announces one, so /zookeeper/config does not wait for them

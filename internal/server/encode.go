@@ -33,10 +33,11 @@ type asker struct {
 
 func (c *conn) asker() asker { return asker{c.session, c.local, c.auth, c.srv.keeper.active.Load()} }
 
-// command is the bytes of the command that a request asks for; they last until the next call.
-func (e *encoder) command(cfg *Config, who asker, op zk.OpCode, body []byte) ([]byte, error) {
+// command is the bytes of the command that a request asks for; they last until the next call. unlock releases
+// the caller's locks, in case the tree has to be read.
+func (e *encoder) command(s *Server, who asker, op zk.OpCode, body []byte, unlock func()) ([]byte, error) {
 	cmd := &e.cmd
-	*cmd = tree.Command{Kind: tree.KindWrite, Session: who.session, Local: who.local, Auth: who.auth, Ops: cmd.Ops[:0], EnforceQuota: cfg.EnforceQuota}
+	*cmd = tree.Command{Kind: tree.KindWrite, Session: who.session, Local: who.local, Auth: who.auth, Ops: cmd.Ops[:0]}
 	if cap(e.buf) > pooledBytes {
 		e.buf = nil
 	}
@@ -53,11 +54,12 @@ func (e *encoder) command(cfg *Config, who asker, op zk.OpCode, body []byte) ([]
 		e.one(&d, op)
 	}
 	for i := range cmd.Ops {
-		cfg.Security.admit(cmd.Ops[i].ACL)
+		s.cfg.Security.admit(cmd.Ops[i].ACL)
 	}
 	if err := d.Err(); err != nil {
 		return nil, err
 	}
+	cmd.EnforceQuota = s.quotas.enforces(cmd.Ops, unlock)
 	e.buf = cmd.Append(e.buf[:0])
 	return e.buf, nil
 }

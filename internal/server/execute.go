@@ -109,7 +109,11 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 	case zk.OpGetData:
 		var data []byte
 		var stat zk.Stat
-		if data, stat, code = t.Get(path, auth); code != zk.OK {
+		data, stat, code = t.Get(path, auth)
+		if code == zk.ErrNoNode && path == wire.QuotaEnforcementPath {
+			return c.srv.quotas.appendEnforcement(b), zk.OK
+		}
+		if code != zk.OK {
 			return b, code
 		}
 		if !tree.IsStable(data) {

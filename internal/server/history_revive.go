@@ -59,15 +59,33 @@ func (h *History) Revive(ctx context.Context, ids []zk.ID, batch []change.Reviva
 		}
 	}
 	batch, interim := withInterimACLs(ids, batch)
-	data := (&tree.Command{Kind: tree.KindRevive, Auth: ids, Revivals: batch, EnforceQuota: s.cfg.EnforceQuota}).Append(nil)
+	denied, enforce := h.guardQuotas(ids, batch)
+	data := (&tree.Command{Kind: tree.KindRevive, Auth: ids, Revivals: batch, EnforceQuota: enforce}).Append(nil)
 	if len(data) > DefaultMaxEntry {
 		return ReviveResult{}, fmt.Errorf("%w: it has %d bytes with the caller's identities, and the limit is %d", ErrInvalidRevival, len(data), DefaultMaxEntry)
 	}
 	result, err := h.propose(ctx, data)
 	if err == nil {
+		for _, i := range denied {
+			result.Codes[i] = zk.ErrNoAuth
+		}
 		result.Interim = slices.DeleteFunc(interim, func(i int) bool { return result.Codes[i] != zk.OK })
 	}
 	return result, err
+}
+
+// guardQuotas asks the quotaGuard about a batch. Denied revivals get an invalid path, so that they fail and the others
+// keep their indexes.
+func (h *History) guardQuotas(ids []zk.ID, batch []change.Revival) (denied []int, enforce bool) {
+	g, ops := &h.srv.quotas, make([]tree.Op, len(batch))
+	for i := range batch {
+		ops[i] = tree.RevivalOp(&batch[i])
+		if g.firstDenied(ops[i:i+1], ids, holdsNoLock) >= 0 {
+			batch[i].Path += "/"
+			denied = append(denied, i)
+		}
+	}
+	return denied, g.enforces(ops, holdsNoLock)
 }
 
 func (h *History) validate(ids []zk.ID, batch []change.Revival) error {

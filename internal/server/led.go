@@ -105,7 +105,10 @@ func (h *led) command(e *encoder, r *standby.Request) ([]byte, error) {
 			return nil, d.Err()
 		}
 	case classOf(r.Op) == classWrite:
-		data, err := e.command(&h.cfg, asker{session: r.Session, auth: r.Auth}, r.Op, r.Body)
+		data, err := e.command((*Server)(h), asker{session: r.Session, auth: r.Auth}, r.Op, r.Body, holdsNoLock)
+		if err == nil && h.quotas.refuseForwarded(&e.cmd) {
+			data = e.cmd.Append(nil)
+		}
 		if err == nil && h.sequences.refuseForwarded(&e.cmd) {
 			data = e.cmd.Append(nil)
 		}

@@ -81,6 +81,7 @@ func (s *Server) EndBatch() {
 	}
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
+	s.quotas.update(s.tree)
 	s.keeper.update(s.tree)
 	s.logTime.update(s.tree)
 	s.memory.update(s.tree)

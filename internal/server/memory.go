@@ -295,11 +295,7 @@ func (m *Memory) refuse(r *run, h *wire.RequestHeader) (grant *reserveGrant, ref
 	}
 	m.srv.noisy.warn("refused a write with "+name+": "+ErrMemoryFull.Error(),
 		"client", r.c, "path", truncatePath(ops[failed].Path))
-	if h.Type == zk.OpMulti {
-		r.decidedWith(h, zk.OK, failedMulti(len(ops), failed, code), moreReplies)
-	} else {
-		r.decided(h, code, moreReplies)
-	}
+	r.refuseOp(h, failed, code)
 	return nil, true
 }
 

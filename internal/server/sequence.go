@@ -93,16 +93,11 @@ func (g *sequenceGuard) refuse(r *run, h *wire.RequestHeader) bool {
 		return false
 	}
 	r.release()
-	ops := r.enc.cmd.Ops
-	switch failed := g.check(ops); {
-	case failed < 0:
-		return false
-	case h.Type == zk.OpMulti:
-		r.decidedWith(h, zk.OK, failedMulti(len(ops), failed, zk.ErrNodeExists), moreReplies)
-	default:
-		r.decided(h, zk.ErrNodeExists, moreReplies)
+	failed := g.check(r.enc.cmd.Ops)
+	if failed >= 0 {
+		r.refuseOp(h, failed, zk.ErrNodeExists)
 	}
-	return true
+	return failed >= 0
 }
 
 // refuseForwarded is refuse for a write from a standby ZooKeeper, which needs a transaction even for a failure. It

@@ -62,6 +62,7 @@ type Server struct {
 	replay    replayGuard
 	returns   returns
 	sequences sequenceGuard
+	quotas    quotaGuard
 	overflows overflows
 	replies   replyMemory
 	gates     gates
@@ -160,7 +161,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.contact.init(s)
 	s.migration.init(s)
-	s.sequences.srv, s.keeper.srv, s.logTime.srv = s, s, s
+	s.sequences.srv, s.quotas.srv, s.keeper.srv, s.logTime.srv = s, s, s, s
 	s.memory.init(s)
 	s.keeper.update(s.tree)
 	s.lead = s.newLeader()

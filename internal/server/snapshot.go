@@ -61,6 +61,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	}
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
+	s.quotas.update(s.tree)
 	s.keeper.update(s.tree)
 	s.logTime.update(s.tree)
 	s.memory.locks.reset()

@@ -99,7 +99,8 @@ func (s *settings) serverConfig() server.Config {
 		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
 		MemorySystemError: f.MemorySystemError,
 
-		EnforceQuota: f.EnforceQuota, KeeperExtensions: s.keeper, Throttle: throttle(&f.Throttle), HistoryExclude: s.history.Exclude,
+		EnforceQuota: f.EnforceQuota, IgnoreQuotaMarks: f.Has("enforceQuota") && !f.EnforceQuota,
+		KeeperExtensions: s.keeper, Throttle: throttle(&f.Throttle), HistoryExclude: s.history.Exclude,
 	}
 }
 

@@ -33,6 +33,7 @@ func SettingsOf(o *Operator) Settings {
 	} {
 		s[key] = fmt.Sprint(value)
 	}
+	s["enforceQuota=false"] = isSet(c.IgnoreQuotaMarks)
 	s["linearizable-reads"] = fmt.Sprint(c.LinearizableReads)
 	if s["memoryLimitError"] = "QUOTAEXCEEDED"; c.MemorySystemError {
 		s["memoryLimitError"] = "SYSTEMERROR"

@@ -33,6 +33,7 @@ type Quota struct {
 	Count, Bytes                   int64 // used
 	CountLimit, BytesLimit         int64 // soft
 	CountHardLimit, BytesHardLimit int64
+	Marked                         bool // for enforcement; see QuotaRules
 }
 
 // Quotas gives yield every quota, in the order in which the nodes are linked, until it returns false. Paths last longer than the call. It is
@@ -54,6 +55,7 @@ func (t *Tree) Quotas(yield func(Quota) bool) {
 		q := Quota{Path: on, Count: -1, Bytes: -1}
 		limit := orNone(parseFigures(t.data(r)))
 		q.CountLimit, q.BytesLimit, q.CountHardLimit, q.BytesHardLimit = limit.count, limit.bytes, limit.countHard, limit.bytesHard
+		q.Marked = limit.marked
 		if at, d := t.quotas.covering(on); at == on && d.stats != 0 {
 			used := orNone(parseFigures(t.data(t.nodes.at(d.stats))))
 			q.Count, q.Bytes = used.count, used.bytes
@@ -67,11 +69,12 @@ func (t *Tree) Quotas(yield func(Quota) bool) {
 // figures is what the data of a quota's node say (StatsTrack). -1 is not said.
 type figures struct {
 	count, bytes, countHard, bytesHard int64
+	marked                             bool
 }
 
 func orNone(f figures, ok bool) figures {
 	if !ok {
-		return figures{-1, -1, -1, -1}
+		return figures{-1, -1, -1, -1, false}
 	}
 	return f
 }
@@ -80,7 +83,7 @@ func orNone(f figures, ok bool) figures {
 // and what it likes: releases before 3.7 wrote "count=1,bytes=2=;..." to be read by still older ones. ok is false where Java's
 // StatsTrack would throw.
 func parseFigures(data []byte) (f figures, ok bool) {
-	f = figures{-1, -1, -1, -1}
+	f = figures{-1, -1, -1, -1, false}
 	if len(bytes.Trim(data, ",;")) == 0 {
 		return f, true
 	}
@@ -112,6 +115,8 @@ func parseFigures(data []byte) (f figures, ok bool) {
 			f.countHard = n
 		case "byteHardLimit":
 			f.bytesHard = n
+		case "enforce": // wire.QuotaMark
+			f.marked = n == 1
 		}
 	}
 	return f, true

@@ -211,6 +211,9 @@ func (t *Tree) relink(id uint32) {
 
 // putBlob stores name and data and points the record at them. The old blob is the caller's to release.
 func (t *Tree) putBlob(r *record, name string, data []byte) {
+	if name == limitsName && t.quotas.rules != nil {
+		t.quotas.rules = nil
+	}
 	p, b := t.blobs.alloc(len(name) + len(data))
 	copy(b[copy(b, name):], data)
 	r.setBlob(p)

@@ -25,6 +25,7 @@ const (
 type quotaTrie struct {
 	top   quotaDir
 	count int
+	rules *QuotaRules // a cache; nil after a change of any limits
 }
 
 // quotaDir is an element of such a path.
@@ -35,7 +36,7 @@ type quotaDir struct {
 
 // covering is the deepest path with a quota that is path or above it; nil if there is none.
 func (q *quotaTrie) covering(path string) (on string, d *quotaDir) {
-	if path == zk.Root {
+	if len(path) <= len(zk.Root) {
 		return "", nil
 	}
 	at := &q.top
@@ -56,7 +57,10 @@ func (q *quotaTrie) covering(path string) (on string, d *quotaDir) {
 }
 
 // set notes the record of one of a quota's nodes, or 0 when it is gone; directories that say nothing any more go with it.
-func (q *quotaTrie) set(on, name string, id uint32) { q.top.set(q, on[1:], name, id) }
+func (q *quotaTrie) set(on, name string, id uint32) {
+	q.rules = nil
+	q.top.set(q, on[1:], name, id)
+}
 
 func (d *quotaDir) set(q *quotaTrie, rest, name string, id uint32) {
 	if rest == "" {

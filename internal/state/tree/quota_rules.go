@@ -1,0 +1,102 @@
+package tree
+
+import (
+	"strings"
+
+	"gopherwood/zk"
+)
+
+// QuotaRules says which hard quotas are marked for enforcement. The server that receives a write uses them to set
+// Command.EnforceQuota; Apply ignores the marks. They are immutable, so they can be read without the tree's lock.
+type QuotaRules struct {
+	byPath map[string]QuotaBinding // of all quotas; nil if none is marked
+}
+
+// QuotaBinding is the set of the kinds of hard quotas that a write is under.
+type QuotaBinding uint8
+
+// The kinds of hard quotas.
+const (
+	QuotaMarked QuotaBinding = 1 << iota
+	QuotaUnmarked
+)
+
+// QuotaRulesOf returns the present rules. It caches them in the tree, so the caller needs exclusive access.
+func QuotaRulesOf(t *Tree) *QuotaRules {
+	if t.quotas.rules != nil {
+		return t.quotas.rules
+	}
+	rules, byPath := new(QuotaRules), map[string]QuotaBinding{}
+	t.Quotas(func(q Quota) bool {
+		switch {
+		case q.CountHardLimit < 0 && q.BytesHardLimit < 0:
+			byPath[q.Path] = 0
+		case q.Marked:
+			byPath[q.Path], rules.byPath = QuotaMarked, byPath
+		default:
+			byPath[q.Path] = QuotaUnmarked
+		}
+		return true
+	})
+	t.quotas.rules = rules
+	return rules
+}
+
+// Binding says which kinds of hard quotas cover the operations. It is 0 if no quota is marked.
+func (r *QuotaRules) Binding(ops []Op) (all QuotaBinding) {
+	if r.byPath == nil {
+		return 0
+	}
+	for i := range ops {
+		for path := chargedPath(&ops[i]); path != ""; path = path[:max(0, strings.LastIndexByte(path, '/'))] {
+			if binding, ok := r.byPath[path]; ok {
+				all |= binding
+				break
+			}
+		}
+	}
+	return all
+}
+
+// chargedPath is the path whose quota an operation may exceed; "" if it adds nothing.
+func chargedPath(op *Op) string {
+	switch op.Code {
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists, zk.OpSetData:
+		if op.Mode.IsSequential() {
+			parent, _, _ := split(op.Path)
+			return parent
+		}
+		return op.Path
+	}
+	return ""
+}
+
+// MayExceed says which kinds of hard quotas the operations may exceed now. It does not count what they free.
+func MayExceed(t *Tree, ops []Op) (all QuotaBinding) {
+	added := map[*quotaDir]figures{}
+	for i := range ops {
+		op := &ops[i]
+		_, d := t.quotas.covering(chargedPath(op))
+		if d == nil || d.stats == 0 {
+			continue
+		}
+		sum := added[d]
+		if id := t.find(op.Path); id != 0 && op.Code == zk.OpSetData {
+			sum.bytes += max(0, dataGrowth(t.nodes.at(id), op.Data))
+		} else {
+			sum.count, sum.bytes = sum.count+1, sum.bytes+int64(len(op.Data))
+		}
+		added[d] = sum
+		limit := orNone(parseFigures(t.data(t.nodes.at(d.limits))))
+		used := orNone(parseFigures(t.data(t.nodes.at(d.stats))))
+		count, tooMany := limit.exceeded(QuotaCount, used.count, sum.count)
+		bytes, tooLarge := limit.exceeded(QuotaBytes, used.bytes, sum.bytes)
+		switch exceeded := tooMany && count.Hard || tooLarge && bytes.Hard; {
+		case exceeded && limit.marked:
+			all |= QuotaMarked
+		case exceeded:
+			all |= QuotaUnmarked
+		}
+	}
+	return all
+}

@@ -1,0 +1,15 @@
+package wire
+
+// QuotaEnforcementPath is a virtual znode that only getData finds. Its value says which hard quotas the server enforces.
+const QuotaEnforcementPath = "/zookeeper/enforceQuota"
+
+// The values of QuotaEnforcementPath.
+const (
+	EnforceAllQuotas    = "true"
+	EnforceNoQuotas     = "false"
+	EnforceMarkedQuotas = "marked"
+)
+
+// QuotaMark is the figure in a quota's limits that is 1 if its hard limits apply without enforceQuota=true. ZooKeeper
+// keeps and ignores figures that it does not know (StatsTrack).
+const QuotaMark = "enforce"
