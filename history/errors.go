@@ -26,6 +26,8 @@ var (
 
 	// ErrNeedsLevel says that an undo would raise the feature level, and ApplyOptions.RaiseLevel is not set.
 	ErrNeedsLevel = errors.New("the first undo raises the ensemble's feature level, after which no server can be downgraded")
+	// ErrWidensAccess says that an undo would widen access, and ApplyOptions.WidenAccess is not set.
+	ErrWidensAccess = errors.New("the undo would widen access")
 	// ErrLevelUnsupported says that the feature level cannot be raised now.
 	ErrLevelUnsupported = errors.New("the feature level cannot be raised while a server is down or runs an older version")
 	// ErrMigrating says that only a plain undo is possible, because ZooKeeper is the source of truth or a standby.

@@ -31,6 +31,7 @@ type Plan struct {
 	To, Through  int64              // the plan accounts for the changes in (To, Through]
 	Steps        []Step             // in the order in which they are applied
 	Skipped      []Skip             // each before its children, and siblings by name
+	Access       []AccessChange     // the steps that change who has access
 	LostCounters []Counter          // in a plain undo, sequence counters that will be lower than they were
 	Selected     int                // changes in the subtree since To; with a session, only its own
 	Withheld     int                // changes whose paths the reader may not see, and that are not undone
@@ -147,7 +148,7 @@ func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 		return nil, fmt.Errorf("the plan ends at zxid %#x, before it begins at %#x", o.Through, to)
 	}
 	p := &Plan{Options: o, Ensemble: now.Ensemble, To: to, Through: now.Zxid, Revive: change.ReviveReady}
-	t := &trails{options: o, byPath: make(map[string]*trail), held: c.newBudget()}
+	t := &trails{options: o, byPath: make(map[string]*trail), held: c.newBudget(), lastACLs: map[*change.Node][]zk.ACL{}}
 	if p.Withheld, err = c.scan(ctx, change.Filter{Path: o.Path, Scope: change.ScopeSubtree}, to, now.Zxid, t.follow); err != nil {
 		return nil, err
 	}
@@ -166,6 +167,7 @@ func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 		return nil, err
 	}
 	fillPlan(p, t, copies)
+	p.Access = t.accessChanges(p.Steps)
 	if len(p.Steps) == 0 || o.Plain {
 		return p, nil
 	}

@@ -15,6 +15,8 @@ import (
 type ApplyOptions struct {
 	// RaiseLevel allows raising the feature level, after which no server can be downgraded.
 	RaiseLevel bool
+	// WidenAccess allows the steps in Plan.Access that widen access.
+	WidenAccess bool
 	// Conn makes ordinary writes. A plain undo needs it, and so do values of about 3 MiB and more, which then lose
 	// their version and ctime.
 	Conn *client.Client
@@ -98,6 +100,8 @@ func (a *applier) prepare(ctx context.Context) error {
 		return err
 	}
 	switch {
+	case a.plan.WidensAccess() && !a.options.WidenAccess:
+		return ErrWidensAccess
 	case a.plan.Revive == change.ReviveMigrating:
 		return ErrMigrating
 	case a.plan.Revive == change.ReviveNeedsLevel && !a.options.RaiseLevel:

@@ -14,7 +14,7 @@ import (
 // copier plans copies below UndoOptions.Into of the deleted znodes that can't be put back in place.
 type copier struct {
 	plan   *Plan
-	trails map[string]*trail
+	trails *trails
 	made   map[string]*change.Node // what was created there since the undo's point
 	wanted map[string]*change.Node
 }
@@ -38,7 +38,7 @@ func (c *Client) newCopier(ctx context.Context, p *Plan, t *trails) (*copier, er
 	if p.Options.Into == "" {
 		return nil, nil
 	}
-	cp := &copier{plan: p, trails: t.byPath, made: map[string]*change.Node{}, wanted: map[string]*change.Node{}}
+	cp := &copier{plan: p, trails: t, made: map[string]*change.Node{}, wanted: map[string]*change.Node{}}
 	creates := change.Filter{Path: p.Options.Into, Scope: change.ScopeSubtree, Op: change.OpCreate}
 	_, err := c.scan(ctx, creates, p.To, p.Through, func(_ *change.Transaction, ch *change.Change) error {
 		cp.made[ch.Path] = ch.After
@@ -64,6 +64,9 @@ func (cp *copier) add(path string, n *change.Node, displaced bool) string {
 		copied := *n
 		copied.Kind, copied.TTLMs = change.Persistent, 0 // it stays until somebody has looked at it
 		cp.wanted[to] = &copied
+		if last, differs := cp.trails.lastACLs[n]; differs {
+			cp.trails.lastACLs[&copied] = last
+		}
 	}
 	return to
 }
@@ -89,7 +92,7 @@ func (cp *copier) steps() (steps []Step) {
 
 func (cp *copier) aclOf(path string, below *change.Node) []zk.ACL {
 	o := cp.plan.Options
-	if tr := cp.trails[strings.TrimSuffix(o.Path, "/")+strings.TrimPrefix(path, o.Into)]; tr != nil && tr.target != nil && !tr.target.Withheld && !tr.target.ACLMasked {
+	if tr := cp.trails.byPath[strings.TrimSuffix(o.Path, "/")+strings.TrimPrefix(path, o.Into)]; tr != nil && tr.target != nil && !tr.target.Withheld && !tr.target.ACLMasked {
 		return tr.target.ACL
 	}
 	return below.ACL

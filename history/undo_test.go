@@ -33,7 +33,7 @@ func (r *rig) plan(h *history.Client, o history.UndoOptions) *history.Plan {
 // apply fails the test unless all steps succeed.
 func (r *rig) apply(h *history.Client, p *history.Plan, conn *client.Client) {
 	r.t.Helper()
-	result, err := h.Apply(r.t.Context(), p, history.ApplyOptions{RaiseLevel: true, Conn: conn})
+	result, err := h.Apply(r.t.Context(), p, history.ApplyOptions{RaiseLevel: true, WidenAccess: true, Conn: conn})
 	if err != nil || result.Done != len(p.Steps) || result.Skipped != len(p.Skipped) || len(result.Failed) > 0 {
 		r.t.Fatalf("applying %v: %+v, %v", steps(p), result, err)
 	}
@@ -146,7 +146,7 @@ func TestUndoOverwritesOnlyWhenTold(t *testing.T) {
 
 	r.set("/app/raced", "newer")
 	var finished int
-	result, err := h.Apply(t.Context(), p, history.ApplyOptions{RaiseLevel: true, Progress: func(n, _ int) { finished = n }})
+	result, err := h.Apply(t.Context(), p, history.ApplyOptions{RaiseLevel: true, WidenAccess: true, Progress: func(n, _ int) { finished = n }})
 	r.check(err)
 	if result.Done != 5 || finished != 6 || len(result.Failed) != 1 || result.Failed[0].Path != "/app/raced" || !errors.Is(result.Failed[0].Err, history.ErrConflict) {
 		t.Errorf("got %+v after %d steps", result, finished)

@@ -13,6 +13,8 @@ type trails struct {
 	byPath  map[string]*trail
 	held    budget
 	newer   newcomers
+	// lastACLs has the ACL at the deletion for each target that has another.
+	lastACLs map[*change.Node][]zk.ACL
 
 	selected int      // see Plan.Selected
 	revived  []string // see Plan.Revived
@@ -90,6 +92,9 @@ func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
 	}
 	t.noteRewrite(tr, tx, c)
 	t.noteDelete(tr, tx, c)
+	if err := t.noteLastACL(tr, c); err != nil {
+		return err
+	}
 	tr.move(c)
 	switch c.Op {
 	case change.OpCreate:

@@ -1,6 +1,7 @@
 package historyview
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -18,7 +19,11 @@ func (r *undoReport) writePlan(w io.Writer) error {
 	if r.undo.Session != 0 {
 		whose = " by session " + cliutil.Hex(r.undo.Session)
 	}
-	fmt.Fprintf(w, "Plan to undo the changes in %s%s after %s: %s\n", cliutil.Printable(r.undo.Path), whose, r.point, stepTotals(p.Steps))
+	totals := stepTotals(p.Steps)
+	if r.isDenied() {
+		totals = "nothing can be restored"
+	}
+	fmt.Fprintf(w, "Plan to undo the changes in %s%s after %s: %s\n", cliutil.Printable(r.undo.Path), whose, r.point, totals)
 	if r.deletesTop() {
 		fmt.Fprintf(w, "Warning: %s did not exist then, so this deletes all of it. Check --to.\n", cliutil.Printable(r.undo.Path))
 	}
@@ -29,6 +34,7 @@ func (r *undoReport) writePlan(w io.Writer) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
+	r.writeAccess(w)
 	r.writeSkipped(w)
 	if len(p.LostCounters) > 0 {
 		fmt.Fprintln(w, "--plain cannot restore these sequence counters, so sequential names may repeat or collide:")
@@ -44,6 +50,37 @@ func (r *undoReport) writePlan(w io.Writer) error {
 }
 
 func (r *undoReport) printable(path string) string { return cliutil.Printable(r.local(path)) }
+
+// writeAccess lists the changes of access. Those that need consent are never abridged.
+func (r *undoReport) writeAccess(w io.Writer) {
+	var wider, narrower []history.AccessChange
+	for _, a := range r.plan.Access {
+		if a.Widens {
+			wider = append(wider, a)
+		} else if a.Action == change.ActionCreate { // the steps show the others
+			narrower = append(narrower, a)
+		}
+	}
+	if len(wider) > 0 {
+		fmt.Fprintln(w, "Warning: this widens access, and needs --widen-access:")
+		writeSome(w, wider, len(wider), r.accessText)
+	}
+	if len(narrower) > 0 {
+		fmt.Fprintln(w, "These ACLs change without widening access:")
+		writeSome(w, narrower, maxListed, r.accessText)
+	}
+}
+
+var accessFormats = map[change.Action]string{
+	change.ActionCreate:  "%s was deleted with the ACL %s, and gets %s",
+	change.ActionSetACL:  "%s has the ACL %s, and gets %s",
+	change.ActionSetData: "%s had its old value under the ACL %s, and gets it back under %s",
+}
+
+func (r *undoReport) accessText(a history.AccessChange) string {
+	from := cmp.Or(cliutil.Escaped(r.cfg.ACLText(a.From)), "(withheld)")
+	return fmt.Sprintf(accessFormats[a.Action], r.printable(a.Path), from, cliutil.Escaped(r.cfg.ACLText(a.To)))
+}
 
 // writeSkipped groups the skipped znodes by reason.
 func (r *undoReport) writeSkipped(w io.Writer) {
@@ -133,7 +170,7 @@ func (r *undoReport) writeOutcome(w io.Writer) error {
 	steps := len(r.plan.Steps)
 	u := r.undo
 	switch {
-	case steps == 0 && len(r.plan.Skipped) == 0 && u.To.IsTime:
+	case steps == 0 && len(r.plan.Skipped) == 0 && u.To.IsTime && !r.isDenied():
 		fmt.Fprintln(w, "Only znodes that existed at that time are restored. To find the exact point of a deletion:")
 		r.suggest(w, r.command("history", u.Path, "-R"))
 		return nil
@@ -170,6 +207,7 @@ type planJSON struct {
 	NeedsPlain   bool          `json:"needsPlain,omitempty"`
 	Steps        []stepJSON    `json:"steps"`
 	Skipped      []skipJSON    `json:"skipped"`
+	Access       []accessJSON  `json:"access,omitempty"`
 	LostCounters []counterJSON `json:"lostCounters,omitempty"`
 	Withheld     int           `json:"withheld"`
 	Result       *resultJSON   `json:"result,omitempty"`
@@ -187,6 +225,14 @@ type skipJSON struct {
 	Reason history.Reason `json:"reason"`
 	Lost   bool           `json:"lost,omitempty"`
 	Copy   string         `json:"copy,omitempty"`
+}
+
+type accessJSON struct {
+	Action change.Action `json:"action"`
+	Path   string        `json:"path"`
+	From   string        `json:"from"`
+	To     string        `json:"to"`
+	Widens bool          `json:"widens"`
 }
 
 type counterJSON struct {
@@ -213,6 +259,7 @@ func (r *undoReport) json() planJSON {
 		RaisesLevel: r.raisesLevel(), NeedsPlain: p.Revive == change.ReviveMigrating,
 		Steps:        mapped(p.Steps, func(s history.Step) stepJSON { return stepJSON{s.Action, r.local(s.Path), s.Current, s.Target} }),
 		Skipped:      mapped(p.Skipped, r.skipJSON),
+		Access:       mapped(p.Access, r.accessJSON),
 		LostCounters: mapped(p.LostCounters, func(c history.Counter) counterJSON { return counterJSON{r.local(c.Path), c.Sequence, c.Collides} }),
 	}
 	if r.result != nil {
@@ -228,6 +275,10 @@ func (r *undoReport) skipJSON(s history.Skip) skipJSON {
 		s.Copy = r.local(s.Copy)
 	}
 	return skipJSON{r.local(s.Path), s.Reason, s.Lost, s.Copy}
+}
+
+func (r *undoReport) accessJSON(a history.AccessChange) accessJSON {
+	return accessJSON{a.Action, r.local(a.Path), r.cfg.ACLText(a.From), r.cfg.ACLText(a.To), a.Widens}
 }
 
 // mapped never returns nil, so that JSON shows [].

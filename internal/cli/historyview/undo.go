@@ -18,15 +18,16 @@ import (
 
 // Undo is what the command undo was told.
 type Undo struct {
-	Path      string
-	To        change.Moment
-	Through   int64 // see history.UndoOptions
-	Session   int64
-	Overwrite bool
-	Plain     bool
-	Into      string // see history.UndoOptions
-	Archive   string // the directory of Config.History.Archive, for suggested commands
-	Apply     bool
+	Path        string
+	To          change.Moment
+	Through     int64 // see history.UndoOptions
+	Session     int64
+	Overwrite   bool
+	Plain       bool
+	Into        string // see history.UndoOptions
+	Archive     string // the directory of Config.History.Archive, for suggested commands
+	Apply       bool
+	WidenAccess bool // see history.ApplyOptions
 }
 
 // levelWarning is shown wherever the next undo would raise the feature level.
@@ -53,6 +54,9 @@ func (v *View) undoCommand(u Undo, to int64) string {
 	}
 	if u.Archive != "" {
 		args = append(args, "--archive", u.Archive)
+	}
+	if u.WidenAccess {
+		args = append(args, "--widen-access")
 	}
 	if u.Apply {
 		args = append(args, "--apply")
@@ -82,7 +86,9 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 			return err
 		}
 	}
-	if u.Apply {
+	if r.isDenied() {
+		err = fmt.Errorf("nothing can be restored with your permissions: %w", history.ErrWithheld)
+	} else if u.Apply {
 		err = r.apply(ctx)
 	}
 	if v.cfg.JSON {
@@ -180,10 +186,21 @@ type undoReport struct {
 
 func (r *undoReport) raisesLevel() bool { return r.plan.Revive == change.ReviveNeedsLevel }
 
+// isDenied reports whether the plan is empty because the caller may not see what it should restore.
+func (r *undoReport) isDenied() bool {
+	denied := func(s history.Skip) bool {
+		return s.Lost && slices.Contains([]history.Reason{
+			history.ReasonWithheld, history.ReasonACLMasked, history.ReasonAuthorWithheld,
+		}, s.Reason)
+	}
+	return len(r.plan.Steps) == 0 && (r.plan.WithheldLost > 0 || slices.ContainsFunc(r.plan.Skipped, denied))
+}
+
 // pinnedCommand applies this plan, or what is left of it, and nothing that a later change would add to it.
 func (r *undoReport) pinnedCommand() string {
 	u := r.undo
 	u.Through, u.Apply = cmp.Or(u.Through, r.plan.Through), true
+	u.WidenAccess = r.plan.WidensAccess()
 	u.Plain = u.Plain || r.plan.Revive == change.ReviveMigrating
 	return r.undoCommand(u, r.plan.To)
 }
@@ -199,6 +216,7 @@ func (r *undoReport) intoCommand() string {
 	if u.Into != "" || !slices.ContainsFunc(r.plan.Skipped, isDisplaced) {
 		return ""
 	}
+	u.WidenAccess = false // that is another plan
 	u.Into, u.Apply = fmt.Sprintf("%s-restored-%#x", u.Path, r.plan.To), true
 	if u.Path == zk.Root {
 		u.Into = fmt.Sprintf("/restored-%#x", r.plan.To)
@@ -216,6 +234,11 @@ func (r *undoReport) apply(ctx context.Context) error {
 		r.suggest(r.cfg.Err, r.pinnedCommand())
 		return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: fmt.Errorf("%q did not exist at %s, and would be deleted; nothing was changed", u.Path, r.point)}
 	}
+	if r.plan.WidensAccess() && !r.undo.WidenAccess {
+		return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: fmt.Errorf(
+			"%w, as the plan shows; nothing was changed. Choose a later point, or consent with --widen-access",
+			history.ErrWidensAccess)}
+	}
 	if r.raisesLevel() {
 		if r.cfg.JSON { // else the plan has just said it
 			fmt.Fprintln(r.cfg.Err, levelWarning)
@@ -230,7 +253,9 @@ func (r *undoReport) apply(ctx context.Context) error {
 	}
 	p := &progress{Progress: cliutil.NewProgress(r.cfg.Err, progressInterval), began: time.Now()}
 	r.onRetry = p.retrying
-	result, err := r.history.Apply(ctx, r.plan, history.ApplyOptions{RaiseLevel: r.raisesLevel(), Conn: r.conn, Progress: p.advance})
+	result, err := r.history.Apply(ctx, r.plan, history.ApplyOptions{
+		RaiseLevel: r.raisesLevel(), WidenAccess: r.undo.WidenAccess, Conn: r.conn, Progress: p.advance,
+	})
 	p.Clear()
 	if result.Done == 0 && exitCode(err) == cliutil.ExitRefused {
 		return err

@@ -18,6 +18,9 @@ An undo consists of ordinary transactions: sessions continue, watches fire, and 
 atomic. With --apply it fails if anything could not be restored, as when a client has created another znode at the same
 path. --into then restores those znodes elsewhere.
 
+An earlier ACL may admit a revoked password, and an old value may return under a more open ACL. The plan lists such
+steps, and --apply then changes nothing without --widen-access.
+
 Each run makes a new plan. To apply the plan that you have reviewed, or to finish an interrupted undo, use the command
 that it prints: that has a zxid for --to, and --through, which protects later changes.
 
@@ -63,6 +66,7 @@ func newUndoCmd() *cobra.Command {
 	f.StringVar(&u.Into, "into", "", "restore the znodes that can't be put back in place below this new `path`")
 	f.StringVar(&u.Archive, "archive", "", `directory of "cluster archive", for history that the servers no longer have`)
 	f.BoolVar(&u.Plain, "plain", false, "use only ZooKeeper's operations, which cannot restore sequence counters and versions")
+	f.BoolVar(&u.WidenAccess, "widen-access", false, "consent to the steps that the plan shows as widening access")
 	f.BoolVar(&u.Apply, "apply", false, "carry out the plan")
 	cliutil.DryRunVar(f, &h.dryRun, "print the plan even with --apply")
 	return cmd
