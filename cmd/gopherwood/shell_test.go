@@ -83,6 +83,7 @@ func TestShell(t *testing.T) {
 	}
 	s.Do(zk.OpCreate, "/secret", "x")
 	s.Do(zk.OpCreate, "/secret2", "x")
+	const unenforced = "gopherwood: the hard limits of /q/r are not enforced unless the servers have enforceQuota=true\n"
 	for _, tt := range []struct {
 		args  string
 		stdin string
@@ -188,19 +189,19 @@ func TestShell(t *testing.T) {
 		{args: "quota set /none -n 5", err: "quota /none: node does not exist", code: cliutil.ExitNoNode},
 		{args: "quota set / -n 5", err: "/ can't have a quota; name another node", code: cliutil.ExitUsage},
 		{args: "create -p /q/r/s", out: "/q/r/s\n"},
-		{args: "quota set /q/r -n 5 -B 0"},
-		{args: "get /zookeeper/quota/q/r/zookeeper_limits", out: "count=5,bytes=-1=;byteHardLimit=0;countHardLimit=-1"},
+		{args: "quota set /q/r -n 5 -B 0", err: unenforced},
+		{args: "get /zookeeper/quota/q/r/zookeeper_limits", out: "count=5,bytes=-1=;byteHardLimit=0;countHardLimit=-1;enforce=1"},
 		{args: "get /zookeeper/quota/q/r/zookeeper_stats", out: "count=0,bytes=0"},
-		{args: "quota set /q/r -N 7"},
+		{args: "quota set /q/r -N 7", err: unenforced},
 		{args: "quota set /q -n 5", err: "/q can't have a quota, because /q/r has one; delete that first", code: cliutil.ExitOther},
 		{args: "quota set /q/r/s -n 5", err: "/q/r/s can't have a quota, because /q/r has one; delete that first", code: cliutil.ExitOther},
-		{args: "quota list", out: "NODES  SOFT  HARD  BYTES  SOFT  HARD  PATH\n0      5     7     0      -     0     /q/r\n"},
-		{args: "quota list /q/r --json", out: `[{"path":"/q/r","nodes":0,"bytes":0,"softNodes":5,"hardNodes":7,"softBytes":-1,"hardBytes":0}]` + "\n"},
+		{args: "quota list", out: "NODES  SOFT  HARD  BYTES  SOFT  HARD  PATH\n0      5     7     0      -     0     /q/r\n", err: unenforced},
+		{args: "quota list /q/r --json", out: `[{"path":"/q/r","nodes":0,"bytes":0,"softNodes":5,"hardNodes":7,"softBytes":-1,"hardBytes":0}]` + "\n", err: unenforced},
 		{args: "set /zookeeper/quota/q/r/zookeeper_stats count=9,bytes=3"},
 		{args: "quota set /q/r --bytes 3", err: "gopherwood: /q/r has 9 nodes already, more than its limit of 5 (--nodes)\ngopherwood: /q/r has 9 nodes already, more than its limit of 7 (--hard-nodes)\n" +
-			"gopherwood: /q/r has 3 bytes already, more than its limit of 0 (--hard-bytes)\n"},
+			"gopherwood: /q/r has 3 bytes already, more than its limit of 0 (--hard-bytes)\n" + unenforced},
 		{args: "quota delete /q/r -n -N"},
-		{args: "get /zookeeper/quota/q/r/zookeeper_limits", out: "count=-1,bytes=3=;byteHardLimit=0;countHardLimit=-1"},
+		{args: "get /zookeeper/quota/q/r/zookeeper_limits", out: "count=-1,bytes=3=;byteHardLimit=0;countHardLimit=-1;enforce=1"},
 		{args: "quota delete /q/r"},
 		{args: "ls -R /zookeeper/quota", out: "/zookeeper/quota\n"},
 		{args: "quota list --server " + os.Getenv(cliutil.ServerVariable) + "/q", err: "quotas are stored outside the chroot /q; remove it from --server and prefix the path with it", code: cliutil.ExitUsage},

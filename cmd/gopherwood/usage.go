@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/cli/cliutil"
 )
 
-// checkUsage makes unknown commands, malformed flags and out-of-range values usage errors, at every level.
+// checkUsage makes unknown commands, malformed or repeated flags and out-of-range values usage errors, at every level.
 func checkUsage(root *cobra.Command) {
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
@@ -19,6 +19,8 @@ func checkUsage(root *cobra.Command) {
 		return nil
 	}
 	walk(root, func(cmd *cobra.Command) {
+		cmd.Flags().VisitAll(cliutil.RefuseRepeatedList)
+		cmd.PersistentFlags().VisitAll(cliutil.RefuseRepeatedList)
 		switch {
 		case !cmd.Runnable():
 			cmd.Args, cmd.RunE = noSubcommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }

@@ -90,6 +90,15 @@ func (s *Shell) previewQuotaDelete(
 	if err != nil {
 		return err
 	}
+	txn := new(client.Txn).Set(zk.Join(QuotaNode(path), QuotaLimits), []byte(limits.String()), client.AnyVersion)
+	if len(change) == 0 {
+		if txn, err = quotaDeletion(ctx, c, path); err != nil {
+			return err
+		}
+	}
+	if err := rehearse(ctx, c, txn); err != nil {
+		return plainError(err)
+	}
 	removed, text := map[string]int64{}, []string{}
 	for _, flag := range QuotaLimitFlags {
 		if _, named := change[flag.Figure]; (named || len(change) == 0) && limits.get(flag.Figure) >= 0 {

@@ -85,7 +85,7 @@ type quotaFlags struct{ limits [4]int64 }
 var QuotaLimitFlags = [4]struct{ name, Short, Figure, set, remove string }{
 	{"nodes", "n", softCount, "soft limit on znodes, including PATH itself; exceeding it logs a warning", "remove the soft limit on znodes"},
 	{"bytes", "b", softBytes, "soft limit on bytes of data", "remove the soft limit on bytes"},
-	{"hard-nodes", "N", hardCount, "hard limit on znodes, enforced with enforceQuota=true", "remove the hard limit on znodes"},
+	{"hard-nodes", "N", hardCount, "hard limit on znodes; writes beyond it fail", "remove the hard limit on znodes"},
 	{"hard-bytes", "B", hardBytes, "hard limit on bytes of data", "remove the hard limit on bytes"},
 }
 
@@ -154,7 +154,7 @@ func newQuotaListCmd() *cobra.Command {
 				}
 				all := []quota{}
 				for _, path := range paths {
-					q, err := readQuotaOf(ctx, c, path)
+					q, err := readQuotaOf(ctx, c, cmd.ErrOrStderr(), path)
 					if err != nil { // the others are listed all the same
 						failed = errors.Join(failed, err)
 						continue
@@ -169,7 +169,7 @@ func newQuotaListCmd() *cobra.Command {
 		})
 }
 
-func readQuotaOf(ctx context.Context, c *client.Client, path string) (quota, error) {
+func readQuotaOf(ctx context.Context, c *client.Client, errs io.Writer, path string) (quota, error) {
 	limits, _, err := FiguresOf(ctx, c, path, QuotaLimits)
 	if err != nil {
 		return quota{}, err
@@ -178,6 +178,7 @@ func readQuotaOf(ctx context.Context, c *client.Client, path string) (quota, err
 	if err != nil && !errors.Is(err, zk.ErrNoNode) { // a client may have made the limits alone
 		return quota{}, err
 	}
+	warnUnenforced(ctx, c, errs, path, limits)
 	return quota{
 		Path: path, Nodes: used.get(softCount), Bytes: used.get(softBytes),
 		SoftNodes: limits.get(softCount), HardNodes: limits.get(hardCount), SoftBytes: limits.get(softBytes), HardBytes: limits.get(hardBytes),
@@ -226,7 +227,8 @@ func newQuotaSetCmd() *cobra.Command {
 	s := &Shell{}
 	f := quotaFlags{}
 	cmd := s.command("set PATH", "Set a quota on a subtree",
-		"Limits that are not given stay unchanged. Quotas cannot be nested.", cobra.ExactArgs(1),
+		`Limits that are not given stay unchanged. Quotas cannot be nested. Setting a hard limit makes the servers enforce both
+hard limits of the quota, unless they have enforceQuota=false.`, cobra.ExactArgs(1),
 		func(cmd *cobra.Command, args []string) (action, error) {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
 				return nil, err
@@ -293,9 +295,7 @@ func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string
 	}
 	limits, err := ChangeQuota(ctx, c, path, change)
 	if errors.Is(err, zk.ErrNoNode) {
-		limits = QuotaFigures{softCount: -1, softBytes: -1, hardCount: -1, hardBytes: -1}
-		maps.Copy(limits, change)
-		err = createQuota(ctx, c, path, limits)
+		limits, err = createQuota(ctx, c, path, change)
 	}
 	if err != nil {
 		return err
@@ -303,6 +303,7 @@ func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string
 	if used, _, err := FiguresOf(ctx, c, path, QuotaStats); err == nil {
 		warnOfQuota(errs, path, limits, used)
 	}
+	warnUnenforced(ctx, c, errs, path, limits)
 	return nil
 }
 
@@ -312,34 +313,6 @@ type NestedQuotaError struct{ Path, Other string }
 // Error implements error.
 func (e *NestedQuotaError) Error() string {
 	return fmt.Sprintf("%s can't have a quota, because %s has one; delete that first", e.Path, e.Other)
-}
-
-// ChangeQuota changes limits that there are.
-func ChangeQuota(ctx context.Context, c *client.Client, path string, change QuotaFigures) (QuotaFigures, error) {
-	for {
-		limits, version, err := FiguresOf(ctx, c, path, QuotaLimits)
-		if err != nil {
-			return nil, err
-		}
-		maps.Copy(limits, change)
-		_, err = c.Set(ctx, zk.Join(QuotaNode(path), QuotaLimits), []byte(limits.String()), version)
-		if !errors.Is(err, zk.ErrBadVersion) { // somebody else changed another limit
-			return limits, err
-		}
-	}
-}
-
-func createQuota(ctx context.Context, c *client.Client, path string, limits QuotaFigures) error {
-	node := zk.Join(QuotaNode(path), QuotaLimits)
-	if err := createParents(ctx, c, node); err != nil {
-		return err
-	}
-	if _, err := c.Create(ctx, node, []byte(limits.String()), client.CreateOptions{}); err != nil {
-		return err
-	}
-	stats := QuotaFigures{softCount: 0, softBytes: 0}
-	_, err := c.Create(ctx, zk.Join(QuotaNode(path), QuotaStats), []byte(stats.String()), client.CreateOptions{})
-	return err
 }
 
 // warnOfQuota says which limits are exceeded from the beginning.
@@ -385,27 +358,4 @@ func newQuotaDeleteCmd() *cobra.Command {
 	}
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "show the limits that would be removed")
 	return cmd
-}
-
-// DeleteQuota removes the two nodes, and those above them that are then empty.
-func DeleteQuota(ctx context.Context, c *client.Client, path string) error {
-	if _, _, err := FiguresOf(ctx, c, path, QuotaLimits); err != nil && errors.Is(err, zk.ErrNoNode) {
-		return err
-	}
-	node := QuotaNode(path)
-	for _, name := range []string{QuotaLimits, QuotaStats} {
-		if err := c.Delete(ctx, zk.Join(node, name), client.AnyVersion); err != nil && !errors.Is(err, zk.ErrNoNode) {
-			return err
-		}
-	}
-	for ; node != quotaRoot; node = zk.Parent(node) {
-		err := c.Delete(ctx, node, client.AnyVersion)
-		if errors.Is(err, zk.ErrNotEmpty) {
-			return nil
-		}
-		if err != nil && !errors.Is(err, zk.ErrNoNode) {
-			return err
-		}
-	}
-	return nil
 }

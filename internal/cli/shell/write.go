@@ -86,7 +86,8 @@ func (f *CreateFlags) register(cmd *cobra.Command) {
 	fs.BoolVarP(&f.Sequential, "sequential", "s", false, "append a sequence number to the name")
 	fs.BoolVarP(&f.Container, "container", "c", false, "create a container, deleted when its last child is gone")
 	fs.VarP(cliutil.Duration(&f.TTL), "ttl", "t", "delete the znode once it is childless and unmodified for this long")
-	fs.BoolVarP(&f.parents, "parents", "p", false, "create missing parents; an existing znode is not an error and keeps its data")
+	fs.BoolVarP(&f.parents, "parents", "p", false,
+		"create missing parents, with the same ACL; an existing znode keeps its data, and is an error only if --acl differs")
 	fs.StringVar(&f.ACL, "acl", OpenACL, "access control list")
 }
 
@@ -163,13 +164,20 @@ func (f *CreateFlags) plan(s *Shell, cmd *cobra.Command, args []string) (action,
 }
 
 func (f *CreateFlags) create(ctx context.Context, c *client.Client, s *Shell, cmd *cobra.Command, path string, data []byte, o client.CreateOptions) error {
+	var created string
+	var err error
 	if f.parents {
-		if err := createParents(ctx, c, path); err != nil {
-			return err
-		}
+		created, err = createWithParents(ctx, c, path, data, o)
+	} else {
+		created, err = c.Create(ctx, path, data, o)
 	}
-	created, err := c.Create(ctx, path, data, o)
-	if f.parents && !o.Mode.IsSequential() && isThere(ctx, c, path, err) {
+	if f.parents && created == "" && !o.Mode.IsSequential() && isThere(ctx, c, path, err) {
+		if cmd.Flags().Changed("acl") {
+			requested, _ := ParseACL(f.ACL) // Options has checked it
+			if err := checkACL(ctx, c, path, requested); err != nil {
+				return err
+			}
+		}
 		created, err = path, nil
 		f.found(ctx, c, cmd.ErrOrStderr(), path, data)
 	}
@@ -207,26 +215,6 @@ func (f *CreateFlags) found(ctx context.Context, c *client.Client, errs io.Write
 	}
 }
 
-// createParents makes what is missing above path. It looks before it creates: where nodes may not be created, a server
-// says that first, even of one that exists.
-func createParents(ctx context.Context, c *client.Client, path string) error {
-	parent := zk.Parent(path)
-	if parent == zk.Root {
-		return nil
-	}
-	if there, err := exists(ctx, c, parent); there || err != nil {
-		return err
-	}
-	if err := createParents(ctx, c, parent); err != nil {
-		return err
-	}
-	_, err := c.Create(ctx, parent, nil, client.CreateOptions{})
-	if errors.Is(err, zk.ErrNodeExists) {
-		return nil
-	}
-	return err
-}
-
 // exists says whether there is a node, which may be one that this client may not read.
 func exists(ctx context.Context, c *client.Client, path string) (bool, error) {
 	_, ok, err := c.Exists(ctx, path)
@@ -245,10 +233,7 @@ func newDeleteCmd() *cobra.Command {
 				return c.Delete(ctx, path, version)
 			}
 			if err := rehearse(ctx, c, new(client.Txn).Delete(path, version)); err != nil {
-				if failed, ok := errors.AsType[*client.TxnError](err); ok {
-					return &client.Error{Op: "delete", Path: path, Cause: failed.Code}
-				}
-				return err
+				return plainError(err)
 			}
 			return s.wouldDo(out, map[string]any{"path": path}, "would delete %s", cliutil.Printable(path))
 		}))

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/cli/shell"
+	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
 
@@ -116,6 +117,7 @@ func (z *zkCli) listQuota(ctx context.Context, a zkArgs) error {
 	case err != nil:
 		return err
 	default:
+		delete(limits, wire.QuotaMark) // scripts parse this line
 		fmt.Fprintf(z.out, "Output quota for %s %s\nOutput stat for %s %s\n", path, limits, path, used)
 	}
 	return nil
