@@ -103,7 +103,7 @@ func (f *fleet) mountInBackground(flags ...string) *backgroundMount {
 			f.Logf("the log of the background mount:\n%s", log)
 		}
 	})
-	newShell(f.T).ok(append([]string{"mount", "--servers", f.Connect(), "--background", "--log-file", m.log, m.dir}, flags...)...)
+	newShell(f.T).ok(append([]string{"mount", "--background", "--log-file", m.log, m.dir}, f.withServers(flags)...)...)
 	return m
 }
 

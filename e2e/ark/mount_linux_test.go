@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -112,12 +113,20 @@ func (f *fleet) mountOn(enter func(func() error) error, flags ...string) *mount 
 	return m
 }
 
+// withServers adds all servers to flags, unless they name some.
+func (f *fleet) withServers(flags []string) []string {
+	if slices.Contains(flags, "--servers") {
+		return flags
+	}
+	return append([]string{"--servers", f.Connect()}, flags...)
+}
+
 // newMount prepares a mount without starting it.
 func (f *fleet) newMount(flags ...string) *mount {
 	f.Helper()
 	m := &mount{dir: publicDir(f.T)}
 	m.Server = ensemble.Programs(f.T, 1, func(*ensemble.Ensemble, *ensemble.Server) []string {
-		return append([]string{"ark", "mount", "--servers", f.Connect(), m.dir}, flags...)
+		return append([]string{"ark", "mount", m.dir}, f.withServers(flags)...)
 	}).Servers[0]
 	m.ID = firstMountID + int(mounts.Add(1)) // names its log
 	return m
