@@ -10,8 +10,8 @@ import (
 // AccessChange is a step of a plan that changes who has access to a znode or to a value.
 type AccessChange struct {
 	Path string
-	// Action is ActionCreate if the ACL differs from the one at the deletion, ActionSetACL if it differs from the present
-	// one, and ActionSetData if an old value is written under a present ACL that lets more callers read it.
+	// Action is ActionCreate if the ACL differs from the one at the deletion, ActionSetACL if it differs from the
+	// present one, and ActionSetData if an old value is written under a present ACL that lets more callers read it.
 	Action change.Action
 	From   []zk.ACL // nil if the reader may not see it
 	To     []zk.ACL

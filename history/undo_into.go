@@ -92,7 +92,8 @@ func (cp *copier) steps() (steps []Step) {
 
 func (cp *copier) aclOf(path string, below *change.Node) []zk.ACL {
 	o := cp.plan.Options
-	if tr := cp.trails.byPath[strings.TrimSuffix(o.Path, "/")+strings.TrimPrefix(path, o.Into)]; tr != nil && tr.target != nil && !tr.target.Withheld && !tr.target.ACLMasked {
+	tr := cp.trails.byPath[strings.TrimSuffix(o.Path, "/")+strings.TrimPrefix(path, o.Into)]
+	if tr != nil && tr.target != nil && !tr.target.Withheld && !tr.target.ACLMasked {
 		return tr.target.ACL
 	}
 	return below.ACL

@@ -207,7 +207,7 @@ func TestHistoryProtects(t *testing.T) {
 	s.expect(0, "history /private"+bob, `was "hidden"`, "!secret", "!Withheld", "add your --auth")
 	s.expect(cliutil.ExitNoAuth, "get /private --at "+before, "!hidden", "--auth")
 	s.expect(0, "get /private --at "+before+bob, "^hidden$")
-	s.expect(cliutil.ExitOther, "undo /private --apply --to "+before, "incomplete")
+	s.expect(cliutil.ExitNoAuth, "undo /private --apply --to "+before, "nothing can be restored")
 	s.expect(cliutil.ExitNoHistory, "get /keys --at "+before, "excluded")
 	s.expect(cliutil.ExitOther, "undo /keys --apply --to "+before, "1 znode could not be restored")
 

@@ -133,7 +133,7 @@ func TestUndoAsksBeforeItWidensAccess(t *testing.T) {
 	s := newHistoryServer(t)
 	const both = asAnn + asBob
 	s.do("create /app", "create /app/key v1 --acl auth::cdrwa"+asAnn)
-	before := s.zxid("/app/key")
+	before := s.zxid("/app/key" + asAnn)
 	s.do("acl set /app/key "+digestOf(t, "bob")+asAnn, "delete /app/key")
 	undo := "undo /app --to " + before
 	s.expect(cliutil.ExitNoAuth, undo+" --auth digest:eve:secret", "nothing can be restored", "!nothing to do")

@@ -55,7 +55,8 @@ func (s *Server) tellQuotas(over []tree.QuotaExcess) {
 			s.quotaRefused.add(namespaceOf(e.Path))
 			s.noisy.warn("refused a write that would exceed a quota", "path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
 		case e.Hard:
-			s.noisy.warn("a hard quota is exceeded; it is not enforced (gopherwood quota list says why)", "path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
+			s.noisy.warn("a hard quota is exceeded; it is not enforced (gopherwood quota list says why)",
+				"path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
 		default:
 			s.noisy.warn("a soft quota is exceeded", "path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
 		}

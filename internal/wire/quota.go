@@ -1,6 +1,6 @@
 package wire
 
-// QuotaEnforcementPath is a virtual znode that only getData finds. Its value says which hard quotas the server enforces.
+// QuotaEnforcementPath is a virtual znode that only getData finds. It says which hard quotas the server enforces.
 const QuotaEnforcementPath = "/zookeeper/enforceQuota"
 
 // The values of QuotaEnforcementPath.

@@ -52,7 +52,7 @@ var keys = map[string]setter{
 			case fourLetterWord.MatchString(w):
 				c.Whitelist = append(c.Whitelist, w)
 			case w != "":
-				return fmt.Sprintf("has %q, which is not a four-letter word; separate the words by commas, without a comment", w)
+				return fmt.Sprintf("has %q, which is not a four-letter word; give only words and commas", w)
 			}
 		}
 		return ""

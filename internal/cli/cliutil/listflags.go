@@ -9,11 +9,12 @@ import (
 
 // listFlags are the names of the flags that take a comma-separated list as one string.
 var listFlags = []string{
-	"acl", "admin", "admin-hosts", "dns-zone", "follow", "from", "gone", "masters", "options", "peers", "server", "servers",
+	"acl", "admin", "admin-hosts", "dns-zone", "follow", "from", "gone", "masters", "options", "peers",
+	"server", "servers",
 }
 
-// RefuseRepeatedList makes a list flag refuse a second value, which would replace the first. It leaves other flags alone,
-// including those that collect their values.
+// RefuseRepeatedList makes a list flag refuse a second value, which would replace the first. It leaves other flags
+// alone, including those that collect their values.
 func RefuseRepeatedList(f *pflag.Flag) {
 	if f.Value.Type() == "string" && slices.Contains(listFlags, f.Name) {
 		f.Value = &onceValue{Value: f.Value}

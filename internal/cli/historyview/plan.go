@@ -23,7 +23,8 @@ func (r *undoReport) writePlan(w io.Writer) error {
 	if r.isDenied() {
 		totals = "nothing can be restored"
 	}
-	fmt.Fprintf(w, "Plan to undo the changes in %s%s after %s: %s\n", cliutil.Printable(r.undo.Path), whose, r.point, totals)
+	fmt.Fprintf(w, "Plan to undo the changes in %s%s after %s: %s\n",
+		cliutil.Printable(r.undo.Path), whose, r.point, totals)
 	if r.deletesTop() {
 		fmt.Fprintf(w, "Warning: %s did not exist then, so this deletes all of it. Check --to.\n", cliutil.Printable(r.undo.Path))
 	}

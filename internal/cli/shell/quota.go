@@ -227,8 +227,8 @@ func newQuotaSetCmd() *cobra.Command {
 	s := &Shell{}
 	f := quotaFlags{}
 	cmd := s.command("set PATH", "Set a quota on a subtree",
-		`Limits that are not given stay unchanged. Quotas cannot be nested. Setting a hard limit makes the servers enforce both
-hard limits of the quota, unless they have enforceQuota=false.`, cobra.ExactArgs(1),
+		`Limits that are not given stay unchanged. Quotas cannot be nested. Setting a hard limit makes the servers enforce
+both hard limits of the quota, unless they have enforceQuota=false.`, cobra.ExactArgs(1),
 		func(cmd *cobra.Command, args []string) (action, error) {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
 				return nil, err

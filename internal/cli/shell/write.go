@@ -87,7 +87,7 @@ func (f *CreateFlags) register(cmd *cobra.Command) {
 	fs.BoolVarP(&f.Container, "container", "c", false, "create a container, deleted when its last child is gone")
 	fs.VarP(cliutil.Duration(&f.TTL), "ttl", "t", "delete the znode once it is childless and unmodified for this long")
 	fs.BoolVarP(&f.parents, "parents", "p", false,
-		"create missing parents, with the same ACL; an existing znode keeps its data, and is an error only if --acl differs")
+		"create missing parents, with the same ACL; an existing znode keeps its data, but must match --acl")
 	fs.StringVar(&f.ACL, "acl", OpenACL, "access control list")
 }
 
