@@ -43,14 +43,16 @@ func mustSay(t *testing.T, output string, texts ...string) {
 	}
 }
 
-// undoFor returns the arguments of the undo command that `history PATH` prints.
+// undoFor returns the arguments of the undo command that `history PATH` prints, without its --server.
 func undoFor(t *testing.T, servers, path string) []string {
 	t.Helper()
 	out := shellOn(t, servers, 0, "history", path)
 	mustSay(t, out, "\n  gopherwood undo ")
 	_, command, _ := strings.Cut(out, "\n  gopherwood ")
 	command, _, _ = strings.Cut(command, "\n")
-	return strings.Fields(command)
+	args := strings.Fields(command)
+	i := slices.Index(args, "--server")
+	return slices.Delete(args, i, i+2)
 }
 
 // changeFeed is a running `history --follow --json`.
