@@ -119,7 +119,9 @@ func (o *Options) word(ctx context.Context, addr, word string) (string, error) {
 // eitherScheme tries the scheme that goes with the client port, and the other if the admin port turns out to want it.
 func (o *Options) eitherScheme(ctx context.Context, addr string) (found string, s *admin.Status, err error) {
 	plain, secure := "http://"+addr, "https://"+addr
-	if o.TLS == nil {
+	host, _, _ := net.SplitHostPort(addr)
+	needsTLS := o.NeedTLS && host != "localhost" && !net.ParseIP(host).IsLoopback()
+	if o.TLS == nil && !needsTLS {
 		if s, err = o.status(ctx, plain); !wantsHTTPS(err) {
 			return plain, s, err
 		}
@@ -127,7 +129,7 @@ func (o *Options) eitherScheme(ctx context.Context, addr string) (found string, 
 	if s, err = o.status(ctx, secure); !errors.Is(err, http.ErrSchemeMismatch) {
 		return secure, s, err
 	}
-	if host, _, _ := net.SplitHostPort(addr); o.NeedTLS && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+	if needsTLS {
 		return plain, nil, errors.New("it has no TLS, which would expose the password; to accept that, write http:// in --admin")
 	}
 	s, err = o.status(ctx, plain)

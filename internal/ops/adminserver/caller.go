@@ -28,7 +28,7 @@ var errHeader = errors.New(`the Authorization header must be "digest USER:PASSWO
 func (g *Gate) Caller(r *http.Request) (*access.Caller, error) {
 	from, to := endpoints(r)
 	c := &access.Caller{
-		IDs: []zk.ID{{Scheme: "ip", ID: g.address(r)}}, OnHost: isOnHost(from, to), Via: to.Addr(), TLS: r.TLS != nil,
+		IDs: []zk.ID{{Scheme: "ip", ID: g.address(r)}}, OnHost: g.isOnHost(from), Via: to.Addr(), TLS: r.TLS != nil,
 	}
 	c.Proxied = slices.ContainsFunc([]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"}, func(h string) bool {
 		return r.Header.Get(h) != ""
@@ -108,7 +108,7 @@ func (g *Gate) owner(r *http.Request, c *access.Caller) string {
 	switch {
 	case admin.FromHere(r) && r.Context().Value(http.LocalAddrContextKey) == nil: // a call within this process
 		return "the server"
-	case admin.FromHere(r) || c.OnHost && direct:
+	case admin.FromHere(r) || c.OnHost && !from.Addr().IsLoopback() && direct:
 		return ownerOf(from, to)
 	}
 	return ""
@@ -117,7 +117,7 @@ func (g *Gate) owner(r *http.Request, c *access.Caller) string {
 // wordCaller describes the sender of a four-letter word.
 func wordCaller(a server.Asker) *access.Caller {
 	from, to := addrPort(a.Remote.String()), addrPort(a.Local.String())
-	c := &access.Caller{IDs: a.IDs, OnHost: isOnHost(from, to), Via: to.Addr(), TLS: a.TLS, Certificate: a.Certificate}
+	c := &access.Caller{IDs: a.IDs, OnHost: from.Addr().IsLoopback(), Via: to.Addr(), TLS: a.TLS, Certificate: a.Certificate}
 	if c.OnHost {
 		c.Owner = ownerOf(from, to)
 	}
@@ -135,8 +135,10 @@ func ownerOf(from, to netip.AddrPort) string {
 	return "uid " + strconv.Itoa(uid)
 }
 
-func isOnHost(from, to netip.AddrPort) bool {
-	return from.Addr().IsLoopback() || from.IsValid() && from.Addr() == to.Addr()
+// isOnHost reports whether a connection is local. The host's other addresses are also the source of what port forwarders
+// relay, so one counts only if the admin port is bound to it, and loopback can't be used.
+func (g *Gate) isOnHost(from netip.AddrPort) bool {
+	return from.Addr().IsLoopback() || from.IsValid() && from.Addr() == g.cfg.AdminAddr
 }
 
 func endpoints(r *http.Request) (from, to netip.AddrPort) {

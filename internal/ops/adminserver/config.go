@@ -2,6 +2,7 @@ package adminserver
 
 import (
 	"log/slog"
+	"net/netip"
 	"time"
 
 	"gopherwood/internal/certs"
@@ -25,6 +26,7 @@ type Config struct {
 	Version          string                 // of this program; "" is "dev"
 	SecureClientAddr string                 // "host:port" for clients with TLS; "" none
 	AdminPort        int                    // where the console is, told to the others' consoles; 0 none
+	AdminAddr        netip.Addr             // to which the admin port is bound; invalid or unspecified: all
 	DataDir          string                 // where the data is
 	LogDir           string                 // where the Raft log is configured to be; "": in DataDir
 	FS               vfs.FS                 // holds DataDir; nil: the operating system's

@@ -30,7 +30,7 @@ type Config struct {
 	// that connect it to other parts: ClientAddr, NoClientAddr, Audit, Journal, Follow, Rejoin, StandbyDoor, Log and the
 	// callbacks.
 	Server server.Config
-	// Operator configures the four-letter words and the admin API. Start sets SecureClientAddr, AdminPort, DataDir, LogDir,
+	// Operator configures the four-letter words and the admin API. Start sets SecureClientAddr, AdminPort, AdminAddr, DataDir, LogDir,
 	// FS, InitLimit, SyncLimit, ListenBacklog, ClientPorts, ClientTLS, Network, More, HistoryWaiting and Log.
 	Operator adminserver.Config
 

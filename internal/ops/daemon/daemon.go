@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -129,6 +130,7 @@ func (d *Daemon) openOperator() (err error) {
 	config.ClientPorts = d.clients.requirements
 	config.AdminPort, config.DataDir, config.ListenBacklog = c.Admin.HTTP.Port, c.DataDir, c.Clients.Backlog
 	config.LogDir = c.LogDir
+	config.AdminAddr, _ = netip.ParseAddr(c.Admin.HTTP.Host) // invalid for a name
 	config.FS, config.InitLimit, config.SyncLimit = c.Env.FS, c.InitLimit, c.SyncLimit
 	config.Network, config.More, config.Log = c.Env.network(), d.names.figures(d.server), d.log
 	var history *historyapi.API // set before the server answers any request
