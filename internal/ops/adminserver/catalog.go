@@ -24,7 +24,7 @@ type MetricGroup struct {
 // MetricCatalog describes the metrics that both mntr and /metrics have, in any role and any state of a migration. Those
 // in zero exist only for ZooKeeper's dashboards, and are always 0.
 func MetricCatalog() (groups []MetricGroup, zero []Metric) {
-	o := &Operator{}
+	o := &Operator{Gate: &Gate{}}
 	a := &server.Account{
 		Mode: "leader", Stats: &server.Stats{}, Reads: &metrics.Latency{}, Writes: &metrics.Latency{}, Stages: &[metrics.StageCount]metrics.Latency{},
 	}
