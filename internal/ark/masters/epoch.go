@@ -78,7 +78,9 @@ func (l *leader) beginEpoch() {
 	s := l.m.state
 	before, _ := s.currentCluster()
 	epoch, source := newest.nextEpoch(s), wire.StoredBackup{Epoch: before.Epoch, Index: l.m.r.Status().Applied}
-	if _, err := l.call(l.term.Context(), &wire.Command{Op: wire.OpNewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: level}); err != nil {
+	c := &wire.Command{Op: wire.OpNewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: level}
+	c.Mode = l.rootMode(&before, level)
+	if _, err := l.call(l.term.Context(), c); err != nil {
 		return
 	}
 	l.m.cfg.Logger.Warn("the metadata was restored or is an old copy: sessions have ended, and chains restart from their newest replicas; run gopherwood ark fsck", "epoch", epoch)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -104,7 +105,8 @@ func (t txn) extendLeases(c *wire.Command) *wire.Result {
 
 // upgrade raises the feature level.
 func (t txn) upgrade(c *wire.Command) *wire.Result {
-	if t.raiseLevel(c.Level); c.Level >= topology.LevelSharing && len(t.cluster.Tables) == 0 {
+	t.raiseLevel(c)
+	if c.Level >= topology.LevelSharing && len(t.cluster.Tables) == 0 {
 		t.cluster.Policy.TrashMs = c.Until
 	}
 	t.cluster.Rev++
@@ -112,8 +114,14 @@ func (t txn) upgrade(c *wire.Command) *wire.Result {
 	return &wire.Result{}
 }
 
-func (t txn) raiseLevel(to uint16) {
-	if t.cluster.Level = max(t.cluster.Level, to); t.cluster.Level >= topology.LevelSharing {
+func (t txn) raiseLevel(c *wire.Command) {
+	if c.Mode != 0 && t.cluster.Level < topology.LevelLeases && c.Level >= topology.LevelLeases {
+		if root, _ := t.names.Stat(namespace.Root); root.IsInitialRoot() {
+			_, _ = t.names.Set(t.now, namespace.Root, func(a *namespace.Attr) { a.Mode = c.Mode }) // it always exists
+		}
+	}
+	t.cluster.Level = max(t.cluster.Level, c.Level)
+	if t.cluster.Level >= topology.LevelSharing {
 		t.dirNames().Begin()
 		t.dirNames().Step(nameBatch)
 	}

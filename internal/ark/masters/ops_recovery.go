@@ -19,7 +19,7 @@ const lostAndFound = "/lost+found"
 
 // newEpoch separates a restored state from the history that it has lost.
 func (t txn) newEpoch(c *wire.Command) *wire.Result {
-	t.raiseLevel(c.Level)
+	t.raiseLevel(c)
 	t.cluster.BeginEpoch(c.Epoch)
 	t.skipTo(c.Epoch * 1000)
 	backup := t.lineage

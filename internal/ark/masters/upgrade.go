@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -22,10 +23,23 @@ func (l *leader) upgrade() {
 		l.rolledBack.Store(true) // the new epoch raises the level, too
 		return
 	}
-	_, err := l.call(l.term.Context(), &wire.Command{Op: wire.OpUpgrade, Level: topology.MaxLevel, ID: l.ensemble.id, Until: l.m.cfg.Trash.Milliseconds()})
+	_, err := l.call(l.term.Context(), &wire.Command{
+		Op: wire.OpUpgrade, Level: topology.MaxLevel, ID: l.ensemble.id, Until: l.m.cfg.Trash.Milliseconds(),
+		Mode: l.rootMode(&f, topology.MaxLevel),
+	})
 	if err == nil && len(f.Tables) > 0 {
 		l.m.cfg.Logger.Info("all servers are upgraded; earlier versions can no longer open their data", "feature_level", topology.MaxLevel)
 	}
+}
+
+// rootMode returns the mode that a change of the feature level gives an untouched root, or 0. A cluster with TLS and
+// data keeps it, because its users may have had no way to write there.
+func (l *leader) rootMode(f *topology.Cluster, level uint16) uint32 {
+	hasTLS := l.m.cfg.Dialer != nil && l.m.cfg.Dialer.TLS != nil
+	if level < topology.LevelLeases || hasTLS && len(f.Tables) > 0 {
+		return 0
+	}
+	return namespace.SharedRootMode
 }
 
 // upgradable reports whether every required server is running and supports a feature level.

@@ -75,7 +75,7 @@ func Open(db kv.DB) *Tree {
 	t := load(db)
 	if t.totals.Last == 0 {
 		t.totals.Last = Root
-		t.insert(&inode{Attr: Attr{ID: Root, Kind: Dir, Mode: 0o755}})
+		t.insert(&inode{Attr: Attr{ID: Root, Kind: Dir, Mode: initialRootMode}})
 	}
 	return t
 }

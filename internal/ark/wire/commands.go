@@ -167,7 +167,7 @@ type Command struct {
 	Path        string          `cbor:"6,keyasint,omitempty"`
 	To          string          `cbor:"7,keyasint,omitempty"`
 	All         bool            `cbor:"8,keyasint,omitempty"`
-	Mode        uint32          `cbor:"9,keyasint,omitempty"`
+	Mode        uint32          `cbor:"9,keyasint,omitempty"` // with OpUpgrade and OpNewEpoch: of an untouched root
 	Count       int             `cbor:"10,keyasint,omitempty"`
 	Inode       namespace.Inode `cbor:"11,keyasint,omitempty"`
 	Length      int64           `cbor:"12,keyasint,omitempty"`
