@@ -13,7 +13,7 @@ import (
 )
 
 // Attributes are values to set on a file. A zero field leaves its attribute unchanged, or at its default in a new file.
-// The umask does not apply to Mode. Modes and owners are enforced by mounts and agents only.
+// The umask does not apply to Mode. Only the owner may set them, and only root may give a file away.
 type Attributes struct {
 	Mode     *fs.FileMode // permission, setuid, setgid and sticky bits; others are ignored
 	UID, GID *uint32

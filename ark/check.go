@@ -109,6 +109,11 @@ func (c *Client) check(ctx context.Context, q *wire.CheckRequest, progress func(
 			return nil, err
 		}
 		if r.Summary.AtMs != 0 {
+			paths := make([]*string, len(r.Files))
+			for i := range paths {
+				paths[i] = &r.Files[i].Path
+			}
+			c.caller().Redact(ctx, paths)
 			return reportOf(r), nil
 		}
 		if progress != nil {

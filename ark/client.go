@@ -6,7 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/unixmode"
 )
 
 // Config configures a [Client].
@@ -32,15 +34,21 @@ type Client struct {
 	ctx     context.Context // canceled by Close
 	owners  atomic.Uint64   // the last lock owner ID assigned
 	streams *atomic.Int64   // bytes of streamBytes in use
+	claimed *unixmode.User  // nil: the user of the process
 }
 
 // Dial connects to the file system. It fails if no server responds within ten seconds.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
-	core, err := client.Dial(ctx, client.Config{Servers: cfg.Servers, TLS: (*client.TLS)(cfg.TLS), Timeout: cfg.Timeout, Dial: cfg.Dial})
+	config := client.Config{Servers: cfg.Servers, TLS: (*client.TLS)(cfg.TLS), Timeout: cfg.Timeout, Dial: cfg.Dial}
+	claimed := access.Claimed(ctx)
+	if claimed != nil {
+		config.UID = &claimed.UID
+	}
+	core, err := client.Dial(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	return &Client{core: core, ctx: core.Context(), streams: new(atomic.Int64)}, nil
+	return &Client{core: core, ctx: core.Context(), streams: new(atomic.Int64), claimed: claimed}, nil
 }
 
 // Close ends the session and closes the connection. Close any files that are open for writing first.

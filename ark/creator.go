@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"time"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
@@ -37,20 +38,39 @@ func (c *Client) asCaller(ctx context.Context, cmd *wire.Command, perm fs.FileMo
 			*set.Mode &^= unixmode.Umask()
 		}
 	}
-	user := unixmode.Process()
+	user := c.user()
 	set.UID, set.GID = cmp.Or(set.UID, &user.UID), cmp.Or(set.GID, &user.GID)
 	cmd.Set, cmd.Flags, cmd.Level = &set, cmd.Flags|wire.Owned, topology.LevelRecovery
 	return nil
 }
 
-// place publishes an unnamed file. Unless set has a mode or an owner, it keeps those of a file that it replaces.
-func (c *Client) place(ctx context.Context, temp *client.File, name string, length int64, set *namespace.Update) error {
-	cmd := &wire.Command{Path: clean(name), Length: length, Set: set}
+// placement is the command that publishes an unnamed file.
+type placement struct {
+	cmd     *wire.Command
+	checked time.Time
+}
+
+// placement checks that the caller may publish a file. Unless set has a mode or an owner, the file will keep those of one
+// that it replaces.
+func (c *Client) placement(ctx context.Context, name string, set *namespace.Update) (placement, error) {
+	cmd := &wire.Command{Op: wire.OpLinkTemp, Path: clean(name), Set: set}
 	if err := c.asCaller(ctx, cmd, filePerm); err != nil {
-		return err
+		return placement{}, err
 	}
-	if cmd.Flags&wire.Owned != 0 && (set == nil || (set.Mode == nil && set.UID == nil && set.GID == nil)) {
+	if cmd.Flags&wire.Owned != 0 && !set.ChangesAccess() {
 		cmd.Flags |= wire.KeepsAccess
 	}
-	return temp.Place(ctx, cmd)
+	err := c.caller().Permit(ctx, cmd)
+	return placement{cmd, time.Now()}, err
+}
+
+// place publishes an unnamed file.
+func (c *Client) place(ctx context.Context, temp *client.File, p placement, length int64) error {
+	if time.Since(p.checked) > recheckAfter {
+		if err := c.caller().Permit(ctx, p.cmd); err != nil {
+			return err
+		}
+	}
+	p.cmd.Length = length
+	return temp.Place(ctx, p.cmd)
 }

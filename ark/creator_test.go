@@ -15,7 +15,8 @@ import (
 func TestEveryCreationIsTheCallers(t *testing.T) {
 	inMemory(t, 1, func(t *testing.T, m *memoryCluster) {
 		const group = 54321
-		c := m.patientClient()
+		user := unixmode.User{UID: 54320, GID: 54320, Groups: []uint32{group}}
+		c := m.clientOf(user)
 		shared := ark.Attributes{Mode: new(fs.ModeSetgid | 0o777), GID: new(uint32(group))}
 		m.must(c.Mknod(m.ctx, "/team", ark.Node{Type: fs.ModeDir, Attributes: shared}))
 		m.must(c.MkdirAll(m.ctx, "/team/dir/sub", 0o777))
@@ -39,7 +40,7 @@ func TestEveryCreationIsTheCallers(t *testing.T) {
 		} {
 			info, err := c.Lstat(m.ctx, "/team/"+name)
 			m.must(err)
-			if n := info.Sys().(*ark.Inode); unixmode.Bits(info.Mode()) != mode || int(n.UID) != os.Geteuid() ||
+			if n := info.Sys().(*ark.Inode); unixmode.Bits(info.Mode()) != mode || n.UID != user.UID ||
 				n.GID != group {
 				t.Errorf("%s has mode %v, user %d and group %d, with umask %o", name, info.Mode(), n.UID, n.GID, mask)
 			}

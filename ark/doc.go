@@ -33,6 +33,14 @@
 //
 // [Client.Trash] restores removed files, [Client.Quotas] limits directories, and [Client.Sessions] lists and evicts clients.
 //
+// # Permissions
+//
+// Modes and owners apply to the user and groups of the process, as on a mount. A refusal matches fs.ErrPermission. Root
+// is exempt, and so is a certificate with the role admin. Opening a file for writing clears its setuid and setgid bits.
+// Lists of quotas, open files and damaged files end a path with "..." at a directory that the user may not list.
+//
+// The client makes these checks, so they prevent accidents but do not stop a modified program. Only roles do that.
+//
 // # Limits
 //
 // File names are limited to 255 bytes and paths to 4096. Truncation, locks, extended attributes and most flags of

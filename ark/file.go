@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/unixmode"
 )
 
 // File is an open file.
@@ -23,7 +24,7 @@ type File struct {
 	length      atomic.Int64  // as known to this client, including data that Write has buffered
 	truncations atomic.Uint64 // the file's truncation stamp when length was determined
 	ctx         context.Context
-	access      access
+	access      openMode
 	owner       uint64          // of its locks
 	cleanup     runtime.Cleanup // releases a read-only file that was never closed
 
@@ -34,12 +35,23 @@ type File struct {
 	out writer
 }
 
-// access is the mode in which a file was opened.
-type access struct{ reads, writes, appends bool }
+// openMode is the mode in which a file was opened.
+type openMode struct{ reads, writes, appends bool }
 
-var readOnly, readWrite = access{reads: true}, access{reads: true, writes: true}
+var readOnly, readWrite = openMode{reads: true}, openMode{reads: true, writes: true}
 
-func (c *Client) file(name string, core *client.File, how access) *File {
+// needs returns the permissions that opening a file in this mode needs.
+func (m openMode) needs() (need uint32) {
+	if m.reads {
+		need |= unixmode.Read
+	}
+	if m.writes {
+		need |= unixmode.Write
+	}
+	return need
+}
+
+func (c *Client) file(name string, core *client.File, how openMode) *File {
 	f := &File{c: c, name: name, core: core, ctx: c.ctx, access: how, owner: c.owners.Add(1)}
 	a := core.Attr()
 	f.length.Store(a.Length)

@@ -12,7 +12,7 @@ import (
 type Inode struct {
 	Number       uint64 // the same for all hard links to a file
 	Links        uint32 // the number of hard links
-	UID, GID     uint32 // stored, not enforced; 0 unless they were set
+	UID, GID     uint32 // of the owner
 	Target       string // of a symbolic link
 	Major, Minor uint32 // of a device
 }

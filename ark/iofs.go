@@ -6,6 +6,8 @@ import (
 	"path"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/wire"
 )
 
 // FS returns a read-only fs.FS rooted at dir. It also implements fs.ReadDirFS, fs.ReadFileFS, fs.ReadLinkFS, fs.StatFS
@@ -30,17 +32,18 @@ func (d dirFS) Open(name string) (fs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	i, err := d.c.Stat(d.c.ctx, p)
+	found, err := d.c.caller().Ask(d.c.ctx, &wire.Query{Path: p, Special: d.c.hasAttributes()}, unixmode.Read)
 	if err != nil {
-		return nil, renamed(err, name)
+		return nil, pathError("open", name, err)
 	}
+	i := info{path.Base(p), found.Attr}
 	if i.IsDir() {
 		return &openDir{name: name, info: i, pages: pager{c: d.c, dir: p}}, nil
 	}
 	if !i.Mode().IsRegular() {
 		return nil, pathError("open", name, namespace.NotRegular)
 	}
-	return d.c.file(name, d.c.core.Reader(i.(info).attr), readOnly), nil
+	return d.c.file(name, d.c.core.Reader(i.attr), readOnly), nil
 }
 
 // renamed replaces the path in err with the name that the caller gave.

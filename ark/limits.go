@@ -19,6 +19,9 @@ const (
 	openTries = 100 // attempts while other clients create and remove the same name
 )
 
+// recheckAfter is the duration of an upload after which the permission to publish it is checked again.
+const recheckAfter = time.Second
+
 // pollEvery is the interval at which a method asks whether the servers have finished its work.
 const pollEvery = 200 * time.Millisecond
 

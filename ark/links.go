@@ -63,7 +63,8 @@ func (c *Client) Symlink(ctx context.Context, target, name string) error {
 
 // Readlink returns the target of a symbolic link.
 func (c *Client) Readlink(ctx context.Context, name string) (string, error) {
-	a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name), NoFollow: c.hasAttributes(), Special: c.hasAttributes()})
+	q := &wire.Query{Path: clean(name), NoFollow: c.hasAttributes(), Special: c.hasAttributes()}
+	a, err := c.caller().Ask(ctx, q, 0)
 	if err == nil && a.Attr.Kind != namespace.Link {
 		err = fs.ErrInvalid
 	}

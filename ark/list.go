@@ -6,6 +6,7 @@ import (
 	"iter"
 	"path"
 
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
@@ -57,7 +58,7 @@ type pager struct {
 
 func (p *pager) next(ctx context.Context) ([]fs.DirEntry, error) {
 	q := &wire.Query{Path: clean(p.dir), List: true, After: p.after, Count: listNames, NamesOnly: p.options.NamesOnly}
-	a, err := p.c.core.Ask(ctx, q)
+	a, err := p.c.caller().Ask(ctx, q, access.ToList)
 	if err != nil {
 		return nil, pathError("readdir", p.dir, err)
 	}

@@ -64,11 +64,26 @@ func (f *File) lockOf(l Lock) namespace.Lock {
 	return want
 }
 
+// checkLock refuses a byte-range lock for which the caller could not have opened the file, as fcntl(2) requires.
+func (f *File) checkLock(want namespace.Lock) error {
+	lacks := openMode{
+		reads:  want.Mode == namespace.Shared && !f.access.reads,
+		writes: want.Mode == namespace.Exclusive && !f.access.writes,
+	}
+	if want.Flock || lacks.needs() == 0 {
+		return nil
+	}
+	return f.c.caller().Check(new(f.core.Attr()), lacks.needs())
+}
+
 func (f *File) setLock(ctx context.Context, want namespace.Lock) error {
 	if !want.Valid() || want.Flock && (want.Start != 0 || want.End != math.MaxInt64) {
 		return fs.ErrInvalid
 	}
 	if err := cmp.Or(f.usable(), f.c.core.Require(ctx, topology.LevelPOSIX)); err != nil {
+		return err
+	}
+	if err := f.checkLock(want); err != nil {
 		return err
 	}
 	err := f.out.flush()

@@ -25,17 +25,20 @@ func (c *Client) Lstat(ctx context.Context, name string) (fs.FileInfo, error) {
 
 func (c *Client) stat(ctx context.Context, name string, q *wire.Query) (fs.FileInfo, error) {
 	q.Path = clean(name)
-	a, err := c.core.Ask(ctx, q)
+	a, err := c.caller().Ask(ctx, q, 0)
 	if err != nil {
 		return nil, pathError("stat", name, err)
 	}
 	return info{path.Base(q.Path), a.Attr}, nil
 }
 
-// change executes a command on a path.
+// change executes a command on a path, if the caller may.
 func (c *Client) change(ctx context.Context, op, name string, cmd *wire.Command) error {
 	cmd.Path = clean(name)
-	_, err := c.core.Do(ctx, cmd)
+	err := c.caller().Permit(ctx, cmd)
+	if err == nil {
+		_, err = c.core.Do(ctx, cmd)
+	}
 	return pathError(op, name, err)
 }
 
@@ -62,10 +65,20 @@ func (c *Client) Remove(ctx context.Context, name string) error {
 	return c.change(ctx, "remove", name, &wire.Command{Op: wire.OpRemove})
 }
 
-// RemoveAll removes name and everything below it. Its duration does not depend on the subtree's size. It returns nil if
-// name does not exist.
+// RemoveAll removes name and everything below it, or nothing if the caller may not remove all of that. For root, its
+// duration does not depend on the subtree's size; for others it lists the directories first. It returns nil if name does
+// not exist.
 func (c *Client) RemoveAll(ctx context.Context, name string) error {
-	_, err := c.core.Do(ctx, &wire.Command{Op: wire.OpRemove, Path: clean(name), All: true})
+	err := c.change(ctx, "remove", name, &wire.Command{Op: wire.OpRemove, All: true})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// CheckRemoveAll returns the error with which modes and owners would refuse [Client.RemoveAll]. It changes nothing.
+func (c *Client) CheckRemoveAll(ctx context.Context, name string) error {
+	err := c.caller().Permit(ctx, &wire.Command{Op: wire.OpRemove, Path: clean(name), All: true})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -18,15 +18,15 @@ import (
 
 // Open opens a file for reading. It stays readable until it is closed, even if it is removed or replaced.
 func (c *Client) Open(ctx context.Context, name string) (*File, error) {
-	core, err := c.reader(ctx, name)
+	core, err := c.reader(ctx, name, unixmode.Read)
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}
 	return c.file(name, core, readOnly), nil
 }
 
-func (c *Client) reader(ctx context.Context, name string) (*client.File, error) {
-	a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name), Data: true})
+func (c *Client) reader(ctx context.Context, name string, need uint32) (*client.File, error) {
+	a, err := c.caller().Ask(ctx, &wire.Query{Path: clean(name), Data: true}, need)
 	switch {
 	case err != nil:
 		return nil, err
@@ -39,25 +39,54 @@ func (c *Client) reader(ctx context.Context, name string) (*client.File, error) 
 // Create creates an empty file, replacing any existing one, and opens it for reading and writing. The file is visible
 // immediately; use [Client.Put] to publish a file only when it is complete. The umask applies to mode.
 func (c *Client) Create(ctx context.Context, name string, mode fs.FileMode) (*File, error) {
-	cmd := &wire.Command{Op: wire.OpCreate, Mode: uint32(mode.Perm())}
+	cmd := &wire.Command{Op: wire.OpCreate, Path: clean(name), Mode: uint32(mode.Perm())}
 	if err := c.asCaller(ctx, cmd, mode.Perm()); err != nil {
 		return nil, pathError("create", name, err)
 	}
-	return c.opened(ctx, "create", name, cmd)
+	if err := c.caller().Permit(ctx, cmd); err != nil {
+		return nil, pathError("create", name, err)
+	}
+	core, _, err := c.core.Writer(ctx, cmd)
+	if err != nil {
+		return nil, pathError("create", name, err)
+	}
+	return c.file(name, core, readWrite), nil
 }
 
 // Edit opens an existing file for reading and writing.
 func (c *Client) Edit(ctx context.Context, name string) (*File, error) {
-	return c.opened(ctx, "open", name, &wire.Command{Op: wire.OpOpen})
-}
-
-func (c *Client) opened(ctx context.Context, op, name string, cmd *wire.Command) (*File, error) {
-	cmd.Path = clean(name)
-	core, _, err := c.core.Writer(ctx, cmd)
+	core, err := c.writer(ctx, name, readWrite)
 	if err != nil {
-		return nil, pathError(op, name, err)
+		return nil, pathError("open", name, err)
 	}
 	return c.file(name, core, readWrite), nil
+}
+
+// writer opens an existing file for writing.
+func (c *Client) writer(ctx context.Context, name string, how openMode) (*client.File, error) {
+	if who := c.caller(); !who.Privileged() {
+		if _, err := who.Ask(ctx, &wire.Query{Path: clean(name)}, how.needs()); err != nil {
+			return nil, err
+		}
+	}
+	core, _, err := c.core.Writer(ctx, &wire.Command{Op: wire.OpOpen, Path: clean(name)})
+	if err != nil {
+		return nil, err
+	}
+	if err := c.dropPrivileges(ctx, core); err != nil {
+		core.Release()
+		return nil, err
+	}
+	return core, nil
+}
+
+// dropPrivileges clears the setuid and setgid bits of a file that is about to be written.
+func (c *Client) dropPrivileges(ctx context.Context, f *client.File) (err error) {
+	a := f.Attr()
+	if set := c.caller().BeforeWrite(&a); set != nil {
+		_, err = c.core.Change(ctx, &wire.Command{Op: wire.OpSetAttr, Inode: a.ID, Set: set})
+	}
+	return err
 }
 
 // OpenFile is like os.OpenFile. It supports O_RDONLY, O_WRONLY, O_RDWR, O_CREATE, O_EXCL, O_TRUNC and O_APPEND, and
@@ -67,7 +96,7 @@ func (c *Client) opened(ctx context.Context, op, name string, cmd *wire.Command)
 // overwrite each other. Such a Write is unbuffered and costs two metadata commands, so write records in batches.
 func (c *Client) OpenFile(ctx context.Context, name string, flag int, perm fs.FileMode) (*File, error) {
 	mode := flag & (os.O_WRONLY | os.O_RDWR)
-	how := access{reads: mode != os.O_WRONLY, writes: mode != os.O_RDONLY, appends: flag&os.O_APPEND != 0}
+	how := openMode{reads: mode != os.O_WRONLY, writes: mode != os.O_RDONLY, appends: flag&os.O_APPEND != 0}
 	if flag&^(mode|os.O_CREATE|os.O_EXCL|os.O_TRUNC|os.O_APPEND) != 0 || mode == os.O_WRONLY|os.O_RDWR || flag&os.O_TRUNC != 0 && !how.writes {
 		return nil, pathError("open", name, fs.ErrInvalid)
 	}
@@ -81,7 +110,7 @@ func (c *Client) OpenFile(ctx context.Context, name string, flag int, perm fs.Fi
 	return c.file(name, core, how), nil
 }
 
-func (c *Client) openFile(ctx context.Context, name string, flag int, perm fs.FileMode, how access) (core *client.File, err error) {
+func (c *Client) openFile(ctx context.Context, name string, flag int, perm fs.FileMode, how openMode) (core *client.File, err error) {
 	if flag&(os.O_CREATE|os.O_TRUNC|os.O_APPEND) != 0 {
 		if err := c.core.Require(ctx, topology.LevelPOSIX); err != nil {
 			return nil, err
@@ -95,9 +124,9 @@ func (c *Client) openFile(ctx context.Context, name string, flag int, perm fs.Fi
 			}
 		}
 		if how.writes {
-			core, _, err = c.core.Writer(ctx, &wire.Command{Op: wire.OpOpen, Path: clean(name)})
+			core, err = c.writer(ctx, name, how)
 		} else {
-			core, err = c.reader(ctx, name)
+			core, err = c.reader(ctx, name, unixmode.Read)
 		}
 		if !creates || !errors.Is(err, fs.ErrNotExist) || c.isLink(ctx, name) {
 			break
@@ -121,8 +150,12 @@ func (c *Client) createNew(ctx context.Context, name string, perm fs.FileMode) (
 	if err != nil {
 		return nil, err
 	}
-	user := unixmode.Process()
+	user := c.user()
 	set := &namespace.Update{Mode: new(unixmode.Bits(perm) &^ unixmode.Umask()), UID: &user.UID, GID: &user.GID}
+	creation := &wire.Command{Op: wire.OpMknod, Path: clean(name), Set: set, Flags: wire.InheritsGroup}
+	if err := c.caller().Permit(ctx, creation); err != nil {
+		return nil, err
+	}
 	core, _, err := c.core.Writer(ctx, &wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: base, Node: &wire.Node{}, Set: set, Flags: wire.Opens})
 	return core, err
 }
@@ -133,20 +166,23 @@ func (c *Client) parent(ctx context.Context, name string) (namespace.Inode, stri
 	if base == "" {
 		return 0, "", syscall.EISDIR
 	}
-	id, err := c.resolve(ctx, dir)
-	return id, base, err
+	a, err := c.resolve(ctx, dir)
+	if err != nil {
+		return 0, "", err
+	}
+	return a.ID, base, nil
 }
 
-// resolve returns the inode at a path, for a command of topology.LevelPOSIX.
-func (c *Client) resolve(ctx context.Context, name string) (namespace.Inode, error) {
+// resolve returns the file at a path, for a command of topology.LevelPOSIX.
+func (c *Client) resolve(ctx context.Context, name string) (*namespace.Attr, error) {
 	if err := c.core.Require(ctx, topology.LevelPOSIX); err != nil {
-		return 0, err
+		return nil, err
 	}
-	a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name), Special: true})
+	found, err := c.caller().Ask(ctx, &wire.Query{Path: clean(name), Special: true}, 0)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	return a.Attr.ID, nil
+	return &found.Attr, nil
 }
 
 // Truncate changes the size of the named file. Extending a file adds a hole at its end.
@@ -154,10 +190,13 @@ func (c *Client) Truncate(ctx context.Context, name string, size int64) error {
 	var core *client.File
 	err := c.core.Require(ctx, topology.LevelPOSIX)
 	if err == nil {
-		core, err = c.reader(ctx, name)
+		core, err = c.reader(ctx, name, unixmode.Write)
 	}
 	if err == nil {
 		defer core.Release()
+		err = c.dropPrivileges(ctx, core)
+	}
+	if err == nil {
 		err = truncate(ctx, core, size)
 	}
 	return pathError("truncate", name, err)
@@ -175,6 +214,9 @@ func (c *Client) RenameNoReplace(ctx context.Context, from, to string) error {
 	dir, name, err := c.parent(ctx, from)
 	toDir, toName, toErr := c.parent(ctx, to)
 	if err = cmp.Or(err, toErr); err == nil {
+		err = c.caller().Permit(ctx, &wire.Command{Op: wire.OpRename, Path: clean(from), To: clean(to)})
+	}
+	if err == nil {
 		_, err = c.core.Change(ctx, &wire.Command{Op: wire.OpRenameAt, Dir: dir, Name: name, ToDir: toDir, ToName: toName, Flags: wire.NoReplace})
 	}
 	return pathError("rename", from, err)

@@ -25,6 +25,10 @@ func (c *Client) WriteFile(ctx context.Context, name string, data []byte) error 
 func lastAttempt() bool { return false }
 
 func (c *Client) writeFile(ctx context.Context, name string, data []byte, restart func() bool) error {
+	p, err := c.placement(ctx, name, nil)
+	if err != nil {
+		return pathError("write", name, err)
+	}
 	temp, err := c.core.CreateTemp(ctx, client.TempMode)
 	if err != nil {
 		return pathError("write", name, err)
@@ -37,7 +41,7 @@ func (c *Client) writeFile(ctx context.Context, name string, data []byte, restar
 		return temp.Write(ctx, 0, chain.Change{Whole: true, Data: data})
 	})
 	if err == nil {
-		err = c.place(ctx, temp, name, int64(len(data)), nil)
+		err = c.place(ctx, temp, p, int64(len(data)))
 	}
 	return pathError("write", name, err)
 }
@@ -72,6 +76,10 @@ func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attrib
 		return 0, pathError("write", name, err)
 	}
 	defer temp.Release()
+	p, err := c.placement(ctx, name, set)
+	if err != nil {
+		return 0, pathError("write", name, err)
+	}
 	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) (err error) {
 		f := c.file(name, temp, readWrite)
 		f.ctx = ctx
@@ -79,7 +87,7 @@ func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attrib
 		return cmp.Or(err, f.out.flush())
 	})
 	if err == nil {
-		err = c.place(ctx, temp, name, n, set)
+		err = c.place(ctx, temp, p, n)
 	}
 	var known *fs.PathError
 	if errors.As(err, &known) {

@@ -36,6 +36,9 @@ func (c *Client) Quotas() Quotas { return Quotas{c} }
 // Set changes the limits of a directory, and waits until its usage has been counted. Without limits it has no quota.
 func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
 	err := q.c.core.Require(ctx, topology.LevelSharing)
+	if err == nil && !q.c.caller().Privileged() {
+		_, err = q.c.resolve(ctx, dir)
+	}
 	var d *wire.Result
 	if err == nil {
 		d, err = q.c.core.Do(ctx, &wire.Command{Op: wire.OpSetQuota, Level: topology.LevelSharing, Path: clean(dir), Quota: (*wire.QuotaChange)(&l)})
@@ -60,7 +63,7 @@ func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
 
 // Of returns the quotas that apply to a directory: its own and those above it, the nearest first.
 func (q Quotas) Of(ctx context.Context, dir string) ([]Quota, error) {
-	a, err := q.c.core.Ask(ctx, &wire.Query{Path: clean(dir)})
+	a, err := q.c.caller().Ask(ctx, &wire.Query{Path: clean(dir)}, 0)
 	if err == nil && a.Attr.Kind != namespace.Dir {
 		err = namespace.NotDir
 	}
@@ -71,10 +74,15 @@ func (q Quotas) Of(ctx context.Context, dir string) ([]Quota, error) {
 	return quotasOf(all), err
 }
 
-// All returns all quotas, sorted by path.
+// All returns all quotas, sorted by path. A path ends with "..." at a directory that the caller may not list.
 func (q Quotas) All(ctx context.Context) ([]Quota, error) {
 	all, err := q.above(ctx, 0)
 	slices.SortFunc(all, func(a, b wire.QuotaInfo) int { return cmp.Compare(a.Path, b.Path) })
+	paths := make([]*string, len(all))
+	for i := range all {
+		paths[i] = &all[i].Path
+	}
+	q.c.caller().Redact(ctx, paths)
 	return quotasOf(all), err
 }
 

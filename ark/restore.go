@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -105,9 +106,6 @@ func (t Trash) Restore(ctx context.Context, o RestoreOptions) (*RestoreReport, e
 	if err == nil {
 		err = r.choose(ctx)
 	}
-	if err == nil {
-		r.access, err = newRestoreAccess(ctx, t)
-	}
 	for r.again = true; r.again && err == nil; {
 		err = r.round(ctx)
 	}
@@ -120,7 +118,7 @@ type restoration struct {
 	t      Trash
 	o      RestoreOptions
 	report *RestoreReport
-	access *restoreAccess
+	rules  *access.Trash // of the current round
 
 	groups  removals
 	chosen  map[*removal]bool // it leaves alone what is removed later
@@ -139,15 +137,17 @@ type pending struct {
 	size     namespace.Usage
 	counting bool
 	dir      bool
-	by       *namespace.Process
+	movable  bool // to another path
 }
 
 // round restores the directories, top down, and then the other entries, newest first.
 func (r *restoration) round(ctx context.Context) error {
 	var dirs, files []pending
+	r.rules = r.t.c.user().Trash()
 	spare := make(map[string]pending) // empty directories that are not selected, the newest of each path
 	_, err := r.t.scan(ctx, r.t.withRecords(r.o.Path), func(e *namespace.TrashEntry) error {
-		p, group := pending{e.ID, e.Path, e.Size, e.Counting, e.Kind == namespace.Dir, e.By.Process}, r.groups.of(e)
+		p := pending{e.ID, e.Path, e.Size, e.Counting, e.Kind == namespace.Dir, r.rules.MayMove(e)}
+		group := r.groups.of(e)
 		within := namespace.IsWithin(e.Path, r.o.Path)
 		switch selected := within && r.chosen[group] && !time.UnixMilli(e.By.At).Before(r.o.Since); {
 		case r.tried[e.ID] || e.Fate == namespace.FateRestored:
@@ -221,7 +221,8 @@ func (r *restoration) target(p string) string {
 func (r *restoration) send(ctx context.Context, all []pending) error {
 	adopting, plain := r.t.batch(wire.OpRestore), r.t.batch(wire.OpRestore)
 	if r.t.c.core.Level() >= topology.LevelRecovery && r.o.Into == "" {
-		adopting.cmd.Level, adopting.cmd.Replace, adopting.cmd.All = topology.LevelRecovery, true, r.access == nil
+		adopting.cmd.Level, adopting.cmd.Replace = topology.LevelRecovery, true
+		adopting.cmd.All = r.t.c.user().Privileged()
 	}
 	flush := func() error { return cmp.Or(adopting.flush(ctx), plain.flush(ctx)) }
 	for i, p := range all {
@@ -256,7 +257,11 @@ func (r *restoration) obstacle(ctx context.Context, p *pending) (string, error) 
 			return "not_a_directory", nil
 		}
 	}
-	if ok, err := r.access.permits(ctx, p, r.target(p.path)); err != nil || ok {
+	to := r.target(p.path)
+	if to != p.path && !p.movable {
+		return "permission", nil
+	}
+	if ok, err := r.rules.MayRestoreAt(ctx, to); err != nil || ok {
 		return "", err
 	}
 	return "permission", nil

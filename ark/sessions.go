@@ -80,6 +80,11 @@ func (s Sessions) Get(ctx context.Context, id uint64) (Session, error) {
 	} else if len(all) != 1 || all[0].ID != id {
 		return Session{}, noSessionError(id)
 	}
+	paths := make([]*string, len(all[0].Files))
+	for i := range paths {
+		paths[i] = &all[0].Files[i].Path
+	}
+	s.c.caller().Redact(ctx, paths)
 	return all[0], nil
 }
 

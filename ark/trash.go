@@ -3,7 +3,6 @@ package ark
 import (
 	"cmp"
 	"context"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -16,15 +15,12 @@ import (
 
 // Trash has what was removed or replaced, for the time that [Change.Trash] sets.
 //
-// A process sees what its user has removed, and what that user owns or had in a directory of their own. Root sees all, and so does a
-// certificate with the role admin.
-type Trash struct {
-	c   *Client
-	uid uint32
-}
+// A process sees what its user has removed, owns, or had in a directory of their own, unless the modes of the directories
+// above it hide it from that user. Root sees all, and so does a certificate with the role admin.
+type Trash struct{ c *Client }
 
 // Trash returns the file system's trash.
-func (c *Client) Trash() Trash { return Trash{c, uint32(max(0, os.Geteuid()))} }
+func (c *Client) Trash() Trash { return Trash{c} }
 
 // TrashFilter selects entries of the trash. The zero value selects all.
 type TrashFilter struct {
@@ -85,10 +81,30 @@ func (t Trash) group(ctx context.Context, f TrashFilter) (groups *removals, hidd
 	return groups, hidden, err
 }
 
-// Empty deletes entries for good, and returns how many files they had. Their space is free 30 seconds later. hidden is as for Walk.
+// CheckEmpty returns the error with which modes and owners would refuse [Trash.Empty]. It changes nothing.
+func (t Trash) CheckEmpty(ctx context.Context, f TrashFilter) error {
+	who := t.c.user()
+	if who.Privileged() {
+		return nil
+	}
+	rules, selects := who.Trash(), f.selector()
+	_, err := t.scan(ctx, t.request(clean(f.Path)), func(e *namespace.TrashEntry) error {
+		if !selects(e) || !namespace.IsWithin(e.Path, clean(f.Path)) {
+			return nil
+		}
+		return pathError("delete", e.Path, rules.CheckDeletion(ctx, e))
+	})
+	return err
+}
+
+// Empty deletes entries for good, and returns how many files they had. It deletes none if the caller could not have removed
+// one of them. Their space is free 30 seconds later. hidden is as for Walk.
 func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, err error) {
 	top, b := clean(f.Path), t.batch(wire.OpDropTrash)
 	if err := t.splitAbove(ctx, top); err != nil {
+		return 0, 0, err
+	}
+	if err := t.CheckEmpty(ctx, f); err != nil {
 		return 0, 0, err
 	}
 	selects := f.selector()
@@ -109,7 +125,7 @@ func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, e
 }
 
 func (t Trash) request(top string) *wire.TrashRequest {
-	return &wire.TrashRequest{FileSystem: t.c.core.Cluster().ID, Path: top, UID: t.uid}
+	return &wire.TrashRequest{FileSystem: t.c.core.Cluster().ID, Path: top, UID: t.c.user().UID}
 }
 
 // withRecords is a request that also asks for what has left the trash.
@@ -119,8 +135,37 @@ func (t Trash) withRecords(top string) *wire.TrashRequest {
 	return q
 }
 
-// scan visits the entries at or below a path, and the directories above it.
+// scan visits the entries at or below a path, and the directories above it, that the caller may know.
 func (t Trash) scan(
+	ctx context.Context, q *wire.TrashRequest, visit func(*namespace.TrashEntry) error,
+) (hidden int64, err error) {
+	who := t.c.user()
+	if who.Privileged() {
+		return t.read(ctx, q, visit)
+	}
+	rules, ofAllUsers := who.Trash(), t.withRecords(q.Path)
+	ofAllUsers.UID = 0
+	if _, err := t.read(ctx, ofAllUsers, func(e *namespace.TrashEntry) error {
+		rules.Note(e)
+		return nil
+	}); err != nil {
+		return 0, err
+	}
+	ofOthers, err := t.read(ctx, q, func(e *namespace.TrashEntry) error {
+		shown, err := rules.Shows(ctx, e)
+		if shown {
+			return visit(e)
+		}
+		if e.Fate == namespace.FateKept && (e.Tree || namespace.IsWithin(e.Path, q.Path)) {
+			hidden++
+		}
+		return err
+	})
+	return hidden + ofOthers, err
+}
+
+// read visits the entries that the servers return.
+func (t Trash) read(
 	ctx context.Context, q *wire.TrashRequest, visit func(*namespace.TrashEntry) error,
 ) (hidden int64, err error) {
 	for {

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/unixmode"
 )
 
 // withTrash runs a test with one server, whose trash has the default setting.
@@ -19,8 +21,10 @@ func withTrash(t *testing.T, test func(*memoryCluster, *ark.Client)) {
 	inMemoryWith(t, 1, func(c *server.Config) { c.Env.Trash = 0 }, func(_ *testing.T, m *memoryCluster) { test(m, m.patientClient()) })
 }
 
-func (m *memoryCluster) patientClient() *ark.Client {
-	c, err := ark.Dial(m.ctx, ark.Config{Servers: m.Addrs(), Dial: m.connect})
+func (m *memoryCluster) patientClient() *ark.Client { return m.clientOf(unixmode.User{}) }
+
+func (m *memoryCluster) clientOf(user unixmode.User) *ark.Client {
+	c, err := ark.Dial(access.Claim(m.ctx, user), ark.Config{Servers: m.Addrs(), Dial: m.connect})
 	m.must(err)
 	m.Cleanup(func() { c.Close() })
 	return c
@@ -81,7 +85,6 @@ func TestConflictsAreRestoredFromTheSameRemoval(t *testing.T) {
 		o := under("/d")
 		r := m.restore(c, o, ark.Conflict{Path: "/d/second", Reason: "exists"})
 		o.Into = "/old"
-		m.must(c.Chmod(m.ctx, "/", 0o777)) // for the user who runs the test
 		if _, err := c.Trash().Restore(m.ctx, o); !errors.As(err, new(*ark.AmbiguousError)) {
 			t.Fatalf("without a removal: %v", err)
 		}
@@ -101,6 +104,7 @@ func TestRestoreObeysModes(t *testing.T) {
 		m.must(c.Mkdir(m.ctx, "/mine", 0o755))
 		m.must(c.Chmod(m.ctx, "/private/open", 0o777))
 		m.must(c.Chmod(m.ctx, "/private", 0o700))
+		m.must(c.Chmod(m.ctx, "/", 0o755))
 		for name, uid := range map[string]uint32{"/": other, "/theirs": other, "/private": other, "/theirs/f": user, "/mine": user} {
 			m.must(c.Chown(m.ctx, name, uid, other))
 		}
@@ -110,7 +114,7 @@ func TestRestoreObeysModes(t *testing.T) {
 			if o.Into = into; into == "/mine/missing/f" {
 				want = []ark.Conflict{}
 			}
-			if r, err := c.Trash().AsUser(user).Restore(m.ctx, o); err != nil || !reflect.DeepEqual(r.Conflicts, want) {
+			if r, err := m.clientOf(unixmode.User{UID: user}).Trash().Restore(m.ctx, o); err != nil || !reflect.DeepEqual(r.Conflicts, want) {
 				t.Errorf("into %s: %+v, %v", into, r, err)
 			}
 		}
@@ -143,7 +147,6 @@ func TestRestoreReplacesNothingAndFollowsNoLink(t *testing.T) {
 		m.restore(c, under("/d"), ark.Conflict{Path: "/d/f", Reason: "exists"}, ark.Conflict{Path: "/d/sub/g", Reason: "not_a_directory"})
 		o := under("/d")
 		o.Into = "/old"
-		m.must(c.Chmod(m.ctx, "/", 0o777)) // for the user who runs the test
 		m.restore(c, o)
 		m.has(c, "/d/f", []byte("/new"))
 		m.has(c, "/old/f", []byte("/d/f"))

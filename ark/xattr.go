@@ -37,7 +37,7 @@ func (c *Client) Listxattr(ctx context.Context, name string) ([]string, error) {
 	if err != nil {
 		return nil, pathError("listxattr", name, err)
 	}
-	return a.Names, nil
+	return c.caller().VisibleXattrs(a.Names), nil
 }
 
 // Setxattr sets an extended attribute. Names are limited to 255 bytes and values to 64 KiB. A file can have up to 1,024
@@ -55,19 +55,30 @@ func (c *Client) Removexattr(ctx context.Context, name, attr string) error {
 	return pathError("removexattr", name, c.changeXattr(ctx, name, &wire.Command{Op: wire.OpRemoveXattr, Name: attr}))
 }
 
-func (c *Client) queryPath(ctx context.Context, name string, q *wire.Query) (a *wire.QueryResult, err error) {
-	if q.Inode, err = c.resolve(ctx, name); err != nil {
+func (c *Client) queryPath(ctx context.Context, name string, q *wire.Query) (*wire.QueryResult, error) {
+	a, err := c.resolve(ctx, name)
+	if err == nil && q.Xattr != "" {
+		err = c.caller().CheckGetxattr(a, q.Xattr)
+	}
+	if err != nil {
 		return nil, err
 	}
+	q.Inode = a.ID
 	return c.core.Ask(ctx, q)
 }
 
-func (c *Client) changeXattr(ctx context.Context, name string, cmd *wire.Command) (err error) {
+func (c *Client) changeXattr(ctx context.Context, name string, cmd *wire.Command) error {
 	if err := namespace.CheckXattr(cmd.Name, len(cmd.Value)); err != nil {
 		return err
 	}
-	if cmd.Inode, err = c.resolve(ctx, name); err == nil {
-		_, err = c.core.Change(ctx, cmd)
+	a, err := c.resolve(ctx, name)
+	if err != nil {
+		return err
 	}
+	if err := c.caller().CheckSetxattr(a, cmd.Name); err != nil {
+		return err
+	}
+	cmd.Inode = a.ID
+	_, err = c.core.Change(ctx, cmd)
 	return err
 }

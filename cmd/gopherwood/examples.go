@@ -183,6 +183,8 @@ tar c logs | gopherwood ark put - /archive/logs.tar`,
 	"gopherwood ark mv":     `gopherwood ark mv /data/model.tmp /data/model.bin`,
 	"gopherwood ark rm":     `gopherwood ark rm -r /data/old`,
 	"gopherwood ark mkdir":  `gopherwood ark mkdir /archive/2026/12`,
+	"gopherwood ark chmod":  `gopherwood ark chmod 750 /data`,
+	"gopherwood ark chown":  `gopherwood ark chown -R 1000:1000 /data`,
 	"gopherwood ark status": `gopherwood ark status --check --servers a:7400,b:7400`,
 	"gopherwood ark fsck":   `gopherwood ark fsck --quick`,
 	"gopherwood ark recover": `

@@ -12,6 +12,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -40,6 +41,8 @@ type Config struct {
 	Logger  *slog.Logger // is told of long waits and of reloaded certificates; may be nil
 
 	LeaseClock func() time.Time // measures the leases on names; nil: a leaseclock.Clock. For tests
+
+	UID *uint32 // is reported instead of the process's. For tests
 
 	Inherited routing.Identity // of the client that this one replaces
 }
@@ -125,7 +128,7 @@ func New(cfg Config) (*Client, error) {
 	c.router.Inherit(cfg.Inherited)
 	c.router.LogWaits(log)
 	c.ctx, c.end = context.WithCancel(context.Background())
-	c.identity.init(cfg.Purpose)
+	c.identity.init(cfg.Purpose, cfg.UID)
 	c.holds.init(c)
 	c.names.init(c)
 	c.pool = workerpool.Until(c.ctx.Done())
@@ -231,6 +234,14 @@ func (c *Client) sleep(d time.Duration) {
 
 // Identity returns the value for a successor's Config.Inherited.
 func (c *Client) Identity() routing.Identity { return c.router.Identity() }
+
+// Certificate returns the client's certificate, or nil without TLS.
+func (c *Client) Certificate() *x509.Certificate {
+	if c.source == nil {
+		return nil
+	}
+	return c.source.Own()
+}
 
 // Cluster returns the last known topology.
 func (c *Client) Cluster() topology.Cluster {

@@ -19,9 +19,12 @@ type identity struct {
 	evicted       atomic.Bool
 }
 
-func (id *identity) init(purpose string) {
+func (id *identity) init(purpose string, uid *uint32) {
 	host, _ := os.Hostname() // the servers know the address
 	id.info = wire.ClientInfo{Host: label(host), Purpose: label(purpose), Process: namespace.Process{UID: uint32(os.Geteuid()), PID: uint32(os.Getpid())}}
+	if uid != nil {
+		id.info.Process.UID = *uid
+	}
 	if len(os.Args) > 0 {
 		id.info.Process.Program = label(filepath.Base(os.Args[0]))
 	}

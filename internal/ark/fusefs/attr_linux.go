@@ -38,7 +38,7 @@ func (m *mount) fill(a *namespace.Attr, out *fuse.Attr) {
 	case a.Kind == namespace.Dir && (a.Nlink > 0 || a.ID == namespace.Root):
 		out.Size, out.Nlink = blockBytes, 2+a.Subdirs
 	}
-	out.Uid, out.Gid = m.cfg.Owner.Of(a.UID, a.GID)
+	out.Uid, out.Gid = a.UID, a.GID
 }
 
 // remainingTTL returns how much longer a result requested at the given time may be cached.

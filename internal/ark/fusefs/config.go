@@ -3,8 +3,6 @@ package fusefs
 import (
 	"log/slog"
 	"time"
-
-	"gopherwood/internal/ark/unixmode"
 )
 
 // Config describes a mount.
@@ -13,6 +11,5 @@ type Config struct {
 	CacheTimeout time.Duration // for which attributes and the pages of open files are trusted; 0: not at all
 	Subdir       string        // the directory that is mounted; empty: the root
 	ReadOnly     bool
-	Owner        *unixmode.Owner // shown as the owner of root's files; nil shows root
 	Logger       *slog.Logger
 }

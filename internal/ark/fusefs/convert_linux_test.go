@@ -14,7 +14,6 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/unixmode"
 )
 
 func TestParseThread(t *testing.T) {
@@ -99,8 +98,8 @@ func TestLockOf(t *testing.T) {
 }
 
 func TestFill(t *testing.T) {
-	fill := func(owner *unixmode.Owner, a namespace.Attr) (out fuse.Attr) {
-		(&mount{cfg: Config{Owner: owner}}).fill(&a, &out)
+	fill := func(a namespace.Attr) (out fuse.Attr) {
+		(&mount{}).fill(&a, &out)
 		return out
 	}
 	file := namespace.Attr{ID: 9, Mode: 0o4640, Nlink: 2, UID: 3, GID: 4, Length: 1<<20 + 1, Holes: 1 << 20, Modified: 1500, ModifiedNs: 7, Changed: 2001}
@@ -108,22 +107,22 @@ func TestFill(t *testing.T) {
 		Ino: 9, Mode: syscall.S_IFREG | 0o4640, Nlink: 2, Owner: fuse.Owner{Uid: 3, Gid: 4}, Size: 1<<20 + 1, Blocks: 8, Blksize: ioBytes,
 		Mtime: 1, Mtimensec: 500_000_007, Atime: 1, Atimensec: 500_000_007, Ctime: 2, Ctimensec: 1_000_000,
 	}
-	if got := fill(&unixmode.Owner{UID: 7, GID: 8}, file); got != want {
+	if got := fill(file); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
-	if got := fill(nil, namespace.Attr{HasAccessed: true, Accessed: -1, AccessedNs: 5}); int64(got.Atime) != -1 || got.Atimensec != 999_000_005 {
+	if got := fill(namespace.Attr{HasAccessed: true, Accessed: -1, AccessedNs: 5}); int64(got.Atime) != -1 || got.Atimensec != 999_000_005 {
 		t.Errorf("before 1970: %+v", got)
 	}
-	if got := fill(&unixmode.Owner{UID: 7, GID: 8}, namespace.Attr{ID: namespace.Root, Kind: namespace.Dir, Subdirs: 3}); got.Nlink != 5 || got.Uid != 7 || got.Gid != 8 || !got.IsDir() {
+	if got := fill(namespace.Attr{ID: namespace.Root, Kind: namespace.Dir, Subdirs: 3}); got.Nlink != 5 || got.Uid != 0 || got.Gid != 0 || !got.IsDir() {
 		t.Errorf("the root: %+v", got)
 	}
-	if got := fill(nil, namespace.Attr{ID: 9, Kind: namespace.Dir}); got.Nlink != 0 {
+	if got := fill(namespace.Attr{ID: 9, Kind: namespace.Dir}); got.Nlink != 0 {
 		t.Errorf("a removed directory: %+v", got)
 	}
-	if got := fill(nil, namespace.Attr{Kind: namespace.Link, Target: "abc"}); got.Size != 3 || !got.IsSymlink() {
+	if got := fill(namespace.Attr{Kind: namespace.Link, Target: "abc"}); got.Size != 3 || !got.IsSymlink() {
 		t.Errorf("a link: %+v", got)
 	}
-	if got := fill(nil, namespace.Attr{Kind: namespace.BlockDevice, Major: 0xabc, Minor: 0xdef12}); uint64(got.Rdev) != unix.Mkdev(0xabc, 0xdef12) || !got.IsBlock() {
+	if got := fill(namespace.Attr{Kind: namespace.BlockDevice, Major: 0xabc, Minor: 0xdef12}); uint64(got.Rdev) != unix.Mkdev(0xabc, 0xdef12) || !got.IsBlock() {
 		t.Errorf("a device: %+v", got)
 	}
 }

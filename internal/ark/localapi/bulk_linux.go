@@ -3,14 +3,12 @@ package localapi
 import (
 	"context"
 	"os"
-	"slices"
 	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -87,41 +85,16 @@ var errRemoveSingly = refuse(syscall.ENOTSUP, "this user has to remove the entri
 func serveRemoveTree(ctx context.Context, c *conn, q *request, _ *response) error {
 	e, err := findEntry(ctx, c, q.names[0])
 	if err == nil {
-		err = e.checkRemoval()
+		err = e.CheckRemoval()
 	}
 	switch {
 	case err != nil:
 		return err
-	case e.existing.Kind != namespace.Dir:
+	case e.Existing.Kind != namespace.Dir:
 		return syscall.ENOTDIR
-	case c.caller.UID != 0 && (int(c.caller.UID) != os.Geteuid() || !mayEmpty(ctx, c, e.existing)):
+	case c.caller.UID != 0 && (int(c.caller.UID) != os.Geteuid() || c.caller.CheckEmptying(ctx, e.Existing) != nil):
 		return errRemoveSingly
 	}
-	_, err = c.s.client.Do(ctx, &wire.Command{Op: wire.OpRemove, Path: e.path, All: true, By: c.remover()})
+	_, err = c.s.client.Do(ctx, &wire.Command{Op: wire.OpRemove, Path: e.Path, All: true, By: c.remover()})
 	return err
-}
-
-// mayEmpty reports whether the caller certainly may remove everything below a directory.
-func mayEmpty(ctx context.Context, c *conn, top *namespace.Attr) bool {
-	for dirs := []namespace.Attr{*top}; len(dirs) > 0; {
-		dir := dirs[len(dirs)-1]
-		dirs = dirs[:len(dirs)-1]
-		sticky := dir.Mode&syscall.S_ISVTX != 0 && !c.caller.owns(&dir)
-		if sticky || c.caller.check(&dir, unixmode.Read|unixmode.Write|unixmode.Search) != nil {
-			return false
-		}
-		for after, more := "", dir.Subdirs > 0; more; {
-			page, err := c.s.client.Ask(ctx, &wire.Query{Inode: dir.ID, List: true, After: after, Count: maxItems})
-			if err != nil {
-				return false
-			}
-			if more = len(page.Names) == maxItems; more {
-				after = page.Names[maxItems-1]
-			}
-			dirs = append(dirs, slices.DeleteFunc(page.Attrs, func(a namespace.Attr) bool {
-				return a.Kind != namespace.Dir
-			})...)
-		}
-	}
-	return true
 }

@@ -42,6 +42,7 @@ func removeTree(w *world) {
 	stranger := caller{}
 	stranger.UID = uint32(os.Geteuid() + 1)
 	a := w.listen(Config{})
+	stranger.Client = a.s.client
 	w.dir("/trees", 0o777, 0, 0)
 	w.dir("/trees/t", 0o777, 0, 0)
 	w.dir("/trees/t/d", 0o777, 0, 0)
@@ -49,7 +50,7 @@ func removeTree(w *world) {
 	mayRemove := func() bool {
 		top, err := a.s.client.Lookup(w.Context(), namespace.Root, "trees")
 		w.must(err)
-		return mayEmpty(w.Context(), &conn{s: a.s, caller: stranger}, &top)
+		return stranger.CheckEmptying(w.Context(), &top) == nil
 	}
 	if !mayRemove() {
 		w.Error("a tree that all may change is taken for protected")

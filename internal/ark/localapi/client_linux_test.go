@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/server"
@@ -49,7 +50,8 @@ func newWorld(t *testing.T) *world {
 		cfg.Env.ChunkBytes = chunkBytes
 	}})
 	var err error
-	w.admin, err = ark.Dial(t.Context(), ark.Config{Servers: []string{clusterAddr}, Dial: w.network.Dial})
+	root := access.Claim(t.Context(), unixmode.User{})
+	w.admin, err = ark.Dial(root, ark.Config{Servers: []string{clusterAddr}, Dial: w.network.Dial})
 	w.must(err)
 	t.Cleanup(func() { w.admin.Close() })
 	w.must(w.admin.WriteFile(t.Context(), "/ready", []byte("the chains serve")))
@@ -212,7 +214,7 @@ func (a *api) as(who caller) *program {
 		a.must(err, f.Close())
 	}
 	p := a.program(ends[0])
-	who.owner = a.s.cfg.Owner
+	who.Client = a.s.client
 	c := &conn{s: a.s, socket: ends[1].(*net.UnixConn), caller: who}
 	a.must(a.s.users.join(c))
 	p.user, p.key = c.user, c.handles.key

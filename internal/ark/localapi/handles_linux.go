@@ -148,7 +148,7 @@ func serveOpen(ctx context.Context, c *conn, q *request, r *response) error {
 		all.quota.Release(1)
 		return err
 	}
-	r.Attrs = []*attributes{c.caller.describe(new(h.attr()))}
+	r.Attrs = []*attributes{describe(new(h.attr()))}
 	if r.Handle, err = all.add(q.Handle, h); err != nil {
 		all.release(h)
 		return err

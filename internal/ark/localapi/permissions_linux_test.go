@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/testenv"
 )
@@ -24,10 +25,10 @@ const (
 // callers are root, the owner of most files, two members of their group, and somebody else.
 var callers = map[string]caller{
 	"root":  {},
-	"alice": {User: unixmode.User{UID: alice, GID: staff}},
-	"bob":   {User: unixmode.User{UID: bob, GID: staff}},
-	"carol": {User: unixmode.User{UID: carol, GID: guests, Groups: []uint32{7, staff}}},
-	"eve":   {User: unixmode.User{UID: eve, GID: guests, Groups: []uint32{7}}},
+	"alice": {Caller: access.Caller{User: unixmode.User{UID: alice, GID: staff}}},
+	"bob":   {Caller: access.Caller{User: unixmode.User{UID: bob, GID: staff}}},
+	"carol": {Caller: access.Caller{User: unixmode.User{UID: carol, GID: guests, Groups: []uint32{7, staff}}}},
+	"eve":   {Caller: access.Caller{User: unixmode.User{UID: eve, GID: guests, Groups: []uint32{7}}}},
 }
 
 // try performs an operation. Besides those of the protocol, the modes of open are operations, which do not commit.
@@ -201,21 +202,6 @@ func ownership(w *world) {
 	w.file("/o/setuid", 0o6777, alice, staff)
 	p.put("a", "/o/setuid", "more")
 	p.owned("/o/setuid", 0o777, alice, staff)
-
-	w.dir("/o/roots", 0o1770, 0, 0)
-	w.file("/o/roots/f", 0o640, 0, 0)
-	w.file("/o/roots/eves", 0o600, eve, 0)
-	mapped := w.listen(Config{AllowOther: true, Owner: &unixmode.Owner{UID: alice, GID: staff}})
-	owner, member := mapped.as(callers["alice"]), mapped.as(callers["bob"])
-	owner.owned("/o/roots/f", 0o640, alice, staff)
-	owner.owned("/o/roots/eves", 0o600, eve, 0)
-	owner.expect(syscall.EACCES, head{"op": "read"}, "/o/roots/eves")
-	member.expect(0, head{"op": "read"}, "/o/roots/f")
-	member.expect(syscall.EACCES, opening("a"), "/o/roots/f")
-	member.expect(syscall.EPERM, head{"op": "unlink"}, "/o/roots/f")
-	mapped.as(callers["eve"]).expect(syscall.EACCES, head{"op": "stat"}, "/o/roots/f")
-	a.as(callers["alice"]).expect(syscall.EACCES, head{"op": "stat"}, "/o/roots/f")
-	owner.expect(0, head{"op": "unlink"}, "/o/roots/eves")
 }
 
 // setuidWhileOpen: as on Linux, each write clears the bit, not only the open.

@@ -3,11 +3,13 @@ package localapi
 import (
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"syscall"
 
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/client"
 )
 
@@ -88,6 +90,9 @@ func refuse(errno syscall.Errno, format string, args ...any) error {
 func failureOf(err error) failure {
 	if r, ok := err.(refusal); ok {
 		return r.failure
+	}
+	if e, ok := errors.AsType[*access.Error](err); ok {
+		return failure{e.Errno, e.Error()}
 	}
 	return failure{client.Errno(err), err.Error()}
 }

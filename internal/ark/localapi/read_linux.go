@@ -7,23 +7,23 @@ import (
 	"strconv"
 	"syscall"
 
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
 
 func serveStat(ctx context.Context, c *conn, q *request, r *response) error {
 	lookups := make([]client.Lookup, len(q.names))
 	for i, name := range q.names {
-		lookups[i].Query = wire.Query{Path: clean(name), NoFollow: q.NoFollow, Special: true, Guards: true}
+		lookups[i].Query = wire.Query{Path: clean(name), NoFollow: q.NoFollow, Special: true}
 	}
-	c.s.client.LookupAll(ctx, lookups)
+	c.caller.LookupAll(ctx, lookups, 0)
 	r.Attrs = make([]*attributes, len(lookups))
 	for i := range lookups {
-		if err := c.caller.checkLookup(&lookups[i], 0); err != nil {
+		if err := lookups[i].Err; err != nil {
 			r.fail(i, err)
 		} else {
-			r.Attrs[i] = c.caller.describe(&lookups[i].Result.Attr)
+			r.Attrs[i] = describe(&lookups[i].Result.Attr)
 		}
 	}
 	return nil
@@ -31,16 +31,14 @@ func serveStat(ctx context.Context, c *conn, q *request, r *response) error {
 
 // lookup runs one query by path, and checks the caller's permissions for it.
 func (c *conn) lookup(ctx context.Context, q wire.Query, need uint32) (*wire.QueryResult, error) {
-	q.Path, q.Guards = clean(q.Path), true
-	var l client.Lookup
-	l.Result, l.Err = c.s.client.Ask(ctx, &q)
-	return l.Result, c.caller.checkLookup(&l, need)
+	q.Path = clean(q.Path)
+	return c.caller.Ask(ctx, &q, need)
 }
 
 func serveList(ctx context.Context, c *conn, q *request, r *response) error {
 	page := wire.Query{Path: q.names[0], List: true, After: q.names[1], Count: maxItems, NamesOnly: q.NoAttrs}
 	page.NamesOnly = page.NamesOnly || q.Kinds
-	list, err := c.lookup(ctx, page, unixmode.Read|unixmode.Search)
+	list, err := c.lookup(ctx, page, access.ToList)
 	if err != nil {
 		return err
 	}
@@ -50,7 +48,7 @@ func serveList(ctx context.Context, c *conn, q *request, r *response) error {
 		return nil
 	}
 	for i := range list.Attrs {
-		r.Attrs = append(r.Attrs, c.caller.describe(&list.Attrs[i]))
+		r.Attrs = append(r.Attrs, describe(&list.Attrs[i]))
 	}
 	return nil
 }
@@ -74,7 +72,7 @@ func (c *conn) openReaders(ctx context.Context, names []string) ([]client.Opened
 	for i, name := range names {
 		paths[i] = clean(name)
 	}
-	return c.s.client.Readers(ctx, paths, func(l *client.Lookup) error { return c.caller.checkLookup(l, unixmode.Read) })
+	return c.caller.Readers(ctx, paths)
 }
 
 func serveRead(ctx context.Context, c *conn, q *request, r *response) error {

@@ -15,7 +15,6 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/unixmode"
 )
 
 // Config describes a server.
@@ -24,8 +23,7 @@ type Config struct {
 	Servers    []string // are shown to callers
 	AllowOther bool     // serves every user, not only this process's and root
 	ReadOnly   bool
-	Owner      *unixmode.Owner // owns root's files; may be nil
-	Memory     int64           // of the process; write-back and read-ahead get shares
+	Memory     int64 // of the process; write-back and read-ahead get shares
 	// AwaitConnection, if not nil, returns when the client has connected.
 	AwaitConnection func(context.Context) error
 	Logger          *slog.Logger
@@ -115,7 +113,7 @@ func (s *Server) admit(socket *net.UnixConn) (*conn, error) {
 	if !s.cfg.AllowOther && who.UID != 0 && int(who.UID) != os.Geteuid() {
 		return nil, refuse(syscall.EACCES, "the local API serves only user %d: start it with --allow-other", os.Geteuid())
 	}
-	who.owner = s.cfg.Owner
+	who.Client = s.client
 	c := &conn{s: s, socket: socket, caller: who}
 	return c, s.users.join(c)
 }

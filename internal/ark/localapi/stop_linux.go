@@ -76,7 +76,7 @@ func drain(giveUp context.Context, conns []*conn) {
 func (c *conn) unfinished() (paths []string) {
 	for _, w := range c.handles.writers() {
 		if w.entry != nil && w.offset.Load() > 0 {
-			paths = append(paths, w.entry.path)
+			paths = append(paths, w.entry.Path)
 		}
 	}
 	return paths

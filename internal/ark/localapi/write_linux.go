@@ -48,7 +48,7 @@ func openUnnamed(ctx context.Context, e *entry, q *request) (w *writer, err erro
 	}
 	cmd, how := e.creation(namespace.File, q.Perm), filecache.Access{Writes: true}
 	cmd.Name, cmd.Flags = "", wire.Opens
-	old := e.existing
+	old := e.Existing
 	replaces := old != nil && old.Kind == namespace.File
 	if replaces { // like writing in place, which the caller may do
 		*cmd.Set.Mode, *cmd.Set.UID, *cmd.Set.GID = old.Mode&uint32(fs.ModePerm), old.UID, old.GID
@@ -61,16 +61,10 @@ func openUnnamed(ctx context.Context, e *entry, q *request) (w *writer, err erro
 
 // checkName checks that the file may get its name.
 func (w *writer) checkName() error {
-	switch e := w.entry; {
-	case w.exclusive || e.existing == nil:
-		return e.checkCreation()
-	case e.existing.Kind == namespace.Dir:
-		return syscall.EISDIR
+	if w.exclusive {
+		return w.entry.CheckCreation()
 	}
-	if err := w.entry.c.caller.check(w.entry.existing, unixmode.Write); err != nil {
-		return err
-	}
-	return w.entry.checkChange()
+	return w.entry.CheckPut()
 }
 
 // openAppender opens a file for appending, and creates it if it is missing.
@@ -86,7 +80,7 @@ func openAppender(ctx context.Context, c *conn, q *request) (handle, error) {
 		}
 		e, err := findEntry(ctx, c, q.names[0])
 		if err == nil {
-			err = e.checkCreation()
+			err = e.CheckCreation()
 		}
 		if err == nil {
 			cmd := e.creation(namespace.File, q.Perm)
@@ -162,12 +156,12 @@ func (w *writer) append(ctx context.Context, c *conn, data []byte) error {
 
 // dropPrivileges clears the setuid and setgid bits before a write, as the kernel would.
 func dropPrivileges(ctx context.Context, c *conn, id namespace.Inode) error {
-	if c.caller.UID == 0 {
+	if c.caller.Privileged() {
 		return nil
 	}
 	a, err := c.s.client.Stat(ctx, id)
-	if mode := unixmode.WithoutPrivileges(a.Mode); err == nil && mode != a.Mode {
-		_, err = c.s.cache.SetAttr(ctx, id, &namespace.Update{Mode: &mode})
+	if set := c.caller.BeforeWrite(&a); err == nil && set != nil {
+		_, err = c.s.cache.SetAttr(ctx, id, set)
 	}
 	return err
 }
@@ -185,13 +179,13 @@ func (w *writer) commit(ctx context.Context) error {
 	if err := w.file.Sync(ctx); err != nil || e == nil {
 		return err
 	}
-	if e.existing != nil { // it may be another user's file by now
-		if err := e.refresh(ctx); err != nil {
+	if e.Existing != nil { // it may be another user's file by now
+		if err := e.Refresh(ctx); err != nil {
 			return err
 		}
 	}
 	return e.place(ctx, w.checkName, func(replace bool) error {
-		_, err := e.c.s.client.Do(ctx, &wire.Command{Op: wire.OpLinkAt, Level: topology.LevelBatched, Inode: w.attr().ID, Dir: e.dir.ID, Name: e.name, Replace: replace, By: e.c.remover()})
+		_, err := e.c.s.client.Do(ctx, &wire.Command{Op: wire.OpLinkAt, Level: topology.LevelBatched, Inode: w.attr().ID, Dir: e.Dir.ID, Name: e.Name, Replace: replace, By: e.c.remover()})
 		return err
 	})
 }

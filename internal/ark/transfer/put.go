@@ -133,13 +133,20 @@ func (d *arkDestination) lstat(ctx context.Context, l location) (metadata, error
 }
 
 func (d *arkDestination) makeDir(ctx context.Context, e *entry) error {
-	err := d.client.Mkdir(ctx, e.to.path(), e.mode)
+	mode := e.mode
+	if !d.dataOnly {
+		mode |= 0o700 // until setAttributes, so that its owner can fill it
+	}
+	err := d.client.Mkdir(ctx, e.to.path(), mode)
 	if !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	old, err := d.lstat(ctx, e.to)
 	if err == nil && !old.mode.IsDir() {
 		return notDirectory(e.to)
+	}
+	if err == nil && !d.dataOnly && old.uid == d.user.UID && old.mode&0o700 != 0o700 {
+		return d.client.Chmod(ctx, e.to.path(), old.mode|0o700)
 	}
 	return err
 }

@@ -21,8 +21,8 @@ const arkServersHelp = "--servers or " + cliutil.ArkVariable + " lists metadata 
 
 const arkHelp = arkServersHelp + `
 
-Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such file, 4 file exists, 5 not allowed for the
-certificate's role, 7 directory not empty, 8 timed out.`
+Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such file, 4 file exists, 5 permission denied,
+7 directory not empty, 8 timed out.`
 
 // arkShell is the flags that all commands have that talk to the file system.
 type arkShell struct {

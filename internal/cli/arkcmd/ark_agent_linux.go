@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 	"runtime/debug"
 	"strings"
 
@@ -15,7 +14,6 @@ import (
 	"gopherwood/internal/ark/localapi"
 	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
 	"gopherwood/internal/cli/service"
@@ -83,19 +81,11 @@ func explainConnect(err error) error {
 	return fmt.Errorf("%w; check --servers and the TLS flags, and that the servers are running", err)
 }
 
-// shownOwner is nil for root.
-func shownOwner() *unixmode.Owner {
-	if os.Geteuid() == 0 {
-		return nil
-	}
-	return &unixmode.Owner{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
-}
-
 // apiConfig describes the local API. Its default socket is named after label.
 func (h *hostFlags) apiConfig(label string, log *slog.Logger) (cfg localapi.Config, err error) {
 	cfg = localapi.Config{
 		Socket: h.socket, Servers: cliutil.SplitList(h.servers), AllowOther: h.allowOther, ReadOnly: h.readOnly,
-		Owner: shownOwner(), Memory: h.memory, Logger: log,
+		Memory: h.memory, Logger: log,
 	}
 	if cfg.Socket == "" {
 		if cfg.Socket, err = localapi.DefaultSocket(label); err != nil {

@@ -14,7 +14,10 @@ import (
 )
 
 func arkFileCommands() []*cobra.Command {
-	return []*cobra.Command{arkPut(), arkGet(), arkCat(), arkLs(), arkStat(), arkCp(), arkMv(), arkRm(), arkMkdir()}
+	return []*cobra.Command{
+		arkPut(), arkGet(), arkCat(), arkLs(), arkStat(), arkCp(), arkMv(), arkRm(), arkMkdir(),
+		arkChmod(), arkChown(),
+	}
 }
 
 func arkCat() *cobra.Command {
@@ -68,6 +71,9 @@ func previewRemovals(ctx context.Context, w io.Writer, c *ark.Client, names []st
 	preview := transfer.RemovalPreview{Client: c, Recursive: recursive}
 	for _, name := range names {
 		r, err := preview.Remove(ctx, name)
+		if err == nil {
+			err = c.CheckRemoveAll(ctx, r.Path)
+		}
 		if err != nil {
 			return err
 		}

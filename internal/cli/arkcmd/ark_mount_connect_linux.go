@@ -28,7 +28,7 @@ func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster
 		return nil, err
 	}
 	settings := fusefs.Config{
-		Memory: m.memory, CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Owner: shownOwner(), Logger: log,
+		Memory: m.memory, CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Logger: log,
 	}
 	settings.Subdir = m.subdir
 	if c.fs, err = fusefs.New(c.client, settings); err != nil {

@@ -18,8 +18,9 @@ import (
 const arkTrashHelp = `The trash keeps what was removed, or replaced by a rename or an upload, for the time that "gopherwood ark
 config --trash" sets. It does not keep data that was overwritten or truncated in place.
 
-A user sees what they have removed, what they own, and what was in their directories. Root sees all, and so
-does a certificate with the role admin. Paths are those in Ark, not in a mount.`
+A user sees what they have removed, what they own, and what was in their directories, unless a directory above
+it is closed to them. Root sees all, and so does a certificate with the role admin. Paths are those in Ark, not in
+a mount.`
 
 const arkTrashListHelp = `Each line is a removal: what one process has removed at or below PATH in one go. The versions
 of a file that was replaced are separate removals. --files lists the entries instead. A directory that "gopherwood ark
@@ -111,6 +112,9 @@ func newTrashEmptyCmd() *cobra.Command {
 }
 
 func (s *arkShell) previewEmpty(ctx context.Context, w io.Writer, t ark.Trash, f ark.TrashFilter) error {
+	if err := t.CheckEmpty(ctx, f); err != nil {
+		return err
+	}
 	all, hidden, err := t.Removals(ctx, f)
 	if err != nil {
 		return err

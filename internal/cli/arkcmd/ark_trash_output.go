@@ -86,7 +86,7 @@ var conflictTexts = map[string]string{
 	"exists":          "conflict: the name is taken",
 	"not_a_directory": "conflict: a name above it is taken",
 	"quota":           "conflict: a quota would be exceeded",
-	"permission":      "conflict: you may not write to its directory",
+	"permission":      "conflict: you may not write to its directory, or move it",
 	"earlier":         "left: it was removed shortly before",
 	"expired":         "lost: its time in the trash was over",
 	"emptied":         "lost: it was emptied from the trash",

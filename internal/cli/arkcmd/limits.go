@@ -25,3 +25,6 @@ const (
 	// maxMountMemory bounds --memory.
 	maxMountMemory = 1 << 40
 )
+
+// ownersAtOnce is how many changes ark chown has in flight.
+const ownersAtOnce = 64

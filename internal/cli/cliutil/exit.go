@@ -17,6 +17,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/client"
 	"gopherwood/history/change"
+	"gopherwood/internal/ark/access"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
@@ -94,6 +95,9 @@ func ExitCode(err error) int {
 		if errors.Is(err, c.is) {
 			return c.code
 		}
+	}
+	if _, ok := errors.AsType[*access.Error](err); ok {
+		return ExitNoAuth
 	}
 	if _, ok := errors.AsType[*change.ClockError](err); ok {
 		return ExitNoHistory

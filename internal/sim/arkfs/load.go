@@ -33,7 +33,8 @@ type application struct {
 
 func (op *operator) newApplication(name string, timeout time.Duration) *application {
 	sockets := op.Net.Endpoint(bubble.ClientHost, nil)
-	c, err := ark.Dial(op.ctx, ark.Config{Servers: shuffled(op.Rand, metadataAddresses()), Timeout: timeout, Dial: sockets.Dial})
+	config := ark.Config{Servers: shuffled(op.Rand, metadataAddresses()), Timeout: timeout, Dial: sockets.Dial}
+	c, err := ark.Dial(asRoot(op.ctx), config)
 	op.Must(err, "connect")
 	op.Tasks.Go(func() {
 		<-op.ctx.Done()

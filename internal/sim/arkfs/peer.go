@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
+	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -50,7 +52,8 @@ func (w *world) dialPeer(name string, rng *rand.Rand, timeout time.Duration) (*p
 	p := &peer{name: name, gate: &gate{sockets: w.Net.Endpoint(bubble.ClientHost, nil)}}
 	p.ctx, p.die = context.WithCancel(w.ctx)
 	var err error
-	p.Client, err = ark.Dial(p.ctx, ark.Config{Servers: shuffled(rng, metadataAddresses()), Timeout: timeout, Dial: p.gate.dial})
+	config := ark.Config{Servers: shuffled(rng, metadataAddresses()), Timeout: timeout, Dial: p.gate.dial}
+	p.Client, err = ark.Dial(asRoot(p.ctx), config)
 	if err != nil {
 		p.kill()
 		return nil, err
@@ -149,3 +152,6 @@ func (s *scene) newFile(path string, data []byte) {
 	s.writeAt(f, data, 0)
 	s.did(f.Close(), "close %s", path)
 }
+
+// asRoot keeps a seed's requests from depending on the user who runs it.
+func asRoot(ctx context.Context) context.Context { return access.Claim(ctx, unixmode.User{}) }

@@ -1,0 +1,142 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"syscall"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/wire"
+)
+
+// Trash decides what a caller may do with entries of the trash, for one pass over them. It looks up each directory once.
+type Trash struct {
+	c       *Caller
+	removed map[string][]removedDir // by path, oldest first
+	reached map[string]bool         // whether the caller may search an existing directory
+	targets map[string]target
+}
+
+// removedDir is the removal of a directory. The mode that it had is known only from the entries that were in it.
+type removedDir struct {
+	seq    uint64
+	parent namespace.Owner
+}
+
+// target is what the caller may do in a directory. A missing one is writable if they may make it.
+type target struct{ searchable, writable bool }
+
+// Trash returns the rules of the trash for the caller.
+func (c *Caller) Trash() *Trash {
+	return &Trash{c, make(map[string][]removedDir), make(map[string]bool), make(map[string]target)}
+}
+
+// Note must get every user's entries and records, oldest first, before [Trash.Shows] is called.
+func (t *Trash) Note(e *namespace.TrashEntry) {
+	if e.Kind == namespace.Dir {
+		t.removed[e.Path] = append(t.removed[e.Path], removedDir{e.ID.Seq, e.Dir})
+	}
+}
+
+// may is Caller.may for a directory whose owner can't change its mode for the occasion, as they could through a mount.
+func (t *Trash) may(dir namespace.Owner, need uint32) bool {
+	return t.c.owns(dir.UID) || t.c.may(dir, need)
+}
+
+// Shows reports whether the caller may know an entry: they could list its directory, or have removed it by name, and
+// could search all directories above it. Those that still exist count as they are now.
+func (t *Trash) Shows(ctx context.Context, e *namespace.TrashEntry) (bool, error) {
+	need := uint32(ToList)
+	if e.ID.Part == 0 && e.By.Process != nil && e.By.Process.UID == t.c.UID {
+		need = unixmode.Search
+	}
+	if !t.may(e.Dir, need) {
+		return false, nil
+	}
+	seq := e.ID.Seq
+	for _, dir := range above(e.Path) {
+		i := slices.IndexFunc(t.removed[dir], func(d removedDir) bool { return d.seq >= seq })
+		if i < 0 {
+			return t.reaches(ctx, dir)
+		}
+		if !t.may(t.removed[dir][i].parent, unixmode.Search) {
+			return false, nil
+		}
+		seq = t.removed[dir][i].seq
+	}
+	return true, nil
+}
+
+// reaches reports whether the caller may search a directory, as far as its path still exists.
+func (t *Trash) reaches(ctx context.Context, dir string) (bool, error) {
+	if known, ok := t.reached[dir]; ok {
+		return known, nil
+	}
+	found, err := t.c.Ask(ctx, &wire.Query{Path: dir, Special: true}, 0)
+	switch {
+	case err == nil:
+		t.reached[dir] = found.Attr.Kind != namespace.Dir || t.may(ownerOf(&found.Attr), unixmode.Search)
+	case errors.Is(err, syscall.EACCES):
+		t.reached[dir] = false
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
+		t.reached[dir] = true
+	default:
+		return false, err
+	}
+	return t.reached[dir], nil
+}
+
+// MayMove reports whether the caller may take an entry away from its place: it is theirs, or they could have removed it.
+func (t *Trash) MayMove(e *namespace.TrashEntry) bool {
+	return t.c.owns(e.UID) || t.may(e.Dir, toChange) && !t.c.isStuck(e.Dir, e.UID)
+}
+
+// CheckDeletion checks that the caller may delete an entry for good, with all that is below it.
+func (t *Trash) CheckDeletion(ctx context.Context, e *namespace.TrashEntry) error {
+	if !t.MayMove(e) {
+		return refuse(syscall.EACCES, &namespace.Attr{UID: e.UID})
+	}
+	if !e.Tree || e.Fate != namespace.FateKept {
+		return nil
+	}
+	found, err := t.c.Client.Ask(ctx, &wire.Query{Inode: e.Inode})
+	if err != nil {
+		return err
+	}
+	return t.c.CheckEmptying(ctx, &found.Attr)
+}
+
+// MayRestoreAt reports whether the caller may create a path, and the directories above it that are missing.
+func (t *Trash) MayRestoreAt(ctx context.Context, p string) (bool, error) {
+	if t.c.Privileged() {
+		return true, nil
+	}
+	dir, err := t.target(ctx, path.Dir(p))
+	return dir.writable, err
+}
+
+func (t *Trash) target(ctx context.Context, dir string) (result target, err error) {
+	if known, ok := t.targets[dir]; ok {
+		return known, nil
+	}
+	if dir != "/" {
+		if result, err = t.target(ctx, path.Dir(dir)); err != nil || !result.searchable {
+			return result, err
+		}
+	}
+	switch found, err := t.c.Client.Ask(ctx, &wire.Query{Path: dir, Special: true, NoFollow: true}); {
+	case errors.Is(err, fs.ErrNotExist), err == nil && found.Attr.Kind != namespace.Dir:
+		result.searchable = false
+	case err != nil:
+		return target{}, err
+	default:
+		owner := ownerOf(new(t.c.upgraded(found.Attr)))
+		result = target{t.may(owner, unixmode.Search), t.may(owner, toChange)}
+	}
+	t.targets[dir] = result
+	return result, nil
+}
