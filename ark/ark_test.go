@@ -2,6 +2,7 @@ package ark_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,10 +13,12 @@ import (
 	"testing/fstest"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -42,7 +45,7 @@ func logIfVerbose(t testing.TB, cfg *server.Config, level slog.Level) {
 
 func (f *cluster) dial() *ark.Client {
 	f.Helper()
-	c, err := ark.Dial(f.Context(), ark.Config{Servers: f.Addrs()})
+	c, err := dialAsRoot(f.Context(), ark.Config{Servers: f.Addrs()})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -174,4 +177,9 @@ func (f *cluster) attr(path string) namespace.Attr {
 		f.Fatalf("%s: %v, %v", path, err, a.Error)
 	}
 	return a.Attr
+}
+
+// dialAsRoot keeps a test from depending on the user who runs it.
+func dialAsRoot(ctx context.Context, cfg ark.Config) (*ark.Client, error) {
+	return ark.Dial(access.Claim(ctx, unixmode.User{}), cfg)
 }

@@ -50,7 +50,7 @@ func TestCloseThatTimedOutIsFinished(t *testing.T) {
 	t.Parallel()
 	servers, link, ctx := start(t, 1), &gate{}, t.Context()
 	servers.awaitStatus("all chains are whole", isWhole)
-	c, err := ark.Dial(ctx, ark.Config{Servers: servers.Addrs(), Timeout: 2 * time.Second, Dial: link.dial})
+	c, err := dialAsRoot(ctx, ark.Config{Servers: servers.Addrs(), Timeout: 2 * time.Second, Dial: link.dial})
 	servers.must(err)
 	defer c.Close()
 	f, err := c.Create(ctx, "/f", 0o644)

@@ -106,7 +106,7 @@ func (m *memoryCluster) client() (*ark.Client, *link) {
 		}
 		return linkConn{conn, l}, nil
 	}
-	c, err := ark.Dial(m.ctx, ark.Config{Servers: m.Addrs(), Dial: dial, Timeout: 2 * time.Second})
+	c, err := dialAsRoot(m.ctx, ark.Config{Servers: m.Addrs(), Dial: dial, Timeout: 2 * time.Second})
 	m.must(err)
 	m.Cleanup(func() { c.Close() })
 	return c, l

@@ -219,7 +219,7 @@ func TestStreamsGrowWithinTheBudget(t *testing.T) {
 	inMemoryWith(t, 1, large, func(t *testing.T, m *memoryCluster) {
 		defer time.Sleep(time.Minute)
 		m.network.BytesPerSecond, m.network.Latency = 1<<30, 10*time.Millisecond
-		c, err := ark.Dial(m.ctx, ark.Config{Servers: m.Addrs(), Dial: m.network.DialSlow})
+		c, err := dialAsRoot(m.ctx, ark.Config{Servers: m.Addrs(), Dial: m.network.DialSlow})
 		m.must(err)
 		defer c.Close()
 		data := bytes.Repeat(some(1, 1<<20), chunks)

@@ -26,7 +26,7 @@ func dialInMemory(t *testing.T, network *socktest.SlowNetwork, dial func(context
 	servers.Disks[0].SetCapacity(math.MaxInt64)
 	servers.StartAll()
 	time.Sleep(3 * time.Second) // until the chains serve
-	c, err := ark.Dial(t.Context(), ark.Config{Servers: servers.Addrs(), Dial: dial, Timeout: 2 * time.Second})
+	c, err := dialAsRoot(t.Context(), ark.Config{Servers: servers.Addrs(), Dial: dial, Timeout: 2 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

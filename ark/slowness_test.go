@@ -144,7 +144,7 @@ func (c *slowCluster) connect() {
 		c.must(c.client.Close())
 	}
 	var err error
-	c.client, err = ark.Dial(c.Context(), ark.Config{Servers: c.Addrs(), Dial: c.network.DialSlow, TLS: c.tls})
+	c.client, err = dialAsRoot(c.Context(), ark.Config{Servers: c.Addrs(), Dial: c.network.DialSlow, TLS: c.tls})
 	c.must(err)
 }
 

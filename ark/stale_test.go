@@ -23,7 +23,7 @@ func (f *cluster) awaitStatus(what string, holds func(*ark.Status) bool) {
 
 func (f *cluster) withClient(do func(*ark.Client)) {
 	f.Helper()
-	c, err := ark.Dial(f.Context(), ark.Config{Servers: f.Addrs()})
+	c, err := dialAsRoot(f.Context(), ark.Config{Servers: f.Addrs()})
 	f.must(err)
 	do(c)
 	f.must(c.Close())

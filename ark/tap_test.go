@@ -31,7 +31,7 @@ type tap struct {
 // tapped connects a client with the default timeout.
 func (m *memoryCluster) tapped(tp *tap) *ark.Client {
 	m.Helper()
-	c, err := ark.Dial(m.ctx, ark.Config{Servers: m.Addrs(), Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+	c, err := dialAsRoot(m.ctx, ark.Config{Servers: m.Addrs(), Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		server, err := m.connect(ctx, addr)
 		if err != nil {
 			return nil, err

@@ -92,7 +92,7 @@ func (t Trash) CheckEmpty(ctx context.Context, f TrashFilter) error {
 		if !selects(e) || !namespace.IsWithin(e.Path, clean(f.Path)) {
 			return nil
 		}
-		return pathError("delete", e.Path, rules.CheckDeletion(ctx, e))
+		return pathError("delete", e.Path, rules.CheckDeletion(e))
 	})
 	return err
 }

@@ -42,7 +42,7 @@ func (t *Trash) Note(e *namespace.TrashEntry) {
 	}
 }
 
-// may is Caller.may for a directory whose owner can't change its mode for the occasion, as they could through a mount.
+// may is Caller.may, except that a directory's owner may do all. They could have changed its mode, and now can't.
 func (t *Trash) may(dir namespace.Owner, need uint32) bool {
 	return t.c.owns(dir.UID) || t.c.may(dir, need)
 }
@@ -51,7 +51,7 @@ func (t *Trash) may(dir namespace.Owner, need uint32) bool {
 // could search all directories above it. Those that still exist count as they are now.
 func (t *Trash) Shows(ctx context.Context, e *namespace.TrashEntry) (bool, error) {
 	need := uint32(ToList)
-	if e.ID.Part == 0 && e.By.Process != nil && e.By.Process.UID == t.c.UID {
+	if e.ID.Part == 0 && t.hasRemoved(e) {
 		need = unixmode.Search
 	}
 	if !t.may(e.Dir, need) {
@@ -95,19 +95,17 @@ func (t *Trash) MayMove(e *namespace.TrashEntry) bool {
 	return t.c.owns(e.UID) || t.may(e.Dir, toChange) && !t.c.isStuck(e.Dir, e.UID)
 }
 
-// CheckDeletion checks that the caller may delete an entry for good, with all that is below it.
-func (t *Trash) CheckDeletion(ctx context.Context, e *namespace.TrashEntry) error {
-	if !t.MayMove(e) {
-		return refuse(syscall.EACCES, &namespace.Attr{UID: e.UID})
-	}
-	if !e.Tree || e.Fate != namespace.FateKept {
+// CheckDeletion checks that the caller may delete an entry for good. The inside of a tree in the trash can't be listed,
+// so only its remover may, for whom it was checked then.
+func (t *Trash) CheckDeletion(e *namespace.TrashEntry) error {
+	if t.c.Privileged() || t.MayMove(e) && (!e.Tree || t.hasRemoved(e)) {
 		return nil
 	}
-	found, err := t.c.Client.Ask(ctx, &wire.Query{Inode: e.Inode})
-	if err != nil {
-		return err
-	}
-	return t.c.CheckEmptying(ctx, &found.Attr)
+	return errOnlyRoot
+}
+
+func (t *Trash) hasRemoved(e *namespace.TrashEntry) bool {
+	return e.By.Process != nil && e.By.Process.UID == t.c.UID
 }
 
 // MayRestoreAt reports whether the caller may create a path, and the directories above it that are missing.
