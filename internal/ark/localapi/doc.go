@@ -1,7 +1,7 @@
 // Package localapi serves Ark to the programs of one Linux host, on a Unix socket and through shared memory. It bypasses
 // FUSE, and takes whole batches of lookups and reads. docs/format/ark-local-api.md has the protocol.
 //
-// The kernel identifies each caller, and this package checks modes as a mount's kernel would. Nothing is cached between
+// The kernel identifies each caller, and package access applies the modes to it. Nothing is cached between
 // requests, so consistency is close-to-open. Changes name their directory by its inode, so that a caller can't redirect
 // them after the check.
 //

@@ -48,6 +48,12 @@ func newFixture(t *testing.T, c *ark.Client) *fixture {
 			return err
 		})
 	})
+	_ = fs.WalkDir(c.FS("/t"), ".", func(name string, d fs.DirEntry, err error) error { // likewise; it may be missing
+		if err == nil && d.IsDir() {
+			return c.Chmod(t.Context(), "/t/"+name, 0o700)
+		}
+		return err
+	})
 	f.must(c.RemoveAll(t.Context(), "/t"))
 	return f
 }
