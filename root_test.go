@@ -32,7 +32,8 @@ internal/state:     leadership tree changelog timeline watch
 .:                  client/recipe client history/change internal/wire internal/locknode zk
 internal/ark:       admin transfer mount pki
 .:                  ark
-internal/ark:       localapi access fusefs server filecache storage chunkstore backup client masters database fsck heartbeat routing settle wire
+internal/ark:       localapi access fusefs server
+internal/ark:       filecache storage chunkstore backup client masters database fsck heartbeat routing settle wire
 internal/ark:       chain detector rebalance fusedev buffer namespace kv topology codec leaseclock recent placement sum unixmode foreground workerpool
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background

@@ -50,8 +50,8 @@ type placement struct {
 	checked time.Time
 }
 
-// placement checks that the caller may publish a file. Unless set has a mode or an owner, the file will keep those of one
-// that it replaces.
+// placement checks that the caller may publish a file. Unless set has a mode or an owner, the file will keep those of
+// one that it replaces.
 func (c *Client) placement(ctx context.Context, name string, set *namespace.Update) (placement, error) {
 	cmd := &wire.Command{Op: wire.OpLinkTemp, Path: clean(name), Set: set}
 	if err := c.asCaller(ctx, cmd, filePerm); err != nil {

@@ -66,8 +66,8 @@ func (c *Client) Remove(ctx context.Context, name string) error {
 }
 
 // RemoveAll removes name and everything below it, or nothing if the caller may not remove all of that. For root, its
-// duration does not depend on the subtree's size; for others it lists the directories first. It returns nil if name does
-// not exist.
+// duration does not depend on the subtree's size; for others it lists the directories first. It returns nil if name
+// does not exist.
 func (c *Client) RemoveAll(ctx context.Context, name string) error {
 	err := c.change(ctx, "remove", name, &wire.Command{Op: wire.OpRemove, All: true})
 	if errors.Is(err, fs.ErrNotExist) {

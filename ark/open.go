@@ -110,7 +110,9 @@ func (c *Client) OpenFile(ctx context.Context, name string, flag int, perm fs.Fi
 	return c.file(name, core, how), nil
 }
 
-func (c *Client) openFile(ctx context.Context, name string, flag int, perm fs.FileMode, how openMode) (core *client.File, err error) {
+func (c *Client) openFile(
+	ctx context.Context, name string, flag int, perm fs.FileMode, how openMode,
+) (core *client.File, err error) {
 	if flag&(os.O_CREATE|os.O_TRUNC|os.O_APPEND) != 0 {
 		if err := c.core.Require(ctx, topology.LevelPOSIX); err != nil {
 			return nil, err

@@ -15,8 +15,8 @@ import (
 
 // Trash has what was removed or replaced, for the time that [Change.Trash] sets.
 //
-// A process sees what its user has removed, owns, or had in a directory of their own, unless the modes of the directories
-// above it hide it from that user. Root sees all, and so does a certificate with the role admin.
+// A process sees what its user has removed, owns, or had in a directory of their own, unless the modes of the
+// directories above it hide it from that user. Root sees all, and so does a certificate with the role admin.
 type Trash struct{ c *Client }
 
 // Trash returns the file system's trash.
@@ -97,8 +97,8 @@ func (t Trash) CheckEmpty(ctx context.Context, f TrashFilter) error {
 	return err
 }
 
-// Empty deletes entries for good, and returns how many files they had. It deletes none if the caller could not have removed
-// one of them. Their space is free 30 seconds later. hidden is as for Walk.
+// Empty deletes entries for good, and returns how many files they had. It deletes none if the caller could not have
+// removed one of them. Their space is free 30 seconds later. hidden is as for Walk.
 func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, err error) {
 	top, b := clean(f.Path), t.batch(wire.OpDropTrash)
 	if err := t.splitAbove(ctx, top); err != nil {

@@ -1,8 +1,8 @@
 // Package access applies the modes and owners of files to a user, as Linux does for a mount. Package ark, and with it
 // every command, asks it before each request, and so does the local API.
 //
-// It runs in the client, on the user and groups that the host reports. That prevents accidents, and keeps apart users who
-// can reach the cluster only through root's mount or agent. It does not stop a modified client.
+// It runs in the client, on the user and groups that the host reports. That prevents accidents, and keeps apart users
+// who can reach the cluster only through root's mount or agent. It does not stop a modified client.
 //
 // Nothing is cached between calls. A read needs no further request, because the answer to a lookup has the modes of the
 // directories on its way. A change needs one batch of lookups, unless its caller is privileged.

@@ -27,8 +27,8 @@ type Entry struct {
 	c *Caller
 }
 
-// Entries looks up the directories of some clean paths, and then the names in those inodes. A caller who swaps a symbolic
-// link in between therefore can't have one directory checked and another one changed.
+// Entries looks up the directories of some clean paths, and then the names in those inodes. A caller who swaps a
+// symbolic link in between therefore can't have one directory checked and another one changed.
 func (c *Caller) Entries(ctx context.Context, paths []string) ([]*Entry, []error) {
 	entries, errs := make([]*Entry, len(paths)), make([]error, len(paths))
 	var parents, names []client.Lookup

@@ -44,8 +44,8 @@ func (c *Caller) Readers(ctx context.Context, paths []string) (files []client.Op
 	return c.Client.Readers(ctx, paths, func(l *client.Lookup) error { return c.checkLookup(l, unixmode.Read) })
 }
 
-// checkLookup returns the error of a lookup with guards, or EACCES if the caller may not know it or lacks a permission for
-// the result.
+// checkLookup returns the error of a lookup with guards, or EACCES if the caller may not know it or lacks a permission
+// for the result.
 func (c *Caller) checkLookup(l *client.Lookup, need uint32) error {
 	if l.Result == nil {
 		return l.Err

@@ -13,7 +13,8 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// Trash decides what a caller may do with entries of the trash, for one pass over them. It looks up each directory once.
+// Trash decides what a caller may do with entries of the trash, for one pass over them. It looks up each directory
+// once.
 type Trash struct {
 	c       *Caller
 	removed map[string][]removedDir // by path, oldest first
@@ -90,7 +91,8 @@ func (t *Trash) reaches(ctx context.Context, dir string) (bool, error) {
 	return t.reached[dir], nil
 }
 
-// MayMove reports whether the caller may take an entry away from its place: it is theirs, or they could have removed it.
+// MayMove reports whether the caller may take an entry away from its place: it is theirs, or they could have removed
+// it.
 func (t *Trash) MayMove(e *namespace.TrashEntry) bool {
 	return t.c.owns(e.UID) || t.may(e.Dir, toChange) && !t.c.isStuck(e.Dir, e.UID)
 }

@@ -191,7 +191,8 @@ func startCluster(t *testing.T, roles bool) *cluster {
 		_, err := c.clients[0].Admin().Configure(t.Context(), ark.Change{Roles: &roles})
 		c.must(err)
 	}
-	config := client.Config{Servers: c.servers, TLS: (*client.TLS)(c.certs[wire.RoleAdmin])} // its callers don't inherit that
+	// The callers of an agent do not inherit the role of its certificate.
+	config := client.Config{Servers: c.servers, TLS: (*client.TLS)(c.certs[wire.RoleAdmin])}
 	agent, err := client.Dial(t.Context(), config)
 	c.must(err)
 	t.Cleanup(func() { agent.Close() })
@@ -229,7 +230,8 @@ func (c *cluster) plant(l layout) string {
 		c.must(root.Mknod(ctx, dir+name, ark.Node{Type: fs.ModeDir, Attributes: attrs(modes[name], owner)}))
 	}
 	removed := dir + "/own/sub/" + secret + "/removed"
-	for name, a := range map[string]ark.Attributes{dir + "/own/file": attrs(l.file, owner), removed: attrs(0o666, rival)} {
+	files := map[string]ark.Attributes{dir + "/own/file": attrs(l.file, owner), removed: attrs(0o666, rival)}
+	for name, a := range files {
 		_, err := root.PutWith(ctx, name, strings.NewReader(secret), a)
 		c.must(err)
 	}

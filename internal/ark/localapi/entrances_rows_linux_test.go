@@ -152,7 +152,9 @@ var rows = []row{
 		return nil, err
 	}},
 	{"Sessions.All", filters, func(v *visitor) (any, error) { return v.Sessions().All(v.ctx) }},
-	{"Sessions.Get", filters | reveals, func(v *visitor) (any, error) { return v.Sessions().Get(v.ctx, v.cluster.holder) }},
+	{"Sessions.Get", filters | reveals, func(v *visitor) (any, error) {
+		return v.Sessions().Get(v.ctx, v.cluster.holder)
+	}},
 
 	command("ark cat", "@/own/file", reveals),
 	command("ark get", "@/own/file -", reveals),

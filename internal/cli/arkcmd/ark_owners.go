@@ -36,8 +36,8 @@ func arkChmod() *cobra.Command {
 }
 
 func arkChown() *cobra.Command {
-	const long = `The IDs are numbers; :GID sets only the group. Only root and certificates with the role admin may give a
-file away. A symbolic link is changed itself, and programs lose their setuid and setgid bits.`
+	const long = `The IDs are numbers; :GID sets only the group. Only root and certificates with the role admin may
+give a file away. A symbolic link is changed itself, and programs lose their setuid and setgid bits.`
 	recursive := false
 	run := func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 		owner, err := parseOwner(args[0])
