@@ -70,6 +70,16 @@ func (c *Client) LsetAttributes(ctx context.Context, name string, a Attributes) 
 	return c.changeInode(ctx, "setattr", name, &wire.Command{Op: wire.OpSetAttr, Set: a.update(), NoFollow: true})
 }
 
+// CheckAttributes returns the error with which modes and owners would refuse to set the attributes of a file that this
+// package has described. It changes nothing.
+func (c *Client) CheckAttributes(file fs.FileInfo, a Attributes) error {
+	i, ok := file.(info)
+	if !ok {
+		return fs.ErrInvalid
+	}
+	return c.caller().PermitUpdate(&i.attr, a.update())
+}
+
 // Chmod sets the permission, setuid, setgid and sticky bits.
 func (c *Client) Chmod(ctx context.Context, name string, mode fs.FileMode) error {
 	return c.SetAttributes(ctx, name, Attributes{Mode: &mode})

@@ -10,9 +10,9 @@ import (
 	"gopherwood/internal/ark/unixmode"
 )
 
-// permitUpdate checks a change of a file's mode, owner or times, and clears the bits that Linux would. set may be nil.
-func (c *Caller) permitUpdate(a *namespace.Attr, set *namespace.Update) error {
-	if set == nil {
+// PermitUpdate checks a change of a file's mode, owner or times, and clears the bits that Linux would. set may be nil.
+func (c *Caller) PermitUpdate(a *namespace.Attr, set *namespace.Update) error {
+	if set == nil || c.Privileged() {
 		return nil
 	}
 	after := *a

@@ -27,7 +27,7 @@ func (c *Caller) Permit(ctx context.Context, cmd *wire.Command) error {
 		if err != nil {
 			return err
 		}
-		return c.permitUpdate(&found.Attr, cmd.Set)
+		return c.PermitUpdate(&found.Attr, cmd.Set)
 	}
 	paths := []string{cmd.Path}
 	if cmd.To != "" {
@@ -101,7 +101,7 @@ func (c *Caller) permitCreation(e *Entry, cmd *wire.Command) error {
 	if cmd.Set != nil && cmd.Set.Mode != nil && cmd.Flags&wire.InheritsGroup != 0 && !c.InGroup(created.GID) {
 		*cmd.Set.Mode &^= namespace.Setgid
 	}
-	return c.permitUpdate(&created, cmd.Set)
+	return c.PermitUpdate(&created, cmd.Set)
 }
 
 // checkLink is Linux's fs.protected_hardlinks, which keeps a user from retaining another's file.

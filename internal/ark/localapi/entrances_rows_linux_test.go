@@ -1,6 +1,7 @@
 package localapi_test
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -106,6 +107,10 @@ var rows = []row{
 	change("Client.Remove", func(v *visitor) error { return v.Remove(v.ctx, v.file) }),
 	change("Client.RemoveAll", func(v *visitor) error { return v.RemoveAll(v.ctx, v.sub) }),
 	{"Client.CheckRemoveAll", 0, func(v *visitor) (any, error) { return nil, v.CheckRemoveAll(v.ctx, v.sub) }},
+	{"Client.CheckAttributes", 0, func(v *visitor) (any, error) {
+		info, err := v.Stat(v.ctx, v.own)
+		return nil, errors.Join(err, v.CheckAttributes(info, public))
+	}},
 	change("Client.Chmod", func(v *visitor) error { return v.Chmod(v.ctx, v.file, 0o777) }),
 	change("Client.Chown", func(v *visitor) error { return v.Chown(v.ctx, v.file, v.user.UID, v.user.GID) }),
 	change("Client.Chtimes", func(v *visitor) error { return v.Chtimes(v.ctx, v.file, time.Unix(1, 0)) }),
@@ -168,6 +173,7 @@ var rows = []row{
 	command("ark mkdir", "@/own/fresh", changes),
 	command("ark chmod", "777 @/own/file", changes),
 	command("ark chown", "-R :4001 @/own/sub", changes),
+	command("ark chmod", "--dry-run 777 @/own/file", 0),
 	command("ark trash list", "@ --files", filters|reveals),
 	command("ark trash restore", "@/own/sub --into @/drop/taken", filters|changes),
 	command("ark trash empty", "@", filters|changes|needsAdmin),

@@ -26,5 +26,5 @@ const (
 	maxMountMemory = 1 << 40
 )
 
-// ownersAtOnce is how many changes ark chown has in flight.
-const ownersAtOnce = 64
+// attributesAtOnce is how many changes ark chown has in flight.
+const attributesAtOnce = 64
