@@ -14,25 +14,45 @@ type Denial struct {
 	Key  string    `json:"key"`            // as in Session.Key
 	Name string    `json:"name,omitempty"` // of the certificate, if that was known
 	Time time.Time `json:"time,omitzero"`
+
+	chain string // see wire.ManageRequest.Chain
 }
 
 // DenialOf returns the denial of a certificate.
-func DenialOf(c *x509.Certificate) Denial {
+func DenialOf(c *x509.Certificate) Denial { return DenialOfChain(c) }
+
+// DenialOfChain is DenialOf for a certificate whose intermediate CAs are not in the servers' CA file.
+func DenialOfChain(c *x509.Certificate, intermediates ...*x509.Certificate) Denial {
 	p := wire.NewPeer("", []*x509.Certificate{c})
-	return Denial{Key: p.Key, Name: p.Certificate}
+	d := Denial{Key: p.Key, Name: p.Certificate, chain: string(c.Raw)}
+	for _, ca := range intermediates {
+		d.chain += string(ca.Raw)
+	}
+	return d
 }
 
 // Deny withdraws a certificate's access. All servers refuse its requests at once, and end its connections. The error is
-// a *RefusedError for the caller's own certificate, and for one that the metadata quorum or a last replica needs.
+// a *RefusedError for the caller's own certificate, for one that the metadata quorum or a last replica needs, and for a
+// CA. So it is for a result of [DenialOf] that has expired or is not from the cluster's CAs, unless a client uses it.
 func (a Admin) Deny(ctx context.Context, d Denial) error {
-	_, err := a.manage(ctx, &wire.ManageRequest{Deny: &topology.Denial{Key: d.Key, Name: d.Name}})
+	_, err := a.manage(ctx, a.denialRequest(d))
 	return err
 }
 
 // CheckDenial returns the error that Deny would, and changes nothing.
 func (a Admin) CheckDenial(ctx context.Context, d Denial) error {
-	_, err := a.manage(ctx, &wire.ManageRequest{Deny: &topology.Denial{Key: d.Key, Name: d.Name}, DryRun: true})
+	q := a.denialRequest(d)
+	q.DryRun = true
+	_, err := a.manage(ctx, q)
 	return err
+}
+
+func (a Admin) denialRequest(d Denial) *wire.ManageRequest {
+	q := &wire.ManageRequest{Deny: &topology.Denial{Key: d.Key, Name: d.Name}}
+	if a.c.core.Level() >= topology.LevelLeases {
+		q.Chain = []byte(d.chain)
+	}
+	return q
 }
 
 // CancelDenial gives a key its access back. It does nothing if the key is not denied.
@@ -49,7 +69,7 @@ func (a Admin) Denials(ctx context.Context) ([]Denial, error) {
 	}
 	all := []Denial{}
 	for _, d := range w.Cluster.Denied.All() {
-		all = append(all, Denial{d.Key, d.Name, timeOf(d.AtMs)})
+		all = append(all, Denial{Key: d.Key, Name: d.Name, Time: timeOf(d.AtMs)})
 	}
 	return all, nil
 }

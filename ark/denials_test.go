@@ -2,6 +2,8 @@ package ark_test
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
@@ -237,5 +239,45 @@ func TestLastTwoStepsOfReplacingACAInTheWrongOrder(t *testing.T) {
 		}
 		awaitStatus(c, c.client, "it is healthy", func(s *ark.Status) bool { return len(admin.Examine(s)) == 0 })
 		c.writeAndRead()
+	})
+}
+
+func TestDenialWithoutEffectIsRefused(t *testing.T) {
+	withSecuredCluster(t, func(c *securedCluster) {
+		next, middle := certtest.NewAuthority(c, "next"), certtest.NewAuthority(c, "middle")
+		der, err := x509.CreateCertificate(rand.Reader, middle.Cert, c.ca.Cert, &middle.Key.PublicKey, c.ca.Key)
+		c.must(err)
+		middle.Cert, err = x509.ParseCertificate(der)
+		c.must(err)
+		issue := func(ca *certtest.Authority, l certtest.Leaf) ark.Denial { return ark.DenialOf(ca.Issue(c, l).Cert) }
+		rotated, below := issue(next, certtest.Leaf{Name: "new"}), middle.Issue(c, certtest.Leaf{Name: "below"}).Cert
+		for _, one := range []struct {
+			denial ark.Denial
+			why    string
+		}{
+			{rotated, "unknown authority"},
+			{ark.DenialOf(below), "intermediate"},
+			{issue(c.ca, certtest.Leaf{NotAfter: time.Now().Add(-time.Minute)}), "expired"},
+			{ark.DenialOf(middle.Cert), "is a CA"},
+			{ark.Denial{Key: ark.DenialOf(c.ca.Cert).Key}, "is a CA"},
+		} {
+			refused, ok := errors.AsType[*ark.RefusedError](c.client.Admin().Deny(c.Context(), one.denial))
+			if !ok || !strings.Contains(refused.Reason, one.why) {
+				c.Errorf("%v, want %q", refused, one.why)
+			}
+		}
+		c.wantDenied()
+
+		c.dialAs("connected", time.Now().Add(5*time.Second))
+		for _, name := range []string{"1", "2", "3"} {
+			c.trust(name, c.ca, next)
+		}
+		time.Sleep(10 * time.Second)
+		for _, d := range []ark.Denial{
+			rotated, ark.DenialOfChain(below, middle.Cert), ark.DenialOf(c.pairs["connected"].Cert),
+			issue(c.ca, certtest.Leaf{Name: "future", NotBefore: time.Now().Add(time.Hour)}),
+		} {
+			c.must(c.client.Admin().Deny(c.Context(), d))
+		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 	"weak"
 )
 
@@ -140,4 +141,28 @@ func (s *Source) endConns(check func(liveConn) error) {
 		}
 		return why != nil
 	})
+}
+
+// IsAuthority reports whether a key is that of a trusted CA.
+func (s *Source) IsAuthority(key string) bool {
+	isIt := func(c *x509.Certificate) bool { return c.IsCA && KeyID(c) == key }
+	return slices.ContainsFunc(s.material.Load().trusted, isIt)
+}
+
+// VerifyIssued returns why a certificate, which any intermediate CAs follow, is accepted neither now nor later.
+func (s *Source) VerifyIssued(chain []*x509.Certificate) error {
+	o := x509.VerifyOptions{
+		Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	}
+	for _, c := range s.material.Load().trusted {
+		o.Roots.AddCert(c)
+	}
+	for _, c := range chain[1:] {
+		o.Intermediates.AddCert(c)
+	}
+	if time.Now().Before(chain[0].NotBefore) {
+		o.CurrentTime = chain[0].NotBefore
+	}
+	_, err := chain[0].Verify(o)
+	return err
 }

@@ -77,7 +77,8 @@ func readCertificate(name string) (ark.Denial, error) {
 	if err != nil {
 		return ark.Denial{}, err
 	}
-	isCA, found := false, ark.Denial{}
+	var found *x509.Certificate
+	var authorities []*x509.Certificate
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
 			continue
@@ -86,19 +87,19 @@ func readCertificate(name string) (ark.Denial, error) {
 		if err != nil {
 			return ark.Denial{}, fmt.Errorf("%q: %w", name, err)
 		}
-		switch one := ark.DenialOf(cert); {
+		switch {
 		case cert.IsCA:
-			isCA = true
-		case found.Key != "" && found.Key != one.Key:
+			authorities = append(authorities, cert)
+		case found != nil && certs.KeyID(found) != certs.KeyID(cert):
 			return ark.Denial{}, fmt.Errorf("%q has several certificates: deny each from a file of its own", name)
-		default:
-			found = one
+		case found == nil || cert.NotAfter.After(found.NotAfter):
+			found = cert
 		}
 	}
-	if found.Key != "" {
-		return found, nil
+	if found != nil {
+		return ark.DenialOfChain(found, authorities...), nil
 	}
-	if isCA {
+	if len(authorities) > 0 {
 		return ark.Denial{}, fmt.Errorf("%q is a CA: to withdraw that, remove it from the servers' --tls-ca", name)
 	}
 	return ark.Denial{}, fmt.Errorf("%q has no certificate in PEM format", name)

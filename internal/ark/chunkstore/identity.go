@@ -42,6 +42,9 @@ type identityFile struct {
 // ScrubFile is the file in a disk's directory that holds the scrub's position.
 const ScrubFile = "scrub.json"
 
+// AccessFile is the file in a disk's directory that holds a topology.Access.
+const AccessFile = "access.json"
+
 const (
 	identityName     = "disk.json"
 	tableDir         = "table"
@@ -161,7 +164,8 @@ func (s *identityStore) checkEmpty() error {
 	}
 	for _, n := range names {
 		own := []string{tableDir, "blocks", backup.DirName, identityName + ".new", identityName + ".tmp", "lost+found"}
-		if !slices.Contains(own, n) && !isSetAside(n) && !strings.HasPrefix(n, ScrubFile) {
+		if !slices.Contains(own, n) && !isSetAside(n) && !strings.HasPrefix(n, ScrubFile) &&
+			!strings.HasPrefix(n, AccessFile) {
 			return ConfigError{fmt.Errorf("%s contains %q and is not an Ark disk: specify an empty directory", s.dir, n)}
 		}
 	}

@@ -17,6 +17,8 @@ type Config struct {
 	Lease, MaxLease time.Duration
 	// Collect returns a heartbeat without reports, the reports as for Sender.Compose, and the handler of the response.
 	Collect func() (*wire.Heartbeat, [][]topology.Report, Handler)
+	// Introduce, if not nil, completes a heartbeat that searches for the leader, who may not know this server.
+	Introduce func(*wire.Heartbeat)
 }
 
 // Handler takes the response to a heartbeat that was sent at a time.
@@ -143,6 +145,9 @@ func (l *Loop) search(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*l.cfg.MaxLease)
 	defer cancel()
 	_, err := l.beat(true, func(p *wire.Heartbeat, a *wire.HeartbeatResponse) error {
+		if l.cfg.Introduce != nil {
+			l.cfg.Introduce(p)
+		}
 		return l.cfg.Router.CallLeader(ctx, wire.KindHeartbeat, p, a)
 	})
 	l.mu.Lock()

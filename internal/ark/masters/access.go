@@ -42,10 +42,10 @@ func lacksPeer(s *State, id uint64) bool {
 	return one != nil && one.Peer == (wire.Peer{})
 }
 
-// RequiresRoles reports whether this server's state has topology.Policy.Roles.
-func RequiresRoles(m *Master) bool {
+// Cluster returns the topology according to this server's state.
+func Cluster(m *Master) topology.Cluster {
 	f, _ := m.state.currentCluster()
-	return f.Policy.Roles
+	return f
 }
 
 // audit logs an administrator's command before it is proposed.

@@ -31,6 +31,8 @@ func (e *ensemble) restored(v *value) bool {
 
 var errRestored = wire.Refused(wire.NotReady, "the metadata was restored, and is not yet reconciled with the disks: see gopherwood ark status")
 
+var errNoEnsemble = wire.Refused(wire.NotReady, "the metadata servers have not formed a quorum yet")
+
 var errNaming = wire.Refused(wire.NotReady, "the directories are still being indexed after the upgrade")
 
 // admit refuses a valid command that must not be logged now.
@@ -46,7 +48,7 @@ func (m *Master) admit(c *wire.Command) error {
 	case c.Level > topology.MaxLevel:
 		return wire.Refused(wire.Unknown, "the request needs feature level %d, and this server supports up to %d: upgrade the servers", c.Level, topology.MaxLevel)
 	case e == nil:
-		return wire.Refused(wire.NotReady, "the metadata servers have not formed a quorum yet")
+		return errNoEnsemble
 	case e.restored(&s.value) || l != nil && l.rolledBack.Load():
 		return errRestored
 	case c.Level > s.cluster.Level: // this server may only be lagging

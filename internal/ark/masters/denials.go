@@ -2,6 +2,7 @@ package masters
 
 import (
 	"cmp"
+	"crypto/x509"
 	"log/slog"
 	"slices"
 
@@ -17,6 +18,7 @@ func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wi
 		key = q.Deny.Key
 	}
 	i := slices.IndexFunc(list, func(d topology.Denial) bool { return d.Key == key })
+	now := max(l.m.state.clock.now().UnixMilli(), f.Access().LastChange(key)+1)
 	switch {
 	case q.Deny == nil && q.Allow == "":
 		return nil, nil
@@ -28,8 +30,10 @@ func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wi
 		return nil, refuse("%q is not the key of a certificate: see gopherwood ark clients", key)
 	case (q.Deny != nil) == (i >= 0): // it has been done
 		return nil, nil
-	case q.Deny == nil:
+	case q.Deny == nil && f.Level < topology.LevelLeases:
 		return &topology.Denials{List: slices.Delete(list, i, i+1)}, nil
+	case q.Deny == nil:
+		return denialsWith(f, topology.Access{Cancelled: []topology.Denial{{Key: key, AtMs: now}}}), nil
 	case key == by.Key:
 		return nil, refuse("that is the certificate of this command: use another one with the role admin")
 	case len(list) >= topology.MaxDenials:
@@ -37,6 +41,9 @@ func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wi
 			"expired ones", len(list))
 	}
 	name, isServer, err := checkDeniedServers(l, f, key)
+	if name == "" && err == nil {
+		err = checkEffect(l.m, key, q.Chain)
+	}
 	if isServer && err == nil { // a server that has just died is not known to be down yet
 		if !sleep(l.term.Context(), max(SilentAfter, raftSilence)+2*groupEvery) {
 			return nil, wire.Refused(wire.NotReady, "the metadata leader has changed")
@@ -45,8 +52,36 @@ func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wi
 		name, _, err = checkDeniedServers(l, &current, key)
 	}
 	name = cmp.Or(q.Deny.Name[:min(len(q.Deny.Name), wire.MaxLabel)], name, l.m.state.certificateName(key))
-	list = append(list, topology.Denial{Key: key, Name: name, AtMs: l.m.state.clock.now().UnixMilli()})
-	return &topology.Denials{List: list}, err
+	return denialsWith(f, topology.Access{Denied: []topology.Denial{{Key: key, Name: name, AtMs: now}}}), err
+}
+
+func denialsWith(f *topology.Cluster, change topology.Access) *topology.Denials {
+	a := f.Access().Merge(change)
+	return &topology.Denials{List: a.Denied, Cancelled: a.Cancelled}
+}
+
+// checkEffect refuses to deny a key that gives no access anyway. der is wire.ManageRequest.Chain. A connection outlasts
+// its certificate's expiry, so the key of a connected client always passes.
+func checkEffect(m *Master, key string, der []byte) error {
+	source := m.cfg.Dialer.TLS
+	chain, err := x509.ParseCertificates(der)
+	switch {
+	case err != nil || len(chain) > 0 && certs.KeyID(chain[0]) != key:
+		return refuse("the certificate is malformed, or does not have the key %s", key)
+	case m.state.certificateName(key) != "":
+		return nil
+	case source.IsAuthority(key) || len(chain) > 0 && chain[0].IsCA:
+		return refuse("that is a CA, and denying it would not affect the certificates that it has signed: " +
+			"remove it from the servers' --tls-ca, or deny each of those")
+	case len(chain) == 0:
+		return nil
+	}
+	if err := source.VerifyIssued(chain); err != nil {
+		return refuse("denying %s would have no effect, because the cluster does not accept that certificate (%v): "+
+			"check that it is the right one, with its intermediate CAs; to deny it regardless, name its key %s",
+			certs.Subject(chain[0]), err, key)
+	}
+	return nil
 }
 
 // checkDeniedServers refuses to deny a key if the servers that use it are needed for the quorum, or have the last
@@ -107,10 +142,4 @@ func auditDenial(log *slog.Logger, q *wire.ManageRequest, by *wire.Peer) {
 	} else if q.Allow != "" {
 		log.Warn("an operator has cancelled the denial of a certificate", "by", by, "key", q.Allow)
 	}
-}
-
-// Denials returns the denied certificates according to this server's state.
-func Denials(m *Master) *topology.Denials {
-	f, _ := m.state.currentCluster()
-	return f.Denied
 }

@@ -67,8 +67,11 @@ func (l *leader) detectRollback(f *topology.Cluster, p *wire.Heartbeat) {
 
 // beginEpoch commits a new epoch, as soon as the feature level allows that.
 func (l *leader) beginEpoch() {
+	if awaitsAccess(l) {
+		return
+	}
 	l.mu.Lock()
-	newest := l.newest
+	newest, access := l.newest, l.access
 	l.mu.Unlock()
 	level := max(newest.level, topology.LevelIntegrity)
 	if f, _ := l.m.state.currentCluster(); f.Level < level && !l.upgradable(&f, level) {
@@ -78,13 +81,19 @@ func (l *leader) beginEpoch() {
 	s := l.m.state
 	before, _ := s.currentCluster()
 	epoch, source := newest.nextEpoch(s), wire.StoredBackup{Epoch: before.Epoch, Index: l.m.r.Status().Applied}
-	c := &wire.Command{Op: wire.OpNewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: level}
-	c.Mode = l.rootMode(&before, level)
-	if _, err := l.call(l.term.Context(), c); err != nil {
+	begin := &wire.Command{Op: wire.OpNewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: level}
+	begin.Mode = l.rootMode(&before, level)
+	if access != nil {
+		begin.Edit = &topology.Edit{Access: access}
+	}
+	if _, err := l.call(l.term.Context(), begin); err != nil {
 		return
 	}
 	l.m.cfg.Logger.Warn("the metadata was restored or is an old copy: sessions have ended, and chains restart from their newest replicas; run gopherwood ark fsck", "epoch", epoch)
 	f, _ := s.currentCluster()
+	if access != nil {
+		logMergedAccess(l)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.coordinator, l.base, l.newest.deferred = topology.NewCoordinator(Times, l.now()), f.Chains, false

@@ -43,6 +43,7 @@ func (l *leader) recordHeartbeat(p *wire.Heartbeat, from *wire.Peer) ([]bool, er
 	if p.CopiesAtMs > l.copiesAtMs {
 		l.copies, l.copiesAtMs = p.Copies, p.CopiesAtMs
 	}
+	noteAccess(l, &f, p.Access)
 	l.backups.noteReported(p.Server, p.Backup)
 	if l.noteFull(&f, p); p.Starved {
 		l.trash.space.chunks.waits.Store(true)

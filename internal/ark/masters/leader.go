@@ -56,6 +56,7 @@ type leader struct {
 	copies        int    // the latest replication factor that storage servers have reported
 	copiesAtMs    int64
 	onDisks       tableEvidence
+	access        *topology.Access // what disks have recorded, until the state includes it
 }
 
 func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
@@ -137,6 +138,7 @@ func (l *leader) maintain() {
 		l.reaper.expire()
 	default:
 		l.upgrade()
+		mergeAccess(l)
 		l.saveMarks()
 		l.adaptLeases()
 		l.reaper.expire()

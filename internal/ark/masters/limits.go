@@ -31,6 +31,8 @@ const (
 	MaxLease = 2400 * time.Millisecond
 	// SilentAfter is the time without a heartbeat after which a server counts as down.
 	SilentAfter = 2 * time.Second
+	// accessWait is how long restored metadata waits for the access settings of servers that have not reported.
+	accessWait = 5 * time.Second
 	// DefaultQuarantine is how long chunks are kept that a restore or a resync has left without a file.
 	DefaultQuarantine = 7 * 24 * time.Hour
 	// ReserveBytes of a disk are left for tables and for writes that have begun elsewhere.

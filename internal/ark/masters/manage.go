@@ -176,6 +176,9 @@ func (c *change) policy(now time.Time) (topology.Policy, error) {
 	}
 	if c.Roles != nil {
 		p.Roles = *c.Roles
+		if c.before.Level >= topology.LevelLeases { // even without a change: an absent disk may have the other value
+			p.RolesAtMs = max(now.UnixMilli(), p.RolesAtMs+1)
+		}
 	}
 	if c.MaintenanceMs != nil {
 		if p.MaintenanceUntilMs = 0; *c.MaintenanceMs > 0 {

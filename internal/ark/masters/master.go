@@ -44,7 +44,7 @@ type Config struct {
 	KeepRemoved time.Duration
 	// Trash is topology.Policy.TrashMs of a new cluster; negative: off. Default: a day. For tests.
 	Trash time.Duration
-	// ClusterChanged is called, with the state locked, for each command that changes the topology. For tests.
+	// ClusterChanged is called, with the state locked, for each command that changes the topology.
 	ClusterChanged func(before, after topology.Cluster)
 	// Quarantine is how long orphaned chunks are kept. Default: [DefaultQuarantine].
 	Quarantine time.Duration
@@ -185,7 +185,11 @@ func (m *Master) Close() error {
 
 // Serve handles a request to the metadata servers.
 func (m *Master) Serve(r *wire.Request) {
-	var err error
+	err := refuseWhileRestored(m, r)
+	if err != nil {
+		r.Refuse(err)
+		return
+	}
 	switch r.Kind {
 	case wire.KindQuery:
 		err = m.serveQuery(r)

@@ -20,6 +20,9 @@ const lostAndFound = "/lost+found"
 // newEpoch separates a restored state from the history that it has lost.
 func (t txn) newEpoch(c *wire.Command) *wire.Result {
 	t.raiseLevel(c)
+	if c.Edit != nil {
+		t.cluster.Apply(c.Edit)
+	}
 	t.cluster.BeginEpoch(c.Epoch)
 	t.skipTo(c.Epoch * 1000)
 	backup := t.lineage

@@ -24,6 +24,10 @@ type Router struct {
 	leaderAddr atomic.Pointer[string]
 	hedges     chan struct{} // semaphore
 
+	// Enforce, if set before the first request, gets each new topology with the router locked. It then has to give the
+	// denials to the dialer.
+	Enforce func(topology.Cluster)
+
 	// Reads and Uploads have the speeds of the storage servers, for reads and for transfers between servers.
 	Reads, Uploads Speeds
 	speedTest      atomic.Pointer[detector.SpeedTest]
@@ -110,7 +114,10 @@ func (c *Router) merge(n topology.Cluster) {
 				go c.links[linkKey{addr: s.Addr}].Probe() // it may be partitioned, or only have lost one disk
 			}
 		}
-		if c.cluster.Merge(n); n.Denied != nil && c.dialer.TLS != nil {
+		c.cluster.Merge(n)
+		if c.Enforce != nil {
+			c.Enforce(c.cluster)
+		} else if n.Denied != nil && c.dialer.TLS != nil {
 			c.dialer.TLS.Deny(n.Denied.Keys())
 		}
 		c.cancelNotServingLocked()

@@ -3,7 +3,7 @@ package server
 import (
 	"crypto/x509"
 
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -57,21 +57,22 @@ func (s *Server) Authorize(p *wire.Peer, need wire.Role) error {
 	if p.Role != wire.NoRole || s.cfg.TLS == nil {
 		return p.Require(need)
 	}
-	if m := s.started.Load(); m != nil { // it knows even without a quorum
-		if masters.RequiresRoles(m) {
-			return wire.ErrNoRole
-		}
-		if s.storage.Load() == nil {
-			return nil
-		}
-	}
-	switch f := s.Cluster(); {
-	case f.Policy.Roles:
+	if s.needsRoles.Load() {
 		return wire.ErrNoRole
-	case f.Rev == 0 && s.storage.Load() != nil:
+	}
+	if s.storage.Load() != nil && s.Cluster().Rev == 0 {
 		return wire.Refused(wire.NotReady, "server %d is starting", s.cfg.ID)
 	}
 	return nil
+}
+
+// enforce is storage.AccessKeeper.Enforce.
+func (s *Server) enforce(a topology.Access) {
+	s.needsRoles.Store(a.Roles)
+	keys := (&topology.Denials{List: a.Denied}).Keys()
+	for _, source := range s.Certificates() {
+		source.Deny(keys)
+	}
 }
 
 // authorizeMember checks the certificate of a Raft connection.
@@ -80,7 +81,7 @@ func (s *Server) authorizeMember(chain []*x509.Certificate) error {
 	if s.members.Denies(p.Key) {
 		return wire.ErrDenied
 	}
-	if m := s.started.Load(); p.Role == wire.NoRole && m != nil && masters.RequiresRoles(m) {
+	if p.Role == wire.NoRole && s.needsRoles.Load() {
 		return wire.ErrNoRole
 	}
 	return p.Require(wire.RoleServer)

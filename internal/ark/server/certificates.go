@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
 )
@@ -19,32 +18,10 @@ import (
 // vetTimeout bounds the connections with which changed certificates are tried.
 const vetTimeout = 5 * time.Second
 
-// guardCertificates applies denials to the Raft connections too, and vets changed files, until ctx ends.
+// guardCertificates vets changed files, until ctx ends.
 func guardCertificates(ctx context.Context, s *Server) {
 	for _, source := range s.Certificates() {
 		source.VetReloads(func(candidate *certs.Source) error { return vetCertificates(ctx, s, source, candidate) })
-	}
-	if s.members == nil {
-		return
-	}
-	s.tasks.Go(func() {
-		for applied := (*topology.Denials)(nil); ctx.Err() == nil; {
-			f, changed := s.router.Cluster()
-			if f.Denied != applied {
-				applied = f.Denied
-				denyAll([]*certs.Source{s.members}, applied)
-			}
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
-		}
-	})
-}
-
-func denyAll(sources []*certs.Source, d *topology.Denials) {
-	for _, source := range sources {
-		source.Deny(d.Keys())
 	}
 }
 

@@ -110,8 +110,9 @@ type Server struct {
 	clients    *foreground.Activity
 	wire       *wire.Server
 	listen     net.Listener
-	master     *masters.Master                // nil: not a metadata server
-	started    atomic.Pointer[masters.Master] // the same, for its own connections, which precede that
+	master     *masters.Master // nil: not a metadata server
+	access     storage.AccessKeeper
+	needsRoles atomic.Bool // see enforce
 	storage    atomic.Pointer[storage.Server]
 	router     *routing.Router
 	source     *certs.Source // nil: no TLS
@@ -187,18 +188,19 @@ func (s *Server) start(isMaster bool) (err error) {
 	if a, ok := s.listen.Addr().(*net.TCPAddr); ok && s.source == nil && !a.IP.IsLoopback() {
 		s.cfg.Logger.Warn("listening without TLS: any client that can reach this address can read, change and delete all files; see --tls-cert", "address", a.String())
 	}
+	s.access.Enforce = s.enforce
 	if isMaster {
 		if s.master, err = s.startMaster(dialer); err != nil {
 			return err
 		}
-		s.started.Store(s.master)
-		denyAll(s.Certificates(), masters.Denials(s.master))
+		s.access.Note(masters.Cluster(s.master)) // it knows even without a quorum
 	}
 	var all []string
 	for _, id := range slices.Sorted(maps.Keys(s.cfg.Masters)) {
 		all = append(all, s.cfg.Masters[id])
 	}
 	s.router = routing.New(all, dialer)
+	s.router.Enforce = s.access.Note
 	s.wire = &wire.Server{
 		Serve: s.serve, Admit: s.admit, TLS: s.source, Logger: s.cfg.Logger, MaxConns: s.budget.connections,
 	}
@@ -239,6 +241,7 @@ func (s *Server) Join(ctx context.Context) error {
 		CertificateProblems: func() []wire.CertificateProblem { return certificateProblems(s.source, s.cfg.Addr) },
 		CheckpointBytes:     s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember, Complaints: complaints,
 		Handles: semaphore.NewWeighted(int64(s.budget.handles)), Clients: s.clients, MemoryLimit: s.cfg.MemoryLimit,
+		Access: &s.access,
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)
@@ -300,10 +303,16 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	if env.Replica != nil {
 		env.Replica(&rc)
 	}
+	changed := func(before, after topology.Cluster) {
+		s.access.Note(after) // before any request sees the change
+		if env.ClusterChanged != nil {
+			env.ClusterChanged(before, after)
+		}
+	}
 	return masters.Start(masters.Config{
 		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
 		KeepRemoved: env.KeepRemoved, Trash: env.Trash, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
-		ClusterChanged: env.ClusterChanged, FS: env.fs(s.cfg.Dir), Cache: s.cache,
+		ClusterChanged: changed, FS: env.fs(s.cfg.Dir), Cache: s.cache,
 		Addr: s.cfg.Addr, Masters: s.cfg.Masters, Clients: s.clients,
 	})
 }

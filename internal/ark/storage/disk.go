@@ -81,6 +81,9 @@ func (d *disk) open(ctx context.Context) {
 		if err := d.awaitMount(ctx); err != nil {
 			return err
 		}
+		if err := loadAccess(d); err != nil {
+			d.log.Warn("ignoring the disk's copy of the access settings", "file", chunkstore.AccessFile, "err", err)
+		}
 		opened, err = chunkstore.Open(ctx, chunkstore.Config{
 			Dir: d.dir, FS: d.fs, Cache: d.s.cfg.Cache, Logger: quiet(d.log), Progress: d.log, Lost: d.onCorrupt,
 			CachedRows: d.s.cfg.CachedRows, CheckpointBytes: d.s.cfg.CheckpointBytes, Handles: d.s.cfg.Handles,

@@ -28,7 +28,8 @@ func (h *heartbeater) init(s *Server) {
 	h.unready.Store(new(""))
 	h.Loop = heartbeat.NewLoop(heartbeat.Config{
 		Router: s.cfg.Router, Now: s.now, Collect: h.collect,
-		Lease: time.Duration(times.Lease) * time.Millisecond, MaxLease: masters.MaxLease,
+		Introduce: func(p *wire.Heartbeat) { p.Access = s.cfg.Access.report() },
+		Lease:     time.Duration(times.Lease) * time.Millisecond, MaxLease: masters.MaxLease,
 	})
 }
 
@@ -43,6 +44,9 @@ func (h *heartbeater) collect() (*wire.Heartbeat, [][]topology.Report, heartbeat
 	s := h.s
 	p, reports, targets := s.newHeartbeat(), make([][]topology.Report, len(s.disks)), make([][]*target, len(s.disks))
 	p.Vitals = h.vitals()
+	if s.cfg.Access.behind.Load() {
+		p.Access = s.cfg.Access.report()
+	}
 	for i, d := range s.disks {
 		if d.unavailable() == nil {
 			targets[i] = d.targets()

@@ -100,3 +100,10 @@ const (
 	announceTimeout = time.Second     // see announceStranger
 	quorumLogDelay  = 3 * time.Second // at startup, before logging that the metadata servers have no quorum
 )
+
+const (
+	// accessFormat is the format of chunkstore.AccessFile.
+	accessFormat = 1
+	// maxAccessBytes bounds that file. It is enough for topology.MaxDenials with the longest names.
+	maxAccessBytes = 64 << 20
+)

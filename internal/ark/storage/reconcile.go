@@ -11,10 +11,11 @@ import (
 
 // reconciler keeps a disk's format and its set of targets in line with the topology.
 type reconciler struct {
-	d       *disk
-	opened  bool                         // see openStored
-	rev     uint64                       // of the topology that it last reconciled
-	deleted map[topology.TargetID]uint64 // by this process: in which version of the chain
+	d           *disk
+	opened      bool                         // see openStored
+	rev         uint64                       // of the topology that it last reconciled
+	deleted     map[topology.TargetID]uint64 // by this process: in which version of the chain
+	savedAccess *accessFile                  // see saveAccess
 }
 
 func newReconciler(d *disk) *reconciler {
@@ -42,7 +43,7 @@ func (w *reconciler) run() {
 	for {
 		f, changed := d.s.cfg.Router.Cluster()
 		if f.Level >= topology.LevelIntegrity {
-			err := cmp.Or(d.Upgrade(min(int(f.Level)+1, chunkstore.FormatPOSIX)), d.NoteTopology(&f))
+			err := cmp.Or(d.Upgrade(min(int(f.Level)+1, chunkstore.FormatPOSIX)), d.NoteTopology(&f), w.saveAccess())
 			if err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 				d.fail(err)
 				return

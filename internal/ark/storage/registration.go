@@ -43,8 +43,9 @@ func (r *registration) join(ctx context.Context) error {
 			return err
 		}
 	}
-	heard := &wire.HeartbeatResponse{}
-	if err := s.cfg.Router.CallLeader(ctx, wire.KindHeartbeat, s.newHeartbeat(), heard); err != nil {
+	first, heard := s.newHeartbeat(), &wire.HeartbeatResponse{}
+	first.Access = s.cfg.Access.report()
+	if err := s.cfg.Router.CallLeader(ctx, wire.KindHeartbeat, first, heard); err != nil {
 		return err
 	}
 	if f, err = r.cluster(ctx); err != nil { // there may be a new epoch now

@@ -37,6 +37,7 @@ type Config struct {
 	UnlistedDir string
 	MasterDir   string // of this server's metadata, if it has any
 	Router      *routing.Router
+	Access      *AccessKeeper // must get each topology before the Router announces it; nil: none are kept
 	Logger      *slog.Logger
 	FS          func(dir string) vfs.FS // of each of Dirs, and of MasterDir's parent; nil: the OS's
 
@@ -98,6 +99,7 @@ func newServer(cfg Config) *Server {
 	if cfg.FS == nil {
 		cfg.FS = func(string) vfs.FS { return vfs.OS() }
 	}
+	cfg.Access = cmp.Or(cfg.Access, &AccessKeeper{})
 	cfg.Quarantine = cmp.Or(cfg.Quarantine, masters.DefaultQuarantine)
 	s := &Server{
 		cfg: cfg, clock: leaseclock.New(), pool: workerpool.New(),

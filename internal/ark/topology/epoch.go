@@ -16,7 +16,8 @@ func (f *Cluster) BeginEpoch(epoch uint64) {
 	f.Epoch, f.Rev, f.Disks = epoch, max(f.Rev+1, first), max(f.Disks, first)
 	f.Servers, f.Chains = slices.Clone(f.Servers), slices.Clone(f.Chains)
 	if f.Level >= LevelRecovery { // running servers may know a later list
-		f.Denied = &Denials{f.Rev, f.Denied.All()}
+		a := f.Access()
+		f.Denied = &Denials{f.Rev, a.Denied, a.Cancelled}
 	}
 	for i := range f.Servers {
 		f.Servers[i].Rev = f.Rev

@@ -33,8 +33,8 @@ const (
 	// LevelStriping adds tables of all chains, copies from every replica, a move rate for each disk, the inline size,
 	// and the record of how far a file's chunks reach.
 	LevelStriping
-	// LevelLeases adds leases on names, the claim of a file that a client uses as shared memory, and a root in which
-	// every user may create entries.
+	// LevelLeases adds leases on names, the claim of a file that a client uses as shared memory, access settings on the
+	// disks, the verification of a certificate that is to be denied, and a root in which every user may create entries.
 	LevelLeases
 
 	// MaxLevel is the highest level that this version supports.

@@ -5,7 +5,7 @@ const (
 	MaxDisks = 128
 	// MaxCopies is the highest replication factor that a running cluster can be given.
 	MaxCopies = 16
-	// MaxDenials bounds the denied certificates.
+	// MaxDenials bounds the denied certificates, and the records of cancelled denials.
 	MaxDenials = 10_000
 	// MaxRackBytes bounds the name of a rack.
 	MaxRackBytes = 128

@@ -28,6 +28,9 @@ type Policy struct {
 	// Inline is the size up to which new files are kept in the metadata; negative: none are. It needs LevelStriping.
 	Inline int64 `cbor:"9,keyasint,omitempty"`
 
+	// RolesAtMs is when Roles was set; see [Access]. It needs LevelLeases.
+	RolesAtMs int64 `cbor:"12,keyasint,omitempty"`
+
 	// These are only in the result of [Cluster.Settings].
 
 	PerDisk     bool  `cbor:"10,keyasint,omitempty"` // MoveRate applies to each disk
@@ -174,11 +177,13 @@ type Edit struct {
 	// These need LevelRecovery.
 	Avoided map[Slot]bool `cbor:"8,keyasint,omitempty"`
 	Denied  *Denials      `cbor:"9,keyasint,omitempty"` // replaces the list
+
+	Access *Access `cbor:"10,keyasint,omitempty"` // is merged with the cluster's; it needs LevelLeases
 }
 
 // IsZero reports whether the edit mentions nothing.
 func (e *Edit) IsZero() bool {
-	return e.Policy == nil && e.MetadataFull == nil && e.NoInline == nil && e.Denied == nil &&
+	return e.Policy == nil && e.MetadataFull == nil && e.NoInline == nil && e.Denied == nil && e.Access == nil &&
 		len(e.Racks)+len(e.Modes)+len(e.Lost)+len(e.Full)+len(e.Avoided) == 0
 }
 
@@ -195,7 +200,11 @@ func (f *Cluster) Apply(e *Edit) {
 		f.NoInline = *e.NoInline
 	}
 	if e.Denied != nil {
-		f.Denied = &Denials{f.Rev, e.Denied.List}
+		f.Denied = &Denials{f.Rev, e.Denied.List, e.Denied.Cancelled}
+	}
+	if e.Access != nil {
+		a := f.Access().Merge(*e.Access)
+		f.Policy.Roles, f.Policy.RolesAtMs, f.Denied = a.Roles, a.RolesAtMs, &Denials{f.Rev, a.Denied, a.Cancelled}
 	}
 	f.Servers = slices.Clone(f.Servers)
 	for i := range f.Servers {

@@ -25,6 +25,9 @@ type ManageRequest struct {
 	// These need topology.LevelStriping.
 	DefaultRate bool   `cbor:"14,keyasint,omitempty"` // resets the move rate
 	Inline      *int64 `cbor:"15,keyasint,omitempty"` // as in topology.Policy
+
+	// Chain is the certificate of Deny and any intermediate CAs, in concatenated DER. It needs topology.LevelLeases.
+	Chain []byte `cbor:"16,keyasint,omitempty"`
 }
 
 // DiskRef names a disk, or all disks of a server.

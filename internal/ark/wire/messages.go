@@ -192,6 +192,9 @@ type Heartbeat struct {
 	Vitals          detector.Vitals `cbor:"20,keyasint,omitzero"`
 
 	PlainChains int `cbor:"21,keyasint,omitempty"` // as its disks have recorded; see topology.Cluster.PlainChains
+
+	// Access is what its disks have recorded. It is sent after a loss of contact, and while the metadata lacks a part.
+	Access *topology.Access `cbor:"22,keyasint,omitempty"`
 }
 
 // RefusedReload begins the text of a CertificateProblem about changed files that a server does not use.

@@ -19,7 +19,9 @@ const arkDenyHelp = `Name the certificate by its PEM file, by the ID of a client
 servers then refuse every certificate with that key, and end its connections. What its clients have not written back
 is lost, and their locks are released after a minute. Without an argument, it lists the denied certificates.
 
-It is refused for the command's own certificate, and for one that the metadata quorum or a last replica needs.`
+It is refused for the command's own certificate, and for one that the metadata quorum or a last replica needs. It is
+also refused if it would have no effect: for a CA, and for a file whose certificate has expired or is not from the
+cluster's CAs, unless a client is connected with it.`
 
 func newArkDenyCmd() *cobra.Command {
 	s, cancel := &arkShell{role: wire.RoleAdmin}, false
