@@ -118,15 +118,30 @@ func TestArkClaims(t *testing.T) {
 	directory := o.DaemonSet.Spec.Template.Spec.Volumes[0].HostPath.Path + "/ark"
 	var namespaces []string
 	for i, claim := range o.Claims {
-		v := o.Volumes[i]
+		v, directory := o.Volumes[i], directory+strings.Replace(strings.TrimPrefix(claim.Name, "ark"), "-", "/", 1)
 		if claim.Spec.VolumeName != v.Name || v.Spec.ClaimRef.Namespace != claim.Namespace ||
 			v.Spec.HostPath.Path != directory || *v.Spec.HostPath.Type != corev1.HostPathDirectory {
 			t.Errorf("%s/%s is not bound to the mount's directory: %+v", claim.Namespace, claim.Name, v.Spec)
 		}
-		namespaces = append(namespaces, claim.Namespace)
+		namespaces = append(namespaces, claim.Namespace+"/"+claim.Name)
 	}
-	if !slices.Equal(namespaces, []string{"a", "prod", "123"}) {
-		t.Errorf("there are claims in %v", namespaces)
+	want := []string{"a/ark", "a/ark-read-only", "prod/ark", "prod/ark-read-only", "123/ark", "123/ark-read-only"}
+	if !slices.Equal(namespaces, want) {
+		t.Errorf("the claims are %v", namespaces)
+	}
+}
+
+func TestArkRefusesReadOnlyOnTheWritableClaim(t *testing.T) {
+	o := mustRenderArk(t, "mount: {namespaces: [a]}")
+	policy, binding := o.Others["ValidatingAdmissionPolicy"], o.Others["ValidatingAdmissionPolicyBinding"]
+	if !strings.Contains(fmt.Sprint(policy), "use the claim ark-read-only") ||
+		!strings.Contains(fmt.Sprint(binding), "values:[a prod]") {
+		t.Errorf("the policy is %v, and its binding %v", policy, binding)
+	}
+	for _, values := range []string{"admissionPolicy: false", "readOnly: true", "enabled: false"} {
+		if mustRenderArk(t, "mount: {"+values+"}").Others["ValidatingAdmissionPolicy"] != nil {
+			t.Errorf("%s: there is a policy", values)
+		}
 	}
 }
 

@@ -99,9 +99,9 @@ class Agent(Process):
 
 
 class Mount(Agent):
-    def __init__(self, cluster, path, directory):
+    def __init__(self, cluster, path, directory, *args):
         self.directory = directory
-        super().__init__(cluster, path, directory, command="mount")
+        super().__init__(cluster, path, directory, *args, command="mount")
 
     def start(self):
         super().start()
@@ -110,6 +110,18 @@ class Mount(Agent):
     def kill(self):
         super().kill()
         subprocess.run(["fusermount3", "-u", "-z", "-q", self.directory], check=False)
+
+
+class Volume(Agent):
+    """A mount for containers. Its socket is that of the read-only volume."""
+
+    def __init__(self, cluster, directory):
+        self.directory, self.socket = directory, f"{directory}/read-only/run/ark.sock"
+        Process.__init__(self, "mount", "--for-containers", directory, "--servers", cluster.addresses)
+
+    def __exit__(self, *_):
+        super().__exit__()
+        subprocess.run(["umount", "-l", self.directory], check=True)
 
 
 class Cluster(ExitStack):

@@ -49,8 +49,11 @@ tls:
 # A privileged DaemonSet mounts Ark on each node. Pods get that mount and the Python API through a volume claim.
 mount:
   enabled: true
-  namespaces: [] # that get the claim, besides the release's. Any pod in them can reach all files
-  readOnly: false
+  namespaces: [] # that get the claims, besides the release's. Any pod in them can reach all files
+  readOnly: false # makes both claims read-only
+  # Refuses pods with readOnly: true on the writable claim, where it has no effect. It needs the right to create a
+  # ValidatingAdmissionPolicy, and is omitted before Kubernetes 1.30.
+  admissionPolicy: true
   memory: 512MiB # gopherwood ark mount --memory
   cacheTimeout: 1s
   updateStrategy: OnDelete # or RollingUpdate. A restart of a mount breaks the files that are open through it

@@ -143,7 +143,9 @@ func (o *Objects) add(kind string, text []byte) error {
 		o.ConfigMaps = append(o.ConfigMaps, new(corev1.ConfigMap))
 		return sigs.UnmarshalStrict(text, o.ConfigMaps[len(o.ConfigMaps)-1])
 	case "monitoring.coreos.com/v1 ServiceMonitor", "monitoring.coreos.com/v1 PrometheusRule", "v1 ServiceAccount",
-		"rbac.authorization.k8s.io/v1 ClusterRole", "rbac.authorization.k8s.io/v1 ClusterRoleBinding":
+		"rbac.authorization.k8s.io/v1 ClusterRole", "rbac.authorization.k8s.io/v1 ClusterRoleBinding",
+		"admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy",
+		"admissionregistration.k8s.io/v1 ValidatingAdmissionPolicyBinding":
 		fields := map[string]any{}
 		o.Others[strings.Fields(kind)[1]] = fields
 		return sigs.UnmarshalStrict(text, &fields)

@@ -289,6 +289,7 @@ func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.QueryResult, err
 	if err := c.identity.check(); err != nil {
 		return nil, err
 	}
+	q.Within = within(ctx)
 	if q.IsLookup() {
 		return c.askCombined(ctx, q)
 	}

@@ -100,6 +100,7 @@ var errnos = []struct {
 	{ErrNoSpace, syscall.ENOSPC},
 	{ErrQuota, syscall.EDQUOT},
 	{wire.ErrForbidden, syscall.EACCES},
+	{namespace.Outside, syscall.EACCES},
 	{ErrLocked, syscall.EAGAIN},
 	{namespace.MappedElsewhere, syscall.ENOLCK},
 	{ErrNoAttribute, errnoNoAttribute},

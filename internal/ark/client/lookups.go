@@ -19,6 +19,10 @@ var errBatchLength = errors.New("the metadata server's response has the wrong nu
 
 // LookupAll sends queries with one request for each wire.MaxBatch.
 func (c *Client) LookupAll(ctx context.Context, all []Lookup) {
+	dir := within(ctx)
+	for i := range all {
+		all[i].Query.Within = dir
+	}
 	if c.Level() < topology.LevelBatched {
 		inParallel(len(all), func(i int, timedOut error) error {
 			l := &all[i]

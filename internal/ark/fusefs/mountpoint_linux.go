@@ -74,6 +74,9 @@ func (p *mountPoint) findRoot(ctx context.Context) error {
 	return nil
 }
 
+// Root returns the directory that is mounted, once Connect has succeeded.
+func (fs *FS) Root() namespace.Inode { return fs.m.inodes.rootID() }
+
 func (p *mountPoint) fetchRoot(ctx context.Context) error {
 	requested := time.Now()
 	a, err := p.m.client.Stat(ctx, p.m.inodes.rootID())

@@ -129,6 +129,10 @@ func (c *conn) dispatch(ctx context.Context, q *request, r *response) error {
 	if err := c.s.ready(ctx); err != nil {
 		return err
 	}
+	ctx, err := c.s.confine(ctx, q)
+	if err != nil {
+		return err
+	}
 	return op.serve(ctx, c, q, r)
 }
 

@@ -20,6 +20,7 @@ type greeting struct {
 	ReadOnly   bool     `json:"read_only,omitempty"`
 	Revision   int      `json:"revision"`
 	Key        string   `json:"key"`
+	Subdir     bool     `json:"subdir,omitempty"`
 }
 
 type request struct {

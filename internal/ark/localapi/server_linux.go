@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 )
 
@@ -27,6 +28,10 @@ type Config struct {
 	// AwaitConnection, if not nil, returns when the client has connected.
 	AwaitConnection func(context.Context) error
 	Logger          *slog.Logger
+
+	// Root, if not nil, returns the directory that callers are confined to, once the client has connected. They still use
+	// Ark's paths.
+	Root func() namespace.Inode
 }
 
 // Server serves the local API of a client.
@@ -84,7 +89,9 @@ func (s *Server) serve(socket *net.UnixConn) {
 		_, _ = socket.Write(encodeFrame(failureOf(err), nil)) // it fits into the socket's buffer
 		return
 	}
-	hello := greeting{version, s.client.Identity().FileSystem, s.cfg.Servers, s.cfg.ReadOnly, revision, c.handles.key}
+	hello := greeting{
+		version, s.client.Identity().FileSystem, s.cfg.Servers, s.cfg.ReadOnly, revision, c.handles.key, s.cfg.Root != nil,
+	}
 	_, _ = socket.Write(encodeFrame(hello, nil)) // if it fails, the first read does too
 	s.serveAdmitted(c)
 }

@@ -20,6 +20,9 @@ func (v *value) tryQuery(q *wire.Query) (*wire.QueryResult, *obstacle) {
 }
 
 func (v *value) answer(q *wire.Query) *wire.QueryResult {
+	if q.Within != 0 && q.Inode == 0 && !staysWithin(v, q) {
+		return &wire.QueryResult{Error: namespace.Outside}
+	}
 	r := &wire.QueryResult{Moved: v.moved(q.Via), Generation: v.lineage.Generation}
 	if q.Guards && q.Inode == 0 {
 		r.Guards = v.guards(q)

@@ -67,6 +67,31 @@ func (v *value) guards(q *wire.Query) (guards []wire.Guard) {
 	return guards
 }
 
+// staysWithin reports whether a query's path ends in wire.Query.Within, and on its way searches only that tree and the
+// directories above it. So neither a result nor an error tells anything about the rest.
+func staysWithin(v *value, q *wire.Query) bool {
+	above, inside := make(map[namespace.Inode]bool), map[namespace.Inode]bool{q.Within: true}
+	for a, err := v.names.Stat(q.Within); err == nil && a.Parent != 0 && !above[a.Parent]; {
+		above[a.Parent] = true
+		a, err = v.names.Stat(a.Parent)
+	}
+	strayed, endsInside := false, false
+	enter := func(dir namespace.Attr) {
+		endsInside = inside[dir.ID] || inside[dir.Parent]
+		inside[dir.ID] = endsInside
+		strayed = strayed || !endsInside && !above[dir.ID]
+	}
+	walk := &namespace.Walk{Tree: v.names, Searched: enter}
+	resolve := walk.Resolve
+	if q.NoFollow {
+		resolve = walk.ResolveNoFollow
+	}
+	if a, err := resolve(namespace.Root, q.Path); err == nil && a.Kind == namespace.Dir {
+		enter(a)
+	}
+	return endsInside && !strayed
+}
+
 // subject returns the inode that a command names by number or by path.
 func (v *value) subject(c *wire.Command) (namespace.Attr, error) {
 	return v.resolve(&wire.Query{Inode: c.Inode, Path: c.Path, NoFollow: c.NoFollow, POSIX: c.Level >= topology.LevelPOSIX})

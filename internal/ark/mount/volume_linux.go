@@ -21,6 +21,7 @@ const volumeFlags = unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC
 //	DIR/fs            the mount point
 //	DIR/run           a second tmpfs, which is writable only while the socket is being replaced
 //	DIR/run/ark.sock  the socket of the local API
+//	DIR/read-only     another volume, with the same entries; see AddReadOnly
 type Volume struct{ MountPoint, Socket string }
 
 // PrepareVolume makes dir a volume, unless it is one already. It also completes an attempt that was interrupted.
@@ -31,9 +32,8 @@ func PrepareVolume(dir string) (v Volume, err error) {
 	if dir, err = Resolve(dir); err != nil {
 		return v, err
 	}
-	run := filepath.Join(dir, "run")
-	v = Volume{MountPoint: filepath.Join(dir, "fs"), Socket: filepath.Join(run, "ark.sock")}
-	for _, d := range []string{dir, run} {
+	v = volumeAt(dir)
+	for _, d := range []string{dir, filepath.Dir(v.Socket)} {
 		if err := ensureTmpfs(d); err != nil {
 			return v, fmt.Errorf("cannot prepare %q for containers: %w", d, err)
 		}
@@ -42,6 +42,67 @@ func PrepareVolume(dir string) (v Volume, err error) {
 		return v, err
 	}
 	return v, remount(dir, unix.MS_RDONLY)
+}
+
+func volumeAt(dir string) Volume {
+	return Volume{MountPoint: filepath.Join(dir, "fs"), Socket: filepath.Join(dir, "run", "ark.sock")}
+}
+
+// AddReadOnly binds the volume's present mount into its read-only volume, and returns that. A container runtime makes
+// only the top of a volume read-only, so containers that must not write need one whose own mounts are.
+func (v Volume) AddReadOnly() (Volume, error) {
+	dir := filepath.Dir(v.MountPoint)
+	readOnly := volumeAt(filepath.Join(dir, "read-only"))
+	clone, err := cloneReadOnly(v.MountPoint)
+	if err != nil {
+		return readOnly, fmt.Errorf("cannot bind %q read-only, which needs Linux 5.12: %w", v.MountPoint, err)
+	}
+	defer unix.Close(clone)
+	stale, err := mountedAt(readOnly.MountPoint)
+	if err != nil {
+		return readOnly, err
+	}
+	attach := func(flags int) error {
+		return unix.MoveMount(clone, "", unix.AT_FDCWD, readOnly.MountPoint, unix.MOVE_MOUNT_F_EMPTY_PATH|flags)
+	}
+	switch {
+	case stale == nil:
+		err = readOnly.makeDirsIn(dir)
+	case attach(moveMountBeneath) == nil:
+		return readOnly, kernel{}.detach(readOnly.MountPoint)
+	default: // see kernel.replace
+		err = kernel{}.detach(readOnly.MountPoint)
+	}
+	if err != nil {
+		return readOnly, err
+	}
+	return readOnly, attach(0)
+}
+
+// cloneReadOnly returns a detached bind mount. Containers get the flags that it has when it is attached. It is private,
+// or else the next writable mount on dir would propagate on top of it.
+func cloneReadOnly(dir string) (int, error) {
+	clone, err := unix.OpenTree(unix.AT_FDCWD, dir, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
+	if err != nil {
+		return -1, err
+	}
+	attr := unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY, Propagation: unix.MS_PRIVATE}
+	if err := unix.MountSetattr(clone, "", unix.AT_EMPTY_PATH, &attr); err != nil {
+		return -1, errors.Join(err, unix.Close(clone))
+	}
+	return clone, nil
+}
+
+// makeDirsIn creates the directories of a volume that lies in another one.
+func (v Volume) makeDirsIn(outer string) error {
+	if err := remount(outer, 0); err != nil {
+		return err
+	}
+	err := ensureTmpfs(filepath.Dir(v.Socket))
+	if err == nil {
+		err = os.MkdirAll(v.MountPoint, 0)
+	}
+	return errors.Join(err, remount(outer, unix.MS_RDONLY))
 }
 
 // ReplaceSocket calls listen while the socket's directory is writable.

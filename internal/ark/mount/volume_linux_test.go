@@ -39,6 +39,7 @@ func TestVolume(t *testing.T) {
 		}
 	}
 
+	container := bindAsContainer(t, v)
 	for range 3 {
 		if again, err := PrepareVolume(dir); err != nil || again != v {
 			t.Fatalf("prepared again: %v, %v", again, err)
@@ -52,13 +53,44 @@ func TestVolume(t *testing.T) {
 		if err := m.Wait(ended(), t.Context()); err != nil || !m.isOnTop() {
 			t.Fatalf("the mount has not stayed in place: %v", err)
 		}
+		expectReadOnly(t, container)
+		if _, err := v.AddReadOnly(); err != nil {
+			t.Fatal(err)
+		}
+		expectReadOnly(t, container)
+		if e, err := mountedAt(container + "/read-only/fs"); e == nil || e.device != m.device {
+			t.Fatalf("the container has %+v, not the new mount: %v", e, err)
+		}
 	}
 	table, err := os.ReadFile("/proc/self/mountinfo")
-	if n := strings.Count(string(table), " "+dir); err != nil || n != 3 {
-		t.Errorf("the volume has %d mounts, want 3: %v", n, err)
+	if n := strings.Count(string(table), " "+dir); err != nil || n != 5 {
+		t.Errorf("the volume has %d mounts, want 5: %v", n, err)
 	}
 
 	if _, err := PrepareVolume(filepath.Dir(dir)); err == nil || !strings.Contains(err.Error(), "not empty") {
 		t.Errorf("a directory with files: %v", err)
+	}
+}
+
+// bindAsContainer returns a directory to which a volume's mounts propagate.
+func bindAsContainer(t *testing.T, v Volume) string {
+	volume, dir := filepath.Dir(v.MountPoint), t.TempDir()
+	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
+	if err := errors.Join(
+		unix.Mount("", volume, "", unix.MS_SHARED|unix.MS_REC, ""),
+		unix.Mount(volume, dir, "", unix.MS_BIND|unix.MS_REC, ""),
+		unix.Mount("", dir, "", unix.MS_SLAVE|unix.MS_REC, ""),
+	); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func expectReadOnly(t *testing.T, volume string) {
+	t.Helper()
+	for _, name := range []string{"/read-only", "/read-only/fs"} {
+		if err := unix.Chmod(volume+name, 0o777); !errors.Is(err, unix.EROFS) && !errors.Is(err, unix.ENOENT) {
+			t.Errorf("changing %s: %v", name, err)
+		}
 	}
 }

@@ -193,9 +193,10 @@ const (
 
 	OverQuota
 
-	// This needs topology.LevelLeases.
+	// These need topology.LevelLeases.
 
 	MappedElsewhere // another client has claimed the file; see Locks.Claim
+	Outside         // a path leaves the directory that a query is confined to
 )
 
 // Error implements error.
@@ -239,6 +240,8 @@ func (e Error) Error() string {
 		return "another client took over the directory while this one was unreachable"
 	case OverQuota:
 		return "disk quota exceeded: remove files, or see gopherwood ark quota"
+	case Outside:
+		return "the path leads outside the mounted subdirectory"
 	case MappedElsewhere:
 		return "another host uses the file as shared memory, which can't be shared between hosts"
 	}

@@ -350,6 +350,10 @@ type Query struct {
 	Holder namespace.Holder `cbor:"19,keyasint,omitempty"` // whose delegations need no recall
 
 	Room bool `cbor:"20,keyasint,omitempty"` // asks for QueryResult.Room; it needs topology.LevelSharing
+
+	// Within, if not 0, is a directory that Path must lead into, or the result is namespace.Outside. It needs
+	// topology.LevelLeases.
+	Within namespace.Inode `cbor:"21,keyasint,omitempty"`
 }
 
 // Guard is the mode and owner of a directory that not every user may search.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"path"
 	"time"
 
 	"gopherwood/internal/ark/client"
@@ -37,20 +38,27 @@ func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster
 	return c, err
 }
 
-// serveAPI starts the local API. The default socket admits nobody who could not reach the mount.
-func (m *mountFlags) serveAPI(c *mountedCluster, dir string, log *slog.Logger) (*localapi.Server, error) {
+// mountAPIConfig describes the local API. The default socket admits nobody who could not reach the mount.
+func (m *mountFlags) mountAPIConfig(c *mountedCluster, dir string, log *slog.Logger) (localapi.Config, error) {
 	cfg, err := m.apiConfig(dir, log)
+	cfg.AllowOther = cfg.AllowOther && (m.socket != "" || localapi.ReachableByAll(dir))
+	cfg.AwaitConnection = c.fs.AwaitConnection
+	if path.Clean("/"+m.subdir) != "/" {
+		cfg.Root = c.fs.Root
+	}
+	return cfg, err
+}
+
+// serveAPI starts the local API.
+func (m *mountFlags) serveAPI(c *mountedCluster, dir string, log *slog.Logger) (*localapi.Server, error) {
+	cfg, err := m.mountAPIConfig(c, dir, log)
 	if err != nil {
 		return nil, err
 	}
-	cfg.AllowOther = cfg.AllowOther && (m.socket != "" || localapi.ReachableByAll(dir))
-	cfg.AwaitConnection = c.fs.AwaitConnection
-	if !m.forContainers {
-		return localapi.Listen(c.client, cfg)
+	if m.forContainers {
+		return listenInVolume(c, mount.Volume{Socket: m.socket}, cfg)
 	}
-	var api *localapi.Server
-	remounted := mount.Volume{Socket: m.socket}.ReplaceSocket(func() { api, err = localapi.Listen(c.client, cfg) })
-	return api, cmp.Or(err, remounted)
+	return localapi.Listen(c.client, cfg)
 }
 
 // connectFirst connects before mounting. A background mount without a timeout goes on if the servers are only late.

@@ -122,6 +122,15 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 	}
 	stop, abort := context.WithCancel(signals.Stop)
 	defer abort()
+	if m.forContainers {
+		if api, err := m.serveReadOnlyVolume(cluster, dir, log); err == nil {
+			closeReadOnly := func() { _ = api.Close(signals.GiveUp) } // it has nothing to write back
+			defer closeReadOnly()
+			defer context.AfterFunc(stop, closeReadOnly)()
+		} else {
+			log.Warn("mounting without the read-only volume", "error", err)
+		}
+	}
 	if err = ready(dir, log, func(output *os.File) { mounted.Guard(m.restartCommand(cmd, dir, cluster), output) }); err != nil {
 		abort()
 		return errors.Join(err, mounted.Wait(stop, signals.GiveUp))

@@ -55,6 +55,7 @@ class Channel:
         self.file_system = int(greeting.get("file_system", 0))
         self.servers = ",".join(greeting.get("servers") or ())
         self.read_only = bool(greeting.get("read_only"))
+        self.subdir = bool(greeting.get("subdir"))
 
     def _connect(self, trusted_only: bool) -> Head:
         self._socket.settimeout(_limits.GREETING_SECONDS)

@@ -27,6 +27,7 @@ class Client:
         self._socket = socket
         self._timeout = timeout
         self._discovered: str | None = None
+        self._whole = False  # it has had the whole file system, so a subdirectory is no substitute
 
     def identify(self) -> int:
         """Return the ID of the file system, and connect if it is not pinned yet."""
@@ -105,8 +106,9 @@ class Client:
                 # The writable one may have been restarting.
                 if channel.file_system == self.file_system and not (writable and channel.read_only):
                     return pool, channel
-        channel = _discovery.discover(self.file_system)
+        channel = _discovery.discover(self.file_system, whole=self._whole)
         self._discovered = channel.path
+        self._whole = not (channel.subdir or channel.read_only)
         pool = pool_of(channel.path, trusted_only=True)
         pool.drop_one()
         return pool, channel

@@ -17,8 +17,11 @@ _USER_DIRECTORY = "/tmp/gopherwood-sockets-{uid}"
 _SYSTEM_DIRECTORY = "/run/gopherwood-sockets"
 
 
-def discover(file_system: int) -> Channel:
-    """Connect to a process that serves the given file system or, if that is 0, the only one there is."""
+def discover(file_system: int, *, whole: bool) -> Channel:
+    """Connect to a process that serves the given file system or, if that is 0, the only one there is.
+
+    With whole, the mount of a subdirectory does not qualify.
+    """
     live: list[Channel] = []
     notes: list[str] = []
     limit = None
@@ -34,8 +37,9 @@ def discover(file_system: int) -> Channel:
             raise limit
         _check_unambiguous(live)
     suitable = [channel for channel in live if channel.file_system and file_system in (0, channel.file_system)]
+    suitable = [channel for channel in suitable if not (whole and channel.subdir)]
     if suitable:
-        return min(suitable, key=lambda channel: channel.read_only)
+        return min(suitable, key=lambda channel: (channel.read_only, channel.subdir))
     if limit:
         raise limit
 
@@ -78,4 +82,5 @@ def _check_unambiguous(live: list[Channel]) -> None:
 
 def _describe(channel: Channel) -> str:
     state = f"file system {channel.file_system}" if channel.file_system else "not reached yet"
-    return f"{channel.path}: servers {channel.servers} ({state}{', read-only' if channel.read_only else ''})"
+    limits = (", read-only" if channel.read_only else "") + (", a subdirectory" if channel.subdir else "")
+    return f"{channel.path}: servers {channel.servers} ({state}{limits})"

@@ -343,9 +343,14 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def mkdir(self, path: Path, create_parents: bool = True, **kwargs: Any) -> None:
         name = encode(path)
-        if create_parents:
-            _entries.ensure_directory(self._client, posixpath.dirname(name))
-        _entries.make_directory(self._client, name, kwargs.get("mode", 0o777))
+        try:
+            if create_parents:
+                _entries.ensure_directory(self._client, posixpath.dirname(name))
+            _entries.make_directory(self._client, name, kwargs.get("mode", 0o777))
+        except PermissionError:
+            if self.exists(path):  # it is a mounted subdirectory, whose parent is out of reach
+                raise path_error(errno.EEXIST, name) from None
+            raise
 
     def makedirs(self, path: Path, exist_ok: bool = False) -> None:
         if exist_ok:

@@ -70,12 +70,15 @@ spec:
           hostPath: {path: {{ $parent }}, type: DirectoryOrCreate}
         {{- include "ark.secretVolume" $client | nindent 8 }}
 {{- range $namespace := append $mount.namespaces .Release.Namespace | uniq }}
-{{- $claim := lookup "v1" "PersistentVolumeClaim" $namespace $name }}
+{{- range $mode := list "ReadWriteMany" "ReadOnlyMany" }}
+{{- $claimName := print $name (ternary "-read-only" "" (eq $mode "ReadOnlyMany")) }}
+{{- $directory := ternary "/read-only" "" (eq $mode "ReadOnlyMany") }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" $namespace $claimName }}
 {{- if dig "metadata" "deletionTimestamp" "" $claim }}
-{{- fail (printf "the claim %s in %s is being deleted; stop the pods that use it, and repeat the command" $name $namespace) }}
+{{- fail (printf "the claim %s in %s is being deleted; stop the pods that use it, and repeat the command" $claimName $namespace) }}
 {{- end }}
 {{- /* A volume cannot be bound again, so a claim that was deleted with its namespace gets a new one. */}}
-{{- $volume := printf "ark.%s.%s.%s" $.Release.Namespace $name $namespace }}
+{{- $volume := printf "ark.%s.%s.%s" $.Release.Namespace $claimName $namespace }}
 {{- if hasPrefix $volume (dig "spec" "volumeName" "" $claim) }}
 {{- $volume = $claim.spec.volumeName }}
 {{- else if lookup "v1" "PersistentVolume" "" $volume }}
@@ -88,24 +91,25 @@ metadata:
   name: {{ $volume }}
   labels: {{- include "gopherwood.labels" $ | nindent 4 }}
 spec:
-  accessModes: [ReadWriteMany]
+  accessModes: [{{ $mode }}]
   capacity: {storage: 1Gi} # required, and no limit
   storageClassName: ""
   persistentVolumeReclaimPolicy: Retain
-  claimRef: {namespace: {{ quote $namespace }}, name: {{ $name }}}
+  claimRef: {namespace: {{ quote $namespace }}, name: {{ $claimName }}}
   # A pod waits until the node's mount has made this directory. A local volume would be chowned for each fsGroup.
-  hostPath: {path: {{ $parent }}/{{ $name }}, type: Directory}
+  hostPath: {path: {{ $parent }}/{{ $name }}{{ $directory }}, type: Directory}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: {{ $name }}
+  name: {{ $claimName }}
   namespace: {{ quote $namespace }}
   labels: {{- include "gopherwood.labels" $ | nindent 4 }}
 spec:
-  accessModes: [ReadWriteMany]
+  accessModes: [{{ $mode }}]
   resources: {requests: {storage: 1Gi}}
   storageClassName: ""
   volumeName: {{ $volume }}
+{{- end }}
 {{- end }}
 {{- end }}
