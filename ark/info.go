@@ -15,6 +15,7 @@ type Inode struct {
 	UID, GID     uint32 // of the owner
 	Target       string // of a symbolic link
 	Major, Minor uint32 // of a device
+	Xattrs       uint32 // the number of extended attributes
 }
 
 // fileTypes has the type bits of each kind of inode.
@@ -60,5 +61,8 @@ func (i info) ModTime() time.Time {
 
 func (i info) Sys() any {
 	a := i.attr
-	return &Inode{Number: uint64(a.ID), Links: a.Nlink, UID: a.UID, GID: a.GID, Target: a.Target, Major: a.Major, Minor: a.Minor}
+	return &Inode{
+		Number: uint64(a.ID), Links: a.Nlink, UID: a.UID, GID: a.GID, Target: a.Target, Major: a.Major, Minor: a.Minor,
+		Xattrs: a.Xattrs,
+	}
 }

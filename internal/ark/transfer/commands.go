@@ -19,8 +19,8 @@ var (
 	errLinkSlash = fmt.Errorf("a symbolic link is %w; omit the trailing slash to name the link", syscall.ENOTDIR)
 )
 
-// CopyFile copies one file within Ark, with the permissions that cp(1) would give it. The destination is the name of
-// the copy, or a directory for it; missing directories above it are created.
+// CopyFile copies one file within Ark, with the permissions that cp(1) would give it, less those that another group
+// would gain. The destination is the name of the copy, or a directory for it; missing directories above it are created.
 func CopyFile(ctx context.Context, client *ark.Client, from, to string) error {
 	from, err := resolveFile(ctx, client, from)
 	if err != nil {
@@ -53,10 +53,23 @@ func CopyFile(ctx context.Context, client *ark.Client, from, to string) error {
 	}
 	var attrs ark.Attributes // a file that is replaced keeps its own
 	if target, err := client.Lstat(ctx, to); err != nil || !target.Mode().IsRegular() {
-		attrs.Mode = new(source.mode.Perm() &^ fs.FileMode(unixmode.Umask()))
+		mode := source.mode.Perm()
+		if !getsGroup(ctx, client, to, source.gid) {
+			mode = inOtherGroup(mode)
+		}
+		attrs.Mode = new(mode &^ fs.FileMode(unixmode.Umask()))
 	}
 	_, err = client.PutWith(ctx, to, f, attrs)
 	return err
+}
+
+// getsGroup reports whether a new file is certain to get a group.
+func getsGroup(ctx context.Context, client *ark.Client, name string, gid uint32) bool {
+	dir, err := arkMetadata(client.Stat(ctx, path.Dir(path.Clean("/"+name))))
+	if dir.mode&fs.ModeSetgid != 0 {
+		return dir.gid == gid
+	}
+	return err == nil && unixmode.Process().GID == gid
 }
 
 // dirMode is that of mkdir(1). Only an upgraded cluster would apply the umask by itself.

@@ -134,7 +134,7 @@ func (c *copier) copyFile(ctx context.Context, e *entry) error {
 		}
 		if err == nil && old.mode.IsRegular() && old.size == e.size && old.modified.Equal(e.modified) {
 			c.progress.Bytes.Add(e.size)
-			if old.mode == e.mode && old.uid == e.uid && old.gid == e.gid {
+			if old.mode == e.mode && old.uid == e.uid && old.gid == e.gid && !e.hasXattrs {
 				return nil
 			}
 			return c.destination.setAttributes(ctx, e)

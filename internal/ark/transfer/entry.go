@@ -14,8 +14,10 @@ type metadata struct {
 	modified     time.Time
 	uid, gid     uint32
 	links        uint64
-	target       string // of a symbolic link
-	major, minor uint32 // of a device
+	target       string   // of a symbolic link
+	major, minor uint32   // of a device
+	hasXattrs    bool     // it has extended attributes that may be copied
+	xattrNames   []string // of a local source
 }
 
 // fileID is the same for all hard links to a file.

@@ -110,20 +110,26 @@ func (*localDestination) lstat(_ context.Context, l location) (metadata, error) 
 	return localMetadata(os.Lstat(l.path()))
 }
 
-// makeDir keeps a new directory private until it gets its attributes.
-func (*localDestination) makeDir(_ context.Context, e *entry) error {
+// makeDir keeps a new directory private until it gets its attributes. An existing one loses at once what it will lose.
+func (d *localDestination) makeDir(_ context.Context, e *entry) error {
 	return withName(e.to, "mkdir", func(n localName) error {
 		if err := unix.Mkdirat(n.dir, n.name, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
 		mode, err := n.mode()
+		excess := mode & 0o077 &^ uint32(e.mode.Perm())
+		if d.keepRoot && e.to.rel == "" {
+			excess = 0
+		}
 		switch {
 		case err != nil:
 			return err
 		case mode&unix.S_IFMT != unix.S_IFDIR:
 			return notDirectory(e.to)
 		case mode&0o700 != 0o700:
-			return n.chmod(mode&^unix.S_IFMT | 0o700)
+			return n.chmod(mode&^unix.S_IFMT&^excess | 0o700)
+		case excess != 0:
+			_ = n.chmod(mode &^ unix.S_IFMT &^ excess) // if it fails, setAttributes does too
 		}
 		return nil
 	})
@@ -135,7 +141,7 @@ func (d *localDestination) create(ctx context.Context, e *entry) error {
 		if !e.mode.IsRegular() {
 			err := temp.makeNode(e.metadata)
 			if err == nil {
-				attrErr = d.apply(temp, e.metadata, e.to)
+				attrErr = d.applyAll(ctx, temp, e, e.metadata)
 			}
 			return err
 		}
@@ -145,7 +151,7 @@ func (d *localDestination) create(ctx context.Context, e *entry) error {
 		}
 		m, err := d.download(ctx, e.from, f)
 		if err == nil {
-			attrErr = d.apply(openFile{temp, f}, m, e.to)
+			attrErr = d.applyAll(ctx, openFile{temp, f}, e, m)
 			err = syncFile(f)
 		}
 		return cmp.Or(err, f.Close())
@@ -175,19 +181,19 @@ func (*localDestination) link(ctx context.Context, first, e *entry) error {
 }
 
 // setAttributes also makes a directory's entries durable.
-func (d *localDestination) setAttributes(_ context.Context, e *entry) error {
+func (d *localDestination) setAttributes(ctx context.Context, e *entry) error {
 	if d.keepRoot && e.to.rel == "" {
 		return nil
 	}
 	return withName(e.to, "set attributes of", func(n localName) error {
 		if !e.mode.IsDir() {
-			return d.apply(n, e.metadata, e.to)
+			return d.applyAll(ctx, n, e, e.metadata)
 		}
 		f, err := n.open(unix.O_RDONLY | unix.O_DIRECTORY)
 		if err != nil {
 			return err
 		}
-		return cmp.Or(d.apply(openFile{n, f}, e.metadata, e.to), syncFile(f), f.Close())
+		return cmp.Or(d.applyAll(ctx, openFile{n, f}, e, e.metadata), syncFile(f), f.Close())
 	})
 }
 
@@ -196,6 +202,15 @@ type attributeSetter interface {
 	chown(uid, gid int) error
 	chmod(bits uint32) error
 	setTime(m metadata) error
+	xattrs() xattrFile
+}
+
+// applyAll leaves the mode as it is if an ACL may have remained.
+func (d *localDestination) applyAll(ctx context.Context, f attributeSetter, e *entry, m metadata) error {
+	if err := d.getXattrs(ctx, e, f.xattrs(), m); err != nil {
+		return err
+	}
+	return d.apply(f, m, e.to)
 }
 
 // apply sets the mode last, because chown clears bits. As with cp, a file that cannot be given its owner or group
@@ -216,6 +231,9 @@ func (d *localDestination) apply(f attributeSetter, m metadata, l location) erro
 	}
 	if mode != m.mode {
 		d.report.warn(fmt.Errorf("%s: setuid or setgid bit cleared, because the owner cannot be set to %d:%d", l.path(), m.uid, m.gid))
+	}
+	if groupErr != nil {
+		mode = d.report.loseGroup(mode, m.gid, l)
 	}
 	return cmp.Or(err, f.chmod(unixmode.Bits(mode)))
 }

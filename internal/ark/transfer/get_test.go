@@ -12,6 +12,7 @@ type unprivileged struct{ bits uint32 }
 
 func (*unprivileged) chown(int, int) error   { return unix.EPERM }
 func (*unprivileged) setTime(metadata) error { return nil }
+func (*unprivileged) xattrs() xattrFile      { return xattrFile{} }
 
 func (u *unprivileged) chmod(bits uint32) error {
 	u.bits = bits

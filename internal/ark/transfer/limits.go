@@ -17,3 +17,6 @@ const (
 	streamBytes = 1 << 20 // read from a stream at a time
 	holeBytes   = 4096    // an aligned block of so many zeros becomes a hole in a local file
 )
+
+// maxXattrBytes is Linux's limit for the value of an extended attribute, and for the list of their names.
+const maxXattrBytes = 64 << 10

@@ -139,6 +139,7 @@ type openFile struct {
 
 func (f openFile) chown(uid, gid int) error { return f.file.Chown(uid, gid) }
 func (f openFile) chmod(bits uint32) error  { return unix.Fchmod(int(f.file.Fd()), bits) }
+func (f openFile) xattrs() xattrFile        { return xattrFile{open: f.file} }
 
 // syncFile is f.Sync for files that may not support it: pipes, terminals, and directories on some file systems.
 func syncFile(f *os.File) error {

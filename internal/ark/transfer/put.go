@@ -135,7 +135,7 @@ func (d *arkDestination) lstat(ctx context.Context, l location) (metadata, error
 func (d *arkDestination) makeDir(ctx context.Context, e *entry) error {
 	mode := e.mode
 	if !d.dataOnly {
-		mode |= 0o700 // until setAttributes, so that its owner can fill it
+		mode = mode&^0o077 | 0o700 // until setAttributes: its owner can fill it, and it does not have its group yet
 	}
 	err := d.client.Mkdir(ctx, e.to.path(), mode)
 	if !errors.Is(err, fs.ErrExist) {
@@ -144,6 +144,10 @@ func (d *arkDestination) makeDir(ctx context.Context, e *entry) error {
 	old, err := d.lstat(ctx, e.to)
 	if err == nil && !old.mode.IsDir() {
 		return notDirectory(e.to)
+	}
+	if excess := old.mode & 0o077 &^ e.mode; excess != 0 && !d.dataOnly { // it must not show the files meanwhile
+		old.mode &^= excess
+		_ = d.client.Chmod(ctx, e.to.path(), old.mode) // if it fails, setAttributes does too
 	}
 	if err == nil && !d.dataOnly && old.uid == d.user.UID && old.mode&0o700 != 0o700 {
 		return d.client.Chmod(ctx, e.to.path(), old.mode|0o700)
@@ -160,9 +164,14 @@ func (d *arkDestination) create(ctx context.Context, e *entry) error {
 	case e.mode.IsRegular():
 		return d.putFile(ctx, e, syscall.O_NOFOLLOW)
 	case !d.dataOnly:
-		return d.client.Mknod(ctx, e.to.path(), ark.Node{
-			Type: e.mode.Type(), Target: e.target, Major: e.major, Minor: e.minor, Attributes: d.attributes(e.metadata), Replace: true,
+		err := d.client.Mknod(ctx, e.to.path(), ark.Node{
+			Type: e.mode.Type(), Target: e.target, Major: e.major, Minor: e.minor,
+			Attributes: d.attributes(e.metadata, e.to), Replace: true,
 		})
+		if err != nil {
+			return err
+		}
+		return d.putXattrs(ctx, e, xattrFile{path: e.from}, e.metadata)
 	}
 	if i, err := os.Stat(e.from); err != nil || !i.Mode().IsRegular() {
 		return fmt.Errorf("%s skipped: %w", unixmode.TypeName(e.mode), ark.ErrUpgradeNeeded)
@@ -178,15 +187,19 @@ func (d *arkDestination) putFile(ctx context.Context, e *entry, openFlags int) e
 		return err
 	}
 	defer f.Close()
-	m, err := localMetadata(f.Stat())
+	source := xattrFile{open: f}
+	m, err := source.describe(localMetadata(f.Stat()))
 	if err != nil {
 		return err
 	}
 	if !m.mode.IsRegular() {
 		return errTypeChanged
 	}
-	_, err = d.client.PutWith(ctx, e.to.path(), io.TeeReader(f, meter{ctx, d.progress}), d.attributes(m))
-	return err
+	_, err = d.client.PutWith(ctx, e.to.path(), io.TeeReader(f, meter{ctx, d.progress}), d.attributes(m, e.to))
+	if err != nil {
+		return err
+	}
+	return d.putXattrs(ctx, e, source, m)
 }
 
 func (d *arkDestination) putStream(ctx context.Context, e *entry) error {
@@ -212,10 +225,13 @@ func (d *arkDestination) setAttributes(ctx context.Context, e *entry) error {
 	if d.dataOnly {
 		return nil
 	}
-	return d.client.SetAttributes(ctx, e.to.path(), d.attributes(e.metadata))
+	if err := d.client.SetAttributes(ctx, e.to.path(), d.attributes(e.metadata, e.to)); err != nil {
+		return err
+	}
+	return d.putXattrs(ctx, e, xattrFile{path: e.from, follow: true}, e.metadata)
 }
 
-func (d *arkDestination) attributes(m metadata) ark.Attributes {
+func (d *arkDestination) attributes(m metadata, l location) ark.Attributes {
 	if d.dataOnly {
 		return ark.Attributes{Mode: new(m.mode.Perm())}
 	}
@@ -227,7 +243,7 @@ func (d *arkDestination) attributes(m metadata) ark.Attributes {
 		a.UID, m.mode = &d.user.UID, m.mode&^fs.ModeSetuid
 	}
 	if !d.user.InGroup(m.gid) {
-		a.GID, m.mode = nil, m.mode&^fs.ModeSetgid
+		a.GID, m.mode = nil, d.report.loseGroup(m.mode&^fs.ModeSetgid, m.gid, l)
 	}
 	return a
 }

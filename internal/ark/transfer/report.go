@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"sync"
+	"sync/atomic"
 
 	"gopherwood/ark"
 )
@@ -15,6 +16,8 @@ type report struct {
 	options Options
 	probe   func(context.Context) error // makes a request to the metadata servers
 	stop    context.CancelFunc
+
+	lostGroup atomic.Bool // see loseGroup
 
 	mu       sync.Mutex // guards what follows, and the callbacks in options
 	outcome  IncompleteError

@@ -17,11 +17,11 @@ import (
 type localSource struct{}
 
 func (localSource) stat(_ context.Context, name string) (metadata, error) {
-	return localMetadata(os.Stat(name))
+	return xattrFile{path: name, follow: true}.describe(localMetadata(os.Stat(name)))
 }
 
 func (localSource) lstat(_ context.Context, name string) (metadata, error) {
-	m, err := localMetadata(os.Lstat(name))
+	m, err := xattrFile{path: name}.describe(localMetadata(os.Lstat(name)))
 	if m.mode.Type() == fs.ModeSymlink {
 		m.target, err = os.Readlink(name)
 	}
@@ -98,7 +98,7 @@ func arkMetadata(i fs.FileInfo, err error) (metadata, error) {
 	}
 	m, n := basicMetadata(i), i.Sys().(*ark.Inode)
 	m.id, m.links, m.uid, m.gid = fileID{inode: n.Number}, uint64(n.Links), n.UID, n.GID
-	m.target, m.major, m.minor = n.Target, n.Major, n.Minor
+	m.target, m.major, m.minor, m.hasXattrs = n.Target, n.Major, n.Minor, n.Xattrs > 0
 	return m, nil
 }
 

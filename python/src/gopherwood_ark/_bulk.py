@@ -19,9 +19,9 @@ def is_supported(client: Client) -> bool:
     return client.retry(lambda: client.use(lambda channel: channel.revision >= _limits.REVISION, writable=True))
 
 
-def put_all(client: Client, files: Sequence[File], mode: str) -> None:
+def put_all(client: Client, files: Sequence[File], mode: str, perm: int) -> None:
     """Publish small files, the last one after all others. Their paths must differ."""
-    head = {"op": "put", "mode": mode, "perm": _entries.permissions(0o666)}
+    head = {"op": "put", "mode": mode, "perm": _entries.permissions(perm)}
 
     def request(rest: Sequence[File], channel: Channel) -> int:
         channel.reserve(sum(len(data) for _, data in rest))

@@ -121,8 +121,8 @@ def make_directory(client: Client, name: bytes, mode: int = 0o777) -> None:
     client.change({"op": "mkdir", "perm": permissions(mode)}, name)
 
 
-def ensure_directory(client: Client, name: bytes) -> None:
-    """Create a directory and its parents, unless they exist."""
+def ensure_directory(client: Client, name: bytes, mode: int = 0o777) -> None:
+    """Create a directory and its parents, unless they exist. The mode is not for the parents."""
     kind = kind_of(client, name)
     if kind == stat.S_IFDIR:
         return
@@ -130,7 +130,7 @@ def ensure_directory(client: Client, name: bytes) -> None:
         with suppress(FileExistsError):  # a broken link
             ensure_directory(client, posixpath.dirname(name))
     try:
-        make_directory(client, name)
+        make_directory(client, name, mode)
     except FileExistsError:
         if kind_of(client, name) != stat.S_IFDIR:
             raise

@@ -18,8 +18,9 @@ from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.compression import compr
 from fsspec.core import get_compression
 from fsspec.implementations.local import LocalFileSystem
+from fsspec.utils import isfilelike
 
-from . import _batch, _bulk, _entries, _limits, _transfer
+from . import _batch, _bulk, _entries, _limits, _modes, _transfer
 from ._client import Client
 from ._compression import wrap_codecs
 from ._entries import Info
@@ -255,13 +256,14 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if mode not in ("wb", "xb", "ab"):
             raise NotImplementedError(f"the mode is r, w, x or a, not {mode!r}; to update a file, use a mount")
         wrap_codecs()
+        perm = kwargs.get("_perm", 0o666)
         try:
-            return Writer(self, path, mode, size, autocommit)
+            return Writer(self, path, mode, size, autocommit, perm)
         except FileNotFoundError:
             if not self.auto_mkdir:
                 raise
         self._prepare_parent(path)
-        return Writer(self, path, mode, size, autocommit)
+        return Writer(self, path, mode, size, autocommit, perm)
 
     def _prepare_parent(self, path: str) -> None:
         if self.auto_mkdir:
@@ -274,23 +276,50 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def put_file(
         self, lpath: Path, rpath: Path, callback: Any = DEFAULT_CALLBACK, mode: str = "overwrite", **kwargs: Any
     ) -> None:
-        if os.path.isdir(lpath):
-            self.makedirs(rpath, exist_ok=True)
+        original = _modes.local_original(os.fsdecode(lpath), os.stat(lpath))
+        perm = self._mode_of_copy(original, rpath)
+        if stat.S_ISDIR(original.mode):
+            _entries.ensure_directory(self._client, encode(rpath), perm)
             return
         with open(lpath, "rb") as source:
             callback.set_size(os.fstat(source.fileno()).st_size)
             self.makedirs(self._parent(rpath), exist_ok=True)
-            with self.open(rpath, "xb" if mode == "create" else "wb") as target:
+            with self.open(rpath, "xb" if mode == "create" else "wb", _perm=perm) as target:
                 while data := source.read(self.blocksize):
                     callback.relative_update(target.write(data))
 
-    def cp_file(self, path1: Path, path2: Path, **kwargs: Any) -> None:
-        if self.isdir(path1):
-            self.makedirs(path2, exist_ok=True)
+    def get_file(
+        self, rpath: Path, lpath: Any = None, callback: Any = DEFAULT_CALLBACK, outfile: Any = None, **kwargs: Any
+    ) -> None:
+        if outfile is not None or isfilelike(lpath):
+            super().get_file(rpath, lpath, callback, outfile, **kwargs)
             return
-        with self.open(path1, "rb") as source, self.open(path2, "wb") as target:
+        original = self._original(rpath)
+        if stat.S_ISDIR(original.mode):
+            _modes.make_local_directory(lpath, original)
+            return
+        os.makedirs(os.path.dirname(lpath) or ".", exist_ok=True)
+        with self.open(rpath, "rb", **kwargs) as source, _modes.open_local(lpath, original) as target:
+            callback.set_size(getattr(source, "size", None))
+            while data := source.read(self.blocksize):
+                callback.relative_update(target.write(data))
+
+    def cp_file(self, path1: Path, path2: Path, **kwargs: Any) -> None:
+        original = self._original(path1)
+        perm = self._mode_of_copy(original, path2)
+        if stat.S_ISDIR(original.mode):
+            _entries.ensure_directory(self._client, encode(path2), perm)
+            return
+        with self.open(path1, "rb") as source, self.open(path2, "wb", _perm=perm) as target:
             while data := source.read(self.blocksize):
                 target.write(data)
+
+    def _original(self, path: Path) -> _modes.Original:
+        attrs = _entries.stat_one(self._client, encode(path))
+        return _modes.Original(attrs["mode"], attrs["gid"])
+
+    def _mode_of_copy(self, original: _modes.Original, path: Path) -> int:
+        return original.mode_in(_modes.new_group(self._client, posixpath.dirname(encode(path))))
 
     def touch(self, path: Path, truncate: bool = True, **kwargs: Any) -> None:
         """Create an empty file. Without truncate, an existing one keeps its contents and its time."""

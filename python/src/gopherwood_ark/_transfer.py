@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any
 from fsspec import AbstractFileSystem
 from fsspec.utils import other_paths
 
-from . import _batch, _bulk, _entries
+from . import _batch, _bulk, _entries, _modes
 from ._errors import path_error
 from ._limits import MAX_BUFFER_BYTES, MAX_ITEMS, SMALL_FILE_BYTES
+from ._modes import Original
 from ._paths import encode, encode_all, normalize
 
 if TYPE_CHECKING:
@@ -85,24 +86,34 @@ class Publisher:
         self._files: dict[bytes, bytes | memoryview] = {}
         self._bytes = 0
         self._parents: set[bytes] = set()
+        self._groups: dict[bytes, int] = {}  # of new entries, by directory
+        self._perm = 0o666  # of the batch
 
-    def add(self, path: str, data: bytes | memoryview) -> None:
+    def mode_of_copy(self, original: Original, path: str) -> int:
+        parent = posixpath.dirname(encode(path))
+        if parent not in self._groups:
+            self._groups[parent] = _modes.new_group(self._fs._client, parent)
+        return original.mode_in(self._groups[parent])
+
+    def add(self, path: str, data: bytes | memoryview, perm: int = 0o666) -> None:
         name = encode(path)
-        if name in self._files or len(self._files) == MAX_ITEMS or self._bytes + len(data) > MAX_BUFFER_BYTES:
+        full = len(self._files) == MAX_ITEMS or self._bytes + len(data) > MAX_BUFFER_BYTES
+        if full or name in self._files or perm != self._perm:
             self.flush()
+        self._perm = perm
         if self._makes_parents:
             self.make_directory(posixpath.dirname(name))
         self._files[name] = data
         self._bytes += len(data)
 
-    def make_directory(self, name: bytes) -> None:
+    def make_directory(self, name: bytes, mode: int = 0o777) -> None:
         if name not in self._parents:
-            _entries.ensure_directory(self._fs._client, name)
+            _entries.ensure_directory(self._fs._client, name, mode)
             self._parents.add(name)
 
     def flush(self) -> None:
         files, self._files, self._bytes = list(self._files.items()), {}, 0
-        _bulk.put_all(self._fs._client, files, self._mode)
+        _bulk.put_all(self._fs._client, files, self._mode, self._perm)
 
     def __enter__(self) -> "Publisher":
         return self
@@ -128,10 +139,11 @@ def put(fs: "ArkFileSystem", pairs: Pairs, callback: Any, **options: Any) -> Non
         batches = publisher.batches and _is_inherited(fs, "put_file")
         for source, target, progress in _with_progress(pairs, callback):
             status = os.stat(source)
+            original = _modes.local_original(source, status)
             if batches and stat.S_ISDIR(status.st_mode):
-                publisher.make_directory(encode(target))
+                publisher.make_directory(encode(target), publisher.mode_of_copy(original, target))
             elif batches and stat.S_ISREG(status.st_mode) and (data := _read_small(source, status)) is not None:
-                publisher.add(target, data)
+                publisher.add(target, data, publisher.mode_of_copy(original, target))
                 _report(progress, data)
             else:
                 publisher.flush()
@@ -150,13 +162,14 @@ def get(fs: "ArkFileSystem", pairs: Pairs, callback: Any, **options: Any) -> Non
     contents = _small_contents(fs, pairs if _is_inherited(fs, "get_file") and not options else [])
     parents = set()
     for source, target, progress in _with_progress(pairs, callback):
-        if (data := next(contents, None)) is None:
+        if (small := next(contents, None)) is None:
             fs.get_file(source, target, callback=progress, **options)
             continue
+        data, original = small
         if (parent := os.path.dirname(target)) not in parents:
             os.makedirs(parent, exist_ok=True)
             parents.add(parent)
-        with open(target, "wb") as file:
+        with _modes.open_local(target, original) as file:
             file.write(data)
         _report(progress, data)
 
@@ -167,8 +180,9 @@ def copy(fs: "ArkFileSystem", pairs: Pairs, *, missing_ok: bool, **options: Any)
         batches = publisher.batches and independent and _is_inherited(fs, "cp_file")
         contents = _small_contents(fs, pairs if batches else [])
         for source, target in pairs:
-            if (data := next(contents, None)) is not None:
-                publisher.add(target, data)
+            if (small := next(contents, None)) is not None:
+                data, original = small
+                publisher.add(target, data, publisher.mode_of_copy(original, target))
                 continue
             publisher.flush()
             try:
@@ -178,32 +192,33 @@ def copy(fs: "ArkFileSystem", pairs: Pairs, *, missing_ok: bool, **options: Any)
                     raise
 
 
-def _small_contents(fs: "ArkFileSystem", pairs: Pairs) -> Iterator[bytes | None]:
-    """Yield the contents of each source, or None unless it is a small file that can be read."""
-    for names, sizes in _sized_batches(fs, encode_all([source for source, _ in pairs])):
-        small = [name for name, size in zip(names, sizes, strict=True) if size is not None]
+def _small_contents(fs: "ArkFileSystem", pairs: Pairs) -> Iterator[tuple[bytes, Original] | None]:
+    """Yield the contents and permissions of each source, or None unless it is a small file that can be read."""
+    for names, originals in _sized_batches(fs, encode_all([source for source, _ in pairs])):
+        small = [name for name, original in zip(names, originals, strict=True) if original]
         results = iter(_batch.read_each(fs._client, small))
-        for size in sizes:
-            data = None if size is None else next(results)
-            yield data if isinstance(data, bytes) else None
+        for original in originals:
+            data = next(results) if original else None
+            yield (data, original) if original and isinstance(data, bytes) else None
 
 
-def _sized_batches(fs: "ArkFileSystem", names: list[bytes]) -> Iterator[tuple[list[bytes], list[int | None]]]:
-    """Group paths so that their small files fit into a buffer. Only those have a size."""
+def _sized_batches(fs: "ArkFileSystem", names: list[bytes]) -> Iterator[tuple[list[bytes], list[Original | None]]]:
+    """Group paths so that their small files fit into a buffer. Only those are described."""
     for start in range(0, len(names), MAX_ITEMS):
         batch: list[bytes] = []
-        sizes: list[int | None] = []
+        originals: list[Original | None] = []
         total, page = 0, names[start : start + MAX_ITEMS]
         for name, attrs in zip(page, _entries.stat_all(fs._client, page), strict=True):
-            regular = not isinstance(attrs, OSError) and stat.S_ISREG(attrs["mode"])
-            size = attrs["size"] if regular and attrs["size"] <= SMALL_FILE_BYTES else None  # type: ignore[index]
-            if total + (size or 0) > MAX_BUFFER_BYTES:
-                yield batch, sizes
-                batch, sizes, total = [], [], 0
+            size, original = 0, None
+            if not isinstance(attrs, OSError) and stat.S_ISREG(attrs["mode"]) and attrs["size"] <= SMALL_FILE_BYTES:
+                size, original = attrs["size"], Original(attrs["mode"], attrs["gid"])
+            if total + size > MAX_BUFFER_BYTES:
+                yield batch, originals
+                batch, originals, total = [], [], 0
             batch.append(name)
-            sizes.append(size)
-            total += size or 0
-        yield batch, sizes
+            originals.append(original)
+            total += size
+        yield batch, originals
 
 
 def _with_progress(pairs: Pairs, callback: Any) -> Iterator[tuple[str, str, Any]]:

@@ -40,10 +40,10 @@ class Upload:
     completely or not at all.
     """
 
-    def __init__(self, client: Client, name: bytes, mode: str, block_size: int) -> None:
+    def __init__(self, client: Client, name: bytes, mode: str, block_size: int, perm: int) -> None:
         self.appends = mode == "a"
         self._name, self._block_size = name, block_size
-        self._open = partial(Handle, client, name, {"mode": mode, "perm": permissions(0o666)})
+        self._open = partial(Handle, client, name, {"mode": mode, "perm": permissions(perm)})
         handle = self._open()
         self._state = _State(handle, 0, handle.attrs.get("size", 0), bytearray())
         self._pid = os.getpid()

@@ -38,8 +38,8 @@ class Writer(ArkFile):
     closed: bool
     _finished = True  # committed or discarded
 
-    def __init__(self, fs: "ArkFileSystem", path: str, mode: str, block_size: int, autocommit: bool) -> None:
-        self._upload = Upload(fs._client, os.fsencode(path), mode[0], block_size)
+    def __init__(self, fs: "ArkFileSystem", path: str, mode: str, block_size: int, autocommit: bool, perm: int) -> None:
+        self._upload = Upload(fs._client, os.fsencode(path), mode[0], block_size, perm)
         self._ending = threading.RLock()
         self._collected = False  # its finalizer, or that of a wrapper, has begun
         self._complete_at: int | None = None  # a length at which the finalizer may publish it
