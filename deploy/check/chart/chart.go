@@ -50,7 +50,9 @@ func RenderOver(folder string, release common.ReleaseOptions, values map[string]
 	if err != nil {
 		return "", "", err
 	}
-	all, err := util.ToRenderValues(loaded, values, release, nil)
+	capabilities := common.DefaultCapabilities.Copy() // in a test, Helm assumes a version that the charts do not support
+	capabilities.KubeVersion = common.KubeVersion{Version: "v1.30.0", Major: "1", Minor: "30"}
+	all, err := util.ToRenderValues(loaded, values, release, capabilities)
 	if err != nil {
 		return "", "", err
 	}

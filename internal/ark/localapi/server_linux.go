@@ -29,8 +29,8 @@ type Config struct {
 	AwaitConnection func(context.Context) error
 	Logger          *slog.Logger
 
-	// Root, if not nil, returns the directory that callers are confined to, once the client has connected. They still use
-	// Ark's paths.
+	// Root, if not nil, returns the directory that callers are confined to, once the client has connected. They still
+	// use Ark's paths.
 	Root func() namespace.Inode
 }
 
@@ -90,7 +90,8 @@ func (s *Server) serve(socket *net.UnixConn) {
 		return
 	}
 	hello := greeting{
-		version, s.client.Identity().FileSystem, s.cfg.Servers, s.cfg.ReadOnly, revision, c.handles.key, s.cfg.Root != nil,
+		version, s.client.Identity().FileSystem, s.cfg.Servers, s.cfg.ReadOnly, revision, c.handles.key,
+		s.cfg.Root != nil,
 	}
 	_, _ = socket.Write(encodeFrame(hello, nil)) // if it fails, the first read does too
 	s.serveAdmitted(c)

@@ -10,8 +10,8 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// confine returns the context in which a request finds nothing outside Config.Root. The metadata servers check that while
-// they resolve a path, so no rename can come in between. Changes then name the inodes that were found.
+// confine returns the context in which a request finds nothing outside Config.Root. The metadata servers check that
+// while they resolve a path, so no rename can come in between. Changes then name the inodes that were found.
 func (s *Server) confine(ctx context.Context, q *request) (context.Context, error) {
 	if s.cfg.Root == nil {
 		return ctx, nil

@@ -19,7 +19,8 @@ const (
 )
 
 // withoutACL returns the widest mode that gives nobody more than a file's ACL does. The group bits of its present mode
-// are the ACL's mask. In the copy, a named user falls under the group or the others, and a named group under the others.
+// are the ACL's mask. In the copy, a named user falls under the group or the others, and a named group under the
+// others.
 func withoutACL(mode fs.FileMode, acl []byte) fs.FileMode {
 	mask := mode >> 3 & 7
 	group, others := mask, mode&7

@@ -64,7 +64,8 @@ could not be written back. A background mount waits for servers that are late, a
 	f.StringVar(&m.logFile, "log-file", "", "log of a background mount (default: gopherwood-mount.log in /var/log for root, else in ~/.local/state)")
 	f.StringVar(&m.debugAddress, "debug-address", "", "serve Go profiles at /debug/pprof/ on this loopback address, such as 127.0.0.1:6060")
 	f.StringVar(&m.metricsAddress, "metrics-address", "", "serve Prometheus metrics at /metrics on this host:port, without TLS, such as :9409")
-	f.StringVar(&m.subdir, "subdir", "", "mount this directory of the file system instead of its root, also for the local API")
+	f.StringVar(&m.subdir, "subdir", "",
+		"mount this directory of the file system instead of its root, also for the local API")
 	f.Bool("defer-changes", false, "has no effect: every change is durable when its call returns")
 	f.BoolVar(&m.forContainers, "for-containers", false,
 		"make DIR a volume that survives restarts of this process, with the mount in DIR/fs and a read-only volume "+
