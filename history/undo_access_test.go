@@ -52,3 +52,21 @@ func TestUndoShowsChangesOfAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiesAreBelowParentsLikeTheirOriginals(t *testing.T) {
+	t.Parallel()
+	r := start(t, 1)
+	alice, h := r.login("alice")
+	r.Create(alice, "/v", "", zk.ModePersistent, own(zk.PermAll))
+	r.Create(alice, "/v/token", "old", zk.ModePersistent)
+	o := history.UndoOptions{Path: "/v", To: at(r.now()), Into: "/copy"}
+	r.check(alice.Delete(t.Context(), "/v/token", -1))
+	r.Create(alice, "/v/token", "new", zk.ModePersistent)
+	r.undo(h, o)
+	if data, _, err := alice.Get(t.Context(), "/copy/token"); string(data) != "old" {
+		t.Errorf("the owner reads %q: %v", data, err)
+	}
+	if names, _, err := r.conn.Children(t.Context(), "/copy"); !errors.Is(err, zk.ErrNoAuth) {
+		t.Errorf("a stranger lists %v: %v", names, err)
+	}
+}

@@ -1,13 +1,17 @@
 package history
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/historywire"
 	"gopherwood/zk"
 )
 
@@ -17,6 +21,7 @@ type copier struct {
 	trails *trails
 	made   map[string]*change.Node // what was created there since the undo's point
 	wanted map[string]*change.Node
+	aclNow func(path string) []zk.ACL // see Client.presentACL
 }
 
 // checkInto refuses a place for copies that the undo itself would change.
@@ -39,6 +44,7 @@ func (c *Client) newCopier(ctx context.Context, p *Plan, t *trails) (*copier, er
 		return nil, nil
 	}
 	cp := &copier{plan: p, trails: t, made: map[string]*change.Node{}, wanted: map[string]*change.Node{}}
+	cp.aclNow = func(path string) []zk.ACL { return c.presentACL(ctx, path) }
 	creates := change.Filter{Path: p.Options.Into, Scope: change.ScopeSubtree, Op: change.OpCreate}
 	_, err := c.scan(ctx, creates, p.To, p.Through, func(_ *change.Transaction, ch *change.Change) error {
 		cp.made[ch.Path] = ch.After
@@ -71,7 +77,7 @@ func (cp *copier) add(path string, n *change.Node, displaced bool) string {
 	return to
 }
 
-// steps create the copies, and the znodes above them. Those get the ACLs of their originals, or else of a descendant.
+// steps create the copies, and the znodes above them. Those get the ACLs of their originals.
 func (cp *copier) steps() (steps []Step) {
 	o := cp.plan.Options
 	cp.plan.scaffolding = map[string]bool{}
@@ -92,9 +98,28 @@ func (cp *copier) steps() (steps []Step) {
 
 func (cp *copier) aclOf(path string, below *change.Node) []zk.ACL {
 	o := cp.plan.Options
-	tr := cp.trails.byPath[strings.TrimSuffix(o.Path, "/")+strings.TrimPrefix(path, o.Into)]
-	if tr != nil && tr.target != nil && !tr.target.Withheld && !tr.target.ACLMasked {
+	original := cmp.Or(strings.TrimSuffix(o.Path, "/")+strings.TrimPrefix(path, o.Into), zk.Root)
+	if tr := cp.trails.byPath[original]; tr != nil && tr.target != nil && !tr.target.Withheld && !tr.target.ACLMasked {
 		return tr.target.ACL
 	}
+	if acl := cp.aclNow(original); acl != nil {
+		return acl
+	}
 	return below.ACL
+}
+
+// presentACL returns a znode's ACL, in which masked passwords match nobody. If that can't be read, it returns one for the
+// caller alone. It returns nil if the servers are too old to tell.
+func (c *Client) presentACL(ctx context.Context, path string) []zk.ACL {
+	var n change.Node
+	err := c.failover(ctx, func(s server) error {
+		return c.sendJSON(ctx, s, request{path: historywire.PathACL, values: url.Values{"path": {path}}}, &n)
+	})
+	if e, ok := errors.AsType[*historywire.Error](err); ok && e.Code == historywire.CodeUnsupported {
+		return nil
+	}
+	if err != nil || n.Withheld {
+		return []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "auth"}}}
+	}
+	return n.ACL
 }

@@ -23,6 +23,7 @@ const (
 	PathZxid    = "/history/zxid"    // GET with ZxidValues; returns Resolved
 	PathStatus  = "/history/status"  // GET; returns change.Status
 	PathSession = "/history/session" // GET with SessionValues; returns Session. It needs no credentials, and no history
+	PathACL     = "/history/acl"     // GET with the parameter path; returns a change.Node with only its present ACL
 	PathPurge   = "/history/purge"   // POST with PurgeValues; returns change.Status
 	PathRevive  = "/history/revive"  // POST with ReviveValues and a batch of revivals; returns ReviveResult
 )

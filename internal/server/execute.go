@@ -111,7 +111,8 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 		var stat zk.Stat
 		data, stat, code = t.Get(path, auth)
 		if code == zk.ErrNoNode && path == wire.QuotaEnforcementPath {
-			return c.srv.quotas.appendEnforcement(b), zk.OK
+			_, following := t.Following()
+			return c.srv.quotas.appendEnforcement(b, following), zk.OK
 		}
 		if code != zk.OK {
 			return b, code

@@ -36,6 +36,7 @@ type pastACLs struct {
 // tell its ACL and it had no children.
 type aclEnd struct {
 	zxid    int64
+	czxid   int64
 	acl     []zk.ACL
 	deleted bool
 }
@@ -99,7 +100,7 @@ func (p *pastACLs) add(zxid int64, c *change.Change) {
 		p.lists[key] = was.ACL
 	}
 	path := maphash.String(p.seed, c.Path)
-	p.ends[path] = append(p.ends[path], aclEnd{zxid, p.lists[key], c.Op == change.OpDelete})
+	p.ends[path] = append(p.ends[path], aclEnd{zxid, was.Stat.Czxid, p.lists[key], c.Op == change.OpDelete})
 	p.count += 1 + len(was.ACL)/entriesPerPastACL
 	if c.Op == change.OpSetACL {
 		p.addRotations(was.ACL, c.After.ACL)

@@ -149,7 +149,7 @@ func (r *redactor) transaction(t *change.Transaction) {
 			continue // the parent's listing does not show it
 		}
 		if c.Parent != nil {
-			if !known || !r.may(zk.PermRead, zk.Parent(c.Path), t.Zxid, c.Parent.ACL) {
+			if !known || !r.may(zk.PermRead, incarnation{path: zk.Parent(c.Path)}, t.Zxid, c.Parent.ACL) {
 				*c.Parent = change.Parent{}
 			}
 			c.Parent.ACL = nil
@@ -172,7 +172,7 @@ func (r *redactor) mayFind(c *change.Change, zxid int64) bool {
 		} else if ends := r.past.since(path, zxid); len(ends) > 0 {
 			then = ends[0].acl
 		}
-		if !r.may(zk.PermRead, path, zxid, then) {
+		if !r.may(zk.PermRead, incarnation{path: path}, zxid, then) {
 			return false
 		}
 	}
@@ -181,8 +181,9 @@ func (r *redactor) mayFind(c *change.Change, zxid int64) bool {
 
 // image redacts n, and reports whether the reader administers it.
 func (r *redactor) image(n *change.Node, path string, zxid int64) (administers bool) {
-	administers = r.may(zk.PermAdmin, path, zxid, n.ACL)
-	if !r.may(zk.PermRead, path, zxid, n.ACL) {
+	znode := incarnation{path, n.Stat.Czxid}
+	administers = r.may(zk.PermAdmin, znode, zxid, n.ACL)
+	if !r.may(zk.PermRead, znode, zxid, n.ACL) {
 		*n = change.Node{Withheld: true}
 	} else if !administers {
 		masked := tree.Masked(n.ACL)
@@ -191,16 +192,23 @@ func (r *redactor) image(n *change.Node, path string, zxid int64) (administers b
 	return administers
 }
 
-// may reports whether the reader has a permission for what was at a path at a zxid, under the ACL then.
-func (r *redactor) may(perm zk.Perms, path string, zxid int64, then []zk.ACL) bool {
+// may reports whether the reader has a permission for a znode as it was at a zxid, under the ACL then. Its czxid is 0 if
+// that is unknown.
+func (r *redactor) may(perm zk.Perms, znode incarnation, zxid int64, then []zk.ACL) bool {
 	if r.super {
 		return true
 	}
 	if !r.granted(perm, then) {
 		return false
 	}
+	// A later znode at the path may be a restored copy, so its ACL counts too, but not against a user whom only the
+	// earlier one knows.
+	isAnothers := func(czxid int64, acl []zk.ACL) bool {
+		return znode.czxid != 0 && czxid != znode.czxid && !TreeOptions.Grants(then, perm, nil) && !r.isNamedIn(acl)
+	}
+	path := znode.path
 	for _, end := range r.past.since(path, zxid) {
-		if end.deleted && !r.granted(perm, end.acl) {
+		if end.deleted && !r.granted(perm, end.acl) && !isAnothers(end.czxid, end.acl) {
 			return false
 		}
 	}
@@ -209,13 +217,20 @@ func (r *redactor) may(perm zk.Perms, path string, zxid int64, then []zk.ACL) bo
 		above = zk.Parent(above)
 	}
 	now := r.present[above]
-	if TreeOptions.Grants(now.acl, perm, r.ids) {
+	if TreeOptions.Grants(now.acl, perm, r.ids) || above == path && isAnothers(now.czxid, now.acl) {
 		return true
 	}
 	// A deleted znode is also closed to whoever has lost the permission for its nearest ancestor since.
 	ends := r.past.since(above, zxid)
 	lost := now.czxid > zxid || zxid <= r.past.breakAt || len(ends) > 0 && r.granted(perm, ends[0].acl)
 	return above != path && !lost
+}
+
+// isNamedIn reports whether an ACL has one of the reader's users, with any password.
+func (r *redactor) isNamedIn(acl []zk.ACL) bool {
+	return slices.ContainsFunc(acl, func(a zk.ACL) bool {
+		return slices.ContainsFunc(r.ids, func(id zk.ID) bool { return id.Scheme == a.ID.Scheme && userOf(id) == userOf(a.ID) })
+	})
 }
 
 // granted reports whether an earlier ACL gives the reader a permission, also through a password that it had before.

@@ -45,9 +45,11 @@ func (g *quotaGuard) enforces(ops []tree.Op, unlock func()) bool {
 }
 
 // appendEnforcement appends the reply to a getData of wire.QuotaEnforcementPath.
-func (g *quotaGuard) appendEnforcement(b []byte) []byte {
+func (g *quotaGuard) appendEnforcement(b []byte, following bool) []byte {
 	value := wire.EnforceMarkedQuotas
-	if g.srv.cfg.EnforceQuota {
+	if following {
+		value = wire.EnforceAsZooKeeper
+	} else if g.srv.cfg.EnforceQuota {
 		value = wire.EnforceAllQuotas
 	} else if g.srv.cfg.IgnoreQuotaMarks {
 		value = wire.EnforceNoQuotas

@@ -8,6 +8,7 @@ const (
 	EnforceAllQuotas    = "true"
 	EnforceNoQuotas     = "false"
 	EnforceMarkedQuotas = "marked"
+	EnforceAsZooKeeper  = "zookeeper" // it decides, as the server is following it
 )
 
 // QuotaMark is the figure in a quota's limits that is 1 if its hard limits apply without enforceQuota=true. ZooKeeper

@@ -43,6 +43,9 @@ func (t *ClientTLS) Flags(f *pflag.FlagSet) {
 // Asked says whether the command line asks for TLS. The variables alone do not where plain connections are the rule.
 func (t *ClientTLS) Asked() bool { return t.on || t.files.CA != "" || t.files.Cert != "" }
 
+// HasTLSVariables reports whether the environment asks for TLS.
+func HasTLSVariables() bool { return os.Getenv(tlsCAVariable)+os.Getenv(tlsCertVariable) != "" }
+
 // Config is the configuration for connections; nil: they are plain.
 func (t *ClientTLS) Config() (*tls.Config, error) {
 	ca, cert := cmp.Or(t.files.CA, os.Getenv(tlsCAVariable)), cmp.Or(t.files.Cert, os.Getenv(tlsCertVariable))

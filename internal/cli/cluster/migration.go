@@ -40,6 +40,11 @@ func (m *MigrationClient) JSON() bool { return m.json }
 // Auth is the value of --auth.
 func (m *MigrationClient) Auth() string { return m.auth }
 
+// UsesTLS reports whether a flag, a variable or an address asks for TLS.
+func (m *MigrationClient) UsesTLS() bool {
+	return m.tls.Asked() || cliutil.HasTLSVariables() || cliutil.AnyHTTPS(strings.Split(m.addrs, ","))
+}
+
 // ask sends a request to one member.
 func (m *MigrationClient) ask(ctx context.Context, cl *admin.Client, method, step string, query url.Values) (*adminserver.Migration, error) {
 	s := &adminserver.Migration{}

@@ -31,10 +31,14 @@ func (f *authFlags) given() bool { return len(f.values) > 0 || f.file != "" }
 
 // resolve returns the identities of both flags; without them, that of adminAuth or the environment. No error has a
 // value in it: that may be a bare password.
-func (f *authFlags) resolve(adminAuth string) ([]client.Auth, error) {
+func (f *authFlags) resolve(adminAuth string, usesTLS bool) ([]client.Auth, error) {
 	if !f.given() {
 		if adminAuth = cmp.Or(adminAuth, os.Getenv(cliutil.AuthVariable)); adminAuth == "" {
 			return nil, nil
+		}
+		if strings.HasPrefix(adminAuth, "sasl:") || usesTLS && strings.HasPrefix(adminAuth, "digest:") {
+			return nil, cliutil.Usagef("ZooKeeper is reached without TLS, which would expose the password of --auth or %s; "+
+				"to accept that, give ZooKeeper's credentials in --zookeeper-auth-file", cliutil.AuthVariable)
 		}
 		return parseAuth("--auth or "+cliutil.AuthVariable, []string{adminAuth})
 	}

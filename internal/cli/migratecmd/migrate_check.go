@@ -103,7 +103,7 @@ func (f *checkFlags) cutoverCheck() (func(context.Context, hosts.Lines) []prefli
 	if !f.auth.given() && len(f.configs) == 0 {
 		return nil, nil
 	}
-	auth, badAuth := f.auth.resolve("")
+	auth, badAuth := f.auth.resolve("", cliutil.HasTLSVariables())
 	configs, badConfig := cutover.ReadConfigs(f.configs)
 	if err := errors.Join(badAuth, badConfig); err != nil {
 		return nil, cliutil.UsageError{Err: err}

@@ -157,8 +157,19 @@ func TestAuthSources(t *testing.T) {
 		{authFlags{values: []string{"digest:own:x"}}, "digest:flag:x", "own:x"},
 		{authFlags{file: writeFile(t, "\xef\xbb\xbfdigest:file:a b \r\n\r\n")}, "", "file:a b "},
 	} {
-		if got, err := tc.flags.resolve(tc.adminAuth); err != nil || len(got) != 1 || string(got[0].Auth) != tc.want {
+		if got, err := tc.flags.resolve(tc.adminAuth, false); err != nil || len(got) != 1 || string(got[0].Auth) != tc.want {
 			t.Errorf("got %q, %v; want %q", got, err, tc.want)
 		}
+	}
+}
+
+func TestZooKeeperGetsNoProtectedPasswordUnasked(t *testing.T) {
+	for auth, refused := range map[string]bool{"digest:super:secret": true, "sasl:super:secret": true, "x509:admin": false} {
+		if _, err := (&authFlags{}).resolve(auth, true); (err != nil) != refused {
+			t.Errorf("%s: %v", auth, err)
+		}
+	}
+	if all, err := (&authFlags{values: []string{"digest:zk:secret"}}).resolve("digest:super:secret", true); len(all) != 1 {
+		t.Errorf("with --zookeeper-auth: %v", err)
 	}
 }

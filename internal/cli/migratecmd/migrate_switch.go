@@ -57,7 +57,7 @@ func (f *switchFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) e
 		return err
 	}
 	if f.auth.given() || !f.byStopping { // otherwise ZooKeeper needs no credentials
-		if f.zooKeeper.Auth, err = f.auth.resolve(f.Auth()); err != nil {
+		if f.zooKeeper.Auth, err = f.auth.resolve(f.Auth(), f.UsesTLS()); err != nil {
 			return err
 		}
 	}

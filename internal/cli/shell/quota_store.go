@@ -117,8 +117,11 @@ func warnUnenforced(ctx context.Context, c *client.Client, errs io.Writer, path 
 	}
 	var why string
 	switch setting, _, err := c.Get(ctx, wire.QuotaEnforcementPath); {
-	case err != nil:
+	case err != nil || string(setting) == wire.EnforceAsZooKeeper:
 		why = "unless the servers have enforceQuota=true"
+		if limits[wire.QuotaMark] == 1 {
+			why += ", or until Gopherwood 0.6.0 or later has taken over from them"
+		}
 	case string(setting) == wire.EnforceNoQuotas:
 		why = "because the server has enforceQuota=false"
 	case string(setting) == wire.EnforceMarkedQuotas && limits[wire.QuotaMark] != 1:

@@ -176,6 +176,10 @@ func (s *Shell) complete(o *client.Options) error {
 		if !ok || scheme == "" {
 			return cliutil.ErrAuthFlag
 		}
+		if user, password, _ := strings.Cut(credentials, ":"); scheme == "sasl" { // addauth would send the password
+			o.SASL = &client.SASL{Mechanism: "SCRAM-SHA-256", User: user, Password: password}
+			continue
+		}
 		o.Auth = append(o.Auth, client.Auth{Scheme: scheme, Auth: []byte(credentials)})
 	}
 	if s.sasl != "" {

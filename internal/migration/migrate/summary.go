@@ -1,6 +1,8 @@
 package migrate
 
 import (
+	"strings"
+
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -28,7 +30,6 @@ func summarize(c *memberState, notes []string) *Summary {
 	s := &Summary{
 		From: c.src.Name, Zxid: c.last, Transactions: c.txns, Digest: c.im.Exact(), Schemes: map[string]int{}, Notes: append(notes, c.notes...),
 	}
-	c.tree.Quotas(func(tree.Quota) bool { s.Quotas++; return true })
 	_ = c.tree.Foreign(s) // it has no errors
 	return s
 }
@@ -43,6 +44,9 @@ func (s *Summary) Session(int64, int32) error {
 func (s *Summary) Node(n *tree.Foreign) error {
 	s.Nodes++
 	s.Bytes += int64(len(n.Data))
+	if strings.HasPrefix(n.Path, "/zookeeper/quota/") && zk.Base(n.Path) == "zookeeper_limits" {
+		s.Quotas++
+	}
 	switch owner := tree.ForeignOwner(n.Stat.EphemeralOwner); {
 	case owner.Container():
 		s.Containers++

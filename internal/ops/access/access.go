@@ -32,8 +32,10 @@ const (
 	Archive
 	// Restore replaces the whole tree.
 	Restore
-	// Manage changes the ensemble: its members, its files, its sessions or its migration.
+	// Manage changes the ensemble: its members, its files or its migration.
 	Manage
+	// Evict ends a session, which deletes its ephemeral znodes.
+	Evict
 )
 
 // Caller is what is known about the sender of a request.
@@ -88,6 +90,8 @@ func Decide(c *Caller, a Action, p *Policy) error {
 	switch {
 	case a == Discover || p.isOperator(c):
 		return nil
+	case a == Evict:
+		return p.mayManage(c)
 	case a == Export && (p.SkipACL || !p.Protected && p.Builtin.HideNothing(&server.TreeOptions, c.IDs)):
 		return nil
 	case a == Export:

@@ -10,8 +10,8 @@ type Refusal struct {
 // Error implements error.
 func (r *Refusal) Error() string { return r.text }
 
-const operatorRemedy = "run the command on the server's host as root or the server's user, or else you " +
-	"must authenticate as an identity that may write /zookeeper/config and has all permissions on /, " +
+const operatorRemedy = "run the command on the server's host as root or the server's user, with localhost in --admin; " +
+	"or else you must authenticate as an identity that may write /zookeeper/config and has all permissions on /, " +
 	"such as a superuser (--auth)"
 
 var (
@@ -24,7 +24,7 @@ var (
 	errLogin = &Refusal{NeedsLogin: true, text: "authentication is required, as on the client port: present a client " +
 		`certificate, or the header "Authorization: SCHEME USER:PASSWORD", of a scheme in enforce.auth.schemes`}
 	errNoExports = &Refusal{text: "admin.snapshot.enabled=false forbids exporting data; " +
-		"run the command on the server's host, as root or as the server's user"}
+		"run the command on the server's host, as root or as the server's user, with localhost in --admin"}
 	errProtected = &Refusal{text: "this export may contain what ACLs protect, so it needs an operator's credential: " +
 		operatorRemedy}
 	errNoOperator = &Refusal{text: "this needs an operator's credential: " + operatorRemedy}

@@ -21,7 +21,7 @@ func (g *Gate) audit(r *http.Request, c *access.Caller, a access.Action, succeed
 		User: server.AuditUsers(c.IDs), IP: c.IDs[0].ID, Request: r.Method + " " + r.URL.RequestURI(), Result: audit.Failure,
 		Operation: map[access.Action]string{
 			access.Export: audit.OpExport, access.Archive: audit.OpExport, access.Restore: audit.OpRestore,
-			access.Manage: audit.OpManage,
+			access.Manage: audit.OpManage, access.Evict: audit.OpManage,
 		}[a],
 	}
 	if c.Owner != "" {

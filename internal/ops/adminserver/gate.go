@@ -83,7 +83,8 @@ func NeedsLogin(err error) bool {
 }
 
 // admitCommand checks a command of ZooKeeper's AdminServer that needs an identity, and has the answer in c if it is
-// refused. Such a command also needs what ZooKeeper asks for: a header, and all permissions on the root.
+// refused. Such a command also needs what ZooKeeper asks for: a header, and all permissions on the root. The owner
+// needs those only if it presents a password.
 func (g *Gate) admitCommand(c *call, a access.Action) bool {
 	r, p := c.request, g.Policy()
 	caller, invalid := g.Caller(r)
@@ -101,7 +102,7 @@ func (g *Gate) admitCommand(c *call, a access.Action) bool {
 	case err != nil && NeedsLogin(err):
 		g.authFails.Add(1)
 		c.fail(http.StatusUnauthorized, "Not authenticated: "+err.Error())
-	case !server.TreeOptions.GrantsAll(p.Builtin.Root, caller.IDs):
+	case (caller.Owner == "" || offersPassword) && !server.TreeOptions.GrantsAll(p.Builtin.Root, caller.IDs):
 		c.fail(http.StatusForbidden, "Not authorized")
 	case err != nil:
 		c.fail(http.StatusForbidden, "Not authorized: "+err.Error())

@@ -40,7 +40,8 @@ func (g *guard) serve(w http.ResponseWriter, r *http.Request, route route) {
 	caller, err := g.gate.Check(r, route.action)
 	out := &guardedWriter{ResponseWriter: w}
 	if route.action != access.Discover && !route.dryRun {
-		defer func() { g.gate.audit(r, caller, route.action, out.status == http.StatusOK) }()
+		isArchiver := route.action == access.Archive && err == nil // it also learns from errors, such as that of a gap
+		defer func() { g.gate.audit(r, caller, route.action, out.status == http.StatusOK || isArchiver) }()
 	}
 	switch {
 	case err != nil:

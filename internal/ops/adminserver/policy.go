@@ -46,15 +46,16 @@ func routes(commandURL string) map[string]route {
 		"GET /replica/backup": export, "GET /replica/log": export, "GET /debug/pprof/cmdline": export,
 
 		"POST /replica/snapshot": manage, "POST /replica/purge": manage, "POST /replica/transfer": manage,
-		"POST /replica/add": manage, "POST /replica/remove": manage, "POST " + EndSessionPath: manage,
+		"POST /replica/add": manage, "POST /replica/remove": manage, "POST " + EndSessionPath: {action: access.Evict},
 		"POST /migration/join": manage, "POST /migration/switch": manage, "POST /migration/rest": manage,
 		"POST /migration/back": manage, "POST /migration/lead": manage, "POST /migration/finish": manage,
-		"POST /replica/authorize": dryRun, "POST /migration/preflight": dryRun, "POST " + EndSessionDryRunPath: dryRun,
+		"POST /replica/authorize": dryRun, "POST /migration/preflight": dryRun,
+		"POST " + EndSessionDryRunPath: {action: access.Evict, dryRun: true},
 	}
 	if commandURL != "/history" { // else the commands have that path, and the history is not served
 		discover.ownCheck = true
 		maps.Copy(all, map[string]route{
-			"GET /history": read, "POST /history/revive": read, "GET /history/session": status,
+			"GET /history": read, "GET /history/acl": read, "POST /history/revive": read, "GET /history/session": status,
 			"GET /history/zxid": discover, "GET /history/status": discover,
 			"GET /history/export": {action: access.Archive}, "POST /history/purge": manage,
 		})

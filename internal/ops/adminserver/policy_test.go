@@ -24,7 +24,7 @@ func patternOf(e ast.Expr) string {
 		"Prefix": admin.Prefix, "CommandURL": "/commands", "SequencesPath": SequencesPath, "ListingsPath": ListingsPath, "ExposurePath": ExposurePath, "LogTimePath": LogTimePath, "SettingsPath": SettingsPath, "pattern": "page",
 		"ResourcesPath": ResourcesPath, "EndSessionPath": EndSessionPath, "EndSessionDryRunPath": EndSessionDryRunPath,
 		"PathChanges": historywire.PathChanges, "PathExport": historywire.PathExport, "PathZxid": historywire.PathZxid, "PathStatus": historywire.PathStatus,
-		"PathSession": historywire.PathSession, "PathPurge": historywire.PathPurge, "PathRevive": historywire.PathRevive,
+		"PathACL": historywire.PathACL, "PathSession": historywire.PathSession, "PathPurge": historywire.PathPurge, "PathRevive": historywire.PathRevive,
 	}
 	switch e := e.(type) {
 	case *ast.BasicLit:

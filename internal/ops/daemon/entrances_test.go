@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -67,7 +68,9 @@ func entrances() map[string]entrance {
 		"GET /names":     {need: session}, "GET /names/": {need: session, target: "GET /names/prometheus"},
 		"POST /v3/discovery:endpoints": {need: session, body: "{}"},
 
-		"GET /history":         {need: session, target: "GET /history" + wholeTree, shows: deletedValue},
+		"GET /history":       {need: session, target: "GET /history" + wholeTree, shows: deletedValue},
+		"POST /sessions/end": {need: operatorRight}, "POST /sessions/end/dry-run": {need: operatorRight},
+		"GET /history/acl":     {need: session, target: "GET /history/acl?path=/vault", shows: "cdrwa"},
 		"GET /history/status":  {need: session, shows: secretName},
 		"GET /history/zxid":    {need: session, target: "GET /history/zxid?time=now"},
 		"POST /history/revive": {need: session, body: "{}"},
@@ -78,7 +81,7 @@ func entrances() map[string]entrance {
 		"GET /debug/pprof/cmdline": {need: exportRight},
 	}
 	for _, name := range strings.Split(`POST /replica/snapshot,POST /replica/purge,POST /replica/transfer,POST /replica/add,`+
-		`POST /replica/remove,POST /replica/authorize,POST /sessions/end,POST /sessions/end/dry-run,POST /history/purge,`+
+		`POST /replica/remove,POST /replica/authorize,POST /history/purge,`+
 		`POST /migration/join,POST /migration/switch,POST /migration/rest,POST /migration/back,POST /migration/lead,`+
 		`POST /migration/finish,POST /migration/preflight`, ",") {
 		all[name] = entrance{need: manageRight}
@@ -209,7 +212,8 @@ func fillVault(r *rig, protect bool) {
 	for range 5 {
 		r.must(c.Create(ctx, hidden+"/lock-", nil, client.CreateOptions{Mode: zk.ModeEphemeralSequential}))
 	}
-	_, _, _, err = c.ExistsW(ctx, hidden)
+	_, _, watch, err := c.ExistsW(ctx, hidden)
+	r.t.Cleanup(func() { runtime.KeepAlive(watch) }) // the client removes one that nobody holds
 	r.must(nil, err)
 	r.must(c.Create(ctx, "/deleted", []byte(deletedValue), client.CreateOptions{}))
 	if protect {
@@ -259,7 +263,7 @@ func leak(text string) string {
 // contains also finds a secret in base64, at any alignment.
 func contains(text, secret string) bool {
 	for i := 0; i < 3 && secret != ""; i++ {
-		if strings.Contains(text, base64.StdEncoding.EncodeToString([]byte(secret[i:i+9]))) {
+		if strings.Contains(text, base64.StdEncoding.EncodeToString([]byte(secret[i:min(i+9, len(secret))]))) {
 			return true
 		}
 	}

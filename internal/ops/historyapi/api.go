@@ -80,6 +80,7 @@ func (a *API) Handler() http.Handler {
 	mux.Handle("GET "+historywire.PathZxid, a.brief(a.resolve))
 	mux.Handle("GET "+historywire.PathStatus, a.brief(a.status))
 	mux.Handle("GET "+historywire.PathSession, a.brief(a.session))
+	mux.Handle("GET "+historywire.PathACL, a.brief(a.acl))
 	mux.Handle("POST "+historywire.PathPurge, a.brief(a.purge))
 	mux.Handle("POST "+historywire.PathRevive, a.brief(a.revive))
 	foreign := http.NewCrossOriginProtection()
@@ -173,6 +174,15 @@ func (a *API) session(_ http.ResponseWriter, r *http.Request) (any, error) {
 	known := a.hasSession(id)
 	ensemble, err := a.ensemble(!known) // only its absence needs a barrier
 	return historywire.Session{Ensemble: ensemble, Known: known || a.hasSession(id)}, err
+}
+
+// acl answers as getACL does, except that a znode which is missing is withheld too.
+func (a *API) acl(_ http.ResponseWriter, r *http.Request) (any, error) {
+	ids, err := a.reader(r)
+	n := change.Node{Kind: change.Persistent}
+	a.cfg.Server.Read(func(t *tree.Tree) { n.ACL, _, _ = t.ACL(r.URL.Query().Get("path"), ids) })
+	n.Withheld = n.ACL == nil
+	return n, err
 }
 
 // hasSession also finds a local session, if it is connected to this server.

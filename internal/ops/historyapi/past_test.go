@@ -26,6 +26,11 @@ func TestPastACLs(t *testing.T) {
 				old + " delete /a"},
 			"/a", map[string]string{old: "v1 v2", eve: ""},
 		},
+		"replaced by another team's znode, and by one with a new password": {
+			[]string{eve + " create /a v1 " + eve, eve + " delete /a", old + " create /a v2 " + old, old + " delete /a",
+				next + " create /a v3 " + next},
+			"/a", map[string]string{eve: "v1", old: "", next: "v3"},
+		},
 		"made public": {
 			[]string{old + " create /a v1 " + old, old + " set /a v2", old + " acl /a world"},
 			"/a", map[string]string{old: "v1 v2", eve: "v2", fake: "v2"},
