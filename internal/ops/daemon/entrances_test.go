@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"os"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -76,13 +75,14 @@ func entrances() map[string]entrance {
 		"POST /history/revive": {need: session, body: "{}"},
 		"GET /history/export":  {need: operatorRight, target: "GET /history/export" + wholeTree, shows: earlierValue},
 
+		"POST /migration/back":     {need: manageRight, target: "POST /migration/back?heir=invalid"}, // or clients are cut off
 		"GET /replica/backup":      {need: exportRight, shows: presentValue},
 		"GET /replica/log":         {need: exportRight, target: "GET /replica/log?n=100"},
 		"GET /debug/pprof/cmdline": {need: exportRight},
 	}
 	for _, name := range strings.Split(`POST /replica/snapshot,POST /replica/purge,POST /replica/transfer,POST /replica/add,`+
 		`POST /replica/remove,POST /replica/authorize,POST /history/purge,`+
-		`POST /migration/join,POST /migration/switch,POST /migration/rest,POST /migration/back,POST /migration/lead,`+
+		`POST /migration/join,POST /migration/switch,POST /migration/rest,POST /migration/lead,`+
 		`POST /migration/finish,POST /migration/preflight`, ",") {
 		all[name] = entrance{need: manageRight}
 	}
@@ -212,8 +212,7 @@ func fillVault(r *rig, protect bool) {
 	for range 5 {
 		r.must(c.Create(ctx, hidden+"/lock-", nil, client.CreateOptions{Mode: zk.ModeEphemeralSequential}))
 	}
-	_, _, watch, err := c.ExistsW(ctx, hidden)
-	r.t.Cleanup(func() { runtime.KeepAlive(watch) }) // the client removes one that nobody holds
+	_, _, _, err = c.ExistsW(ctx, hidden)
 	r.must(nil, err)
 	r.must(c.Create(ctx, "/deleted", []byte(deletedValue), client.CreateOptions{}))
 	if protect {
