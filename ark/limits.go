@@ -26,6 +26,6 @@ const recheckAfter = time.Second
 const pollEvery = 200 * time.Millisecond
 
 const (
-	removalPause = 10 * time.Second // after which a process's next entry in the trash begins a new removal
-	removalBreak = 10 * time.Minute // after which that can't be the continuation of a stalled one
+	removalPause = 10 * time.Second // that ends a burst of removals
+	removalBreak = 5 * time.Minute  // after which the next one can't be the rest of an interrupted one
 )

@@ -10,7 +10,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/namespace"
@@ -20,13 +19,13 @@ import (
 
 // RestoreOptions configures [Trash.Restore].
 type RestoreOptions struct {
-	// Without Removal, Since and All, Restore takes the last removal at or below Path if one process has made them all,
-	// or else the last that removed Path itself.
+	// By default, Restore takes what Path held just before the last burst of removals there, whoever has made them. With
+	// Since, it takes what it held just before the first removal since then.
 	TrashFilter
-	// All restores every removal. Of several entries with one path, the newest gets it.
+	// All restores every selected entry, and so may mix versions. Of several entries with one path, the newest gets it.
 	All bool
-	// Into, if not empty, is the path that takes the place of Path. One of several removals must then be selected, as the one that
-	// an earlier call has taken no longer has Path itself.
+	// Into, if not empty, is the path that takes the place of Path. If a part of the last burst has been restored, and
+	// there are earlier ones, a removal must be selected.
 	Into string
 }
 
@@ -41,10 +40,8 @@ type RestoreReport struct {
 	Hidden    int64      `json:"hidden"`         // entries there that belong to other users
 	// Withheld counts those of them that are a part of the removal. Root or an administrator can restore them.
 	Withheld int64 `json:"withheld,omitempty"`
-	// Whole, after conflicts with the reason "earlier", is the removal that includes them. If other processes have
-	// removed them, WholeSince is the time that does.
-	Whole      string    `json:"whole_removal,omitempty"`
-	WholeSince time.Time `json:"whole_since,omitzero"`
+	// Whole, after conflicts with the reason "earlier", is the removal that includes them.
+	Whole string `json:"whole_removal,omitempty"`
 }
 
 // Conflict is an entry that was not restored as it was.
@@ -54,9 +51,10 @@ type Conflict struct {
 	//   - "exists", "not_a_directory" (a name above it is taken), "quota" or "permission": the entry stays in the
 	//     trash. A private directory also "exists" if the one in its place would show its files to others, and has to
 	//     stay so.
-	//   - "earlier": it stays there too. It was removed shortly before, perhaps as a part of the same
-	//     removal.
+	//   - "earlier": it stays there too. It was removed shortly before, perhaps in the same mistake.
+	//   - "later": likewise. It was made or changed after the moment that Since has selected.
 	//   - "expired", "emptied" or "deleted_early": it has left the trash.
+	//   - "not_kept": the path ends in "*", and stands for the contents of a directory that did without the trash.
 	//   - "attributes": the directory exists again, and could not be given all the attributes that it had.
 	Reason string `json:"reason"`
 }
@@ -68,6 +66,7 @@ var conflictReasons = map[namespace.Restored]string{
 
 var lossReasons = map[namespace.Fate]string{
 	namespace.FateExpired: "expired", namespace.FateEmptied: "emptied", namespace.FateEarly: "deleted_early",
+	namespace.FateSkipped: "not_kept",
 }
 
 // ErrNotInTrash means that no entry of the trash is selected. It matches fs.ErrNotExist.
@@ -120,9 +119,7 @@ type restoration struct {
 	report *RestoreReport
 	rules  *access.Trash // of the current round
 
-	groups  removals
-	chosen  map[*removal]bool // it leaves alone what is removed later
-	earlier map[*removal]bool // that the chosen one may continue
+	choice
 
 	tried   map[namespace.TrashID]bool   // and still in the trash, or reported as lost
 	dirs    map[string]namespace.TrashID // the entry from which each directory has its attributes
@@ -145,22 +142,21 @@ func (r *restoration) round(ctx context.Context) error {
 	var dirs, files []pending
 	r.rules = r.t.c.user().Trash()
 	spare := make(map[string]pending) // empty directories that are not selected, the newest of each path
-	_, err := r.t.scan(ctx, r.t.withRecords(r.o.Path), func(e *namespace.TrashEntry) error {
+	_, err := r.t.scan(ctx, r.o.Path, func(e *namespace.TrashEntry) error {
 		p := pending{e.ID, e.Path, e.Size, e.Counting, e.Kind == namespace.Dir, r.rules.MayMove(e)}
-		group := r.groups.of(e)
 		within := namespace.IsWithin(e.Path, r.o.Path)
-		switch selected := within && r.chosen[group] && !time.UnixMilli(e.By.At).Before(r.o.Since); {
+		switch selected, left := within && r.taken[e.ID.Seq], r.left[e.ID.Seq]; {
 		case r.tried[e.ID] || e.Fate == namespace.FateRestored:
 		case e.Fate != namespace.FateKept:
-			if selected || (within && r.earlier[group] && e.Fate != namespace.FateEmptied) {
+			if selected || within && left != "" {
 				r.refuse(p, lossReasons[e.Fate])
 			}
 		case selected && p.dir:
 			dirs = append(dirs, p)
 		case selected:
 			files = append(files, p)
-		case within && r.earlier[group]:
-			r.refuse(p, "earlier")
+		case within && left != "":
+			r.refuse(p, left)
 		case p.dir && !e.Tree && r.o.Into == "":
 			spare[e.Path] = p
 		}

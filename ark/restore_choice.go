@@ -1,122 +1,173 @@
 package ark
 
 import (
+	"cmp"
 	"context"
+	"path"
 	"slices"
+	"time"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
 )
 
-// choose selects the removals to restore.
-func (r *restoration) choose(ctx context.Context) (err error) {
-	var ofPath []*removal
-	by := make(map[*removal]namespace.Remover)
-	r.report.Hidden, err = r.t.scan(ctx, r.t.withRecords(r.o.Path), func(e *namespace.TrashEntry) error {
-		if !namespace.IsWithin(e.Path, r.o.Path) {
-			return nil
+// choice is what a restore takes, by namespace.TrashID.Seq. It leaves alone what is removed later.
+type choice struct {
+	taken map[uint64]bool
+	left  map[uint64]string // entries that the caller may miss, with Conflict.Reason
+}
+
+// choose selects the entries to restore.
+func (r *restoration) choose(ctx context.Context) error {
+	for {
+		all, hidden, err := r.t.load(ctx, TrashFilter{Path: r.o.Path})
+		if err != nil {
+			return err
 		}
-		r.groups.add(e)
-		group := r.groups.of(e)
-		if by[group] = e.By; e.Path == r.o.Path {
-			ofPath = append(ofPath, group)
+		r.choice = choice{make(map[uint64]bool), make(map[uint64]string)}
+		taken, err := r.pick(all)
+		others := slices.DeleteFunc(slices.Clone(all), func(e *namespace.TrashEntry) bool { return r.taken[e.ID.Seq] })
+		r.report.Others, r.report.Hidden, r.report.Withheld = summaries(removalsOf(others)), int64(len(hidden)), 0
+		if err != nil {
+			return err
 		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	r.chosen, r.earlier = make(map[*removal]bool), make(map[*removal]bool)
-	listed := slices.DeleteFunc(slices.Clone(r.groups.all), func(one *removal) bool { return !one.isListed() })
-	if named := parseSpan(r.o.Removal); r.o.All || r.o.Removal != "" || !r.o.Since.IsZero() {
-		for _, one := range listed { // the whole of each, which may have gone on since its ID was listed
-			if (r.o.Removal == "" || named.overlaps(one.span)) && !one.Last.Before(r.o.Since) {
-				r.chosen[one] = true
+		for _, at := range hidden {
+			if at.After(taken.First.Add(-removalPause)) && at.Before(taken.Last.Add(removalPause)) {
+				r.report.Withheld++
 			}
 		}
-		r.report.Removal = r.o.Removal
-	} else if len(listed) > 0 {
-		if err := r.chooseByDefault(listed, ofPath); err != nil {
+		if split, err := r.splitMixedTrees(ctx, all); err != nil || !split {
 			return err
 		}
 	}
-	others := slices.DeleteFunc(slices.Clone(listed), func(one *removal) bool {
-		return r.chosen[one] && !one.First.Before(r.o.Since)
-	})
-	if r.report.Others = append(r.report.Others, summaries(others)...); len(r.chosen) == 0 {
-		return ErrNotInTrash
-	}
-	for one := range r.chosen {
-		if r.report.Removal != "" {
-			return r.countWithheld(ctx, by[one])
-		}
-	}
-	return nil
 }
 
-// chooseByDefault takes the removal that the user most likely means. If that has been restored already, it does not go
-// on to an earlier version, which it would mix with that one.
-func (r *restoration) chooseByDefault(listed, ofPath []*removal) error {
-	recent := slices.DeleteFunc(slices.Clone(r.groups.all), func(one *removal) bool {
-		return !one.isListed() && !one.restored
-	})
-	one := r.likeliest(recent, ofPath)
-	if one == nil {
-		one = r.likeliest(listed, ofPath)
-	}
-	if one == nil || !one.isListed() {
-		r.report.Others = summaries(listed)
-		return &AmbiguousError{summaries(listed)}
-	}
-	r.chosen[one], r.report.Removal = true, one.id()
-	for before := one.continues; before != nil && !before.restored; before = before.continues {
-		if r.earlier[before] = true; before.Files > 0 {
-			r.report.Whole = span{one.process, before.first, one.last}.id()
-		}
-	}
-	if !one.hasFiles {
-		r.noteHelpers(one, listed)
-	}
-	return nil
-}
-
-// noteHelpers finds the other processes that have just emptied the directories of a removal, like those of xargs.
-func (r *restoration) noteHelpers(one *removal, listed []*removal) {
-	since := one.First
-	for _, other := range slices.Backward(listed) {
-		if other.first < one.last && other != one && since.Sub(other.Last) <= removalPause {
-			if r.earlier[other] = true; other.First.Before(since) {
-				since = other.First
-			}
-			r.report.Whole, r.report.WholeSince = "", since
-		}
-	}
-}
-
-// likeliest returns nil if there is a choice to make.
-func (r *restoration) likeliest(all, ofPath []*removal) *removal {
-	last := all[len(all)-1]
+// pick fills the choice from the entries at or below the path, which are newest first.
+func (r *restoration) pick(all []*namespace.TrashEntry) (*burst, error) {
+	selects := r.o.selector()
+	selected := slices.DeleteFunc(slices.Clone(all), func(e *namespace.TrashEntry) bool { return !selects(e) })
 	switch {
-	case len(all) > 1 && r.o.Into != "":
-		return nil
-	case !slices.ContainsFunc(all, func(one *removal) bool { return one.process != last.process }):
-		return last
-	}
-	for _, one := range slices.Backward(ofPath) {
-		if slices.Contains(all, one) {
-			return one
+	case r.o.Removal != "":
+		r.report.Removal = r.o.Removal
+	case r.o.All:
+		listed := removalsOf(selected)
+		selected = nil
+		for _, b := range listed {
+			selected = append(selected, b.entries...)
 		}
+		slices.SortFunc(selected, newestFirst)
+	case !r.o.Since.IsZero():
+		selected = r.firstVersion(selected)
+	default:
+		return r.pickLastBurst(all)
 	}
-	return nil
+	if len(selected) == 0 {
+		return nil, ErrNotInTrash
+	}
+	b := newBurst(scope{}, selected[0])
+	for _, e := range selected[1:] {
+		b.add(e)
+	}
+	if !b.isListed() {
+		return nil, ErrNotInTrash
+	}
+	r.take(b)
+	return b, nil
 }
 
-// countWithheld counts the entries of a process that this user does not see.
-func (r *restoration) countWithheld(ctx context.Context, by namespace.Remover) (err error) {
-	if r.report.Hidden == 0 || r.t.c.core.Level() < topology.LevelRecovery {
-		return nil
+func (r *restoration) take(b *burst) {
+	for _, e := range b.entries {
+		r.taken[e.ID.Seq] = true
 	}
-	q := r.t.request(r.o.Path)
-	q.By = &by
-	r.report.Withheld, err = r.t.scan(ctx, q, func(*namespace.TrashEntry) error { return nil })
-	return err
+}
+
+// pickLastBurst takes what the path held just before the last burst of removals. If that has been restored already, it
+// does not go on to an earlier version, which it would mix with that one.
+func (r *restoration) pickLastBurst(all []*namespace.TrashEntry) (*burst, error) {
+	for rest := all; len(rest) > 0; {
+		b := newBurst(scope{r.o.Path, true, anyUser}, rest[0])
+		for rest = rest[1:]; len(rest) > 0 && b.extend(rest[0]); {
+			rest = rest[1:]
+		}
+		if b.restored && (!b.isListed() || r.o.Into != "") && len(removalsOf(rest)) > 0 {
+			return nil, &AmbiguousError{summaries(removalsOf(all))}
+		}
+		if b.isListed() {
+			r.take(b)
+			r.report.Removal = b.id()
+			r.noteEarlier(b, rest)
+			return b, nil
+		}
+	}
+	return nil, ErrNotInTrash
+}
+
+// noteEarlier finds the entries before a burst that may have gone in the same mistake: one that was interrupted, or
+// during which a program wrote. Those of an evident earlier version are not among them.
+func (r *restoration) noteEarlier(b *burst, rest []*namespace.TrashEntry) {
+	replaced, since, whole := make(map[string]bool), b.First, b.span
+	for _, e := range rest {
+		window := removalBreak
+		if b.changed > e.By.At {
+			window = removalPause
+		}
+		switch {
+		case !isWithin(window, e, since):
+			return
+		case b.paths[e.Path] || hasAncestor(replaced, e.Path):
+			replaced[e.Path] = true
+		case e.Fate != namespace.FateRestored && e.Fate != namespace.FateEmptied:
+			r.left[e.ID.Seq], since, whole.first = "earlier", time.UnixMilli(e.By.At), e.ID.Seq
+			r.report.Whole = whole.id()
+		}
+	}
+}
+
+// firstVersion returns what the path held just before the first of some entries was removed.
+func (r *restoration) firstVersion(all []*namespace.TrashEntry) (version []*namespace.TrashEntry) {
+	removed, last := make(map[string]bool), uint64(0)
+	for _, e := range slices.Backward(all) {
+		switch again := removed[e.Path] || hasAncestor(removed, e.Path); {
+		case e.ID.Seq == last: // it is of the same tree
+			version = append(version, e)
+		case again:
+		case changeOf(e) > all[len(all)-1].By.At:
+			r.left[e.ID.Seq] = "later"
+		default:
+			version, last = append(version, e), e.ID.Seq
+		}
+		removed[e.Path] = true
+	}
+	slices.SortFunc(version, newestFirst)
+	return version
+}
+
+func hasAncestor(in map[string]bool, p string) bool {
+	for p != "/" {
+		if p = path.Dir(p); in[p] {
+			return true
+		}
+	}
+	return false
+}
+
+// splitMixedTrees splits the trees from which something was removed shortly before they were. Only their parts tell
+// whether that was of the same version. It reports whether there were any.
+func (r *restoration) splitMixedTrees(ctx context.Context, all []*namespace.TrashEntry) (split bool, err error) {
+	trees, b := make(map[string]*namespace.TrashEntry), r.t.batch(wire.OpRestore)
+	for _, e := range all {
+		if !r.taken[e.ID.Seq] && r.left[e.ID.Seq] == "" || r.o.All || r.o.Removal != "" {
+			continue
+		}
+		for dir := path.Dir(e.Path); dir != "/" && len(trees) > 0 && err == nil; dir = path.Dir(dir) {
+			if tree := trees[dir]; tree != nil && tree.ID.Seq != e.ID.Seq {
+				delete(trees, dir)
+				split, err = true, b.add(ctx, wire.TrashItem{ID: tree.ID}, func(namespace.Restored) {})
+			}
+		}
+		if e.Tree && e.Fate == namespace.FateKept {
+			trees[e.Path] = e
+		}
+	}
+	return split, cmp.Or(err, b.flush(ctx))
 }

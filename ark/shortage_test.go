@@ -90,40 +90,55 @@ func lostEarly(names ...string) (all []ark.Conflict) {
 	return all
 }
 
-func TestTrashGivesUpWhatAWriteNeeds(t *testing.T) {
-	for _, delay := range []time.Duration{0, 30 * time.Second} {
-		withTrashedFiles(t, func(m *memoryCluster, c *ark.Client, disk *tightDisk) {
-			m.lack(disk, mib, delay)
-			if time.Sleep(3 * time.Second); m.trashFiles(c) != 10 {
-				t.Fatalf("without a write, the trash has %d files left", m.trashFiles(c))
-			}
-			began := time.Now()
-			if m.must(c.WriteFile(m.ctx, "/new", []byte("new"))); time.Since(began) < delay {
-				t.Fatalf("the space was back after %v", time.Since(began))
-			}
-			s, err := c.Status(m.ctx)
-			all, _, listErr := c.Trash().Removals(m.ctx, ark.TrashFilter{})
-			if err != nil || listErr != nil || s.TrashLost.Bytes != 3*largeFile || len(all) != 1 ||
-				all[0].LostFiles != 3 {
-				t.Fatalf("%+v, %+v; %v, %v", s.TrashLost, all, err, listErr)
-			}
-			m.restore(c, under("/d"), lostEarly("/d/1", "/d/2", "/d/3")...)
-			m.lists(c, "/d", "0-empty", "4", "5", "6", "7", "8")
-		})
-	}
+// A write need not wait for the trash, and costs it little.
+func TestTrashGivesWayToAWrite(t *testing.T) {
+	withTrashedFiles(t, func(m *memoryCluster, c *ark.Client, disk *tightDisk) {
+		m.lack(disk, mib, 0)
+		if time.Sleep(3 * time.Second); m.trashFiles(c) != 10 {
+			t.Fatalf("without a write, the trash has %d files left", m.trashFiles(c))
+		}
+		began := time.Now()
+		if m.must(c.WriteFile(m.ctx, "/new", make([]byte, mib))); time.Since(began) > time.Second {
+			t.Fatalf("the write has waited for %v", time.Since(began))
+		}
+		time.Sleep(3 * time.Second)
+		s, err := c.Status(m.ctx)
+		all, _, listErr := c.Trash().Removals(m.ctx, ark.TrashFilter{})
+		if err != nil || listErr != nil || s.TrashLost.Bytes != largeFile || s.Servers[0].Disks[0].Full || len(all) != 1 ||
+			all[0].LostFiles != 1 {
+			t.Fatalf("%+v, %+v; %v, %v", s, all, err, listErr)
+		}
+		m.restore(c, under("/d"), lostEarly("/d/1")...)
+	})
 }
 
-func TestTrashStopsGivingUpWithoutEffect(t *testing.T) {
+// The disk has a fifth of its room left when the dataset is removed. Small writes fit beside it.
+func TestMistakeOnANearlyFullDiskIsUndone(t *testing.T) {
+	withTrashedFiles(t, func(m *memoryCluster, c *ark.Client, disk *tightDisk) {
+		m.lack(disk, -2*mib, 0)
+		for i := range 5 {
+			m.must(c.WriteFile(m.ctx, fmt.Sprint("/log", i), make([]byte, 100<<10)))
+			time.Sleep(time.Second)
+		}
+		m.restore(c, under("/d"))
+	})
+}
+
+// Another program takes the space that the trash frees, or the file system does not report it.
+func TestTrashStopsGivingWayWithoutEffect(t *testing.T) {
 	testenv.Long(t)
 	withTrashedFiles(t, func(m *memoryCluster, c *ark.Client, disk *tightDisk) {
-		m.lack(disk, mib, time.Hour)
-		for began := time.Now(); time.Since(began) < 90*time.Second; time.Sleep(5 * time.Second) {
-			sent := time.Now() // the wait for freed space is 40 s, and the next attempt or two must see the refusal
-			if m.fails(c.WriteFile(m.ctx, "/new", []byte("new")), ark.ErrNoSpace); time.Since(sent) > 48*time.Second {
-				t.Errorf("the write was refused only after %v", time.Since(sent))
-			}
+		disk.data.Store(masters.ReserveBytes - mib)
+		time.Sleep(time.Second)
+		var written int
+		for written < 100 && c.WriteFile(m.ctx, fmt.Sprint("/new", written), make([]byte, 64<<10)) == nil {
+			written++
+			time.Sleep(100 * time.Millisecond)
 		}
-		m.restore(c, under("/d"), lostEarly("/d/1", "/d/2", "/d/3")...)
+		s, err := c.Status(m.ctx)
+		if m.must(err); s.TrashLost.Bytes > int64(written)*largeFile {
+			t.Errorf("%d small writes have displaced %d bytes", written, s.TrashLost.Bytes)
+		}
 	})
 }
 
@@ -194,15 +209,15 @@ func TestTrashGivesUpExtendedAttributes(t *testing.T) {
 
 func TestRestoreNamesWhatWasLostBeforeAStall(t *testing.T) {
 	withTrashedFiles(t, func(m *memoryCluster, c *ark.Client, disk *tightDisk) {
+		m.restore(c, under("/d"))
 		m.must(c.Mkdir(m.ctx, "/e", 0o755))
 		m.must(c.WriteFile(m.ctx, "/e/1", make([]byte, largeFile)))
 		m.remove(c, "/e/1")
 		time.Sleep(11 * time.Second)
 		m.remove(c, "/e")
-		time.AfterFunc(5*time.Second, func() { disk.data.Store(0) })
-		disk.data.Store(masters.ReserveBytes - 8*largeFile - mib) // more than /d has
-		time.Sleep(time.Second)
-		m.must(c.WriteFile(m.ctx, "/new", []byte("new")))
+		m.lack(disk, mib, 0)
+		m.must(c.WriteFile(m.ctx, "/new", make([]byte, 6*largeFile)))
+		time.Sleep(5 * time.Second)
 		m.restore(c, under("/e"), lostEarly("/e/1")...)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"gopherwood/internal/ark/namespace"
@@ -51,34 +52,59 @@ type TrashEntry struct {
 // Walk calls visit for each entry, oldest first, until that fails. It returns the number of entries at or below the path that belong
 // to other users.
 func (t Trash) Walk(ctx context.Context, f TrashFilter, visit func(TrashEntry) error) (hidden int64, err error) {
-	groups, _, err := t.group(ctx, f)
+	all, others, err := t.load(ctx, f)
 	if err != nil {
 		return 0, err
 	}
-	selects := f.selector()
-	return t.scan(ctx, t.request(clean(f.Path)), func(e *namespace.TrashEntry) error {
-		if r := groups.of(e); r != nil && selects(e) { // or it was removed since
-			return visit(entryOf(e, r.id()))
+	ids := make(map[*namespace.TrashEntry]string)
+	for _, b := range removalsOf(all) {
+		id := b.id()
+		for _, e := range b.entries {
+			ids[e] = id
 		}
-		return nil
-	})
+	}
+	slices.SortFunc(all, func(a, b *namespace.TrashEntry) int { return a.ID.Compare(b.ID) })
+	for _, e := range all {
+		if e.Fate == namespace.FateKept && err == nil {
+			err = visit(entryOf(e, ids[e]))
+		}
+	}
+	return int64(len(others)), err
 }
 
 // Removals groups the entries into removals, oldest first. hidden is as for Walk.
 func (t Trash) Removals(ctx context.Context, f TrashFilter) (all []Removal, hidden int64, err error) {
-	groups, hidden, err := t.group(ctx, f)
-	return summaries(groups.all), hidden, err
+	entries, others, err := t.load(ctx, f)
+	return summaries(removalsOf(entries)), int64(len(others)), err
 }
 
-func (t Trash) group(ctx context.Context, f TrashFilter) (groups *removals, hidden int64, err error) {
-	groups, selects := &removals{}, f.selector()
-	hidden, err = t.scan(ctx, t.withRecords(clean(f.Path)), func(e *namespace.TrashEntry) error {
-		if selects(e) {
-			groups.add(e)
+// load returns the selected entries and records, newest first, and when those of other users were removed.
+func (t Trash) load(ctx context.Context, f TrashFilter) (all []*namespace.TrashEntry, hidden []time.Time, err error) {
+	selects := f.selector()
+	hidden, err = t.scan(ctx, clean(f.Path), func(e *namespace.TrashEntry) error {
+		if selects(e) && (e.Fate == namespace.FateKept || namespace.IsWithin(e.Path, clean(f.Path))) {
+			all = append(all, e)
 		}
 		return nil
 	})
-	return groups, hidden, err
+	slices.SortFunc(all, newestFirst)
+	return all, hidden, err
+}
+
+// SetKept says whether what is removed in a directory, and below it, goes to the trash. A directory below it may have
+// its own setting. It sets the extended attribute user.ark.trash to "on" or "off".
+func (t Trash) SetKept(ctx context.Context, dir string, kept bool) error {
+	info, err := t.c.Stat(ctx, dir)
+	if err != nil {
+		return err
+	}
+	if err = t.c.core.Require(ctx, topology.LevelLeases); err == nil && !info.IsDir() {
+		err = syscall.ENOTDIR
+	}
+	if err != nil {
+		return pathError("setxattr", dir, err)
+	}
+	return t.c.Setxattr(ctx, dir, namespace.TrashXattr, []byte(map[bool]string{true: "on", false: "off"}[kept]), 0)
 }
 
 // CheckEmpty returns the error with which modes and owners would refuse [Trash.Empty]. It changes nothing.
@@ -88,8 +114,8 @@ func (t Trash) CheckEmpty(ctx context.Context, f TrashFilter) error {
 		return nil
 	}
 	rules, selects := who.Trash(), f.selector()
-	_, err := t.scan(ctx, t.request(clean(f.Path)), func(e *namespace.TrashEntry) error {
-		if !selects(e) || !namespace.IsWithin(e.Path, clean(f.Path)) {
+	_, err := t.scan(ctx, clean(f.Path), func(e *namespace.TrashEntry) error {
+		if e.Fate != namespace.FateKept || !selects(e) || !namespace.IsWithin(e.Path, clean(f.Path)) {
 			return nil
 		}
 		return pathError("delete", e.Path, rules.CheckDeletion(e))
@@ -98,7 +124,7 @@ func (t Trash) CheckEmpty(ctx context.Context, f TrashFilter) error {
 }
 
 // Empty deletes entries for good, and returns how many files they had. It deletes none if the caller could not have
-// removed one of them. Their space is free 30 seconds later. hidden is as for Walk.
+// removed one of them. hidden is as for Walk.
 func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, err error) {
 	top, b := clean(f.Path), t.batch(wire.OpDropTrash)
 	if err := t.splitAbove(ctx, top); err != nil {
@@ -108,7 +134,7 @@ func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, e
 		return 0, 0, err
 	}
 	selects := f.selector()
-	hidden, err = t.scan(ctx, t.withRecords(top), func(e *namespace.TrashEntry) error {
+	others, err := t.scan(ctx, top, func(e *namespace.TrashEntry) error {
 		switch {
 		case !selects(e):
 		case e.Fate == namespace.FateKept:
@@ -121,66 +147,51 @@ func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, e
 	if err == nil {
 		err = b.flush(ctx)
 	}
-	return files, hidden, err
+	return files, int64(len(others)), err
 }
 
-func (t Trash) request(top string) *wire.TrashRequest {
-	return &wire.TrashRequest{FileSystem: t.c.core.Cluster().ID, Path: top, UID: t.c.user().UID}
-}
-
-// withRecords is a request that also asks for what has left the trash.
-func (t Trash) withRecords(top string) *wire.TrashRequest {
-	q := t.request(top)
-	q.Records = true
-	return q
-}
-
-// scan visits the entries at or below a path, and the directories above it, that the caller may know.
-func (t Trash) scan(
-	ctx context.Context, q *wire.TrashRequest, visit func(*namespace.TrashEntry) error,
-) (hidden int64, err error) {
+// scan visits the entries and records at or below a path, and the directories above it, that the caller may know. It
+// returns when the other entries were removed.
+func (t Trash) scan(ctx context.Context, top string, visit func(*namespace.TrashEntry) error) (hidden []time.Time, err error) {
 	who := t.c.user()
 	if who.Privileged() {
-		return t.read(ctx, q, visit)
+		return nil, t.read(ctx, top, visit)
 	}
-	rules, ofAllUsers := who.Trash(), t.withRecords(q.Path)
-	ofAllUsers.UID = 0
-	if _, err := t.read(ctx, ofAllUsers, func(e *namespace.TrashEntry) error {
+	rules := who.Trash()
+	if err := t.read(ctx, top, func(e *namespace.TrashEntry) error {
 		rules.Note(e)
 		return nil
 	}); err != nil {
-		return 0, err
+		return nil, err
 	}
-	ofOthers, err := t.read(ctx, q, func(e *namespace.TrashEntry) error {
+	err = t.read(ctx, top, func(e *namespace.TrashEntry) error {
 		shown, err := rules.Shows(ctx, e)
 		if shown {
 			return visit(e)
 		}
-		if e.Fate == namespace.FateKept && (e.Tree || namespace.IsWithin(e.Path, q.Path)) {
-			hidden++
+		if e.Fate == namespace.FateKept && (e.Tree || namespace.IsWithin(e.Path, top)) {
+			hidden = append(hidden, time.UnixMilli(e.By.At))
 		}
 		return err
 	})
-	return hidden + ofOthers, err
+	return hidden, err
 }
 
-// read visits the entries that the servers return.
-func (t Trash) read(
-	ctx context.Context, q *wire.TrashRequest, visit func(*namespace.TrashEntry) error,
-) (hidden int64, err error) {
+// read visits the entries of all users.
+func (t Trash) read(ctx context.Context, top string, visit func(*namespace.TrashEntry) error) error {
+	q := &wire.TrashRequest{FileSystem: t.c.core.Cluster().ID, Path: top, Records: true}
 	for {
 		var page wire.TrashPage
 		if err := t.c.core.Read(ctx, wire.KindTrash, q, &page); err != nil {
-			return hidden, err
+			return err
 		}
-		hidden += page.Hidden
 		for _, e := range page.Entries {
 			if err := visit(&e); err != nil {
-				return hidden, err
+				return err
 			}
 		}
 		if page.Next == nil {
-			return hidden, nil
+			return nil
 		}
 		q.After = *page.Next
 	}
@@ -200,8 +211,8 @@ func (t Trash) splitAbove(ctx context.Context, top string) error {
 	for more := top != "/"; more; {
 		b := t.batch(wire.OpRestore)
 		more = false
-		_, err := t.scan(ctx, t.request(top), func(e *namespace.TrashEntry) error {
-			if !e.Tree || namespace.IsWithin(e.Path, top) {
+		_, err := t.scan(ctx, top, func(e *namespace.TrashEntry) error {
+			if !e.Tree || e.Fate != namespace.FateKept || namespace.IsWithin(e.Path, top) {
 				return nil
 			}
 			more = true

@@ -54,13 +54,10 @@ func under(path string) ark.RestoreOptions {
 
 func TestRestoreChoosesARemoval(t *testing.T) {
 	withTrash(t, func(m *memoryCluster, c *ark.Client) {
-		earlier := m.patientClient()
 		m.plant(c, "/d/junk", "/d/a", "/d/sub/b")
-		m.must(earlier.Remove(m.ctx, "/d/junk"))
+		m.must(c.Remove(m.ctx, "/d/junk"))
+		time.Sleep(6 * time.Minute)
 		m.must(c.Remove(m.ctx, "/d/sub/b"))
-		if _, err := c.Trash().Restore(m.ctx, under("/d")); !errors.As(err, new(*ark.AmbiguousError)) {
-			t.Fatalf("with two removals inside: %v", err)
-		}
 		m.must(c.RemoveAll(m.ctx, "/d"))
 		time.Sleep(3 * keepRemoved)
 		if r := m.restore(c, under("/d")); r.Files != 4 || len(r.Others) != 1 || r.Others[0].Path != "/d/junk" || int(r.Others[0].Process.PID) != os.Getpid() {

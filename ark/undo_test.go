@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -33,16 +34,97 @@ func (m *memoryCluster) lists(c *ark.Client, dir string, want ...string) {
 	}
 }
 
-// Each client is a process of its own.
-func TestRestoreOfEmptiedDirectoriesNamesTheFiles(t *testing.T) {
+// Each client is a process of its own, as with xargs, or a repeated rm.
+func TestRestoreTakesTheBurstOfAllProcesses(t *testing.T) {
 	withTrash(t, func(m *memoryCluster, c *ark.Client) {
-		helper := m.patientClient()
-		m.plant(c, "/d/a")
-		m.remove(helper, "/d/a")
-		m.remove(c, "/d")
-		r := m.restore(c, under("/d"), ark.Conflict{Path: "/d/a", Reason: "earlier"})
-		m.restore(c, ark.RestoreOptions{TrashFilter: ark.TrashFilter{Path: "/d", Since: r.WholeSince}})
-		m.lists(c, "/d", "a")
+		for dir, last := range map[string]func(string){
+			"/one-by-one": func(dir string) { m.remove(c, dir+"/sub/c", dir+"/sub", dir+"/d", dir) },
+			"/whole":      func(dir string) { m.must(c.RemoveAll(m.ctx, dir)) },
+		} {
+			slowly(func() { m.plant(c, dir+"/a", dir+"/sub/b", dir+"/sub/c", dir+"/d") },
+				func() { m.remove(m.patientClient(), dir+"/a") }, func() { time.Sleep(8 * time.Second) },
+				func() { m.remove(m.patientClient(), dir+"/sub/b") }, func() { time.Sleep(8 * time.Second) },
+				func() { last(dir) })
+			m.restore(c, under(dir))
+			m.lists(c, dir, "a", "d", "sub")
+			m.lists(c, dir+"/sub", "b", "c")
+		}
+	})
+}
+
+// A tree that was removed whole may hide a later version deep inside.
+func TestRestoreMixesNoVersionsWithATree(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		slowly(func() { m.plant(c, "/d/old", "/d/sub/x") }, func() { m.remove(c, "/d/old") },
+			func() { m.plant(c, "/d/sub/new") }, func() { m.must(c.RemoveAll(m.ctx, "/d")) })
+		m.restore(c, under("/d"), ark.Conflict{Path: "/d/old", Reason: "earlier"})
+		m.lists(c, "/d", "sub")
+		m.lists(c, "/d/sub", "new", "x")
+	})
+}
+
+func TestRestoreNamesWhatWasRemovedBeforeAWrite(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		slowly(func() { m.plant(c, "/d/a", "/d/state", "/d/z") }, func() { m.remove(c, "/d/a") },
+			func() { m.plant(c, "/d/state") }, func() { m.remove(c, "/d/state", "/d/z", "/d") })
+		o := under("/d")
+		o.Removal = m.restore(c, o, ark.Conflict{Path: "/d/a", Reason: "earlier"}).Whole
+		m.restore(c, o, ark.Conflict{Path: "/d/state", Reason: "exists"})
+		m.lists(c, "/d", "a", "state", "z")
+	})
+}
+
+func TestRestoreSinceGivesOneMoment(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		o := under("/d")
+		slowly(func() { m.plant(c, "/d/a", "/d/b") }, func() { o.Since = time.Now() }, func() { m.remove(c, "/d/a") },
+			func() { time.Sleep(time.Hour / 2) }, func() { m.remove(c, "/d/b") },
+			func() { m.must(c.WriteFile(m.ctx, "/d/a", []byte("second"))) }, func() { m.plant(c, "/d/c") },
+			func() { m.remove(c, "/d/a", "/d/c") })
+		m.restore(c, o, ark.Conflict{Path: "/d/c", Reason: "later"})
+		m.has(c, "/d/a", []byte("/d/a"))
+		m.lists(c, "/d", "a", "b")
+		o.All = true
+		m.restore(c, o, ark.Conflict{Path: "/d/a", Reason: "exists"})
+		m.lists(c, "/d", "a", "b", "c")
+	})
+}
+
+func TestRemovalsAreListedApartFromABusyDirectory(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		m.plant(c, "/d/a", "/d/sub/b")
+		for _, name := range []string{"/d/a", "/d/sub/b", "/d/sub", "/d"} {
+			slowly(func() { m.plant(c, "/cache/value") }, func() { m.remove(c, "/cache/value", name) })
+		}
+		all, _, err := c.Trash().Removals(m.ctx, ark.TrashFilter{})
+		if m.must(err); len(all) != 5 || all[4].Path != "/d" || all[4].Files != 4 {
+			t.Fatalf("%+v", all)
+		}
+		m.restore(c, ark.RestoreOptions{TrashFilter: ark.TrashFilter{Removal: all[4].ID}})
+		m.lists(c, "/d/sub", "b")
+		m.lists(c, "/cache")
+	})
+}
+
+func TestDirectoryDoesWithoutTheTrash(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		m.plant(c, "/p/cache/shard/a", "/p/cache/kept/b", "/p/c", "/q/d")
+		for dir, kept := range map[string]bool{"/p/cache": false, "/p/cache/kept": true, "/q": false} {
+			m.must(c.Trash().SetKept(m.ctx, dir, kept))
+		}
+		m.fails(c.Trash().SetKept(m.ctx, "/p/c", false), syscall.ENOTDIR)
+		if c.Setxattr(m.ctx, "/p", "user.ark.trash", []byte("no"), 0) == nil {
+			t.Error("an unclear value is accepted")
+		}
+		m.plant(c, "/p/cache/shard/a")
+		m.remove(c, "/p/cache/shard/a", "/p/cache/shard", "/p/cache/kept/b", "/p/cache/kept", "/p/cache", "/p/c", "/p")
+		m.must(c.RemoveAll(m.ctx, "/q"))
+		if n := m.trashFiles(c); n != 4 {
+			t.Errorf("the trash has %d files", n)
+		}
+		m.restore(c, under("/p"), ark.Conflict{Path: "/p/cache/*", Reason: "not_kept"})
+		m.lists(c, "/p/cache", "kept")
+		m.restore(c, under("/q"), ark.Conflict{Path: "/q/*", Reason: "not_kept"})
 	})
 }
 

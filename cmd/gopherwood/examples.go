@@ -222,7 +222,11 @@ gopherwood ark trash list --since 2h
 gopherwood ark trash list /data --files`,
 	"gopherwood ark trash restore": `
 gopherwood ark trash restore /data
-gopherwood ark trash restore /data --removal 5f0c2a9e41d7-12-40 --into /old`,
+gopherwood ark trash restore /data --removal 12-40-5f0c2a9e --into /old`,
+	"gopherwood ark trash off": `
+gopherwood ark trash off /cache`,
+	"gopherwood ark trash on": `
+gopherwood ark trash on /cache/results`,
 	"gopherwood ark trash empty": `
 gopherwood ark trash empty /scratch`,
 	"gopherwood ark quota": `

@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"os"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
-	arkmasters "gopherwood/internal/ark/masters"
 	"gopherwood/internal/testenv"
 )
 
@@ -39,7 +37,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("the disk is full after %d files", files)
 	}
 	s.write("more", []byte("more"))
-	s.refused(1, "the disks are full: delete files, and wait 30 seconds", "put", "more", "/more")
+	s.refused(1, "the disks are full: remove files, or add disks", "put", "more", "/more")
 	for i := range files {
 		f.has(c, i)
 	}
@@ -53,22 +51,12 @@ func TestFullDisk(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	t.Parallel() // the trash keeps them for 30 s
-	began := time.Now()
-	time.Sleep(time.Second) // each server learns of the trash from its own heartbeat
 	f.must(c.WriteFile(t.Context(), "/again", []byte("again")))
-	t.Logf("FIGURE %d files of %s on a disk of %s; a write has waited until %.1f s after some were removed", files, size(fullFile), size(smallDisk), time.Since(began).Seconds())
-	if st, err := c.Status(t.Context()); err != nil || st.TrashFiles == 0 || st.TrashFiles == int64(half) {
-		t.Errorf("%d files were removed, and the trash has %d; %v", half, st.TrashFiles, err)
+	if more := f.fillUp(c, files); more < half-1 {
+		t.Errorf("%d files were removed, and there was room for %d", half, more)
 	}
-	more := f.fillUp(c, files)
-	st, err := c.Status(t.Context())
-	f.must(err)
-	// The last write overshoots the reserve. The trash keeps what is too little to make up for that.
-	if free := st.Servers[0].Disks[0].FreeBytes; free+uint64(st.TrashBytes) >= arkmasters.ReserveBytes ||
-		more < half-1 {
-		t.Errorf("%d files were removed, there was room for %d, and the trash still has %d beside %d free bytes",
-			half, more, st.TrashFiles, free)
+	if st, err := c.Status(t.Context()); err != nil || st.TrashBytes > fullFile {
+		t.Errorf("the disk is full again, and the trash still has %d bytes: %v", st.TrashBytes, err)
 	}
 	for i := half; i < files; i++ {
 		f.has(c, i)

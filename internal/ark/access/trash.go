@@ -55,7 +55,7 @@ func (t *Trash) Shows(ctx context.Context, e *namespace.TrashEntry) (bool, error
 	if e.ID.Part == 0 && t.hasRemoved(e) {
 		need = unixmode.Search
 	}
-	if !t.may(e.Dir, need) {
+	if !e.Concerns(t.c.UID) || !t.may(e.Dir, need) {
 		return false, nil
 	}
 	seq := e.ID.Seq

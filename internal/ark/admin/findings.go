@@ -116,12 +116,6 @@ func (f *findings) backups(s *ark.Status) {
 }
 
 func (f *findings) trash(s *ark.Status) {
-	lost := s.TrashLost
-	f.add(!lost.Last.IsZero() && time.Since(lost.Last).Abs() < earlyDeletionShown, "trash", Warning,
-		"gopherwood ark trash list shows which removals are affected; add disks, or remove files",
-		"the trash has deleted entries early because writes needed their space, "+
-			"last at %s (%d files and %.1f MiB so far)",
-		lost.Last.Format(time.RFC3339), lost.Files, float64(lost.Bytes)/(1<<20))
 	f.add(!s.TrashQuarantineEnd.IsZero(), "trash", Warning,
 		"it may have files that were in use again: gopherwood ark trash restore brings them back, and trash empty "+
 			"frees their space",
@@ -231,8 +225,7 @@ func (f *findings) disk(all *ark.Status, t ark.Target, d ark.DiskStatus) {
 		return
 	}
 	f.add(d.Full, "disk_full", level,
-		"add a server or a disk, remove files or empty the trash (their space is free after 30 "+
-			"seconds), or move its replicas away with gopherwood ark drain", "%s is full", disk)
+		"add a server or a disk, remove files, or move its replicas away with gopherwood ark drain", "%s is full", disk)
 	f.add(d.CorruptChunks > 0, "corrupt_chunks", Error, "they are repaired when an intact replica is reachable; "+
 		"gopherwood ark fsck lists the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
 	f.add(d.Warning != "", "disk_refilling", Warning, "it is refilled from the other replicas, if there are any; if "+

@@ -25,7 +25,7 @@ var blockedCauses = map[string]struct{ why, do string }{
 	wire.CauseServers: {"no running server can take another replica",
 		"start the servers that are down, add one, or return one to service with gopherwood ark drain --cancel"},
 	wire.CauseSpace: {"the other disks have too little space",
-		"add a server or a disk, remove files, or empty the trash"},
+		"add a server or a disk, or remove files"},
 	wire.CauseUnavailable: {"there is no replica to copy from", "start their servers with their original disks, or see gopherwood ark promote"},
 	wire.CauseMaintenance: {"the cluster is in maintenance mode", "start the servers that are down, or run gopherwood ark maintenance off"},
 	wire.CauseOutage:      {"self-healing is suspended during a mass outage", "check power and network, and start the servers; if they will not return, run gopherwood ark remove on them"},

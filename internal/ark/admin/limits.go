@@ -22,9 +22,6 @@ const (
 	silentClientMs = 15_000
 )
 
-// earlyDeletionShown is for how long the status warns of an early deletion from the trash.
-const earlyDeletionShown = 24 * time.Hour
-
 const (
 	// slowDiskMs is from when a metadata server's disk counts as slow, or all data disks do.
 	slowDiskMs = 500

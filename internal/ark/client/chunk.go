@@ -111,6 +111,8 @@ func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Wr
 		case answer.Outcome == chain.Late && (sent == 1 || c.cfg.Timeout > dedupWindow): // not applied, or so long ago that it may be repeated
 			ch.seq++
 			w.Request.Seq, sent, err = ch.seq, 0, errLate
+		case answer.NoSpace && r.spent < fullWait: // it was not applied
+			sent, err = 0, ErrNoSpace
 		default:
 			return writeErrorOf(&answer)
 		}

@@ -14,7 +14,7 @@ import (
 // The errors of package ark, which describes them.
 var (
 	ErrUnknown             = errors.New("timed out; outcome unknown")
-	ErrNoSpace             = errors.New("the disks are full: delete files, and wait 30 seconds")
+	ErrNoSpace             = errors.New("the disks are full: remove files, or add disks")
 	ErrDamaged             = errors.New("no replica has an intact copy of this data: run gopherwood ark fsck")
 	ErrMissing             = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
 	ErrRemoved             = errors.New("the file was removed or replaced more than 30 seconds ago")

@@ -14,14 +14,15 @@ import (
 // closed again before they would be pinned, and cost nothing.
 type holds struct {
 	c       *Client
-	wake    chan struct{}
+	wake    chan struct{} // a close is queued
+	opened  chan struct{} // a file may need a pin, or no longer
 	sending chan struct{} // semaphore, held while a batch is in flight
 
 	mu      sync.Mutex // guards the fields below
 	readers map[namespace.Inode]int
 	session *session                 // the session that pinned belongs to
 	pinned  map[namespace.Inode]bool // true unless it has no readers left
-	wanted  map[namespace.Inode]bool // have readers and no pin
+	wanted  map[namespace.Inode]int  // have readers and no pin; the number of looks that have seen that
 	closes  []closing
 }
 
@@ -33,7 +34,8 @@ type closing struct {
 
 func (h *holds) init(c *Client) {
 	h.c, h.wake, h.sending = c, make(chan struct{}, 1), make(chan struct{}, 1)
-	h.readers, h.pinned, h.wanted = make(map[namespace.Inode]int), make(map[namespace.Inode]bool), make(map[namespace.Inode]bool)
+	h.opened = make(chan struct{}, 1)
+	h.readers, h.pinned, h.wanted = make(map[namespace.Inode]int), make(map[namespace.Inode]bool), make(map[namespace.Inode]int)
 }
 
 // addReaders adjusts the reader count of a file.
@@ -46,8 +48,12 @@ func (h *holds) addReaders(id namespace.Inode, by int) {
 	switch _, pinned := h.pinned[id]; {
 	case pinned:
 		h.pinned[id] = h.readers[id] > 0
+		notify(h.opened)
 	case h.readers[id] > 0:
-		h.wanted[id] = true
+		if _, known := h.wanted[id]; !known {
+			h.wanted[id] = 0
+			notify(h.opened)
+		}
 	default:
 		delete(h.wanted, id)
 	}
@@ -58,24 +64,54 @@ func (h *holds) close(s *session, id namespace.Inode, abandon bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closes = append(h.closes, closing{s, id, abandon})
+	notify(h.wake)
+}
+
+func notify(c chan<- struct{}) {
 	select {
-	case h.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
 
+// ripen reports whether a file has waited for a pin since the last call or is to be unpinned, and whether any waits.
+func (h *holds) ripen() (due, waiting bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for id, looks := range h.wanted {
+		due, h.wanted[id] = due || looks+1 >= pinLooks, looks+1
+	}
+	for _, read := range h.pinned {
+		due = due || !read
+	}
+	return due, len(h.wanted) > 0
+}
+
 func (h *holds) run() {
-	ctx, clock := h.c.ctx, time.NewTicker(pinEvery)
+	ctx, clock := h.c.ctx, time.NewTicker(reportEvery)
 	defer clock.Stop()
+	var look <-chan time.Time // nil while no file waits for a pin
 	if h.c.identity.wantsSession() {
 		h.flush(ctx, withPins, false)
 	}
 	for ticks := 1; ; {
 		select {
 		case <-clock.C:
-			h.flush(ctx, withPins, ticks%int(aliveEvery/pinEvery) == 0 || h.c.identity.hasNews() && h.c.Level() >= topology.LevelSharing)
+			h.flush(ctx, withPins, ticks%int(aliveEvery/reportEvery) == 0 || h.c.identity.hasNews() && h.c.Level() >= topology.LevelSharing)
 			h.findLeader(ctx)
 			ticks++
+		case <-h.opened:
+			if look == nil {
+				look = time.After(pinEvery)
+			}
+		case <-look:
+			look = nil
+			if due, waiting := h.ripen(); due {
+				h.flush(ctx, withPins, false)
+				notify(h.opened)
+			} else if waiting {
+				look = time.After(pinEvery)
+			}
 		case <-h.wake:
 			select {
 			case <-time.After(closeDelay):
@@ -158,7 +194,7 @@ func (h *holds) next(s *session, pins, posix bool) *wire.Command {
 		h.session = s
 		clear(h.pinned)
 		for id := range h.readers {
-			h.wanted[id] = true
+			h.wanted[id] = pinLooks
 		}
 	}
 	b := &wire.OpenFileChanges{}
@@ -191,8 +227,8 @@ func (h *holds) addPinsLocked(b *wire.OpenFileChanges) {
 			delete(h.pinned, id)
 		}
 	}
-	for id := range h.wanted {
-		if len(b.Pin) < wire.MaxOpenFileChanges {
+	for id, looks := range h.wanted {
+		if looks >= pinLooks && len(b.Pin) < wire.MaxOpenFileChanges {
 			b.Pin, h.pinned[id] = append(b.Pin, id), true
 			delete(h.wanted, id)
 		}

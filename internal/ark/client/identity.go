@@ -44,7 +44,11 @@ func (id *identity) describe(cmd *wire.Command, level uint16) *wire.Command {
 	if id.reported.Store(info.Read + info.Written); level < topology.LevelSharing {
 		return cmd
 	}
-	if cmd.Client, cmd.Level = &info, topology.LevelSharing; cmd.Op == wire.OpOpenSession {
+	cmd.Client, cmd.Level = &info, topology.LevelSharing
+	if level >= topology.LevelLeases {
+		info.Prompt, cmd.Level = true, topology.LevelLeases
+	}
+	if cmd.Op == wire.OpOpenSession {
 		cmd.ID = id.lastSession.Load()
 	}
 	return cmd

@@ -12,16 +12,22 @@ const (
 	dedupWindow    = time.Minute      // how long storage remembers applied writes
 	maxAppendStall = 70 * time.Second // how long a dead appender can block others
 
-	maxCommands  = 64               // metadata commands in flight
-	channels     = 1021             // chunk writes in flight; a prime, so that they spread evenly
-	aliveEvery   = 10 * time.Second // a session ends after a minute of silence
-	pinEvery     = 5 * time.Second  // a removed file can be pinned for 30 seconds
-	longestLease = time.Minute      // of a write that has been sent
+	maxCommands = 64               // metadata commands in flight
+	channels    = 1021             // chunk writes in flight; a prime, so that they spread evenly
+	aliveEvery  = 10 * time.Second // a session ends after a minute of silence
+	reportEvery = 5 * time.Second  // the client's traffic
+	// pinEvery is the interval at which files are pinned that were open at the last look too. A removed file can be
+	// pinned for 30 seconds, or for one while its space is needed.
+	pinEvery = 200 * time.Millisecond
+	pinLooks = 2
+	// fullWait is how long a write is repeated that finds the disks full: the servers may just be learning of a removal.
+	fullWait     = 400 * time.Millisecond
+	longestLease = time.Minute // of a write that has been sent
 	closeDelay   = 50 * time.Millisecond
 	closeCommits = 8 // Close waits DialTime plus this many times the last command's latency
 	sessionTries = 4 // expired sessions that one command tolerates
 
-	busyRequests = 20 // commands per pinEvery at which a client looks for the leader
+	busyRequests = 20 // commands per reportEvery at which a client looks for the leader
 	findTime     = 500 * time.Millisecond
 
 	maxTemps        = 64      // preallocated unnamed files

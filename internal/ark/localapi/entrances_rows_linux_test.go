@@ -144,6 +144,7 @@ var rows = []row{
 		_, _, err := v.Trash().Empty(v.ctx, ark.TrashFilter{Path: v.dir})
 		return nil, err
 	}},
+	{"Trash.SetKept", changes, func(v *visitor) (any, error) { return nil, v.Trash().SetKept(v.ctx, v.sub, false) }},
 	{"Trash.CheckEmpty", filters, func(v *visitor) (any, error) {
 		return nil, v.Trash().CheckEmpty(v.ctx, ark.TrashFilter{Path: v.dir})
 	}},
@@ -176,6 +177,8 @@ var rows = []row{
 	command("ark chmod", "--dry-run 777 @/own/file", 0),
 	command("ark trash list", "@ --files", filters|reveals),
 	command("ark trash restore", "@/own/sub --into @/drop/taken", filters|changes),
+	command("ark trash off", "@/own/sub", changes),
+	command("ark trash on", "@/own/sub", changes),
 	command("ark trash empty", "@", filters|changes|needsAdmin),
 	command("ark quota", "", filters|reveals),
 	command("ark clients", "HOLDER", filters|reveals),

@@ -69,7 +69,7 @@ func awaitsTrash(l *leader, all namespace.TrashTotals) bool {
 	if l == nil {
 		return all.Entries+all.Records > 0
 	}
-	return l.trash.space.mayHelpCreation(all)
+	return l.mayHelpCreation(all)
 }
 
 // rejectForeign refuses a request that is meant for another file system.

@@ -76,7 +76,7 @@ func TestFullDisksBlockTheirPartners(t *testing.T) {
 			}
 		}
 		want := wire.Space{Total: tt.free + 20, Free: tt.free}
-		if got := spaceOf(&tt.cluster, heard); got != want || !slices.Equal(blocked, tt.blocked) {
+		if got := spaceOf(&tt.cluster, heard, &rooms{}); got != want || !slices.Equal(blocked, tt.blocked) {
 			t.Errorf("%s: %+v with %v blocked, want %+v with %v", name, got, blocked, want, tt.blocked)
 		}
 	}

@@ -45,9 +45,7 @@ func (l *leader) recordHeartbeat(p *wire.Heartbeat, from *wire.Peer) ([]bool, er
 	}
 	noteAccess(l, &f, p.Access)
 	l.backups.noteReported(p.Server, p.Backup)
-	if l.noteFull(&f, p); p.Starved {
-		l.trash.space.chunks.waits.Store(true)
-	}
+	l.noteSpace(&f, p)
 	l.seen[p.Server] = &serverReport{
 		time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, *from, p.Vitals.SyncMs,
 		p.MetadataLow, p.MetadataTight, p.MetadataMissing, p.Certificates, p.Backup,
@@ -70,15 +68,13 @@ func (l *leader) recordHeartbeat(p *wire.Heartbeat, from *wire.Peer) ([]bool, er
 	return heard, nil
 }
 
-// noteFull makes a disk's chains report again, and so learn that it has become full or has free space. l.mu is held.
-func (l *leader) noteFull(f *topology.Cluster, p *wire.Heartbeat) {
-	for i, d := range p.Disks {
+// noteSpace takes the disks' free space. If that blocks a disk's writes or unblocks them, its chains report again, and
+// so learn of it. l.mu is held.
+func (l *leader) noteSpace(f *topology.Cluster, p *wire.Heartbeat) {
+	for i := range p.Disks {
 		slot := topology.SlotOf(p.Server, uint8(i))
-		if d.Full == l.isFull(topology.Member{Target: topology.TargetOf(0, slot)}) {
+		if !l.rooms.note(slot, &p.Disks[i], p.Starved) {
 			continue
-		}
-		if !d.Full {
-			l.trash.space.noteRoom(slot)
 		}
 		for k := range f.Chains {
 			if f.Chains[k].ReceivesWrites(topology.TargetOf(uint32(k), slot)) {
@@ -106,7 +102,7 @@ func (l *leader) heartbeatResponse(p *wire.Heartbeat, heard []bool) (a *wire.Hea
 	f, _ := l.m.state.currentCluster()
 	l.coordinator.Policy = l.settings(&f)
 	a = &wire.HeartbeatResponse{
-		ExtraLeaseMs: l.leases.granted, Reclaimable: l.trash.space.mayHelpWrites(l.m.state.trashTotals()),
+		ExtraLeaseMs: l.leases.granted, Reclaimable: l.awaitsSpace(),
 	}
 	a.Unready, a.SpeedTest = l.unready(p.Server), l.faults.verdict.SpeedTest
 	a.Changes, _ = l.m.state.changesAndSkipped()
@@ -156,7 +152,7 @@ func (l *leader) answerReport(c *topology.Chain, r topology.Report, a *wire.Hear
 			a.Discard = append(a.Discard, r.Target)
 		}
 	}
-	if slices.ContainsFunc(c.Members, l.isFull) {
+	if slices.ContainsFunc(c.Members, l.blocksWrites) {
 		a.Full = append(a.Full, c.ID)
 	}
 }
@@ -181,8 +177,7 @@ func (l *leader) reportSets(f *topology.Cluster, p *wire.Heartbeat, heard []bool
 	return numbers
 }
 
-// isFull reports whether a member's disk is full. l.mu is held.
-func (l *leader) isFull(m topology.Member) bool {
-	s, disk := l.seen[m.Target.Slot().Server()], int(m.Target.Slot().Disk())
-	return m.State <= topology.Syncing && s != nil && disk < len(s.disks) && s.disks[disk].Full
+// blocksWrites reports whether a member's disk has no room for them. l.mu is held.
+func (l *leader) blocksWrites(m topology.Member) bool {
+	return m.State <= topology.Syncing && l.rooms.isBlocked(m.Target.Slot())
 }

@@ -40,6 +40,7 @@ type leader struct {
 	mu            sync.Mutex // guards the following fields
 	coordinator   *topology.Coordinator
 	faults        faults
+	rooms         rooms
 	base          []topology.Chain           // the chains when the coordinator was created
 	baseChanges   uint64                     // likewise; see lineage
 	reported      map[topology.TargetID]bool // to this coordinator, which itself forgets targets that have left their chains

@@ -151,19 +151,28 @@ const (
 	trashScan     = 4096      // entries that one page of the trash reads
 	minRecordTime = time.Hour // for which the record of an entry outlasts its period, which it also doubles
 
-	minTrashMargin = 8 << 20  // that an early drop frees beyond a shortage
-	marginShare    = 10_000   // or this fraction of the disk
-	maxMarginShare = 20       // up to which it doubles while the shortage returns
-	recordBytes    = 32       // that a file takes in the database, without inline data
-	maxSmallFile   = 64 << 10 // the largest file that is dropped for its records
-	spaceNoise     = 1 << 20  // a smaller change of the free space is no effect of a drop
-	planRest       = 10       // the pause after a search that has found nothing to drop, as a multiple of its duration
+	trimEvery     = 100 * time.Millisecond // between looks at the space of the disks
+	headroomShare = 5                      // the trash leaves this fraction of a disk free
+	borrowBytes   = ReserveBytes / 2       // of the reserve, which writes may use until as much has been freed
+	trashMargin   = 8 << 20                // that the trash frees beyond what a waiting write or move needs
+	recordBytes   = 32                     // that a file takes in the database, without inline data
+	maxSmallFile  = 64 << 10               // the largest file that is dropped for its records
+	maxMeasured   = 10_000                 // files of the garbage whose space is looked up
 
-	reclaimPause = 2 * time.Second  // after which the collection of a drop is no longer watched
-	refuseTime   = 3 * time.Second  // of ENOSPC, before the trash is searched again; clients retry within 2 s
-	reclaimTime  = 40 * time.Second // for which they wait for freed space; btrfs commits every 30 s
-	settleTime   = 20 * time.Second // without a change, after which a drop has had all its effect
-	lateFreeTime = 10 * time.Minute // after which a drop without any effect is repeated
+	maxWeighed      = 200_000         // directories whose removals are told apart
+	maxWeighedDepth = 16              // and their depth
+	standOutShare   = 8               // one of several stands out if it has removed more than this fraction of their sum
+	heavyRank       = 1               // entries up to this rank give way at once
+	trimPatience    = 2 * time.Second // and the others after a need has lasted this long
+	trimRest        = 10              // the pause after a search that has found nothing, as a multiple of its duration
+	trimLogEvery    = time.Minute
+
+	reclaimTime  = 40 * time.Second // for which writes wait for freed space; btrfs commits every 30 s
+	lateFreeTime = 10 * time.Minute // after which the trash gives way again although that has had no effect
+
+	promptPinTime   = time.Second     // see leader.pinTime; clients pin a file within 400 ms
+	slowPinTime     = 7 * time.Second // those of version 0.5.0 within 5 s
+	failoverPinTime = 4 * time.Second
 
 	compactEvery = 2 * time.Second // between checks whether a full metadata disk can regain space
 	compactRest  = 4               // the pause after that, as a multiple of its duration

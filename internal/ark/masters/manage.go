@@ -70,8 +70,8 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 		c.edit.NoInline, c.after.NoInline = new(s.noInline != ""), s.noInline != ""
 		s.policy.InlineLimit = c.after.InlineLimit()
 	}
-	plan := rebalance.Make(m.surveyor.planInput(s))
-	if err := c.feasible(s, plan.Stuck, m.l.m.state.trashTotals().Frees); err != nil {
+	plan := rebalance.Make(m.withoutTrash(s))
+	if err := c.feasible(s, plan.Stuck); err != nil {
 		return nil, err
 	}
 	if !q.DryRun && !c.edit.IsZero() {
@@ -189,7 +189,7 @@ func (c *change) policy(now time.Time) (topology.Policy, error) {
 }
 
 // feasible refuses a change that leaves replicas without a destination. It ignores those that were already stuck.
-func (c *change) feasible(s *survey, stuck []rebalance.Stuck, trashBytes int64) error {
+func (c *change) feasible(s *survey, stuck []rebalance.Stuck) error {
 	counts, bytes := make(map[rebalance.Obstacle]int), int64(0)
 	raised := s.policy.Copies > c.before.Settings().Copies
 	for _, one := range stuck {
@@ -213,13 +213,8 @@ func (c *change) feasible(s *survey, stuck []rebalance.Stuck, trashBytes int64) 
 	case counts[rebalance.NoServer] > 0:
 		return refuse("a replication factor of %d needs as many running servers with an active disk, and there would be %d: add or start a server first", s.policy.Copies, len(servers))
 	case counts[rebalance.NoSpace] > 0:
-		remedy := "add a disk or remove files first"
-		if trashBytes >= 1<<20 {
-			remedy = fmt.Sprintf("the trash has %d MiB, which gopherwood ark trash empty frees; or %s", trashBytes>>20,
-				remedy)
-		}
-		return refuse("%d replicas with %d MiB don't fit on the other disks, each of which keeps %d MiB free: %s",
-			counts[rebalance.NoSpace], (bytes+1<<20-1)>>20, ReserveBytes>>20, remedy)
+		return refuse("%d replicas with %d MiB don't fit on the other disks, each of which keeps %d MiB free: "+
+			"add a disk or remove files first", counts[rebalance.NoSpace], (bytes+1<<20-1)>>20, ReserveBytes>>20)
 	}
 	return nil
 }

@@ -79,6 +79,7 @@ func (m *mover) step(ctx context.Context, f topology.Cluster) {
 	m.last = s
 	if m.outdated(s) {
 		m.plan, m.planned = rebalance.Make(m.surveyor.planInput(s)), s
+		m.askForRoom(s)
 	}
 	stable := s.at.Sub(m.changed) >= balanceAfter
 	d := newMoveDispatcher(m.l, s, stable)
@@ -98,6 +99,37 @@ func (m *mover) step(ctx context.Context, f topology.Cluster) {
 	if before := m.current.Swap(p); before != nil && before.busy != p.busy {
 		m.logProgress(p)
 	}
+}
+
+// askForRoom has the trash give way to the replicas that can't be healed or drained, if they would fit without it.
+func (m *mover) askForRoom(s *survey) {
+	lacksSpace := func(one rebalance.Stuck) bool { return one.Why == rebalance.NoSpace }
+	var bytes int64
+	if slices.ContainsFunc(m.plan.Stuck, lacksSpace) {
+		anyway := rebalance.Make(m.withoutTrash(s)).Stuck
+		for _, one := range m.plan.Stuck {
+			if lacksSpace(one) && !slices.ContainsFunc(anyway, func(o rebalance.Stuck) bool { return o.Chain == one.Chain }) {
+				bytes = max(bytes, one.Bytes+one.Bytes/8) // more than the rebalancer's margin
+			}
+		}
+	}
+	m.l.mu.Lock()
+	defer m.l.mu.Unlock()
+	m.l.rooms.moveBytes = bytes
+}
+
+// withoutTrash returns the input of the rebalancer as it would be if the trash and the garbage had made way.
+func (m *mover) withoutTrash(s *survey) rebalance.Cluster {
+	c := m.surveyor.planInput(s)
+	m.l.mu.Lock()
+	defer m.l.mu.Unlock()
+	for i := range c.Disks {
+		c.Disks[i].Free += s.disks[i].spare
+	}
+	for i := range c.Chains {
+		c.Chains[i].Bytes = int64(float64(c.Chains[i].Bytes) * (1 - m.l.rooms.trashShare))
+	}
+	return c
 }
 
 // outdated reports whether a new plan is needed. The larger the cluster, the longer a plan is followed.

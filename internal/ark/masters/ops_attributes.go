@@ -41,3 +41,10 @@ func (t txn) removeXattr(c *wire.Command) *wire.Result {
 	}
 	return t.describe(c, err, c.Inode)
 }
+
+func checkXattr(c *wire.Command) error {
+	if c.Name == namespace.TrashXattr && c.Value != "on" && c.Value != "off" {
+		return wire.Refused(wire.Invalid, `%s must be "on" or "off"`, c.Name)
+	}
+	return checkSizes(c)
+}

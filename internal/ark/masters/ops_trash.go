@@ -28,6 +28,7 @@ func (t txn) removerOf(c *wire.Command) *namespace.Remover {
 
 func (t txn) restore(c *wire.Command) *wire.Result {
 	r, d := namespace.Restorer{Trash: t.trash(), Now: t.now, Work: purgeDirBatch}, &wire.Result{}
+	r.Dates = t.cluster.Level >= leasing
 	if c.Level >= recovery {
 		r.Adopts, r.Privileged = c.Replace, c.All
 	}

@@ -78,7 +78,8 @@ func (d *moveDispatcher) review() {
 		case !ok:
 			d.reviewOutgoing(c)
 		case d.s.shouldCancel(c, m) && d.change(func(j *topology.Coordinator) (topology.Chain, bool) { return j.Cancel(c) }):
-			if d.cancelled = true; d.s.disk(m.Target.Slot()).Free <= 0 {
+			d.cancelled = true
+			if to := d.s.disk(m.Target.Slot()); to.Free+to.spare <= 0 {
 				d.filled = append(d.filled, m.Target.Slot())
 			}
 		default:

@@ -22,20 +22,20 @@ func serveStatFS(m *Master, r *wire.Request) error {
 	defer v.release()
 	f := v.cluster
 	l.mu.Lock()
-	space, heard := spaceOf(&f, l.seen), len(l.seen)
+	space, heard := spaceOf(&f, l.seen, &l.rooms), len(l.seen)
 	l.mu.Unlock()
 	if heard < len(f.Servers) && l.now() <= Times.Evict {
 		return wire.Refused(wire.NotReady, "the new leader has not heard from all servers yet")
 	}
-	space.Free = min(space.Total, space.Free+uint64(max(0, v.trash().Totals().Frees))) // the trash makes way
 	space.Inodes = uint64(v.names.Len())
 	r.Reply(new(v.withinQuotas(space, q.Dir)), nil, nil)
 	return nil
 }
 
-// spaceOf divides the space of the disks by the replication factor. Free space counts only on disks that have a chain
+// spaceOf divides the space of the disks by the replication factor. What the trash and the garbage take is free. Free space
+// counts only on disks that have a chain
 // without a full disk, and only as far as other servers have space for the other replicas.
-func spaceOf(f *topology.Cluster, seen map[uint16]*serverReport) wire.Space {
+func spaceOf(f *topology.Cluster, seen map[uint16]*serverReport, r *rooms) wire.Space {
 	blocked := blockedDisks(f)
 	if !slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return !f.IsFull(&c) }) { // new files then use any chain
 		blocked = nil
@@ -46,8 +46,10 @@ func spaceOf(f *topology.Cluster, seen map[uint16]*serverReport) wire.Space {
 		var own, disks uint64
 		for i := 0; seen[s.ID] != nil && i < len(seen[s.ID].disks); i++ {
 			if d := seen[s.ID].disks[i]; d.Bad == "" && s.UsageOf(i).Mode == topology.Active {
-				if used, disks = used+uint64(d.Used), disks+1; !blocked[topology.SlotOf(s.ID, uint8(i))] {
-					own += max(d.Free+d.Releasing, ReserveBytes) - ReserveBytes
+				slot := topology.SlotOf(s.ID, uint8(i))
+				spare := uint64(min(d.Used, r.spareOn(slot)))
+				if used, disks = used+uint64(d.Used)-spare, disks+1; !blocked[slot] {
+					own += max(d.Free+d.Releasing+spare, ReserveBytes) - ReserveBytes
 				}
 			}
 		}

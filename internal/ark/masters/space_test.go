@@ -32,7 +32,7 @@ func TestSpaceOf(t *testing.T) {
 		if tt.draining {
 			f.Servers[0].Usage = []topology.Usage{{Mode: topology.Draining}}
 		}
-		if got := spaceOf(&f, heard); got != tt.want {
+		if got := spaceOf(&f, heard, &rooms{}); got != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
 		}
 	}

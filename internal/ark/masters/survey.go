@@ -28,6 +28,7 @@ type diskState struct {
 	topology.Usage
 	down    time.Duration // how long it has been down
 	rack    string        // as its server reports it
+	spare   int64         // what the trash and the garbage would add to Free
 	inUse   bool
 	full    bool // the value that Usage.Full should have
 	avoided bool // likewise for Usage.Avoided
@@ -181,9 +182,13 @@ func (v *surveyor) disk(server *topology.Server, i int, seen *serverReport, up b
 	if d.Free = int64(min(space.Free, unknownFree)) - ReserveBytes; space.Free == 0 && !space.Full { // not reported
 		d.Free = unknownFree
 	}
+	v.l.mu.Lock()
+	spare := v.l.rooms.spareOn(d.Slot)
+	v.l.mu.Unlock()
+	d.Free, d.spare = d.Free+min(spare, borrowBytes), max(0, spare-borrowBytes) // moves may borrow as writes do
 	d.full = d.Full
 	if d.Up {
-		d.full = space.Full || d.Full && d.Free < refillBytes
+		d.full = space.Full || d.Full && d.Free+d.spare < refillBytes
 	}
 	if at, ok := v.filled[d.Slot]; ok && time.Since(at) < fullPause {
 		d.Free = min(d.Free, 1) // moves that are running may still fit

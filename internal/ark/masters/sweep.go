@@ -39,7 +39,7 @@ func (s *sweeper) run(ctx context.Context) {
 		if err := s.round(ctx); err != nil {
 			s.l.m.cfg.Logger.Debug("garbage collection is delayed", "err", err)
 		}
-		if pause = sweepEvery; s.delayed > sweepBatch { // retrying them all must not keep a CPU busy
+		if pause = min(sweepEvery, s.l.pinTime()/sweepViews+trimEvery/2); s.delayed > sweepBatch { // retrying them all must not keep a CPU busy
 			pause = min(max(pause, retryDuty*time.Since(began)), maxRetryPause)
 		}
 	}
@@ -77,9 +77,36 @@ func (s *sweeper) round(ctx context.Context) error {
 	return nil
 }
 
+// pinTime is how long a removed file stays, so that its readers can pin it. They need far less than they usually get, so
+// it is short while the space is needed. After a failover, they have to find the new leader first.
+func (l *leader) pinTime() time.Duration {
+	l.mu.Lock()
+	urgent := l.rooms.urgent
+	l.mu.Unlock()
+	switch {
+	case !urgent:
+		return l.m.cfg.KeepRemoved
+	case !l.m.state.pinsPromptly():
+		return min(l.m.cfg.KeepRemoved, slowPinTime)
+	}
+	return min(l.m.cfg.KeepRemoved, max(promptPinTime, failoverPinTime-time.Since(l.began)))
+}
+
+// pinsPromptly reports whether all clients have wire.ClientInfo.Prompt.
+func (s *State) pinsPromptly() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, one := range s.sessions {
+		if one.Client == nil || !one.Client.Prompt {
+			return false
+		}
+	}
+	return s.cluster.Level >= leasing
+}
+
 // age adds a view if it is time for one, and drops those that a later one replaces.
 func (s *sweeper) age() {
-	keep, now := s.l.m.cfg.KeepRemoved, s.l.m.state.read()
+	keep, now := s.l.pinTime(), s.l.m.state.read()
 	if s.epoch != now.cluster.Epoch { // a new epoch invalidates what is tracked here
 		s.epoch = now.cluster.Epoch
 		s.reset()
@@ -128,7 +155,7 @@ func (s *State) prefetchPurge(dir namespace.Inode) {
 // due returns the files that are due among a batch of inodes, starting at from, and where the next batch starts; 0 if there
 // is none.
 func (s *sweeper) due(from namespace.Inode) (files []namespace.Attr, next namespace.Inode, err error) {
-	if len(s.views) == 0 || time.Since(s.views[0].at) < s.l.m.cfg.KeepRemoved {
+	if len(s.views) == 0 || time.Since(s.views[0].at) < s.l.pinTime() {
 		return nil, 0, nil
 	}
 	now := s.l.m.state.read()

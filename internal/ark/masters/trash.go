@@ -21,8 +21,8 @@ func trashPage(trash namespace.Trash, q *wire.TrashRequest) *wire.TrashPage {
 	for e := range trash.After(q.After) {
 		switch below := namespace.IsWithin(e.Path, q.Path); {
 		case !below && (e.Kind != namespace.Dir || !namespace.IsWithin(q.Path, e.Path)):
-		case e.Fate != namespace.FateKept && !q.Records, q.By != nil && q.By.ProcessID() != e.By.ProcessID():
-		case concerns(&e, q.UID):
+		case e.Fate != namespace.FateKept && !q.Records:
+		case e.Concerns(q.UID):
 			page.Entries, bytes = append(page.Entries, e), bytes+len(e.Path)
 		case (below || e.Tree) && e.Fate == namespace.FateKept:
 			page.Hidden++
@@ -33,11 +33,6 @@ func trashPage(trash namespace.Trash, q *wire.TrashRequest) *wire.TrashPage {
 		}
 	}
 	return page
-}
-
-// concerns reports whether a user has removed an entry, or owns it or the directory that it was in.
-func concerns(e *namespace.TrashEntry, uid uint32) bool {
-	return uid == 0 || uid == e.UID || uid == e.Dir.UID || e.By.Process != nil && uid == e.By.Process.UID
 }
 
 func (s *State) trashTotals() namespace.TrashTotals {

@@ -11,14 +11,12 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// trashKeeper drops the entries of the trash when their time is over, or earlier for a write that waits for their space
-// (trashspace.go).
+// trashKeeper drops the entries of the trash when their time is over, or earlier when their space is needed (room.go,
+// trashtrim.go).
 //
-// It drops only what it has known to be there for Config.KeepRemoved. Their readers have pinned them by then, so they
-// are collected at once.
+// What it has known to be there for leader.pinTime is collected at once, as its readers have pinned it by then.
 type trashKeeper struct {
 	l           *leader
-	space       trashSpace
 	quarantined atomic.Bool // an entry is in quarantine
 
 	epoch      uint64
@@ -28,6 +26,10 @@ type trashKeeper struct {
 	expired    namespace.TrashID // up to which there are only records, and entries in quarantine
 	held       namespace.TrashID // up to which no entry is in quarantine
 	forgotten  namespace.TrashID // up to which there are only entries in quarantine
+
+	garbage     garbageMeter
+	neededSince time.Time // from when the disks have asked for space without a pause
+	loggedAt    time.Time
 }
 
 type trashMark struct {
@@ -36,7 +38,8 @@ type trashMark struct {
 }
 
 func (k *trashKeeper) run(ctx context.Context) {
-	for sleep(ctx, sweepEvery) {
+	k.neededSince = time.Now()
+	for sleep(ctx, trimEvery) {
 		for !k.l.rolledBack.Load() && k.step(ctx) {
 		}
 	}
@@ -47,7 +50,7 @@ func (k *trashKeeper) step(ctx context.Context) bool {
 	v := k.l.m.state.read()
 	defer v.release()
 	if k.epoch != v.cluster.Epoch {
-		k.seen = nil
+		k.seen, k.aged = nil, 0
 	}
 	quarantine := !k.l.quarantineEnd(v.cluster.Epoch).IsZero()
 	if k.epoch != v.cluster.Epoch || k.quarantine != quarantine {
@@ -55,12 +58,15 @@ func (k *trashKeeper) step(ctx context.Context) bool {
 		k.epoch, k.quarantine, k.expired, k.held, k.forgotten = v.cluster.Epoch, quarantine, start, start, start
 	}
 	k.quarantined.Store(quarantine && k.holdsAny(v))
+	garbage := k.garbage.measure(v)
+	k.l.mu.Lock()
+	needs := k.l.rooms.look(k.l, &v.cluster, garbage, v.trash().Totals())
+	k.l.mu.Unlock()
 	k.age(v.trash().Totals().Last)
-	if k.space.isCollecting(v) { // further garbage would keep that from ending
-		return false
-	}
-	if acted, again := k.space.relieve(ctx, k, v); acted {
-		return again
+	if len(needs) == 0 {
+		k.neededSince = time.Now()
+	} else {
+		k.trim(ctx, needs)
 	}
 	more := k.expire(ctx, v)
 	return k.forget(ctx, v) || more
@@ -110,15 +116,16 @@ func (k *trashKeeper) sweep(
 			}
 		}
 	}
-	if v.names.Err() != nil || (len(items) > 0 && k.drop(ctx, v, items, fate) != nil) {
+	if v.names.Err() != nil || (len(items) > 0 && k.drop(ctx, v, items, fate, true) != nil) {
 		return false
 	}
 	*at = next
 	return len(items) == wire.MaxItems
 }
 
-func (k *trashKeeper) drop(ctx context.Context, v *value, items []wire.TrashItem, fate namespace.Fate) error {
-	c := &wire.Command{Op: wire.OpDropTrash, Level: sharing, Items: items, All: true}
+// drop deletes entries. Their files are collected at once if they have aged.
+func (k *trashKeeper) drop(ctx context.Context, v *value, items []wire.TrashItem, fate namespace.Fate, aged bool) error {
+	c := &wire.Command{Op: wire.OpDropTrash, Level: sharing, Items: items, All: aged}
 	if v.cluster.Level >= recovery {
 		c.Level, c.Fate = recovery, fate
 	}
@@ -157,16 +164,16 @@ func (l *leader) quarantineEnd(epoch uint64) time.Time {
 	return began.Add(period)
 }
 
-// age notes the last sequence number, and finds the one that was seen Config.KeepRemoved ago.
+// age notes the last sequence number, and finds the one that was seen leader.pinTime ago.
 func (k *trashKeeper) age(last uint64) {
-	keep := k.l.m.cfg.KeepRemoved
+	keep := k.l.pinTime()
 	for len(k.seen) > 1 && time.Since(k.seen[1].at) >= keep {
 		k.seen = k.seen[1:]
 	}
 	if n := len(k.seen); n == 0 || k.seen[n-1].last != last {
 		k.seen = append(k.seen, trashMark{last, time.Now()})
 	}
-	if k.aged = 0; time.Since(k.seen[0].at) >= keep {
+	if time.Since(k.seen[0].at) >= keep {
 		k.aged = k.seen[0].last
 	}
 }

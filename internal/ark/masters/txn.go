@@ -42,7 +42,7 @@ func (t txn) do(c *wire.Command) *wire.Result {
 	case op.effect == addsFiles && t.cluster.MetadataFull:
 		return &wire.Result{Error: namespace.NoSpace}
 	}
-	t.trash().SetRemover(t.removerOf(c))
+	t.trash().SetRemover(t.removerOf(c), t.cluster.Level >= leasing)
 	d := op.apply(t, c)
 	if d.Error == namespace.OverQuota {
 		d.Text = d.Error.Error() // for older clients

@@ -57,7 +57,7 @@ func levelOf(c *wire.Command) uint16 { return max(operations[c.Op].level, levelO
 
 func levelOfFields(c *wire.Command) uint16 {
 	switch {
-	case c.Leases != nil, c.Edit != nil && c.Edit.Access != nil:
+	case c.Leases != nil, c.Edit != nil && c.Edit.Access != nil, c.Client != nil && c.Client.Prompt:
 		return topology.LevelLeases
 	case c.Edit != nil && c.Edit.Policy != nil && c.Edit.Policy.Inline != 0:
 		return topology.LevelStriping

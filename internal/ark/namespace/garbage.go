@@ -27,9 +27,6 @@ func (g Garbage) Expired(from Inode, limit int) []Inode {
 	return first(limit, g.t.indexed(expiredTable, g.t.totals.Expired, from))
 }
 
-// HasExpired reports whether Expired has files, or may get some from a removed directory.
-func (g Garbage) HasExpired() bool { return g.t.totals.Expired+g.t.totals.GarbageDirs > 0 }
-
 // Stat returns the attributes of an inode, if it is garbage.
 func (g Garbage) Stat(id Inode) (Attr, bool) {
 	n, _ := g.t.get(id)

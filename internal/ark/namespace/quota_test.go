@@ -89,14 +89,14 @@ func TestUsageEqualsARecount(t *testing.T) {
 		for DirNamesOf(tree).Begin(); !DirNamesOf(tree).Complete(); changeAtRandom(r, tree) {
 			DirNamesOf(tree).Step(2)
 		}
-		TrashOf(tree).SetRemover(&Remover{})
+		TrashOf(tree).SetRemover(&Remover{}, true)
 		for i := range 1000 {
 			if changeAtRandom(r, tree); i%10 == 0 {
 				checkUsage(t, tree, Root, "")
 			}
 			if i%200 == 0 {
 				saveOrReopen(t, r, tree)
-				TrashOf(tree).SetRemover(&Remover{})
+				TrashOf(tree).SetRemover(&Remover{}, true)
 			}
 		}
 		for !CountsOf(tree).Step(Root, 3) {

@@ -31,6 +31,7 @@ type Restorer struct {
 	// Adopts gives a directory that exists again the attributes of the removed one. That of another user needs
 	// Privileged.
 	Adopts, Privileged bool
+	Dates              bool // the entries that are split from a tree get TrashEntry.Changed
 }
 
 // Restore links an entry at a clean, absolute path other than the root. A tree that can't be linked whole is split.
@@ -125,7 +126,14 @@ func (r *Restorer) Split(id TrashID) Restored {
 	for _, one := range t.entriesAfter(e.Inode, e.SplitTo, r.Work) {
 		e.SplitTo = one.Name
 		t.totals.Trash.Last++
-		r.Trash.keep(r.Now, one.Dir, one.Name, TrashEntry{ID: TrashID{Seq: id.Seq, Part: t.totals.Trash.Last}, Path: e.Path + "/" + one.Name, By: e.By, Inode: one.ID})
+		part := TrashEntry{
+			ID: TrashID{Seq: id.Seq, Part: t.totals.Trash.Last}, Path: e.Path + "/" + one.Name, By: e.By, Inode: one.ID,
+		}
+		if r.Dates {
+			n, _ := t.get(one.ID)
+			part.Changed = n.changedBefore(e.By.At)
+		}
+		r.Trash.keep(r.Now, one.Dir, one.Name, part)
 		r.Work--
 	}
 	t.edit(e.Inode, func(a *Attr) { a.Modified, a.ModifiedNs = before.Modified, before.ModifiedNs })

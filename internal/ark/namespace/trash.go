@@ -35,20 +35,6 @@ type Remover struct {
 	Process *Process `cbor:"4,keyasint,omitempty"` // nil: the client does not tell
 }
 
-// ProcessID identifies the process that has removed something.
-type ProcessID struct {
-	Session  Session
-	UID, PID uint32
-}
-
-// ProcessID returns the remover's process.
-func (r *Remover) ProcessID() ProcessID {
-	if r.Process == nil {
-		return ProcessID{Session: r.Session}
-	}
-	return ProcessID{r.Session, r.Process.UID, r.Process.PID}
-}
-
 // Owner is the mode and the owner of an inode.
 type Owner struct {
 	_              struct{} `cbor:",toarray"`
@@ -67,6 +53,7 @@ const (
 	FateEmptied
 	FateEarly // it was deleted before its time, for its space
 	FateRestored
+	FateSkipped // it stands for the contents of a removed directory that did without the trash
 )
 
 // TrashEntry is a name that was removed or replaced. It keeps its inode from being collected. With a Fate it is only a
@@ -91,6 +78,11 @@ type TrashEntry struct {
 	Fate    Fate  `cbor:"14,keyasint,omitempty"`
 }
 
+// Concerns reports whether a user is root, has removed the entry, or owns it or the directory that it was in.
+func (e *TrashEntry) Concerns(uid uint32) bool {
+	return uid == 0 || uid == e.UID || uid == e.Dir.UID || e.By.Process != nil && uid == e.By.Process.UID
+}
+
 // TrashTotals are the sums over all entries without a Fate.
 type TrashTotals struct {
 	Last     uint64 `cbor:"1,keyasint,omitempty"` // the highest Seq or Part
@@ -110,8 +102,12 @@ type Trash struct{ t *Tree }
 // TrashOf returns the trash of a tree.
 func TrashOf(t *Tree) Trash { return Trash{t} }
 
-// SetRemover makes the following removals go to the trash; nil makes them final.
-func (tr Trash) SetRemover(by *Remover) { tr.t.remover = by }
+// TrashXattr is the extended attribute that says "off" for a directory that does without the trash, or "on". The
+// nearest one above a name counts.
+const TrashXattr = "user.ark.trash"
+
+// SetRemover makes the following removals go to the trash; nil makes them final. marks makes TrashXattr count.
+func (tr Trash) SetRemover(by *Remover, marks bool) { tr.t.remover, tr.t.trashMarks = by, marks }
 
 // Totals returns the sums over all entries.
 func (tr Trash) Totals() TrashTotals { return tr.t.totals.Trash }
@@ -147,10 +143,27 @@ func (tr Trash) get(id TrashID) (e TrashEntry, found bool) {
 
 // pathFor returns the path under which an entry would go to the trash; "" if it would be removed for good.
 func (tr Trash) pathFor(dir Inode, name string) (p string) {
-	if tr.t.remover != nil {
+	if tr.t.remover != nil && !tr.isOff(dir) {
 		p, _ = DirNamesOf(tr.t).Path(dir, name)
 	}
 	return p
+}
+
+// isOff reports whether a directory does without the trash.
+func (tr Trash) isOff(dir Inode) bool {
+	for tr.t.trashMarks && dir != 0 {
+		n, _ := tr.t.get(dir)
+		if n.Xattrs > 0 {
+			if value, err := XattrsOf(tr.t).Get(dir, TrashXattr); err == nil {
+				return value == "off"
+			}
+		}
+		if dir == Root {
+			break
+		}
+		dir = n.Parent
+	}
+	return false
 }
 
 // discard removes an entry of a directory. p is from [Trash.pathFor].
@@ -161,14 +174,31 @@ func (t *Tree) discard(now int64, dir Inode, name string, id Inode, p string) {
 	}
 	t.totals.Trash.Last++
 	e := TrashEntry{ID: TrashID{Seq: t.totals.Trash.Last}, Path: p, By: *t.remover, Inode: id}
+	n, _ := t.get(id)
 	if t.recovers {
-		// The removal itself changes a file that has other names, and a directory that it empties.
-		n, _ := t.get(id)
-		if n.Changed <= now && n.trashed == 0 && (n.Kind != Dir || n.entries > 0) {
-			e.Changed = n.Changed
+		e.Changed = n.changedBefore(now)
+	}
+	if n.Kind == Dir && n.Xattrs > 0 && TrashOf(t).isOff(id) {
+		record := TrashEntry{ID: e.ID, Path: p + "/*", By: e.By, UID: n.UID, Dir: n.owner(), Fate: FateSkipped}
+		t.store.Insert(e.ID.key(), codec.Append(nil, record))
+		t.totals.Trash.Records++
+		if n.entries > 0 {
+			t.removeEntry(now, dir, name, id)
+			return
 		}
+		t.totals.Trash.Last++
+		e.ID.Seq++
 	}
 	TrashOf(t).keep(now, dir, name, e)
+}
+
+// changedBefore returns TrashEntry.Changed for a removal at some time. A removal itself changes a file that has other
+// names, and a directory that it empties.
+func (n *inode) changedBefore(removal int64) int64 {
+	if n.Changed <= removal && n.trashed == 0 && (n.Kind != Dir || n.entries > 0) {
+		return n.Changed
+	}
+	return 0
 }
 
 // keep moves an entry of a directory to the trash.
@@ -250,46 +280,21 @@ func (tr Trash) release(e *TrashEntry, expired bool) {
 
 // TrashedFile is an inode that an entry of the trash keeps.
 type TrashedFile struct {
-	Attr         // with its Holes
-	Names uint32 // in directories and in the trash; its space is free when all are gone
-
-	XattrBytes int64 // of its extended attributes
+	Attr
+	Entries    uint64 // that keep it; its space is free when all are gone
+	XattrBytes int64  // of its extended attributes
 }
 
-// Files yields the inodes of an entry, once for each of their names in it. It omits directories without extended
-// attributes.
-func (tr Trash) Files(e *TrashEntry) iter.Seq[TrashedFile] {
-	return func(yield func(TrashedFile) bool) { tr.walk(e.Inode, yield) }
-}
-
-func (tr Trash) walk(id Inode, yield func(TrashedFile) bool) bool {
-	n, _ := tr.t.get(id)
-	for after := ""; n.entries > 0; {
-		page := tr.t.entriesAfter(id, after, walkPage)
-		for _, e := range page {
-			if after = e.Name; !tr.walk(e.ID, yield) {
-				return false
-			}
-		}
-		if len(page) < walkPage {
-			break
-		}
-	}
-	f := TrashedFile{Attr: n.Attr, Names: n.Nlink + uint32(n.trashed)}
-	switch {
-	case n.Kind == File:
-		Contents{Tree: tr.t}.Describe(&f.Attr)
-	case n.Kind == Dir && n.Xattrs == 0:
-		return true
-	case n.Kind == Dir:
-		f.Names = 1
-	}
+// File returns the inode of an entry that has not left the trash.
+func (tr Trash) File(e *TrashEntry) TrashedFile {
+	n, _ := tr.t.get(e.Inode)
+	f := TrashedFile{Attr: n.Attr, Entries: max(n.trashed, 1)}
 	if n.Xattrs > 0 {
-		for _, x := range XattrsOf(tr.t).All(id) {
+		for _, x := range XattrsOf(tr.t).All(e.Inode) {
 			f.XattrBytes += int64(len(x.Name) + len(x.Value))
 		}
 	}
-	return yield(f)
+	return f
 }
 
 // Uncounted returns a tree whose size is not known, or 0.

@@ -29,8 +29,9 @@ type Tree struct {
 	leases  cached[HeldLease]
 	holders *btree.BTreeG[HeldLease] // the leases that have a session, by lease
 
-	quotas  cached[Quota]
-	remover *Remover // nil: removals are final
+	quotas     cached[Quota]
+	remover    *Remover // nil: removals are final
+	trashMarks bool     // see Trash.SetRemover
 
 	recovers bool // see Recovery.Enable
 

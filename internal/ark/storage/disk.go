@@ -273,9 +273,7 @@ func (d *disk) state() wire.DiskState {
 	if free := d.free.Load(); free != unknownSpace {
 		r.Free = d.s.metadata.leftOn(r.Capacity, free)
 		r.Full = r.Free < masters.ReserveBytes
-		if d.s.reclaimable.Load() {
-			r.Releasing = d.releasing.Load() + d.backups.spare.Load()
-		}
+		r.Releasing = d.releasing.Load() + d.backups.spare.Load()
 	}
 	if w := d.warning.Load(); w != nil {
 		if all := d.targets(); len(all) == 0 && d.awaitsTargets() || slices.ContainsFunc(all, func(t *target) bool { return !t.current() }) {

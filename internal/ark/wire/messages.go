@@ -228,8 +228,7 @@ type DiskState struct {
 	Used      int64  `cbor:"11,keyasint,omitempty"` // by chunks, including rounding and the chunk table
 	// Unreachable is set by the leader, with Bad: the fault is in the network or the server's address.
 	Unreachable bool `cbor:"12,keyasint,omitempty"`
-	// Releasing is the space of deleted chunks that Free will soon include. It is sent only after
-	// HeartbeatResponse.Reclaimable, which shows that the leader can read it.
+	// Releasing is the space of deleted chunks that Free will soon include.
 	Releasing uint64 `cbor:"13,keyasint,omitempty"`
 }
 
@@ -250,7 +249,7 @@ type HeartbeatResponse struct {
 	// targets of a disk that has sent this number count as Unchanged.
 	ReportSets []uint64 `cbor:"10,keyasint,omitempty"`
 
-	Reclaimable bool                `cbor:"11,keyasint,omitempty"` // the trash can free space, so writes to a full chain are to wait
+	Reclaimable bool                `cbor:"11,keyasint,omitempty"` // space will be freed, so writes to a full chain are to wait
 	Unready     string              `cbor:"12,keyasint,omitempty"` // why the server is not ready, although it runs
 	SpeedTest   *detector.SpeedTest `cbor:"13,keyasint,omitempty"`
 }

@@ -11,6 +11,7 @@ type ClientInfo struct {
 	Purpose string            `cbor:"3,keyasint,omitempty"` // such as "mount /mnt/ark"
 	Read    int64             `cbor:"4,keyasint,omitempty"` // bytes of file data since it started; likewise Written
 	Written int64             `cbor:"5,keyasint,omitempty"`
+	Prompt  bool              `cbor:"6,keyasint,omitempty"` // it pins a file within 400 ms; needs topology.LevelLeases
 }
 
 // TrashRequest asks for the entries of the trash after an ID that are at or below Path, and for the directories above it.
@@ -20,9 +21,7 @@ type TrashRequest struct {
 	After      namespace.TrashID `cbor:"3,keyasint"`
 	UID        uint32            `cbor:"4,keyasint,omitempty"` // of the caller, who sees only its own unless that is 0
 
-	// Servers below topology.LevelRecovery ignore these.
-	Records bool               `cbor:"5,keyasint,omitempty"` // asks also for the entries that have left the trash
-	By      *namespace.Remover `cbor:"6,keyasint,omitempty"` // asks only for the entries of its session and process
+	Records bool `cbor:"5,keyasint,omitempty"` // asks also for the entries that have left the trash
 }
 
 // TrashPage is the response to a [TrashRequest]. It may have no entries although there are more.

@@ -22,21 +22,33 @@ A user sees what they have removed, what they own, and what was in their directo
 it is closed to them. Root sees all, and so does a certificate with the role admin. Paths are those in Ark, not in
 a mount.`
 
-const arkTrashListHelp = `Each line is a removal: what one process has removed at or below PATH in one go. The versions
+const arkTrashListHelp = `Each line is a removal: what one user has removed in one burst, from a directory or with it. The versions
 of a file that was replaced are separate removals. --files lists the entries instead. A directory that "gopherwood ark
 rm -r" has removed is one entry.`
 
-const arkTrashRestoreHelp = `It restores the last removal at or below PATH if one process has made them all, or else the
-last one that removed PATH itself. Nothing is replaced: a directory that exists again is merged and gets its attributes
-back, and an entry whose name is taken stays in the trash.
+const arkTrashRestoreHelp = `It restores what PATH held just before the last burst of removals there, whoever has made them.
+With --since, that is just before the first removal since then. Nothing is replaced: a directory that exists again is
+merged and gets its attributes back, and an entry whose name is taken stays in the trash.
 
 The exit code is 4 unless everything is back, and the output names the rest. --into with the same --removal
 restores conflicts elsewhere. An interrupted restore can be repeated.`
 
 func newArkTrashCmd() *cobra.Command {
 	cmd := &cobra.Command{Use: "trash", Short: "List, restore or delete removed files", Long: arkTrashHelp}
-	cmd.AddCommand(newTrashListCmd(), newTrashRestoreCmd(), newTrashEmptyCmd())
+	cmd.AddCommand(newTrashListCmd(), newTrashRestoreCmd(), newTrashEmptyCmd(),
+		newTrashSwitchCmd("off", "Let a directory do without the trash"),
+		newTrashSwitchCmd("on", "Keep what is removed in a directory again"))
 	return cmd
+}
+
+func newTrashSwitchCmd(state, short string) *cobra.Command {
+	const long = `Everything below DIR inherits that, except directories with a setting of their own. It is the extended
+attribute ` + namespace.TrashXattr + `. A cluster without a trash keeps nothing in any case.`
+	s := &arkShell{}
+	return s.command(state+" DIR", short, long, onePath,
+		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
+			return c.Trash().SetKept(ctx, args[0], state == "on")
+		})
 }
 
 // trashCommand makes a command that selects entries.
@@ -84,14 +96,14 @@ func newTrashRestoreCmd() *cobra.Command {
 		report, err := t.Restore(ctx, o)
 		return s.reportRestore(w, report, err)
 	})
-	cmd.Flags().BoolVar(&o.All, "all", false, "restore every removal; of several entries with one path, the newest gets it")
+	cmd.Flags().BoolVar(&o.All, "all", false, "restore every removal, and mix versions; of several entries with one path, the newest gets it")
 	cmd.Flags().StringVar(&o.Into, "into", "", "restore to this path instead of PATH")
 	return cmd
 }
 
 func newTrashEmptyCmd() *cobra.Command {
 	s, f := &arkShell{role: wire.RoleAdmin}, ark.TrashFilter{}
-	const long = "It deletes the entries at or below PATH; / is the whole trash. Their space is free after 30 seconds."
+	const long = "It deletes the entries at or below PATH; / is the whole trash."
 	empty := func(ctx context.Context, w io.Writer, t ark.Trash) error {
 		if s.dryRun {
 			return s.previewEmpty(ctx, w, t, f)

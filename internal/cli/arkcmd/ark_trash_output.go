@@ -88,6 +88,8 @@ var conflictTexts = map[string]string{
 	"quota":           "conflict: a quota would be exceeded",
 	"permission":      "conflict: you may not write to its directory, or move it",
 	"earlier":         "left: it was removed shortly before",
+	"later":           "left: it was made or changed later",
+	"not_kept":        "lost: its directory did without the trash",
 	"expired":         "lost: its time in the trash was over",
 	"emptied":         "lost: it was emptied from the trash",
 	"deleted_early":   "lost: it was deleted early, because its space was needed",
@@ -121,13 +123,10 @@ func incompleteError(r *ark.RestoreReport) error {
 	}
 	add(has("exists", "not_a_directory", "quota", "permission"),
 		"some entries were not restored; to put them elsewhere, repeat the command with %s", flags)
-	whole := "--removal " + r.Whole
-	if !r.WholeSince.IsZero() {
-		whole = "--since " + r.WholeSince.Format(time.RFC3339Nano)
-	}
-	add(has("earlier"), "some entries may belong to this removal; to restore them too, repeat the command with %s",
-		whole)
-	add(has("expired", "emptied", "deleted_early"), "some entries are no longer in the trash, and are lost")
+	add(has("earlier"), "some entries may belong to this removal; to restore them too, repeat the command with --removal %s",
+		r.Whole)
+	add(has("later"), "some entries are from a later moment; to mix them in, repeat the command with --all")
+	add(has("expired", "emptied", "deleted_early", "not_kept"), "some entries are not in the trash, and are lost")
 	add(has("attributes"), "some directories exist again, and lack attributes that they had")
 	add(r.Withheld > 0, "%d entries of this removal belong to other users; root or an administrator can restore them",
 		r.Withheld)

@@ -23,14 +23,34 @@ import (
 const togetherAction = "together"
 
 // combineFeatures runs jobs under a quota, whose removals are undone, while a disk fills up and the trash has to give
-// way. Then it restores metadata whose trash has files that are in use again.
+// way, and perhaps a lost server is healed. Then it restores metadata whose trash has files that are in use again.
 func combineFeatures(op *operator) {
 	op.setTrash(time.Hour)
-	_, tight := op.anyDisk()
-	op.shareFiles([]workload{
-		{"job", replaceAndUndo}, {"other job", replaceAndUndo},
-		{"pressure", func(s *scene) []outcome { return s.fillUp(tight) }},
-	})
+	jobs := func() {
+		_, tight := op.anyDisk()
+		op.shareFiles([]workload{
+			{"job", replaceAndUndo}, {"other job", replaceAndUndo},
+			{"pressure", func(s *scene) []outcome { return s.fillUp(tight) }},
+		})
+	}
+	if op.factor() == replicas && op.OneIn(2) {
+		op.Count("timing: trash while healing")
+		op.provideSpare()
+		op.settle()
+		op.configure(func(c *ark.Change) { c.HealAfter, c.MoveRate = op.shortGrace(), op.slowRate() })
+		lost, resume := op.victim(), op.calm()
+		op.takeAway(lost)
+		resume()
+		op.Wait(bubble.UpTo(op.Rand, op.policy.HealAfter+reportWithin))
+		before := op.noFaults
+		op.noFaults = true // a further failure could cost the quorum
+		jobs()
+		op.noFaults = before
+		op.bringBack(lost)
+		op.settle()
+	} else {
+		jobs()
+	}
 	op.emptyTrash()
 	restoreBesideTrash(op)
 	op.setTrash(max(0, op.trash))

@@ -109,13 +109,6 @@ groups:
           summary: '{{ $value }} servers of {{ $labels.job }} have the disks of another file system.'
           description: 'If the metadata servers have lost their data, see "gopherwood ark recover". Otherwise stop those servers.'
 
-      - alert: ArkTrashDeletedEarly
-        expr: time() - max by (job) (ark_trash_deleted_early_timestamp_seconds > 0) < 3600
-        labels: {severity: warning}
-        annotations:
-          summary: 'The trash of {{ $labels.job }} has deleted entries early, because writes needed their space.'
-          description: '"gopherwood ark trash list" shows which removals are affected. Add disks, or remove files.'
-
       - alert: ArkServerFilesDeleted
         expr: max by (job, server) (ark_server_deleted_files) > 0
         labels: {severity: critical}
