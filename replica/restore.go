@@ -60,11 +60,15 @@ type RestoreConfig struct {
 
 	fs        vfs.FS               // nil: the operating system's
 	end       func(*lineage.Point) // nil: the source says where it ends
+	member    func(uint16)         // nil: nobody asks
 	rollsBack bool
 }
 
 // AmendEnd is for this module's commands. They know the zxid at which the state ends, and may roll it forward in Change.
 func (c *RestoreConfig) AmendEnd(amend func(*lineage.Point)) { c.end = amend }
+
+// NoteMembers is for this module's commands. Restore calls note with each server of the backup's ensemble.
+func (c *RestoreConfig) NoteMembers(note func(server uint16)) { c.member = note }
 
 // RollBack is for this module's commands. It is AllowDataLoss, except beside unrelated data.
 func (c *RestoreConfig) RollBack() { c.rollsBack = true }
@@ -194,6 +198,11 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity, local lo
 	old, err := strconv.ParseUint(info.Ensemble, 16, 64)
 	if err != nil {
 		old = clusterOfVoters(s.Meta().GetConfState())
+	}
+	if conf := s.Meta().GetConfState(); c.member != nil {
+		for _, id := range slices.Concat(conf.GetVoters(), conf.GetVotersOutgoing(), conf.GetLearners()) {
+			c.member(member.ID(id).Server())
+		}
 	}
 	replicas, err := node.ReadState(s)
 	if err != nil {

@@ -18,6 +18,7 @@ Stop all metadata servers, and run this on one of them, with its --data-dir and 
 metadata there: what is left of DATA-DIR/master, and the automatic backups on the disks. Each SOURCE is a further
 backup, disk or data directory, such as one that was copied from another server. It takes the newest copy that is
 intact, says what that lacks, and keeps the previous DATA-DIR/master under another name. It needs no running server.
+It fails, and changes nothing, on a server that the backups do not show as a metadata server.
 
 --dry-run lists and verifies the copies, also on a server that is running or only stores data.
 

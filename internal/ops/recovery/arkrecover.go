@@ -47,13 +47,37 @@ func RecoverArk(o ArkOptions) (*ArkReport, error) {
 	if err == nil {
 		err = o.choose(r)
 	}
-	if err != nil || o.DryRun {
+	if o.DryRun || r.Chosen == nil {
 		return r, err
 	}
-	if r.Server, err = o.serverID(disks, r.Sources); err != nil {
+	consent := err // it is pointless to ask for that on the wrong server
+	if r.Server, err = o.serverID(disks, r.Sources); err == nil {
+		err = checkMetadataServer(r)
+	}
+	if err = cmp.Or(err, consent); err != nil {
 		return r, err
 	}
 	return r, o.rebuild(r)
+}
+
+// checkMetadataServer fails unless some source shows the server as a metadata server. No other reads what is rebuilt.
+func checkMetadataServer(r *ArkReport) error {
+	var members []uint16
+	for _, s := range r.Sources {
+		if s.server == r.Server {
+			return nil
+		}
+		if s.Problem == "" {
+			members = append(members, s.members...)
+		}
+	}
+	if len(members) == 0 || slices.Contains(members, r.Server) {
+		return nil
+	}
+	slices.Sort(members)
+	return fmt.Errorf("server %d is not a metadata server, so a recovery here would have no effect; run this on one "+
+		"of the servers %v, and if that has no newer copy, give it a copy of %s as SOURCE",
+		r.Server, slices.Compact(members), r.Chosen.Path)
 }
 
 // survey finds the sources, and returns the identity of the disks.
@@ -230,7 +254,7 @@ func (r *ArkReport) String() string {
 	fmt.Fprintf(&b, `Server %d has the recovered metadata. Next:
   1. On each other metadata server, stop the server and rename DATA-DIR/master to master.old, if it exists.
   2. Start all servers as usual. Server %[1]d must be in --masters.
-  3. Before jobs start again, run "gopherwood ark fsck". It lists the files that could not be brought back.
+  3. Run "gopherwood ark fsck". It lists the files that could not be brought back.
 `, r.Server)
 	return b.String()
 }

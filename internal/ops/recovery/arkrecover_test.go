@@ -86,9 +86,10 @@ func TestRecoverArkPrefersASurvivorToItsBackup(t *testing.T) {
 func TestRecoverArkRefuses(t *testing.T) {
 	own, other := arkBackups(t, 5), arkBackups(t, 6)
 	for want, o := range map[string]ArkOptions{
-		"no usable copy":                   {DataDir: dataDirWith(t), ServerID: 1},
-		"belong to different file systems": {DataDir: dataDirWith(t, own[0], other[1]), ServerID: 1},
-		"give that with --id":              {DataDir: dataDirWith(t, own[0])},
+		"no usable copy":                     {DataDir: dataDirWith(t), ServerID: 1},
+		"belong to different file systems":   {DataDir: dataDirWith(t, own[0], other[1]), ServerID: 1},
+		"run this on one of the servers [1]": {DataDir: dataDirWith(t, own[0]), ServerID: 4},
+		"give that with --id":                {DataDir: dataDirWith(t, own[0])},
 	} {
 		o.AllowDataLoss = true
 		if _, err := RecoverArk(o); err == nil || !strings.Contains(err.Error(), want) {

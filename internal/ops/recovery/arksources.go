@@ -34,7 +34,8 @@ type ArkSource struct {
 	named      bool // it is in one of ArkOptions.Sources
 	harmless   bool // it holds nothing that the problem loses
 	server     uint16
-	fileSystem uint64 // of a backup
+	members    []uint16 // the metadata servers that a backup names
+	fileSystem uint64   // of a backup
 	lineage    lineage.Lineage
 }
 
@@ -93,6 +94,7 @@ func isDir(parent string, e fs.DirEntry) bool {
 func readArkBackup(path string, named bool) *ArkSource {
 	one := &ArkSource{Path: path, Backup: true, named: named}
 	c := (&Options{DryRun: true}).config()
+	c.NoteMembers(func(server uint16) { one.members = append(one.members, server) })
 	c.Change = func(info replica.BackupInfo, state io.Reader, _ io.Writer) (err error) {
 		one.Time, one.Index = cmp.Or(info.Began, info.Time), info.Index
 		if info.Machine != "" && !IsArk(info.Machine) {
