@@ -14,7 +14,8 @@ type CheckOptions struct {
 	// Quick compares the namespace with the disks' chunk tables, and reads no data.
 	Quick bool
 	// Salvage turns orphaned chunks into files in /lost+found, and restores quarantined chunks where a file's current
-	// chunks are lost or older. Salvaged data may not include the latest writes.
+	// chunks are lost or older. Salvaged data may not include the latest writes. It also accepts the files that fail
+	// with [ErrOverwritten], unless a replica is absent.
 	Salvage bool
 	// DeleteOrphans deletes orphaned chunks, and the quarantined chunks of healthy files, without waiting for expiry.
 	DeleteOrphans bool
@@ -41,9 +42,10 @@ type CheckSummary struct {
 	CheckedFiles      int64     `json:"checked_files"`
 	CheckedChunks     int64     `json:"checked_chunks"` // each replica counts
 	CheckedBytes      int64     `json:"checked_bytes"`
-	AffectedFiles     int64     `json:"affected_files"`  // with any problem
-	DamagedFiles      int64     `json:"damaged_files"`   // with missing or corrupt data
-	AbsentReplicas    int64     `json:"absent_replicas"` // chain replicas that were not serving, so not checked
+	AffectedFiles     int64     `json:"affected_files"`              // with any problem
+	DamagedFiles      int64     `json:"damaged_files"`               // with missing or corrupt data
+	OverwrittenFiles  int64     `json:"overwritten_files,omitempty"` // changed after a restored backup, and not accepted
+	AbsentReplicas    int64     `json:"absent_replicas"`             // chain replicas that were not serving, so not checked
 	RepairedChunks    int64     `json:"repaired_chunks"`
 	SalvagedChunks    int64     `json:"salvaged_chunks"`
 	DeletedChunks     int64     `json:"deleted_chunks"`
@@ -151,5 +153,6 @@ func summaryOf(w wire.CheckSummary) CheckSummary {
 		Finished: at(w.AtMs), CheckedFiles: w.Files, CheckedChunks: w.Chunks, CheckedBytes: w.Bytes, AffectedFiles: w.Affected, DamagedFiles: w.Damaged,
 		AbsentReplicas: w.Unchecked, RepairedChunks: w.Repaired, SalvagedChunks: w.Salvaged, DeletedChunks: w.Deleted,
 		OrphanedChunks: w.OrphanChunks, OrphanedBytes: w.OrphanBytes, OrphansExpire: at(w.OrphansUntilMs), QuarantinedChunks: w.Quarantined,
+		OverwrittenFiles: w.Overwritten,
 	}
 }

@@ -16,6 +16,8 @@ var (
 	ErrDamaged = client.ErrDamaged
 	// ErrMissing means that data that was written is on no replica. It matches ErrDamaged.
 	ErrMissing = client.ErrMissing
+	// ErrOverwritten means that a file was changed after the backup that the metadata was restored from.
+	ErrOverwritten = client.ErrOverwritten
 	// ErrRemoved means that a file was removed or replaced while open for reading, and has since been
 	// garbage-collected. This happens only if the client was disconnected, or not all servers are upgraded.
 	ErrRemoved = client.ErrRemoved

@@ -23,6 +23,8 @@ type Status struct {
 	UpgradeWaits []uint16     `json:"upgrade_waits_for,omitempty"` // servers that are down or run an earlier version
 	Epoch        uint64       `json:"epoch,omitempty"`             // increases with every restore of the metadata
 	LastCheck    CheckSummary `json:"last_check,omitzero"`         // by [Client.Check] or in the background
+	// AwaitsCheck means that the metadata was restored, and no check has compared it with all chains yet.
+	AwaitsCheck bool `json:"awaits_check,omitempty"`
 
 	Settings Settings `json:"settings"`
 	Movement Movement `json:"movement"`
@@ -156,8 +158,9 @@ func StatusOf(w *wire.Status) *Status {
 	s := &Status{
 		Leader: w.Leader, Waits: w.Waits, Servers: []ServerStatus{}, Files: w.Inodes, Clients: w.Sessions, Removed: w.Removed,
 		Deferred: w.Deferred, FeatureLevel: int(w.Cluster.Level), UpgradeWaits: w.UpgradeWaits, Epoch: w.Cluster.Epoch, LastCheck: summaryOf(w.Checked),
-		Chains:   ChainStatus{All: len(w.Cluster.Chains), Whole: h.Healthy, Fewer: h.Degraded, Waiting: h.Unavailable, ReadOnly: h.ReadOnly, FewestCopies: h.Fewest},
-		Settings: settingsOf(w.Cluster.Settings()), Movement: movementOf(&w.Movement), TrashFiles: w.Trash.Files, TrashBytes: w.Trash.Bytes,
+		AwaitsCheck: w.AwaitsCheck(),
+		Chains:      ChainStatus{All: len(w.Cluster.Chains), Whole: h.Healthy, Fewer: h.Degraded, Waiting: h.Unavailable, ReadOnly: h.ReadOnly, FewestCopies: h.Fewest},
+		Settings:    settingsOf(w.Cluster.Settings()), Movement: movementOf(&w.Movement), TrashFiles: w.Trash.Files, TrashBytes: w.Trash.Bytes,
 	}
 	for i, one := range w.Cluster.Servers {
 		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks, w.Movement.HealInMs))

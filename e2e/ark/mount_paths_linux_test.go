@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -238,6 +239,16 @@ func TestMountRestore(t *testing.T) {
 	c := f.dial()
 	f.until("all chains are whole", func() (bool, string) { return whole(t.Context(), c) })
 	overwrite("after-restore", 0)
+	log := f.open(writer.path("end"), os.O_WRONLY|os.O_APPEND)
+	_, err := log.WriteString("an append must not hide the change")
+	if err = errors.Join(err, log.Close()); !errors.Is(err, syscall.EIO) {
+		t.Errorf("append to an overwritten chunk: %v, want EIO", err)
+	}
+	for _, name := range []string{"start", "end"} {
+		if _, err := os.ReadFile(reader.path(name)); !errors.Is(err, syscall.EIO) {
+			t.Errorf("read of %s: %v, want EIO", name, err)
+		}
+	}
 	report, err := c.Check(t.Context(), ark.CheckOptions{})
 	f.must(err)
 	var named []string
@@ -248,8 +259,8 @@ func TestMountRestore(t *testing.T) {
 		t.Errorf("fsck names %q, want /end and /start as overwritten", named)
 	}
 	s.prints(11, "overwritten  /start", "fsck")
+	s.run("fsck", "--salvage")
 	expectAll(reader)
 	expectAll(writer)
-	s.run("fsck", "--salvage")
 	f.expectHealthy(c)
 }

@@ -44,6 +44,11 @@ func Examine(s *ark.Status) []Finding {
 	f.bootstrap(s)
 	f.add(checked.DamagedFiles > 0, "damaged_files", Error, "gopherwood ark fsck lists them",
 		"%d files have missing or corrupt data", checked.DamagedFiles)
+	f.add(checked.OverwrittenFiles > 0, "overwritten_files", Error,
+		"gopherwood ark fsck lists them; replace or remove them, or accept them with --salvage",
+		"%d files were changed after the restored backup of the metadata", checked.OverwrittenFiles)
+	f.add(s.AwaitsCheck, "overwritten_files", Error, "wait for the check in the background, or run gopherwood ark fsck",
+		"the restored metadata has not been compared with all chains yet")
 	f.add(c.Waiting > 0, "unavailable", Error, "start their servers with their original disks; if that is impossible "+
 		"or does not help, see gopherwood ark promote",
 		"%d of %d chains are unavailable", c.Waiting, c.All)

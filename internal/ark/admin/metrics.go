@@ -154,6 +154,7 @@ func (e emitter) cluster(s *wire.Status) {
 		"1 while metadata backups are overdue, or reach too few servers.")
 	e.emit("foreign_servers", int64(len(s.Strangers)), "Running servers whose disks belong to another file system.")
 	e.emit("damaged_files", s.Checked.Damaged, "Files with missing or corrupt data at the last check.")
+	e.emit("overwritten_files", s.Checked.Overwritten, "Files that changed after a restored backup, at the last check.")
 	e.emit("orphaned_bytes", s.Checked.OrphanBytes, "Data without a file at the last check.")
 	e.emit("gc_deferred_files", int64(s.Deferred), "Deleted files whose space cannot be reclaimed until a chain is writable.")
 	e.emit("upgrade_waiting_servers", int64(len(s.UpgradeWaits)), "Servers that block a feature level upgrade.")

@@ -79,6 +79,9 @@ func (c *Chunk) Version() chain.Version { return c.item.Record.Version }
 // Lost reports whether the data are known to be corrupt.
 func (c *Chunk) Lost() bool { return c.item.Lost }
 
+// WrittenAt returns the cluster time of the version's write.
+func (c *Chunk) WrittenAt() int64 { return c.item.Record.At }
+
 // Data are verified bytes with their checksum. The memory comes from package buffer.
 type Data struct {
 	Bytes []byte

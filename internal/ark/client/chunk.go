@@ -239,6 +239,13 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 			if r.last, avoid = err, append(avoid, t); ctx.Err() != nil {
 				return 0, false, r.timedOut()
 			}
+		case answer.Overwritten:
+			if err := c.router.Refresh(ctx); err != nil || len(c.Cluster().Restores) > 0 {
+				return 0, false, ErrOverwritten
+			}
+			if err := r.backoff(ctx, changed, nil); err != nil { // the server has yet to learn that it was accepted
+				return 0, false, err
+			}
 		case answer.Lost:
 			avoid, damaged = append(avoid, t), append(damaged, t)
 		case answer.Outcome != chain.OK:

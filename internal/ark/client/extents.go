@@ -134,7 +134,13 @@ func (f *File) write(ctx context.Context, index uint32, change chain.Change) (in
 	last := change.Last()
 	end := last.Offset + int64(last.Length)
 	var w *wire.WriteRequest
-	if err = f.leaveInline(ctx); err == nil {
+	if len(change.Pieces) > 1 || last.Offset > 0 || end < min(f.ChunkBytes(), f.Reported().Length-f.span(index, 0, 0).Start) {
+		err = f.refuseOverwritten(ctx, index)
+	}
+	if err == nil {
+		err = f.leaveInline(ctx)
+	}
+	if err == nil {
 		w, err = f.prepare(index, change, end)
 	}
 	if err == nil {
@@ -159,6 +165,20 @@ func (f *File) write(ctx context.Context, index uint32, change chain.Change) (in
 		f.addLocked(index, end)
 	}
 	return f.span(index, 0, end).End, err
+}
+
+// refuseOverwritten precedes a change that keeps part of a chunk. The new version would hide that this part was written
+// after a restored backup.
+func (f *File) refuseOverwritten(ctx context.Context, index uint32) error {
+	restores, a := f.c.router.Restores(), f.Reported()
+	if len(restores) == 0 || a.Inline || f.span(index, 0, 0).Start >= a.Length ||
+		uint64(f.id) > restores[len(restores)-1].Epoch<<namespace.EpochShift {
+		return nil
+	}
+	if _, _, err := f.c.read(ctx, f, index, 0, nil, 0); !errors.Is(err, ErrDamaged) {
+		return err
+	}
+	return nil
 }
 
 // prepare builds the request for a write that ends at offset end of its chunk. Storage pads a chunk with zeros up to a

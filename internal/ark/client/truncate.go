@@ -15,6 +15,11 @@ import (
 
 // Truncate sets the file's length, and applies set, which may be nil. The file need not be open for writing.
 func (f *File) Truncate(ctx context.Context, length int64, set *namespace.Update) error {
+	if length%f.ChunkBytes() > 0 {
+		if err := f.refuseOverwritten(ctx, uint32(length/f.ChunkBytes())); err != nil {
+			return err
+		}
+	}
 	if err := f.gate.Acquire(ctx, exclusiveWeight); err != nil {
 		return err
 	}

@@ -3,11 +3,9 @@ package fsck
 import (
 	"bytes"
 	"context"
-	"slices"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -131,9 +129,7 @@ func (f *file) wasOnlyMoved(ctx context.Context, at location) bool {
 
 // overwritten reports whether a chunk within the length was written between a backup and its restore.
 func (f *file) overwritten(at location, l chain.Listed) bool {
-	return int64(at.index) < f.count() && f.scan.Sources == nil && slices.ContainsFunc(f.scan.Restores, func(r Restore) bool {
-		return l.At > r.BackupAt && l.Version.Chain < r.Epoch<<topology.EpochShift
-	})
+	return int64(at.index) < f.count() && f.scan.Sources == nil && f.scan.Restores.Overwritten(l.At, l.Version.Chain)
 }
 
 // classify returns the problem of a chunk on a chain that has responded; 0 if it has none.

@@ -39,15 +39,9 @@ type Cluster interface {
 type View struct {
 	Topology   topology.Cluster
 	Names      *namespace.Tree
-	ChunkBytes uint32    // of new files
-	MaxLeadMs  int64     // by which the time of chunks may have been ahead of that of files
-	Restores   []Restore // whose differences have not been accepted
-}
-
-// Restore is a restore of the metadata. Chunks that were written between the backup and the new epoch don't match them.
-type Restore struct {
-	Epoch    uint64 `cbor:"1,keyasint"`
-	BackupAt int64  `cbor:"2,keyasint"` // cluster time
+	ChunkBytes uint32 // of new files
+	MaxLeadMs  int64  // by which the time of chunks may have been ahead of that of files
+	Restores   topology.Restores
 }
 
 // Options selects what a check does besides comparing.
@@ -75,6 +69,7 @@ type scan struct {
 	problems   map[namespace.Inode]wire.FileProblem
 	pathBytes  int // of the affected files so far
 	batchBegan time.Time
+	partial    bool                                 // no replica of some chain has listed its chunks
 	seen       []wire.FileRange                     // to be recorded as written
 	garbage    map[topology.TargetID][]chain.Listed // to be released from the quarantine
 
@@ -110,6 +105,9 @@ func run(ctx context.Context, c Cluster, v View, o Options, keep int) (wire.Chec
 		return wire.CheckReport{}, ctx.Err()
 	}
 	s.report.Summary.Unchecked, s.report.Summary.AtMs = int64(len(s.unchecked)), time.Now().UnixMilli()
+	if len(v.Topology.Restores) > 0 && !s.partial {
+		s.report.Summary.Epoch = v.Topology.Epoch
+	}
 	return s.report, v.Names.Err()
 }
 
@@ -171,6 +169,7 @@ func (s *scan) compare(ctx context.Context, from namespace.Inode) (namespace.Ino
 	if err != nil {
 		return 0, err
 	}
+	s.partial = s.partial || len(b.replicas) < len(s.Topology.Chains)
 	return b.to, s.check(ctx, files, b)
 }
 
@@ -232,6 +231,9 @@ func (s *scan) resolvePaths(ctx context.Context) {
 		p.Path = path
 		if r.Summary.Affected++; p.Problem.Rank() >= wire.Corrupt {
 			r.Summary.Damaged++
+		}
+		if p.Problem == wire.Overwritten && len(s.Topology.Restores) > 0 {
+			r.Summary.Overwritten++
 		}
 		if s.pathBytes += len(path); len(r.Files) < maxListed && s.pathBytes <= maxPathBytes {
 			r.Files = append(r.Files, p)

@@ -21,7 +21,7 @@ func (f *fake) storeAt(id namespace.Inode, index uint32, at int64, epoch uint64)
 
 func TestOverwritten(t *testing.T) {
 	f := newFake(t)
-	one, two := Restore{Epoch: 5, BackupAt: 100}, Restore{Epoch: 8, BackupAt: 300}
+	one, two := topology.Restore{Epoch: 5, BackupAt: 100}, topology.Restore{Epoch: 8, BackupAt: 300}
 	f.storeAt(f.put("at-backup-1", 100), 0, one.BackupAt, one.Epoch-1)
 	f.storeAt(f.put("after-backup-1", 200, 0), 1, one.BackupAt+1, one.Epoch-1)
 	f.storeAt(f.put("beyond-length", 100, 0), 1, one.BackupAt+1, one.Epoch-1)
@@ -29,9 +29,9 @@ func TestOverwritten(t *testing.T) {
 	f.storeAt(f.put("after-backup-2", 100), 0, two.BackupAt+1, one.Epoch)
 	f.storeAt(f.put("after-restore-2", 100), 0, 400, two.Epoch)
 	f.run(Options{})
-	f.Restores = []Restore{one}
+	f.Restores = topology.Restores{one}
 	f.run(Options{}, "/after-backup-1 overwritten 100")
-	f.Restores = []Restore{one, two}
+	f.Restores = topology.Restores{one, two}
 	r := f.run(Options{}, "/after-backup-1 overwritten 100", "/after-backup-2 overwritten 0")
 	if r.Summary.Affected != 2 || r.Summary.Damaged != 0 {
 		t.Errorf("%+v", r.Summary)
@@ -41,7 +41,7 @@ func TestOverwritten(t *testing.T) {
 
 func TestOverwrittenRanksBetweenDegradedAndMissing(t *testing.T) {
 	f := newFake(t)
-	f.Restores = []Restore{{Epoch: 5, BackupAt: 100}}
+	f.Restores = topology.Restores{{Epoch: 5, BackupAt: 100}}
 	f.storeAt(f.put("gap", 200), 0, 101, 4)
 	degraded := f.put("degraded", 200)
 	f.store(degraded, 0, chain.Listed{}, 1)
@@ -51,7 +51,7 @@ func TestOverwrittenRanksBetweenDegradedAndMissing(t *testing.T) {
 
 func TestInlineFileThatHasGrownSinceTheBackup(t *testing.T) {
 	f := newFake(t)
-	f.Restores = []Restore{{Epoch: 5, BackupAt: 100}}
+	f.Restores = topology.Restores{{Epoch: 5, BackupAt: 100}}
 	for name, writtenAt := range map[string]int64{"grown": 101, "emptied": 100} {
 		id := f.file(name, 0)
 		_, _ = f.Names.Open(1, id)
@@ -65,7 +65,7 @@ func TestInlineFileThatHasGrownSinceTheBackup(t *testing.T) {
 
 func TestInlineFileThatWasMovedSinceTheBackup(t *testing.T) {
 	f := newFake(t)
-	f.Restores = []Restore{{Epoch: 5, BackupAt: 100}}
+	f.Restores = topology.Restores{{Epoch: 5, BackupAt: 100}}
 	for name, fill := range map[string]byte{"moved": 0, "edited": 1} { // the fake's chunks have zeros
 		id, all := f.file(name, 0), []namespace.Range{{End: chunkBytes}}
 		_, _ = f.Names.Open(1, id)

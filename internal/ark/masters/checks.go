@@ -203,7 +203,11 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 		o.ExpiredBefore = since
 	}
 	r, err := fsck.Run(ctx, c, v, o)
-	if accepted := o.Salvage && err == nil && r.Summary.Unchecked == 0; o.Salvage || r.Summary.Salvaged > 0 {
+	accepted := o.Salvage && err == nil && r.Summary.Unchecked == 0
+	if accepted {
+		r.Summary.Overwritten = 0
+	}
+	if o.Salvage || r.Summary.Salvaged > 0 {
 		err = cmp.Or(err, c.invalidateCaches(accepted))
 	}
 	if err != nil {
@@ -237,7 +241,8 @@ func (c *checks) record(ctx context.Context, s *wire.CheckSummary) error {
 	c.state.mu.RLock()
 	old, level := c.state.lineage.Checked, c.state.cluster.Level
 	c.state.mu.RUnlock()
-	if level < topology.LevelRecovery || (s.Damaged == old.Damaged && s.OrphanChunks == old.OrphanChunks) {
+	same := s.Damaged == old.Damaged && s.OrphanChunks == old.OrphanChunks
+	if level < topology.LevelRecovery || (same && s.Overwritten == old.Overwritten && s.Epoch == old.Epoch) {
 		return nil
 	}
 	return c.Do(ctx, &wire.Command{Op: wire.OpRecordCheck, Level: topology.LevelRecovery, Checked: s})

@@ -3,7 +3,6 @@ package masters
 import (
 	"slices"
 
-	"gopherwood/internal/ark/fsck"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -24,10 +23,10 @@ type lineage struct {
 
 	// These need topology.LevelBuffered.
 
-	WrittenBy  int64          `cbor:"8,keyasint,omitempty"`  // cluster time; see txn.noteUse
-	Restores   []fsck.Restore `cbor:"9,keyasint,omitempty"`  // those whose differences are not yet accepted; copy on write
-	Generation uint64         `cbor:"10,keyasint,omitempty"` // see wire.QueryResult
-	TermBegan  int64          `cbor:"11,keyasint,omitempty"` // WrittenBy at the start of Term
+	WrittenBy  int64             `cbor:"8,keyasint,omitempty"`  // cluster time; see txn.noteUse
+	Restores   topology.Restores `cbor:"9,keyasint,omitempty"`  // copy on write
+	Generation uint64            `cbor:"10,keyasint,omitempty"` // see wire.QueryResult
+	TermBegan  int64             `cbor:"11,keyasint,omitempty"` // WrittenBy at the start of Term
 
 	// Checked is the result of the last check that has found something new. It needs topology.LevelRecovery.
 	Checked wire.CheckSummary `cbor:"12,keyasint,omitzero"`

@@ -121,6 +121,7 @@ func (t txn) raiseLevel(c *wire.Command) {
 		}
 	}
 	t.cluster.Level = max(t.cluster.Level, c.Level)
+	t.publishRestores()
 	if t.cluster.Level >= topology.LevelSharing {
 		t.dirNames().Begin()
 		t.dirNames().Step(nameBatch)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"gopherwood/internal/ark/fsck"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -33,9 +32,10 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 			at = cmp.Or(backup.TermBegan, at)
 		}
 		if t.lineage.WrittenBy, t.lineage.Restores = backup.WrittenBy, backup.Restores; at != 0 {
-			t.lineage.Restores = append(slices.Clip(backup.Restores), fsck.Restore{Epoch: t.cluster.Epoch, BackupAt: at})
+			t.lineage.Restores = append(slices.Clip(backup.Restores), topology.Restore{Epoch: t.cluster.Epoch, BackupAt: at})
 		}
 		t.advanceGeneration()
+		t.publishRestores()
 	}
 	limit := math.MaxInt
 	if t.cluster.Level >= topology.LevelDatabase {
@@ -48,6 +48,14 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 	}
 	clear(t.sessions)
 	return &wire.Result{}
+}
+
+// publishRestores copies the lineage's restores to the topology.
+func (t txn) publishRestores() {
+	if t.cluster.Level >= topology.LevelLeases && !slices.Equal(t.cluster.Restores, t.lineage.Restores) {
+		t.cluster.Restores = t.lineage.Restores
+		t.cluster.Rev++
+	}
 }
 
 // advanceGeneration tells clients that the data of files may have changed although their attributes have not.
@@ -106,6 +114,7 @@ func (t txn) adoptOrphans(c *wire.Command) *wire.Result {
 func (t txn) invalidateCaches(c *wire.Command) *wire.Result {
 	if t.advanceGeneration(); c.All {
 		t.lineage.Restores = nil
+		t.publishRestores()
 	}
 	return &wire.Result{}
 }

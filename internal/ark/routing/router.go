@@ -146,6 +146,12 @@ func stoppedServing(old *topology.Cluster, now []topology.Chain) (servers []uint
 	return servers
 }
 
+// Restores returns those of the topology.
+func (c *Router) Restores() topology.Restores {
+	f, _ := c.Cluster()
+	return f.Restores
+}
+
 // Refresh fetches all topology changes that were committed before the call.
 func (c *Router) Refresh(ctx context.Context) error {
 	f, _ := c.Cluster()

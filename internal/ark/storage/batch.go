@@ -162,6 +162,10 @@ func (b *batchRead) committed(t *target, p *wire.Piece) (*chunkstore.Chunk, piec
 	if c == nil {
 		return nil, pieceAnswer{wire.PieceShort, a.Time}
 	}
+	if b.s.overwritten(c) {
+		c.Release()
+		return nil, pieceAnswer{wire.PieceLost, a.Time}
+	}
 	if c.Length() >= p.Offset+int64(p.Bytes) {
 		return c, pieceAnswer{wire.PieceRead, a.Time}
 	}

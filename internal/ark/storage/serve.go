@@ -131,11 +131,21 @@ func (s *Server) read(r *wire.Request) error {
 			r.Reply(&wire.ReadResponse{Answer: a}, nil, nil)
 			return
 		}
+		if s.overwritten(c) {
+			c.Release()
+			r.Reply(&wire.ReadResponse{Answer: a, Lost: true, Overwritten: true}, nil, nil)
+			return
+		}
 		s.startRead(func() { t.disk.serveRead(r, q, a, c) })
 	}, func(core *chain.Target, now int64, from any) {
 		core.Read(now, chain.Read{Chain: q.Version, Chunk: q.Chunk, From: from})
 	})
 	return nil
+}
+
+// overwritten reports whether a chunk was written after a restored backup, so that it does not match its file.
+func (s *Server) overwritten(c *chunkstore.Chunk) bool {
+	return s.cfg.Router.Restores().Overwritten(c.WrittenAt(), c.Version().Chain)
 }
 
 // startRead runs a read in the background. The disks stay open until it has ended.

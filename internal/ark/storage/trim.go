@@ -62,6 +62,9 @@ func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok 
 		} else if c := t.disk.Describe(t.id, chunk); max(c.Length, c.Pending) <= keep {
 			continue
 		}
+		if keep > 0 && tr.overwritten(t, chunk) { // a new version would hide that, and a measurement leaves it out
+			continue
+		}
 		free <- struct{}{}
 		all.Add(1)
 		t.request(chunk, func(a chain.Answer) {
@@ -78,4 +81,13 @@ func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok 
 	}
 	all.Wait()
 	return m, ok && !t.broken()
+}
+
+func (tr trimmer) overwritten(t *target, chunk chain.ChunkID) bool {
+	restores := tr.s.cfg.Router.Restores()
+	if len(restores) == 0 {
+		return false
+	}
+	c := t.disk.Describe(t.id, chunk)
+	return c.Pending == 0 && restores.Overwritten(c.At, c.Version.Chain)
 }

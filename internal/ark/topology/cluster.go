@@ -60,6 +60,8 @@ type Cluster struct {
 	// Denied is nil if no certificate has ever been denied, or in an update that does not change the list. It needs
 	// LevelRecovery.
 	Denied *Denials `cbor:"13,keyasint,omitempty"`
+	// Restores tell storage servers which chunks not to serve. They need LevelLeases.
+	Restores Restores `cbor:"14,keyasint,omitempty"`
 }
 
 // The reasons to refuse a server.
@@ -215,6 +217,7 @@ func (f *Cluster) Extend(chains [][]Slot, version uint64, restored bool) error {
 // ChangesSince returns the servers, tables and chains that changed after a revision.
 func (f *Cluster) ChangesSince(rev uint64) Cluster {
 	n := Cluster{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch, Policy: f.Policy, MetadataFull: f.MetadataFull, NoInline: f.NoInline}
+	n.Restores = f.Restores
 	if f.Denied != nil && f.Denied.Rev > rev {
 		n.Denied = f.Denied
 	}
@@ -263,7 +266,7 @@ func (f *Cluster) Merge(n Cluster) {
 	}
 	*f = Cluster{
 		ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Policy: n.Policy, MetadataFull: n.MetadataFull,
-		NoInline: n.NoInline, Denied: cmp.Or(n.Denied, f.Denied), Servers: servers,
+		NoInline: n.NoInline, Denied: cmp.Or(n.Denied, f.Denied), Servers: servers, Restores: n.Restores,
 		Tables: append(slices.Clip(f.Tables), tables...), Chains: chains,
 	}
 }

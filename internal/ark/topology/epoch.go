@@ -38,3 +38,18 @@ func (f *Cluster) BeginEpoch(epoch uint64) {
 		sortByState(c.Members)
 	}
 }
+
+// Restore is a restore of the metadata. Chunks that were written between the backup and the new epoch don't match it.
+type Restore struct {
+	Epoch    uint64 `cbor:"1,keyasint"`
+	BackupAt int64  `cbor:"2,keyasint"` // cluster time
+}
+
+// Restores are the restores whose differences have not been accepted, the oldest first.
+type Restores []Restore
+
+// Overwritten reports whether a write, given by its cluster time and chain version, was made between a backup and its
+// restore.
+func (all Restores) Overwritten(at int64, version uint64) bool {
+	return slices.ContainsFunc(all, func(r Restore) bool { return at > r.BackupAt && version < r.Epoch<<EpochShift })
+}

@@ -34,7 +34,8 @@ const (
 	// and the record of how far a file's chunks reach.
 	LevelStriping
 	// LevelLeases adds leases on names, the claim of a file that a client uses as shared memory, access settings on the
-	// disks, the verification of a certificate that is to be denied, and a root in which every user may create entries.
+	// disks, the verification of a certificate that is to be denied, a root in which every user may create entries, and
+	// the refusal to read chunks that were overwritten after a restored backup.
 	LevelLeases
 
 	// MaxLevel is the highest level that this version supports.

@@ -58,6 +58,6 @@ const (
 	PieceMoved                 // this server can't serve the chain
 	PieceBusy                  // the chunk is being written
 	PieceShort                 // the chunk is absent, or ends before the piece does
-	PieceLost                  // this replica is corrupt
+	PieceLost                  // this replica is corrupt, or the chunk is overwritten
 	PiecePostponed             // the disk has not read it in time for the response
 )

@@ -107,6 +107,16 @@ type CheckSummary struct {
 	OrphansUntilMs int64 `cbor:"12,keyasint,omitempty"` // end of their quarantine
 	Quarantined    int64 `cbor:"13,keyasint,omitempty"` // chunks that resyncs have displaced
 	Unchecked      int64 `cbor:"14,keyasint,omitempty"` // replicas of chains that are not serving, or did not answer
+
+	// These need topology.LevelLeases, and are 0 unless the topology has Restores.
+
+	Overwritten int64  `cbor:"15,keyasint,omitempty"` // files whose worst problem that is
+	Epoch       uint64 `cbor:"16,keyasint,omitempty"` // in which the check ran, if it has reached every chain
+}
+
+// AwaitsCheck reports whether the metadata was restored, and it is not known yet which files have changed since.
+func (s *Status) AwaitsCheck() bool {
+	return len(s.Cluster.Restores) > 0 && s.Checked.Epoch != s.Cluster.Epoch
 }
 
 // CheckReport is the result of a check, or its progress.

@@ -138,6 +138,8 @@ type ReadResponse struct {
 	chain.Answer
 	Sum  uint32 `cbor:"8,keyasint,omitempty"` // of the data
 	Lost bool   `cbor:"9,keyasint,omitempty"` // this replica is corrupt; another one may be intact
+	// Overwritten means that the chunk was written after a restored backup. Lost is set too, and there are no data.
+	Overwritten bool `cbor:"10,keyasint,omitempty"`
 }
 
 // ForwardRequest is a message between the targets of a chain.

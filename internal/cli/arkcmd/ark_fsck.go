@@ -77,8 +77,8 @@ func (r arkReport) checkVerdict() error {
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d chain replicas are down or resyncing, and were not checked: see gopherwood ark status", r.AbsentReplicas)}
 	case slices.ContainsFunc(r.Files, func(f ark.FileProblem) bool { return f.Problem == "overwritten" }):
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems; overwritten ones were changed after the restored backup, "+
-			"and may have a wrong length: write them again, or keep this list; "+
-			"--salvage lists them a last time", r.AffectedFiles)}
+			"and may have a wrong length: replace or remove them, or keep this list; "+
+			"--salvage lists them a last time, and makes them readable", r.AffectedFiles)}
 	case r.AffectedFiles > 0:
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems", r.AffectedFiles)}
 	}

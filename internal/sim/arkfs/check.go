@@ -1,6 +1,7 @@
 package arkfs
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -37,11 +38,26 @@ func (op *operator) check() (lost []string) {
 			if !op.model.mayBeOverwritten(f.Path) {
 				op.Fatalf("Check names a file that was not written after the backup: %+v", f)
 			}
+			op.verifyOverwritten(f.Path)
 		default:
 			op.Fatalf("Check names a file that should be healthy: %+v", f)
 		}
 	}
 	return lost
+}
+
+// verifyOverwritten verifies that a file which has changed since a restored backup keeps its data, but can't be read.
+// It then removes the file.
+func (op *operator) verifyOverwritten(path string) {
+	attr, err := op.probe.lookup(path)
+	op.Must(err, "look up "+path)
+	if !attr.Inline { // that has the version of the backup
+		op.verifyReplicas(path)
+		if err := op.own.readFile(op.ctx, path); !errors.Is(err, ark.ErrOverwritten) {
+			op.Fatalf("Check names %s as overwritten, and a read returns %v", path, err)
+		}
+	}
+	op.Must(op.own.remove(op.ctx, path), "remove an overwritten file")
 }
 
 // promote restarts the unavailable chains. Only the files that it lists beforehand may lose anything, and the

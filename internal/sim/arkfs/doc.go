@@ -36,6 +36,7 @@
 //     known to be corrupt is not counted.
 //   - Check names the unreadable files, and no others. Promote lists all files that lose writes.
 //   - The chunks of removed files are collected. Those that a restore has orphaned are kept.
+//   - A file that was overwritten after a restored backup is named by Check, and can't be read.
 //   - A damaged database is refilled, and its metadata server votes again. Without such a fault no database is found
 //     corrupt, and no metadata server rejoins as a new member, even if its disk was slow when it lost power.
 //   - A planned move never lowers redundancy. The watcher judges every change of a chain: a serving replica is fenced

@@ -86,6 +86,15 @@ func (p *probe) readReplicas(f *topology.Cluster, a namespace.Attr, length int) 
 				return nil, fmt.Errorf("read %v: outcome %v", r, shown.Outcome)
 			}
 			r.exists, r.corrupt = shown.Version != chain.Version{}, shown.Lost
+			if shown.Overwritten { // only a fetch gives its data
+				var got wire.FetchResponse
+				fetch := &wire.FetchRequest{Target: m.Target, Chunk: q.Chunk, Version: shown.Version, Bytes: q.Bytes}
+				link := p.router.Link(address(m.Target.Slot().Server()))
+				if _, err := link.Call(ctx, wire.KindFetch, fetch, nil, &got, r.data); err != nil {
+					return nil, fmt.Errorf("fetch %v: %w", r, err)
+				}
+				r.corrupt = !got.OK
+			}
 			all = append(all, r)
 		}
 	}

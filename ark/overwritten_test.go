@@ -1,0 +1,114 @@
+package ark_test
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/admin"
+)
+
+// edit changes a file in place.
+func (c *securedCluster) edit(name string, change func(*ark.File) error) error {
+	f, err := c.client.Edit(c.Context(), name)
+	c.must(err)
+	return errors.Join(change(f), f.Close())
+}
+
+func rewriting(data []byte) func(*ark.File) error {
+	return func(f *ark.File) error {
+		if err := f.Truncate(0); err != nil {
+			return err
+		}
+		return patching(data, 0)(f)
+	}
+}
+
+func patching(data []byte, off int) func(*ark.File) error {
+	return func(f *ark.File) error {
+		_, err := f.WriteAt(data, int64(off))
+		return err
+	}
+}
+
+// wantOverwritten waits for a check in the background, and verifies that the status is never wrongly green.
+func (c *securedCluster) wantOverwritten(want int64) {
+	c.Helper()
+	for range 600 {
+		s, err := c.client.Status(c.Context())
+		c.must(err)
+		red := slices.ContainsFunc(admin.Examine(s), func(f admin.Finding) bool {
+			return f.Kind == "overwritten_files" && f.Level == admin.Error
+		})
+		if want > 0 && !red {
+			c.Fatalf("the status has no error: %+v", s.LastCheck)
+		}
+		if s.LastCheck.OverwrittenFiles == want && red == (want > 0) {
+			return
+		}
+		time.Sleep(200 * time.Millisecond)
+	}
+	c.Fatalf("the status does not report %d overwritten files", want)
+}
+
+func TestFilesChangedAfterARestoredBackup(t *testing.T) {
+	withSecuredCluster(t, func(c *securedCluster) {
+		ctx := c.Context()
+		old, fresh := bytes.Repeat([]byte("o"), 100_000), bytes.Repeat([]byte("n"), 150_000)
+		changes := map[string]func(*ark.File) error{
+			"/longer":    rewriting(fresh),
+			"/shorter":   rewriting(fresh[:1000]),
+			"/patched":   patching(fresh[:10], 5),
+			"/same-size": rewriting(fresh[:len(old)]),
+		}
+		c.must(c.client.WriteFile(ctx, "/intact", old))
+		for name := range changes {
+			c.must(c.client.WriteFile(ctx, name, old))
+		}
+		c.restoreAfter(func() {
+			for name, change := range changes {
+				c.must(c.edit(name, change))
+			}
+		})
+		c.startAll()
+		wantContents := func(name string, want []byte) {
+			t.Helper()
+			if got, err := c.client.ReadFile(ctx, name); err != nil || !bytes.Equal(got, want) {
+				t.Errorf("%s has %d bytes, %.20q: %v", name, len(got), got, err)
+			}
+		}
+		wantRefusal := func(what string, err error) {
+			t.Helper()
+			if !errors.Is(err, ark.ErrOverwritten) {
+				t.Errorf("%s: %v, want ErrOverwritten", what, err)
+			}
+		}
+		wantContents("/intact", old)
+		wantRefusal("partial write", c.edit("/longer", patching(fresh[:1], 1)))
+		wantRefusal("partial truncation", c.edit("/longer", func(f *ark.File) error { return f.Truncate(10) }))
+		for name := range changes {
+			_, err := c.client.ReadFile(ctx, name)
+			wantRefusal("read of "+name, err)
+		}
+		f, err := c.client.Open(ctx, "/patched")
+		c.must(err)
+		ranges := []ark.Range{{Offset: 0, Data: make([]byte, 10)}, {Offset: 50, Data: make([]byte, 10)}}
+		wantRefusal("batch", f.ReadRanges(ctx, ranges))
+		c.must(f.Close())
+		c.must(c.client.Remove(ctx, "/shorter")) // it may count as damaged instead
+		c.wantOverwritten(3)
+
+		c.must(c.edit("/longer", rewriting(fresh)))
+		wantContents("/longer", fresh)
+		c.must(c.client.Remove(ctx, "/same-size"))
+		c.wantOverwritten(1)
+
+		_, err = c.client.Check(ctx, ark.CheckOptions{Salvage: true})
+		c.must(err)
+		wantContents("/patched", slices.Concat(old[:5], fresh[:10], old[15:]))
+		c.wantOverwritten(0)
+	})
+}
