@@ -44,8 +44,8 @@ type CheckSummary struct {
 	CheckedBytes      int64     `json:"checked_bytes"`
 	AffectedFiles     int64     `json:"affected_files"`              // with any problem
 	DamagedFiles      int64     `json:"damaged_files"`               // with missing or corrupt data
-	OverwrittenFiles  int64     `json:"overwritten_files,omitempty"` // changed after a restored backup, and not accepted
-	AbsentReplicas    int64     `json:"absent_replicas"`             // chain replicas that were not serving, so not checked
+	OverwrittenFiles  int64     `json:"overwritten_files,omitempty"` // changed after a restored backup
+	AbsentReplicas    int64     `json:"absent_replicas"`             // chain replicas that were not serving
 	RepairedChunks    int64     `json:"repaired_chunks"`
 	SalvagedChunks    int64     `json:"salvaged_chunks"`
 	DeletedChunks     int64     `json:"deleted_chunks"`

@@ -156,11 +156,11 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 func StatusOf(w *wire.Status) *Status {
 	h := w.Health()
 	s := &Status{
-		Leader: w.Leader, Waits: w.Waits, Servers: []ServerStatus{}, Files: w.Inodes, Clients: w.Sessions, Removed: w.Removed,
+		Leader: w.Leader, Waits: w.Waits, Servers: []ServerStatus{}, Files: w.Inodes, Clients: w.Sessions,
+		Removed: w.Removed, AwaitsCheck: w.AwaitsCheck(),
 		Deferred: w.Deferred, FeatureLevel: int(w.Cluster.Level), UpgradeWaits: w.UpgradeWaits, Epoch: w.Cluster.Epoch, LastCheck: summaryOf(w.Checked),
-		AwaitsCheck: w.AwaitsCheck(),
-		Chains:      ChainStatus{All: len(w.Cluster.Chains), Whole: h.Healthy, Fewer: h.Degraded, Waiting: h.Unavailable, ReadOnly: h.ReadOnly, FewestCopies: h.Fewest},
-		Settings:    settingsOf(w.Cluster.Settings()), Movement: movementOf(&w.Movement), TrashFiles: w.Trash.Files, TrashBytes: w.Trash.Bytes,
+		Chains:   ChainStatus{All: len(w.Cluster.Chains), Whole: h.Healthy, Fewer: h.Degraded, Waiting: h.Unavailable, ReadOnly: h.ReadOnly, FewestCopies: h.Fewest},
+		Settings: settingsOf(w.Cluster.Settings()), Movement: movementOf(&w.Movement), TrashFiles: w.Trash.Files, TrashBytes: w.Trash.Bytes,
 	}
 	for i, one := range w.Cluster.Servers {
 		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks, w.Movement.HealInMs))

@@ -134,7 +134,8 @@ func (f *File) write(ctx context.Context, index uint32, change chain.Change) (in
 	last := change.Last()
 	end := last.Offset + int64(last.Length)
 	var w *wire.WriteRequest
-	if len(change.Pieces) > 1 || last.Offset > 0 || end < min(f.ChunkBytes(), f.Reported().Length-f.span(index, 0, 0).Start) {
+	covers := end == f.ChunkBytes() || f.span(index, 0, end).End >= f.Reported().Length
+	if last.Offset > 0 || !covers {
 		err = f.refuseOverwritten(ctx, index)
 	}
 	if err == nil {
@@ -175,10 +176,8 @@ func (f *File) refuseOverwritten(ctx context.Context, index uint32) error {
 		uint64(f.id) > restores[len(restores)-1].Epoch<<namespace.EpochShift {
 		return nil
 	}
-	if _, _, err := f.c.read(ctx, f, index, 0, nil, 0); !errors.Is(err, ErrDamaged) {
-		return err
-	}
-	return nil
+	_, _, err := f.c.read(ctx, f, index, 0, nil, 0)
+	return err
 }
 
 // prepare builds the request for a write that ends at offset end of its chunk. Storage pads a chunk with zeros up to a

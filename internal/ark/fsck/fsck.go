@@ -231,8 +231,7 @@ func (s *scan) resolvePaths(ctx context.Context) {
 		p.Path = path
 		if r.Summary.Affected++; p.Problem.Rank() >= wire.Corrupt {
 			r.Summary.Damaged++
-		}
-		if p.Problem == wire.Overwritten && len(s.Topology.Restores) > 0 {
+		} else if p.Problem == wire.Overwritten && len(s.Topology.Restores) > 0 {
 			r.Summary.Overwritten++
 		}
 		if s.pathBytes += len(path); len(r.Files) < maxListed && s.pathBytes <= maxPathBytes {

@@ -32,7 +32,8 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 			at = cmp.Or(backup.TermBegan, at)
 		}
 		if t.lineage.WrittenBy, t.lineage.Restores = backup.WrittenBy, backup.Restores; at != 0 {
-			t.lineage.Restores = append(slices.Clip(backup.Restores), topology.Restore{Epoch: t.cluster.Epoch, BackupAt: at})
+			restore := topology.Restore{Epoch: t.cluster.Epoch, BackupAt: at}
+			t.lineage.Restores = append(slices.Clip(backup.Restores), restore)
 		}
 		t.advanceGeneration()
 		t.publishRestores()

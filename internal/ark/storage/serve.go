@@ -131,11 +131,6 @@ func (s *Server) read(r *wire.Request) error {
 			r.Reply(&wire.ReadResponse{Answer: a}, nil, nil)
 			return
 		}
-		if s.overwritten(c) {
-			c.Release()
-			r.Reply(&wire.ReadResponse{Answer: a, Lost: true, Overwritten: true}, nil, nil)
-			return
-		}
 		s.startRead(func() { t.disk.serveRead(r, q, a, c) })
 	}, func(core *chain.Target, now int64, from any) {
 		core.Read(now, chain.Read{Chain: q.Version, Chunk: q.Chunk, From: from})
@@ -160,6 +155,10 @@ func (s *Server) startRead(read func()) {
 // serveRead answers a read with data, once they fit into the disk's read budget.
 func (d *disk) serveRead(r *wire.Request, q *wire.ReadRequest, a chain.Answer, c *chunkstore.Chunk) {
 	defer c.Release()
+	if d.s.overwritten(c) {
+		r.Reply(&wire.ReadResponse{Answer: a, Lost: true, Overwritten: true}, nil, nil)
+		return
+	}
 	n := int64(q.Bytes)
 	if d.reads.Acquire(d.s.ctx, n) != nil {
 		r.Reply(&wire.ReadResponse{Answer: moved}, nil, nil)

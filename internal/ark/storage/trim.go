@@ -57,13 +57,14 @@ func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok 
 		if keep >= q.ChunkBytes {
 			continue
 		}
+		c := t.disk.Describe(t.id, chunk)
 		if q.Measure {
 			keep = chunkstore.MaxChunkBytes
-		} else if c := t.disk.Describe(t.id, chunk); max(c.Length, c.Pending) <= keep {
+		} else if max(c.Length, c.Pending) <= keep {
 			continue
 		}
-		if keep > 0 && tr.overwritten(t, chunk) { // a new version would hide that, and a measurement leaves it out
-			continue
+		if keep > 0 && c.Pending == 0 && tr.s.cfg.Router.Restores().Overwritten(c.At, c.Version.Chain) {
+			continue // a new version would hide that it is overwritten
 		}
 		free <- struct{}{}
 		all.Add(1)
@@ -81,13 +82,4 @@ func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok 
 	}
 	all.Wait()
 	return m, ok && !t.broken()
-}
-
-func (tr trimmer) overwritten(t *target, chunk chain.ChunkID) bool {
-	restores := tr.s.cfg.Router.Restores()
-	if len(restores) == 0 {
-		return false
-	}
-	c := t.disk.Describe(t.id, chunk)
-	return c.Pending == 0 && restores.Overwritten(c.At, c.Version.Chain)
 }
