@@ -162,15 +162,12 @@ func (b *batchRead) committed(t *target, p *wire.Piece) (*chunkstore.Chunk, piec
 	if c == nil {
 		return nil, pieceAnswer{wire.PieceShort, a.Time}
 	}
-	if b.s.overwritten(c) {
-		c.Release()
-		return nil, pieceAnswer{wire.PieceLost, a.Time}
-	}
-	if c.Length() >= p.Offset+int64(p.Bytes) {
+	overwritten := b.s.overwritten(c)
+	if !overwritten && c.Length() >= p.Offset+int64(p.Bytes) {
 		return c, pieceAnswer{wire.PieceRead, a.Time}
 	}
 	defer c.Release()
-	if c.Lost() {
+	if overwritten || c.Lost() {
 		return nil, pieceAnswer{wire.PieceLost, a.Time}
 	}
 	return nil, pieceAnswer{wire.PieceShort, a.Time}

@@ -74,10 +74,9 @@ func checkMetadataServer(r *ArkReport) error {
 	if len(members) == 0 || slices.Contains(members, r.Server) {
 		return nil
 	}
-	slices.Sort(members)
 	return fmt.Errorf("server %d is not a metadata server, so a recovery here would have no effect; run this on one "+
 		"of the servers %v, and if that has no newer copy, give it a copy of %s as SOURCE",
-		r.Server, slices.Compact(members), r.Chosen.Path)
+		r.Server, slices.Compact(slices.Sorted(slices.Values(members))), r.Chosen.Path)
 }
 
 // survey finds the sources, and returns the identity of the disks.
