@@ -63,6 +63,9 @@ func (c *Client) file(name string, core *client.File, how openMode) *File {
 	return f
 }
 
+// SetContext makes ctx govern the methods that take no context. Call it before the first read or write.
+func (f *File) SetContext(ctx context.Context) { f.ctx = ctx }
+
 // Name returns the name with which the file was opened.
 func (f *File) Name() string { return f.name }
 

@@ -61,16 +61,24 @@ func (c *Client) Put(ctx context.Context, name string, r io.Reader) (int64, erro
 // PutWith is like Put, but also sets attributes, atomically with the data. Attributes other than the permission bits
 // require [Client.SupportsAttributes].
 func (c *Client) PutWith(ctx context.Context, name string, r io.Reader, attrs Attributes) (int64, error) {
+	return c.PutSparse(ctx, name, r, nil, attrs)
+}
+
+// PutSparse is like PutWith, but r has only the data of the extents of s, and the rest of the file becomes holes.
+// If s is nil, r has the whole file.
+func (c *Client) PutSparse(ctx context.Context, name string, r io.Reader, s *Sparse, attrs Attributes) (int64, error) {
 	input := &replay{r: r}
-	n, err := c.put(ctx, name, input, attrs, input.pin)
+	n, err := c.put(ctx, name, input, s, attrs, input.pin)
 	if errors.Is(err, errRelocate) {
 		input.rewind()
-		return c.put(ctx, name, input, attrs, lastAttempt)
+		return c.put(ctx, name, input, s, attrs, lastAttempt)
 	}
 	return n, err
 }
 
-func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attributes, restart func() bool) (n int64, err error) {
+func (c *Client) put(
+	ctx context.Context, name string, r io.Reader, s *Sparse, attrs Attributes, restart func() bool,
+) (n int64, err error) {
 	temp, set, err := c.createTempWith(ctx, attrs)
 	if err != nil {
 		return 0, pathError("write", name, err)
@@ -83,11 +91,17 @@ func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attrib
 	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) (err error) {
 		f := c.file(name, temp, readWrite)
 		f.ctx = ctx
+		if s != nil { // n stays 0, because placing a file records that many bytes as written
+			return cmp.Or(f.fill(r, s), f.out.flush())
+		}
 		n, err = f.ReadFrom(r)
 		return cmp.Or(err, f.out.flush())
 	})
 	if err == nil {
 		err = c.place(ctx, temp, p, n)
+	}
+	if err == nil && s != nil {
+		n = s.Size
 	}
 	var known *fs.PathError
 	if errors.As(err, &known) {

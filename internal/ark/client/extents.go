@@ -51,6 +51,15 @@ func (f *File) expected(ctx context.Context, index uint32, from, to int64) (end 
 	return max(a.WrittenTo-r.Start+from, own), a.Attr.Truncations, nil
 }
 
+// WrittenEnd returns where the reported writes in a range end, or 0 if it has none.
+func (f *File) WrittenEnd(ctx context.Context, r namespace.Range) (int64, error) {
+	a, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Range: &r})
+	if err != nil {
+		return 0, err
+	}
+	return a.WrittenTo, nil
+}
+
 // probe checks a file from an earlier version whose written ranges are not recorded yet. However sparse, such a file
 // has its first or its last chunk, unless its data is lost.
 func (f *File) probe(ctx context.Context, length int64) error {

@@ -261,6 +261,9 @@ func (f files) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Stat
 		return fuse.Status(syscall.EOPNOTSUPP)
 	}
 	return f.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
+		if err := f.m.point.checkSpace(ctx, h.Attr(), int64(in.Offset), int64(in.Offset+in.Length)); err != nil {
+			return err
+		}
 		requested := time.Now()
 		err := h.Extend(ctx, int64(in.Offset+in.Length))
 		if err == nil {

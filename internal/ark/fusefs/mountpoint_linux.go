@@ -1,6 +1,7 @@
 package fusefs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -116,13 +117,34 @@ func (p *mountPoint) attr() (namespace.Attr, time.Time) {
 	return namespace.Attr{ID: namespace.Root, Kind: namespace.Dir, Mode: 0o755}, time.Time{}
 }
 
-// StatFs implements fuse.RawFileSystem.
-func (fs *FS) StatFs(_ <-chan struct{}, _ *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
-	p := &fs.m.point
+// recentSpace returns what df shows.
+func (p *mountPoint) recentSpace() *cachedSpace {
 	if time.Since(p.space.Load().at) > spaceTimeout {
 		p.refresh(&p.spaceRefresh, p.fetchSpace)
 	}
-	s := p.space.Load()
+	return p.space.Load()
+}
+
+// checkSpace fails if a range of a file certainly needs more new space than is free. A quota takes precedence.
+func (p *mountPoint) checkSpace(ctx context.Context, a namespace.Attr, from, to int64) error {
+	need := to - from - min(a.Length-a.Holes, max(a.Length-from, 0))
+	if need <= 0 || uint64(need) <= p.recentSpace().Free {
+		return nil
+	}
+	s, err := p.m.client.Space(ctx, 0) // the cached figure may be old, or that of a quota
+	if err != nil || uint64(need) <= s.Free {
+		return err
+	}
+	r, err := p.m.client.Ask(ctx, &wire.Query{Inode: a.ID, Room: true})
+	if err == nil && r.Room != nil && to-r.Attr.Length > max(*r.Room, 0) {
+		return syscall.EDQUOT
+	}
+	return cmp.Or[error](err, syscall.ENOSPC)
+}
+
+// StatFs implements fuse.RawFileSystem.
+func (fs *FS) StatFs(_ <-chan struct{}, _ *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
+	s := fs.m.point.recentSpace()
 	free := uint64(freeInodes)
 	if s.FreeInodes != nil {
 		free = *s.FreeInodes

@@ -92,6 +92,9 @@ var rows = []row{
 	{"Client.PutWith", changes, func(v *visitor) (any, error) {
 		return v.PutWith(v.ctx, v.fresh, strings.NewReader("new"), public)
 	}},
+	{"Client.PutSparse", changes, func(v *visitor) (any, error) {
+		return v.PutSparse(v.ctx, v.fresh, strings.NewReader(""), &ark.Sparse{Size: 9}, public)
+	}},
 	change("Client.WriteFile", func(v *visitor) error { return v.WriteFile(v.ctx, v.file, nil) }),
 	change("Client.Truncate", func(v *visitor) error { return v.Truncate(v.ctx, v.file, 1) }),
 	change("Client.Mkdir", func(v *visitor) error { return v.Mkdir(v.ctx, v.fresh, 0o777) }),

@@ -58,8 +58,7 @@ func TestPutGivesNoMoreThanTheACL(t *testing.T) {
 		f.write("dir/file", "data")
 		f.setXattr("dir", aclName, c.acl)
 		f.setXattr("dir/file", aclName, c.acl)
-		f.must(f.put("dir", "/t", Options{Exact: true}))
-		f.wantMessages(f.warnings, "dir: the POSIX ACL", "dir/file: the POSIX ACL")
+		f.wantFailures(f.put("dir", "/t", Options{Exact: true}), "dir: the POSIX ACL", "dir/file: the POSIX ACL")
 		f.wantPerm("/t", c.want)
 		f.wantPerm("/t/file", c.want)
 	}
@@ -86,9 +85,18 @@ func TestExtendedAttributesAreCopied(t *testing.T) {
 	f.must(os.Chmod("back/file", 0o644), f.client.Chmod(t.Context(), "/t/file", 0o644))
 	f.must(f.client.Setxattr(t.Context(), "/t/file", "user.origin", []byte("changed"), ark.XattrAny))
 	f.must(f.client.Setxattr(t.Context(), "/t/file", "other.name", nil, ark.XattrAny))
-	f.must(f.get("/t", "back", Options{Exact: true, Resume: true}))
+	f.must(f.client.Setxattr(t.Context(), "/t/file", "security.selinux", nil, ark.XattrAny))
+	f.setXattr("back/file", "user.stale", nil)
+	f.wantFailures(f.get("/t", "back", Options{Exact: true, Resume: true}), `"other.name" is not copied`)
 	want("back/file", "changed")
-	f.wantMessages(f.warnings, `"other.name" is not copied`)
+	if _, err := (xattrFile{path: "back/file"}).get("user.stale"); !errors.Is(err, unix.ENODATA) {
+		t.Errorf("an attribute that the source lacks has remained: %v", err)
+	}
+
+	f.wantFailures(CopyFile(t.Context(), f.client, "/t/file", "/t/copy", f.options(Options{})), `"other.name"`)
+	if got, err := f.client.Getxattr(t.Context(), "/t/copy", "user.origin"); err != nil || string(got) != "changed" {
+		t.Errorf("cp gives %q, %v", got, err)
+	}
 }
 
 func TestGetDropsAnInheritedACL(t *testing.T) {
@@ -127,10 +135,13 @@ func TestCopyIntoAnotherGroup(t *testing.T) {
 	f := newFixture(t, startServer(t))
 	f.write("file", "data")
 	f.must(os.Chmod("file", 0o640), f.put("file", "/t/file", Options{}))
-	f.must(CopyFile(t.Context(), f.client, "/t/file", "/t/same"), f.client.Chown(t.Context(), "/t/file", 0, 3000))
-	f.must(CopyFile(t.Context(), f.client, "/t/file", "/t/other"))
+	f.must(CopyFile(t.Context(), f.client, "/t/file", "/t/same", Options{}), f.client.Chown(t.Context(), "/t/file", 0, 3000))
+	f.must(CopyFile(t.Context(), f.client, "/t/file", "/t/other", Options{}))
 	f.wantPerm("/t/same", 0o640)
 	f.wantPerm("/t/other", 0o600)
+
+	f.must(f.client.Chmod(t.Context(), "/t/other", 0o666), CopyFile(t.Context(), f.client, "/t/same", "/t/other", Options{}))
+	f.wantPerm("/t/other", 0o640)
 }
 
 func TestDirectoryIsNeverMoreOpenThanTheResult(t *testing.T) {

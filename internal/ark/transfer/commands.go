@@ -19,21 +19,19 @@ var (
 	errLinkSlash = fmt.Errorf("a symbolic link is %w; omit the trailing slash to name the link", syscall.ENOTDIR)
 )
 
-// CopyFile copies one file within Ark, with the permissions that cp(1) would give it, less those that another group
-// would gain. The destination is the name of the copy, or a directory for it; missing directories above it are created.
-func CopyFile(ctx context.Context, client *ark.Client, from, to string) error {
+// CopyFile copies one file within Ark, and follows a symbolic link to it. The destination is the name of the copy, or a
+// directory for it; missing directories above it are created. Of the options, it uses only the callbacks.
+func CopyFile(ctx context.Context, client *ark.Client, from, to string, o Options) error {
 	from, err := resolveFile(ctx, client, from)
 	if err != nil {
 		return err
 	}
-	f, err := client.Open(ctx, from)
+	source, err := arkMetadata(client.Stat(ctx, from))
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	source, err := arkMetadata(f.Stat())
-	if err != nil {
-		return err
+	if !source.mode.IsRegular() {
+		return &fs.PathError{Op: "copy", Path: from, Err: notRegular(source.mode)}
 	}
 	to, old, err := findDestination(ctx, client, to)
 	switch {
@@ -51,16 +49,42 @@ func CopyFile(ctx context.Context, client *ark.Client, from, to string) error {
 	if old != nil && old.id == source.id {
 		return sameFile(from, to)
 	}
-	var attrs ark.Attributes // a file that is replaced keeps its own
-	if target, err := client.Lstat(ctx, to); err != nil || !target.Mode().IsRegular() {
-		mode := source.mode.Perm()
-		if !getsGroup(ctx, client, to, source.gid) {
-			mode = inOtherGroup(mode)
-		}
-		attrs.Mode = new(mode &^ fs.FileMode(unixmode.Umask()))
+	d := &arkDestination{client: client, source: arkSource{client}, user: unixmode.Process(), plain: true}
+	ctx, c := d.newCopier(ctx, Options{Failed: o.Failed, Warn: o.Warn})
+	defer d.report.stop()
+	c.run(ctx, []entry{{metadata: source, from: from, to: location{root: to}, followed: true}})
+	return d.report.result(ctx)
+}
+
+func notRegular(mode fs.FileMode) error {
+	if mode.IsDir() {
+		return syscall.EISDIR
 	}
-	_, err = client.PutWith(ctx, to, f, attrs)
-	return err
+	return fmt.Errorf("a %s has no data to copy: %w", unixmode.TypeName(mode), fs.ErrInvalid)
+}
+
+// plainAttributes are those that cp(1) would give a copy, less the access that its source does not give. A file that is
+// replaced keeps its owner only if that user can read the source.
+func (d *arkDestination) plainAttributes(ctx context.Context, e *entry) ark.Attributes {
+	allowed := func(sameGroup bool) fs.FileMode {
+		if sameGroup {
+			return e.mode.Perm()
+		}
+		return inOtherGroup(e.mode.Perm())
+	}
+	fresh := allowed(getsGroup(ctx, d.client, e.to.path(), e.gid))
+	old, err := d.lstat(ctx, e.to)
+	if err != nil || !old.mode.IsRegular() {
+		return ark.Attributes{Mode: new(fresh &^ fs.FileMode(unixmode.Umask()))}
+	}
+	mode := old.mode & allowed(old.gid == e.gid)
+	switch ownerReads := old.uid == e.uid || old.uid == d.user.UID || e.mode&0o044 == 0o044; {
+	case !ownerReads:
+		return ark.Attributes{Mode: new(inOtherGroup(old.mode) & fresh)}
+	case mode == old.mode.Perm():
+		return ark.Attributes{}
+	}
+	return d.attributes(metadata{mode: mode, uid: old.uid, gid: old.gid}, e.to)
 }
 
 // getsGroup reports whether a new file is certain to get a group.

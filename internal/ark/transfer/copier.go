@@ -18,10 +18,12 @@ type destination interface {
 	makeDir(ctx context.Context, e *entry) error
 	// create copies anything but a directory, atomically replacing anything but a directory.
 	create(ctx context.Context, e *entry) error
-	// link makes e a hard link to first, replacing as create does. errors.ErrUnsupported asks for a copy instead.
+	// link makes e a hard link to first, replacing as create does.
 	link(ctx context.Context, first, e *entry) error
 	// setAttributes updates an existing directory or regular file.
 	setAttributes(ctx context.Context, e *entry) error
+	// remove deletes a file or a tree at e.to. Then it gives that name to successor, unless that is zero.
+	remove(ctx context.Context, e *entry, successor location) error
 }
 
 // copier runs one copy, in three phases: directories and files, then further names of hard-linked files, then the
@@ -29,6 +31,7 @@ type destination interface {
 type copier struct {
 	source      source
 	destination destination
+	copies      source // reads the destination
 	options     Options
 	report      *report
 	progress    *Progress
@@ -38,6 +41,8 @@ type copier struct {
 	firstNames map[fileID]*entry // of files with several
 	links      []*entry          // their other names
 	dirs       []*entry          // parents before children
+	top        entry             // the directory that the present source is copied to
+	pruner     *pruner           // nil without Options.Delete
 }
 
 // newCopier returns a copier that still needs its destination.
@@ -48,6 +53,9 @@ func newCopier(s source, o Options, r *report) *copier {
 }
 
 func (c *copier) run(ctx context.Context, roots []entry) {
+	if c.options.DryRun {
+		c.destination = dryRun{c.destination, c.source, c.report}
+	}
 	if c.options.Progress != nil {
 		ctx, cancel := context.WithCancel(ctx)
 		var measuring sync.WaitGroup
@@ -73,18 +81,34 @@ func (c *copier) run(ctx context.Context, roots []entry) {
 		w.walk(ctx, &root, nil)
 	}
 	c.finish(ctx)
+	if c.pruner != nil {
+		c.pruner.prune(ctx)
+	}
+}
+
+// prepare must precede any change of the destination.
+func (c *copier) prepare(ctx context.Context, roots []entry) (err error) {
+	if c.options.Delete {
+		c.pruner, err = newPruner(ctx, c, roots)
+	}
+	return err
 }
 
 func (c *copier) visit(ctx context.Context, e *entry) (descend bool) {
+	if c.pruner != nil {
+		if err := c.pruner.keep(e); err != nil {
+			c.report.fail(ctx, e.from, err)
+			return false
+		}
+	}
 	switch {
 	case ctx.Err() != nil:
 	case e.mode.IsDir():
-		if err := c.destination.makeDir(ctx, e); err != nil {
+		err := c.enter(ctx, e)
+		if err != nil {
 			c.report.fail(ctx, e.from, fmt.Errorf("skipped with its contents: %w", err))
-			return false
 		}
-		c.dirs = append(c.dirs, e)
-		return true
+		return err == nil
 	case c.firstNames[e.id] != nil:
 		c.links = append(c.links, e)
 	default:
@@ -94,6 +118,24 @@ func (c *copier) visit(ctx context.Context, e *entry) (descend bool) {
 		c.start(ctx, e, func() error { return c.copyFile(ctx, e) })
 	}
 	return false
+}
+
+// enter prepares the copy of a directory for its contents.
+func (c *copier) enter(ctx context.Context, e *entry) error {
+	if e.to.rel != "" && isSameFile(e, &c.top) {
+		return errors.New("it is the destination; copy to a directory outside the source")
+	}
+	if err := c.destination.makeDir(ctx, e); err != nil {
+		return err
+	}
+	if e.to.rel == "" {
+		c.top.from = e.to.path()
+		c.top.metadata, _ = c.destination.lstat(ctx, e.to) // a dry run has not made it
+	}
+	if c.dirs = append(c.dirs, e); c.pruner != nil {
+		c.pruner.list(ctx, e)
+	}
+	return nil
 }
 
 // finish completes everything that has been visited.
@@ -127,17 +169,20 @@ func (c *copier) start(ctx context.Context, e *entry, work func() error) {
 }
 
 func (c *copier) copyFile(ctx context.Context, e *entry) error {
-	if c.options.Resume && e.mode.IsRegular() && !e.stream {
+	if c.options.Resume && (e.mode.IsRegular() || e.target != "") && !e.stream {
 		old, err := c.destination.lstat(ctx, e.to)
 		if timedOut(err) {
 			return err
 		}
-		if err == nil && old.mode.IsRegular() && old.size == e.size && old.modified.Equal(e.modified) {
+		same := old.mode.Type() == e.mode.Type() && old.size == e.size && old.target == e.target
+		if err == nil && same && old.modified.Equal(e.modified) {
 			c.progress.Bytes.Add(e.size)
-			if old.mode == e.mode && old.uid == e.uid && old.gid == e.gid && !e.hasXattrs {
+			if old.mode == e.mode && old.uid == e.uid && old.gid == e.gid && !e.hasXattrs && !old.hasXattrs {
 				return nil
 			}
-			return c.destination.setAttributes(ctx, e)
+			if e.mode.IsRegular() {
+				return c.destination.setAttributes(ctx, e)
+			}
 		}
 	}
 	err := c.destination.create(ctx, e)
@@ -160,10 +205,5 @@ func (c *copier) link(ctx context.Context, first, e *entry) error {
 	if err := c.copyFile(ctx, e); err != nil {
 		return err
 	}
-	err := fmt.Errorf("copied, but not as a hard link to %s: %w", first.to.path(), linkErr)
-	if errors.Is(linkErr, errors.ErrUnsupported) {
-		c.report.warn(withPath(e.from, err))
-		return nil
-	}
-	return err
+	return fmt.Errorf("copied, but not as a hard link to %s: %w", first.to.path(), linkErr)
 }

@@ -1,7 +1,9 @@
 package transfer
 
 import (
+	"crypto/rand"
 	"io/fs"
+	"path"
 	"strings"
 	"time"
 )
@@ -14,10 +16,9 @@ type metadata struct {
 	modified     time.Time
 	uid, gid     uint32
 	links        uint64
-	target       string   // of a symbolic link
-	major, minor uint32   // of a device
-	hasXattrs    bool     // it has extended attributes that may be copied
-	xattrNames   []string // of a local source
+	target       string // of a symbolic link
+	major, minor uint32 // of a device
+	hasXattrs    bool   // it has extended attributes that a copy must keep or name
 }
 
 // fileID is the same for all hard links to a file.
@@ -32,6 +33,9 @@ type entry struct {
 	stream   bool // from is a pipe or a device whose data are copied
 	copied   bool // set by the goroutine that copies it
 }
+
+// with returns the entry with newer metadata.
+func (e *entry) with(m metadata) *entry { return &entry{metadata: m, from: e.from, to: e.to} }
 
 // location is a path at the destination.
 type location struct {
@@ -58,3 +62,16 @@ func join(dir, name string) string {
 
 // isStream reports whether a file of this mode is a pipe or a device.
 func isStream(m fs.FileMode) bool { return m&(fs.ModeNamedPipe|fs.ModeDevice) != 0 }
+
+// isSameFile reports whether a local file and one in Ark are one file, seen through a mount. Other file systems have
+// the same inode numbers, so the name or the time must match too.
+func isSameFile(a, b *entry) bool {
+	sameName := path.Base(path.Clean(a.from)) == path.Base(path.Clean(b.from))
+	return a.id.inode == b.id.inode && a.mode.Type() == b.mode.Type() && (sameName || a.modified.Equal(b.modified))
+}
+
+func tempName() string { return ".ark-" + rand.Text() + ".part" }
+
+func isTempName(name string) bool {
+	return strings.HasPrefix(name, ".ark-") && strings.HasSuffix(name, ".part")
+}

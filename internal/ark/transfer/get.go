@@ -21,10 +21,10 @@ import (
 // Get copies a file or a tree from Ark. The destination is the name of the copy, a directory for it, or a pipe or a
 // device to write its data to. The error is an [*IncompleteError] if single files failed.
 func Get(ctx context.Context, client *ark.Client, from, to string, stdout io.Writer, o Options) error {
-	switch to {
-	case Stdio:
+	switch {
+	case to == Stdio && !o.DryRun:
 		return Cat(ctx, client, from, stdout)
-	case "":
+	case to == "":
 		return usagef("the destination is empty; write . for the current directory")
 	}
 	from, err := resolve(ctx, client, from)
@@ -41,20 +41,27 @@ func Get(ctx context.Context, client *ark.Client, from, to string, stdout io.Wri
 	defer r.stop()
 	c := newCopier(arkSource{client}, o, r)
 	d := &localDestination{client: client, report: r, progress: c.progress}
-	c.destination = d
+	c.destination, c.copies = d, localSource{}
 	i, err := os.Stat(to)
 	isDir := err == nil && i.IsDir()
 	e, err := c.argument(ctx, from, target{name: to, isDir: isDir, into: isDir && !o.Exact})
 	if err != nil {
 		return err
 	}
-	if !isDir && receivesData(to, e.mode) {
+	if to == Stdio || !isDir && receivesData(to, e.mode) {
+		if o.DryRun {
+			r.plan("copy", from)
+			return nil
+		}
 		d.progress.TotalBytes.Store(e.size)
 		return interruptible(ctx, func() error { return d.getStream(ctx, from, to) })
 	}
 	d.keepRoot = isDir && path.Clean("/"+from) == "/"
+	if err := c.prepare(ctx, []entry{e}); err != nil {
+		return err
+	}
 	parent, _ := path.Split(e.to.root)
-	if e.mode.IsDir() && parent != "" {
+	if e.mode.IsDir() && parent != "" && !o.DryRun {
 		if err := os.MkdirAll(parent, 0o755); err != nil {
 			return err
 		}
@@ -106,8 +113,8 @@ func (d *localDestination) getStream(ctx context.Context, from, to string) error
 	return errors.Join(err, f.Close())
 }
 
-func (*localDestination) lstat(_ context.Context, l location) (metadata, error) {
-	return localMetadata(os.Lstat(l.path()))
+func (*localDestination) lstat(ctx context.Context, l location) (metadata, error) {
+	return localSource{}.lstat(ctx, l.path())
 }
 
 // makeDir keeps a new directory private until it gets its attributes. An existing one loses at once what it will lose.
@@ -141,17 +148,21 @@ func (d *localDestination) create(ctx context.Context, e *entry) error {
 		if !e.mode.IsRegular() {
 			err := temp.makeNode(e.metadata)
 			if err == nil {
-				attrErr = d.applyAll(ctx, temp, e, e.metadata)
+				attrErr = d.applyAll(ctx, temp, e, false)
 			}
 			return err
 		}
+		from, err := arkSource{d.client}.open(ctx, e)
+		if err != nil {
+			return err
+		}
+		defer from.Close()
 		f, err := temp.open(unix.O_WRONLY | unix.O_CREAT | unix.O_EXCL)
 		if err != nil {
 			return UsageError{err}
 		}
-		m, err := d.download(ctx, e.from, f)
-		if err == nil {
-			attrErr = d.applyAll(ctx, openFile{temp, f}, e, m)
+		if err = (&sparseWriter{file: f}).fill(from, meter{ctx, d.progress}); err == nil {
+			attrErr = d.applyAll(ctx, openFile{temp, f}, e.with(from.metadata), false)
 			err = syncFile(f)
 		}
 		return cmp.Or(err, f.Close())
@@ -162,14 +173,16 @@ func (d *localDestination) create(ctx context.Context, e *entry) error {
 	return err
 }
 
-// download returns the metadata of what it has read: the file may have been replaced since it was listed.
-func (d *localDestination) download(ctx context.Context, from string, f *os.File) (metadata, error) {
-	w := &sparseWriter{file: f}
-	m, err := arkMetadata(d.client.Get(ctx, from, io.MultiWriter(meter{ctx, d.progress}, w)))
-	if err != nil {
-		return m, err
-	}
-	return m, w.finish()
+func (*localDestination) remove(_ context.Context, e *entry, successor location) error {
+	return withName(e.to, "remove", func(n localName) error {
+		if err := n.removeAll(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if successor == (location{}) {
+			return nil
+		}
+		return unix.Renameat(n.dir, path.Base(successor.rel), n.dir, n.name)
+	})
 }
 
 func (*localDestination) link(ctx context.Context, first, e *entry) error {
@@ -187,13 +200,13 @@ func (d *localDestination) setAttributes(ctx context.Context, e *entry) error {
 	}
 	return withName(e.to, "set attributes of", func(n localName) error {
 		if !e.mode.IsDir() {
-			return d.applyAll(ctx, n, e, e.metadata)
+			return d.applyAll(ctx, n, e, true)
 		}
 		f, err := n.open(unix.O_RDONLY | unix.O_DIRECTORY)
 		if err != nil {
 			return err
 		}
-		return cmp.Or(d.applyAll(ctx, openFile{n, f}, e, e.metadata), syncFile(f), f.Close())
+		return cmp.Or(d.applyAll(ctx, openFile{n, f}, e, d.report.options.Delete), syncFile(f), f.Close())
 	})
 }
 
@@ -205,12 +218,20 @@ type attributeSetter interface {
 	xattrs() xattrFile
 }
 
-// applyAll leaves the mode as it is if an ACL may have remained.
-func (d *localDestination) applyAll(ctx context.Context, f attributeSetter, e *entry, m metadata) error {
-	if err := d.getXattrs(ctx, e, f.xattrs(), m); err != nil {
+// applyAll first removes the ACL that a file may have inherited, whose entries its new group bits would enable. If that
+// fails, it leaves the mode as it is. For exact, see copyXattrs.
+func (d *localDestination) applyAll(ctx context.Context, f attributeSetter, e *entry, exact bool) error {
+	if e.mode.Type() == fs.ModeSymlink {
+		return d.apply(f, e.metadata, e.to)
+	}
+	if err := f.xattrs().removeACL(); err != nil {
 		return err
 	}
-	return d.apply(f, m, e.to)
+	if exact && e.hasXattrs && e.mode.IsRegular() && e.mode&0o200 == 0 {
+		_ = f.chmod(unixmode.Bits(e.mode.Perm()&0o700 | 0o200)) // attributes need it; if it fails, apply does too
+	}
+	err := d.report.copyXattrs(ctx, e, arkXattrs{ctx, d.client, e.from}, f.xattrs(), exact)
+	return cmp.Or(d.apply(f, e.metadata, e.to), err)
 }
 
 // apply sets the mode last, because chown clears bits. As with cp, a file that cannot be given its owner or group

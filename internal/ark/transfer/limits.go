@@ -16,6 +16,8 @@ const (
 
 	streamBytes = 1 << 20 // read from a stream at a time
 	holeBytes   = 4096    // an aligned block of so many zeros becomes a hole in a local file
+
+	minGapBytes = 64 << 10 // a smaller hole is uploaded as zeros, which is faster than another write
 )
 
 // maxXattrBytes is Linux's limit for the value of an extended attribute, and for the list of their names.

@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
@@ -50,7 +49,7 @@ func publish(ctx context.Context, l location, op string, create func(temp localN
 			return unix.EISDIR
 		}
 		parent, _ := path.Split(n.name)
-		temp := localName{n.dir, parent + ".ark-" + rand.Text() + ".part", n.path}
+		temp := localName{n.dir, parent + tempName(), n.path}
 		removed := make(chan struct{})
 		stop := context.AfterFunc(ctx, func() {
 			defer close(removed)
@@ -75,6 +74,32 @@ func (n localName) closeDir() {
 }
 
 func (n localName) remove() { _ = unix.Unlinkat(n.dir, n.name, 0) } // it may not exist
+
+// removeAll removes a file or a tree, and follows no symbolic link.
+func (n localName) removeAll() error {
+	mode, err := n.mode()
+	if err != nil || mode&unix.S_IFMT != unix.S_IFDIR {
+		return unix.Unlinkat(n.dir, n.name, 0)
+	}
+	if mode&0o700 != 0o700 {
+		_ = n.chmod(mode&^unix.S_IFMT | 0o700) // if that is needed, what follows fails too
+	}
+	dir, err := n.open(unix.O_RDONLY | unix.O_DIRECTORY)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	names, err := dir.Readdirnames(0)
+	for _, name := range names {
+		if err == nil {
+			err = localName{int(dir.Fd()), name, join(n.path, name)}.removeAll()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return unix.Unlinkat(n.dir, n.name, unix.AT_REMOVEDIR)
+}
 
 func (n localName) openat(flags int) (int, error) {
 	for {

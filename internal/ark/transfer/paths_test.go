@@ -162,7 +162,7 @@ func TestPaths(t *testing.T) {
 	t.Run("root and standard input", func(t *testing.T) {
 		f, ctx := newFixture(t, c), t.Context()
 		f.must(MkdirAll(ctx, c, "../t/d/sub"), c.WriteFile(ctx, "/t/d/x", []byte("X")), c.Symlink(ctx, "/t/d/sub", "/t/abs"))
-		f.must(CopyFile(ctx, c, "t/abs/../x", "/../t/copy"))
+		f.must(CopyFile(ctx, c, "t/abs/../x", "/../t/copy", Options{}))
 		f.wantData("/t/copy", "X")
 		if err := Remove(ctx, c, "/", true); !errors.Is(err, errNoName) {
 			t.Errorf("removing the root: %v", err)
@@ -290,7 +290,7 @@ func (f *fixture) runArk(c pathCase) (string, error) {
 	case "put":
 		return "", f.put(p[0], p[1], Options{Exact: slices.Contains(flags, "-T")})
 	case "cp":
-		return "", CopyFile(ctx, f.client, p[0], p[1])
+		return "", CopyFile(ctx, f.client, p[0], p[1], Options{})
 	case "mv":
 		return "", Move(ctx, f.client, p[0], p[1])
 	case "rm":

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -19,31 +18,30 @@ import (
 // Stdio is the name of standard input as a source of Put, and of standard output as the destination of Get.
 const Stdio = "-"
 
-var (
-	errNoAttributes = errors.New("modification times, owners, and setuid, setgid and sticky bits are not preserved " +
-		"until all servers of the cluster are upgraded")
-	errTypeChanged = errors.New("skipped: it is no longer a regular file")
-)
-
 // Put copies local files to Ark. The destination is the name of the copy, or a directory for all sources; missing
 // directories above it are created. The error is an [*IncompleteError] if single files failed.
 func Put(ctx context.Context, client *ark.Client, sources []string, to string, stdin io.Reader, o Options) error {
-	supported, err := client.SupportsAttributes(ctx)
-	if err != nil {
-		return err
-	}
-	d := &arkDestination{client: client, stdin: stdin, dataOnly: !supported, user: unixmode.Process()}
+	d := &arkDestination{client: client, source: localSource{}, stdin: stdin, user: unixmode.Process()}
 	return d.put(ctx, sources, to, o)
 }
 
-// arkDestination writes local files to Ark.
+// arkDestination writes files to Ark.
 type arkDestination struct {
 	client   *ark.Client
+	source   source
 	stdin    io.Reader
 	user     unixmode.User
-	dataOnly bool // the cluster stores only directories, regular files and their permissions
+	plain    bool // files get their attributes as from cp without -a
 	report   *report
 	progress *Progress
+}
+
+// newCopier also returns the context of the copy, which ends with d.report.stop.
+func (d *arkDestination) newCopier(ctx context.Context, o Options) (context.Context, *copier) {
+	ctx, d.report = newReport(ctx, d.client, o)
+	c := newCopier(d.source, o, d.report)
+	c.destination, c.copies, d.progress = d, arkSource{d.client}, c.progress
+	return ctx, c
 }
 
 func (d *arkDestination) put(ctx context.Context, sources []string, to string, o Options) error {
@@ -55,10 +53,8 @@ func (d *arkDestination) put(ctx context.Context, sources []string, to string, o
 	if err != nil {
 		return err
 	}
-	ctx, d.report = newReport(ctx, d.client, o)
+	ctx, c := d.newCopier(ctx, o)
 	defer d.report.stop()
-	c := newCopier(localSource{}, o, d.report)
-	c.destination, d.progress = d, c.progress
 	var roots []entry
 	for _, from := range sources {
 		if from == Stdio {
@@ -81,13 +77,13 @@ func (d *arkDestination) put(ctx context.Context, sources []string, to string, o
 		e.stream = e.followed && isStream(e.mode)
 		roots = append(roots, e)
 	}
-	if len(roots) > 0 && !t.isDir {
+	if err := c.prepare(ctx, roots); err != nil {
+		return err
+	}
+	if len(roots) > 0 && !t.isDir && !o.DryRun {
 		if err := makeParents(ctx, d.client, roots[0].to.root); err != nil {
 			return err
 		}
-	}
-	if d.dataOnly && slices.ContainsFunc(roots, func(e entry) bool { return !e.stream }) {
-		d.report.warn(errNoAttributes)
 	}
 	c.run(ctx, roots)
 	return d.report.result(ctx)
@@ -133,10 +129,7 @@ func (d *arkDestination) lstat(ctx context.Context, l location) (metadata, error
 }
 
 func (d *arkDestination) makeDir(ctx context.Context, e *entry) error {
-	mode := e.mode
-	if !d.dataOnly {
-		mode = mode&^0o077 | 0o700 // until setAttributes: its owner can fill it, and it does not have its group yet
-	}
+	mode := e.mode&^0o077 | 0o700 // until setAttributes: its owner can fill it, and it does not have its group yet
 	err := d.client.Mkdir(ctx, e.to.path(), mode)
 	if !errors.Is(err, fs.ErrExist) {
 		return err
@@ -145,11 +138,11 @@ func (d *arkDestination) makeDir(ctx context.Context, e *entry) error {
 	if err == nil && !old.mode.IsDir() {
 		return notDirectory(e.to)
 	}
-	if excess := old.mode & 0o077 &^ e.mode; excess != 0 && !d.dataOnly { // it must not show the files meanwhile
+	if excess := old.mode & 0o077 &^ e.mode; excess != 0 { // it must not show the files meanwhile
 		old.mode &^= excess
 		_ = d.client.Chmod(ctx, e.to.path(), old.mode) // if it fails, setAttributes does too
 	}
-	if err == nil && !d.dataOnly && old.uid == d.user.UID && old.mode&0o700 != 0o700 {
+	if err == nil && old.uid == d.user.UID && old.mode&0o700 != 0o700 {
 		return d.client.Chmod(ctx, e.to.path(), old.mode|0o700)
 	}
 	return err
@@ -159,47 +152,54 @@ func (d *arkDestination) create(ctx context.Context, e *entry) error {
 	switch {
 	case e.stream:
 		return d.putStream(ctx, e)
-	case e.mode.IsRegular() && e.followed:
-		return d.putFile(ctx, e, 0)
 	case e.mode.IsRegular():
-		return d.putFile(ctx, e, syscall.O_NOFOLLOW)
-	case !d.dataOnly:
-		err := d.client.Mknod(ctx, e.to.path(), ark.Node{
-			Type: e.mode.Type(), Target: e.target, Major: e.major, Minor: e.minor,
-			Attributes: d.attributes(e.metadata, e.to), Replace: true,
-		})
-		if err != nil {
-			return err
-		}
-		return d.putXattrs(ctx, e, xattrFile{path: e.from}, e.metadata)
+		return d.putFile(ctx, e)
 	}
-	if i, err := os.Stat(e.from); err != nil || !i.Mode().IsRegular() {
-		return fmt.Errorf("%s skipped: %w", unixmode.TypeName(e.mode), ark.ErrUpgradeNeeded)
+	err := d.client.Mknod(ctx, e.to.path(), ark.Node{
+		Type: e.mode.Type(), Target: e.target, Major: e.major, Minor: e.minor,
+		Attributes: d.attributes(e.metadata, e.to), Replace: true,
+	})
+	if err != nil || e.mode.Type() == fs.ModeSymlink {
+		return err
 	}
-	d.report.warn(fmt.Errorf("%s: copying the target's data, not the symlink: %w", e.from, ark.ErrUpgradeNeeded))
-	return d.putFile(ctx, e, 0)
+	return d.putXattrs(ctx, e, d.source.xattrs(ctx, e), false)
 }
 
-// putFile takes the attributes from the open file, because its name may have been replaced since it was listed.
-func (d *arkDestination) putFile(ctx context.Context, e *entry, openFlags int) error {
-	f, err := os.OpenFile(e.from, os.O_RDONLY|syscall.O_NONBLOCK|openFlags, 0) // opening a FIFO would block
+func (d *arkDestination) putFile(ctx context.Context, e *entry) error {
+	f, err := d.source.open(ctx, e)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	source := xattrFile{open: f}
-	m, err := source.describe(localMetadata(f.Stat()))
-	if err != nil {
+	var attrs ark.Attributes
+	if e = e.with(f.metadata); d.plain {
+		attrs = d.plainAttributes(ctx, e)
+	} else {
+		attrs = d.attributes(e.metadata, e.to)
+	}
+	if _, err = d.client.PutSparse(ctx, e.to.path(), f.data(meter{ctx, d.progress}), f.sparse, attrs); err != nil {
 		return err
 	}
-	if !m.mode.IsRegular() {
-		return errTypeChanged
+	return d.putXattrs(ctx, e, f.xattrs, false)
+}
+
+// putXattrs copies extended attributes to a file that has all its other attributes. For exact, see copyXattrs.
+func (d *arkDestination) putXattrs(ctx context.Context, e *entry, from xattrStore, exact bool) (err error) {
+	if !e.hasXattrs && !exact {
+		return nil
 	}
-	_, err = d.client.PutWith(ctx, e.to.path(), io.TeeReader(f, meter{ctx, d.progress}), d.attributes(m, e.to))
-	if err != nil {
+	name := e.to.path()
+	m, err := d.lstat(ctx, e.to)
+	if err != nil || !e.hasXattrs && !m.hasXattrs {
 		return err
 	}
-	return d.putXattrs(ctx, e, source, m)
+	if m.mode&0o200 == 0 && d.user.UID != 0 && m.uid == d.user.UID { // they need write permission
+		if err := d.client.Chmod(ctx, name, m.mode|0o200); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, d.client.Chmod(ctx, name, m.mode)) }()
+	}
+	return d.report.copyXattrs(ctx, e, from, arkXattrs{ctx, d.client, name}, exact)
 }
 
 func (d *arkDestination) putStream(ctx context.Context, e *entry) error {
@@ -215,26 +215,31 @@ func (d *arkDestination) putStream(ctx context.Context, e *entry) error {
 }
 
 func (d *arkDestination) link(ctx context.Context, first, e *entry) error {
-	if d.dataOnly {
-		return ark.ErrUpgradeNeeded
-	}
 	return d.client.ReplaceWithLink(ctx, first.to.path(), e.to.path())
 }
 
 func (d *arkDestination) setAttributes(ctx context.Context, e *entry) error {
-	if d.dataOnly {
-		return nil
-	}
 	if err := d.client.SetAttributes(ctx, e.to.path(), d.attributes(e.metadata, e.to)); err != nil {
 		return err
 	}
-	return d.putXattrs(ctx, e, xattrFile{path: e.from, follow: true}, e.metadata)
+	return d.putXattrs(ctx, e, d.source.xattrs(ctx, e), d.report.options.Delete || !e.mode.IsDir())
+}
+
+func (d *arkDestination) remove(ctx context.Context, e *entry, successor location) error {
+	name := e.to.path()
+	err := d.client.RemoveAll(ctx, name)
+	if errors.Is(err, fs.ErrPermission) && e.mode.IsDir() { // copies of read-only directories are read-only
+		unlock := func(e *entry) bool { return e.mode.IsDir() && d.makeDir(ctx, e) == nil }
+		walker{source: arkSource{d.client}, visit: unlock, fail: func(string, error) {}}.walk(ctx, e, nil)
+		err = d.client.RemoveAll(ctx, name)
+	}
+	if err != nil || successor == (location{}) {
+		return err
+	}
+	return d.client.Rename(ctx, successor.path(), name)
 }
 
 func (d *arkDestination) attributes(m metadata, l location) ark.Attributes {
-	if d.dataOnly {
-		return ark.Attributes{Mode: new(m.mode.Perm())}
-	}
 	a := ark.Attributes{Mode: &m.mode, UID: &m.uid, GID: &m.gid, ModTime: m.modified}
 	if d.user.UID == 0 {
 		return a

@@ -67,6 +67,12 @@ func (r *report) warn(err error) {
 	}
 }
 
+func (r *report) plan(action, name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.options.Planned(action, name)
+}
+
 func (r *report) dataCopied() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -2,6 +2,8 @@ package transfer
 
 import (
 	"context"
+	"errors"
+	"io"
 	"io/fs"
 	"iter"
 	"os"
@@ -12,6 +14,29 @@ import (
 
 	"gopherwood/ark"
 )
+
+var errTypeChanged = errors.New("skipped: it is no longer a regular file")
+
+// sourceFile is an open regular file. Its name may have been replaced since it was listed, so it has its own metadata.
+type sourceFile struct {
+	io.ReadSeekCloser
+	metadata
+	sparse *ark.Sparse // nil if it has no holes
+	xattrs xattrStore
+}
+
+// data returns the file without its holes, which count as progress at once.
+func (f *sourceFile) data(m meter) io.Reader {
+	if f.sparse == nil {
+		return io.TeeReader(f, m)
+	}
+	holes := f.sparse.Size
+	for _, x := range f.sparse.Extents {
+		holes -= x.End - x.Start
+	}
+	m.progress.Bytes.Add(holes)
+	return io.TeeReader(&extentReader{file: f, extents: f.sparse.Extents}, m)
+}
 
 // localSource reads the local file system.
 type localSource struct{}
@@ -42,6 +67,32 @@ func (s localSource) list(ctx context.Context, dir string) iter.Seq2[child, erro
 			yield(child{}, err)
 		}
 	}
+}
+
+func (localSource) open(_ context.Context, e *entry) (*sourceFile, error) {
+	flags := os.O_RDONLY | syscall.O_NONBLOCK // opening a FIFO would block
+	if !e.followed {
+		flags |= syscall.O_NOFOLLOW
+	}
+	f, err := os.OpenFile(e.from, flags, 0)
+	if err != nil {
+		return nil, err
+	}
+	s := &sourceFile{ReadSeekCloser: f, xattrs: xattrFile{open: f}}
+	if s.metadata, err = (xattrFile{open: f}).describe(localMetadata(f.Stat())); err == nil && !s.mode.IsRegular() {
+		err = errTypeChanged
+	}
+	if err == nil {
+		s.sparse, err = findHoles(f, s.size)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return s, nil
+}
+
+func (localSource) xattrs(_ context.Context, e *entry) xattrStore {
+	return xattrFile{path: e.from, follow: e.followed}
 }
 
 func localMetadata(i fs.FileInfo, err error) (metadata, error) {
@@ -79,6 +130,26 @@ func (s arkSource) list(ctx context.Context, dir string) iter.Seq2[child, error]
 			}
 		}
 	}
+}
+
+func (s arkSource) open(ctx context.Context, e *entry) (*sourceFile, error) {
+	f, err := s.client.Open(ctx, e.from)
+	if err != nil {
+		return nil, err
+	}
+	f.SetContext(ctx)
+	file := &sourceFile{ReadSeekCloser: f, xattrs: s.xattrs(ctx, e)}
+	if file.metadata, err = arkMetadata(f.Stat()); err == nil {
+		file.sparse, err = f.Sparse(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return file, nil
+}
+
+func (s arkSource) xattrs(ctx context.Context, e *entry) xattrStore {
+	return arkXattrs{ctx, s.client, e.from}
 }
 
 func arkChild(d fs.DirEntry) child {

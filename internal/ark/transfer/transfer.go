@@ -3,8 +3,9 @@
 //	walker ── entries ──▶ copier ──▶ destination        Put: localSource, arkDestination
 //	(source)                                            Get: arkSource, localDestination
 //
-// It preserves modes, modification times, owners where permitted, symbolic links, hard links and special files, but
-// not access times, extended attributes or ACLs. Each file is published atomically with its attributes; a tree is not.
+// It preserves modes, modification times, owners where permitted, holes, the user's extended attributes, symbolic
+// links, hard links and special files. Other attributes and ACLs are reported as failures. [CopyFile] joins arkSource
+// to arkDestination. Each file is published atomically with its mode, owner and time; a tree is not.
 // A file that fails is reported, and the copy continues.
 //
 // The package also has the other file commands, such as [Move] and [Remove]. Unlike package ark, all its functions
@@ -34,6 +35,11 @@ type Options struct {
 	Exact     bool // the destination is the name of the copy, even if it is an existing directory
 	Resume    bool // keep the data of files that have the source's size and modification time
 	Follow    Follow
+
+	Delete     bool // after a copy without failures, delete what the copied directories have and their sources lack
+	AllowEmpty bool // Delete accepts an empty source
+	DryRun     bool // change nothing, and call Planned with "copy" and a source, or "delete" and a destination
+	Planned    func(action, name string)
 
 	// Failed is called for each file that was not copied in full, and Warn for what the destination cannot preserve.
 	// Calls do not overlap. Either may be nil.

@@ -19,7 +19,7 @@ func TestCopies(t *testing.T) {
 	for name, test := range map[string]func(*fixture){
 		"round trip": roundTrip, "arguments": arguments, "resume": resume, "failures": failuresAreNamed,
 		"links at the destination": linksAtDestination, "pipes": pipes, "sparse": sparse,
-		"initial level": initialLevel, "interrupted put": interruptedPut,
+		"interrupted put": interruptedPut,
 	} {
 		t.Run(name, func(t *testing.T) { test(newFixture(t, c)) })
 	}
@@ -140,20 +140,6 @@ func sparse(f *fixture) {
 	if runtime.GOOS == "linux" && out.Blocks > in.Blocks+128 { // APFS may fill small holes
 		f.Errorf("%d blocks became %d", in.Blocks, out.Blocks)
 	}
-}
-
-func initialLevel(f *fixture) {
-	put := func() error {
-		d := &arkDestination{client: f.client, dataOnly: true}
-		return d.put(f.Context(), []string{"in"}, "/t", f.options(Options{Exact: true}))
-	}
-	f.write("in/a", "a")
-	f.must(os.Link("in/a", "in/hard"), os.Symlink("a", "in/soft"), put(), f.client.Remove(f.Context(), "/t/a"))
-	f.wantMessages(f.warnings, "modification times", "in/hard", "in/soft")
-	f.wantData("/t/hard", "a")
-	f.wantData("/t/soft", "a")
-	f.must(os.Symlink(".", "in/dir"), unix.Mkfifo("in/fifo", 0o600))
-	f.wantFailures(put(), "in/dir", "in/fifo")
 }
 
 func interruptedPut(f *fixture) {

@@ -15,6 +15,9 @@ type source interface {
 	lstat(ctx context.Context, name string) (metadata, error)
 	// list yields a directory's entries by name. An error ends the listing.
 	list(ctx context.Context, dir string) iter.Seq2[child, error]
+	// open opens a regular file.
+	open(ctx context.Context, e *entry) (*sourceFile, error)
+	xattrs(ctx context.Context, e *entry) xattrStore
 }
 
 // child is an entry of a directory: its metadata as of lstat, or an error.

@@ -18,71 +18,77 @@ var (
 	errNotUserXattr = errors.New(`only those that begin with "user." are`)
 )
 
-// copyXattrs calls copyOne for the user's extended attributes of a file, and warns of each that is lost.
-func (r *report) copyXattrs(ctx context.Context, e *entry, names []string, copyOne func(name string) error) error {
-	for _, name := range names {
-		err := errNotUserXattr
-		switch {
-		case name == "security.selinux": // every file has a label, which the destination assigns
-			continue
-		case name == aclName:
-			r.warn(withPath(e.from, errLostACL))
-			continue
-		case isUserXattr(name):
-			err = copyOne(name)
+// systemXattrs begin the names of labels and layouts that a system gives to all its files. A copy gets its own.
+var systemXattrs = []string{
+	"security.selinux", "security.SMACK64", "security.ima", "security.evm", "system.nfs4_", "com.apple.", "btrfs.",
+	"bcachefs", "ceph.", "lustre.", "trusted.lov", "trusted.lma", "trusted.lmv", "trusted.link", "trusted.som",
+	"trusted.overlay.", "trusted.gfid", "trusted.glusterfs.",
+}
+
+func isSystemXattr(name string) bool {
+	return slices.ContainsFunc(systemXattrs, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+func isUserXattr(name string) bool { return strings.HasPrefix(name, "user.") }
+
+// xattrStore is the extended attributes of one file.
+type xattrStore interface {
+	list() ([]string, error)
+	get(name string) ([]byte, error)
+	set(name string, value []byte) error
+	remove(name string) error
+}
+
+// copyXattrs copies the user's extended attributes, and records a failure for each attribute that is lost. If exact, it
+// removes the user's attributes that only the copy has. to is nil in a dry run.
+func (r *report) copyXattrs(ctx context.Context, e *entry, from, to xattrStore, exact bool) (err error) {
+	var names, old []string
+	if e.hasXattrs {
+		names, err = from.list()
+	}
+	if exact && err == nil {
+		old, err = to.list()
+	}
+	for _, name := range old {
+		if err == nil && isUserXattr(name) && !slices.Contains(names, name) {
+			err = to.remove(name)
 		}
-		if timedOut(err) || ctx.Err() != nil {
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.DeleteFunc(names, isSystemXattr) {
+		var value []byte
+		if !isUserXattr(name) {
+			err = errNotUserXattr
+		} else if value, err = from.get(name); err == nil && to != nil {
+			err = to.set(name, value)
+		}
+		switch {
+		case timedOut(err) || ctx.Err() != nil:
 			return err
-		} else if err != nil {
-			r.warn(fmt.Errorf("%s: the extended attribute %q is not copied: %w", e.from, name, err))
+		case name == aclName:
+			r.fail(ctx, e.from, errLostACL)
+		case err != nil:
+			r.fail(ctx, e.from, fmt.Errorf("the extended attribute %q is not copied: %w", name, err))
 		}
 	}
 	return nil
 }
 
-func isUserXattr(name string) bool { return strings.HasPrefix(name, "user.") }
-
-// putXattrs copies extended attributes to a file in Ark that has all its other attributes. file is the source.
-func (d *arkDestination) putXattrs(ctx context.Context, e *entry, file xattrFile, m metadata) (err error) {
-	chmod := func(mode fs.FileMode) error {
-		return d.client.LsetAttributes(ctx, e.to.path(), ark.Attributes{Mode: &mode})
-	}
-	if len(m.xattrNames) > 0 && m.mode&0o200 == 0 && d.user.UID != 0 && !d.dataOnly { // they need write permission
-		mode := *d.attributes(m, e.to).Mode
-		if err := chmod(mode | 0o200); err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, chmod(mode)) }()
-	}
-	return d.report.copyXattrs(ctx, e, m.xattrNames, func(name string) error {
-		value, err := file.get(name)
-		if err != nil {
-			return err
-		}
-		return d.client.Setxattr(ctx, e.to.path(), name, value, ark.XattrAny)
-	})
+// arkXattrs is the xattrStore of a file in Ark.
+type arkXattrs struct {
+	ctx    context.Context
+	client *ark.Client
+	path   string
 }
 
-// getXattrs copies extended attributes from Ark. It also removes the ACL that a local file may have inherited, whose
-// entries its new group bits would enable.
-func (d *localDestination) getXattrs(ctx context.Context, e *entry, file xattrFile, m metadata) error {
-	if m.mode.Type() == fs.ModeSymlink {
-		return nil
-	}
-	if err := file.removeACL(); err != nil || !m.hasXattrs {
-		return err
-	}
-	names, err := d.client.Listxattr(ctx, e.from)
-	if err != nil {
-		return err
-	}
-	return d.report.copyXattrs(ctx, e, names, func(name string) error {
-		value, err := d.client.Getxattr(ctx, e.from, name)
-		if err != nil {
-			return err
-		}
-		return file.set(name, value)
-	})
+func (a arkXattrs) list() ([]string, error)         { return a.client.Listxattr(a.ctx, a.path) }
+func (a arkXattrs) get(name string) ([]byte, error) { return a.client.Getxattr(a.ctx, a.path, name) }
+func (a arkXattrs) remove(name string) error        { return a.client.Removexattr(a.ctx, a.path, name) }
+
+func (a arkXattrs) set(name string, value []byte) error {
+	return a.client.Setxattr(a.ctx, a.path, name, value, ark.XattrAny)
 }
 
 // xattrFile is a local file: an open one, or else a path.
@@ -97,11 +103,12 @@ func (f xattrFile) describe(m metadata, err error) (metadata, error) {
 	if err != nil || m.mode.Type() == fs.ModeSymlink {
 		return m, err
 	}
-	if m.xattrNames, err = f.list(); err != nil {
+	names, err := f.list()
+	if err != nil {
 		return m, fmt.Errorf("list the extended attributes: %w", err)
 	}
-	m.hasXattrs = slices.ContainsFunc(m.xattrNames, isUserXattr)
-	if !slices.Contains(m.xattrNames, aclName) {
+	names = slices.DeleteFunc(names, isSystemXattr)
+	if m.hasXattrs = len(names) > 0; !slices.Contains(names, aclName) {
 		return m, nil
 	}
 	acl, err := f.get(aclName)

@@ -55,10 +55,14 @@ func (f xattrFile) removeACL() error {
 	if _, err := f.get(aclName); errors.Is(err, unix.ENODATA) || errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}
+	return f.remove(aclName)
+}
+
+func (f xattrFile) remove(name string) error {
 	if f.open != nil {
-		return unix.Fremovexattr(int(f.open.Fd()), aclName)
+		return unix.Fremovexattr(int(f.open.Fd()), name)
 	}
-	return unix.Lremovexattr(f.path, aclName)
+	return unix.Lremovexattr(f.path, name)
 }
 
 // readSized calls read for the size, and unless that is 0, with the largest buffer that Linux may need.

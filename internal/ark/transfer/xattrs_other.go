@@ -12,3 +12,4 @@ func (xattrFile) list() ([]string, error)    { return nil, nil }
 func (xattrFile) get(string) ([]byte, error) { return nil, errors.ErrUnsupported }
 func (xattrFile) set(string, []byte) error   { return errors.ErrUnsupported }
 func (xattrFile) removeACL() error           { return nil }
+func (xattrFile) remove(string) error        { return errors.ErrUnsupported }

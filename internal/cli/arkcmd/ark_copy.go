@@ -4,23 +4,28 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/transfer"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/cli/cliutil"
 )
 
 const arkCopyHelp = `
 
-Like cp -a, it preserves modes, modification times, owners (where permitted), symbolic links, hard links and special files, but not
-extended attributes. A symbolic link on the command line is followed. DIR/. copies the contents of DIR.
+Like cp -a, it preserves modes, modification times, owners (where permitted), holes, user.* attributes, symbolic links,
+hard links and special files. It names other attributes and ACLs, and fails. A symbolic link on the command line is
+followed. DIR/. copies the contents of DIR.
+
+--delete makes each copied directory equal to its source. It deletes last, and nothing after an error.
 
 Each file appears atomically and replaces one of the same name. A file that fails is named, the copy continues, and the exit code is not 0.
 To continue an interrupted copy of a directory, add --resume, and -T if that copy created the destination.`
 
-// arkCopy has the flags of put and get.
+// arkCopy has the flags of put and get, and runs them and cp.
 type arkCopy struct {
 	arkShell
 	options                           transfer.Options
@@ -28,7 +33,7 @@ type arkCopy struct {
 }
 
 func arkPut() *cobra.Command {
-	s := &arkCopy{}
+	s := &arkCopy{arkShell: arkShell{role: wire.RoleWriter}}
 	return s.flags(s.command("put FILE... PATH", "Upload local files",
 		`PATH is the new name, or a directory for all files; missing directories are created. "-" reads standard
 input. A pipe or device on the command line is read too.`+arkCopyHelp, cobra.MinimumNArgs(2),
@@ -51,6 +56,16 @@ synced to disk before they appear, and blocks of zeros become holes.`+arkCopyHel
 		}))
 }
 
+func arkCp() *cobra.Command {
+	s := &arkCopy{noProgress: true}
+	return s.command("cp FROM TO", "Copy a file within the file system",
+		`TO is the new name, or a directory. The copy appears atomically, and keeps holes and user.* attributes.
+A symbolic link FROM is followed.`, cobra.ExactArgs(2),
+		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+			return s.run(cmd, func(o transfer.Options) error { return transfer.CopyFile(ctx, c, args[0], args[1], o) })
+		})
+}
+
 func (s *arkCopy) flags(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVarP(&s.options.Recursive, "recursive", "r", false, "copy directories and their contents")
@@ -58,6 +73,9 @@ func (s *arkCopy) flags(cmd *cobra.Command) *cobra.Command {
 	f.BoolVar(&s.options.Resume, "resume", false, "skip files whose copy has the same size and modification time")
 	f.BoolVarP(&s.followAll, "dereference", "L", false, "follow all symbolic links in the source")
 	f.BoolVarP(&s.followNone, "no-dereference", "P", false, "copy links, pipes and devices on the command line as they are")
+	f.BoolVar(&s.options.Delete, "delete", false, "with -r, delete what the copied directories have and the source lacks")
+	f.BoolVar(&s.options.AllowEmpty, "allow-empty", false, "let --delete empty the destination if the source is empty")
+	cliutil.DryRunVar(f, &s.dryRun, "list what would be copied and deleted")
 	f.BoolVar(&s.noProgress, "no-progress", false, "show no progress bar on a terminal")
 	return cmd
 }
@@ -68,6 +86,8 @@ func (s *arkCopy) run(cmd *cobra.Command, copyFiles func(transfer.Options) error
 	switch {
 	case s.followAll && s.followNone:
 		return cliutil.Usagef("-L and -P contradict each other; use one of them")
+	case o.Delete && !o.Recursive:
+		return cliutil.Usagef("--delete applies to directories; add -r")
 	case s.followAll:
 		o.Follow = transfer.FollowAll
 	case s.followNone:
@@ -76,6 +96,12 @@ func (s *arkCopy) run(cmd *cobra.Command, copyFiles func(transfer.Options) error
 	display := cliutil.NewProgress(cmd.ErrOrStderr(), 0)
 	o.Failed = func(err error) { printCopyMessage(display, "", err) }
 	o.Warn = func(err error) { printCopyMessage(display, "warning: ", err) }
+	if o.DryRun = s.dryRun; o.DryRun {
+		return s.emit(cmd.OutOrStdout(), nil, func(w io.Writer) error {
+			o.Planned = func(action, name string) { fmt.Fprintln(w, "would", action, cliutil.Printable(name)) }
+			return copyOutcome(copyFiles(o))
+		})
+	}
 	if display.Terminal && !s.noProgress {
 		o.Progress = &transfer.Progress{}
 		defer showCopyProgress(display, o.Progress)()

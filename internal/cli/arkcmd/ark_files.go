@@ -32,14 +32,6 @@ func arkCat() *cobra.Command {
 	})
 }
 
-func arkCp() *cobra.Command {
-	s := &arkShell{}
-	return s.command("cp FROM TO", "Copy a file within the file system", "TO is the new name, or a directory. The copy appears atomically.", cobra.ExactArgs(2),
-		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
-			return transfer.CopyFile(ctx, c, args[0], args[1])
-		})
-}
-
 func arkMv() *cobra.Command {
 	s := &arkShell{}
 	return s.command("mv FROM TO", "Rename or move a file or directory", "TO is the new name, or a directory. An existing file is replaced.", cobra.ExactArgs(2),
