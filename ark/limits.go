@@ -29,3 +29,6 @@ const (
 	removalPause = 10 * time.Second // that ends a burst of removals
 	removalBreak = 5 * time.Minute  // after which the next one can't be the rest of an interrupted one
 )
+
+// holeProbes is how many chunks of a very large file are sampled to find out whether it has holes.
+const holeProbes = 64

@@ -9,7 +9,6 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/namespace"
 )
 
 // WriteFile atomically creates or replaces the named file with data. Readers that have the old file open continue to
@@ -58,8 +57,8 @@ func (c *Client) Put(ctx context.Context, name string, r io.Reader) (int64, erro
 	return c.PutWith(ctx, name, r, Attributes{})
 }
 
-// PutWith is like Put, but also sets attributes, atomically with the data. Attributes other than the permission bits
-// require [Client.SupportsAttributes].
+// PutWith is like Put, but also sets attributes, atomically with the data. They require
+// [Client.SupportsAttributes].
 func (c *Client) PutWith(ctx context.Context, name string, r io.Reader, attrs Attributes) (int64, error) {
 	return c.PutSparse(ctx, name, r, nil, attrs)
 }
@@ -79,15 +78,15 @@ func (c *Client) PutSparse(ctx context.Context, name string, r io.Reader, s *Spa
 func (c *Client) put(
 	ctx context.Context, name string, r io.Reader, s *Sparse, attrs Attributes, restart func() bool,
 ) (n int64, err error) {
-	temp, set, err := c.createTempWith(ctx, attrs)
+	p, err := c.placement(ctx, name, attrs.update())
+	if err != nil {
+		return 0, pathError("write", name, err)
+	}
+	temp, err := c.core.CreateTemp(ctx, client.TempMode)
 	if err != nil {
 		return 0, pathError("write", name, err)
 	}
 	defer temp.Release()
-	p, err := c.placement(ctx, name, set)
-	if err != nil {
-		return 0, pathError("write", name, err)
-	}
 	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) (err error) {
 		f := c.file(name, temp, readWrite)
 		f.ctx = ctx
@@ -108,22 +107,6 @@ func (c *Client) put(
 		return n, err
 	}
 	return n, pathError("write", name, err)
-}
-
-// createTempWith returns an unnamed file, and the attributes that remain to be set when it is placed.
-func (c *Client) createTempWith(ctx context.Context, attrs Attributes) (*client.File, *namespace.Update, error) {
-	set, mode := attrs.update(), uint32(client.TempMode)
-	switch supported, err := c.SupportsAttributes(ctx); {
-	case err != nil:
-		return nil, nil, err
-	case supported || set == nil:
-	case *set != (namespace.Update{Mode: set.Mode}) || *set.Mode > uint32(fs.ModePerm):
-		return nil, nil, ErrUpgradeNeeded
-	default: // at the initial level a file keeps the permissions it was created with
-		set, mode = nil, *set.Mode
-	}
-	temp, err := c.core.CreateTemp(ctx, mode)
-	return temp, set, err
 }
 
 // Get copies the named file to w, and returns the attributes of the file that it read. It stops when ctx is done.

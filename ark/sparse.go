@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 
 	"gopherwood/internal/ark/namespace"
 )
@@ -22,7 +23,19 @@ type Sparse struct {
 // An extent may include zeros, because a chunk is stored from its start.
 func (f *File) Sparse(ctx context.Context) (*Sparse, error) {
 	a := f.core.Attr()
-	if a.Holes == 0 || a.Inline || !a.Mapped || a.ID.Legacy() {
+	if a.Inline || !a.Mapped || a.ID.Legacy() || a.Recover != 0 {
+		return nil, nil
+	}
+	size, found := f.core.ChunkBytes(), a.Holes > 0
+	for i := 0; !found && a.Length/size >= namespace.MaxHoleRanges && i < holeProbes; i++ { // Holes may be uncounted
+		start := rand.Int64N(a.Length/size) * size
+		end, err := f.core.WrittenEnd(ctx, namespace.Range{Start: start, End: start + size})
+		if err != nil {
+			return nil, pathError("read", f.name, err)
+		}
+		found = end < start+size
+	}
+	if !found {
 		return nil, nil
 	}
 	s := &Sparse{Size: a.Length}

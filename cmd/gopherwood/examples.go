@@ -174,6 +174,7 @@ gopherwood ark agent --servers a,b,c
 gopherwood ark agent --socket /srv/sockets/ark.sock --allow-other`,
 	"gopherwood ark put": `
 gopherwood ark put -r data /data
+gopherwood ark put -r -T --resume --delete data /data
 tar c logs | gopherwood ark put - /archive/logs.tar`,
 	"gopherwood ark get":    `gopherwood ark get -r /data ./copy`,
 	"gopherwood ark cat":    `gopherwood ark cat /archive/logs.tar | tar t`,

@@ -11,6 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
 )
@@ -90,6 +92,33 @@ func TestSynchronousWrites(t *testing.T) {
 			succeeds(t, status)
 			if a, err := fs.m.client.Stat(t.Context(), node(&w.InHeader)); err != nil || a.Length != tt.stored {
 				t.Errorf("%s: the servers have %d bytes, want %d: %v", name, a.Length, tt.stored, err)
+			}
+		}
+	})
+}
+
+func TestFallocateNeedsFreeSpace(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		fs := inMemory(t, vfs.NewMem(1), nil)
+		w := created(t, fs, inRoot, "file", syscall.O_WRONLY)
+		allocate := func(length uint64) fuse.Status {
+			return fs.Fallocate(nil, &fuse.FallocateIn{InHeader: w.InHeader, Fh: w.Fh, Length: length})
+		}
+		succeeds(t, allocate(1<<20))
+		var space fuse.StatfsOut
+		succeeds(t, fs.StatFs(nil, &inRoot, &space))
+		tooMuch := 2 * space.Bavail * blockBytes
+		if status := allocate(tooMuch); status != fuse.Status(syscall.ENOSPC) {
+			t.Errorf("beyond the free space: %v", status)
+		}
+		quota := &wire.QuotaChange{Bytes: new(int64(2 << 20))}
+		cmd := &wire.Command{Op: wire.OpSetQuota, Level: topology.LevelSharing, Path: "/", Quota: quota}
+		if _, err := fs.m.client.Do(t.Context(), cmd); err != nil {
+			t.Fatal(err)
+		}
+		for _, length := range []uint64{4 << 20, tooMuch} {
+			if status := allocate(length); status != fuse.Status(syscall.EDQUOT) {
+				t.Errorf("%d bytes, beyond the quota: %v", length, status)
 			}
 		}
 	})

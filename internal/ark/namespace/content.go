@@ -219,7 +219,7 @@ func (c Contents) Describe(a *Attr) {
 	}
 	holes, ranges := a.Length, 0
 	for r := range WrittenOf(c.Tree).Within(a.ID, Range{End: a.Length}) {
-		if holes, ranges = holes-(r.End-r.Start), ranges+1; ranges > maxHoleRanges {
+		if holes, ranges = holes-(r.End-r.Start), ranges+1; ranges > MaxHoleRanges {
 			return
 		}
 	}

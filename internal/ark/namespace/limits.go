@@ -51,5 +51,6 @@ const (
 
 	stampsPerSecond = 1_000_000
 
-	maxHoleRanges = 1024 // of a file, beyond which its holes are not counted
+	// MaxHoleRanges is how many written ranges a file may have for its holes to be counted.
+	MaxHoleRanges = 1024
 )

@@ -140,7 +140,8 @@ func TestCopyIntoAnotherGroup(t *testing.T) {
 	f.wantPerm("/t/same", 0o640)
 	f.wantPerm("/t/other", 0o600)
 
-	f.must(f.client.Chmod(t.Context(), "/t/other", 0o666), CopyFile(t.Context(), f.client, "/t/same", "/t/other", Options{}))
+	f.must(f.client.Chmod(t.Context(), "/t/other", 0o666))
+	f.must(CopyFile(t.Context(), f.client, "/t/same", "/t/other", Options{}))
 	f.wantPerm("/t/other", 0o640)
 }
 

@@ -53,15 +53,16 @@ func (c *copier) examine(ctx context.Context, from string) (entry, error) {
 }
 
 // checkResume refuses to guess where an earlier copy went. If "put -r a /b" created /b, the same arguments now mean
-// /b/a, and resuming would start a second copy inside the first.
+// /b/a, and --resume or --delete would start a second copy inside the first.
 func (c *copier) checkResume(ctx context.Context, e *entry, to target) error {
-	if !c.options.Resume || !e.mode.IsDir() || meansDirectory(to.name) {
+	if !c.options.Resume && !c.options.Delete || !e.mode.IsDir() || meansDirectory(to.name) {
 		return nil
 	}
 	_, copyErr := c.destination.lstat(ctx, e.to)
 	_, namesakeErr := c.source.lstat(ctx, join(e.from, path.Base(e.from)))
 	if errors.Is(copyErr, fs.ErrNotExist) || namesakeErr == nil {
-		return usagef("--resume is ambiguous: add -T if %s is the copy of %s, or write %[1]s/ to copy into it", to.name, e.from)
+		return usagef("the destination is ambiguous: add -T if %s is the copy of %s, or write %[1]s/ to copy into it",
+			to.name, e.from)
 	}
 	return nil
 }

@@ -57,6 +57,7 @@ func deleteLeavesEqualTrees(f *fixture) {
 	var plan []string
 	before, local, dry := f.arkTree(), f.describe("out"), mirror
 	dry.DryRun, dry.Planned = true, func(action, name string) { plan = append(plan, action+" "+name) }
+	f.wantFailures(f.put("in", "/t", Options{Delete: true}), "add -T")
 	f.must(f.put("in", "/t", dry))
 	slices.Sort(plan)
 	want := "copy in/linkToDir,copy in/linkToDir/new,copy in/toDir,copy in/toDir/file,copy in/toFile,delete /t/gone," +

@@ -2,9 +2,12 @@ package transfer
 
 import (
 	"os"
+	"reflect"
+	"strings"
 	"testing"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/namespace"
 )
 
 func TestHolesAreNeitherReadNorStored(t *testing.T) {
@@ -33,5 +36,22 @@ func TestHolesAreNeitherReadNorStored(t *testing.T) {
 	}
 	if r, err := f.client.Check(ctx, ark.CheckOptions{}); err != nil || r.AffectedFiles != 0 || r.CheckedBytes > 1<<20 {
 		t.Errorf("fsck reports %+v, %v", r, err)
+	}
+}
+
+func TestHolesOfManyExtentsAreFound(t *testing.T) {
+	f, ctx := newFixture(t, startServer(t)), t.Context()
+	want := &ark.Sparse{Size: 1 << 30}
+	for i := range int64(namespace.MaxHoleRanges + 1) {
+		want.Extents = append(want.Extents, ark.Extent{Start: i << 18, End: i<<18 + 1})
+	}
+	data := strings.NewReader(strings.Repeat("x", len(want.Extents)))
+	_, err := f.client.PutSparse(ctx, "/t", data, want, ark.Attributes{})
+	f.must(err)
+	file, err := f.client.Open(ctx, "/t")
+	f.must(err)
+	defer file.Close()
+	if got, err := file.Sparse(ctx); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got other extents, or %v", err)
 	}
 }
