@@ -99,15 +99,15 @@ func TestSynchronousWrites(t *testing.T) {
 
 func TestFallocateNeedsFreeSpace(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		fs := inMemory(t, vfs.NewMem(1), nil)
+		disk := vfs.NewMem(1)
+		disk.SetCapacity(64 << 30)
+		fs := inMemory(t, disk, nil)
 		w := created(t, fs, inRoot, "file", syscall.O_WRONLY)
 		allocate := func(length uint64) fuse.Status {
 			return fs.Fallocate(nil, &fuse.FallocateIn{InHeader: w.InHeader, Fh: w.Fh, Length: length})
 		}
 		succeeds(t, allocate(1<<20))
-		var space fuse.StatfsOut
-		succeeds(t, fs.StatFs(nil, &inRoot, &space))
-		tooMuch := 2 * space.Bavail * blockBytes
+		const tooMuch = 50 << 40
 		if status := allocate(tooMuch); status != fuse.Status(syscall.ENOSPC) {
 			t.Errorf("beyond the free space: %v", status)
 		}
