@@ -73,7 +73,8 @@ func (s *arkCopy) flags(cmd *cobra.Command) *cobra.Command {
 	f.BoolVar(&s.options.Resume, "resume", false, "skip files whose copy has the same size and modification time")
 	f.BoolVarP(&s.followAll, "dereference", "L", false, "follow all symbolic links in the source")
 	f.BoolVarP(&s.followNone, "no-dereference", "P", false, "copy links, pipes and devices on the command line as they are")
-	f.BoolVar(&s.options.Delete, "delete", false, "with -r, delete what the copied directories have and the source lacks")
+	f.BoolVar(&s.options.Delete, "delete", false,
+		"with -r, delete what the copied directories have and the source lacks")
 	f.BoolVar(&s.options.AllowEmpty, "allow-empty", false, "let --delete empty the destination if the source is empty")
 	cliutil.DryRunVar(f, &s.dryRun, "list what would be copied and deleted")
 	f.BoolVar(&s.noProgress, "no-progress", false, "show no progress bar on a terminal")
