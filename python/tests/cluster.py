@@ -127,6 +127,7 @@ class Volume(Agent):
 class Cluster(ExitStack):
     def __init__(self, directory, size=3):
         super().__init__()
+        self.directory = directory
         ports = set()
         while len(ports) < size:
             ports.add(free_port())

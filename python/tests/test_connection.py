@@ -157,16 +157,15 @@ def test_keyboard_interrupt(agent, fs, root, path):
 
 
 def test_signal_handler_and_finalizers_inside_a_call(agent, fs, root, path):
-    files = [fs.open(path), fs.open(path, "r"), fs.open(path, "wb")]
+    files = [fs.open(path), fs.open(path, "r"), fs.open(f"{root}/dropped", "wb")]
 
     def handler():
-        with pytest.warns(RuntimeWarning, match="was not closed"):
-            files.clear()
+        files.clear()
         fs.pipe(f"{root}/checkpoint", b"saved")
 
     with inside_a_call(agent, handler):
         assert fs.cat(path) == b"data"
-    assert fs.cat(f"{root}/*") == {path: b"data", f"{root}/checkpoint": b"saved"}
+    assert fs.cat(f"{root}/*") == {path: b"data", f"{root}/checkpoint": b"saved", f"{root}/dropped": b""}
 
 
 def test_forgotten_files_are_closed(fs, path, requests):

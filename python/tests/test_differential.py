@@ -143,24 +143,22 @@ class Generator:
         source, target = self.local.top + p, self.local.top + q
         choices = [("mkdir", p), ("makedirs", p), ("rmdir", p), ("rm_file", p)]
         choices += [("write", p, "xb", [self.data()])]
-        if not os.path.islink(source):  # w replaces a link, and a does not create its target
-            choices += [("write", p, mode, [self.data(), self.data()]) for mode in ("wb", "ab")]
-            choices += [("pipe", p, self.data())]
-        elif os.path.exists(source):
-            choices += [("write", p, "ab", [self.data()])]
+        choices += [("write", p, mode, [self.data(), self.data()]) for mode in ("wb", "ab")]
+        choices += [("pipe", p, self.data())]
         if os.path.lexists(source) or not has_magic(p):  # otherwise it is a pattern
             choices += [("rm", p)]
         apart = os.path.realpath(source) not in os.path.realpath(target)
         if apart and os.path.exists(source) and not os.path.lexists(target) and os.path.isdir(os.path.dirname(target)):
             if not self.has_links(source):  # they would point elsewhere
                 choices += [("mv", p, q)] * 2
-            if not has_magic(p) and not self.has_links(source, broken=True):  # the local side takes it for a pattern
+            # The local side takes it for a pattern, and does not enter links.
+            if not has_magic(p) and not self.has_links(source, lambda link: not os.path.isfile(link)):
                 choices += [("cp", p, q), ("round_trip", p, q)]
         return rng.choice(choices)
 
-    def has_links(self, top, broken=False):
+    def has_links(self, top, which=bool):
         below = [f"{d}/{name}" for d, dirs, files in os.walk(top) for name in dirs + files]
-        return any(os.path.islink(p) and not (broken and os.path.exists(p)) for p in [top, *below])
+        return any(os.path.islink(p) and which(p) for p in [top, *below])
 
 
 def outcome(side, name, *args):

@@ -173,9 +173,8 @@ def test_generator_that_is_suspended_at_exit(fs, path):
     assert fs.cat(path) == b"new"
 
 
-@pytest.mark.parametrize("program", ["{}.write('new')", "os.kept = {}", "fs.start_transaction(); {}.close()"])
-def test_dropped_file_is_named_without_warnings(fs, path, program):
-    assert path in run(program.format("fs.open(path, 'w')"), path)
+def test_uncompleted_transaction_is_named_without_warnings(fs, path):
+    assert path in run("fs.start_transaction(); fs.open(path, 'w').close()", path)
     assert fs.cat(path) == b"old"
 
 
@@ -212,19 +211,16 @@ def test_appended_records_stay_whole(cluster, sockets, fs, root):
 
 
 @pytest.mark.parametrize("how", OPENERS)
-@pytest.mark.parametrize("cycle", [False, True])
-def test_collection_discards_and_warns(fs, path, how, cycle):
+def test_collection_after_an_error_discards(fs, path, how, caplog):
     def forget():
         files = [OPENERS[how](fs, path).__enter__()]
         write(files[0])
-        if cycle:
-            files.append(files)
         raise KeyError
 
-    with pytest.warns(RuntimeWarning, match="was not closed"):
-        with suppress(KeyError):
-            forget()
-        gc.collect()
+    with suppress(KeyError):
+        forget()
+    gc.collect()
+    assert path in caplog.text
     assert fs.cat(path) == b"old"
 
 

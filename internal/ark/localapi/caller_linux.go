@@ -48,7 +48,7 @@ func peerGroups(fd uintptr) ([]uint32, error) {
 // describe returns attributes as callers see them.
 func describe(a *namespace.Attr) *attributes {
 	out := &attributes{Ino: uint64(a.ID), Mode: a.Kind.TypeBits() | a.Mode&namespace.ModeBits, Nlink: a.Nlink, Size: a.Length, MtimeNs: a.Modified*1e6 + int64(a.ModifiedNs)}
-	out.UID, out.GID = a.UID, a.GID
+	out.UID, out.GID, out.Xattrs = a.UID, a.GID, a.Xattrs
 	switch a.Kind {
 	case namespace.Link:
 		out.Size = int64(len(a.Target))

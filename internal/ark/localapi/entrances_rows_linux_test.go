@@ -193,6 +193,8 @@ var rows = []row{
 	request("read", "", "@/own/file", reveals),
 	request("open", "r", "@/own/link", reveals),
 	request("open", "w", "@/own/file", changes),
+	request("open", "w", "@/own/link", changes),
+	request("put", "w", "@/own/link", changes),
 	request("open", "a", "@/own/file", changes),
 	request("open", "x", "@/own/fresh", changes),
 	request("put", "w", "@/own/file", changes),

@@ -21,8 +21,10 @@ const (
 	aheadShare = 6 // and read-ahead this
 
 	writeStep     = 1 << 20  // bytes that enter the write-back cache at a time
+	holeStep      = 64 << 10 // zeros that a sparse file leaves out at a time
 	appendStep    = 16 << 20 // bytes that are appended without those of other writers between them
 	changesAtOnce = 32       // of one request
+	maxLinks      = 40       // that a write follows, as on Linux
 	nameTries     = 8        // while other clients create and remove the same name
 
 	ioTimeout   = time.Minute            // for the rest of a request, and for a response

@@ -70,6 +70,10 @@ func permissions(w *world) {
 	}
 	w.file("/p/public/eves", 0o600, eve, guests)
 	w.dir("/p/public/alices", 0o755, alice, staff)
+	for link, target := range map[string]string{"to600": "600", "toNew": "../private/new", "toFree": "../group/free"} {
+		w.must(w.admin.Symlink(w.Context(), target, "/p/public/"+link))
+	}
+	w.must(w.admin.Symlink(w.Context(), "../public/f", "/p/sticky/planted"))
 	for link, target := range map[string]string{"in": "private/f", "via": "/p/private/open", "detour": "private/../public/f", "private/out": "../public/f", "secret": "public/600"} {
 		w.must(w.admin.Symlink(w.Context(), target, "/p/"+link))
 	}
@@ -115,6 +119,13 @@ func permissions(w *world) {
 		{"alice", "stat", "private/none", syscall.ENOENT},
 
 		// Those behind symbolic links.
+		{"bob eve", "w a", "public/to600", denied},
+		{"bob eve", "w a", "public/toNew", denied},
+		{"eve", "w a", "public/toFree", denied},
+		{"bob", "w a", "public/toFree", 0},
+		{"eve", "w", "detour", denied},
+		{"alice", "w", "detour", 0},
+		{"eve", "w", "sticky/planted", denied},
 		{"alice", "stat read", "in", 0},
 		{"eve", "lstat", "in", 0},
 		{"eve", "stat read r a", "in", denied},

@@ -33,6 +33,7 @@ type request struct {
 	Handle   uint64  `json:"handle"`
 	Mode     string  `json:"mode"`
 	Perm     uint32  `json:"perm"`
+	Sparse   bool    `json:"sparse"`
 	Commit   bool    `json:"commit"`
 	NoAttrs  bool    `json:"no_attrs"`
 	Kinds    bool    `json:"kinds"`
@@ -77,6 +78,7 @@ type attributes struct {
 	Nlink   uint32 `json:"nlink"`
 	Size    int64  `json:"size"`
 	MtimeNs int64  `json:"mtime_ns"`
+	Xattrs  uint32 `json:"xattrs,omitempty"`
 }
 
 // refusal is an error with an errno and a message of its own.

@@ -1,6 +1,7 @@
 package localapi
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io/fs"
@@ -22,6 +23,7 @@ type writer struct {
 	file      *filecache.Handle
 	entry     *entry // where commit links it; nil for an appender
 	exclusive bool
+	sparse    bool // runs of zeros become holes
 
 	busy   *semaphore.Weighted // is held by a request; an abandoned one may overlap with the next
 	offset atomic.Int64        // the bytes that it has accepted; changed while busy
@@ -41,8 +43,13 @@ func (w *writer) close() {
 
 // openUnnamed creates a file that gets its name at commit.
 func openUnnamed(ctx context.Context, e *entry, q *request) (w *writer, err error) {
+	if q.Mode == "w" {
+		if e, err = e.target(ctx); err != nil {
+			return nil, err
+		}
+	}
 	w = newWriter(e)
-	w.exclusive = q.Mode == "x"
+	w.exclusive, w.sparse = q.Mode == "x", q.Sparse
 	if err := w.checkName(); err != nil {
 		return nil, err
 	}
@@ -80,6 +87,9 @@ func openAppender(ctx context.Context, c *conn, q *request) (handle, error) {
 		}
 		e, err := findEntry(ctx, c, q.names[0])
 		if err == nil {
+			e, err = e.target(ctx)
+		}
+		if err == nil {
 			err = e.CheckCreation()
 		}
 		if err == nil {
@@ -111,6 +121,8 @@ func serveWrite(ctx context.Context, c *conn, q *request, _ *response) error {
 	return w.write(ctx, c, c.buffer.bytes[:q.Bytes], q.Offset)
 }
 
+var zeros [holeStep]byte
+
 // write accepts data. If their offset in the handle's stream is given, it skips what an abandoned request has written.
 func (w *writer) write(ctx context.Context, c *conn, data []byte, offset *int64) error {
 	if err := w.busy.Acquire(ctx, 1); err != nil {
@@ -128,7 +140,15 @@ func (w *writer) write(ctx context.Context, c *conn, data []byte, offset *int64)
 	if w.entry == nil && len(data) > 0 {
 		return w.append(ctx, c, data)
 	}
-	for part := range slices.Chunk(data, writeStep) {
+	step := writeStep
+	if w.sparse {
+		step = holeStep
+	}
+	for part := range slices.Chunk(data, step) {
+		if w.sparse && bytes.Equal(part, zeros[:len(part)]) {
+			w.offset.Add(int64(len(part)))
+			continue
+		}
 		if err := w.file.Write(ctx, part, w.offset.Load()); err != nil {
 			if ctx.Err() == nil {
 				w.failed = err
@@ -174,6 +194,11 @@ func (w *writer) commit(ctx context.Context) error {
 	defer w.busy.Release(1)
 	if w.failed != nil {
 		return w.failed
+	}
+	if end := w.offset.Load(); w.sparse && w.attr().Length < end { // it ends with a hole
+		if err := w.file.Write(ctx, zeros[:1], end-1); err != nil {
+			return err
+		}
 	}
 	e := w.entry
 	if err := w.file.Sync(ctx); err != nil || e == nil {

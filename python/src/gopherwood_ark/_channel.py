@@ -8,7 +8,7 @@ import select
 import socket
 import struct
 import weakref
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -25,6 +25,7 @@ _RECEIVE_BYTES = 64 << 10
 _encode_head = json.JSONEncoder(separators=(",", ":")).encode
 _channels: "weakref.WeakSet[Channel]" = weakref.WeakSet()
 _abandoned: dict["Channel", Sequence[bytes]] = {}  # whose call was interrupted while it changed those paths
+before_request: list[Callable[[Sequence[bytes]], None]] = []  # each is called with the request's names
 
 
 class Channel:
@@ -106,6 +107,8 @@ class Channel:
 
         A change goes on after an interrupt. Later changes of the same paths wait for it, so that it cannot undo them.
         """
+        for hook in before_request:
+            hook(names)
         if changes and _abandoned:
             await_abandoned(changes)
         response = self._exchange(head, names, changes=changes)
@@ -211,14 +214,14 @@ class Channel:
 def await_abandoned(paths: Sequence[bytes]) -> None:
     """Wait for the interrupted changes that concern some paths."""
     for channel, others in _abandoned.copy().items():
-        if channel.ended() or _is_below(paths, others) or _is_below(others, paths):
+        if channel.ended() or is_below(paths, others) or is_below(others, paths):
             with suppress(ConnectionError):
                 while channel._socket.recv(_RECEIVE_BYTES):
                     pass
             _abandoned.pop(channel, None)
 
 
-def _is_below(paths: Sequence[bytes], tops: Sequence[bytes]) -> bool:
+def is_below(paths: Sequence[bytes], tops: Sequence[bytes]) -> bool:
     """Report whether any of some paths is one of the others, or below it."""
     prefixes = tuple(top + b"/" for top in tops)
     return any((path + b"/").startswith(prefixes) for path in paths)

@@ -66,6 +66,14 @@ def stat_one(client: Client, name: bytes, *, follow: bool = True) -> Head:
     return result
 
 
+def version(client: Client, name: bytes) -> tuple[str | None, bool]:
+    """Return the etag of what a path leads to, if anything, and whether the path is a link."""
+    (attrs,) = stat_all(client, [name], follow=False)
+    if is_link := not isinstance(attrs, OSError) and stat.S_ISLNK(attrs["mode"]):
+        (attrs,) = stat_all(client, [name])
+    return None if isinstance(attrs, OSError) else describe("", attrs)["etag"], is_link
+
+
 def kind_of(client: Client, name: bytes, *, follow: bool = True) -> int | None:
     """Return the S_IFMT bits of a path, or None if nothing is there."""
     try:

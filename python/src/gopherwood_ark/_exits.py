@@ -33,12 +33,12 @@ def leaving_exception(handled_at_open: BaseException | None) -> BaseException | 
     exception = sys.exc_info()[1]
     if exception is None:
         return None
-    callers = set(_callers())
+    frames = set(callers())
     seen = {id(handled_at_open)}
     while exception is not None and id(exception) not in seen:  # a cleanup may have failed in turn
         seen.add(id(exception))
         for step in _steps(exception):
-            if step.tb_frame in callers and (step.tb_frame.f_lineno or 0) <= (step.tb_lineno or 0):
+            if step.tb_frame in frames and (step.tb_frame.f_lineno or 0) <= (step.tb_lineno or 0):
                 return exception
         exception = exception.__context__
     return None
@@ -53,7 +53,7 @@ def _is_from_signal_handler(exception: BaseException) -> bool:
     return False
 
 
-def _callers() -> Iterator[FrameType]:
+def callers() -> Iterator[FrameType]:
     frame = inspect.currentframe()
     while frame:
         yield frame

@@ -256,14 +256,14 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if mode not in ("wb", "xb", "ab"):
             raise NotImplementedError(f"the mode is r, w, x or a, not {mode!r}; to update a file, use a mount")
         wrap_codecs()
-        perm = kwargs.get("_perm", 0o666)
+        how = {"perm": kwargs["_perm"], "sparse": True} if "_perm" in kwargs else {}  # for a copy
         try:
-            return Writer(self, path, mode, size, autocommit, perm)
+            return Writer(self, path, mode, size, autocommit, how)
         except FileNotFoundError:
             if not self.auto_mkdir:
                 raise
         self._prepare_parent(path)
-        return Writer(self, path, mode, size, autocommit, perm)
+        return Writer(self, path, mode, size, autocommit, how)
 
     def _prepare_parent(self, path: str) -> None:
         if self.auto_mkdir:
@@ -301,8 +301,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         os.makedirs(os.path.dirname(lpath) or ".", exist_ok=True)
         with self.open(rpath, "rb", **kwargs) as source, _modes.open_local(lpath, original) as target:
             callback.set_size(getattr(source, "size", None))
-            while data := source.read(self.blocksize):
-                callback.relative_update(target.write(data))
+            _transfer.write_with_holes(source, target, callback)
 
     def cp_file(self, path1: Path, path2: Path, **kwargs: Any) -> None:
         original = self._original(path1)
@@ -323,6 +322,8 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def touch(self, path: Path, truncate: bool = True, **kwargs: Any) -> None:
         """Create an empty file. Without truncate, an existing one keeps its contents and its time."""
+        if not truncate and self.islink(path) and not self.exists(path):
+            self.open(path, "ab").close()
         with suppress(FileExistsError):
             self.pipe_file(path, b"", "overwrite" if truncate else "create")
 
@@ -339,10 +340,13 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         recursive: bool = False,
         callback: Any = DEFAULT_CALLBACK,
         maxdepth: int | None = None,
+        ignore_xattrs: bool = False,
         **kwargs: Any,
     ) -> None:
         pairs = _transfer.plan(LocalFileSystem(), lpath, self, rpath, recursive, maxdepth)
         _transfer.put(self, pairs, callback, **kwargs)
+        if not ignore_xattrs:
+            _transfer.check_xattrs(None, pairs)
 
     def get(
         self,
@@ -351,10 +355,13 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         recursive: bool = False,
         callback: Any = DEFAULT_CALLBACK,
         maxdepth: int | None = None,
+        ignore_xattrs: bool = False,
         **kwargs: Any,
     ) -> None:
         pairs = _transfer.plan(self, rpath, LocalFileSystem(), lpath, recursive, maxdepth)
         _transfer.get(self, pairs, callback, **kwargs)
+        if not ignore_xattrs:
+            _transfer.check_xattrs(self, pairs)
 
     def copy(
         self,
@@ -363,10 +370,13 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         recursive: bool = False,
         maxdepth: int | None = None,
         on_error: str | None = None,
+        ignore_xattrs: bool = False,
         **kwargs: Any,
     ) -> None:
         pairs = _transfer.plan(self, path1, self, path2, recursive, maxdepth)
         _transfer.copy(self, pairs, missing_ok=recursive if on_error is None else on_error != "raise", **kwargs)
+        if not ignore_xattrs:
+            _transfer.check_xattrs(self, pairs)
 
     # Changing names
 

@@ -5,15 +5,16 @@ import os
 import posixpath
 import stat
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from glob import has_magic
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 from fsspec import AbstractFileSystem
 from fsspec.utils import other_paths
 
 from . import _batch, _bulk, _entries, _modes
 from ._errors import path_error
-from ._limits import MAX_BUFFER_BYTES, MAX_ITEMS, SMALL_FILE_BYTES
+from ._limits import BLOCK_BYTES, HOLE_BYTES, MAX_BUFFER_BYTES, MAX_ITEMS, SMALL_FILE_BYTES
 from ._modes import Original
 from ._paths import encode, encode_all, normalize
 
@@ -57,20 +58,63 @@ def plan(
 
 
 def _expand(fs: AbstractFileSystem, path: str, is_pattern: bool, recursive: bool, depth: Any) -> dict[str, bool]:
-    if is_pattern:
-        infos = fs.glob(path, maxdepth=depth, detail=True)
-        for match in list(infos) if recursive and depth != 1 else ():
-            if _is_directory(fs, match, infos[match]):
-                infos |= fs.find(match, maxdepth=depth and depth - 1, withdirs=True, detail=True)
-    elif recursive:
-        infos = fs.find(path, maxdepth=depth, withdirs=True, detail=True)
+    if not is_pattern:
+        if not recursive:
+            return {path: fs.isdir(path)}
+        return dict(_walk(fs, path, fs.info(path), depth, ())) if fs.exists(path) else {}
+    found: dict[str, bool] = {}
+    for match, info in fs.glob(path, maxdepth=depth, detail=True).items():
+        if match not in found:
+            found.update(_walk(fs, match, info, (depth and depth - 1) if recursive else 0, ()))
+    return found
+
+
+def _walk(fs: Any, path: str, info: Any, depth: int | None, above: tuple[object, ...]) -> Iterator[tuple[str, bool]]:
+    """Yield a path and those below it, and whether each is a directory. Follow links, and leave nothing out."""
+    if info["type"] not in ("file", "directory"):
+        info = fs.info(path)  # it raises for a broken link
+    if info["type"] == "other" and above:
+        raise path_error(errno.EINVAL, path, "only files and directories can be copied")
+    yield path, info["type"] == "directory"
+    if info["type"] == "directory" and depth != 0:
+        identity = info["ino"] if "etag" in info else os.stat(path)[stat.ST_INO : stat.ST_DEV + 1]
+        if identity in above:
+            raise OSError(errno.ELOOP, "A symbolic link leads to a directory above itself", path)
+        for entry in fs.ls(path, detail=True):
+            yield from _walk(fs, entry["name"], entry, depth and depth - 1, (*above, identity))
+
+
+def check_xattrs(fs: "ArkFileSystem | None", pairs: Pairs) -> None:
+    """Raise if sources in Ark, or for None local ones, have extended attributes, which their copies lack."""
+    sources = [source for source, _ in pairs]
+    if fs:
+        found = zip(sources, _entries.stat_all(fs._client, encode_all(sources)), strict=True)
+        sources = [source for source, attrs in found if not isinstance(attrs, OSError) and attrs.get("xattrs")]
     else:
-        return {path: fs.isdir(path)}
-    return {name: _is_directory(fs, name, info) for name, info in infos.items()}
+        sources = list(filter(_has_local_xattrs, sources))
+    if sources:
+        advice = "use the gopherwood ark command, or pass ignore_xattrs=True"
+        raise OSError(errno.ENOTSUP, f"All data were copied, but not the extended attributes of {sources}; {advice}")
 
 
-def _is_directory(fs: AbstractFileSystem, path: str, info: dict[str, Any]) -> bool:
-    return bool(info.get("type") == "directory" or (info.get("islink") and fs.isdir(path)))
+def _has_local_xattrs(path: str) -> bool:
+    with suppress(OSError):  # the file system has none
+        return any(name.startswith("user.") for name in os.listxattr(path))
+    return False
+
+
+def write_with_holes(source: BinaryIO, target: BinaryIO, progress: Any) -> None:
+    """Fill an empty local file."""
+    is_regular, zeros = stat.S_ISREG(os.fstat(target.fileno()).st_mode), bytes(HOLE_BYTES)
+    while data := source.read(BLOCK_BYTES):
+        for start in range(0, len(data), HOLE_BYTES):
+            if is_regular and data.startswith(zeros, start):
+                target.seek(HOLE_BYTES, os.SEEK_CUR)
+            else:
+                target.write(memoryview(data)[start : start + HOLE_BYTES])
+        progress.relative_update(len(data))
+    if is_regular:
+        target.truncate()
 
 
 def _is_single(path: object) -> bool:

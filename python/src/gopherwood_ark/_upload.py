@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from threading import RLock
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ._channel import Channel
 from ._client import Client
@@ -40,10 +40,10 @@ class Upload:
     completely or not at all.
     """
 
-    def __init__(self, client: Client, name: bytes, mode: str, block_size: int, perm: int) -> None:
+    def __init__(self, client: Client, name: bytes, mode: str, block_size: int, perm: int = 0o666, **head: Any) -> None:
         self.appends = mode == "a"
         self._name, self._block_size = name, block_size
-        self._open = partial(Handle, client, name, {"mode": mode, "perm": permissions(perm)})
+        self._open = partial(Handle, client, name, {"mode": mode, "perm": permissions(perm), **head})
         handle = self._open()
         self._state = _State(handle, 0, handle.attrs.get("size", 0), bytearray())
         self._pid = os.getpid()

@@ -1,20 +1,16 @@
 """Files that are open for writing, and when they are published."""
 
-import atexit
 import errno
-import gc
-import io
 import logging
 import os
 import sys
 import threading
-import warnings
-import weakref
-from contextlib import suppress
-from typing import TYPE_CHECKING
+from itertools import count
+from typing import TYPE_CHECKING, Any
 
 from fsspec.transaction import Transaction
 
+from . import _entries, _program, _unclosed
 from ._errors import path_error
 from ._exits import Exit, exit_by, leaving_exception
 from ._file import ArkFile
@@ -29,7 +25,7 @@ if TYPE_CHECKING:
 # switched off, and cannot replace the exception that a program is handling.
 _log = logging.getLogger("gopherwood_ark")
 
-_writers: "weakref.WeakSet[Writer]" = weakref.WeakSet()
+_numbers = count()
 
 
 class Writer(ArkFile):
@@ -37,16 +33,22 @@ class Writer(ArkFile):
 
     closed: bool
     _finished = True  # committed or discarded
+    _saved = False  # published for a program that has not closed it
 
-    def __init__(self, fs: "ArkFileSystem", path: str, mode: str, block_size: int, autocommit: bool, perm: int) -> None:
-        self._upload = Upload(fs._client, os.fsencode(path), mode[0], block_size, perm)
+    def __init__(self, fs: "ArkFileSystem", path: str, mode: str, block_size: int, autocommit: bool, how: Any) -> None:
+        self._version, self._is_link = _entries.version(fs._client, os.fsencode(path))  # of what it replaces
+        self._number, self._thread = next(_numbers), threading.current_thread()
+        self._upload = Upload(fs._client, os.fsencode(path), mode[0], block_size, **how)
         self._ending = threading.RLock()
         self._collected = False  # its finalizer, or that of a wrapper, has begun
         self._complete_at: int | None = None  # a length at which the finalizer may publish it
         self._handled_at_open = sys.exc_info()[1]
         super().__init__(fs, path, mode, block_size, autocommit or self._upload.appends)
         self._finished = False
-        _track(self)
+        _unclosed.writers.add(self)
+        if not self._upload.appends:
+            _unclosed.uploads.add(self._upload)
+        _program.at_end(_unclosed.finish_all)
 
     @property
     def loc(self) -> int:
@@ -58,7 +60,9 @@ class Writer(ArkFile):
 
     def write(self, data: "ReadableBuffer") -> int:
         view = memoryview(data)
-        if self._collected and (self._finished or self._upload.inherited or not self._upload.appends):
+        if self._collected and (self._finished or self._upload.inherited):
+            if self._saved and view.nbytes and not self._upload.inherited:
+                self._lose("it was written to after its publication; close it and its wrappers")
             return view.nbytes
         self._checkClosed()
         if not view.nbytes:
@@ -76,10 +80,10 @@ class Writer(ArkFile):
             self._upload.flush()
 
     def close(self) -> None:
-        if self._collected:
-            self.__del__()
-        else:
+        if not self._collected:
             self._close(None if self.closed else leaving_exception(self._handled_at_open))
+        elif self.autocommit:
+            self.__del__()
 
     def __exit__(self, _kind: object, exception: BaseException | None, _traceback: object) -> None:
         self._close(exception)
@@ -131,6 +135,8 @@ class Writer(ArkFile):
         """Close the file without publishing it."""
         self.closed = self._finished = True
         self._handled_at_open = None
+        _unclosed.dropped.pop(self, None)
+        _unclosed.uploads.discard(self._upload)
         self._upload.discard()
 
     def _drop(self, reason: str) -> None:
@@ -153,43 +159,48 @@ class Writer(ArkFile):
     def __del__(self) -> None:
         if self._finished or self._upload.inherited:
             return
-        if self._upload.appends or (self._complete_at == self.loc and self.autocommit):
-            self._save()
-            return
-        # A finalizer cannot know whether the file is complete: the exception that ended its writer may be long gone.
-        reason = "its transaction was not completed" if self.closed else "it was not closed"
-        _log.warning("%r was discarded, because %s; any previous version stays", self._url, reason)
-        was_closed = self.closed
-        self.closed = self._finished = self._collected = True
-        if not was_closed:
-            message = f"{self._url} was not closed, so it was discarded"
-            warnings.warn(message, RuntimeWarning, stacklevel=2)
+        self._collected = True
+        if self._upload.appends or self._complete_at == self.loc or not self.autocommit:
+            _unclosed.publish(self)
+        else:
+            _unclosed.keep(self)
 
     def _save(self) -> None:
         """Commit for a program that has not. An appender stays usable: the finalizer of its wrapper may come later."""
-        self._finished = not self._upload.appends
-        try:
-            self._upload.commit()
-        except OSError as error:
-            _log.warning("the last data of %r may be lost: %s", self._url, error.strerror)
-            self.discard()
-
-    def _at_exit(self) -> None:
-        """Do what finalizers cannot be relied on for."""
-        if self._finished or self._upload.inherited:
+        if self._finished:
             return
-        if self._upload.appends:
-            self._collected = True  # so that only _save waits for the mount or agent
-            for wrapper in gc.get_referrers(self):
-                if isinstance(wrapper, io.IOBase):
-                    with suppress(OSError, ValueError):  # _save reports it
-                        wrapper.flush()
-            self._collected = False
-            self._save()
-        elif self._complete_at == self.loc and self.autocommit:
-            self._save()
-        else:
-            _log.warning("%r is still open as the program ends; it is published only if it is closed now", self._url)
+        try:
+            if self._upload.appends:
+                self._upload.commit()
+            elif not self.autocommit:
+                self._drop("its transaction was not completed")
+            elif self.mode == "wb" and self._current_version() != self._version:
+                self._drop("it was not closed, and the path has changed since it was opened")
+            else:
+                self.commit()
+                self._saved = True
+                for later in {*_unclosed.writers, *_unclosed.dropped}:
+                    if later.path == self.path and later._number > self._number:
+                        later._version = self._current_version()
+        except OSError as error:
+            self._lose(error.strerror or str(error))
+
+    def _current_version(self) -> str | None:
+        return _entries.version(self.fs._client, os.fsencode(self.path))[0]
+
+    def _lose(self, reason: str) -> None:
+        self._saved = False
+        self.discard()
+        _program.note_loss(f"{self._url} could not be stored completely: {reason}")
+
+    def _prepare_for_end(self, *, failed: bool) -> None:
+        if self._upload.appends or self._complete_at == self.loc:
+            pass
+        elif failed:
+            self._drop("it was not closed, and the program has failed")
+        elif not self._collected and self._thread.daemon and self._thread.is_alive():
+            self._lose("the daemon thread that opened it is still running")
+        self._collected = True
 
     def __hash__(self) -> int:
         return id(self)
@@ -205,21 +216,3 @@ class ArkTransaction(Transaction):  # type: ignore[misc]
                     file._abandon_for(exception)
         finally:
             super().__exit__(type(exception) if exit_by(exception) is Exit.FAILED else None, None, None)
-
-
-_exit_hook_pid = 0
-
-
-def _track(writer: Writer) -> None:
-    global _exit_hook_pid
-    _writers.add(writer)
-    if _exit_hook_pid != os.getpid() and (util := sys.modules.get("multiprocessing.util")):
-        _exit_hook_pid = os.getpid()
-        if sys.modules["multiprocessing"].parent_process():  # its children skip atexit
-            util.Finalize(None, _at_exit, exitpriority=-1)
-
-
-@atexit.register
-def _at_exit() -> None:
-    for writer in list(_writers):
-        writer._at_exit()
