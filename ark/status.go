@@ -36,7 +36,7 @@ type Status struct {
 	MetadataFull bool `json:"metadata_full,omitempty"`
 
 	Backup BackupStatus `json:"backup"`
-	// TrashLost is what the trash has ever deleted early, for writes that needed its space.
+	// TrashLost is what the trash has ever deleted early, for its space.
 	TrashLost TrashLoss `json:"trash_lost,omitzero"`
 	// TrashQuarantineEnd is until when the trash of restored metadata is kept, even if space is short.
 	TrashQuarantineEnd time.Time `json:"trash_quarantine_end,omitzero"`

@@ -233,7 +233,7 @@ func (e Error) Error() string {
 	case TooMany:
 		return "the file has too many locks or extended attributes"
 	case NoSpace:
-		return "the disks of the metadata servers are full: delete files, and wait 30 seconds"
+		return "the disks of the metadata servers are full: remove files, or make room there"
 	case NotInline:
 		return "the data do not fit into the metadata"
 	case Revoked:

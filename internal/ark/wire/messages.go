@@ -308,4 +308,4 @@ type ServerState struct {
 var ErrForeign = Refused(NotReady, "this address belongs to another file system")
 
 // ErrNoRoomToMove refuses a request that needs a file's inline data in a chunk.
-var ErrNoRoomToMove = Refused(Invalid, "a small file has to move to the storage servers, whose disks are full: delete files, and wait 30 seconds")
+var ErrNoRoomToMove = Refused(Invalid, "a small file has to move to the storage servers, whose disks are full: remove files, or add disks")

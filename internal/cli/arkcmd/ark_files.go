@@ -42,7 +42,7 @@ func arkMv() *cobra.Command {
 
 func arkRm() *cobra.Command {
 	s, all := &arkShell{role: wire.RoleWriter}, false
-	cmd := s.command("rm PATH...", "Remove files and empty directories", `They go to the trash if that is on; see "gopherwood ark trash". Otherwise their space is free after 30 seconds.`, cobra.MinimumNArgs(1),
+	cmd := s.command("rm PATH...", "Remove files and empty directories", `They go to the trash if that is on; see "gopherwood ark trash". Otherwise their space counts as free at once.`, cobra.MinimumNArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
 			if s.dryRun {
 				return s.emit(cmd.OutOrStdout(), nil, func(w io.Writer) error { return previewRemovals(ctx, w, c, args, all) })
