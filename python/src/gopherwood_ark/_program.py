@@ -3,6 +3,7 @@
 import atexit
 import ctypes
 import dis
+import gc
 import os
 import sys
 import threading
@@ -15,19 +16,31 @@ from ._exits import Exit, callers, exit_by
 
 _outermost: FrameType | None = None  # of the main thread; in a child of multiprocessing, the frame that runs its target
 _hooked_pid = 0
-_exit_code: object = None  # of the main thread's last call of sys.exit
+_exit_code: object = None  # of the SystemExit that ends the program
 _has_lost_data = False
-_sys_exit = sys.exit
+_CODE = vars(SystemExit)["code"]
+
+
+def _read_code(exception: SystemExit) -> object:
+    global _exit_code
+    code = _CODE.__get__(exception)
+    if sys._getframe().f_back is None:  # the interpreter asks
+        _exit_code = code
+    return code
+
+
+def _watch_exit_code() -> None:
+    """Python does not tell exit handlers the exit code, but it reads that from an attribute, which can be observed."""
+    gc.get_referents(vars(SystemExit))[0]["code"] = property(_read_code, _CODE.__set__, _CODE.__delete__)
+    ctypes.pythonapi.PyType_Modified(ctypes.py_object(SystemExit))
 
 
 def _exit(code: Any = None, /) -> NoReturn:
-    global _exit_code
-    if threading.current_thread() is threading.main_thread():
-        _exit_code = code
-    _sys_exit(code)
+    raise SystemExit(code)
 
 
-sys.exit = _exit  # Python does not tell exit handlers the exit code
+if sys.version_info < (3, 12):
+    sys.exit = _exit  # the built-in one makes no exception object, so no attribute would be read
 
 
 class _Last:
@@ -48,6 +61,7 @@ def at_end(action: Callable[[], None]) -> None:
     _hooked_pid, _outermost = os.getpid(), sys._current_frames().get(threading.main_thread().ident or 0)
     while _outermost and _outermost.f_back and _outermost.f_code.co_name != "_bootstrap":
         _outermost = _outermost.f_back
+    _watch_exit_code()
     if _child():  # it may skip atexit
         sys.modules["multiprocessing.util"].Finalize(None, action, exitpriority=-1)
     else:
