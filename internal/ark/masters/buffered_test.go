@@ -13,7 +13,6 @@ import (
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
-	"gopherwood/internal/ark/fsck"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -105,7 +104,7 @@ func TestFormat5(t *testing.T) {
 		"opened":        {opened, []namespace.Opened{{Session: first, ID: f, Count: 1, Buffered: true}, {Session: second, ID: f, Count: 1}}},
 		"after":         {s.sessions[one].Last[3].Result.After, backupAt + 1},
 		"written by":    {s.lineage.WrittenBy, backupAt},
-		"restores":      {s.lineage.Restores, []fsck.Restore{{Epoch: epoch, BackupAt: backupAt}}},
+		"restores":      {s.lineage.Restores, topology.Restores{{Epoch: epoch, BackupAt: backupAt}}},
 		"generation":    {s.lineage.Generation, uint64(epoch*1000 + 1)},
 		"metadata full": {s.cluster.MetadataFull, true},
 		"disk full":     {s.cluster.Servers[0].UsageOf(0).Full, true},
@@ -249,7 +248,7 @@ func TestWritersStartAfterReportedWrites(t *testing.T) {
 
 func TestRestoresAreRemembered(t *testing.T) {
 	h := newBuffered(t)
-	var want []fsck.Restore
+	var want topology.Restores
 	var generation uint64
 	check := func(after string) {
 		t.Helper()
@@ -267,7 +266,7 @@ func TestRestoresAreRemembered(t *testing.T) {
 		h = h.fork(time.Hour)
 		epoch := uint64(h.ms / 1000)
 		h.apply(&wire.Command{Op: wire.OpNewEpoch, Term: h.term, Level: topology.LevelBuffered, ID: epoch, Epoch: epoch})
-		want = append(want, fsck.Restore{Epoch: epoch, BackupAt: backupAt})
+		want = append(want, topology.Restore{Epoch: epoch, BackupAt: backupAt})
 	}
 	restore("a")
 	check("one restore")
@@ -303,7 +302,7 @@ func TestRollbackIsDatedBeforeItsTerm(t *testing.T) {
 	h.caller(topology.LevelBuffered).create("after")
 	epoch := uint64(h.ms / 1000)
 	h.apply(&wire.Command{Op: wire.OpNewEpoch, Term: h.term, Level: topology.LevelBuffered, ID: 7, Epoch: epoch})
-	if want := []fsck.Restore{{Epoch: epoch, BackupAt: copiedAt}}; !slices.Equal(h.lineage.Restores, want) {
+	if want := (topology.Restores{{Epoch: epoch, BackupAt: copiedAt}}); !slices.Equal(h.lineage.Restores, want) {
 		t.Errorf("got %v, want %v", h.lineage.Restores, want)
 	}
 }
