@@ -130,6 +130,7 @@ func (f *File) Release() {
 	f.StopWriting()
 	f.locks.releaseAll()
 	f.Unpin()
+	f.c.holds.unpinSoon(f.id)
 }
 
 // Unpin is the part of Release that allows a removed file to be collected. It neither blocks nor starts any work.

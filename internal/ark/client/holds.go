@@ -48,7 +48,6 @@ func (h *holds) addReaders(id namespace.Inode, by int) {
 	switch _, pinned := h.pinned[id]; {
 	case pinned:
 		h.pinned[id] = h.readers[id] > 0
-		notify(h.opened)
 	case h.readers[id] > 0:
 		if _, known := h.wanted[id]; !known {
 			h.wanted[id] = 0
@@ -56,6 +55,15 @@ func (h *holds) addReaders(id namespace.Inode, by int) {
 		}
 	default:
 		delete(h.wanted, id)
+	}
+}
+
+// unpinSoon has a file unpinned before the next periodic report, if it has a pin and no readers.
+func (h *holds) unpinSoon(id namespace.Inode) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if read, pinned := h.pinned[id]; pinned && !read {
+		notify(h.opened)
 	}
 }
 

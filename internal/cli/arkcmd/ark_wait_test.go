@@ -82,7 +82,7 @@ func TestMoveDisplay(t *testing.T) {
 		}
 		want := `25% of 4.0 GiB, about 1m1s left, 50.0 MiB/s; 2 moves running, 5 queued
 warning: moves of 7 chains are blocked: the other disks have too little space
-    add a server or a disk, remove files, or empty the trash
+    add a server or a disk, or remove files
 waiting
 `
 		if out.String() != want {
