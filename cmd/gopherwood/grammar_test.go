@@ -80,7 +80,8 @@ func TestDestructiveCommandsHaveDryRun(t *testing.T) {
 		"cluster add,cluster archive,cluster backup,cluster check-restart,cluster doctor,cluster log dump,"+
 		"cluster members,cluster move-log,cluster promote,cluster transfer,"+
 		"ark agent,ark cat,ark certs,ark clients,ark cp,ark dev,ark ls,ark maintenance,ark mkdir,ark mount,ark mv,"+
-		"ark quota,ark rebalance,ark stat,ark status,ark trash list,ark trash restore", ",")
+		"ark quota,ark rebalance,ark stat,ark status,ark trash list,ark trash restore,ark trash off,"+
+		"ark trash on", ",")
 	walk(newRootCmd(), func(cmd *cobra.Command) {
 		name := strings.TrimPrefix(cmd.CommandPath(), "gopherwood ")
 		if cmd.HasSubCommands() || strings.HasPrefix(name, "completion") {

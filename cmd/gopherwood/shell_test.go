@@ -83,7 +83,8 @@ func TestShell(t *testing.T) {
 	}
 	s.Do(zk.OpCreate, "/secret", "x")
 	s.Do(zk.OpCreate, "/secret2", "x")
-	const unenforced = "gopherwood: the hard limits of /q/r are not enforced unless the servers have enforceQuota=true\n"
+	const unenforced = "gopherwood: the hard limits of /q/r are not enforced unless the servers have enforceQuota=true, " +
+		"or until Gopherwood 0.6.0 or later has taken over from them\n"
 	for _, tt := range []struct {
 		args  string
 		stdin string
