@@ -44,8 +44,8 @@ def free_port():
 
 
 class Process:
-    def __init__(self, *args, program=None):
-        self.command = ["setpriv", "--pdeathsig", "KILL", program or binary(), "ark", *map(str, args)]
+    def __init__(self, *args):
+        self.command = ["setpriv", "--pdeathsig", "KILL", binary(), "ark", *map(str, args)]
         self.command += ["--log-level", "error"]
         self.process = None
 
@@ -84,9 +84,9 @@ class Process:
 
 
 class Agent(Process):
-    def __init__(self, cluster, path, *args, command="agent", program=None):
+    def __init__(self, cluster, path, *args, command="agent"):
         self.socket = str(path)
-        super().__init__(command, "--servers", cluster.addresses, "--socket", path, *args, program=program)
+        super().__init__(command, "--servers", cluster.addresses, "--socket", path, *args)
 
     def start(self):
         super().start()
@@ -151,7 +151,7 @@ class FakeAgent:
 
     def __init__(self, path, **greeting):
         self.socket = str(path)
-        self.greeting = {"version": 1, "file_system": "7", "servers": ["fake:1"], **greeting}
+        self.greeting = {"version": 1, "revision": 2, "file_system": "7", "servers": ["fake:1"], **greeting}
         self.greeted = 0
         self.requests = []
         self._listener = socket.create_server(self.socket, family=socket.AF_UNIX)

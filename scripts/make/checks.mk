@@ -84,7 +84,7 @@ examples: ## vet, test and staticcheck examples/ledger
 		cd examples/ledger && $(ANALYZER) "$$staticcheck" ./...
 
 python: e2e-program $(CACHE)/python/package.stamp ## test the Python package against a cluster and an agent, also with fsspec's own suite
-	$(call PYTEST,python) python/tests --ignore python/tests/test_released_agent.py
+	$(call PYTEST,python) python/tests
 
 e2e: ## the end-to-end stages of make ci
 e2e: export STAGES = e2e

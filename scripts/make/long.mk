@@ -143,10 +143,9 @@ python-integration: e2e-program $(CACHE)/python-integration/package.stamp ## tes
 	@scripts/deps python-integration
 	$(call PYTEST,python-integration) python/tests/integration
 
-python-versions: e2e-program $(PYTHON_VERSIONS:%=$(CACHE)/%/package.stamp) ## test the Python package on the oldest and the newest Python, with SEEDS (20) random runs, and on an agent of 0.4.0 (needs micromamba)
-	released=$$($(GO) run ./e2e/internal/prebuild gopherwood-fourth-release) && \
-		export GOPHERWOOD_RELEASED_BINARY=$$released && $(call PYTEST,python-oldest) python/tests && \
-		START=$(FIRST_SEED) SEEDS=$(or $(SEEDS),20) $(call PYTEST,python-newest) python/tests
+python-versions: e2e-program $(PYTHON_VERSIONS:%=$(CACHE)/%/package.stamp) ## test the Python package on the oldest and the newest Python, with SEEDS (20) random runs (needs micromamba)
+	$(call PYTEST,python-oldest) python/tests
+	START=$(FIRST_SEED) SEEDS=$(or $(SEEDS),20) $(call PYTEST,python-newest) python/tests
 
 split-brain: ## pause the active master of a service: with an election and a journal, with fencing, with Raft inside (half a minute)
 	go run ./examples/fsmaster/splitbrain

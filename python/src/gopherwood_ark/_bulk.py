@@ -6,17 +6,12 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 
-from . import _entries, _limits
+from . import _entries
 from ._channel import Channel, Head
 from ._client import Client, request_once
 from ._errors import from_failure
 
 File = tuple[bytes, bytes | memoryview]  # a path and its contents
-
-
-def is_supported(client: Client) -> bool:
-    """Report whether the mount or agent has the requests that this module needs. That of 0.4.0 does not."""
-    return client.retry(lambda: client.use(lambda channel: channel.revision >= _limits.REVISION, writable=True))
 
 
 def put_all(client: Client, files: Sequence[File], mode: str, perm: int) -> None:
@@ -43,9 +38,8 @@ def put_all(client: Client, files: Sequence[File], mode: str, perm: int) -> None
 
 def unlink_all(client: Client, names: Sequence[bytes], *, missing_ok: bool = False) -> None:
     """Remove files and links."""
-    batched = len(names) > 1 and is_supported(client)
     start = 0
-    while batch := _entries.next_batch(names, start, _limits.MAX_ITEMS if batched else 1):
+    while batch := _entries.next_batch(names, start):
         start += len(batch)
         while batch:
             batch = _unlink_some(client, batch, missing_ok)

@@ -51,7 +51,6 @@ class Channel:
                 raise
             reason = "no response" if isinstance(error, TimeoutError) else error.strerror or str(error)
             raise UnreachableError(errno.ENOTCONN, f"{path}: {reason}") from None
-        self.revision = int(greeting.get("revision", 1))
         self.key = str(greeting.get("key", ""))
         self.file_system = int(greeting.get("file_system", 0))
         self.servers = ",".join(greeting.get("servers") or ())
@@ -71,6 +70,8 @@ class Channel:
             raise from_failure(greeting)
         if greeting.get("version") != _limits.VERSION:
             raise OSError(errno.EPROTO, f"speaks version {greeting.get('version')}; upgrade gopherwood-ark")
+        if greeting.get("revision", 1) < _limits.REVISION:
+            raise OSError(errno.EPROTO, "is older than 0.5.0; upgrade the mount or agent")
         self._socket.settimeout(None)
         return greeting
 

@@ -67,7 +67,7 @@ class Client:
     def owner(self, *, writes: bool) -> Owner:
         """Make one attempt to get the connection that is to keep a file open."""
         pool, channel = self._take(writes)
-        return pool.owner(channel, writes=writes)
+        return pool.owner(channel)
 
     def _named_socket(self) -> str | None:
         return self._socket or os.environ.get(_discovery.VARIABLE) or None

@@ -104,10 +104,7 @@ def entries(client: Client, directory: bytes) -> Iterator[tuple[bytes, Head]]:
 def kind_pages(client: Client, directory: bytes) -> Iterator[tuple[list[bytes], Iterator[int]]]:
     """Yield some names at a time, with their S_IFMT bits. Links are not followed."""
     for page in _pages(client, directory, kinds=True):
-        if "attrs" in page:  # from a mount or agent of 0.4.0
-            yield page["names"], (stat.S_IFMT(attrs["mode"]) for attrs in page["attrs"])
-        else:
-            yield page["names"], (int(digit, 16) << 12 for digit in page.get("kinds", ""))
+        yield page["names"], (int(digit, 16) << 12 for digit in page.get("kinds", ""))
 
 
 def list_paths(client: Client, directory: bytes) -> list[str]:

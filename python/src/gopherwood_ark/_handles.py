@@ -29,8 +29,7 @@ class Handle:
     def _open(self, head: Head) -> Head:
         self.release_later()
         self._owner: Owner = self._client.owner(writes=head["mode"] != "r")
-        if self._owner.shared:  # known in advance, so that it is closed even if this call is interrupted
-            self._number = next(self._owner.numbers)
+        self._number = next(self._owner.numbers)  # known in advance, so it is closed even if this call is interrupted
         if head["mode"] != "r":
             await_abandoned([self.name])
         request = partial(Channel.request, head={"op": "open", **head, **self.id}, names=[self.name])
@@ -65,13 +64,8 @@ class Handle:
     def _attempt(self, action: Callable[[Channel], T]) -> T:
         owner = self._owner
         try:
-            if not owner.shared:
-                return owner.use_directly(action)
             owner.channel.check_open()
-            channel = owner.pool.take()
-            if channel.revision < owner.channel.revision:  # an older successor would not know that it is one
-                raise channel.not_sent()
-            return owner.pool.use(channel, action)
+            return owner.pool.use(owner.pool.take(), action)
         except (LostError, UnreachableError):
             if owner.ended:
                 raise HandleLostError from None
@@ -101,7 +95,7 @@ class Handle:
         """Close it without commit."""
         if self._number:
             self.release_later()
-            with suppress(ConnectionError, RuntimeError):  # it is closed with its owner, or by a later call
+            with suppress(ConnectionError):  # it is closed with its owner, or by a later call
                 self._attempt(self._owner.close_unwanted)
 
     __del__ = release_later

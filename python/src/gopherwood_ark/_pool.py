@@ -1,7 +1,6 @@
 """The connections of this process to one mount or agent."""
 
 import os
-import threading
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
@@ -18,31 +17,14 @@ T = TypeVar("T")
 class Owner:
     """The connection that keeps files open.
 
-    Requests for those files go through other connections, so an interrupted call can close its own. A mount or agent of
-    0.4.0 does not allow that, and gets them all through this one.
+    Requests for those files go through other connections, so an interrupted call can close its own.
     """
 
     def __init__(self, pool: "Pool", channel: Channel) -> None:
         self.pool = pool
         self.channel = channel
-        self.shared = channel.revision >= _limits.REVISION
         self.numbers = count(1)  # for handles
         self._unwanted: deque[int] = deque()  # handles
-        self._lock = threading.RLock()
-        self._busy = False
-
-    def use_directly(self, action: Callable[[Channel], T]) -> T:
-        if self.ended:  # after a fork, the lock may be held for ever
-            raise self.channel.not_sent()
-        with self._lock:
-            if self._busy:
-                raise RuntimeError("to use open files in a signal handler, upgrade Ark's mount or agent")
-            try:
-                self._busy = True
-                self.close_unwanted(self.channel)
-                return action(self.channel)
-            finally:
-                self._busy = False
 
     def release_later(self, handle: int) -> None:
         """Close a handle without commit, before the next request. This never waits."""
@@ -72,7 +54,7 @@ class Pool:
     def __init__(self, path: str, *, trusted_only: bool) -> None:
         self._path, self._trusted_only = path, trusted_only
         self._idle: deque[Channel] = deque(maxlen=_limits.MAX_IDLE_CONNECTIONS)  # it closes those that it drops
-        self._owners: dict[bool, Owner] = {}  # by whether they have an older agent's writers
+        self._owner: Owner | None = None  # of new files
 
     def take(self) -> Channel:
         """Return an idle connection, or make one attempt to connect."""
@@ -92,7 +74,7 @@ class Pool:
     def use(self, channel: Channel, action: Callable[[Channel], T]) -> T:
         """Run an action on a connection that was taken, and give it back."""
         try:
-            if (owner := self._owners.get(False)) and owner.shared:
+            if owner := self._owner:
                 owner.close_unwanted(channel)
             return action(channel)
         except LostError:
@@ -101,25 +83,25 @@ class Pool:
         finally:
             self.give_back(channel)
 
-    def owner(self, channel: Channel, *, writes: bool) -> Owner:
+    def owner(self, channel: Channel) -> Owner:
         """Return the owner for a file. The connection that was taken becomes the owner if there is none."""
-        kind = writes and channel.revision < _limits.REVISION
-        owner = self._owners.get(kind)
+        owner = self._owner
         if owner and not owner.ended:
             self.give_back(channel)
             return owner
-        if not owner:
-            return self._owners.setdefault(kind, Owner(self, channel))
-        self._owners[kind] = owner = Owner(self, channel)
-        return owner
+        new = Owner(self, channel)
+        if self._owner is owner:  # no other thread was faster
+            self._owner = new
+        return self._owner or new
 
     def retire(self, owner: Owner) -> None:
         """Give an owner no further files."""
-        self._owners = {kind: other for kind, other in self._owners.copy().items() if other is not owner}
+        if self._owner is owner:
+            self._owner = None
 
     def forget(self) -> None:
         self._idle.clear()
-        self._owners.clear()
+        self._owner = None
 
 
 # These belong to the process, because fsspec makes a file system object for each thread, and keeps it for ever.

@@ -126,7 +126,7 @@ class Publisher:
 
     def __init__(self, fs: "ArkFileSystem", mode: str, *, makes_parents: bool) -> None:
         self._fs, self._mode, self._makes_parents = fs, "x" if mode == "create" else "w", makes_parents
-        self.batches = not fs._intrans and _bulk.is_supported(fs._client)
+        self.batches = not fs._intrans
         self._files: dict[bytes, bytes | memoryview] = {}
         self._bytes = 0
         self._parents: set[bytes] = set()
