@@ -44,17 +44,15 @@ func (c *Client) endSession() *cobra.Command {
 	return cmd
 }
 
-// endSessionOnAny tries the members in turn: one may be older, lack a quorum, or not have a local session.
+// endSessionOnAny tries the members in turn: one may lack a quorum, or not have a local session.
 func (c *Client) endSessionOnAny(ctx context.Context, id string) (ended adminserver.EndedSession, failed error) {
 	alive, err := c.Alive(ctx)
 	if err != nil {
 		return ended, err
 	}
 	path := adminserver.EndSessionPath
-	cannot := "cannot end sessions; it must be a coordination server of version 0.4.0 or later"
 	if c.dryRun {
 		path = adminserver.EndSessionDryRunPath
-		cannot = "has no dry run; it must be a coordination server of version 0.5.0 or later"
 	}
 	var gone error
 	for _, member := range alive {
@@ -65,7 +63,8 @@ func (c *Client) endSessionOnAny(ctx context.Context, id string) (ended adminser
 		case refusal != nil && refusal.Status == http.StatusGone:
 			gone = &cliutil.CodeError{Code: cliutil.ExitNoNode, Err: err}
 		case refusal != nil && (refusal.Status == http.StatusNotFound || refusal.Status == http.StatusMethodNotAllowed):
-			failed = cmp.Or(failed, fmt.Errorf("%s %s", member.Addr, cannot))
+			failed = cmp.Or(failed, fmt.Errorf(
+				"%s cannot end sessions; it must be a coordination server of version 0.5.0 or later", member.Addr))
 		default:
 			failed = err
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 
 	"gopherwood/replica"
@@ -31,7 +30,7 @@ func Backup(ctx context.Context, members []Member, allowStale bool, w io.Writer)
 			break // one wait for an election is enough
 		}
 		if info, err = m.Client.Backup(ctx, to); err == nil && !info.Complete {
-			return checkUnconfirmed(info, m, members, allowStale)
+			return info, fmt.Errorf("%s does not confirm its backups with a quorum; upgrade the servers", m.Client.Addr)
 		}
 		if err == nil || to.written || ctx.Err() != nil {
 			return info, err
@@ -73,18 +72,6 @@ func rank(members []Member) ([]Member, error) {
 		return 2
 	}
 	return slices.SortedStableFunc(slices.Values(members), func(a, b Member) int { return cmp.Compare(cost(a.Status), cost(b.Status)) }), nil
-}
-
-// checkUnconfirmed judges a backup from a server of a version up to 0.2.0, which asks no quorum, by what the members said
-// before.
-func checkUnconfirmed(info replica.BackupInfo, from Member, members []Member, allowStale bool) (replica.BackupInfo, error) {
-	info.Stale = from.Status.Leader == 0 || slices.ContainsFunc(members, func(m Member) bool { return m.Status.Commit > info.Index })
-	if info.Stale && !allowStale {
-		return info, &admin.Error{Status: http.StatusServiceUnavailable, Text: fmt.Sprintf(
-			`%s has no quorum or lags, so its backup may lack acknowledged writes; back up from the leader, accept it with --allow-stale, or, if the quorum is lost for good, use "gopherwood cluster recover"`,
-			from.Client.Addr)}
-	}
-	return info, nil
 }
 
 // notingWriter notes whether anything was written, after which no other member can be tried.

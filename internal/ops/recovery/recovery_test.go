@@ -18,7 +18,6 @@ import (
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
-	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
 
@@ -151,20 +150,6 @@ func TestZxidsNeverGoBack(t *testing.T) {
 	}
 	if next := zxidFloor(zxid, now, now.Add(-time.Hour)); next < zxid+1<<32 {
 		t.Errorf("with a clock that is behind: %#x after %#x", next, zxid)
-	}
-}
-
-func TestBackupOfAnOlderServerIsChecked(t *testing.T) {
-	member := func(leader uint16, commit uint64) Member {
-		return Member{&admin.Client{}, &admin.Status{Leader: leader, Commit: commit}}
-	}
-	for name, members := range map[string][]Member{"current": {member(1, 9)}, "cut off": {member(0, 9)}, "lagging": {member(1, 9), member(1, 10)}} {
-		for _, allow := range []bool{false, true} {
-			info, err := checkUnconfirmed(replica.BackupInfo{Index: 9}, members[0], members, allow)
-			if stale := name != "current"; info.Stale != stale || (err != nil) != (stale && !allow) {
-				t.Errorf("%s, allowed %v: %+v, %v", name, allow, info, err)
-			}
-		}
 	}
 }
 
