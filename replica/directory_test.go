@@ -13,6 +13,7 @@ import (
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // inMemory is server 1's directory, one of three.
@@ -90,7 +91,7 @@ func TestDirectoryPowerLoss(t *testing.T) {
 }
 
 func TestTornTailIsLogged(t *testing.T) {
-	disk := vfs.WithErrors(vfs.NewMem(1))
+	disk := vfstest.WithErrors(vfs.NewMem(1))
 	d, log := bootstrapped(t, disk), &strings.Builder{}
 	d.logger = slog.New(slog.NewTextHandler(log, nil))
 	if err := d.openLog(); err != nil || log.Len() > 0 {
@@ -98,7 +99,7 @@ func TestTornTailIsLogged(t *testing.T) {
 	}
 	last, _ := d.log.LastIndex()
 	entry := &pb.Entry{Index: new(last + 1), Term: new(uint64(9)), Data: bytes.Repeat([]byte("x"), 16<<10)}
-	disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Err: syscall.EIO, Written: 4096})
+	disk.Add(&vfstest.Rule{Ops: vfstest.OpWrite, Err: syscall.EIO, Written: 4096})
 	if d.log.Writer().Write([]*raftlog.Record{{Entries: []*pb.Entry{entry}}}) == nil {
 		t.Fatal("the write was not torn")
 	}

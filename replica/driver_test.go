@@ -13,10 +13,11 @@ import (
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 func TestSnapshotTellsWhenItCouldNotBeWritten(t *testing.T) {
-	disk := vfs.WithErrors(vfs.OS())
+	disk := vfstest.WithErrors(vfs.OS())
 	r, err := Start(Config{Dir: t.TempDir(), ServerID: 1, Tick: 5 * time.Millisecond, fs: disk}, &sum{})
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +26,7 @@ func TestSnapshotTellsWhenItCouldNotBeWritten(t *testing.T) {
 	if _, err := r.Do(within(t), number(1)); err != nil {
 		t.Fatal(err)
 	}
-	disk.Add(&vfs.Rule{Ops: vfs.OpCreate, Path: ".1.tmp", Err: raftlog.ErrNoSpace})
+	disk.Add(&vfstest.Rule{Ops: vfstest.OpCreate, Path: ".1.tmp", Err: raftlog.ErrNoSpace})
 	if err := r.Snapshot(within(t)); !errors.Is(err, raftlog.ErrNoSpace) {
 		t.Errorf("a snapshot on a full disk: %v, want %v", err, raftlog.ErrNoSpace)
 	}

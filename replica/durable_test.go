@@ -18,6 +18,7 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 func startAll(servers []*storeServer) []*storeServer {
@@ -459,7 +460,7 @@ func TestUnreadableCheckpointLeavesTheDatabase(t *testing.T) {
 	s.r.Close()
 	newest := slices.Max(s.snapshotFiles())
 	badSector := s.cfg
-	badSector.KeepOn(vfs.WithErrors(vfs.OS(), &vfs.Rule{Ops: vfs.OpRead, Path: newest, Last: -1, Err: syscall.EIO}))
+	badSector.KeepOn(vfstest.WithErrors(vfs.OS(), &vfstest.Rule{Ops: vfstest.OpRead, Path: newest, Last: -1, Err: syscall.EIO}))
 
 	healthy := s.cfg
 	s.cfg = badSector

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // disks are a server's two directories.
@@ -114,7 +115,7 @@ func TestMoveToAFullDisk(t *testing.T) {
 	d := newDisks(t)
 	disks{t, d.data, ""}.add(2)
 	c := d.config()
-	c.fs = vfs.WithErrors(vfs.OS(), &vfs.Rule{Ops: vfs.OpWrite, Path: d.log, Nth: 2, Last: -1, Err: syscall.ENOSPC})
+	c.fs = vfstest.WithErrors(vfs.OS(), &vfstest.Rule{Ops: vfstest.OpWrite, Path: d.log, Nth: 2, Last: -1, Err: syscall.ENOSPC})
 	if err := MoveLog(c); err == nil || d.has(d.log+"/raft-*") {
 		t.Errorf("error %v, or a partial copy is left", err)
 	}

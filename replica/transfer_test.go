@@ -11,15 +11,16 @@ import (
 
 	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // rejoinWithFailingSyncs replaces the disk of a member by an empty one, on which syncs of the named files fail. A
 // partial snapshot's name ends in the number of the attempt and ".tmp".
 func rejoinWithFailingSyncs(s *storeServer, err error, files ...string) {
 	s.r.Close()
-	disk := vfs.WithErrors(vfs.OS())
+	disk := vfstest.WithErrors(vfs.OS())
 	for _, name := range files {
-		disk.Add(&vfs.Rule{Ops: vfs.OpSync, Path: name, Err: err})
+		disk.Add(&vfstest.Rule{Ops: vfstest.OpSync, Path: name, Err: err})
 	}
 	s.cfg.Dir = s.t.TempDir()
 	s.cfg.KeepOn(disk)

@@ -247,7 +247,8 @@ func TestNoAllocations(t *testing.T) {
 			slot, _ := s.next(w.c)
 			w.window[(w.head+w.count)%len(w.window)] = sent{slot: slot}
 			w.count++
-			w.c.in = wire.AppendHeaderFrame(w.c.in, &wire.ReplyHeader{Xid: w.c.xid, Zxid: 1})
+			reply := wire.ReplyHeader{Xid: w.c.xid, Zxid: 1}
+			w.c.in = reply.Append(wire.AppendInt32(w.c.in, wire.ReplyHeaderSize))
 		}
 		w.c.r, w.c.w = 0, len(w.c.in)
 		if w.c.expect == 0 {

@@ -10,11 +10,6 @@ import (
 	"gopherwood/zk"
 )
 
-// ReviveRequest is the body of a request to PathRevive.
-type ReviveRequest struct {
-	Revivals []change.Revival `json:"revivals"`
-}
-
 // ReviveResult is the answer to it.
 type ReviveResult struct {
 	Zxid    change.Hex `json:"zxid"`
@@ -45,8 +40,8 @@ func EncodeRevivals(batch []change.Revival) (b []byte) {
 	return b
 }
 
-// ReadRevivals decodes a request's body: a ReviveRequest, or what EncodeRevivals returns. It stops at the first revival that
-// exceeds the limits of a batch.
+// ReadRevivals decodes the body of a request to PathRevive: a JSON object with the list "revivals", or what
+// EncodeRevivals returns. It stops at the first revival that exceeds the limits of a batch.
 func ReadRevivals(body io.Reader, mediaType string) ([]change.Revival, error) {
 	var batch boundedBatch
 	limit, read := int64(MaxReviveBody), batch.readJSON

@@ -152,7 +152,7 @@ func TestRevivals(t *testing.T) {
 	read := func(mediaType string, batch ...change.Revival) ([]change.Revival, error) {
 		b, err := EncodeRevivals(batch), error(nil)
 		if mediaType == JSONType {
-			b, err = json.Marshal(ReviveRequest{batch})
+			b, err = json.Marshal(map[string]any{"revivals": batch})
 		}
 		if err != nil {
 			t.Fatal(err)

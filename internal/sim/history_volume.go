@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/server/journal"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // historyParams are what a seed draws for the history.
@@ -41,7 +42,7 @@ type historyVolume struct {
 	disk *disk
 	rand random
 	mem  *vfs.Mem
-	fs   *vfs.Errors // around mem
+	fs   *vfstest.Errors // around mem
 
 	journal   *journal.Journal // of the running process, or of the last one
 	snapshots map[int64]bool   // the zxids of those that the server has written itself
@@ -61,7 +62,7 @@ func newHistoryVolume(d *disk) *historyVolume {
 	return h
 }
 
-func (h *historyVolume) mount(mem *vfs.Mem) { h.mem, h.fs = mem, vfs.WithErrors(mem) }
+func (h *historyVolume) mount(mem *vfs.Mem) { h.mem, h.fs = mem, vfstest.WithErrors(mem) }
 
 // open opens the journal for a new process.
 func (h *historyVolume) open() *journal.Journal {
@@ -124,7 +125,7 @@ func (h *historyVolume) fault() {
 	switch names, _ := h.mem.List(historyDir); r.IntN(3) {
 	case 0:
 		h.failing, h.errsUntil = true, v.sim.now+r.between(10, 1000)*millisecond
-		h.fs.Add(&vfs.Rule{Ops: vfs.OpChange, Nth: 1 + r.IntN(10), Last: r.IntN(30) - 10, Err: syscall.EIO, Written: r.IntN(2000)})
+		h.fs.Add(&vfstest.Rule{Ops: vfstest.OpChange, Nth: 1 + r.IntN(10), Last: r.IntN(30) - 10, Err: syscall.EIO, Written: r.IntN(2000)})
 	case 1:
 		h.excuse()
 		_ = h.journal.Purge(v.clockMs() - r.between(0, 3000)) // it fails with the disk

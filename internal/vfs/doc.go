@@ -2,7 +2,6 @@
 //
 //	OS()             the machine's own
 //	NewMem(seed)     in memory, and it can lose power: what was not synced survives by sectors, at random
-//	WithErrors(fs)   around either: the n-th operation of a kind fails
 //	Watch(fs)        around any: detects a hung disk
 //
 // The promises are the least that POSIX gives, so that nothing above relies on more: bytes are durable after File.Sync (or when the

@@ -1,4 +1,4 @@
-package vfs
+package vfs_test
 
 import (
 	"bytes"
@@ -12,12 +12,15 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // memWith returns a filesystem with one durable file "f" of that many sectors, filled with its number of versions so far: 'a'.
-func memWith(t *testing.T, sectors int) (*Mem, File) {
+func memWith(t *testing.T, sectors int) (*vfs.Mem, vfs.File) {
 	t.Helper()
-	m := NewMem(7)
+	m := vfs.NewMem(7)
 	f, err := m.Create("f")
 	must(t, err)
 	_, err = f.WriteAt(fill('a', sectors), 0)
@@ -27,10 +30,10 @@ func memWith(t *testing.T, sectors int) (*Mem, File) {
 	return m, f
 }
 
-func fill(c byte, sectors int) []byte { return bytes.Repeat([]byte{c}, sectors*SectorSize) }
+func fill(c byte, sectors int) []byte { return bytes.Repeat([]byte{c}, sectors*vfs.SectorSize) }
 
 // picture is a file as one letter per sector; '?' for a mixed one, '0' for zeros, '-' for no file.
-func picture(t *testing.T, m *Mem, name string) string {
+func picture(t *testing.T, m *vfs.Mem, name string) string {
 	t.Helper()
 	f, err := m.Open(name)
 	if err != nil {
@@ -38,7 +41,7 @@ func picture(t *testing.T, m *Mem, name string) string {
 	}
 	b := []byte(contents(t, f))
 	var s strings.Builder
-	for part := range slices.Chunk(b, SectorSize) {
+	for part := range slices.Chunk(b, vfs.SectorSize) {
 		switch {
 		case !bytes.Equal(part, bytes.Repeat(part[:1], len(part))):
 			s.WriteByte('?')
@@ -52,10 +55,10 @@ func picture(t *testing.T, m *Mem, name string) string {
 }
 
 // outcomes returns what pictures of the files a crash may leave, sorted.
-func outcomes(t *testing.T, m *Mem, names ...string) []string {
+func outcomes(t *testing.T, m *vfs.Mem, names ...string) []string {
 	t.Helper()
 	seen := map[string]bool{}
-	for o := NewOutcomes(); o.Next(); {
+	for o := vfstest.NewOutcomes(); o.Next(); {
 		after := m.Crash(o)
 		var pictures []string
 		for _, name := range names {
@@ -69,32 +72,32 @@ func outcomes(t *testing.T, m *Mem, names ...string) []string {
 func TestCrash(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		do   func(t *testing.T, m *Mem, f File)
+		do   func(t *testing.T, m *vfs.Mem, f vfs.File)
 		want string // of "f" and "g"
 	}{
-		{"nothing", func(*testing.T, *Mem, File) {}, "aaa -"},
-		{"overwrite", func(t *testing.T, m *Mem, f File) { write(t, f, 'b', 1, 2) }, "aaa -|aab -|aba -|abb -"},
-		{"overwrite twice", func(t *testing.T, m *Mem, f File) { write(t, f, 'b', 1, 1); write(t, f, 'c', 1, 1) }, "aaa -|aba -|aca -"},
-		{"overwrite, sync", func(t *testing.T, m *Mem, f File) { write(t, f, 'b', 1, 2); must(t, f.Sync()) }, "abb -"},
-		{"sync, overwrite", func(t *testing.T, m *Mem, f File) { must(t, f.Sync()); write(t, f, 'b', 0, 1) }, "aaa -|baa -"},
-		{"append", func(t *testing.T, m *Mem, f File) { write(t, f, 'b', 3, 1) }, "aaa -|aaa0 -|aaab -"},
-		{"truncate", func(t *testing.T, m *Mem, f File) { must(t, f.Truncate(2*SectorSize)) }, "aa -|aa0 -|aaa -"},
-		{"create", func(t *testing.T, m *Mem, f File) { made(t, m, "g", 'x') }, "aaa -|aaa x"},
-		{"create, sync the directory only", func(t *testing.T, m *Mem, f File) {
+		{"nothing", func(*testing.T, *vfs.Mem, vfs.File) {}, "aaa -"},
+		{"overwrite", func(t *testing.T, m *vfs.Mem, f vfs.File) { write(t, f, 'b', 1, 2) }, "aaa -|aab -|aba -|abb -"},
+		{"overwrite twice", func(t *testing.T, m *vfs.Mem, f vfs.File) { write(t, f, 'b', 1, 1); write(t, f, 'c', 1, 1) }, "aaa -|aba -|aca -"},
+		{"overwrite, sync", func(t *testing.T, m *vfs.Mem, f vfs.File) { write(t, f, 'b', 1, 2); must(t, f.Sync()) }, "abb -"},
+		{"sync, overwrite", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, f.Sync()); write(t, f, 'b', 0, 1) }, "aaa -|baa -"},
+		{"append", func(t *testing.T, m *vfs.Mem, f vfs.File) { write(t, f, 'b', 3, 1) }, "aaa -|aaa0 -|aaab -"},
+		{"truncate", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, f.Truncate(2*vfs.SectorSize)) }, "aa -|aa0 -|aaa -"},
+		{"create", func(t *testing.T, m *vfs.Mem, f vfs.File) { made(t, m, "g", 'x') }, "aaa -|aaa x"},
+		{"create, sync the directory only", func(t *testing.T, m *vfs.Mem, f vfs.File) {
 			g, err := m.Create("g")
 			must(t, err)
 			write(t, g, 'x', 0, 1)
 			must(t, m.SyncDir("."))
 		}, "aaa |aaa 0|aaa x"},
-		{"rename", func(t *testing.T, m *Mem, f File) { must(t, m.Rename("f", "g")) }, "- aaa|aaa -"},
-		{"rename, sync", func(t *testing.T, m *Mem, f File) { must(t, m.Rename("f", "g")); must(t, m.SyncDir(".")) }, "- aaa"},
-		{"replace", func(t *testing.T, m *Mem, f File) {
+		{"rename", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, m.Rename("f", "g")) }, "- aaa|aaa -"},
+		{"rename, sync", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, m.Rename("f", "g")); must(t, m.SyncDir(".")) }, "- aaa"},
+		{"replace", func(t *testing.T, m *vfs.Mem, f vfs.File) {
 			made(t, m, "g", 'x')
 			must(t, m.SyncDir("."))
 			must(t, m.Rename("g", "f"))
 		}, "aaa x|x -"},
-		{"remove", func(t *testing.T, m *Mem, f File) { must(t, m.Remove("f")) }, "- -|aaa -"},
-		{"in order", func(t *testing.T, m *Mem, f File) { made(t, m, "g", 'x'); must(t, m.Remove("f")) }, "- x|aaa -|aaa x"},
+		{"remove", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, m.Remove("f")) }, "- -|aaa -"},
+		{"in order", func(t *testing.T, m *vfs.Mem, f vfs.File) { made(t, m, "g", 'x'); must(t, m.Remove("f")) }, "- x|aaa -|aaa x"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m, f := memWith(t, 3)
@@ -106,14 +109,14 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-func write(t *testing.T, f File, c byte, sector int64, n int) {
+func write(t *testing.T, f vfs.File, c byte, sector int64, n int) {
 	t.Helper()
-	_, err := f.WriteAt(fill(c, n), sector*SectorSize)
+	_, err := f.WriteAt(fill(c, n), sector*vfs.SectorSize)
 	must(t, err)
 }
 
 // made makes a file of one sector and syncs it, not its name.
-func made(t *testing.T, m *Mem, name string, c byte) {
+func made(t *testing.T, m *vfs.Mem, name string, c byte) {
 	t.Helper()
 	f, err := m.Create(name)
 	must(t, err)
@@ -133,17 +136,17 @@ func TestCutPower(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.CutPower(cut)
-		b := AlignedBuffer(BlockSize)
+		b := vfs.AlignedBuffer(vfs.BlockSize)
 		copy(b, fill('b', 8))
 		_, err = g.WriteAt(b, 0)
-		if off := cut < 9; off != errors.Is(err, ErrPowerOff) {
+		if off := cut < 9; off != errors.Is(err, vfs.ErrPowerOff) {
 			t.Errorf("cut after %d: %v", cut, err)
 		}
 		if cut == 9 {
-			if err := g.Sync(); !errors.Is(err, ErrPowerOff) {
+			if err := g.Sync(); !errors.Is(err, vfs.ErrPowerOff) {
 				t.Errorf("Sync without power: %v", err)
 			}
-			if _, err := m.List("."); !errors.Is(err, ErrPowerOff) {
+			if _, err := m.List("."); !errors.Is(err, vfs.ErrPowerOff) {
 				t.Errorf("List without power: %v", err)
 			}
 		}
@@ -180,7 +183,7 @@ func TestCrashIsACopy(t *testing.T) {
 
 func TestSeeded(t *testing.T) {
 	run := func(seed uint64) string {
-		m := NewMem(seed)
+		m := vfs.NewMem(seed)
 		f, err := m.Create("f")
 		must(t, err)
 		write(t, f, 'a', 0, 64)
@@ -195,11 +198,11 @@ func TestSeeded(t *testing.T) {
 
 func TestCapacity(t *testing.T) {
 	m, f := memWith(t, 8)
-	m.SetCapacity(2 * BlockSize)
-	if free, _ := m.Free("."); free != BlockSize {
+	m.SetCapacity(2 * vfs.BlockSize)
+	if free, _ := m.Free("."); free != vfs.BlockSize {
 		t.Errorf("%d bytes free", free)
 	}
-	if _, err := f.WriteAt(fill('b', 9), 4*SectorSize+BlockSize); !errors.Is(err, syscall.ENOSPC) {
+	if _, err := f.WriteAt(fill('b', 9), 4*vfs.SectorSize+vfs.BlockSize); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("writing beyond: %v", err)
 	}
 	write(t, f, 'b', 0, 8) // in place is no matter
@@ -207,19 +210,19 @@ func TestCapacity(t *testing.T) {
 	must(t, f.Sync())
 	must(t, m.Remove("f"))
 	made(t, m, "g", 'x')
-	if free, _ := m.Free("."); free != 2*BlockSize-SectorSize {
+	if free, _ := m.Free("."); free != 2*vfs.BlockSize-vfs.SectorSize {
 		t.Errorf("%d bytes free after removing", free)
 	}
 	h, err := m.Open("g")
 	must(t, err)
 	must(t, h.Truncate(0)) // may survive or not
-	for o := NewOutcomes(); o.Next(); {
+	for o := vfstest.NewOutcomes(); o.Next(); {
 		after := m.Crash(o)
 		size, _ := after.Stat("g")
 		if old, err := after.Stat("f"); err == nil {
 			size += old
 		}
-		if free, _ := after.Free("."); int64(free) != max(0, 2*BlockSize-size) {
+		if free, _ := after.Free("."); int64(free) != max(0, 2*vfs.BlockSize-size) {
 			t.Errorf("%d bytes free after a crash that left %d", free, size)
 		}
 	}
@@ -228,8 +231,8 @@ func TestCapacity(t *testing.T) {
 func TestRot(t *testing.T) {
 	m, _ := memWith(t, 3)
 	must(t, m.FlipBit("f", 10, 1))
-	must(t, m.Zero("f", SectorSize, SectorSize))
-	must(t, m.Scribble("f", 3*SectorSize-2, []byte("zz")))
+	must(t, m.Zero("f", vfs.SectorSize, vfs.SectorSize))
+	must(t, m.Scribble("f", 3*vfs.SectorSize-2, []byte("zz")))
 	if got := outcomes(t, m, "f"); len(got) != 1 || got[0] != "?0?" {
 		t.Errorf("%q", got)
 	}
@@ -238,7 +241,7 @@ func TestRot(t *testing.T) {
 	if b := contents(t, f); b[10] != 'c' || b[9] != 'a' || !strings.HasSuffix(b, "azz") {
 		t.Errorf("%q", b)
 	}
-	if err := m.FlipBit("f", 3*SectorSize, 0); err == nil {
+	if err := m.FlipBit("f", 3*vfs.SectorSize, 0); err == nil {
 		t.Error("flipped a bit beyond the end")
 	}
 }
@@ -246,7 +249,7 @@ func TestRot(t *testing.T) {
 // TestMemModel compares a file with a plain slice of bytes, and what survives with what may.
 func TestMemModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := NewMem(rapid.Uint64().Draw(t, "seed"))
+		m := vfs.NewMem(rapid.Uint64().Draw(t, "seed"))
 		f, err := m.Create("f")
 		if err == nil {
 			err = m.SyncDir(".")
@@ -259,8 +262,8 @@ func TestMemModel(t *testing.T) {
 		history := map[int64]map[string]bool{} // sector → its contents since the last sync
 		remember := func() {
 			for n := int64(0); n < 40; n++ {
-				s := make([]byte, SectorSize)
-				if at := n * SectorSize; at < int64(len(model)) {
+				s := make([]byte, vfs.SectorSize)
+				if at := n * vfs.SectorSize; at < int64(len(model)) {
 					copy(s, model[at:])
 				}
 				if history[n] == nil {
@@ -315,8 +318,8 @@ func TestMemModel(t *testing.T) {
 				if synced && !bytes.Equal(b, model) {
 					t.Fatal("lost synced bytes")
 				}
-				for n := int64(0); (n+1)*SectorSize <= size; n++ {
-					if s := string(b[n*SectorSize:][:SectorSize]); !history[n][s] {
+				for n := int64(0); (n+1)*vfs.SectorSize <= size; n++ {
+					if s := string(b[n*vfs.SectorSize:][:vfs.SectorSize]); !history[n][s] {
 						t.Fatalf("sector %d has what was never written: %q…", n, s[:8])
 					}
 				}
@@ -334,7 +337,7 @@ func TestMemModel(t *testing.T) {
 
 func TestOutcomesAreAll(t *testing.T) {
 	var got []string
-	for o := NewOutcomes(); o.Next(); {
+	for o := vfstest.NewOutcomes(); o.Next(); {
 		s := fmt.Sprint(o.IntN(2))
 		if s == "1" {
 			s += fmt.Sprint(o.IntN(3))

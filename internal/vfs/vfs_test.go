@@ -1,4 +1,4 @@
-package vfs
+package vfs_test
 
 import (
 	"bytes"
@@ -9,13 +9,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // everywhere runs a test against the real filesystem, the one in memory and the wrapped one: they must not differ.
-func everywhere(t *testing.T, test func(t *testing.T, fsys FS, dir string)) {
-	t.Run("os", func(t *testing.T) { test(t, OS(), t.TempDir()) })
-	t.Run("mem", func(t *testing.T) { test(t, NewMem(1), "/") })
-	t.Run("errors", func(t *testing.T) { test(t, WithErrors(NewMem(1)), "some/dir") })
+func everywhere(t *testing.T, test func(t *testing.T, fsys vfs.FS, dir string)) {
+	t.Run("os", func(t *testing.T) { test(t, vfs.OS(), t.TempDir()) })
+	t.Run("mem", func(t *testing.T) { test(t, vfs.NewMem(1), "/") })
+	t.Run("errors", func(t *testing.T) { test(t, vfstest.WithErrors(vfs.NewMem(1)), "some/dir") })
 }
 
 func must(t *testing.T, err error) {
@@ -25,7 +28,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func contents(t *testing.T, f File) string {
+func contents(t *testing.T, f vfs.File) string {
 	t.Helper()
 	size, err := f.Size()
 	must(t, err)
@@ -35,7 +38,7 @@ func contents(t *testing.T, f File) string {
 }
 
 func TestFiles(t *testing.T) {
-	everywhere(t, func(t *testing.T, fsys FS, dir string) {
+	everywhere(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		must(t, fsys.MkdirAll(path.Join(dir, "a/b")))
 		must(t, fsys.MkdirAll(path.Join(dir, "a/b")))
 		name := path.Join(dir, "a/b/f")
@@ -56,19 +59,19 @@ func TestFiles(t *testing.T) {
 		if got := contents(t, f); got != "one T\x00\x00\x00" {
 			t.Errorf("after truncating twice %q", got)
 		}
-		_, err = f.WriteAt([]byte("x"), 2*BlockSize+1)
+		_, err = f.WriteAt([]byte("x"), 2*vfs.BlockSize+1)
 		must(t, err)
 		must(t, f.Sync())
 		must(t, f.Close())
 
 		size, err := fsys.Stat(name)
-		if size != 2*BlockSize+2 || err != nil {
+		if size != 2*vfs.BlockSize+2 || err != nil {
 			t.Errorf("Stat: %d, %v", size, err)
 		}
 		g, err := fsys.Open(name)
 		must(t, err)
 		b := make([]byte, 4)
-		if n, err := g.ReadAt(b, 2*BlockSize); n != 2 || err != io.EOF || string(b[:2]) != "\x00x" {
+		if n, err := g.ReadAt(b, 2*vfs.BlockSize); n != 2 || err != io.EOF || string(b[:2]) != "\x00x" {
 			t.Errorf("read at the end: %d, %v, %q", n, err, b)
 		}
 		if n, err := io.ReadFull(g, b); n != 4 || err != nil || string(b) != "one " {
@@ -85,7 +88,7 @@ func TestFiles(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	everywhere(t, func(t *testing.T, fsys FS, dir string) {
+	everywhere(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		must(t, fsys.MkdirAll(path.Join(dir, "sub")))
 		for _, name := range []string{"c", "a", "b"} {
 			f, err := fsys.Create(path.Join(dir, name))
@@ -131,14 +134,14 @@ func TestNames(t *testing.T) {
 	})
 }
 
-func create(fsys FS, name string) error {
+func create(fsys vfs.FS, name string) error {
 	_, err := fsys.Create(name)
 	return err
 }
 
 func TestOpenLog(t *testing.T) {
-	everywhere(t, func(t *testing.T, fsys FS, dir string) {
-		if m, ok := fsys.(*Mem); ok {
+	everywhere(t, func(t *testing.T, fsys vfs.FS, dir string) {
+		if m, ok := fsys.(*vfs.Mem); ok {
 			m.SetDirect(true)
 		}
 		name := path.Join(dir, "log")
@@ -146,9 +149,9 @@ func TestOpenLog(t *testing.T) {
 		f, direct, err := fsys.OpenLog(name, true)
 		must(t, err)
 		t.Logf("direct: %v", direct)
-		b := AlignedBuffer(2 * BlockSize)
-		copy(b[BlockSize:], "second block")
-		_, err = f.WriteAt(b, BlockSize)
+		b := vfs.AlignedBuffer(2 * vfs.BlockSize)
+		copy(b[vfs.BlockSize:], "second block")
+		_, err = f.WriteAt(b, vfs.BlockSize)
 		must(t, err)
 		must(t, f.Sync())
 		must(t, f.Close())
@@ -156,8 +159,8 @@ func TestOpenLog(t *testing.T) {
 		f, _, err = fsys.OpenLog(name, true) // does not truncate
 		must(t, err)
 		defer f.Close()
-		got := AlignedBuffer(BlockSize)
-		if n, err := f.ReadAt(got, 2*BlockSize); n != BlockSize || err != nil || !bytes.HasPrefix(got, []byte("second")) {
+		got := vfs.AlignedBuffer(vfs.BlockSize)
+		if n, err := f.ReadAt(got, 2*vfs.BlockSize); n != vfs.BlockSize || err != nil || !bytes.HasPrefix(got, []byte("second")) {
 			t.Errorf("read %d, %v, %q", n, err, got[:12])
 		}
 		if _, err := f.WriteAt(b[:100], 0); direct && err == nil {
@@ -167,14 +170,14 @@ func TestOpenLog(t *testing.T) {
 }
 
 func TestLock(t *testing.T) {
-	everywhere(t, func(t *testing.T, fsys FS, dir string) {
+	everywhere(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		must(t, fsys.MkdirAll(dir))
 		name := path.Join(dir, "LOCK")
 		held, err := fsys.Lock(name, "pid 17 on ark")
 		must(t, err)
 		_, err = fsys.Lock(name, "pid 18")
-		var locked *LockedError
-		if !errors.As(err, &locked) || !errors.Is(err, ErrLocked) || locked.Owner != "pid 17 on ark" || !strings.Contains(err.Error(), "pid 17 on ark") {
+		var locked *vfs.LockedError
+		if !errors.As(err, &locked) || !errors.Is(err, vfs.ErrLocked) || locked.Owner != "pid 17 on ark" || !strings.Contains(err.Error(), "pid 17 on ark") {
 			t.Errorf("second Lock: %v", err)
 		}
 		must(t, held.Close())
@@ -186,12 +189,4 @@ func TestLock(t *testing.T) {
 		}
 		must(t, again.Close())
 	})
-}
-
-func TestAlignedBuffer(t *testing.T) {
-	for _, n := range []int{0, 1, 4096, 4097, 1 << 20} {
-		if b := AlignedBuffer(n); len(b) != n || cap(b) != n || n > 0 && !aligned(b[:n&^(BlockSize-1)], 0) {
-			t.Errorf("AlignedBuffer(%d): length %d, capacity %d", n, len(b), cap(b))
-		}
-	}
 }

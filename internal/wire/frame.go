@@ -62,13 +62,6 @@ func putLength(b []byte, n int) error {
 	return nil
 }
 
-// AppendHeaderFrame appends a whole frame that holds nothing but a reply header: the answer to a ping, to an operation
-// without a result, and every error.
-func AppendHeaderFrame(b []byte, h *ReplyHeader) []byte {
-	b = AppendInt32(b, ReplyHeaderSize)
-	return h.Append(b)
-}
-
 // AppendEventFrame appends a whole frame with a watch event. zxid is that of the transaction which caused it (ZooKeeper sent
 // -1 before 3.9). The same bytes go to every connection that watches.
 func AppendEventFrame(b []byte, zxid int64, e *WatcherEvent) []byte {

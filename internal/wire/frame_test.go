@@ -60,7 +60,7 @@ func TestAppendFrames(t *testing.T) {
 	if err := wire.EndFrame(want, mark); err != nil {
 		t.Fatal(err)
 	}
-	got := wire.AppendHeaderFrame([]byte("before"), &header)
+	got := header.Append(wire.AppendInt32([]byte("before"), wire.ReplyHeaderSize))
 	got = wire.AppendEventFrame(got, 77, &event)
 	if !bytes.Equal(got, want) {
 		t.Errorf("\n got %x\nwant %x", got, want)

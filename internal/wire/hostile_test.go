@@ -76,7 +76,7 @@ func TestHostile(t *testing.T) {
 			if !errors.As(d.Err(), &e) || e.Offset != c.offset || !strings.Contains(e.Reason, c.reason) {
 				t.Errorf("%v, want %q at byte %d", d.Err(), c.reason, c.offset)
 			}
-			if got := allocated(func() { d.Reset(frame); newRecord[c.record]().Decode(&d) }); got > slack+wire.AllocFactor*len(frame) {
+			if got := allocated(func() { d.Reset(frame); newRecord[c.record]().Decode(&d) }); got > slack+allocFactor*len(frame) {
 				t.Errorf("%d bytes allocated for a frame of %d", got, len(frame))
 			}
 		})
@@ -142,8 +142,8 @@ func TestAllocationIsBounded(t *testing.T) {
 			t.Errorf("%s: %v", c.record, d.Err())
 		}
 		t.Logf("%-20s %5.1f bytes allocated per byte of frame", c.record, float64(got)/float64(len(c.frame)))
-		if got > wire.AllocFactor*len(c.frame)+slack {
-			t.Errorf("%s: %d bytes allocated for a frame of %d, bound %d times", c.record, got, len(c.frame), wire.AllocFactor)
+		if got > allocFactor*len(c.frame)+slack {
+			t.Errorf("%s: %d bytes allocated for a frame of %d, bound %d times", c.record, got, len(c.frame), allocFactor)
 		}
 	}
 }
@@ -160,3 +160,7 @@ func allocated(f func()) int {
 	}
 	return slices.Min(runs)
 }
+
+// allocFactor bounds the memory that decoding any record takes, as a multiple of the bytes of its frame, garbage
+// included. The worst case is a MultiResponse of deletes: 9 bytes each make a MultiResult of 144 in a grown slice.
+const allocFactor = 64

@@ -28,7 +28,3 @@ const (
 	minOp          = minMultiHeader + minString + 1
 	minResult      = minMultiHeader
 )
-
-// AllocFactor bounds the memory that decoding any record takes, as a multiple of the bytes of its frame, garbage included. The
-// worst case is a MultiResponse of deletes: 9 bytes each make a MultiResult of 144 in a slice that has grown. The tests hold it.
-const AllocFactor = 64

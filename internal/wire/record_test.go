@@ -299,7 +299,7 @@ func checkBytes(t testing.TB, make func() record, frame []byte) {
 	r := make()
 	d := wire.NewDecoder(frame)
 	r.Decode(&d)
-	if n, bound := footprint(t, reflect.ValueOf(r), frame), wire.AllocFactor*len(frame)+slack; n > bound {
+	if n, bound := footprint(t, reflect.ValueOf(r), frame), allocFactor*len(frame)+slack; n > bound {
 		t.Fatalf("%d bytes of frame made %d bytes of memory, bound %d", len(frame), n, bound)
 	}
 	if d.Err() != nil {

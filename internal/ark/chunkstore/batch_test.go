@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -314,7 +315,7 @@ func TestBadSumFile(t *testing.T) {
 }
 
 func TestFailingSumFile(t *testing.T) {
-	fs := vfs.WithErrors(vfs.NewMem(1), &vfs.Rule{Ops: vfs.OpRead | vfs.OpWrite, Path: sumFileSuffix, Last: -1, Err: syscall.EIO})
+	fs := vfstest.WithErrors(vfs.NewMem(1), &vfstest.Rule{Ops: vfstest.OpRead | vfstest.OpWrite, Path: sumFileSuffix, Last: -1, Err: syscall.EIO})
 	d, contents := openPOSIX(t, fs), map[chain.ChunkID][]byte{"a": testData(1, sumTestBytes)}
 	commitIt(t, d, "a", 1, chain.Change{Whole: true, Data: contents["a"]})
 	mustClose(t, d)
@@ -359,12 +360,12 @@ func TestCorruptionWithSumFile(t *testing.T) {
 
 // TestReadBatchRetries: a read that fails once is repeated, and its chunk stays intact.
 func TestReadBatchRetries(t *testing.T) {
-	fs := vfs.WithErrors(vfs.NewMem(1))
+	fs := vfstest.WithErrors(vfs.NewMem(1))
 	d, contents := openPOSIX(t, fs), map[chain.ChunkID][]byte{"a": testData(1, sumTestBytes)}
 	defer mustClose(t, d)
 	commitIt(t, d, "a", 1, chain.Change{Whole: true, Data: contents["a"]})
 	commitIt(t, d, "lost", 2, chain.Change{Whole: true, Lost: true})
-	fs.Add(&vfs.Rule{Ops: vfs.OpRead, Path: sumTestBlocks, Nth: 2, Err: syscall.EIO})
+	fs.Add(&vfstest.Rule{Ops: vfstest.OpRead, Path: sumTestBlocks, Nth: 2, Err: syscall.EIO})
 	checkBatch(t, d, contents, batchRange{id: "a", n: 10}, batchRange{"lost", 0, 10, true}, batchRange{id: "a", off: 70_000, n: 70_000}, batchRange{id: "a", off: 9, n: 10})
 	if d.Describe(target, "a").Corrupt {
 		t.Error("the chunk is marked as corrupt")

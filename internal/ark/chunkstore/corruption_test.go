@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // commitIt persists and commits a version.
@@ -49,7 +50,7 @@ func TestLostStays(t *testing.T) {
 
 // TestBadPage: a page that can't be read costs its chunk, not the disk.
 func TestBadPage(t *testing.T) {
-	fs := vfs.WithErrors(vfs.NewMem(1))
+	fs := vfstest.WithErrors(vfs.NewMem(1))
 	lost := make(chan topology.TargetID, 9)
 	d, err := Open(t.Context(), Config{Dir: "/d", FS: fs, Logger: slog.New(slog.DiscardHandler), Lost: func(t topology.TargetID, _ chain.ChunkID) { lost <- t }})
 	if err != nil {
@@ -59,7 +60,7 @@ func TestBadPage(t *testing.T) {
 	for _, id := range []chain.ChunkID{"a", "b"} {
 		commitIt(t, d, id, 1, chain.Change{Data: testData(1, 20_000)})
 	}
-	fs.Add(&vfs.Rule{Ops: vfs.OpRead, Path: "blocks", Last: -1, Err: syscall.EIO})
+	fs.Add(&vfstest.Rule{Ops: vfstest.OpRead, Path: "blocks", Last: -1, Err: syscall.EIO})
 	commitIt(t, d, "a", 2, chain.Change{Offset: 20_000, Data: testData(2, 10)})
 	fs.Clear()
 	if got := <-lost; got != target {

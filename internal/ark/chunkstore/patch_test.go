@@ -18,6 +18,7 @@ import (
 	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/internal/virtualtime"
 	"gopherwood/replica"
 )
@@ -179,11 +180,11 @@ func TestPatchesAreBounded(t *testing.T) {
 // TestPatchesOnFullDisk: truncations and patches need no space in blocks, and are merged when there is some.
 func TestPatchesOnFullDisk(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		fs := vfs.WithErrors(vfs.NewMem(1))
+		fs := vfstest.WithErrors(vfs.NewMem(1))
 		d := openPOSIX(t, fs)
 		defer mustClose(t, d)
 		commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
-		fs.Add(&vfs.Rule{Ops: vfs.OpWrite | vfs.OpTruncate, Path: "blocks", Last: -1, Err: syscall.ENOSPC})
+		fs.Add(&vfstest.Rule{Ops: vfstest.OpWrite | vfstest.OpTruncate, Path: "blocks", Last: -1, Err: syscall.ENOSPC})
 		commitIt(t, d, "a", 2, chain.Change{Truncate: true, Offset: 70_001})
 		commitIt(t, d, "a", 3, chain.Change{Offset: 70_000, Data: testData(2, 9000)})
 		commitIt(t, d, "b", 4, chain.Change{Data: testData(3, 100)})
@@ -204,10 +205,10 @@ func TestPatchesOnFullDisk(t *testing.T) {
 // TestPatchBeyondFile: a file that ends before a patch is not taken for a truncated one.
 func TestPatchBeyondFile(t *testing.T) {
 	mem := vfs.NewMem(1)
-	fs := vfs.WithErrors(mem, &vfs.Rule{Ops: vfs.OpTruncate, Path: "blocks", Err: syscall.ENOSPC}) // it gets only what it needs
+	fs := vfstest.WithErrors(mem, &vfstest.Rule{Ops: vfstest.OpTruncate, Path: "blocks", Err: syscall.ENOSPC}) // it gets only what it needs
 	d := openPOSIX(t, fs)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
-	fs.Add(&vfs.Rule{Ops: vfs.OpTruncate, Path: "blocks", Last: -1, Err: syscall.ENOSPC})
+	fs.Add(&vfstest.Rule{Ops: vfstest.OpTruncate, Path: "blocks", Last: -1, Err: syscall.ENOSPC})
 	commitIt(t, d, "a", 2, chain.Change{Offset: 99_999, Data: testData(2, 20_000)})
 	mustClose(t, d)
 	d = mustOpen(t, fs)

@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/internal/ark/kv"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -139,9 +140,9 @@ func TestWriteErrorFailsTheDatabase(t *testing.T) {
 		for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
 			for nth := 1; ; nth++ {
 				disk := vfs.NewMem(1)
-				faulty := vfs.WithErrors(disk, &vfs.Rule{Ops: vfs.OpChange, Nth: nth, Err: cause})
+				faulty := vfstest.WithErrors(disk, &vfstest.Rule{Ops: vfstest.OpChange, Nth: nth, Err: cause})
 				flushed, err := writeUntilFailure(faulty)
-				if faulty.Count(vfs.OpChange) < nth {
+				if faulty.Count(vfstest.OpChange) < nth {
 					must(t, err)
 					break
 				}
@@ -159,10 +160,10 @@ func TestWriteErrorFailsTheDatabase(t *testing.T) {
 // TestReadErrorIsNotCorruption: the owner would discard a database that is intact.
 func TestReadErrorIsNotCorruption(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		const reads = vfs.OpOpen | vfs.OpRead | vfs.OpList
+		const reads = vfstest.OpOpen | vfstest.OpRead | vfstest.OpList
 		disk, _ := filled(t)
 		for nth := 1; ; nth++ {
-			faulty := vfs.WithErrors(disk.Crash(nil), &vfs.Rule{Ops: reads, Nth: nth, Err: syscall.EIO})
+			faulty := vfstest.WithErrors(disk.Crash(nil), &vfstest.Rule{Ops: reads, Nth: nth, Err: syscall.EIO})
 			if got, err := stored(t, faulty); errors.Is(err, ErrCorrupt) || err == nil && got != 2 {
 				t.Errorf("read %d fails: batch %d, %v", nth, got, err)
 			}
@@ -177,10 +178,10 @@ func TestFullDiskWaits(t *testing.T) {
 	for _, file := range []string{tableSuffix, "MANIFEST"} {
 		virtualtime.Test(t, func(t *testing.T) {
 			disk := vfs.NewMem(1)
-			faulty := vfs.WithErrors(disk)
+			faulty := vfstest.WithErrors(disk)
 			db := mustOpen(t, faulty)
 			db.WaitForSpace(true)
-			faulty.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: file, Last: -1, Err: syscall.ENOSPC})
+			faulty.Add(&vfstest.Rule{Ops: vfstest.OpWrite, Path: file, Last: -1, Err: syscall.ENOSPC})
 			must(t, commit(db, 1))
 			ctx, cancel := context.WithTimeout(t.Context(), 10*retryPause)
 			defer cancel()
@@ -196,7 +197,7 @@ func TestFullDiskWaits(t *testing.T) {
 				t.Errorf("%s: afterward it has batch %d, %v", file, got, err)
 			}
 
-			faulty.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: file, Last: -1, Err: syscall.ENOSPC})
+			faulty.Add(&vfstest.Rule{Ops: vfstest.OpWrite, Path: file, Last: -1, Err: syscall.ENOSPC})
 			must(t, commit(db, 2))
 			db.StartFlush()
 			time.Sleep(10 * retryPause)
@@ -209,7 +210,7 @@ func TestFullDiskWaits(t *testing.T) {
 func TestFailedDiskIsNotReadInALoop(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		disk, table := filled(t)
-		counted := vfs.WithErrors(disk)
+		counted := vfstest.WithErrors(disk)
 		db := mustOpen(t, counted)
 		defer db.Close()
 		f, err := db.files.Open(table)
@@ -217,10 +218,10 @@ func TestFailedDiskIsNotReadInALoop(t *testing.T) {
 		defer f.Close()
 		time.Sleep(time.Second) // for the engine's own reads
 		db.Fail(syscall.EIO)
-		began, reads := time.Now(), counted.Count(vfs.OpRead)
+		began, reads := time.Now(), counted.Count(vfstest.OpRead)
 		_, err = f.ReadAt(make([]byte, 1), 0)
-		if !errors.Is(err, syscall.EIO) || time.Since(began) < retryPause || counted.Count(vfs.OpRead) != reads {
-			t.Errorf("%v after %v and %d reads of the disk", err, time.Since(began), counted.Count(vfs.OpRead)-reads)
+		if !errors.Is(err, syscall.EIO) || time.Since(began) < retryPause || counted.Count(vfstest.OpRead) != reads {
+			t.Errorf("%v after %v and %d reads of the disk", err, time.Since(began), counted.Count(vfstest.OpRead)-reads)
 		}
 	})
 }

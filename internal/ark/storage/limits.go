@@ -11,9 +11,6 @@ import (
 // times are the targets' timeouts.
 var times = chain.Times{Lease: masters.Times.Evict / 2, Resend: 500, SuccessorTimeout: 3000, Retention: 2 * 60_000}
 
-// RetryTime is for how long a client may retry a request.
-const RetryTime = time.Minute
-
 // DefaultScrubRate is how many bytes per second the scrub reads from each disk, unless that is too slow for its size.
 const DefaultScrubRate = 16 << 20
 

@@ -24,6 +24,7 @@ import (
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 var id = topology.TargetOf(0, topology.SlotOf(1, 0))
@@ -35,7 +36,7 @@ type testServer struct {
 	*wire.Link
 	chain atomic.Pointer[topology.Chain]
 	seq   uint64
-	disk  *vfs.Errors
+	disk  *vfstest.Errors
 	stop  func()
 }
 
@@ -54,7 +55,7 @@ func startTestServer(t testing.TB) *testServer {
 func startTestServerOn(t testing.TB, base vfs.FS, cachedRows int) *testServer {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	fs := vfs.WithErrors(base)
+	fs := vfstest.WithErrors(base)
 	s := newServer(Config{Server: 1, CachedRows: cachedRows, Dirs: []string{"/d"}, FS: func(string) vfs.FS { return fs }, Logger: log, Router: routing.New(nil, &wire.Dialer{})})
 	if err := errors.Join(s.openDisks(t.Context()), s.Err()); err != nil {
 		t.Fatal(err)
@@ -214,7 +215,7 @@ func TestCloseWhilePurging(t *testing.T) {
 // TestDiskFails: a client that writes to a failing disk is redirected, and its write budget is released.
 func TestDiskFails(t *testing.T) {
 	a := startTestServer(t)
-	a.disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.EIO})
+	a.disk.Add(&vfstest.Rule{Ops: vfstest.OpWrite, Path: "blocks", Last: -1, Err: syscall.EIO})
 	var w wire.WriteResponse
 	data := make([]byte, 1<<20)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
@@ -243,7 +244,7 @@ func TestRepairOnFailedDisk(t *testing.T) {
 	if !givesUp(wire.ChunkID(7, 0)) {
 		t.Error("a chunk that a working disk can't repair is not irreparable")
 	}
-	a.disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.EIO})
+	a.disk.Add(&vfstest.Rule{Ops: vfstest.OpWrite, Path: "blocks", Last: -1, Err: syscall.EIO})
 	data := make([]byte, 1<<20)
 	promptly.Until(a, "the disk fails", func() bool {
 		_, _ = a.Call(t.Context(), wire.KindWrite, &wire.WriteRequest{Version: 1, Chunk: wire.ChunkID(8, 0), Sum: sum.Of(data)}, data, &wire.WriteResponse{}, nil) // it fails
@@ -260,8 +261,8 @@ func TestCopyWaits(t *testing.T) {
 	from := topology.TargetOf(0, topology.SlotOf(2, 0))
 	a.chain.Store(&topology.Chain{Version: 2, Members: []topology.Member{{Target: from}, {Target: id, State: topology.Syncing}}})
 	promptly.Until(a, "the target hears of it", func() bool { return a.targets.get(id).report().Chain == 2 })
-	a.disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.ENOSPC}) // then it tries again
-	before := a.disk.Count(vfs.OpWrite)
+	a.disk.Add(&vfstest.Rule{Ops: vfstest.OpWrite, Path: "blocks", Last: -1, Err: syscall.ENOSPC}) // then it tries again
+	before := a.disk.Count(vfstest.OpWrite)
 	data := make([]byte, 1<<20)
 	answered := make(chan error, 1)
 	go func() {
@@ -270,7 +271,7 @@ func TestCopyWaits(t *testing.T) {
 		}}, data, nil, nil)
 		answered <- err
 	}()
-	promptly.Until(a, "the disk has tried twice", func() bool { return a.disk.Count(vfs.OpWrite) > before+2 })
+	promptly.Until(a, "the disk has tried twice", func() bool { return a.disk.Count(vfstest.OpWrite) > before+2 })
 	select {
 	case err := <-answered:
 		t.Errorf("there is an answer before the data are written: %v", err)

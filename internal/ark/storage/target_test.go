@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // hangingFS is a file system on which reads of the database's tables can hang.
@@ -152,7 +153,7 @@ func TestWaitingKeepsRow(t *testing.T) {
 // TestUnreadableRow: a chunk whose row can't be read is not reported as absent.
 func TestUnreadableRow(t *testing.T) {
 	a, _ := startCold(t)
-	a.disk.Add(&vfs.Rule{Ops: vfs.OpRead, Path: ".sst", Last: -1, Err: syscall.EIO})
+	a.disk.Add(&vfstest.Rule{Ops: vfstest.OpRead, Path: ".sst", Last: -1, Err: syscall.EIO})
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	var r wire.ReadResponse

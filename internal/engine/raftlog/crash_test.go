@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/testenv"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // scripts are small histories of a log. Every place in each of them is crashed.
@@ -172,7 +173,7 @@ func TestEveryCrash(t *testing.T) {
 // crashAll crashes a harness in every way, or in many, and returns in how many.
 func crashAll(h *harness, seed int64) int {
 	n := 0
-	for o := vfs.NewOutcomes(); n <= *maxOutcomes && o.Next(); n++ {
+	for o := vfstest.NewOutcomes(); n <= *maxOutcomes && o.Next(); n++ {
 		goOn(h.crashed(o), n == 0 && seed/crashEvery%4 == 0)
 	}
 	if n <= *maxOutcomes {

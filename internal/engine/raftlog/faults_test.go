@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // TestEveryError lets every operation of every script fail, one by one. After an error of its own the writer refuses everything, and whatever
@@ -37,7 +38,7 @@ func failNth(t *testing.T, script func(h *harness), n int, direct bool) bool {
 	t.Helper()
 	mem := vfs.NewMem(uint64(n))
 	mem.SetDirect(direct)
-	fsys := vfs.WithErrors(mem, &vfs.Rule{Ops: vfs.OpAny &^ vfs.OpClose, Nth: n, Err: errInjected, Written: n % 2 * blockSize})
+	fsys := vfstest.WithErrors(mem, &vfstest.Rule{Ops: vfstest.OpAny &^ vfstest.OpClose, Nth: n, Err: errInjected, Written: n % 2 * blockSize})
 	h := &harness{t: t, o: smallSegments, mem: mem, fs: fsys, states: []model{{}}, files: map[uint64]*pb.SnapshotMetadata{}, maybe: map[uint64]*pb.SnapshotMetadata{}}
 	h.open()
 	h.bootstrap()
@@ -56,7 +57,7 @@ func failNth(t *testing.T, script func(h *harness), n int, direct bool) bool {
 	killed.crashed(first{}).open()
 	crashed.open()
 	crashed.append(crashed.written().last()+1, 1, 10)
-	return fsys.Count(vfs.OpAny&^vfs.OpClose) >= n
+	return fsys.Count(vfstest.OpAny&^vfstest.OpClose) >= n
 }
 
 // refuses checks that a writer that failed does nothing any more.
@@ -77,12 +78,12 @@ func refuses(t *testing.T, w *Writer) {
 // A sync that failed must not be followed by one that succeeds.
 func TestSyncFailsForGood(t *testing.T) {
 	mem := vfs.NewMem(1)
-	fsys := vfs.WithErrors(mem)
+	fsys := vfstest.WithErrors(mem)
 	l, err := Open(fsys, dir, Options{})
 	must(t, err)
 	w := l.Writer()
 	must(t, w.Write([]*Record{{Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1))}}}}))
-	fsys.Add(&vfs.Rule{Ops: vfs.OpSync, Err: syscall.EIO})
+	fsys.Add(&vfstest.Rule{Ops: vfstest.OpSync, Err: syscall.EIO})
 	if err := w.Sync(); !errors.Is(err, syscall.EIO) {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 func entries(term, from, n uint64, size int) []*pb.Entry {
@@ -296,24 +297,24 @@ func TestBytesSince(t *testing.T) {
 
 // A record that only moves the commit index costs no write; a later record takes it along, and so does Close.
 func TestCommitIndexOnly(t *testing.T) {
-	fsys := vfs.WithErrors(vfs.NewMem(1))
+	fsys := vfstest.WithErrors(vfs.NewMem(1))
 	l, err := Open(fsys, dir, Options{})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 2, 1)}, &Record{Entries: entries(1, 2, 5, 30)})
-	before := fsys.Count(vfs.OpWrite | vfs.OpSync)
+	before := fsys.Count(vfstest.OpWrite | vfstest.OpSync)
 	for i := uint64(2); i < 6; i++ {
 		put(t, l, &Record{HardState: hard(1, 2, i)})
 	}
 	h, _, _ := l.InitialState()
-	if n := fsys.Count(vfs.OpWrite|vfs.OpSync) - before; n != 0 || h.GetCommit() != 5 {
+	if n := fsys.Count(vfstest.OpWrite|vfstest.OpSync) - before; n != 0 || h.GetCommit() != 5 {
 		t.Errorf("%d operations, committed %d", n, h.GetCommit())
 	}
 	put(t, l, &Record{HardState: hard(1, 3, 5)}) // a vote is another matter
-	if n := fsys.Count(vfs.OpWrite|vfs.OpSync) - before; n != 2 {
+	if n := fsys.Count(vfstest.OpWrite|vfstest.OpSync) - before; n != 2 {
 		t.Errorf("%d operations for a vote", n)
 	}
 	put(t, l, &Record{HardState: hard(1, 3, 6), Commit: true}) // and so is one that counts
-	if n := fsys.Count(vfs.OpWrite|vfs.OpSync) - before; n != 4 {
+	if n := fsys.Count(vfstest.OpWrite|vfstest.OpSync) - before; n != 4 {
 		t.Errorf("%d operations for a vote and a commit index that counts", n)
 	}
 	put(t, l, &Record{HardState: hard(1, 3, 7)})
@@ -327,7 +328,7 @@ func TestCommitIndexOnly(t *testing.T) {
 
 // Segments double in size, a batch that is larger than that gets a segment that is larger, and what Prepare made ready costs the writer nothing.
 func TestSegmentSizes(t *testing.T) {
-	fsys := vfs.WithErrors(vfs.NewMem(1))
+	fsys := vfstest.WithErrors(vfs.NewMem(1))
 	l, err := Open(fsys, dir, Options{FirstSegmentBytes: 4 * blockSize, SegmentBytes: 16 * blockSize})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)})
@@ -337,10 +338,10 @@ func TestSegmentSizes(t *testing.T) {
 		if l.NeedsPrepare() {
 			t.Error("Prepare left something to do")
 		}
-		before := fsys.Count(vfs.OpAny)
+		before := fsys.Count(vfstest.OpAny)
 		put(t, l, &Record{Entries: entries(1, next, 1, 3000)})
 		next++
-		if n := fsys.Count(vfs.OpAny) - before; n > 3 { // write, sync; sync of the segment that is left
+		if n := fsys.Count(vfstest.OpAny) - before; n > 3 { // write, sync; sync of the segment that is left
 			t.Fatalf("%d operations for entry %d", n, next)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // A killed process leaves changes that are visible but not durable. Its successor must not rely on them.
@@ -21,7 +22,7 @@ func TestRepeatedMoveRemovesTheSourceDurably(t *testing.T) {
 	for step, killed := 1, true; killed; step++ {
 		disk := vfs.NewMem(1)
 		must(disk.MkdirAll(dir), vfs.WriteFile(disk, filepath.Join(dir, watermarkName), nil), Move(disk, dir, from))
-		dying := vfs.WithErrors(disk, &vfs.Rule{Ops: vfs.OpChange, Nth: step, Last: -1, Err: errors.New("killed")})
+		dying := vfstest.WithErrors(disk, &vfstest.Rule{Ops: vfstest.OpChange, Nth: step, Last: -1, Err: errors.New("killed")})
 		killed = Move(dying, dir, to) != nil
 		must(Move(disk, dir, to))
 		disk = disk.Crash(nil)

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/testing/protocmp"
 
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -314,7 +315,7 @@ func TestSnapshotWithABadSectorAndADamagedSpare(t *testing.T) {
 	if spares == 0 {
 		t.Fatal("nothing was kept")
 	}
-	badSector := vfs.WithErrors(h.mem, &vfs.Rule{Ops: vfs.OpRead, Path: h.log.snaps.path(6), Last: -1, Err: syscall.EIO})
+	badSector := vfstest.WithErrors(h.mem, &vfstest.Rule{Ops: vfstest.OpRead, Path: h.log.snaps.path(6), Last: -1, Err: syscall.EIO})
 	if _, err := Open(badSector, dir, h.o); !errors.Is(err, syscall.EIO) {
 		t.Fatalf("while the disk can't read: %v", err)
 	}
@@ -329,7 +330,7 @@ func TestSnapshotWithABadSectorAndADamagedSpare(t *testing.T) {
 func TestSnapshotWithABadSector(t *testing.T) {
 	h := twoSnapshots(t, 6)
 	name := h.log.snaps.path(6)
-	badSector := vfs.WithErrors(h.mem, &vfs.Rule{Ops: vfs.OpRead, Path: name, Last: -1, Err: syscall.EIO})
+	badSector := vfstest.WithErrors(h.mem, &vfstest.Rule{Ops: vfstest.OpRead, Path: name, Last: -1, Err: syscall.EIO})
 	l, err := Open(badSector, dir, h.o)
 	must(t, err)
 	if snap, _ := l.Snapshot(); snap.GetMetadata().GetIndex() != 3 || l.Recovered().FellBack != name {

@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/migration/zkdata"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/zk"
 )
 
@@ -224,7 +225,7 @@ func TestWriteDirInterrupted(t *testing.T) {
 	for nth := 1; ; nth++ {
 		m := vfs.NewMem(1)
 		full := errors.New("no space")
-		err := zkdata.WriteDir(vfs.WithErrors(m, &vfs.Rule{Ops: vfs.OpChange, Nth: nth, Err: full}), "data", 12, s)
+		err := zkdata.WriteDir(vfstest.WithErrors(m, &vfstest.Rule{Ops: vfstest.OpChange, Nth: nth, Err: full}), "data", 12, s)
 		if err == nil {
 			break
 		}

@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/history"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -133,9 +134,9 @@ func TestResumesAfterAnyInterruption(t *testing.T) {
 	for n, failed := 1, true; failed; n++ {
 		r := newRig(t)
 		must(t, r.a.Close())
-		disk := vfs.WithErrors(r.disk)
+		disk := vfstest.WithErrors(r.disk)
 		r.open(disk)
-		disk.Add(&vfs.Rule{Ops: vfs.OpCreate | vfs.OpWrite | vfs.OpSync | vfs.OpRename | vfs.OpSyncDir, Nth: n, Last: -1, Err: syscall.ENOSPC, Written: 20})
+		disk.Add(&vfstest.Rule{Ops: vfstest.OpCreate | vfstest.OpWrite | vfstest.OpSync | vfstest.OpRename | vfstest.OpSyncDir, Nth: n, Last: -1, Err: syscall.ENOSPC, Written: 20})
 		safe, err := work(r)
 		failed = err != nil
 		disk.Clear()

@@ -132,7 +132,7 @@ func (r *rig) start(target string) <-chan *httptest.ResponseRecorder {
 }
 
 func (r *rig) revive(query string, batch []change.Revival, headers ...string) *httptest.ResponseRecorder {
-	body, err := json.Marshal(historywire.ReviveRequest{Revivals: batch})
+	body, err := json.Marshal(map[string]any{"revivals": batch})
 	r.must(nil, err)
 	req := r.request("POST", "/revive"+query, bytes.NewReader(body), headers...)
 	req.Header.Set("Content-Type", cmp.Or(req.Header.Get("Content-Type"), historywire.JSONType))

@@ -12,6 +12,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/state/changelog"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/zk"
 )
 
@@ -28,7 +29,7 @@ type fixture struct {
 	t     testing.TB
 	opts  Options
 	mem   *vfs.Mem
-	fs    *vfs.Errors
+	fs    *vfstest.Errors
 	nowMs int64
 	zxid  int64 // of the last write, and also its index
 }
@@ -41,7 +42,7 @@ func newFixture(t testing.TB, seed uint64, opts Options) *fixture {
 
 // open abandons the journal, as a killed process does, and opens it again.
 func (f *fixture) open() {
-	f.fs = vfs.WithErrors(f.mem)
+	f.fs = vfstest.WithErrors(f.mem)
 	opts := f.opts
 	opts.FS, opts.Dir, opts.Manual, opts.Now = f.fs, testDir, true, func() time.Time { return time.UnixMilli(f.nowMs) }
 	var err error

@@ -17,6 +17,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/state/changelog"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -212,12 +213,12 @@ func TestFailingDisk(t *testing.T) {
 	f := newFixture(t, 1, opts)
 	f.write(20)
 	f.must(f.Sync())
-	f.fs.Add(&vfs.Rule{Ops: vfs.OpWrite, Last: 3, Err: syscall.EIO, Written: 100})
+	f.fs.Add(&vfstest.Rule{Ops: vfstest.OpWrite, Last: 3, Err: syscall.EIO, Written: 100})
 	f.write(20)
 	f.must(f.Sync())
 	f.wantHeld("0-40") // a short failure costs nothing
 
-	f.fs.Add(&vfs.Rule{Ops: vfs.OpChange, Last: -1, Err: syscall.EROFS})
+	f.fs.Add(&vfstest.Rule{Ops: vfstest.OpChange, Last: -1, Err: syscall.EROFS})
 	f.write(100)
 	if s := f.Stats(); f.Sync() == nil || s.Problem == "" || s.Dropped == 0 || s.Errors == 0 || s.QueuedBytes > 5*900 {
 		t.Fatalf("%+v", s)

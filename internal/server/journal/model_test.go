@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/state/changelog"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // entry is a log entry of the model, which remembers everything.
@@ -167,7 +167,7 @@ func (m *model) fault() {
 	files := m.segmentFiles()
 	switch roll := m.rng.IntN(6); {
 	case roll < 2:
-		m.fs.Add(&vfs.Rule{Ops: vfs.OpAny, Nth: 1 + m.rng.IntN(20), Last: m.rng.IntN(40), Err: syscall.EIO, Written: m.rng.IntN(600)})
+		m.fs.Add(&vfstest.Rule{Ops: vfstest.OpAny, Nth: 1 + m.rng.IntN(20), Last: m.rng.IntN(40), Err: syscall.EIO, Written: m.rng.IntN(600)})
 	case roll == 2:
 		m.nowMs += 20_000
 		m.Step()

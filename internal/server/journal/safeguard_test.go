@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 func (f *fixture) openOn(fsys vfs.FS) *strings.Builder {
@@ -23,10 +24,10 @@ func (f *fixture) openOn(fsys vfs.FS) *strings.Builder {
 }
 
 func TestErrorAtTheStartDeletesNothing(t *testing.T) {
-	for name, rule := range map[string]*vfs.Rule{
-		"listing":       {Ops: vfs.OpList, Err: syscall.EMFILE},
-		"wrong owner":   {Ops: vfs.OpOpen, Path: ".seg", Last: -1, Err: syscall.EACCES},
-		"unreadable ID": {Ops: vfs.OpRead, Path: identityFile, Err: syscall.EIO},
+	for name, rule := range map[string]*vfstest.Rule{
+		"listing":       {Ops: vfstest.OpList, Err: syscall.EMFILE},
+		"wrong owner":   {Ops: vfstest.OpOpen, Path: ".seg", Last: -1, Err: syscall.EACCES},
+		"unreadable ID": {Ops: vfstest.OpRead, Path: identityFile, Err: syscall.EIO},
 		"damaged ID":    nil,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -34,7 +35,7 @@ func TestErrorAtTheStartDeletesNothing(t *testing.T) {
 			f.Identify("a")
 			f.write(100)
 			f.must(f.Close())
-			fsys, id := vfs.WithErrors(f.mem), path.Join(testDir, identityFile)
+			fsys, id := vfstest.WithErrors(f.mem), path.Join(testDir, identityFile)
 			if rule != nil {
 				fsys.Add(rule)
 			} else {
@@ -92,7 +93,7 @@ func TestFailedReadAtTheStartDeletesNothing(t *testing.T) {
 		f := newFixture(t, 1, small)
 		f.write(50)
 		f.must(f.Sync()) // the last segment has no index
-		fsys := vfs.WithErrors(f.mem, &vfs.Rule{Ops: vfs.OpRead, Nth: nth, Last: -1, Err: syscall.EIO})
+		fsys := vfstest.WithErrors(f.mem, &vfstest.Rule{Ops: vfstest.OpRead, Nth: nth, Last: -1, Err: syscall.EIO})
 		log := f.openOn(fsys)
 		f.Step()
 		f.open()
@@ -106,7 +107,7 @@ func TestFailedReadOfAQueryDeletesNothing(t *testing.T) {
 	f := newFixture(t, 1, small)
 	f.write(100)
 	f.must(f.Sync())
-	f.fs.Add(&vfs.Rule{Ops: vfs.OpRead, Err: syscall.EIO})
+	f.fs.Add(&vfstest.Rule{Ops: vfstest.OpRead, Err: syscall.EIO})
 	if _, err := f.Read(t.Context(), 0, 0, everything); !errors.Is(err, syscall.EIO) || f.Stats().Errors != 1 {
 		t.Errorf("the query returns %v, with %+v", err, f.Stats())
 	}
@@ -115,12 +116,12 @@ func TestFailedReadOfAQueryDeletesNothing(t *testing.T) {
 }
 
 func TestFailedReadOfAPurgeDeletesNothingElse(t *testing.T) {
-	for name, rule := range map[string]*vfs.Rule{
-		"resolving the time":      {Ops: vfs.OpRead, Err: syscall.EIO},
-		"the block that is split": {Ops: vfs.OpRead, Nth: 2, Err: syscall.EIO},
-		"a block that is copied":  {Ops: vfs.OpRead, Nth: 3, Err: syscall.EIO},
-		"opening the segment":     {Ops: vfs.OpOpen, Path: ".seg", Nth: 3, Err: syscall.EMFILE},
-		"creating the copy":       {Ops: vfs.OpCreate, Path: rewriteFile, Err: syscall.EMFILE},
+	for name, rule := range map[string]*vfstest.Rule{
+		"resolving the time":      {Ops: vfstest.OpRead, Err: syscall.EIO},
+		"the block that is split": {Ops: vfstest.OpRead, Nth: 2, Err: syscall.EIO},
+		"a block that is copied":  {Ops: vfstest.OpRead, Nth: 3, Err: syscall.EIO},
+		"opening the segment":     {Ops: vfstest.OpOpen, Path: ".seg", Nth: 3, Err: syscall.EMFILE},
+		"creating the copy":       {Ops: vfstest.OpCreate, Path: rewriteFile, Err: syscall.EMFILE},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, 1, small)
@@ -143,11 +144,11 @@ func TestUnreadableSegmentIsNotCopiedRepeatedly(t *testing.T) {
 	f.write(100)
 	f.must(f.Sync())
 	file := f.segmentFiles()[0]
-	f.fs.Add(&vfs.Rule{Ops: vfs.OpRead, Path: file, Nth: 3, Last: -1, Err: syscall.EIO})
+	f.fs.Add(&vfstest.Rule{Ops: vfstest.OpRead, Path: file, Nth: 3, Last: -1, Err: syscall.EIO})
 	_ = f.Purge(startMs + 2)
-	before := f.fs.Count(vfs.OpCreate)
-	if f.Step(); f.fs.Count(vfs.OpCreate) != before || !strings.Contains(f.Stats().Problem, "remove "+file) {
-		t.Fatalf("%d more copies, with %+v", f.fs.Count(vfs.OpCreate)-before, f.Stats())
+	before := f.fs.Count(vfstest.OpCreate)
+	if f.Step(); f.fs.Count(vfstest.OpCreate) != before || !strings.Contains(f.Stats().Problem, "remove "+file) {
+		t.Fatalf("%d more copies, with %+v", f.fs.Count(vfstest.OpCreate)-before, f.Stats())
 	}
 	f.must(f.mem.Remove(file)) // as the message says
 	f.must(f.Purge(startMs + 2))

@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
 	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
@@ -31,7 +31,7 @@ type process struct {
 	replica  *replica.Replica
 	operator *adminserver.Operator
 	sockets  *sockets
-	files    *vfs.Errors
+	files    *vfstest.Errors
 	slow     *bubble.SlowDisk
 	ctx      context.Context // ends with the process
 	cancel   context.CancelFunc
@@ -40,7 +40,7 @@ type process struct {
 
 // spawn starts a process with the host's disk and configuration.
 func (w *world) spawn(h *newHost) *process {
-	p := &process{files: vfs.WithErrors(h.disk), started: time.Now()}
+	p := &process{files: vfstest.WithErrors(h.disk), started: time.Now()}
 	p.sockets = w.openSockets(h.id, p.lookup)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.slow = bubble.NewSlowDisk(p.ctx, p.files)
@@ -103,7 +103,7 @@ func (p *process) failure() error {
 // kill is SIGKILL: first the process loses its sockets and its right to write, so that closing has no effect.
 func (p *process) kill() {
 	p.sockets.Close()
-	p.files.Add(&vfs.Rule{Ops: vfs.OpChange, Last: -1, Err: errKilled})
+	p.files.Add(&vfstest.Rule{Ops: vfstest.OpChange, Last: -1, Err: errKilled})
 	p.cancel()
 	_ = p.daemon.Close()
 }

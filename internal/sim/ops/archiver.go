@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // archiveDir is where an archiver writes, on a disk of its own.
@@ -41,7 +42,7 @@ func (w *world) newArchiver(servers ...uint16) *archiver {
 func (a *archiver) start() {
 	w := a.world
 	w.Trace.Printf("start an archiver for servers %v", a.servers)
-	sockets, files := w.Net.Endpoint(bubble.ClientHost, nil), vfs.WithErrors(a.disk)
+	sockets, files := w.Net.Endpoint(bubble.ClientHost, nil), vfstest.WithErrors(a.disk)
 	running, err := archive.Open(archive.Options{
 		Dir: archiveDir, Ensemble: archive.NewRemote(adminClients(sockets, a.servers), requestTimeout),
 		Every: archiveEvery, Keep: a.keep, Accept: a.accept, Tree: server.TreeOptions,
@@ -56,7 +57,7 @@ func (a *archiver) start() {
 	})
 	a.running, a.exit, a.kill = running, exit, func() {
 		sockets.Close()
-		files.Add(&vfs.Rule{Ops: vfs.OpChange, Last: -1, Err: errKilled})
+		files.Add(&vfstest.Rule{Ops: vfstest.OpChange, Last: -1, Err: errKilled})
 		cancel()
 		<-done
 		_ = running.Close() // it only releases the lock

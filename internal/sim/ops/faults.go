@@ -10,6 +10,7 @@ import (
 
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 )
 
 // severity says which background faults may occur.
@@ -169,7 +170,7 @@ func (in *injector) fullDisk(h *host) func() {
 func (in *injector) failingDisk(h *host) func() {
 	p := h.process
 	p.diskFailed = true
-	p.files.Add(&vfs.Rule{Ops: vfs.OpChange, Nth: 1 + in.rng.IntN(8), Err: syscall.EIO})
+	p.files.Add(&vfstest.Rule{Ops: vfstest.OpChange, Nth: 1 + in.rng.IntN(8), Err: syscall.EIO})
 	return p.files.Clear
 }
 

@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/replica"
 )
 
@@ -49,11 +50,11 @@ func (op *operator) moveLog(h *host, to string) {
 		op.cutEveryStep(h.disk, to, held)
 	}
 	rehearsal := bubble.Clone(h.disk)
-	files := vfs.WithErrors(rehearsal)
+	files := vfstest.WithErrors(rehearsal)
 	op.Must(runMoveLog(files, to), "move the log")
 	for range op.Rand.IntN(maxInterruptions + 1) {
 		if target := bubble.Pick(op.Rand, []string{to, to, from}); op.OneIn(2) {
-			step := 1 + op.Rand.IntN(files.Count(vfs.OpChange))
+			step := 1 + op.Rand.IntN(files.Count(vfstest.OpChange))
 			op.Count("move-log: killed", "at operation ", step)
 			_ = runMoveLog(killedAt(h.disk, step), target)
 		} else {
@@ -89,7 +90,7 @@ func (w *world) cutEveryStep(disk *vfs.Mem, to string, held []string) {
 		err := runMoveLog(files, to)
 		w.CountSilently("move-log: steps")
 		w.checkMoved(clone.Crash(nil), held)
-		if files.Count(vfs.OpChange) < step {
+		if files.Count(vfstest.OpChange) < step {
 			w.Must(err, "move the log")
 			return
 		}
@@ -97,8 +98,8 @@ func (w *world) cutEveryStep(disk *vfs.Mem, to string, held []string) {
 }
 
 // killedAt is the disk of a process that dies at its nth change.
-func killedAt(disk *vfs.Mem, n int) *vfs.Errors {
-	return vfs.WithErrors(disk, &vfs.Rule{Ops: vfs.OpChange, Nth: n, Last: -1, Err: errKilled})
+func killedAt(disk *vfs.Mem, n int) *vfstest.Errors {
+	return vfstest.WithErrors(disk, &vfstest.Rule{Ops: vfstest.OpChange, Nth: n, Last: -1, Err: errKilled})
 }
 
 // checkMoved checks that the log has lost nothing, and that older versions refuse it unless it is in the data directory.

@@ -16,6 +16,7 @@ import (
 	wrapper "gopherwood/internal/sim/ops/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/replica"
 )
 
@@ -30,7 +31,7 @@ type process struct {
 	ledger   *ledger
 	sockets  *bubble.Endpoint
 	disk     *vfs.Mem
-	files    *vfs.Errors
+	files    *vfstest.Errors
 	slow     *bubble.SlowDisk
 	ensemble func() uint64   // may be called once the server has joined one
 	ctx      context.Context // ends with the process
@@ -44,7 +45,7 @@ type process struct {
 
 // spawn starts a process with the host's disk and server list.
 func (w *world) spawn(h *host) (*process, error) {
-	p := &process{ledger: w.ledger, disk: h.disk, files: vfs.WithErrors(h.disk)}
+	p := &process{ledger: w.ledger, disk: h.disk, files: vfstest.WithErrors(h.disk)}
 	p.ensemble = sync.OnceValue(func() uint64 { return ensembleOn(p.disk) })
 	p.sockets = w.Net.Endpoint(h.machine(), p)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -101,7 +102,7 @@ func (p *process) failure() error {
 // disconnect takes away the process's sockets and its right to write, so that nothing it does has an effect any more.
 func (p *process) disconnect() {
 	p.sockets.Close()
-	p.files.Add(&vfs.Rule{Ops: vfs.OpChange, Last: -1, Err: errKilled})
+	p.files.Add(&vfstest.Rule{Ops: vfstest.OpChange, Last: -1, Err: errKilled})
 }
 
 // kill is SIGKILL.

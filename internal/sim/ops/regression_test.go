@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/replica"
 )
 
@@ -51,7 +51,7 @@ func TestSnapshotWhoseDirectorySyncFailedIsPurged(t *testing.T) {
 	mustPass(t, Options{Voters: 1, Actions: []string{"restore-snapshot"}, NoFaults: true, script: func(op *operator) {
 		p := op.hosts[1].process
 		p.diskFailed = true
-		p.files.Add(&vfs.Rule{Ops: vfs.OpSyncDir, Path: logDir, Err: syscall.EIO})
+		p.files.Add(&vfstest.Rule{Ops: vfstest.OpSyncDir, Path: logDir, Err: syscall.EIO})
 		if op.call(p.replica.Snapshot) == nil {
 			op.Fatalf("a failed sync was ignored")
 		}

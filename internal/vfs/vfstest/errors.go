@@ -1,9 +1,14 @@
-package vfs
+// Package vfstest has a filesystem that fails on demand, and a walk through all outcomes of a crash, for tests and
+// simulators.
+package vfstest
 
 import (
 	"io"
+	"io/fs"
 	"strings"
 	"sync"
+
+	"gopherwood/internal/vfs"
 )
 
 // Op is a kind of operation, or several of them.
@@ -48,7 +53,7 @@ type Rule struct {
 
 // Errors is a filesystem around another that fails as its rules say. Rules may be added while it is in use.
 type Errors struct {
-	fs FS
+	fs vfs.FS
 
 	mu    sync.Mutex
 	rules []*Rule
@@ -56,7 +61,7 @@ type Errors struct {
 }
 
 // WithErrors wraps fsys.
-func WithErrors(fsys FS, rules ...*Rule) *Errors {
+func WithErrors(fsys vfs.FS, rules ...*Rule) *Errors {
 	e := &Errors{fs: fsys, count: map[Op]int{}}
 	for _, r := range rules {
 		e.Add(r)
@@ -118,24 +123,26 @@ func (e *Errors) fail(op Op, verb, name string) error {
 	return nil
 }
 
-// Create implements FS.
-func (e *Errors) Create(name string) (File, error) {
+func pathError(op, name string, err error) error { return &fs.PathError{Op: op, Path: name, Err: err} }
+
+// Create implements vfs.FS.
+func (e *Errors) Create(name string) (vfs.File, error) {
 	if err := e.fail(OpCreate, "create", name); err != nil {
 		return nil, err
 	}
 	return e.wrap(name)(e.fs.Create(name))
 }
 
-// Open implements FS.
-func (e *Errors) Open(name string) (File, error) {
+// Open implements vfs.FS.
+func (e *Errors) Open(name string) (vfs.File, error) {
 	if err := e.fail(OpOpen, "open", name); err != nil {
 		return nil, err
 	}
 	return e.wrap(name)(e.fs.Open(name))
 }
 
-// OpenLog implements FS.
-func (e *Errors) OpenLog(name string, create bool) (File, bool, error) {
+// OpenLog implements vfs.FS.
+func (e *Errors) OpenLog(name string, create bool) (vfs.File, bool, error) {
 	if err := e.fail(OpOpen, "open", name); err != nil {
 		return nil, false, err
 	}
@@ -144,8 +151,8 @@ func (e *Errors) OpenLog(name string, create bool) (File, bool, error) {
 	return f, direct, err
 }
 
-func (e *Errors) wrap(name string) func(File, error) (File, error) {
-	return func(f File, err error) (File, error) {
+func (e *Errors) wrap(name string) func(vfs.File, error) (vfs.File, error) {
+	return func(f vfs.File, err error) (vfs.File, error) {
 		if err != nil {
 			return nil, err
 		}
@@ -153,7 +160,7 @@ func (e *Errors) wrap(name string) func(File, error) (File, error) {
 	}
 }
 
-// Remove implements FS.
+// Remove implements vfs.FS.
 func (e *Errors) Remove(name string) error {
 	if err := e.fail(OpRemove, "remove", name); err != nil {
 		return err
@@ -161,7 +168,7 @@ func (e *Errors) Remove(name string) error {
 	return e.fs.Remove(name)
 }
 
-// Rename implements FS; rules look at the new name.
+// Rename implements vfs.FS; rules look at the new name.
 func (e *Errors) Rename(from, to string) error {
 	if err := e.fail(OpRename, "rename", to); err != nil {
 		return err
@@ -169,7 +176,7 @@ func (e *Errors) Rename(from, to string) error {
 	return e.fs.Rename(from, to)
 }
 
-// MkdirAll implements FS.
+// MkdirAll implements vfs.FS.
 func (e *Errors) MkdirAll(dir string) error {
 	if err := e.fail(OpMkdir, "mkdir", dir); err != nil {
 		return err
@@ -177,7 +184,7 @@ func (e *Errors) MkdirAll(dir string) error {
 	return e.fs.MkdirAll(dir)
 }
 
-// List implements FS.
+// List implements vfs.FS.
 func (e *Errors) List(dir string) ([]string, error) {
 	if err := e.fail(OpList, "list", dir); err != nil {
 		return nil, err
@@ -185,7 +192,7 @@ func (e *Errors) List(dir string) ([]string, error) {
 	return e.fs.List(dir)
 }
 
-// Stat implements FS.
+// Stat implements vfs.FS.
 func (e *Errors) Stat(name string) (int64, error) {
 	if err := e.fail(OpStat, "stat", name); err != nil {
 		return 0, err
@@ -193,7 +200,7 @@ func (e *Errors) Stat(name string) (int64, error) {
 	return e.fs.Stat(name)
 }
 
-// SyncDir implements FS.
+// SyncDir implements vfs.FS.
 func (e *Errors) SyncDir(dir string) error {
 	if err := e.fail(OpSyncDir, "sync", dir); err != nil {
 		return err
@@ -201,7 +208,7 @@ func (e *Errors) SyncDir(dir string) error {
 	return e.fs.SyncDir(dir)
 }
 
-// Lock implements FS.
+// Lock implements vfs.FS.
 func (e *Errors) Lock(name, owner string) (io.Closer, error) {
 	if err := e.fail(OpLock, "lock", name); err != nil {
 		return nil, err
@@ -209,7 +216,7 @@ func (e *Errors) Lock(name, owner string) (io.Closer, error) {
 	return e.fs.Lock(name, owner)
 }
 
-// Capacity implements FS.
+// Capacity implements vfs.FS.
 func (e *Errors) Capacity(dir string) (uint64, error) {
 	if err := e.fail(OpStat, "statfs", dir); err != nil {
 		return 0, err
@@ -217,7 +224,7 @@ func (e *Errors) Capacity(dir string) (uint64, error) {
 	return e.fs.Capacity(dir)
 }
 
-// Free implements FS.
+// Free implements vfs.FS.
 func (e *Errors) Free(dir string) (uint64, error) {
 	if err := e.fail(OpStat, "statfs", dir); err != nil {
 		return 0, err
@@ -226,7 +233,7 @@ func (e *Errors) Free(dir string) (uint64, error) {
 }
 
 type errorFile struct {
-	File
+	vfs.File
 	e    *Errors
 	name string
 }
