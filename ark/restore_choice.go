@@ -27,11 +27,11 @@ func (r *restoration) choose(ctx context.Context) error {
 		r.choice = choice{make(map[uint64]bool), make(map[uint64]string)}
 		taken, err := r.pick(all)
 		others := slices.DeleteFunc(slices.Clone(all), func(e *namespace.TrashEntry) bool { return r.taken[e.ID.Seq] })
-		r.report.Others, r.report.Hidden, r.report.Withheld = summaries(removalsOf(others)), int64(len(hidden)), 0
+		r.report.Others, r.report.Hidden, r.report.Withheld = summaries(removalsOf(others)), hidden.kept, 0
 		if err != nil {
 			return err
 		}
-		for _, at := range hidden {
+		for _, at := range hidden.removed {
 			if at.After(taken.First.Add(-removalPause)) && at.Before(taken.Last.Add(removalPause)) {
 				r.report.Withheld++
 			}
@@ -82,14 +82,14 @@ func (r *restoration) take(b *burst) {
 }
 
 // pickLastBurst takes what the path held just before the last burst of removals. If that has been restored already, it
-// does not go on to an earlier version, which it would mix with that one.
+// does not go on to an earlier version, which it would mix with that one, nor put only its remainder elsewhere.
 func (r *restoration) pickLastBurst(all []*namespace.TrashEntry) (*burst, error) {
 	for rest := all; len(rest) > 0; {
 		b := newBurst(scope{r.o.Path, true, anyUser}, rest[0])
 		for rest = rest[1:]; len(rest) > 0 && b.extend(rest[0]); {
 			rest = rest[1:]
 		}
-		if b.restored && (!b.isListed() || r.o.Into != "") && len(removalsOf(rest)) > 0 {
+		if b.restored && (b.isListed() && r.o.Into != "" || !b.isListed() && len(removalsOf(rest)) > 0) {
 			return nil, &AmbiguousError{summaries(removalsOf(all))}
 		}
 		if b.isListed() {

@@ -3,6 +3,8 @@ package ark
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -69,17 +71,17 @@ func (t Trash) Walk(ctx context.Context, f TrashFilter, visit func(TrashEntry) e
 			err = visit(entryOf(e, ids[e]))
 		}
 	}
-	return int64(len(others)), err
+	return others.kept, err
 }
 
 // Removals groups the entries into removals, oldest first. hidden is as for Walk.
 func (t Trash) Removals(ctx context.Context, f TrashFilter) (all []Removal, hidden int64, err error) {
 	entries, others, err := t.load(ctx, f)
-	return summaries(removalsOf(entries)), int64(len(others)), err
+	return summaries(removalsOf(entries)), others.kept, err
 }
 
-// load returns the selected entries and records, newest first, and when those of other users were removed.
-func (t Trash) load(ctx context.Context, f TrashFilter) (all []*namespace.TrashEntry, hidden []time.Time, err error) {
+// load returns the selected entries and records, newest first, and those of other users.
+func (t Trash) load(ctx context.Context, f TrashFilter) (all []*namespace.TrashEntry, hidden unseen, err error) {
 	selects := f.selector()
 	hidden, err = t.scan(ctx, clean(f.Path), func(e *namespace.TrashEntry) error {
 		if selects(e) && (e.Fate == namespace.FateKept || namespace.IsWithin(e.Path, clean(f.Path))) {
@@ -91,8 +93,8 @@ func (t Trash) load(ctx context.Context, f TrashFilter) (all []*namespace.TrashE
 	return all, hidden, err
 }
 
-// SetKept says whether what is removed in a directory, and below it, goes to the trash. A directory below it may have
-// its own setting. It sets the extended attribute user.ark.trash to "on" or "off".
+// SetKept says whether what is removed in a directory, and below it, goes to the trash. It sets the extended attribute
+// user.ark.trash to "off", or removes it. It fails if kept can have no effect, because of a directory above.
 func (t Trash) SetKept(ctx context.Context, dir string, kept bool) error {
 	info, err := t.c.Stat(ctx, dir)
 	if err != nil {
@@ -104,7 +106,19 @@ func (t Trash) SetKept(ctx context.Context, dir string, kept bool) error {
 	if err != nil {
 		return pathError("setxattr", dir, err)
 	}
-	return t.c.Setxattr(ctx, dir, namespace.TrashXattr, []byte(map[bool]string{true: "on", false: "off"}[kept]), 0)
+	if !kept {
+		return t.c.Setxattr(ctx, dir, namespace.TrashXattr, []byte("off"), 0)
+	}
+	for above := clean(dir); above != "/"; {
+		above = path.Dir(above)
+		if _, err := t.c.Getxattr(ctx, above, namespace.TrashXattr); err == nil {
+			return pathError("removexattr", dir, fmt.Errorf("the trash is off in all of %s: %w", above, syscall.EINVAL))
+		}
+	}
+	if err := t.c.Removexattr(ctx, dir, namespace.TrashXattr); !errors.Is(err, ErrNoAttribute) {
+		return err
+	}
+	return nil
 }
 
 // CheckEmpty returns the error with which modes and owners would refuse [Trash.Empty]. It changes nothing.
@@ -147,22 +161,28 @@ func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, e
 	if err == nil {
 		err = b.flush(ctx)
 	}
-	return files, int64(len(others)), err
+	return files, others.kept, err
 }
 
-// scan visits the entries and records at or below a path, and the directories above it, that the caller may know. It
-// returns when the other entries were removed.
-func (t Trash) scan(ctx context.Context, top string, visit func(*namespace.TrashEntry) error) (hidden []time.Time, err error) {
+// unseen describes the entries and records that the caller may not know.
+type unseen struct {
+	kept    int64
+	removed []time.Time // of all that have not been restored
+}
+
+// scan visits the entries and records at or below a path, and the directories above it, that the caller may know.
+func (t Trash) scan(ctx context.Context, top string, visit func(*namespace.TrashEntry) error,
+) (hidden unseen, err error) {
 	who := t.c.user()
 	if who.Privileged() {
-		return nil, t.read(ctx, top, visit)
+		return hidden, t.read(ctx, top, visit)
 	}
 	rules := who.Trash()
 	if err := t.read(ctx, top, func(e *namespace.TrashEntry) error {
 		rules.Note(e)
 		return nil
 	}); err != nil {
-		return nil, err
+		return hidden, err
 	}
 	err = t.read(ctx, top, func(e *namespace.TrashEntry) error {
 		shown, err := rules.Shows(ctx, e)
@@ -170,7 +190,10 @@ func (t Trash) scan(ctx context.Context, top string, visit func(*namespace.Trash
 			return visit(e)
 		}
 		if e.Fate == namespace.FateKept && (e.Tree || namespace.IsWithin(e.Path, top)) {
-			hidden = append(hidden, time.UnixMilli(e.By.At))
+			hidden.kept++
+		}
+		if e.Fate != namespace.FateRestored && (e.Tree || namespace.IsWithin(e.Path, top)) {
+			hidden.removed = append(hidden.removed, time.UnixMilli(e.By.At))
 		}
 		return err
 	})

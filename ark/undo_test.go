@@ -109,21 +109,21 @@ func TestRemovalsAreListedApartFromABusyDirectory(t *testing.T) {
 func TestDirectoryDoesWithoutTheTrash(t *testing.T) {
 	withTrash(t, func(m *memoryCluster, c *ark.Client) {
 		m.plant(c, "/p/cache/shard/a", "/p/cache/kept/b", "/p/c", "/q/d")
-		for dir, kept := range map[string]bool{"/p/cache": false, "/p/cache/kept": true, "/q": false} {
-			m.must(c.Trash().SetKept(m.ctx, dir, kept))
+		for _, dir := range []string{"/p", "/p/cache", "/q"} {
+			m.must(c.Trash().SetKept(m.ctx, dir, false))
 		}
+		m.must(c.Trash().SetKept(m.ctx, "/p", true))
+		m.fails(c.Trash().SetKept(m.ctx, "/p/cache/kept", true), syscall.EINVAL)
 		m.fails(c.Trash().SetKept(m.ctx, "/p/c", false), syscall.ENOTDIR)
-		if c.Setxattr(m.ctx, "/p", "user.ark.trash", []byte("no"), 0) == nil {
-			t.Error("an unclear value is accepted")
-		}
+		m.fails(c.Setxattr(m.ctx, "/p", "user.ark.trash", []byte("no"), 0), syscall.EINVAL)
 		m.plant(c, "/p/cache/shard/a")
 		m.remove(c, "/p/cache/shard/a", "/p/cache/shard", "/p/cache/kept/b", "/p/cache/kept", "/p/cache", "/p/c", "/p")
 		m.must(c.RemoveAll(m.ctx, "/q"))
-		if n := m.trashFiles(c); n != 4 {
+		if n := m.trashFiles(c); n != 3 {
 			t.Errorf("the trash has %d files", n)
 		}
 		m.restore(c, under("/p"), ark.Conflict{Path: "/p/cache/*", Reason: "not_kept"})
-		m.lists(c, "/p/cache", "kept")
+		m.lists(c, "/p", "c", "cache")
 		m.restore(c, under("/q"), ark.Conflict{Path: "/q/*", Reason: "not_kept"})
 	})
 }

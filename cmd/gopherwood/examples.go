@@ -227,7 +227,7 @@ gopherwood ark trash restore /data --removal 12-40-5f0c2a9e --into /old`,
 	"gopherwood ark trash off": `
 gopherwood ark trash off /cache`,
 	"gopherwood ark trash on": `
-gopherwood ark trash on /cache/results`,
+gopherwood ark trash on /cache`,
 	"gopherwood ark trash empty": `
 gopherwood ark trash empty /scratch`,
 	"gopherwood ark quota": `

@@ -50,6 +50,7 @@ def untar(data):
         ("save()", bytes),
         ("save(); sys.exit(0)", bytes),
         ("keep()", bytes),
+        ("atexit.register(save)", bytes),
         ("keep()\ntry: sys.exit(1)\nexcept SystemExit as e: assert e.code == 1\nraise SystemExit", bytes),
         ("keep()\ntry: sys.exit(1)\nexcept SystemExit: pass", bytes),
         ("try: 1 / 0\nexcept ZeroDivisionError: save()", bytes),

@@ -152,6 +152,7 @@ const (
 	minRecordTime = time.Hour // for which the record of an entry outlasts its period, which it also doubles
 
 	trimEvery     = 100 * time.Millisecond // between looks at the space of the disks
+	reportLag     = 500 * time.Millisecond // after which a disk has reported the space of collected garbage
 	headroomShare = 5                      // the trash leaves this fraction of a disk free
 	borrowBytes   = ReserveBytes / 2       // of the reserve, which writes may use until as much has been freed
 	trashMargin   = 8 << 20                // that the trash frees beyond what a waiting write or move needs

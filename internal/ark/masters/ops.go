@@ -111,7 +111,7 @@ var operations = map[wire.Op]operation{
 
 	// ops_attributes.go
 	wire.OpSetAttr:     {fromSession, writer, integrity, checkSubject, txn.setAttr, changesFiles},
-	wire.OpSetXattr:    {fromSession, writer, posix, checkXattr, txn.setXattr, addsFiles},
+	wire.OpSetXattr:    {fromSession, writer, posix, checkSizes, txn.setXattr, addsFiles},
 	wire.OpRemoveXattr: {fromSession, writer, posix, checkSizes, txn.removeXattr, changesFiles},
 
 	// ops_locks.go

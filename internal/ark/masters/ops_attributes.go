@@ -24,6 +24,8 @@ func (t txn) setXattr(c *wire.Command) *wire.Result {
 	}
 	xattrs := namespace.XattrsOf(t.names)
 	switch _, missing := xattrs.Get(c.Inode, c.Name); {
+	case c.Name == namespace.TrashXattr && c.Value != "off" && t.cluster.Level >= leasing:
+		err = namespace.Invalid
 	case c.Flags&wire.NoReplace != 0 && missing == nil:
 		err = namespace.Exists
 	case c.Flags&wire.MustExist != 0 && missing != nil:
@@ -40,11 +42,4 @@ func (t txn) removeXattr(c *wire.Command) *wire.Result {
 		err = namespace.XattrsOf(t.names).Remove(t.now, c.Inode, c.Name)
 	}
 	return t.describe(c, err, c.Inode)
-}
-
-func checkXattr(c *wire.Command) error {
-	if c.Name == namespace.TrashXattr && c.Value != "on" && c.Value != "off" {
-		return wire.Refused(wire.Invalid, `%s must be "on" or "off"`, c.Name)
-	}
-	return checkSizes(c)
 }

@@ -23,10 +23,11 @@ type rooms struct {
 
 // room is the space of one disk, in bytes.
 type room struct {
-	free, used int64 // as last reported; free is what is beyond the reserve, or about to be, and may be negative
-	stored     int64
-	garbage    int64 // awaits collection
-	collected  int64 // was garbage at the last look, and may not be in free yet
+	free, used  int64 // as last reported; free is what is beyond the reserve, or about to be, and may be negative
+	stored      int64
+	garbage     int64 // awaits collection
+	collected   int64 // was garbage a moment ago, and may not be in free yet
+	collectedAt time.Time
 
 	base       int64     // the least that files and the trash have taken since the trash last gave way
 	blocked    bool      // writes to it wait or fail
@@ -137,7 +138,10 @@ func (r *rooms) look(l *leader, f *topology.Cluster, garbage map[topology.Slot]i
 			one.relievedAt = time.Time{}
 		}
 		server, _ := f.Server(slot.Server())
-		one.collected, one.garbage, stored = one.garbage, garbage[slot], stored+one.stored
+		if one.garbage >= one.collected || time.Since(one.collectedAt) > reportLag {
+			one.collected, one.collectedAt = one.garbage, time.Now()
+		}
+		one.garbage, stored = garbage[slot], stored+one.stored
 		if slot == metadataDisks || !l.seen[slot.Server()].up() || server.UsageOf(int(slot.Disk())).Mode != topology.Active {
 			continue
 		}
@@ -163,15 +167,18 @@ func (one *room) headroom() int64 { return max(0, one.free+one.used) / headroomS
 func (one *room) need(moveBytes int64, hasTrash bool) need {
 	room, taken, starved := one.free+one.garbage, one.used-one.garbage, one.starved
 	one.starved = false
-	if room >= one.headroom() || !hasTrash || taken < one.base {
+	if room >= one.headroom() || !hasTrash {
 		one.base = taken
 	}
-	switch grown := taken - one.base; {
+	// A disk's report and the count of its garbage are not of the same moment. That must not look like new data.
+	one.base = min(one.base, one.used)
+	unreported := max(0, one.collected-one.garbage)
+	switch grown := taken - unreported - one.base; {
 	case starved && room < 0 && one.relievedAt.IsZero():
 		return need{-room + trashMargin, -room}
 	case moveBytes > 0 && room <= moveBytes:
 		return need{moveBytes - room + trashMargin, 1}
-	case grown > 0 && grown >= room:
+	case grown > 0 && grown >= room+unreported:
 		return need{min(one.headroom()-room, 2*grown), 0}
 	}
 	return need{}

@@ -102,8 +102,7 @@ type Trash struct{ t *Tree }
 // TrashOf returns the trash of a tree.
 func TrashOf(t *Tree) Trash { return Trash{t} }
 
-// TrashXattr is the extended attribute that says "off" for a directory that does without the trash, or "on". The
-// nearest one above a name counts.
+// TrashXattr is the extended attribute that is "off" if a directory does without the trash, as does all below it.
 const TrashXattr = "user.ark.trash"
 
 // SetRemover makes the following removals go to the trash; nil makes them final. marks makes TrashXattr count.
@@ -154,8 +153,8 @@ func (tr Trash) isOff(dir Inode) bool {
 	for tr.t.trashMarks && dir != 0 {
 		n, _ := tr.t.get(dir)
 		if n.Xattrs > 0 {
-			if value, err := XattrsOf(tr.t).Get(dir, TrashXattr); err == nil {
-				return value == "off"
+			if value, err := XattrsOf(tr.t).Get(dir, TrashXattr); err == nil && value == "off" {
+				return true
 			}
 		}
 		if dir == Root {

@@ -12,6 +12,7 @@ import (
 
 var (
 	errIsSource   = errors.New("the source is inside the destination, and would be deleted; copy it elsewhere")
+	errIsMounted  = errors.New("another file system is mounted here, and would be emptied; unmount it")
 	errNotDeleted = errors.New("nothing is deleted, because the copy has errors")
 )
 
@@ -39,9 +40,11 @@ func newPruner(ctx context.Context, c *copier, roots []entry) (*pruner, error) {
 	for _, root := range roots {
 		empty := root.mode.IsDir() && !c.options.AllowEmpty
 		if empty {
-			for range c.source.list(ctx, root.from) { // the walk reports an error
-				empty = false
-				break
+			for first, err := range c.source.list(ctx, root.from) { // the walk reports an error
+				if err != nil || first.name != "lost+found" && !isTempName(first.name) {
+					empty = false
+					break
+				}
 			}
 		}
 		if empty {
@@ -98,16 +101,31 @@ func (p *pruner) guard(ctx context.Context, old *entry) bool {
 	return !found
 }
 
+// deviceOf returns the file system of a directory of the destination.
+func (p *pruner) deviceOf(ctx context.Context, dir string) uint64 {
+	m, err := p.copies.stat(ctx, dir)
+	p.report.fail(ctx, dir, err)
+	return m.id.device
+}
+
 // prune ends the copy. After an error it removes only its own temporary copies.
 func (p *pruner) prune(ctx context.Context) {
 	keys := slices.Sorted(maps.Keys(p.surplus))
+	var device uint64
 	w := walker{
 		source: p.copies,
-		visit:  func(old *entry) bool { return p.guard(ctx, old) },
-		fail:   func(name string, err error) { p.report.fail(ctx, name, err) },
+		visit: func(old *entry) bool {
+			if old.mode.IsDir() && old.id.device != device {
+				p.report.fail(ctx, old.from, errIsMounted)
+				return false
+			}
+			return p.guard(ctx, old)
+		},
+		fail: func(name string, err error) { p.report.fail(ctx, name, err) },
 	}
 	for _, key := range keys {
 		if p.report.result(ctx) == nil {
+			device = p.deviceOf(ctx, p.surplus[key].parent)
 			w.walk(ctx, &p.surplus[key].entry, nil)
 		}
 	}

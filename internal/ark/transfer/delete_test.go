@@ -20,7 +20,7 @@ func TestDelete(t *testing.T) {
 	for name, test := range map[string]func(*fixture){
 		"equal trees": deleteLeavesEqualTrees, "after an error": nothingIsDeletedAfterAnError,
 		"empty source": emptySourceNeedsConsent, "several sources": deleteWithSeveralSources,
-		"overlap": overlapIsRefused,
+		"overlap": overlapIsRefused, "trash setting": deleteLeavesTheTrashSetting,
 	} {
 		t.Run(name, func(t *testing.T) { test(newFixture(t, c)) })
 	}
@@ -105,7 +105,7 @@ func nothingIsDeletedAfterAnError(f *fixture) {
 
 func emptySourceNeedsConsent(f *fixture) {
 	f.write("in/file", "data")
-	f.must(f.put("in", "/t", mirror), os.Remove("in/file"))
+	f.must(f.put("in", "/t", mirror), os.Remove("in/file"), os.Mkdir("in/lost+found", 0o700))
 	o := mirror
 	for _, o.DryRun = range []bool{true, false} {
 		if err := f.put("in", "/t", o); err == nil || !strings.Contains(err.Error(), "--allow-empty") {
@@ -114,6 +114,7 @@ func emptySourceNeedsConsent(f *fixture) {
 	}
 	f.wantData("/t/file", "data")
 	o.AllowEmpty = true
+	f.must(os.Remove("in/lost+found"))
 	if f.must(f.put("in", "/t", o)); len(f.arkTree()) != 0 {
 		f.Errorf("%v remains", f.arkTree())
 	}
@@ -139,4 +140,16 @@ func overlapIsRefused(f *fixture) {
 	}
 	f.wantData("/t/a/source/file", "data")
 	f.wantFailures(d.put(f.Context(), []string{"/t"}, "/t/a/copy", f.options(mirror)), "it is the destination")
+}
+
+func deleteLeavesTheTrashSetting(f *fixture) {
+	f.write("in/file", "data")
+	f.must(f.put("in", "/t", mirror), f.client.Trash().SetKept(f.Context(), "/t", false), f.put("in", "/t", mirror))
+	if _, err := f.client.Getxattr(f.Context(), "/t", "user.ark.trash"); err != nil {
+		f.Errorf("the setting is gone: %v", err)
+	}
+	f.must(f.get("/t", "out", mirror), f.put("out", "/u", mirror))
+	if names, err := f.client.Listxattr(f.Context(), "/u"); err != nil || len(names) > 0 {
+		f.Errorf("a copy has %q: %v", names, err)
+	}
 }

@@ -22,7 +22,7 @@ var (
 var systemXattrs = []string{
 	"security.selinux", "security.SMACK64", "security.ima", "security.evm", "system.nfs4_", "com.apple.", "btrfs.",
 	"bcachefs", "ceph.", "lustre.", "trusted.lov", "trusted.lma", "trusted.lmv", "trusted.link", "trusted.som",
-	"trusted.overlay.", "trusted.gfid", "trusted.glusterfs.",
+	"trusted.overlay.", "trusted.gfid", "trusted.glusterfs.", "user.ark.",
 }
 
 func isSystemXattr(name string) bool {
@@ -50,7 +50,7 @@ func (r *report) copyXattrs(ctx context.Context, e *entry, from, to xattrStore, 
 		old, err = to.list()
 	}
 	for _, name := range old {
-		if err == nil && isUserXattr(name) && !slices.Contains(names, name) {
+		if err == nil && isUserXattr(name) && !isSystemXattr(name) && !slices.Contains(names, name) {
 			err = to.remove(name)
 		}
 	}

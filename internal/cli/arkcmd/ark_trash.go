@@ -42,7 +42,7 @@ func newArkTrashCmd() *cobra.Command {
 }
 
 func newTrashSwitchCmd(state, short string) *cobra.Command {
-	const long = `Everything below DIR inherits that, except directories with a setting of their own. It is the extended
+	const long = `"off" applies to everything below DIR, and "on" takes it back. The setting is the extended
 attribute ` + namespace.TrashXattr + `. A cluster without a trash keeps nothing in any case.`
 	s := &arkShell{}
 	return s.command(state+" DIR", short, long, onePath,

@@ -15,7 +15,7 @@ from typing import Any, NoReturn
 from ._exits import Exit, callers, exit_by
 
 _outermost: FrameType | None = None  # of the main thread; in a child of multiprocessing, the frame that runs its target
-_hooked_pid = 0
+_hooked = 0, False  # the process, and whether it had begun to run as a child of multiprocessing
 _exit_code: object = None  # of the SystemExit that ends the program
 _has_lost_data = False
 _CODE = vars(SystemExit)["code"]
@@ -55,10 +55,10 @@ class _Last:
 
 def at_end(action: Callable[[], None]) -> None:
     """Have an action called as this process ends. Further calls have no effect."""
-    global _hooked_pid, _outermost
-    if _hooked_pid == os.getpid():
+    global _hooked, _outermost
+    if _hooked == (process := (os.getpid(), bool(_child()))):
         return
-    _hooked_pid, _outermost = os.getpid(), sys._current_frames().get(threading.main_thread().ident or 0)
+    _hooked, _outermost = process, sys._current_frames().get(threading.main_thread().ident or 0)
     while _outermost and _outermost.f_back and _outermost.f_code.co_name != "_bootstrap":
         _outermost = _outermost.f_back
     _watch_exit_code()

@@ -99,7 +99,7 @@ def check_xattrs(fs: "ArkFileSystem | None", pairs: Pairs) -> None:
 
 def _has_local_xattrs(path: str) -> bool:
     with suppress(OSError):  # the file system has none
-        return any(name.startswith("user.") for name in os.listxattr(path))
+        return any(name.startswith("user.") and not name.startswith("user.ark.") for name in os.listxattr(path))
     return False
 
 

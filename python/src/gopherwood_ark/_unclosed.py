@@ -113,3 +113,4 @@ def _forget_inherited() -> None:
 
 _channel.before_request.append(_publish_for)
 os.register_at_fork(before=_publish_for, after_in_child=_forget_inherited)
+_program.at_end(finish_all)  # an exit handler that opens the first file would be too late
