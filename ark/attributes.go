@@ -36,25 +36,20 @@ func (a Attributes) update() *namespace.Update {
 	return &u
 }
 
-// SupportsAttributes reports whether the cluster can set attributes and store links and special files. Until all
-// servers are upgraded, those operations return [ErrUpgradeNeeded]. It waits for a new cluster to bootstrap.
+// SupportsAttributes reports whether the cluster can set attributes and store links and special files. Every cluster
+// that this version can use does; see [ErrUpgradeNeeded]. It waits for a new cluster to bootstrap.
 func (c *Client) SupportsAttributes(ctx context.Context) (bool, error) {
-	err := c.core.Require(ctx, topology.LevelIntegrity)
+	err := c.core.AwaitLevel(ctx)
 	if errors.Is(err, ErrUpgradeNeeded) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-func (c *Client) hasAttributes() bool { return c.core.Level() >= topology.LevelIntegrity }
-
-// changeInode is like change, for a command that requires SupportsAttributes.
+// changeInode is like change, for a command that needs topology.LevelIntegrity.
 func (c *Client) changeInode(ctx context.Context, op, name string, cmd *wire.Command) error {
-	switch supported, err := c.SupportsAttributes(ctx); {
-	case err != nil:
+	if err := c.core.AwaitLevel(ctx); err != nil {
 		return pathError(op, name, err)
-	case !supported:
-		return pathError(op, name, ErrUpgradeNeeded)
 	}
 	cmd.Level = max(cmd.Level, topology.LevelIntegrity)
 	return c.change(ctx, op, name, cmd)

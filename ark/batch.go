@@ -24,9 +24,9 @@ type FileRange struct {
 
 // StatFiles is [Client.Stat] for many files, with one request for each 1,024.
 func (c *Client) StatFiles(ctx context.Context, names []string) []Result[fs.FileInfo] {
-	lookups, special := make([]client.Lookup, len(names)), c.hasAttributes()
+	lookups := make([]client.Lookup, len(names))
 	for i, name := range names {
-		lookups[i].Query = wire.Query{Path: clean(name), Special: special}
+		lookups[i].Query = wire.Query{Path: clean(name), Special: true}
 	}
 	c.caller().LookupAll(ctx, lookups, 0)
 	results := make([]Result[fs.FileInfo], len(names))

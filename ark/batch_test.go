@@ -262,16 +262,25 @@ func batchErrors(b *batchTest) {
 	b.must(checkRange(ranges[len(names)+1].Range, b.want["/2"]))
 }
 
+// batchOlderLevel: a cluster below the level of 0.5.0 gets no request about files, but shows its status.
 func batchOlderLevel(b *batchTest) {
-	tp := &tap{level: topology.LevelBatched - 1}
+	tp := &tap{level: topology.LevelStriping - 1}
 	c := b.tapped(tp)
 	defer c.Close()
-	b.readAll(c)
-	b.readConcurrently(c, false)
-	if got := c.StatFiles(b.ctx, []string{"/none", "/2"}); !errors.Is(got[0].Err, fs.ErrNotExist) || got[1].Err != nil || got[1].Value.Size() != 5000 {
-		b.Errorf("StatFiles: %+v", got)
+	for _, call := range []func(context.Context) error{
+		func(ctx context.Context) error { _, err := c.ReadFile(ctx, "/2"); return err },
+		func(ctx context.Context) error { return c.StatFiles(ctx, []string{"/2"})[0].Err },
+		func(ctx context.Context) error { return c.WriteFile(ctx, "/2", nil) },
+		func(ctx context.Context) error { return c.Remove(ctx, "/2") },
+	} {
+		ctx, cancel := context.WithTimeout(b.ctx, 20*time.Millisecond)
+		b.fails(call(ctx), ark.ErrUpgradeNeeded)
+		cancel()
 	}
-	if sent := tp.take(); sent[wire.KindReads] != nil || sent[wire.KindLookups] != nil {
+	_, err := c.Status(b.ctx)
+	b.must(err)
+	sent := tp.take()
+	if sent[wire.KindQuery] != nil || sent[wire.KindLookups] != nil || sent[wire.KindCommand] != nil {
 		b.Errorf("a cluster of an earlier version has got %v", sent)
 	}
 }

@@ -2,7 +2,6 @@ package ark
 
 import (
 	"gopherwood/internal/ark/access"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
@@ -21,12 +20,5 @@ func (c *Client) user() *access.Caller {
 	return who
 }
 
-// caller returns the user to whom the modes of files apply. They apply to nobody while the servers would give that
-// user's new files to root.
-func (c *Client) caller() *access.Caller {
-	who := c.user()
-	if f := c.core.Cluster(); len(f.Tables) > 0 && f.Level < topology.LevelRecovery {
-		who.Exempt = true
-	}
-	return who
-}
+// caller returns the user to whom the modes of files apply.
+func (c *Client) caller() *access.Caller { return c.user() }

@@ -3,7 +3,6 @@ package ark
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io/fs"
 	"time"
 
@@ -21,11 +20,9 @@ const (
 )
 
 // asCaller completes a command that creates files, with what its Set leaves open: this process's user and group, and
-// perm less its umask. It changes nothing until all servers support that.
+// perm less its umask. It waits for a new cluster to bootstrap, which sets the mode of the root.
 func (c *Client) asCaller(ctx context.Context, cmd *wire.Command, perm fs.FileMode) error {
-	if err := c.core.Require(ctx, topology.LevelRecovery); errors.Is(err, ErrUpgradeNeeded) {
-		return nil
-	} else if err != nil {
+	if err := c.core.AwaitLevel(ctx); err != nil {
 		return err
 	}
 	set := *cmp.Or(cmd.Set, &namespace.Update{})
@@ -57,7 +54,7 @@ func (c *Client) placement(ctx context.Context, name string, set *namespace.Upda
 	if err := c.asCaller(ctx, cmd, filePerm); err != nil {
 		return placement{}, err
 	}
-	if cmd.Flags&wire.Owned != 0 && !set.ChangesAccess() {
+	if !set.ChangesAccess() {
 		cmd.Flags |= wire.KeepsAccess
 	}
 	err := c.caller().Permit(ctx, cmd)

@@ -43,7 +43,6 @@
 //
 // # Limits
 //
-// File names are limited to 255 bytes and paths to 4096. Truncation, locks, extended attributes and most flags of
-// [Client.OpenFile] return [ErrUpgradeNeeded] until all servers support them. A [Client] is safe for concurrent use, as
-// are a [File]'s ReadAt and WriteAt; its other methods are not.
+// File names are limited to 255 bytes and paths to 4096. A [Client] is safe for concurrent use, as are a [File]'s ReadAt
+// and WriteAt; its other methods are not.
 package ark

@@ -1,7 +1,6 @@
 package ark
 
 import (
-	"cmp"
 	"context"
 	"io/fs"
 	"slices"
@@ -36,21 +35,7 @@ func (c *Client) Mknod(ctx context.Context, name string, n Node) error {
 	if err := c.asCaller(ctx, cmd, perm); err != nil {
 		return pathError("create", name, err)
 	}
-	if cmd.Set = cmp.Or(cmd.Set, &namespace.Update{}); cmd.Set.Mode == nil { // the servers are not upgraded yet
-		cmd.Set.Mode = new(n.fixedMode())
-	}
 	return c.changeInode(ctx, "create", name, cmd)
-}
-
-// fixedMode is the default mode where no umask applies.
-func (n Node) fixedMode() uint32 {
-	switch n.Type {
-	case fs.ModeSymlink:
-		return 0o777
-	case fs.ModeDir:
-		return 0o755
-	}
-	return 0o644
 }
 
 // Symlink creates name as a symbolic link to target, which need not exist. An absolute target starts at Ark's root.
@@ -63,7 +48,7 @@ func (c *Client) Symlink(ctx context.Context, target, name string) error {
 
 // Readlink returns the target of a symbolic link.
 func (c *Client) Readlink(ctx context.Context, name string) (string, error) {
-	q := &wire.Query{Path: clean(name), NoFollow: c.hasAttributes(), Special: c.hasAttributes()}
+	q := &wire.Query{Path: clean(name), NoFollow: true, Special: true}
 	a, err := c.caller().Ask(ctx, q, 0)
 	if err == nil && a.Attr.Kind != namespace.Link {
 		err = fs.ErrInvalid

@@ -1,14 +1,12 @@
 package ark
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"math"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 )
 
 // Lock is an advisory lock. The zero value is an exclusive lock on the whole file.
@@ -80,7 +78,7 @@ func (f *File) setLock(ctx context.Context, want namespace.Lock) error {
 	if !want.Valid() || want.Flock && (want.Start != 0 || want.End != math.MaxInt64) {
 		return fs.ErrInvalid
 	}
-	if err := cmp.Or(f.usable(), f.c.core.Require(ctx, topology.LevelPOSIX)); err != nil {
+	if err := f.usable(); err != nil {
 		return err
 	}
 	if err := f.checkLock(want); err != nil {

@@ -14,13 +14,12 @@ func clean(p string) string { return path.Clean("/" + p) }
 
 // Stat describes the named file, following symbolic links. The result's Sys method returns an [*Inode].
 func (c *Client) Stat(ctx context.Context, name string) (fs.FileInfo, error) {
-	return c.stat(ctx, name, &wire.Query{Special: c.hasAttributes()})
+	return c.stat(ctx, name, &wire.Query{Special: true})
 }
 
 // Lstat is like Stat, but if name is a symbolic link, it describes the link itself.
 func (c *Client) Lstat(ctx context.Context, name string) (fs.FileInfo, error) {
-	supported := c.hasAttributes()
-	return c.stat(ctx, name, &wire.Query{Special: supported, NoFollow: supported})
+	return c.stat(ctx, name, &wire.Query{Special: true, NoFollow: true})
 }
 
 func (c *Client) stat(ctx context.Context, name string, q *wire.Query) (fs.FileInfo, error) {

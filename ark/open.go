@@ -11,7 +11,6 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
@@ -113,11 +112,6 @@ func (c *Client) OpenFile(ctx context.Context, name string, flag int, perm fs.Fi
 func (c *Client) openFile(
 	ctx context.Context, name string, flag int, perm fs.FileMode, how openMode,
 ) (core *client.File, err error) {
-	if flag&(os.O_CREATE|os.O_TRUNC|os.O_APPEND) != 0 {
-		if err := c.core.Require(ctx, topology.LevelPOSIX); err != nil {
-			return nil, err
-		}
-	}
 	creates := flag&os.O_CREATE != 0
 	for range openTries {
 		if creates {
@@ -177,7 +171,7 @@ func (c *Client) parent(ctx context.Context, name string) (namespace.Inode, stri
 
 // resolve returns the file at a path, for a command of topology.LevelPOSIX.
 func (c *Client) resolve(ctx context.Context, name string) (*namespace.Attr, error) {
-	if err := c.core.Require(ctx, topology.LevelPOSIX); err != nil {
+	if err := c.core.AwaitLevel(ctx); err != nil {
 		return nil, err
 	}
 	found, err := c.caller().Ask(ctx, &wire.Query{Path: clean(name), Special: true}, 0)
@@ -189,11 +183,7 @@ func (c *Client) resolve(ctx context.Context, name string) (*namespace.Attr, err
 
 // Truncate changes the size of the named file. Extending a file adds a hole at its end.
 func (c *Client) Truncate(ctx context.Context, name string, size int64) error {
-	var core *client.File
-	err := c.core.Require(ctx, topology.LevelPOSIX)
-	if err == nil {
-		core, err = c.reader(ctx, name, unixmode.Write)
-	}
+	core, err := c.reader(ctx, name, unixmode.Write)
 	if err == nil {
 		defer core.Release()
 		err = c.dropPrivileges(ctx, core)

@@ -57,8 +57,7 @@ func (c *Client) Put(ctx context.Context, name string, r io.Reader) (int64, erro
 	return c.PutWith(ctx, name, r, Attributes{})
 }
 
-// PutWith is like Put, but also sets attributes, atomically with the data. They require
-// [Client.SupportsAttributes].
+// PutWith is like Put, but also sets attributes, atomically with the data.
 func (c *Client) PutWith(ctx context.Context, name string, r io.Reader, attrs Attributes) (int64, error) {
 	return c.PutSparse(ctx, name, r, nil, attrs)
 }

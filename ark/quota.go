@@ -35,8 +35,8 @@ func (c *Client) Quotas() Quotas { return Quotas{c} }
 
 // Set changes the limits of a directory, and waits until its usage has been counted. Without limits it has no quota.
 func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
-	err := q.c.core.Require(ctx, topology.LevelSharing)
-	if err == nil && !q.c.caller().Privileged() {
+	var err error
+	if !q.c.caller().Privileged() {
 		_, err = q.c.resolve(ctx, dir)
 	}
 	var d *wire.Result

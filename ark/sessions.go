@@ -99,9 +99,6 @@ func (noSessionError) Unwrap() error { return fs.ErrNotExist }
 // Evict ends a session. It returns when the storage servers refuse the client's writes, and its locks have been released after that.
 // The client then fails with [ErrEvicted] until it is started again.
 func (s Sessions) Evict(ctx context.Context, id uint64) error {
-	if err := s.c.core.Require(ctx, topology.LevelSharing); err != nil {
-		return err
-	}
 	_, err := s.c.core.Do(ctx, &wire.Command{Op: wire.OpEvict, Level: topology.LevelSharing, ID: id})
 	if errors.Is(err, fs.ErrNotExist) {
 		return noSessionError(id)

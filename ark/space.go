@@ -2,8 +2,6 @@ package ark
 
 import (
 	"context"
-
-	"gopherwood/internal/ark/topology"
 )
 
 // Space reports the capacity of the file system. Total and Free are usable bytes: raw disk space divided by the
@@ -15,7 +13,7 @@ type Space struct {
 
 // StatFS returns the capacity and usage of the file system.
 func (c *Client) StatFS(ctx context.Context) (Space, error) {
-	if err := c.core.Require(ctx, topology.LevelPOSIX); err != nil {
+	if err := c.core.AwaitLevel(ctx); err != nil {
 		return Space{}, err
 	}
 	s, err := c.core.Space(ctx, 0)

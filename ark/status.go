@@ -164,9 +164,6 @@ func StatusOf(w *wire.Status) *Status {
 	}
 	for i, one := range w.Cluster.Servers {
 		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks, w.Movement.HealInMs))
-		if len(w.UpgradeWaits) == 0 && w.Cluster.Level < topology.MaxLevel && one.Level < topology.MaxLevel { // older leaders do not report this
-			s.UpgradeWaits = append(s.UpgradeWaits, one.ID)
-		}
 	}
 	for _, c := range w.Cluster.Chains {
 		s.Chains.MinCopies = max(s.Chains.MinCopies, c.Min, 1)

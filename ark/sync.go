@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-
-	"gopherwood/internal/ark/topology"
 )
 
 // Sync waits until all written data is durable on all replicas, and reports the file's length to the metadata servers.
@@ -46,7 +44,7 @@ func (f *File) Truncate(size int64) error {
 	if err := f.writable(); err != nil {
 		return err
 	}
-	err := cmp.Or(f.c.core.Require(f.ctx, topology.LevelPOSIX), f.out.flush())
+	err := f.out.flush()
 	if err == nil {
 		err = f.trackChanges(func() error { return truncate(f.ctx, f.core, size) })
 	}

@@ -41,6 +41,10 @@ type dir struct {
 // newLoad makes the directories.
 func newLoad(ctx context.Context, seed uint64, clients []*ark.Client, fault func(string)) (*load, error) {
 	l := &load{seed: seed, began: time.Now(), clients: clients, fault: fault}
+	return l, l.makeDirs(ctx)
+}
+
+func (l *load) makeDirs(ctx context.Context) error {
 	for i := range writers + 1 {
 		d := &dir{path: fmt.Sprintf("/load/%d", i)}
 		each := namesEach
@@ -51,11 +55,11 @@ func newLoad(ctx context.Context, seed uint64, clients []*ark.Client, fault func
 			d.names = append(d.names, &name{path: fmt.Sprintf("%s/%d", d.path, k)})
 		}
 		l.dirs = append(l.dirs, d)
-		if err := clients[0].MkdirAll(ctx, d.path, 0o755); err != nil {
-			return nil, err
+		if err := l.clients[0].MkdirAll(ctx, d.path, 0o755); err != nil {
+			return err
 		}
 	}
-	return l, nil
+	return nil
 }
 
 // run has everybody begin.

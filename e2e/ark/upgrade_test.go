@@ -25,6 +25,7 @@ import (
 
 // TestUpgrade upgrades a cluster of each release one server at a time, with kills, and downgrades one on the way, while
 // clients of both versions write and verify files. In the end it restores a backup that the release has taken.
+// This version's client works on files only once no server is older than 0.5.0.
 func TestUpgrade(t *testing.T) {
 	need(t)
 	needLongRun := func(t *testing.T) {
@@ -77,6 +78,7 @@ type upgrade struct {
 	level    int    // the release's highest feature level
 	old, now *shell // of the release, and of this version
 	rand     *rand.Rand
+	first    *firstProtocol // nil if isSupported
 
 	sparse     []byte       // the contents of /sparse
 	smallFiles int          // that snapshotChunkTables has written
@@ -105,14 +107,28 @@ func startRelease(t *testing.T, release ensemble.Target, level uint16, disks int
 	u.start()
 	u.look = u.dial()
 	u.awaitStatus(u.look, "the release has its level", func(s *ark.Status) bool { return s.FeatureLevel == u.level })
-	u.load, err = newLoad(t.Context(), uint64(u.seed), []*ark.Client{u.look}, u.fault)
-	u.must(err)
+	u.load = &load{seed: uint64(u.seed), began: time.Now(), clients: []*ark.Client{u.look}, fault: u.fault}
 	u.load.light, u.rand = true, u.load.chance(writers+1)
-	u.sparse = u.writeSparse(u.look, "/sparse")
+	if u.isSupported() {
+		u.sparse = u.writeSparse(u.look, "/sparse")
+	} else {
+		u.first = u.dialFirstProtocol()
+		u.sparse = sparseContents()
+		u.must(u.first.write(u.Context(), "/sparse", []byte(sparseData), sparseOffsets...))
+	}
 	for range earlyFiles {
 		u.nextRoundTrip()
 	}
 	return u
+}
+
+// isSupported reports whether this version's client can use the release's servers.
+func (u *upgrade) isSupported() bool { return u.level >= int(topology.LevelStriping) }
+
+// startLoad has this version's client begin to write and verify files.
+func (u *upgrade) startLoad() {
+	u.must(u.load.makeDirs(u.Context()))
+	u.load.run(u.Context())
 }
 
 // snapshotChunkTables writes small files, whose data goes to the logs of the chunk tables, until each has a snapshot.
@@ -123,7 +139,7 @@ func (u *upgrade) snapshotChunkTables() {
 			name, data := loggedFile(u.smallFiles)
 			u.smallFiles++
 			all.Go(func() {
-				if err := u.look.WriteFile(u.Context(), name, data); err != nil {
+				if err := u.first.write(u.Context(), name, data, 0); err != nil {
 					u.fault(err.Error())
 				}
 			})
@@ -147,7 +163,6 @@ func (u *upgrade) backUp() {
 
 // roll upgrades all servers under load. The first one is downgraded and upgraded again before the last one's turn.
 func (u *upgrade) roll() {
-	u.load.run(u.Context())
 	defer u.load.end()
 	u.load.again(u.nextRoundTrip)
 	first, second, last := u.Servers[0], u.Servers[1], u.Servers[2]
@@ -160,6 +175,7 @@ func (u *upgrade) roll() {
 	u.awaitStatus(u.look, "the level rises", func(s *ark.Status) bool {
 		return s.FeatureLevel == int(topology.MaxLevel) && s.Chains.MinCopies == 2 && s.LastCheck.CheckedFiles > 0
 	})
+	u.startLoad()
 	for range u.killsEach() {
 		s := u.Servers[u.rand.IntN(len(u.Servers))]
 		u.killAfter(s, startKillWindow)
@@ -169,7 +185,9 @@ func (u *upgrade) roll() {
 
 // rollWithoutConversion upgrades all servers under load. The first one is downgraded with its data on the way.
 func (u *upgrade) rollWithoutConversion() {
-	u.load.run(u.Context())
+	if u.isSupported() {
+		u.startLoad()
+	}
 	defer u.load.end()
 	u.load.again(u.nextRoundTrip)
 	restart := func(i int, version ensemble.Target) {
@@ -184,6 +202,10 @@ func (u *upgrade) rollWithoutConversion() {
 	u.awaitStatus(u.look, "the level rises, and backups begin", func(s *ark.Status) bool {
 		return s.FeatureLevel == int(topology.MaxLevel) && len(s.Backup.Servers) == len(u.Servers)
 	})
+	if !u.isSupported() {
+		u.startLoad()
+		u.settle()
+	}
 }
 
 // checkStriping checks that a file of either client uses all disks, and that the upgrade has moved nothing.
@@ -435,12 +457,22 @@ func (r *run) readBack(s *shell, n uint64) {
 func (f *fleet) writeSparse(c *ark.Client, name string) []byte {
 	w, err := c.Create(f.Context(), name, 0o644)
 	f.must(err)
-	want := make([]byte, 13<<20+4)
-	for _, off := range []int64{5 << 20, 13 << 20} {
-		copy(want[off:], "data")
-		_, err := w.WriteAt([]byte("data"), off)
+	for _, off := range sparseOffsets {
+		_, err := w.WriteAt([]byte(sparseData), off)
 		f.must(err)
 	}
 	f.must(w.Close())
-	return want
+	return sparseContents()
+}
+
+const sparseData = "data"
+
+var sparseOffsets = []int64{5 << 20, 13 << 20}
+
+func sparseContents() []byte {
+	all := make([]byte, slices.Max(sparseOffsets)+int64(len(sparseData)))
+	for _, off := range sparseOffsets {
+		copy(all[off:], sparseData)
+	}
+	return all
 }

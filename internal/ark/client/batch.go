@@ -81,7 +81,7 @@ func (c *Client) readRangesOnce(ctx context.Context, ranges []Range) {
 			p, off = p[n:], off+n
 		}
 	}
-	if len(pieces) > 1 && replicas.cluster.Level >= topology.LevelBatched {
+	if len(pieces) > 1 {
 		c.sendBatches(ctx, pieces)
 	}
 	readRest(ctx, pieces)

@@ -23,7 +23,7 @@ func (f *File) Buffered() Buffered { return Buffered{f} }
 
 // Begin has to precede parallel writes, unless the file was opened with wire.Buffered.
 func (b Buffered) Begin(ctx context.Context) error {
-	if f := b.f; f.temp || f.buffered.Load() || f.c.Level() < topology.LevelBuffered {
+	if f := b.f; f.temp || f.buffered.Load() {
 		return nil
 	}
 	err := b.f.report(ctx, nil, wire.Buffered)
@@ -71,7 +71,7 @@ func (b Buffered) discard() error {
 	f.unreported, f.end, f.completeEnd = nil, 0, 0
 	f.mu.Unlock()
 	s := f.writer.Load()
-	if s == nil || c.Level() < topology.LevelBuffered {
+	if s == nil {
 		return nil
 	}
 	d, err := c.doInSession(c.ctx, s, &wire.Command{Op: wire.OpDiscardUnsynced, Level: topology.LevelBuffered, Inode: f.id, ID: f.number})
@@ -140,25 +140,20 @@ func (b Buffered) reserve(ctx context.Context, length, n int64) (offset int64, e
 		f.mu.Lock()
 		cmd := &wire.Command{Op: wire.OpReserveAppend, Level: topology.LevelPOSIX, Inode: f.id, Truncations: f.truncations, Length: max(length, f.end), Bytes: n}
 		f.mu.Unlock()
-		if f.c.markBuffered(cmd) {
-			cmd.ID = f.number
-		}
+		cmd.ID = f.number
+		markBuffered(cmd)
 		d, err := f.c.doInSession(ctx, s, cmd)
 		if err == nil {
 			offset = d.Offset
 			f.Observe(d.Files[0])
-			f.buffered.Store(cmd.ID != 0)
+			f.buffered.Store(true)
 		}
 		return d, err
 	})
 	return offset, err
 }
 
-// markBuffered sets wire.Buffered if the cluster supports it, and reports whether it does.
-func (c *Client) markBuffered(cmd *wire.Command) bool {
-	if cmd.Flags &^= wire.Buffered; c.Level() < topology.LevelBuffered {
-		return false
-	}
+// markBuffered sets wire.Buffered, and the level that it needs.
+func markBuffered(cmd *wire.Command) {
 	cmd.Flags, cmd.Level = cmd.Flags|wire.Buffered, max(cmd.Level, topology.LevelBuffered)
-	return true
 }

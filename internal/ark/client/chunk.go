@@ -35,13 +35,8 @@ func (c *Client) chain(l namespace.Layout, index uint32) (topology.Chain, <-chan
 	return f.Chains[t[l.Chain(uint64(index), len(t))]], changed
 }
 
-// fileSystem returns the file system ID for requests to storage servers, or 0 while some may not support the field.
-func (c *Client) fileSystem() uint64 {
-	if f, _ := c.router.Cluster(); f.Level >= topology.LevelIntegrity {
-		return f.ID
-	}
-	return 0
-}
+// fileSystem returns the file system ID for requests.
+func (c *Client) fileSystem() uint64 { return c.Cluster().ID }
 
 // acquireChannel acquires the channel for a chunk's writes. A chunk always uses the same channel, because disks keep
 // deduplication state for each channel that has recently written it.
@@ -77,7 +72,7 @@ func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Wr
 		}
 	}()
 	for expired := false; ; {
-		if err := c.keepLease(ctx, f, s, expired); err != nil {
+		if err := c.keepLease(ctx, s, expired); err != nil {
 			return err
 		}
 		var changed <-chan struct{}
@@ -138,13 +133,12 @@ func writeErrorOf(answer *wire.WriteResponse) error {
 	return nil
 }
 
-// keepLease returns ErrSession if the session has ended. It renews the write lease if that has expired, or if the
-// session began before the cluster supported leases.
-func (c *Client) keepLease(ctx context.Context, f *File, s *session, expired bool) error {
+// keepLease returns ErrSession if the session has ended. It renews the write lease if that has expired.
+func (c *Client) keepLease(ctx context.Context, s *session, expired bool) error {
 	if s.ended.Load() {
 		return ErrSession
 	}
-	if !expired && (f.temp || s.lease.Load() != 0 || c.Level() < topology.LevelPOSIX) {
+	if !expired {
 		return nil
 	}
 	_, err := c.send(ctx, s, &wire.Command{Op: wire.OpKeepAlive})

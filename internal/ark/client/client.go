@@ -252,6 +252,38 @@ func (c *Client) Cluster() topology.Cluster {
 // Level returns the cluster's last known feature level.
 func (c *Client) Level() uint16 { return c.Cluster().Level }
 
+// AwaitLevel waits until the cluster has a feature level that this client can use. A new cluster gets it as it
+// bootstraps, and one with older data once all its servers run a newer version. Queries and commands call it.
+func (c *Client) AwaitLevel(ctx context.Context) error {
+	if c.Level() >= minLevel {
+		return nil
+	}
+	ctx, cancel := c.opContext(ctx)
+	defer cancel()
+	if err := c.ready(ctx); err != nil {
+		return err
+	}
+	limit := time.After(upgradeWait)
+	for f, changed := c.router.Cluster(); f.Level < minLevel; f, changed = c.router.Cluster() {
+		select {
+		case <-changed:
+			continue
+		case <-limit:
+		case <-ctx.Done():
+		}
+		return ErrUpgradeNeeded
+	}
+	return nil
+}
+
+// beforeQuery is AwaitLevel, except that a cluster without disks answers at once: it has no files.
+func (c *Client) beforeQuery(ctx context.Context) error {
+	if f := c.Cluster(); f.Level >= minLevel || len(f.Tables) == 0 {
+		return nil
+	}
+	return c.AwaitLevel(ctx)
+}
+
 // Require returns ErrUpgradeNeeded if the cluster's feature level is below level. It waits for a new cluster to
 // bootstrap.
 func (c *Client) Require(ctx context.Context, level uint16) error {
@@ -286,7 +318,7 @@ func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.QueryResult, err
 	if len(q.Path) > wire.MaxPath {
 		return nil, fmt.Errorf("%w: a path has %d bytes; the limit is %d", namespace.TooLong, len(q.Path), wire.MaxPath)
 	}
-	if err := c.identity.check(); err != nil {
+	if err := cmp.Or(c.identity.check(), c.beforeQuery(ctx)); err != nil {
 		return nil, err
 	}
 	q.Within = within(ctx)
@@ -300,7 +332,7 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 	ctx, cancel := c.opContext(ctx)
 	defer cancel()
 	a := &wire.QueryResult{}
-	q.POSIX, q.FileSystem = c.Level() >= topology.LevelPOSIX, c.fileSystem()
+	q.POSIX, q.FileSystem = true, c.fileSystem()
 	c.requests.Add(1)
 	if err := c.router.Lookup(ctx, wire.KindQuery, q, a); err != nil {
 		return nil, mapRefusal(err)
@@ -308,9 +340,9 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 	return a, mapError(a.Error)
 }
 
-// Read sends a request of topology.LevelSharing that any metadata server can answer.
+// Read sends a request that any metadata server can answer.
 func (c *Client) Read(ctx context.Context, k wire.Kind, v, answer any) error {
-	if err := c.Require(ctx, topology.LevelSharing); err != nil {
+	if err := c.AwaitLevel(ctx); err != nil {
 		return err
 	}
 	ctx, cancel := c.opContext(ctx)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/ark/workerpool"
 )
@@ -165,7 +164,7 @@ func (c *Client) readCombined(ctx context.Context, f *File, index uint32, off in
 		return f.readAlone(ctx, index, off, p, 0)
 	}
 	one, replicas := &piece{file: f, index: index, off: off, data: p}, c.replicas()
-	if replicas.cluster.Level >= topology.LevelBatched && replicas.assign(one, len(p), reads.isOpen) {
+	if replicas.assign(one, len(p), reads.isOpen) {
 		if !reads.do(ctx, one.target.Slot().Server(), one, max(len(p), sum.PageBytes)) {
 			one.asked = false // the replica is not at fault
 		}
@@ -179,7 +178,7 @@ func (c *Client) readCombined(ctx context.Context, f *File, index uint32, off in
 // askCombined is Client.Ask for a lookup.
 func (c *Client) askCombined(ctx context.Context, q *wire.Query) (*wire.QueryResult, error) {
 	defer c.lookups.leave()
-	if c.lookups.enter() || c.Level() < topology.LevelBatched {
+	if c.lookups.enter() {
 		return c.askAlone(ctx, q)
 	}
 	l := &Lookup{Query: *q}

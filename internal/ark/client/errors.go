@@ -22,7 +22,7 @@ var (
 	ErrRemoved             = errors.New("the file was removed or replaced, and its data have been deleted")
 	ErrSession             = errors.New("this client's session expired: its locks are released, files that it was writing are closed, and unnamed ones are deleted")
 	ErrNoDisks             = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
-	ErrUpgradeNeeded       = fmt.Errorf("%w until all servers of the cluster are upgraded", errors.ErrUnsupported)
+	ErrUpgradeNeeded       = fmt.Errorf("%w until all servers of the cluster are upgraded; gopherwood ark status lists those that remain", errors.ErrUnsupported)
 	ErrQuota               = fmt.Errorf("%w: remove files, or see gopherwood ark quota", syscall.EDQUOT)
 	ErrEvicted       error = evictedError{}
 

@@ -192,10 +192,7 @@ func (f *File) refuseOverwritten(ctx context.Context, index uint32) error {
 // prepare builds the request for a write that ends at offset end of its chunk. Storage pads a chunk with zeros up to a
 // write, which must not hide lost data, so the request carries the chunk's minimum length.
 func (f *File) prepare(index uint32, change chain.Change, end int64) (*wire.WriteRequest, error) {
-	w := &wire.WriteRequest{Chunk: wire.ChunkID(f.id, index), Change: change}
-	if f.c.Level() >= topology.LevelIntegrity {
-		w.MinLength = change.Last().Offset
-	}
+	w := &wire.WriteRequest{Chunk: wire.ChunkID(f.id, index), Change: change, MinLength: change.Last().Offset}
 	if f.locks.Lost() {
 		return nil, ErrSession
 	}

@@ -76,10 +76,11 @@ func (c *Client) Reader(a namespace.Attr) *File { return c.file(a, nil, false) }
 // Writer executes a command that opens or creates a file for writing. It also returns the other inodes that the
 // command has changed.
 func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namespace.Attr, error) {
-	if c.Level() >= topology.LevelPOSIX {
-		cmd.Level = max(cmd.Level, topology.LevelPOSIX)
+	cmd.Level = max(cmd.Level, topology.LevelPOSIX)
+	buffered := cmd.Flags&wire.Buffered != 0
+	if buffered {
+		markBuffered(cmd)
 	}
-	buffered := cmd.Flags&wire.Buffered != 0 && c.markBuffered(cmd)
 	d, s, err := c.doInAnySession(ctx, cmd)
 	if err != nil {
 		return nil, nil, err
@@ -98,7 +99,8 @@ func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namesp
 // StartWriting also opens the file for buffered writing. It must not be open for writing already.
 func (f *File) StartWriting(ctx context.Context) error {
 	cmd := &wire.Command{Op: wire.OpOpen, Level: topology.LevelPOSIX, Inode: f.id}
-	f.buffered.Store(f.c.markBuffered(cmd))
+	markBuffered(cmd)
+	f.buffered.Store(true)
 	d, s, err := f.c.doInAnySession(ctx, cmd)
 	if err != nil {
 		return err

@@ -105,7 +105,7 @@ func (h *holds) run() {
 	for ticks := 1; ; {
 		select {
 		case <-clock.C:
-			h.flush(ctx, withPins, ticks%int(aliveEvery/reportEvery) == 0 || h.c.identity.hasNews() && h.c.Level() >= topology.LevelSharing)
+			h.flush(ctx, withPins, ticks%int(aliveEvery/reportEvery) == 0 || h.c.identity.hasNews())
 			h.findLeader(ctx)
 			ticks++
 		case <-h.opened:
@@ -134,7 +134,7 @@ func (h *holds) run() {
 
 // findLeader directs the requests of a busy client to the leader.
 func (h *holds) findLeader(ctx context.Context) {
-	if h.c.requests.Swap(0) >= busyRequests && h.c.Level() >= topology.LevelPOSIX {
+	if h.c.requests.Swap(0) >= busyRequests {
 		ctx, cancel := context.WithTimeout(ctx, findTime)
 		defer cancel()
 		_, _ = h.c.Space(ctx, 0) // on failure, requests keep being forwarded
@@ -161,16 +161,16 @@ func (h *holds) flush(ctx context.Context, what flushScope, alive bool) {
 	case <-ctx.Done():
 		return
 	}
-	posix, pins := h.c.Level() >= topology.LevelPOSIX, what == withPins
+	pins := what == withPins
 	for ctx.Err() == nil {
 		s, err := h.c.currentSession()
-		if s == nil && err == nil && pins && (posix && h.reading() || h.c.Level() >= topology.LevelSharing && h.c.identity.wantsSession()) {
+		if s == nil && err == nil && pins && h.c.Level() >= minLevel && (h.reading() || h.c.identity.wantsSession()) {
 			s, _ = h.c.ensureSession(ctx) // on failure, the next flush retries
 		}
 		if s == nil {
 			return
 		}
-		cmd := h.next(s, pins, posix)
+		cmd := h.next(s, pins)
 		if cmd == nil && !alive {
 			return
 		}
@@ -195,7 +195,7 @@ func (h *holds) reading() bool {
 }
 
 // next returns the next batch of a session; nil if there is none.
-func (h *holds) next(s *session, pins, posix bool) *wire.Command {
+func (h *holds) next(s *session, pins bool) *wire.Command {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.session != s {
@@ -210,15 +210,13 @@ func (h *holds) next(s *session, pins, posix bool) *wire.Command {
 		one := h.closes[0]
 		switch h.closes = h.closes[1:]; {
 		case one.session != s:
-		case !posix:
-			return &wire.Command{Op: wire.OpClose, Inode: one.id}
 		case one.abandon:
 			b.Abandon = append(b.Abandon, one.id)
 		default:
 			b.Close = append(b.Close, one.id)
 		}
 	}
-	if pins && posix {
+	if pins {
 		h.addPinsLocked(b)
 	}
 	if len(b.Pin)+len(b.Unpin)+len(b.Close)+len(b.Abandon) == 0 {

@@ -37,13 +37,11 @@ func (id *identity) wantsSession() bool { return id.info.Purpose != "" || id.rea
 
 func (id *identity) hasNews() bool { return id.read.Load()+id.written.Load() != id.reported.Load() }
 
-// describe adds the client's description to a command, if the cluster supports that.
+// describe adds the client's description to a command.
 func (id *identity) describe(cmd *wire.Command, level uint16) *wire.Command {
 	info := id.info
 	info.Read, info.Written = id.read.Load(), id.written.Load()
-	if id.reported.Store(info.Read + info.Written); level < topology.LevelSharing {
-		return cmd
-	}
+	id.reported.Store(info.Read + info.Written)
 	cmd.Client, cmd.Level = &info, topology.LevelSharing
 	if level >= topology.LevelLeases {
 		info.Prompt, cmd.Level = true, topology.LevelLeases

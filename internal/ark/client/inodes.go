@@ -13,13 +13,9 @@ func (c *Client) Stat(ctx context.Context, id namespace.Inode) (namespace.Attr, 
 	return c.Lookup(ctx, id, "")
 }
 
-// Lookup returns the attributes of a directory entry. It requires topology.LevelPOSIX.
+// Lookup returns the attributes of a directory entry.
 func (c *Client) Lookup(ctx context.Context, dir namespace.Inode, name string) (namespace.Attr, error) {
-	q := &wire.Query{Inode: dir, Name: name}
-	if c.Level() < topology.LevelPOSIX { // a query without a range would be taken for one about a missing chunk
-		q.Range = &namespace.Range{}
-	}
-	a, err := c.Ask(ctx, q)
+	a, err := c.Ask(ctx, &wire.Query{Inode: dir, Name: name})
 	if err != nil {
 		return namespace.Attr{}, err
 	}

@@ -1,12 +1,21 @@
 package client
 
-import "time"
+import (
+	"time"
+
+	"gopherwood/internal/ark/topology"
+)
 
 const (
 	// Forever is the Config.Timeout of a client that waits out any outage.
 	Forever = 100 * 365 * 24 * time.Hour
 	// DialTime is how long Dial waits for a server.
 	DialTime = 10 * time.Second
+
+	// minLevel is the lowest feature level at which files can be used, that of 0.5.0.
+	minLevel = topology.LevelStriping
+	// upgradeWait is how long servers that have started on older data get to raise the level.
+	upgradeWait = 30 * time.Second
 
 	defaultTimeout = time.Minute
 	dedupWindow    = time.Minute      // how long storage remembers applied writes

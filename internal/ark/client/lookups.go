@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -23,17 +22,7 @@ func (c *Client) LookupAll(ctx context.Context, all []Lookup) {
 	for i := range all {
 		all[i].Query.Within = dir
 	}
-	if c.Level() < topology.LevelBatched {
-		inParallel(len(all), func(i int, timedOut error) error {
-			l := &all[i]
-			if l.Err = timedOut; timedOut == nil {
-				l.Result, l.Err = c.askAlone(ctx, &l.Query)
-			}
-			return l.Err
-		})
-		return
-	}
-	var err error
+	err := c.beforeQuery(ctx)
 	for len(all) > 0 {
 		batch := make([]*Lookup, min(len(all), wire.MaxBatch))
 		for i := range batch {

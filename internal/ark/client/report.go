@@ -20,7 +20,7 @@ func (f *File) Unreported() bool {
 }
 
 // Sync reports the length and the written ranges to the metadata servers, and applies set. It sends no data:
-// acknowledged writes are already durable. A non-nil set requires topology.LevelPOSIX.
+// acknowledged writes are already durable.
 func (f *File) Sync(ctx context.Context, set *namespace.Update) error { return f.report(ctx, set, 0) }
 
 // Close is Sync and StopWriting in one command. The caller must still call Release.
@@ -38,25 +38,21 @@ func (f *File) Close(ctx context.Context) error {
 // report implements Sync and Close. Ranges that do not fit into one command are sent first, without the length.
 func (f *File) report(ctx context.Context, set *namespace.Update, flags wire.Flags) error {
 	return f.asWriter(ctx, func(s *session) (*wire.Result, error) {
-		level := f.c.Level()
-		cmd, covered := f.buildReport(level, set, flags)
+		cmd, covered := f.buildReport(set, flags)
 		for ; len(cmd.Written) > wire.MaxRanges; cmd.Written = cmd.Written[wire.MaxRanges:] {
 			part := *cmd
 			part.Length, part.Written, part.Set, part.Flags = 0, cmd.Written[:wire.MaxRanges], nil, cmd.Flags&^wire.Closes
-			if part.Op == wire.OpClose {
-				part.Op = wire.OpExtend
-			}
 			if d, err := f.c.doInSession(ctx, s, &part); err != nil {
 				return d, err
 			}
 		}
 		d, err := f.c.doInSession(ctx, s, cmd)
-		if flags&wire.Closes != 0 && (err == nil || errors.Is(err, ErrUnknown) || cmd.Op == wire.OpClose) { // see resolveLater
+		if flags&wire.Closes != 0 && (err == nil || errors.Is(err, ErrUnknown)) { // see resolveLater
 			f.writer.Store(nil)
 			f.abandoned.Store(err != nil)
 		}
 		if err == nil && len(d.Files) > 0 {
-			f.finishReport(d, level, covered)
+			f.finishReport(d, covered)
 		}
 		return d, err
 	})
@@ -68,24 +64,17 @@ func (f *File) boundLocked() int64 {
 }
 
 // buildReport returns the command that reports what has been written, and the last write and the offset that it covers.
-func (f *File) buildReport(level uint16, set *namespace.Update, flags wire.Flags) (*wire.Command, extent) {
+func (f *File) buildReport(set *namespace.Update, flags wire.Flags) (*wire.Command, extent) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	covered := extent{min(f.end, f.boundLocked()), f.writes}
-	cmd := &wire.Command{Op: wire.OpExtend, Inode: f.id, Length: max(f.attr.Length, covered.end), Truncations: f.truncations}
-	switch {
-	case level >= topology.LevelPOSIX:
-		if len(f.unreported) > 0 {
-			flags |= wire.Edited
-		}
-		cmd.Op, cmd.Level, cmd.Length, cmd.Set, cmd.Flags = wire.OpSync, topology.LevelPOSIX, covered.end, set, flags
-	case flags&wire.Closes != 0:
-		cmd.Op = wire.OpClose
+	if len(f.unreported) > 0 {
+		flags |= wire.Edited
 	}
-	if level < topology.LevelIntegrity {
-		return cmd, covered
+	cmd := &wire.Command{
+		Op: wire.OpSync, Level: topology.LevelPOSIX, Inode: f.id, Length: covered.end, Truncations: f.truncations,
+		Set: set, Flags: flags,
 	}
-	cmd.Level = max(cmd.Level, topology.LevelIntegrity)
 	for _, index := range slices.Sorted(maps.Keys(f.unreported)) {
 		r := f.span(index, 0, f.unreported[index].end)
 		if r.End = min(r.End, covered.end); r.Start >= r.End {
@@ -101,12 +90,10 @@ func (f *File) buildReport(level uint16, set *namespace.Update, flags wire.Flags
 }
 
 // finishReport processes the reply to a report.
-func (f *File) finishReport(d *wire.Result, level uint16, covered extent) {
+func (f *File) finishReport(d *wire.Result, covered extent) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.observeOwnLocked(d); level < topology.LevelIntegrity { // the metadata servers keep no ranges
-		return
-	}
+	f.observeOwnLocked(d)
 	f.end = 0
 	for index, e := range f.unreported {
 		if e.write <= covered.write && f.span(index, 0, e.end).End <= covered.end {

@@ -89,6 +89,9 @@ func (c *Client) Do(ctx context.Context, cmd *wire.Command) (*wire.Result, error
 func (c *Client) doInAnySession(ctx context.Context, cmd *wire.Command) (d *wire.Result, s *session, err error) {
 	ctx, cancel := c.opContext(ctx)
 	defer cancel()
+	if err := c.AwaitLevel(ctx); err != nil {
+		return nil, nil, err
+	}
 	if cmd.MakesFile() {
 		if err := c.ready(ctx); err != nil {
 			return nil, nil, err
@@ -173,16 +176,14 @@ func (c *Client) received(s *session, cmd *wire.Command, d *wire.Result) (*wire.
 // addressed adds the file system's ID to a command, and the time of its writes if it begins or reports some. An open also declares
 // that this client knows inline data.
 func (c *Client) addressed(cmd *wire.Command) *wire.Command {
-	if f := c.Cluster(); f.Level >= topology.LevelBuffered {
-		if cmd.FileSystem = f.ID; cmd.Op == wire.OpOpen || cmd.Op == wire.OpSync || cmd.Op == wire.OpLinkTemp {
-			cmd.Level, cmd.Time = max(cmd.Level, topology.LevelBuffered), c.time.Load()
-		}
-		if cmd.Op == wire.OpOpen && f.Level >= topology.LevelSmallFiles {
-			cmd.Level = topology.LevelSmallFiles
-		}
-		if f.Level >= topology.LevelSharing && cmd.By != nil {
-			cmd.Level = max(cmd.Level, topology.LevelSharing)
-		}
+	if cmd.FileSystem = c.fileSystem(); cmd.Op == wire.OpOpen || cmd.Op == wire.OpSync || cmd.Op == wire.OpLinkTemp {
+		cmd.Level, cmd.Time = max(cmd.Level, topology.LevelBuffered), c.time.Load()
+	}
+	if cmd.Op == wire.OpOpen {
+		cmd.Level = topology.LevelSmallFiles
+	}
+	if cmd.By != nil {
+		cmd.Level = max(cmd.Level, topology.LevelSharing)
 	}
 	return cmd
 }
@@ -191,7 +192,7 @@ func opens(cmd *wire.Command) bool {
 	return cmd.Op == wire.OpOpen || cmd.Op == wire.OpCreate || cmd.Op == wire.OpCreateTemp || cmd.Flags&wire.Opens != 0
 }
 
-func closes(cmd *wire.Command) bool { return cmd.Op == wire.OpClose || cmd.Flags&wire.Closes != 0 }
+func closes(cmd *wire.Command) bool { return cmd.Flags&wire.Closes != 0 }
 
 // resolveLater determines the outcome of a timed-out command that opens or closes files, and closes them. They would
 // otherwise stay open as long as the session, and keep their space after they are removed. It also settles a command
@@ -208,9 +209,6 @@ func (c *Client) resolveLater(s *session, cmd wire.Command, finish func()) bool 
 		// A command with the same sequence number gets the original's reply if that was applied, and otherwise prevents
 		// it from being applied.
 		d, probe := &wire.Result{}, &wire.Command{Op: wire.OpKeepAlive, Session: s.id, Channel: cmd.Channel, Seq: cmd.Seq}
-		if cmd.Op == wire.OpClose {
-			probe = &cmd
-		}
 		err := c.router.Call(c.ctx, wire.KindCommand, c.addressed(probe), d)
 		finish()
 		switch applied := d.Time == 0 && d.Error == 0; {

@@ -87,6 +87,6 @@ func (f *File) HasBetterChains() bool {
 		t := topo.Tables[l.Table].Chains
 		worst = min(worst, topo.FitnessOf(&topo.Chains[t[l.Chain(i, len(t))]]))
 	}
-	return worst < topology.ChainFit && topo.Level >= topology.LevelIntegrity &&
+	return worst < topology.ChainFit &&
 		slices.ContainsFunc(topo.Chains, func(c topology.Chain) bool { return topo.FitnessOf(&c) > worst })
 }

@@ -15,7 +15,6 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/fusedev"
-	"gopherwood/internal/ark/topology"
 )
 
 // FS is the file system: a fuse.RawFileSystem. Each group of requests has a type of its own.
@@ -80,8 +79,7 @@ func (fs *FS) Connect(ctx context.Context) error {
 		return nil
 	}
 	for _, step := range []func(context.Context) error{
-		m.client.Connect, func(ctx context.Context) error { return m.client.Require(ctx, topology.LevelPOSIX) },
-		m.point.findRoot, m.point.fetchSpace, m.point.fetchRoot,
+		m.client.Connect, m.client.AwaitLevel, m.point.findRoot, m.point.fetchSpace, m.point.fetchRoot,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -55,12 +55,8 @@ func serveList(ctx context.Context, c *conn, q *request, r *response) error {
 
 // kindsOf has a hexadecimal digit for each entry: the file type of its st_mode.
 func kindsOf(list *wire.QueryResult) string {
-	kinds := list.Kinds
-	for i := range list.Attrs { // an older server ignores NamesOnly
-		kinds = append(kinds, list.Attrs[i].Kind)
-	}
-	digits := make([]byte, 0, len(kinds))
-	for _, kind := range kinds {
+	digits := make([]byte, 0, len(list.Kinds))
+	for _, kind := range list.Kinds {
 		digits = strconv.AppendUint(digits, uint64(kind.TypeBits()>>12), 16)
 	}
 	return string(digits)

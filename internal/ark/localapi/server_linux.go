@@ -15,7 +15,6 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 )
 
 // Config describes a server.
@@ -133,7 +132,7 @@ func (s *Server) ready(ctx context.Context) error {
 			return err
 		}
 	}
-	err := s.client.Require(ctx, topology.LevelBatched)
+	err := s.client.AwaitLevel(ctx)
 	if errors.Is(err, client.ErrUpgradeNeeded) {
 		return refuse(syscall.ENOTSUP, "the local API needs all servers of the cluster to be upgraded; gopherwood ark status lists those that remain")
 	}

@@ -76,7 +76,7 @@ func (m *mountFlags) connectFirst(ctx context.Context, c *mountedCluster, log *s
 		return explainConnect(err)
 	}
 	if err == nil {
-		err = c.connect(ctx)
+		err = c.fs.Connect(ctx)
 	}
 	if err != nil && waits && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		log.Warn("mounting without the servers; programs will wait for them. If they are running, unmount and check the addresses", "error", err)
@@ -90,14 +90,6 @@ func isOutage(err error) bool {
 	op, _ := errors.AsType[*net.OpError](err)
 	_, refused := errors.AsType[*wire.Refusal](err)
 	return refused && !errors.Is(err, wire.ErrForbidden) || op != nil && op.Op == "dial" || errors.Is(err, wire.ErrSilent) || routing.TimedOut(err)
-}
-
-func (c *mountedCluster) connect(ctx context.Context) error {
-	err := c.fs.Connect(ctx)
-	if errors.Is(err, client.ErrUpgradeNeeded) {
-		return errors.New("the cluster cannot be mounted until all its servers are upgraded; gopherwood ark status lists those that remain")
-	}
-	return err
 }
 
 // serve waits until the mount has ended. It unmounts if the cluster turns out to be unusable.
@@ -118,7 +110,7 @@ func (c *mountedCluster) serve(parent, giveUp context.Context, mounted *mount.Mo
 // keepConnecting is for a mount that has begun without the servers. It returns nil when they respond, or ctx ends.
 func (c *mountedCluster) keepConnecting(ctx context.Context, log *slog.Logger) error {
 	for told := false; ; {
-		switch err := c.connect(ctx); {
+		switch err := c.fs.Connect(ctx); {
 		case err == nil || ctx.Err() != nil:
 			return nil
 		case errors.Is(err, routing.ErrReplaced):
