@@ -72,7 +72,7 @@ func (c *Client) CheckAttributes(file fs.FileInfo, a Attributes) error {
 	if !ok {
 		return fs.ErrInvalid
 	}
-	return c.caller().PermitUpdate(&i.attr, a.update())
+	return c.user().PermitUpdate(&i.attr, a.update())
 }
 
 // Chmod sets the permission, setuid, setgid and sticky bits.

@@ -28,7 +28,7 @@ func (c *Client) StatFiles(ctx context.Context, names []string) []Result[fs.File
 	for i, name := range names {
 		lookups[i].Query = wire.Query{Path: clean(name), Special: true}
 	}
-	c.caller().LookupAll(ctx, lookups, 0)
+	c.user().LookupAll(ctx, lookups, 0)
 	results := make([]Result[fs.FileInfo], len(names))
 	for i := range lookups {
 		l := &lookups[i]
@@ -74,7 +74,7 @@ func (c *Client) readNamed(ctx context.Context, ranges []FileRange, prepare func
 	for i, r := range ranges {
 		paths[i] = clean(r.Name)
 	}
-	files, release := c.caller().Readers(ctx, paths)
+	files, release := c.user().Readers(ctx, paths)
 	defer release()
 	reads, of := make([]client.Range, 0, len(ranges)), make([]*FileRange, 0, len(ranges))
 	for i, f := range files {

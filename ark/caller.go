@@ -19,6 +19,3 @@ func (c *Client) user() *access.Caller {
 	}
 	return who
 }
-
-// caller returns the user to whom the modes of files apply.
-func (c *Client) caller() *access.Caller { return c.user() }

@@ -115,7 +115,7 @@ func (c *Client) check(ctx context.Context, q *wire.CheckRequest, progress func(
 			for i := range paths {
 				paths[i] = &r.Files[i].Path
 			}
-			c.caller().Redact(ctx, paths)
+			c.user().Redact(ctx, paths)
 			return reportOf(r), nil
 		}
 		if progress != nil {

@@ -57,14 +57,14 @@ func (c *Client) placement(ctx context.Context, name string, set *namespace.Upda
 	if !set.ChangesAccess() {
 		cmd.Flags |= wire.KeepsAccess
 	}
-	err := c.caller().Permit(ctx, cmd)
+	err := c.user().Permit(ctx, cmd)
 	return placement{cmd, time.Now()}, err
 }
 
 // place publishes an unnamed file.
 func (c *Client) place(ctx context.Context, temp *client.File, p placement, length int64) error {
 	if time.Since(p.checked) > recheckAfter {
-		if err := c.caller().Permit(ctx, p.cmd); err != nil {
+		if err := c.user().Permit(ctx, p.cmd); err != nil {
 			return err
 		}
 	}

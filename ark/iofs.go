@@ -32,7 +32,7 @@ func (d dirFS) Open(name string) (fs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := d.c.caller().Ask(d.c.ctx, &wire.Query{Path: p, Special: true}, unixmode.Read)
+	found, err := d.c.user().Ask(d.c.ctx, &wire.Query{Path: p, Special: true}, unixmode.Read)
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}

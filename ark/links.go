@@ -49,7 +49,7 @@ func (c *Client) Symlink(ctx context.Context, target, name string) error {
 // Readlink returns the target of a symbolic link.
 func (c *Client) Readlink(ctx context.Context, name string) (string, error) {
 	q := &wire.Query{Path: clean(name), NoFollow: true, Special: true}
-	a, err := c.caller().Ask(ctx, q, 0)
+	a, err := c.user().Ask(ctx, q, 0)
 	if err == nil && a.Attr.Kind != namespace.Link {
 		err = fs.ErrInvalid
 	}

@@ -58,7 +58,7 @@ type pager struct {
 
 func (p *pager) next(ctx context.Context) ([]fs.DirEntry, error) {
 	q := &wire.Query{Path: clean(p.dir), List: true, After: p.after, Count: listNames, NamesOnly: p.options.NamesOnly}
-	a, err := p.c.caller().Ask(ctx, q, access.ToList)
+	a, err := p.c.user().Ask(ctx, q, access.ToList)
 	if err != nil {
 		return nil, pathError("readdir", p.dir, err)
 	}

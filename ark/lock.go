@@ -71,7 +71,7 @@ func (f *File) checkLock(want namespace.Lock) error {
 	if want.Flock || lacks.needs() == 0 {
 		return nil
 	}
-	return f.c.caller().Check(new(f.core.Attr()), lacks.needs())
+	return f.c.user().Check(new(f.core.Attr()), lacks.needs())
 }
 
 func (f *File) setLock(ctx context.Context, want namespace.Lock) error {

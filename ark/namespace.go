@@ -24,7 +24,7 @@ func (c *Client) Lstat(ctx context.Context, name string) (fs.FileInfo, error) {
 
 func (c *Client) stat(ctx context.Context, name string, q *wire.Query) (fs.FileInfo, error) {
 	q.Path = clean(name)
-	a, err := c.caller().Ask(ctx, q, 0)
+	a, err := c.user().Ask(ctx, q, 0)
 	if err != nil {
 		return nil, pathError("stat", name, err)
 	}
@@ -34,7 +34,7 @@ func (c *Client) stat(ctx context.Context, name string, q *wire.Query) (fs.FileI
 // change executes a command on a path, if the caller may.
 func (c *Client) change(ctx context.Context, op, name string, cmd *wire.Command) error {
 	cmd.Path = clean(name)
-	err := c.caller().Permit(ctx, cmd)
+	err := c.user().Permit(ctx, cmd)
 	if err == nil {
 		_, err = c.core.Do(ctx, cmd)
 	}
@@ -77,7 +77,7 @@ func (c *Client) RemoveAll(ctx context.Context, name string) error {
 
 // CheckRemoveAll returns the error with which modes and owners would refuse [Client.RemoveAll]. It changes nothing.
 func (c *Client) CheckRemoveAll(ctx context.Context, name string) error {
-	err := c.caller().Permit(ctx, &wire.Command{Op: wire.OpRemove, Path: clean(name), All: true})
+	err := c.user().Permit(ctx, &wire.Command{Op: wire.OpRemove, Path: clean(name), All: true})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -25,7 +25,7 @@ func (c *Client) Open(ctx context.Context, name string) (*File, error) {
 }
 
 func (c *Client) reader(ctx context.Context, name string, need uint32) (*client.File, error) {
-	a, err := c.caller().Ask(ctx, &wire.Query{Path: clean(name), Data: true}, need)
+	a, err := c.user().Ask(ctx, &wire.Query{Path: clean(name), Data: true}, need)
 	switch {
 	case err != nil:
 		return nil, err
@@ -42,7 +42,7 @@ func (c *Client) Create(ctx context.Context, name string, mode fs.FileMode) (*Fi
 	if err := c.asCaller(ctx, cmd, mode.Perm()); err != nil {
 		return nil, pathError("create", name, err)
 	}
-	if err := c.caller().Permit(ctx, cmd); err != nil {
+	if err := c.user().Permit(ctx, cmd); err != nil {
 		return nil, pathError("create", name, err)
 	}
 	core, _, err := c.core.Writer(ctx, cmd)
@@ -63,7 +63,7 @@ func (c *Client) Edit(ctx context.Context, name string) (*File, error) {
 
 // writer opens an existing file for writing.
 func (c *Client) writer(ctx context.Context, name string, how openMode) (*client.File, error) {
-	if who := c.caller(); !who.Privileged() {
+	if who := c.user(); !who.Privileged() {
 		if _, err := who.Ask(ctx, &wire.Query{Path: clean(name)}, how.needs()); err != nil {
 			return nil, err
 		}
@@ -82,7 +82,7 @@ func (c *Client) writer(ctx context.Context, name string, how openMode) (*client
 // dropPrivileges clears the setuid and setgid bits of a file that is about to be written.
 func (c *Client) dropPrivileges(ctx context.Context, f *client.File) (err error) {
 	a := f.Attr()
-	if set := c.caller().BeforeWrite(&a); set != nil {
+	if set := c.user().BeforeWrite(&a); set != nil {
 		_, err = c.core.Change(ctx, &wire.Command{Op: wire.OpSetAttr, Inode: a.ID, Set: set})
 	}
 	return err
@@ -149,7 +149,7 @@ func (c *Client) createNew(ctx context.Context, name string, perm fs.FileMode) (
 	user := c.user()
 	set := &namespace.Update{Mode: new(unixmode.Bits(perm) &^ unixmode.Umask()), UID: &user.UID, GID: &user.GID}
 	creation := &wire.Command{Op: wire.OpMknod, Path: clean(name), Set: set, Flags: wire.InheritsGroup}
-	if err := c.caller().Permit(ctx, creation); err != nil {
+	if err := c.user().Permit(ctx, creation); err != nil {
 		return nil, err
 	}
 	core, _, err := c.core.Writer(ctx, &wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: base, Node: &wire.Node{}, Set: set, Flags: wire.Opens})
@@ -174,7 +174,7 @@ func (c *Client) resolve(ctx context.Context, name string) (*namespace.Attr, err
 	if err := c.core.AwaitLevel(ctx); err != nil {
 		return nil, err
 	}
-	found, err := c.caller().Ask(ctx, &wire.Query{Path: clean(name), Special: true}, 0)
+	found, err := c.user().Ask(ctx, &wire.Query{Path: clean(name), Special: true}, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func (c *Client) RenameNoReplace(ctx context.Context, from, to string) error {
 	dir, name, err := c.parent(ctx, from)
 	toDir, toName, toErr := c.parent(ctx, to)
 	if err = cmp.Or(err, toErr); err == nil {
-		err = c.caller().Permit(ctx, &wire.Command{Op: wire.OpRename, Path: clean(from), To: clean(to)})
+		err = c.user().Permit(ctx, &wire.Command{Op: wire.OpRename, Path: clean(from), To: clean(to)})
 	}
 	if err == nil {
 		_, err = c.core.Change(ctx, &wire.Command{Op: wire.OpRenameAt, Dir: dir, Name: name, ToDir: toDir, ToName: toName, Flags: wire.NoReplace})

@@ -36,7 +36,7 @@ func (c *Client) Quotas() Quotas { return Quotas{c} }
 // Set changes the limits of a directory, and waits until its usage has been counted. Without limits it has no quota.
 func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
 	var err error
-	if !q.c.caller().Privileged() {
+	if !q.c.user().Privileged() {
 		_, err = q.c.resolve(ctx, dir)
 	}
 	var d *wire.Result
@@ -63,7 +63,7 @@ func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
 
 // Of returns the quotas that apply to a directory: its own and those above it, the nearest first.
 func (q Quotas) Of(ctx context.Context, dir string) ([]Quota, error) {
-	a, err := q.c.caller().Ask(ctx, &wire.Query{Path: clean(dir)}, 0)
+	a, err := q.c.user().Ask(ctx, &wire.Query{Path: clean(dir)}, 0)
 	if err == nil && a.Attr.Kind != namespace.Dir {
 		err = namespace.NotDir
 	}
@@ -82,7 +82,7 @@ func (q Quotas) All(ctx context.Context) ([]Quota, error) {
 	for i := range all {
 		paths[i] = &all[i].Path
 	}
-	q.c.caller().Redact(ctx, paths)
+	q.c.user().Redact(ctx, paths)
 	return quotasOf(all), err
 }
 

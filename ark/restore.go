@@ -216,7 +216,7 @@ func (r *restoration) target(p string) string {
 // send restores entries in order. It learns the outcome for each level of directories before it sends what is in them.
 func (r *restoration) send(ctx context.Context, all []pending) error {
 	adopting, plain := r.t.batch(wire.OpRestore), r.t.batch(wire.OpRestore)
-	if r.t.c.core.Level() >= topology.LevelRecovery && r.o.Into == "" {
+	if r.o.Into == "" {
 		adopting.cmd.Level, adopting.cmd.Replace = topology.LevelRecovery, true
 		adopting.cmd.All = r.t.c.user().Privileged()
 	}

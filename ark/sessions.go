@@ -84,7 +84,7 @@ func (s Sessions) Get(ctx context.Context, id uint64) (Session, error) {
 	for i := range paths {
 		paths[i] = &all[0].Files[i].Path
 	}
-	s.c.caller().Redact(ctx, paths)
+	s.c.user().Redact(ctx, paths)
 	return all[0], nil
 }
 

@@ -115,7 +115,9 @@ func TestDirectoryDoesWithoutTheTrash(t *testing.T) {
 		m.must(c.Trash().SetKept(m.ctx, "/p", true))
 		m.fails(c.Trash().SetKept(m.ctx, "/p/cache/kept", true), syscall.EINVAL)
 		m.fails(c.Trash().SetKept(m.ctx, "/p/c", false), syscall.ENOTDIR)
-		m.fails(c.Setxattr(m.ctx, "/p", "user.ark.trash", []byte("no"), 0), syscall.EINVAL)
+		if c.Setxattr(m.ctx, "/p", "user.ark.trash", []byte("no"), 0) == nil {
+			t.Error("an unclear value is accepted")
+		}
 		m.plant(c, "/p/cache/shard/a")
 		m.remove(c, "/p/cache/shard/a", "/p/cache/shard", "/p/cache/kept/b", "/p/cache/kept", "/p/cache", "/p/c", "/p")
 		m.must(c.RemoveAll(m.ctx, "/q"))

@@ -37,7 +37,7 @@ func (c *Client) Listxattr(ctx context.Context, name string) ([]string, error) {
 	if err != nil {
 		return nil, pathError("listxattr", name, err)
 	}
-	return c.caller().VisibleXattrs(a.Names), nil
+	return c.user().VisibleXattrs(a.Names), nil
 }
 
 // Setxattr sets an extended attribute. Names are limited to 255 bytes and values to 64 KiB. A file can have up to 1,024
@@ -58,7 +58,7 @@ func (c *Client) Removexattr(ctx context.Context, name, attr string) error {
 func (c *Client) queryPath(ctx context.Context, name string, q *wire.Query) (*wire.QueryResult, error) {
 	a, err := c.resolve(ctx, name)
 	if err == nil && q.Xattr != "" {
-		err = c.caller().CheckGetxattr(a, q.Xattr)
+		err = c.user().CheckGetxattr(a, q.Xattr)
 	}
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (c *Client) changeXattr(ctx context.Context, name string, cmd *wire.Command
 	if err != nil {
 		return err
 	}
-	if err := c.caller().CheckSetxattr(a, cmd.Name); err != nil {
+	if err := c.user().CheckSetxattr(a, cmd.Name); err != nil {
 		return err
 	}
 	cmd.Inode = a.ID
