@@ -125,7 +125,11 @@ func equal(t *testing.T, e *ensemble.Ensemble) {
 // TestUpgrade exchanges the servers of an ensemble one by one, from each released version to today's and back, while clients work: no session ends, no write is lost,
 // and all states are equal. GOPHERWOOD_E2E_ROUNDS is how often.
 func TestUpgrade(t *testing.T) {
-	forEachRelease(t, upgradeAndDowngrade)
+	need(t)
+	if target() != ensemble.Gopherwood {
+		t.Skip("there is one way only, from Gopherwood to Gopherwood")
+	}
+	upgradeAndDowngrade(t, ensemble.Released)
 }
 
 func forEachRelease(t *testing.T, test func(*testing.T, ensemble.Target)) {
@@ -232,6 +236,9 @@ func TestUpgradeKeepsMembers(t *testing.T) {
 				}
 				for _, s := range e.Servers {
 					noError(t, s.Use(ensemble.Gopherwood))
+				}
+				if release != ensemble.Released { // it can't run beside this version
+					restartServers(t, e.Servers...)
 				}
 				for range 2 { // the first start records the list, and the second compares with it
 					for _, s := range e.Servers {

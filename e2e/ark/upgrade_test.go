@@ -23,9 +23,9 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// TestUpgrade upgrades a cluster of each release one server at a time, with kills, and downgrades one on the way, while
-// clients of both versions write and verify files. In the end it restores a backup that the release has taken.
-// This version's client works on files only once no server is older than 0.5.0.
+// TestUpgrade upgrades a cluster of each release. That of 0.5.0 goes one server at a time, and one is downgraded on the
+// way, while clients of both versions write and verify files. Earlier ones are stopped as a whole, and killed while they
+// convert their data. In the end it restores a backup that the release has taken.
 func TestUpgrade(t *testing.T) {
 	need(t)
 	needLongRun := func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestUpgrade(t *testing.T) {
 		needLongRun(t)
 		u := startRelease(t, ensemble.SecondRelease, topology.LevelInitial, 1)
 		u.backUp() // a snapshot of a chunk table would need four times as many writes as with 0.3.0
-		u.roll()
+		u.convertAll()
 		u.addServer()
 		u.verify()
 		u.restore()
@@ -48,7 +48,7 @@ func TestUpgrade(t *testing.T) {
 		u := startRelease(t, ensemble.ThirdRelease, topology.LevelPOSIX, 1)
 		u.snapshotChunkTables()
 		u.backUp()
-		u.roll()
+		u.convertAll()
 		u.verify()
 		u.restore()
 	})
@@ -161,20 +161,19 @@ func (u *upgrade) backUp() {
 	}
 }
 
-// roll upgrades all servers under load. The first one is downgraded and upgraded again before the last one's turn.
-func (u *upgrade) roll() {
+// convertAll stops all servers, and starts this version on their data.
+func (u *upgrade) convertAll() {
 	defer u.load.end()
+	u.restart(func() {
+		for _, s := range u.Servers {
+			u.convert(s)
+		}
+	})
 	u.load.again(u.nextRoundTrip)
-	first, second, last := u.Servers[0], u.Servers[1], u.Servers[2]
-	u.convert(first)
-	u.checkRefusal(first)
-	u.convert(second)
-	u.downgrade(first, second)
-	u.convert(first)
-	u.convert(last)
 	u.awaitStatus(u.look, "the level rises", func(s *ark.Status) bool {
 		return s.FeatureLevel == int(topology.MaxLevel) && s.Chains.MinCopies == 2 && s.LastCheck.CheckedFiles > 0
 	})
+	u.checkRefusal(u.Servers[0])
 	u.startLoad()
 	for range u.killsEach() {
 		s := u.Servers[u.rand.IntN(len(u.Servers))]
@@ -185,9 +184,15 @@ func (u *upgrade) roll() {
 
 // rollWithoutConversion upgrades all servers under load. The first one is downgraded with its data on the way.
 func (u *upgrade) rollWithoutConversion() {
-	if u.isSupported() {
-		u.startLoad()
+	if !u.isSupported() {
+		u.restart(func() {
+			for _, s := range u.Servers {
+				u.must(s.Use(ensemble.Gopherwood))
+			}
+		})
+		u.release = ensemble.Gopherwood
 	}
+	u.startLoad()
 	defer u.load.end()
 	u.load.again(u.nextRoundTrip)
 	restart := func(i int, version ensemble.Target) {
@@ -202,10 +207,6 @@ func (u *upgrade) rollWithoutConversion() {
 	u.awaitStatus(u.look, "the level rises, and backups begin", func(s *ark.Status) bool {
 		return s.FeatureLevel == int(topology.MaxLevel) && len(s.Backup.Servers) == len(u.Servers)
 	})
-	if !u.isSupported() {
-		u.startLoad()
-		u.settle()
-	}
 }
 
 // checkStriping checks that a file of either client uses all disks, and that the upgrade has moved nothing.
@@ -251,10 +252,7 @@ func (u *upgrade) killsEach() int { return 1 + u.seconds/longRun }
 
 // convert restarts a server with this version, and kills it while it starts.
 func (u *upgrade) convert(s *ensemble.Server) {
-	if st, err := u.look.Status(u.Context()); err != nil || st.FeatureLevel != u.level {
-		u.Fatalf("before the upgrade of server %d: %+v, %v", s.ID, st, err)
-	}
-	u.must(s.Terminate(), s.Use(ensemble.Gopherwood), s.Start())
+	u.must(s.Use(ensemble.Gopherwood), s.Start())
 	// On a busy machine, a delay from the start of the process would usually end before any conversion.
 	dir := []string{masterDir(s), filepath.Join(diskDir(s), "table")}[u.rand.IntN(2)]
 	u.until("a conversion begins", func() (bool, string) {
@@ -266,7 +264,6 @@ func (u *upgrade) convert(s *ensemble.Server) {
 		u.must(s.Start())
 		u.killAfter(s, startKillWindow)
 	}
-	u.resume(s)
 }
 
 // killAfter kills a server at a random moment within a window.
@@ -321,20 +318,6 @@ func (u *upgrade) dataFiles(s *ensemble.Server) map[string]string {
 		return err
 	}))
 	return files
-}
-
-// downgrade empties a server and starts it with the release. An upgraded metadata leader refills it.
-func (u *upgrade) downgrade(s, leader *ensemble.Server) {
-	var admins []string
-	for _, one := range u.Servers {
-		admins = append(admins, one.AdminURL())
-	}
-	u.now.cluster(0, "", "transfer", fmt.Sprint(leader.ID), "--admin", strings.Join(admins, ","))
-	u.awaitStatus(u.look, "an upgraded server leads", func(st *ark.Status) bool { return int(st.Leader) == leader.ID })
-	u.must(s.Terminate(), os.RemoveAll(masterDir(s)), os.RemoveAll(diskDir(s)), s.Use(u.release), s.Start())
-	u.awaitHTTP(s, "/healthz", http.StatusOK) // 0.2.0 has no /readyz
-	u.until("the leader has sent a snapshot", func() (bool, string) { return hasSnapshot(masterDir(s)), s.LogTail() })
-	u.settle()
 }
 
 // addServer adds a fourth server while the old client works; TestScaling covers the new one.

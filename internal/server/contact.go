@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gopherwood/internal/state/leadership"
-	"gopherwood/zk"
 )
 
 // contact tracks the probes by which this server proves that it reaches a quorum, and that its clients' sessions are
@@ -27,7 +26,6 @@ type contact struct {
 	// guarded by mu
 	probes []*probe // that may still be acknowledged
 	number uint64   // of the next probe
-	leader leaderView
 }
 
 func (c *contact) init(s *Server) {
@@ -44,55 +42,29 @@ func (c *contact) newProbe(age time.Duration) *probe {
 	}
 }
 
-// register numbers p, and returns how the leader is known to respond. A probe is kept for a round after its barrier,
-// which may overtake the acknowledgments.
-func (c *contact) register(p *probe) ackKind {
+// register numbers p. A probe is kept for a round after its barrier, which may overtake the acknowledgments.
+func (c *contact) register(p *probe) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	oldest := p.askedNs - int64(c.srv.reportEvery())
 	c.probes = slices.DeleteFunc(c.probes, func(o *probe) bool { return o.doneNs != 0 && o.doneNs < oldest })
 	c.probes = append(c.probes, p)
-	leader := c.leaderLocked()
-	p.number, p.ignored = c.number, leader.ignored
+	p.number = c.number
 	c.number += uint64(len(p.conns)) + 1
-	return leader.acks
-}
-
-// leaderLocked returns what is known about the current leader.
-func (c *contact) leaderLocked() *leaderView {
-	if epoch := c.srv.leaderChanges.Load(); epoch != c.leader.epoch {
-		c.leader = leaderView{epoch: epoch}
-	}
-	return &c.leader
-}
-
-// leaderStaleness is how much too early the leader may restart a timeout. Up to version 0.4.0 it counts from its last
-// tick, and notices only a gap between ticks that is longer than leaderPause.
-func (c *contact) leaderStaleness() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.leaderLocked().acks == acksBatched || c.srv.migration.following.on.Load() {
-		return 0
-	}
-	return leaderPause(&c.srv.cfg)
 }
 
 // take handles a datagram if it acknowledges a probe. The loop calls it.
 func (c *contact) take(data []byte) {
-	if number, renewed, ok := leadership.ParseRenewed(data); ok {
-		c.acknowledge(acksBatched, number, renewed)
-	} else if number, code, ok := leadership.ParseOutcome(data); ok && code == zk.OK {
-		c.acknowledge(acksSingle, number, []byte{1})
+	number, renewed, ok := leadership.ParseRenewed(data)
+	if !ok {
+		return
 	}
-}
-
-func (c *contact) acknowledge(kind ackKind, number uint64, renewed []byte) {
 	p := c.find(number)
 	if p == nil {
 		return
 	}
-	p.update(func(leader *leaderView) {
-		leader.acks, p.answered = max(leader.acks, kind), true
+	p.update(func() {
+		p.answered = true
 		conns := p.conns[number-p.number:]
 		for i := range min(len(conns), len(renewed)) {
 			if renewed[i] == 1 {

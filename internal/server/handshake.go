@@ -345,7 +345,7 @@ func (o *opening) beginLeaseLocked() {
 	case o.attach && !s.migration.following.on.Load(): // its expiry may be in flight, so the response waits for a probe
 		askedNs -= int64(ms(c.timeoutMs))
 	}
-	c.lease.provenNs.Store(discount(askedNs, s.contact.leaderStaleness(), c.timeoutMs))
+	c.lease.provenNs.Store(askedNs)
 	c.lease.begin(c.timeoutMs)
 }
 

@@ -50,18 +50,13 @@ func (l *lease) covers(nowNs int64) bool {
 	return nowNs <= l.provenNs.Load()+timeout/leaseDivisor || timeout == 0 || l.closed.Load()
 }
 
-// extendLease records the proof of a probe that began at askedNs, from a leader whose clock may be stale by some time.
-func (c *conn) extendLease(askedNs int64, stale time.Duration) {
+// extendLease records the proof of a probe that began at askedNs.
+func (c *conn) extendLease(askedNs int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	l := &c.lease
 	l.coveredNs = max(l.coveredNs, askedNs)
-	l.provenNs.Store(max(l.provenNs.Load(), discount(askedNs, stale, c.timeoutMs)))
-}
-
-// discount moves the time of a proof back by the error of the leader's clock, as far as the session can afford that.
-func discount(askedNs int64, stale time.Duration, timeoutMs int32) int64 {
-	return askedNs - int64(min(stale, ms(timeoutMs)/staleClockDivisor))
+	l.provenNs.Store(max(l.provenNs.Load(), askedNs))
 }
 
 // mayWrite reports whether the writer may send the buffer that it has taken.

@@ -18,31 +18,27 @@ import (
 
 const leaseTestTimeout = 10 * time.Second // what rawClient.connect requests
 
-// filtered drops the datagrams whose kind is above maxKind, as an older leader ignores them.
+// filtered drops the datagrams to the leader once lost is set.
 type filtered struct {
 	*replicator
-	maxKind atomic.Int32
+	lost    atomic.Bool
 	reports atomic.Int32
 }
-
-// maxKinds are the highest kinds of datagram that leaders know.
-var maxKinds = map[string]int32{"0.3.0": 5, "0.4.0": 7, "current": 255}
 
 func (f *filtered) ToLeader(data []byte) {
 	if data[0] == leadership.RenewMessage(0, nil)[0] {
 		f.reports.Add(1)
 	}
-	if int32(data[0]) <= f.maxKind.Load() {
+	if !f.lost.Load() {
 		f.replicator.ToLeader(data)
 	}
 }
 
-// followerOf returns a follower without a housekeeper under a leader of a version, and a client of it.
-func followerOf(t *testing.T, version string) (*filtered, *rawClient) {
+// followerOf returns a follower without a housekeeper, and a client of it.
+func followerOf(t *testing.T) (*filtered, *rawClient) {
 	e := newEnsemble(t, 3, nil)
 	synctest.Wait()
 	f := &filtered{replicator: e.members[1]}
-	f.maxKind.Store(maxKinds[version])
 	e.revalidates, f.server.rep = true, f
 	return f, e.piped(1)
 }
@@ -55,61 +51,55 @@ func (f *filtered) isHeld() bool {
 }
 
 func TestLeaseIsRenewedOnDemand(t *testing.T) {
-	for version := range maxKinds {
-		t.Run(version, func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
-				f, c := followerOf(t, version)
-				if c.must(zk.OpPing, nil); f.reports.Load() != 0 {
-					t.Error("a new session needed a renewal")
-				}
-				time.Sleep(leaseTestTimeout / 2)
-				began := time.Now()
-				c.must(zk.OpPing, nil)
-				if took := time.Since(began); f.reports.Load() == 0 || took > maxIgnoredProbes*renewEvery {
-					t.Errorf("the ping took %v and %d probes", took, f.reports.Load())
-				}
-			})
-		})
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		f, c := followerOf(t)
+		if c.must(zk.OpPing, nil); f.reports.Load() != 0 {
+			t.Error("a new session needed a renewal")
+		}
+		time.Sleep(leaseTestTimeout / 2)
+		began := time.Now()
+		c.must(zk.OpPing, nil)
+		if took := time.Since(began); f.reports.Load() == 0 || took > renewEvery {
+			t.Errorf("the ping took %v and %d probes", took, f.reports.Load())
+		}
+	})
 }
 
 func TestNoAnswerWithoutProof(t *testing.T) {
-	for _, version := range []string{"0.4.0", "current"} {
-		for fault, inject := range map[string]func(*filtered){
-			"reports are lost": func(f *filtered) { f.maxKind.Store(0) },
-			"no quorum":        func(f *filtered) { f.holdSyncs() },
-			"expiry in flight": func(f *filtered) {
-				leader := &partitioned{replicator: f.members[0], cut: true}
-				leader.server.rep = stalledLeader{leader}
-				f.tick(2 * leaseTestTimeout.Milliseconds())
-			},
-		} {
-			t.Run(version+", "+fault, func(t *testing.T) {
-				virtualtime.Test(t, func(t *testing.T) {
-					f, c := followerOf(t, version)
-					rounds := partitioned{replicator: f.replicator}
-					rounds.housekeep(time.Second)
-					inject(f)
-					time.Sleep(leaseTestTimeout / 3)
-					if c.send(zk.OpPing, nil); !f.isHeld() {
-						t.Fatal("the ping was answered")
-					}
-					rounds.housekeep(time.Second)
-					if fault != "expiry in flight" && !IsOutOfTouch(f.server) {
-						t.Error("the server is ready")
-					}
-					rounds.housekeep(leaseTestTimeout / 3)
-					c.ended()
-				})
+	for fault, inject := range map[string]func(*filtered){
+		"reports are lost": func(f *filtered) { f.lost.Store(true) },
+		"no quorum":        func(f *filtered) { f.holdSyncs() },
+		"expiry in flight": func(f *filtered) {
+			leader := &partitioned{replicator: f.members[0], cut: true}
+			leader.server.rep = stalledLeader{leader}
+			f.tick(2 * leaseTestTimeout.Milliseconds())
+		},
+	} {
+		t.Run(fault, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
+				f, c := followerOf(t)
+				rounds := partitioned{replicator: f.replicator}
+				rounds.housekeep(time.Second)
+				inject(f)
+				time.Sleep(leaseTestTimeout / 3)
+				if c.send(zk.OpPing, nil); !f.isHeld() {
+					t.Fatal("the ping was answered")
+				}
+				rounds.housekeep(time.Second)
+				if fault != "expiry in flight" && !IsOutOfTouch(f.server) {
+					t.Error("the server is ready")
+				}
+				rounds.housekeep(leaseTestTimeout / 3)
+				c.ended()
 			})
-		}
+		})
 	}
 }
 
 // A deposed leader's acknowledgment and its successor's barrier are no proof together.
 func TestProofNeedsOneLeader(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f, c := followerOf(t, "current")
+		f, c := followerOf(t)
 		f.holdSyncs()
 		time.Sleep(leaseTestTimeout / 2)
 		c.send(zk.OpPing, nil)
@@ -126,7 +116,7 @@ func TestProofNeedsOneLeader(t *testing.T) {
 
 func TestEventDoesNotRenewSilentSession(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		f, c := followerOf(t, "current")
+		f, c := followerOf(t)
 		c.get("/", true)
 		(&partitioned{replicator: f.replicator}).housekeep(leaseTestTimeout * 3 / 4)
 		before := f.reports.Load()

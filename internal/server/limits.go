@@ -232,21 +232,10 @@ const (
 const (
 	// leaseDivisor: output is sent for this fraction of the timeout after a proof. Clients trust it for the rest.
 	leaseDivisor = 3
-	// staleClockDivisor: at most this fraction of the session timeout is deducted for an older leader's stale clock.
-	staleClockDivisor = 10
 
 	// renewEvery is the least time between two probes on demand, and maxRenewals bounds those in flight.
 	renewEvery  = 5 * time.Millisecond
 	maxRenewals = 8
-
-	// maxRevalidations bounds the datagrams of one probe to a leader of 0.4.0, and maxTrialRevalidations those to
-	// a leader of an unknown version. The other sessions are reported all the same, and proven on demand.
-	maxRevalidations      = 2048
-	maxTrialRevalidations = 32
-
-	// maxIgnoredProbes is after how many successive probes a leader that confirms barriers, but has never acknowledged
-	// a session, is taken for a version older than 0.4.0.
-	maxIgnoredProbes = 3
 )
 
 // Bounds of the history.

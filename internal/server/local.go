@@ -113,7 +113,7 @@ func (c *conn) upgrade() error {
 	}
 	c.mu.Lock()
 	c.local = false
-	c.lease.provenNs.Store(discount(s.now(), s.contact.leaderStaleness(), c.timeoutMs))
+	c.lease.provenNs.Store(s.now())
 	c.mu.Unlock()
 	return s.rep.Propose(cmd.Append(nil), (*upgraded)(c))
 }

@@ -26,7 +26,6 @@ type probe struct {
 	conns     []*conn
 	sessions  []int64 // of conns
 	number    uint64  // a request about the sessions from index i on has number + i
-	ignored   int     // leaderView.ignored when it was sent
 
 	// guarded by contact.mu
 	acked     []*conn // whose leases are yet to be extended
@@ -55,27 +54,18 @@ func (p *probe) send(heard []int64) {
 		return
 	}
 	c.open.Add(1)
-	if acks := c.register(p); hasLeader && !p.following {
-		p.requestAcks(acks)
+	c.register(p)
+	if hasLeader && !p.following {
+		p.requestAcks()
 	}
 	s.migration.reach(0, p)
 }
 
-// requestAcks asks in each way that the leader may understand.
-func (p *probe) requestAcks(acks ackKind) {
+// requestAcks asks the leader to acknowledge the sessions.
+func (p *probe) requestAcks() {
 	rep, count := p.contact.srv.rep, len(p.sessions)
 	for i := 0; i == 0 || i < count; i += leadership.MaxRenewIDs {
 		rep.ToLeader(leadership.RenewMessage(p.number+uint64(i), p.sessions[i:min(count, i+leadership.MaxRenewIDs)]))
-	}
-	singles := 0
-	switch acks {
-	case acksUnknown:
-		singles = maxTrialRevalidations
-	case acksSingle:
-		singles = maxRevalidations
-	}
-	for i, id := range p.sessions[:min(count, singles)] {
-		rep.ToLeader(leadership.RevalidateMessage(p.number+uint64(i), id))
 	}
 }
 
@@ -85,7 +75,7 @@ func (p *probe) Confirmed() {
 	c := p.contact
 	if m := &c.srv.migration; m.standby.theirs.Load() == nil && !m.following.on.Load() {
 		c.confirmedNs.Store(max(c.confirmedNs.Load(), int64(p.age)))
-		p.update(func(*leaderView) { p.confirmed = true })
+		p.update(func() { p.confirmed = true })
 	}
 }
 
@@ -113,62 +103,29 @@ func (p *probe) Done(result any, err error) {
 	}
 }
 
-// applied notes that the barrier has ended. Neither ZooKeeper nor a leader older than 0.4.0 acknowledges reports. There
-// the barrier stands in for that: it has followed the report, and has applied any expiry that was committed.
-func (p *probe) applied(leader *leaderView) {
+// applied notes that the barrier has ended. ZooKeeper acknowledges no reports. There the barrier stands in for that: it
+// has followed the report, and has applied any expiry that was committed.
+func (p *probe) applied() {
 	p.confirmed = true
-	if !p.following {
-		leader.noteIgnored(p)
-	}
-	switch {
-	case p.following || leader.isSilent():
+	if p.following {
 		p.answered, p.acked = true, slices.Clone(p.conns)
-	case len(p.conns) == 0 && leader.acks != acksBatched: // older leaders have nothing to acknowledge
-		p.answered = true
 	}
 }
 
 // update applies a response under contact.mu, unless the leader has changed, and extends the leases that are proven.
-func (p *probe) update(apply func(*leaderView)) {
+func (p *probe) update(apply func()) {
 	c := p.contact
 	var proven []*conn
 	c.mu.Lock()
-	if leader := c.leaderLocked(); leader.epoch == p.epoch {
-		if apply(leader); p.answered && p.confirmed {
+	if c.srv.leaderChanges.Load() == p.epoch {
+		if apply(); p.answered && p.confirmed {
 			proven, p.acked = p.acked, nil
 			c.provedNs.Store(c.srv.now())
 		}
 	}
 	c.mu.Unlock()
-	stale := c.leaderStaleness()
 	for _, conn := range proven {
-		conn.extendLease(p.askedNs, stale)
+		conn.extendLease(p.askedNs)
 	}
 	c.flushHeld(proven)
 }
-
-// ackKind is how a leader acknowledges sessions.
-type ackKind uint8
-
-const (
-	acksUnknown ackKind = iota
-	acksSingle          // version 0.4.0 answers one leadership.RevalidateMessage per session
-	acksBatched         // later versions answer leadership.RenewMessage
-)
-
-// leaderView is what the responses of the current leader have shown.
-type leaderView struct {
-	epoch   uint64 // standing.leaderChanges
-	acks    ackKind
-	ignored int // probes, each sent after the previous one's barrier had ended, while acks was unknown
-}
-
-// noteIgnored counts a probe whose barrier has ended. The first shows that the leader is ready, and may be empty.
-func (v *leaderView) noteIgnored(p *probe) {
-	if v.acks == acksUnknown && p.ignored == v.ignored && (v.ignored == 0 || len(p.conns) > 0) {
-		v.ignored++
-	}
-}
-
-// isSilent reports whether the leader is taken for a version that acknowledges nothing.
-func (v *leaderView) isSilent() bool { return v.acks == acksUnknown && v.ignored >= maxIgnoredProbes }

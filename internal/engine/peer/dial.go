@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -20,7 +19,7 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 		return nil, err
 	}
 	reached := remoteIP(conn)
-	if conn, err = p.shake(conn, taken); err == nil || errors.Is(err, errHelloAgain) {
+	if conn, err = p.shake(conn, taken); err == nil {
 		return conn, err
 	}
 	if taken != byName && refusalOf(err) == RefusedInstance { // it is about to call back
@@ -30,7 +29,7 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 		return p.connectBy(byName)
 	}
 	if routes := p.routes(addr); len(routes) > 1 && routes[1].ip != reached {
-		if conn, failed := p.connectBy(routes[1]); failed == nil || errors.Is(failed, errHelloAgain) {
+		if conn, failed := p.connectBy(routes[1]); failed == nil {
 			return conn, failed
 		}
 	}

@@ -112,15 +112,6 @@ func (s *instances) successorIP(server uint16) netip.Addr {
 	return netip.Addr{}
 }
 
-// olderHasCalled reports whether a version up to 0.4.0 has called with a server ID.
-func (s *instances) olderHasCalled(server uint16) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c := s.byServer[server]
-	return c != nil && ((c.admitted != nil && c.admitted.hello.instance.ID == 0) ||
-		slices.ContainsFunc(c.refused, func(r *claimant) bool { return r.ID == 0 }))
-}
-
 // checkInstance returns a *RefusedError for a caller that may be a copy.
 func (t *Transport) checkInstance(h hello, ip netip.Addr) error {
 	p, members := (*t.peers.Load())[h.from], t.members.Load()

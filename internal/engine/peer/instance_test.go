@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"errors"
 	"net"
 	"testing"
 )
@@ -58,32 +59,20 @@ func TestCopyIsRefused(t *testing.T) {
 	a.wantEvents(t, "up 2 2-a2")
 }
 
-// An older version would take a copy for a member, so it gets only queries before it has called.
-func TestOlderPeerAtAnUnlistedAddress(t *testing.T) {
+// An older version would take a copy for a member, so it gets only queries.
+func TestOlderPeerIsRefused(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	a := start(t, 1, func(c *Config, _ *recorder) { c.Listed = map[uint16]string{2: "127.0.0.1:1"} })
+	outcomes := make(chan error, 1000)
+	a := start(t, 1, func(c *Config, _ *recorder) { c.Dialled = func(_ uint16, err error) { outcomes <- err } })
 	a.SetPeers(map[uint16]string{2: l.Addr().String()})
-	for range 3 {
-		answerAsOlder(t, l, &offer{})
-	}
-	h := hello{purpose: purposeMessages, from: 2, to: 1, identity: identity{id2, 0xc1}}
-	if err := greet(dialRaw(t, a.addr()), h, guard); refusalOf(err) != RefusedInstance {
-		t.Fatalf("before it was reached: %v", err)
-	}
-	for range 5 { // the call may have restarted a dial
-		conn, err := l.Accept()
-		if err != nil {
+	for _, o := range []*offer{nil, {}} { // 0.3.0 and 0.4.0
+		answerAsOlder(t, l, o)
+		if err := receive(t, outcomes, "outcome"); !errors.Is(err, errOlder) {
 			t.Fatal(err)
 		}
-		defer conn.Close()
-		if version, _, _ := readGreeting(conn); version == extendedVersion {
-			return
-		}
-		_, _ = conn.Write(appendExtendedAnswer(nil, offer{}))
 	}
-	t.Error("it gets no hello of its own version")
 }

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -29,7 +28,7 @@ type lane struct {
 	mu       sync.Mutex
 	filled   sync.Cond // pending is no longer empty, or conn is another
 	conn     net.Conn  // after the handshake; nil while there is none
-	receipts *receipts // of conn; nil if the peer sends none
+	receipts *receipts // of conn
 	cause    error     // why the last conn ended
 	pending  []byte    // frames
 	writing  int       // bytes that the writer took from pending and has not written yet
@@ -40,13 +39,11 @@ type lane struct {
 
 func (l *lane) init(t *Transport, server uint16) { l.t, l.server, l.filled.L = t, server, &l.mu }
 
-// attach makes conn the connection that send uses. version is that of its hello.
-func (l *lane) attach(conn net.Conn, version uint16) {
+// attach makes conn the connection that send uses.
+func (l *lane) attach(conn net.Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.conn, l.cause, l.receipts = conn, nil, nil; version >= instanceVersion {
-		l.receipts = newReceipts()
-	}
+	l.conn, l.cause, l.receipts = conn, nil, newReceipts()
 }
 
 // end drops the connection, if there is one.
@@ -68,9 +65,7 @@ func (l *lane) send(m *Message) bool {
 	if size > frameHeaderBytes+MaxMessageBytes {
 		l.t.log.Error("peer: message is too long to be sent", "to", member.Number(l.server), "kind", m.Kind, "bytes", size)
 	} else if len(l.pending)+l.writing <= l.t.cfg.MaxPendingBytes {
-		if l.receipts != nil {
-			l.receipts.expect(size)
-		}
+		l.receipts.expect(size)
 		if before == 0 && l.writing == 0 && confirmsRead(m) {
 			l.pending = slices.Delete(l.pending, 0, sock.TryWrite(l.conn, l.pending))
 		}
@@ -125,16 +120,13 @@ func (l *lane) dropLocked(conn net.Conn, cause error) {
 func (l *lane) serve(conn net.Conn, ask func(context.Context) bool) error {
 	ctx, cancel := context.WithCancel(l.t.ctx)
 	var watchers sync.WaitGroup
-	if r := l.receipts; r == nil {
-		watchers.Go(func() { l.watch(conn) })
-	} else {
-		watchers.Go(func() { l.drop(conn, r.read(conn)) })
-		watchers.Go(func() {
-			if err := r.supervise(ctx, max(l.t.cfg.HandshakeTimeout/2, stalledTimeout), ask); err != nil {
-				l.drop(conn, err)
-			}
-		})
-	}
+	r := l.receipts
+	watchers.Go(func() { l.drop(conn, r.read(conn)) })
+	watchers.Go(func() {
+		if err := r.supervise(ctx, max(l.t.cfg.HandshakeTimeout/2, stalledTimeout), ask); err != nil {
+			l.drop(conn, err)
+		}
+	})
 	for {
 		buf := l.take(conn)
 		if buf == nil {
@@ -150,16 +142,6 @@ func (l *lane) serve(conn net.Conn, ask func(context.Context) bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.cause
-}
-
-// watch reads from a connection on which nothing comes, to learn at once when the other side has closed it.
-func (l *lane) watch(conn net.Conn) {
-	var b [1]byte
-	n, err := conn.Read(b[:])
-	if n > 0 {
-		err = fmt.Errorf("%w: unexpected byte %#x on a send-only connection", ErrMalformed, b[0])
-	}
-	l.drop(conn, err)
 }
 
 // take waits for something to write and takes all of it; nil means that conn has ended.

@@ -25,7 +25,7 @@ func withoutWriter(t *testing.T) (*lane, net.Conn) {
 	defer l.Close()
 	p := new(lane)
 	p.init(start(t, 1, nil).Transport, 2)
-	p.attach(sock.Wrap(dialRaw(t, l.Addr().String())), extendedVersion)
+	p.attach(sock.Wrap(dialRaw(t, l.Addr().String())))
 	other, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)

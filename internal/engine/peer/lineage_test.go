@@ -83,33 +83,6 @@ func TestReplacedServerTellsItsLineageBeforeItStops(t *testing.T) {
 	}
 }
 
-// Versions up to 0.3.0 make no offer, and can't read an extended hello.
-func TestOlderPeerIsSentNoLineage(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	events := dialler(t, listener.Addr().String(), func() string { return "ours" })
-	for range 2 {
-		answerAsOlder(t, listener, nil)
-		conn, err := listener.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		if h, err := readHello(conn); err != nil || h.extended {
-			t.Fatalf("it is sent %+v, %v", h, err)
-		}
-		if _, err := conn.Write(appendAnswer(RefusedReplaced, "replaced")); err != nil {
-			t.Fatal(err)
-		}
-		if got := receive(t, events, "outcome"); got != fmt.Sprint("2 answers ", uint8(RefusedReplaced)) {
-			t.Fatal(got)
-		}
-	}
-}
-
 func TestReplacedServerLearnsItBesideAnAddressThatFails(t *testing.T) {
 	b := start(t, 2, func(c *Config, _ *recorder) {
 		c.ClusterID = 0xc2

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -41,7 +40,6 @@ type outbound struct {
 	opening    net.Conn         // before and during the handshake
 	openedAt   time.Time        // of opening
 	handshake  time.Duration    // of the latest main connection; 0: not known
-	version    uint16           // of the hello of the main connection
 	instance   uint64           // at its other end
 	answers    map[route]uint64 // see noteAnswer
 	reversed   bool             // the latest main connection was a reverse one
@@ -51,7 +49,7 @@ type outbound struct {
 	wasDialled bool // some main connection was not
 
 	// Owned by run.
-	reads    uint16                // the version of the hello that the peer reads; 0: not known
+	current  bool                  // the peer has shown that it is not too old
 	attempts int                   // to connect, since there was a stable connection
 	loggedAt map[Refusal]time.Time // by kind of failure, as the addresses of a peer may fail differently
 	doubted  time.Time             // of the first RefusedInstance since the last connection
@@ -145,13 +143,7 @@ func (p *outbound) run() {
 	for p.pause() {
 		p.attempts++
 		addr := p.next()
-		if p.reads != instanceVersion { // it may have been upgraded
-			p.reads = 0
-		}
 		conn, err := p.connect(addr)
-		if errors.Is(err, errHelloAgain) {
-			conn, err = p.connect(addr)
-		}
 		if p.t.cfg.Dialled != nil {
 			p.t.cfg.Dialled(p.server, err)
 		}
@@ -231,47 +223,42 @@ func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 		conn.Close()
 		return nil, err
 	}
-	p.main.attach(conn, p.reads)
+	p.main.attach(conn)
 	p.reversed, p.wasDialled = isReverse(tcp), p.wasDialled || !isReverse(tcp)
 	p.direct = !p.reversed
 	p.greeted, p.found, p.lastIP = own, r, remoteIP(tcp)
-	p.version, p.instance, p.handshake = p.reads, instance, time.Since(began)
+	p.instance, p.handshake = instance, time.Since(began)
 	if r.addr == p.addr {
 		p.was = ""
 	}
 	return conn, nil
 }
 
-// hello returns the hello of a version for a route.
-func (p *outbound) hello(version uint16, purpose purpose, r route, own identity) hello {
+// hello returns the hello for a route.
+func (p *outbound) hello(purpose purpose, r route, own identity) hello {
 	cfg := &p.t.cfg
-	h := hello{purpose: purpose, from: cfg.ServerID, to: p.server, identity: own, extended: version != greetingVersion}
+	h := hello{purpose: purpose, from: cfg.ServerID, to: p.server, identity: own, extended: true}
 	if !r.ip.IsValid() { // a stranger at a guessed IP address is told nothing that it might act on
 		h.service, h.member, h.lineage = cfg.Service, p.t.hasMemberOn(p.server), p.t.lineage()
 	}
-	if version == instanceVersion {
-		h.instance, h.list = cfg.Instance, digestOf(cfg.Listed)
-	}
+	h.instance, h.list = cfg.Instance, digestOf(cfg.Listed)
 	h.unlisted = !p.isListed(r)
 	return h
 }
 
 // sideHello is the hello of a connection beside the main one.
 func (p *outbound) sideHello(purpose purpose, r route) hello {
-	p.mu.Lock()
-	version := cmp.Or(p.version, instanceVersion)
-	p.mu.Unlock()
-	return p.hello(version, purpose, r, *p.t.own.Load())
+	return p.hello(purpose, r, *p.t.own.Load())
 }
 
 // greet does the handshake of the main connection, and returns the instance that has answered.
 func (p *outbound) greet(conn net.Conn, r route, own identity) (instance uint64, err error) {
-	if err := p.negotiate(conn, r); err != nil {
+	if err := p.checkVersion(conn); err != nil {
 		return 0, err
 	}
-	a, err := exchange(conn, p.hello(p.reads, purposeMessages, r, own), p.t.cfg.HandshakeTimeout)
-	if refusalOf(err) == RefusedVersion && p.reads == instanceVersion { // it was downgraded
-		return 0, p.downgrade(r, a)
+	a, err := exchange(conn, p.hello(purposeMessages, r, own), p.t.cfg.HandshakeTimeout)
+	if refusalOf(err) == RefusedVersion { // it was downgraded
+		p.current = false
 	}
 	if a.extended && !p.t.cfg.Service.fits(a.service) {
 		return 0, refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)
@@ -291,9 +278,7 @@ func (p *outbound) serve(conn net.Conn, r route) error {
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	defer cancel()
-	if p.reads != greetingVersion {
-		beside.Go(func() { p.keepUrgent(ctx, r) })
-	}
+	beside.Go(func() { p.keepUrgent(ctx, r) })
 	if p.reversed { // only this goroutine writes it
 		beside.Go(func() { p.awaitDirect(ctx, conn) })
 	} else {

@@ -93,7 +93,7 @@ func (p *outbound) needsReverse() bool {
 	t.mu.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	supported := p.answers[r] != 0 || (p.connected() && p.version == instanceVersion)
+	supported := p.answers[r] != 0 || p.connected()
 	return (in == nil || in.reverse) && supported && !p.reversed && t.isObserver(t.cfg.ServerID)
 }
 
@@ -107,7 +107,7 @@ func (p *outbound) openReverse() error {
 	first := make([]byte, 1)
 	_, used := p.closeIfUnused(conn)
 	defer used()
-	if err = greet(conn, p.hello(instanceVersion, purposeReverse, r, *t.own.Load()), t.cfg.HandshakeTimeout); err == nil {
+	if err = greet(conn, p.hello(purposeReverse, r, *t.own.Load()), t.cfg.HandshakeTimeout); err == nil {
 		_ = conn.SetReadDeadline(time.Now().Add(reverseLifetime + stalledTimeout)) // or else the read fails too
 		if _, err = io.ReadFull(conn, first); err == nil {
 			t.accept(&reverseConn{sock.Unread(conn, first), release, t.cfg.Instance.ID, used})
@@ -226,7 +226,7 @@ func (p *outbound) instanceAtAddress(ctx context.Context) uint64 {
 		return 0
 	}
 	// Any server answers that query, and an address behind a NAT may lead to a different one. A hello names the peer.
-	err = greet(conn, p.hello(instanceVersion, purposeEcho, r, *p.t.own.Load()), p.t.cfg.HandshakeTimeout)
+	err = greet(conn, p.hello(purposeEcho, r, *p.t.own.Load()), p.t.cfg.HandshakeTimeout)
 	if err != nil && refusalOf(err) != RefusedInstance {
 		return 0
 	}

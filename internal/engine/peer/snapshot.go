@@ -72,11 +72,7 @@ func (t *Transport) dialAndSend(ctx context.Context, to uint16, h SnapshotHeader
 		return err
 	}
 	defer release()
-	greeting := p.sideHello(purposeSnapshot, r)
-	if greeting.instance.ID == 0 && !p.mayDowngrade(r) {
-		return errOlderUnlisted
-	}
-	if err := greet(conn, greeting, t.cfg.HandshakeTimeout); err != nil {
+	if err := greet(conn, p.sideHello(purposeSnapshot, r), t.cfg.HandshakeTimeout); err != nil {
 		return err
 	}
 	return t.sendSnapshot(ctx, conn, h, src, bytesPerSecond)

@@ -409,11 +409,15 @@ func silentPeer(t *testing.T, answer []byte) (addr string, accepted <-chan hello
 			}
 			conns = append(conns, conn)
 			h, err := readHello(conn)
+			if err == nil && answer != nil && h == versionQuery(h.from, h.to) {
+				conn.Write(appendExtendedAnswer(nil, offer{instance: 7}))
+				h, err = readHello(conn)
+			}
 			if err != nil {
 				continue
 			}
 			conn.Write(answer)
-			if answer == nil || h != versionQuery(h.from, h.to) {
+			if h.purpose != purposeUrgent {
 				hellos <- h
 			}
 		}
@@ -469,12 +473,12 @@ func TestCloseDuringHandshake(t *testing.T) {
 
 // A peer whose address leads to something else that talks is no peer.
 func TestBytesOnTheSendingConnection(t *testing.T) {
-	addr, accepted := silentPeer(t, append(appendAnswer(0, ""), 'x'))
+	addr, accepted := silentPeer(t, append(appendAnswer(0, ""), strings.Repeat("x", receiptBytes)...))
 	a := start(t, 1, nil)
 	a.SetPeers(map[uint16]string{2: addr})
 	receive(t, accepted, "connection")
 	receive(t, accepted, "second connection")
-	a.log.wantLine(t, "connection lost", "send-only connection")
+	a.log.wantLine(t, "connection lost", "a receipt for")
 }
 
 func TestConfigIsChecked(t *testing.T) {

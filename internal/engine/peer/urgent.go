@@ -48,7 +48,7 @@ func (p *outbound) serveUrgent(ctx context.Context, r route) error {
 	if err := greet(conn, h, p.t.cfg.HandshakeTimeout); err != nil {
 		return err
 	}
-	p.urgent.attach(conn, h.version())
+	p.urgent.attach(conn)
 	return p.urgent.serve(conn, p.answersAnew)
 }
 

@@ -1,8 +1,6 @@
 package peer
 
 import (
-	"bytes"
-	"net"
 	"testing"
 	"time"
 )
@@ -58,34 +56,5 @@ func TestUrgentConnectionEndsWithTheMainOne(t *testing.T) {
 	wantClosed(t, urgent)
 	if len(a.messages) > 0 {
 		t.Error("a message was delivered after PeerDown")
-	}
-}
-
-// A server of version 0.3.0 reads one form of hello, and makes no offer.
-func TestOlderPeerGetsOnlyWhatItReads(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	a := start(t, 1, func(c *Config, _ *recorder) { c.Service = Service{"replica", "kv"} })
-	a.SetPeers(map[uint16]string{2: l.Addr().String()})
-	for range 2 {
-		answerAsOlder(t, l, nil)
-		conn, err := l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		conn.SetDeadline(time.Now().Add(guard))
-		if h, err := readHello(conn); err != nil || h.extended || h.purpose != purposeMessages {
-			t.Fatalf("hello %+v, %v", h, err)
-		}
-		conn.Write(appendAnswer(0, ""))
-		guarded.Until(t, "sent", func() bool { return a.Send(2, datagram("urgent")) })
-		if m, err := newFrameReader(conn).next(); err != nil || !bytes.Equal(m.App, []byte("urgent")) {
-			t.Fatalf("message %+v, %v", m, err)
-		}
-		conn.Close()
-		guarded.Until(t, "disconnected", func() bool { return !a.Connected(2) })
 	}
 }
