@@ -50,6 +50,8 @@ def untar(data):
         ("save()", bytes),
         ("save(); sys.exit(0)", bytes),
         ("keep()", bytes),
+        ("save(); os._exit(0)", bytes),
+        ("save(); os.execl('/bin/true', 'true')", bytes),
         ("atexit.register(save)", bytes),
         ("keep()\ntry: sys.exit(1)\nexcept SystemExit as e: assert e.code == 1\nraise SystemExit", bytes),
         ("keep()\ntry: sys.exit(1)\nexcept SystemExit: pass", bytes),
@@ -111,7 +113,7 @@ def test_failure_keeps_the_old_file(fs, path, program):
         "first = fs.open(path, 'w'); first.write('first'); keep()",
         "with concurrent.futures.ProcessPoolExecutor(1, fork) as pool:\n"
         " pool.submit(save).result(); assert fs.cat(path) == b'new'",
-        "for i in range(70): save(to=path + str(i) if i else path)\nos._exit(0)",
+        "for i in range(70): save(to=path + str(i) if i else path)\nimport posix; posix._exit(0)",
     ],
 )
 def test_program_sees_its_files_in_order(fs, path, program):

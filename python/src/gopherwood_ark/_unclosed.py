@@ -105,12 +105,24 @@ def _close_wrappers(files: list[Any], seen: set[int]) -> None:
             wrapper.close()
 
 
+def _publishing_first(leave: Any) -> Any:
+    """Wrap a function of os that ends the program without its exit handlers."""
+
+    def wrapper(*args: Any, **kwargs: Any) -> Any:
+        if leave.__name__ != "_exit" or args == (0,):
+            _publish_for()
+        return leave(*args, **kwargs)
+
+    return wrapper
+
+
 def _forget_inherited() -> None:
     global _lock, _busy
     _lock, _busy, _program._has_lost_data = threading.RLock(), False, False
     dropped.clear()
 
 
+os._exit, os.execv, os.execve = map(_publishing_first, (os._exit, os.execv, os.execve))
 _channel.before_request.append(_publish_for)
 os.register_at_fork(before=_publish_for, after_in_child=_forget_inherited)
 _program.at_end(finish_all)  # an exit handler that opens the first file would be too late
