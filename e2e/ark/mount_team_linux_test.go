@@ -203,7 +203,11 @@ func evictMount(f *fleet, s *shell, _, b *mount) {
 		f.Error(out)
 	}
 	s.ok("evict", id)
-	f.must(statAll(held.Name())) // the mount learns that the length needs a recovery, which it may no longer do
+	// The mount learns that the length needs a recovery, which it may no longer do, unless it knows of its
+	// eviction already.
+	if err := statAll(held.Name()); !errors.Is(err, unix.EIO) {
+		f.must(err)
+	}
 	f.must(unix.Flock(int(f.open(b.path("locked"), os.O_RDWR).Fd()), unix.LOCK_EX|unix.LOCK_NB))
 	_, err := held.WriteString("late")
 	if err = errors.Join(err, held.Close()); !errors.Is(err, unix.EIO) || !errors.Is(os.Mkdir(victim.path("again"), 0o755), unix.EIO) {
