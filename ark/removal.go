@@ -1,9 +1,6 @@
 package ark
 
 import (
-	"cmp"
-	"fmt"
-	"hash/fnv"
 	"path"
 	"slices"
 	"time"
@@ -28,91 +25,29 @@ type Removal struct {
 	LostBytes int64 `json:"lost_bytes,omitempty"`
 }
 
-// scope is which entries may belong to a burst.
-type scope struct {
-	dir  string
-	deep bool  // it has the directory itself and all below it; otherwise only the files in it
-	uid  int64 // of the remover; anyUser for all
-}
-
-const anyUser = -1
-
-// scopesOf returns those of a user that have an entry, the outermost first.
-func scopesOf(e *namespace.TrashEntry, uid int64) (all []scope) {
-	if e.Kind != namespace.Dir {
-		all = append(all, scope{path.Dir(e.Path), false, uid})
-	}
-	for dir := e.Path; ; dir = path.Dir(dir) {
-		if all = append(all, scope{dir, true, uid}); dir == "/" {
-			slices.Reverse(all)
-			return all
-		}
-	}
-}
-
-func removerOf(e *namespace.TrashEntry) int64 {
-	return int64(cmp.Or(e.By.Process, &namespace.Process{}).UID)
-}
-
-func (s scope) hash() uint32 {
-	h := fnv.New32a()
-	fmt.Fprint(h, s)
-	return h.Sum32()
-}
-
-// span is the entries of a scope in a range of namespace.TrashID.Seq. Its text is a Removal.ID, which stays valid
-// whatever leaves the trash.
-type span struct {
-	first, last uint64
-	scope       uint32
-}
-
-const spanFormat = "%d-%d-%08x"
-
-func (s span) id() string { return fmt.Sprintf(spanFormat, s.first, s.last, s.scope) }
-
-// parseSpan returns one without entries for an invalid ID.
-func parseSpan(id string) (s span) {
-	if _, err := fmt.Sscanf(id, spanFormat, &s.first, &s.last, &s.scope); err != nil || s.id() != id {
-		return span{}
-	}
-	return s
-}
-
-func (s span) has(e *namespace.TrashEntry) bool {
-	return s.first <= e.ID.Seq && e.ID.Seq <= s.last &&
-		slices.ContainsFunc(append(scopesOf(e, anyUser), scopesOf(e, removerOf(e))...),
-			func(one scope) bool { return one.hash() == s.scope })
-}
-
 // burst is entries that were removed without a pause, and that all existed at one moment. It grows into the past, as
 // only the later of two versions shows that they are two.
 type burst struct {
 	Removal
 	span
-	entries  []*namespace.TrashEntry
+	entries  []*trashEntry
 	paths    map[string]bool // of the entries, and of the directories above them
 	changed  int64           // the last change of any entry
 	restored bool            // in part at least
-	skipped  bool            // it has a directory that did without the trash
+	listed   bool            // see isListed
 }
 
-func newBurst(s scope, last *namespace.TrashEntry) *burst {
+func newBurst(key string, last *trashEntry) *burst {
 	b := &burst{
 		Removal: Removal{Path: last.Path, Last: time.UnixMilli(last.By.At), Origin: originOf(last)},
-		span:    span{last: last.ID.Seq, scope: s.hash()}, paths: make(map[string]bool),
+		span:    span{last: last.ID.Seq, key: key}, paths: make(map[string]bool),
 	}
 	b.add(last)
 	return b
 }
 
-// newestFirst orders entries for bursts. A tree that was split comes before its parts.
-func newestFirst(a, b *namespace.TrashEntry) int {
-	return cmp.Or(cmp.Compare(b.ID.Seq, a.ID.Seq), cmp.Compare(a.ID.Part, b.ID.Part))
-}
-
 // extend adds an earlier entry, and reports whether it belongs to the burst.
-func (b *burst) extend(e *namespace.TrashEntry) bool {
+func (b *burst) extend(e *trashEntry) bool {
 	joins := e.ID.Seq == b.first || isWithin(removalPause, e, b.First) && b.changed <= e.By.At && !b.paths[e.Path]
 	if joins {
 		b.add(e)
@@ -120,11 +55,11 @@ func (b *burst) extend(e *namespace.TrashEntry) bool {
 	return joins
 }
 
-func isWithin(d time.Duration, e *namespace.TrashEntry, of time.Time) bool {
+func isWithin(d time.Duration, e *trashEntry, of time.Time) bool {
 	return of.Sub(time.UnixMilli(e.By.At)).Abs() <= d
 }
 
-func (b *burst) add(e *namespace.TrashEntry) {
+func (b *burst) add(e *trashEntry) {
 	b.entries, b.First, b.first = append(b.entries, e), time.UnixMilli(e.By.At), e.ID.Seq
 	b.changed = max(b.changed, changeOf(e))
 	for p := e.Path; !b.paths[p]; p = path.Dir(p) {
@@ -138,54 +73,53 @@ func (b *burst) add(e *namespace.TrashEntry) {
 		b.Files, b.Bytes, b.Counting = b.Files+e.Size.Files, b.Bytes+e.Size.Bytes, b.Counting || e.Counting
 	case namespace.FateEarly:
 		b.LostFiles, b.LostBytes = b.LostFiles+e.Size.Files, b.LostBytes+e.Size.Bytes
-	case namespace.FateRestored:
-		b.restored = true
-	case namespace.FateSkipped:
-		b.skipped = true
 	}
+	b.restored, b.listed = b.restored || e.Fate == namespace.FateRestored, b.listed || isListed(e)
 }
 
 // changeOf returns when an entry became what it is; 0 if that is unknown. Removals change the directory that they empty.
-func changeOf(e *namespace.TrashEntry) int64 {
-	if e.Kind == namespace.Dir && !e.Tree {
+func changeOf(e *trashEntry) int64 {
+	if !hasFiles(e) {
 		return 0
 	}
 	return e.Changed
 }
 
-// isListed is false if all of it has expired, was emptied or has been restored.
-func (b *burst) isListed() bool { return b.Files+b.LostFiles > 0 || b.skipped }
+// isListed is false for what has expired, was emptied or has been restored.
+func isListed(e *trashEntry) bool {
+	return e.Fate == namespace.FateKept || e.Fate == namespace.FateEarly || e.Fate == namespace.FateSkipped
+}
 
 // removalsOf groups entries, which are newest first, and returns the listed groups oldest first.
-func removalsOf(entries []*namespace.TrashEntry) []*burst {
+func removalsOf(entries []*trashEntry) []*burst {
 	var all []*burst
-	open := make(map[scope]*burst)
+	open := make(map[namespace.TrashGroup]*burst)
 	for _, e := range entries {
-		scopes := scopesOf(e, removerOf(e))
-		i := slices.IndexFunc(scopes, func(s scope) bool {
-			if b := open[s]; b != nil && !b.extend(e) {
+		groups := e.Groups()
+		i := slices.IndexFunc(groups, func(g namespace.TrashGroup) bool {
+			if b := open[g]; b != nil && !b.extend(e) {
 				b.paths = nil
-				delete(open, s)
+				delete(open, g)
 			}
-			return open[s] != nil
+			return open[g] != nil
 		})
 		if i < 0 {
-			i = len(scopes) - 1
-			open[scopes[i]] = newBurst(scopes[i], e)
-			all = append(all, open[scopes[i]])
+			i = len(groups) - 1
+			open[groups[i]] = newBurst(keyOf(groups[i]), e)
+			all = append(all, open[groups[i]])
 		}
-		for _, inner := range scopes[i+1:] {
+		for _, inner := range groups[i+1:] {
 			delete(open, inner)
 		}
 	}
+	identify(all)
 	slices.Reverse(all)
-	return slices.DeleteFunc(all, func(b *burst) bool { return !b.isListed() })
+	return slices.DeleteFunc(all, func(b *burst) bool { return !b.listed })
 }
 
 func summaries(all []*burst) []Removal {
 	listed := []Removal{}
 	for _, b := range all {
-		b.ID = b.id()
 		listed = append(listed, b.Removal)
 	}
 	return listed

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -70,14 +71,7 @@ var lossReasons = map[namespace.Fate]string{
 }
 
 // ErrNotInTrash means that no entry of the trash is selected. It matches fs.ErrNotExist.
-var ErrNotInTrash error = notInTrash{}
-
-type notInTrash struct{}
-
-func (notInTrash) Error() string {
-	return "the trash has no such entries: see gopherwood ark trash list"
-}
-func (notInTrash) Unwrap() error { return fs.ErrNotExist }
+var ErrNotInTrash = fmt.Errorf("the trash has no such entries: see gopherwood ark trash list%.0w", fs.ErrNotExist)
 
 // AmbiguousError reports that [Trash.Restore] needs to be told which removal to restore.
 type AmbiguousError struct{ Removals []Removal }
@@ -93,18 +87,12 @@ func (e *AmbiguousError) Error() string {
 // can be repeated. The report is valid even after an error.
 func (t Trash) Restore(ctx context.Context, o RestoreOptions) (*RestoreReport, error) {
 	o.Path = clean(o.Path)
-	r := &restoration{
-		t: t, o: o, report: &RestoreReport{Conflicts: []Conflict{}, Others: []Removal{}},
-		tried: make(map[namespace.TrashID]bool), dirs: make(map[string]namespace.TrashID),
-		refused: make(map[string]bool),
-	}
+	r := &restoration{t: t, o: o, report: &RestoreReport{Conflicts: []Conflict{}, Others: []Removal{}}}
+	r.dirs, r.refused = make(map[string]namespace.TrashID), make(map[string]bool)
 	if o.Into != "" && clean(o.Into) == "/" && o.Path != "/" {
 		return r.report, pathError("restore", o.Into, fs.ErrExist)
 	}
 	err := t.splitAbove(ctx, o.Path)
-	if err == nil {
-		err = r.choose(ctx)
-	}
 	for r.again = true; r.again && err == nil; {
 		err = r.round(ctx)
 	}
@@ -117,82 +105,59 @@ type restoration struct {
 	t      Trash
 	o      RestoreOptions
 	report *RestoreReport
-	rules  *access.Trash // of the current round
 
-	choice
-
-	tried   map[namespace.TrashID]bool   // and still in the trash, or reported as lost
+	taken   map[uint64]bool              // by sequence number; nil until the entries have been chosen
+	settled map[namespace.TrashID]bool   // not to be restored, or tried in vain
 	dirs    map[string]namespace.TrashID // the entry from which each directory has its attributes
 	refused map[string]bool              // directories whose name is taken; nothing below them is restored
 	again   bool                         // a tree has been split
 }
 
-// pending is an entry that is to be restored.
-type pending struct {
-	id       namespace.TrashID
-	path     string
-	size     namespace.Usage
-	counting bool
-	dir      bool
-	movable  bool // to another path
-}
-
-// round restores the directories, top down, and then the other entries, newest first.
+// round restores the chosen entries that are still in the trash.
 func (r *restoration) round(ctx context.Context) error {
-	var dirs, files []pending
-	r.rules = r.t.c.user().Trash()
-	spare := make(map[string]pending) // empty directories that are not selected, the newest of each path
-	_, err := r.t.scan(ctx, r.o.Path, func(e *namespace.TrashEntry) error {
-		p := pending{e.ID, e.Path, e.Size, e.Counting, e.Kind == namespace.Dir, r.rules.MayMove(e)}
-		within := namespace.IsWithin(e.Path, r.o.Path)
-		switch selected, left := within && r.taken[e.ID.Seq], r.left[e.ID.Seq]; {
-		case r.tried[e.ID] || e.Fate == namespace.FateRestored:
-		case e.Fate != namespace.FateKept:
-			if selected || within && left != "" {
-				r.refuse(p, lossReasons[e.Fate])
-			}
-		case selected && p.dir:
-			dirs = append(dirs, p)
-		case selected:
-			files = append(files, p)
-		case within && left != "":
-			r.refuse(p, left)
-		case p.dir && !e.Tree && r.o.Into == "":
-			spare[e.Path] = p
+	l, err := r.t.load(ctx, TrashFilter{Path: r.o.Path})
+	if err == nil && r.taken == nil {
+		err = r.choose(ctx, &l)
+	}
+	if err != nil || r.taken == nil {
+		return err
+	}
+	var chosen []*trashEntry
+	for _, e := range l.entries {
+		switch {
+		case !r.isChosen(e):
+		case e.Fate == namespace.FateKept:
+			chosen = append(chosen, e)
+		default:
+			r.refuse(e, "")
 		}
-		return nil
-	})
-	if err != nil {
-		return err
 	}
-	parents, err := r.parents(ctx, spare, dirs, files)
-	if err != nil {
-		return err
-	}
-	dirs = append(dirs, parents...)
-	slices.SortFunc(dirs, func(a, b pending) int {
-		return cmp.Or(cmp.Compare(depthOf(a.path), depthOf(b.path)), cmp.Compare(a.path, b.path), b.id.Compare(a.id))
-	})
-	slices.Reverse(files)
 	r.again = false
-	return r.send(ctx, append(dirs, files...))
+	return r.send(ctx, append(chosen, r.parents(ctx, &l, chosen)...))
 }
 
-func depthOf(p string) int { return strings.Count(p, "/") }
+func (r *restoration) isChosen(e *trashEntry) bool {
+	return r.taken[e.ID.Seq] && !r.settled[e.ID] && namespace.IsWithin(e.Path, r.o.Path)
+}
 
-// parents returns the spare directories that the selected entries need: those that are missing, and those that were
+// parents returns the other directories that the chosen entries need: those that are missing, and those that were
 // removed after them, whose attributes may have protected them.
-func (r *restoration) parents(
-	ctx context.Context, spare map[string]pending, dirs, files []pending,
-) (all []pending, err error) {
-	for _, d := range dirs {
-		delete(spare, d.path)
+func (r *restoration) parents(ctx context.Context, l *listing, chosen []*trashEntry) (all []*trashEntry) {
+	newest := make(map[string]*trashEntry)
+	for _, e := range slices.Concat(l.entries, l.above) {
+		isEmptyDir := e.Kind == namespace.Dir && !e.Tree && e.Fate == namespace.FateKept
+		if d := newest[e.Path]; isEmptyDir && !r.settled[e.ID] && r.o.Into == "" && (d == nil || d.ID.Seq < e.ID.Seq) {
+			newest[e.Path] = e
+		}
+	}
+	for _, e := range chosen {
+		delete(newest, e.Path)
 	}
 	contained := make(map[string]bool)
-	for _, p := range slices.Concat(dirs, files) {
-		for dir := path.Dir(p.path); dir != "/" && len(spare) > 0; dir = path.Dir(dir) {
-			if d, ok := spare[dir]; ok {
-				contained[dir] = contained[dir] || d.id.Seq >= p.id.Seq
+	for _, e := range chosen {
+		for _, dir := range namespace.Above(e.Path) {
+			if d := newest[dir]; d != nil {
+				contained[dir] = contained[dir] || d.ID.Seq >= e.ID.Seq
 			}
 		}
 	}
@@ -200,86 +165,86 @@ func (r *restoration) parents(
 		_, restored := r.dirs[dir]
 		info, err := r.t.c.Lstat(ctx, dir)
 		if errors.Is(err, fs.ErrNotExist) || (err == nil && info.IsDir() && contained[dir] && !restored) {
-			all = append(all, spare[dir])
+			all = append(all, newest[dir])
 		}
 	}
-	return all, ctx.Err()
+	return all
 }
 
 func (r *restoration) target(p string) string {
 	if r.o.Into == "" {
 		return p
 	}
-	return rebase(p, r.o.Path, clean(r.o.Into))
+	return path.Join(clean(r.o.Into), strings.TrimPrefix(p, r.o.Path))
 }
 
-// send restores entries in order. It learns the outcome for each level of directories before it sends what is in them.
-func (r *restoration) send(ctx context.Context, all []pending) error {
-	adopting, plain := r.t.batch(wire.OpRestore), r.t.batch(wire.OpRestore)
-	if r.o.Into == "" {
-		adopting.cmd.Level, adopting.cmd.Replace = topology.LevelRecovery, true
-		adopting.cmd.All = r.t.c.user().Privileged()
+// send restores entries, which are newest first, in steps: each level of directories, and then the files. Of the
+// directories with one path, the first gives it its attributes, and the others follow in an odd step.
+func (r *restoration) send(ctx context.Context, all []*trashEntry) error {
+	steps, rules := make(map[int][]*trashEntry), r.t.c.user().Trash()
+	for _, e := range all {
+		step := 2 * strings.Count(e.Path, "/")
+		if first, known := r.dirs[e.Path]; e.Kind != namespace.Dir {
+			step = math.MaxInt
+		} else if known && first != e.ID {
+			step++
+		} else {
+			r.dirs[e.Path] = e.ID
+		}
+		steps[step] = append(steps[step], e)
 	}
-	flush := func() error { return cmp.Or(adopting.flush(ctx), plain.flush(ctx)) }
-	for i, p := range all {
-		if i > 0 && all[i-1].dir && (!p.dir || depthOf(p.path) > depthOf(all[i-1].path) || p.path == all[i-1].path) {
-			if err := flush(); err != nil {
+	for _, step := range slices.Sorted(maps.Keys(steps)) {
+		b := r.t.batch(wire.OpRestore)
+		if step%2 == 0 && r.o.Into == "" {
+			b.cmd.Level, b.cmd.Replace, b.cmd.All = topology.LevelRecovery, true, r.t.c.user().Privileged()
+		}
+		for _, e := range steps[step] {
+			if err := r.add(ctx, b, rules, e); err != nil {
 				return err
 			}
 		}
-		reason, err := r.obstacle(ctx, &p)
-		if err != nil {
-			return err
-		} else if reason != "" {
-			r.refuse(p, reason)
-			continue
-		}
-		b := plain
-		if newest, known := r.dirs[p.path]; p.dir && (!known || newest == p.id) {
-			b, r.dirs[p.path] = adopting, p.id
-		}
-		item := wire.TrashItem{ID: p.id, To: r.target(p.path)}
-		if err := b.add(ctx, item, func(o namespace.Restored) { r.note(p, o) }); err != nil {
+		if err := b.flush(ctx); err != nil {
 			return err
 		}
 	}
-	return flush()
+	return nil
 }
 
-// obstacle returns the reason for not sending an entry, or "".
-func (r *restoration) obstacle(ctx context.Context, p *pending) (string, error) {
-	for dir := path.Dir(p.path); dir != "/" && len(r.refused) > 0; dir = path.Dir(dir) {
-		if r.refused[dir] {
-			return "not_a_directory", nil
-		}
+// add adds an entry to a batch, or reports why it can't be restored.
+func (r *restoration) add(ctx context.Context, b *trashBatch, rules *access.Trash, e *trashEntry) error {
+	if hasAncestor(r.refused, e.Path) {
+		r.refuse(e, "not_a_directory")
+		return nil
 	}
-	to := r.target(p.path)
-	if to != p.path && !p.movable {
-		return "permission", nil
+	to := r.target(e.Path)
+	allowed, err := rules.MayRestoreAt(ctx, to)
+	if allowed && (to == e.Path || rules.MayMove(e)) {
+		return b.add(ctx, wire.TrashItem{ID: e.ID, To: to}, func(outcome namespace.Restored) { r.note(e, outcome) })
+	} else if err == nil {
+		r.refuse(e, "permission")
 	}
-	if ok, err := r.rules.MayRestoreAt(ctx, to); err != nil || ok {
-		return "", err
-	}
-	return "permission", nil
+	return err
 }
 
-func (r *restoration) refuse(p pending, reason string) {
-	r.tried[p.id], r.report.Conflicts = true, append(r.report.Conflicts, Conflict{r.target(p.path), reason})
+// refuse reports a conflict, unless the entry has been restored before. That it is lost outranks the given reason.
+func (r *restoration) refuse(e *trashEntry, reason string) {
+	r.settled[e.ID] = true
+	if e.Fate != namespace.FateRestored {
+		r.report.Conflicts = append(r.report.Conflicts, Conflict{r.target(e.Path), cmp.Or(lossReasons[e.Fate], reason)})
+	}
 }
 
-func (r *restoration) note(p pending, outcome namespace.Restored) {
-	report := r.report
+func (r *restoration) note(e *trashEntry, outcome namespace.Restored) {
 	if reason := conflictReasons[outcome]; reason != "" {
-		r.refuse(p, reason)
+		r.refuse(e, reason)
 	}
-	switch outcome {
+	switch report := r.report; outcome {
 	case namespace.RestoredExists:
-		if p.dir {
-			r.refused[p.path] = true
-		}
+		r.refused[e.Path] = r.refused[e.Path] || e.Kind == namespace.Dir
 	case namespace.RestoredSplit:
 		r.again = true
 	case namespace.RestoredWhole, namespace.RestoredMerged, namespace.RestoredUnlike:
-		report.Files, report.Bytes, report.Counting = report.Files+p.size.Files, report.Bytes+p.size.Bytes, report.Counting || p.counting
+		report.Files, report.Bytes = report.Files+e.Size.Files, report.Bytes+e.Size.Bytes
+		report.Counting = report.Counting || e.Counting
 	}
 }

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -15,6 +13,8 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
+
+type trashEntry = namespace.TrashEntry
 
 // Trash has what was removed or replaced, for the time that [Change.Trash] sets.
 //
@@ -54,43 +54,32 @@ type TrashEntry struct {
 // Walk calls visit for each entry, oldest first, until that fails. It returns the number of entries at or below the path that belong
 // to other users.
 func (t Trash) Walk(ctx context.Context, f TrashFilter, visit func(TrashEntry) error) (hidden int64, err error) {
-	all, others, err := t.load(ctx, f)
+	l, err := t.load(ctx, f)
 	if err != nil {
 		return 0, err
 	}
-	ids := make(map[*namespace.TrashEntry]string)
-	for _, b := range removalsOf(all) {
-		id := b.id()
+	ids := make(map[uint64]string) // by sequence number
+	for _, b := range removalsOf(l.entries) {
 		for _, e := range b.entries {
-			ids[e] = id
+			ids[e.ID.Seq] = b.ID
 		}
 	}
-	slices.SortFunc(all, func(a, b *namespace.TrashEntry) int { return a.ID.Compare(b.ID) })
-	for _, e := range all {
+	slices.SortFunc(l.entries, func(a, b *trashEntry) int { return a.ID.Compare(b.ID) })
+	for _, e := range l.entries {
 		if e.Fate == namespace.FateKept && err == nil {
-			err = visit(entryOf(e, ids[e]))
+			err = visit(TrashEntry{
+				Path: e.Path, Time: time.UnixMilli(e.By.At), Removal: ids[e.ID.Seq], Origin: originOf(e),
+				Dir: e.Kind == namespace.Dir, Files: e.Size.Files, Bytes: e.Size.Bytes, Counting: e.Counting,
+			})
 		}
 	}
-	return others.kept, err
+	return l.hidden, err
 }
 
 // Removals groups the entries into removals, oldest first. hidden is as for Walk.
 func (t Trash) Removals(ctx context.Context, f TrashFilter) (all []Removal, hidden int64, err error) {
-	entries, others, err := t.load(ctx, f)
-	return summaries(removalsOf(entries)), others.kept, err
-}
-
-// load returns the selected entries and records, newest first, and those of other users.
-func (t Trash) load(ctx context.Context, f TrashFilter) (all []*namespace.TrashEntry, hidden unseen, err error) {
-	selects := f.selector()
-	hidden, err = t.scan(ctx, clean(f.Path), func(e *namespace.TrashEntry) error {
-		if selects(e) && (e.Fate == namespace.FateKept || namespace.IsWithin(e.Path, clean(f.Path))) {
-			all = append(all, e)
-		}
-		return nil
-	})
-	slices.SortFunc(all, newestFirst)
-	return all, hidden, err
+	l, err := t.load(ctx, f)
+	return summaries(removalsOf(l.entries)), l.hidden, err
 }
 
 // SetKept says whether what is removed in a directory, and below it, goes to the trash. It sets the extended attribute
@@ -109,8 +98,7 @@ func (t Trash) SetKept(ctx context.Context, dir string, kept bool) error {
 	if !kept {
 		return t.c.Setxattr(ctx, dir, namespace.TrashXattr, []byte("off"), 0)
 	}
-	for above := clean(dir); above != "/"; {
-		above = path.Dir(above)
+	for _, above := range namespace.Above(clean(dir)) {
 		if _, err := t.c.Getxattr(ctx, above, namespace.TrashXattr); err == nil {
 			return pathError("removexattr", dir, fmt.Errorf("the trash is off in all of %s: %w", above, syscall.EINVAL))
 		}
@@ -123,13 +111,12 @@ func (t Trash) SetKept(ctx context.Context, dir string, kept bool) error {
 
 // CheckEmpty returns the error with which modes and owners would refuse [Trash.Empty]. It changes nothing.
 func (t Trash) CheckEmpty(ctx context.Context, f TrashFilter) error {
-	who := t.c.user()
-	if who.Privileged() {
+	if t.c.user().Privileged() {
 		return nil
 	}
-	rules, selects := who.Trash(), f.selector()
-	_, err := t.scan(ctx, clean(f.Path), func(e *namespace.TrashEntry) error {
-		if e.Fate != namespace.FateKept || !selects(e) || !namespace.IsWithin(e.Path, clean(f.Path)) {
+	rules := t.c.user().Trash()
+	_, err := t.scan(ctx, f, func(e *trashEntry) error {
+		if e.Fate != namespace.FateKept || !namespace.IsWithin(e.Path, clean(f.Path)) {
 			return nil
 		}
 		return pathError("delete", e.Path, rules.CheckDeletion(e))
@@ -140,68 +127,77 @@ func (t Trash) CheckEmpty(ctx context.Context, f TrashFilter) error {
 // Empty deletes entries for good, and returns how many files they had. It deletes none if the caller could not have
 // removed one of them. hidden is as for Walk.
 func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, err error) {
-	top, b := clean(f.Path), t.batch(wire.OpDropTrash)
-	if err := t.splitAbove(ctx, top); err != nil {
+	if err := t.splitAbove(ctx, clean(f.Path)); err != nil {
 		return 0, 0, err
 	}
 	if err := t.CheckEmpty(ctx, f); err != nil {
 		return 0, 0, err
 	}
-	selects := f.selector()
-	others, err := t.scan(ctx, top, func(e *namespace.TrashEntry) error {
-		switch {
-		case !selects(e):
-		case e.Fate == namespace.FateKept:
+	b := t.batch(wire.OpDropTrash)
+	l, err := t.scan(ctx, f, func(e *trashEntry) error {
+		switch e.Fate {
+		case namespace.FateKept:
 			return b.add(ctx, wire.TrashItem{ID: e.ID}, func(namespace.Restored) { files += e.Size.Files })
-		case e.Fate == namespace.FateEarly && namespace.IsWithin(e.Path, top): // it is no longer listed then
-			return b.add(ctx, wire.TrashItem{ID: e.ID}, func(namespace.Restored) {})
+		case namespace.FateEarly: // it is no longer listed then
+			return b.add(ctx, wire.TrashItem{ID: e.ID}, nil)
 		}
 		return nil
 	})
 	if err == nil {
 		err = b.flush(ctx)
 	}
-	return files, others.kept, err
+	return files, l.hidden, err
 }
 
-// unseen describes the entries and records that the caller may not know.
-type unseen struct {
-	kept    int64
-	removed []time.Time // of all that have not been restored
+// listing is what a caller learns of the trash at a path.
+type listing struct {
+	entries  []*trashEntry // that a filter has selected, newest first; a tree that was split comes before its parts
+	above    []*trashEntry // the other directories above the path
+	hidden   int64         // entries of other users
+	withheld []time.Time   // when those were removed, including the ones that have left the trash unrestored
 }
 
-// scan visits the entries and records at or below a path, and the directories above it, that the caller may know.
-func (t Trash) scan(ctx context.Context, top string, visit func(*namespace.TrashEntry) error,
-) (hidden unseen, err error) {
-	who := t.c.user()
-	if who.Privileged() {
-		return hidden, t.read(ctx, top, visit)
-	}
-	rules := who.Trash()
-	if err := t.read(ctx, top, func(e *namespace.TrashEntry) error {
-		rules.Note(e)
+func (t Trash) load(ctx context.Context, f TrashFilter) (l listing, err error) {
+	var all []*trashEntry
+	l, err = t.scan(ctx, f, func(e *trashEntry) error {
+		all = append(all, e)
 		return nil
-	}); err != nil {
-		return hidden, err
+	})
+	l.entries = slices.SortedFunc(slices.Values(all), func(a, b *trashEntry) int {
+		return cmp.Or(cmp.Compare(b.ID.Seq, a.ID.Seq), cmp.Compare(a.ID.Part, b.ID.Part))
+	})
+	return l, err
+}
+
+// scan is load that visits the entries, oldest first, instead of keeping them. They include records, and the trees
+// that may contain the path.
+func (t Trash) scan(ctx context.Context, f TrashFilter, visit func(*trashEntry) error) (l listing, err error) {
+	top, selects, rules := clean(f.Path), f.selector(), t.c.user().Trash()
+	if !t.c.user().Privileged() {
+		if err := t.read(ctx, top, rules.Note); err != nil {
+			return l, err
+		}
 	}
-	err = t.read(ctx, top, func(e *namespace.TrashEntry) error {
+	err = t.read(ctx, top, func(e *trashEntry) error {
 		shown, err := rules.Shows(ctx, e)
-		if shown {
+		switch isAbove := !namespace.IsWithin(e.Path, top) && (!e.Tree || e.Fate != namespace.FateKept); {
+		case shown && isAbove:
+			l.above = append(l.above, e)
+		case shown && selects(e):
 			return visit(e)
-		}
-		if e.Fate == namespace.FateKept && (e.Tree || namespace.IsWithin(e.Path, top)) {
-			hidden.kept++
-		}
-		if e.Fate != namespace.FateRestored && (e.Tree || namespace.IsWithin(e.Path, top)) {
-			hidden.removed = append(hidden.removed, time.UnixMilli(e.By.At))
+		case !shown && !isAbove && e.Fate != namespace.FateRestored:
+			l.withheld = append(l.withheld, time.UnixMilli(e.By.At))
+			if e.Fate == namespace.FateKept {
+				l.hidden++
+			}
 		}
 		return err
 	})
-	return hidden, err
+	return l, err
 }
 
 // read visits the entries of all users.
-func (t Trash) read(ctx context.Context, top string, visit func(*namespace.TrashEntry) error) error {
+func (t Trash) read(ctx context.Context, top string, visit func(*trashEntry) error) error {
 	q := &wire.TrashRequest{FileSystem: t.c.core.Cluster().ID, Path: top, Records: true}
 	for {
 		var page wire.TrashPage
@@ -220,42 +216,32 @@ func (t Trash) read(ctx context.Context, top string, visit func(*namespace.Trash
 	}
 }
 
-// selector returns a test of entries, which also accepts a tree that was removed whole and may contain the path.
-func (f *TrashFilter) selector() func(*namespace.TrashEntry) bool {
-	top, span := clean(f.Path), parseSpan(f.Removal)
-	return func(e *namespace.TrashEntry) bool {
-		return (e.Tree || namespace.IsWithin(e.Path, top)) && (f.Removal == "" || span.has(e)) &&
-			!time.UnixMilli(e.By.At).Before(f.Since)
+// selector returns a test of entries for all but the path.
+func (f *TrashFilter) selector() func(*trashEntry) bool {
+	s := parseSpan(f.Removal)
+	return func(e *trashEntry) bool {
+		return (f.Removal == "" || s.has(e)) && !time.UnixMilli(e.By.At).Before(f.Since)
 	}
 }
 
 // splitAbove splits the trees that may contain a path, until that has entries of its own.
-func (t Trash) splitAbove(ctx context.Context, top string) error {
-	for more := top != "/"; more; {
+func (t Trash) splitAbove(ctx context.Context, top string) (err error) {
+	for more := top != "/"; more && err == nil; {
 		b := t.batch(wire.OpRestore)
 		more = false
-		_, err := t.scan(ctx, top, func(e *namespace.TrashEntry) error {
-			if !e.Tree || e.Fate != namespace.FateKept || namespace.IsWithin(e.Path, top) {
+		_, err = t.scan(ctx, TrashFilter{Path: top}, func(e *trashEntry) error {
+			if namespace.IsWithin(e.Path, top) {
 				return nil
 			}
 			more = true
-			return b.add(ctx, wire.TrashItem{ID: e.ID}, func(namespace.Restored) {})
+			return b.add(ctx, wire.TrashItem{ID: e.ID}, nil)
 		})
-		if err = cmp.Or(err, b.flush(ctx)); err != nil {
-			return err
-		}
+		err = cmp.Or(err, b.flush(ctx))
 	}
-	return nil
+	return err
 }
 
-func entryOf(e *namespace.TrashEntry, removal string) TrashEntry {
-	return TrashEntry{
-		Path: e.Path, Time: time.UnixMilli(e.By.At), Removal: removal, Origin: originOf(e),
-		Dir: e.Kind == namespace.Dir, Files: e.Size.Files, Bytes: e.Size.Bytes, Counting: e.Counting,
-	}
-}
-
-func originOf(e *namespace.TrashEntry) Origin {
+func originOf(e *trashEntry) Origin {
 	return Origin{uint64(e.By.Session), e.By.Client, (*Process)(e.By.Process)}
 }
 
@@ -264,7 +250,7 @@ type trashBatch struct {
 	t     Trash
 	cmd   wire.Command // without the items
 	items []wire.TrashItem
-	done  []func(namespace.Restored)
+	done  []func(namespace.Restored) // of each item; may be nil
 	bytes int
 }
 
@@ -294,13 +280,10 @@ func (b *trashBatch) flush(ctx context.Context) error {
 		for i, outcome := range slices.Concat(d.Restored, make([]namespace.Restored, len(items)))[:len(items)] {
 			if outcome == namespace.RestoredAgain {
 				b.items, b.done = append(b.items, items[i]), append(b.done, done[i])
-			} else {
+			} else if done[i] != nil {
 				done[i](outcome)
 			}
 		}
 	}
 	return nil
 }
-
-// rebase returns a path at or below one directory as if it were in another.
-func rebase(p, from, to string) string { return path.Join(to, strings.TrimPrefix(p, from)) }

@@ -261,3 +261,16 @@ func TestNothingIsRestoredIntoAMorePublicDirectory(t *testing.T) {
 		m.lists(c, "/public")
 	})
 }
+
+// The parts of a tree that was removed whole are judged one by one.
+func TestRestoreSinceTakesNoLaterPartOfATree(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		o := under("/d")
+		slowly(func() { m.plant(c, "/d/a", "/d/b") }, func() { o.Since = time.Now() }, func() { m.remove(c, "/d/a") },
+			func() { m.must(c.WriteFile(m.ctx, "/d/a", []byte("second"))) }, func() { m.plant(c, "/d/c") },
+			func() { m.must(c.RemoveAll(m.ctx, "/d")) })
+		m.restore(c, o, ark.Conflict{Path: "/d/c", Reason: "later"})
+		m.has(c, "/d/a", []byte("/d/a"))
+		m.lists(c, "/d", "a", "b")
+	})
+}

@@ -56,7 +56,7 @@ func (c *Caller) Permit(ctx context.Context, cmd *wire.Command) error {
 // permitParents checks the first directory of a path that is missing.
 func (c *Caller) permitParents(ctx context.Context, p string) error {
 	lookups := []client.Lookup{lookupOf(p)}
-	for _, dir := range above(p) {
+	for _, dir := range namespace.Above(p) {
 		lookups = append(lookups, lookupOf(dir))
 	}
 	c.LookupAll(ctx, lookups, 0)

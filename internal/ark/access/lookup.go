@@ -69,7 +69,7 @@ func (c *Caller) Redact(ctx context.Context, paths []*string) {
 	var dirs []client.Lookup
 	index := make(map[string]int)
 	for _, p := range paths {
-		for _, dir := range above(*p) {
+		for _, dir := range namespace.Above(*p) {
 			if _, known := index[dir]; !known {
 				index[dir] = len(dirs)
 				dirs = append(dirs, lookupOf(dir))
@@ -78,21 +78,12 @@ func (c *Caller) Redact(ctx context.Context, paths []*string) {
 	}
 	c.LookupAll(ctx, dirs, ToList)
 	for _, p := range paths {
-		for _, dir := range above(*p) {
+		for _, dir := range namespace.Above(*p) {
 			if dirs[index[dir]].Err != nil {
 				*p = path.Join(dir, "...")
 			}
 		}
 	}
-}
-
-// above returns the directories above a clean, absolute path, the nearest first.
-func above(p string) (dirs []string) {
-	for path.IsAbs(p) && p != "/" {
-		p = path.Dir(p)
-		dirs = append(dirs, p)
-	}
-	return dirs
 }
 
 func lookupOf(p string) client.Lookup {

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"syscall"
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/unixmode"
@@ -18,7 +17,6 @@ import (
 type Trash struct {
 	c       *Caller
 	removed map[string][]removedDir // by path, oldest first
-	reached map[string]bool         // whether the caller may search an existing directory
 	targets map[string]target
 }
 
@@ -29,18 +27,22 @@ type removedDir struct {
 }
 
 // target is what the caller may do in a directory. A missing one is writable if they may make it.
-type target struct{ searchable, writable bool }
+type target struct {
+	missing, writable bool
+	closed            bool // the caller may not search it, or one above it
+}
 
 // Trash returns the rules of the trash for the caller.
 func (c *Caller) Trash() *Trash {
-	return &Trash{c, make(map[string][]removedDir), make(map[string]bool), make(map[string]target)}
+	return &Trash{c, make(map[string][]removedDir), make(map[string]target)}
 }
 
 // Note must get every user's entries and records, oldest first, before [Trash.Shows] is called.
-func (t *Trash) Note(e *namespace.TrashEntry) {
+func (t *Trash) Note(e *namespace.TrashEntry) error {
 	if e.Kind == namespace.Dir {
 		t.removed[e.Path] = append(t.removed[e.Path], removedDir{e.ID.Seq, e.Dir})
 	}
+	return nil
 }
 
 // may is Caller.may, except that a directory's owner may do all. They could have changed its mode, and now can't.
@@ -51,18 +53,22 @@ func (t *Trash) may(dir namespace.Owner, need uint32) bool {
 // Shows reports whether the caller may know an entry: they could list its directory, or have removed it by name, and
 // could search all directories above it. Those that still exist count as they are now.
 func (t *Trash) Shows(ctx context.Context, e *namespace.TrashEntry) (bool, error) {
+	if t.c.Privileged() {
+		return true, nil
+	}
 	need := uint32(ToList)
-	if e.ID.Part == 0 && t.hasRemoved(e) {
+	if e.ID.Part == 0 && e.By.UID() == t.c.UID {
 		need = unixmode.Search
 	}
 	if !e.Concerns(t.c.UID) || !t.may(e.Dir, need) {
 		return false, nil
 	}
 	seq := e.ID.Seq
-	for _, dir := range above(e.Path) {
+	for _, dir := range namespace.Above(e.Path) {
 		i := slices.IndexFunc(t.removed[dir], func(d removedDir) bool { return d.seq >= seq })
 		if i < 0 {
-			return t.reaches(ctx, dir)
+			existing, err := t.target(ctx, dir)
+			return err == nil && !existing.closed, err
 		}
 		if !t.may(t.removed[dir][i].parent, unixmode.Search) {
 			return false, nil
@@ -70,25 +76,6 @@ func (t *Trash) Shows(ctx context.Context, e *namespace.TrashEntry) (bool, error
 		seq = t.removed[dir][i].seq
 	}
 	return true, nil
-}
-
-// reaches reports whether the caller may search a directory, as far as its path still exists.
-func (t *Trash) reaches(ctx context.Context, dir string) (bool, error) {
-	if known, ok := t.reached[dir]; ok {
-		return known, nil
-	}
-	found, err := t.c.Ask(ctx, &wire.Query{Path: dir, Special: true}, 0)
-	switch {
-	case err == nil:
-		t.reached[dir] = found.Attr.Kind != namespace.Dir || t.may(ownerOf(&found.Attr), unixmode.Search)
-	case errors.Is(err, syscall.EACCES):
-		t.reached[dir] = false
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
-		t.reached[dir] = true
-	default:
-		return false, err
-	}
-	return t.reached[dir], nil
 }
 
 // MayMove reports whether the caller may take an entry away from its place: it is theirs, or they could have removed
@@ -100,14 +87,10 @@ func (t *Trash) MayMove(e *namespace.TrashEntry) bool {
 // CheckDeletion checks that the caller may delete an entry for good. The inside of a tree in the trash can't be listed,
 // so only its remover may, for whom it was checked then.
 func (t *Trash) CheckDeletion(e *namespace.TrashEntry) error {
-	if t.c.Privileged() || t.MayMove(e) && (!e.Tree || t.hasRemoved(e)) {
+	if t.c.Privileged() || t.MayMove(e) && (!e.Tree || e.By.UID() == t.c.UID) {
 		return nil
 	}
 	return errOnlyRoot
-}
-
-func (t *Trash) hasRemoved(e *namespace.TrashEntry) bool {
-	return e.By.Process != nil && e.By.Process.UID == t.c.UID
 }
 
 // MayRestoreAt reports whether the caller may create a path, and the directories above it that are missing.
@@ -124,18 +107,18 @@ func (t *Trash) target(ctx context.Context, dir string) (result target, err erro
 		return known, nil
 	}
 	if dir != "/" {
-		if result, err = t.target(ctx, path.Dir(dir)); err != nil || !result.searchable {
+		if result, err = t.target(ctx, path.Dir(dir)); err != nil || result.missing || result.closed {
 			return result, err
 		}
 	}
 	switch found, err := t.c.Client.Ask(ctx, &wire.Query{Path: dir, Special: true, NoFollow: true}); {
 	case errors.Is(err, fs.ErrNotExist), err == nil && found.Attr.Kind != namespace.Dir:
-		result.searchable = false
+		result.missing = true
 	case err != nil:
 		return target{}, err
 	default:
 		owner := ownerOf(new(t.c.upgraded(found.Attr)))
-		result = target{t.may(owner, unixmode.Search), t.may(owner, toChange)}
+		result = target{closed: !t.may(owner, unixmode.Search), writable: t.may(owner, toChange)}
 	}
 	t.targets[dir] = result
 	return result, nil

@@ -28,7 +28,6 @@ func (t txn) removerOf(c *wire.Command) *namespace.Remover {
 
 func (t txn) restore(c *wire.Command) *wire.Result {
 	r, d := namespace.Restorer{Trash: t.trash(), Now: t.now, Work: purgeDirBatch}, &wire.Result{}
-	r.Dates = t.cluster.Level >= leasing
 	if c.Level >= recovery {
 		r.Adopts, r.Privileged = c.Replace, c.All
 	}
@@ -43,16 +42,13 @@ func (t txn) restore(c *wire.Command) *wire.Result {
 }
 
 func (t txn) dropTrash(c *wire.Command) *wire.Result {
+	fate, expired := c.Fate, c.All
+	if c.Session != 0 {
+		fate, expired = namespace.FateEmptied, false
+	}
 	for _, item := range c.Items {
-		switch {
-		case c.Session != 0:
-			if !t.trash().Retire(t.now, item.ID, false, namespace.FateEmptied) {
-				t.trash().Drop(item.ID, false)
-			}
-		case c.Fate != namespace.FateKept:
-			t.trash().Retire(t.now, item.ID, c.All, c.Fate)
-		default:
-			t.trash().Drop(item.ID, c.All)
+		if !t.trash().Retire(t.now, item.ID, expired, fate) && (c.Session != 0 || fate == namespace.FateKept) {
+			t.trash().Forget(item.ID)
 		}
 	}
 	return &wire.Result{}

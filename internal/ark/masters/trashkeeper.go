@@ -3,6 +3,8 @@ package masters
 import (
 	"cmp"
 	"context"
+	"slices"
+	"sort"
 	"sync/atomic"
 	"time"
 
@@ -21,8 +23,8 @@ type trashKeeper struct {
 
 	epoch      uint64
 	quarantine bool              // the entries from before the epoch are kept
-	seen       []trashMark       // oldest first; at most the first is old enough
-	aged       uint64            // the last sequence number that is old enough
+	seenAt     time.Time         // when the last sequence number was seen
+	seen, aged uint64            // that number, and the last one that is old enough
 	expired    namespace.TrashID // up to which there are only records, and entries in quarantine
 	held       namespace.TrashID // up to which no entry is in quarantine
 	forgotten  namespace.TrashID // up to which there are only entries in quarantine
@@ -30,11 +32,6 @@ type trashKeeper struct {
 	garbage     garbageMeter
 	neededSince time.Time // from when the disks have asked for space without a pause
 	loggedAt    time.Time
-}
-
-type trashMark struct {
-	last uint64 // namespace.TrashTotals.Last
-	at   time.Time
 }
 
 func (k *trashKeeper) run(ctx context.Context) {
@@ -49,20 +46,20 @@ func (k *trashKeeper) run(ctx context.Context) {
 func (k *trashKeeper) step(ctx context.Context) bool {
 	v := k.l.m.state.read()
 	defer v.release()
-	if k.epoch != v.cluster.Epoch {
-		k.seen, k.aged = nil, 0
-	}
 	quarantine := !k.l.quarantineEnd(v.cluster.Epoch).IsZero()
 	if k.epoch != v.cluster.Epoch || k.quarantine != quarantine {
 		var start namespace.TrashID
 		k.epoch, k.quarantine, k.expired, k.held, k.forgotten = v.cluster.Epoch, quarantine, start, start, start
+		k.seen, k.aged = 0, 0
 	}
 	k.quarantined.Store(quarantine && k.holdsAny(v))
 	garbage := k.garbage.measure(v)
 	k.l.mu.Lock()
 	needs := k.l.rooms.look(k.l, &v.cluster, garbage, v.trash().Totals())
 	k.l.mu.Unlock()
-	k.age(v.trash().Totals().Last)
+	if time.Since(k.seenAt) >= k.l.pinTime() {
+		k.aged, k.seen, k.seenAt = k.seen, v.trash().Totals().Last, time.Now()
+	}
 	if len(needs) == 0 {
 		k.neededSince = time.Now()
 	} else {
@@ -76,10 +73,7 @@ func (k *trashKeeper) step(ctx context.Context) bool {
 func (k *trashKeeper) expire(ctx context.Context, v *value) (more bool) {
 	period := time.Duration(v.cluster.Policy.TrashMs) * time.Millisecond
 	return k.sweep(ctx, v, &k.expired, namespace.FateExpired, func(e *namespace.TrashEntry) (drop, pass bool) {
-		if !k.mayDrop(e) {
-			return false, true
-		}
-		return period > 0 && e.ID.Seq <= k.aged && k.isOlder(e, period), false
+		return k.mayDrop(e) && period > 0 && k.isOlder(e, period), !k.mayDrop(e)
 	})
 }
 
@@ -116,7 +110,7 @@ func (k *trashKeeper) sweep(
 			}
 		}
 	}
-	if v.names.Err() != nil || (len(items) > 0 && k.drop(ctx, v, items, fate, true) != nil) {
+	if v.names.Err() != nil || k.drop(ctx, items, fate) != nil {
 		return false
 	}
 	*at = next
@@ -124,13 +118,19 @@ func (k *trashKeeper) sweep(
 }
 
 // drop deletes entries. Their files are collected at once if they have aged.
-func (k *trashKeeper) drop(ctx context.Context, v *value, items []wire.TrashItem, fate namespace.Fate, aged bool) error {
-	c := &wire.Command{Op: wire.OpDropTrash, Level: sharing, Items: items, All: aged}
-	if v.cluster.Level >= recovery {
-		c.Level, c.Fate = recovery, fate
+func (k *trashKeeper) drop(ctx context.Context, items []wire.TrashItem, fate namespace.Fate) error {
+	slices.SortFunc(items, func(a, b wire.TrashItem) int { return a.ID.Compare(b.ID) })
+	aged := sort.Search(len(items), func(i int) bool { return items[i].ID.Seq > k.aged })
+	for _, part := range [][]wire.TrashItem{items[:aged], items[aged:]} {
+		for some := range slices.Chunk(part, wire.MaxItems) {
+			c := &wire.Command{Op: wire.OpDropTrash, Level: recovery, Items: some, Fate: fate}
+			c.All = some[0].ID.Seq <= k.aged
+			if _, err := k.l.call(ctx, c); err != nil {
+				return err
+			}
+		}
 	}
-	_, err := k.l.call(ctx, c)
-	return err
+	return nil
 }
 
 // mayDrop is false for a record, and for an entry in quarantine. A restored backup has files in its trash that may have
@@ -162,20 +162,6 @@ func (l *leader) quarantineEnd(epoch uint64) time.Time {
 		return time.Time{}
 	}
 	return began.Add(period)
-}
-
-// age notes the last sequence number, and finds the one that was seen leader.pinTime ago.
-func (k *trashKeeper) age(last uint64) {
-	keep := k.l.pinTime()
-	for len(k.seen) > 1 && time.Since(k.seen[1].at) >= keep {
-		k.seen = k.seen[1:]
-	}
-	if n := len(k.seen); n == 0 || k.seen[n-1].last != last {
-		k.seen = append(k.seen, trashMark{last, time.Now()})
-	}
-	if time.Since(k.seen[0].at) >= keep {
-		k.aged = k.seen[0].last
-	}
 }
 
 // isOlder reports whether an entry was removed longer ago than a period.

@@ -30,17 +30,13 @@ func (k *trashKeeper) trim(ctx context.Context, needs map[topology.Slot]need) {
 		maps.DeleteFunc(needs, func(slot topology.Slot, n need) bool { return p.freed[slot] < n.least })
 		useless = len(needs) < before
 	}
-	for _, some := range [][]wire.TrashItem{p.aged, p.young} {
-		for items := range slices.Chunk(some, wire.MaxItems) {
-			if k.drop(ctx, p.v, items, namespace.FateEarly, items[0].ID.Seq <= k.aged) != nil {
-				return
-			}
-		}
+	if k.drop(ctx, p.items, namespace.FateEarly) != nil {
+		return
 	}
-	if p.size.Files > 0 && time.Since(k.loggedAt) > trimLogEvery {
+	if len(p.items) > 0 && time.Since(k.loggedAt) > trimLogEvery {
 		k.loggedAt = time.Now()
 		k.l.m.cfg.Logger.Info("the trash has given way to new data; see gopherwood ark trash list",
-			"files", p.size.Files, "bytes", p.size.Bytes)
+			"files", len(p.items))
 	}
 	no := &refusal{p.v.trash().Totals().Last, time.Now().Add(trimRest * time.Since(began)), time.Now().Add(lateFreeTime)}
 	if p.sawOpen {
@@ -64,14 +60,13 @@ type trimPlan struct {
 	k       *trashKeeper
 	v       *value
 	needs   map[topology.Slot]need
-	order   *removed
+	order   weights
 	patient bool // it leaves entries above heavyRank alone
 
-	aged, young []wire.TrashItem // see trashKeeper.aged
-	size        namespace.Usage
-	freed       map[topology.Slot]int64
-	deferred    bool // entries were left alone for now
-	sawOpen     bool // a file would have been chosen if it were closed
+	items    []wire.TrashItem
+	freed    map[topology.Slot]int64
+	deferred bool // entries were left alone for now
+	sawOpen  bool // a file would have been chosen if it were closed
 }
 
 func (p *trimPlan) isMet() bool {
@@ -85,7 +80,7 @@ func (p *trimPlan) isMet() bool {
 
 // choose makes one pass over the trash for each rank that it needs.
 func (p *trimPlan) choose(ctx context.Context) error {
-	p.aged, p.young, p.size, p.freed = nil, nil, namespace.Usage{}, make(map[topology.Slot]int64)
+	p.items, p.freed = nil, make(map[topology.Slot]int64)
 	for rank := 0; rank < math.MaxInt && !p.isMet(); {
 		if p.deferred = p.patient && rank > heavyRank; p.deferred {
 			break
@@ -123,7 +118,7 @@ func (p *trimPlan) pass(ctx context.Context, rank int) (next int, err error) {
 			}
 		}
 		if more = len(trees) > 0; more {
-			err = p.k.split(ctx, trees)
+			_, err = p.k.l.call(ctx, &wire.Command{Op: wire.OpRestore, Level: sharing, Items: trees})
 			p.v.release()
 			p.v = p.k.l.m.state.read()
 		}
@@ -133,11 +128,12 @@ func (p *trimPlan) pass(ctx context.Context, rank int) (next int, err error) {
 
 // consider chooses an entry if that frees space where it is still needed.
 func (p *trimPlan) consider(e *namespace.TrashEntry) {
-	f := p.v.trash().File(e)
-	if p.sawOpen = p.sawOpen || f.Open > 0; f.Open > 0 || f.Nlink > 0 && f.Kind != namespace.Dir {
+	f, entries := p.v.trash().File(e)
+	p.sawOpen = p.sawOpen || f.Open > 0
+	if f.Open > 0 || f.Nlink > 0 && f.Kind != namespace.Dir {
 		return
 	}
-	space := spaceOfFile(p.v, f.Attr)
+	space := spaceOfFile(p.v, f)
 	if f.Inline || f.Length <= maxSmallFile { // a larger file is worth more than its records
 		space = append(space, diskBytes{metadataDisks, p.recordsOf(&f)})
 	}
@@ -145,41 +141,23 @@ func (p *trimPlan) consider(e *namespace.TrashEntry) {
 		return
 	}
 	for _, one := range space {
-		p.freed[one.slot] += one.bytes / int64(f.Entries)
+		p.freed[one.slot] += one.bytes / entries
 	}
-	p.size.Files, p.size.Bytes = p.size.Files+e.Size.Files, p.size.Bytes+e.Size.Bytes
-	if item := (wire.TrashItem{ID: e.ID}); e.ID.Seq <= p.k.aged {
-		p.aged = append(p.aged, item)
-	} else {
-		p.young = append(p.young, item)
-	}
+	p.items = append(p.items, wire.TrashItem{ID: e.ID})
 }
 
 // recordsOf estimates what deleting a file frees on the metadata disks, with compression and the reserve for copies.
-func (p *trimPlan) recordsOf(f *namespace.TrashedFile) int64 {
-	if _, needed := p.needs[metadataDisks]; !needed || f.Kind == namespace.Dir && f.XattrBytes == 0 {
+func (p *trimPlan) recordsOf(f *namespace.Attr) int64 {
+	if _, needed := p.needs[metadataDisks]; !needed || f.Kind == namespace.Dir && f.Xattrs == 0 {
 		return 0
 	}
-	bytes := recordBytes + f.XattrBytes
+	bytes := int64(recordBytes)
+	for _, x := range namespace.XattrsOf(p.v.names).All(f.ID) {
+		bytes += int64(len(x.Name) + len(x.Value))
+	}
 	if f.Inline || f.Kind == namespace.Link {
 		bytes += f.Length
 	}
 	all := p.v.contentsAt(0).Inline().Bytes() + recordBytes*int64(p.v.names.Len())
 	return 1 + int64(float64(bytes)*(1+MetadataCopies)*min(1, float64(p.k.l.m.MetadataBytes())/float64(all)))
-}
-
-// split turns the entries of trees into entries of the trash.
-func (k *trashKeeper) split(ctx context.Context, trees []wire.TrashItem) error {
-	for len(trees) > 0 {
-		d, err := k.l.call(ctx, &wire.Command{Op: wire.OpRestore, Level: sharing, Items: trees})
-		if err != nil {
-			return err
-		}
-		done := slices.Index(d.Restored, namespace.RestoredAgain)
-		if done < 0 {
-			done = len(trees)
-		}
-		trees = trees[done:]
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package namespace
 
 import (
+	"path"
 	"slices"
 	"strings"
 )
@@ -91,6 +92,15 @@ func (d DirNames) FilePaths(files []Inode, limit int) map[Inode]string {
 		}
 	}
 	return paths
+}
+
+// Above returns the directories above a clean path, the nearest first.
+func Above(p string) (dirs []string) {
+	for path.IsAbs(p) && p != "/" {
+		p = path.Dir(p)
+		dirs = append(dirs, p)
+	}
+	return dirs
 }
 
 // IsWithin reports whether a clean path is dir, or below it.

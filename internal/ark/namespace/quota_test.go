@@ -71,7 +71,8 @@ func changeAtRandom(r *rand.Rand, tree *Tree) {
 		}
 	default:
 		for _, e := range first(1, trash.After(TrashID{})) {
-			trash.Drop(e.ID, r.IntN(2) == 0)
+			trash.Retire(0, e.ID, r.IntN(2) == 0, FateKept)
+			trash.Forget(e.ID)
 		}
 		if dir := trash.Uncounted(); dir != 0 && CountsOf(tree).Step(dir, 5) {
 			trash.Counted(dir)
@@ -107,7 +108,8 @@ func TestUsageEqualsARecount(t *testing.T) {
 			_ = tree.Remove(0, Root, e.Name, true)
 		}
 		for _, e := range first(1<<20, TrashOf(tree).After(TrashID{})) {
-			TrashOf(tree).Drop(e.ID, true)
+			TrashOf(tree).Retire(0, e.ID, true, FateKept)
+			TrashOf(tree).Forget(e.ID)
 		}
 		_ = QuotasOf(tree).Set(Quota{Dir: Root})
 		collect(tree)

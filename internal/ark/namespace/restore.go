@@ -31,7 +31,6 @@ type Restorer struct {
 	// Adopts gives a directory that exists again the attributes of the removed one. That of another user needs
 	// Privileged.
 	Adopts, Privileged bool
-	Dates              bool // the entries that are split from a tree get TrashEntry.Changed
 }
 
 // Restore links an entry at a clean, absolute path other than the root. A tree that can't be linked whole is split.
@@ -129,7 +128,7 @@ func (r *Restorer) Split(id TrashID) Restored {
 		part := TrashEntry{
 			ID: TrashID{Seq: id.Seq, Part: t.totals.Trash.Last}, Path: e.Path + "/" + one.Name, By: e.By, Inode: one.ID,
 		}
-		if r.Dates {
+		if t.trashMarks {
 			n, _ := t.get(one.ID)
 			part.Changed = n.changedBefore(e.By.At)
 		}

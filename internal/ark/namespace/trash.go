@@ -3,6 +3,7 @@ package namespace
 import (
 	"cmp"
 	"iter"
+	"path"
 
 	"gopherwood/internal/ark/codec"
 )
@@ -34,6 +35,9 @@ type Remover struct {
 	Client  string   `cbor:"3,keyasint,omitempty"` // for people
 	Process *Process `cbor:"4,keyasint,omitempty"` // nil: the client does not tell
 }
+
+// UID returns the user; root if that is unknown.
+func (r *Remover) UID() uint32 { return cmp.Or(r.Process, &Process{}).UID }
 
 // Owner is the mode and the owner of an inode.
 type Owner struct {
@@ -80,7 +84,27 @@ type TrashEntry struct {
 
 // Concerns reports whether a user is root, has removed the entry, or owns it or the directory that it was in.
 func (e *TrashEntry) Concerns(uid uint32) bool {
-	return uid == 0 || uid == e.UID || uid == e.Dir.UID || e.By.Process != nil && uid == e.By.Process.UID
+	return uid == 0 || uid == e.UID || uid == e.Dir.UID || uid == e.By.UID()
+}
+
+// TrashGroup is what a user has removed at or below a directory.
+type TrashGroup struct {
+	UID   uint32
+	Dir   string
+	Files bool // only the files in that directory
+}
+
+// Groups returns those that have the entry, the outermost first.
+func (e *TrashEntry) Groups() (all []TrashGroup) {
+	for i, c := range []byte(e.Path) {
+		if c == '/' {
+			all = append(all, TrashGroup{UID: e.By.UID(), Dir: e.Path[:max(i, 1)]})
+		}
+	}
+	if e.Kind == Dir {
+		return append(all, TrashGroup{UID: e.By.UID(), Dir: e.Path})
+	}
+	return append(all, TrashGroup{e.By.UID(), path.Dir(e.Path), true})
 }
 
 // TrashTotals are the sums over all entries without a Fate.
@@ -105,7 +129,8 @@ func TrashOf(t *Tree) Trash { return Trash{t} }
 // TrashXattr is the extended attribute that is "off" if a directory does without the trash, as does all below it.
 const TrashXattr = "user.ark.trash"
 
-// SetRemover makes the following removals go to the trash; nil makes them final. marks makes TrashXattr count.
+// SetRemover makes the following removals go to the trash; nil makes them final. marks makes TrashXattr count, and
+// gives the parts of a tree TrashEntry.Changed.
 func (tr Trash) SetRemover(by *Remover, marks bool) { tr.t.remover, tr.t.trashMarks = by, marks }
 
 // Totals returns the sums over all entries.
@@ -126,18 +151,13 @@ func (tr Trash) After(id TrashID) iter.Seq[TrashEntry] {
 	}
 }
 
-// kept returns an entry that has not left the trash.
-func (tr Trash) kept(id TrashID) (TrashEntry, bool) {
-	e, found := tr.get(id)
-	return e, found && e.Fate == FateKept
-}
-
-func (tr Trash) get(id TrashID) (e TrashEntry, found bool) {
+// kept returns an entry or a record, and whether it is an entry that has not left the trash.
+func (tr Trash) kept(id TrashID) (e TrashEntry, kept bool) {
 	value, found := tr.t.store.Get(id.key())
 	if found {
 		tr.t.fail(codec.Decode(value, &e))
 	}
-	return e, found
+	return e, found && e.Fate == FateKept
 }
 
 // pathFor returns the path under which an entry would go to the trash; "" if it would be removed for good.
@@ -238,26 +258,27 @@ func (tr Trash) total(e *TrashEntry, sign int64) {
 	}
 }
 
-// Drop deletes an entry or a record, if it exists. expired means that the removal is so long ago that no reader can
-// still pin the inode.
-func (tr Trash) Drop(id TrashID, expired bool) {
-	switch e, found := tr.get(id); {
-	case !found:
-	case e.Fate != FateKept:
+// Forget deletes a record, if it exists.
+func (tr Trash) Forget(id TrashID) {
+	if e, _ := tr.kept(id); e.Fate != FateKept {
 		tr.t.store.Delete(id.key())
 		tr.t.totals.Trash.Records--
-	default:
-		tr.release(&e, expired)
 	}
 }
 
-// Retire is Drop that leaves a record, from topology.LevelRecovery on. It reports whether the entry was still kept.
+// Retire takes an entry out of the trash, and reports whether it was there. With a fate, it leaves a record from
+// topology.LevelRecovery on. expired means that the removal is so long ago that no reader can still pin the inode.
 func (tr Trash) Retire(now int64, id TrashID, expired bool, fate Fate) bool {
 	e, found := tr.kept(id)
 	if !found {
 		return false
 	}
-	if tr.release(&e, expired); !tr.t.recovers {
+	tr.delete(&e)
+	tr.t.update(e.Inode, func(n *inode) {
+		n.trashed--
+		n.expired = expired && n.isGarbage()
+	})
+	if fate == FateKept || !tr.t.recovers {
 		return true
 	}
 	e.Fate, e.Inode, e.Frees, e.SplitTo = fate, 0, 0, ""
@@ -269,31 +290,10 @@ func (tr Trash) Retire(now int64, id TrashID, expired bool, fate Fate) bool {
 	return true
 }
 
-func (tr Trash) release(e *TrashEntry, expired bool) {
-	tr.delete(e)
-	tr.t.update(e.Inode, func(n *inode) {
-		n.trashed--
-		n.expired = expired && n.isGarbage()
-	})
-}
-
-// TrashedFile is an inode that an entry of the trash keeps.
-type TrashedFile struct {
-	Attr
-	Entries    uint64 // that keep it; its space is free when all are gone
-	XattrBytes int64  // of its extended attributes
-}
-
-// File returns the inode of an entry that has not left the trash.
-func (tr Trash) File(e *TrashEntry) TrashedFile {
+// File returns the inode of an entry that has not left the trash, and the number of entries that keep it.
+func (tr Trash) File(e *TrashEntry) (a Attr, entries int64) {
 	n, _ := tr.t.get(e.Inode)
-	f := TrashedFile{Attr: n.Attr, Entries: max(n.trashed, 1)}
-	if n.Xattrs > 0 {
-		for _, x := range XattrsOf(tr.t).All(e.Inode) {
-			f.XattrBytes += int64(len(x.Name) + len(x.Value))
-		}
-	}
-	return f
+	return n.Attr, int64(max(n.trashed, 1))
 }
 
 // Uncounted returns a tree whose size is not known, or 0.

@@ -83,7 +83,7 @@ func newTrashListCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		r := removalList{append([]ark.Removal{}, all...), hidden}
+		r := removalList{all, hidden}
 		return s.emit(w, r, r.write)
 	})
 	cmd.Flags().BoolVar(&files, "files", false, "list each entry; with --json, one object on each line")
@@ -134,7 +134,7 @@ func (s *arkShell) previewEmpty(ctx context.Context, w io.Writer, t ark.Trash, f
 	result := struct {
 		removalList
 		Files int64 `json:"files"`
-	}{removalList: removalList{append([]ark.Removal{}, all...), hidden}}
+	}{removalList: removalList{all, hidden}}
 	bound, top := "", path.Clean("/"+f.Path)
 	for _, r := range all {
 		if result.Files += r.Files; !namespace.IsWithin(r.Path, top) {
