@@ -236,12 +236,17 @@ func (s *Store) pemPair(b []byte, password string, others KeyStores) (chain []*x
 
 // pemBlocks are the certificates and the keys of a PEM file. Other blocks and text are passed over.
 func pemBlocks(b []byte) (certs []*x509.Certificate, keys []*pem.Block, err error) {
-	if text, err := textfile.Clean(b); err == nil {
+	text, notText := textfile.Clean(b)
+	if notText == nil {
 		b = []byte(indentation.ReplaceAllString(text, ""))
 	}
 	for {
 		var block *pem.Block
-		if block, b = pem.Decode(b); block == nil {
+		block, b = pem.Decode(b)
+		if block == nil && notText != nil && len(certs)+len(keys) == 0 {
+			return nil, nil, fmt.Errorf("it holds nothing in PEM: %w", notText)
+		}
+		if block == nil {
 			return certs, keys, nil
 		}
 		switch {

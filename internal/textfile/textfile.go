@@ -1,27 +1,30 @@
-// Package textfile reads the text files that people write: configurations, users, passwords, certificates in PEM. Editors
-// and shells save the same text in different ways, with or without a byte-order mark, in UTF-8 or UTF-16, with line ends
-// of Unix, Windows or an old Mac. Here it comes out as one: UTF-8 without a mark, each line ended by "\n".
+// Package textfile reads the text files that people write: configurations, users, passwords, certificates in PEM. They
+// may be in UTF-8, or in UTF-16 with a byte-order mark, and have the line ends of Unix or Windows. They come out as
+// UTF-8 without a mark, each line ended by "\n".
 //
 // What a program wrote, and what clients store, does not belong here: those bytes are nobody's to change.
 package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// mark is the byte-order mark, which some editors put in front of a text.
-const mark = "\ufeff"
+// lineEnd also matches the byte-order marks in the middle of files that were joined.
+var lineEnd = regexp.MustCompile(`\r*\n\x{feff}?|\r+$`)
 
 var (
-	errBinary = errors.New("it is not UTF-8 or UTF-16 text; save it as UTF-8")
+	errBinary = errors.New("it is not text in UTF-8, or in UTF-16 with a byte-order mark; save it as UTF-8")
+	errReturn = errors.New("its lines end in a carriage return alone; save it with LF or CRLF line ends")
 	errLegacy = errors.New("non-ASCII characters in an unknown legacy encoding; save the file as UTF-8")
 )
 
@@ -53,22 +56,18 @@ func cause(err error) error {
 // Clean returns the text that b holds. Letters of a legacy code page stay as they are, since they do no harm in a
 // comment; Check finds them in a value.
 func Clean(b []byte) (string, error) {
-	text, err := decode(b)
-	if err != nil {
-		return "", err
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), b)
+	replacement := []byte("\ufffd") // what the decoder makes of invalid UTF-16
+	invalid := bytes.Count(decoded, replacement) > bytes.Count(b, replacement)
+	if err != nil || invalid || bytes.IndexByte(decoded, 0) >= 0 {
+		return "", errBinary
 	}
-	if strings.Contains(text, "\r") {
-		if !strings.Contains(text, "\n") {
-			text = strings.ReplaceAll(text, "\r", "\n")
-		}
-		lines := strings.Split(text, "\n")
-		for i, line := range lines {
-			lines[i] = strings.TrimRight(line, "\r") // two if a Windows file was converted twice
-		}
-		text = strings.Join(lines, "\n")
+	text := lineEnd.ReplaceAllString(string(decoded), "\n")
+	first, _, _ := strings.Cut(text, "\n")
+	if strings.Contains(first, "\r") {
+		return "", errReturn
 	}
-	// Files that were joined have marks in the middle.
-	return strings.ReplaceAll(strings.TrimPrefix(text, mark), "\n"+mark, "\n"), nil
+	return text, nil
 }
 
 // Check says what is wrong with a value that is not UTF-8.
@@ -77,31 +76,4 @@ func Check(value string) error {
 		return nil
 	}
 	return errLegacy
-}
-
-// decode turns UTF-16 into UTF-8. Without a byte-order mark, it is known by the zero byte of its first character.
-func decode(b []byte) (string, error) {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(b, []byte{0xff, 0xfe}), len(b) > 1 && b[0] != 0 && b[1] == 0:
-		order = binary.LittleEndian
-	case bytes.HasPrefix(b, []byte{0xfe, 0xff}), len(b) > 1 && b[0] == 0 && b[1] != 0:
-		order = binary.BigEndian
-	case bytes.IndexByte(b, 0) >= 0:
-		return "", errBinary
-	default:
-		return string(b), nil
-	}
-	if len(b)%2 != 0 {
-		return "", errBinary
-	}
-	units := make([]uint16, len(b)/2)
-	for i := range units {
-		units[i] = order.Uint16(b[2*i:])
-	}
-	text := string(utf16.Decode(units))
-	if strings.ContainsAny(text, "\x00"+string(utf8.RuneError)) {
-		return "", errBinary
-	}
-	return text, nil
 }

@@ -35,11 +35,13 @@ func TestClean(t *testing.T) {
 
 func TestNoText(t *testing.T) {
 	for name, b := range map[string]string{
-		"a zero byte":          "name=\x00value",
-		"half a character":     "\xff\xfea\x00b",
-		"half a pair":          "\xff\xfe\x3d\xd8a\x00",
-		"UTF-32":               "\xff\xfe\x00\x00a\x00\x00\x00",
-		"UTF-16 behind a mark": "\xef\xbb\xbfa\x00b\x00",
+		"a zero byte":            "name=\x00value",
+		"half a character":       "\xff\xfea\x00b",
+		"half a pair":            "\xff\xfe\x3d\xd8a\x00",
+		"UTF-16 without a mark":  "a\x00b\x00",
+		"carriage returns alone": "# a comment\ra=1\r",
+		"UTF-32":                 "\xff\xfe\x00\x00a\x00\x00\x00",
+		"UTF-16 behind a mark":   "\xef\xbb\xbfa\x00b\x00",
 	} {
 		if text, err := Clean([]byte(b)); err == nil {
 			t.Errorf("%s: taken as %q", name, text)

@@ -15,10 +15,7 @@ func Saved(text string) map[string]string {
 		"Windows":                 windows,
 		"UTF-16":                  wide(binary.LittleEndian, windows),
 		"UTF-16, big-endian":      wide(binary.BigEndian, windows),
-		"UTF-16, no mark":         wide(binary.LittleEndian, text),
-		"UTF-16 turned, no mark":  wide(binary.BigEndian, text),
 		"converted twice":         strings.ReplaceAll(text, "\n", "\r\r\n"),
-		"old Mac":                 strings.ReplaceAll(text, "\n", "\r"),
 		"no end of the last line": strings.TrimSuffix(text, "\n"),
 		"empty lines at the end":  text + "\n\n",
 	}
