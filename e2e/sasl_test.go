@@ -177,7 +177,7 @@ func kazooSASL(t *testing.T, connect string, logins map[string]string) {
 
 const opSASL = 102
 
-// otherSCRAM logs bob in with an implementation of SCRAM that is not ours, token by token.
+// otherSCRAM logs bob in with the SCRAM library instead of our client, token by token.
 func otherSCRAM(t *testing.T, addr, password string) bool {
 	t.Helper()
 	other, err := scram.SHA256.NewClient("bob", password, "")

@@ -1,14 +1,14 @@
 package sasl
 
 import (
-	"crypto/sha256"
 	"crypto/subtle"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/xdg-go/scram"
 )
 
 // Client is a client's side of one authentication. It is for one goroutine.
@@ -17,9 +17,8 @@ type Client struct {
 	uri            string // what the user is proved to, in DIGEST-MD5
 	step           func(challenge []byte) (answer []byte, err error)
 	done           bool
-	expect         string // the server's last token
-
-	nonce, bare string // of SCRAM
+	expect         string // the server's last token, in DIGEST-MD5
+	scram          *scram.ClientConversation
 }
 
 // NewClient begins an authentication as a user. The mechanism is DIGEST-MD5 or SCRAM-SHA-256, in any case of letters.
@@ -95,32 +94,32 @@ func (c *Client) last(challenge []byte) ([]byte, error) {
 }
 
 func (c *Client) scramHello([]byte) ([]byte, error) {
-	c.nonce = newNonce()
-	c.bare = "n=" + strings.NewReplacer("=", "=3D", ",", "=2C").Replace(c.name) + ",r=" + c.nonce
-	c.step = c.scramAnswer
-	return []byte("n,," + c.bare), nil
+	c.scram, c.step = scramClient(c.name, c.password).NewConversation(), c.scramAnswer
+	hello, err := c.scram.Step("")
+	return []byte(hello), err
 }
 
 func (c *Client) scramAnswer(challenge []byte) ([]byte, error) {
-	fields := strings.Split(string(challenge[:min(len(challenge), maxSCRAMBytes)]), ",")
-	if len(fields) < 3 || !strings.HasPrefix(fields[0], "r="+c.nonce) || !strings.HasPrefix(fields[1], "s=") || !strings.HasPrefix(fields[2], "i=") {
+	fields := strings.Split(string(challenge), ",")
+	if len(challenge) > maxSCRAMBytes || len(fields) < 3 {
 		return nil, errMalformed
 	}
-	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])
-	if err != nil || len(salt) == 0 {
-		return nil, errMalformed
-	}
-	n, err := strconv.Atoi(fields[2][2:])
+	n, err := strconv.Atoi(strings.TrimPrefix(fields[2], "i=")) // the library has no upper bound
 	if err != nil || n < minIterations || n > maxIterations {
 		return nil, fmt.Errorf("the server's iteration count is outside the range %d to %d", minIterations, maxIterations)
 	}
-	without := "c=biws," + fields[0]
-	message := c.bare + "," + string(challenge) + "," + without
-	client, server := scramKeys(c.password, salt, n)
-	stored := sha256.Sum256(client)
-	proof := mac(stored[:], message)
-	subtle.XORBytes(proof, proof, client)
-	c.expect = "v=" + base64.StdEncoding.EncodeToString(mac(server, message))
-	c.step = c.last
-	return []byte(without + ",p=" + base64.StdEncoding.EncodeToString(proof)), nil
+	answer, err := c.scram.Step(string(challenge))
+	if err != nil {
+		return nil, errMalformed
+	}
+	c.step = c.scramLast
+	return []byte(answer), nil
+}
+
+func (c *Client) scramLast(challenge []byte) ([]byte, error) {
+	if _, err := c.scram.Step(string(challenge)); err != nil {
+		return nil, errServer
+	}
+	c.done = true
+	return nil, nil
 }

@@ -2,8 +2,6 @@ package sasl
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"strings"
@@ -85,23 +83,29 @@ func TestDigestExample(t *testing.T) {
 	}
 }
 
-// The example of RFC 7677, section 3.
-func TestSCRAMExample(t *testing.T) {
-	salt, err := base64.StdEncoding.DecodeString("W22ZaJ0SNY7soEsUEjb6gQ==")
+// A users' file keeps its meaning: this verifier is that of RFC 7677, section 3. Passwords are not normalized.
+func TestStoredSCRAMVerifiers(t *testing.T) {
+	u := NewUsers()
+	err := u.ReadFile("user scram-sha-256 4096:W22ZaJ0SNY7soEsUEjb6gQ==:" +
+		"WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU=\nnine plain \u2168\n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, server := scramKeys("pencil", salt, 4096)
-	d := &scramServer{user: "user", known: true, header: "n,,", nonce: "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0",
-		verifier: Verifier{4096, salt, sha256.Sum256(client), [32]byte(server)}}
-	d.exchange = "n=user,r=rOprNGfwEbeRWgbNEkqO,r=" + d.nonce + ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"
-	answer, user, err := d.Step([]byte("c=biws,r=" + d.nonce + ",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="))
-	if err != nil || user != "user" || string(answer) != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" {
-		t.Errorf("%q %q %v", answer, user, err)
+	for _, test := range []struct {
+		user, password string
+		want           error
+	}{{"user", "pencil", nil}, {"nine", "\u2168", nil}, {"nine", "IX", ErrRefused}} {
+		c, err := NewClient(nameSCRAM, test.user, test.password)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := talk(t, NewExchange(u.Mechanisms()), c); !errors.Is(err, test.want) {
+			t.Errorf("%s with %q: %v, want %v", test.user, test.password, err, test.want)
+		}
 	}
 }
 
-// SCRAM agrees with an implementation that is not ours, on both sides.
+// Each side of SCRAM works with a program that uses the library directly.
 func TestSCRAMOfOthers(t *testing.T) {
 	users := someUsers(t)
 	for _, password := range []string{"bobsecret", "wrong"} {
@@ -125,7 +129,7 @@ func TestSCRAMOfOthers(t *testing.T) {
 	}
 	v, _ := users.scram("bob")
 	server, err := scram.SHA256.NewServer(func(string) (scram.StoredCredentials, error) {
-		return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(v.Salt), Iters: v.Iterations}, StoredKey: v.StoredKey[:], ServerKey: v.ServerKey[:]}, nil
+		return v, nil
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -186,7 +190,7 @@ func TestBadTokens(t *testing.T) {
 		{"a short client-first", []string{"n,"}, errMalformed},
 		{"a short client-final", []string{"n,,n=bob,r=x", "c=biws"}, errMalformed},
 		{"another binding", []string{"n,,n=bob,r=x", "c=eSws,r=x,p=" + strings.Repeat("A", 43) + "="}, errMalformed},
-		{"another nonce", []string{"n,,n=bob,r=x", "c=biws,r=x,p=" + strings.Repeat("A", 43) + "="}, errNonce},
+		{"another nonce", []string{"n,,n=bob,r=x", "c=biws,r=x,p=" + strings.Repeat("A", 43) + "="}, errMalformed},
 		{"a proof of a wrong length", []string{"n,,n=bob,r=x", "c=biws,r=x,p=AAAA"}, errMalformed},
 		{"client-first twice", []string{"n,,n=bob,r=x", "n,,n=bob,r=x"}, errMalformed},
 		{"another mechanism midway", []string{"n,,n=bob,r=x", ""}, errMalformed},

@@ -1,49 +1,34 @@
 package sasl
 
 import (
-	"crypto/hmac"
-	"crypto/pbkdf2"
 	"crypto/rand"
-	"crypto/sha256"
-	"crypto/subtle"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/xdg-go/scram"
 )
 
 const nameSCRAM = "SCRAM-SHA-256"
 
-// Verifier is what a server keeps of a SCRAM user: the password cannot be computed from it, nor can it be used to log in.
-type Verifier struct {
-	Iterations int
-	Salt       []byte
-	StoredKey  [sha256.Size]byte
-	ServerKey  [sha256.Size]byte
+// scramClient takes a name and a password as they are: SASLprep would not match the verifiers that are stored.
+func scramClient(name, password string) *scram.Client {
+	c, _ := scram.SHA256.NewClientUnprepped(name, password, "") // it never returns an error
+	return c.WithMinIterations(minIterations)
 }
 
-// NewVerifier makes a verifier with a random salt and the least number of iterations that RFC 7677 allows.
-func NewVerifier(password string) Verifier {
+// newVerifier makes what a server keeps of a SCRAM user, with a random salt. The password cannot be computed from it,
+// nor can it be used to log in.
+func newVerifier(password string) scram.StoredCredentials {
 	salt := make([]byte, 16)
 	_, _ = rand.Read(salt) // crypto/rand never returns an error
-	client, server := scramKeys(password, salt, minIterations)
-	return Verifier{Iterations: minIterations, Salt: salt, StoredKey: sha256.Sum256(client), ServerKey: [sha256.Size]byte(server)}
-}
-
-// scramKeys are ClientKey and ServerKey (RFC 5802, section 3).
-func scramKeys(password string, salt []byte, iterations int) (client, server []byte) {
-	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
+	factors := scram.KeyFactors{Salt: string(salt), Iters: minIterations}
+	v, err := scramClient("", password).GetStoredCredentialsWithError(factors)
 	if err != nil {
-		panic(fmt.Sprintf("sasl: pbkdf2 of %d iterations: %v", iterations, err)) // lengths that the bounds exclude
+		panic(fmt.Sprintf("sasl: deriving SCRAM's keys: %v", err)) // lengths that the bounds exclude
 	}
-	return mac(salted, "Client Key"), mac(salted, "Server Key")
-}
-
-func mac(key []byte, text string) []byte {
-	h := hmac.New(sha256.New, key)
-	h.Write([]byte(text))
-	return h.Sum(nil)
+	return v
 }
 
 // SCRAM is the mechanism SCRAM-SHA-256 for users, without channel binding.
@@ -51,8 +36,17 @@ func SCRAM(users *Users) Mechanism { return scramMechanism{users} }
 
 type scramMechanism struct{ users *Users }
 
-func (scramMechanism) Name() string      { return nameSCRAM }
-func (m scramMechanism) Start() Dialogue { return &scramServer{users: m.users} }
+func (scramMechanism) Name() string { return nameSCRAM }
+
+func (m scramMechanism) Start() Dialogue {
+	d := &scramServer{}
+	server, _ := scram.SHA256.NewServer(func(name string) (v scram.StoredCredentials, err error) { // it never fails
+		v, d.known = m.users.scram(name)
+		return v, nil
+	})
+	d.conversation = server.NewConversation()
+	return d
+}
 
 func (scramMechanism) Starts(token []byte) bool {
 	s := string(token[:min(2, len(token))])
@@ -61,13 +55,8 @@ func (scramMechanism) Starts(token []byte) bool {
 
 // scramServer is a Dialogue: client-first, server-first, client-final, server-final.
 type scramServer struct {
-	users    *Users
-	user     string // "" before client-first
-	known    bool
-	header   string // gs2-header
-	nonce    string // both halves
-	exchange string // client-first-bare "," server-first
-	verifier Verifier
+	conversation *scram.ServerConversation
+	known        bool // the user exists
 }
 
 var (
@@ -75,85 +64,24 @@ var (
 	errAuthzid = errors.New("the client requested authorization as a different user")
 )
 
-// Step implements Dialogue.
+// Step implements Dialogue. It does not pass on the library's errors, which quote the client's token.
 func (d *scramServer) Step(token []byte) (answer []byte, user string, err error) {
-	if len(token) > maxSCRAMBytes || !utf8.Valid(token) || strings.ContainsRune(string(token), 0) {
+	msg, c := string(token), d.conversation
+	if len(msg) > maxSCRAMBytes || !utf8.ValidString(msg) || strings.ContainsRune(msg, 0) {
 		return nil, "", errMalformed
 	}
-	if d.user == "" {
-		answer, err = d.first(string(token))
-		return answer, "", err
-	}
-	return d.final(string(token))
-}
-
-func (d *scramServer) first(msg string) ([]byte, error) {
-	if strings.HasPrefix(msg, "p=") {
-		return nil, errBinding
-	}
-	parts := strings.SplitN(msg, ",", 3)
-	if len(parts) < 3 || (parts[0] != "n" && parts[0] != "y") {
-		return nil, errMalformed
-	}
-	bare := parts[2]
-	fields := strings.Split(bare, ",")
-	if len(fields) < 2 {
-		return nil, errMalformed
-	}
-	user, okUser := saslName(fields[0], "n=")
-	nonce, okNonce := strings.CutPrefix(fields[1], "r=")
-	if !okUser || !okNonce || nonce == "" { // an extension "m=" that must be understood comes here too
-		return nil, errMalformed
-	}
-	if parts[1] != "" {
-		authzid, ok := saslName(parts[1], "a=")
-		if !ok {
-			return nil, errMalformed
-		}
-		if authzid != user {
-			return nil, errAuthzid
-		}
-	}
-	d.user, d.header, d.nonce = user, parts[0]+","+parts[1]+",", nonce+newNonce()
-	d.verifier, d.known = d.users.scram(user)
-	first := fmt.Sprintf("r=%s,s=%s,i=%d", d.nonce, base64.StdEncoding.EncodeToString(d.verifier.Salt), d.verifier.Iterations)
-	d.exchange = bare + "," + first
-	return []byte(first), nil
-}
-
-// saslName reads a name with its commas and equals signs escaped.
-func saslName(field, prefix string) (name string, ok bool) {
-	s, ok := strings.CutPrefix(field, prefix)
-	if !ok || s == "" || len(s) > maxNameBytes {
-		return "", false
-	}
-	name = strings.NewReplacer("=2C", ",", "=3D", "=").Replace(s)
-	return name, strings.Count(s, "=") == strings.Count(s, "=2C")+strings.Count(s, "=3D")
-}
-
-func (d *scramServer) final(msg string) (answer []byte, user string, err error) {
-	at := strings.LastIndex(msg, ",p=")
-	if at < 0 {
-		return nil, "", errMalformed
-	}
-	without := msg[:at]
-	proof, err := base64.StdEncoding.DecodeString(msg[at+len(",p="):])
-	if err != nil || len(proof) != sha256.Size {
-		return nil, "", errMalformed
-	}
-	fields := strings.Split(without, ",")
-	if len(fields) < 2 || fields[0] != "c="+base64.StdEncoding.EncodeToString([]byte(d.header)) {
-		return nil, "", errMalformed
-	}
-	if fields[1] != "r="+d.nonce {
-		return nil, "", errNonce
-	}
-	message := d.exchange + "," + without
-	signature := mac(d.verifier.StoredKey[:], message)
-	subtle.XORBytes(proof, proof, signature)
-	stored := sha256.Sum256(proof)
-	if subtle.ConstantTimeCompare(stored[:], d.verifier.StoredKey[:]) != 1 || !d.known {
+	reply, err := c.Step(msg)
+	switch {
+	case strings.HasPrefix(msg, "p="):
+		return nil, "", errBinding
+	case reply == scram.ErrInvalidProof, c.Valid() && !d.known:
 		return nil, "", ErrRefused
+	case err != nil, c.Username() == "", len(c.Username()) > maxNameBytes, strings.HasSuffix(msg, ",r="):
+		return nil, "", errMalformed
+	case c.AuthzID() != "" && c.AuthzID() != c.Username():
+		return nil, "", errAuthzid
+	case c.Valid():
+		user = c.Username()
 	}
-	return []byte("v=" + base64.StdEncoding.EncodeToString(mac(d.verifier.ServerKey[:], message))), d.user, nil
+	return []byte(reply), user, nil
 }

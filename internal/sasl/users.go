@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"crypto/hmac"
 	"crypto/md5"
 	"crypto/rand"
 	"crypto/sha256"
@@ -12,6 +13,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/xdg-go/scram"
 
 	"gopherwood/internal/textfile"
 )
@@ -26,7 +29,7 @@ type Users struct {
 
 type user struct {
 	digest    [md5.Size]byte
-	scram     Verifier
+	scram     scram.StoredCredentials
 	hasDigest bool
 	hasSCRAM  bool
 }
@@ -68,7 +71,7 @@ func (u *Users) SetPassword(name, password string) error {
 	if err != nil {
 		return err
 	}
-	*v = user{digest: digestHA1(name, u.realm, password), hasDigest: true, scram: NewVerifier(password), hasSCRAM: true}
+	*v = user{digest: digestHA1(name, u.realm, password), hasDigest: true, scram: newVerifier(password), hasSCRAM: true}
 	return nil
 }
 
@@ -115,12 +118,15 @@ func (u *Users) digest(name string) (ha1 [md5.Size]byte, ok bool) {
 }
 
 // scram is a user's verifier; of one that does not exist, one that looks the same every time and that nothing matches.
-func (u *Users) scram(name string) (v Verifier, ok bool) {
+func (u *Users) scram(name string) (v scram.StoredCredentials, ok bool) {
 	if v := u.byName[name]; v != nil && v.hasSCRAM {
 		return v.scram, true
 	}
-	none := mac(u.secret[:], name)
-	return Verifier{Iterations: minIterations, Salt: none[:16], StoredKey: sha256.Sum256(none), ServerKey: [sha256.Size]byte(none)}, false
+	h := hmac.New(sha256.New, u.secret[:])
+	h.Write([]byte(name))
+	none := h.Sum(nil)
+	v.Iters, v.Salt, v.StoredKey, v.ServerKey = minIterations, string(none[:16]), make([]byte, sha256.Size), none
+	return v, false
 }
 
 // The kinds of line in a users' file.
@@ -135,10 +141,10 @@ func Lines(name, password string) (string, error) {
 	if err := NewUsers().SetPassword(name, password); err != nil {
 		return "", err
 	}
-	ha1, v := digestHA1(name, DigestRealm, password), NewVerifier(password)
+	ha1, v := digestHA1(name, DigestRealm, password), newVerifier(password)
 	b64 := base64.StdEncoding.EncodeToString
 	return fmt.Sprintf("%s %s %s\n%s %s %d:%s:%s:%s\n", name, kindDigest, hex.EncodeToString(ha1[:]),
-		name, kindSCRAM, v.Iterations, b64(v.Salt), b64(v.StoredKey[:]), b64(v.ServerKey[:])), nil
+		name, kindSCRAM, v.Iters, b64([]byte(v.Salt)), b64(v.StoredKey), b64(v.ServerKey)), nil
 }
 
 // ReadFile adds the users of a users' file. Each line is a name, a kind and a verifier, separated by spaces; # starts a comment line:
@@ -203,7 +209,7 @@ func (u *Users) line(line string) error {
 	return errLine
 }
 
-func parseVerifier(s string) (v Verifier, ok bool) {
+func parseVerifier(s string) (v scram.StoredCredentials, ok bool) {
 	parts := strings.Split(s, ":")
 	if len(parts) != 4 {
 		return v, false
@@ -219,7 +225,8 @@ func parseVerifier(s string) (v Verifier, ok bool) {
 	if err != nil || n < minIterations || n > maxIterations || len(raw[0]) == 0 || len(raw[0]) > 64 || len(raw[1]) != sha256.Size || len(raw[2]) != sha256.Size {
 		return v, false
 	}
-	return Verifier{Iterations: n, Salt: raw[0], StoredKey: [sha256.Size]byte(raw[1]), ServerKey: [sha256.Size]byte(raw[2])}, true
+	v.Iters, v.Salt, v.StoredKey, v.ServerKey = n, string(raw[0]), raw[1], raw[2]
+	return v, true
 }
 
 func cutSpace(s string) (word, rest string) {
