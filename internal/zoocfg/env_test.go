@@ -35,12 +35,22 @@ func TestShell(t *testing.T) {
 		`[ -z "$JVMFLAGS" ] && export JVMFLAGS=-Da=1`:             "-Dold=1 skipped 1 1",
 		`unset JVMFLAGS`:                                          "-Dold=1 skipped 1",
 		"if [ -f x ]; then\nJAVA_HOME=1\nfi\nJVMFLAGS=1":          "1",
-		`JVMFLAGS="no end`:                                        "no end",
-		`JVMFLAGS=${`:                                             "",
+		`JVMFLAGS="no end`:                                        "syntax error",
+		`JVMFLAGS=${`:                                             "syntax error",
+		`export "JVMFLAGS=-Da=1" HOME`:                            "-Da=1",
+		`JVMFLAGS="${HOME:?} ${HOME%t} ${#HOME} $((1+2))"`:        "/root $() $() $()",
+		"# Gr\xf6\xdfe\nJVMFLAGS=":                                "",
+		`export FLAGS=(-Da=1 -Db=2)`:                              "-Dold=1 skipped 1",
+		"for f in -Da=1; do\nJVMFLAGS=$f\ndone":                   "-Dold=1 skipped 1 2",
+		"read -r A <<END\n-Da=1\nEND":                             "-Dold=1 skipped 1",
+		"f() {\nJVMFLAGS=1\n}\n(JVMFLAGS=2)":                      "-Dold=1 skipped 2 4",
 	} {
 		s := shell{getenv: func(name string) string { return env[name] }, vars: map[string]string{}}
-		s.run(text)
+		err := s.run(text)
 		got := s.get("JVMFLAGS")
+		if err != nil {
+			got = "syntax error"
+		}
 		if len(s.skipped) > 0 {
 			got += " skipped"
 		}
@@ -105,9 +115,6 @@ func FuzzShell(f *testing.F) {
 	f.Add(`A=$((1+2)) B='c`)
 	f.Fuzz(func(t *testing.T, text string) {
 		s := shell{getenv: func(string) string { return "" }, vars: map[string]string{}}
-		s.run(text)
-		if s.text != "" {
-			t.Errorf("%q is left", s.text)
-		}
+		_ = s.run(text) // it must end, and not panic
 	})
 }

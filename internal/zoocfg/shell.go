@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
+
+	"mvdan.cc/sh/v3/syntax"
 
 	"gopherwood/internal/textfile"
 )
@@ -28,10 +31,9 @@ type shell struct {
 	unreadable []*Error // files, which may hold security settings
 
 	file        string
-	text        string // what is left of it
-	line        int
-	nesting     int  // files that have sourced it
-	conditional bool // one of them does so under a condition
+	nesting     int      // files that have sourced it
+	conditional bool     // one of them does so under a condition
+	lastTest    []string // the words of the last test command
 }
 
 type skippedLine struct {
@@ -58,13 +60,12 @@ func newShell(getenv func(string) string, dir string) *shell {
 // source runs a file, if it exists.
 func (s *shell) source(file string) {
 	text, err := textfile.Read(file, maxFileBytes)
-	switch {
-	case os.IsNotExist(err), errors.Is(err, syscall.EISDIR):
-	case err != nil:
-		s.unreadable = append(s.unreadable, unreadable(file, "this file of JVM flags", "correct or remove it", err))
-	default:
+	if err == nil {
 		s.file = file
-		s.run(text)
+		err = s.run(text)
+	}
+	if err != nil && !os.IsNotExist(err) && !errors.Is(err, syscall.EISDIR) {
+		s.unreadable = append(s.unreadable, unreadable(file, "this file of JVM flags", "correct or remove it", err))
 	}
 }
 
@@ -80,13 +81,12 @@ func (s *shell) include(file string, conditional bool) {
 }
 
 // output is what the simplest commands print.
-func (s *shell) output(command string) string {
-	if s.nesting >= maxSourceDepth {
+func (s *shell) output(commands []*syntax.Stmt) string {
+	if len(commands) != 1 || len(commands[0].Redirs) > 0 {
 		return unknowable
 	}
-	words, _ := (&shell{getenv: s.getenv, vars: s.vars, text: command, nesting: s.nesting + 1}).command()
+	words, _, _ := s.split(commands[0])
 	switch {
-	case strings.ContainsAny(command, "|;&<>"):
 	case slices.Equal(words, []string{"hostname"}):
 		if host, err := os.Hostname(); err == nil {
 			return host
@@ -110,193 +110,147 @@ func (s *shell) get(name string) string {
 	return s.getenv(name)
 }
 
-var (
-	opening = []string{"if", "case", "for", "while", "until", "select", "{"}
-	closing = []string{"fi", "esac", "done", "}"}
-)
+// run goes through a file, unless it has a syntax error.
+func (s *shell) run(text string) error {
+	// The parser needs UTF-8 even in comments.
+	file, err := syntax.NewParser().Parse(strings.NewReader(strings.ToValidUTF8(text, "\ufffd")), "")
+	if err != nil {
+		return fmt.Errorf("shell syntax error at %w", err)
+	}
+	for _, stmt := range file.Stmts {
+		s.statement(stmt, 0, s.conditional)
+	}
+	return nil
+}
 
-// run goes through a file.
-func (s *shell) run(text string) {
-	s.text, s.line = strings.ReplaceAll(text, "\r\n", "\n"), 1
-	depth, listed := 0, false // inside of conditions; behind && or ||
-	var test []string         // the last one
-	for s.text != "" {
-		line, before := s.line, s.text
-		words, end := s.command()
-		if len(words) == 0 {
-			listed = listed && end == '\n' // a list may go on in the next line
-			continue
+// statement runs a statement that is inside of depth compound commands, such as if and for.
+func (s *shell) statement(stmt *syntax.Stmt, depth int, conditional bool) {
+	if list, ok := stmt.Cmd.(*syntax.BinaryCmd); ok {
+		s.statement(list.X, depth, conditional)
+		s.statement(list.Y, depth, true)
+		return
+	}
+	words, source, body := s.split(stmt)
+	line := int(stmt.Pos().Line())
+	switch {
+	case len(words) == 0:
+	case len(words) > 1 && (words[0] == "." || words[0] == "source"):
+		if strings.Contains(words[1], unknowable) {
+			s.warnings = append(s.warnings, fmt.Sprintf("%s:%d sources a file whose path has the output of a command, "+
+				"which is not run, so its JVM flags are ignored; use a literal path, or $ZOOCFGDIR", s.file, line))
 		}
-		if slices.Contains(opening, words[0]) {
-			depth++
-		}
-		conditional, raw := depth > 0 || listed || s.conditional, before[:len(before)-len(s.text)]
-		if plain := slices.DeleteFunc(slices.Clone(words), func(w string) bool { return w == "then" }); len(plain) == 2 && (plain[0] == "." || plain[0] == "source") {
-			if strings.Contains(plain[1], unknowable) {
-				s.warnings = append(s.warnings, fmt.Sprintf("%s:%d sources a file whose path has the output of a command, which is not run, so its JVM flags are ignored; use a literal path, or $ZOOCFGDIR", s.file, line))
-			}
-			s.include(plain[1], conditional && (s.conditional || depth > 1 || !slices.Contains(test, plain[1])))
-		} else if (conditional || !s.assign(words)) && isAboutFlags(raw) {
-			s.skipped = append(s.skipped, skippedLine{s.file, line, strings.Join(words, " ")})
-		}
-		if slices.Contains(words, "[") || slices.Contains(words, "[[") || slices.Contains(words, "test") {
-			test = words
-		}
-		if slices.Contains(closing, words[0]) {
-			depth = max(0, depth-1)
-		}
-		listed = end == '&' || end == '|'
+		s.include(words[1], conditional && (s.conditional || depth > 1 || !slices.Contains(s.lastTest, words[1])))
+	case (conditional || len(body) > 0 || !s.assign(words)) && isAboutFlags(source):
+		s.skipped = append(s.skipped, skippedLine{s.file, line, strings.Join(words, " ")})
+	}
+	if slices.Contains(words, "[") || slices.Contains(words, "test") {
+		s.lastTest = words
+	}
+	for _, inner := range body {
+		s.statement(inner, depth+1, true)
 	}
 }
 
 // isAboutFlags reports whether a command may change the server's options for Java.
 func isAboutFlags(command string) bool {
-	command, _, _ = strings.Cut(command, " #")
 	if strings.Contains(command, "CLIENT_JVMFLAGS=") {
 		return false
 	}
 	return strings.Contains(command, "JVMFLAGS") || propertyName.MatchString(command)
 }
 
-// command takes the words of the next command, and what ended it.
-func (s *shell) command() (words []string, end byte) {
-	for s.text != "" {
-		switch c := s.text[0]; c {
-		case ' ', '\t':
-			s.skip(1)
-		case '\n', ';', '(', ')', '<', '>':
-			s.skip(1)
-			return words, c
-		case '&', '|':
-			operator := s.text[:len(s.text)-len(strings.TrimLeft(s.text, "&|"))]
-			s.skip(len(operator))
-			if operator == "&" { // in the background
-				return words, ';'
-			}
-			return words, c
-		case '#':
-			s.skip(len(s.text) - len(strings.TrimLeftFunc(s.text, func(r rune) bool { return r != '\n' })))
-		default:
-			words = append(words, s.word(" \t\n;&|()<>"))
-		}
+// split returns a statement's own words, both expanded and as they are written, and the statements inside of it.
+func (s *shell) split(stmt *syntax.Stmt) (words []string, source string, body []*syntax.Stmt) {
+	var written strings.Builder
+	add := func(word string, node syntax.Node) {
+		words = append(words, word)
+		_ = syntax.NewPrinter().Print(&written, node) // a Builder never fails
+		written.WriteByte(' ')
 	}
-	return words, '\n'
+	syntax.Walk(stmt, func(node syntax.Node) bool {
+		switch n := node.(type) {
+		case *syntax.Stmt:
+			if n != stmt {
+				body = append(body, n)
+				return false
+			}
+		case *syntax.TestClause:
+			words = append(words, "test")
+		case *syntax.DeclClause:
+			words = append(words, n.Variant.Value)
+		case *syntax.Assign:
+			if n.Array != nil || n.Index != nil {
+				add(unknowable, n)
+			} else if !n.Naked {
+				add(n.Name.Value+assignOperator[n.Append]+s.word(n.Value), n)
+				return false
+			}
+		case *syntax.Word:
+			add(s.word(n), n)
+			return false
+		}
+		return true
+	})
+	return words, written.String(), body
 }
 
-// skip passes n bytes over.
-func (s *shell) skip(n int) {
-	n = min(n, len(s.text))
-	s.line += strings.Count(s.text[:n], "\n")
-	s.text = s.text[n:]
+var (
+	assignOperator = map[bool]string{false: "=", true: "+="}
+	escape         = regexp.MustCompile(`\\(.)`)
+	quotedEscape   = regexp.MustCompile("\\\\([$`\"\\\\])") // within double quotes, other backslashes stay
+)
+
+// word is a word without its quotes, and with the values of variables.
+func (s *shell) word(w *syntax.Word) string {
+	if w == nil {
+		return ""
+	}
+	return s.expand(w.Parts, escape)
 }
 
-// word takes what is there up to one of the bytes of end, without its quotes and with the values of variables.
-func (s *shell) word(end string) string {
+// expand joins the parts of a word. The library's expansion would take unknowable for a value, and compute with it.
+func (s *shell) expand(parts []syntax.WordPart, escapes *regexp.Regexp) string {
 	var b strings.Builder
-	for s.text != "" && !strings.Contains(end, s.text[:1]) {
-		switch c := s.text[0]; c {
-		case '\'':
-			quoted, _, _ := strings.Cut(s.text[1:], "'")
-			b.WriteString(quoted)
-			s.skip(len(quoted) + 2)
-		case '"':
-			s.skip(1)
-			b.WriteString(s.word(`"`))
-			s.skip(1)
-		case '\\':
-			s.escaped(&b, end == `"`)
-		case '$':
-			b.WriteString(s.expand())
-		case '`':
-			program, _, _ := strings.Cut(s.text[1:], "`")
-			s.skip(len(program) + 2)
-			b.WriteString(s.output(program))
+	for _, part := range parts {
+		switch p := part.(type) {
+		case *syntax.Lit:
+			b.WriteString(escapes.ReplaceAllString(p.Value, "$1"))
+		case *syntax.SglQuoted:
+			b.WriteString(p.Value)
+		case *syntax.DblQuoted:
+			b.WriteString(s.expand(p.Parts, quotedEscape))
+		case *syntax.ParamExp:
+			b.WriteString(s.parameter(p))
+		case *syntax.CmdSubst:
+			b.WriteString(s.output(p.Stmts))
 		default:
-			b.WriteByte(c)
-			s.skip(1)
+			b.WriteString(unknowable)
 		}
 	}
 	return b.String()
 }
 
-// escaped takes a backslash and what is behind it. Within double quotes it is one, unless it has something to do.
-func (s *shell) escaped(b *strings.Builder, quoted bool) {
-	s.skip(1)
-	if s.text == "" {
-		return
-	}
-	c := s.text[0]
-	s.skip(1)
-	if quoted && !strings.ContainsRune("$`\"\\\n", rune(c)) {
-		b.WriteByte('\\')
-	}
-	if c != '\n' { // which continues the line
-		b.WriteByte(c)
-	}
-}
-
-// expand takes $NAME, ${NAME}, ${NAME:-default}, ${NAME:+other} or $(program).
-func (s *shell) expand() string {
-	s.skip(1)
-	switch {
-	case strings.HasPrefix(s.text, "("):
-		before := s.text
-		for depth := 0; s.text != ""; {
-			c := s.text[:1]
-			s.skip(1)
-			switch c {
-			case "(":
-				depth++
-			case ")":
-				depth--
-			case `"`, "'":
-				quoted, _, _ := strings.Cut(s.text, c)
-				s.skip(len(quoted) + 1)
-			}
-			if depth == 0 {
-				break
-			}
-		}
-		return s.output(strings.TrimSuffix(before[1:len(before)-len(s.text)], ")"))
-	case !strings.HasPrefix(s.text, "{"):
-		name := s.name()
-		if name == "" {
-			return "$"
-		}
-		return s.get(name)
-	}
-	s.skip(1)
-	name := s.name()
-	operator := s.text[:len(s.text)-len(strings.TrimLeft(s.text, ":-+="))]
-	s.skip(len(operator))
-	other := s.word("}")
-	s.skip(1)
-	value := s.get(name)
-	switch strings.TrimPrefix(operator, ":") {
-	case "-", "=":
-		if value == "" {
-			return other
-		}
-	case "+":
-		if value != "" {
-			return other
-		}
-		return ""
-	}
-	if operator == "" && other != "" { // ${NAME%.*} and the like
+// parameter expands $NAME, ${NAME}, ${NAME:-default}, ${NAME:+other} and ${NAME:?message}.
+func (s *shell) parameter(p *syntax.ParamExp) string {
+	if p.Param == nil || p.Excl || p.Length || p.Index != nil || p.Slice != nil || p.Repl != nil {
 		return unknowable
 	}
-	return value
-}
-
-// name takes a variable's name.
-func (s *shell) name() string {
-	rest := strings.TrimLeftFunc(s.text, func(r rune) bool {
-		return r == '_' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
-	})
-	name := s.text[:len(s.text)-len(rest)]
-	s.skip(len(name))
-	return name
+	value := s.get(p.Param.Value)
+	if p.Exp == nil {
+		return value
+	}
+	switch strings.TrimPrefix(p.Exp.Op.String(), ":") {
+	case "-", "=":
+		return cmp.Or(value, s.word(p.Exp.Word))
+	case "+":
+		if value != "" {
+			return s.word(p.Exp.Word)
+		}
+		return ""
+	case "?":
+		return value
+	}
+	return unknowable // ${NAME%.*} and the like
 }
 
 // assign does a command that only sets variables. ok is false if it does something else.
@@ -309,7 +263,7 @@ func (s *shell) assign(words []string) (ok bool) {
 		name, value, isSet := strings.Cut(w, "=")
 		name, more := strings.CutSuffix(name, "+")
 		switch {
-		case name == "" || (&shell{text: name}).name() != name || !isSet && !exported:
+		case !syntax.ValidName(name) || !isSet && !exported:
 			return false
 		case more:
 			s.vars[name] = s.get(name) + value
