@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+	"github.com/dustin/go-humanize"
 
 	"gopherwood/zk"
 )
@@ -203,13 +204,7 @@ func ms(d time.Duration) string {
 func mib(n int64) float64 { return float64(n) / (1 << 20) }
 
 // grouped is n with commas.
-func grouped(n uint64) string {
-	s := fmt.Sprint(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func grouped(n uint64) string { return humanize.Comma(int64(n)) }
 
 // MarshalJSON puts units into the names.
 func (r *Result) MarshalJSON() ([]byte, error) {

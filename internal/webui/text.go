@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/dustin/go-humanize"
 )
 
 // Visible is a text of users' as one line that shows all that is in it: what would not show, or would make other
@@ -57,19 +59,7 @@ func whole(n any) int64 {
 }
 
 // Count is a whole number with its thousands apart.
-func Count(n any) string {
-	text := strconv.FormatInt(whole(n), 10)
-	start := len(text) % 3
-	if start == 0 || text[:start] == "-" {
-		start += 3
-	}
-	var b strings.Builder
-	b.WriteString(text[:min(start, len(text))])
-	for i := start; i < len(text); i += 3 {
-		b.WriteString("," + text[i:i+3])
-	}
-	return b.String()
-}
+func Count(n any) string { return humanize.Comma(whole(n)) }
 
 // Bytes is a size for people.
 func Bytes(n any) string {
