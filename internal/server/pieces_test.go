@@ -54,9 +54,10 @@ func TestLongWrite(t *testing.T) {
 	}
 	for _, version := range []int32{1, 2} {
 		h, d := c.reply()
-		var r wire.SetDataResponse
-		if r.Decode(d); h.Err != zk.OK || r.Stat.Version != version {
-			t.Errorf("%v, version %d, not %d", h.Err, r.Stat.Version, version)
+		var stat zk.Stat
+		d.Stat(&stat)
+		if h.Err != zk.OK || stat.Version != version {
+			t.Errorf("%v, version %d, not %d", h.Err, stat.Version, version)
 		}
 	}
 	if data, stat, code := getReply(c.reply()); code != zk.OK || data != long || stat.Version != 2 {

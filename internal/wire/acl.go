@@ -51,14 +51,3 @@ func (r *SetACLRequest) Decode(d *Decoder) {
 	r.ACL = d.ACLs(r.ACL)
 	r.Version = d.Int32()
 }
-
-// SetACLResponse answers setACL.
-type SetACLResponse struct {
-	Stat zk.Stat
-}
-
-// Append appends the record to b.
-func (r *SetACLResponse) Append(b []byte) []byte { return AppendStat(b, &r.Stat) }
-
-// Decode reads the record.
-func (r *SetACLResponse) Decode(d *Decoder) { d.Stat(&r.Stat) }

@@ -98,12 +98,10 @@ var replies = []struct {
 		return r.Append(b)
 	}},
 	{"setData", func(b []byte) []byte {
-		r := wire.SetDataResponse{Stat: stat}
-		return r.Append(b)
+		return wire.AppendStat(b, &stat)
 	}},
 	{"create", func(b []byte) []byte {
-		r := wire.CreateResponse{Path: "/app/members/m0000000042"}
-		return r.Append(b)
+		return wire.AppendString(b, "/app/members/m0000000042")
 	}},
 	{"100 children", func(b []byte) []byte {
 		b, mark := wire.BeginVector(b)

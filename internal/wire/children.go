@@ -77,14 +77,3 @@ func (r *GetAllChildrenNumberRequest) Append(b []byte) []byte { return AppendStr
 
 // Decode reads the record.
 func (r *GetAllChildrenNumberRequest) Decode(d *Decoder) { r.Path = d.String() }
-
-// GetAllChildrenNumberResponse answers getAllChildrenNumber with the number of all nodes below, at any depth.
-type GetAllChildrenNumberResponse struct {
-	TotalNumber int32
-}
-
-// Append appends the record to b.
-func (r *GetAllChildrenNumberResponse) Append(b []byte) []byte { return AppendInt32(b, r.TotalNumber) }
-
-// Decode reads the record.
-func (r *GetAllChildrenNumberResponse) Decode(d *Decoder) { r.TotalNumber = d.Int32() }

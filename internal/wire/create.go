@@ -52,32 +52,3 @@ func (r *CreateTTLRequest) Decode(d *Decoder) {
 	r.Flags = zk.CreateMode(d.Int32())
 	r.TTL = d.Int64()
 }
-
-// CreateResponse answers create with the path as it became.
-type CreateResponse struct {
-	Path string
-}
-
-// Append appends the record to b.
-func (r *CreateResponse) Append(b []byte) []byte { return AppendString(b, r.Path) }
-
-// Decode reads the record.
-func (r *CreateResponse) Decode(d *Decoder) { r.Path = d.String() }
-
-// Create2Response answers create2, createContainer and createTTL.
-type Create2Response struct {
-	Path string
-	Stat zk.Stat
-}
-
-// Append appends the record to b.
-func (r *Create2Response) Append(b []byte) []byte {
-	b = AppendString(b, r.Path)
-	return AppendStat(b, &r.Stat)
-}
-
-// Decode reads the record.
-func (r *Create2Response) Decode(d *Decoder) {
-	r.Path = d.String()
-	d.Stat(&r.Stat)
-}

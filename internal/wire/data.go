@@ -58,14 +58,3 @@ func (r *SetDataRequest) Decode(d *Decoder) {
 	r.Data = d.Buffer()
 	r.Version = d.Int32()
 }
-
-// SetDataResponse answers setData.
-type SetDataResponse struct {
-	Stat zk.Stat
-}
-
-// Append appends the record to b.
-func (r *SetDataResponse) Append(b []byte) []byte { return AppendStat(b, &r.Stat) }
-
-// Decode reads the record.
-func (r *SetDataResponse) Decode(d *Decoder) { d.Stat(&r.Stat) }

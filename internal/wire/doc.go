@@ -1,6 +1,7 @@
-// Package wire is the bytes of ZooKeeper's client protocol, version 3.9: jute's primitives, every record that a client and a
-// server send each other, and the frames around them. Records and fields have ZooKeeper's names (zookeeper.jute). All of them
-// go both ways: the server decodes requests and appends replies, the client does the reverse.
+// Package wire is the bytes of ZooKeeper's client protocol, version 3.9: jute's primitives, the records that a client
+// and a server send each other, and the frames around them. Records and fields have ZooKeeper's names (zookeeper.jute).
+// All of them go both ways: the server decodes requests and appends replies, the client does the reverse. The simplest
+// replies have no type, and are written and read as primitives.
 //
 // # Frames
 //
@@ -24,19 +25,19 @@
 //
 // # Which record belongs to which operation
 //
-//	create                          CreateRequest                 CreateResponse
-//	create2, createContainer        CreateRequest                 Create2Response
-//	createTTL                       CreateTTLRequest              Create2Response
+//	create                          CreateRequest                 path
+//	create2, createContainer        CreateRequest                 path, Stat
+//	createTTL                       CreateTTLRequest              path, Stat
 //	delete                          DeleteRequest                 -
-//	exists                          ExistsRequest                 ExistsResponse
+//	exists                          ExistsRequest                 Stat
 //	getData                         GetDataRequest                GetDataResponse
-//	setData                         SetDataRequest                SetDataResponse
-//	getACL, setACL                  GetACLRequest, SetACLRequest  GetACLResponse, SetACLResponse
+//	setData                         SetDataRequest                Stat
+//	getACL, setACL                  GetACLRequest, SetACLRequest  GetACLResponse, Stat
 //	getChildren                     GetChildrenRequest            GetChildrenResponse
 //	getChildren2                    GetChildren2Request           GetChildren2Response
-//	getAllChildrenNumber            GetAllChildrenNumberRequest   GetAllChildrenNumberResponse
-//	getEphemerals                   GetEphemeralsRequest          GetEphemeralsResponse
-//	sync                            SyncRequest                   SyncResponse
+//	getAllChildrenNumber            GetAllChildrenNumberRequest   int: the nodes below, at any depth
+//	getEphemerals                   GetEphemeralsRequest          vector of full paths, in no order
+//	sync                            SyncRequest                   the request's path
 //	check (only inside multi)       CheckVersionRequest           -
 //	multi, multiRead                MultiRequest                  MultiResponse
 //	setWatches, setWatches2         SetWatches, SetWatches2       -

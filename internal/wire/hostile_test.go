@@ -33,7 +33,7 @@ var hostile = []struct {
 	{"nothing", "GetDataRequest", "", 0, "4 bytes wanted, 0 left"},
 	{"half an int", "RequestHeader", "\x00\x00\x00\x01\x00\x00", 4, "4 bytes wanted, 2 left"},
 	{"half a long", "ReplyHeader", i32(1, 0), 4, "8 bytes wanted, 4 left"},
-	{"half a stat", "ExistsResponse", strings.Repeat("x", wire.StatSize-1), 0, "68 bytes wanted, 67 left"},
+	{"half a stat", "GetDataResponse", "\x00\x00\x00\x00" + strings.Repeat("x", wire.StatSize-1), 4, "68 bytes wanted, 67 left"},
 	{"string longer than the frame", "GetDataRequest", i32(3) + "/a", 0, "a length of 3 with 2 bytes left"},
 	{"longest string", "GetDataRequest", i32(math.MaxInt32) + "/a", 0, "a length of 2147483647"},
 	{"negative string", "GetDataRequest", i32(-2) + "/a", 0, "a length of -2"},

@@ -71,14 +71,11 @@ public class Golden {
         put("CreateRequest/null", new CreateRequest("/a", null, null, 4));
         put("CreateRequest/empty", new CreateRequest("", EMPTY, Collections.emptyList(), -1));
         put("CreateTTLRequest", new CreateTTLRequest("/a/t", DATA, WORLD, 5, 86400000L));
-        put("CreateResponse", new CreateResponse("/a/b0000000001"));
-        put("Create2Response", new Create2Response("/a/b", STAT));
     }
 
     private static void nodes() throws IOException {
         put("DeleteRequest", new DeleteRequest("/a/b", -1));
         put("ExistsRequest", new ExistsRequest("/a/b", true));
-        put("ExistsResponse", new ExistsResponse(STAT));
         put("GetDataRequest", new GetDataRequest("/a/b", true));
         put("GetDataRequest/plain", new GetDataRequest("/", false));
         put("GetDataResponse", new GetDataResponse(DATA, STAT));
@@ -86,22 +83,17 @@ public class Golden {
         put("GetDataResponse/empty", new GetDataResponse(EMPTY, STAT));
         put("SetDataRequest", new SetDataRequest("/a/b", DATA, 17));
         put("SetDataRequest/null", new SetDataRequest("/a/b", null, -1));
-        put("SetDataResponse", new SetDataResponse(STAT));
         put("GetACLRequest", new GetACLRequest("/a/b"));
         put("GetACLResponse", new GetACLResponse(ACLS, STAT));
         put("SetACLRequest", new SetACLRequest("/a/b", ACLS, 2));
-        put("SetACLResponse", new SetACLResponse(STAT));
         put("GetChildrenRequest", new GetChildrenRequest("/a", false));
         put("GetChildrenResponse", new GetChildrenResponse(Arrays.asList("b", "", "\u00e4\u6f22")));
         put("GetChildrenResponse/empty", new GetChildrenResponse(Collections.emptyList()));
         put("GetChildren2Request", new GetChildren2Request("/a", true));
         put("GetChildren2Response", new GetChildren2Response(Arrays.asList("b", "c"), STAT));
         put("GetAllChildrenNumberRequest", new GetAllChildrenNumberRequest("/a"));
-        put("GetAllChildrenNumberResponse", new GetAllChildrenNumberResponse(1000000));
         put("GetEphemeralsRequest", new GetEphemeralsRequest("/a"));
-        put("GetEphemeralsResponse", new GetEphemeralsResponse(Arrays.asList("/a/e1", "/a/e2")));
         put("SyncRequest", new SyncRequest("/a"));
-        put("SyncResponse", new SyncResponse("/a"));
         put("CheckVersionRequest", new CheckVersionRequest("/a/b", 9));
         put("ReconfigRequest", new ReconfigRequest("server.4=h:1:2;3", "1,2", null, -1));
         put("ReconfigRequest/members", new ReconfigRequest(null, "", "server.1=h:1:2;3", 0x100000003L));
