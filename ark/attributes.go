@@ -2,7 +2,6 @@ package ark
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"time"
 
@@ -34,16 +33,6 @@ func (a Attributes) update() *namespace.Update {
 		return nil
 	}
 	return &u
-}
-
-// SupportsAttributes reports whether the cluster can set attributes and store links and special files. Every cluster
-// that this version can use does; see [ErrUpgradeNeeded]. It waits for a new cluster to bootstrap.
-func (c *Client) SupportsAttributes(ctx context.Context) (bool, error) {
-	err := c.core.AwaitLevel(ctx)
-	if errors.Is(err, ErrUpgradeNeeded) {
-		return false, nil
-	}
-	return err == nil, err
 }
 
 // changeInode is like change, for a command that needs topology.LevelIntegrity.

@@ -53,13 +53,7 @@ func (l *Locks) Holds(flock bool, id uint64) bool {
 	return l.owners[owner{flock, id}]
 }
 
-// HoldsAny reports whether any owner may have a lock of one kind.
-func (l *Locks) HoldsAny(flock bool) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.holdsAnyLocked(flock)
-}
-
+// holdsAnyLocked reports whether any owner may have a lock of one kind.
 func (l *Locks) holdsAnyLocked(flock bool) bool {
 	for o := range l.owners {
 		if o.flock == flock {

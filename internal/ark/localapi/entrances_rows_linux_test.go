@@ -37,7 +37,7 @@ var withoutFiles = []string{
 	// They use what an open request has checked; see Request.
 	"api buffer", "api write", "api close",
 	// They concern the cluster, and roles govern them.
-	"Client.Close", "Client.StatFS", "Client.Status", "Client.SupportsAttributes", "Sessions.Evict", "ark status",
+	"Client.Close", "Client.StatFS", "Client.Status", "Sessions.Evict", "ark status",
 	"ark recover", "ark drain", "ark remove", "ark rebalance", "ark maintenance", "ark config", "ark certs", "ark evict",
 	"ark deny",
 }
