@@ -22,7 +22,8 @@ func (l *leader) bootstrap() {
 	if !ready {
 		return
 	}
-	if l.upgrade(); !l.levelSettled() {
+	l.upgrade()
+	if !l.levelSettled() {
 		return
 	}
 	c, chains, err := l.firstChains(servers)
@@ -42,14 +43,12 @@ func (l *leader) bootstrap() {
 // firstChains returns the command that creates the first chains, and their number.
 func (l *leader) firstChains(servers []topology.Server) (*wire.Command, int, error) {
 	tables, err := plainTables(servers, l.m.cfg.ChainsPerDisk, l.m.cfg.Copies, rand.New(rand.NewPCG(rand.Uint64(), 1)))
+	if err != nil {
+		return nil, 0, err
+	}
 	all := slices.Concat(tables...)
-	f, _ := l.m.state.currentCluster()
-	if err != nil || f.Level < topology.LevelElastic {
-		return &wire.Command{Op: wire.OpCreateTables, Chains: all}, len(all), err
-	}
-	if l.adjustPlacement(servers, all); f.Level >= topology.LevelStriping {
-		tables = [][][]topology.Slot{rebalance.Sequence(all)}
-	}
+	l.adjustPlacement(servers, all)
+	tables = [][][]topology.Slot{rebalance.Sequence(all)}
 	return &wire.Command{Op: wire.OpAddTables, Level: topology.LevelElastic, Tables: tables}, len(all), nil
 }
 
@@ -71,19 +70,16 @@ func (l *leader) firstServers(registered []topology.Server) (servers []topology.
 	case len(servers) < want:
 		l.waitReason = fmt.Sprintf("%d of the %d servers with disks are running", len(servers), want)
 	case len(unconfirmed) > 0:
-		l.waitReason = notReported(unconfirmed)
+		l.waitReason = fmt.Sprintf("servers %v have not reported to the leader; start them if they are not running",
+			unconfirmed)
 	default:
 		return servers, true
 	}
 	return nil, false
 }
 
-func notReported(servers []uint16) string {
-	return fmt.Sprintf("servers %v have not reported to the leader; start them if they are not running", servers)
-}
-
-// levelSettled reports whether the feature level is the highest, or a server of an earlier version holds it down. Otherwise the
-// order in which servers start would decide whether a new cluster gets the trash, and chains that respect its racks.
+// levelSettled reports whether the feature level is the highest. Otherwise the order in which servers start would
+// decide whether a new cluster gets the trash, and chains that respect its racks.
 func (l *leader) levelSettled() bool {
 	if f, _ := l.m.state.currentCluster(); f.Level >= topology.MaxLevel {
 		return true
@@ -91,16 +87,17 @@ func (l *leader) levelSettled() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.upgradeWaits) > 0 {
-		l.waitReason = notReported(l.upgradeWaits)
+		l.waitReason = fmt.Sprintf("servers %v have not reported to the leader, or run an earlier version; "+
+			"start them with this version", l.upgradeWaits)
 	}
-	return slices.ContainsFunc(l.upgradeWaits, func(id uint16) bool { return l.seen[id] != nil && l.seen[id].level < topology.MaxLevel })
+	return false
 }
 
 // confirms reports whether a server uses the disk numbers that it is registered with. A slow registration is sent
 // twice, which gives new disks two numbers; chains that were created with the wrong ones would never serve.
 func (s *serverReport) confirms(registered topology.Server) bool {
-	return s != nil && (s.level < topology.LevelIntegrity ||
-		slices.EqualFunc(s.disks, registered.Disks, func(d wire.DiskState, number uint64) bool { return d.Disk == number || d.Bad != "" }))
+	same := func(d wire.DiskState, number uint64) bool { return d.Disk == number || d.Bad != "" }
+	return s != nil && slices.EqualFunc(s.disks, registered.Disks, same)
 }
 
 // adjustPlacement adjusts proposed chains to respect racks, capacities and unequal numbers of disks.

@@ -48,20 +48,26 @@ func (c *newCluster) await(holds func(*wire.Status) bool) (s *wire.Status) {
 func hasChains(s *wire.Status) bool { return len(s.Cluster.Chains) > 0 }
 
 // TestBootstrapWithLateServer: a storage-only server completes the number of servers before the metadata server has reported.
+// That one runs an earlier version at first.
 func TestBootstrapWithLateServer(t *testing.T) {
-	for _, level := range []uint16{topology.MaxLevel, topology.LevelElastic} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			c := startNewCluster(t)
-			c.join(2, topology.MaxLevel)
-			if s := c.await(func(s *wire.Status) bool { return hasChains(s) || strings.Contains(s.Waits, "servers [1]") }); hasChains(s) {
-				t.Fatalf("chains were created at feature level %d", s.Cluster.Level)
-			}
-			c.join(1, level)
-			got := c.await(hasChains).Cluster
-			if newest := level == topology.MaxLevel; (got.Level == topology.MaxLevel) != newest || (got.Policy.TrashMs > 0) != newest {
-				t.Errorf("the cluster has feature level %d and a trash of %d ms", got.Level, got.Policy.TrashMs)
-			}
-		})
+	c := startNewCluster(t)
+	c.join(2, topology.MaxLevel)
+	awaitServer := func() {
+		t.Helper()
+		s := c.await(func(s *wire.Status) bool { return hasChains(s) || strings.Contains(s.Waits, "servers [1]") })
+		if hasChains(s) {
+			t.Fatalf("chains were created at feature level %d", s.Cluster.Level)
+		}
+	}
+	awaitServer()
+	c.join(1, topology.LevelStriping)
+	for began := time.Now(); time.Since(began) < 2*maintainEvery; {
+		awaitServer()
+	}
+	c.beats[1].Level = topology.MaxLevel
+	got := c.await(hasChains).Cluster
+	if got.Level != topology.MaxLevel || got.Policy.TrashMs == 0 {
+		t.Errorf("the cluster has feature level %d and a trash of %d ms", got.Level, got.Policy.TrashMs)
 	}
 }
 

@@ -18,9 +18,6 @@ type rollbackEvidence struct {
 	level   uint16
 	// epoch is the last epoch that this leader has begun, perhaps before it had heard from all servers; 0: none.
 	epoch uint64
-	// deferred is set while the new epoch waits for the end of a rolling upgrade: an earlier version has restored the
-	// metadata, and is still running on it.
-	deferred bool
 }
 
 // detectRollback detects that the state is an old copy, because a server knows more than it does. l.mu is held.
@@ -60,7 +57,7 @@ func (l *leader) detectRollback(f *topology.Cluster, p *wire.Heartbeat) {
 			ahead, l.newest.version = true, max(l.newest.version, v)
 		}
 	}
-	if ahead && !l.newest.deferred { // or this leader has been deposed: then its new epoch is void
+	if ahead { // or this leader has been deposed: then its new epoch is void
 		l.rolledBack.Store(true)
 	}
 }
@@ -75,7 +72,6 @@ func (l *leader) beginEpoch() {
 	l.mu.Unlock()
 	level := max(newest.level, topology.LevelIntegrity)
 	if f, _ := l.m.state.currentCluster(); f.Level < level && !l.upgradable(&f, level) {
-		l.deferEpoch()
 		return
 	}
 	s := l.m.state
@@ -96,7 +92,7 @@ func (l *leader) beginEpoch() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.coordinator, l.base, l.newest.deferred = topology.NewCoordinator(Times, l.now()), f.Chains, false
+	l.coordinator, l.base = topology.NewCoordinator(Times, l.now()), f.Chains
 	l.baseChanges, _ = s.changesAndSkipped()
 	l.newest.epoch, l.backups.source = epoch, source
 	clear(l.reported)
@@ -115,16 +111,4 @@ func (e rollbackEvidence) nextEpoch(s *State) uint64 {
 		epoch += epochGap + rand.Uint64N(epochGap)
 	}
 	return epoch
-}
-
-// deferEpoch keeps a rolling upgrade from becoming an outage; see rollbackEvidence.deferred.
-func (l *leader) deferEpoch() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, s := range l.seen {
-		if s.up() && s.level < topology.LevelIntegrity && !l.ensemble.rebuilt && l.newest.level == topology.LevelInitial {
-			l.newest.deferred = true
-			l.rolledBack.Store(false)
-		}
-	}
 }

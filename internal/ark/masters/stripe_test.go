@@ -2,6 +2,7 @@ package masters
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -31,6 +32,9 @@ func plan(t *testing.T, servers, disks int, level uint16) planned {
 	}
 	s.cluster.Level = level
 	c, _, err := p.firstChains(s.cluster.Servers)
+	if level < topology.LevelStriping { // the releases of those levels began with plain tables
+		c.Tables, err = plainTables(s.cluster.Servers, chainsPerDisk, copies, rand.New(rand.NewPCG(1, 1)))
+	}
 	must(t, err)
 	p.run(t, c)
 	for _, chain := range s.cluster.Chains {

@@ -16,13 +16,8 @@ func (l *leader) upgrade() {
 		return
 	}
 	l.mu.Lock()
-	deferred := l.newest.deferred
-	l.upgrading = !deferred
+	l.upgrading = true
 	l.mu.Unlock()
-	if deferred {
-		l.rolledBack.Store(true) // the new epoch raises the level, too
-		return
-	}
 	_, err := l.call(l.term.Context(), &wire.Command{
 		Op: wire.OpUpgrade, Level: topology.MaxLevel, ID: l.ensemble.id, Until: l.m.cfg.Trash.Milliseconds(),
 		Mode: l.rootMode(&f, topology.MaxLevel),
