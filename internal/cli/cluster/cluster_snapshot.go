@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -43,7 +42,7 @@ func (c *Client) purgeLogs(ctx context.Context, cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	err = c.snapshotEach(ctx, cmd, all, purgeLog, ", and nothing older")
+	err = c.snapshotEach(ctx, cmd, all, (*admin.Client).Purge, ", and nothing older")
 	for _, m := range missing {
 		missed := fmt.Errorf("server %d was not purged: its admin port was not found (%s); start it, or add it to --admin, and repeat the purge", m.Server, m.Reason)
 		if err != nil {
@@ -52,14 +51,6 @@ func (c *Client) purgeLogs(ctx context.Context, cmd *cobra.Command) error {
 		err = missed
 	}
 	return err
-}
-
-func purgeLog(member *admin.Client, ctx context.Context) (*admin.Status, error) {
-	s, err := member.Purge(ctx)
-	if e, ok := errors.AsType[*admin.Error](err); ok && e.Status == http.StatusNotFound {
-		return nil, errors.New("its version can't purge its log; upgrade it first")
-	}
-	return s, err
 }
 
 // snapshotEach asks the members that have answered, at the same time, and prints a line for each.

@@ -71,6 +71,7 @@ func serveBoth(t *testing.T, first, second *adminPort) string {
 }
 
 func serveStatus(t *testing.T, s adminserver.Migration) string {
+	s.Revision = adminserver.MigrationRevision
 	return serveBoth(t, &adminPort{id: 1, ensemble: "a", status: s}, &adminPort{id: 2, ensemble: "a", status: s})
 }
 

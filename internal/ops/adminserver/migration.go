@@ -56,7 +56,6 @@ type Migration struct {
 	Lines     string    `json:"standbyLines,omitempty"` // the server.N lines with which they find their leader
 	Rivals    []Rival   `json:"rivals,omitempty"`       // ZooKeeper's old servers that lead again; the leader knows them
 
-	// Servers without a Revision leave out the rest.
 	Revision int      `json:"revision"`                  // MigrationRevision
 	ID       uint64   `json:"id"`                        // this server's in its own ensemble
 	Members  []uint64 `json:"members,omitempty"`         // of this ensemble, by ID

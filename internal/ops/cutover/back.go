@@ -76,7 +76,7 @@ const addFollow = "set follow to the old servers' addresses, and restart the new
 
 // isCuttingOver reports whether a cutover has begun that may still complete.
 func isCuttingOver(s *adminserver.Migration) bool {
-	return s.State == "following" && (s.InDoubt || s.Switching || s.Joining && s.Revision > 0)
+	return s.State == "following" && (s.InDoubt || s.Switching || s.Joining)
 }
 
 // statusAfterCutover is the leader's status, after an interrupted cutover has had the time to complete or expire.
@@ -141,7 +141,7 @@ func (b *rollback) byReconfig(ctx context.Context, heir uint64) (*adminserver.Mi
 
 // complete ends a rollback that has made the ensemble a follower, or has never been needed.
 func (b *rollback) complete(ctx context.Context, s *adminserver.Migration) (_ *adminserver.Migration, err error) {
-	switch waits := isPending(s) || s.Revision == 0 && !s.Follows; {
+	switch waits := isPending(s); {
 	case waits && b.DryRun:
 		b.endDryRun("wait until ZooKeeper has taken over")
 		return nil, nil

@@ -88,9 +88,6 @@ func (e *exporter) check(ctx context.Context, s *adminserver.Migration) error {
 	if err := e.dir.checkWritable(); err != nil {
 		f.errorf("specify another directory", "--by-files %s can't be written: %v", e.Dir, err)
 	}
-	if s.State == "elected" {
-		checkLeavesElected(f, s)
-	}
 	switch {
 	case s.State == "returned":
 	case s.Servers == "" && s.Former != "":

@@ -66,7 +66,7 @@ func needsRestart(s *adminserver.Migration, servers oldServers, r roster) string
 			return fmt.Sprintf("server %v runs ZooKeeper %s, and before %s a reconfig can lose data (ZOOKEEPER-4925)", z, z.version, firstReconfigRollback)
 		}
 	}
-	if s.Revision > 0 && !willBeProvable(s, r) {
+	if !willBeProvable(s, r) {
 		return "a rollback by reconfig needs all new servers up and upgraded"
 	}
 	return ""
@@ -74,15 +74,11 @@ func needsRestart(s *adminserver.Migration, servers oldServers, r roster) string
 
 // willBeProvable reports whether a rollback leaves the marker by which ZooKeeper proves that it has all data.
 func willBeProvable(s *adminserver.Migration, r roster) bool {
-	return s.Provable || s.Revision > 0 && r.missing == "" && !r.hasOldVersion()
+	return s.Provable || r.missing == ""
 }
 
 func checkProvable(f *findings, s *adminserver.Migration, r roster) {
-	switch {
-	case s.Revision == 0:
-		f.unverifiedf("upgrade the new servers first, or keep the backup until you have checked the data",
-			"that ZooKeeper has all data when it takes over: the new servers' version follows it without proof")
-	case !willBeProvable(s, r):
+	if !willBeProvable(s, r) {
 		f.warnf("start and upgrade all new servers first",
 			"a new server is down or of an older version, so this ensemble may not be able to follow ZooKeeper after the rollback")
 	}

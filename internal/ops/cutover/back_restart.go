@@ -46,7 +46,7 @@ func (b *rollback) resumeRestart(ctx context.Context, s *adminserver.Migration) 
 	b.checkHooks(f, servers)
 	switch {
 	case tookOver || standingBy || hadLastTransaction(s, b.Gone):
-	case b.Start != nil && s.Revision > 0: // they would accept writes until the undo, which discards them
+	case b.Start != nil: // they would accept writes until the undo, which discards them
 		f.errorf(`keep them stopped, and use "gopherwood migrate back --by-files", or "--undo" to serve here again`,
 			"no quorum of the old servers is known to have the last transaction, so they must not start on their own data")
 	default:

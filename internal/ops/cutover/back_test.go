@@ -175,7 +175,6 @@ func TestBareBackStopsNoService(t *testing.T) {
 		{name: "too old", prepare: func(w *world) { w.server(1).version = "3.8.0" }, state: "leading", refused: true, errText: "--by-hand"},
 		{name: "not provable", prepare: func(w *world) { w.provable, w.members[2].down = false, true }, state: "leading", refused: true, errText: "all new servers up"},
 		{name: "provable soon", prepare: func(w *world) { w.provable = false }, actions: "/back?heir=3", state: "following"},
-		{name: "old servers here", prepare: func(w *world) { w.revision = 0 }, actions: "/back?heir=3", state: "following", output: []string{"without proof", "new3:2181"}},
 	})
 }
 

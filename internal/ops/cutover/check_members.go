@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/member"
 	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
 )
@@ -18,18 +17,11 @@ type newServer struct {
 	status *adminserver.Migration
 }
 
-// String is the server's ID. One without a Revision only tells its client address.
-func (n newServer) String() string {
-	if n.status.Revision == 0 {
-		return n.status.Client
-	}
-	return fmt.Sprint(n.status.ID)
-}
+// String is the server's ID.
+func (n newServer) String() string { return fmt.Sprint(n.status.ID) }
 
-// isSame reports whether two admin ports are certainly those of one server.
-func (n newServer) isSame(o newServer) bool {
-	return n.status.Revision > 0 && o.status.Revision > 0 && n.status.ID == o.status.ID
-}
+// isSame reports whether two admin ports are those of one server.
+func (n newServer) isSame(o newServer) bool { return n.status.ID == o.status.ID }
 
 // reachable are the members that answer, each once.
 func (m *Migration) reachable(ctx context.Context) ([]newServer, error) {
@@ -75,20 +67,10 @@ func (m *Migration) callRoll(ctx context.Context, s *adminserver.Migration) (r r
 }
 
 func missingMembers(s *adminserver.Migration, connected []uint64) string {
-	if s.Revision == 0 {
-		after, _ := member.ParseConfig(s.Lines)
-		if n := len(after) - len(oldLines(s)); len(connected) < n {
-			return fmt.Sprintf("%d of the %d new servers", n-len(connected), n)
-		}
-	}
 	if ids := slices.DeleteFunc(slices.Clone(s.Members), func(id uint64) bool { return slices.Contains(connected, id) }); len(ids) > 0 {
 		return "new server " + joinIDs(ids)
 	}
 	return ""
-}
-
-func (r roster) hasOldVersion() bool {
-	return slices.ContainsFunc(r.servers, func(n newServer) bool { return n.status.Revision == 0 })
 }
 
 // check reports the members that are down, with that severity, and those that can't be asked.
@@ -114,15 +96,11 @@ func (m *Migration) askMembers(ctx context.Context, f *findings, r roster, metho
 	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
 	defer cancel()
 	answers := askAll(r.servers, func(n newServer) (a answer) {
-		if n.status.Revision > 0 {
-			a.report, a.err = n.Preflight(ctx, query)
-		}
+		a.report, a.err = n.Preflight(ctx, query)
 		return a
 	})
 	for i, a := range answers {
 		switch n := r.servers[i]; {
-		case n.status.Revision == 0:
-			f.unverifiedf("upgrade it", "the connections, limits and settings of new server %v, whose version has no preflight checks", n)
 		case a.err != nil && n.status.Leads:
 			return nil, fmt.Errorf("the preflight checks on the leader did not run: %w", a.err)
 		case a.err != nil:

@@ -44,7 +44,7 @@ type Member interface {
 	Status(ctx context.Context) (*adminserver.Migration, error)
 	// Backup writes the server's state without asking for a quorum.
 	Backup(ctx context.Context, w io.Writer) error
-	// Preflight posts /migration/preflight. It is called only if the server's Revision is at least 1.
+	// Preflight posts /migration/preflight.
 	Preflight(ctx context.Context, query url.Values) (*preflight.Report, error)
 }
 

@@ -96,10 +96,8 @@ func (w *world) status() *adminserver.Migration {
 		InDoubt: w.inDoubt, CanFollow: w.canFollow, Handed: w.handed, Zxid: hex(w.zxid),
 		MayFollow: !w.finished && w.state != "none" && (w.state != "following" || w.pending), Rivals: w.rivals,
 	}
-	if s.Revision = w.revision; w.revision > 0 {
-		s.Members, s.Provable, s.Pending, s.Stale, s.Clients = []uint64{1, 2, 3}, w.provable, w.pending, w.stale, w.clients
-		s.Original, s.KeeperExtensions = w.original, w.keeperExtensions
-	}
+	s.Revision, s.Original, s.KeeperExtensions = w.revision, w.original, w.keeperExtensions
+	s.Members, s.Provable, s.Pending, s.Stale, s.Clients = []uint64{1, 2, 3}, w.provable, w.pending, w.stale, w.clients
 	if s.Follows {
 		s.Leader, s.NextPingMs = w.server(w.zkLeader).PeerAddr(), untilPing(time.Now()).Milliseconds()
 	}
@@ -109,11 +107,11 @@ func (w *world) status() *adminserver.Migration {
 		}
 	}
 	for _, z := range w.servers {
-		if w.revision > 0 && w.pending && !z.caughtUpAt.IsZero() && w.behind(z) == 0 {
+		if w.pending && !z.caughtUpAt.IsZero() && w.behind(z) == 0 {
 			s.Departed = append(s.Departed, adminserver.Standby{ID: z.ID, Follows: true, Zxid: hex(w.zxid)})
 		}
 	}
-	if w.revision > 0 && w.finished && w.state != "none" {
+	if w.finished && w.state != "none" {
 		s.Former = w.lines().String()
 	}
 	s.Standby = append(s.Standby, w.phantoms...)
@@ -217,10 +215,8 @@ func (w *world) join() error {
 		w.change("votes for a pending reconfig")
 		w.proposeReconfig()
 	}
-	if w.revision > 0 {
-		w.leaseEnd = time.Now().Add(leaseTime)
-		w.after(leaseTime, func() { w.joining = w.joining && (w.inDoubt || time.Now().Before(w.leaseEnd)) })
-	}
+	w.leaseEnd = time.Now().Add(leaseTime)
+	w.after(leaseTime, func() { w.joining = w.joining && (w.inDoubt || time.Now().Before(w.leaseEnd)) })
 	return nil
 }
 
@@ -244,7 +240,7 @@ func (w *world) leave() error {
 // takeOver is /switch: it waits until ZooKeeper's leader is left without a majority.
 func (w *world) takeOver(ctx context.Context, query url.Values, f fault) error {
 	w.switchArgs = query
-	elected := w.state == "elected" && w.revision > 0
+	elected := w.state == "elected"
 	if !elected && !w.isLinked() || w.switching {
 		return errWrongState
 	}

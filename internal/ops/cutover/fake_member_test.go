@@ -42,9 +42,6 @@ func (m *fakeMember) Status(ctx context.Context) (s *adminserver.Migration, err 
 		}
 		s = m.w.status()
 		s.ID, s.Number, s.Votes, s.Leads = m.id(), m.number, m.votes(), s.Leads && m.id() == 1
-		if s.Revision == 0 {
-			s.ID = 0
-		}
 		if s.State == "leading" {
 			s.Number = 0
 		}
@@ -84,8 +81,6 @@ func (m *fakeMember) Preflight(ctx context.Context, query url.Values) (*prefligh
 	return r, m.w.call(ctx, fmt.Sprint("preflight ", m.number), func(fault) error {
 		m.w.wait(ctx, m.slowCheck)
 		switch {
-		case m.w.revision == 0:
-			m.w.violate("preflight on a server that has none")
 		case query.Get("method") != "reconfig":
 		case !m.w.joining:
 			return errWrongState

@@ -152,7 +152,7 @@ func (w *world) checkInvariants(err error) {
 	if w.state == "leading" && w.hasQuorum() && !w.hasRival {
 		w.violate("both the ensemble and ZooKeeper accept writes")
 	}
-	if w.joining && w.revision > 0 && w.isLinked() && !w.inDoubt {
+	if w.joining && w.isLinked() && !w.inDoubt {
 		w.violate("the join outlives its lease")
 	}
 	if text := fmt.Sprint(err); !w.killed {

@@ -53,9 +53,6 @@ func checkFinish(f *findings, s *adminserver.Migration, servers oldServers, forc
 	if force {
 		severity, orForce = preflight.Warning, ""
 	}
-	if s.Revision == 0 {
-		f.unverifiedf("ask each with the four-letter word cons", "whether clients still use the old servers: the new servers' version does not count them")
-	}
 	var rivals Gone
 	for _, r := range s.Rivals {
 		rivals = rivals.with(r.ID)

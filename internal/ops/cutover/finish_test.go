@@ -19,7 +19,6 @@ func TestFinish(t *testing.T) {
 		{name: "clients", prepare: clients, state: "leading", refused: true, output: []string{"1 (zk1), which finish would cut off: 2", "3 (zk3), which finish would cut off: 40"}},
 		{name: "rival", prepare: rival, state: "leading", refused: true, errText: "--force"},
 		{name: "clients of stopped servers", prepare: func(w *world) { clients(w); stopped(1, 3)(w) }, actions: "/finish", state: "leading", output: []string{"warnings: 2"}},
-		{name: "old version", prepare: func(w *world) { w.revision = 0 }, actions: "/finish", state: "leading", output: []string{"unverified: 1"}},
 	})
 	m.command = func(*world) command { return finish(FinishOptions{Force: true}) }
 	m.test(t, []scenario{

@@ -61,7 +61,7 @@ var matrix = []row{
 	// switch, switch --by-stopping, back, back --by-files, back --undo, finish
 	{"none", with(followingThree, stopped(1, 2, 3), func(w *world) { w.state = "none" }), "- - - returned - -"},
 	{"following", followingThree, "leading leading following - - -"},
-	{"following, old version", with(followingThree, func(w *world) { w.revision = 0 }), "leading leading following - - -"},
+	{"following, old version", with(followingThree, func(w *world) { w.revision = 0 }), "- - - - - -"},
 	{"joining", with(followingThree, func(w *world) { _ = w.join() }), "leading leading following - - -"},
 	{"reconfig pending", with(followingThree, func(w *world) { w.needsVotes = true }), "leading - following - - -"},
 	{"ZooKeeper half stopped", with(followingThree, stopped(1, 2)), "- leading following - - -"},
@@ -69,7 +69,6 @@ var matrix = []row{
 	{"elected, all stopped", with(elected, stopped(1, 2, 3)), "!elected leading - returned - -"},
 	{"leading 3.9", leading39, "leading leading following - leading finished"},
 	{"leading 3.8", leading38, "leading leading following - leading finished"},
-	{"leading 3.8, old version", with(leading38, func(w *world) { w.revision = 0 }), "leading leading following - leading finished"},
 	{"leading, no standby", withoutStandby, "leading leading - returned leading finished"},
 	{"finished", with(withoutStandby, finished), "finished finished - returned finished finished"},
 	{"returned", with(leading38, func(w *world) { _ = w.stopServing() }), "- - following returned leading -"},

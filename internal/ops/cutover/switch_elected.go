@@ -44,7 +44,6 @@ func (c *switcher) awaitLeading(ctx context.Context) (*adminserver.Migration, er
 // fromElected completes a cutover by stopping the old servers, which have handed over and can't connect.
 func (c *switcher) fromElected(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
 	f, servers := &findings{}, c.look(ctx, s, c.Gone)
-	checkLeavesElected(f, s)
 	checkAnswers(f, servers.where(oldServer.mayRun))
 	if err := c.verdict(ctx, f); err != nil {
 		return nil, err
@@ -68,11 +67,4 @@ func (c *switcher) fromElected(ctx context.Context, s *adminserver.Migration) (*
 		}
 	}
 	return c.stopLeftovers(ctx, s)
-}
-
-// checkLeavesElected reports an ensemble that can't leave the state "elected" without the old servers.
-func checkLeavesElected(f *findings, s *adminserver.Migration) {
-	if s.Revision == 0 {
-		f.errorf("upgrade the new servers one at a time, or let the old servers connect", "the new servers' version can't complete a cutover without the old servers. %s", electedCauses(s))
-	}
 }
