@@ -12,7 +12,7 @@ type applier struct {
 	r        *Replica
 	jobs     chan *node.Job // the node starts one at a time
 	progress atomic.Uint64  // commands and jobs begun
-	exporter
+	*exporter
 
 	// Owned by the loop.
 	seen, seenWrites uint64 // progress and exporter.writes at the last tick
@@ -20,7 +20,7 @@ type applier struct {
 }
 
 func newApplier(r *Replica) *applier {
-	return &applier{r: r, jobs: make(chan *node.Job, 1), exporter: exporter{r: r}}
+	return &applier{r: r, jobs: make(chan *node.Job, 1), exporter: &r.exporter}
 }
 
 func (a *applier) Apply(j *node.Job) { a.jobs <- j }

@@ -62,15 +62,22 @@ func (r *Replica) BackupStale(ctx context.Context, w io.Writer) (BackupInfo, err
 	return r.backup(ctx, w, BackupInfo{Stale: true, Began: time.Now()})
 }
 
-// syncOrGiveUp is Sync that waits out an election, a slow one too, or a member's catching up, but not the loss of the
-// quorum.
+// syncOrGiveUp waits until all acknowledged commands are applied here. It waits out an election, a slow one too, or a
+// member's catching up, but not the loss of the quorum, nor commands that a blocked log holds up.
 func (r *Replica) syncOrGiveUp(ctx context.Context) error {
+	applied := make(chan error, 1)
+	r.ReadIndex(node.Reader(func(err error) { applied <- err }))
 	for began := time.Now(); ; {
-		try, cancel := context.WithTimeout(ctx, backupElections*r.cfg.ElectionTimeout)
-		err := r.Sync(try)
-		cancel()
-		if !errors.Is(err, context.DeadlineExceeded) {
+		select {
+		case err := <-applied:
 			return err
+		case <-r.ctx.Done():
+			return ErrClosed
+		case <-ctx.Done():
+			if errors.Is(ctx.Err(), context.Canceled) {
+				return ctx.Err()
+			}
+		case <-time.After(backupElections * r.cfg.ElectionTimeout):
 		}
 		s := r.Status()
 		remedy, electing := "Start the other servers; "+recoverHint, false
@@ -119,16 +126,19 @@ var (
 )
 
 // openBackup returns a snapshot file of the present state, or of a later one.
-func (r *Replica) openBackup(ctx context.Context) (vfs.File, error) {
+func (r *Replica) openBackup(ctx context.Context) (f vfs.File, err error) {
 	if r.database != nil {
-		return r.applier.open(ctx)
+		return r.exporter.open(ctx)
 	}
-	if err := r.Snapshot(ctx); err != nil {
-		return nil, err
-	}
-	f, err := r.openNewestSnapshot(ctx)
-	for try := 1; errors.Is(err, fs.ErrNotExist) && try < backupTries; try++ { // a newer snapshot has taken its place
+	err = r.Snapshot(ctx)
+	if err == nil {
 		f, err = r.openNewestSnapshot(ctx)
+		for try := 1; errors.Is(err, fs.ErrNotExist) && try < backupTries; try++ { // a newer one has taken its place
+			f, err = r.openNewestSnapshot(ctx)
+		}
+	}
+	if errors.Is(err, fs.ErrNotExist) { // the file or its directory was deleted
+		return r.exporter.open(ctx)
 	}
 	return f, err
 }

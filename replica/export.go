@@ -11,8 +11,9 @@ import (
 	"gopherwood/internal/vfs"
 )
 
-// exporter writes full copies of a Durable state machine for lagging members and for backups. A copy is a snapshot file
-// without a name: its space is free again when its last reader closes it. The type belongs to the loop goroutine.
+// exporter writes full copies of a Durable state machine for lagging members and for backups, and of any other for
+// a backup after its directory was deleted. A copy is a snapshot file without a name: its space is free again when its
+// last reader closes it. The type belongs to the loop goroutine.
 type exporter struct {
 	r       *Replica
 	backups []*exportRequest // that wait for an export to begin
@@ -45,7 +46,7 @@ func (e *exporter) open(ctx context.Context) (vfs.File, error) {
 			return errNothingApplied
 		}
 		e.backups = append(slices.DeleteFunc(e.backups, (*exportRequest).abandoned), request)
-		r.node.RequestExport()
+		e.request()
 		return nil
 	})
 	if err = errors.Join(err, refusal); err != nil {
@@ -58,6 +59,12 @@ func (e *exporter) open(ctx context.Context) (vfs.File, error) {
 		return nil, ctx.Err()
 	case <-r.ctx.Done():
 		return nil, ErrClosed
+	}
+}
+
+func (e *exporter) request() {
+	if s := e.r.node.RequestExport(); s != nil {
+		e.Export(s)
 	}
 }
 

@@ -63,8 +63,10 @@ const (
 	transferTicks = 64
 	// maxEarlyBarriers bounds the barriers that wait while the ensemble is being looked for.
 	maxEarlyBarriers = 1 << 16
-	// noSpaceRetry is the pause between tries to write when the disk is full.
+	// noSpaceRetry is the pause between tries to write when the disk is full, or the log has been deleted.
 	noSpaceRetry = 500 * time.Millisecond
+	// fileCheckEvery is how often a member checks that its files still exist.
+	fileCheckEvery = time.Second
 	// formEvery is how often a server that looks for its ensemble asks around.
 	formEvery = 100 * time.Millisecond
 	// formLogEvery is how often it says whom it waits for.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -95,17 +96,19 @@ func (w *logWriter) take(last []*raftlog.Record, roll func() (uint64, error)) []
 func (r *Replica) writeLog() {
 	defer r.tasks.Done()
 	w := r.dir.log.Writer()
+	w.AwaitSpace = r.waitForSpace
 	roll := func() (uint64, error) {
 		segment, err := w.Roll()
-		if err != nil && !errors.Is(err, raftlog.ErrNoSpace) && r.ctx.Err() == nil {
+		if err != nil && !errors.Is(err, raftlog.ErrNoSpace) && r.ctx.Err() == nil && !r.files.check() {
 			r.fatal(err)
 		}
+		r.writer.noSpace.Store(false)
 		r.writer.moved.Store(true)
 		return segment, err
 	}
 	var records []*raftlog.Record
 	for {
-		if records = r.writer.take(records, roll); records == nil {
+		if records = r.writer.take(records, roll); records == nil || !r.files.await() {
 			return
 		}
 		began := time.Now()
@@ -117,7 +120,8 @@ func (r *Replica) writeLog() {
 			err = w.Sync()
 		}
 		if err != nil {
-			if r.ctx.Err() == nil {
+			r.files.check()
+			if r.files.await() { // an exit would lose the only copy of the state
 				r.fatal(err)
 			}
 			return
@@ -155,27 +159,40 @@ func (r *Replica) waitForSpace() bool {
 	if !r.writer.noSpace.Swap(true) {
 		r.log.Error("the disk is full: writes are blocked until there is space, and reads continue; free space on the data directory's filesystem", "dir", r.cfg.Dir)
 	}
+	return pauseWriter(r.ctx)
+}
+
+// pauseWriter waits until the next try to write, and is false when ctx ends.
+func pauseWriter(ctx context.Context) bool {
 	select {
 	case <-time.After(noSpaceRetry):
 		return true
-	case <-r.ctx.Done():
+	case <-ctx.Done():
 		return false
 	}
 }
 
-// prepareLog is the goroutine that keeps a spare segment ready and the durable watermark fresh.
+// prepareLog is the goroutine that keeps a spare segment ready and the durable watermark fresh, and checks the files.
 func (r *Replica) prepareLog() {
 	defer r.tasks.Done()
 	timer, marked := time.NewTicker(watermarkEvery), time.Now()
 	defer timer.Stop()
+	files := time.NewTicker(fileCheckEvery)
+	defer files.Stop()
 	for {
 		var err error
 		select {
 		case <-r.writer.spare:
 			err = r.prepare()
+		case <-files.C:
+			r.files.check()
 		case <-timer.C:
 			if time.Since(marked) >= r.writer.watermarkPause() && r.writer.moved.Swap(false) {
 				err, marked = r.dir.log.Watermark(), time.Now()
+			}
+			if errors.Is(err, raftlog.ErrNoSpace) { // the log is valid with an earlier watermark
+				err = nil
+				r.writer.moved.Store(true)
 			}
 			if err == nil && r.dir.log.NeedsPrepare() { // a compaction left something to remove
 				err = r.prepare()
@@ -183,7 +200,7 @@ func (r *Replica) prepareLog() {
 		case <-r.ctx.Done():
 			return
 		}
-		if err != nil && r.ctx.Err() == nil {
+		if err != nil && r.ctx.Err() == nil && !r.files.check() {
 			r.fatal(err)
 			return
 		}

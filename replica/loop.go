@@ -137,8 +137,12 @@ func (r *Replica) everyTick() {
 	if known := r.node.LaterOrigin(); known != 0 {
 		r.startLater(known)
 	}
-	if err := r.diskWatch.tick(&r.cfg, time.Duration(r.node.OutpacedTicks())*r.cfg.Tick, r.writer.noSpace.Load()); err != nil {
+	paused := r.writer.noSpace.Load() || r.files.gone.Load()
+	if err := r.diskWatch.tick(&r.cfg, time.Duration(r.node.OutpacedTicks())*r.cfg.Tick, paused); err != nil {
 		r.fatal(err)
+	}
+	if r.applier == nil && len(r.exporter.backups) > 0 {
+		r.exporter.request()
 	}
 	r.calm.Store(r.node.Calm())
 	r.logTime.tick(r.node.TimeAheadMs(), r.log)

@@ -39,6 +39,8 @@ type Replica struct {
 	proposals proposals
 	inbox     inbox
 	echo      echo
+	exporter  exporter
+	files     vitalFiles
 	writer    logWriter
 	info      atomic.Pointer[peer.Probe] // what this member answers to a probe
 	status    atomic.Pointer[Status]     // before there is a node
@@ -106,7 +108,7 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	r.dir.name, r.dir.interfaces = cfg.Name, interfacesOf(sm)
 	r.dir.logDisk.use(&r.dir, cfg.LogDir)
 	r.dir.segmentBytes = segmentBytesFor(cfg.SnapshotBytes)
-	r.hold.r = r
+	r.hold.r, r.exporter.r, r.files.r = r, r, r
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.terms.ctx, r.published.base = r.ctx, time.Now()

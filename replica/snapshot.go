@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"syscall"
 	"time"
 
@@ -66,6 +67,8 @@ func (r *Replica) advance(s snapshotRequest) snapshotRequest {
 		s.done = true
 	case r.node.SnapshotAwaitsLog() && r.writer.noSpace.Load():
 		s.err = fmt.Errorf("replica: snapshot: the Raft log can't be written: %w", raftlog.ErrNoSpace)
+	case r.files.gone.Load():
+		s.err = fmt.Errorf("replica: snapshot: the Raft log has been deleted: %w", fs.ErrNotExist)
 	case writing:
 	case s.started && err != nil:
 		s.err = err

@@ -38,6 +38,9 @@ type Status struct {
 	SnapshotError string
 	// DiskFull is true while writes wait for space.
 	DiskFull bool
+	// DeletedFiles are files that the next start needs, and that have been deleted. Take a Backup before stopping this
+	// member. Without its log it acknowledges no more commands, unless it is Durable.
+	DeletedFiles []string
 	// Durable says that the state machine is one. SnapshotIndex is then the index up to which it was last flushed.
 	Durable bool
 	// Restoring is true while a snapshot from the leader is being loaded into the state machine.
@@ -199,7 +202,7 @@ func (r *Replica) loopStatus() Status {
 	r.describeDirectory(&s)
 	s.ApplyLag = time.Duration(of.LagTicks) * r.cfg.Tick
 	s.Lists, s.Foreign = r.lists.status(), r.refusals.strangers()
-	s.DiskFull = r.writer.noSpace.Load()
+	s.DiskFull, s.DeletedFiles = r.writer.noSpace.Load(), r.files.deleted.List()
 	if r.node.Held() {
 		s.Role, s.Forming, s.Leadership = "forming", r.hold.reason(), Leadership{Term: s.Leadership.Term}
 	}

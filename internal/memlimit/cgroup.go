@@ -10,7 +10,8 @@ import (
 )
 
 // limitFiles are the files of cgroup v2 and v1 that limit memory. memory.high throttles a process to a standstill.
-var limitFiles = []string{"memory.max", "memory.high", "memory.limit_in_bytes"}
+// In v1, only memory.stat shows the limit of an ancestor that is hidden from a container.
+var limitFiles = []string{"memory.max", "memory.high", "memory.limit_in_bytes", "memory.stat"}
 
 // cgroupDirs are the directories of the process's memory cgroups and of their visible ancestors, below root.
 func cgroupDirs(root fs.FS) (dirs []string) {
@@ -54,8 +55,13 @@ var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\13
 func lowestLimit(root fs.FS, dirs []string) (lowest int64) {
 	for _, dir := range dirs {
 		for _, file := range limitFiles {
-			text, _ := fs.ReadFile(root, path.Join(dir, file)) // each version has only its own
-			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && n > 0 && n < unlimited && (lowest == 0 || n < lowest) {
+			data, _ := fs.ReadFile(root, path.Join(dir, file)) // each version has only its own
+			text := string(data)
+			if file == "memory.stat" {
+				_, text, _ = strings.Cut(text, "hierarchical_memory_limit ")
+			}
+			text, _, _ = strings.Cut(text, "\n")
+			if n, err := strconv.ParseInt(text, 10, 64); err == nil && n > 0 && n < unlimited && (lowest == 0 || n < lowest) {
 				lowest = n
 			}
 		}

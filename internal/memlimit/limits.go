@@ -13,6 +13,8 @@ const (
 	bufferShare = 16
 	// socketShare: Plan.Sockets is that fraction of what the Go runtime leaves.
 	socketShare = 4
+	// minRuntimeShare: Watcher.Exclude leaves at least that fraction of Plan.Runtime, or the collector would never rest.
+	minRuntimeShare = 4
 
 	// rereadEvery is how often the limit is read again, as it can change while the process runs.
 	rereadEvery = 2 * time.Second

@@ -46,6 +46,9 @@ func TestLimit(t *testing.T) {
 		"colon in the name":     {"0::/pod:cri:id", mountV2, files{"pod:cri:id/memory.max": "500"}, 500},
 		"space in the mount":    {"0::/a", `30 24 0:26 / /sys/fs/cgroup/x\040y rw - cgroup2 none rw`, files{"x y/a/memory.max": "500"}, 500},
 		"v1":                    {"5:cpu:/b\n4:memory:/a", mountV1, files{"memory/a/memory.limit_in_bytes": "500", "memory/b/memory.limit_in_bytes": "1", "memory/memory.limit_in_bytes": noLimitV1}, 500},
+		"v1, hidden parent": {"4:memory:/", mountV1, files{"memory/memory.limit_in_bytes": noLimitV1,
+			"memory/memory.stat": "cache 1\nhierarchical_memory_limit 300\nhierarchical_memsw_limit 2"}, 300},
+		"v2, statistics":        {"0::/", mountV2, files{"memory.stat": "anon 1\nfile 2"}, 0},
 		"v1, no limit":          {"4:memory:/a", mountV1, files{"memory/a/memory.limit_in_bytes": noLimitV1}, 0},
 		"v1, joint controllers": {"4:cpu,memory:/a", "33 30 0:29 / /sys/fs/cgroup/both rw - cgroup cgroup rw,cpu,memory", files{"both/a/memory.limit_in_bytes": "500"}, 500},
 		"v1, own group mounted": {"4:memory:/docker/id", "33 30 0:29 /docker/id /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory", files{"memory/memory.limit_in_bytes": "500"}, 500},
@@ -96,5 +99,22 @@ func TestRuntimeFollowsTheLimit(t *testing.T) {
 		if got := debug.SetMemoryLimit(-1); w.Plan() != PlanFor(c.limit) || got != c.runtime {
 			t.Errorf("%+v: %+v, and the runtime's limit is %d", c, w.Plan(), got)
 		}
+	}
+}
+
+func TestExclude(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	t.Setenv("GOMEMLIMIT", "")
+	w, share := Watcher{root: system("0::/", mountV2, files{"memory.max": "1073741824"})}, PlanFor(1<<30).Runtime
+	for outside, want := range map[int64]int64{0: share, 100 << 20: share - 100<<20, 1 << 30: share / minRuntimeShare} {
+		w.Exclude(outside)
+		w.reread()
+		if got := debug.SetMemoryLimit(-1); got != want {
+			t.Errorf("with %d bytes outside the heap, the runtime's limit is %d, want %d", outside, got, want)
+		}
+	}
+	w.set(0)
+	if got := debug.SetMemoryLimit(-1); got != math.MaxInt64 {
+		t.Errorf("without a limit, the runtime's is %d", got)
 	}
 }

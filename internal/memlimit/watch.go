@@ -34,10 +34,12 @@ func (p Plan) Buffer() int64 { return (p.Limit - p.Data) / bufferShare }
 
 // Watcher follows the limit, and gives the Go runtime its part unless GOMEMLIMIT is set. Any goroutine may use it.
 type Watcher struct {
-	root  fs.FS
-	limit atomic.Int64
-	quit  chan struct{}
-	wg    sync.WaitGroup
+	root    fs.FS
+	limit   atomic.Int64
+	outside atomic.Int64 // see Exclude
+	runtime int64        // the limit that the runtime was given; owned by run, while that runs
+	quit    chan struct{}
+	wg      sync.WaitGroup
 }
 
 // Watch reads the limit, and follows it until Close.
@@ -50,6 +52,9 @@ func Watch() *Watcher {
 
 // Plan is that of the present limit.
 func (w *Watcher) Plan() Plan { return PlanFor(w.limit.Load()) }
+
+// Exclude takes memory outside Go's heap from the runtime's part, from the next reading of the limit on.
+func (w *Watcher) Exclude(bytes int64) { w.outside.Store(bytes) }
 
 // Live is how much the last garbage collection has found alive.
 func (w *Watcher) Live() int64 {
@@ -88,8 +93,11 @@ func (w *Watcher) run() {
 func (w *Watcher) reread() { w.set(lowestLimit(w.root, cgroupDirs(w.root))) }
 
 func (w *Watcher) set(limit int64) {
-	if w.limit.Swap(limit) == limit || os.Getenv("GOMEMLIMIT") != "" {
-		return
+	share := PlanFor(limit).Runtime
+	share = max(share-w.outside.Load(), share/minRuntimeShare)
+	w.limit.Store(limit)
+	if w.runtime != share && os.Getenv("GOMEMLIMIT") == "" {
+		w.runtime = share
+		debug.SetMemoryLimit(cmp.Or(share, math.MaxInt64))
 	}
-	debug.SetMemoryLimit(cmp.Or(PlanFor(limit).Runtime, math.MaxInt64))
 }

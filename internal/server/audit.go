@@ -132,35 +132,14 @@ func auditACL(acl []zk.ACL) string {
 	return b.String()
 }
 
-// ephemeralsOf are the nodes that go with the sessions that a command ends, before it is applied. A server that is
-// still catching up says nothing: it has told of them before, or others have.
-func (s *Server) ephemeralsOf(cmd *tree.Command) map[int64][]string {
+// auditEnded is the lines of the nodes that have gone with their sessions. A server that is still catching up says
+// nothing: it has told of them before, or others have.
+func (s *Server) auditEnded(res *tree.Result) {
 	if s.cfg.Audit == nil || !s.caughtUp.Load() {
-		return nil
+		return
 	}
-	sessions := cmd.Sessions
-	switch cmd.Kind {
-	case tree.KindCloseSession:
-		sessions = []int64{cmd.Session}
-	case tree.KindExpire:
-	default:
-		return nil
-	}
-	doomed := make(map[int64][]string)
-	for _, id := range sessions {
-		s.tree.Ephemerals(id, zk.Root, func(path string) bool {
-			doomed[id] = append(doomed[id], path)
-			return true
-		})
-	}
-	return doomed
-}
-
-// auditEnded is the lines of the nodes that have gone with their sessions.
-func (s *Server) auditEnded(doomed map[int64][]string, closed []tree.ClosedSession) {
-	for _, e := range closed {
-		for _, path := range doomed[e.ID] {
-			s.cfg.Audit.Add(&audit.Event{Session: e.ID, User: s.auditUser, Operation: audit.OpDeleteEphemeral, Znode: path, Result: audit.Success})
-		}
+	e := audit.Event{User: s.auditUser, Operation: audit.OpDeleteEphemeral, Result: audit.Success}
+	for e.Session, e.Znode = range res.Ephemerals {
+		s.cfg.Audit.Add(&e)
 	}
 }

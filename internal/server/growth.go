@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strings"
 
 	"gopherwood/internal/state/tree"
@@ -45,6 +46,9 @@ func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
 		before, seen := sizes[op.Path]
 		if !seen && code == zk.OK && (removed == "" || !strings.HasPrefix(op.Path, removed)) {
 			before = tree.NodeFootprint(op.Path, int(stat.DataLength))
+			if stat.EphemeralOwner != 0 {
+				before += tree.EphemeralFootprint(op.Path)
+			}
 		}
 		if op.Code == zk.OpRemoveRecursive && len(ops) > 1 && g.freed == 0 { // so that nothing is counted twice
 			before += dataBelow(t, op.Path)
@@ -53,6 +57,9 @@ func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
 		after, ends := tree.NodeFootprint(op.Path, len(op.Data)), stat.EphemeralOwner != 0
 		if creates {
 			ends = op.Mode.IsEphemeral() || op.Mode == zk.ModeContainer
+		}
+		if ends && op.Mode != zk.ModeContainer {
+			after += tree.EphemeralFootprint(op.Path)
 		}
 		switch {
 		case deletes:
@@ -76,6 +83,21 @@ func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
 		}
 	}
 	return g
+}
+
+// expandsBeyond returns the operation with which the "auth" entries of a write's ACLs take more than room, or -1. All
+// other growth is bounded by the size of the write.
+func expandsBeyond(cmd *tree.Command, room int64) int {
+	var last []zk.ACL
+	for i := range cmd.Ops {
+		if acl := cmd.Ops[i].ACL; len(acl) > 0 && !slices.Equal(acl, last) { // equal ones are shared
+			last, room = acl, room-tree.ExpansionFootprint(acl, cmd.Auth)
+		}
+		if room < 0 {
+			return i
+		}
+	}
+	return -1
 }
 
 // dataBelow is the memory of a znode's descendants, as far as a bounded number of steps finds it.

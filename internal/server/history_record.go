@@ -52,16 +52,11 @@ func (r *recording) next(c *replica.Command, stampMs int64) {
 		r.start(c.TimeMs, stampMs)
 	}
 	r.index, r.timeMs, r.stampMs = c.Index, c.TimeMs, stampMs
-	r.recorder.Room = r.room()
-}
-
-// room is the memory for an entry's records, or 0 without a limit. They copy the old values, so a short multi of
-// deletes could otherwise get every server killed, and again at each restart.
-func (r *recording) room() int64 {
-	if limit := r.srv.cfg.Memory; limit != nil && limit.Plan().Limit != 0 {
-		return max((limit.Plan().Heap-tree.Footprint(r.srv.tree))/recordCopies, minRecordRoom)
+	if limit := r.srv.cfg.Memory; limit != nil {
+		// Records copy old values and ACLs, so a short multi could otherwise get every server killed, and again at each
+		// restart. The journal's queue has the same bound, and would drop more anyway.
+		r.recorder.Room = limit.Plan().Buffer()
 	}
-	return 0
 }
 
 // wasRecorded reports whether an entry can be the one that the journal has at its index: it is not later than the journal's

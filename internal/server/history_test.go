@@ -147,10 +147,12 @@ func TestLargeDeletionLeavesAGapUnderAMemoryLimit(t *testing.T) {
 		apply(tree.Op{Code: zk.OpCreate, Path: fmt.Sprint("/", i), Data: make([]byte, 1<<20), ACL: zk.OpenACL()})
 		deletes = append(deletes, tree.Op{Code: zk.OpDelete, Path: fmt.Sprint("/", i), Version: -1})
 	}
-	apply(deletes[10:]...)
-	apply(deletes[:10]...)
+	apply(deletes[20:]...)
+	apply(deletes[5:20]...) // the heap has room for these, but the journal's queue has not
+	apply(deletes[:5]...)
 	r.expect(values, "gap")
-	r.expect(values+1, fmt.Sprint(values+2, "/0 "))
+	r.expect(values+1, "gap")
+	r.expect(values+2, fmt.Sprint(values+3, "/0 "))
 }
 
 func TestInterimACLsAdmitOnlyTheCaller(t *testing.T) {

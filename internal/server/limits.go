@@ -321,11 +321,6 @@ const (
 	requestCopies = 2
 	writeCopies   = 4
 
-	// The history records of one entry may take a recordCopies-th of the heap that the data leaves, and at least
-	// minRecordRoom.
-	recordCopies  = 2
-	minRecordRoom = 16 << 20
-
 	// smallValueBytes is the size up to which a value can be rewritten in a shortage.
 	smallValueBytes = 4 << 10
 

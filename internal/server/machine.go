@@ -186,7 +186,6 @@ func (s *Server) Apply(c replica.Command) any {
 	s.history.recording.next(&c, env.TimeMs)
 	s.loop.applied++
 	s.loop.proposal.Add(int64(len(c.Data)))
-	doomed := s.ephemeralsOf(cmd)
 	s.loop.long = s.loop.long || cmd.Kind == tree.KindPiece || cmd.Kind == tree.KindImportStaged
 	before := s.tree.LastZxid()
 	s.tree.Apply(env, cmd, res)
@@ -200,7 +199,9 @@ func (s *Server) Apply(c replica.Command) any {
 		return res
 	}
 	s.applied(&c, cmd, res)
-	s.auditEnded(doomed, res.Closed)
+	if cmd.Kind == tree.KindCloseSession || cmd.Kind == tree.KindExpire {
+		s.auditEnded(res)
+	}
 	if res.Answers != 0 {
 		s.migration.answered(res)
 	}

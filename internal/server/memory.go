@@ -269,7 +269,10 @@ func (m *Memory) isTight(v *memoryVerdict) bool {
 // a brief shortage to pass. The caller settles the grant.
 func (m *Memory) refuse(r *run, h *wire.RequestHeader) (grant *reserveGrant, refused bool) {
 	ops, failed, usedUp := r.enc.cmd.Ops, -1, false
-	for v := m.verdict.Load(); m.isTight(v); v = m.verdict.Load() {
+	if v := m.verdict.Load(); v != nil {
+		failed = expandsBeyond(&r.enc.cmd, max(v.dataLimit-m.data.Load(), smallValueBytes))
+	}
+	for v := m.verdict.Load(); failed < 0 && m.isTight(v); v = m.verdict.Load() {
 		r.release()
 		m.srv.Read(func(t *tree.Tree) {
 			if m.isTight(v) { // Read may have waited for a batch that freed memory

@@ -141,6 +141,28 @@ func TestMemoryFullRefusesOnlyGrowth(t *testing.T) {
 	c.create("/new", "x", zk.ModePersistent)
 }
 
+// An "auth" entry stands for all identities of its client, so a short write can hold much more than the limit leaves.
+func TestMemoryRefusesACLsThatExpandBeyondIt(t *testing.T) {
+	e, _ := withMemory(t, 100*fakeRoom)
+	c := e.client(0)
+	c.must(zk.OpAuth, &wire.AuthPacket{Scheme: "digest", Auth: []byte(filler[:fakeRoom] + ":secret")})
+	var same, distinct []wire.Op
+	for i := range 100 {
+		op := createOp("/n", "", zk.ModePersistentSequential)
+		op.ACL = []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "auth"}}}
+		same = append(same, op)
+		op.ACL = append(op.ACL, zk.ACL{Perms: zk.PermRead, ID: zk.ID{Scheme: "ip", ID: fmt.Sprint("10.0.0.", i)}})
+		distinct = append(distinct, op)
+	}
+	for refused, ops := range [][]wire.Op{same, distinct} {
+		c.call(zk.OpMulti, multiOf(ops...))
+		e.quiet()
+		if s := e.memoryOf(0); s.Refused != int64(refused) || s.Data < fakeRoom || s.IsFull() {
+			t.Errorf("multi %d: %+v", refused, s)
+		}
+	}
+}
+
 func TestMemoryLimitsOfOtherServers(t *testing.T) {
 	const refused = zk.ErrQuotaExceeded
 	for name, c := range map[string]struct {

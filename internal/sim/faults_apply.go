@@ -81,7 +81,7 @@ func (s *simulation) faultExport(v *server) bool {
 	if v.applier() == nil || v.proc.store == nil || v.proc.checked <= 1 {
 		return false
 	}
-	v.proc.run(v.proc.node.RequestExport)
+	v.proc.run(func() { v.proc.node.RequestExport() })
 	return true
 }
 

@@ -149,6 +149,8 @@ var supported = []Section{
 		{"skipACL", "", "no", "yes disables all ACL checks."},
 		{"fips-mode", "", "false", "true disables DIGEST-MD5. An explicit false enables host name verification between servers."},
 		{"audit.enable", "audit-log", "false", "Write the audit log, by default to zookeeper_audit.log."},
+		{"audit.maxBytes", "audit-log-bytes", "1GiB", "Limit on the audit log and its rotated file, at least 1MiB. " +
+			"The default is at most a tenth of the volume. Gopherwood only."},
 	}},
 	{"TLS", []KeyDoc{
 		{"secureClientPort", "secure-client-port", "", "TLS client port."},

@@ -81,6 +81,8 @@ var keys = map[string]setter{
 	"quorumListenOnAllIPs": boolean(func(c *Config, on bool) { c.QuorumOnAllIPs = on }),
 	"dynamicConfigFile":    text(func(c *Config) *string { return &c.dynamicConfigFile }),
 
+	"audit.maxBytes": setAuditBytes, // no key of ZooKeeper's
+
 	"history.maxAge": setHistoryAge, "history.maxBytes": setHistoryBytes, historyExcludeKey: setHistoryExclude, // no keys of ZooKeeper's
 
 	"admin.commandURL": func(c *Config, v string) string {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/bytesize"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/sasl/krb5"
 )
@@ -31,6 +32,7 @@ type Security struct {
 	AnySASLUser    string      // letAnySaslUserDoX; "" none
 	FIPS           bool        // fips-mode=true: no DIGEST-MD5
 	Audit          bool        // audit.enable
+	AuditBytes     int64       // audit.maxBytes, which ZooKeeper does not have
 	Realms         krb5.Realms // java.security.krb5.*
 	Quorum         QuorumAuth
 }
@@ -143,4 +145,16 @@ func shown(key, value string) string {
 		return "…"
 	}
 	return value
+}
+
+// MinAuditBytes is the lowest limit for the audit log. A lower one is most likely a wrong unit.
+const MinAuditBytes = 1 << 20
+
+func setAuditBytes(c *Config, v string) (bad string) {
+	size, err := bytesize.Parse(v)
+	if err != nil || size < MinAuditBytes {
+		return "is not a size of at least 1MiB; give one such as 512MiB or 4GiB"
+	}
+	c.Security.AuditBytes = size
+	return ""
 }

@@ -37,7 +37,8 @@ type Status struct {
 	Total       int64   `json:"total,omitempty"`
 	LeftSeconds float64 `json:"left_seconds,omitempty"`
 
-	Initializing bool `json:"initializing,omitempty"` // see replica.Status
+	Initializing bool     `json:"initializing,omitempty"`  // see replica.Status
+	DeletedFiles []string `json:"deleted_files,omitempty"` // likewise
 
 	DiskFull      bool    `json:"disk_full,omitempty"`
 	SnapshotError string  `json:"snapshot_error,omitempty"`
@@ -146,7 +147,7 @@ func StatusOf(r *replica.Replica) *Status {
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	out.OtherServices, out.FailedLogins = slices.Sorted(maps.Values(s.OtherServices)), s.FailedLogins
 	out.StalledCommand, out.TimeAheadSeconds = s.StalledCommand, s.TimeAhead.Seconds()
-	out.Ancestors, out.Certificates = s.Ancestors, r.Certificates()
+	out.Ancestors, out.Certificates, out.DeletedFiles = s.Ancestors, r.Certificates(), s.DeletedFiles
 	for _, l := range s.LeftBehind {
 		out.LeftBehind = append(out.LeftBehind, LeftBehind{member.Number(l.ServerID), l.Dir, l.Amount, l.Unexpected})
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -34,6 +35,16 @@ type Cache struct {
 // charges to it.
 func NewCache(bytes int64, databases int) *Cache {
 	return &Cache{pebble.NewCache(bytes + int64(databases)*2*memTableBytes), pebble.NewFileCache(1, min(maxOpenTables, sock.FileLimit()/4))}
+}
+
+// OutsideHeap is how much the cache and its databases may allocate where Go's memory limit does not see it. The engine
+// uses C's allocator in a program that was built with cgo.
+func (c *Cache) OutsideHeap() int64 {
+	info, ok := debug.ReadBuildInfo()
+	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"}) {
+		return c.blocks.MaxSize()
+	}
+	return 0
 }
 
 // Close frees the cache once its databases are closed.

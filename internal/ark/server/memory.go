@@ -23,3 +23,6 @@ func cacheBytes(cfg *Config) int64 {
 	}
 	return size
 }
+
+// OutsideHeap is how much memory the server may allocate outside Go's heap, for its databases.
+func (s *Server) OutsideHeap() int64 { return s.cache.OutsideHeap() }

@@ -85,7 +85,7 @@ func (s *Server) newHeartbeat() *wire.Heartbeat {
 	missing := s.metadata.missing.Load()
 	p := &wire.Heartbeat{
 		Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel,
-		Deleted: s.deleted.list(), Rack: s.cfg.Rack, Starved: s.starved.Swap(false), Backup: s.backups.newest(),
+		Deleted: s.deleted.List(), Rack: s.cfg.Rack, Starved: s.starved.Swap(false), Backup: s.backups.newest(),
 		MetadataLow: missing > 0, MetadataMissing: missing, MetadataTight: s.metadata.tight.Load(),
 	}
 	if s.cfg.CertificateProblems != nil {

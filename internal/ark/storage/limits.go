@@ -34,7 +34,7 @@ const (
 	mountTimeout   = 20 * time.Second // how long startup waits for a disk to be mounted
 	mountPollEvery = 250 * time.Millisecond
 
-	fileCheckInterval = time.Second // see deletedFiles
+	fileCheckInterval = time.Second // see Server.watchFiles
 
 	writeBytes    = 256 << 20 // of clients' data in flight to disks
 	readBytes     = 256 << 20 // of data in flight to clients

@@ -22,6 +22,7 @@ import (
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/filewatch"
 	"gopherwood/internal/vfs"
 )
 
@@ -85,7 +86,7 @@ type Server struct {
 	delegated   *semaphore.Weighted // copies that other replicas are sending for this server
 	twins       twins
 	backups     backups
-	deleted     deletedFiles
+	deleted     filewatch.Deleted
 	replaced    atomic.Pointer[error]  // by another process with this server's ID
 	arrived     atomic.Pointer[string] // see Arrived
 	reclaimable atomic.Bool            // see wire.HeartbeatResponse
@@ -137,11 +138,12 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		s.tasks.Go((&scrubber{d: d}).run)
 		s.tasks.Go(d.expire)
 		s.tasks.Go(d.backups.run)
-		s.tasks.Go(func() { s.deleted.watch(s, d.fs, d.needed, chunkstore.VitalFiles(d.dir)...) })
+		s.tasks.Go(func() { s.watchFiles(d.fs, d.needed, chunkstore.VitalFiles(d.dir)...) })
 	}
 	if dir := s.cfg.MasterDir; dir != "" {
 		s.tasks.Go(func() {
-			s.deleted.watch(s, s.cfg.FS(filepath.Dir(dir)), func() bool { return true }, chunkstore.ReplicaIdentity(dir), filepath.Join(dir, database.DirName))
+			s.watchFiles(s.cfg.FS(filepath.Dir(dir)), func() bool { return true },
+				chunkstore.ReplicaIdentity(dir), filepath.Join(dir, database.DirName))
 		})
 	}
 	if s.cfg.MetadataBytes != nil {
@@ -252,6 +254,16 @@ func (s *Server) tickLoop() {
 		}
 		for _, t := range s.targets.all() {
 			t.tick()
+		}
+	}
+}
+
+// watchFiles checks that files exist, until the server stops. Each file system needs its own goroutine, as it may hang.
+func (s *Server) watchFiles(fsys vfs.FS, needed func() bool, names ...string) {
+	for s.sleep(fileCheckInterval) {
+		for _, name := range s.deleted.Check(fsys, needed, names...) {
+			s.cfg.Logger.Error("a file has been deleted, so its directory will not survive a restart: "+
+				"see gopherwood ark status", "file", name)
 		}
 	}
 }

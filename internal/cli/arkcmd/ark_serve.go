@@ -50,7 +50,7 @@ type arkServeFlags struct {
 	logFormat string
 	dryRun    bool
 
-	memoryLimit int64 // of its cgroup; 0: none
+	memory *memlimit.Watcher // nil in a dry run
 }
 
 func newArkServeCmd() *cobra.Command { return new(arkServeFlags).command() }
@@ -87,9 +87,8 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 			}
 			defer governor.StartGC(governor.ArkHeadroom).Stop()
 			defer governor.StartProcs()()
-			memory := memlimit.Watch()
-			defer memory.Close()
-			s.memoryLimit = memory.Plan().Limit
+			s.memory = memlimit.Watch()
+			defer s.memory.Close()
 			return s.run(cmd.Context(), cmd.Root().Version)
 		},
 	}
@@ -208,7 +207,7 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if s.tls.Cert != "" {
 		c.TLS = &replica.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
 	}
-	c.CacheBytes, c.MemoryLimit = s.cache, s.memoryLimit
+	c.CacheBytes = s.cache
 	err = s.integrity.apply(&c)
 	return c, err
 }

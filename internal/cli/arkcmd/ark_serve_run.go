@@ -30,7 +30,7 @@ func (s *arkServeFlags) run(ctx context.Context, version string) error {
 	if err != nil {
 		return err
 	}
-	c.Logger = log.With("server", s.id)
+	c.Logger, c.MemoryLimit = log.With("server", s.id), s.memory.Plan().Limit
 	ctx, stop := cliutil.Until(ctx)
 	defer stop()
 	hangups := service.CatchHangups()
@@ -80,6 +80,7 @@ func (s *arkServeFlags) runServer(ctx context.Context, c server.Config, version 
 	if err != nil {
 		return s.explain(err)
 	}
+	s.memory.Exclude(srv.OutsideHeap())
 	defer hangups.Serve(service.Certificates(srv.Certificates()...), c.Logger)()
 	notifier := notifyOf(srv)
 	stopAdmin := s.serveAdmin(srv, c.Logger)

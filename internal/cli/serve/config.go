@@ -31,7 +31,8 @@ func (s *settings) daemonConfig(log *slog.Logger) daemon.Config {
 	c := daemon.Config{
 		Server: s.serverConfig(), Operator: s.operatorConfig(), Admin: s.adminConfig(),
 		DataDir: s.dataDir, LogDir: s.logDir, BufferedLog: s.buffered, SnapshotBytes: f.SnapshotBytes, RetainSnapshots: f.RetainSnapshots,
-		AuditLog: s.auditLog(), InitLimit: f.InitLimit, SyncLimit: f.SyncLimit, ElectionTimeout: s.election, Follow: s.follow,
+		AuditLog: s.auditLog(), AuditBytes: cmp.Or(s.identities.auditBytes, f.Security.AuditBytes),
+		InitLimit: f.InitLimit, SyncLimit: f.SyncLimit, ElectionTimeout: s.election, Follow: s.follow,
 		EnsembleName: s.ensemble, LeaderPriority: s.priority,
 		Clients: daemon.ClientConfig{
 			Plain: daemon.Address{Host: s.listen, Port: s.clientPort}, NoPlain: !s.isPlain(), Unified: s.unified(),

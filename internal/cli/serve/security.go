@@ -3,6 +3,7 @@ package serve
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -13,20 +14,24 @@ import (
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/server"
+	"gopherwood/internal/zoocfg"
 )
 
 // identities is where serve was told to find who clients are.
 type identities struct {
-	saslUsers string
-	auditLog  string
-	jaas      string
-	keytab    string
-	principal string
+	saslUsers  string
+	auditLog   string
+	auditBytes int64
+	jaas       string
+	keytab     string
+	principal  string
 }
 
 func (i *identities) flags(f *pflag.FlagSet) {
 	f.StringVar(&i.saslUsers, "sasl-users", "", `SASL users file; "gopherwood sasl-user" generates its lines`)
 	f.StringVar(&i.auditLog, "audit-log", "", "audit log file: one line per change, with user and address (default with audit.enable=true: "+defaultAudit+")")
+	f.Var(cliutil.Size{Bytes: &i.auditBytes, Min: zoocfg.MinAuditBytes, Max: math.MaxInt64}, "audit-log-bytes",
+		"maximum size of the audit log and its rotated file (default: 1GiB, or a tenth of a smaller volume)")
 	f.StringVar(&i.jaas, "jaas", "", "JAAS file whose Server section has the SASL users or the keytab (java.security.auth.login.config)")
 	f.StringVar(&i.keytab, "krb5-keytab", "", "Kerberos keytab file; requires --krb5-principal")
 	f.StringVar(&i.principal, "krb5-principal", "", "Kerberos principal, such as zookeeper/host.example.com@EXAMPLE.COM")

@@ -142,7 +142,8 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	cliutil.GroupFlags(f, "Session", "tick-ms", "min-session-timeout-ms", "max-session-timeout-ms", "session-passwords")
 	cliutil.GroupFlags(f, "Client TLS", "secure-client-port", "secure-client-address", "tls-on-client-port", "tls-cert", "tls-key", "tls-ca", "tls-client-auth", "tls-super-user")
 	cliutil.GroupFlags(f, "Peer TLS", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-tls-also-plain")
-	cliutil.GroupFlags(f, "Authentication and audit", "sasl-users", "jaas", "krb5-keytab", "krb5-principal", "audit-log")
+	cliutil.GroupFlags(f, "Authentication and audit", "sasl-users", "jaas", "krb5-keytab", "krb5-principal",
+		"audit-log", "audit-log-bytes")
 	cliutil.GroupFlags(f, "Admin port", "admin-port", "admin-address", "admin-hosts", "ui", "ui-write")
 	cliutil.GroupFlags(f, "Admin TLS", "admin-tls-cert", "admin-tls-key", "admin-tls-ca", "admin-tls-also-plain")
 	cliutil.GroupFlags(f, "Service discovery", "names", "names-max-stale", "dns-port", "dns-address", "dns-zone", "dns-ttl")
@@ -250,6 +251,9 @@ func (s *settings) resolveMembers() error {
 		}
 	}
 	switch {
+	case len(s.members) == 0 && s.file.StandaloneOff:
+		return cliutil.Usagef("standaloneEnabled=false, but no server is listed; add the server.N lines to the " +
+			"configuration or its dynamicConfigFile, or remove that key to run a standalone server")
 	case len(s.members) == 0 && !s.hasID:
 		s.id = 1
 	case len(s.members) == 0:

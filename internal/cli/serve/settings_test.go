@@ -2,6 +2,7 @@ package serve
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -145,6 +146,8 @@ func TestSingleServerLine(t *testing.T) {
 	for _, tc := range []struct{ text, myid, err string }{
 		{line, "", ""},
 		{line, "2", ""},
+		{"standaloneEnabled=false", "", "no server is listed"},
+		{"standaloneEnabled=false", "1", "no server is listed"},
 		{line + "standaloneEnabled=false", "", "myid is missing"},
 		{line + "standaloneEnabled=false", "2", "server ID 2 is not among the servers 5"},
 	} {
@@ -179,6 +182,25 @@ func TestDataLogDir(t *testing.T) {
 	for want, flags := range map[string][]string{dir: nil, other: {"--data-log-dir", other}, "": {"--data-log-dir="}} {
 		if s, err := resolveArgs(t, append(flags, "--config", file)...); err != nil || s.daemonConfig(nil).LogDir != want {
 			t.Errorf("%q: %q, %v", flags, s.logDir, err)
+		}
+	}
+}
+
+func TestAuditLogLimit(t *testing.T) {
+	file := "--config " + clitest.ZooCfg(t, "audit.maxBytes=2GiB", "")
+	for args, want := range map[string]string{
+		"":                               "0 0",
+		file:                             "0 2147483648",
+		file + " --audit-log-bytes 1MiB": "1048576 2147483648",
+		"--config " + clitest.ZooCfg(t, "audit.maxBytes=512", ""): "is not a size of at least 1MiB",
+	} {
+		s, err := resolveArgs(t, strings.Fields(args)...)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(s.identities.auditBytes, s.file.Security.AuditBytes)
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", args, got, want)
 		}
 	}
 }

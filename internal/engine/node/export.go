@@ -8,7 +8,8 @@ import (
 )
 
 // exports are full snapshots of a Durable machine. They are written on demand, for members that are behind the log and
-// for backups, and are not kept. One is written at a time, and serves everybody who has asked before it began.
+// for backups, and are not kept. One is written at a time, and serves everybody who has asked before it began. Other
+// machines are exported only for a backup, when no snapshot can be stored.
 type exports struct {
 	requested bool          // by RequestExport
 	receivers []*pb.Message // Raft's MsgSnap for each member that waits for the next one
@@ -18,8 +19,17 @@ type exports struct {
 	retryTick uint64        // members get none before this tick
 }
 
-// RequestExport has Applier.Export called with the present state of a Durable machine, or a later one.
-func (n *Node) RequestExport() { n.exports.requested = true }
+// RequestExport has Applier.Export called with the present state, or a later one. Without an Applier it returns the
+// export instead, for the owner to write before it calls Exported; after nil, the owner asks again later.
+func (n *Node) RequestExport() *Snapshot {
+	n.exports.requested = true
+	if n.queue != nil || n.nextExport() == nil {
+		return nil
+	}
+	s := n.exports.writing
+	s.view, s.err = n.sm.View()
+	return s
+}
 
 // exportTo queues Raft's request for a snapshot. The log after the checkpoint that m names is kept from now on.
 func (n *Node) exportTo(m *pb.Message) {
@@ -57,6 +67,10 @@ func (n *Node) nextExport() *Snapshot {
 // Exported says how the writing of an export ended; bytes is the size of its payload. After an error its receivers need
 // no SnapshotSent.
 func (n *Node) Exported(s *Snapshot, bytes int64, err error) {
+	n.snap.ended = append(n.snap.ended, s)
+	if !n.restoring {
+		n.closeViews()
+	}
 	e := &n.exports
 	if e.writing, e.err = nil, nil; err == nil {
 		e.bytes = bytes

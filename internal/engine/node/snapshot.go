@@ -252,6 +252,9 @@ func (n *Node) CloseViews() {
 	if n.closeViews(); n.snap.taking != nil {
 		n.snap.taking.closeView()
 	}
+	if s := n.exports.writing; s != nil {
+		s.closeView()
+	}
 }
 
 // compact forgets the log before the newest snapshot, but for what a lagging member, or one that is being restarted,

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// ErrNoSpace is matched by what Prepare, Writer.Write and the snapshot writers return when the disk is full. For Write
-// it is the one error that is not fatal: nothing was written, and the same records may be written again later.
+// ErrNoSpace is matched by what Prepare, Watermark, Writer.Write and the snapshot writers return when the disk is full.
+// For Write it is the one error that is not fatal: nothing was written, and the same records may be written again.
 var ErrNoSpace = errors.New("no space left on the log's disk")
 
 // ErrClosed is returned after Close.

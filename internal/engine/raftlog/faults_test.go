@@ -247,3 +247,49 @@ func TestSyncFailsAndTheNextProcessReadsOn(t *testing.T) {
 type first struct{}
 
 func (first) IntN(int) int { return 0 }
+
+// On a copy-on-write file system an append or a watermark can lack space, after a part of it was written. A crash at
+// any time keeps what was durable.
+func TestNoSpaceInPlace(t *testing.T) {
+	for seed := range uint64(40) {
+		mem := vfs.NewMem(seed)
+		mem.SetDirect(seed%2 == 0)
+		fsys := vfstest.WithErrors(mem)
+		l, err := Open(fsys, dir, smallSegments)
+		must(t, err)
+		survives := func(index uint64) {
+			t.Helper()
+			after, err := Open(mem.Crash(nil), dir, smallSegments)
+			must(t, err)
+			if last, _ := after.LastIndex(); last < index {
+				t.Fatalf("seed %d: the log ends at %d, want %d", seed, last, index)
+			}
+			must(t, after.Close())
+		}
+		put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)}, &Record{Entries: entries(1, 2, 1, 10)})
+		must(t, l.Prepare())
+		full := vfstest.Rule{Ops: vfstest.OpWrite, Last: 2, Err: syscall.ENOSPC, Written: int(seed/2%3) * blockSize}
+		fsys.Add(new(full))
+		waits := 0
+		l.Writer().AwaitSpace = func() bool {
+			waits++
+			survives(2)
+			return true
+		}
+		put(t, l, &Record{Entries: entries(1, 3, 1, blockSize+100)})
+		survives(3)
+		full.Written = min(full.Written, blockSize)
+		fsys.Add(new(full))
+		for range 2 {
+			if err := l.Watermark(); !errors.Is(err, ErrNoSpace) {
+				t.Fatalf("seed %d: the watermark gave %v", seed, err)
+			}
+			survives(3)
+		}
+		must(t, l.Watermark())
+		if waits != 2 || l.mark.seq != l.writer.seq {
+			t.Errorf("seed %d: %d waits, and the watermark is at %d of %d", seed, waits, l.mark.seq, l.writer.seq)
+		}
+		must(t, l.Close())
+	}
+}

@@ -287,8 +287,17 @@ func (l *Log) Prepare() error { return l.segs.prepare(0) }
 // NeedsPrepare says whether Prepare has something to do. Any goroutine.
 func (l *Log) NeedsPrepare() bool { return l.segs.wanted() }
 
+// VitalFiles are the log's directory, and the files without which nothing that is written now can be read again. Any
+// goroutine.
+func (l *Log) VitalFiles() []string {
+	s := l.segs
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return []string{l.snaps.dir, s.path(watermarkName), s.path(seqName(s.live[len(s.live)-1].seq, logSuffix))}
+}
+
 // Watermark writes down which batch is known to be durable, so that if the log's very end rots it is not taken for a torn write. Any goroutine; an
-// error is as fatal as the Writer's.
+// error is as fatal as the Writer's, unless it matches ErrNoSpace.
 func (l *Log) Watermark() error {
 	return l.mark.write(l.writer.durable.Load(), false)
 }

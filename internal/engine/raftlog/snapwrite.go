@@ -1,11 +1,13 @@
 package raftlog
 
 import (
+	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"os"
 	"path"
 	"sync"
 
@@ -25,8 +27,8 @@ type partFile struct {
 	err      error // the first; nothing is written after it
 }
 
-func (s *snapshots) create(dir string, index uint64) (*partFile, error) {
-	name := path.Join(dir, seqName(index, fmt.Sprintf(".%d%s", s.partial.Add(1), tmpSuffix)))
+func (s *snapshots) create(dir, prefix string, index uint64) (*partFile, error) {
+	name := path.Join(dir, prefix+seqName(index, fmt.Sprintf(".%d%s", s.partial.Add(1), tmpSuffix)))
 	f, err := s.fs.Create(name)
 	if err != nil {
 		return nil, fmt.Errorf("raftlog: create snapshot: %w", noSpace(err))
@@ -131,21 +133,27 @@ func (w *SnapshotWriter) release() {
 
 // CreateSnapshot begins a snapshot file. It is found only after Commit. Any goroutine.
 func (l *Log) CreateSnapshot(m *pb.SnapshotMetadata) (*SnapshotWriter, error) {
-	return l.createSnapshotIn(l.snaps.dir, m)
+	return l.createSnapshotIn(l.snaps.dir, "", m)
 }
 
 // CreateExport is CreateSnapshot for a file that ends with Detach or Abort. If the log's directory has been deleted, it
-// uses the nearest parent that exists, because a backup is then the only way to save the state.
+// uses the nearest parent that exists, or else the system's temporary directory, because a backup is then the only way
+// to save the state.
 func (l *Log) CreateExport(m *pb.SnapshotMetadata) (*SnapshotWriter, error) {
-	for dir := l.snaps.dir; ; dir = path.Dir(dir) {
-		if w, err := l.createSnapshotIn(dir, m); !errors.Is(err, fs.ErrNotExist) || dir == path.Dir(dir) {
-			return w, err
-		}
+	dir := l.snaps.dir
+	w, err := l.createSnapshotIn(dir, "", m)
+	for errors.Is(err, fs.ErrNotExist) && dir != path.Dir(dir) {
+		dir = path.Dir(dir)
+		w, err = l.createSnapshotIn(dir, "", m)
 	}
+	if err != nil && dir != l.snaps.dir {
+		return l.createSnapshotIn(os.TempDir(), rand.Text(), m) // other users must not be able to guess the name
+	}
+	return w, err
 }
 
-func (l *Log) createSnapshotIn(dir string, m *pb.SnapshotMetadata) (*SnapshotWriter, error) {
-	p, err := l.snaps.create(dir, m.GetIndex())
+func (l *Log) createSnapshotIn(dir, prefix string, m *pb.SnapshotMetadata) (*SnapshotWriter, error) {
+	p, err := l.snaps.create(dir, prefix, m.GetIndex())
 	if err != nil {
 		return nil, err
 	}
@@ -263,7 +271,7 @@ type RawSnapshotWriter struct {
 
 // ReceiveSnapshot begins to take a snapshot file that is said to be at index and term. It is found only after Commit. Any goroutine.
 func (l *Log) ReceiveSnapshot(index, term uint64) (*RawSnapshotWriter, error) {
-	p, err := l.snaps.create(l.snaps.dir, index)
+	p, err := l.snaps.create(l.snaps.dir, "", index)
 	if err != nil {
 		return nil, err
 	}

@@ -125,12 +125,18 @@ func (m *watermark) writeLocked(seq uint64, clean bool) error {
 	if m.err != nil {
 		return m.err
 	}
+	oldSeq, oldClean := m.seq, m.clean
 	m.counter++
 	m.seq, m.clean = seq, clean
 	m.put(m.buf[:blockSize])
 	_, err := m.file.WriteAt(m.buf[:blockSize], int64(m.counter%2)*blockSize)
 	if err == nil && !m.direct {
 		err = m.file.Sync()
+	}
+	err = noSpace(err)
+	if errors.Is(err, ErrNoSpace) { // the next try rewrites this slot, so the other stays intact
+		m.counter, m.seq, m.clean = m.counter-1, oldSeq, oldClean
+		return fmt.Errorf("raftlog: write watermark: %w", err)
 	}
 	if err != nil {
 		m.err = fmt.Errorf("raftlog: write watermark: %w", err)

@@ -17,6 +17,10 @@ import (
 // Every error but ErrNoSpace is final: the process must stop, because what reached the disk is not known, and cannot be found out by asking
 // again. The Writer refuses everything after it.
 type Writer struct {
+	// AwaitSpace is called when an append lacks space inside its segment, as on a copy-on-write file system. If it
+	// returns true, the same bytes are written to the same place again. If not, or if it is nil, the error is final.
+	AwaitSpace func() bool
+
 	// Constant.
 	segs *segments
 	seed uint32
@@ -106,7 +110,11 @@ func (w *Writer) write(recs []*Record) error {
 	clear(b[len(b):size])
 	b = b[:size]
 	h.put(b, w.seed)
-	if _, err := w.cur.file.WriteAt(b, w.off); err != nil {
+	_, err := w.cur.file.WriteAt(b, w.off)
+	for errors.Is(noSpace(err), ErrNoSpace) && w.AwaitSpace != nil && w.AwaitSpace() {
+		_, err = w.cur.file.WriteAt(b, w.off) // all of it, so this does not rely on what the failed write has left
+	}
+	if err != nil {
 		return w.fail(fmt.Errorf("raftlog: append to segment %d: %w", w.cur.seq, err))
 	}
 	w.wrote(recs, &h)

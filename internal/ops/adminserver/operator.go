@@ -132,6 +132,8 @@ func (o *Operator) Ready() (ready bool, text string) {
 		return false, blocked
 	case st.Blocked != "":
 		return false, st.Blocked
+	case len(st.DeletedFiles) > 0:
+		return false, `files of the data directory have been deleted; run "gopherwood cluster doctor" before any restart`
 	case st.Stalled:
 		return false, "the server is not applying writes"
 	case serving && st.DiskFull:

@@ -10,14 +10,14 @@ import (
 )
 
 // openAudit opens the audit log, if one is asked for, and notes the start; nil if none is.
-func openAudit(name, dataDir string, log *slog.Logger) (*audit.Log, error) {
+func openAudit(name, dataDir string, maxBytes int64, log *slog.Logger) (*audit.Log, error) {
 	if name == "" {
 		return nil, nil
 	}
 	if filepath.Dir(name) == filepath.Clean(dataDir) {
 		_ = vfs.OS().MkdirAll(dataDir) // at the first start; if that fails, Open says why
 	}
-	l, err := audit.Open(name, log)
+	l, err := audit.Open(name, maxBytes, log)
 	if err != nil {
 		return nil, &SetupError{PartAuditLog, err}
 	}

@@ -40,6 +40,7 @@ type Config struct {
 	SnapshotBytes   int64  // likewise
 	RetainSnapshots int    // likewise
 	AuditLog        string // file name, always on the real file system; "": no audit log
+	AuditBytes      int64  // its size limit, as for audit.Open
 
 	InitLimit, SyncLimit int           // ZooKeeper's settings, in ticks
 	ElectionTimeout      time.Duration // as in replica.Config

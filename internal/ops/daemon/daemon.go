@@ -101,7 +101,7 @@ func (d *Daemon) openServer() (err error) {
 	config.Follow, config.Rejoin = c.followed(d.running), c.rejoin()
 	config.StandbyDoor = c.Door.standby(c.ticks(c.InitLimit), c.ticks(c.SyncLimit))
 
-	if config.Audit, err = openAudit(c.AuditLog, c.DataDir, d.log); err != nil {
+	if config.Audit, err = openAudit(c.AuditLog, c.DataDir, c.AuditBytes, d.log); err != nil {
 		return err
 	}
 	d.onStop(func() { closeAudit(config.Audit, d.log) })

@@ -130,6 +130,11 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	if s.DiskFull {
 		r.Add("error", s.Server, "free space on its data directory's filesystem, or on its log directory's", "its disk is full; writes are blocked")
 	}
+	if len(s.DeletedFiles) > 0 {
+		r.Add("error", s.Server, `do not stop it before "gopherwood cluster backup" has succeeded; then replace its `+
+			"data directory, or restore that backup if half or more of the voters are affected",
+			"it has lost %q while running, so its data will not survive a restart", s.DeletedFiles)
+	}
 	if s.Disputed {
 		r.Add("error", s.Server, "start all voters; if they are running, restart one server at a time",
 			"its state differs from the leader's, and there is no majority to decide which is correct")

@@ -69,7 +69,7 @@ func IsDiskStalled(s *admin.Status) bool { return seconds(s.WriteAgeSeconds) > m
 func (r *Report) diskAndClock(s *admin.Status, m admin.Member) {
 	const do = "check its storage, other I/O (iostat -x 1) and IOPS limits"
 	switch own := m.Server == s.Server; {
-	case own && s.DiskFull: // it has a finding of its own
+	case own && (s.DiskFull || len(s.DeletedFiles) > 0): // it has a finding of its own
 	case own && IsDiskStalled(s):
 		r.Add("error", m.Server, do, "its disk is stalled: a sync has been in progress for %v", rounded(s.WriteAgeSeconds))
 	case seconds(m.DiskSeconds) > maxHealthySync:

@@ -64,7 +64,7 @@ func rank(members []Member) ([]Member, error) {
 			return 4
 		case s.Leader == 0, s.Stalled, s.Restoring:
 			return 3
-		case s.Role == "follower" && s.Phase == replica.Running.String() && !s.DiskFull:
+		case s.Role == "follower" && s.Phase == replica.Running.String() && !s.DiskFull && len(s.DeletedFiles) == 0:
 			return 0
 		case s.Leads:
 			return 1

@@ -246,6 +246,8 @@ func voterProblem(voter admin.Member, view *admin.Status, all []doctor.Member) s
 		return "has lost its data, and has no vote yet"
 	case s.Leader == 0 || !voter.Connected && voter.Server != view.Server:
 		return "is not connected to the ensemble"
+	case len(s.DeletedFiles) > 0:
+		return "has lost files of its data directory"
 	case s.DiskFull:
 		return "has a full disk"
 	case doctor.IsDiskStalled(s):

@@ -1,12 +1,14 @@
 package audit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,6 +17,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/vfs"
 )
 
 // Result is how a change ended.
@@ -46,6 +50,9 @@ const (
 	opLost    = "auditLinesLost"
 )
 
+// previousSuffix ends the name of the rotated file. It is not ".1", which logrotate uses.
+const previousSuffix = ".old"
+
 // Event is a line. Fields that are empty are left out.
 type Event struct {
 	Session   int64 // 0: none
@@ -66,7 +73,11 @@ type Log struct {
 	log  *slog.Logger
 	now  func() time.Time
 
-	file *os.File // owned by the writer
+	maxBytes int64 // of the file and its predecessor together
+
+	// owned by the writer
+	file  *os.File
+	stuck bool // the last rotation has failed
 
 	wake chan struct{} // holds one
 	done chan struct{}
@@ -79,9 +90,13 @@ type Log struct {
 	closed  bool
 }
 
-// Open appends to a file, or makes it. Losses are told to log.
-func Open(name string, log *slog.Logger) (*Log, error) {
-	l := &Log{name: name, log: log}
+// Open appends to a file, or makes it. It keeps about maxBytes; 0 is the default. Losses are told to log.
+func Open(name string, maxBytes int64, log *slog.Logger) (*Log, error) {
+	if maxBytes == 0 {
+		volume, _ := vfs.OS().Capacity(filepath.Dir(name)) // 0 if it is unknown
+		maxBytes = min(defaultMaxBytes, cmp.Or(int64(volume/volumeShare), defaultMaxBytes))
+	}
+	l := &Log{name: name, maxBytes: maxBytes, log: log}
 	if !isWritablePipe(name) { // opening a pipe waits for its reader, so the writer does that
 		if err := l.open(); err != nil {
 			return nil, err
@@ -199,6 +214,7 @@ func (l *Log) write() {
 func (l *Log) put(batch []byte) error {
 	w := l.to
 	if l.name != "" {
+		l.rotate(len(batch))
 		if err := l.reopen(); err != nil {
 			return err
 		}
@@ -220,6 +236,22 @@ func (l *Log) open() error {
 	}
 	l.file = f
 	return nil
+}
+
+// rotate replaces the previous file by the current one if more bytes would take that beyond half of the limit. It
+// leaves pipes, devices and links such as /dev/stdout alone. If it fails, the file grows: that loses no lines.
+func (l *Log) rotate(more int) {
+	info, err := os.Lstat(l.name)
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 || info.Size()+int64(more) <= l.maxBytes/2 {
+		return
+	}
+	err = os.Rename(l.name, l.name+previousSuffix)
+	if err == nil {
+		l.log.Info("rotated the audit log; older entries are deleted", "previous", l.name+previousSuffix)
+	} else if !l.stuck {
+		l.log.Error("cannot rotate the audit log, so it exceeds its limit; make its directory writable", "error", err)
+	}
+	l.stuck = err != nil
 }
 
 // reopen makes the file anew if somebody has moved it away.

@@ -38,7 +38,7 @@ func TestLines(t *testing.T) {
 
 func TestFileAndRotation(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "audit.log")
-	l, err := Open(name, quiet())
+	l, err := Open(name, 0, quiet())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,8 +67,38 @@ func TestFileAndRotation(t *testing.T) {
 	if st, err := os.Stat(name); err != nil || st.Mode().Perm() != 0o600 {
 		t.Errorf("%v %v", st.Mode(), err)
 	}
-	if _, err := Open(filepath.Join(name, "x"), quiet()); err == nil {
+	if _, err := Open(filepath.Join(name, "x"), 0, quiet()); err == nil {
 		t.Error("a file in a file")
+	}
+}
+
+func TestSizeLimit(t *testing.T) {
+	dir := t.TempDir()
+	name, link := filepath.Join(dir, "audit.log"), filepath.Join(dir, "link")
+	if err := os.Symlink("target", link); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range []string{name, link} {
+		l := &Log{name: file, maxBytes: 8, log: quiet()}
+		for _, line := range []string{"a\n", "b\n", "c\n", "d\n", "e\n"} {
+			if err := l.put([]byte(line)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		l.file.Close()
+	}
+	for file, want := range map[string]string{name: "e\n", name + ".old": "c\nd\n", link: "a\nb\nc\nd\ne\n"} {
+		if got, err := os.ReadFile(file); string(got) != want {
+			t.Errorf("%s: %q, %v; want %q", file, got, err, want)
+		}
+	}
+	l, err := Open(name, 0, quiet())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if l.maxBytes <= 0 || l.maxBytes > defaultMaxBytes {
+		t.Errorf("the default limit is %d", l.maxBytes)
 	}
 }
 

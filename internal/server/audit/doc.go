@@ -9,5 +9,6 @@
 // bound allows, lines are lost, and counted. The loss is in the server's log at once, and in the audit log as a line of its own
 // (operation=auditLinesLost) as soon as it can be written again. Lines are not synced: a crash of the machine, not of the process, may lose the last ones.
 //
+// The file is rotated at half of its size limit, and one predecessor is kept.
 // A file that was moved away or removed is made anew, so that logrotate needs no signal. Package server calls it.
 package audit

@@ -1,6 +1,10 @@
 package audit
 
 const (
+	// The files take defaultMaxBytes, or a volumeShare-th of a smaller volume, unless another limit is set.
+	defaultMaxBytes = 1 << 30
+	volumeShare     = 10
+
 	// maxPendingBytes bounds the lines that wait to be written. Beyond it they are lost, and counted.
 	maxPendingBytes = 8 << 20
 

@@ -66,7 +66,7 @@ func (c *checker) node(id uint32) error {
 	}
 	switch r.kind() {
 	case ephemeral:
-		c.sum.ephemerals++
+		c.sum.countEphemeral(path, +1)
 		c.owned[r.owner]++
 		return nil
 	case container, ttl:

@@ -198,3 +198,30 @@ func (r *Result) reset(zxid int64) {
 	}
 	*r = Result{Zxid: zxid, Ops: r.Ops[:0], Events: r.Events[:0], Closed: r.Closed[:0], Quotas: r.Quotas[:0], paths: r.paths[:0], ended: r.ended[:0]}
 }
+
+// pathOf is the path of node id, in the result's memory. That does not grow beyond a chunk, because earlier paths would
+// keep each smaller copy alive.
+func (r *Result) pathOf(t *Tree, id uint32) string {
+	if len(r.paths) >= pathChunkBytes {
+		r.paths = make([]byte, 0, pathChunkBytes+MaxPathBytes)
+	}
+	start := len(r.paths)
+	r.paths = t.appendPath(r.paths, id)
+	return alias(r.paths[start:])
+}
+
+// Ephemerals calls yield for each znode that a KindCloseSession or a KindExpire has deleted.
+func (r *Result) Ephemerals(yield func(session int64, path string) bool) {
+	events := r.Events
+	for i, left := range r.ended {
+		for ; left > 0; events = events[1:] {
+			if events[0].Type != zk.EventNodeDeleted {
+				continue
+			}
+			left--
+			if !yield(r.Closed[i].ID, events[0].Path) {
+				return
+			}
+		}
+	}
+}

@@ -139,7 +139,7 @@ func (im *Importer) add(parent uint32, path, name string, s *zk.Stat, data []byt
 			im.strangers[sid] = true
 		}
 		r.setKind(ephemeral)
-		t.sum.ephemerals++
+		t.sum.countEphemeral(path, +1)
 		t.sessions.own(t, sid, id)
 	}
 	t.sum.count++

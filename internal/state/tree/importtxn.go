@@ -138,7 +138,7 @@ func (im *Importer) remove(path string, id uint32) {
 	t.index.remove(t.hash.tag(path), id)
 	switch r.kind() {
 	case ephemeral:
-		t.sum.ephemerals--
+		t.sum.countEphemeral(path, -1)
 		t.sessions.disown(t, id)
 	case container, ttl:
 		t.dropReap(id)

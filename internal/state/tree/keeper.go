@@ -126,13 +126,12 @@ func (k keeperWrites) removeRecursive(path string, limit uint32) OpResult {
 
 // subtree returns the paths of top and its descendants, if all of them may be deleted. NOTEMPTY goes before NOAUTH.
 func (k keeperWrites) subtree(top uint32, limit int64) (paths []string, code zk.Code) {
-	t, r := k.t, k.x.r
+	t := k.t
 	known := int64(1)
 	for id := top; id != 0; id = t.after(id, top) {
-		n, start := t.nodes.at(id), len(r.paths)
-		r.paths = t.appendPath(r.paths, id)
-		paths = append(paths, alias(r.paths[start:]))
-		k.x.removedBytes += len(r.paths) - start + max(int(n.dataLen), 0)
+		n, path := t.nodes.at(id), k.x.r.pathOf(t, id)
+		paths = append(paths, path)
+		k.x.removedBytes += len(path) + max(int(n.dataLen), 0)
 		if known += int64(n.numChildren()); known > limit || k.x.removedBytes > MaxRemovedBytes {
 			return nil, zk.ErrNotEmpty
 		}

@@ -53,6 +53,8 @@ const (
 	maxQuotaNotes = 8
 	// maxScratch bounds the elements of a scratch slice that are kept from one command to the next.
 	maxScratch = 1 << 14
+	// pathChunkBytes is how much memory a Result takes at a time for the paths of deleted nodes.
+	pathChunkBytes = 512 << 10
 	// maxRecordedBytes bounds what a Recorder holds between two Takes. Beyond it the records are lost.
 	maxRecordedBytes = 256 << 20
 	// maxRecordScratch bounds the bytes of a Recorder's buffer that are kept from one Take to the next.

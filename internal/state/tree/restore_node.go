@@ -230,7 +230,7 @@ func (d *loader) register(id uint32, value int64) error {
 		if t.sessions.byID[value] == 0 {
 			return d.in.corrupt("%q belongs to no session", d.path)
 		}
-		t.sum.ephemerals++
+		t.sum.countEphemeral(alias(d.path), +1)
 		t.sessions.own(t, value, id)
 	case ttl:
 		if value <= 0 || value > zk.MaxTTL {

@@ -169,11 +169,11 @@ func (t *Tree) expire(x *txn, c *Command) {
 	}
 }
 
-// doomed is an ephemeral node of a session that ends: paths[start:end] of the result.
+// doomed is an ephemeral node of a session that ends.
 type doomed struct {
-	id         uint32
-	start, end int
-	czxid      int64
+	id    uint32
+	path  string
+	czxid int64
 }
 
 // endSession removes a session and its ephemeral nodes under one zxid (DataTree.killSession). The nodes go in the order of
@@ -187,25 +187,21 @@ func (t *Tree) dropSession(x *txn, sid int64) {
 	t.forgetPieces(sid)
 	x.session = sid
 	s := *t.sessions.at(t.sessions.byID[sid])
-	t.doomed = t.doomed[:0]
-	for id := s.head; id != 0; {
-		r := t.nodes.at(id)
-		start := len(x.r.paths)
-		x.r.paths = t.appendPath(x.r.paths, id)
-		t.doomed = append(t.doomed, doomed{id: id, start: start, end: len(x.r.paths), czxid: r.czxid})
-		id = r.child
+	t.doomed = slices.Grow(t.doomed[:0], int(s.nodes))
+	x.r.Events = slices.Grow(x.r.Events, 2*int(s.nodes))
+	for id := s.head; id != 0; id = t.nodes.at(id).child {
+		t.doomed = append(t.doomed, doomed{id: id, path: x.r.pathOf(t, id), czxid: t.nodes.at(id).czxid})
 	}
-	path := func(d doomed) string { return alias(x.r.paths[d.start:d.end]) }
 	slices.SortFunc(t.doomed, func(a, b doomed) int {
-		return cmp.Or(cmp.Compare(a.czxid, b.czxid), strings.Compare(path(a), path(b)))
+		return cmp.Or(cmp.Compare(a.czxid, b.czxid), strings.Compare(a.path, b.path))
 	})
 	x.r.ended = append(x.r.ended, len(t.doomed))
 	for _, d := range t.doomed {
-		p := path(d)
-		parent, _, _ := split(p)
-		t.remove(x, p, parent, t.hash.tag(p), d.id)
+		parent, _, _ := split(d.path)
+		t.remove(x, d.path, parent, t.hash.tag(d.path), d.id)
 		t.commit()
 	}
+	clear(t.doomed)
 	if cap(t.doomed) > maxScratch {
 		t.doomed = nil
 	}

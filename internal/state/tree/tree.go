@@ -65,6 +65,7 @@ type totals struct {
 	count      int    // znodes, the root among them
 	ephemerals int
 	size       int64 // bytes of paths and data
+	ending     int64 // the EphemeralFootprint of all ephemeral nodes
 }
 
 // New is a tree with what every ZooKeeper has from the start: /, /zookeeper, /zookeeper/quota and /zookeeper/config.

@@ -195,7 +195,7 @@ func (t *Tree) insert(x *txn, n newNode) uint32 {
 	t.index.insert(n.tag, id)
 	switch n.kind {
 	case ephemeral:
-		t.sum.ephemerals++
+		t.sum.countEphemeral(n.path, +1)
 		t.sessions.own(t, x.session, id)
 	case container, ttl:
 		t.addReap(id, n.ttl)
@@ -258,7 +258,7 @@ func (t *Tree) remove(x *txn, path, parentPath string, tag, id uint32) {
 	recorded.end(t, id)
 	t.index.remove(tag, id)
 	if r.kind() == ephemeral {
-		t.sum.ephemerals--
+		t.sum.countEphemeral(path, -1)
 		t.sessions.disown(t, id)
 	}
 	t.sum.count--
