@@ -40,7 +40,7 @@ type machine struct {
 	members    []Member      // used again for each call
 }
 
-// heldOutcome is a result for Do or Sync.
+// heldOutcome is a result for Do.
 type heldOutcome struct {
 	to     chan<- outcome
 	result any

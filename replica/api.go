@@ -173,7 +173,8 @@ type pass struct {
 
 // Barrier tells w when everything is applied here that was committed anywhere before the call, and what was proposed
 // here before it; a read of the state machine after that is linearizable, and shows the caller's own commands. It waits
-// for as long as there is no leader. w gets ErrBusy, out of order, if too many barriers wait.
+// for as long as there is no leader. w gets ErrBusy, out of order, if too many barriers wait. w is told inside a
+// batch, so a Batcher's readers can hold up this member as they do with a command; Sync needs no batch.
 func (r *Replica) Barrier(w Waiter) {
 	p := &r.proposals
 	p.mu.Lock()
@@ -340,22 +341,25 @@ func (e *unknownError) Is(target error) bool { return target == ErrOutcomeUnknow
 func (e *unknownError) Unwrap() error        { return e.cause }
 
 // Sync waits until everything that was committed anywhere before the call is applied here. A read of the state machine
-// after it is linearizable. It changes nothing, so it may be called again after any error.
+// after it is linearizable. It changes nothing, so it may be called again after any error. Unlike Barrier, it neither
+// waits for uncommitted commands nor begins a batch (Batcher).
 func (r *Replica) Sync(ctx context.Context) error {
-	w, began := r.newWaiter(), r.published.now()
-	r.Barrier(w)
-	select {
-	case o := <-w.ch:
-		if o.err == nil {
-			r.freshness.advance(began)
-			r.meters.sync.add(r.published.now()-began, 1)
+	f, began := &r.freshness, r.published.now()
+	ticket := f.tickets.Add(1)
+	r.wakeLoop()
+	for s := f.served.Load(); s.ticket < ticket; s = f.served.Load() {
+		select {
+		case <-s.replaced:
+		case <-r.ctx.Done():
+			return ErrClosed
+		case <-ctx.Done():
+			return fmt.Errorf("replica: still waiting for a quorum, or for the state machine to catch up: %w",
+				ctx.Err())
 		}
-		return o.err
-	case <-r.ctx.Done():
-		return w.afterStop().err
-	case <-ctx.Done():
-		return fmt.Errorf("replica: still waiting for a quorum, or for the state machine to catch up: %w", ctx.Err())
 	}
+	f.advance(began)
+	r.meters.sync.add(r.published.now()-began, 1)
+	return nil
 }
 
 // ask runs f on the loop goroutine and returns what it returns. f may still run after ctx has ended: it must not write

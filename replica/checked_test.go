@@ -79,7 +79,7 @@ func propose(t *testing.T, r *Replica, n int) (want []string) {
 			t.Fatal(err)
 		}
 	}
-	if err := r.Sync(within(t)); err != nil {
+	if err := drain(t, r); err != nil {
 		t.Fatal(err)
 	}
 	return want

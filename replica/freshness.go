@@ -10,6 +10,23 @@ import (
 type freshness struct {
 	asOf  atomic.Int64 // plus one; 0: it never was
 	asked atomic.Int64 // when Staleness was last called, plus one; 0: never
+
+	tickets atomic.Uint64 // calls of Sync, ever
+	served  atomic.Pointer[served]
+}
+
+// served says which calls of Sync may return. They only watch it, so one that gives up leaves nothing behind.
+type served struct {
+	ticket   uint64        // the highest
+	replaced chan struct{} // closed when there is a higher one
+}
+
+// serve releases the calls of Sync up to a ticket. Loop goroutine.
+func (f *freshness) serve(ticket uint64) {
+	if was := f.served.Load(); ticket > was.ticket {
+		f.served.Store(&served{ticket, make(chan struct{})})
+		close(was.replaced)
+	}
 }
 
 func (f *freshness) advance(to time.Duration) {

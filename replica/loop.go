@@ -71,12 +71,15 @@ func (r *Replica) loop() {
 		for _, c := range chunks {
 			r.node.Submit(c)
 		}
+		interval := r.freshness.interval(&r.cfg, r.timing.now.Sub(r.published.base))
+		r.node.Refresh(interval.Milliseconds(), r.freshness.tickets.Load())
 		if r.node.Flush(); r.stopsOnFault() {
 			return
 		}
 		r.writer.kick()
-		if monoMs, known := r.node.FreshAsOf(); known {
+		if monoMs, ticket, known := r.node.FreshAsOf(); known {
 			r.freshness.advance(duration(monoMs))
+			r.freshness.serve(ticket)
 		}
 		r.echo.arm(&work, r.node.Leadership)
 	}
@@ -147,7 +150,6 @@ func (r *Replica) everyTick() {
 	r.calm.Store(r.node.Calm())
 	r.logTime.tick(r.node.TimeAheadMs(), r.log)
 	r.givesWay.Store(r.node.GivesWay())
-	r.node.Refresh(r.freshness.interval(&r.cfg, r.timing.now.Sub(r.published.base)).Milliseconds())
 	r.watchTerm()
 	r.descent.tick()
 	if r.published.age() >= statusPatience {

@@ -74,6 +74,9 @@ type View interface {
 // Batcher may be implemented by a state machine. What is committed together is applied in one run: Apply and
 // Waiter.Done are called between BeginBatch and EndBatch only. To lock readers out once per run in place of once per
 // command is the usual purpose. Do and Sync return only after EndBatch, so it may also commit a transaction.
+//
+// While BeginBatch waits for a reader, nothing is applied, and without Config.AsyncApply no heartbeat is sent. Let a
+// long read work on a copy. Sync begins no batch.
 type Batcher interface {
 	BeginBatch()
 	EndBatch()

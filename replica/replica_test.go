@@ -152,7 +152,7 @@ func (s *server) add(n uint64) {
 
 func (s *server) wantSum(total, count uint64) {
 	s.t.Helper()
-	if err := s.r.Sync(within(s.t)); err != nil {
+	if err := drain(s.t, s.r); err != nil {
 		s.t.Fatalf("server %d: sync: %v", s.id, err)
 	}
 	if a, b := s.sm.get(); a != total || b != count {

@@ -249,7 +249,7 @@ func (s *storeServer) snapshot() {
 
 func (s *storeServer) want(total, count uint64) {
 	s.t.Helper()
-	if err := s.r.Sync(within(s.t)); err != nil {
+	if err := drain(s.t, s.r); err != nil {
 		s.t.Fatalf("server %d: %v; %v", s.cfg.ServerID, err, s.r.Err())
 	}
 	if got := s.db.get(); got.total != total || got.count != count {

@@ -106,7 +106,14 @@ func (l *tableLog) flush() {
 // sync flushes, and waits until what was proposed is durable.
 func (l *tableLog) sync(ctx context.Context) error {
 	l.flush()
-	return l.r.Sync(ctx)
+	done := make(chan error, 1)
+	l.r.Barrier(replica.WaiterFunc(func(_ any, err error) { done <- err }))
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // insert adds and commits an item whose data are already durable. l.order is held.

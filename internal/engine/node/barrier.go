@@ -27,7 +27,8 @@ type barriers struct {
 
 type barrierGroup struct {
 	at      uint64
-	sentMs  int64 // of its first request
+	sentMs  int64  // of its first request
+	ticket  uint64 // freshness.ticket at that time
 	waiters []Waiter
 }
 
@@ -119,8 +120,8 @@ func (n *Node) askBarrier() {
 	}
 	b.number++
 	if next {
-		b.inflight, b.waiting = append(b.inflight, barrierGroup{b.number, n.clock.monoMs, b.waiting}), nil
-		n.freshness.wanted = false
+		b.inflight = append(b.inflight, barrierGroup{b.number, n.clock.monoMs, n.freshness.ticket, b.waiting})
+		b.waiting, n.freshness.wanted = nil, false
 	}
 	b.sentTick, b.sentMs, b.repeat = n.ticks, n.clock.monoMs, false
 	n.raw.ReadIndex(n.barrierContext())
@@ -154,7 +155,8 @@ func (n *Node) confirmBarriers(states []raft.ReadState) {
 		count := 0
 		for ; count < len(b.inflight) && b.inflight[count].at <= number; count++ {
 			g := b.inflight[count]
-			if n.freshness.confirmed(readPoint{rs.Index, g.sentMs}); len(g.waiters) > 0 {
+			n.freshness.confirmed(readPoint{rs.Index, g.sentMs, g.ticket})
+			if len(g.waiters) > 0 {
 				b.confirmed = append(b.confirmed, barrierGroup{at: rs.Index, waiters: g.waiters})
 			}
 			for _, w := range g.waiters {

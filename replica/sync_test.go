@@ -1,0 +1,85 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"gopherwood/internal/poll"
+)
+
+// batchCounter counts the batches of a sum.
+type batchCounter struct {
+	sum
+	batches atomic.Int64
+}
+
+func (c *batchCounter) BeginBatch() { c.batches.Add(1) }
+func (c *batchCounter) EndBatch()   {}
+
+// A batch would wait for the state machine's readers.
+func TestSyncBeginsNoBatch(t *testing.T) {
+	t.Parallel()
+	for _, async := range []bool{false, true} {
+		s, sm := storeEnsemble(t, 1)[0].inMemory(async), &batchCounter{}
+		s.sm = sm
+		s.start().add(1)
+		before := sm.batches.Load()
+		if err := s.r.Sync(within(t)); err != nil {
+			t.Fatal(err)
+		}
+		if got := sm.batches.Load() - before; got != 0 {
+			t.Errorf("AsyncApply %v: Sync began %d batches", async, got)
+		}
+	}
+}
+
+func TestSyncDoesNotWaitForLaterCommits(t *testing.T) {
+	t.Parallel()
+	s := storeEnsemble(t, 1)[0].start()
+	s.add(1)
+	s.db.applying.shut(t)
+	resume := s.holdLoop()
+	if err := s.r.Propose(number(2), nil); err != nil {
+		t.Fatal(err)
+	}
+	synced := make(chan error, 1)
+	go func() { synced <- s.r.Sync(within(t)) }()
+	poll.Until(t, "Sync was called", func() bool { return s.r.freshness.tickets.Load() > 0 })
+	resume()
+	if err := receive(t, synced); err != nil {
+		t.Errorf("beside a command that was not committed before it: %v", err)
+	}
+}
+
+func TestAbandonedSyncsHoldNothing(t *testing.T) {
+	t.Parallel()
+	servers := storeEnsemble(t, 2)
+	s := servers[0].start()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range maxEarlyBarriers + 1 {
+		if err := s.r.Sync(ended); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
+	}
+	told := make(chan error, 1)
+	s.r.Barrier(WaiterFunc(func(_ any, err error) { told <- err }))
+	servers[1].start()
+	if err := receive(t, told); err != nil {
+		t.Errorf("Barrier: %v", err)
+	}
+	s.want(0, 0)
+}
+
+// drain waits until r has applied what was committed anywhere, and its own commands.
+func drain(t *testing.T, r *Replica) error {
+	t.Helper()
+	told := make(chan error, 1)
+	r.Barrier(WaiterFunc(func(_ any, err error) { told <- err }))
+	if err := receive(t, told); err != nil {
+		return err
+	}
+	return r.Sync(within(t)) // the batch has ended
+}
