@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"container/list"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -17,7 +18,6 @@ var ErrTooLarge = fmt.Errorf("replica: a command is larger than %d bytes", MaxCo
 // proposals is where Propose puts commands until the loop takes them: the chunk being filled and those that are full.
 type proposals struct {
 	mu      sync.Mutex
-	room    sync.Cond // window has shrunk, or closed
 	open    *node.Chunk
 	full    []*node.Chunk
 	free    []*node.Chunk
@@ -27,20 +27,24 @@ type proposals struct {
 	closed  bool
 	refusal error // of new commands; not nil if closed
 
+	waiting   list.List // of those who wait for room, oldest first: a chan struct{} that wakes each
+	overtaken int       // bytes that TryPropose has put ahead of the first of them
+
 	observed bool      // constant: first is kept
 	first    time.Time // when the oldest command of full and open came
 }
 
 // Propose appends a command to this server's origin stream. It is applied exactly once, in the order of the Propose
 // calls, and then w (nil if nobody waits) is told; any member takes commands, whoever leads. The bytes are copied.
-// Propose blocks while too much is under way, as it is without a leader sooner or later; it fails only when the replica
-// is closed or shutting down (ErrClosed) or the command too large (ErrTooLarge). It must not be called from the state
-// machine or from a Waiter (TryPropose may).
+// Propose blocks while too much is under way, as it is without a leader sooner or later, and callers get room in the
+// order of their calls. It fails only when the replica is closed or shutting down (ErrClosed) or the command too large
+// (ErrTooLarge). It must not be called from the state machine or from a Waiter (TryPropose may).
 func (r *Replica) Propose(data []byte, w Waiter) error {
 	return r.enqueue(context.Background(), data, w)
 }
 
-// TryPropose is Propose that returns ErrBusy where Propose would block.
+// TryPropose is Propose that returns ErrBusy if there is no room. Up to 256 KiB of its commands may overtake each
+// caller that waits, so that neither kind starves the other.
 func (r *Replica) TryPropose(data []byte, w Waiter) error {
 	return r.enqueue(noWait, data, w)
 }
@@ -57,13 +61,7 @@ func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
 	}
 	p := &r.proposals
 	p.mu.Lock()
-	if p.window > 0 && p.window+len(data) > node.MaxOriginBytes && p.refusal == nil {
-		if err := p.waitLocked(ctx, len(data)); err != nil {
-			p.mu.Unlock()
-			return err
-		}
-	}
-	if err := p.refusal; err != nil {
+	if err := p.admitLocked(ctx, len(data)); err != nil {
 		p.mu.Unlock()
 		return err
 	}
@@ -93,23 +91,41 @@ func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
 	return nil
 }
 
-// waitLocked waits for room for size bytes.
-func (p *proposals) waitLocked(ctx context.Context, size int) error {
-	if ctx == noWait {
+// admitLocked waits until it is the turn of a command of size bytes, and there is room for it.
+func (p *proposals) admitLocked(ctx context.Context, size int) error {
+	fits := func() bool { return p.window == 0 || p.window+size <= node.MaxOriginBytes }
+	switch {
+	case p.refusal != nil || fits() && p.waiting.Len() == 0:
+		return p.refusal
+	case ctx == noWait && fits() && p.overtaken+size < maxOvertakingBytes:
+		p.overtaken += size + 1 // empty commands take room too
+		return nil
+	case ctx == noWait:
 		return ErrBusy
 	}
-	defer context.AfterFunc(ctx, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.room.Broadcast()
-	})()
-	for p.window > 0 && p.window+size > node.MaxOriginBytes && p.refusal == nil {
+	woken := make(chan struct{}, 1)
+	place := p.waiting.PushBack(woken)
+	defer p.wakeFirstLocked()
+	defer p.waiting.Remove(place)
+	for p.refusal == nil && (p.waiting.Front() != place || !fits()) {
 		if err := ctx.Err(); err != nil {
 			return fmt.Errorf("%w: %w", ErrBusy, err)
 		}
-		p.room.Wait()
+		p.mu.Unlock()
+		select {
+		case <-woken:
+		case <-ctx.Done():
+		}
+		p.mu.Lock()
 	}
-	return nil
+	p.overtaken = 0
+	return p.refusal
+}
+
+func (p *proposals) wakeFirstLocked() {
+	if first := p.waiting.Front(); first != nil && len(first.Value.(chan struct{})) == 0 {
+		first.Value.(chan struct{}) <- struct{}{}
+	}
 }
 
 // refuse ends the acceptance of commands, also of those that wait for room.
@@ -119,7 +135,7 @@ func (p *proposals) refuse(why error) {
 	if p.refusal == nil {
 		p.refusal = why
 	}
-	p.room.Broadcast()
+	p.wakeFirstLocked()
 }
 
 // close also refuses barriers.
@@ -162,7 +178,7 @@ func (p *proposals) acked(c *node.Chunk) {
 		*c = node.Chunk{Data: c.Data[:0], Waiters: c.Waiters[:0]}
 		p.free = append(p.free, c)
 	}
-	p.room.Broadcast()
+	p.wakeFirstLocked()
 }
 
 // pass is a barrier in the order of the commands: after is how many were proposed before it.

@@ -17,6 +17,8 @@ const (
 	maxInboxBytes = 64 << 20
 	// maxChunkBytes cuts this server's commands into chunks; a chunk is one message to the leader.
 	maxChunkBytes = 256 << 10
+	// maxOvertakingBytes bounds what TryPropose puts ahead of one caller that waits for room.
+	maxOvertakingBytes = 256 << 10
 	// MaxCommandBytes bounds one command.
 	MaxCommandBytes = 4 << 20
 	// MaxLogEntries bounds what Replica.Log reads at a time.

@@ -112,7 +112,6 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.terms.ctx, r.published.base = r.ctx, time.Now()
-	r.proposals.room.L = &r.proposals.mu
 	r.freshness.served.Store(&served{replaced: make(chan struct{})})
 	r.inbox.init()
 	r.writer.init()
