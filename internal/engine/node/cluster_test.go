@@ -560,6 +560,11 @@ func TestWipedMemberRejoinsAsLearnerThenVoter(t *testing.T) {
 	c.settle()
 	i := slices.IndexFunc(c.members, func(m *replica) bool { return m != l })
 	wiped := c.members[i]
+	addressed, _ := l.node.state.member(wiped.id)
+	addressed.ClientAddr = "host:80"
+	for _, m := range c.members {
+		m.node.state.setMember(addressed)
+	}
 	c.kill(wiped)
 	again := c.start(member.MakeID(wiped.id.Server(), 8), 2, nil)
 	c.connect()
@@ -574,6 +579,9 @@ func TestWipedMemberRejoinsAsLearnerThenVoter(t *testing.T) {
 	voters := l.node.confState.GetVoters()
 	if !sawLearner || !slices.Contains(voters, again.node.own) || slices.Contains(voters, wiped.node.own) || len(voters) != 3 {
 		t.Fatalf("voters %x after rejoin (learner seen: %v), want %x in the place of %x", voters, sawLearner, again.node.own, wiped.node.own)
+	}
+	if m, _ := again.node.state.member(again.id); m.ClientAddr != addressed.ClientAddr {
+		t.Errorf("its client address is %q, want %q", m.ClientAddr, addressed.ClientAddr)
 	}
 	c.wantJournals(l.sm.commands)
 	r := again.submit("new")

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -41,6 +42,11 @@ func (n *Node) receiveJoin(m *peer.Message) {
 	default:
 		want.Learner = true
 		want.Observer = n.roster().observes(&want)
+		for _, earlier := range n.state.members {
+			if earlier.ServerID == want.RaftID.Server() {
+				want.ClientAddr = cmp.Or(want.ClientAddr, earlier.ClientAddr)
+			}
+		}
 		reply.Join.Reason = joinUnderWay
 		n.addLearner(want)
 	}
