@@ -5,6 +5,7 @@ import (
 	"io"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"time"
 
 	"gopherwood/internal/engine/node"
@@ -123,9 +124,11 @@ func (m *machine) EndBatch() {
 }
 
 func (m *machine) Open() (mark []byte, err error) {
-	defer m.recovered("Open", &err)
-	mark, err = m.durable.Open()
-	return slices.Clone(mark), m.failed("Open", err)
+	err = m.protect("Open", func() (err error) {
+		mark, err = m.durable.Open()
+		return err
+	})
+	return slices.Clone(mark), err
 }
 
 func (m *machine) Commit(mark []byte) error {
@@ -233,26 +236,26 @@ type view struct {
 }
 
 func (v *view) WriteTo(w io.Writer) (n int64, err error) {
-	defer v.m.recovered("View.WriteTo", &err)
-	s, ok := w.(*snapshotWriter)
-	if !ok {
-		n, err = writeChecked(w, nil, v.View.WriteTo)
-	} else {
-		n, err = s.writeView(v.View)
-	}
-	return n, v.m.failed("View.WriteTo", err)
+	err = v.m.protect("View.WriteTo", func() (err error) {
+		if s, ok := w.(*snapshotWriter); ok {
+			n, err = s.writeView(v.View)
+		} else {
+			n, err = writeChecked(w, nil, v.View.WriteTo)
+		}
+		return err
+	})
+	return n, err
 }
 
 func (v *view) Close() {
 	if r := v.m.r; r.cfg.AsyncApply || r.stopping() { // not where the machine's other methods run
-		var err error
-		defer func() {
-			if err != nil {
-				r.fatal(err)
-			}
-		}()
-		defer v.m.recovered("View.Close", &err)
-		v.View.Close()
+		err := v.m.protect("View.Close", func() error {
+			v.View.Close()
+			return nil
+		})
+		if err != nil {
+			r.fatal(err)
+		}
 		return
 	}
 	v.m.running = "View.Close"
@@ -260,16 +263,23 @@ func (v *view) Close() {
 	v.m.running = ""
 }
 
-func (m *machine) Restore(r io.Reader) (err error) {
-	defer m.recovered("Restore", &err)
-	return m.failed("Restore", readChecked(r, m.sm.Restore))
+func (m *machine) Restore(r io.Reader) error {
+	return m.protect("Restore", func() error { return readChecked(r, m.sm.Restore) })
 }
 
-// recovered makes a panic on a goroutine that is not the loop's an error.
-func (m *machine) recovered(method string, err *error) {
-	if v := recover(); v != nil {
-		*err = &MachineError{Machine: m.name, Method: method, Panic: v, Stack: debug.Stack()}
-	}
+// protect calls a method that guard does not cover, and makes its panic an error.
+func (m *machine) protect(method string, call func() error) (err error) {
+	returned := false
+	defer func() {
+		if !returned {
+			e := &MachineError{Machine: m.name, Method: method, Panic: recover(), Stack: debug.Stack()}
+			m.stopIfExited(e)
+			err = e
+		}
+	}()
+	err = m.failed(method, call())
+	returned = true
+	return err
 }
 
 // failed says whose error it is.
@@ -287,7 +297,7 @@ type MachineError struct {
 	Index   uint64 // of the entry that was being applied; 0 unless Apply panicked
 	Term    uint64
 	Err     error  // what the method returned; nil if it panicked
-	Panic   any    // what it panicked with
+	Panic   any    // what it panicked with; a string after runtime.Goexit
 	Stack   []byte // where
 
 	// Command is the one that Apply panicked on, for ReadLog and RestoreConfig.Skip.
@@ -321,17 +331,34 @@ func (m *machine) guard(err *error) {
 	if m.running == "" {
 		return
 	}
-	v := recover()
-	if v == nil {
-		return
-	}
-	e := &MachineError{Machine: m.name, Method: m.running, Panic: v, Stack: debug.Stack()}
+	e := &MachineError{Machine: m.name, Method: m.running, Panic: recover(), Stack: debug.Stack()}
 	if m.running == "Apply" {
 		e.Command = m.applying.current()
 		e.Index, e.Term = e.Command.Index, m.term
 		m.applying.end()
 	}
 	m.running, m.broken, *err = "", true, e
+	m.stopIfExited(e)
+}
+
+// stopIfExited stops the replica if there is no panic behind e. Then runtime.Goexit is ending the goroutine, as after
+// t.Fatal, and no caller will get the error.
+func (m *machine) stopIfExited(e *MachineError) {
+	if e.Panic == nil {
+		e.Panic = "runtime.Goexit was called"
+		m.r.fatal(e)
+	}
+}
+
+// supervise runs f, which returns only when the replica stops, and returns even if f ends with runtime.Goexit. Outside
+// the state machine's methods, that was a Waiter.
+func (m *machine) supervise(f func()) {
+	var task sync.WaitGroup
+	task.Go(f)
+	task.Wait()
+	if !m.r.stopping() {
+		m.stopIfExited(&MachineError{Machine: m.name, Method: "Waiter.Done"})
+	}
 }
 
 var (

@@ -42,7 +42,8 @@ type Command struct {
 // A state machine that panics in one of its methods stops its replica, whose Err is a *MachineError with the method,
 // the index and the reason. What was committed is in the log, so nothing is lost, and a corrected program goes on from
 // there. Correct it on every member before the command is applied again, or the members' states differ. Until then,
-// ReadLog shows the command, and Recover can rebuild the ensemble without it.
+// ReadLog shows the command, and Recover can rebuild the ensemble without it. A call of runtime.Goexit, as by
+// t.Fatal, counts as a panic.
 type StateMachine interface {
 	// Apply applies one command and returns its result, which is given, on the server that proposed it, to the Waiter
 	// before the next Apply; Do returns it. A command that can't be carried out is no failure: it changes nothing, on

@@ -228,20 +228,22 @@ func (r *Replica) open() error {
 // run is the loop goroutine: find the ensemble, then step the node until told to stop.
 func (r *Replica) run() {
 	defer r.tasks.Done()
-	if err := r.work(); err != nil && r.ctx.Err() == nil {
-		r.fatal(err)
-	}
+	r.machine.supervise(func() {
+		if err := r.work(); err != nil && r.ctx.Err() == nil {
+			r.fatal(err)
+		}
+	})
 	r.callers.Wait()
 	if e := (*MachineError)(nil); errors.As(context.Cause(r.ctx), &e) && e.Panic != nil {
 		r.machine.broken = true // perhaps in Restore; whoever waits is told without it
 	}
+	defer r.shut() // also after runtime.Goexit
 	if r.node != nil {
 		if err := r.stopNode(); err != nil {
 			r.log.Error("the state machine has panicked while this server was stopping", "error", err)
 			r.node.Stop() // without the state machine
 		}
 	}
-	r.shut()
 }
 
 // stopNode fails the waiters, inside a batch.
@@ -328,7 +330,7 @@ func (r *Replica) start(v admission.Verdict) error {
 	r.replay()
 	r.published.loading.Store(false)
 	if r.applier != nil {
-		r.callers.Go(r.applier.run)
+		r.callers.Go(func() { r.machine.supervise(r.applier.run) })
 	}
 	r.tasks.Add(2)
 	go r.writeLog()
