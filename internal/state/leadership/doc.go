@@ -30,5 +30,6 @@
 // Sessions are heard by the server that their clients are connected to, which tells the leader a few times a second
 // (message.go). If a server tells nothing, because it has died or is too busy, that says nothing about its clients:
 // they have their full timeout again, from when the leader notices. So in the reconnect storm after a server's death
-// its clients have a whole timeout to get through, and not what was left of it.
+// its clients have a whole timeout to get through, and not what was left of it. A session gets that once for each
+// sign of life, however often its server falls silent.
 package leadership

@@ -221,7 +221,7 @@ func (l *Leader) hear(from member.ID) {
 	}
 }
 
-// forgiveSilent gives the sessions of servers that have fallen silent their full timeout, once for each silence.
+// forgiveSilent gives the sessions of servers that have fallen silent their full timeout; see liveness.Excuse.
 func (l *Leader) forgiveSilent() {
 	limit := silentRounds * l.opts.ReportMs
 	for id, at := range l.heardMs { // in any order: each has its own sessions
@@ -231,8 +231,7 @@ func (l *Leader) forgiveSilent() {
 		delete(l.heardMs, id)
 		n := 0
 		l.state.Sessions(func(i tree.SessionInfo) bool {
-			if member.ID(i.Owner).Server() == id {
-				l.live.Touch(i.ID)
+			if member.ID(i.Owner).Server() == id && l.live.Excuse(i.ID) {
 				n++
 			}
 			return true

@@ -23,7 +23,8 @@ type entry struct {
 	timeoutMs  int64
 	sinceMs    int64 // when its timeout began to count
 	promisedMs int64 // it does not expire before this time of the monotonic clock
-	forgiven   bool  // since it was heard last
+	forgiven   bool  // for a pause of the leader, since it was heard last
+	excused    bool  // for the silence of its server, likewise
 	expiring   bool  // Tick has reported it as due, so its expiry may be in the log
 	next, prev uint32
 }
@@ -115,8 +116,26 @@ func (l *liveness) Touch(id int64) {
 	if !ok || l.sessions[i].expiring {
 		return
 	}
+	l.sessions[i].forgiven, l.sessions[i].excused = false, false
+	l.restart(i)
+}
+
+// Excuse gives a session whose server is silent its full timeout, once for each sign of life, and reports whether it
+// has. Otherwise a dead client's session would last for as long as its server keeps failing.
+func (l *liveness) Excuse(id int64) bool {
+	i, ok := l.byID[id]
+	if !ok || l.sessions[i].expiring || l.sessions[i].excused {
+		return false
+	}
+	l.sessions[i].excused = true
+	l.restart(i)
+	return true
+}
+
+// restart makes a session's timeout count from now.
+func (l *liveness) restart(i uint32) {
 	e := &l.sessions[i]
-	e.sinceMs, e.forgiven = l.nowMs, false
+	e.sinceMs = l.nowMs
 	if due := l.roundUp(l.nowMs + e.timeoutMs); due != e.dueMs {
 		l.unlink(i)
 		l.link(i, due)
