@@ -160,7 +160,7 @@ func (m *Migration) imported(x *tree.Txn, res *tree.Result) {
 	case zk.OpCloseSession:
 		for _, e := range res.Closed {
 			m.srv.lead.SessionEnded(e.ID)
-			if c := m.srv.sessionConn(e.ID); c != nil && m.following.asked[res.Answers] == nil {
+			if c, _ := m.srv.forgetSession(e.ID); c != nil && m.following.asked[res.Answers] == nil {
 				c.kill("its session has ended at ZooKeeper")
 			}
 		}

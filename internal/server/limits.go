@@ -377,3 +377,9 @@ const (
 	// maxRotations bounds the later passwords that are known for one password.
 	maxRotations = 256
 )
+
+// The bounds of what is kept for the log of expiries.
+const (
+	maxDeparted        = 1 << 17 // sessions without a connection whose last client a server remembers
+	maxLoggedUserRunes = 128
+)

@@ -18,8 +18,9 @@ import (
 type localSession struct {
 	passwd    [16]byte
 	timeoutMs int32
-	heardNs   int64 // the server's age when its client was last heard
-	c         *conn // nil between two connections
+	heardNs   int64      // the server's age when its client was last heard
+	c         *conn      // nil between two connections
+	last      clientInfo // of the last connection that has ended
 }
 
 // openLocal makes a local session, or takes one over. done is false if the request is about another kind of session.
@@ -149,7 +150,7 @@ func wantsEphemeral(cmd *tree.Command) bool {
 // keepLocals notes who was heard, and ends local sessions whose clients have been silent for their timeout. The
 // housekeeper calls it.
 func (s *Server) keepLocals(age time.Duration, heard []int64) {
-	var silent []*conn
+	var silent expiries
 	s.mu.Lock()
 	for _, id := range heard {
 		if l := s.locals[id]; l != nil {
@@ -159,14 +160,10 @@ func (s *Server) keepLocals(age time.Duration, heard []int64) {
 	for id, l := range s.locals {
 		if age-time.Duration(l.heardNs) > ms(l.timeoutMs) {
 			delete(s.locals, id)
-			s.stats.Expired.Add(1)
-			if l.c != nil {
-				silent = append(silent, l.c)
-			}
+			closed := tree.ClosedSession{ID: id, Owner: s.origin(), TimeoutMs: l.timeoutMs}
+			silent = append(silent, expiry{closed, l.c, l.last})
 		}
 	}
 	s.mu.Unlock()
-	for _, c := range silent {
-		c.kill("its session has expired")
-	}
+	silent.finish(s)
 }

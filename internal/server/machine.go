@@ -314,25 +314,17 @@ func (s *Server) attached(info *tree.SessionInfo, origin uint64) {
 // ended forgets sessions, and closes their connections here at once: whoever goes on with one believes that it still has
 // its ephemeral nodes. Only the connection through which a client closes its own session is left to be answered.
 func (s *Server) ended(kind tree.Kind, origin uint64, closed []tree.ClosedSession) {
+	var expired expiries
 	for _, e := range closed {
 		s.lead.SessionEnded(e.ID)
-		c := s.sessionConn(e.ID)
-		if kind != tree.KindExpire {
-			if c != nil && origin != s.origin() {
-				c.kill("its session was closed on another server")
-			}
-			continue
-		}
-		s.stats.Expired.Add(1)
-		if c != nil {
-			c.kill("its session has expired")
+		c, last := s.forgetSession(e.ID)
+		if kind == tree.KindExpire {
+			expired = append(expired, expiry{e, c, last})
+		} else if c != nil && origin != s.origin() {
+			c.kill("its session was closed on another server")
 		}
 	}
-	if kind == tree.KindExpire && s.lead.Leadership().Mine { // only one server logs it, and last, because that may block
-		for _, e := range closed {
-			s.noisy.info("session expired", "session", hex(e.ID))
-		}
-	}
+	expired.finish(s)
 }
 
 // configWritten lets those in who have waited for /zookeeper/config.

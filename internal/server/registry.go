@@ -25,6 +25,7 @@ type registry struct {
 	slots     []*conn // by handle
 	freeSlots []watch.Handle
 	sessions  map[int64]*conn
+	departed  map[int64]clientInfo // of the last connection of each session that has none here any more
 	locals    map[int64]*localSession
 	perIP     map[netip.Addr]int
 	refusals  ConnectionLimits // without Open and the limits
@@ -63,6 +64,7 @@ func (r *registry) init(cfg *Config) {
 	r.maxConns, r.maxPerIP = cfg.MaxConns, cfg.MaxConnsPerIP
 	r.listeners, r.perIP = make(map[net.Listener]struct{}), make(map[netip.Addr]int)
 	r.sessions, r.locals = make(map[int64]*conn), make(map[int64]*localSession)
+	r.departed = make(map[int64]clientInfo)
 }
 
 // addConn gives a connection its handle, or says why it is not wanted.
@@ -97,6 +99,7 @@ func (r *registry) addConn(c *conn) (why string) {
 
 // removeConn takes a dead connection out, which has no watches any more: its handle is free.
 func (r *registry) removeConn(c *conn) {
+	last := clientOf(c)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.slots[c.handle] = nil
@@ -104,9 +107,13 @@ func (r *registry) removeConn(c *conn) {
 	c.removed = true
 	if r.sessions[c.session] == c {
 		delete(r.sessions, c.session)
+		if len(r.departed) >= maxDeparted {
+			clear(r.departed)
+		}
+		r.departed[c.session] = last
 	}
 	if l := r.locals[c.session]; l != nil && l.c == c {
-		l.c = nil
+		l.c, l.last = nil, last
 	}
 	r.connCount.Add(-1)
 	ip := c.remote.Addr()
@@ -120,6 +127,16 @@ func (r *registry) sessionConn(id int64) *conn {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.sessions[id]
+}
+
+// forgetSession forgets a session that has ended. It returns its connection, or nil and the client of the last one.
+func (r *registry) forgetSession(id int64) (c *conn, last clientInfo) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c, last = r.sessions[id], r.departed[id]
+	delete(r.sessions, id)
+	delete(r.departed, id)
+	return c, last
 }
 
 // setSessionConn makes c the connection of a session, unless its client has made a later one. It returns the one to close.

@@ -154,8 +154,9 @@ type SessionInfo struct {
 
 // ClosedSession is a session that a command has ended.
 type ClosedSession struct {
-	ID    int64
-	Owner uint64 // server incarnation that had it
+	ID        int64
+	Owner     uint64 // server incarnation that had it
+	TimeoutMs int32  // 0 if the whole state was replaced
 }
 
 // Result is the outcome of a command. Its slices, and the strings in them, last until the next Apply with the same Result, and

@@ -267,7 +267,8 @@ func (m *model) end(id int64, o *outcome) {
 	for _, p := range paths {
 		m.remove(p, o)
 	}
-	o.Closed = append(o.Closed, tree.ClosedSession{ID: id, Owner: m.sessions[id].owner})
+	s := m.sessions[id]
+	o.Closed = append(o.Closed, tree.ClosedSession{ID: id, Owner: s.owner, TimeoutMs: s.timeout})
 	delete(m.sessions, id)
 }
 

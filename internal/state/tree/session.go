@@ -207,5 +207,5 @@ func (t *Tree) dropSession(x *txn, sid int64) {
 	}
 	t.sum.digest -= sessionDigest(&s)
 	t.sessions.drop(sid)
-	x.r.Closed = append(x.r.Closed, ClosedSession{ID: sid, Owner: s.owner})
+	x.r.Closed = append(x.r.Closed, ClosedSession{ID: sid, Owner: s.owner, TimeoutMs: s.timeoutMs})
 }
