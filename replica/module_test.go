@@ -56,6 +56,7 @@ func TestLinksLittle(t *testing.T) {
 	const want = `github.com/klauspost/compress
 go.etcd.io/raft/v3
 golang.org/x/sys
+golang.org/x/text
 google.golang.org/protobuf
 gopherwood
 `
