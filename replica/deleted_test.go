@@ -111,6 +111,23 @@ func TestWritesWaitWhileTheDirectoryIsGone(t *testing.T) {
 	}
 }
 
+func TestACopyDoesNotReplaceTheDirectory(t *testing.T) {
+	t.Parallel()
+	s := ensemble(t, 1)[0]
+	s.add(5)
+	poll.Until(t, "the next segment is ready", func() bool { return !s.r.dir.log.NeedsPrepare() })
+	if s.r.files.check() {
+		t.Fatal("writes wait although nothing is missing")
+	}
+	if err := errors.Join(os.Rename(s.dir, s.dir+".moved"), os.CopyFS(s.dir, os.DirFS(s.dir+".moved"))); err != nil {
+		t.Fatal(err)
+	}
+	if !s.r.files.check() {
+		t.Error("writes go on, to files that the next start would not find")
+	}
+	s.wantBackup(5, 1)
+}
+
 // The log is still durable, so it would only do harm to block writes.
 func TestWritesGoOnWithoutTheIdentity(t *testing.T) {
 	t.Parallel()

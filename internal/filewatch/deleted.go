@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 
@@ -15,6 +16,7 @@ import (
 type Deleted struct {
 	mu    sync.Mutex
 	names map[string]bool // guarded by mu
+	dirs  sync.Map        // the fs.FileInfo of each directory, by name, from when it was first seen
 }
 
 // Check looks for files or directories, and returns those that are newly missing. One counts only if needed returns
@@ -25,11 +27,26 @@ func (d *Deleted) Check(fsys vfs.FS, needed func() bool, names ...string) (lost 
 		if err != nil { // it may be a directory
 			_, err = fsys.List(name)
 		}
-		if d.note(name, errors.Is(err, fs.ErrNotExist) && needed()) {
+		missing := errors.Is(err, fs.ErrNotExist) || d.isReplaced(name)
+		if missing && !needed() {
+			missing = false
+			d.dirs.Delete(name)
+		}
+		if d.note(name, missing) {
 			lost = append(lost, name)
 		}
 	}
 	return lost
+}
+
+// isReplaced reports whether a directory is another one by now, such as a copy. Writes to open files do not reach that.
+func (d *Deleted) isReplaced(name string) bool {
+	info, err := os.Stat(name)
+	if err != nil || !info.IsDir() {
+		return false
+	}
+	first, _ := d.dirs.LoadOrStore(name, info)
+	return !os.SameFile(first.(fs.FileInfo), info)
 }
 
 // note reports whether a file is newly missing.
