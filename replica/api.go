@@ -43,8 +43,8 @@ func (r *Replica) Propose(data []byte, w Waiter) error {
 	return r.enqueue(context.Background(), data, w)
 }
 
-// TryPropose is Propose that returns ErrBusy if there is no room. Up to 256 KiB of its commands may overtake each
-// caller that waits, so that neither kind starves the other.
+// TryPropose is Propose that returns ErrBusy if there is no room. Its commands may overtake each caller that waits,
+// until 256 KiB have done so. Thus neither kind starves the other.
 func (r *Replica) TryPropose(data []byte, w Waiter) error {
 	return r.enqueue(noWait, data, w)
 }
@@ -97,7 +97,7 @@ func (p *proposals) admitLocked(ctx context.Context, size int) error {
 	switch {
 	case p.refusal != nil || fits() && p.waiting.Len() == 0:
 		return p.refusal
-	case ctx == noWait && fits() && p.overtaken+size < maxOvertakingBytes:
+	case ctx == noWait && fits() && p.overtaken < maxOvertakingBytes:
 		p.overtaken += size + 1 // empty commands take room too
 		return nil
 	case ctx == noWait:

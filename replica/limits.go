@@ -17,7 +17,7 @@ const (
 	maxInboxBytes = 64 << 20
 	// maxChunkBytes cuts this server's commands into chunks; a chunk is one message to the leader.
 	maxChunkBytes = 256 << 10
-	// maxOvertakingBytes bounds what TryPropose puts ahead of one caller that waits for room.
+	// maxOvertakingBytes bounds what TryPropose puts ahead of one caller that waits for room, but for its last command.
 	maxOvertakingBytes = 256 << 10
 	// MaxCommandBytes bounds one command.
 	MaxCommandBytes = 4 << 20

@@ -95,7 +95,20 @@ func TestTryProposeOvertakesWithinALimit(t *testing.T) {
 	for s.r.TryPropose(command, nil) == nil {
 		taken += len(command)
 	}
-	if taken == 0 || taken > maxOvertakingBytes {
+	if taken == 0 || taken > maxOvertakingBytes+len(command) {
 		t.Errorf("%d bytes have overtaken the waiting command", taken)
+	}
+}
+
+func TestALargeTryProposeOvertakesOnce(t *testing.T) {
+	t.Parallel()
+	s := storeEnsemble(t, 1)[0].start()
+	s.fill()
+	s.queueUp(t.Context(), padded(1, 3<<20))
+	if err := s.r.TryPropose(padded(0, maxOvertakingBytes), nil); err != nil {
+		t.Errorf("the first command got %v", err)
+	}
+	if err := s.r.TryPropose(number(0), nil); !errors.Is(err, ErrBusy) {
+		t.Errorf("the second command got %v", err)
 	}
 }
