@@ -62,27 +62,23 @@ func (r *Replica) BackupStale(ctx context.Context, w io.Writer) (BackupInfo, err
 	return r.backup(ctx, w, BackupInfo{Stale: true, Began: time.Now()})
 }
 
-// syncOrGiveUp waits until all acknowledged commands are applied here. It waits out an election, a slow one too, or a
-// member's catching up, but not the loss of the quorum, nor commands that a blocked log holds up.
+// syncOrGiveUp is Sync that waits out an election, a slow one too, or a member's catching up, but not the loss of the
+// quorum.
 func (r *Replica) syncOrGiveUp(ctx context.Context) error {
-	applied := make(chan error, 1)
-	r.ReadIndex(node.Reader(func(err error) { applied <- err }))
 	for began := time.Now(); ; {
-		select {
-		case err := <-applied:
+		try, cancel := context.WithTimeout(ctx, backupElections*r.cfg.ElectionTimeout)
+		err := r.Sync(try)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
 			return err
-		case <-r.ctx.Done():
-			return ErrClosed
-		case <-ctx.Done():
-			if errors.Is(ctx.Err(), context.Canceled) {
-				return ctx.Err()
-			}
-		case <-time.After(backupElections * r.cfg.ElectionTimeout):
 		}
 		s := r.Status()
 		remedy, electing := "Start the other servers; "+recoverHint, false
 		if s.QuorumConnected {
 			remedy, electing = `A majority of the voters is connected, so look for slow disks and links with "gopherwood cluster doctor"`, time.Since(began) < backupElections*r.cfg.SyncLimit
+		}
+		if r.files.gone.Load() && r.cfg.AsyncApply { // it applies nothing ahead of its log, so it can't catch up
+			return errors.New("replica: no backup was made: this member's log is gone; use another, or BackupStale")
 		}
 		if ctx.Err() != nil || s.Leadership.Leader == 0 && !electing {
 			return errors.Join(fmt.Errorf(`replica: no backup was made: %w. %s; or accept a possibly stale backup with "gopherwood cluster backup --allow-stale"`,
