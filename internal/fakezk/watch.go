@@ -72,7 +72,7 @@ func (c *conn) watchOp(op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code) {
 		var r wire.AddWatchRequest
 		r.Decode(d)
 		c.watches.add(persistentWatch+watchKind(r.Mode), r.Path)
-		return (&wire.ErrorResponse{}).Append(nil), zk.OK
+		return wire.AppendInt32(nil, int32(zk.OK)), zk.OK
 	case zk.OpSetWatches:
 		var r wire.SetWatches2
 		r.SetWatches.Decode(d)

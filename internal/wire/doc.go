@@ -41,7 +41,7 @@
 //	check (only inside multi)       CheckVersionRequest           -
 //	multi, multiRead                MultiRequest                  MultiResponse
 //	setWatches, setWatches2         SetWatches, SetWatches2       -
-//	addWatch                        AddWatchRequest               ErrorResponse{0}
+//	addWatch                        AddWatchRequest               the error code 0
 //	checkWatches, removeWatches     CheckWatchesRequest, RemoveWatchesRequest  -
 //	auth                            AuthPacket                    -
 //	sasl                            GetSASLRequest                SetSASLResponse

@@ -36,8 +36,6 @@ var goldenValues = map[string]record{
 	"RequestHeader/close": &wire.RequestHeader{Xid: 7, Type: zk.OpCloseSession},
 	"ReplyHeader":         &wire.ReplyHeader{Xid: 7, Zxid: 0x0102030405060708, Err: zk.ErrNoNode},
 	"ReplyHeader/event":   &wire.ReplyHeader{Xid: zk.XidNotification, Zxid: -1},
-	"ErrorResponse":       &wire.ErrorResponse{Err: zk.ErrNodeExists},
-	"ErrorResponse/ok":    &wire.ErrorResponse{},
 
 	"ConnectRequest": &wire.ConnectRequest{LastZxidSeen: 0x0102030405060708, TimeOut: 30000, SessionID: 0x1112131415161718, Passwd: passwd,
 		ReadOnly: true, HasReadOnly: true},

@@ -44,14 +44,3 @@ func (r *ReplyHeader) Decode(d *Decoder) {
 	r.Zxid = d.Int64()
 	r.Err = zk.Code(d.Int32())
 }
-
-// ErrorResponse is the reply to addWatch, with OK in it, and the result of a multi's member that failed.
-type ErrorResponse struct {
-	Err zk.Code
-}
-
-// Append appends the record to b.
-func (r *ErrorResponse) Append(b []byte) []byte { return AppendInt32(b, int32(r.Err)) }
-
-// Decode reads the record.
-func (r *ErrorResponse) Decode(d *Decoder) { r.Err = zk.Code(d.Int32()) }

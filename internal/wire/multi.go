@@ -10,7 +10,7 @@ import (
 //
 //	| MultiHeader{type, false, -1} | request of that type | …      | MultiHeader{-1, true, -1} |
 //	| MultiHeader{type, false, 0}  | reply of that type   | …      | MultiHeader{-1, true, -1} |
-//	| MultiHeader{-1, false, err}  | ErrorResponse{err}   | …        for a member that failed
+//	| MultiHeader{-1, false, err}  | err                  | …        for a member that failed
 
 // MultiHeader starts each member of a multi and of its reply.
 type MultiHeader struct {

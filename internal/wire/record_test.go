@@ -33,7 +33,6 @@ func register[T any, P interface {
 func init() {
 	register[wire.RequestHeader]()
 	register[wire.ReplyHeader]()
-	register[wire.ErrorResponse]()
 	register[wire.ConnectRequest]()
 	register[wire.ConnectResponse]()
 	register[wire.CreateRequest]()

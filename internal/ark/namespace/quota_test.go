@@ -15,8 +15,8 @@ func checkUsage(t *testing.T, tree *Tree, dir Inode, path string) (sum Usage) {
 			sum = sum.plus(checkUsage(t, tree, e.ID, path+"/"+e.Name))
 		}
 	}
-	if used, complete := CountsOf(tree).Of(dir); complete && used != sum {
-		t.Fatalf("%s/ has %+v, and is counted as %+v", path, sum, used)
+	if n, _ := tree.get(dir); !n.needsCount() && n.used != sum {
+		t.Fatalf("%s/ has %+v, and is counted as %+v", path, sum, n.used)
 	}
 	if got, err := DirNamesOf(tree).Path(dir, "x"); err != nil || got != path+"/x" {
 		t.Fatalf("the path of %s/x is %q, %v", path, got, err)

@@ -46,12 +46,6 @@ type Counts struct{ t *Tree }
 // CountsOf returns the counts of a tree.
 func CountsOf(t *Tree) Counts { return Counts{t} }
 
-// Of returns a directory's usage, and whether all of it has been counted.
-func (c Counts) Of(dir Inode) (used Usage, complete bool) {
-	n, _ := c.t.get(dir)
-	return n.used, !n.needsCount()
-}
-
 // Step counts about limit more entries below a directory, depth first, and reports whether it is complete.
 func (c Counts) Step(dir Inode, limit int) (complete bool) {
 	stack := []Inode{dir}

@@ -51,8 +51,6 @@ public class Golden {
         put("RequestHeader/close", new RequestHeader(7, -11));
         put("ReplyHeader", new ReplyHeader(7, 0x0102030405060708L, -101));
         put("ReplyHeader/event", new ReplyHeader(-1, -1, 0));
-        put("ErrorResponse", new ErrorResponse(-110));
-        put("ErrorResponse/ok", new ErrorResponse(0));
 
         ConnectRequest q = new ConnectRequest(0, 0x0102030405060708L, 30000, 0x1112131415161718L, PASSWD, true);
         put("ConnectRequest", q);
