@@ -131,6 +131,12 @@ def test_newer_file_stays(fs, path):
     assert fs.cat(path) == b"newer"
 
 
+def test_renaming_an_open_file_fails_the_program(fs, path):
+    done = run("keep(); fs.mv(path, path + '.moved')", path)
+    assert (done.returncode, f"{path} could not be stored" in done.stderr) == (1, True)
+    assert fs.cat(f"{path}.moved") == b"old"
+
+
 @pytest.mark.parametrize(
     "program",
     [

@@ -20,7 +20,7 @@ from fsspec.core import get_compression
 from fsspec.implementations.local import LocalFileSystem
 from fsspec.utils import isfilelike
 
-from . import _batch, _bulk, _entries, _limits, _modes, _transfer
+from . import _batch, _bulk, _entries, _limits, _modes, _transfer, _unclosed
 from ._client import Client
 from ._compression import wrap_codecs
 from ._entries import Info
@@ -448,6 +448,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         for source, target in moves:
             self._prepare_parent(target)
             self._client.change({"op": "rename"}, encode(source), encode(target))
+            _unclosed.note_move(encode(source))
 
     def _destination(self, source: str, given: Path) -> str:
         target = normalize(given)

@@ -49,6 +49,12 @@ def publish(writer: "Writer") -> None:
         writer._save()
 
 
+def note_move(source: bytes) -> None:
+    """Mark the open files that a rename has left behind."""
+    for writer in list(writers):
+        writer._moved |= _channel.is_below([os.fsencode(writer.path)], [source])
+
+
 @contextmanager
 def _publishing() -> Iterator[bool]:
     """Keep other threads waiting, and tell whether this one was publishing already."""

@@ -34,6 +34,7 @@ class Writer(ArkFile):
     closed: bool
     _finished = True  # committed or discarded
     _saved = False  # published for a program that has not closed it
+    _moved = False  # the program has renamed its path, and may expect the data at the new one
 
     def __init__(self, fs: "ArkFileSystem", path: str, mode: str, block_size: int, autocommit: bool, how: Any) -> None:
         self._version, self._is_link = _entries.version(fs._client, os.fsencode(path))  # of what it replaces
@@ -175,7 +176,8 @@ class Writer(ArkFile):
             elif not self.autocommit:
                 self._drop("its transaction was not completed")
             elif self.mode == "wb" and self._current_version() != self._version:
-                self._drop("it was not closed, and the path has changed since it was opened")
+                give_up = self._lose if self._moved else self._drop
+                give_up("it was not closed, and the path has changed since it was opened")
             else:
                 self.commit()
                 self._saved = True
