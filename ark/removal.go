@@ -80,9 +80,9 @@ func (b *burst) add(e *trashEntry) {
 // changeOf returns when an entry became what it is; 0 if that is unknown. Removals change the directory that they empty.
 func changeOf(e *trashEntry) int64 {
 	if !hasFiles(e) {
-		return 0
+		return e.Placed
 	}
-	return e.Changed
+	return max(e.Changed, e.Placed)
 }
 
 // isListed is false for what has expired, was emptied or has been restored.
@@ -90,12 +90,19 @@ func isListed(e *trashEntry) bool {
 	return e.Fate == namespace.FateKept || e.Fate == namespace.FateEarly || e.Fate == namespace.FateSkipped
 }
 
-// removalsOf groups entries, which are newest first, and returns the listed groups oldest first.
-func removalsOf(entries []*trashEntry) []*burst {
+// removalsOf groups the entries at a path, which are newest first, and returns the listed groups oldest first. No
+// group reaches beyond the path, where its ID would select entries that are not among these.
+func removalsOf(top string, entries []*trashEntry) []*burst {
 	var all []*burst
 	open := make(map[namespace.TrashGroup]*burst)
 	for _, e := range entries {
-		groups := e.Groups()
+		groups := slices.DeleteFunc(e.Groups(), func(g namespace.TrashGroup) bool {
+			return !namespace.IsWithin(g.Dir, top)
+		})
+		if len(groups) == 0 {
+			all = append(all, newBurst(keyOf(e.Path), e))
+			continue
+		}
 		i := slices.IndexFunc(groups, func(g namespace.TrashGroup) bool {
 			if b := open[g]; b != nil && !b.extend(e) {
 				b.paths = nil
@@ -112,7 +119,7 @@ func removalsOf(entries []*trashEntry) []*burst {
 			delete(open, inner)
 		}
 	}
-	identify(all)
+	identify(all, top == "/")
 	slices.Reverse(all)
 	return slices.DeleteFunc(all, func(b *burst) bool { return !b.listed })
 }

@@ -38,14 +38,14 @@ func (s span) id() string {
 	return fmt.Sprintf("%s-%d-%d", s.key, s.first, s.last)
 }
 
-// parseSpan returns one without entries for an invalid ID.
+// parseSpan returns the zero value, which has no entries, for an invalid ID.
 func parseSpan(id string) span {
 	key, numbers, _ := strings.Cut(id, "-")
 	s := span{key, 0, math.MaxUint64}
 	if n, _ := fmt.Sscanf(numbers, "%d-%d", &s.first, &s.last); n == 1 {
 		s.last = s.first
 	}
-	if s.id() != id {
+	if s.id() != id || len(key) != len(keyOf(nil)) {
 		return span{}
 	}
 	return s
@@ -58,21 +58,24 @@ func (s span) has(e *trashEntry) bool {
 }
 
 // identify gives bursts their IDs. One that a single process has made without anything in between is named after that
-// process. If it is the only one of that process, and was stored without change times, the ID has no range.
-func identify(all []*burst) {
+// process. If it is that process's only one in the whole trash, and has no change times, the ID has no range.
+func identify(all []*burst, wholeTrash bool) {
 	count := make(map[string]int)
 	for _, b := range all {
 		count[processKey(b.entries[0])]++
 	}
 	for _, b := range all {
-		s := span{processKey(b.entries[0]), b.first, b.last}
-		for i, e := range b.entries[1:] {
-			if b.entries[i].ID.Seq-e.ID.Seq > 1 || processKey(e) != s.key {
+		s, seq := span{processKey(b.entries[0]), b.first, b.last}, b.last+1
+		for _, e := range b.entries {
+			if e.ID.Part == 0 {
+				seq--
+			}
+			if e.ID.Seq != seq || processKey(e) != s.key {
 				s = b.span
 				break
 			}
 		}
-		if count[s.key] == 1 && b.changed == 0 && slices.ContainsFunc(b.entries, hasFiles) {
+		if wholeTrash && count[s.key] == 1 && b.changed == 0 && slices.ContainsFunc(b.entries, hasFiles) {
 			s.first, s.last = 0, math.MaxUint64
 		}
 		b.ID = s.id()

@@ -55,6 +55,7 @@ type Conflict struct {
 	//   - "earlier": it stays there too. It was removed shortly before, perhaps in the same mistake.
 	//   - "later": likewise. It was made or changed after the moment that Since has selected.
 	//   - "expired", "emptied" or "deleted_early": it has left the trash.
+	//   - "restored": it was restored before, and is now neither at its own path nor at this one.
 	//   - "not_kept": the path ends in "*", and stands for the contents of a directory that did without the trash.
 	//   - "attributes": the directory exists again, and could not be given all the attributes that it had.
 	Reason string `json:"reason"`
@@ -78,8 +79,7 @@ type AmbiguousError struct{ Removals []Removal }
 
 // Error implements error.
 func (e *AmbiguousError) Error() string {
-	return fmt.Sprintf("there are %d removals to choose from: select with --removal or --since, or restore --all",
-		len(e.Removals))
+	return "the last removal was restored, at least in part: select with --removal or --since, or restore --all"
 }
 
 // Restore puts entries back, with their contents and attributes. It replaces nothing, and merges directories that exist
@@ -107,7 +107,7 @@ type restoration struct {
 	report *RestoreReport
 
 	taken   map[uint64]bool              // by sequence number; nil until the entries have been chosen
-	settled map[namespace.TrashID]bool   // not to be restored, or tried in vain
+	settled map[namespace.TrashID]bool   // not to be restored, or done with
 	dirs    map[string]namespace.TrashID // the entry from which each directory has its attributes
 	refused map[string]bool              // directories whose name is taken; nothing below them is restored
 	again   bool                         // a tree has been split
@@ -128,12 +128,20 @@ func (r *restoration) round(ctx context.Context) error {
 		case !r.isChosen(e):
 		case e.Fate == namespace.FateKept:
 			chosen = append(chosen, e)
+		case e.Fate == namespace.FateRestored && r.isMissing(ctx, e.Path) && r.isMissing(ctx, r.target(e.Path)):
+			r.report.Conflicts = append(r.report.Conflicts, Conflict{r.target(e.Path), "restored"})
+			r.settled[e.ID] = true
 		default:
 			r.refuse(e, "")
 		}
 	}
 	r.again = false
 	return r.send(ctx, append(chosen, r.parents(ctx, &l, chosen)...))
+}
+
+func (r *restoration) isMissing(ctx context.Context, p string) bool {
+	_, err := r.t.c.Lstat(ctx, p)
+	return err != nil && !errors.Is(err, fs.ErrPermission)
 }
 
 func (r *restoration) isChosen(e *trashEntry) bool {
@@ -245,6 +253,6 @@ func (r *restoration) note(e *trashEntry, outcome namespace.Restored) {
 		r.again = true
 	case namespace.RestoredWhole, namespace.RestoredMerged, namespace.RestoredUnlike:
 		report.Files, report.Bytes = report.Files+e.Size.Files, report.Bytes+e.Size.Bytes
-		report.Counting = report.Counting || e.Counting
+		report.Counting, r.settled[e.ID] = report.Counting || e.Counting, true
 	}
 }

@@ -3,6 +3,7 @@ package ark
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -19,20 +20,21 @@ func (r *restoration) choose(ctx context.Context, l *listing) error {
 	for _, e := range chosen {
 		r.taken[e.ID.Seq] = true
 	}
-	r.report.Others = summaries(removalsOf(slices.DeleteFunc(slices.Clone(l.entries), r.isChosen)))
+	r.report.Others = summaries(removalsOf(r.o.Path, slices.DeleteFunc(slices.Clone(l.entries), r.isChosen)))
 	if err != nil || !slices.ContainsFunc(chosen, isListed) {
 		return cmp.Or(err, ErrNotInTrash)
 	}
-	for _, at := range l.withheld {
-		if at.Add(removalPause).UnixMilli() > chosen[len(chosen)-1].By.At &&
-			at.Add(-removalPause).UnixMilli() < chosen[0].By.At {
+	kin, pause := span{parseSpan(r.o.Removal).key, 0, math.MaxUint64}, removalPause.Milliseconds()
+	for _, e := range l.withheld {
+		isNear := e.By.At+pause > chosen[len(chosen)-1].By.At && e.By.At-pause < chosen[0].By.At
+		if isNear && (r.o.Removal == "" || kin.has(e)) {
 			r.report.Withheld++
 		}
 	}
 	if r.o.All || r.o.Removal != "" {
 		return nil
 	}
-	return r.splitMixedTrees(ctx, l.entries)
+	return r.splitLaterTrees(ctx, l.entries)
 }
 
 // pick returns the entries that the options select. Both lists are newest first.
@@ -44,7 +46,7 @@ func (r *restoration) pick(all []*trashEntry) ([]*trashEntry, error) {
 		return selected, nil
 	case r.o.All:
 		listed := make(map[*trashEntry]bool)
-		for _, b := range removalsOf(selected) {
+		for _, b := range removalsOf(r.o.Path, selected) {
 			for _, e := range b.entries {
 				listed[e] = true
 			}
@@ -65,7 +67,7 @@ func (r *restoration) lastBurst(all []*trashEntry) ([]*trashEntry, error) {
 			rest = rest[1:]
 		}
 		if b.restored && (b.listed && r.o.Into != "" || !b.listed && slices.ContainsFunc(rest, isListed)) {
-			return nil, &AmbiguousError{summaries(removalsOf(all))}
+			return nil, &AmbiguousError{summaries(removalsOf(r.o.Path, all))}
 		}
 		if b.listed {
 			r.report.Removal = b.id()
@@ -116,25 +118,20 @@ func hasAncestor(in map[string]bool, p string) bool {
 	return len(in) > 0 && slices.ContainsFunc(namespace.Above(p), func(dir string) bool { return in[dir] })
 }
 
-// splitMixedTrees splits the trees from which something was removed shortly before they were. Only their parts tell
-// whether that was of the same version, so the choice has to be made again.
-func (r *restoration) splitMixedTrees(ctx context.Context, all []*trashEntry) error {
-	trees, b, taken := make(map[string]*trashEntry), r.t.batch(wire.OpRestore), r.taken
-	for _, e := range all {
-		if !taken[e.ID.Seq] && !r.settled[e.ID] {
-			continue
+// splitLaterTrees splits the trees that were removed after something else. Only their parts tell whether they are of
+// the same version as that, so the choice has to be made again.
+func (r *restoration) splitLaterTrees(ctx context.Context, all []*trashEntry) error {
+	b, taken, first := r.t.batch(wire.OpRestore), r.taken, int64(math.MaxInt64)
+	for _, e := range slices.Backward(all) {
+		if taken[e.ID.Seq] || r.settled[e.ID] {
+			first = min(first, e.By.At)
 		}
-		for _, dir := range namespace.Above(e.Path) {
-			if tree := trees[dir]; tree != nil && tree.ID.Seq != e.ID.Seq {
-				delete(trees, dir)
-				r.taken = nil
-				if err := b.add(ctx, wire.TrashItem{ID: tree.ID}, nil); err != nil {
-					return err
-				}
+		mayHaveParts := r.settled[e.ID] && !r.o.Since.IsZero() && e.Placed <= first // of the moment that is asked for
+		if (taken[e.ID.Seq] || mayHaveParts) && e.Tree && e.Fate == namespace.FateKept && e.By.At > first {
+			r.taken = nil
+			if err := b.add(ctx, wire.TrashItem{ID: e.ID}, nil); err != nil {
+				return err
 			}
-		}
-		if e.Tree && e.Fate == namespace.FateKept {
-			trees[e.Path] = e
 		}
 	}
 	return b.flush(ctx)

@@ -59,7 +59,7 @@ func (t Trash) Walk(ctx context.Context, f TrashFilter, visit func(TrashEntry) e
 		return 0, err
 	}
 	ids := make(map[uint64]string) // by sequence number
-	for _, b := range removalsOf(l.entries) {
+	for _, b := range removalsOf(clean(f.Path), l.entries) {
 		for _, e := range b.entries {
 			ids[e.ID.Seq] = b.ID
 		}
@@ -79,7 +79,7 @@ func (t Trash) Walk(ctx context.Context, f TrashFilter, visit func(TrashEntry) e
 // Removals groups the entries into removals, oldest first. hidden is as for Walk.
 func (t Trash) Removals(ctx context.Context, f TrashFilter) (all []Removal, hidden int64, err error) {
 	l, err := t.load(ctx, f)
-	return summaries(removalsOf(l.entries)), l.hidden, err
+	return summaries(removalsOf(clean(f.Path), l.entries)), l.hidden, err
 }
 
 // SetKept says whether what is removed in a directory, and below it, goes to the trash. It sets the extended attribute
@@ -154,7 +154,7 @@ type listing struct {
 	entries  []*trashEntry // that a filter has selected, newest first; a tree that was split comes before its parts
 	above    []*trashEntry // the other directories above the path
 	hidden   int64         // entries of other users
-	withheld []time.Time   // when those were removed, including the ones that have left the trash unrestored
+	withheld []*trashEntry // those, and the ones that have left the trash unrestored
 }
 
 func (t Trash) load(ctx context.Context, f TrashFilter) (l listing, err error) {
@@ -173,6 +173,9 @@ func (t Trash) load(ctx context.Context, f TrashFilter) (l listing, err error) {
 // that may contain the path.
 func (t Trash) scan(ctx context.Context, f TrashFilter, visit func(*trashEntry) error) (l listing, err error) {
 	top, selects, rules := clean(f.Path), f.selector(), t.c.user().Trash()
+	if f.Removal != "" && parseSpan(f.Removal).key == "" {
+		return l, fmt.Errorf("%q is not the ID of a removal: %w", f.Removal, ErrNotInTrash)
+	}
 	if !t.c.user().Privileged() {
 		if err := t.read(ctx, top, rules.Note); err != nil {
 			return l, err
@@ -186,7 +189,7 @@ func (t Trash) scan(ctx context.Context, f TrashFilter, visit func(*trashEntry) 
 		case shown && selects(e):
 			return visit(e)
 		case !shown && !isAbove && e.Fate != namespace.FateRestored:
-			l.withheld = append(l.withheld, time.UnixMilli(e.By.At))
+			l.withheld = append(l.withheld, e)
 			if e.Fate == namespace.FateKept {
 				l.hidden++
 			}

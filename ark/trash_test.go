@@ -238,3 +238,27 @@ func TestEvictedClientStaysOut(t *testing.T) {
 		m.fails(admin.Sessions().Evict(m.ctx, all[0].ID), fs.ErrNotExist)
 	})
 }
+
+func TestRestoreCountsOnlyWhatItSelectsAsWithheld(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		m.must(c.Mkdir(m.ctx, "/tmp", 0o755))
+		m.must(c.Chmod(m.ctx, "/tmp", fs.ModeSticky|0o777))
+		user, other := m.clientOf(unixmode.User{UID: 54321}), m.clientOf(unixmode.User{UID: 54322})
+		for _, byID := range []bool{true, false} {
+			m.must(errors.Join(user.WriteFile(m.ctx, "/tmp/mine", nil), other.WriteFile(m.ctx, "/tmp/theirs", nil)))
+			m.must(errors.Join(user.Remove(m.ctx, "/tmp/mine"), other.Remove(m.ctx, "/tmp/theirs")))
+			lines, _, err := user.Trash().Removals(m.ctx, ark.TrashFilter{})
+			m.must(err)
+			o := under("/tmp")
+			if byID {
+				o.Removal = lines[len(lines)-1].ID
+			}
+			if r := m.restore(user, o); r.Files != 1 || (r.Withheld == 0) != byID {
+				t.Errorf("with the removal %q: %+v", o.Removal, r)
+			}
+			time.Sleep(time.Hour)
+			m.must(user.Remove(m.ctx, "/tmp/mine"))
+			time.Sleep(time.Hour)
+		}
+	})
+}

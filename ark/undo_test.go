@@ -274,3 +274,80 @@ func TestRestoreSinceTakesNoLaterPartOfATree(t *testing.T) {
 		m.lists(c, "/d", "a", "b")
 	})
 }
+
+// A directory that is moved in, and a further name of a file, are a new version, however old their data are.
+func TestRestoreSeesWhatWasMovedOrLinkedLater(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		slowly(func() { m.plant(c, "/run/1/w", "/stage/2/w") }, func() { m.remove(c, "/run/1/w", "/run/1") },
+			func() { m.must(c.Rename(m.ctx, "/stage/2", "/run/2")) },
+			func() { m.remove(c, "/run/2/w", "/run/2", "/run") })
+		m.restore(c, under("/run"), ark.Conflict{Path: "/run/1", Reason: "earlier"},
+			ark.Conflict{Path: "/run/1/w", Reason: "earlier"})
+		m.lists(c, "/run", "2")
+
+		slowly(func() { m.plant(c, "/cur/1", "/store/2") }, func() { m.remove(c, "/cur/1") },
+			func() { m.must(c.Link(m.ctx, "/store/2", "/cur/2")) }, func() { m.remove(c, "/store/2", "/cur/2", "/cur") })
+		m.restore(c, under("/cur"), ark.Conflict{Path: "/cur/1", Reason: "earlier"})
+		m.lists(c, "/cur", "2")
+	})
+}
+
+func TestRestoreLooksIntoLaterTrees(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		since := under("/since")
+		for _, dir := range []string{"/last", "/since"} {
+			slowly(func() { m.plant(c, dir+"/x/f", dir+"/y/deep/f") }, func() { since.Since = time.Now() },
+				func() { m.must(c.RemoveAll(m.ctx, dir+"/x")) }, func() { m.plant(c, dir+"/y/deep/new") },
+				func() { m.must(c.RemoveAll(m.ctx, dir+"/y")) })
+		}
+		m.restore(c, under("/last"), ark.Conflict{Path: "/last/x", Reason: "earlier"})
+		m.lists(c, "/last/y/deep", "f", "new")
+		m.restore(c, since, ark.Conflict{Path: "/since/y/deep/new", Reason: "later"})
+		m.lists(c, "/since", "x", "y")
+		m.lists(c, "/since/y/deep", "f")
+	})
+}
+
+func TestRestoreNamesWhatWasRestoredElsewhere(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		m.plant(c, "/d/a", "/d/b", "/d/c")
+		m.remove(c, "/d/a", "/d/b", "/d/c", "/d")
+		peek := under("/d/a")
+		peek.Into = "/peek"
+		m.restore(c, peek)
+		m.restore(c, under("/d/b"))
+		m.restore(c, under("/d"), ark.Conflict{Path: "/d/a", Reason: "restored"})
+		m.lists(c, "/d", "b", "c")
+	})
+}
+
+// An ID selects what its line has shown, whichever path was listed.
+func TestRemovalIDsSelectNoMore(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		m.plant(c, "/links/1/f", "/links/0/keep", "/split/junk/f", "/split/keep/f", "/split/back", "/above/x/1",
+			"/above/x/2", "/above/y/1")
+		m.must(c.Link(m.ctx, "/links/1/f", "/links/0/f"))
+		m.remove(c, "/links/1/f", "/links/1", "/links/0/f", "/above/x/1", "/above/y/1")
+		m.must(errors.Join(c.RemoveAll(m.ctx, "/above"), c.RemoveAll(m.ctx, "/split")))
+		m.restore(c, under("/split/back"))
+		for _, path := range []string{"/", "/links/0", "/links/0/f", "/split/junk", "/split", "/above/x"} {
+			lines, _, err := c.Trash().Removals(m.ctx, ark.TrashFilter{Path: path})
+			m.must(err)
+			if len(lines) == 0 {
+				t.Errorf("%s has no removals", path)
+			}
+			for _, line := range lines {
+				var files int64
+				_, err := c.Trash().Walk(m.ctx, ark.TrashFilter{Removal: line.ID}, func(e ark.TrashEntry) error {
+					files += e.Files
+					return nil
+				})
+				if err != nil || files != line.Files {
+					t.Errorf("%s: the ID of %+v selects %d files: %v", path, line, files, err)
+				}
+			}
+		}
+		_, _, err := c.Trash().Empty(m.ctx, ark.TrashFilter{Removal: "nonsense"})
+		m.fails(err, ark.ErrNotInTrash)
+	})
+}

@@ -293,6 +293,9 @@ func (t *Tree) DeleteInode(id Inode) error {
 func (t *Tree) addEntry(now int64, dir Inode, name string, id Inode) {
 	e := Entry{Dir: dir, Name: name, ID: id}
 	t.update(id, func(n *inode) {
+		if t.trashMarks && (n.Kind == Dir || n.Nlink > 0) {
+			n.Placed = now
+		}
 		n.Nlink++
 		n.Changed, n.removed, n.removedAt, n.markedForGC = now, false, 0, false
 		if e.Kind = n.Kind; n.Kind == Dir {

@@ -109,8 +109,10 @@ type Attr struct {
 	// when a truncation or a failed writer leaves such chunks. It needs topology.LevelStriping.
 	Reach int64 `cbor:"35,keyasint,omitempty"`
 
-	// SharedMemory means that a client has ever claimed the file; see Locks.Claim. It needs topology.LevelLeases.
-	SharedMemory bool `cbor:"36,keyasint,omitempty"`
+	// These need topology.LevelLeases.
+
+	SharedMemory bool  `cbor:"36,keyasint,omitempty"` // a client has ever claimed the file; see Locks.Claim
+	Placed       int64 `cbor:"37,keyasint,omitempty"` // when a directory last got its name, or a file a further one
 
 	// These are only in replies.
 

@@ -133,6 +133,7 @@ func (n *inode) numbers(f *fields) {
 	number(f, &n.used.Bytes)
 	number(f, &n.used.Files)
 	number(f, &n.Reach)
+	number(f, &n.Placed)
 	if f.decoding && lock != (AppendLock{}) {
 		n.AppendLock = new(lock)
 	}

@@ -80,6 +80,8 @@ type TrashEntry struct {
 	// These need topology.LevelRecovery.
 	Changed int64 `cbor:"13,keyasint,omitempty"` // the inode's last change before the removal; 0: unknown
 	Fate    Fate  `cbor:"14,keyasint,omitempty"`
+
+	Placed int64 `cbor:"15,keyasint,omitempty"` // as in Attr; unlike Changed, it is not affected by other removals
 }
 
 // Concerns reports whether a user is root, has removed the entry, or owns it or the directory that it was in.
@@ -129,8 +131,8 @@ func TrashOf(t *Tree) Trash { return Trash{t} }
 // TrashXattr is the extended attribute that is "off" if a directory does without the trash, as does all below it.
 const TrashXattr = "user.ark.trash"
 
-// SetRemover makes the following removals go to the trash; nil makes them final. marks makes TrashXattr count, and
-// gives the parts of a tree TrashEntry.Changed.
+// SetRemover makes the following removals go to the trash; nil makes them final. marks makes TrashXattr count,
+// records Attr.Placed, and gives the parts of a tree TrashEntry.Changed.
 func (tr Trash) SetRemover(by *Remover, marks bool) { tr.t.remover, tr.t.trashMarks = by, marks }
 
 // Totals returns the sums over all entries.
@@ -233,7 +235,8 @@ func (tr Trash) insert(e TrashEntry) {
 	t := tr.t
 	n, _ := t.get(e.Inode)
 	e.Kind, e.UID, e.Size, e.Tree, e.Counting = n.Kind, n.UID, n.weight(), n.entries > 0, n.needsCount()
-	if e.Frees = n.used.Bytes; n.Kind == File && n.Nlink == 0 && !n.Inline {
+	e.Frees, e.Placed = n.used.Bytes, n.Placed
+	if n.Kind == File && n.Nlink == 0 && !n.Inline {
 		Contents{Tree: t}.Describe(&n.Attr)
 		e.Frees = n.Length - n.Holes
 	}

@@ -59,7 +59,7 @@ func (s *arkShell) trashCommand(use, short, long string, args cobra.PositionalAr
 		}
 		return run(ctx, cmd.OutOrStdout(), c.Trash())
 	})
-	cmd.Flags().StringVar(&f.Removal, "removal", "", `only the removal with this ID, from "gopherwood ark trash list"`)
+	cmd.Flags().Var(cliutil.Filter(&f.Removal), "removal", `only this removal, by its ID in "gopherwood ark trash list"`)
 	cmd.Flags().Var(cliutil.Time(&f.Since), "since", "only what was removed since this time, such as 30m or 14:30")
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
@@ -118,7 +118,6 @@ func newTrashEmptyCmd() *cobra.Command {
 		})
 	}
 	cmd := s.trashCommand("empty PATH", "Delete removed files for good", long, onePath, &f, empty)
-	cmd.Flags().Lookup("removal").Value = cliutil.Filter(&f.Removal)
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "list the removals that would be deleted")
 	return cmd
 }

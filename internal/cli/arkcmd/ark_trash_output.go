@@ -90,6 +90,7 @@ var conflictTexts = map[string]string{
 	"earlier":         "left: it was removed shortly before",
 	"later":           "left: it was made or changed later",
 	"not_kept":        "lost: its directory did without the trash",
+	"restored":        "lost: it was restored before, and is elsewhere or gone",
 	"expired":         "lost: its time in the trash was over",
 	"emptied":         "lost: it was emptied from the trash",
 	"deleted_early":   "lost: it was deleted early, because its space was needed",
@@ -126,7 +127,7 @@ func incompleteError(r *ark.RestoreReport) error {
 	add(has("earlier"), "some entries may belong to this removal; to restore them too, repeat the command with --removal %s",
 		r.Whole)
 	add(has("later"), "some entries are from a later moment; to mix them in, repeat the command with --all")
-	add(has("expired", "emptied", "deleted_early", "not_kept"), "some entries are not in the trash, and are lost")
+	add(has("expired", "emptied", "deleted_early", "not_kept", "restored"), "some entries are not in the trash")
 	add(has("attributes"), "some directories exist again, and lack attributes that they had")
 	add(r.Withheld > 0, "%d entries of this removal belong to other users; root or an administrator can restore them",
 		r.Withheld)
