@@ -22,6 +22,17 @@ import (
 // keeps the connection open unless the guard aborts it.
 func TestMountKilledWhileStalled(t *testing.T) {
 	needFUSE(t)
+	for attempt := range stallClusters {
+		stuck := false
+		if !t.Run(fmt.Sprint(attempt), func(t *testing.T) { stuck = killWhileStalled(t) }) || stuck {
+			return
+		}
+	}
+	t.Fatal("no thread of the mount has got stuck in the kernel")
+}
+
+// killWhileStalled reports whether a thread has got stuck, which takes winning a race. Only that tests the guard.
+func killWhileStalled(t *testing.T) bool {
 	f := newFleet(t, 4, "--copies", "1")
 	f.start()
 	f.pauseRebalancing()
@@ -50,7 +61,7 @@ func TestMountKilledWhileStalled(t *testing.T) {
 	}
 	for i := 0; !isStuck(a.Pid()); i++ { // the open has to come before the mount notices that the reads are slow
 		if i == len(files) {
-			t.Fatal("no thread of the mount has got stuck in the kernel")
+			return false
 		}
 		for chunk := range stallChunks {
 			call(func() { _, _ = files[i].ReadAt(make([]byte, 4096), int64(chunk)*chunkBytes) })
@@ -61,6 +72,7 @@ func TestMountKilledWhileStalled(t *testing.T) {
 	f.crash(a)
 	f.until("the blocked calls return", func() (bool, string) { return pending.Load() == 0, fmt.Sprint(pending.Load(), " are left") })
 	f.failsWith(f.begin("ls", a.dir), "Transport endpoint is not connected")
+	return true
 }
 
 // isStuck reports whether a thread of a process is in an uninterruptible sleep, and still is after a while.

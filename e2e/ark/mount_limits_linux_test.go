@@ -23,9 +23,10 @@ const (
 	filesAtOnce = 4                      // that are written while one disk is full
 	tightDisk   = 224 << 20              // bytes; less than the reserve, so such a disk is full
 
-	stallTries  = 8  // files, with each of which a thread of the mount may get stuck
-	stallChunks = 12 // of each; some are on the server that is stopped
-	openers     = 4  // threads that open one path
+	stallClusters = 6  // that are started, at most, until a thread gets stuck
+	stallTries    = 8  // files, with each of which a thread of the mount may get stuck
+	stallChunks   = 12 // of each; some are on the server that is stopped
+	openers       = 4  // threads that open one path
 
 	pageBytes  = 4096
 	stoppedFor = 300 * time.Millisecond // that a call gets to return while the servers are paused
