@@ -38,7 +38,7 @@
 //	getAllChildrenNumber            GetAllChildrenNumberRequest   int: the nodes below, at any depth
 //	getEphemerals                   GetEphemeralsRequest          vector of full paths, in no order
 //	sync                            SyncRequest                   the request's path
-//	check (only inside multi)       CheckVersionRequest           -
+//	check (only inside multi)       as DeleteRequest              -
 //	multi, multiRead                MultiRequest                  MultiResponse
 //	setWatches, setWatches2         SetWatches, SetWatches2       -
 //	addWatch                        AddWatchRequest               the error code 0

@@ -34,7 +34,6 @@ func FuzzGetChildren2Request(f *testing.F)         { fuzz[wire.GetChildren2Reque
 func FuzzGetAllChildrenNumberRequest(f *testing.F) { fuzz[wire.GetAllChildrenNumberRequest](f) }
 func FuzzGetEphemeralsRequest(f *testing.F)        { fuzz[wire.GetEphemeralsRequest](f) }
 func FuzzSyncRequest(f *testing.F)                 { fuzz[wire.SyncRequest](f) }
-func FuzzCheckVersionRequest(f *testing.F)         { fuzz[wire.CheckVersionRequest](f) }
 func FuzzReconfigRequest(f *testing.F)             { fuzz[wire.ReconfigRequest](f) }
 func FuzzSetWatches(f *testing.F)                  { fuzz[wire.SetWatches](f) }
 func FuzzSetWatches2(f *testing.F)                 { fuzz[wire.SetWatches2](f) }

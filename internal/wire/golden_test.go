@@ -73,7 +73,6 @@ var goldenValues = map[string]record{
 	"GetAllChildrenNumberRequest": &wire.GetAllChildrenNumberRequest{Path: "/a"},
 	"GetEphemeralsRequest":        &wire.GetEphemeralsRequest{PrefixPath: "/a"},
 	"SyncRequest":                 &wire.SyncRequest{Path: "/a"},
-	"CheckVersionRequest":         &wire.CheckVersionRequest{Path: "/a/b", Version: 9},
 	"ReconfigRequest":             &wire.ReconfigRequest{JoiningServers: []byte("server.4=h:1:2;3"), LeavingServers: []byte("1,2"), CurConfigID: -1},
 	"ReconfigRequest/members":     &wire.ReconfigRequest{LeavingServers: noData, NewMembers: []byte("server.1=h:1:2;3"), CurConfigID: 0x100000003},
 

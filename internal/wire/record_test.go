@@ -52,7 +52,6 @@ func init() {
 	register[wire.GetAllChildrenNumberRequest]()
 	register[wire.GetEphemeralsRequest]()
 	register[wire.SyncRequest]()
-	register[wire.CheckVersionRequest]()
 	register[wire.ReconfigRequest]()
 	register[wire.SetWatches]()
 	register[wire.SetWatches2]()

@@ -49,11 +49,8 @@ func write(o *tree.Op) (op zk.OpCode, body []byte, err error) {
 	case zk.OpCreateTTL:
 		r := wire.CreateTTLRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode, TTL: o.TTL}
 		return o.Code, r.Append(nil), nil
-	case zk.OpDelete:
+	case zk.OpDelete, zk.OpCheck: // their records have the same fields
 		r := wire.DeleteRequest{Path: o.Path, Version: o.Version}
-		return o.Code, r.Append(nil), nil
-	case zk.OpCheck:
-		r := wire.CheckVersionRequest{Path: o.Path, Version: o.Version}
 		return o.Code, r.Append(nil), nil
 	case zk.OpSetData:
 		r := wire.SetDataRequest{Path: o.Path, Data: o.Data, Version: o.Version}

@@ -92,7 +92,6 @@ public class Golden {
         put("GetAllChildrenNumberRequest", new GetAllChildrenNumberRequest("/a"));
         put("GetEphemeralsRequest", new GetEphemeralsRequest("/a"));
         put("SyncRequest", new SyncRequest("/a"));
-        put("CheckVersionRequest", new CheckVersionRequest("/a/b", 9));
         put("ReconfigRequest", new ReconfigRequest("server.4=h:1:2;3", "1,2", null, -1));
         put("ReconfigRequest/members", new ReconfigRequest(null, "", "server.1=h:1:2;3", 0x100000003L));
     }
