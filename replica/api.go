@@ -3,13 +3,13 @@ package replica
 import (
 	"container/list"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
 )
 
 // ErrTooLarge says that a command is over MaxCommandBytes.
@@ -74,8 +74,7 @@ func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
 	}
 	c := p.open
 	before := len(c.Data)
-	c.Data = binary.AppendUvarint(c.Data, uint64(len(data)))
-	c.Data = append(c.Data, data...)
+	c.Data = peer.AppendCommand(c.Data, data)
 	c.Waiters = append(c.Waiters, w)
 	if _, ok := w.(*waiter); ok {
 		c.MayShrink = true
@@ -254,7 +253,7 @@ const (
 	commandWithdrawn
 )
 
-func (r *Replica) newWaiter() *waiter { return &waiter{ch: make(chan outcome, 1), machine: r.machine} }
+func newWaiter(r *Replica) *waiter { return &waiter{ch: make(chan outcome, 1), machine: r.machine} }
 
 // Claim implements node.Withdrawable.
 func (w *waiter) Claim() bool { return w.state.CompareAndSwap(commandQueued, commandSent) }
@@ -317,7 +316,7 @@ func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
 	if err := ctx.Err(); err != nil && len(data) <= MaxCommandBytes {
 		return nil, fmt.Errorf("%w: %w", notProposedError{}, err)
 	}
-	w := r.newWaiter()
+	w := newWaiter(r)
 	if err := r.enqueue(ctx, data, w); err != nil {
 		return nil, err
 	}
@@ -376,6 +375,20 @@ func (r *Replica) Sync(ctx context.Context) error {
 	f.advance(began)
 	r.meters.sync.add(r.published.now()-began, 1)
 	return nil
+}
+
+// SyncProposals is Sync that also waits for the commands that were proposed here before it, as Barrier does.
+func (r *Replica) SyncProposals(ctx context.Context) error {
+	w := newWaiter(r)
+	r.Barrier(w)
+	select {
+	case o := <-w.ch:
+		return o.err
+	case <-r.ctx.Done():
+		return w.afterStop().err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // ask runs f on the loop goroutine and returns what it returns. f may still run after ctx has ended: it must not write

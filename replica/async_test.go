@@ -39,7 +39,7 @@ func TestDoAndSyncReturnAfterTheBatch(t *testing.T) {
 			t.Errorf("after Do the sum is %d", got)
 		}
 		// A waiter that comes later in the same batch sees whether Do was released before its end.
-		first, released := s.r.newWaiter(), make(chan bool, 1)
+		first, released := newWaiter(s.r), make(chan bool, 1)
 		resume := s.holdLoop()
 		s.r.Propose(number(2), first)
 		s.r.Propose(number(4), WaiterFunc(func(any, error) { released <- len(first.ch) > 0 }))

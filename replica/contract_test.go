@@ -136,7 +136,7 @@ func TestPanicLosesNoCalls(t *testing.T) {
 	}
 	<-m.applying
 	r.ToLeader(nil)
-	w := r.newWaiter()
+	w := newWaiter(r)
 	r.Barrier(w)
 	close(m.goOn)
 	select {

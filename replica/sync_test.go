@@ -53,6 +53,19 @@ func TestSyncDoesNotWaitForLaterCommits(t *testing.T) {
 	}
 }
 
+func TestSyncProposalsWaitsForThem(t *testing.T) {
+	t.Parallel()
+	s := ensemble(t, 1)[0]
+	for i := range uint64(100) {
+		if err := errors.Join(s.r.Propose(number(1), nil), s.r.SyncProposals(within(t))); err != nil {
+			t.Fatal(err)
+		}
+		if _, count := s.sm.get(); count != i+1 {
+			t.Fatalf("%d of %d commands are applied", count, i+1)
+		}
+	}
+}
+
 func TestAbandonedSyncsHoldNothing(t *testing.T) {
 	t.Parallel()
 	servers := storeEnsemble(t, 2)
@@ -76,10 +89,5 @@ func TestAbandonedSyncsHoldNothing(t *testing.T) {
 // drain waits until r has applied what was committed anywhere, and its own commands.
 func drain(t *testing.T, r *Replica) error {
 	t.Helper()
-	told := make(chan error, 1)
-	r.Barrier(WaiterFunc(func(_ any, err error) { told <- err }))
-	if err := receive(t, told); err != nil {
-		return err
-	}
-	return r.Sync(within(t)) // the batch has ended
+	return r.SyncProposals(within(t))
 }

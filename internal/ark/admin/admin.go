@@ -162,7 +162,7 @@ func (h *Handler) examine(ctx context.Context) Health {
 // status asks the leader. If that is this server, it needs no connection, which may be what is broken.
 func (h *Handler) status(ctx context.Context) (*ark.Status, error) {
 	if m := h.s.Master(); m != nil {
-		if own := m.Status(); own != nil && m.Replica().Sync(ctx) == nil {
+		if own := m.Status(); own != nil && m.Replica().SyncProposals(ctx) == nil {
 			return ark.StatusOf(own), nil
 		}
 	}

@@ -106,14 +106,7 @@ func (l *tableLog) flush() {
 // sync flushes, and waits until what was proposed is durable.
 func (l *tableLog) sync(ctx context.Context) error {
 	l.flush()
-	done := make(chan error, 1)
-	l.r.Barrier(replica.WaiterFunc(func(_ any, err error) { done <- err }))
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return l.r.SyncProposals(ctx)
 }
 
 // insert adds and commits an item whose data are already durable. l.order is held.

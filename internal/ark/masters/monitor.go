@@ -30,7 +30,7 @@ func (m *monitor) run(ctx context.Context) {
 		m.l.mu.Lock()
 		patienceMs := m.l.faults.detector.Patience(m.l.now(), m.l.faults.view)
 		m.l.mu.Unlock()
-		if m.l.m.r.Sync(ctx) != nil || ctx.Err() != nil {
+		if m.l.m.r.SyncProposals(ctx) != nil || ctx.Err() != nil {
 			continue // to a leader that can't commit, all others seem to be down
 		}
 		for i, server := range s.Cluster.Servers {
