@@ -85,7 +85,7 @@ const (
 	movesPerDisk   = 4                      // concurrent moves from a disk, and to it; repairs count separately
 	balanceAfter   = 3 * time.Second        // since the last disk change, so that servers started together fill together
 	cancelAfter    = 10 * time.Second       // a move is cancelled when its destination is down for this long
-	fullPause      = 5 * time.Minute        // a disk that a move has filled gets no moves for this long
+	fullPause      = 5 * time.Minute        // without moves to a disk that one has filled, unless it gains space
 	capacityMargin = 4                      // see capacity
 	outageShare    = 3                      // more than 1/outageShare of the disks down is a mass outage
 	planPerChain   = 100 * time.Microsecond // interval between plans, per chain, while replicas move

@@ -32,7 +32,8 @@ type mover struct {
 func newMover(l *leader) *mover {
 	m := &mover{l: l, sem: make(chan struct{}, 1)}
 	m.reach.l, m.reach.probes, m.reach.silent = l, make(map[uint16]probe), make(map[uint16]probe)
-	m.surveyor = surveyor{l: l, reach: &m.reach, since: make(map[topology.Slot]time.Time), filled: make(map[topology.Slot]time.Time)}
+	m.surveyor = surveyor{l: l, reach: &m.reach, since: make(map[topology.Slot]time.Time)}
+	m.surveyor.filled = make(map[topology.Slot]overflow)
 	return m
 }
 
@@ -84,8 +85,11 @@ func (m *mover) step(ctx context.Context, f topology.Cluster) {
 	stable := s.at.Sub(m.changed) >= balanceAfter
 	d := newMoveDispatcher(m.l, s, stable)
 	d.review()
-	for _, slot := range d.filled {
-		m.surveyor.filled[slot] = s.at
+	for _, o := range d.filled {
+		if last := m.surveyor.filled[o.slot]; s.at.Sub(last.at) < fullPause {
+			o.bytes += last.bytes
+		}
+		m.surveyor.filled[o.slot] = o
 	}
 	if !d.cancelled {
 		m.plan.Moves = slices.DeleteFunc(m.plan.Moves, d.start)

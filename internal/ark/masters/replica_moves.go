@@ -2,6 +2,7 @@ package masters
 
 import (
 	"slices"
+	"time"
 
 	"gopherwood/internal/ark/rebalance"
 	"gopherwood/internal/ark/topology"
@@ -23,8 +24,8 @@ type moveDispatcher struct {
 	leaving   map[uint32]bool // chains whose next move waits for such a removal
 	next      []topology.Chain
 	cancelled bool
-	filled    []topology.Slot // disks that cancelled moves have filled
-	behind    bool            // a chain can't be rebalanced before a resync has ended
+	filled    []overflow // disks that cancelled moves have filled
+	behind    bool       // a chain can't be rebalanced before a resync has ended
 }
 
 // load counts a disk's moves. Those that add redundancy don't wait for the others.
@@ -66,6 +67,13 @@ func (d *moveDispatcher) change(edit func(*topology.Coordinator) (topology.Chain
 	return ok
 }
 
+// overflow is a move that was cancelled because it had filled its destination.
+type overflow struct {
+	slot  topology.Slot
+	at    time.Time
+	bytes int64 // at least what its cancellation frees
+}
+
 // review counts the running moves, and cancels those that are obsolete.
 func (d *moveDispatcher) review() {
 	for i := range d.s.cluster.Chains {
@@ -80,7 +88,7 @@ func (d *moveDispatcher) review() {
 		case d.s.shouldCancel(c, m) && d.change(func(j *topology.Coordinator) (topology.Chain, bool) { return j.Cancel(c) }):
 			d.cancelled = true
 			if to := d.s.disk(m.Target.Slot()); to.Free+to.spare <= 0 {
-				d.filled = append(d.filled, m.Target.Slot())
+				d.filled = append(d.filled, overflow{m.Target.Slot(), d.s.at, max(d.l.sizes(c))})
 			}
 		default:
 			bytes, copied := d.l.sizes(c)

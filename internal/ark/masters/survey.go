@@ -88,7 +88,7 @@ type surveyor struct {
 	l      *leader
 	reach  *reachability
 	since  map[topology.Slot]time.Time // when disks that are down were last seen working
-	filled map[topology.Slot]time.Time // when a move last ran out of space there
+	filled map[topology.Slot]overflow  // when a move last ran out of space there
 	rev    uint64                      // of the topology that inUse is for
 	inUse  map[topology.Slot]bool
 }
@@ -190,7 +190,7 @@ func (v *surveyor) disk(server *topology.Server, i int, seen *serverReport, up b
 	if d.Up {
 		d.full = space.Full || d.Full && d.Free+d.spare < refillBytes
 	}
-	if at, ok := v.filled[d.Slot]; ok && time.Since(at) < fullPause {
+	if o := v.filled[d.Slot]; time.Since(o.at) < fullPause && d.Free < 2*o.bytes+refillBytes {
 		d.Free = min(d.Free, 1) // moves that are running may still fit
 	}
 	switch {

@@ -160,7 +160,9 @@ func TestTeam(t *testing.T) {
 func TestTogether(t *testing.T) {
 	testenv.Long(t)
 	skipUnderRace(t)
-	mustPass(t, Options{Seed: 1, Actions: []string{togetherAction}})
+	for _, seed := range []uint64{1, 81650157} { // with the second, healing fills a disk that gains space later
+		mustPass(t, Options{Seed: seed, Actions: []string{togetherAction}})
+	}
 }
 
 // TestBuffering runs each mishap of buffered writers once; -arkfs.buffering runs more seeds.
