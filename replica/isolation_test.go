@@ -122,6 +122,9 @@ func TestMetrics(t *testing.T) {
 	s := storeEnsemble(t, 1)[0].start()
 	s.add(1, 2, 3)
 	s.want(6, 3)
+	if err := s.r.Sync(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	poll.Until(t, "all commands are counted", func() bool { return s.r.Metrics().Command.Count == 3 })
 	m := s.r.Metrics()
 	if m.Elections != 1 || m.Sync.Count != 1 || m.Apply.Count != 3 || m.LogWrite.Count < 3 || m.Command.Seconds == 0 || m.Command.Buckets[len(bucketLimits)-1].Count != 3 {
