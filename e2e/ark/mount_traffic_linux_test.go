@@ -88,7 +88,9 @@ func secondEpoch(f *fleet) {
 	}
 	first := epoch()
 	second := epoch()
-	if first < int64(epochFiles*len(want)) || second > 0 {
-		f.Errorf("the epochs read %d and %d bytes, want all of the dataset and nothing", first, second)
+	// A kernel with proactive reclaim evicts some idle pages even if it has free memory.
+	if first < int64(epochFiles*len(want)) || second > first/20 {
+		f.Errorf("the epochs read %d and %d bytes, want all of the dataset and almost nothing", first, second)
 	}
+	f.Logf("FIGURE the first epoch read %d bytes, and the second %d", first, second)
 }
