@@ -45,7 +45,7 @@ type blocks struct {
 
 	reclaim func()        // closes allowed
 	allowed chan struct{} // closed when space may be returned to the file system
-	full    chan struct{} // a write has found the disk full
+	full    chan struct{} // a write has found the disk full, or it is nearly so
 	stop    func()        // closes stopped, which ends punch
 	stopped chan struct{}
 

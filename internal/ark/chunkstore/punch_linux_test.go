@@ -231,3 +231,22 @@ func TestTruncationReturnsSpace(t *testing.T) {
 		s.check("extended")
 	})
 }
+
+func TestReleaseNowWaitsForNoRound(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := newSpaceTest(t, punchFS{FS: vfs.OS()})
+		s.d.Reclaim()
+		s.add(longChunk, "a", "b", "c")
+		s.remove("a", "b")
+		time.Sleep(reclaimEvery / 4)
+		if got := s.d.Releasing(); got != 2*longChunk {
+			t.Fatalf("%d bytes are kept for reuse, want %d", got, 2*longChunk)
+		}
+		s.d.ReleaseNow()
+		time.Sleep(reclaimEvery / 4)
+		if got := s.d.Releasing(); got != 0 {
+			t.Errorf("%d bytes have not been returned", got)
+		}
+		s.check("after the release")
+	})
+}

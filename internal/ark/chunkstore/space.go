@@ -50,6 +50,9 @@ func (d *Disk) noteSlack(k key) {
 // the only replica of some data.
 func (d *Disk) Reclaim() { d.blocks.reclaim() }
 
+// ReleaseNow has the freed blocks returned to the file system without waiting for their reuse. It does not block.
+func (d *Disk) ReleaseNow() { d.blocks.reclaimNow() }
+
 // Free returns how many bytes can be written, to blocks of any size or to the table's log. Freed blocks count once the
 // file system has their space back, a few seconds later. If it cannot punch holes they count all the same, although
 // only chunks of their size fit: a full disk would otherwise stay full.

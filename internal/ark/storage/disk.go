@@ -241,6 +241,9 @@ func (d *disk) measure() {
 		}
 		d.noteFree(n, err)
 		d.releasing.Store(releasing)
+		if releasing > 0 && d.free.Load() < masters.ReserveBytes { // writes may be waiting for that space
+			d.ReleaseNow()
+		}
 	}
 }
 
