@@ -225,7 +225,8 @@ func (u *upgrade) checkStriping() {
 		}
 		return byDisk
 	}
-	data := make([]byte, upgradeDisks*chunkBytes)
+	// The chains come in rounds that use every disk once, in any order. A file may begin in the middle of a round.
+	data := make([]byte, 2*upgradeDisks*chunkBytes)
 	fill(data, 3, 1, 0)
 	for _, pair := range [][2]*shell{{u.old, u.now}, {u.now, u.old}} {
 		before := sum("written_bytes_total")
