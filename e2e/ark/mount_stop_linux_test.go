@@ -110,6 +110,7 @@ func (f *fleet) expectExit(m *mount, code int, message string) {
 // abortConnection does what umount -f does to a mount that is busy.
 func (f *fleet) abortConnection(m *mount) {
 	f.Helper()
+	f.must(unix.Statfs(m.dir, new(unix.Statfs_t))) // a mount is in the table before it has answered the kernel's INIT
 	busy := f.open(m.dir, unix.O_PATH)
 	if err := unix.Unmount(m.dir, unix.MNT_FORCE); !errors.Is(err, unix.EBUSY) {
 		f.Fatalf("umount -f: got %v, want EBUSY", err)
