@@ -139,7 +139,8 @@ func TestArkRefusesReadOnlyOnTheWritableClaim(t *testing.T) {
 		t.Errorf("the policy is %v, and its binding %v", policy, binding)
 	}
 	for _, values := range []string{"admissionPolicy: false", "readOnly: true", "enabled: false"} {
-		if mustRenderArk(t, "mount: {"+values+"}").Others["ValidatingAdmissionPolicy"] != nil {
+		policy := mustRenderArk(t, "mount: {"+values+"}").Others["ValidatingAdmissionPolicy"]
+		if strings.Contains(fmt.Sprint(policy), "ark-read-only") || policy != nil && values != "readOnly: true" {
 			t.Errorf("%s: there is a policy", values)
 		}
 	}
@@ -168,6 +169,7 @@ func TestArkWrongValues(t *testing.T) {
 		"mount: {hostPath: /run/../etc}":                "hostPath",
 		"tls: {enabled: true}":                          "needs tls.serverSecret",
 		"tls: {clientSecret: a}":                        "no effect",
+		"tls: {caConfigMap: a}":                         "no effect",
 		"extraFlags: [--disk=/tmp]":                     "the chart's own",
 		"podLabels: {app.kubernetes.io/name: other}":    "identifies the pods",
 		"failureDomain: 'a\"; b'":                       "failureDomain",

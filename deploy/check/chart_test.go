@@ -63,10 +63,10 @@ func TestValues(t *testing.T) {
 		}},
 		"tls": {"tls: {client: {enabled: true, existingSecret: a, auth: need}, quorum: {enabled: true, existingSecret: b}}",
 			func(o *chart.Objects, _ string) bool {
-				return strings.Contains(args(o), "--tls-ca=") && strings.Contains(args(o), "--peer-tls-ca=") && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 3
+				return strings.Contains(args(o), "--tls-ca=") && strings.Contains(args(o), "--peer-tls-ca=") && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 4
 			}},
 		"no disk": {"persistence: {enabled: false}", func(o *chart.Objects, _ string) bool {
-			return len(o.StatefulSet.Spec.VolumeClaimTemplates) == 0 && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 2
+			return len(o.StatefulSet.Spec.VolumeClaimTemplates) == 0 && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 3
 		}},
 		"disk": {"persistence: {size: 20Gi, storageClass: fast, annotations: {a: b}}", func(o *chart.Objects, _ string) bool {
 			claim := o.StatefulSet.Spec.VolumeClaimTemplates[0]

@@ -1,25 +1,39 @@
 # A three-server Gopherwood ensemble: kubectl apply -f gopherwood.yaml
 # Generated from the Helm chart by "make deploy". See docs/install/kubernetes.md.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: gopherwood.gopherwood.name
+  labels:
+    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/instance: "gopherwood"
+    app.kubernetes.io/version: "0.6.0"
+  annotations:
+    argocd.argoproj.io/sync-wave: "-1"
+immutable: true
+data:
+  gopherwood: Under another name the servers would get empty volumes.
+---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: gopherwood
   labels:
     app.kubernetes.io/name: gopherwood
-    app.kubernetes.io/instance: gopherwood
+    app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
 spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: gopherwood
-      app.kubernetes.io/instance: gopherwood
+      app.kubernetes.io/instance: "gopherwood"
   policyTypes: [Ingress]
   ingress:
     - from: # peer traffic
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: gopherwood
-              app.kubernetes.io/instance: gopherwood
+              app.kubernetes.io/instance: "gopherwood"
     - ports:
         - port: client
     - ports:
@@ -31,14 +45,14 @@ metadata:
   name: gopherwood
   labels:
     app.kubernetes.io/name: gopherwood
-    app.kubernetes.io/instance: gopherwood
+    app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: gopherwood
-      app.kubernetes.io/instance: gopherwood
+      app.kubernetes.io/instance: "gopherwood"
 ---
 # Client service: routes to ready servers.
 apiVersion: v1
@@ -47,13 +61,13 @@ metadata:
   name: gopherwood
   labels:
     app.kubernetes.io/name: gopherwood
-    app.kubernetes.io/instance: gopherwood
+    app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
 spec:
   type: ClusterIP
   selector:
     app.kubernetes.io/name: gopherwood
-    app.kubernetes.io/instance: gopherwood
+    app.kubernetes.io/instance: "gopherwood"
   ports:
     - name: client
       port: 2181
@@ -66,7 +80,7 @@ metadata:
   name: gopherwood-headless
   labels:
     app.kubernetes.io/name: gopherwood
-    app.kubernetes.io/instance: gopherwood
+    app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: headless
 spec:
@@ -74,7 +88,7 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: gopherwood
-    app.kubernetes.io/instance: gopherwood
+    app.kubernetes.io/instance: "gopherwood"
   ports:
     - name: client
       port: 2181
@@ -92,7 +106,7 @@ metadata:
   name: gopherwood
   labels:
     app.kubernetes.io/name: gopherwood
-    app.kubernetes.io/instance: gopherwood
+    app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
 spec:
   replicas: 3
@@ -103,12 +117,12 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: gopherwood
-      app.kubernetes.io/instance: gopherwood
+      app.kubernetes.io/instance: "gopherwood"
   template:
     metadata:
       labels:
         app.kubernetes.io/name: gopherwood
-        app.kubernetes.io/instance: gopherwood
+        app.kubernetes.io/instance: "gopherwood"
       annotations:
         gopherwood/zoo.cfg: |
           dataDir=/data
@@ -202,6 +216,7 @@ spec:
             - name: data # for an uploaded snapshot, and the backup of gopherwood migrate; an emptyDir would block kubectl drain
               mountPath: /tmp
               subPath: tmp
+            - {name: name-record, mountPath: /etc/name-record, readOnly: true}
             - name: config
               mountPath: /etc/gopherwood
               readOnly: true
@@ -212,6 +227,10 @@ spec:
               - path: zoo.cfg
                 fieldRef:
                   fieldPath: metadata.annotations['gopherwood/zoo.cfg']
+        - name: name-record
+          configMap:
+            name: gopherwood.gopherwood.name
+            items: [{key: gopherwood, path: name}]
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

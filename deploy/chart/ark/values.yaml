@@ -45,18 +45,20 @@ tls:
   serverSecret: "" # role server, for *.NAME-headless.NAMESPACE.svc
   clientSecret: "" # role writer, for the mounts and the chart's jobs; reader is enough with mount.readOnly
   monitoringSecret: "" # role reader, for the ServiceMonitor
+  caConfigMap: "" # a ConfigMap whose ca.crt replaces the secrets', such as a bundle of trust-manager
 
 # A privileged DaemonSet mounts Ark on each node. Pods get that mount and the Python API through a volume claim.
 mount:
   enabled: true
   namespaces: [] # that get the claims, besides the release's. Any pod in them can reach all files
   readOnly: false # makes both claims read-only
-  # Refuses pods with readOnly: true on the writable claim, where it has no effect. It needs the right to create a
-  # ValidatingAdmissionPolicy, and is omitted before Kubernetes 1.30.
+  # Refuses pods with readOnly: true on the writable claim, where it has no effect, and changes of tls.enabled and
+  # hostPath. It needs the right to create a ValidatingAdmissionPolicy, and is omitted before Kubernetes 1.30.
   admissionPolicy: true
   memory: 512MiB # gopherwood ark mount --memory
   cacheTimeout: 1s
   updateStrategy: OnDelete # or RollingUpdate. A restart of a mount breaks the files that are open through it
+  imageTag: "" # default: the servers'; but with OnDelete, helm upgrade keeps the tag of running mounts
   hostPath: /run/gopherwood-volumes # must be on a shared mount; it cannot be changed later
   resources: # a limit needs room for the Python API's buffers, which are up to 16 MiB for each process
     requests:
@@ -64,7 +66,7 @@ mount:
       memory: 512Mi
   nodeSelector: {}
   tolerations: [{operator: Exists}]
-  priorityClassName: ""
+  priorityClassName: system-node-critical # a node that shuts down stops such pods after the others
 
 # RollingUpdate restarts one server at a time, and waits for full redundancy. With OnDelete you delete the pods.
 updateStrategy: RollingUpdate

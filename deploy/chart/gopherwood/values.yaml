@@ -54,11 +54,13 @@ tls:
   client:
     enabled: false # adds a TLS port; the plaintext port stays open
     existingSecret: ""
+    caConfigMap: "" # a ConfigMap whose ca.crt replaces the secret's, such as a bundle of trust-manager
     port: 2281
     auth: none # client certificates signed by ca.crt: none, want or need (mutual TLS)
   quorum:
     enabled: false # mutual TLS between servers
     existingSecret: "" # the certificate must name the pods: docs/install/kubernetes.md#tls
+    caConfigMap: ""
 
 # A job refuses an upgrade or a rollback if its configuration is invalid, or if it would lose the quorum.
 upgradeCheck:

@@ -83,8 +83,9 @@ type Objects struct {
 	Budget      *policyv1.PodDisruptionBudget
 	Policy      *networkingv1.NetworkPolicy
 	Services    []*corev1.Service
-	ConfigMaps  []*corev1.ConfigMap
-	// Others are the objects that are not read strictly, by their kind.
+	ConfigMaps  []*corev1.ConfigMap // the mutable ones
+	NameRecord  *corev1.ConfigMap   // the immutable one
+	// Others are the objects that are not read strictly, by their kind. Of several, it has the last.
 	Others map[string]map[string]any
 }
 
@@ -142,11 +143,17 @@ func (o *Objects) add(kind string, text []byte) error {
 		o.Services = append(o.Services, new(corev1.Service))
 		return sigs.UnmarshalStrict(text, o.Services[len(o.Services)-1])
 	case "v1 ConfigMap":
-		o.ConfigMaps = append(o.ConfigMaps, new(corev1.ConfigMap))
-		return sigs.UnmarshalStrict(text, o.ConfigMaps[len(o.ConfigMaps)-1])
+		configMap := new(corev1.ConfigMap)
+		err := sigs.UnmarshalStrict(text, configMap)
+		if configMap.Immutable != nil && *configMap.Immutable {
+			o.NameRecord = configMap
+		} else {
+			o.ConfigMaps = append(o.ConfigMaps, configMap)
+		}
+		return err
 	case "monitoring.coreos.com/v1 ServiceMonitor", "monitoring.coreos.com/v1 PrometheusRule", "v1 ServiceAccount",
 		"rbac.authorization.k8s.io/v1 ClusterRole", "rbac.authorization.k8s.io/v1 ClusterRoleBinding",
-		"admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy",
+		"v1 ResourceQuota", "admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy",
 		"admissionregistration.k8s.io/v1 ValidatingAdmissionPolicyBinding":
 		fields := map[string]any{}
 		o.Others[strings.Fields(kind)[1]] = fields

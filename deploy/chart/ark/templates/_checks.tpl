@@ -32,7 +32,7 @@
 {{- fail "tls.enabled needs tls.serverSecret and tls.clientSecret, the names of secrets with tls.crt, tls.key and ca.crt" -}}
 {{- else if and .enabled $.Values.metrics.serviceMonitor.enabled (not .monitoringSecret) -}}
 {{- fail "with TLS, Prometheus needs a certificate; set tls.monitoringSecret to a secret with the role reader" -}}
-{{- else if and (not .enabled) (or .serverSecret .clientSecret .monitoringSecret) -}}
+{{- else if and (not .enabled) (or .serverSecret .clientSecret .monitoringSecret (get . "caConfigMap")) -}}
 {{- fail "tls has secrets, but they have no effect; set tls.enabled=true, or reset them" -}}
 {{- end -}}
 {{- end -}}

@@ -4,26 +4,27 @@
 {{- default .Chart.Name .Values.nameOverride | trunc 40 | trimSuffix "-" }}
 {{- end }}
 
-{{/* The pods' names are this and a number, and a DNS label has 63 characters. */}}
+{{/* The pods' names are this and a number. A service's name starts with a letter, and has 63 characters and no dot. */}}
 {{- define "gopherwood.fullname" -}}
-{{- if .Values.fullnameOverride }}
-{{- .Values.fullnameOverride | trunc 50 | trimSuffix "-" }}
-{{- else if contains (include "gopherwood.name" .) .Release.Name }}
-{{- .Release.Name | trunc 50 | trimSuffix "-" }}
-{{- else }}
-{{- printf "%s-%s" .Release.Name (include "gopherwood.name" .) | trunc 50 | trimSuffix "-" }}
-{{- end }}
+{{- $name := .Release.Name -}}
+{{- if not (contains (include "gopherwood.name" .) $name) -}}
+{{- $name = printf "%s-%s" $name (include "gopherwood.name" .) -}}
+{{- end -}}
+{{- if regexMatch "^[0-9]" $name -}}
+{{- $name = printf "%s-%s" .Chart.Name .Release.Name -}}
+{{- end -}}
+{{- .Values.fullnameOverride | default $name | replace "." "-" | trunc 50 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "gopherwood.selector" -}}
 app.kubernetes.io/name: {{ include "gopherwood.name" . }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
 {{/* The pods of the chart's jobs. */}}
 {{- define "gopherwood.checkSelector" -}}
 app.kubernetes.io/name: {{ include "gopherwood.name" . }}-check
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
 {{/* Not empty if upgrades are checked. With --reuse-values the key may be missing. */}}
@@ -83,6 +84,47 @@ priorityClassName: {{ . }}
 {{- fail (printf "renaming %s to %s would replace the servers with empty ones; restore nameOverride and fullnameOverride" .metadata.name $name) -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+The same guard where lookup finds nothing. Kubernetes refuses to change this record, which ends a sync of Argo CD before
+it prunes. kubectl applies the other objects regardless, but a server starts only if the record has its name.
+*/}}
+{{- define "gopherwood.nameRecord" -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Chart.Name | lower }}.{{ .Release.Name }}.name
+  labels: {{- include "gopherwood.labels" . | nindent 4 }}
+  annotations:
+    argocd.argoproj.io/sync-wave: "-1"
+immutable: true
+data:
+  {{ include "gopherwood.fullname" . }}: Under another name the servers would get empty volumes.
+{{- end }}
+
+{{- define "gopherwood.nameVolume" -}}
+- name: name-record
+  configMap:
+    name: {{ .Chart.Name | lower }}.{{ .Release.Name }}.name
+    items: [{key: {{ include "gopherwood.fullname" . }}, path: name}]
+{{- end }}
+
+{{/* The source of a volume with tls.crt, tls.key and ca.crt. Takes secret, and caConfigMap, which may be empty. */}}
+{{- define "gopherwood.tlsSource" -}}
+{{- if .caConfigMap -}}
+projected:
+  defaultMode: 0440
+  sources:
+    - secret:
+        name: {{ quote .secret }}
+        items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]
+    - configMap:
+        name: {{ quote .caConfigMap }}
+        items: [{key: ca.crt, path: ca.crt}]
+{{- else -}}
+secret: {secretName: {{ quote .secret }}, defaultMode: 0440}
 {{- end -}}
 {{- end }}
 

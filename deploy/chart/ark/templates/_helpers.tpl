@@ -13,7 +13,33 @@
 
 {{- define "ark.mountSelector" -}}
 app.kubernetes.io/name: {{ include "gopherwood.name" . }}-mount
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
+{{/*
+The image and priorityClassName of the mounts, as JSON, and whether that image is kept from before the upgrade.
+Helm 4 and Flux wait until all pods of a DaemonSet have its template, even with OnDelete, so a new version of the servers
+must leave that template alone. Where lookup finds nothing it changes, which restarts no pod; Argo CD does not wait.
+*/}}
+{{- define "ark.mountVersion" -}}
+{{- $mount := .Values.mount -}}
+{{- $repository := print .Values.image.repository ":" -}}
+{{- $version := dict "image" (include "gopherwood.image" .) "priorityClassName" $mount.priorityClassName "kept" false -}}
+{{- $live := lookup "apps/v1" "DaemonSet" .Release.Namespace (print (include "gopherwood.fullname" .) "-mount") -}}
+{{- if get $mount "imageTag" -}}
+{{- $_ := set $version "image" (print $repository $mount.imageTag) -}}
+{{- else if and (eq $mount.updateStrategy "OnDelete") (dig "status" "numberReady" 0 $live) -}}
+{{- $pod := $live.spec.template.spec -}}
+{{- $image := (first $pod.containers).image -}}
+{{- if and (hasPrefix $repository $image) (ne $image $version.image) -}}
+{{- $_ := set (set $version "image" $image) "kept" true -}}
+{{- /* Mounts of 0.5.0 have no class, and get the default one together with their next image. */ -}}
+{{- if and (not (get $pod "priorityClassName")) (eq $mount.priorityClassName "system-node-critical") -}}
+{{- $_ = set $version "priorityClassName" "" -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $version -}}
 {{- end }}
 
 {{/* The variables with which the commands need no flags. Takes root, and the role whose secret is mounted. */}}
@@ -37,9 +63,11 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{/* The volume of a role's secret, and its mount. Both take root and role, and are empty without TLS. */}}
 {{- define "ark.secretVolume" -}}
-{{- if .root.Values.tls.enabled -}}
+{{- $tls := .root.Values.tls -}}
+{{- if $tls.enabled -}}
+{{- $source := dict "secret" (get $tls (print .role "Secret")) "caConfigMap" (get $tls "caConfigMap") -}}
 - name: tls-{{ .role }}
-  secret: {secretName: {{ get .root.Values.tls (print .role "Secret") | quote }}, defaultMode: 0440}
+  {{- include "gopherwood.tlsSource" $source | nindent 2 }}
 {{- end -}}
 {{- end }}
 

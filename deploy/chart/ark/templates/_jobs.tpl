@@ -13,7 +13,8 @@ securityContext: {{- toYaml .root.Values.containerSecurityContext | nindent 2 }}
 volumeMounts: {{- include "ark.secretMount" . | nindent 2 }}
 {{- end }}
 
-{{/* The check before "helm upgrade" or "helm rollback". Takes root, name, command, stopsServers and mustAnswer. */}}
+{{/* The check before "helm upgrade" or "helm rollback". Takes root, name, command, stopsServers, mustAnswer, and
+compares: whether the job itself has to find out if servers stop. */}}
 {{- define "ark.checkJob" -}}
 {{- $server := dict "root" .root "role" "server" -}}
 {{- $client := dict "root" .root "role" "client" -}}
@@ -29,13 +30,33 @@ volumeMounts: {{- include "ark.secretMount" . | nindent 2 }}
             {{- include "ark.secretMount" $client | nindent 12 }}{{/* so that it has to exist */}}
         {{- if .stopsServers }}
         - name: check
+          {{- if .compares }}
+          envFrom: [{configMapRef: {name: {{ include "gopherwood.fullname" .root }}-applied, optional: true}}]
+          command:
+            - sh
+            - -c
+            - |
+              if [ "${APPLIED_REPLICAS:-0}" -gt {{ int .root.Values.replicaCount }} ]; then
+                exec gopherwood cluster check-restart "$@"
+              fi
+              {{- if eq .root.Values.updateStrategy "OnDelete" }}
+              if [ -n "$APPLIED_TEMPLATE" ]; then
+              {{- else }}
+              if [ "$APPLIED_TEMPLATE" = {{ include "ark.podTemplate" .root | sha256sum }} ]; then
+              {{- end }}
+                exec echo "no server stops"
+              fi
+              exec gopherwood cluster check-restart "$@" --allow-absent
+            - sh
+          {{- else }}
           command: [gopherwood, cluster, check-restart]
+          {{- end }}
           args:
             - --keep={{ seq (int .root.Values.replicaCount) | replace " " "," }}
             - --descending
             - --timeout=45s # longer than DNS caches keep the address of a replaced pod
             - --override-hint=to proceed anyway, use helm {{ .command }} --no-hooks
-            {{- if not .mustAnswer }}
+            {{- if not (or .mustAnswer .compares) }}
             - --allow-absent
             {{- end }}
           {{- include "ark.jobContainer" $client | nindent 10 }}

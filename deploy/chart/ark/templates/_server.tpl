@@ -127,7 +127,9 @@ spec:
         - {name: disk{{ . }}, mountPath: /disks/{{ . }}}
         {{- end }}
         {{- include "ark.secretMount" $server | nindent 8 }}
+        - {name: name-record, mountPath: /etc/name-record, readOnly: true}
   volumes:
+    {{- include "gopherwood.nameVolume" . | nindent 4 }}
     {{- include "ark.secretVolume" $server | nindent 4 }}
     {{- if $readsNodes }}
     - name: token

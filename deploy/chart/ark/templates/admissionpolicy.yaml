@@ -1,7 +1,46 @@
 {{- $mount := .Values.mount }}
-{{- if and $mount.enabled $mount.admissionPolicy (not $mount.readOnly) (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
+{{- if and $mount.enabled $mount.admissionPolicy (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
 {{- $name := include "gopherwood.fullname" . }}
 {{- $policy := printf "ark.%s.%s" .Release.Namespace $name }}
+# The chart's checks of these changes need lookup, which finds nothing under helm template.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $policy }}.updates
+  labels: {{- include "gopherwood.labels" . | nindent 4 }}
+spec:
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets], resourceNames: [{{ $name }}]}
+      - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [daemonsets], resourceNames: [{{ $name }}-mount]}
+  variables:
+    - name: tls
+      expression: >-
+        [oldObject, object].map(o, o.spec.template.spec.?volumes.orValue([]).exists(v, v.name.startsWith('tls-')))
+    - name: hostPath
+      expression: >-
+        [oldObject, object].map(o,
+        o.spec.template.spec.?volumes.orValue([]).filter(v, v.name == 'volumes').map(v, v.hostPath.path))
+  validations:
+    - expression: >-
+        variables.tls[0] == variables.tls[1] || object.metadata.?annotations[?'gopherwood/servers-update'].orValue('') == 'OnDelete'
+      message: "servers with and without TLS cannot communicate: restore tls.enabled, or see docs/ark/kubernetes.md#tls"
+    - expression: variables.hostPath[0] == variables.hostPath[1]
+      message: "running pods use the mounts below the previous path: restore mount.hostPath"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $policy }}.updates
+  labels: {{- include "gopherwood.labels" . | nindent 4 }}
+spec:
+  policyName: {{ $policy }}.updates
+  validationActions: [Deny]
+  matchResources:
+    namespaceSelector:
+      matchLabels: {kubernetes.io/metadata.name: {{ quote .Release.Namespace }}}
+{{- if not $mount.readOnly }}
+---
 # A container runtime applies readOnly only to the top of a volume, so such a pod could still change all files. The flag
 # does work with a subPath into fs.
 apiVersion: admissionregistration.k8s.io/v1
@@ -40,4 +79,5 @@ spec:
         - key: kubernetes.io/metadata.name
           operator: In
           values: {{ append $mount.namespaces .Release.Namespace | uniq | toJson }}
+{{- end }}
 {{- end }}

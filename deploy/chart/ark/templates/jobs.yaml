@@ -3,17 +3,29 @@
 {{- /*
 An upgrade that stops no server, such as one that adds the spare for self-healing, needs no healthy cluster. Silence is a
 refusal if servers are known to be ready, or to leave. A rollback runs the job that was rendered with its target revision,
-which cannot know any of that.
+which cannot know any of that. If lookup finds nothing, the job decides when it runs: the ConfigMap below still describes
+the previous revision then.
 */}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $shrinks := gt (dig "spec" "replicas" (include "ark.lastClaim" .) $live | int) (int .Values.replicaCount) }}
-{{- $changed := ne (dig "metadata" "annotations" "gopherwood/pod-template" "" $live) (include "ark.podTemplate" . | sha256sum) }}
-{{- $stops := or $shrinks (and $changed (eq .Values.updateStrategy "RollingUpdate")) }}
+{{- $template := include "ark.podTemplate" . | sha256sum }}
+{{- $changed := ne (dig "metadata" "annotations" "gopherwood/pod-template" "" $live) $template }}
+{{- $stops := or $shrinks (not $live) (and $changed (eq .Values.updateStrategy "RollingUpdate")) }}
 {{- $mustAnswer := or $shrinks (dig "status" "readyReplicas" 0 $live) }}
+{{- $compares := not (or $live $shrinks) }}
 ---
-{{ include "ark.checkJob" (dict "root" . "name" (print $name "-check") "command" "upgrade" "stopsServers" $stops "mustAnswer" $mustAnswer) }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-applied
+  labels: {{- include "gopherwood.labels" . | nindent 4 }}
+data:
+  APPLIED_REPLICAS: {{ int .Values.replicaCount | quote }}
+  APPLIED_TEMPLATE: {{ quote $template }}
 ---
-{{ include "ark.checkJob" (dict "root" . "name" (print $name "-rollback") "command" "rollback" "stopsServers" true "mustAnswer" false) }}
+{{ include "ark.checkJob" (dict "root" . "name" (print $name "-check") "command" "upgrade" "stopsServers" $stops "mustAnswer" $mustAnswer "compares" $compares) }}
+---
+{{ include "ark.checkJob" (dict "root" . "name" (print $name "-rollback") "command" "rollback" "stopsServers" true "mustAnswer" false "compares" false) }}
 {{- end }}
 ---
 {{- $client := dict "root" . "role" "client" }}

@@ -2,6 +2,7 @@
 {{- $name := include "gopherwood.fullname" . }}
 {{- $mount := .Values.mount }}
 {{- $client := dict "root" . "role" "client" }}
+{{- $version := include "ark.mountVersion" . | fromJson }}
 {{- $parent := printf "%s/%s" $mount.hostPath .Release.Namespace }}
 {{- range dig "spec" "template" "spec" "volumes" list (lookup "apps/v1" "DaemonSet" .Release.Namespace (print $name "-mount")) }}
 {{- if and (eq .name "volumes") (ne .hostPath.path $parent) }}
@@ -13,6 +14,8 @@ kind: DaemonSet
 metadata:
   name: {{ $name }}-mount
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
+  annotations:
+    gopherwood/servers-update: {{ .Values.updateStrategy }} # for the admission policy
 spec:
   updateStrategy: {type: {{ $mount.updateStrategy }}}
   selector:
@@ -31,14 +34,17 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- range $key := list "nodeSelector" "tolerations" "priorityClassName" }}
+      {{- range $key := list "nodeSelector" "tolerations" }}
       {{- with get $mount $key }}
       {{ $key }}: {{ toJson . }}
       {{- end }}
       {{- end }}
+      {{- with $version.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
       containers:
         - name: mount
-          image: {{ include "gopherwood.image" . }}
+          image: {{ $version.image }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [gopherwood, ark, mount, --for-containers, /volumes/{{ $name }}]
           args:
@@ -69,6 +75,19 @@ spec:
         - name: volumes
           hostPath: {path: {{ $parent }}, type: DirectoryOrCreate}
         {{- include "ark.secretVolume" $client | nindent 8 }}
+{{- if hasPrefix "system-" $mount.priorityClassName }}
+---
+# Some clusters, such as GKE's, admit pods of a system class only in a namespace that has a quota for it.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: {{ $name }}-mount
+  labels: {{- include "gopherwood.labels" . | nindent 4 }}
+spec:
+  hard: {pods: 1M}
+  scopeSelector:
+    matchExpressions: [{scopeName: PriorityClass, operator: In, values: [{{ $mount.priorityClassName }}]}]
+{{- end }}
 {{- range $namespace := append $mount.namespaces .Release.Namespace | uniq }}
 {{- range $mode := list "ReadWriteMany" "ReadOnlyMany" }}
 {{- $claimName := print $name (ternary "-read-only" "" (eq $mode "ReadOnlyMany")) }}

@@ -9,6 +9,7 @@ metadata:
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
   annotations:
     gopherwood/pod-template: {{ sha256sum $template | quote }} # tells the next upgrade whether it restarts the pods
+    gopherwood/servers-update: {{ .Values.updateStrategy }} # for the admission policy
 spec:
   replicas: {{ .Values.replicaCount }}
   ordinals: {start: 1} # the pod's number is the server ID

@@ -5,7 +5,7 @@
 {{- if and $tls.enabled (not $tls.existingSecret) -}}
 {{- fail (printf "tls.%s.enabled needs tls.%s.existingSecret, the name of a secret with tls.crt, tls.key and ca.crt" $part $part) -}}
 {{- end -}}
-{{- if and (not $tls.enabled) (or $tls.existingSecret (ne (dig "auth" "none" $tls) "none") (ne (dig "port" 2281 $tls | int) 2281)) -}}
+{{- if and (not $tls.enabled) (or $tls.existingSecret (get $tls "caConfigMap") (ne (dig "auth" "none" $tls) "none") (ne (dig "port" 2281 $tls | int) 2281)) -}}
 {{- fail (printf "tls.%s has settings, but they have no effect; set tls.%s.enabled=true, or reset them" $part $part) -}}
 {{- end -}}
 {{- end -}}
@@ -53,7 +53,7 @@
 {{- end -}}
 {{- $volumes := list -}}
 {{- range get .Values "extraVolumes" | default list -}}
-{{- if has .name (concat $volumes (list "data" "config" "tls-client" "tls-quorum") (ternary (list "datalog") list (dig "log" "enabled" false $.Values.persistence))) -}}
+{{- if has .name (concat $volumes (list "data" "config" "name-record" "tls-client" "tls-quorum") (ternary (list "datalog") list (dig "log" "enabled" false $.Values.persistence))) -}}
 {{- fail (printf "the name %s in extraVolumes is taken; choose another" .name) -}}
 {{- end -}}
 {{- $volumes = append $volumes .name -}}
@@ -62,7 +62,7 @@
 {{- if not (has .name $volumes) -}}
 {{- fail (printf "extraVolumeMounts names the volume %s; add it to extraVolumes" .name) -}}
 {{- end -}}
-{{- if regexMatch "^/((data|etc/gopherwood|etc/gopherwood-tls/(client|quorum))(/.*)?|tmp)?$" (clean .mountPath) | or (and (dig "log" "enabled" false $.Values.persistence) (regexMatch "^/datalog(/.*)?$" (clean .mountPath))) -}}
+{{- if regexMatch "^/((data|etc/name-record|etc/gopherwood|etc/gopherwood-tls/(client|quorum))(/.*)?|tmp)?$" (clean .mountPath) | or (and (dig "log" "enabled" false $.Values.persistence) (regexMatch "^/datalog(/.*)?$" (clean .mountPath))) -}}
 {{- fail (printf "%s in extraVolumeMounts is in one of the chart's volumes; choose another, such as /etc/gopherwood-extra" .mountPath) -}}
 {{- end -}}
 {{- end -}}

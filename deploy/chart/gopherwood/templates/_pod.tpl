@@ -26,11 +26,10 @@ ssl.quorum.allowReverseDnsLookup=true
         fieldRef:
           fieldPath: metadata.annotations['gopherwood/zoo.cfg']
 {{- range $part := list "client" "quorum" }}
-{{- if (index $.Values.tls $part).enabled }}
+{{- $tls := index $.Values.tls $part }}
+{{- if $tls.enabled }}
 - name: tls-{{ $part }}
-  secret:
-    secretName: {{ (index $.Values.tls $part).existingSecret }}
-    defaultMode: 0440
+  {{- include "gopherwood.tlsSource" (dict "secret" $tls.existingSecret "caConfigMap" (get $tls "caConfigMap")) | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- with get .Values "extraVolumes" }}

@@ -109,9 +109,11 @@ spec:
             - name: datalog
               mountPath: /datalog
             {{- end }}
+            - {name: name-record, mountPath: /etc/name-record, readOnly: true}
             {{- include "gopherwood.configMounts" . | nindent 12 }}
       volumes:
         {{- include "gopherwood.configVolumes" . | nindent 8 }}
+        {{- include "gopherwood.nameVolume" . | nindent 8 }}
         {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {}
