@@ -21,6 +21,7 @@ type Fault struct {
 	Clients  []string `json:"clients,omitempty"`
 	Excluded bool     `json:"excluded,omitempty"` // its replicas are kept out of their chains
 	Avoided  bool     `json:"avoided,omitempty"`  // new files avoid it, if other chains are available
+	Blocking bool     `json:"blocking,omitempty"` // writes are waiting for it
 }
 
 // MetadataServer is a voter of the Raft group, as the leader sees it.
@@ -41,7 +42,7 @@ func (s *Status) addFaults(w *wire.Status) {
 	for _, f := range w.Faults {
 		s.Faults = append(s.Faults, Fault{
 			Kind: cmp.Or(faultKinds[f.Kind], "unknown"), Server: f.Server, Disk: f.Disk, Text: f.String(),
-			Servers: f.Servers, Clients: f.Clients, Excluded: f.Excluded, Avoided: f.Avoid,
+			Servers: f.Servers, Clients: f.Clients, Excluded: f.Excluded, Avoided: f.Avoid, Blocking: f.Blocking,
 		})
 	}
 	for _, m := range w.Metadata {

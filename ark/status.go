@@ -138,6 +138,8 @@ type ChainStatus struct {
 	Fewer   int `json:"fewer"`   // degraded chains: some replicas are down or resyncing
 	Waiting int `json:"waiting"` // unavailable chains: all their servers are down
 
+	InOneRack int `json:"in_one_rack,omitempty"` // chains with several replicas, all of them in the same rack
+
 	ReadOnly     int `json:"read_only"`     // degraded chains with fewer than MinCopies replicas
 	MinCopies    int `json:"min_copies"`    // the number of replicas that a write requires
 	FewestCopies int `json:"fewest_copies"` // the lowest replica count of any chain, excluding replicas with a corrupt chunk
@@ -166,7 +168,10 @@ func StatusOf(w *wire.Status) *Status {
 		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks, w.Movement.HealInMs))
 	}
 	for _, c := range w.Cluster.Chains {
-		s.Chains.MinCopies = max(s.Chains.MinCopies, c.Min, 1)
+		s.Chains.MinCopies = max(s.Chains.MinCopies, c.WriteQuorum())
+		if w.Cluster.IsInOneRack(&c) {
+			s.Chains.InOneRack++
+		}
 	}
 	s.Chains.Copies, s.MetadataFull = s.Settings.Copies, w.Cluster.MetadataFull
 	b, trash := &w.Backup, &w.TrashStatus

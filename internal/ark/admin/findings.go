@@ -62,6 +62,8 @@ func Examine(s *ark.Status) []Finding {
 		f.add(c.Fewer > c.ReadOnly, "degraded", Warning, "gopherwood ark rebalance --wait returns when they have",
 			"%d of %d chains have not reached the replication factor of %d yet", c.Fewer, c.All, c.Copies)
 	}
+	f.add(c.InOneRack > 0, "one_rack", Warning, "add servers in other racks, or correct their --rack",
+		"%d of %d chains have all their replicas in one rack", c.InOneRack, c.All)
 	f.faults(s)
 	f.metadata(s)
 	for _, one := range s.Servers {

@@ -36,13 +36,15 @@ func (f *findings) faults(s *ark.Status) {
 		case one.Excluded:
 			level, effect = Error, "; it is excluded from its chains"+healing(s, disksOf(s, one)...)
 		case broken && one.Avoided && hasReplicas(s, one):
-			level, effect = Error, "; it is not excluded, because other servers have faults too, so writes to its "+
-				"chains wait"
+			level, effect = Error, "; it is not excluded, because other servers have faults too"
 		case broken && len(one.Servers) == 0:
-			remedy.kind, effect = "client_unreachable", ", whose writes to its chains wait"
+			remedy.kind = "client_unreachable"
 			remedy.do = "check the firewall and the routes between those hosts and the server's main port"
 		case one.Avoided:
 			effect = "; new files avoid it if other chains are available"
+		}
+		if one.Blocking {
+			level, effect = Error, effect+"; writes are waiting for it"
 		}
 		if slow := slowDiskOf(s, one); one.Kind == "stalled" && slow != "" {
 			effect, remedy.do = ", because "+slow+effect, faultRemedies["slow_disk"].do

@@ -63,6 +63,21 @@ func TestExamine(t *testing.T) {
 			disk: disk{Mode: Active, Serving: 18}, change: func(s *ark.Status) { s.Chains.Copies, s.Chains.Fewer = 4, 24 },
 			want: []string{"warning: 24 of 24 chains have not reached the replication factor of 4"},
 		},
+		"one rack": {
+			disk: disk{Mode: Active, Serving: 18}, change: func(s *ark.Status) { s.Chains.InOneRack = 24 },
+			want: []string{"warning: 24 of 24 chains have all their replicas in one rack…--rack"},
+		},
+		"waiting writes": {
+			disk: disk{Mode: Active, Serving: 18},
+			change: func(s *ark.Status) {
+				s.Faults = []ark.Fault{
+					{Kind: "unreachable", Text: "idle", Clients: []string{"a"}},
+					{Kind: "unreachable", Text: "client", Clients: []string{"b"}, Blocking: true},
+					{Kind: "stalled", Text: "link", Servers: []uint16{1}, Blocking: true},
+				}
+			},
+			want: []string{"error: client; writes are waiting", "error: link; writes are waiting", "warning: idle"},
+		},
 		"blocked": {
 			disk: disk{Mode: Draining, Serving: 3},
 			change: func(s *ark.Status) {

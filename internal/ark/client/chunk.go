@@ -153,6 +153,9 @@ func (c *Client) sendWrite(ctx context.Context, l namespace.Layout, index uint32
 		return changed, errReadOnly
 	}
 	_, err := c.callTarget(ctx, at.Head(), wire.KindWrite, w, w.Change.Data, answer, nil)
+	if err != nil {
+		c.router.NoteFailedWrite(at.Head().Slot().Server())
+	}
 	return changed, err
 }
 

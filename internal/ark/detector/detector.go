@@ -3,8 +3,8 @@
 //
 //   - Silence (silence.go): a server without heartbeats is evicted. The timeout grows when most servers, or the
 //     leader's own, are late, because the cause is then probably the leader.
-//   - Broken links (links.go): the live server that the complaints have in common is excluded from its chains. At most
-//     one is excluded at a time.
+//   - Broken links (links.go, exclusions.go): the live servers that the complaints have in common are excluded from the
+//     chains that can do without them.
 //   - Slowness (slow.go): new files avoid a server or a disk that stays much slower than the others.
 //
 // A leader that is itself the suspect is told to step down.
@@ -24,7 +24,7 @@ import (
 type Times struct {
 	// Settle is how long a complaint must last before it counts, so that those with the same cause are seen together.
 	Settle int64
-	// HoldOff is the least time for which a server is excluded. It doubles for each repeat.
+	// HoldOff is how long a server is excluded if no probes show when its fault ends. It doubles for each repeat.
 	HoldOff int64
 	// MaxPatience bounds Detector.Patience. Twice as much applies while the leader is accused.
 	MaxPatience int64
@@ -37,14 +37,13 @@ type Detector struct {
 	began   int64
 	servers map[uint16]*server
 
-	observers     map[Observer]*observation
-	stalls        map[topology.Stall]span
-	excluded      exclusionState
-	lastExclusion exclusionState // it may have ended
-	slow          map[backoffKey]*slowness
-	test          SpeedTest // the last one
-	testUntil     int64
-	backoffs      map[backoffKey]*backoff
+	observers  map[Observer]*observation
+	stalls     map[topology.Stall]span
+	exclusions map[uint16]*exclusion
+	slow       map[backoffKey]*slowness
+	test       SpeedTest // the last one
+	testUntil  int64
+	backoffs   map[backoffKey]*backoff
 }
 
 // New returns the detector of a leader whose term has just begun.
@@ -53,6 +52,7 @@ func New(times Times, self uint16, now int64) *Detector {
 		times: times, self: self, began: now, servers: make(map[uint16]*server),
 		observers: make(map[Observer]*observation), stalls: make(map[topology.Stall]span),
 		slow: make(map[backoffKey]*slowness), backoffs: make(map[backoffKey]*backoff),
+		exclusions: make(map[uint16]*exclusion),
 	}
 }
 
@@ -65,20 +65,22 @@ type View struct {
 
 // Verdict is what the leader is to do.
 type Verdict struct {
-	Exclusion topology.Exclusion
+	Exclusions []topology.Exclusion // by priority
 	// Down are the disks that get no new replicas, and that count as down for self-healing.
 	Down []topology.Exclusion
-	// StepDown means that the leader is the suspect.
-	StepDown  bool
-	SpeedTest *SpeedTest // nil: none is wanted
-	Faults    []Fault    // new files avoid the disks of those with Avoid
+	// StepDown means that the leader is the suspect. With Urgent, servers are losing their leases because of it.
+	StepDown, Urgent bool
+	SpeedTest        *SpeedTest // nil: none is wanted
+	Faults           []Fault    // new files avoid the disks of those with Avoid
 }
 
 // Step judges what has been observed. It is to be called several times per Times.Settle.
 func (d *Detector) Step(now int64, v View) Verdict {
 	maps.DeleteFunc(d.observers, func(_ Observer, t *observation) bool { return now-t.at > ObservationLife })
-	verdict := Verdict{StepDown: d.missesItself(now, v)}
+	var verdict Verdict
 	d.checkLinks(now, v, &verdict)
+	verdict.Urgent = d.missesItself(now, v) || (verdict.StepDown && 2*len(d.live(now, v)) <= len(v.Servers))
+	verdict.StepDown = verdict.StepDown || verdict.Urgent
 	d.checkSpeed(now, v, &verdict)
 	return verdict
 }
@@ -119,12 +121,7 @@ func (d *Detector) reset(id uint16) {
 	maps.DeleteFunc(d.stalls, func(s topology.Stall, _ span) bool {
 		return s.From.Server() == id || s.To.Server() == id
 	})
-	if d.excluded.Server == id {
-		d.excluded = exclusionState{}
-	}
-	if d.lastExclusion.Server == id {
-		d.lastExclusion = exclusionState{}
-	}
+	delete(d.exclusions, id)
 }
 
 // sortedSet sorts a list, and drops its duplicates.

@@ -73,9 +73,12 @@ func (r *rig) repair() {
 	r.stalls = nil
 }
 
-func (r *rig) wantExcluded(want topology.Exclusion) {
+func (r *rig) wantExcluded(want ...topology.Exclusion) {
 	r.Helper()
-	if r.verdict.Exclusion != want {
+	want = slices.DeleteFunc(want, func(e topology.Exclusion) bool { return e == nobody })
+	if !slices.EqualFunc(r.verdict.Exclusions, want, func(a, b topology.Exclusion) bool {
+		return a.Server == b.Server && a.Disk == b.Disk && a.Peer == b.Peer
+	}) {
 		r.Errorf("at %d ms: %+v, want %+v", r.now, r.verdict, want)
 	}
 }
@@ -151,40 +154,6 @@ func TestThePartyInCommonIsExcluded(t *testing.T) {
 			r.wantExcluded(tt.want)
 			r.wantFaults(tt.text)
 		})
-	}
-}
-
-func TestOneServerAtATime(t *testing.T) {
-	r := newRig(t, 7)
-	r.cut(4, 1, 2)
-	r.run(2000)
-	r.cut(5, 1, 2, 3)
-	r.run(60_000)
-	r.wantExcluded(whole(4))
-	r.wantFaults("server 5 can't be reached")
-	r.view.Servers = slices.Delete(r.view.Servers, 3, 4) // its replicas have been recreated elsewhere
-	r.run(200)
-	if r.wantExcluded(whole(5)); !slices.Contains(r.verdict.Down, whole(4)) {
-		t.Errorf("server 4 may get replicas again: %+v", r.verdict)
-	}
-}
-
-func TestExclusionsBackOffUntilARestart(t *testing.T) {
-	r := newRig(t, 4)
-	excludedFor := func() int64 {
-		for r.cut(4, 2, 3); r.verdict.Exclusion == nobody; {
-			r.run(100)
-		}
-		began := r.now
-		for r.repair(); r.verdict.Exclusion != nobody; {
-			r.run(100)
-		}
-		return r.now - began
-	}
-	got := []int64{excludedFor(), excludedFor(), excludedFor()}
-	r.vitals[4].Process++
-	if got = append(got, excludedFor()); !slices.Equal(got, []int64{5000, 10_000, 20_000, 5000}) {
-		t.Error(got)
 	}
 }
 

@@ -18,6 +18,7 @@ type Fault struct {
 	Ms       int64    `cbor:"6,keyasint,omitempty"` // for SlowDisk: the duration of a sync
 	Excluded bool     `cbor:"7,keyasint,omitempty"`
 	Avoid    bool     `cbor:"8,keyasint,omitempty"`
+	Blocking bool     `cbor:"9,keyasint,omitempty"` // writes are waiting for it
 }
 
 // Covers reports whether a fault concerns a disk.

@@ -110,7 +110,7 @@ func (s *suspect) present() bool { return s.unreachable || s.stalled || s.byClie
 
 // exclusion returns the smallest one that ends the complaints.
 func (s *suspect) exclusion() topology.Exclusion {
-	e := topology.Exclusion{Server: s.id, Disk: topology.AllDisks}
+	e := topology.Exclusion{Server: s.id, Disk: topology.AllDisks, Unreachable: s.unreachable}
 	if !s.unreachable && !s.byClients && len(s.disks) == 1 {
 		e.Disk = s.disks[0]
 	}
@@ -122,6 +122,7 @@ func (s *suspect) exclusion() topology.Exclusion {
 
 func (s *suspect) fault() Fault {
 	f := Fault{Kind: Unreachable, Server: s.id, Disk: s.exclusion().Disk, Servers: s.accusers, Avoid: s.weight() > 1}
+	f.Blocking = s.stalled
 	switch {
 	case len(s.accused) > len(s.accusers) && !s.byClients:
 		f.Kind, f.Servers = Isolated, s.accused
@@ -179,96 +180,6 @@ func (d *Detector) compare(a, b suspect) int {
 		return 1
 	}
 	return cmp.Or(
-		cmp.Compare(b.weight(), a.weight()), prefer(a.id == d.excluded.Server, b.id == d.excluded.Server),
+		cmp.Compare(b.weight(), a.weight()), prefer(d.isExcluded(a.id), d.isExcluded(b.id)),
 		prefer(a.id != d.self, b.id != d.self), cmp.Compare(len(b.accusers), len(a.accusers)), cmp.Compare(b.id, a.id))
-}
-
-// exclusionState is the exclusion in force.
-type exclusionState struct {
-	topology.Exclusion
-	fault   Fault
-	backoff *backoff
-	present bool // the complaints continue
-}
-
-func (d *Detector) checkLinks(now int64, v View, verdict *Verdict) {
-	suspects := d.suspects(now, v)
-	d.review(now, v, suspects)
-	faulty := slices.DeleteFunc(slices.Clone(suspects), func(s suspect) bool { return s.weight() == 0 || !s.present() })
-	if widespread := len(faulty) > 1 && 2*len(faulty) >= len(d.live(now, v)); !widespread {
-		d.act(now, v, faulty)
-	}
-	for _, s := range suspects {
-		if s.id == d.self && s.weight() > 1 && (s.unreachable || s.byClients) {
-			verdict.StepDown = true
-		}
-		switch {
-		case s.id == d.excluded.Server:
-		case s.present():
-			if verdict.Faults = append(verdict.Faults, s.fault()); !slices.Contains(v.Servers, s.id) {
-				verdict.Down = append(verdict.Down, topology.Exclusion{Server: s.id, Disk: topology.AllDisks})
-			}
-		case len(s.clients) > 0:
-			f := Fault{Kind: Unreachable, Server: s.id, Disk: topology.AllDisks, Clients: s.clients}
-			verdict.Faults = append(verdict.Faults, f)
-		}
-	}
-	if verdict.Exclusion = d.excluded.Exclusion; d.excluded.Server != 0 {
-		verdict.Faults = slices.Insert(verdict.Faults, 0, d.excluded.fault)
-	}
-	if e := d.lastExclusion; e.Server != 0 && e.Peer == 0 && (e.Exclusion == verdict.Exclusion || d.isOnTrial(now)) {
-		verdict.Down = append(verdict.Down, e.Exclusion)
-	}
-}
-
-// isOnTrial reports whether a server that was excluded repeatedly has only just been readmitted. The grace period of
-// self-healing must not start again with each such attempt.
-func (d *Detector) isOnTrial(now int64) bool {
-	p := d.lastExclusion.backoff
-	return p.repeats > 1 && now-p.ended < 2*d.times.HoldOff
-}
-
-// review widens the exclusion for new evidence, or ends it.
-func (d *Detector) review(now int64, v View, suspects []suspect) {
-	c := &d.excluded
-	if c.Server == 0 {
-		return
-	}
-	c.backoff.ended, c.present = now, false
-	if i := slices.IndexFunc(suspects, func(s suspect) bool { return s.id == c.Server && s.present() }); i >= 0 {
-		e := suspects[i].exclusion()
-		if e.Disk != c.Disk {
-			c.Disk = topology.AllDisks
-		}
-		if e.Peer != c.Peer {
-			c.Peer = 0
-		}
-		c.present, c.fault = true, suspects[i].fault()
-		c.fault.Excluded, c.fault.Disk = true, c.Disk
-		d.lastExclusion = *c
-	}
-	down := now-d.servers[c.Server].heard > d.times.MaxPatience
-	if down || !slices.Contains(v.Servers, c.Server) || (!c.present && now >= c.backoff.until) {
-		*c = exclusionState{}
-	}
-}
-
-// act excludes the first faulty server that has replicas, unless another one is excluded for as good a reason.
-func (d *Detector) act(now int64, v View, faulty []suspect) {
-	for _, s := range faulty {
-		c, e := &d.excluded, s.exclusion()
-		outranks := e.Peer == 0 && (c.Peer != 0 || (!c.present && (s.unreachable || s.byClients)))
-		switch {
-		case s.id == c.Server:
-			return
-		case !slices.Contains(v.Servers, s.id) || !d.isLive(now, s.id):
-		case e.Peer != 0 && !s.stalled: // one server's complaint counts only if it holds up writes
-		case c.Server == 0 || outranks:
-			*c = exclusionState{e, s.fault(),
-				d.beginBackoff(now, backoffKey{kind: Unreachable, server: s.id}, d.times.HoldOff), true}
-			c.fault.Excluded = true
-			d.lastExclusion = *c
-			return
-		}
-	}
 }

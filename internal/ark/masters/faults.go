@@ -46,7 +46,7 @@ func (s *faults) update(l *leader, f *topology.Cluster, now int64) {
 			return now-c.at > detector.ObservationLife
 		})
 	}
-	l.coordinator.Exclude(s.verdict.Exclusion)
+	l.coordinator.Exclude(s.verdict.Exclusions)
 }
 
 func (s *faults) observe(now int64, o *wire.Observation) {
@@ -77,14 +77,12 @@ func (s *faults) isAvoided(slot topology.Slot) bool {
 	return slices.ContainsFunc(s.verdict.Faults, func(f detector.Fault) bool { return f.Avoid && f.Covers(slot) })
 }
 
-// isExcluded reports whether a disk is kept out of all its chains.
-func (s *faults) isExcluded(slot topology.Slot) bool {
-	return s.verdict.Exclusion.Peer == 0 && s.verdict.Exclusion.Covers(slot)
-}
-
-// describe adds the faults to a status.
-func (s *faults) describe(status *wire.Status) {
-	status.Faults = s.verdict.Faults
+// describe adds the faults to a status. A server that all its chains need does not count as excluded.
+func (s *faults) describe(status *wire.Status, j *topology.Coordinator) {
+	for _, f := range s.verdict.Faults {
+		f.Excluded = f.Excluded && j.Excludes(topology.Exclusion{Server: f.Server, Disk: f.Disk})
+		status.Faults = append(status.Faults, f)
+	}
 	for host, c := range s.certificates {
 		if status.ClientCertificates == nil {
 			status.ClientCertificates = make(map[string]wire.CertificateProblem)

@@ -2,9 +2,12 @@ package masters
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"time"
 
+	"gopherwood/internal/ark/detector"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
@@ -30,10 +33,15 @@ func (g *group) run(ctx context.Context) {
 		if l.faults.view.ClientHosts = hosts; len(voters) > 0 {
 			g.voters, l.faults.view.Followers = voters, followersOf(l.m.r.ServerID(), voters)
 		}
-		suspected := l.faults.verdict.StepDown
+		verdict := l.faults.verdict
 		l.mu.Unlock()
-		if suspected && len(voters) > 1 {
-			l.m.handovers.try(ctx, l.m)
+		successors := slices.DeleteFunc(followersOf(l.m.r.ServerID(), voters), func(id uint16) bool {
+			return g.isLeftOut(id) || slices.ContainsFunc(verdict.Faults, func(f detector.Fault) bool {
+				return f.Server == id && f.Avoid && f.Disk == topology.AllDisks
+			})
+		})
+		if verdict.StepDown && len(successors) > 0 {
+			l.m.handovers.try(ctx, l.m, successors[rand.N(len(successors))], verdict.Urgent)
 		}
 		if !sleep(ctx, groupEvery) {
 			return
@@ -90,9 +98,10 @@ type handovers struct {
 	pause time.Duration
 }
 
-func (h *handovers) try(ctx context.Context, m *Master) {
+// try hands over the leadership unless it is too soon. If that is urgent, the pause does not grow.
+func (h *handovers) try(ctx context.Context, m *Master, to uint16, urgent bool) {
 	since := time.Since(h.last)
-	if since < h.pause {
+	if since < h.pause && (!urgent || since < handoverPause) {
 		return
 	}
 	if h.pause = min(max(2*h.pause, handoverPause), maxHandoverPause); since > 2*h.pause+time.Minute {
@@ -102,5 +111,5 @@ func (h *handovers) try(ctx context.Context, m *Master) {
 	m.cfg.Logger.Warn("handing over the metadata leadership, because this server is unreachable or slow for others")
 	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
-	_ = m.r.TransferLeadership(ctx) // if it fails, the suspicion remains, and the status shows it
+	_ = m.r.TransferLeadershipTo(ctx, to) // if it fails, the suspicion remains, and the status shows it
 }

@@ -133,7 +133,7 @@ func (l *leader) unready(id uint16) string {
 	switch {
 	case l.group.isLeftOut(id):
 		return "its metadata is not up to date: check its Raft port and its --data-dir"
-	case l.faults.verdict.Exclusion.Server == id:
+	case l.coordinator.Excludes(topology.Exclusion{Server: id, Disk: topology.AllDisks}):
 		return "it is excluded from its chains: see gopherwood ark status"
 	}
 	return ""

@@ -107,7 +107,8 @@ func (r *reachability) explain(s topology.Server, disks []wire.DiskState) []wire
 		case d.Bad != "":
 		case p.err != nil && p.addr == s.Addr:
 			d.Bad, d.Unreachable = fmt.Sprintf("the metadata leader can't reach its server at %s: %v", s.Addr, p.err), true
-		case r.l.faults.isExcluded(topology.SlotOf(s.ID, uint8(i))):
+		case r.l.faults.isDown(topology.SlotOf(s.ID, uint8(i))) &&
+			r.l.coordinator.Excludes(topology.Exclusion{Server: s.ID, Disk: i}):
 			d.Bad, d.Unreachable = "its heartbeats arrive, but it does not respond to others", true
 		}
 	}

@@ -28,7 +28,7 @@ func (l *leader) status() *wire.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.UpgradeWaits, s.Metadata = l.upgradeWaits, l.group.voters
-	l.faults.describe(s)
+	l.faults.describe(s, l.coordinator)
 	switch {
 	case l.rolledBack.Load() && len(l.upgradeWaits) > 0:
 		s.Waits = fmt.Sprintf("the metadata was restored; start servers %v with this version to reconcile it with the disks", l.upgradeWaits)

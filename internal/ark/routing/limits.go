@@ -43,16 +43,17 @@ const (
 	repeatEvery  = 3 * time.Second        // between repeats of an observation; well below detector.ObservationLife
 	eagerTime    = 15 * time.Second       // after a change, it is repeated at every other look: the leader may change
 
-	neighbors    = 3                       // servers that each server probes
-	probeEvery   = time.Second             // between pings
-	redialEvery  = 2                       // every so many probes also use a new connection
-	redialTime   = 1500 * time.Millisecond // for that, beyond the round trips; it allows for one lost SYN
-	redialTries  = 2                       // of those that must fail in a row
-	keptTrips    = 3                       // round trips, of which the shortest counts
-	testTimeout  = 5 * time.Second         // for a speed test
-	testRest     = 8                       // the pause after it, as a multiple of its duration
-	suspectWait  = 2 * time.Second         // of a request, after which its server is probed
-	doubtEvery   = 4 * time.Second         // at most, so that an overload causes few probes
-	waitLogAfter = 5 * time.Second
-	waitLogPause = 30 * time.Second // between log lines about the same wait
+	neighbors         = 3                       // servers that each server probes
+	probeEvery        = time.Second             // between pings
+	redialEvery       = 2                       // every so many probes also use a new connection
+	redialTime        = 1500 * time.Millisecond // for that, beyond the round trips; it allows for one lost SYN
+	redialTries       = 2                       // of those that must fail in a row
+	keptTrips         = 3                       // round trips, of which the shortest counts
+	testTimeout       = 5 * time.Second         // for a speed test
+	testRest          = 8                       // the pause after it, as a multiple of its duration
+	suspectWait       = 2 * time.Second         // of a request, after which its server is probed
+	doubtEvery        = 4 * time.Second         // at most, so that an overload causes few probes
+	failedWriteMemory = 15 * time.Second        // longer than the time between two attempts of a write
+	waitLogAfter      = 5 * time.Second
+	waitLogPause      = 30 * time.Second // between log lines about the same wait
 )

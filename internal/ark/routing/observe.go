@@ -137,7 +137,8 @@ func (o *observer) observation(f *topology.Cluster) wire.Observation {
 	for _, id := range slices.Sorted(maps.Keys(o.probers)) {
 		switch found := o.probers[id].finding(); {
 		case found.unreachable:
-			all = append(all, detector.Complaint{Kind: detector.Unreachable, Server: id})
+			blocking := o.who.Server == 0 && o.router.waitsFor(id, o.probers[id].addr)
+			all = append(all, detector.Complaint{Kind: detector.Unreachable, Server: id, Blocking: blocking})
 		case found.measured && o.who.Server != 0:
 			trips[id] = found.tripMs
 		}

@@ -12,6 +12,8 @@ type waitLog struct {
 	mu     sync.Mutex
 	log    *slog.Logger // nil: nothing is logged
 	logged map[string]time.Time
+
+	failedWrites sync.Map // by server ID, the time.Time of the last attempt that has failed
 }
 
 // LogWaits makes the router log for whom requests have been waiting for long.
@@ -35,4 +37,14 @@ func (c *Router) NoteWait(whom string, waited time.Duration, why error) {
 		w.log.Warn("requests are waiting; see gopherwood ark status", "for", whom, "since", waited.Round(time.Second),
 			"reason", why)
 	}
+}
+
+// NoteFailedWrite records that an attempt to write to a server has failed.
+func (c *Router) NoteFailedWrite(server uint16) { c.waits.failedWrites.Store(server, time.Now()) }
+
+// waitsFor reports whether writes to a server have just failed, or a request to it is stuck.
+func (c *Router) waitsFor(server uint16, addr string) bool {
+	at, failed := c.waits.failedWrites.Load(server)
+	link := c.existingLink(addr)
+	return (failed && time.Since(at.(time.Time)) < failedWriteMemory) || (link != nil && link.Waiting() >= waitLogAfter)
 }

@@ -147,8 +147,11 @@ func (c *Chain) Count(qualifies func(Member) bool) (n int) {
 // Replicas returns the number of servers with an up-to-date replica.
 func (c *Chain) Replicas() int { return c.Count(func(m Member) bool { return m.State == Serving }) }
 
+// WriteQuorum returns how many servers must be up to date for a write.
+func (c *Chain) WriteQuorum() int { return max(c.Min, 1) }
+
 // Writable reports whether enough servers are up to date for a write.
-func (c *Chain) Writable() bool { return c.Replicas() >= max(c.Min, 1) }
+func (c *Chain) Writable() bool { return c.Replicas() >= c.WriteQuorum() }
 
 // Member returns a target's entry.
 func (c *Chain) Member(t TargetID) (Member, bool) {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -154,5 +155,19 @@ func TestBootstrap(t *testing.T) {
 	}
 	if f.UpdateChain(Chain{ID: 1, Version: 3}, 0) || f.UpdateChain(Chain{ID: 9, Version: 2}, 0) || !f.UpdateChain(Chain{ID: 1, Version: 2}, 0) || f.UpdateChain(Chain{ID: 1, Version: 2}, 0) {
 		t.Error("only the next version is one")
+	}
+}
+
+func TestIsInOneRack(t *testing.T) {
+	for racks, want := range map[string]bool{"a,a,a": true, "a,a,b": false, "a,b,a": false, ",,": false, "a": false} {
+		var f Cluster
+		var c Chain
+		for i, rack := range strings.Split(racks, ",") {
+			f.Servers = append(f.Servers, Server{ID: uint16(i + 1), Rack: rack})
+			c.Members = append(c.Members, Member{Target: TargetOf(0, SlotOf(uint16(i+1), 0))})
+		}
+		if got := f.IsInOneRack(&c); got != want {
+			t.Errorf("racks %q: got %v", racks, got)
+		}
 	}
 }

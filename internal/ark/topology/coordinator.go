@@ -55,7 +55,7 @@ type Coordinator struct {
 	reportSets map[Slot]*reportSet
 	steady     []bool // by chain
 	patience   int64  // see SetPatience
-	exclusion  Exclusion
+	exclusions []Exclusion
 	stalls     []Stall
 }
 
@@ -65,7 +65,8 @@ type targetState struct {
 	at           int64
 	since        int64 // first report of this process
 	ignoredUntil int64 // its reports are ignored until then
-	excluded     bool  // likewise, while the exclusion applies to it
+	excluded     bool  // likewise, while an exclusion applies to it
+	stalled      bool  // its chain waits for it, or did until it was excluded
 
 	reportSet *reportSet // that replaces its reports
 	outdated  bool       // its report set was renewed after this report, so it may have stored more
@@ -135,8 +136,7 @@ func (j *Coordinator) Decide(now int64, c *Chain) (next Chain, changed bool) {
 	if j.Steady(c.ID) || j.changePending(c) {
 		return Chain{}, false
 	}
-	j.applyExclusion(now, c)
-	j.noteStall(now, c)
+	j.applyExclusions(now, c)
 	if next = j.nextVersion(c); j.Elastic {
 		j.adopt(now, &next)
 	}
@@ -162,7 +162,7 @@ func (j *Coordinator) Decide(now int64, c *Chain) (next Chain, changed bool) {
 	}
 	for i := range m {
 		switch gone := !j.isLive(now, m[i]); {
-		case m[i].State == Serving && gone && serving < max(next.Min, 1):
+		case m[i].State == Serving && gone && serving < next.WriteQuorum():
 			m[i].State = Last
 		case m[i].State == Serving && gone:
 			m[i].State = Out

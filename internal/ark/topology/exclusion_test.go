@@ -19,12 +19,12 @@ func TestExcludedHeadIsEvictedAfterItsLease(t *testing.T) {
 	c := newCluster(t, 3)
 	c.run(50)
 	c.j.SetPatience(5000)
-	c.j.Exclude(Exclusion{Server: 1, Disk: AllDisks})
+	c.j.Exclude([]Exclusion{{Server: 1, Disk: AllDisks}})
 	c.run(50)
 	c.want("1 serving, 2 serving, 3 serving")
 	c.run(1000)
 	c.want("2 serving, 3 serving, 1 out")
-	c.j.Exclude(Exclusion{})
+	c.j.Exclude(nil)
 	c.run(200)
 	c.want("2 serving, 3 serving, 1 serving")
 }
@@ -32,21 +32,82 @@ func TestExcludedHeadIsEvictedAfterItsLease(t *testing.T) {
 func TestExclusionIsNoWiderThanItsScope(t *testing.T) {
 	for _, e := range []Exclusion{{Server: 1, Disk: 1}, {Server: 1, Disk: AllDisks, Peer: 4}} {
 		c := newCluster(t, 3)
-		c.j.Exclude(e)
+		c.j.Exclude([]Exclusion{e})
 		c.run(1000)
 		c.want("1 serving, 2 serving, 3 serving")
 	}
 }
 
-func TestLastReplicaIsNeverExcluded(t *testing.T) {
-	c := newCluster(t, 2)
+func TestReplicaThatWritesNeedIsNotExcluded(t *testing.T) {
+	c := newCluster(t, 3)
 	c.run(50)
-	c.j.Exclude(Exclusion{Server: 2, Disk: AllDisks})
+	third := c.stop(on(3))
 	c.run(500)
-	c.want("1 serving, 2 last")
-	c.stop(on(1))
+	e := Exclusion{Server: 2, Disk: AllDisks}
+	c.j.Exclude([]Exclusion{e})
+	c.up[on(1)].Unresponsive = on(2) // it is slow
 	c.run(1000)
-	c.want("2 serving, 1 last")
+	c.want("1 serving, 2 serving, 3 out")
+	c.up[on(3)], c.slow[on(3)] = third, true
+	c.run(1000)
+	c.want("1 serving, 2 serving, 3 syncing")
+	if c.j.Excludes(e) {
+		t.Error("it counts as excluded")
+	}
+	c.slow[on(3)] = false
+	c.run(1000)
+	c.want("1 serving, 3 serving, 2 out")
+	if !c.j.Excludes(e) {
+		t.Error("it does not count as excluded")
+	}
+}
+
+func TestExcludedReplicaReturnsWhenWritesNeedIt(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(50)
+	c.j.Exclude([]Exclusion{{Server: 2, Disk: AllDisks}})
+	c.run(500)
+	c.want("1 serving, 3 serving, 2 out")
+	c.stop(on(3))
+	c.run(500)
+	c.want("1 serving, 2 serving, 3 out")
+}
+
+func TestWeakerExclusionGivesWay(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(50)
+	second, third := Exclusion{Server: 2, Disk: AllDisks}, Exclusion{Server: 3, Disk: AllDisks}
+	c.j.Exclude([]Exclusion{second, third})
+	c.run(500)
+	c.want("1 serving, 3 serving, 2 out")
+	c.j.Exclude([]Exclusion{third, second})
+	c.run(500)
+	c.want("1 serving, 2 serving, 3 out")
+}
+
+func TestReplicaThatBlocksAllWritesMakesWayForAResync(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(50)
+	third := c.stop(on(3))
+	c.run(500)
+	c.j.Exclude([]Exclusion{{Server: 2, Disk: AllDisks, Unreachable: true}})
+	c.up[on(1)].Unresponsive = on(2)
+	c.run(500)
+	c.want("1 serving, 2 serving, 3 out")
+	c.up[on(3)], c.slow[on(3)] = third, true
+	c.run(1000)
+	c.want("1 serving, 3 syncing, 2 last")
+}
+
+func TestOfTwoEndsOfALinkTheReturningOneStaysOut(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(50)
+	third := c.stop(on(3))
+	c.run(500)
+	c.j.Exclude([]Exclusion{{Server: 2, Disk: AllDisks, Peer: 3, Unreachable: true}})
+	c.up[on(3)] = third
+	c.run(1000)
+	c.want("1 serving, 2 serving, 3 out")
 }
 
 func TestPatienceDelaysAnEviction(t *testing.T) {
@@ -72,7 +133,7 @@ func TestUnreachableOnlyServingReplicaYieldsToCurrentOnes(t *testing.T) {
 			c.up[on(1)].Fresh.Committed[0], c.up[on(1)].Fresh.Stored[0] = 1, 1
 		}
 		c.up[on(2)], c.up[on(3)] = second, third
-		c.j.Exclude(Exclusion{Server: 1, Disk: AllDisks})
+		c.j.Exclude([]Exclusion{{Server: 1, Disk: AllDisks}})
 		for range 100 { // no resync from server 1 ends
 			c.slow[on(2)], c.slow[on(3)] = c.chain().Head() == on(1), c.chain().Head() == on(1)
 			c.run(10)

@@ -129,6 +129,16 @@ func (f *Cluster) IsAvoided(c *Chain) bool {
 	return f.writesTo(c, func(u Usage) bool { return u.Avoided })
 }
 
+// IsInOneRack reports whether a chain has several members, and their servers all have the same rack label.
+func (f *Cluster) IsInOneRack(c *Chain) bool {
+	racks := make([]string, len(c.Members))
+	for i, m := range c.Members {
+		s, _ := f.Server(m.Target.Slot().Server())
+		racks[i] = s.Rack
+	}
+	return c.ReplicationFactor() > 1 && len(slices.Compact(racks)) == 1 && racks[0] != ""
+}
+
 // Fitness says how suitable a chain is for new files. Higher is better.
 type Fitness uint8
 

@@ -99,7 +99,7 @@ func (m *masters) decide() {
 	}
 	l.detector.Stalled(now, l.judge.TakeStalls())
 	l.judge.SetPatience(l.detector.Patience(now, view))
-	l.judge.Exclude(l.detector.Step(now, view).Exclusion)
+	l.judge.Exclude(l.detector.Step(now, view).Exclusions)
 	for i := range m.w.chains {
 		next, changed := l.judge.Decide(l.clock(m.w), &m.w.chains[i])
 		if !changed {

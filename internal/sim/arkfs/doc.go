@@ -24,6 +24,8 @@
 // The action "together" combines quotas, the trash and a disk that fills up, undoes removals, and then restores
 // metadata whose trash has files that are in use again.
 //
+// The action "pairs" repeats a lasting fault and adds a second one (lastingFaultTable), while clients write to every chain.
+//
 // Most runs give the embedded databases (the namespace and the chunk tables) tiny caches and frequent checkpoints, so that
 // rows are saved, evicted and read again, and power cuts fall into flushes and compactions. The actions
 // "damaged-namespace" and "damaged-table" tamper with the files of one database (damageTable).
@@ -63,6 +65,12 @@
 //   - A restore brings back or names every file of the last removal, and none of an earlier version.
 //   - The trash of restored metadata outlasts its period.
 //
+// Of pairs of faults:
+//
+//   - A chain stays writable, and its writes succeed, if two of its servers reach each other, the leader and the client.
+//   - The status has an error whenever a client's write has stalled.
+//   - All writes succeed within seconds of the end of the faults, however often those were repeated.
+//
 // Of buffered writers:
 //
 //   - A file has all that was synced, and its length covers no byte that was lost. Resuming it gives the right file.
@@ -73,7 +81,7 @@
 // One seed in eight covers small files, the linearizability of cached names, truncation, open files and locks; with
 // -arkfs.sharing, all do. -arkfs.buffering does the same for the mount's cache under failed write-backs, full disks,
 // kills and outages. -arkfs.actions selects others: team for the trash, quotas and eviction, half-broken for closed
-// ports and slow parts, and together for the trash, quotas, full disks and restores at once.
+// ports and slow parts, pairs for two at once, and together for the trash, quotas, full disks and restores at once.
 //
 // A seed fixes the cluster, the actions, and the random numbers behind faults and clients. It does not fix the order of
 // goroutines, of select cases or of map iteration, nor the chain placement and the client's choice of replicas. So a

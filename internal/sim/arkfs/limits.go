@@ -162,5 +162,19 @@ const (
 	maxFrozenTime  = 20 * time.Second
 )
 
+// The pairs of faults.
+const (
+	// The first fault occurs up to maxRepeats times before it stays. maxRepeatTime bounds each time, and each pause.
+	maxRepeats    = 3
+	maxRepeatTime = 10 * time.Second
+	// pairWriteEvery is the pause between the writes of a host to a chain. One that takes stalledAfter has stalled.
+	pairWriteEvery, stalledAfter = 2 * time.Second, 7 * time.Second
+	// pairStatusTimeout leaves the time to pass over a metadata server that does not respond.
+	pairStatusTimeout = 3 * time.Second
+	// The service must be right for steadyFor. That must begin within adaptsWithin of a change of the faults, and within
+	// returnsWithin of their end.
+	steadyFor, adaptsWithin, returnsWithin = 11 * time.Second, 20 * time.Second, 8 * time.Second
+)
+
 // slowChunksPerSecond are the bandwidth limits during an operation.
 var slowChunksPerSecond = []int64{2, 4, 16}

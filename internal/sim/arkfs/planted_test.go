@@ -39,6 +39,9 @@ var symptoms = map[string]struct{ action, failure string }{
 	"timeout-not-settled":     {"share+names", "not linearizable"},
 	"lease-revoked-early":     {"share+names", "not linearizable"},
 	"one-lease-revoked":       {"share+names", "a dead holder has delayed"},
+	"exclusion-stops-writes":  {"pairs+dead server+most clients without a route", "a safeguard refuses writes"},
+	"one-exclusion":           {"pairs+closed port+closed port", "writes wait needlessly"},
+	"stall-looks-healthy":     {"pairs+one client without a route+slow disk", "the health is false"},
 }
 
 func TestPlanted(t *testing.T) {

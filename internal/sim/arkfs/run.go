@@ -6,10 +6,12 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/sim/bubble"
 )
@@ -17,8 +19,8 @@ import (
 // Options select a run. What they leave open is drawn from the seed.
 type Options struct {
 	Seed uint64
-	// Actions are, in order, names from actionTable or operationTable, or shareAction, bufferAction, teamAction or
-	// togetherAction. "OPERATION+INTERRUPTION" also fixes the latter.
+	// Actions are, in order, names from actionTable or operationTable, or shareAction, bufferAction, teamAction,
+	// togetherAction or pairsAction. "OPERATION+INTERRUPTION" also fixes the latter.
 	Actions   []string
 	Elastic   bool // the first action that is drawn is an operation
 	Sharing   bool // the action that is drawn, after any operation, is shareAction
@@ -40,6 +42,9 @@ func Run(t *testing.T, o Options) (r bubble.Result) {
 			return name == teamAction || len(findWorkloads(name))+len(findMishaps(name)) > 0
 		}) {
 			w.keepRemoved = sharedKeepRemoved
+		}
+		if strings.HasPrefix(o.Actions[0], pairsAction) { // these runs are long, and have no use for constant flushes
+			w.databases = databaseSettings{cacheBytes: database.MinCacheBytes}
 		}
 		op := &operator{world: w, probe: newProbe(w), noFaults: o.NoFaults}
 		w.Tasks.Go(func() {
@@ -70,6 +75,8 @@ func (o Options) draw() []string {
 		return []string{teamAction, ""}
 	case o.Seed%(2*sharingOneIn) == 2:
 		return []string{togetherAction}
+	case o.Seed%(2*sharingOneIn) == 2+sharingOneIn:
+		return []string{pairsAction}
 	case o.Seed%sharingOneIn == 0:
 		return []string{shareAction, ""}
 	default:
@@ -161,6 +168,9 @@ func (op *operator) choose(name string) action {
 	}
 	if name == teamAction {
 		return action{name, shareWithTeam}
+	}
+	if strings.HasPrefix(name, pairsAction) {
+		return action{pairsAction, func(op *operator) { breakTwice(op, name) }}
 	}
 	if name == togetherAction {
 		return action{name, combineFeatures}

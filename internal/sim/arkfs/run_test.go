@@ -182,6 +182,15 @@ func TestHalfBroken(t *testing.T) {
 	mustPass(t, Options{Seed: 1, Actions: []string{"half-broken", "half-broken"}})
 }
 
+// TestPairs overlaps two faults; -arkfs.actions pairs draws from all.
+func TestPairs(t *testing.T) {
+	testenv.Long(t)
+	skipUnderRace(t)
+	for _, pair := range []string{"dead server+most clients without a route", "broken link+broken link"} {
+		t.Run(pair, func(t *testing.T) { mustPass(t, Options{Seed: 2, Actions: []string{pairsAction + "+" + pair}}) })
+	}
+}
+
 // TestDamagedDatabases damages each kind of database once.
 func TestDamagedDatabases(t *testing.T) {
 	skipUnderRace(t)

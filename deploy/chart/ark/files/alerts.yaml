@@ -64,7 +64,7 @@ groups:
       - alert: ArkImpaired
         expr: >-
           max by (job, kind) (max_over_time(ark_findings{level="warning",
-          kind=~"slow_disk|slow_server|unreachable|client_unreachable|client_certificate|reload_refused|metadata_disk_low|small_files"}[2m])) > 0
+          kind=~"slow_disk|slow_server|unreachable|client_unreachable|client_certificate|reload_refused|metadata_disk_low|small_files|one_rack"}[2m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
