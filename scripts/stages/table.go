@@ -98,7 +98,7 @@ func simulations() []stage {
 		withCoverage(4, sim("sim-migration", 500, 4)),
 		withCoverage(8, sim("sim-ark-fixed", 125, 5)),
 		withCoverage(8, sim("sim-ark-elastic", 125, 5)),
-		withCoverage(8, sim("sim-ark-pairs", 125, 5)),
+		times(8, sim("sim-ark-pairs", 125, 5)),
 	)
 }
 
