@@ -39,7 +39,7 @@ internal/ark:       chain detector rebalance fusedev buffer namespace kv topolog
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
 internal:           sasl/krb5 certs lease lineage sasl certs/keystore bytesize filewatch fstab idle member memlimit poll
-internal:           logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs virtualtime webui
+internal:           logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs virtualtime webui concurrent
 `
 
 // programs are the directories that may import any package, and that no listed package may import.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/concurrent"
 )
 
 // errRelocate aborts the write of an unnamed file whose chains are unsuitable, so that it can restart on other chains.
@@ -24,10 +25,7 @@ func (c *Client) writeTemp(parent context.Context, f *client.File, restart func(
 			if f.HasBetterChains() && restart() {
 				cancel(errRelocate)
 			}
-			select {
-			case <-time.After(wait):
-			case <-ctx.Done():
-			}
+			concurrent.Sleep(ctx, wait)
 		}
 	}).Stop()
 	err := write(ctx)

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -126,12 +127,7 @@ func (c *Client) enqueueLocked(k *call) {
 }
 
 // kick tells the writer that the queue is not empty.
-func (c *Client) kick() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *Client) kick() { concurrent.Notify(c.wake) }
 
 // await waits for the answer. If ctx ends first the call is abandoned: taken out of the queue, or its answer dropped.
 func (c *Client) await(ctx context.Context, k *call) ([]byte, error) {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
@@ -72,7 +73,7 @@ type conn struct {
 
 // establish tries servers until one grants the session. Its error ends the client.
 func (c *Client) establish() (*conn, error) {
-	everReady, timeout := isClosed(c.ready), c.opts.ConnectTimeout
+	everReady, timeout := concurrent.IsClosed(c.ready), c.opts.ConnectTimeout
 	for round := 0; ; round++ {
 		for _, i := range c.order() {
 			if c.life.Err() != nil {
@@ -281,7 +282,7 @@ func (c *Client) granted(nc net.Conn, server string, resp *wire.ConnectResponse)
 
 // becomeReady lets Connect return: there is a session, and the identities asked for are its own.
 func (c *Client) becomeReady() {
-	if !isClosed(c.ready) {
+	if !concurrent.IsClosed(c.ready) {
 		close(c.ready)
 	}
 }
@@ -366,13 +367,4 @@ func (c *Client) end(err error) {
 		c.opts.Logger.Warn("client: session ended", "session", fmt.Sprintf("%#x", id), "err", err)
 	}
 	c.states.publish(StateChange{State: state, SessionID: id, Err: err})
-}
-
-func isClosed(ch <-chan struct{}) bool {
-	select {
-	case <-ch:
-		return true
-	default:
-		return false
-	}
 }

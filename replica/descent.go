@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 )
@@ -199,9 +199,7 @@ func (s *descent) watchSetAside(unread bool) {
 			s.compare(aside, ours)
 			compared = ours.String()
 		}
-		select {
-		case <-time.After(asidePoll):
-		case <-s.r.ctx.Done():
+		if !concurrent.Sleep(s.r.ctx, asidePoll) {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/lineage"
@@ -167,9 +168,7 @@ func (f *fencing) checkFirstStart() error {
 		if v.Reason != admission.FirstStart {
 			break
 		}
-		select {
-		case <-time.After(r.cfg.Tick):
-		case <-r.ctx.Done():
+		if !concurrent.Sleep(r.ctx, r.cfg.Tick) {
 			return ErrClosed
 		}
 	}

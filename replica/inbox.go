@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
@@ -105,12 +106,7 @@ func (in *inbox) call(c call) {
 	}
 }
 
-func (in *inbox) signal() {
-	select {
-	case in.wake <- struct{}{}:
-	default:
-	}
-}
+func (in *inbox) signal() { concurrent.Notify(in.wake) }
 
 // close refuses what waits and what still comes.
 func (in *inbox) close() {

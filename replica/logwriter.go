@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/raftlog"
 )
 
@@ -137,10 +138,7 @@ func (r *Replica) writeLog() {
 			r.cfg.Observer.Synced(took)
 		}
 		if r.dir.log.NeedsPrepare() {
-			select {
-			case r.writer.spare <- struct{}{}:
-			default:
-			}
+			concurrent.Notify(r.writer.spare)
 		}
 		r.inbox.persisted(records)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
@@ -42,9 +43,7 @@ func (r *Replica) ChangeMembers(ctx context.Context, change func(present []Membe
 		case !try.mayPass || time.Now().After(until):
 			return try.err
 		}
-		select {
-		case <-time.After(maxHeartbeatTicks * r.cfg.Tick):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, maxHeartbeatTicks*r.cfg.Tick) {
 			return fmt.Errorf("%w (%w)", try.err, ctx.Err())
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"gopherwood/internal/concurrent"
 )
 
 // Shutdown stops the replica in order. It refuses new commands, with an error that is both ErrBusy and ErrClosed. It
@@ -43,10 +45,7 @@ func (r *Replica) finishCommands(ctx context.Context) bool {
 		if s.quorum {
 			lastQuorum = time.Now()
 		}
-		select {
-		case <-time.After(r.cfg.Tick):
-		case <-ctx.Done():
-		}
+		concurrent.Sleep(ctx, r.cfg.Tick)
 	}
 	return false
 }

@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
 )
@@ -123,9 +124,7 @@ func (p *snapshotWriter) Write(b []byte) (int, error) {
 	if p.r.calm.Load() {
 		rest = 0
 	}
-	select {
-	case <-time.After(rest):
-	case <-p.r.ctx.Done():
+	if !concurrent.Sleep(p.r.ctx, rest) {
 		return n, ErrClosed
 	}
 	p.began = time.Now()

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"gopherwood/internal/concurrent"
 )
 
 // SupportedVersion returns the lowest Config.Version of all members, including observers and guests. Call it before a
@@ -27,9 +29,7 @@ func (r *Replica) SupportedVersion(ctx context.Context) (uint64, error) {
 		if err == nil || time.Now().After(deadline) {
 			return version, err
 		}
-		select {
-		case <-time.After(r.cfg.Tick):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, r.cfg.Tick) {
 			return 0, errors.Join(err, ctx.Err())
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"gopherwood/client"
+	"gopherwood/internal/concurrent"
 	"gopherwood/zk"
 )
 
@@ -129,12 +130,7 @@ func (k *Cache[T]) listen(w *client.Watch) {
 	k.signal()
 }
 
-func (k *Cache[T]) signal() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
-}
+func (k *Cache[T]) signal() { concurrent.Notify(k.wake) }
 
 func (k *Cache[T]) run(ctx context.Context, w *client.Watch) {
 	var err error

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/concurrent"
 	"gopherwood/zk"
 )
 
@@ -25,9 +26,7 @@ func Keep(ctx context.Context, servers string, o client.Options, f func(context.
 		if time.Since(began) > 2*pause {
 			pause = keepPause
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, pause) {
 			return err
 		}
 		pause = min(2*pause, keepPauseMax)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -162,10 +163,7 @@ func (w *worker) sessions(ctx context.Context, st *steer) {
 		w.burst = append(w.burst[:0], sample{code: code, ns: st.now() - at})
 		w.rec.add(w.burst)
 		if err != nil {
-			select {
-			case <-time.After(reconnectPause):
-			case <-ctx.Done():
-			}
+			concurrent.Sleep(ctx, reconnectPause)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/sock"
 	"gopherwood/zk"
 )
@@ -146,9 +147,7 @@ func (w *worker) persist(ctx context.Context, src source, st *steer) error {
 			if err := w.connect(ctx); err == nil {
 				break
 			}
-			select {
-			case <-time.After(reconnectPause):
-			case <-ctx.Done():
+			if !concurrent.Sleep(ctx, reconnectPause) {
 				return ctx.Err()
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gopherwood/internal/concurrent"
 )
 
 // Notes say what of a tree is to be read again. The server's loop leaves them without waiting, and one goroutine looks.
@@ -69,12 +71,7 @@ func (n *Notes) AddAll() {
 	n.ring()
 }
 
-func (n *Notes) ring() {
-	select {
-	case n.bell <- struct{}{}:
-	default:
-	}
-}
+func (n *Notes) ring() { concurrent.Notify(n.bell) }
 
 // Start looks at everything, and from then on at what is noted, until Close. A second call does nothing.
 func (n *Notes) Start(look func(paths []string, all bool)) {

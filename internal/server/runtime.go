@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"gopherwood/internal/concurrent"
 )
 
 // Runtime is what a server has of goroutines and of time. Config.Runtime nil is Go's own: goroutines, sync.Cond,
@@ -33,14 +35,7 @@ type runner struct {
 }
 
 // isClosed says whether the server was closed.
-func (r *runner) isClosed() bool {
-	select {
-	case <-r.quit:
-		return true
-	default:
-		return false
-	}
-}
+func (r *runner) isClosed() bool { return concurrent.IsClosed(r.quit) }
 
 // clock is the time of day.
 func (r *runner) clock() time.Time {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"sync/atomic"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/replica"
 )
 
@@ -24,11 +25,4 @@ func (l *lifetime) fail(err error) {
 	}
 }
 
-func (l *lifetime) isClosed() bool {
-	select {
-	case <-l.closed:
-		return true
-	default:
-		return false
-	}
-}
+func (l *lifetime) isClosed() bool { return concurrent.IsClosed(l.closed) }

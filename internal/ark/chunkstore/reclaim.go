@@ -5,6 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/vfs"
 )
 
@@ -59,12 +60,7 @@ func (b *blocks) closeSpareHandles() {
 }
 
 // reclaimNow has all free blocks punched now: the disk is full, and blocks of another size need the space.
-func (b *blocks) reclaimNow() {
-	select {
-	case b.full <- struct{}{}:
-	default:
-	}
-}
+func (b *blocks) reclaimNow() { concurrent.Notify(b.full) }
 
 func (b *blocks) markAllUnused() {
 	b.mu.Lock()

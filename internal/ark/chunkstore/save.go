@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/kv"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/concurrent"
 )
 
 // The first byte of a key in the database selects its table; see docs/format/ark-disk.md.
@@ -165,10 +166,7 @@ func (t *chunkTable) keepSaving() {
 // wakeSaver asks for a save if one is due. t.mu is held.
 func (t *chunkTable) wakeSaver() {
 	if t.rows.changed >= min(saveRows, t.cfg.CachedRows) {
-		select {
-		case t.saveDue <- struct{}{}:
-		default:
-		}
+		concurrent.Notify(t.saveDue)
 	}
 }
 

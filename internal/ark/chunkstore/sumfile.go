@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/vfs"
 )
 
@@ -84,10 +85,7 @@ func (s *sumFiles) store(p place, part int64, pages []uint32) {
 		return
 	}
 	s.queue, s.queued = append(s.queue, sumWrite{p, part, data}), s.queued+len(data)
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	concurrent.Notify(s.wake)
 }
 
 // refresh stores the checksums of all pages of an item, unless the file has them.

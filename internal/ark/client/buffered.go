@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // Buffered is the view of a file for a write buffer. The buffer sends chunks in parallel, so an acknowledged chunk may
@@ -125,9 +126,7 @@ func (b Buffered) Reserve(ctx context.Context, length, n int64, finish func() er
 			return 0, err
 		}
 		length = 0
-		select {
-		case <-time.After(pause/2 + rand.N(pause/2)):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, pause/2+rand.N(pause/2)) {
 			return 0, ctx.Err()
 		}
 	}

@@ -28,6 +28,7 @@ import (
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/ark/workerpool"
 	"gopherwood/internal/certs"
+	"gopherwood/internal/concurrent"
 )
 
 // Config configures a Client. See ark.Config.
@@ -225,12 +226,7 @@ func (c *Client) WhileWriting(parent context.Context, limit time.Duration) (cont
 }
 
 // sleep ends early if the client is closed.
-func (c *Client) sleep(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-c.ctx.Done():
-	}
-}
+func (c *Client) sleep(d time.Duration) { concurrent.Sleep(c.ctx, d) }
 
 // Identity returns the value for a successor's Config.Inherited.
 func (c *Client) Identity() routing.Identity { return c.router.Identity() }

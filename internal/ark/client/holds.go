@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // holds keeps the session alive, and sends pins, unpins and closes to the metadata servers in batches. Most files are
@@ -51,7 +52,7 @@ func (h *holds) addReaders(id namespace.Inode, by int) {
 	case h.readers[id] > 0:
 		if _, known := h.wanted[id]; !known {
 			h.wanted[id] = 0
-			notify(h.opened)
+			concurrent.Notify(h.opened)
 		}
 	default:
 		delete(h.wanted, id)
@@ -63,7 +64,7 @@ func (h *holds) unpinSoon(id namespace.Inode) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if read, pinned := h.pinned[id]; pinned && !read {
-		notify(h.opened)
+		concurrent.Notify(h.opened)
 	}
 }
 
@@ -72,14 +73,7 @@ func (h *holds) close(s *session, id namespace.Inode, abandon bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closes = append(h.closes, closing{s, id, abandon})
-	notify(h.wake)
-}
-
-func notify(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	concurrent.Notify(h.wake)
 }
 
 // ripen reports whether a file has waited for a pin since the last call or is to be unpinned, and whether any waits.
@@ -116,7 +110,7 @@ func (h *holds) run() {
 			look = nil
 			if due, waiting := h.ripen(); due {
 				h.flush(ctx, withPins, false)
-				notify(h.opened)
+				concurrent.Notify(h.opened)
 			} else if waiting {
 				look = time.After(pinEvery)
 			}

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"gopherwood/internal/concurrent"
 )
 
 // compactions implements pebble.CompactionScheduler. It runs one compaction at a time, and none after the database has
@@ -39,12 +41,7 @@ func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 
 func (c *compactions) UpdateGetAllowedWithoutPermission() { c.notify() }
 
-func (c *compactions) notify() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *compactions) notify() { concurrent.Notify(c.wake) }
 
 func (c *compactions) run() {
 	for {

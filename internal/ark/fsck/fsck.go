@@ -19,6 +19,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // Cluster is the running file system.
@@ -115,9 +116,7 @@ func run(ctx context.Context, c Cluster, v View, o Options, keep int) (wire.Chec
 func (s *scan) rest(ctx context.Context) bool {
 	if s.Rest > 0 && !s.batchBegan.IsZero() {
 		longest := maxRest * time.Duration(s.batchChunks()) / minBatchChunks
-		select {
-		case <-time.After(min(time.Duration(s.Rest)*time.Since(s.batchBegan), longest)):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, min(time.Duration(s.Rest)*time.Since(s.batchBegan), longest)) {
 			return false
 		}
 	}

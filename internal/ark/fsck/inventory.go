@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -14,6 +13,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // batch is the disks' inventory for a range of inodes.
@@ -197,9 +197,7 @@ func (s *scan) page(ctx context.Context, q *wire.ListRequest) (page *wire.Invent
 		if _, err = s.call(ctx, q.Target, wire.KindList, q, nil, page, nil); err == nil && (page.Current || s.Sources != nil) {
 			return page, nil
 		}
-		select {
-		case <-time.After(listPause):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, listPause) {
 			return nil, ctx.Err()
 		}
 	}

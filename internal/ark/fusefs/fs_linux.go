@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/fusedev"
+	"gopherwood/internal/concurrent"
 )
 
 // FS is the file system: a fuse.RawFileSystem. Each group of requests has a type of its own.
@@ -92,14 +93,7 @@ func (fs *FS) Connect(ctx context.Context) error {
 // AwaitConnection waits until Connect has succeeded, for at most the client's timeout.
 func (fs *FS) AwaitConnection(ctx context.Context) error { return fs.m.awaitConnection(ctx) }
 
-func (m *mount) isConnected() bool {
-	select {
-	case <-m.connected:
-		return true
-	default:
-		return false
-	}
-}
+func (m *mount) isConnected() bool { return concurrent.IsClosed(m.connected) }
 
 func (m *mount) awaitConnection(ctx context.Context) error {
 	if m.isConnected() {

@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // Config describes a server to its Loop.
@@ -52,12 +53,7 @@ func NewLoop(cfg Config) *Loop {
 }
 
 // Trigger has the next heartbeat sent early.
-func (l *Loop) Trigger() {
-	select {
-	case l.wakeup <- struct{}{}:
-	default:
-	}
-}
+func (l *Loop) Trigger() { concurrent.Notify(l.wakeup) }
 
 // Age returns the time since the leader has last answered.
 func (l *Loop) Age() time.Duration { return l.trips.age(l.cfg.Now()) }

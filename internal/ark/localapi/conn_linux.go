@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/concurrent"
 
 	"golang.org/x/sys/unix"
 )
@@ -148,9 +149,7 @@ func (c *conn) watch(ctx context.Context, cancel func()) {
 		if gone {
 			return
 		}
-		select {
-		case <-time.After(watchEvery):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, watchEvery) {
 			return
 		}
 	}

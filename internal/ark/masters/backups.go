@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // backups copies the metadata to the disks of several storage servers. Those report what they have in their heartbeats,
@@ -51,7 +52,7 @@ func (s *State) fingerprint() fingerprint {
 }
 
 func (b *backups) run(ctx context.Context) {
-	for sleep(ctx, backupCheck) {
+	for concurrent.Sleep(ctx, backupCheck) {
 		f, _ := b.l.m.state.currentCluster()
 		if f.Level < topology.LevelRecovery || len(f.Tables) == 0 || b.l.rolledBack.Load() {
 			continue

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/rebalance"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // bootstrap creates the first chains once enough servers are running. One that joined and is down gets its share if it returns.
@@ -34,7 +35,7 @@ func (l *leader) bootstrap() {
 	}
 	if err != nil {
 		l.m.cfg.Logger.Warn("the first chains were not created; trying again", "err", err)
-		sleep(l.term.Context(), bootstrapPause)
+		concurrent.Sleep(l.term.Context(), bootstrapPause)
 		return
 	}
 	l.m.cfg.Logger.Info("new chains created", "chains", chains, "copies", l.m.cfg.Copies)

@@ -1,13 +1,17 @@
 package masters
 
-import "time"
+import (
+	"time"
+
+	"gopherwood/internal/concurrent"
+)
 
 // regainSpace compacts the database while its disk is nearly full and files are being deleted. The engine would return
 // their space only after further changes, which a full disk prevents.
 func regainSpace(m *Master) {
 	st := &m.state.storage
 	var last fingerprint
-	for pause, rounds := compactEvery, 0; sleep(m.ctx, pause); {
+	for pause, rounds := compactEvery, 0; concurrent.Sleep(m.ctx, pause); {
 		pause = compactEvery
 		free, err := m.cfg.FS.Free(m.cfg.Replica.Dir)
 		if err != nil || free >= MetadataReserveBytes+MetadataCopies*m.MetadataBytes() {

@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
+	"gopherwood/internal/concurrent"
 )
 
 // changeDenials returns the list of denied certificates after a request; nil if that does not change it.
@@ -45,7 +46,7 @@ func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wi
 		err = checkEffect(l.m, key, q.Chain)
 	}
 	if isServer && err == nil { // a server that has just died is not known to be down yet
-		if !sleep(l.term.Context(), max(SilentAfter, raftSilence)+2*groupEvery) {
+		if !concurrent.Sleep(l.term.Context(), max(SilentAfter, raftSilence)+2*groupEvery) {
 			return nil, wire.Refused(wire.NotReady, "the metadata leader has changed")
 		}
 		current, _ := l.m.state.currentCluster()

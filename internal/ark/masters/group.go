@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 	"gopherwood/replica"
 )
 
@@ -43,7 +44,7 @@ func (g *group) run(ctx context.Context) {
 		if verdict.StepDown && len(successors) > 0 {
 			l.m.handovers.try(ctx, l.m, successors[rand.N(len(successors))], verdict.Urgent)
 		}
-		if !sleep(ctx, groupEvery) {
+		if !concurrent.Sleep(ctx, groupEvery) {
 			return
 		}
 	}

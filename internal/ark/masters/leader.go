@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 	"gopherwood/replica"
 )
 
@@ -88,7 +89,7 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 func (m *Master) lead(term *replica.Term) {
 	ctx := term.Context()
 	for m.ensemble() == nil {
-		if !sleep(ctx, decideEvery) {
+		if !concurrent.Sleep(ctx, decideEvery) {
 			return
 		}
 	}
@@ -97,7 +98,7 @@ func (m *Master) lead(term *replica.Term) {
 	defer tasks.Wait()
 	defer l.peers.close()
 	for (relocation{m}).finish(l) != nil {
-		if !sleep(ctx, maintainEvery) {
+		if !concurrent.Sleep(ctx, maintainEvery) {
 			return
 		}
 	}
@@ -119,7 +120,7 @@ func (m *Master) lead(term *replica.Term) {
 			maintained = time.Now()
 			l.maintain()
 		}
-		if !sleep(ctx, decideEvery) {
+		if !concurrent.Sleep(ctx, decideEvery) {
 			return
 		}
 	}
@@ -143,16 +144,6 @@ func (l *leader) maintain() {
 		l.saveMarks()
 		l.adaptLeases()
 		l.reaper.expire()
-	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

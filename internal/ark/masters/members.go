@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"gopherwood/internal/ark/detector"
+	"gopherwood/internal/concurrent"
 	"gopherwood/replica"
 )
 
@@ -33,7 +34,7 @@ func (m *members) update(all []replica.MemberStatus) {
 }
 
 func (m *Master) pollMembers() {
-	for pause := maintainEvery; sleep(m.ctx, pause); pause = min(2*pause, membersEvery) {
+	for pause := maintainEvery; concurrent.Sleep(m.ctx, pause); pause = min(2*pause, membersEvery) {
 		all := m.r.Status().Members
 		m.members.update(all)
 		m.members.slow.Store(new(slowMembers(all, m.r.ServerID())))

@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // monitor logs failures and recoveries of servers, disks and chains.
@@ -21,7 +22,7 @@ type monitor struct {
 func newMonitor(l *leader) *monitor { return &monitor{l, l.m.cfg.Logger, make(map[any]string)} }
 
 func (m *monitor) run(ctx context.Context) {
-	for wait := SilentAfter; sleep(ctx, wait); wait = SilentAfter / 2 {
+	for wait := SilentAfter; concurrent.Sleep(ctx, wait); wait = SilentAfter / 2 {
 		if m.l.awake.resumedWithin(SilentAfter) {
 			continue // all servers still seem silent
 		}

@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/rebalance"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // mover starts and cancels replica moves. The coordinator completes them, and the chains record them, so a new leader
@@ -43,7 +44,7 @@ func (m *mover) lock() (unlock func()) {
 }
 
 func (m *mover) run(ctx context.Context) {
-	for sleep(ctx, maintainEvery) {
+	for concurrent.Sleep(ctx, maintainEvery) {
 		if f, ok := m.ready(); ok {
 			m.step(ctx, f)
 		}

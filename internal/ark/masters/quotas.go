@@ -6,6 +6,7 @@ import (
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 func serveQuotas(m *Master, r *wire.Request) error {
@@ -61,7 +62,7 @@ func (v *value) withinQuotas(s wire.Space, dir namespace.Inode) wire.Space {
 
 // runCounter names the directories after an upgrade, and counts new quotas and the trees in the trash.
 func runCounter(ctx context.Context, l *leader) {
-	for sleep(ctx, sweepEvery) {
+	for concurrent.Sleep(ctx, sweepEvery) {
 		for !l.rolledBack.Load() {
 			c := nextCount(l.m.state)
 			if c == nil {

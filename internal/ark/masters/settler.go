@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/settle"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // settler settles the files that no client will: those of dead writers, and those whose truncation was interrupted.
@@ -18,7 +19,7 @@ type settler struct {
 }
 
 func (s settler) run(ctx context.Context) {
-	for sleep(ctx, settleEvery) {
+	for concurrent.Sleep(ctx, settleEvery) {
 		for from := namespace.Inode(0); ctx.Err() == nil && !s.l.rolledBack.Load(); {
 			v := s.state.read()
 			files := v.contentsAt(0).Unsettled(from, maxParallelSettles)

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // sweeper is the garbage collector: it deletes the chunks of removed files, and empties removed directories. An
@@ -34,7 +35,7 @@ type agedView struct {
 func (s *sweeper) run(ctx context.Context) {
 	s.reset()
 	defer s.reset()
-	for pause := sweepEvery; sleep(ctx, pause); {
+	for pause := sweepEvery; concurrent.Sleep(ctx, pause); {
 		began := time.Now()
 		if err := s.round(ctx); err != nil {
 			s.l.m.cfg.Logger.Debug("garbage collection is delayed", "err", err)

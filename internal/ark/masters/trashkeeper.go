@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // trashKeeper drops the entries of the trash when their time is over, or earlier when their space is needed (room.go,
@@ -36,7 +37,7 @@ type trashKeeper struct {
 
 func (k *trashKeeper) run(ctx context.Context) {
 	k.neededSince = time.Now()
-	for sleep(ctx, trimEvery) {
+	for concurrent.Sleep(ctx, trimEvery) {
 		for !k.l.rolledBack.Load() && k.step(ctx) {
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // prober pings one server.
@@ -38,10 +39,7 @@ func (p *prober) run(ctx context.Context, c *Router) {
 			!c.Uploads.isCurrent(p.id) {
 			p.test(ctx, c, int(n))
 		}
-		select {
-		case <-time.After(probeEvery):
-		case <-ctx.Done():
-		}
+		concurrent.Sleep(ctx, probeEvery)
 	}
 }
 

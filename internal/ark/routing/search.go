@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // ErrReplaced means that every metadata server now belongs to a different file system.
@@ -158,9 +159,7 @@ func (s search) ask(ctx context.Context, i uint32, addr string, timeout time.Dur
 // cancels the request and returns true.
 func (s search) hedge(request *wire.IdleContext, i uint32, addr string, answer any) bool {
 	for request.Idle() < s.hedgeAfter {
-		select {
-		case <-time.After(s.hedgeAfter - request.Idle()):
-		case <-request.Done():
+		if !concurrent.Sleep(request, s.hedgeAfter-request.Idle()) {
 			return false
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/vfs"
 )
 
@@ -225,7 +226,7 @@ func (d *disk) onCorrupt(t topology.TargetID, id chain.ChunkID) {
 	inode, index := wire.SplitChunkID(id)
 	d.log.Error("a chunk is corrupt, and will be repaired from another replica", "chain", t.Chain(), "inode", uint64(inode), "chunk", index)
 	d.counters.corruptions.Add(1)
-	wake(d.corrupt)
+	concurrent.Notify(d.corrupt)
 }
 
 // measure keeps the free space up to date for heartbeats, which must not wait for a disk.

@@ -33,13 +33,6 @@ func (h *heartbeater) init(s *Server) {
 	})
 }
 
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func (h *heartbeater) collect() (*wire.Heartbeat, [][]topology.Report, heartbeat.Handler) {
 	s := h.s
 	p, reports, targets := s.newHeartbeat(), make([][]topology.Report, len(s.disks)), make([][]*target, len(s.disks))

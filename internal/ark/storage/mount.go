@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/concurrent"
 )
 
 // A disk's file system may be mounted after the server has started. Its directory is then missing or empty, and must
@@ -24,7 +25,8 @@ func (d *disk) awaitMount(ctx context.Context) error {
 	if err != nil {
 		d.log.Warn("waiting for a disk to be mounted", "err", err, "timeout", mountTimeout)
 	}
-	for end := time.Now().Add(mountTimeout); err != nil && time.Now().Before(end) && sleep(ctx, mountPollEvery); {
+	for end := time.Now().Add(mountTimeout); err != nil && time.Now().Before(end) &&
+		concurrent.Sleep(ctx, mountPollEvery); {
 		err = check(d.dir)
 	}
 	return err

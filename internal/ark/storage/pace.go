@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/concurrent"
 )
 
 // shares counts the streams that share a server's bandwidth, and a disk's time. A move has one from each of its
@@ -87,7 +88,8 @@ func (p *pacer) wait(ctx context.Context, bytes int64, rate func() float64) bool
 			p.tokens -= float64(bytes)
 			return true
 		}
-		if !sleep(ctx, min(paceStep, time.Duration((float64(bytes)-p.tokens)/r*float64(time.Second))+time.Millisecond)) {
+		refill := time.Duration((float64(bytes) - p.tokens) / r * float64(time.Second))
+		if !concurrent.Sleep(ctx, min(paceStep, refill+time.Millisecond)) {
 			return false
 		}
 	}

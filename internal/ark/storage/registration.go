@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // registration registers a server and its disks with the metadata servers.
@@ -82,7 +83,7 @@ func (r *registration) cluster(ctx context.Context) (topology.Cluster, error) {
 		if f, _ := r.s.cfg.Router.Cluster(); err != nil || f.ID != 0 {
 			return f, err
 		}
-		if !sleep(ctx, 10*time.Millisecond) {
+		if !concurrent.Sleep(ctx, 10*time.Millisecond) {
 			return topology.Cluster{}, ctx.Err()
 		}
 	}

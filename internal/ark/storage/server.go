@@ -22,6 +22,7 @@ import (
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/filewatch"
 	"gopherwood/internal/vfs"
 )
@@ -179,16 +180,7 @@ func (s *Server) openDisks(ctx context.Context) error {
 func (s *Server) now() int64 { return s.clock.Elapsed().Milliseconds() + 1 }
 
 // sleep returns false if the server stops first.
-func (s *Server) sleep(d time.Duration) bool { return sleep(s.ctx, d) }
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
+func (s *Server) sleep(d time.Duration) bool { return concurrent.Sleep(s.ctx, d) }
 
 // Err returns an error if all disks have failed.
 func (s *Server) Err() error {

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/heartbeat"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // target is a chain.Target with the state that its host needs.
@@ -106,7 +107,7 @@ func (t *target) renewLease(sent int64, g heartbeat.Grant, time int64) {
 	}
 	if t.full.Store(g.Full); g.Discard {
 		t.discarded = c.Version
-		wake(t.disk.discards)
+		concurrent.Notify(t.disk.discards)
 	}
 	if c.Version > t.chain.Version {
 		t.chain = *c

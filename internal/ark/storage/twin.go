@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/vfs"
 )
 
@@ -63,7 +64,7 @@ func (t *twins) check(ctx context.Context, f *topology.Cluster) error {
 		if time.Now().After(until) {
 			return t.refuse(f, other.Addr)
 		}
-		if !sleep(ctx, heartbeatInterval) {
+		if !concurrent.Sleep(ctx, heartbeatInterval) {
 			return ctx.Err()
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/service"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/logqueue"
 	"gopherwood/internal/shutdown"
 	"gopherwood/replica"
@@ -60,10 +61,7 @@ func keepRestarting(ctx context.Context, log *slog.Logger, run func() error) err
 		if pause > 0 {
 			log.Warn("this server restarts repeatedly; check its memory and disks", "pause", pause)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		concurrent.Sleep(ctx, pause)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/logqueue"
 )
 
@@ -157,10 +158,7 @@ func (e *devEnsemble) welcomeArk(ctx context.Context) bool {
 				return true
 			}
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-		}
+		concurrent.Sleep(ctx, 50*time.Millisecond)
 	}
 	return false
 }

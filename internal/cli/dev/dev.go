@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/logqueue"
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/shutdown"
@@ -257,9 +258,7 @@ func (e *devEnsemble) keep(i int, c *exec.Cmd) {
 			return
 		}
 		e.out.printf("server %d %s; restarting in %v\n", i+1, how, devRestart)
-		select {
-		case <-time.After(devRestart):
-		case <-e.ctx.Done():
+		if !concurrent.Sleep(e.ctx, devRestart) {
 			return
 		}
 		if c, err = e.start(i); err != nil {
@@ -280,9 +279,7 @@ func (e *devEnsemble) welcome() {
 				return
 			}
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-e.ctx.Done():
+		if !concurrent.Sleep(e.ctx, 50*time.Millisecond) {
 			return
 		}
 	}

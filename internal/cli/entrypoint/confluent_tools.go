@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/textfile"
 )
 
@@ -32,10 +33,8 @@ func (c *call) cub() int {
 			session.Close()
 			return exitOK
 		}
-		select {
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, readyPause) {
 			return c.fail(exitFailed, fmt.Errorf("%s is not ready after %d s: %w", c.args[1], seconds, err))
-		case <-time.After(readyPause):
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/concurrent"
 )
 
 // health looks whether something is well.
@@ -92,9 +93,7 @@ func (h *health) watch(ctx context.Context, tell func(well bool, why error)) {
 		if !well && failed == 0 {
 			pause = min(pause, time.Second) // nobody has it yet
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, pause) {
 			return
 		}
 	}

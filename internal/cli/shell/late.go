@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/concurrent"
 )
 
 // askBefore is how long before a command's time is over the servers are asked what is wrong, at most: a quarter of that
@@ -34,9 +35,7 @@ func (s *Shell) inquireAfter(ctx context.Context, delay time.Duration) *inquiry 
 	go func() {
 		var full []string
 		defer func() { q.full <- full }()
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, delay) {
 			return
 		}
 		servers, _, err := client.ParseServers(s.Server)

@@ -20,6 +20,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/logqueue"
 	"gopherwood/zk"
@@ -222,10 +223,7 @@ func (r *registration) setWell(well bool, why error) {
 	if r.well.Swap(well); why != nil {
 		r.say("%s is unhealthy, so it is not registered: %v", r.address, why)
 	}
-	select {
-	case r.bell <- struct{}{}:
-	default:
-	}
+	concurrent.Notify(r.bell)
 }
 
 // rejoinPause is how long it takes until an instance that somebody has taken out is there again: another one with its id may do so.
@@ -246,10 +244,7 @@ func (r *registration) keep(ctx context.Context, o client.Options) error {
 			if err != nil {
 				r.say("%s: %s; retrying", r.address, cliutil.Explain(err))
 			}
-			select {
-			case <-time.After(rejoinPause):
-			case <-ctx.Done():
-			}
+			concurrent.Sleep(ctx, rejoinPause)
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/sock"
 )
@@ -43,10 +44,7 @@ func (t *Transport) acceptLoop(l net.Listener) {
 				return
 			}
 			t.log.Error("peer: cannot accept connections", "err", err)
-			select {
-			case <-time.After(acceptPause):
-			case <-t.ctx.Done():
-			}
+			concurrent.Sleep(t.ctx, acceptPause)
 			continue
 		}
 		t.accept(conn)

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/sock"
 )
@@ -118,12 +119,7 @@ func (p *outbound) renew() {
 var errRenewed = errors.New("peer: this server's raft id or ensemble changed; reconnecting")
 
 // retryNow ends a pause between two attempts to connect.
-func (p *outbound) retryNow() {
-	select {
-	case p.retry <- struct{}{}:
-	default:
-	}
-}
+func (p *outbound) retryNow() { concurrent.Notify(p.retry) }
 
 // showedUp is retryNow for a peer that has just called. A handshake that has taken much longer than the last one is
 // stuck in a proxy, which was connecting while the peer was away.

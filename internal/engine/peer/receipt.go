@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gopherwood/internal/concurrent"
 )
 
 // TCP's acknowledgments may come from a proxy, and after an outage TCP retransmits only when its backoff ends. So the
@@ -178,23 +180,13 @@ func (r *receipts) inquire(ctx context.Context, timeout time.Duration, ask func(
 	defer cancel()
 	verdict := errStalled
 	for !ask(asking) {
-		if !sleep(asking, backoffMax) {
+		if !concurrent.Sleep(asking, backoffMax) {
 			verdict = errSilent
 			break
 		}
 	}
-	if !sleep(silence, receiptGrace) {
+	if !concurrent.Sleep(silence, receiptGrace) {
 		return nil
 	}
 	return verdict
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }

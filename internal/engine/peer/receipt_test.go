@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/virtualtime"
 )
@@ -131,7 +132,9 @@ func TestOnlyAConnectionThatIsWorseThanANewOneIsGivenUp(t *testing.T) {
 			r, began := newReceipts(), time.Now()
 			r.expect(10)
 			defer time.AfterFunc(c.receipt, func() { _ = r.take(10) }).Stop()
-			err := r.supervise(ctx, timeout, func(ctx context.Context) bool { return sleep(ctx, c.answer-time.Since(began)) })
+			err := r.supervise(ctx, timeout, func(ctx context.Context) bool {
+				return concurrent.Sleep(ctx, c.answer-time.Since(began))
+			})
 			if !errors.Is(err, c.want) {
 				t.Errorf("%s: %v, want %v", name, err, c.want)
 			}
@@ -145,7 +148,7 @@ func TestReceiptFromBeforeAnOutageDoesNotProlongIt(t *testing.T) {
 		r, began := newReceipts(), time.Now()
 		r.expect(10)
 		time.AfterFunc(outage, func() { _ = r.take(5) })
-		ask := func(ctx context.Context) bool { return sleep(ctx, outage-time.Since(began)) }
+		ask := func(ctx context.Context) bool { return concurrent.Sleep(ctx, outage-time.Since(began)) }
 		if err := r.supervise(t.Context(), stalledTimeout, ask); time.Since(began) >= outage+receiptPatience {
 			t.Errorf("%v after %v of virtual time", err, time.Since(began))
 		}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/sock"
 )
@@ -64,8 +65,8 @@ func isReverse(conn net.Conn) bool {
 
 // keepReverse is the observer's side. It runs until p is stopped.
 func (p *outbound) keepReverse() {
-	for sleep(p.ctx, reverseAfter) {
-		if !p.needsReverse() || !sleep(p.ctx, reverseAfter) {
+	for concurrent.Sleep(p.ctx, reverseAfter) {
+		if !p.needsReverse() || !concurrent.Sleep(p.ctx, reverseAfter) {
 			continue
 		}
 		for p.needsReverse() {
@@ -78,7 +79,7 @@ func (p *outbound) keepReverse() {
 				level = slog.LevelWarn
 			}
 			p.t.log.Log(p.ctx, level, "peer: no reverse connection; retrying", "to", member.Number(p.server), "err", err)
-			if !sleep(p.ctx, backoffMax) {
+			if !concurrent.Sleep(p.ctx, backoffMax) {
 				return
 			}
 		}
@@ -189,7 +190,7 @@ func (t *Transport) ConnectsOnlyOutwards(server uint16) bool {
 func (p *outbound) awaitDirect(ctx context.Context, conn net.Conn) {
 	instance := p.instanceAtAddress(ctx)
 	for instance == 0 {
-		if !sleep(ctx, reverseAfter) {
+		if !concurrent.Sleep(ctx, reverseAfter) {
 			return
 		}
 		instance = p.instanceAtAddress(ctx)

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 )
 
@@ -31,7 +32,7 @@ func (p *outbound) keepUrgent(ctx context.Context, r route) {
 		if time.Since(began) >= stableAfter {
 			attempts = 1
 		}
-		if !sleep(ctx, backoff(attempts)) {
+		if !concurrent.Sleep(ctx, backoff(attempts)) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/follow"
 )
@@ -91,7 +92,7 @@ const (
 func (w *Watch) watch(l member.Line, s *watched) {
 	for w.ctx.Err() == nil {
 		pause, begun := watchSeldom, w.begun
-		if isClosed(begun) {
+		if concurrent.IsClosed(begun) {
 			pause, begun = watchOften, nil
 		}
 		select {
@@ -112,17 +113,8 @@ func (w *Watch) update(l member.Line, s *watched) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s.gone = !up && (s.gone || refused)
-	if s.gone && !isClosed(w.begun) {
+	if s.gone && !concurrent.IsClosed(w.begun) {
 		close(w.begun)
-	}
-}
-
-func isClosed(c chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
 	}
 }
 

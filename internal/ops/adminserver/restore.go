@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
@@ -215,10 +216,8 @@ func (st *stager) propose(ctx context.Context, cmd *tree.Command) error {
 		if time.Since(began) > restoreStall {
 			return errRestoreStalled
 		}
-		select {
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, stageRetry) {
 			return errRestoreLeft
-		case <-time.After(stageRetry):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/server/metrics"
 )
@@ -84,10 +85,7 @@ func (o *Operator) lookForRivals(ctx context.Context) {
 		}
 		mode, err := o.cfg.Network.LeadingMode(ctx, l.ClientAddr())
 		if mode == "leader" && !o.rivals.leads(id) { // the one that has just handed over says so until its next tick
-			select {
-			case <-time.After(rivalConfirm):
-			case <-ctx.Done():
-			}
+			concurrent.Sleep(ctx, rivalConfirm)
 			mode, err = o.cfg.Network.LeadingMode(ctx, l.ClientAddr())
 		}
 		if ctx.Err() != nil || len(o.possibleRivals()) == 0 { // it may lead by now

@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/history"
 	"gopherwood/history/change"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -116,13 +117,13 @@ func (a *Archiver) Run(ctx context.Context) error {
 		if isRefusal(err) || a.store.position().ensemble == 0 {
 			return err
 		}
-		if failures.note(err); !sleep(ctx, pollInterval) {
+		if failures.note(err); !concurrent.Sleep(ctx, pollInterval) {
 			break
 		}
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return a.keepBackups(ctx) })
-	for sleep(ctx, pollInterval) {
+	for concurrent.Sleep(ctx, pollInterval) {
 		if err := a.poll(ctx); ctx.Err() == nil {
 			failures.note(err)
 		}
@@ -130,25 +131,9 @@ func (a *Archiver) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// sleep reports whether ctx is still alive after d.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // poll adds all changes that were acknowledged before the call to the live chain, or ends that chain.
 func (a *Archiver) poll(ctx context.Context) (err error) {
-	defer signal(a.polled)
+	defer concurrent.Notify(a.polled)
 	if err := a.checkFiles(); err != nil {
 		return err
 	}
@@ -246,7 +231,7 @@ func (a *Archiver) endChain(h head, why error) {
 	if a.store.endChain(h.chain) {
 		a.metrics.gaps.Inc()
 		a.o.Log.Warn("the archive has a gap; a new chain begins with the next backup", "after_zxid", change.Hex(a.store.position().through), "reason", why)
-		signal(a.wanted)
+		concurrent.Notify(a.wanted)
 	}
 }
 
@@ -258,7 +243,7 @@ func (a *Archiver) checkFiles() error {
 		a.metrics.gaps.Inc()
 		a.metrics.setBack(restorableUntil(a.o.FS, a.o.Dir))
 		a.o.Log.Error("the archive has lost a file, and its latest state can't be restored; a new chain begins with the next backup", "error", loss)
-		defer signal(a.wanted)
+		defer concurrent.Notify(a.wanted)
 		a.sources = nil // they may be gone too
 	}
 	return a.store.reopenIfLost()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/idle"
 	"gopherwood/internal/ops/recovery"
 )
@@ -33,7 +34,7 @@ func (a *Archiver) keepBackups(ctx context.Context) error {
 		if !isRefusal(err) {
 			a.expire() // also after a failure, which a full disk may have caused
 		}
-		if !sleep(ctx, min(pause, a.o.Every)) || err != nil {
+		if !concurrent.Sleep(ctx, min(pause, a.o.Every)) || err != nil {
 			continue
 		}
 		idle := time.Now()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/ops/adminserver"
 )
 
@@ -31,7 +32,7 @@ func (b *rollback) byRestart(ctx context.Context) (*adminserver.Migration, error
 		}
 		b.sayf("warning: the backup lacks the last writes (%v); this ensemble keeps them until ZooKeeper has proved that it has them", err)
 	}
-	if !sleep(ctx, time.Until(flushed)) {
+	if !concurrent.Sleep(ctx, time.Until(flushed)) {
 		return nil, ctx.Err()
 	}
 	return b.restart(ctx, s, b.look(ctx, s, b.Gone))
@@ -69,7 +70,7 @@ func (b *rollback) resumeRestart(ctx context.Context, s *adminserver.Migration) 
 			return nil, err
 		}
 	}
-	if !tookOver && !sleep(ctx, flushWait) {
+	if !tookOver && !concurrent.Sleep(ctx, flushWait) {
 		return nil, ctx.Err()
 	}
 	return b.restart(ctx, s, b.look(ctx, s, b.Gone))
@@ -79,7 +80,8 @@ func (b *rollback) resumeRestart(ctx context.Context, s *adminserver.Migration) 
 func (b *rollback) lookAfterElection(ctx context.Context, s *adminserver.Migration) oldServers {
 	for until := time.Now().Add(electionWait); ; {
 		servers := b.look(ctx, s, b.Gone)
-		if !servers.haveQuorum(oldServer.isElecting) || time.Now().After(until) || !sleep(ctx, electionPollInterval) {
+		if !servers.haveQuorum(oldServer.isElecting) || time.Now().After(until) ||
+			!concurrent.Sleep(ctx, electionPollInterval) {
 			return servers
 		}
 	}

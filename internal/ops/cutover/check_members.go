@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
 )
@@ -57,7 +58,8 @@ func (m *Migration) callRoll(ctx context.Context, s *adminserver.Migration) (r r
 		if connected, err = m.Ensemble.Connected(ctx); err != nil {
 			return r, err
 		}
-		if r.missing = missingMembers(s, connected); r.missing == "" || time.Now().After(until) || !sleep(ctx, pollInterval) {
+		if r.missing = missingMembers(s, connected); r.missing == "" || time.Now().After(until) ||
+			!concurrent.Sleep(ctx, pollInterval) {
 			break
 		}
 	}

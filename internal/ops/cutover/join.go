@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/ops/adminserver"
 )
 
@@ -48,7 +49,7 @@ func (j *join) renew(ctx context.Context) {
 	j.release()
 	ctx, j.cancel = context.WithCancel(ctx)
 	j.renewing.Go(func() {
-		for sleep(ctx, joinRenewal) {
+		for concurrent.Sleep(ctx, joinRenewal) {
 			_, _ = j.Ensemble.Step(ctx, "/join", nil) // the lease outlasts several failures, and it ends with the cutover
 		}
 	})
@@ -74,7 +75,7 @@ func (j *join) leave(ctx context.Context) error {
 
 // awaitMembers waits until the status of each new server meets a condition, which what describes.
 func (j *join) awaitMembers(ctx context.Context, r roster, what string, done condition) error {
-	for until := time.Now().Add(joinTimeout); ; sleep(ctx, pollInterval) {
+	for until := time.Now().Add(joinTimeout); ; concurrent.Sleep(ctx, pollInterval) {
 		servers, err := j.reachable(ctx)
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/ops/adminserver"
@@ -120,7 +121,7 @@ func (m *Migration) awaitStopped(ctx context.Context, servers oldServers) error 
 			if time.Now().After(until) {
 				return fmt.Errorf("ZooKeeper's server %v still runs %v after --stop-command", z, stopWait)
 			}
-			if !sleep(ctx, downPollInterval) {
+			if !concurrent.Sleep(ctx, downPollInterval) {
 				break
 			}
 		}

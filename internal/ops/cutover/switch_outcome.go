@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/ops/adminserver"
 )
 
@@ -19,7 +20,7 @@ func (c *switcher) outcome(ctx context.Context, j *join, why error) (*adminserve
 			return c.awaitLeading(ctx)
 		case j.leave(ctx) != nil: // the reconfig may have arrived meanwhile
 			j.renew(ctx)
-			sleep(ctx, electionPollInterval)
+			concurrent.Sleep(ctx, electionPollInterval)
 		case errors.Is(why, ErrRefused):
 			return nil, why
 		default:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
@@ -100,7 +101,7 @@ func (h *handover) awaitQuorumCheck(ctx context.Context) {
 		return wait >= 0
 	})
 	if err == nil && wait <= maxPingWait {
-		sleep(ctx, wait)
+		concurrent.Sleep(ctx, wait)
 	}
 }
 
@@ -118,7 +119,7 @@ func (h *handover) checkJoined(ctx context.Context, f *findings, seen *observed)
 		return nil
 	}
 	if h.roster.hidden > 0 { // they can't be asked whether they vote
-		sleep(ctx, memberWait)
+		concurrent.Sleep(ctx, memberWait)
 	}
 	return h.join.awaitMembers(ctx, h.roster, "vote at ZooKeeper", func(s *adminserver.Migration) bool { return s.Votes })
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 )
@@ -78,7 +79,7 @@ func (c *switcher) awaitDown(ctx context.Context, server member.Line) error {
 		if time.Now().After(until) {
 			return fmt.Errorf("ZooKeeper's server %d still runs after %v", server.ID, c.Timeout)
 		}
-		if !sleep(ctx, downPollInterval) {
+		if !concurrent.Sleep(ctx, downPollInterval) {
 			return fmt.Errorf("waiting for ZooKeeper's server %d to stop: %w", server.ID, ctx.Err())
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
@@ -187,6 +188,6 @@ func (c *switcher) awaitRestarted(ctx context.Context, started oldServers) (*adm
 		if len(c.look(ctx, s, c.Gone).where(absent)) == 0 {
 			return s, nil
 		}
-		sleep(ctx, electionPollInterval)
+		concurrent.Sleep(ctx, electionPollInterval)
 	}
 }

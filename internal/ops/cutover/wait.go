@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/ops/adminserver"
 )
 
@@ -34,7 +35,7 @@ func (m *Migration) await(ctx context.Context, done condition) (last *adminserve
 				return s, nil
 			}
 		}
-		if !sleep(ctx, pollInterval) {
+		if !concurrent.Sleep(ctx, pollInterval) {
 			return last, ctx.Err()
 		}
 	}
@@ -52,7 +53,7 @@ func (m *Migration) awaitFor(ctx context.Context, d time.Duration, done conditio
 			return nil, finalf("%w", ErrNoLeader)
 		case err != nil && late:
 			return nil, err
-		case !sleep(ctx, pollInterval):
+		case !concurrent.Sleep(ctx, pollInterval):
 			return nil, ctx.Err()
 		}
 	}
@@ -83,15 +84,6 @@ func (m *Migration) settle(ctx context.Context) (*adminserver.Migration, error) 
 // detach is a context for cleaning up, which outlives an interruption.
 func detach(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), d)
-}
-
-// sleep waits for d. It returns false if the context ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // askAll calls ask for all items at the same time, and returns the answers in the items' order.

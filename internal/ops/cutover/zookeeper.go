@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/zk"
@@ -45,7 +46,7 @@ func (z LiveZooKeeper) Reconfig(ctx context.Context, addrs []string, members str
 func awaitReconnect(ctx context.Context, c *client.Client) {
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
-	for errors.Is(c.Sync(ctx, configPath), zk.ErrConnectionLoss) && sleep(ctx, pollInterval) {
+	for errors.Is(c.Sync(ctx, configPath), zk.ErrConnectionLoss) && concurrent.Sleep(ctx, pollInterval) {
 	}
 }
 

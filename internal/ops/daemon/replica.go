@@ -6,8 +6,8 @@ import (
 	"errors"
 	"net"
 	"syscall"
-	"time"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 	"gopherwood/internal/memlimit"
@@ -36,9 +36,7 @@ func (d *Daemon) startReplica(ctx context.Context) (*replica.Replica, error) {
 		case try == 1:
 			d.log.Warn("cannot bind the peer port; retrying (electionPortBindRetry)", "address", c.PeerAddr(), "error", err)
 		}
-		select {
-		case <-time.After(bindPause):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, bindPause) {
 			return nil, ctx.Err()
 		}
 	}

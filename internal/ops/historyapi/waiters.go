@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/server/journal"
 	"gopherwood/internal/state/changelog"
 )
@@ -100,10 +101,7 @@ func (ws *waiters) run() {
 		ws.journal.Wait(ctx, after)
 		cancel()
 		if ws.pass() {
-			select {
-			case <-time.After(roundPause + time.Duration(count)*roundPausePerWaiter):
-			case <-ws.closing.Done():
-			}
+			concurrent.Sleep(ws.closing, roundPause+time.Duration(count)*roundPausePerWaiter)
 		}
 	}
 }

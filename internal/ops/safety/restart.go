@@ -11,6 +11,7 @@ import (
 	"time"
 
 	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/concurrent"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/doctor"
 	"gopherwood/internal/ops/recovery"
@@ -54,9 +55,7 @@ func (p Restart) Await(ctx context.Context, ask func(context.Context) ([]doctor.
 		if isConclusive(last.Report, all) {
 			return last, nil
 		}
-		select {
-		case <-time.After(restartPoll):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, restartPoll) {
 			return last, nil
 		}
 	}

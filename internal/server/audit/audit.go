@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/vfs"
 )
 
@@ -140,12 +141,7 @@ func (l *Log) Add(e *Event) {
 	l.kick()
 }
 
-func (l *Log) kick() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
+func (l *Log) kick() { concurrent.Notify(l.wake) }
 
 // Close writes what is left and ends the writer.
 func (l *Log) Close() error {

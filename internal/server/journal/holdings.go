@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/state/timeline"
 )
 
@@ -36,12 +37,7 @@ type pending struct {
 	users atomic.Int32 // readers and the writer; it rises only under holdings.mu. The buffer is reused only at 0
 }
 
-func (h *holdings) wake() {
-	select {
-	case h.work <- struct{}{}:
-	default:
-	}
-}
+func (h *holdings) wake() { concurrent.Notify(h.work) }
 
 func (h *holdings) append(b *Batch) {
 	var added block
