@@ -101,3 +101,29 @@ func TestOnlyAClientsWaitingWritesAreBlocking(t *testing.T) {
 		}
 	}
 }
+
+func TestPresentTroubleOfServersPicksTheSuspect(t *testing.T) {
+	for name, distraction := range map[string]func(*rig){
+		"a stall that has ended": func(r *rig) {
+			r.stall(3, 2, 0)
+			r.run(2000)
+			r.stalls = nil
+			r.run(6000)
+		},
+		"clients that miss another server": func(r *rig) {
+			r.clientMisses("a", 2)
+			r.clientMisses("b", 2)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 3)
+			distraction(r)
+			r.cut(2, 1)
+			r.cut(3, 1)
+			r.run(2000)
+			if all := r.verdict.Exclusions; len(all) == 0 || all[0].Server != 1 || all[0].Peer != 0 {
+				t.Errorf("server 1 reaches nobody: %+v", r.verdict)
+			}
+		})
+	}
+}

@@ -66,6 +66,7 @@ func (d *Detector) brokenLinks(now, settle int64) (links []link, clients map[uin
 type suspect struct {
 	id                uint16
 	accusers, accused []uint16
+	current           []uint16 // those of them that have trouble with it now
 	clients           []string
 	byClients         bool  // most clients can't reach it
 	unreachable       bool  // a complaint is about the network
@@ -77,13 +78,17 @@ func suspectOf(id uint16, links []link) suspect {
 	s := suspect{id: id}
 	for _, l := range links {
 		var disk topology.Slot
+		peer := l.from
 		switch stall := cmp.Or(l.stall, &topology.Stall{}); id {
 		case l.to:
 			s.accusers, disk = append(s.accusers, l.from), stall.To
 		case l.from:
-			s.accused, disk = append(s.accused, l.to), stall.From
+			s.accused, disk, peer = append(s.accused, l.to), stall.From, l.to
 		default:
 			continue
+		}
+		if l.present {
+			s.current = append(s.current, peer)
 		}
 		if l.stall == nil {
 			s.unreachable = true
@@ -92,6 +97,7 @@ func suspectOf(id uint16, links []link) suspect {
 		}
 	}
 	s.accusers, s.accused, s.disks = sortedSet(s.accusers), sortedSet(s.accused), sortedSet(s.disks)
+	s.current = sortedSet(s.current)
 	return s
 }
 
@@ -167,8 +173,8 @@ func (d *Detector) settleUnderLoad(now int64, v View) int64 {
 	return d.usualSilence(now, View{Servers: d.live(now, v)})
 }
 
-// compare orders suspects. Of the two ends of one broken link, it prefers the one that is already excluded, then one
-// that is not the leader, and then the accused.
+// compare orders suspects, by the present trouble of servers before that of the past and of clients. Of the two ends of
+// one broken link, it prefers the one that is already excluded, then one that is not the leader, and then the accused.
 func (d *Detector) compare(a, b suspect) int {
 	prefer := func(x, y bool) int {
 		switch {
@@ -180,6 +186,7 @@ func (d *Detector) compare(a, b suspect) int {
 		return 1
 	}
 	return cmp.Or(
-		cmp.Compare(b.weight(), a.weight()), prefer(d.isExcluded(a.id), d.isExcluded(b.id)),
+		cmp.Compare(len(b.current), len(a.current)), cmp.Compare(b.weight(), a.weight()),
+		prefer(d.isExcluded(a.id), d.isExcluded(b.id)),
 		prefer(a.id != d.self, b.id != d.self), cmp.Compare(len(b.accusers), len(a.accusers)), cmp.Compare(b.id, a.id))
 }
