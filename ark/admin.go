@@ -167,8 +167,6 @@ func (a Admin) manage(ctx context.Context, q *wire.ManageRequest) (*Estimate, er
 	e := &wire.Estimate{}
 	err := a.c.core.Lead(ctx, wire.KindManage, q, e)
 	switch refusal, refused := errors.AsType[*wire.Refusal](err); {
-	case refused && refusal.Code == wire.Unknown:
-		return nil, &RefusedError{"this needs all servers upgraded, and a metadata server runs an earlier version"}
 	case refused && refusal.Code == wire.Invalid:
 		return nil, &RefusedError{refusal.Text}
 	case err != nil:

@@ -2,7 +2,6 @@ package ark
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -104,9 +103,6 @@ func (c *Client) check(ctx context.Context, q *wire.CheckRequest, progress func(
 	for q.ID = rand.Uint64(); ; {
 		r := &wire.CheckReport{}
 		err := c.core.Lead(ctx, wire.KindCheck, q, r)
-		if refusal, ok := errors.AsType[*wire.Refusal](err); ok && refusal.Code == wire.Unknown {
-			return nil, errors.New("this needs all servers upgraded, and a metadata server runs an earlier version")
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -65,3 +65,23 @@ func (readOnlyFile) Write(b []byte) (int, error)            { return len(b), nil
 func (readOnlyFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 func (readOnlyFile) Sync() error                            { return nil }
 func (readOnlyFile) Truncate(int64) error                   { return nil }
+
+const copyBytes = 256 << 10 // the size of the writes of CopyFile
+
+// CopyFile creates a copy of a file, and syncs it.
+func CopyFile(fsys FS, from, to string) error {
+	src, err := ReadOnly(fsys).Open(from)
+	if err != nil {
+		return err
+	}
+	defer src.Close()
+	dst, err := fsys.Create(to)
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyBuffer(struct{ io.Writer }{dst}, struct{ io.Reader }{src}, make([]byte, copyBytes))
+	if err == nil {
+		err = dst.Sync()
+	}
+	return errors.Join(err, dst.Close())
+}

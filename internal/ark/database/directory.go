@@ -3,7 +3,6 @@ package database
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"slices"
@@ -91,25 +90,9 @@ func Copy(fsys vfs.FS, from, to string) error {
 		return err
 	}
 	for _, name := range names {
-		if err := copyFile(fsys, path.Join(from, name), path.Join(to, name)); err != nil {
+		if err := vfs.CopyFile(fsys, path.Join(from, name), path.Join(to, name)); err != nil {
 			return err
 		}
 	}
 	return fsys.SyncDir(to)
-}
-
-func copyFile(fsys vfs.FS, from, to string) error {
-	source, err := vfs.ReadOnly(fsys).Open(from)
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-	copied, err := fsys.Create(to)
-	if err != nil {
-		return err
-	}
-	if _, err = io.Copy(copied, source); err == nil {
-		err = copied.Sync()
-	}
-	return errors.Join(err, copied.Close())
 }

@@ -123,9 +123,7 @@ func serveObserve(m *Master, r *wire.Request) error {
 		return err
 	}
 	m.afterReadIndex(r, func() { // a server that is cut off from the leader must not swallow it
-		if f, _ := m.state.currentCluster(); f.Level >= topology.LevelRecovery {
-			m.r.ToLeader(codec.Append(nil, o))
-		}
+		m.r.ToLeader(codec.Append(nil, o))
 		r.Reply(nil, nil, nil)
 	})
 	return nil

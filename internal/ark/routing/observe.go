@@ -52,9 +52,7 @@ func (c *Router) Observe(ctx context.Context, server uint16, more func() []detec
 		}
 		f, _ := c.Cluster()
 		o.adjustProbers(ctx, &f)
-		if f.Level >= topology.LevelRecovery {
-			o.send(ctx, o.observation(&f))
-		}
+		o.send(ctx, o.observation(&f))
 	}
 }
 

@@ -70,7 +70,6 @@ func (e *Ensemble) URLs() []string {
 // Why a server has no usable admin port.
 var (
 	ErrZooKeeper = errors.New("it is Apache ZooKeeper, which keeps no history")
-	ErrOlder     = errors.New("it runs an older version of Gopherwood, which keeps no history")
 	ErrForeign   = errors.New("it belongs to another ensemble than the client port")
 )
 
@@ -84,7 +83,7 @@ func (e *NotFoundError) Error() string {
 		texts[i] = err.Error()
 	}
 	list := strings.Join(texts, "; ")
-	if !slices.ContainsFunc(e.Reasons, func(err error) bool { return !errors.Is(err, ErrZooKeeper) && !errors.Is(err, ErrOlder) }) {
+	if !slices.ContainsFunc(e.Reasons, func(err error) bool { return !errors.Is(err, ErrZooKeeper) }) {
 		return list
 	}
 	return "history needs the admin port of a server, and none was found (" + list + "); give the right addresses with --admin HOST:PORT,..."
@@ -161,9 +160,9 @@ func (l *lookup) start(ctx context.Context, t target) {
 	}
 }
 
-// follow tries the members that a server names. An older server cannot confirm the session, but its fellows may.
+// follow tries the members that a server names.
 func (l *lookup) follow(ctx context.Context, r *result) {
-	if len(l.Only) > 0 || r.server != 0 || !r.confirmed && !errors.Is(r.err, ErrOlder) {
+	if len(l.Only) > 0 || r.server != 0 || !r.confirmed {
 		return
 	}
 	for _, m := range r.status.Members {

@@ -27,7 +27,6 @@ const (
 type adminPort struct {
 	*httptest.Server
 	status admin.Status
-	older  bool
 }
 
 func newAdminPort(t *testing.T, ensemble string, server uint16) *adminPort {
@@ -38,7 +37,7 @@ func newAdminPort(t *testing.T, ensemble string, server uint16) *adminPort {
 			t.Error("a lookup has sent credentials")
 		case r.URL.Path == "/replica/status":
 			_ = json.NewEncoder(w).Encode(&p.status)
-		case r.URL.Path == historywire.PathSession && !p.older:
+		case r.URL.Path == historywire.PathSession:
 			_ = json.NewEncoder(w).Encode(historywire.Session{Ensemble: ensemble, Known: ensemble == "ours" && r.FormValue("id") == "0x1234"})
 		default:
 			http.NotFound(w, r)
@@ -78,18 +77,18 @@ func find(t *testing.T, o Options) (*Ensemble, error) {
 	return Find(t.Context(), o)
 }
 
-// TestAllMembers starts at an older server. Of its fellows one is current, and one reports another ensemble's port.
+// TestAllMembers starts at one server. Of its fellows, one reports another ensemble's port.
 func TestAllMembers(t *testing.T) {
-	old, current, foreign := newAdminPort(t, "ours", 1), newAdminPort(t, "ours", 2), newAdminPort(t, "theirs", 3)
+	first, second, foreign := newAdminPort(t, "ours", 1), newAdminPort(t, "ours", 2), newAdminPort(t, "theirs", 3)
 	var members []admin.Member
-	for i, p := range []*adminPort{old, current, foreign} {
+	for i, p := range []*adminPort{first, second, foreign} {
 		members = append(members, admin.Member{Server: uint16(i + 1), PeerAddr: "peer:1", ClientAddr: clientPort(t, p.mntr(), ourSrvr)})
 	}
 	config := "server.2=peer:1:2:participant;" + members[1].ClientAddr
 	members[1].ClientAddr = ""
-	old.older, old.status.Members, current.status.Members = true, members, members
+	first.status.Members, second.status.Members = members, members
 	e, err := find(t, Options{Servers: []string{members[0].ClientAddr}, Config: config})
-	if err != nil || e.ID != "000000000000ours" || !slices.Equal(e.URLs(), []string{old.URL, current.URL}) {
+	if err != nil || e.ID != "000000000000ours" || !slices.Equal(e.URLs(), []string{first.URL, second.URL}) {
 		t.Fatalf("%+v, %v", e, err)
 	}
 	if len(e.Missing) != 1 || e.Missing[0].Server != 3 || !strings.Contains(e.Missing[0].Reason, "another ensemble") {
@@ -98,8 +97,7 @@ func TestAllMembers(t *testing.T) {
 }
 
 func TestOneServer(t *testing.T) {
-	ours, theirs, old := newAdminPort(t, "ours", 1), newAdminPort(t, "theirs", 1), newAdminPort(t, "ours", 1)
-	old.older = true
+	ours, theirs := newAdminPort(t, "ours", 1), newAdminPort(t, "theirs", 1)
 	at := func(mntr, srvr string) []string { return []string{clientPort(t, mntr, srvr)} }
 	for name, tc := range map[string]struct {
 		Options
@@ -112,7 +110,6 @@ func TestOneServer(t *testing.T) {
 		"port mapped, hinted": {Options{Servers: at(theirs.mntr(), ourSrvr), Hints: []string{theirs.URL, ours.URL}}, nil},
 		"given":               {Options{Servers: at(theirs.mntr(), ourSrvr), Only: []string{ours.Listener.Addr().String()}}, nil},
 		"given wrongly":       {Options{Servers: at(ours.mntr(), ourSrvr), Only: []string{theirs.URL}}, ErrForeign},
-		"older":               {Options{Servers: at(old.mntr(), ourSrvr)}, ErrOlder},
 		"ZooKeeper":           {Options{Servers: at(noMntr, "Zookeeper version: 3.9.5-abc\n"), DefaultPort: ours.port()}, ErrZooKeeper},
 	} {
 		e, err := find(t, tc.Options)

@@ -44,7 +44,7 @@ func (r *result) reason() error {
 	switch {
 	case r.client == "":
 		return fmt.Errorf("%s: %w", r.url, r.err)
-	case r.found == "" || errors.Is(r.err, ErrOlder):
+	case r.found == "":
 		return fmt.Errorf("%s: %w", addrText(r.client), r.err)
 	}
 	return fmt.Errorf("%s, tried for %s: %w", r.found, addrText(r.client), r.err)
@@ -186,8 +186,6 @@ func (o *Options) confirm(ctx context.Context, base string) error {
 	}
 	err = json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(&answer)
 	switch {
-	case resp.StatusCode == http.StatusNotFound:
-		return ErrOlder
 	case resp.StatusCode != http.StatusOK || err != nil:
 		return &admin.Error{Status: resp.StatusCode, Text: cmp.Or(answer.Error, "unexpected response: "+resp.Status)}
 	case !answer.Known:

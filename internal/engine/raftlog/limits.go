@@ -58,6 +58,4 @@ const (
 const (
 	// maxLocationBytes bounds the location file, which holds five paths.
 	maxLocationBytes = 64 << 10
-	// copyBytes is the size of Move's writes.
-	copyBytes = 256 << 10
 )

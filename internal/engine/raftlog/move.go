@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -165,25 +164,9 @@ func copySegments(fsys vfs.FS, from, to string) error {
 		if !isSegmentFile(name) {
 			continue
 		}
-		if err := copyFile(fsys, filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+		if err := vfs.CopyFile(fsys, filepath.Join(from, name), filepath.Join(to, name)); err != nil {
 			return err
 		}
 	}
 	return fsys.SyncDir(to)
-}
-
-func copyFile(fsys vfs.FS, from, to string) error {
-	src, err := vfs.ReadOnly(fsys).Open(from)
-	if err != nil {
-		return err
-	}
-	defer src.Close()
-	dst, err := fsys.Create(to)
-	if err != nil {
-		return err
-	}
-	if _, err = io.CopyBuffer(struct{ io.Writer }{dst}, struct{ io.Reader }{src}, make([]byte, copyBytes)); err == nil {
-		err = dst.Sync()
-	}
-	return errors.Join(err, dst.Close())
 }
