@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/concurrent"
 )
 
 // Quota is the limits of a directory, and its usage. Everything below the directory counts: each name as a file, and for each name
@@ -104,10 +105,6 @@ func quotaOf(q wire.QuotaInfo) Quota {
 }
 
 func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	concurrent.Sleep(ctx, d)
+	return ctx.Err()
 }

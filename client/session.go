@@ -116,16 +116,7 @@ func (c *Client) order() []int {
 }
 
 // pause waits, and says false if the client was closed meanwhile.
-func (c *Client) pause(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-c.life.Done():
-		return false
-	}
-}
+func (c *Client) pause(d time.Duration) bool { return concurrent.Sleep(c.life, d) }
 
 // attempt connects to one server and asks for the session.
 func (c *Client) attempt(server string, timeout time.Duration) (*conn, error) {

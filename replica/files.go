@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"gopherwood/internal/concurrent"
 	"gopherwood/internal/filewatch"
 )
 
@@ -32,7 +33,7 @@ func (v *vitalFiles) check() (gone bool) {
 
 // await pauses the log's writer while the log is gone, and is false when the replica stops.
 func (v *vitalFiles) await() bool {
-	for v.gone.Load() && pauseWriter(v.r.ctx) {
+	for v.gone.Load() && concurrent.Sleep(v.r.ctx, noSpaceRetry) {
 	}
 	return !v.r.stopping()
 }

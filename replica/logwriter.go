@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -157,17 +156,7 @@ func (r *Replica) waitForSpace() bool {
 	if !r.writer.noSpace.Swap(true) {
 		r.log.Error("the disk is full: writes are blocked until there is space, and reads continue; free space on the data directory's filesystem", "dir", r.cfg.Dir)
 	}
-	return pauseWriter(r.ctx)
-}
-
-// pauseWriter waits until the next try to write, and is false when ctx ends.
-func pauseWriter(ctx context.Context) bool {
-	select {
-	case <-time.After(noSpaceRetry):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return concurrent.Sleep(r.ctx, noSpaceRetry)
 }
 
 // prepareLog is the goroutine that keeps a spare segment ready and the durable watermark fresh, and checks the files.

@@ -115,10 +115,8 @@ func (h *holds) run() {
 				look = time.After(pinEvery)
 			}
 		case <-h.wake:
-			select {
-			case <-time.After(closeDelay):
+			if concurrent.Sleep(ctx, closeDelay) {
 				h.flush(ctx, someCloses, false)
-			case <-ctx.Done():
 			}
 		case <-ctx.Done():
 			return

@@ -10,6 +10,7 @@ import (
 	"gopherwood/ark"
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/concurrent"
 )
 
 // moveGoal says whether what is waited for has happened, or why it never will.
@@ -45,8 +46,8 @@ func (w *moveWaiter) until(ctx context.Context, goal moveGoal) (*ark.Status, err
 				w.display.show(s)
 			}
 		}
-		if err := pause(ctx); err != nil {
-			return nil, err
+		if !concurrent.Sleep(ctx, pollInterval) {
+			return nil, ctx.Err()
 		}
 	}
 }
@@ -67,18 +68,9 @@ func (w *moveWaiter) poll(ctx context.Context) (*ark.Status, error) {
 				"no metadata leader has responded for %s; the moves resume when one is elected, so run this command again to wait for them: %w", arkadmin.Compact(w.patience), err)}
 		}
 		w.display.showSilence()
-		if err := pause(ctx); err != nil {
-			return nil, err
+		if !concurrent.Sleep(ctx, pollInterval) {
+			return nil, ctx.Err()
 		}
-	}
-}
-
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(pollInterval):
-		return nil
 	}
 }
 
