@@ -40,8 +40,8 @@ def edit(page: Page, url: str) -> Iterator[str]:
     if text.input_value() != "mine":
         yield f"what was typed became {text.input_value()!r}"
     page.get_by_role("button", name="Save").click()
-    page.get_by_role("heading", name="version conflict").wait_for()
-    if not page.get_by_text("mine", exact=True).is_visible():
+    page.get_by_role("alert").filter(has_text="version conflict").wait_for()
+    if text.input_value() != "mine":
         yield "what was typed is lost"
 
 

@@ -43,17 +43,17 @@ func (s Stream) Serve(w http.ResponseWriter, r *http.Request, look func() ([]byt
 		case <-s.Quit:
 			return
 		}
-		if time.Now().Before(next) {
-			fmt.Fprint(w, "event: still\ndata:\n\n") // the page says so when it has heard nothing for a while
-			continue
+		var content []byte
+		if !time.Now().Before(next) {
+			var took time.Duration
+			content, took = look()
+			next = time.Now().Add(max(livePause, time.Duration(s.Open.Load())*liveShare*took))
 		}
-		content, took := look()
 		if content != nil && Hash(content) != sent {
 			sent = Hash(content)
 			fmt.Fprintf(w, "id: %s\ndata: %s\n\n", sent, bytes.ReplaceAll(content, []byte("\n"), []byte("\ndata: ")))
 		} else {
-			fmt.Fprint(w, "event: still\ndata:\n\n")
+			fmt.Fprint(w, "event: still\ndata:\n\n") // the page says so when it has heard nothing for a while
 		}
-		next = time.Now().Add(max(livePause, time.Duration(max(1, s.Open.Load()))*liveShare*took))
 	}
 }

@@ -2,7 +2,9 @@ package webui
 
 import (
 	"fmt"
+	"html/template"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -15,30 +17,53 @@ import (
 // characters show in another order, is written out.
 func Visible(text string) string { return Spelled(text, "") }
 
+// joiners are the invisible characters that scripts and emoji need: they join or separate letters, mark the direction
+// of punctuation, or form a flag. They stay after a character outside ASCII; elsewhere they are more likely a mistake.
+var joiners = &unicode.RangeTable{
+	R16: []unicode.Range16{{Lo: 0x61c, Hi: 0x61c, Stride: 1}, {Lo: 0x200b, Hi: 0x200f, Stride: 1}},
+	R32: []unicode.Range32{{Lo: 0xe0020, Hi: 0xe007f, Stride: 1}},
+}
+
 // Spelled is [Visible], but for the characters of but.
 func Spelled(text, but string) string {
-	plain := func(r rune) bool {
-		return r != utf8.RuneError && (r == ' ' || unicode.IsGraphic(r) && !unicode.Is(unicode.Zs, r)) || strings.ContainsRune(but, r)
-	}
-	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !plain(r) }) {
-		return text
-	}
 	var b strings.Builder
-	for len(text) > 0 {
+	for joinable := false; len(text) > 0; {
 		r, n := utf8.DecodeRuneInString(text)
+		plain := (r != utf8.RuneError && unicode.IsGraphic(r)) || strings.ContainsRune(but, r) ||
+			unicode.Is(unicode.Prepended_Concatenation_Mark, r) || (joinable && unicode.Is(joiners, r))
 		switch {
-		case r == utf8.RuneError && n == 1:
-			fmt.Fprintf(&b, `\x%02x`, text[0])
-		case plain(r):
+		case plain:
 			b.WriteRune(r)
-		case r < 0x80:
-			fmt.Fprintf(&b, `\x%02x`, r)
+		case n == 1:
+			fmt.Fprintf(&b, `\x%02x`, text[0])
 		default:
 			fmt.Fprintf(&b, `\u{%x}`, r)
 		}
-		text = text[n:]
+		text, joinable = text[n:], plain && n > 1
 	}
 	return b.String()
+}
+
+// SpaceSign stands for a space that a reader would overlook.
+const SpaceSign = "␣"
+
+var (
+	hiddenSpaces = regexp.MustCompile(`^ +| +$| */ *|  +`)
+	spaceSigns   = strings.NewReplacer(" ", SpaceSign)
+	otherSpaces  = regexp.MustCompile(`[^ \P{Zs}]`)
+)
+
+// Name is [Visible] for a name or a path, with [SpaceSign] for spaces that repeat, or begin or end a name.
+func Name(text string) string {
+	text = strings.ReplaceAll(Visible(text), SpaceSign, `\u{2423}`)
+	return hiddenSpaces.ReplaceAllStringFunc(text, spaceSigns.Replace)
+}
+
+// MarkedName is [Name] as HTML, which also marks the spaces other than U+0020.
+func MarkedName(text string) template.HTML {
+	return template.HTML(otherSpaces.ReplaceAllStringFunc(template.HTMLEscapeString(Name(text)), func(s string) string {
+		return fmt.Sprintf(`<span class="space" title="%U">%s</span>`, []rune(s)[0], s)
+	}))
 }
 
 // Plural is a count and a noun.

@@ -11,7 +11,6 @@ import (
 	"encoding/hex"
 	"net/http"
 	"strings"
-	"sync"
 )
 
 //go:embed static
@@ -68,15 +67,7 @@ func Assets() http.Handler {
 }
 
 // Asset is the address of a file in static, relative to a page.
-func Asset(name string) string { return "static/" + name + "?v=" + assetHash()[name] }
-
-// assetHash is that of an embedded file.
-var assetHash = sync.OnceValue(func() map[string]string {
-	all := map[string]string{}
-	entries, _ := files.ReadDir("static") // they are part of the program
-	for _, e := range entries {
-		b, _ := files.ReadFile("static/" + e.Name())
-		all[e.Name()] = Hash(b)
-	}
-	return all
-})
+func Asset(name string) string {
+	b, _ := files.ReadFile("static/" + name) // it is part of the program
+	return "static/" + name + "?v=" + Hash(b)
+}

@@ -108,7 +108,7 @@ names: $(JAVA)/classes.stamp $(CACHE)/venv.stamp $(CACHE)/names/stamp ## find re
 	@scripts/deps names
 	PATH="$$PATH:/usr/sbin" GOPHERWOOD_NAMES=1 $(call e2e_test,5m,./e2e/names)
 
-console: $(CACHE)/console/stamp ## screenshot and measure the console's pages (into .cache/console), and retake docs/img/console.png (eight minutes; Debian)
+console: $(CACHE)/console/stamp ## test the console in a browser, screenshot and measure its pages (into .cache/console), and retake docs/img/console.png (nine minutes; Debian)
 	@scripts/deps console
 	GOPHERWOOD_CONSOLE=1 $(call e2e_test,30m,./e2e/console)
 

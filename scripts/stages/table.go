@@ -117,7 +117,7 @@ func compatibility() []stage {
 			{name: "names-install", minutes: 6, run: "make .cache/names/stamp"},
 			{name: "names", minutes: 2, run: "make names", after: "names-install", skip: "Test.*Cost"},
 			// TestScreenshot rewrites a picture of the manual.
-			{name: "console", minutes: 4, run: "make console", skip: "TestScreenshot"},
+			{name: "console", minutes: 5, run: "make console", skip: "TestScreenshot"},
 		},
 		byTest(stage{name: "upgrade", run: "make upgrade", after: "build-releases"},
 			stage{name: "rolling", minutes: 7, tests: "TestUpgrade"},

@@ -48,12 +48,13 @@ func (c *Console) clients(v *visit) (any, error) {
 		}
 		return c.session(v, int64(id))
 	}
-	view := &clientsView{Find: strings.TrimSpace(v.query.Get("find"))}
-	all, missing := c.members.connections()
+	view := &clientsView{Find: v.query.Get("find")}
+	all, missing, _ := c.members.connections(v)
 	view.Missing = missing
+	find := v.find()
 	c.Server.Read(func(t *tree.Tree) { view.Sessions = t.SessionCount() })
 	for _, o := range all {
-		if strings.Contains(o.Client, view.Find) || strings.Contains(sessionID(o.Session), strings.ToLower(view.Find)) {
+		if strings.Contains(o.Client, find) || strings.Contains(sessionID(o.Session), find) {
 			view.Rows = append(view.Rows, o)
 			view.Rate += o.Rate
 		}
@@ -84,7 +85,7 @@ func (c *Console) session(v *visit, id int64) (any, error) {
 			return one.Hidden < childrenShown
 		})
 	})
-	if at, known := c.members.places().by[id]; known {
+	if at, known := c.members.places(v).by[id]; known {
 		one.Client, there = &at, true
 	}
 	if !there {
@@ -98,7 +99,7 @@ func (c *Console) session(v *visit, id int64) (any, error) {
 	}
 	if one.Elsewhere = one.Server != c.Server.Config().ID; one.Elsewhere {
 		lines := c.members.lines()
-		now, _ := c.members.figures.get(c.members.members())
+		now := c.members.figures.get(v, c.members.members())
 		one.Console = consoleOf(v.request, lines[one.Server], now[one.Server].what)
 		return &clientsView{One: one}, nil
 	}

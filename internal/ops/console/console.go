@@ -23,7 +23,7 @@ type Config struct {
 	Locks    *locks.Locks
 	// History reads the server's history; nil: there is none.
 	History *historyapi.API
-	// Names are the services that have registered; nil: nobody reads them.
+	// Names are the services that have registered.
 	Names *discovery.Directory
 	// DNSPort and Zone are where they can be asked for; 0: nowhere.
 	DNSPort int

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf16"
+	"unicode"
 	"unicode/utf8"
 
 	"gopherwood/internal/webui"
@@ -34,7 +34,7 @@ func dataOf(data []byte, as string) dataView {
 		v.Plain = true
 		return v
 	}
-	text := utf8.Valid(data) && webui.Spelled(string(data), "\r\n\t") == string(data)
+	text := utf8.Valid(data) && !bytes.ContainsFunc(data, isControl)
 	lines, crlf := bytes.Count(data, []byte("\n")), bytes.Count(data, []byte("\r\n"))
 	v.CRLF = crlf > 0
 	v.Plain = text && v.Left == 0 && (crlf == 0 || crlf == lines) && bytes.Count(data, []byte("\r")) == crlf
@@ -77,54 +77,33 @@ func dataOf(data []byte, as string) dataView {
 	return v
 }
 
+// isControl reports whether r is a control character that does not occur in text.
+func isControl(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\r\n\t", r) }
+
 // mostlyText says whether data are better read as text: what is none of it is less than a tenth.
 func mostlyText(data []byte) bool {
 	odd := 0
-	for text := data; len(text) > 0; {
-		r, n := utf8.DecodeRune(text)
-		if r == utf8.RuneError && n == 1 || r < ' ' && !strings.ContainsRune("\r\n\t", r) {
+	for _, r := range string(data) {
+		if r == utf8.RuneError || isControl(r) {
 			odd++
 		}
-		text = text[n:]
 	}
 	return odd*10 < len(data)
 }
 
-// pair is a surrogate pair.
-var pair = regexp.MustCompile(`^\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}`)
+// escape matches a surrogate pair, as JSON has them, or any other escape sequence.
+var escape = regexp.MustCompile(`(?s)\\(u[dD][89abAB]\w\w\\u\w{4}|u\w{4}|U\w{8}|x\w\w|[0-7]{3}|.)`)
 
 // unescaped is a text with %2F and \n, \" or \u00e4 as what they stand for.
 func unescaped(text string) string {
 	if plain, err := url.PathUnescape(text); err == nil {
 		text = plain
 	}
-	var b strings.Builder
-	for text != "" {
-		if text[0] != '\\' || len(text) < 2 {
-			at := strings.IndexByte(text[1:], '\\') + 1
-			if at == 0 {
-				at = len(text)
-			}
-			b.WriteString(text[:at])
-			text = text[at:]
-			continue
+	return escape.ReplaceAllStringFunc(text, func(sequence string) string {
+		plain, err := strconv.Unquote(`"` + sequence + `"`)
+		if err != nil && json.Unmarshal([]byte(`"`+sequence+`"`), &plain) != nil {
+			return sequence[1:]
 		}
-		switch r, wide, rest, err := strconv.UnquoteChar(text, '"'); {
-		case err == nil && (wide || r < utf8.RuneSelf):
-			b.WriteRune(r)
-			text = rest
-		case err == nil: // \xc3
-			b.WriteByte(byte(r))
-			text = rest
-		case pair.MatchString(text): // as JSON has what UTF-16 needs two of
-			high, _ := strconv.ParseUint(text[2:6], 16, 16)
-			low, _ := strconv.ParseUint(text[8:12], 16, 16)
-			b.WriteRune(utf16.DecodeRune(rune(high), rune(low)))
-			text = text[12:]
-		default: // as \/ of JSON, or none at all
-			b.WriteByte(text[1])
-			text = text[2:]
-		}
-	}
-	return b.String()
+		return plain
+	})
 }

@@ -54,11 +54,30 @@ func TestDataForms(t *testing.T) {
 
 func TestVisible(t *testing.T) {
 	for text, want := range map[string]string{
-		"": "", "ä – 語 😀": "ä – 語 😀", "a\nb\x7f": `a\x0ab\x7f`, "\u202eexe.txt": `\u{202e}exe.txt`, "a\u00a0b\ufeff": `a\u{a0}b\u{feff}`, "a\xffb\xc3": `a\xffb\xc3`, "a\ufffd": `a\u{fffd}`,
+		"": "", "ä – 語 😀": "ä – 語 😀", "a\nb\x7f": `a\x0ab\x7f`, "\u202eexe.txt": `\u{202e}exe.txt`, "a\u00a0b\ufeff": "a\u00a0b\\u{feff}", "a\xffb\xc3": `a\xffb\xc3`, "a\ufffd": `a\u{fffd}`,
+		"山田\u3000太郎": "山田\u3000太郎", "می\u200cروم": "می\u200cروم", "👩\u200d💻": "👩\u200d💻", "שלום\u200f!": "שלום\u200f!",
+		"a\u200cb": `a\u{200c}b`, "語\u202e": `語\u{202e}`,
 	} {
 		if got := webui.Visible(text); got != want {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
+	}
+}
+
+func TestNames(t *testing.T) {
+	for name, want := range map[string]string{
+		"a b": "a b", "a  b": "a␣␣b", " a b": "␣a b", "a b ": "a b␣", " ": "␣", "/a / b/c d": "/a␣/␣b/c d",
+		"a␣": `a\u{2423}`, "<a\u00a0b": "&lt;a<span class=\"space\" title=\"U+00A0\">\u00a0</span>b",
+	} {
+		if got := string(webui.MarkedName(name)); got != want {
+			t.Errorf("%q: %s, want %s", name, got, want)
+		}
+		if !confirms(name, name) || !confirms(webui.Name(name), name) || confirms("", name) || confirms("x", name) {
+			t.Errorf("%q: the wrong texts confirm its deletion", name)
+		}
+	}
+	if !confirms("山田 太郎", "山田\u3000太郎") || !confirms(`a\u{200c}b`, "a\u200cb") {
+		t.Error("a name as it appears does not confirm a deletion")
 	}
 }
 

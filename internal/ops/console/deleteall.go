@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
+	"regexp"
 	"time"
 
 	"gopherwood/client"
@@ -13,16 +13,13 @@ import (
 	"gopherwood/zk"
 )
 
-// checkDeleteAll refuses the service's own nodes, and a form in which the name was not typed again.
-func checkDeleteAll(ch *edit) error {
-	switch {
-	case ch.path == zk.Root || strings.HasPrefix(ch.path+"/", "/zookeeper/"):
-		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: the service needs this znode."}
-	case ch.name != zk.Base(ch.path):
-		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: type the znode's name to confirm."}
-	}
-	return nil
+// confirms reports whether typed is a name as the page shows it, apart from what a reader cannot see.
+func confirms(typed, name string) bool {
+	letters := func(text string) string { return invisible.ReplaceAllString(text, "") }
+	return typed != "" && (letters(typed) == letters(name) || letters(typed) == letters(webui.Name(name)))
 }
+
+var invisible = regexp.MustCompile(`[\pZ\p{Cf}]`)
 
 // errPaused says that a step of deleteAll has used up its time.
 var errPaused = errors.New("more is left to delete")
@@ -73,14 +70,4 @@ func checkReadable(e client.Entry) error {
 		return &client.Error{Op: "read", Path: e.Path, Cause: zk.ErrNoAuth}
 	}
 	return nil
-}
-
-// pausedPage shows how far deleteAll has come, with the form for its next step.
-func pausedPage(ch *edit) *page {
-	view := struct {
-		Path, Name string
-		Version    int32
-		Deleted    int64
-	}{ch.path, ch.name, ch.version, ch.earlier + ch.deleted}
-	return &page{name: "deleting", view: func(*Console, *visit) (any, error) { return view, nil }}
 }

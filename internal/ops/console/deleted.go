@@ -11,7 +11,6 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/state/tree"
-	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
@@ -215,7 +214,7 @@ func shellWord(path string) string {
 	switch {
 	case !strings.ContainsFunc(path, func(r rune) bool { return !plain(r) }):
 		return path
-	case webui.Visible(path) == path:
+	case !strings.ContainsFunc(path, func(r rune) bool { return !strconv.IsPrint(r) }):
 		return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 	}
 	word := []byte("$'")

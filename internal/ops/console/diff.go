@@ -218,11 +218,20 @@ func shortened(text string) string {
 	if len(text) <= lineBytesShown {
 		return text
 	}
-	end := lineBytesShown
-	for end > 0 && !utf8.RuneStart(text[end]) {
-		end--
+	head := beginning([]byte(text), lineBytesShown)
+	return head + " (" + webui.Bytes(len(text)-len(head)+len("…")) + " more)"
+}
+
+// beginning cuts data to at most limit bytes and an ellipsis, without splitting a character.
+func beginning(data []byte, limit int) string {
+	if len(data) <= limit {
+		return string(data)
 	}
-	return text[:end] + "… (" + webui.Bytes(len(text)-end) + " more)"
+	n := limit
+	for n > limit-utf8.UTFMax && !utf8.RuneStart(data[n]) {
+		n--
+	}
+	return string(data[:n]) + "…"
 }
 
 // size is roughly the bytes that the change takes in a page.

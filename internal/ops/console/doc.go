@@ -16,5 +16,5 @@
 //
 // Nothing here belongs to the server's work: it reads figures and the tree as monitors and clients do, and changes a
 // node by a connection like any client's. What other members say is asked of them over their ports for clients
-// (ensemble.go).
+// (ensemble.go, poller.go).
 package console

@@ -9,14 +9,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/ops/doctor"
 	"gopherwood/internal/server"
 )
 
@@ -26,15 +25,9 @@ type ensemble struct {
 	srv     *server.Server
 	figures poller[said]
 	clients poller[[]connection]
-	health  poller[doctor.Member] // from their admin ports, where those are accessible
+	health  poller[health] // from their admin ports, where those are accessible
 	rounds  rounds
-}
-
-// rounds are the questions under way.
-type rounds struct {
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	links   atomic.Int64 // members that were connected at the last look
 }
 
 // said is what mntr says, without zk_.
@@ -81,8 +74,10 @@ type connection struct {
 func (e *ensemble) init(op *adminserver.Operator, srv *server.Server) {
 	e.srv = srv
 	e.rounds.ctx, e.rounds.cancel = context.WithCancel(context.Background())
-	e.figures.rounds, e.clients.rounds = &e.rounds, &e.rounds
-	e.health.rounds, e.health.ask = &e.rounds, recordHealth
+	e.figures.rounds, e.clients.rounds, e.health.rounds = &e.rounds, &e.rounds, &e.rounds
+	e.health.ask = func(ctx context.Context, id uint64, addr string) (health, error) {
+		return recordHealth(ctx, id, addr, op.CommandURL())
+	}
 	e.figures.ask = func(ctx context.Context, id uint64, addr string) (said, error) {
 		if id == srv.Config().ID {
 			return op.Figures(), nil
@@ -150,75 +145,6 @@ func (e *ensemble) members() map[uint64]string {
 	return all
 }
 
-// answer is what a member has said.
-type answer[T any] struct {
-	at   time.Time
-	what T
-	err  error // why it has said nothing
-}
-
-// poller asks all members the same now and then, while somebody wants to know.
-type poller[T any] struct {
-	ask    func(ctx context.Context, id uint64, addr string) (T, error)
-	rounds *rounds
-
-	mu      sync.Mutex
-	asking  chan struct{} // closed when all have answered, or had their time; nil: nobody asks
-	at      time.Time     // of the last round's end
-	now     map[uint64]answer[T]
-	earlier map[uint64]answer[T] // the answer before it, for what has changed since
-}
-
-// get is the newest answers, and those before them. Nobody waits for new ones but who has none, and not for a member
-// that hangs.
-func (p *poller[T]) get(members map[uint64]string) (now, earlier map[uint64]answer[T]) {
-	p.mu.Lock()
-	old := time.Since(p.at) > 2*askEvery // nobody has looked for a while
-	if p.asking == nil && time.Since(p.at) >= askEvery && p.rounds.ctx.Err() == nil {
-		if old {
-			p.now, p.earlier = map[uint64]answer[T]{}, map[uint64]answer[T]{}
-		}
-		p.asking = make(chan struct{})
-		p.rounds.wg.Go(func() { p.round(members) })
-	}
-	asking := p.asking
-	p.mu.Unlock()
-	if asking != nil && old {
-		select {
-		case <-asking:
-		case <-time.After(askPatience):
-		}
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return maps.Clone(p.now), maps.Clone(p.earlier)
-}
-
-// round asks each member once.
-func (p *poller[T]) round(members map[uint64]string) {
-	ctx, cancel := context.WithTimeout(p.rounds.ctx, askTimeout)
-	defer cancel()
-	var wg sync.WaitGroup
-	for id, addr := range members {
-		wg.Go(func() {
-			what, err := p.ask(ctx, id, addr)
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			if was, there := p.now[id]; there && was.err == nil {
-				p.earlier[id] = was
-			}
-			p.now[id] = answer[T]{time.Now(), what, err}
-		})
-	}
-	wg.Wait()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	maps.DeleteFunc(p.now, func(id uint64, _ answer[T]) bool { _, there := members[id]; return !there })
-	p.at = time.Now()
-	close(p.asking)
-	p.asking = nil
-}
-
 func parseFigures(text string) said {
 	f := said{}
 	for line := range strings.Lines(text) {
@@ -278,23 +204,26 @@ func (e *ensemble) own() []connection {
 	return all
 }
 
-// connections are those of all members, and why some are missing.
-func (e *ensemble) connections() (all []connection, missing []string) {
+// connections are those of all members, and why some are missing. For complete, see places.
+func (e *ensemble) connections(v *visit) (all []connection, missing []string, complete time.Time) {
 	members := e.members()
-	now, earlier := e.clients.get(members)
+	now := e.clients.get(v, members)
+	complete = time.Now()
 	for _, id := range slices.Sorted(maps.Keys(members)) {
-		if _, there := now[id]; !there {
-			missing = append(missing, fmt.Sprintf("Clients of server %d are not listed: no response yet.", id))
+		a, there := now[id]
+		if !there {
+			a.err = errors.New("no response yet")
 		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(now)) {
-		a := now[id]
 		if a.err != nil {
 			missing = append(missing, fmt.Sprintf("Clients of server %d are not listed: %v.", id, a.err))
+			complete = time.Time{}
 			continue
 		}
+		if a.asked.Before(complete) {
+			complete = a.asked
+		}
 		before := map[int64]int64{}
-		for _, c := range earlier[id].what {
+		for _, c := range a.earlier {
 			before[c.Session] = c.Received
 		}
 		for _, c := range a.what {
@@ -302,39 +231,39 @@ func (e *ensemble) connections() (all []connection, missing []string) {
 				continue
 			}
 			if was, there := before[c.Session]; there && c.Received >= was {
-				c.Rate = float64(c.Received-was) / a.at.Sub(earlier[id].at).Seconds()
+				c.Rate = float64(c.Received-was) / a.seconds
 			} else {
 				c.Rate = float64(c.Received) / max(1, a.at.Sub(c.Since).Seconds())
 			}
 			all = append(all, c)
 		}
 	}
-	return all, missing
+	return all, missing, complete
 }
 
 // places is where the clients of sessions are.
 type places struct {
-	by  map[int64]connection
-	all bool // every member has said it: a session that isn't there has no connection
+	by       map[int64]connection
+	complete time.Time // when every member was asked; zero if one has not answered
 }
 
-func (e *ensemble) places() places {
-	all, missing := e.connections()
-	p := places{by: make(map[int64]connection, len(all)), all: len(missing) == 0}
+func (e *ensemble) places(v *visit) places {
+	all, _, complete := e.connections(v)
+	p := places{make(map[int64]connection, len(all)), complete}
 	for _, c := range all {
 		p.by[c.Session] = c
 	}
 	return p
 }
 
-// of is a session's client in words.
-func (p places) of(session int64) string {
+// of names the client that created a znode. One that is newer than the members' answers may be missing from them.
+func (p places) of(session int64, created time.Time) string {
 	switch c, there := p.by[session]; {
 	case session == 0:
 		return ""
 	case there:
 		return c.Client
-	case p.all:
+	case created.Before(p.complete):
 		return "disconnected session"
 	default:
 		return "session " + sessionID(session)

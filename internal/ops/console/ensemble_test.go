@@ -51,13 +51,8 @@ func TestParse(t *testing.T) {
 
 // forget has a console ask the other servers anew when somebody looks.
 func (s *site) forget() {
-	m := &s.pages.members
-	m.figures.mu.Lock()
-	m.figures.at = time.Time{}
-	m.figures.mu.Unlock()
-	m.clients.mu.Lock()
-	m.clients.at = time.Time{}
-	m.clients.mu.Unlock()
+	s.pages.members.figures.expire()
+	s.pages.members.clients.expire()
 }
 
 // TestEnsemble: each server's pages show all servers and their clients.
@@ -104,7 +99,7 @@ func TestEnsemble(t *testing.T) {
 		return !left.Server.HasLeader() && !left.Server.IsServing()
 	})
 	for i := range left.pages.pages {
-		link := link(&left.pages.pages[i])
+		link := strings.TrimSuffix(left.pages.pages[i].pattern, "{$}")
 		quick := false
 		for range 3 { // a busy machine may hold one up
 			began := time.Now()

@@ -18,6 +18,18 @@ import (
 	"gopherwood/replica/admin"
 )
 
+// poll returns the members' figures and health. An answer from before a connection was lost would suggest that a
+// killed server is still running, so the members are asked again then.
+func (e *ensemble) poll(v *visit, own *admin.Status) (map[uint64]answer[said], map[uint64]answer[health]) {
+	links := int64(len(slices.DeleteFunc(slices.Clone(own.Members), func(m admin.Member) bool { return !m.Connected })))
+	if e.links.Swap(links) != links {
+		e.figures.expire()
+		e.health.expire()
+	}
+	figures := e.figures.get(v, e.members())
+	return figures, e.health.get(v, e.adminAddrs(figures))
+}
+
 // adminAddrs returns the other members' admin addresses. One that has not named its port is tried on this server's.
 func (e *ensemble) adminAddrs(figures map[uint64]answer[said]) map[uint64]string {
 	self, all := e.srv.Config().ID, map[uint64]string{}
@@ -34,8 +46,14 @@ func (e *ensemble) adminAddrs(figures map[uint64]answer[said]) map[uint64]string
 	return all
 }
 
-// recordHealth fetches what the health checks need from another member. It sends no credentials.
-func recordHealth(ctx context.Context, id uint64, addr string) (doctor.Member, error) {
+// health is what another member's admin port reports.
+type health struct {
+	doctor.Member
+	top *talkers // nil: not available
+}
+
+// recordHealth fetches what the overview needs from another member. It sends no credentials.
+func recordHealth(ctx context.Context, id uint64, addr, commands string) (health, error) {
 	transport := &http.Transport{DialContext: (&net.Dialer{Timeout: askTimeout}).DialContext, DisableKeepAlives: true}
 	client := &admin.Client{Addr: addr, HTTP: &http.Client{
 		Transport:     transport,
@@ -43,11 +61,13 @@ func recordHealth(ctx context.Context, id uint64, addr string) (doctor.Member, e
 	}}
 	status, err := client.Status(ctx)
 	if err != nil || member.Number(status.Server) != id {
-		return doctor.Member{}, doctor.ErrNoAccess
+		return health{}, doctor.ErrNoAccess
 	}
-	m := doctor.Member{Addr: addr, Status: status, At: time.Now()}
-	m.Source = doctor.Record(ctx, doctor.Remote{Client: client})
-	return m, nil
+	remote := doctor.Remote{Client: client}
+	h := health{Member: doctor.Member{Addr: addr, Status: status, At: time.Now()}}
+	h.Source = doctor.Record(ctx, remote)
+	_ = remote.Fetch(ctx, commands+"/top", &h.top) // the page names the servers that it covers
+	return h, nil
 }
 
 // visibleSource removes the paths that a visitor may not see from a source's responses.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/client"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/replica/admin"
@@ -34,6 +35,11 @@ func TestOverviewChecksTheOtherServers(t *testing.T) {
 		_, figures["admin_port"], _ = strings.Cut(port.Listener.Addr().String(), ":")
 		return figures, err
 	}
+	busy := r.Client(other.Member, client.Options{})
+	poll.Until(t, "the overview has the other server's paths", func() bool {
+		_, _, _ = busy.Exists(t.Context(), "/flooded")
+		return strings.Contains(s.browser(t).get("").main(), "/flooded 2 ")
+	})
 	poll.Until(t, "the overview compares the settings", func() bool {
 		page := s.browser(t).get("").main()
 		return strings.Contains(page, `history.exclude differs: "" on server 1; "/secrets" on server 2`) &&

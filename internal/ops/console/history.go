@@ -12,18 +12,16 @@ import (
 // historyView is the changes of a znode, newest first.
 type historyView struct {
 	Path     string
-	Above    []crumb
+	Above    []string
 	Disabled bool
-	Exists   bool // as far as the visitor may know
-	Scopes   []menuItem
+	Exists   bool   // as far as the visitor may know
+	Scope    string // a key of scopes, or "" for the znode alone
 	Entries  []historyEntry
 	Changes  int // in Entries
 	Withheld int
 	Older    string // link; "": there is nothing older
 	Newest   string // link; "": this is the first page
 	Reached  int64  // the zxid back to which the history was examined
-
-	several bool // znodes, so each change names its own
 }
 
 // historyEntry is a transaction, or a break.
@@ -38,10 +36,7 @@ type historyEntry struct {
 }
 
 // scopes are the tabs of the page.
-var scopes = []struct {
-	scope       change.Scope
-	name, title string
-}{{change.ScopeNode, "", "this znode"}, {change.ScopeChildren, "children", "with children"}, {change.ScopeSubtree, "subtree", "whole subtree"}}
+var scopes = map[string]change.Scope{"children": change.ScopeChildren, "subtree": change.ScopeSubtree}
 
 func (c *Console) history(v *visit) (any, error) {
 	path, err := v.path()
@@ -54,18 +49,10 @@ func (c *Console) history(v *visit) (any, error) {
 	}
 	l := lookback{c: c, v: v, filter: change.Filter{Path: path}}
 	here := url.Values{"path": {path}}
-	for _, s := range scopes {
-		q := url.Values{"path": {path}}
-		if s.name != "" {
-			q.Set("scope", s.name)
-		}
-		chosen := v.query.Get("scope") == s.name
-		if chosen {
-			l.filter.Scope, here = s.scope, q
-		}
-		view.Scopes = append(view.Scopes, menuItem{s.title, "history?" + q.Encode(), chosen})
+	if scope, ok := scopes[v.query.Get("scope")]; ok {
+		l.filter.Scope, view.Scope = scope, v.query.Get("scope")
+		here.Set("scope", view.Scope)
 	}
-	view.several = l.filter.Scope != change.ScopeNode
 	if v.query.Has("until") {
 		view.Newest = "history?" + here.Encode()
 	}
@@ -87,7 +74,7 @@ func (view *historyView) add(t *change.Transaction, room *int) {
 	e := historyEntry{Zxid: t.Zxid, At: time.UnixMilli(t.TimeMs), Author: authorView{t.Author, causes[t.Cause]}}
 	for i := 0; i < min(len(t.Changes), changesShown) && *room > 0; i++ {
 		shown := changeOf(&t.Changes[i])
-		if view.several {
+		if view.Scope != "" {
 			shown.Path = t.Changes[i].Path
 		}
 		e.Changes, *room = append(e.Changes, shown), *room-shown.size()

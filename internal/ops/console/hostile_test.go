@@ -3,6 +3,7 @@ package console
 import (
 	"encoding/json"
 	"fmt"
+	"mime"
 	"net/url"
 	"strings"
 	"testing"
@@ -196,7 +197,7 @@ func TestStoredTextStaysText(t *testing.T) {
 		}
 	}
 	for name := range sessions {
-		b.get("tree?path=/names").has(200, strings.Join(strings.Fields(webui.Visible(asName(hostile[name]))), " "))
+		b.get("tree?path=/names").has(200, strings.Join(strings.Fields(webui.Name(asName(hostile[name]))), " "))
 	}
 
 	b.get("history?path=/data&scope=subtree").harmless("old values")
@@ -234,8 +235,9 @@ func TestDownload(t *testing.T) {
 			t.Errorf("%s: %d %.100q, want %.100q", name, a.Code, a.Body, text)
 		}
 		kind, as := a.Header().Get("Content-Type"), a.Header().Get("Content-Disposition")
-		file, ok := strings.CutPrefix(as, `attachment; filename="`)
-		if !ok || kind != "application/octet-stream" || strings.ContainsAny(strings.TrimSuffix(file, `"`), "\"\\/\r\n%") {
+		disposition, params, err := mime.ParseMediaType(as)
+		if err != nil || kind != "application/octet-stream" || disposition != "attachment" ||
+			params["filename"] != node[1:] {
 			t.Errorf("%s: %s, %q", name, kind, as)
 		}
 	}

@@ -69,8 +69,11 @@ const (
 	maxLive = 200
 
 	// askEvery is how old the other members' answers may be before they are asked again, askTimeout how long one may
-	// take, and askPatience how long a page waits if it has no answer at all.
+	// take, and askPatience how long pages wait for it.
 	askEvery    = 2 * time.Second
 	askTimeout  = 4 * time.Second
 	askPatience = 500 * time.Millisecond
+	// answerAge is how long an answer is shown, and rateSpan how far apart two may be to yield a rate.
+	answerAge = askEvery + askTimeout
+	rateSpan  = time.Minute
 )

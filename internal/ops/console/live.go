@@ -8,36 +8,22 @@ import (
 )
 
 // stream sends a page's content again each time it has changed.
-func (c *Console) stream(w http.ResponseWriter, v *visit, p *page) {
-	look := looker{c: c, page: p}
-	webui.Stream{Open: &c.streams, Max: maxLive, Quit: c.quit}.Serve(w, v.request, func() ([]byte, time.Duration) {
-		content := look.again(v.request)
-		return content, look.took
-	})
-}
-
-// looker makes one page again and again.
-type looker struct {
-	c     *Console
-	page  *page
-	still string // see page.still
-	made  time.Time
-	took  time.Duration
-}
-
-// again is the page's content now; nil: it is known to be as before.
-func (l *looker) again(r *http.Request) []byte {
-	began := time.Now()
-	v := l.c.visit(r) // the log-in may be over
-	v.query.Del("live")
-	if l.page.still != nil {
-		still := l.page.still(l.c, v)
-		if still != "" && still == l.still && began.Sub(l.made) < liveRest {
-			return nil
+func (c *Console) stream(w http.ResponseWriter, r *http.Request, p *page) {
+	var state string // see page.still
+	var made time.Time
+	var took time.Duration
+	webui.Stream{Open: &c.streams, Max: maxLive, Quit: c.quit}.Serve(w, r, func() ([]byte, time.Duration) {
+		began := time.Now()
+		v := c.visit(r) // the log-in may be over
+		if p.still != nil {
+			was := state
+			state = p.still(c, v)
+			if state != "" && state == was && began.Sub(made) < liveRest {
+				return nil, took
+			}
 		}
-		l.still = still
-	}
-	content, _ := l.c.content(v, l.page)
-	l.made, l.took = began, time.Since(began)
-	return content
+		content, _ := c.content(v, p)
+		made, took = began, time.Since(began)-v.waited
+		return content, took
+	})
 }

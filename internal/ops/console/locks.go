@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/ops/lockstate"
@@ -58,8 +57,8 @@ func (c *Console) locks(v *visit) (any, error) {
 	view := &locksView{Find: v.query.Get("find")}
 	loaded, full := c.Locks.Each(func(path string, h *locks.Held) { view.Rows = append(view.Rows, lockRow{Path: path, Held: *h}) })
 	view.Loading, view.Full = !loaded, full
-	at := c.members.places()
-	find := strings.ToLower(view.Find)
+	at := c.members.places(v)
+	find := v.find()
 	c.keep(view, func(t *tree.Tree, r *lockRow) bool {
 		if !v.paths.Shows(t, r.Path) || r.Office == "" && !t.Permits(r.Path, zk.PermRead, v.auth) {
 			return false
@@ -107,23 +106,13 @@ func (r *lockRow) describe(t *tree.Tree, v *visit, at places) {
 
 // describe says who is behind a node.
 func describe(t *tree.Tree, v *visit, path string, session int64, at places) holder {
-	h := holder{Path: path, Session: session, Client: at.of(session)}
+	stat, _ := t.Exists(path, super) // zero if it has just been deleted
+	h := holder{Path: path, Session: session, Made: time.UnixMilli(stat.Ctime)}
+	h.Client = at.of(session, h.Made)
 	if data, _, code := t.Get(path, v.auth); code == zk.OK {
-		h.Says = webui.Visible(beginning(data))
+		h.Says = webui.Visible(beginning(data, previewBytes))
 	}
 	return h
-}
-
-// beginning is as much of some data as a list has room for, without a part of a character.
-func beginning(data []byte) string {
-	if len(data) <= previewBytes {
-		return string(data)
-	}
-	n := previewBytes
-	for n > previewBytes-utf8.UTFMax && !utf8.RuneStart(data[n]) {
-		n--
-	}
-	return string(data[:n]) + "…"
 }
 
 // lock is one of them, whole.
@@ -137,9 +126,9 @@ func (c *Console) lock(v *visit, path string) (any, error) {
 	switch code {
 	case zk.OK:
 	case zk.ErrNoAuth:
-		return nil, trouble{status: http.StatusForbidden, text: "Permission denied: cannot list the children of " + webui.Visible(path) + "."}
+		return nil, trouble{status: http.StatusForbidden, text: "Permission denied: cannot list the children of " + webui.Name(path) + "."}
 	default:
-		return nil, trouble{status: http.StatusNotFound, text: "Znode " + webui.Visible(path) + " does not exist, so the lock is not held."}
+		return nil, trouble{status: http.StatusNotFound, text: "Znode " + webui.Name(path) + " does not exist, so the lock is not held."}
 	}
 	one := &lockView{Path: path, Held: c.Locks.At(path)}
 	line, ok := lockstate.Read(locks.Places(c.Server, path))
@@ -147,16 +136,14 @@ func (c *Console) lock(v *visit, path string) (any, error) {
 		one.Kind, one.By, one.Problems = line.Kind, line.By, line.Problems
 	}
 	if !ok && one.Office == "" {
-		return nil, trouble{status: http.StatusNotFound, text: "No lock holders or waiters at " + webui.Visible(path) + "."}
+		return nil, trouble{status: http.StatusNotFound, text: "No lock holders or waiters at " + webui.Name(path) + "."}
 	}
 	one.Left = max(0, len(line.Waiting)-rowsShown)
-	at := c.members.places()
+	at := c.members.places(v)
 	c.Server.Read(func(t *tree.Tree) {
 		list := func(nodes []lockstate.Node) (all []holder) {
 			for _, n := range nodes[:min(len(nodes), rowsShown)] {
-				h := describe(t, v, zk.Join(path, n.Name), n.Session, at)
-				h.Made = time.UnixMilli(n.MadeMs)
-				all = append(all, h)
+				all = append(all, describe(t, v, zk.Join(path, n.Name), n.Session, at))
 			}
 			return all
 		}

@@ -18,7 +18,6 @@ import (
 // namesView is the services that have registered, or one of them.
 type namesView struct {
 	Find    string
-	Off     bool // nobody reads them
 	Loading bool
 	Rows    []serviceRow
 	Total   int
@@ -51,10 +50,7 @@ func (c *Console) names(v *visit) (any, error) {
 	if err := v.may(); err != nil {
 		return nil, err
 	}
-	view := &namesView{Find: v.query.Get("find"), Off: c.Names == nil}
-	if view.Off {
-		return view, nil
-	}
+	view := &namesView{Find: v.query.Get("find")}
 	if c.Server.IsServing() || c.Server.IsReadOnly() { // it has its data
 		c.Names.Start(c.Server) // if nobody has done so yet
 	}
@@ -62,14 +58,14 @@ func (c *Console) names(v *visit) (any, error) {
 	if name := v.query.Get("service"); name != "" {
 		s := catalog.Lookup(c.Names, name)
 		if s == nil || len(s.Formats)+len(s.Problems) == 0 {
-			return nil, trouble{status: http.StatusNotFound, text: fmt.Sprintf("Service %s is not registered.", webui.Visible(name))}
+			return nil, trouble{status: http.StatusNotFound, text: fmt.Sprintf("Service %s is not registered.", webui.Name(name))}
 		}
 		view.One = c.service(s)
 		return view, nil
 	}
 	all, _ := c.Names.Names()
 	for _, name := range all {
-		if s := c.Names.Service(name); s != nil && strings.Contains(name, strings.ToLower(view.Find)) {
+		if s := c.Names.Service(name); s != nil && strings.Contains(name, v.find()) {
 			view.Rows = append(view.Rows, serviceRow{name, s.Up(), len(s.Instances), s.Formats, len(s.Problems)})
 		}
 	}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -24,6 +25,7 @@ import (
 // overviewView says whether the ensemble is well.
 type overviewView struct {
 	Halted           bool // nobody leads
+	Waiting          bool // for the first answer of a member
 	Errors, Warnings int
 	Findings         []doctor.Finding
 	Notes            []doctor.Finding // what could not be checked from this server
@@ -33,12 +35,11 @@ type overviewView struct {
 	Move             *adminserver.Migration // nil: none is under way
 	Account          *server.Account
 	Graphs           *graphsView
-	History          string // how far back it reaches on this server
-	Top              *metrics.Top
+	History          string   // how far back it reaches on this server
+	Observed         []uint64 // the servers that Clients and Paths cover
 	Clients          []talker
 	Paths            []talker
 	Slow             []slowRow
-	SlowTotal        int64
 }
 
 // serverRow is a member.
@@ -58,46 +59,46 @@ type serverRow struct {
 	AvgMs       float64
 	Connections int64
 	Version     string
+	Seen        *admin.Member // by this server
+}
 
-	Measured        bool // by this server
-	Disk, RoundTrip time.Duration
-	ClockOffset     string
+// talkers is the part of the admin command top that the overview shows.
+type talkers struct {
+	Clients []talker `json:"clients"`
+	Paths   []talker `json:"path_prefixes"`
 }
 
 type talker struct {
-	What     string
-	Requests float64
-	Writes   float64
-	Percent  int
+	Client   string  `json:"client"`
+	Path     string  `json:"path"`
+	Requests float64 `json:"requests_per_second"`
+	Writes   float64 `json:"writes_per_second"`
+	Share    float64 `json:"share"` // of its server's requests
+	Server   uint64  `json:"-"`
 }
 
 type slowRow struct {
-	At      time.Time
-	Took    time.Duration
-	Op      string
-	Path    string // "": it has none
-	Hidden  bool   // whoever looks may not know it
-	Client  string
-	Session int64
+	metrics.LoggedRequest
+	Hidden bool // whoever looks may not know its path
 }
 
 func (c *Console) overview(v *visit) (any, error) {
 	view := &overviewView{Account: c.Server.Account(), Rate: -1}
-	now, earlier := c.members.figures.get(c.members.members())
 	rep, _ := c.Server.Replica().(*replica.Replica)
 	if rep == nil {
 		view.Unknown = "This server is still loading its data."
 		return view, nil
 	}
 	own := admin.StatusOf(rep)
+	now, recorded := c.members.poll(v, own)
 	m := c.Operator.Migration()
 	c.addStandby(m, now)
 	if m.State != "none" && (m.State != "leading" || m.MayFollow) || m.Blocked != "" || len(m.Rivals) > 0 {
 		view.Move = m
 	}
-	c.examine(v, view, own, m, now)
-	c.serverRows(v, view, own, now, earlier)
-	c.busiest(v, view)
+	c.examine(v, view, own, m, now, recorded)
+	c.serverRows(v, view, own, now)
+	c.busiest(v, view, recorded)
 	view.History = c.historyReach()
 	view.Graphs = graphsOf(c.trend.Window(time.Now()))
 	return view, nil
@@ -105,27 +106,26 @@ func (c *Console) overview(v *visit) (any, error) {
 
 // examine has the doctor look at what is known here of all members.
 func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, move *adminserver.Migration,
-	now map[uint64]answer[said],
+	now map[uint64]answer[said], recorded map[uint64]answer[health],
 ) {
 	if !own.Leads { // only the leader knows how far the others are, but they say it themselves, all at about the same time
 		own.Last = newest(now)
 		for i := range own.Members {
 			m := &own.Members[i]
-			if a := now[member.Number(m.Server)]; a.err == nil {
+			if a := now[member.Number(m.Server)]; a.err == nil && !a.late {
 				m.Match = uint64(a.what.int("raft_applied_index"))
 			}
 		}
 	}
 	local := visibleSource{doctor.Local{Operator: c.Operator, History: c.History}, c.Server, v, move}
 	in := doctor.Input{Members: []doctor.Member{{Status: own, At: time.Now(), Source: local}}, ClientPorts: map[uint16]error{}}
-	recorded, _ := c.members.health.get(c.members.adminAddrs(now))
 	for i := range own.Members {
 		m := &own.Members[i]
 		if slices.ContainsFunc(in.Members, func(o doctor.Member) bool { return o.Status.Server == m.Server }) {
 			continue
 		}
 		figures, there := now[member.Number(m.Server)]
-		other := recorded[member.Number(m.Server)].what
+		other := recorded[member.Number(m.Server)].what.Member
 		if other.Status == nil && there && figures.err == nil {
 			other = doctor.Member{Status: c.statusBy(figures.what, m, own), At: figures.at, Source: doctor.Recording{}}
 		}
@@ -194,24 +194,24 @@ func (c *Console) addStandby(m *adminserver.Migration, now map[uint64]answer[sai
 }
 
 // serverRows are the members, as they say and as this server sees them.
-func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, now, earlier map[uint64]answer[said]) {
+func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, now map[uint64]answer[said]) {
 	lines := c.members.lines()
 	commit := int64(newest(now))
 	for i := range own.Members {
 		m := &own.Members[i]
 		id := member.Number(m.Server)
 		a, there := now[id]
-		r := rowOf(id, a, earlier[id])
+		r := rowOf(id, a)
+		r.Seen = m
 		r.Self, r.Addr = m.Server == own.Server, lines[id].ClientAddr()
 		if r.Self && r.Addr == "" {
 			r.Addr = view.Account.ClientAddr
 		} else if !r.Self {
 			r.Console = consoleOf(v.request, lines[id], a.what)
 		}
-		if at := a.what.int("raft_applied_index"); at > 0 {
+		if at := a.what.int("raft_applied_index"); at > 0 && !a.late {
 			r.Lag = max(0, commit-at)
 		}
-		r.setTiming(m)
 		if m.Kind != "voter" {
 			r.Role = m.Kind
 		}
@@ -222,6 +222,7 @@ func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, no
 			r.State = "unreachable"
 		case !there:
 			r.Role, r.Note = "connected", "no response yet"
+			view.Waiting = view.Waiting || (!r.Self && !mayBeFirewalled(m))
 		case (silent && !mayBeFirewalled(m)) || errors.Is(a.err, errNotServing):
 			r.State = a.err.Error()
 		case a.err != nil:
@@ -234,15 +235,6 @@ func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, no
 	}
 }
 
-func (r *serverRow) setTiming(m *admin.Member) {
-	duration := func(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
-	r.Measured, r.Disk, r.RoundTrip = m.Measured, duration(m.DiskSeconds), duration(m.RoundTripSeconds)
-	offset := duration(m.ClockOffsetSeconds).Round(100 * time.Millisecond)
-	if r.ClockOffset = offset.String(); offset > 0 {
-		r.ClockOffset = "+" + r.ClockOffset
-	}
-}
-
 // newest is the last entry that was committed when the members were asked.
 func newest(now map[uint64]answer[said]) (commit uint64) {
 	for _, a := range now {
@@ -252,7 +244,7 @@ func newest(now map[uint64]answer[said]) (commit uint64) {
 }
 
 // rowOf is what a member has said.
-func rowOf(id uint64, a, was answer[said]) serverRow {
+func rowOf(id uint64, a answer[said]) serverRow {
 	f := a.what
 	r := serverRow{ID: id, Role: f["server_state"], Asked: f != nil && a.err == nil, Lag: -1, Rate: -1, AvgMs: f.float("avg_latency"), Connections: f.int("num_alive_connections"), Version: adminserver.ProgramVersion(f["version"])}
 	if r.Role == "looking" {
@@ -261,8 +253,8 @@ func rowOf(id uint64, a, was answer[said]) serverRow {
 	if r.Leads = r.Role == "leader"; r.Leads {
 		r.LeadsFor = ago(time.Now().Add(-time.Duration(f.int("leader_uptime")) * time.Millisecond))
 	}
-	if n := f.int("packets_received") - was.what.int("packets_received"); r.Asked && was.what != nil && n >= 0 {
-		r.Rate = float64(n) / a.at.Sub(was.at).Seconds()
+	if n := f.int("packets_received") - a.earlier.int("packets_received"); r.Asked && a.seconds > 0 && n >= 0 {
+		r.Rate = float64(n) / a.seconds
 	}
 	return r
 }
@@ -281,39 +273,44 @@ func consoleOf(r *http.Request, l member.Line, f said) string {
 	return u.String()
 }
 
-// busiest is who asks most of this server, for what, and which requests took long.
-func (c *Console) busiest(v *visit, view *overviewView) {
-	view.SlowTotal = view.Account.SlowRequests
-	slow := c.Server.SlowRequests()
-	var top *metrics.Top
+// busiest is who asks most of the ensemble, for what, and which of this server's requests took long.
+func (c *Console) busiest(v *visit, view *overviewView, recorded map[uint64]answer[health]) {
 	if t := c.Server.Talkers(); t != nil {
-		top = t.Top(talkersShown, int64(c.Server.Age()))
-		view.Top = top
+		top := t.Top(talkersShown, int64(c.Server.Age()))
+		view.addTalkers(c.Server.Config().ID, &talkers{talkersOf(top.Clients), talkersOf(top.Prefixes)})
 	}
+	for _, id := range slices.Sorted(maps.Keys(recorded)) {
+		if top := recorded[id].what.top; top != nil {
+			view.addTalkers(id, top)
+		}
+	}
+	slow := c.Server.SlowRequests()
 	c.Server.Read(func(t *tree.Tree) {
 		for _, s := range slow[:min(len(slow), talkersShown)] {
-			row := slowRow{At: s.At, Took: s.Total, Op: s.Op, Client: s.Client, Session: s.Session}
-			if row.Path = s.Path; s.Path != "" && !v.paths.Shows(t, s.Path) {
-				row.Path, row.Hidden = "", true
-			}
-			view.Slow = append(view.Slow, row)
+			view.Slow = append(view.Slow, slowRow{s, !v.paths.Shows(t, s.Path)})
 		}
-		if top == nil {
-			return
-		}
-		for _, p := range top.Prefixes {
-			if v.paths.Shows(t, p.Key) {
-				view.Paths = append(view.Paths, talkerOf(p))
-			}
-		}
+		view.Paths = slices.DeleteFunc(view.Paths, func(p talker) bool { return !v.paths.Shows(t, p.Path) })
 	})
-	if top != nil {
-		for _, p := range top.Clients {
-			view.Clients = append(view.Clients, talkerOf(p))
-		}
-	}
+	view.Clients = view.Clients[:min(len(view.Clients), talkersShown)]
+	view.Paths = view.Paths[:min(len(view.Paths), talkersShown)]
 }
 
-func talkerOf(t metrics.Talker) talker {
-	return talker{What: t.Key, Requests: t.Requests, Writes: t.Writes, Percent: int(t.Share*100 + 0.5)}
+func (view *overviewView) addTalkers(server uint64, top *talkers) {
+	add := func(all, more []talker) []talker {
+		for _, t := range more {
+			t.Server = server
+			all = append(all, t)
+		}
+		slices.SortStableFunc(all, func(a, b talker) int { return cmp.Compare(b.Requests, a.Requests) })
+		return all
+	}
+	view.Observed = append(view.Observed, server)
+	view.Clients, view.Paths = add(view.Clients, top.Clients), add(view.Paths, top.Paths)
+}
+
+func talkersOf(own []metrics.Talker) (all []talker) {
+	for _, t := range own {
+		all = append(all, talker{Client: t.Key, Path: t.Key, Requests: t.Requests, Writes: t.Writes, Share: t.Share})
+	}
+	return all
 }

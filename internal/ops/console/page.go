@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"errors"
 	"html/template"
@@ -20,23 +21,22 @@ var files embed.FS
 // page is one kind of page. view makes what its template shows.
 type page struct {
 	name    string // of its template
-	title   string // in the menu; "": it is not there
+	title   string // "": it has none
 	pattern string // behind /ui/
 	view    func(*Console, *visit) (any, error)
 	// still, if not nil, is a text that changes when the page does, for what is expensive to look at; "": look at it.
 	still func(*Console, *visit) string
-	// static pages do not update themselves, and unlisted ones are not in the menu although they have a title.
-	static, unlisted bool
+	// static pages do not update themselves.
+	static bool
 }
 
-// allPages are the pages, in the order of the menu.
 func allPages() []page {
 	return []page{
 		{name: "overview", title: "Overview", pattern: "{$}", view: (*Console).overview},
 		{name: "names", title: "Services", pattern: "names", view: (*Console).names},
 		{name: "locks", title: "Locks", pattern: "locks", view: (*Console).locks},
 		{name: "tree", title: "Tree", pattern: "tree", view: (*Console).tree, still: (*Console).treeStill},
-		{name: "history", title: "History", pattern: "history", view: (*Console).history, static: true, unlisted: true},
+		{name: "history", title: "History", pattern: "history", view: (*Console).history, static: true},
 		{name: "deleted", title: "Deleted", pattern: "deleted", view: (*Console).deleted, static: true},
 		{name: "clients", title: "Clients", pattern: "clients", view: (*Console).clients},
 		{name: "login", pattern: "login", view: (*Console).loginForm},
@@ -56,16 +56,15 @@ func (t trouble) Error() string { return t.text }
 // troubleView is trouble with a way out.
 type troubleView struct {
 	Text  string
-	Tree  bool   // it is about the tree
-	Path  string // of the node, as it was asked for
+	Path  string // of the node, as it was asked for; "": none
 	There string // the nearest node above it that there is
 	Typed string
 	Past  bool // the node is missing, and may have a history
 }
 
 func (c *Console) told(v *visit, t trouble) troubleView {
-	view := troubleView{Text: t.text, Path: t.path, Tree: t.path != "", Typed: t.typed}
-	if !view.Tree || !v.allowed {
+	view := troubleView{Text: t.text, Path: t.path, Typed: t.typed}
+	if t.path == "" || !v.allowed {
 		return view
 	}
 	view.Past = t.status == http.StatusNotFound && c.hasHistory()
@@ -87,22 +86,14 @@ func (c *Console) told(v *visit, t trouble) troubleView {
 // frame is what is around every page's content.
 type frame struct {
 	Title    string
-	Menu     []menuItem
 	Server   uint64
 	Version  string
 	User     string // who is logged in; "": nobody
-	Stranger bool   // see user
 	Commands string // path of ZooKeeper's AdminServer
 	Here     string // address of this page, to come back to
 	Hash     string // of the content
-	Live     bool   // it has the script
-	Static   bool   // which only copies commands
+	Live     bool   // it updates itself
 	Content  template.HTML
-}
-
-type menuItem struct {
-	Title, Link string
-	Here        bool
 }
 
 // templates has one for each page, and the frame.
@@ -117,20 +108,24 @@ var templates = sync.OnceValue(func() map[string]*template.Template {
 
 // serve answers with a page, or with the stream of its changes.
 func (c *Console) serve(w http.ResponseWriter, r *http.Request, p *page) {
-	v := c.visit(r)
-	if v.query.Has("live") && p.title != "" && !p.static {
-		c.stream(w, v, p)
+	if r.URL.Query().Has("live") && p.isLive() {
+		c.stream(w, r, p)
 		return
 	}
-	content, status := c.content(v, p)
-	c.answer(w, v, p, content, status)
+	c.answer(w, r, p, http.StatusOK)
 }
 
-// content makes a page's content, or says why there is none.
+func (p *page) isLive() bool { return p.title != "" && !p.static }
+
+// fixedPage is a page whose view is already known.
+func fixedPage(name string, view any, err error) *page {
+	return &page{name: name, view: func(*Console, *visit) (any, error) { return view, err }}
+}
+
+// content makes a page's content, or says why there is none. The status is 0 if all is well.
 func (c *Console) content(v *visit, p *page) (html []byte, status int) {
 	name := p.name
 	view, err := p.view(c, v)
-	status = http.StatusOK
 	if err != nil {
 		t, told := errors.AsType[trouble](err)
 		if !told {
@@ -139,9 +134,7 @@ func (c *Console) content(v *visit, p *page) (html []byte, status int) {
 		name, view, status = "trouble", c.told(v, t), t.status
 	}
 	var b bytes.Buffer
-	if text := c.warning(); text != "" {
-		_ = templates()[name].ExecuteTemplate(&b, "warning", text) // a buffer takes everything
-	}
+	_ = templates()[name].ExecuteTemplate(&b, "notices", c.noticesFor(v)) // a buffer takes everything
 	if err := templates()[name].ExecuteTemplate(&b, "content", view); err != nil {
 		c.Log.Error("cannot render a console page", "page", p.name, "error", err)
 		return []byte("<p>Cannot render this page; see the server log.</p>"), http.StatusInternalServerError
@@ -150,51 +143,42 @@ func (c *Console) content(v *visit, p *page) (html []byte, status int) {
 	return bytes.ReplaceAll(b.Bytes(), []byte("\r"), []byte("&#13;")), status
 }
 
-// answer sends a page whole.
-func (c *Console) answer(w http.ResponseWriter, v *visit, p *page, content []byte, status int) {
+// answer sends a page whole, with status unless it fails.
+func (c *Console) answer(w http.ResponseWriter, r *http.Request, p *page, status int) {
+	v := c.visit(r)
+	content, failure := c.content(v, p)
 	f := frame{
 		Title: p.title, Server: c.Server.Config().ID, Version: c.Operator.Version(), User: v.name(), Here: v.here(),
-		Hash: webui.Hash(content), Live: status == http.StatusOK && p.title != "", Content: template.HTML(content), // made by a template, which has escaped what is in it
+		Hash: webui.Hash(content), Live: p.isLive(), Content: template.HTML(content), // made by a template, which has escaped what is in it
 	}
-	f.Static = p.static
-	f.Stranger, f.Commands = v.user != nil && v.user.stranger, strings.Trim(c.Operator.CommandURL(), "/")
-	for i := range c.pages {
-		if o := &c.pages[i]; o.title != "" && !o.unlisted {
-			f.Menu = append(f.Menu, menuItem{o.title, "./" + link(o), o.name == p.name})
-		}
-	}
+	f.Commands = strings.Trim(c.Operator.CommandURL(), "/")
 	var b bytes.Buffer
 	if err := templates()["trouble"].ExecuteTemplate(&b, "frame", f); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	webui.Send(w, v.request, b.Bytes(), status)
-}
-
-func link(p *page) string {
-	if p.pattern == "{$}" {
-		return ""
-	}
-	return p.pattern
+	webui.Send(w, r, b.Bytes(), cmp.Or(failure, status))
 }
 
 // fail answers with a page that says what is wrong.
 func (c *Console) fail(w http.ResponseWriter, r *http.Request, t trouble) {
-	v := c.visit(r)
-	p := &page{name: "trouble", view: func(*Console, *visit) (any, error) { return nil, t }}
-	content, status := c.content(v, p)
-	c.answer(w, v, p, content, status)
+	c.answer(w, r, fixedPage("trouble", nil, t), t.status)
 }
 
-// warning is why the pages may show something old, or nothing.
-func (c *Console) warning() string {
-	switch ready, text := c.Operator.Ready(); {
-	case ready && c.Server.HasLeader():
-		return ""
-	case ready:
-		return "This server has no leader. The data shown may be stale."
-	default:
-		return "This server is not serving requests: " + text + ". The data shown may be stale."
+// notices are above every page's content, and say why it may show something old, or nothing.
+type notices struct {
+	Ready, HasLeader bool
+	Reason           string // why the server is not ready
+	User             string
+	Stranger         bool // see user
+}
+
+func (c *Console) noticesFor(v *visit) notices {
+	n := notices{HasLeader: c.Server.HasLeader(), User: v.name()}
+	n.Ready, n.Reason = c.Operator.Ready()
+	if v.user != nil && v.user.stranger { // an ACL may have named the user since the login
+		c.Server.Read(func(t *tree.Tree) { n.Stranger = !t.HasRights(v.user.ids) })
 	}
+	return n
 }

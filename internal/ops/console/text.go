@@ -1,7 +1,9 @@
 package console
 
 import (
+	"fmt"
 	"html/template"
+	"math"
 	"net/url"
 	"strconv"
 	"strings"
@@ -14,9 +16,15 @@ import (
 
 // functions are those of the templates.
 var functions = template.FuncMap{
-	"ago": ago, "when": when, "bytes": webui.Bytes, "count": webui.Count, "visible": webui.Visible, "node": nodeLink, "history": historyLink, "session": sessionLink, "asset": webui.Asset,
-	"rate": rate, "ms": milliseconds, "id": sessionID, "number": member.Number, "duration": func(d time.Duration) string { return milliseconds(float64(d) / float64(time.Millisecond)) },
-	"base": func(path string) string { return webui.Visible(zk.Base(path)) }, "next": func(i int) int { return i + 1 }, "more": func(n int) string { return webui.Plural(int64(n-1), "other") },
+	"visible": webui.Visible, "name": webui.MarkedName, "asset": webui.Asset,
+	"node": nodeLink, "history": historyLink, "session": sessionLink, "id": sessionID, "number": member.Number,
+	"bytes": webui.Bytes, "count": webui.Count, "rate": rate,
+	"time": time.UnixMilli, "ago": ago, "when": when, "ms": milliseconds, "offset": clockOffset,
+	"duration": func(seconds float64) string { return milliseconds(seconds * 1000) },
+	"percent":  func(share float64) int { return int(share*100 + 0.5) },
+	"base":     func(path string) template.HTML { return webui.MarkedName(zk.Base(path)) },
+	"next":     func(i int) int { return i + 1 },
+	"more":     func(n int) string { return webui.Plural(int64(n-1), "other") },
 }
 
 // ago is how long a moment lies back, in steps that don't change all the time: an open page is sent again when its text
@@ -53,6 +61,14 @@ func rate(v float64) string {
 }
 
 func milliseconds(v float64) string { return strconv.FormatFloat(v, 'f', webui.Digits(v), 64) + " ms" }
+
+// clockOffset formats seconds with a sign, unless they round to zero.
+func clockOffset(seconds float64) string {
+	if math.Abs(seconds) < 0.05 {
+		return "0s"
+	}
+	return fmt.Sprintf("%+.1fs", seconds)
+}
 
 // nodeLink leads to a node in the tree.
 func nodeLink(path string) string { return "tree?path=" + url.QueryEscape(path) }

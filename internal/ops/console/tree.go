@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"mime"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/lockstate"
@@ -22,12 +24,9 @@ import (
 // treeView is a node with its children.
 type treeView struct {
 	Path      string
-	Above     []crumb
+	Above     []string
 	Stat      zk.Stat
-	Made      time.Time
-	Changed   time.Time
-	Owner     int64  // session of an ephemeral node
-	Client    string // and its address
+	Client    string // the owner of an ephemeral node
 	ACL       []string
 	Data      dataView
 	Queue     bool // its children wait for a lock
@@ -41,19 +40,15 @@ type treeView struct {
 	MayChange bool
 	MayLogIn  bool   // and change it then
 	Here      string // address of this page
-	Done      string // what has just been done here
+	Done      string // the action that has just succeeded here
 
 	HasHistory bool
 }
 
-// crumb is a node above.
-type crumb struct{ Name, Path string }
-
 type child struct {
-	Name, Path string
-	Hidden     bool // it may not be read
-	Stat       zk.Stat
-	Changed    time.Time
+	Path   string
+	Hidden bool // it may not be read
+	Stat   zk.Stat
 }
 
 func (c *Console) tree(v *visit) (any, error) {
@@ -61,8 +56,8 @@ func (c *Console) tree(v *visit) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	view := &treeView{Path: path, Above: crumbs(path), Find: v.query.Get("find"), Here: v.here(), Done: done[v.query.Get("done")]}
-	w := window{find: view.Find, after: v.query.Get("after"), before: v.query.Get("before")}
+	view := &treeView{Path: path, Above: crumbs(path), Find: v.query.Get("find"), Here: v.here(), Done: v.query.Get("done")}
+	w := window{find: v.find(), after: v.query.Get("after"), before: v.query.Get("before")}
 	var data []byte
 	var code zk.Code
 	c.Server.Read(func(t *tree.Tree) {
@@ -79,13 +74,12 @@ func (c *Console) tree(v *visit) (any, error) {
 	case zk.OK:
 		view.Children = w.collect(c.Server, path, v.auth)
 	case zk.ErrNoAuth:
-		return nil, trouble{status: http.StatusForbidden, text: "Permission denied. Log in as a user with read access to " + webui.Visible(path) + ".", path: path}
+		return nil, trouble{status: http.StatusForbidden, text: "Permission denied. Log in as a user with read access to " + webui.Name(path) + ".", path: path}
 	default:
-		return nil, trouble{status: http.StatusNotFound, text: "Znode " + webui.Visible(path) + " does not exist.", path: path}
+		return nil, trouble{status: http.StatusNotFound, text: "Znode " + webui.Name(path) + " does not exist.", path: path}
 	}
-	view.Made, view.Changed, view.Owner = time.UnixMilli(view.Stat.Ctime), time.UnixMilli(view.Stat.Mtime), view.Stat.EphemeralOwner
-	if view.Owner != 0 {
-		view.Client = c.members.places().of(view.Owner)
+	if owner := view.Stat.EphemeralOwner; owner != 0 {
+		view.Client = c.members.places(v).of(owner, time.UnixMilli(view.Stat.Ctime))
 	}
 	view.Data = dataOf(data, v.query.Get("as"))
 	view.Queue = slices.ContainsFunc(w.names, lockstate.IsPlace)
@@ -107,8 +101,19 @@ func (v *visit) path() (string, error) {
 	return path, nil
 }
 
-// typedPath is a path as somebody means it who types one.
-func typedPath(text string) string { return "/" + strings.Trim(strings.TrimSpace(text), "/") }
+// typedPath is a path as somebody means it who types one. Spaces count, except before the first slash.
+func typedPath(text string) string {
+	if trimmed := strings.TrimSpace(text); trimmed == "" || trimmed[0] == '/' {
+		text = strings.TrimLeftFunc(text, unicode.IsSpace)
+	}
+	return "/" + strings.Trim(strings.ReplaceAll(text, webui.SpaceSign, " "), "/")
+}
+
+// find is the text to search for, in lower case. Surrounding spaces count only if there is nothing else.
+func (v *visit) find() string {
+	text := strings.ToLower(v.query.Get("find"))
+	return strings.ReplaceAll(cmp.Or(strings.TrimSpace(text), text), webui.SpaceSign, " ")
+}
 
 // reason is what is wrong with a path.
 func reason(err error) string {
@@ -123,24 +128,20 @@ func reason(err error) string {
 func (c *Console) treeStill(v *visit) (state string) {
 	c.Server.Read(func(t *tree.Tree) {
 		if s, code := t.Exists(v.query.Get("path"), v.auth); code == zk.OK && s.NumChildren > childrenShown {
-			state = fmt.Sprint(s)
+			state = fmt.Sprint(s, v.name())
 		}
 	})
 	return state
 }
 
-func crumbs(path string) (all []crumb) {
+// crumbs returns the ancestors of a path, from the root down.
+func crumbs(path string) (all []string) {
 	for path != zk.Root {
 		path = zk.Parent(path)
-		all = append(all, crumb{zk.Base(path), path})
+		all = append(all, path)
 	}
 	slices.Reverse(all)
 	return all
-}
-
-func childOf(t *tree.Tree, path, name string, auth []zk.ID) child {
-	s, code := t.Exists(path, auth)
-	return child{Name: name, Path: path, Hidden: code != zk.OK, Stat: s, Changed: time.UnixMilli(s.Mtime)}
 }
 
 // place says which of the children are shown, and leads to the others.
@@ -181,7 +182,8 @@ func (w *window) collect(src discovery.Source, path string, auth []zk.ID) (child
 	}
 	src.Read(func(t *tree.Tree) {
 		for _, name := range w.names {
-			children = append(children, childOf(t, zk.Join(path, name), name, auth))
+			stat, code := t.Exists(zk.Join(path, name), auth)
+			children = append(children, child{Path: zk.Join(path, name), Hidden: code != zk.OK, Stat: stat})
 		}
 	})
 	return children
@@ -189,7 +191,7 @@ func (w *window) collect(src discovery.Source, path string, auth []zk.ID) (child
 
 // take looks at one child.
 func (w *window) take(name []byte) {
-	if w.find != "" && !bytes.Contains(name, []byte(w.find)) {
+	if w.find != "" && !bytes.Contains(bytes.ToLower(name), []byte(w.find)) {
 		return
 	}
 	w.found++
@@ -234,18 +236,15 @@ func rights(a zk.ACL) string {
 		who = "anyone"
 	}
 	if a.Perms == zk.PermAll {
-		return webui.Visible(who) + ": all"
+		return webui.Name(who) + ": all"
 	}
 	var may []string
-	for _, p := range []struct {
-		perm zk.Perms
-		what string
-	}{{zk.PermRead, "read"}, {zk.PermWrite, "write"}, {zk.PermCreate, "create"}, {zk.PermDelete, "delete"}, {zk.PermAdmin, "admin"}} {
-		if a.Perms&p.perm != 0 {
-			may = append(may, p.what)
+	for bit, name := range []string{"read", "write", "create", "delete", "admin"} {
+		if a.Perms&(zk.PermRead<<bit) != 0 {
+			may = append(may, name)
 		}
 	}
-	return webui.Visible(who) + ": " + strings.Join(may, ", ")
+	return webui.Name(who) + ": " + strings.Join(may, ", ")
 }
 
 // download sends a node's data as they are.
@@ -264,14 +263,9 @@ func (c *Console) download(w http.ResponseWriter, r *http.Request) {
 		c.fail(w, r, trouble{status: http.StatusNotFound, text: "The znode does not exist, or you lack read permission."})
 		return
 	}
-	name := strings.Map(func(r rune) rune {
-		if r < ' ' || r > '~' || strings.ContainsRune(`"\/%`, r) {
-			return '_'
-		}
-		return r
-	}, zk.Base(path))
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Disposition", `attachment; filename="`+name+`"`)
+	file := map[string]string{"filename": zk.Base(path)}
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", file))
 	w.Header().Set("Content-Length", strconv.Itoa(len(data)))
 	_, _ = w.Write(data) // the browser may have gone
 }

@@ -53,7 +53,7 @@ func TestPaging(t *testing.T) {
 				t.Errorf("finding %q behind %d: %d to %d of %d", find, len(forth), page.First, page.Last, page.Found)
 			}
 			for _, c := range page.Children {
-				forth = append(forth, c.Name)
+				forth = append(forth, zk.Base(c.Path))
 			}
 			if page.After == "" {
 				break
@@ -64,7 +64,7 @@ func TestPaging(t *testing.T) {
 				t.Errorf("finding %q in front of the last %d: %d to %d of %d", find, len(back), page.First, page.Last, page.Found)
 			}
 			for _, c := range slices.Backward(page.Children) {
-				back = append(back, c.Name)
+				back = append(back, zk.Base(c.Path))
 			}
 			if page.Before == "" {
 				break
@@ -136,7 +136,7 @@ func TestWindow(t *testing.T) {
 	})
 }
 
-// TestSpaces: a node whose name ends with a space is another one, and what somebody types may have some around it.
+// TestSpaces: a node whose name ends with a space is another one, also when it is typed.
 func TestSpaces(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1, nil)
@@ -148,8 +148,23 @@ func TestSpaces(t *testing.T) {
 		t.Errorf("the root's children: %s", root)
 	}
 	b.get("tree?path=/a+").has(200, " with ")
-	b.get("tree?go=+/a+").has(200, "without")
+	b.get("tree?go=+/a").has(200, "without")
+	b.get("tree?go=/a+").has(200, " with ")
+	b.get("tree?go=/a␣").has(200, " with ")
+	b.get("tree?go=/a++").has(404, "/a␣␣ does not exist")
 	b.get("locks?path=/a").has(404, "No lock holders")
+}
+
+func TestSearchChildren(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, nil)
+	c := r.client()
+	for _, path := range []string{"/Äpfel", "/a b", "/other"} {
+		r.Create(c, path, "", zk.ModePersistent)
+	}
+	for find, want := range map[string]string{"äPF": "Äpfel", "+other+": "other", "+": "a b"} {
+		r.sites[0].browser(t).get("tree?find="+find).has(200, "1 to 1 of 1", want)
+	}
 }
 
 // reader is the source of a tree that nobody changes.

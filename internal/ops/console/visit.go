@@ -27,7 +27,8 @@ type visit struct {
 	allowed bool    // to see anything of the tree
 	refusal error   // why not
 	paths   access.Paths
-	user    *user // who is logged in; nil: nobody
+	user    *user         // who is logged in; nil: nobody
+	waited  time.Duration // for other members
 }
 
 func (c *Console) visit(r *http.Request) *visit {
@@ -217,10 +218,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	ids, err := c.prove(r, view.Scheme, name, password)
 	if err != nil {
 		view.Problem = err.Error()
-		p := &page{name: "login", view: func(*Console, *visit) (any, error) { return view, nil }}
-		v := c.visit(r)
-		content, _ := c.content(v, p)
-		c.answer(w, v, p, content, http.StatusUnauthorized)
+		c.answer(w, r, fixedPage("login", view, nil), http.StatusUnauthorized)
 		return
 	}
 	c.Log.Info("console login", "user", name, "scheme", view.Scheme, "client", r.RemoteAddr)

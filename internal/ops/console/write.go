@@ -1,26 +1,23 @@
 package console
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"gopherwood/client"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
-
-// done is what a page says after a change.
-var done = map[string]string{"set": "Data saved.", "made": "Znode created.", "deleted": "Znode deleted.", "emptied": "Subtree deleted."}
 
 // edit is what somebody wants to be done to a node.
 type edit struct {
@@ -33,80 +30,77 @@ type edit struct {
 	earlier int64 // by its earlier steps
 }
 
-// write takes a form that changes a node.
+// write takes a form that changes a node. If that fails, the answer has the text that was typed.
 func (c *Console) write(w http.ResponseWriter, r *http.Request) {
-	v := c.visit(r)
+	v, ch := c.visit(r), &edit{}
+	err := c.perform(w, v, ch)
+	log := c.Log.With("path", webui.Visible(ch.path), "user", v.name(), "client", r.RemoteAddr)
+	if err != nil && ch.deleted > 0 {
+		log.Info("subtree partly deleted from the console", "znodes", ch.deleted)
+	}
+	switch {
+	case errors.Is(err, errPaused):
+		total := ch.earlier + ch.deleted
+		view := map[string]any{"Path": ch.path, "Name": ch.name, "Version": ch.version, "Total": total}
+		c.answer(w, r, fixedPage("deleting", view, nil), http.StatusOK)
+	case err != nil:
+		r.Body = http.MaxBytesReader(w, r.Body, dataShown+maxForm) // the form of a refused request is still unread
+		t := explained(err)
+		t.path, t.typed = ch.path, strings.ToValidUTF8(r.PostFormValue("data"), "\ufffd")
+		c.fail(w, r, t)
+	default:
+		log.Info("znode changed from the console", "what", ch.do)
+		to := map[string]string{"set": ch.path, "make": zk.Join(ch.path, ch.name)}[ch.do]
+		webui.Redirect(w, nodeLink(cmp.Or(to, zk.Parent(ch.path)))+"&done="+ch.do)
+	}
+}
+
+// perform reads the form into ch and applies it, if the visitor may.
+func (c *Console) perform(w http.ResponseWriter, v *visit, ch *edit) error {
 	switch {
 	case !c.Write:
-		c.fail(w, r, trouble{status: http.StatusForbidden, text: "The console is read-only. Start the server with --ui-write to allow changes."})
-		return
+		return trouble{status: http.StatusForbidden, text: "The console is read-only. Start the server with --ui-write to allow changes."}
 	case len(v.ids) < 2 || !v.allowed:
-		c.fail(w, r, trouble{status: http.StatusUnauthorized, text: "Log in first; nothing was changed."})
-		return
+		return unchanged(http.StatusUnauthorized, "you are not logged in")
 	}
 	select {
 	case c.writing <- struct{}{}:
 		defer func() { <-c.writing }()
 	default:
-		c.fail(w, r, trouble{status: http.StatusServiceUnavailable, text: "Nothing was changed: too many concurrent changes. Try again."})
-		return
+		return unchanged(http.StatusServiceUnavailable, "too many concurrent changes. Try again")
 	}
-	r.Body = http.MaxBytesReader(w, r.Body, int64(3*c.Server.Config().MaxFrame+maxForm)) // each byte may take three in a form
-	ch, err := parseChange(r)
-	if err == nil {
-		err = ch.check(c.Server.Config().MaxFrame)
+	r, maxFrame := v.request, c.Server.Config().MaxFrame
+	r.Body = http.MaxBytesReader(w, r.Body, int64(3*maxFrame+maxForm)) // each byte may take three in a form
+	if err := ch.parse(r); err != nil {
+		return err
 	}
-	if err == nil && ch.do == "deleteall" {
-		if err = checkDeleteAll(ch); err == nil { // it has its own time limits
-			limits := http.NewResponseController(w)
-			_, _ = limits.SetReadDeadline(time.Time{}), limits.SetWriteDeadline(time.Time{})
-		}
+	if err := ch.check(maxFrame); err != nil {
+		return err
 	}
-	if err == nil {
-		err = c.apply(r.Context(), v, ch)
+	if ch.do == "deleteall" { // it has its own time limits
+		limits := http.NewResponseController(w)
+		_, _ = limits.SetReadDeadline(time.Time{}), limits.SetWriteDeadline(time.Time{})
 	}
-	if err != nil && ch != nil && ch.deleted > 0 {
-		c.Log.Info("subtree partly deleted from the console", "path", webui.Visible(ch.path), "znodes", ch.deleted, "user", v.name(), "client", r.RemoteAddr)
-	}
-	if errors.Is(err, errPaused) {
-		c.serve(w, r, pausedPage(ch))
-		return
-	}
-	if err != nil {
-		t := explained(err)
-		if ch != nil {
-			if t.path = ch.path; len(ch.data) <= dataShown && utf8.Valid(ch.data) {
-				t.typed = string(ch.data)
-			}
-		}
-		c.fail(w, r, t)
-		return
-	}
-	c.Log.Info("znode changed from the console", "what", ch.do, "path", webui.Visible(ch.path), "user", v.name(), "client", r.RemoteAddr)
-	to, what := ch.path, "set"
-	switch ch.do {
-	case "delete":
-		to, what = zk.Parent(ch.path), "deleted"
-	case "deleteall":
-		to, what = zk.Parent(ch.path), "emptied"
-	case "make":
-		to, what = zk.Join(ch.path, ch.name), "made"
-	}
-	webui.Redirect(w, "tree?"+url.Values{"path": {to}, "done": {what}}.Encode())
+	return c.apply(r.Context(), v, ch)
 }
 
-// parseChange takes a form apart.
-func parseChange(r *http.Request) (*edit, error) {
+// unchanged is the failure of a change that has had no effect.
+func unchanged(status int, why string) trouble {
+	return trouble{status: status, text: "Nothing was changed: " + why + "."}
+}
+
+// parse takes a form apart.
+func (ch *edit) parse(r *http.Request) error {
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: incomplete form: " + err.Error()}
+		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: incomplete form: " + err.Error()}
 	}
 	if r.MultipartForm != nil { // net/http removes only the files of the original request, not of a copy
 		defer func() { _ = r.MultipartForm.RemoveAll() }()
 	}
-	ch := &edit{do: r.PostFormValue("do"), path: r.PostFormValue("path"), name: r.PostFormValue("name")}
+	ch.do, ch.path, ch.name = r.PostFormValue("do"), r.PostFormValue("path"), r.PostFormValue("name")
 	version, err := strconv.ParseInt(r.PostFormValue("version"), 10, 32)
 	if ch.version = int32(version); ch.do != "make" && (err != nil || version < 0) {
-		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: the znode version is missing or invalid."}
+		return unchanged(http.StatusBadRequest, "the znode version is missing or invalid")
 	}
 	ch.earlier, _ = strconv.ParseInt(r.PostFormValue("earlier"), 10, 64) // the first step has none
 	ch.data = []byte(r.PostFormValue("data"))
@@ -116,19 +110,20 @@ func parseChange(r *http.Request) (*edit, error) {
 	f, header, err := r.FormFile("file")
 	if err != nil || header.Size == 0 && header.Filename == "" {
 		if _, there := r.PostForm["data"]; ch.do == "set" && !there {
-			return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: the form has neither data nor a file."}
+			return unchanged(http.StatusBadRequest, "the form has neither data nor a file")
 		}
-		return ch, nil
+		return nil
 	}
 	defer f.Close()
 	ch.data, err = io.ReadAll(f)
-	return ch, err
+	return err
 }
 
-// check says what no server would take, which closes a connection without a word.
+// check refuses what no server would take, which closes a connection without a word, and a subtree's deletion that is
+// unconfirmed or would remove the service's own nodes.
 func (ch *edit) check(maxFrame int) error {
 	if strings.Contains(ch.name, "/") || ch.do == "make" && ch.name == "" {
-		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: a znode name must be non-empty and contain no slash."}
+		return unchanged(http.StatusBadRequest, "a znode name must be non-empty and contain no slash")
 	}
 	path := ch.path
 	if ch.do == "make" {
@@ -139,6 +134,13 @@ func (ch *edit) check(maxFrame int) error {
 	}
 	if most := maxFrame - len(path) - frameRest; len(ch.data) > most {
 		return trouble{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("Nothing was changed: the data is %s and the limit is %s (jute.maxbuffer).", webui.Bytes(len(ch.data)), webui.Bytes(most))}
+	}
+	switch {
+	case ch.do != "deleteall":
+	case ch.path == zk.Root || strings.HasPrefix(ch.path+"/", "/zookeeper/"):
+		return unchanged(http.StatusBadRequest, "the service needs this znode")
+	case !confirms(ch.name, zk.Base(ch.path)):
+		return unchanged(http.StatusBadRequest, "type the znode's name to confirm")
 	}
 	return nil
 }
@@ -159,6 +161,11 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *edit) error {
 	switch ch.do {
 	case "set":
 		_, err = cl.Set(ctx, ch.path, ch.data, ch.version)
+		if errors.Is(err, zk.ErrBadVersion) {
+			if data, _, failed := cl.Get(ctx, ch.path); failed == nil && bytes.Equal(data, ch.data) {
+				return nil // the form was sent twice
+			}
+		}
 	case "delete":
 		err = cl.Delete(ctx, ch.path, ch.version)
 	case "deleteall":
@@ -168,7 +175,7 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *edit) error {
 		c.Server.Read(func(t *tree.Tree) { acl, _, _ = t.ACL(ch.path, super) })
 		_, err = cl.Create(ctx, zk.Join(ch.path, ch.name), ch.data, client.CreateOptions{ACL: acl})
 	default:
-		err = trouble{status: http.StatusBadRequest, text: "Nothing was changed: unknown action."}
+		err = unchanged(http.StatusBadRequest, "unknown action")
 	}
 	return err
 }
@@ -176,12 +183,14 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *edit) error {
 // explained says why nothing was changed, or that it may have been.
 func explained(err error) trouble {
 	for code, t := range map[error]trouble{
-		zk.ErrBadVersion:    {status: http.StatusConflict, text: "Nothing was changed: version conflict. Another client modified the znode; reload it and try again."},
-		zk.ErrNoAuth:        {status: http.StatusForbidden, text: "Nothing was changed: permission denied by the znode's ACL."},
-		zk.ErrNoNode:        {status: http.StatusNotFound, text: "Nothing was changed: the znode does not exist."},
-		zk.ErrNodeExists:    {status: http.StatusConflict, text: "Nothing was changed: the znode already exists."},
-		zk.ErrNotEmpty:      {status: http.StatusConflict, text: "Nothing was changed: the znode has children; delete them first."},
-		zk.ErrQuotaExceeded: {status: http.StatusConflict, text: "Nothing was changed: quota exceeded."},
+		zk.ErrBadVersion: unchanged(http.StatusConflict,
+			"version conflict. Another client modified the znode; copy your text, reload the page and try again"),
+		zk.ErrNoAuth:                  unchanged(http.StatusForbidden, "permission denied by the znode's ACL"),
+		zk.ErrNoNode:                  unchanged(http.StatusNotFound, "the znode does not exist"),
+		zk.ErrNodeExists:              unchanged(http.StatusConflict, "the znode already exists"),
+		zk.ErrNotEmpty:                unchanged(http.StatusConflict, "the znode has children; delete them first"),
+		zk.ErrQuotaExceeded:           unchanged(http.StatusConflict, "quota exceeded"),
+		zk.ErrNoChildrenForEphemerals: unchanged(http.StatusConflict, "an ephemeral znode cannot have children"),
 	} {
 		if errors.Is(err, code) {
 			return t
@@ -189,6 +198,9 @@ func explained(err error) trouble {
 	}
 	if t, ok := errors.AsType[trouble](err); ok {
 		return t
+	}
+	if !client.OutcomeUnknown(err) {
+		return unchanged(http.StatusServiceUnavailable, webui.Visible(err.Error()))
 	}
 	return trouble{status: http.StatusServiceUnavailable, text: "Outcome unknown: " + err.Error() + ". Reload the znode to see whether the change was applied."}
 }

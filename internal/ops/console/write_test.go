@@ -66,7 +66,7 @@ func TestWriteIsOff(t *testing.T) {
 			t.Errorf("writing allowed %v: there is a form", allowed)
 		}
 		for _, do := range []string{"set", "make", "delete"} {
-			b.post("write", "do", do, "path", "/a", "name", "b", "version", "0", "data", "new").has(code)
+			b.post("write", "do", do, "path", "/a", "name", "b", "version", "0", "data", "my text").has(code, "my text")
 		}
 		b.get("tree?path=/a").has(200, "old", "Children 0")
 	}
@@ -80,6 +80,7 @@ func TestWrite(t *testing.T) {
 	r := newRig(t, 1, func(sc *server.Config, c *Config) { sc.Audit, c.Write = log, true })
 	c := r.client("alice:x")
 	r.Create(c, "/a", "old", zk.ModePersistent)
+	r.Create(c, "/brief", "", zk.ModeEphemeral)
 	r.Create(c, "/hers", "old", zk.ModePersistent, only("alice:x"), zk.ACL{Perms: zk.PermRead, ID: zk.WorldAnyone})
 	b := r.sites[0].loggedIn(t, bob)
 	for _, tc := range []struct {
@@ -89,6 +90,7 @@ func TestWrite(t *testing.T) {
 		told   string
 	}{
 		{"set", []string{"do", "set", "path", "/a", "version", "0", "data", "new"}, 303, ""},
+		{"set it twice", []string{"do", "set", "path", "/a", "version", "0", "data", "new"}, 303, ""},
 		{"set an old version", []string{"do", "set", "path", "/a", "version", "0", "data", "newer"}, 409, "version conflict"},
 		{"set any version", []string{"do", "set", "path", "/a", "version", "-1", "data", "newer"}, 400, "version"},
 		{"set no version", []string{"do", "set", "path", "/a", "data", "newer"}, 400, "version"},
@@ -100,6 +102,7 @@ func TestWrite(t *testing.T) {
 		{"make without a name", []string{"do", "make", "path", "/a"}, 400, "name"},
 		{"make two", []string{"do", "make", "path", "/a", "name", "c/d"}, 400, "name"},
 		{"make below hers", []string{"do", "make", "path", "/hers", "name", "b"}, 403, "ACL"},
+		{"make below an ephemeral", []string{"do", "make", "path", "/brief", "name", "b"}, 409, "cannot have children"},
 		{"make in the root", []string{"do", "make", "path", "/", "name", "b"}, 303, ""},
 		{"delete what has children", []string{"do", "delete", "path", "/a", "version", "1"}, 409, "children"},
 		{"delete no version", []string{"do", "delete", "path", "/a/b <i>"}, 400, "version"},
@@ -141,6 +144,7 @@ func TestSaveUnchanged(t *testing.T) {
 	b := r.sites[0].loggedIn(t, bob)
 	for name, data := range map[string]string{
 		"unix": "a\nb\n", "windows": "a\r\nb\r\n", "one": "a", "first": "\na", "firsts": "\n\n\na", "blank": " a\t\n", "markup": "</textarea><b>&amp;\"'", "empty": "", "wide": "ä – 語",
+		"spaces": "山田\u3000太郎\u00a0!", "joined": "می\u200cروم 👩\u200d💻", "backwards": "\ufeffa\u202eb\ufffd",
 	} {
 		r.Create(c, "/"+name, data, zk.ModePersistent)
 		page := b.get("tree?path=/" + name)
@@ -155,7 +159,7 @@ func TestSaveUnchanged(t *testing.T) {
 			t.Errorf("%s: the version did not change", name)
 		}
 	}
-	for name, data := range map[string]string{"mixed": "a\r\nb\nc", "bare": "a\rb", "bytes": "a\xff", "zero": "a\x00b", "backwards": "a\u202eb", "long": strings.Repeat("a", dataShown+1)} {
+	for name, data := range map[string]string{"mixed": "a\r\nb\nc", "bare": "a\rb", "bytes": "a\xff", "zero": "a\x00b", "long": strings.Repeat("a", dataShown+1)} {
 		r.Create(c, "/"+name, data, zk.ModePersistent)
 		page := b.get("tree?path=/" + name)
 		if got := page.form()["data"]; strings.Contains(page.main(), "Edit data") && got != "" {
@@ -199,4 +203,16 @@ func TestConflict(t *testing.T) {
 	b.post("write", "do", "set", "path", "/a", "version", "0", "data", "theirs")
 	b.post("write", "do", "set", "path", "/a", "version", "0", "data", "mine, <b>at length</b>").has(409, "version conflict", "mine, <b>at length</b>")
 	b.get("tree?path=/a").has(200, "theirs")
+}
+
+// TestStrangerNotice: the notice ends when an ACL names the user.
+func TestStrangerNotice(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, nil)
+	b := r.sites[0].loggedIn(t, bob)
+	b.get("tree").has(200, "No ACL matches")
+	r.Create(r.client(bob), "/mine", "", zk.ModePersistent, only(bob))
+	if page := text(b.get("tree").doc); strings.Contains(page, "No ACL matches") {
+		t.Error(page)
+	}
 }

@@ -1,15 +1,17 @@
-// Keeps the page up to date, and copies commands. Without it all pages work; one reloads them by hand.
+// Keeps the page up to date, sends its forms, and copies commands. Without it all pages work; one reloads them by hand.
 
 const content = document.getElementById("content");
 const light = document.getElementById("live");
-
 const silent = document.getElementById("silent");
-const edited = new WeakSet(); // forms
-let heard = Date.now();
+const logouts = new BroadcastChannel(new URL(".", location.href).pathname); // between the tabs of one console
 
-// isBusy says whether somebody is at work in a form: it stays as it is, with the version that it is about.
-function isBusy(element) {
-  return element.localName === "form" && (edited.has(element) || element.contains(document.activeElement) || element.closest("details[open]") !== null);
+const drafts = new Set(); // forms with unsaved input: they stay as they are, with the version that they are about
+let sending; // the form whose answer is awaited
+let heard = Date.now();
+let latest = content.cloneNode(true); // as the server last sent it
+
+function isBusy(node) {
+  return node === sending || drafts.has(node);
 }
 
 // become makes an element what another one is, and touches only what differs: so marked text, scrolling and the focus stay.
@@ -32,19 +34,34 @@ function become(old, now) {
   fill(old, now);
 }
 
-// fill gives an element what another one has in it. An element that is there already stays, whatever comes or goes before it.
+// prune removes a node, except for its busy forms and what leads to them.
+function prune(node) {
+  if (node.dataset?.own || isBusy(node)) return;
+  if (![sending, ...drafts].some((form) => form && node.contains(form))) {
+    node.remove();
+    return;
+  }
+  for (const child of [...node.childNodes]) {
+    if (child.localName !== "summary") prune(child);
+  }
+}
+
+// fill gives an element what another one has in it. An element that is there already stays, whatever comes or goes
+// before it. One with an id never becomes another.
 function fill(old, now) {
+  const wanted = new Set([...now.children].map((child) => child.id));
+  const matches = (a, b) => a?.nodeName === b.nodeName && a.id === b.id;
+  const mayPass = (a, b) => b.nodeType === Node.ELEMENT_NODE && (b.id || !a.id || !wanted.has(a.id));
   let next = old.firstChild;
   const drop = () => {
     const gone = next;
     next = next.nextSibling;
-    const keep = gone.dataset?.own || gone.localName === "form" && isBusy(gone) || [...(gone.querySelectorAll?.("form") ?? [])].some(isBusy);
-    if (!keep) gone.remove();
+    prune(gone);
   };
   for (const node of [...now.childNodes]) {
     let same = next;
-    while (same && same.nodeName !== node.nodeName && node.nodeType === Node.ELEMENT_NODE) same = same.nextSibling;
-    if (same?.nodeName !== node.nodeName) {
+    while (same && !matches(same, node) && mayPass(same, node)) same = same.nextSibling;
+    if (!matches(same, node)) {
       old.insertBefore(node, next);
       continue;
     }
@@ -55,12 +72,30 @@ function fill(old, now) {
   while (next) drop();
 }
 
+function parse(html) {
+  return new DOMParser().parseFromString(html, "text/html");
+}
+
+// render shows the latest content.
+function render() {
+  const user = () => document.getElementById("notices")?.dataset.user;
+  const before = user();
+  fill(content, latest.cloneNode(true));
+  addCopies();
+  if (user() !== before) renderUser().catch(() => {}); // the stream reports a server that is away
+}
+
+async function renderUser() {
+  const page = parse(await (await fetch(location.href)).text());
+  document.querySelector(".who").replaceWith(page.querySelector(".who"));
+}
+
 let stream;
 
 // follow has the server send what changes, while somebody looks: a browser has few connections to one host.
 function follow() {
   stream?.close();
-  if (document.hidden) return;
+  if (document.hidden || "static" in content.dataset) return;
   const url = new URL(location.href);
   url.searchParams.delete("done");
   url.searchParams.set("live", content.dataset.hash);
@@ -72,12 +107,66 @@ function follow() {
     if (stream.readyState === EventSource.CLOSED) setTimeout(follow, 5000); // after an error of HTTP's a browser gives up
   };
   stream.onmessage = (event) => {
-    const page = new DOMParser().parseFromString(`<main>${event.data}</main>`, "text/html");
-    fill(content, page.querySelector("main"));
+    latest = parse(`<main>${event.data}</main>`).querySelector("main");
     content.dataset.hash = event.lastEventId;
+    render();
     listen();
-    addCopies();
   };
+}
+
+// send submits a form without leaving the page, so that its input outlasts any failure. It returns whether the
+// browser is leaving for the result.
+async function send(form) {
+  const data = new FormData(form);
+  const body = form.enctype === "multipart/form-data" ? data : new URLSearchParams(data);
+  const signal = AbortSignal.timeout(60_000); // longer than the server takes to give up
+  const answer = await fetch(form.action, { method: "POST", body, signal });
+  const page = parse(await answer.text());
+  if (answer.redirected) {
+    if (form.matches('[action="logout"]')) logouts.postMessage("");
+    form.reset();
+    location.assign(answer.url);
+    return drafts.size === 0; // otherwise the user may choose to stay
+  }
+  if (answer.ok) { // the next step of a deletion
+    content.dataset.static = "";
+    follow();
+    light.hidden = true;
+    drafts.clear();
+    latest = page.querySelector("main");
+    content.replaceChildren(...latest.cloneNode(true).childNodes);
+  } else {
+    const text = page.querySelector(".verdict h1")?.textContent ?? `Outcome unknown: HTTP status ${answer.status}.`;
+    complain(form, text, answer.status);
+  }
+  return false;
+}
+
+// complain shows why a form has failed, until it is sent again or discarded.
+function complain(form, text, status) {
+  const banner = Object.assign(document.createElement("p"), { className: "banner bad", role: "alert" });
+  banner.append(text);
+  if (status === 401) {
+    const link = { href: "login", target: "_blank", textContent: "Log in in a new tab" };
+    banner.append(" ", Object.assign(document.createElement("a"), link), ", and then try again here.");
+  }
+  if (!drafts.has(form)) banner.dataset.own = "yes"; // the form goes on being updated
+  form.append(banner);
+}
+
+async function submit(event) {
+  const form = event.target;
+  if (!form.matches('[action="write"], [action="logout"]')) return;
+  event.preventDefault();
+  if (sending) return;
+  sending = form;
+  form.querySelector(".banner")?.remove();
+  try {
+    if (await send(form)) return;
+  } catch {
+    complain(form, "Outcome unknown: the server did not respond. Try again when it is back.");
+  }
+  sending = undefined;
 }
 
 // listen notes that the server is there, and watch says so when it has not been heard for a while: "Healthy" may be over.
@@ -88,7 +177,7 @@ function listen() {
 
 function watch() {
   const seconds = Math.round((Date.now() - heard) / 1000);
-  const gone = !document.hidden && seconds > 10;
+  const gone = !document.hidden && !("static" in content.dataset) && seconds > 10;
   silent.hidden = !gone;
   silent.querySelector("b").textContent = `${seconds} s`;
   content.classList.toggle("old", gone);
@@ -116,13 +205,34 @@ function addCopies() {
   }
 }
 
-addCopies();
-if (!("static" in content.dataset)) {
+function resume() {
+  heard = Date.now();
   follow();
-  document.addEventListener("visibilitychange", () => {
-    heard = Date.now();
-    follow();
-  });
-  document.addEventListener("input", (event) => event.target.form && edited.add(event.target.form));
-  setInterval(watch, 1000);
 }
+
+for (const area of document.querySelectorAll("textarea")) { // the user may have been faster than this script
+  if (area.value !== area.defaultValue.replaceAll("\r", "")) drafts.add(area.form);
+}
+document.addEventListener("submit", submit);
+document.addEventListener("input", ({ target }) => {
+  if (target.form?.querySelector('[type="reset"]')) drafts.add(target.form);
+});
+document.addEventListener("reset", ({ target }) => {
+  drafts.delete(target);
+  target.querySelector(".banner")?.remove();
+  setTimeout(render); // after the browser has reset the fields
+});
+addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefault());
+addEventListener("pageshow", () => {
+  sending = undefined; // the browser may have kept the page as it was left
+  render();
+  resume();
+});
+document.addEventListener("visibilitychange", resume);
+logouts.onmessage = () => {
+  if (!document.querySelector('[action="logout"]')) return;
+  drafts.clear();
+  content.replaceChildren();
+  location.reload();
+};
+setInterval(watch, 1000);
