@@ -40,6 +40,7 @@ type Health struct {
 	Findings []Finding   `json:"findings"`
 
 	sessions []ark.Session // only for the status page
+	quotas   []ark.Quota   // likewise
 }
 
 // Handler serves the routes. The caller's listener does TLS, and sets http.Request.TLS.
@@ -187,6 +188,7 @@ func (h *Handler) examineForPage(ctx context.Context) Health {
 		defer cancel()
 		if c, err := h.dial(ctx); err == nil {
 			health.sessions, _ = c.Sessions().All(ctx) // the page then has only their number
+			health.quotas, _ = c.Quotas().All(ctx)     // the page then lists none
 		}
 	}
 	return health

@@ -95,7 +95,7 @@ func healing(s *ark.Status, disks ...ark.DiskStatus) string {
 	switch {
 	case s.FeatureLevel < int(topology.LevelElastic) || !lost && !draining && inMs == 0:
 		return ""
-	case serversInService(s) < s.Chains.Copies:
+	case !CanHeal(s):
 		return "; too few servers are left for self-healing"
 	case draining:
 		return "; it is being drained"
@@ -107,14 +107,15 @@ func healing(s *ark.Status, disks ...ark.DiskStatus) string {
 	return "; it counts as lost, and its replicas are to be recreated elsewhere"
 }
 
-// serversInService counts the servers that can take a new replica.
-func serversInService(s *ark.Status) (n int) {
+// CanHeal reports whether enough servers are in service to hold every replica of a chain.
+func CanHeal(s *ark.Status) bool {
+	n := 0
 	for _, one := range s.Servers {
 		if !Down(one.AgoMs) && slices.ContainsFunc(one.Disks, func(d ark.DiskStatus) bool { return d.Mode == Active && d.Bad == "" }) {
 			n++
 		}
 	}
-	return n
+	return n >= s.Chains.Copies
 }
 
 // Roughly formats milliseconds in at most two units, and as no less than a second.

@@ -17,6 +17,7 @@ const (
 	pageMoves    = 25
 	pageDisks    = 64
 	pageClients  = 50
+	pageQuotas   = 25
 
 	// silentClientMs is when a client counts as silent. A live one is heard from every 10 seconds.
 	silentClientMs = 15_000

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed" // the template
 	"html/template"
@@ -21,7 +22,8 @@ var pageTemplate = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"asset": webui.Asset, "visible": webui.Visible, "count": webui.Count, "bytes": webui.Bytes,
 		"plural": func(n int, noun string) string { return webui.Plural(int64(n), noun) },
-		"span":   timeSpan, "cause": blockedCause, "state": SessionState,
+		"span":   Roughly, "state": SessionState, "name": webui.MarkedName,
+		"cause": func(cause string) string { return cmp.Or(blockedCauses[cause].why, cause) },
 	}).Parse(pageText))
 })
 

@@ -23,7 +23,8 @@ import (
 // pageCluster is a healthy cluster whose disks of 1 TiB are a quarter full.
 func pageCluster(servers, disks int) *ark.Status {
 	s := &ark.Status{
-		Leader: 1, Files: 1234, Chains: ark.ChainStatus{All: 24, Whole: 24, Copies: 3, FewestCopies: 3},
+		Leader: 1, FeatureLevel: int(topology.LevelElastic), Files: 1234,
+		Chains:   ark.ChainStatus{All: 24, Whole: 24, Copies: 3, FewestCopies: 3},
 		Settings: ark.Settings{Copies: 3, HealAfterMs: 300_000, MoveRate: 100 << 20}, Movement: ark.Movement{Settled: true},
 	}
 	for id := 1; id <= servers; id++ {
@@ -95,10 +96,41 @@ func TestPageDuringRepair(t *testing.T) {
 	}
 	pageShows(t, getPage(pageOf(s, Finding{Error, "server_down", "server 4 is down", "start it"}), "/ui/"),
 		"Unhealthy: 1 error server 4 is down start it", "Capacity 4.0 TiB 3.0 TiB free", "Servers up 3 of 4", "Disks working 6 of 8",
-		"18 of 24 Degraded 6 Read-only 1 Unavailable 0 Fewest replicas 1 of 3", "Self-healing after 5 min Bandwidth for moves 100 MiB/s",
-		"Rebalancing paused", "until 2030-01-02 03:04:05 UTC", "Running 1 Queued 5", "about 1 h 2 min", "7 heal 4:0 1:1 2.0 GiB of 8.0 GiB",
-		"Blocked for 2 chains: no disk has room", "1 leader ark1:7400 r1 up 2 of 2 25% of 2.0 TiB", "2 this server", "up, drained, draining",
-		"down for 6 min 40 s 0 of 2", "1:1 active ok 25% of 1.0 TiB 200 GiB 12, 1 incoming", "4:0 active down; lost", "down; self-healing in 1 min 30 s")
+		"18 of 24 Degraded 6 Read-only 1 Unavailable 0 Fewest replicas 1 of 3", "Self-healing after 5m Bandwidth for moves 100 MiB/s",
+		"Rebalancing paused", "until 2030-01-02 03:04:05 UTC", "Running 1 Queued 5", "about 1h2m", "7 heal 4:0 1:1 2.0 GiB of 8.0 GiB",
+		"Blocked for 2 chains: the other disks have too little space",
+		"1 leader ark1:7400 r1 up 2 of 2 25% of 2.0 TiB", "2 this server", "up, drained, draining",
+		"down for 6m40s 0 of 2", "1:1 active ok 25% of 1.0 TiB 200 GiB 12, 1 incoming", "4:0 active down; lost",
+		"down; too few servers")
+	s.Servers[2].Disks[0].Mode = Active
+	pageShows(t, getPage(pageOf(s), "/ui/"), "down; self-healing waits for the end of the maintenance")
+	s.Settings.MaintenanceUntil = time.Time{}
+	pageShows(t, getPage(pageOf(s), "/ui/"), "down; self-healing starts in 1m30s")
+}
+
+func TestPageWithTooFewServers(t *testing.T) {
+	s := pageCluster(3, 1)
+	s.Servers[0].AgoMs = -1
+	s.Servers[0].Disks[0] = ark.DiskStatus{Mode: Active, Behind: 12, HealInMs: 240_000} // as a new leader sees it
+	pageShows(t, getPage(pageOf(s), "/ui/"), "too few servers are left for self-healing – unknown", "0 of 1 – unknown",
+		"400 GiB including replicas, on working disks", "!4m", "! 0 B")
+}
+
+func TestPageCountsSharedFileSystemOnce(t *testing.T) {
+	s := pageCluster(3, 1)
+	for i := range s.Servers {
+		s.Servers[i].Addr = fmt.Sprint("127.0.0.1:", 7400+3*i)
+	}
+	pageShows(t, getPage(pageOf(s), "/ui/"), "Capacity 1.0 TiB 768 GiB free", "Stored 600 GiB")
+}
+
+func TestPageShowsQuotas(t *testing.T) {
+	h := Health{Status: pageCluster(3, 1), quotas: []ark.Quota{
+		{Path: "/a", Bytes: 1 << 20, MaxBytes: 4 << 20, Files: 7},
+		{Path: "/b ", Bytes: 1, MaxBytes: 1 << 10, Files: 5, MaxFiles: 5},
+	}}
+	pageShows(t, getPage(pageMux(func(context.Context) Health { return h }, ownState{}), "/ui/"),
+		"/b␣ has reached its quota", "/b␣ 100% 1 B of 1.0 KiB 5 of 5 /a 25% 1.0 MiB of 4.0 MiB 7")
 }
 
 func TestPageOfLargeCluster(t *testing.T) {
@@ -134,7 +166,8 @@ func TestPageShowsTextAsText(t *testing.T) {
 	for status, also := range map[*ark.Status]string{s: "refilling: " + shown, nil: "D" + shown} {
 		w := getPage(pageMux(func(context.Context) Health {
 			return Health{status, []Finding{{Error, "K", "W" + text, "F" + text}}, []ark.Session{{Host: text,
-				Address: text, Certificate: text, Purpose: text}, {Process: &ark.Process{Program: text}}}}
+				Address: text, Certificate: text, Purpose: text}, {Process: &ark.Process{Program: text}}},
+				[]ark.Quota{{Path: text}}}
 		}, own), "/ui/")
 		pageShows(t, w, "A"+shown, "R"+shown, "W"+shown, "F"+shown, "failed: "+shown, also)
 		if body := w.Body.String(); strings.Contains(body, "<img src=x") || strings.ContainsAny(body, "\r\u202e") {

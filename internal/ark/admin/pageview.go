@@ -2,10 +2,9 @@ package admin
 
 import (
 	"cmp"
-	"fmt"
+	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/server"
@@ -33,6 +32,9 @@ type pageView struct {
 	Filtered         bool // Disks omits those that need no attention
 	Moves            firstRows[ark.Move]
 	Sessions         firstRows[ark.Session]
+	Quotas           firstRows[quotaRow] // the fullest
+
+	local map[uint64]bool // the capacities in Space that belong to servers on loopback addresses
 }
 
 // ownState is what a server knows without the leader.
@@ -97,7 +99,23 @@ type diskRow struct {
 	Severity severity
 	State    string
 	Space    diskSpace
-	working  bool
+	Working  bool
+}
+
+type quotaRow struct {
+	ark.Quota
+	Percent int // of the limit that is nearer
+}
+
+func fullestQuotas(all []ark.Quota) firstRows[quotaRow] {
+	var rows []quotaRow
+	for _, q := range all {
+		used := max(float64(q.Bytes)/cmp.Or(float64(q.MaxBytes), math.Inf(1)),
+			float64(q.Files)/cmp.Or(float64(q.MaxFiles), math.Inf(1)))
+		rows = append(rows, quotaRow{q, int(100 * used)})
+	}
+	slices.SortStableFunc(rows, func(a, b quotaRow) int { return cmp.Compare(b.Percent, a.Percent) })
+	return firstRowsOf(rows, pageQuotas)
 }
 
 func newPageView(h Health, self, selected uint16, own func() ownState) *pageView {
@@ -113,6 +131,7 @@ func newPageView(h Health, self, selected uint16, own func() ownState) *pageView
 		v.Own = own()
 		return v
 	}
+	v.Quotas, v.local = fullestQuotas(h.quotas), map[uint64]bool{}
 	var listed []diskRow
 	for _, s := range v.Servers {
 		if disks := v.addServer(s); selected == 0 || selected == s.ID {
@@ -134,7 +153,7 @@ func (v *pageView) addServer(s ark.ServerStatus) (disks []diskRow) {
 	row, down := serverRow{ServerStatus: s, State: "up"}, Down(s.AgoMs)
 	var modes []string
 	for i, d := range s.Disks {
-		disk := newDiskRow(ark.Target{Server: s.ID, Disk: i}, d, down)
+		disk := v.newDiskRow(ark.Target{Server: s.ID, Disk: i}, d, down)
 		for _, f := range v.Faults {
 			if slow := strings.HasPrefix(f.Kind, "slow_"); slow && f.Server == s.ID &&
 				(f.Disk == i || f.Disk == ark.AllDisks) && disk.State == "ok" {
@@ -146,13 +165,17 @@ func (v *pageView) addServer(s ark.ServerStatus) (disks []diskRow) {
 		if d.Mode == "removed" {
 			continue
 		}
-		if v.DiskCount++; !disk.working {
+		if v.DiskCount++; !disk.Working {
 			continue
 		}
 		row.Working++
 		row.Space.add(disk.Space)
-		if v.Stored += d.StoredBytes; d.Mode == "active" {
+		v.Stored += d.StoredBytes
+		// Servers on loopback addresses, as in ark dev, share a machine: equal sizes there mean one file system.
+		local := strings.HasPrefix(s.Addr, "127.")
+		if d.Mode == "active" && !(local && v.local[d.CapacityBytes]) {
 			v.Space.add(disk.Space)
+			v.local[d.CapacityBytes] = local
 		}
 	}
 	switch {
@@ -161,7 +184,7 @@ func (v *pageView) addServer(s ark.ServerStatus) (disks []diskRow) {
 	case s.AgoMs < 0:
 		row.State, row.Severity = "down", max(row.Severity, poor)
 	default:
-		row.State, row.Severity = "down for "+timeSpan(s.AgoMs), max(row.Severity, poor)
+		row.State, row.Severity = "down for "+Roughly(s.AgoMs), max(row.Severity, poor)
 	}
 	slices.Sort(modes)
 	if modes = slices.Compact(modes); len(modes) > 0 && !slices.Contains(modes, "active") {
@@ -172,9 +195,9 @@ func (v *pageView) addServer(s ark.ServerStatus) (disks []diskRow) {
 	return disks
 }
 
-func newDiskRow(name ark.Target, d ark.DiskStatus, down bool) diskRow {
-	row := diskRow{DiskStatus: d, Name: name.String(), working: !down && d.Bad == ""}
-	if row.working && d.CapacityBytes > 0 {
+func (v *pageView) newDiskRow(name ark.Target, d ark.DiskStatus, down bool) diskRow {
+	row := diskRow{DiskStatus: d, Name: name.String(), Working: !down && d.Bad == ""}
+	if row.Working && d.CapacityBytes > 0 {
 		row.Space = diskSpace{d.CapacityBytes, d.FreeBytes}
 	}
 	if d.Mode == "removed" {
@@ -195,8 +218,9 @@ func newDiskRow(name ark.Target, d ark.DiskStatus, down bool) diskRow {
 	note(!down && d.Bad != "" && !d.Unreachable, outage, "failed: "+d.Bad)
 	note(!down && d.Unreachable, outage, "unreachable: "+d.Bad)
 	note(d.Lost, outage, "lost")
-	note(d.HealInMs > 0, outage, "self-healing in "+timeSpan(d.HealInMs))
-	if row.working {
+	outlook := strings.TrimPrefix(healing(v.Status, d), "; ")
+	note(d.HealInMs > 0 && outlook != "", outage, outlook)
+	if row.Working {
 		note(d.Full, bad, "full")
 		note(d.CorruptChunks > 0, bad, webui.Plural(int64(d.CorruptChunks), "corrupt chunk"))
 		note(d.Warning != "", poor, "refilling: "+d.Warning)
@@ -205,36 +229,4 @@ func newDiskRow(name ark.Target, d ark.DiskStatus, down bool) diskRow {
 	}
 	row.State = cmp.Or(strings.Join(states, "; "), "ok")
 	return row
-}
-
-// timeSpan writes milliseconds with the two largest units.
-func timeSpan(ms int64) string {
-	const day = 24 * time.Hour
-	two := func(d, large, small time.Duration, largeName, smallName string) string {
-		return strings.TrimSuffix(fmt.Sprintf("%d %s %d %s", d/large, largeName, d%large/small, smallName), " 0 "+smallName)
-	}
-	switch d := (time.Duration(ms)*time.Millisecond + time.Second - 1).Truncate(time.Second); {
-	case d < time.Minute:
-		return fmt.Sprintf("%d s", d/time.Second)
-	case d < time.Hour:
-		return two(d, time.Minute, time.Second, "min", "s")
-	case d < day:
-		return two(d, time.Hour, time.Minute, "h", "min")
-	default:
-		return two(d, day, time.Hour, "d", "h")
-	}
-}
-
-// blockedCause explains [ark.Blocked.Cause].
-func blockedCause(cause string) string {
-	return cmp.Or(map[string]string{
-		"too_few_servers": "too few servers",
-		"no_space":        "no disk has room",
-		"unavailable":     "no replica to copy from",
-		"maintenance":     "maintenance mode",
-		"mass_outage":     "mass outage",
-		"quarantine":      "the old replica holds quarantined chunks",
-		"corrupt":         "another replica has corrupt chunks",
-		"degraded":        "another replica is down or behind",
-	}[cause], cause)
 }

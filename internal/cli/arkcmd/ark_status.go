@@ -129,7 +129,7 @@ func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {
 	case d.Mode == arkadmin.Removed:
 	case d.Lost:
 		healing = "lost"
-	case d.HealInMs > 0 && !s.Settings.MaintenanceUntil.IsZero():
+	case d.HealInMs > 0 && (!s.Settings.MaintenanceUntil.IsZero() || !arkadmin.CanHeal(s.Status)):
 		healing = "suspended"
 	case d.HealInMs > 0:
 		healing = "in " + arkadmin.Roughly(d.HealInMs)
