@@ -197,6 +197,19 @@ class Forms(unittest.TestCase):
             self.page.wait_for_url("**done=deleteall")
         self.assertEqual(run("ls", self.path), "")
 
+    def test_delete_in_steps(self) -> None:
+        run("create", "-p", self.path + "/child")
+        self.visit(self.path)
+        fields = {"do": "deleteall", "path": self.path, "version": "0", "name": self.path[1:], "earlier": "1"}
+        inputs = "".join(f'<input type="hidden" name="{name}" value="{value}">' for name, value in fields.items())
+        paused = f'<main><form method="post" action="write">{inputs}<button>Continue</button></form></main>'
+        self.page.route("**/write", lambda route: route.fulfill(body=paused), times=1)  # a real step takes ten seconds
+        self.page.get_by_text("Delete the whole subtree").click()
+        self.page.get_by_label("to confirm").fill(fields["name"])
+        self.page.get_by_role("button", name="everything below it").click()
+        self.page.get_by_role("button", name="Continue").click()
+        self.page.wait_for_url("**done=deleteall")
+
     def test_missing_znode_appears(self) -> None:
         self.visit(self.path)
         run("create", self.path, "here now")

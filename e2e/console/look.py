@@ -72,7 +72,7 @@ def main(url: str, folder: str, *pages: str) -> int:
         for _ in range(3):  # past the link to the content and the name, to the first page
             page.keyboard.press("Tab")
         page.keyboard.press("Enter")
-        page.get_by_role("heading", name="Servers").wait_for()
+        page.get_by_role("heading", name="Servers", exact=True).wait_for()
         found += edit(page, url)
         browser.close()
     print(*found, sep="\n", file=sys.stderr)
