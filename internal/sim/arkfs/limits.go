@@ -169,6 +169,8 @@ const (
 	maxRepeatTime = 10 * time.Second
 	// pairWriteEvery is the pause between the writes of a host to a chain. One that takes stalledAfter has stalled.
 	pairWriteEvery, stalledAfter = 2 * time.Second, 7 * time.Second
+	// slowStalledAfter applies instead to a chain with a very slow disk, where a write that succeeds takes several syncs.
+	slowStalledAfter = 18 * time.Second
 	// pairStatusTimeout leaves the time to pass over a metadata server that does not respond.
 	pairStatusTimeout = 3 * time.Second
 	// The service must be right for steadyFor. That must begin within adaptsWithin of a change of the faults, and within

@@ -113,8 +113,9 @@ func (r *pairRun) judge() error {
 	healthy := !slices.ContainsFunc(findings, func(f admin.Finding) bool { return f.Level == admin.Error })
 	for _, w := range r.writers {
 		c := &s.Cluster.Chains[w.chain]
-		servers, stalled := serversOf(c), w.waited() > stalledAfter
+		servers := serversOf(c)
 		fast := slices.DeleteFunc(slices.Clone(servers), r.faults.hasVerySlowDisk)
+		stalled := w.waited() > stalledAfter && (len(fast) == len(servers) || w.waited() > slowStalledAfter)
 		resyncs := slices.ContainsFunc(c.Members, func(m topology.Member) bool { return m.State == topology.Syncing })
 		switch {
 		case !c.Writable() && !resyncs && r.faults.canWrite(servers, s.Leader):
