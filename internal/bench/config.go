@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,15 +73,11 @@ func (c *Config) Validate() error {
 	if len(c.Servers) == 0 {
 		return fmt.Errorf("bench: no servers")
 	}
-	setDefault(&c.Connections, 64)
-	setDefault(&c.Depth, 1)
-	setDefault(&c.Keys, 1000)
-	if c.Duration == 0 {
-		c.Duration = 10 * time.Second
-	}
-	if c.Root == "" {
-		c.Root = "/"
-	}
+	c.Connections = cmp.Or(c.Connections, 64)
+	c.Depth = cmp.Or(c.Depth, 1)
+	c.Keys = cmp.Or(c.Keys, 1000)
+	c.Duration = cmp.Or(c.Duration, 10*time.Second)
+	c.Root = cmp.Or(c.Root, "/")
 	c.SizeBytes = max(c.SizeBytes, 0)
 	for _, b := range []struct {
 		name     string
@@ -109,10 +106,4 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("bench: %s has no floor; use watch, notify or connect", c.Op)
 	}
 	return nil
-}
-
-func setDefault(v *int, d int) {
-	if *v == 0 {
-		*v = d
-	}
 }

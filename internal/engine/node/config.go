@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -76,23 +77,17 @@ func (c *Config) fill() error {
 
 // SetDefaults fills in the optional fields that are zero.
 func (c *Config) SetDefaults() {
-	setDefault(&c.ApplyTimeoutTicks, 250)
-	setDefault(&c.TickUs, 20_000)
-	setDefault(&c.SyncLimitTicks, 500)
-	setDefault(&c.ElectionTicks, 50)
-	setDefault(&c.HeartbeatTicks, 5)
-	setDefault(&c.Inflight, defaultInflight)
-	setDefault(&c.InflightBytes, raftMaxInflightBytes)
+	c.ApplyTimeoutTicks = cmp.Or(c.ApplyTimeoutTicks, 250)
+	c.TickUs = cmp.Or(c.TickUs, 20_000)
+	c.SyncLimitTicks = cmp.Or(c.SyncLimitTicks, 500)
+	c.ElectionTicks = cmp.Or(c.ElectionTicks, 50)
+	c.HeartbeatTicks = cmp.Or(c.HeartbeatTicks, 5)
+	c.Inflight = cmp.Or(c.Inflight, defaultInflight)
+	c.InflightBytes = cmp.Or(c.InflightBytes, raftMaxInflightBytes)
 	c.InflightBytes = min(max(c.InflightBytes, raftMaxSizePerMsg), raftMaxInflightBytes)
-	setDefault(&c.SnapshotBytes, 64<<20)
-	setDefault(&c.KeepBytes, 256<<20)
+	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 64<<20)
+	c.KeepBytes = cmp.Or(c.KeepBytes, 256<<20)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
-	}
-}
-
-func setDefault[T int | int64](p *T, v T) {
-	if *p == 0 {
-		*p = v
 	}
 }

@@ -71,12 +71,6 @@ func (l *liveness) Lead(nowMs int64, sessions iter.Seq2[int64, int32]) {
 // Follow ends: another server leads, or none. Everything is forgotten.
 func (l *liveness) Follow() { *l = liveness{opts: l.opts} }
 
-// Leading says whether Lead was the last of Lead and Follow.
-func (l *liveness) Leading() bool { return l.leading }
-
-// Len is how many sessions are watched over.
-func (l *liveness) Len() int { return len(l.byID) }
-
 // start empties the buckets and puts the clock to nowMs.
 func (l *liveness) start(nowMs int64) {
 	l.nowMs = nowMs

@@ -69,7 +69,7 @@ func run(t *testing.T, l *liveness, f []string) string {
 				due = append(due, fmt.Sprintf("%d:%v", now, ids))
 			}
 		}
-		return strings.Join(append(due, fmt.Sprintf("%d left", l.Len())), " ")
+		return strings.Join(append(due, fmt.Sprintf("%d left", len(l.byID))), " ")
 	case f[0] == "at" && f[2] == "lead":
 		sessions := map[int64]int32{}
 		for _, s := range f[3:] {
@@ -198,8 +198,8 @@ var none2 iter.Seq2[int64, int32] = func(func(int64, int32) bool) {}
 
 // check compares due times and walks every bucket.
 func check(t *rapid.T, l *liveness, m *model) {
-	if l.Len() != len(m.timeouts) {
-		t.Fatalf("%d sessions, want %d", l.Len(), len(m.timeouts))
+	if len(l.byID) != len(m.timeouts) {
+		t.Fatalf("%d sessions, want %d", len(l.byID), len(m.timeouts))
 	}
 	found := 0
 	for bucket, i := range l.buckets {
@@ -214,8 +214,8 @@ func check(t *rapid.T, l *liveness, m *model) {
 			found++
 		}
 	}
-	if found != l.Len() {
-		t.Fatalf("%d of %d sessions are in buckets", found, l.Len())
+	if found != len(l.byID) {
+		t.Fatalf("%d of %d sessions are in buckets", found, len(l.byID))
 	}
 }
 
@@ -241,8 +241,8 @@ func TestFollowerKnowsNothing(t *testing.T) {
 	l := newLiveness(livenessOptions{})
 	l.Add(1, 4000)
 	l.Touch(1)
-	if got := l.Tick(1<<40, nil); got != nil || l.Len() != 0 || l.Leading() {
-		t.Errorf("a follower has %d sessions and expires %v", l.Len(), got)
+	if got := l.Tick(1<<40, nil); got != nil || len(l.byID) != 0 || l.leading {
+		t.Errorf("a follower has %d sessions and expires %v", len(l.byID), got)
 	}
 }
 
