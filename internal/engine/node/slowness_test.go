@@ -60,11 +60,25 @@ func TestStalledLeaderGivesWayAndGoesOnServing(t *testing.T) {
 	}
 }
 
+func TestStalledLeaderGivesWayToAFollowerThatReachesALostOne(t *testing.T) {
+	c := newTimed(t, 3)
+	old, followers := c.leader(), c.followers()
+	lost := followers[0].id.Server()
+	c.cut = map[[2]uint16]bool{{old.id.Server(), lost}: true, {lost, old.id.Server()}: true}
+	old.stall = true
+	write := followers[1].submit("a")[0]
+	c.run(6 * secondTicks)
+	if !followers[1].node.Leadership().Mine || write.times != 1 || write.err != nil {
+		t.Errorf("leadership %+v, write %+v", followers[1].node.Leadership(), write)
+	}
+}
+
 func TestNobodyGivesWayWhenTheOthersCannotServe(t *testing.T) {
 	for name, fault := range map[string]func(c *timed, f []*replica){
 		"all stall":       func(_ *timed, f []*replica) { f[0].stall, f[1].stall = true, true },
 		"another stalls":  func(_ *timed, f []*replica) { f[0].stall = true },
 		"another is dead": func(c *timed, f []*replica) { c.kill(f[0]) },
+		"another hangs":   func(_ *timed, f []*replica) { f[0].dead = true },
 	} {
 		c := newTimed(t, 3)
 		leader, read := c.leader(), &result{}

@@ -74,10 +74,28 @@ func (n *Node) tickDisk() {
 	if m.disk.tick(now); !now.leads() || now.tick%now.heartbeat != 0 || n.leading.transferee != 0 {
 		return
 	}
-	if n.OutpacedTicks() >= now.election && n.transferAmong(func(id member.ID) bool { return m.hasFasterDisk(now, id) }) {
+	outpaced := n.OutpacedTicks() >= now.election
+	better := func(id member.ID) bool {
+		return m.hasFasterDisk(now, id) && (outpaced || m.couldCommit(now, n.reports.from[id].unreached, n.progressOf))
+	}
+	if m.disk.records > 0 && now.tick-m.disk.beganTick >= now.election && n.transferAmong(better) {
 		n.log.Warn("a write to the Raft log is stalled, and the other servers' disks are faster; transferring leadership",
 			"stalled_ms", m.disk.writeAgeMs(now))
 	}
+}
+
+// couldCommit reports whether a voter that reaches all but unreached has a majority without this leader, of members
+// that have stored more, or that this leader has lost for so long that the voter would have noticed their death.
+func (m *measurements) couldCommit(now instant, unreached []member.ID,
+	progressOf func(member.ID) (tracker.Progress, bool)) bool {
+	own, _ := progressOf(now.self)
+	return now.majority(func(id member.ID) bool {
+		progress, _ := progressOf(id)
+		answerTick := cmp.Or(m.links[id], &link{}).answerTick
+		lost := now.tick-max(answerTick, now.leadTick) > (missedReports+2)*now.reportTicks()
+		return id != now.self && !slices.Contains(unreached, id) &&
+			(lost || progress.Match > own.Match && m.hasFasterDisk(now, id))
+	})
 }
 
 // OutpacedTicks is how long a write to this member's log has been in flight, if the others can serve without this
