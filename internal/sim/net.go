@@ -311,7 +311,10 @@ func (p *process) askToJoin() {
 		}
 		for _, v := range p.sim.servers {
 			if p.up[v.raftID] {
-				me := peer.Member{ServerID: p.srv.id, RaftID: p.srv.raftID, Observer: p.srv.observer, PeerAddr: "peer", ClientAddr: "client"}
+				me := peer.Member{
+					ServerID: p.srv.id, RaftID: p.srv.raftID, Observer: p.srv.observer,
+					PeerAddr: memberAddr(p.srv.id, 2888), ClientAddr: memberAddr(p.srv.id, 2181),
+				}
 				p.send(&peer.Message{Kind: peer.KindJoin, From: p.srv.raftID, To: v.raftID, Join: peer.Join{Member: me}})
 			}
 		}
