@@ -105,7 +105,8 @@ func (c *command) parse(args []string) error {
 	f.StringVar(&profile, "profile", "", "faults to inject: all if empty, power (power loss only), calm (none),\n"+
 		"async or durable (all, with that kind of state machine), slow (slow and hung state machines only),\n"+
 		"degraded (slow disks, slow links and wrong clocks only, with production's timeouts), "+
-		"stalls (of a server's goroutines), or priority (leader priorities, likewise)")
+		"stalls (of a server's goroutines),\n"+
+		"priority (leader priorities, likewise), or pairs (two overlapping or repeated faults, likewise)")
 	f.StringVar(&c.o.Workload, "workload", "", strings.Join(sim.Workloads(), " or ")+"; drawn from the seed if empty")
 	f.IntVar(&c.o.Servers, "servers", 0, "number of servers; drawn from the seed if 0")
 	f.StringVar(&c.script, "script", "", "run this script `file` instead of a seed")

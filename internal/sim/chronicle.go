@@ -212,6 +212,9 @@ func (h *chronicle) lives(cmd *tree.Command, res *tree.Result) {
 		if len(l.owned) > 0 {
 			h.sim.fail("session %x ends and %d of its ephemeral nodes are left, %s among them", e.ID, len(l.owned), someKey(l.owned))
 		}
+		if l.expired && h.sim.pairs != nil {
+			h.sim.pairs.checkExpiry(e.ID, cmd.Term)
+		}
 		h.sim.swarm.sessionEnded(e.ID, l)
 	}
 }

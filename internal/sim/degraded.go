@@ -97,9 +97,9 @@ func (p *params) degrade(r random, o *Options) {
 }
 
 // degrade gives the servers production's settings, and the clients a moderate load and no troubles of their own.
-func (p *serviceParams) degrade(e *episode) {
+func (p *serviceParams) degrade(sessionMs int32) {
 	p.config = front.Config{MinSessionTimeoutMs: 4000, MaxSessionTimeoutMs: 40_000, MaxOutstanding: front.DefaultMaxOutstanding, MaxOutBytes: front.DefaultMaxOutBytes}
-	p.sessionMs, p.trouble, p.clientTickUs, p.actUs = e.sessionMs, 0, 200*millisecond, second
+	p.sessionMs, p.trouble, p.clientTickUs, p.actUs = sessionMs, 0, 200*millisecond, second
 	p.burst, p.window, p.originWindow = min(p.burst, 4), 1<<20, node.MaxOriginBytes
 }
 

@@ -113,6 +113,21 @@
 // The profile Stalls stops each kind of a server's goroutines in turn, and then several at once, for longer than a
 // session (stalls.go). No session may expire, and no lock may pass on, while its client still trusts its connection.
 //
+// # Pairs of faults
+//
+// The profile Pairs has production's timeouts, 3 to 5 servers, and two overlapping faults (pairs.go): a crash, power
+// loss, pause or isolation of a server, a stalled, full or slow disk, slow links, or a link that is broken in one or
+// both directions. Each lasts, or repeats with a period shorter than a session's timeout. Each server has a client that
+// keeps writing, and one that dies just before the faults. The checks (pairs_check.go) go by what the faults leave
+// possible, not by what the servers believe:
+//
+//   - While some voter reaches a majority, a majority completes writes, and so does every server that no fault touches.
+//   - A leader that reaches a majority stays, and the servers that no fault touches keep their clients.
+//   - A server completes writes within recoverWithin of the end of its faults.
+//   - The code behind /readyz fails for a server that completes no writes, and succeeds for one that completes them
+//     steadily, unless its disk is full.
+//   - A dead client's session ends within two timeouts under one leader, and each new leader grants a full timeout.
+//
 // # Leader priorities
 //
 // A third of the seeds of Mixed and Async above 1,000,000,000 have random priorities. The profile Priority has production's timeouts,

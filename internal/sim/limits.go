@@ -8,6 +8,8 @@ const (
 	maxEvents = 5_000_000
 	// maxServers is the largest ensemble that is drawn.
 	maxServers = 7
+	// minPairServers is the smallest ensemble of the profile Pairs.
+	minPairServers = 3
 	// maxPending bounds the commands of one server's clients that wait to be applied.
 	maxPending = 4096
 	// maxBarriers bounds the barriers of one server that wait.
@@ -47,6 +49,25 @@ const (
 	stallTurns     = roleCount + 3
 	stallTurnUs    = 7 * second
 	stallSessionMs = 3000
+
+	// In the profile Pairs a fault lasts for up to pairFaultUs, sessions have pairSessionMs, and some clients die at
+	// deathAt. A slow sync or round trip takes pairSlowUs.
+	pairFaultUs   = 36 * second
+	pairSessionMs = 10_000
+	deathAt       = episodeStart - second
+	pairSlowUs    = 200 * millisecond
+	// pairCheckUs is how often that profile's checks run, and monitorWriteUs how often each server gets a write.
+	pairCheckUs    = 100 * millisecond
+	monitorWriteUs = 500 * millisecond
+	// recoverWithin is how long a server may complete no write although it could. A leader takes 5 s to tell a broken
+	// link from a dead follower, and then clients have to reconnect.
+	recoverWithin = 8 * second
+	// idleReadyUs is how long a server may be ready without completing a write. stalledReadyUs replaces it while disks
+	// are blocked, because /readyz fails only once writes have waited for 10 s.
+	idleReadyUs    = 6 * second
+	stalledReadyUs = 12 * second
+	// unreadyWithin is how long a server may complete writes steadily before it is ready.
+	unreadyWithin = 2 * second
 
 	// electionWrites is how many round trips and syncs a failover may take: for each of the pre-vote, two votes and the first
 	// entry, one that is in flight and its own.

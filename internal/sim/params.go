@@ -32,6 +32,9 @@ const (
 	// Priority has production's timeouts, leader priorities, and one episode of slowness or a leader's failure. The highest healthy
 	// priority has to lead, with no needless election.
 	Priority Profile = "priority"
+	// Pairs has production's timeouts, and two overlapping faults that last or repeat. Whatever majority they leave has
+	// to serve, and readiness has to agree with what clients see.
+	Pairs Profile = "pairs"
 )
 
 // Mode says how much may go wrong at a time.
@@ -84,6 +87,7 @@ type params struct {
 
 	degraded bool // see episode
 	stalls   bool // see scheduleStalls
+	pairs    bool // see faultPair
 
 	priorities string // of the servers, separated by spaces
 	contest    bool   // see contest
@@ -125,6 +129,9 @@ func drawParams(r random, o *Options) params {
 	}
 	if o.Profile == Stalls {
 		p.stallEach(newRandom(o.Seed, streamSlowness, 3), o)
+	}
+	if o.Profile == Pairs {
+		p.pairFaults(newRandom(o.Seed, streamPairs, 0), o)
 	}
 	if o.Profile == Priority {
 		p.prioritize(newRandom(o.Seed, streamPriority, 1), o)
@@ -195,7 +202,7 @@ func (p *params) fields() []paramField {
 		{"sync-us", &p.syncUs}, {"stall", &p.stall},
 		{"clients", &p.clients}, {"submit-us", &p.submitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.bulk}, {"expiry-tick", &p.expiryTick},
 		{"fault-phase", &p.faultPhase}, {"down-us", &p.downUs}, {"degraded", &p.degraded}, {"priorities", &p.priorities}, {"contest", &p.contest},
-		{"stalls", &p.stalls},
+		{"stalls", &p.stalls}, {"pairs", &p.pairs},
 	}, p.applyParams.fields()...)
 }
 
@@ -223,6 +230,8 @@ func (p *params) validate() error {
 	switch {
 	case p.servers < 1 || p.servers > maxServers:
 		return fmt.Errorf("sim: servers %d is not between 1 and %d", p.servers, maxServers)
+	case p.pairs && (p.servers < minPairServers || p.workload != "server"):
+		return errPairsNeedEnsemble
 	case p.observers < 0 || p.observers >= p.servers:
 		return fmt.Errorf("sim: observers %d of %d servers: somebody has to vote", p.observers, p.servers)
 	case !slices.Contains(Workloads(), p.workload):

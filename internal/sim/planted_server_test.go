@@ -85,6 +85,43 @@ func TestPlantedStalls(t *testing.T) {
 	}
 }
 
+// TestPlantedPairs checks that each check of the profile Pairs finds a bug.
+func TestPlantedPairs(t *testing.T) {
+	findings := map[string]struct {
+		firstSeed uint64 // only saves time
+		want      string
+	}{
+		"forgiven-for-each-silence":  {2, "has outlived its client"},
+		"new-leader-cuts-timeouts":   {1, "after an election"},
+		"leader-needs-every-voter":   {2, "has stopped leading"},
+		"renewal-needs-every-server": {4, "has lost its client"},
+		"silent-leader-stays":        {84, "although it reaches a working majority"},
+		"lost-voter-counts-as-slow":  {263, "voters complete writes"},
+		"stall-never-ends":           {21, "after the faults"},
+		"ready-without-leader":       {7, "without completing a write"},
+		"unready-after-election":     {1, "but is not ready"},
+	}
+	for _, bug := range planted.Names("pairs") {
+		t.Run(bug, func(t *testing.T) {
+			planted.During(t, bug)
+			finding, known := findings[bug]
+			if !known {
+				t.Fatal("no finding is listed for this bug")
+			}
+			for seed := finding.firstSeed; seed < finding.firstSeed+pairBugSeeds; seed++ {
+				if got := Run(Options{Seed: seed, Profile: Pairs}).Violation; strings.Contains(got, finding.want) {
+					t.Logf("seed %d: %s", seed, got)
+					return
+				}
+			}
+			t.Errorf("none of %d seeds reports %q", pairBugSeeds, finding.want)
+		})
+	}
+}
+
+// pairBugSeeds is within how many seeds each bug of the group pairs has to be found.
+const pairBugSeeds = 100
+
 // serverSearch has no undos: no bug needs them, and they would change the course of the seeds that find the rare ones early.
 func serverSearch(seed uint64) Options {
 	return Options{Seed: seed, Workload: "server", serve: func(p *serviceParams) { p.history.revives = false }}

@@ -35,6 +35,7 @@ const (
 	streamKeeper
 	streamSlowness
 	streamPriority
+	streamPairs
 )
 
 func newRandom(seed, kind, n uint64) random {

@@ -42,7 +42,8 @@ type service struct {
 	callAt  int64 // when the last call arrives at the loop
 	over    bool
 
-	reviving bool // an undo is under way
+	status   replica.Status // as of the last poll of readiness
+	reviving bool           // an undo is under way
 }
 
 type proposal struct {
@@ -51,7 +52,7 @@ type proposal struct {
 }
 
 func newService(p *process) *service {
-	sv := &service{p: p, tasks: newTasks(p), hash: newForest(p.sim)}
+	sv := &service{p: p, tasks: newTasks(p), hash: newForest(p.sim), status: replica.Status{Ensemble: ensembleID}}
 	cfg := p.sim.sp.config
 	cfg.ID, cfg.Runtime = uint64(p.srv.id), sv.tasks
 	cfg.Journal = p.disk.history.open()
@@ -374,8 +375,8 @@ func (sv *service) ToLeader(data []byte) {
 // Origin implements server.Replicator.
 func (sv *service) Origin() uint64 { return uint64(sv.p.origin) }
 
-// Status implements server.Replicator: only the history asks here.
-func (sv *service) Status() replica.Status { return replica.Status{Ensemble: ensembleID} }
+// Status implements server.Replicator: only the history and readiness ask here.
+func (sv *service) Status() replica.Status { return sv.status }
 
 // yieldNow lets others run first, more often than not not.
 func (ts *tasks) yieldNow(r random) {

@@ -35,15 +35,22 @@ type Options struct {
 // Workloads are the state machines under test.
 func Workloads() []string { return []string{"ledger", "tree", "server"} }
 
-var errServerIsSynchronous = errors.New("sim: the workload server applies synchronously only")
+var (
+	errServerIsSynchronous = errors.New("sim: the workload server applies synchronously only")
+	errPairsNeedEnsemble   = errors.New("sim: the profile pairs needs the workload server and at least 3 servers")
+)
 
 // Validate refuses what there is not.
 func (o *Options) Validate() error {
+	profiles := []Profile{PowerLoss, Calm, Degraded, Stalls, Priority, Pairs, Async, Durable, Slow}
 	switch {
 	case o.Mode != "" && o.Mode != Safe && o.Mode != Beyond:
 		return fmt.Errorf("sim: mode %q; there are %s and %s", o.Mode, Safe, Beyond)
-	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm && o.Profile != Degraded && o.Profile != Stalls && o.Profile != Priority && !o.Profile.appliesAsync():
-		return fmt.Errorf("sim: profile %q; there are %s, %s, %s, %s, %s, %s, %s, %s and none", o.Profile, PowerLoss, Calm, Degraded, Stalls, Priority, Async, Durable, Slow)
+	case o.Profile != Mixed && !slices.Contains(profiles, o.Profile):
+		return fmt.Errorf("sim: profile %q; there are %s and none", o.Profile, profiles)
+	case o.Profile == Pairs && o.Servers != 0 && o.Servers < minPairServers,
+		o.Profile == Pairs && o.Workload != "" && o.Workload != "server":
+		return errPairsNeedEnsemble
 	case o.Profile.appliesAsync() && o.Workload == "server":
 		return errServerIsSynchronous
 	case o.Workload != "" && !slices.Contains(Workloads(), o.Workload):
@@ -179,6 +186,7 @@ type simulation struct {
 
 	episode *episode // nil but in the profile Degraded
 	contest *contest // nil but in the profile Priority
+	pairs   *pairRun // nil but in the profile Pairs
 
 	script     *Script
 	faults     random // of the fault that is happening
@@ -222,6 +230,10 @@ func Run(o Options) *Result {
 	if s.p.contest {
 		s.contest = newContest(s)
 		r.Params += "\n" + s.contest.String()
+	}
+	if s.p.pairs {
+		s.pairs = newPairRun(s)
+		r.Params += "\n" + s.pairs.faults.String()
 	}
 	if s.p.workload == "server" {
 		s.drawService()
@@ -284,6 +296,9 @@ func (s *simulation) build() {
 	}
 	if s.contest != nil {
 		s.contest.schedule()
+	}
+	if s.pairs != nil {
+		s.pairs.schedule()
 	}
 	if s.o.story != nil {
 		s.o.story(s)

@@ -59,7 +59,11 @@ func (s *simulation) drawService() {
 		s.sp.config.KeeperExtensions = newRandom(seed, streamKeeper, 0).chance(0.3)
 	}
 	if s.episode != nil {
-		s.sp.degrade(s.episode)
+		s.sp.degrade(s.episode.sessionMs)
+	}
+	if s.pairs != nil {
+		s.sp.degrade(pairSessionMs)
+		s.sp.clients = min(s.sp.clients, 3) // each server gets two more
 	}
 	if s.p.stalls {
 		s.sp.stallEach()
@@ -275,6 +279,7 @@ func (w *swarm) overlaps(k *zkLink) {
 func (w *swarm) unrest() string {
 	for _, c := range w.clients {
 		switch k := c.link; {
+		case c.isDead():
 		case k == nil || !k.established:
 			return fmt.Sprintf("client %d has no connection", c.id)
 		case !c.idle:

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"gopherwood/internal/state/tree"
@@ -22,6 +23,7 @@ type zkClient struct {
 	last    int        // server
 	stalled int64      // it reads nothing until then
 	away    int64      // it connects to nobody until then
+	home    *server    // the only server that it knows; nil: it knows all
 	idles   bool       // it only pings, until the faults are over
 	known   []string   // paths that it has heard of
 	ops     int
@@ -200,7 +202,7 @@ func (c *zkClient) connect() {
 	if n > 1 && s.zkRand.chance(0.9) {
 		c.last = (c.last + 1 + s.zkRand.IntN(n-1)) % n
 	}
-	v := s.servers[c.last]
+	v := cmp.Or(c.home, s.servers[c.last])
 	p := v.proc
 	if p == nil {
 		s.stats.Swarm.Refused++

@@ -1,6 +1,6 @@
 # The long tests, at full size. make qualify runs all of them in parts, and some at a smaller size.
 
-.PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-ops sim-migration sim-ark sim-ark-fixed \
+.PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-pairs sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic sim-ark-pairs planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
 	ark-coherence soak churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build
@@ -24,6 +24,9 @@ sim-stalls: ## stall each kind of a server's goroutines, and check that no lock 
 
 sim-priority: ## simulate leader priorities under slowness and failovers (three minutes); SEEDS, START
 	$(call simulate,sim,-sim.profile priority)
+
+sim-pairs: ## simulate pairs of lasting or repeated faults, and check service and readiness (ten minutes); SEEDS, START
+	$(call simulate,sim,-sim.profile pairs)
 
 sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (ten minutes); SEEDS, START
 	$(call simulate,sim/ops)

@@ -86,6 +86,7 @@ func simulations() []stage {
 			sim("sim-priority", 2000, 3),
 			sim("sim-apply", 1000, 3),
 			sim("sim-faults", 1000, 4),
+			sim("sim-pairs", 1000, 5),
 			sim("sim-race", 0, 6),
 			planted("raft", 3, "./internal/sim"),
 			planted("ops", 2, "./internal/sim/ops"),

@@ -1,0 +1,278 @@
+package sim
+
+import (
+	"math"
+	"time"
+
+	"gopherwood/internal/ops/adminserver"
+	expiry "gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
+	"gopherwood/zk"
+)
+
+// pairRun runs a faultPair, and compares the service that clients get with what the faults leave possible.
+type pairRun struct {
+	sim      *simulation
+	faults   *faultPair
+	voters   []*server
+	monitors []*monitor  // one for each server
+	dead     []*zkClient // likewise; they die shortly before the first fault
+
+	leader    *server // of the highest term so far
+	term      uint64
+	electedAt map[uint64]int64 // by term; looked up only
+
+	majoritySince int64 // since when some voter could lead
+	diskBlockedAt int64 // when some disk last took no writes
+	stableSince   int64 // since when the leader has led, with a majority that no fault touches
+}
+
+// monitor is a client that keeps writing through one server, and a load balancer that polls that server's /readyz.
+type monitor struct {
+	server   *server
+	client   *zkClient
+	link     *zkLink // the client's, at the last check
+	wroteAt  int64   // when a write last succeeded
+	operator *adminserver.Operator
+	process  *process // that operator belongs to
+
+	sparedSince  int64 // since when no fault has touched the server or its links
+	readySince   int64 // since when it has been ready without interruption
+	unreadySince int64 // since when it has been unready although writes succeed steadily
+}
+
+func newPairRun(s *simulation) *pairRun {
+	return &pairRun{sim: s, faults: drawFaultPair(s.script.seed, s.p.servers), electedAt: map[uint64]int64{}}
+}
+
+// schedule adds the clients, and schedules the faults and the checks.
+func (r *pairRun) schedule() {
+	s := r.sim
+	r.voters = s.servers[:s.p.servers-s.p.observers]
+	for _, v := range s.servers {
+		m := &monitor{server: v, client: s.swarm.addClientOf(v)}
+		m.client.lock.on = false
+		r.monitors = append(r.monitors, m)
+		r.dead = append(r.dead, s.swarm.addClientOf(v))
+		s.after(s.zkRand.between(0, monitorWriteUs), m.write)
+	}
+	s.after(deathAt, func() {
+		for _, c := range r.dead {
+			c.die()
+		}
+	})
+	s.after(episodeStart, r.begin)
+}
+
+func (r *pairRun) begin() {
+	s := r.sim
+	r.findLeader()
+	if r.leader == nil {
+		s.fail("a healthy ensemble has no leader")
+	}
+	r.stableSince = s.now - recoverWithin
+	for _, m := range r.monitors {
+		m.link, m.sparedSince = m.client.link, r.stableSince
+	}
+	for i := range r.faults {
+		f := &r.faults[i]
+		s.after(f.start-s.now, func() { f.begin(s, r.leader) })
+	}
+	r.check()
+}
+
+func (r *pairRun) check() {
+	s := r.sim
+	if s.calm {
+		return
+	}
+	s.after(pairCheckUs, r.check)
+	active := r.faults.active(s.now)
+	if !active.leavesMajority(r.voters) {
+		r.majoritySince = s.now
+	}
+	if active.blocksDisk() {
+		r.diskBlockedAt = s.now
+	}
+	r.checkLeader(active)
+	for _, m := range r.monitors {
+		if !active.spares(m.server) {
+			m.sparedSince = s.now
+		}
+		m.checkReadiness(r.diskBlockedAt)
+		r.checkConnection(m)
+		r.checkWrites(m, active)
+	}
+	r.checkMajority()
+	r.checkDeadSessions()
+}
+
+// findLeader notes a new leader.
+func (r *pairRun) findLeader() {
+	for _, v := range r.sim.servers {
+		if p := v.proc; p != nil && p.lead.Mine && p.lead.Term > r.term {
+			r.leader, r.term, r.stableSince = v, p.lead.Term, r.sim.now
+			r.electedAt[r.term] = r.sim.now
+		}
+	}
+}
+
+// checkLeader fails if a leader is deposed although the faults leave it a majority.
+func (r *pairRun) checkLeader(active activeFaults) {
+	s, p := r.sim, r.leader.proc
+	if !active.reachesMajority(r.leader, r.voters) {
+		r.stableSince = s.now
+	}
+	if p == nil || !p.lead.Mine || p.lead.Term != r.term {
+		if s.now-r.stableSince >= recoverWithin {
+			s.fail("server %d has stopped leading in term %d, although it reaches a majority", r.leader.id, r.term)
+		}
+		r.stableSince = s.now
+	}
+	r.findLeader()
+}
+
+// checkConnection fails if a fault elsewhere costs a client its connection, although the leader is stable.
+func (r *pairRun) checkConnection(m *monitor) {
+	if m.link != m.client.link && r.sim.now-max(r.stableSince, m.sparedSince) >= recoverWithin {
+		r.sim.fail("server %d has lost its client, although it reaches a stable leader", m.server.id)
+	}
+	m.link = m.client.link
+}
+
+// checkWrites fails if a server that no fault touches, or no longer, completes no writes although a majority works.
+func (r *pairRun) checkWrites(m *monitor, active activeFaults) {
+	s := r.sim
+	if s.now-max(m.wroteAt, m.sparedSince, r.majoritySince) <= recoverWithin {
+		return
+	}
+	if len(active) == 0 {
+		s.fail("server %d still completes no writes %d ms after the faults", m.server.id,
+			(s.now-r.faults.end())/millisecond)
+	}
+	s.fail("server %d has completed no write for %d ms, although it reaches a working majority", m.server.id,
+		(s.now-m.wroteAt)/millisecond)
+}
+
+// checkMajority fails if fewer voters complete writes than could. It covers those that have a broken link.
+func (r *pairRun) checkMajority() {
+	serving := 0
+	for _, m := range r.monitors[:len(r.voters)] {
+		if r.sim.now-max(m.wroteAt, r.majoritySince) <= recoverWithin {
+			serving++
+		}
+	}
+	if serving <= len(r.voters)/2 {
+		r.sim.fail("only %d of %d voters complete writes, although a majority works", serving, len(r.voters))
+	}
+}
+
+// checkDeadSessions fails if a dead client's session outlasts two timeouts under one leader: its own, and one for the
+// silence of its server. Each is rounded up to a tick.
+func (r *pairRun) checkDeadSessions() {
+	s := r.sim
+	const allowed = 2*(pairSessionMs+expiry.DefaultTickMs)*millisecond + second
+	for _, c := range r.dead {
+		if s.swarm.chronicle.sessions[c.session.id].closed == 0 && s.now-max(deathAt, r.stableSince) > allowed {
+			s.fail("session %x of server %d has outlived its client by %d ms", c.session.id, c.home.id,
+				(s.now-deathAt)/millisecond)
+		}
+	}
+}
+
+// checkExpiry fails if the leader of a term expires a session without having granted it a full timeout.
+func (r *pairRun) checkExpiry(session int64, term uint64) {
+	at, known := r.electedAt[term]
+	if led := r.sim.now - at; known && at > episodeStart && led < pairSessionMs*millisecond-2*pairCheckUs {
+		r.sim.fail("session %x expires only %d ms after an election", session, led/millisecond)
+	}
+}
+
+// write sends the next write, unless one is under way.
+func (m *monitor) write() {
+	s, k := m.client.sim, m.client.link
+	if s.calm {
+		return
+	}
+	s.after(monitorWriteUs, m.write)
+	switch {
+	case k == nil:
+	case k.line.svc == nil && m.server.proc != nil: // a machine that has rebooted resets the connection
+		m.client.drop("is reset")
+	case k.established && len(k.calls) == 0:
+		k.single(&tree.Op{Code: zk.OpSetData, Path: "/", Data: m.client.something(), Version: -1}, m.written)
+	}
+}
+
+func (m *monitor) written(reply *zkReply) {
+	now := m.client.sim.now
+	if reply.code != zk.OK {
+		return
+	}
+	if now-m.wroteAt > 2*monitorWriteUs {
+		m.unreadySince = now
+	}
+	m.wroteAt = now
+}
+
+// checkReadiness fails if /readyz disagrees with what the client sees, for longer than it takes to notice a change.
+func (m *monitor) checkReadiness(diskBlockedAt int64) {
+	s, id := m.client.sim, m.server.id
+	ready, reason := m.pollReadiness()
+	if p := m.server.proc; p != nil && p.noSpace {
+		m.unreadySince = s.now // a full disk is reported at once, although the other disks store its writes for a while
+	}
+	if !ready {
+		m.readySince = s.now
+		if m.wroteAt-m.unreadySince > unreadyWithin {
+			s.fail("server %d completes writes steadily, but is not ready: %s", id, reason)
+		}
+		return
+	}
+	m.unreadySince = s.now
+	idleSince, allowed := max(m.readySince, m.wroteAt), idleReadyUs
+	if diskBlockedAt >= idleSince {
+		allowed = stalledReadyUs
+	}
+	if idle := s.now - idleSince; idle > allowed {
+		s.fail("server %d has been ready for %d ms without completing a write", id, idle/millisecond)
+	}
+}
+
+// pollReadiness asks the code behind /readyz.
+func (m *monitor) pollReadiness() (ready bool, reason string) {
+	p := m.server.proc
+	if p == nil || p.paused || p.node == nil {
+		return false, "it does not answer"
+	}
+	sv, status := p.audit.service(), p.node.Status()
+	if m.process != p {
+		m.process, m.operator = p, adminserver.New(adminserver.Config{}, sv.srv)
+	}
+	sv.status.Blocked, sv.status.Stalled, sv.status.DiskFull = status.Blocked, status.Stalled, p.noSpace
+	sv.status.CommitWait = time.Duration(status.CommitWaitMs) * time.Millisecond
+	return m.operator.Ready()
+}
+
+// addClientOf adds a client that knows only one server, and sends no random requests.
+func (w *swarm) addClientOf(v *server) *zkClient {
+	c := newZKClient(w.sim, len(w.clients)+1)
+	c.home, c.idles = v, true
+	w.clients = append(w.clients, c)
+	return c
+}
+
+// die ends a client for good, without closing its session. Its server may or may not see the connection close.
+func (c *zkClient) die() {
+	if c.link == nil || !c.link.established {
+		c.sim.fail("client %d of a healthy ensemble has no connection", c.id)
+	}
+	if l := c.link.line; c.sim.zkRand.chance(0.5) {
+		l.cut = true
+		l.down.window = 0 // on a connection that is no socket, the server takes a finished write for a sign of life
+	}
+	c.away, c.lock.has = math.MaxInt64, false
+	c.drop("dies")
+}
+
+func (c *zkClient) isDead() bool { return c.away == math.MaxInt64 }
