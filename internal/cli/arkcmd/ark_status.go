@@ -119,6 +119,10 @@ func (s arkStatus) writeDisks(w io.Writer) error {
 func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {
 	d := server.Disks[i]
 	var capacity, incoming, healing string
+	free, stored := bytesOf(d.FreeBytes), bytesOf(uint64(d.StoredBytes))
+	if server.AgoMs < 0 { // this leader has had no report
+		free, stored = "?", "?"
+	}
 	if d.CapacityBytes > 0 {
 		capacity = bytesOf(d.CapacityBytes)
 	}
@@ -135,8 +139,9 @@ func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {
 		healing = "in " + arkadmin.Roughly(d.HealInMs)
 	}
 	return []string{
-		strconv.Itoa(int(server.ID)), cliutil.Printable(server.Addr), strconv.Itoa(i), s.state(server, d), bytesOf(d.FreeBytes),
-		strconv.Itoa(d.Serving), strconv.Itoa(d.Behind), bytesOf(uint64(d.StoredBytes)), capacity, d.Mode, cliutil.Printable(server.Rack), incoming, healing,
+		strconv.Itoa(int(server.ID)), cliutil.Printable(server.Addr), strconv.Itoa(i), s.state(server, d), free,
+		strconv.Itoa(d.Serving), strconv.Itoa(d.Behind), stored, capacity, d.Mode, cliutil.Printable(server.Rack),
+		incoming, healing,
 	}
 }
 

@@ -23,8 +23,8 @@ SERVER  ADDRESS  DISK  STATE   FREE  WHOLE  BEHIND  USED  CAPACITY  MODE     RAC
 1       a:1      1     unused  0 B   0      0       0 B   -         active   r\x1b  -
 1       a:1      2     up      0 B   0      0       0 B   -         drained  r\x1b  -
 1       a:1      3     -       0 B   0      0       0 B   -         removed  r\x1b  -
-2       b:1      0     away    0 B   0      2       0 B   -         active   -      suspended
-2       b:1      1     away    0 B   0      0       0 B   -         active   -      lost
+2       b:1      0     away    ?     0      2       ?     -         active   -      suspended
+2       b:1      1     away    ?     0      0       ?     -         active   -      lost
 `
 	if err := (arkStatus{Status: s}).write(&out); err != nil || out.String() != want {
 		t.Errorf("%v; got\n%swant\n%s", err, &out, want)
