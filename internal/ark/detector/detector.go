@@ -79,7 +79,8 @@ func (d *Detector) Step(now int64, v View) Verdict {
 	maps.DeleteFunc(d.observers, func(_ Observer, t *observation) bool { return now-t.at > ObservationLife })
 	var verdict Verdict
 	d.checkLinks(now, v, &verdict)
-	verdict.Urgent = d.missesItself(now, v) || (verdict.StepDown && 2*len(d.live(now, v)) <= len(v.Servers))
+	missesMost := 2*len(d.live(now, v)) <= len(v.Servers)
+	verdict.Urgent = d.missesItself(now, v) || (missesMost && (verdict.StepDown || d.isMissedByBoth(now)))
 	verdict.StepDown = verdict.StepDown || verdict.Urgent
 	d.checkSpeed(now, v, &verdict)
 	return verdict

@@ -127,3 +127,18 @@ func TestPresentTroubleOfServersPicksTheSuspect(t *testing.T) {
 		})
 	}
 }
+
+func TestLeaderBesideADeadServerStepsDownForAServerAndAClient(t *testing.T) {
+	r := newRig(t, 3)
+	r.vitals[2], r.vitals[3] = nil, nil
+	r.cut(1, 2)
+	r.run(10_000)
+	if r.verdict.StepDown {
+		t.Error("it steps down for what may be a broken link")
+	}
+	r.clientMisses("a", 1)
+	r.run(1100)
+	if !r.verdict.StepDown || !r.verdict.Urgent {
+		t.Errorf("it stays: %+v", r.verdict)
+	}
+}

@@ -141,6 +141,19 @@ func (d *Detector) missesItself(now int64, v View) bool {
 		slices.Contains(v.Servers, d.self) && 2*len(d.live(now, v)) > len(v.Servers)
 }
 
+// isMissedByBoth reports whether a server and a client can't reach the leader. If the other servers are down, no more
+// evidence will come.
+func (d *Detector) isMissedByBoth(now int64) bool {
+	var server, client bool
+	for w, o := range d.observers {
+		i := slices.IndexFunc(o.complaints, d.isAboutLeader)
+		if i >= 0 && now-o.complaints[i].since >= d.times.Settle {
+			server, client = server || w.Server != 0, client || w.Server == 0
+		}
+	}
+	return server && client
+}
+
 // lastHeard returns the time of a server's last heartbeat, or else the beginning of the term.
 func (d *Detector) lastHeard(id uint16) int64 {
 	if s := d.servers[id]; s != nil {
