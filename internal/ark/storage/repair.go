@@ -88,12 +88,8 @@ func (r *repair) run() error {
 	for _, m := range r.chain.Members { // the head first
 		r.sources = append(r.sources, m.Target)
 	}
-	gather := r.assemble
-	if f.Level < topology.LevelIntegrity {
-		gather = r.read
-	}
 	err := errNoIntactReplica
-	if data, ok := gather(); ok {
+	if data, ok := r.assemble(); ok {
 		err = c.Repair(data)
 	} else if now := t.disk.Describe(t.id, r.id); now.Version != r.version || now.Pending > 0 {
 		err = chunkstore.ErrChanged
@@ -147,18 +143,6 @@ func (r *repair) fetch(offset int64, p []byte) (int64, bool) {
 		}
 	}
 	return 0, false
-}
-
-// read gets the chunk as a client would, which servers of the initial level understand.
-func (r *repair) read() ([]byte, bool) {
-	p := make([]byte, chunkstore.MaxChunkBytes)
-	for _, source := range r.sources {
-		a, q := wire.ReadResponse{}, &wire.ReadRequest{Chain: r.chain.ID, Version: r.chain.Version, Chunk: r.id, Bytes: len(p)}
-		if n, ok := r.call(source, wire.KindRead, q, &a, p); ok && !a.Lost && a.Version == r.version && a.Sum == sum.Of(p[:n]) {
-			return p[:n], true
-		}
-	}
-	return nil, false
 }
 
 // call sends a request to a source, and drops the source if it is unreachable. One that serves gets a second attempt:

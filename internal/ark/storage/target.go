@@ -111,13 +111,8 @@ func (t *target) renewLease(sent int64, g heartbeat.Grant, time int64) {
 	}
 	if c.Version > t.chain.Version {
 		t.chain = *c
-		f, _ := t.s.cfg.Router.Cluster()
-		if f.Level >= topology.LevelBatched {
-			t.core.AllowPartialUpdates()
-		}
-		if f.Level >= topology.LevelDatabase {
-			t.core.AllowRanges()
-		}
+		t.core.AllowPartialUpdates()
+		t.core.AllowRanges()
 		for k, ctx := range t.sending {
 			if k.chain < t.chain.Version { // the successor refuses such messages
 				ctx.Cancel()

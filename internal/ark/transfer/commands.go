@@ -96,9 +96,6 @@ func getsGroup(ctx context.Context, client *ark.Client, name string, gid uint32)
 	return err == nil && unixmode.Process().GID == gid
 }
 
-// dirMode is that of mkdir(1). Only an upgraded cluster would apply the umask by itself.
-func dirMode() fs.FileMode { return fs.ModePerm &^ fs.FileMode(unixmode.Umask()) }
-
 // Move renames a file or a directory. The destination is its new name, or a directory for it.
 func Move(ctx context.Context, client *ark.Client, from, to string) error {
 	from, err := resolveEntry(ctx, client, "rename", from)
@@ -173,7 +170,7 @@ func MkdirAll(ctx context.Context, client *ark.Client, name string) error {
 	if err != nil {
 		return err
 	}
-	return client.MkdirAll(ctx, name, dirMode())
+	return client.MkdirAll(ctx, name, fs.ModePerm)
 }
 
 // resolveEntry is resolve for a directory entry that is to be removed or renamed.

@@ -116,7 +116,7 @@ func makeParents(ctx context.Context, client *ark.Client, name string) error {
 	dir := path.Dir(path.Clean("/" + name))
 	_, err := client.Stat(ctx, dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return client.MkdirAll(ctx, dir, dirMode())
+		return client.MkdirAll(ctx, dir, fs.ModePerm)
 	}
 	return err
 }

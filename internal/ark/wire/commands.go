@@ -333,15 +333,12 @@ type Query struct {
 	Xattrs bool            `cbor:"12,keyasint,omitempty"` // asks for the names of all extended attributes
 	Lock   *namespace.Lock `cbor:"13,keyasint,omitempty"` // asks for a lock that conflicts with this one
 
-	// Servers up to version 0.3.0 ignore these.
-
 	FileSystem uint64            `cbor:"14,keyasint,omitempty"` // expected ID; 0: any
 	Via        []namespace.Entry `cbor:"15,keyasint,omitempty"` // asks whether these entries still refer to their inodes
 
 	Guards bool `cbor:"16,keyasint,omitempty"` // asks for QueryResult.Guards; it needs topology.LevelBatched
 
-	// NamesOnly, with List, asks for Inodes and Kinds instead of Attrs. Older servers ignore it, so read the answer with
-	// [QueryResult.Listed].
+	// NamesOnly, with List, asks for Inodes and Kinds instead of Attrs.
 	NamesOnly bool `cbor:"17,keyasint,omitempty"`
 
 	// These are ignored below topology.LevelSmallFiles.
