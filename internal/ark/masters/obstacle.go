@@ -63,7 +63,7 @@ func (v *value) visitSubjects(c *wire.Command, conflicts *namespace.Conflicts) {
 	}
 	for _, p := range []string{c.Path, c.To} {
 		if p != "" {
-			visit(v.names.ResolveNoFollow(namespace.Root, p))
+			visit(v.resolve(&wire.Query{Path: p, NoFollow: true}))
 			a, _ := v.find(p)
 			conflicts.Add(a.ID)
 		}
@@ -75,7 +75,7 @@ func (v *value) visitSubjects(c *wire.Command, conflicts *namespace.Conflicts) {
 	}
 	for _, item := range c.Items {
 		if item.To != "" {
-			visit(v.names.ResolveNoFollow(namespace.Root, item.To))
+			visit(v.resolve(&wire.Query{Path: item.To, NoFollow: true}))
 		}
 	}
 	conflicts.Add(c.Inode)

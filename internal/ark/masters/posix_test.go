@@ -300,7 +300,7 @@ func TestOldClientMeetsTruncation(t *testing.T) {
 	current.expect(0, wire.Command{Op: wire.OpFinishTruncate, Inode: f, Truncations: truncations})
 	report.Op = wire.OpClose
 	refused(report, errTruncated)
-	if a := h.stat(f); a.Length != 10 || a.Open != 0 || h.written().End(f, namespace.Range{End: 100}) != 10 {
+	if a := h.stat(f); a.Length != 10 || a.Open != 0 || h.written().File(f).WrittenEnd(namespace.Range{End: 100}) != 10 {
 		t.Errorf("%+v", a)
 	}
 	report.Truncations = old.expect(0, wire.Command{Op: wire.OpOpen, Path: "/f"}).Truncations

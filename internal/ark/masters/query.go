@@ -103,7 +103,8 @@ func (s *State) explainGap(q *wire.Query, a *wire.QueryResult) error {
 		return wire.Refused(wire.NotReady, "the file has just been rewritten")
 	}
 	if q.Range != nil {
-		a.Attr, a.WrittenTo, a.Mapped = now, v.written().End(q.Inode, *q.Range), now.Mapped || v.written().Has(q.Inode)
+		a.WrittenTo = v.written().File(q.Inode).WrittenEnd(*q.Range)
+		a.Attr, a.Mapped = now, now.Mapped || v.written().Has(q.Inode)
 		return nil
 	}
 	// Clients of the initial level ask this way about an absent chunk, and take it for a hole unless they get an error.

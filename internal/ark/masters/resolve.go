@@ -37,10 +37,8 @@ func (v *value) lookup(id namespace.Inode, name string) (namespace.Attr, error) 
 // resolve returns the inode that a query names.
 func (v *value) resolve(q *wire.Query) (namespace.Attr, error) {
 	switch {
-	case q.Inode == 0 && q.NoFollow:
-		return v.names.ResolveNoFollow(namespace.Root, q.Path)
 	case q.Inode == 0:
-		return v.find(q.Path)
+		return (&namespace.Walk{Tree: v.names, NoFollow: q.NoFollow}).Resolve(namespace.Root, q.Path)
 	case q.POSIX:
 		return v.lookup(q.Inode, q.Name)
 	}
@@ -54,16 +52,12 @@ func (v *value) resolve(q *wire.Query) (namespace.Attr, error) {
 // guards returns wire.QueryResult.Guards.
 func (v *value) guards(q *wire.Query) (guards []wire.Guard) {
 	const searchableByAll = 0o111
-	walk := namespace.Walk{Tree: v.names, Searched: func(dir namespace.Attr) {
+	walk := namespace.Walk{Tree: v.names, NoFollow: q.NoFollow, Searched: func(dir namespace.Attr) {
 		if g := (wire.Guard{Mode: dir.Mode, UID: dir.UID, GID: dir.GID}); g.Mode&searchableByAll != searchableByAll && !slices.Contains(guards, g) {
 			guards = append(guards, g)
 		}
 	}}
-	if q.NoFollow {
-		_, _ = walk.ResolveNoFollow(namespace.Root, q.Path)
-	} else {
-		_, _ = walk.Resolve(namespace.Root, q.Path)
-	}
+	_, _ = walk.Resolve(namespace.Root, q.Path)
 	return guards
 }
 
@@ -81,12 +75,8 @@ func staysWithin(v *value, q *wire.Query) bool {
 		inside[dir.ID] = endsInside
 		strayed = strayed || !endsInside && !above[dir.ID]
 	}
-	walk := &namespace.Walk{Tree: v.names, Searched: enter}
-	resolve := walk.Resolve
-	if q.NoFollow {
-		resolve = walk.ResolveNoFollow
-	}
-	if a, err := resolve(namespace.Root, q.Path); err == nil && a.Kind == namespace.Dir {
+	walk := namespace.Walk{Tree: v.names, NoFollow: q.NoFollow, Searched: enter}
+	if a, err := walk.Resolve(namespace.Root, q.Path); err == nil && a.Kind == namespace.Dir {
 		enter(a)
 	}
 	return endsInside && !strayed

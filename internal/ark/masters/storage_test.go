@@ -101,7 +101,8 @@ func TestFormat7(t *testing.T) {
 	codectest.Lines(t, "testdata/state-7", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, h)))
 
 	s, _ := stored(t, 7)
-	if a, err := s.names.Resolve(namespace.Root, "/l"); err != nil || a != h.stat(f) || s.written().End(f, namespace.Range{End: 50}) != 30 {
+	if a, err := s.names.Resolve(namespace.Root, "/l"); err != nil || a != h.stat(f) ||
+		s.written().File(f).WrittenEnd(namespace.Range{End: 50}) != 30 {
 		t.Errorf("%+v, %v", a, err)
 	}
 }

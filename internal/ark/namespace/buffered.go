@@ -50,11 +50,11 @@ func (c Contents) Close(s Session, id Inode) error {
 	return err
 }
 
-// CloseSession is [Tree.CloseSession] for files that may have excess.
+// CloseSession closes up to limit files of an ended session, and reports whether there are more.
 func (c Contents) CloseSession(s Session, limit int) (more bool) {
-	all := c.Tree.openedBy(s, limit)
-	more = c.Tree.CloseSession(s, limit)
+	all, more := c.Tree.openedBy(s, limit)
 	for _, o := range all {
+		c.Tree.close(o, o.Count)
 		c.trimExcess(o.ID, 0)
 	}
 	return more

@@ -203,19 +203,9 @@ func (t *Tree) Close(s Session, id Inode) error {
 	return nil
 }
 
-// CloseSession closes up to limit files of an ended session, and reports whether there are more.
-func (t *Tree) CloseSession(s Session, limit int) (more bool) {
-	all, more := t.opened.upTo(limit, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
-	for _, o := range all {
-		t.close(o, o.Count)
-	}
-	return more
-}
-
-// openedBy returns the files that CloseSession closes next.
-func (t *Tree) openedBy(s Session, limit int) []Opened {
-	all, _ := t.opened.upTo(limit, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
-	return all
+// openedBy returns the files that [Contents.CloseSession] closes next, and reports whether there are more.
+func (t *Tree) openedBy(s Session, limit int) (all []Opened, more bool) {
+	return t.opened.upTo(limit, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
 }
 
 func (t *Tree) open(s Session, id Inode) {

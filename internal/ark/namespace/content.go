@@ -106,7 +106,8 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 	if length-a.Length > QuotasOf(c.Tree).RoomOf(id) {
 		return OverQuota
 	}
-	reach = max(reach, a.Length, a.Reserved, WrittenOf(c.Tree).End(id, Range{Start: length, End: math.MaxInt64}))
+	written := WrittenOf(c.Tree).File(id).WrittenEnd(Range{Start: length, End: math.MaxInt64})
+	reach = max(reach, a.Length, a.Reserved, written)
 	restored := c.restored(&a)
 	switch {
 	case a.Inline && !restored:
@@ -165,9 +166,10 @@ func (c Contents) Abandon(s Session, id Inode) {
 	}
 }
 
-// AbandonAll is Abandon for up to limit files of a session, those that [Tree.CloseSession] closes next.
+// AbandonAll is Abandon for up to limit files of a session, those that [Contents.CloseSession] closes next.
 func (c Contents) AbandonAll(s Session, limit int) {
-	for _, o := range c.Tree.openedBy(s, limit) {
+	all, _ := c.Tree.openedBy(s, limit)
+	for _, o := range all {
 		c.Abandon(s, o.ID)
 	}
 }
@@ -218,7 +220,7 @@ func (c Contents) Describe(a *Attr) {
 		return
 	}
 	holes, ranges := a.Length, 0
-	for r := range WrittenOf(c.Tree).Within(a.ID, Range{End: a.Length}) {
+	for r := range WrittenOf(c.Tree).File(a.ID).Within(Range{End: a.Length}) {
 		if holes, ranges = holes-(r.End-r.Start), ranges+1; ranges > MaxHoleRanges {
 			return
 		}

@@ -35,7 +35,7 @@ func newContents(t *testing.T) (Contents, Inode) {
 }
 
 func rangesOf(w Written, id Inode) []Range {
-	return slices.Collect(w.Within(id, Range{End: math.MaxInt64}))
+	return slices.Collect(w.File(id).Within(Range{End: math.MaxInt64}))
 }
 
 func TestWrittenTruncate(t *testing.T) {

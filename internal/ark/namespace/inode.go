@@ -201,51 +201,34 @@ const (
 	Outside         // a path leaves the directory that a query is confined to
 )
 
+var errorTexts = map[Error]string{
+	NotFound:        "no such file or directory",
+	Exists:          "file exists",
+	NotDir:          "not a directory",
+	IsDir:           "is a directory",
+	NotEmpty:        "directory not empty",
+	Invalid:         "invalid name, or a directory can't be moved into itself",
+	TooLong:         "file name too long",
+	Loop:            "too many levels of symbolic links",
+	NotRegular:      "not a regular file: FIFOs, sockets and devices have no data",
+	Stale:           "the file no longer exists",
+	Behind:          "the file was truncated by another client",
+	Locked:          "the file is locked",
+	NoAttribute:     "no such extended attribute",
+	TooLarge:        "the file or the extended attribute is too large",
+	TooMany:         "the file has too many locks or extended attributes",
+	NoSpace:         "the disks of the metadata servers are full: remove files, or make room there",
+	NotInline:       "the data do not fit into the metadata",
+	Revoked:         "another client took over the directory while this one was unreachable",
+	OverQuota:       "disk quota exceeded: remove files, or see gopherwood ark quota",
+	Outside:         "the path leads outside the mounted subdirectory",
+	MappedElsewhere: "another host uses the file as shared memory, which can't be shared between hosts",
+}
+
 // Error implements error.
 func (e Error) Error() string {
-	switch e {
-	case NotFound:
-		return "no such file or directory"
-	case Exists:
-		return "file exists"
-	case NotDir:
-		return "not a directory"
-	case IsDir:
-		return "is a directory"
-	case NotEmpty:
-		return "directory not empty"
-	case Invalid:
-		return "invalid name, or a directory can't be moved into itself"
-	case TooLong:
-		return "file name too long"
-	case Loop:
-		return "too many levels of symbolic links"
-	case NotRegular:
-		return "not a regular file: FIFOs, sockets and devices have no data"
-	case Stale:
-		return "the file no longer exists"
-	case Behind:
-		return "the file was truncated by another client"
-	case Locked:
-		return "the file is locked"
-	case NoAttribute:
-		return "no such extended attribute"
-	case TooLarge:
-		return "the file or the extended attribute is too large"
-	case TooMany:
-		return "the file has too many locks or extended attributes"
-	case NoSpace:
-		return "the disks of the metadata servers are full: remove files, or make room there"
-	case NotInline:
-		return "the data do not fit into the metadata"
-	case Revoked:
-		return "another client took over the directory while this one was unreachable"
-	case OverQuota:
-		return "disk quota exceeded: remove files, or see gopherwood ark quota"
-	case Outside:
-		return "the path leads outside the mounted subdirectory"
-	case MappedElsewhere:
-		return "another host uses the file as shared memory, which can't be shared between hosts"
+	if text, known := errorTexts[e]; known {
+		return text
 	}
 	return fmt.Sprintf("error %d", uint8(e))
 }

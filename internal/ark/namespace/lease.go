@@ -27,19 +27,12 @@ type HeldLease struct {
 	ContendedAt int64 `cbor:"4,keyasint,omitempty"`
 }
 
-func (l Lease) scope() uint64 {
-	if l.Subtree {
-		return 1
-	}
-	return 0
-}
-
 func (l Lease) compare(o Lease) int {
-	return cmp.Or(cmp.Compare(l.Dir, o.Dir), cmp.Compare(l.scope(), o.scope()))
+	return cmp.Or(cmp.Compare(l.Dir, o.Dir), cmp.Compare(bit(l.Subtree), bit(o.Subtree)))
 }
 
 func leaseKey(h HeldLease) []byte {
-	return key(leaseTable, uint64(h.Session), uint64(h.Lease.Dir), h.Lease.scope())
+	return key(leaseTable, uint64(h.Session), uint64(h.Lease.Dir), bit(h.Lease.Subtree))
 }
 
 func lessBySession(a, b HeldLease) bool {

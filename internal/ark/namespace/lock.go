@@ -38,11 +38,7 @@ func (l *Lock) sameOwner(o *Lock) bool {
 }
 
 func lockKey(l Lock) []byte {
-	var flock uint64
-	if l.Flock {
-		flock = 1
-	}
-	return key(lockTable, uint64(l.ID), flock, uint64(l.Session), l.Owner, uint64(l.Start))
+	return key(lockTable, uint64(l.ID), bit(l.Flock), uint64(l.Session), l.Owner, uint64(l.Start))
 }
 
 func lockLess(a, b Lock) bool {

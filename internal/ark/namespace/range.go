@@ -127,20 +127,13 @@ type StoredFile struct {
 	written written
 }
 
-func (w Written) file(id Inode) *StoredFile {
+// File returns the written ranges of one file.
+func (w Written) File(id Inode) *StoredFile {
 	n, _ := w.t.get(id)
 	return &StoredFile{n.Attr, w.t, n.written}
 }
 
 // Within yields the written parts of a range, in order.
-func (w Written) Within(id Inode, r Range) iter.Seq[Range] {
-	return func(yield func(Range) bool) { w.file(id).Within(r)(yield) }
-}
-
-// End is where the written bytes in a range end; 0 if it has none.
-func (w Written) End(id Inode, r Range) int64 { return w.file(id).WrittenEnd(r) }
-
-// Within is [Written.Within].
 func (f *StoredFile) Within(r Range) iter.Seq[Range] {
 	return func(yield func(Range) bool) {
 		for s := range WrittenOf(f.t).from(f.ID, f.written, r.Start+1) {
@@ -151,7 +144,7 @@ func (f *StoredFile) Within(r Range) iter.Seq[Range] {
 	}
 }
 
-// WrittenEnd is [Written.End].
+// WrittenEnd is where the written bytes in a range end; 0 if it has none.
 func (f *StoredFile) WrittenEnd(r Range) (end int64) {
 	for part := range f.Within(r) {
 		end = part.End

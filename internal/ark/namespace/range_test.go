@@ -37,8 +37,10 @@ func TestWritten(t *testing.T) {
 				end = i + 1
 			}
 		}
-		if w.End(id, r) != end || w.Covers(id, r) == slices.Contains(model[id][r.Start:r.End], false) || w.Has(id) != slices.Contains(model[id][:], true) {
-			t.Fatalf("step %d, file %d, %v: the record has %v, want %v", step, id, r, slices.Collect(w.Within(id, r)), model[id][r.Start:r.End])
+		if w.File(id).WrittenEnd(r) != end || w.Covers(id, r) == slices.Contains(model[id][r.Start:r.End], false) ||
+			w.Has(id) != slices.Contains(model[id][:], true) {
+			t.Fatalf("step %d, file %d, %v: the record has %v, want %v", step, id, r,
+				slices.Collect(w.File(id).Within(r)), model[id][r.Start:r.End])
 		}
 	}
 }
@@ -46,7 +48,8 @@ func TestWritten(t *testing.T) {
 func TestCutAtTheLargestLength(t *testing.T) {
 	w := newWritten(t)
 	w.Add(firstFile, Range{End: 5})
-	if w.Truncate(firstFile, math.MaxInt64); !w.Covers(firstFile, Range{End: 5}) || w.End(firstFile, Range{End: math.MaxInt64}) != 5 {
+	w.Truncate(firstFile, math.MaxInt64)
+	if !w.Covers(firstFile, Range{End: 5}) || w.File(firstFile).WrittenEnd(Range{End: math.MaxInt64}) != 5 {
 		t.Error("the range has changed")
 	}
 }

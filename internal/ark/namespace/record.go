@@ -45,6 +45,13 @@ func key[N ~uint64](table byte, numbers ...N) []byte {
 	return b
 }
 
+func bit(set bool) uint64 {
+	if set {
+		return 1
+	}
+	return 0
+}
+
 // nameKey returns the key of a name that belongs to an inode.
 func nameKey(table byte, id Inode, name string) []byte {
 	b := append(make([]byte, 0, numberKeyBytes+len(name)), table)
@@ -207,9 +214,7 @@ func (f *fields) time(t *int64, base int64) {
 func (f *fields) flags(all ...*bool) {
 	var bits uint64
 	for i, set := range all {
-		if *set {
-			bits |= 1 << i
-		}
+		bits |= bit(*set) << i
 	}
 	number(f, &bits)
 	for i, set := range all {

@@ -27,10 +27,11 @@ func (r Recovery) Enable(on bool) { r.t.recovers = on }
 // Seal sets [Attr.Sealed] of a file that exists.
 func (r Recovery) Seal(id Inode, sealed bool) { r.t.edit(id, func(a *Attr) { a.Sealed = sealed }) }
 
-// Touch notes that up to limit files of a session, those that [Tree.CloseSession] closes next, may have been written
-// until now.
+// Touch notes that up to limit files of a session, those that [Contents.CloseSession] closes next, may have been
+// written until now.
 func (r Recovery) Touch(now int64, s Session, limit int) {
-	for _, o := range r.t.openedBy(s, limit) {
+	all, _ := r.t.openedBy(s, limit)
+	for _, o := range all {
 		r.t.edit(o.ID, func(a *Attr) { a.Changed = now })
 	}
 }

@@ -10,14 +10,10 @@ import (
 // absolute path or link target starts at Root.
 func (t *Tree) Resolve(dir Inode, p string) (Attr, error) { return (&Walk{Tree: t}).Resolve(dir, p) }
 
-// ResolveNoFollow is like Resolve for a clean path, but returns a symbolic link at its end.
-func (t *Tree) ResolveNoFollow(dir Inode, p string) (Attr, error) {
-	return (&Walk{Tree: t}).ResolveNoFollow(dir, p)
-}
-
 // Walk resolves one path.
 type Walk struct {
-	Tree *Tree
+	Tree     *Tree
+	NoFollow bool // returns a symbolic link at the end of the path, which must be clean
 	// Searched, if not nil, is called for each directory in which a name is looked up.
 	Searched func(dir Attr)
 
@@ -26,6 +22,18 @@ type Walk struct {
 
 // Resolve is [Tree.Resolve].
 func (w *Walk) Resolve(dir Inode, p string) (Attr, error) {
+	if !w.NoFollow {
+		return w.resolve(dir, p)
+	}
+	parent, name := path.Split(p)
+	a, err := w.resolve(dir, parent)
+	if err != nil {
+		return a, err
+	}
+	return w.step(a, name)
+}
+
+func (w *Walk) resolve(dir Inode, p string) (Attr, error) {
 	if path.IsAbs(p) {
 		dir = Root
 	}
@@ -40,16 +48,6 @@ func (w *Walk) Resolve(dir Inode, p string) (Attr, error) {
 		}
 	}
 	return a, err
-}
-
-// ResolveNoFollow is [Tree.ResolveNoFollow].
-func (w *Walk) ResolveNoFollow(dir Inode, p string) (Attr, error) {
-	parent, name := path.Split(p)
-	a, err := w.Resolve(dir, parent)
-	if err != nil {
-		return a, err
-	}
-	return w.step(a, name)
 }
 
 // step looks up one component of a path.
@@ -73,5 +71,5 @@ func (w *Walk) follow(dir Inode, target string) (Attr, error) {
 	if w.followed++; w.followed > MaxFollow {
 		return Attr{}, Loop
 	}
-	return w.Resolve(dir, target)
+	return w.resolve(dir, target)
 }

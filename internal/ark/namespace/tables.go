@@ -175,13 +175,8 @@ func (t *Tree) entries(r kv.Range) iter.Seq[Entry] {
 func entriesOf(dir Inode) kv.Range { return kv.Prefix(key(entryTable, dir)) }
 
 // entriesAfter returns up to limit entries of a directory that come after a name.
-func (t *Tree) entriesAfter(dir Inode, after string, limit int) (list []Entry) {
-	for e := range t.entries(kv.Range{From: nameKey(entryTable, dir, after+"\x00"), To: entriesOf(dir).To}) {
-		if list = append(list, e); len(list) >= limit {
-			break
-		}
-	}
-	return list
+func (t *Tree) entriesAfter(dir Inode, after string, limit int) []Entry {
+	return first(limit, t.entries(kv.Range{From: nameKey(entryTable, dir, after+"\x00"), To: entriesOf(dir).To}))
 }
 
 // insertEntry adds an entry whose name is free, and counts it in its directory, to which it applies change.

@@ -41,7 +41,7 @@ func TestCreateTemp(t *testing.T) {
 	if r := garbage(tree, 10); !slices.Equal(r, []Removed{{ID: old, At: 3}}) {
 		t.Errorf("%v are given up, want what had the name", r)
 	}
-	tree.CloseSession(1, 10)
+	Contents{Tree: tree}.CloseSession(1, 10)
 	if r := garbage(tree, 10); !slices.Equal(r, []Removed{{ID: b, At: 1}, {ID: old, At: 3}}) {
 		t.Errorf("%v are given up with the session", r)
 	}

@@ -231,7 +231,7 @@ func TestModel(t *testing.T) {
 			}
 		}
 		for s := range Session(3) {
-			for tree.CloseSession(s, 2) {
+			for (Contents{Tree: tree}).CloseSession(s, 2) {
 			}
 		}
 		for _, n := range m.nodes { // any order
@@ -322,7 +322,7 @@ func TestOpenFileSurvivesUnlink(t *testing.T) {
 		t.Errorf("an open file is given up: %v", r)
 	}
 	id(tree.Open(2, f))
-	if tree.CloseSession(1, 10) || tree.CloseSession(2, 10) {
+	if (Contents{Tree: tree}).CloseSession(1, 10) || (Contents{Tree: tree}).CloseSession(2, 10) {
 		t.Error("a session has more files than it opened")
 	}
 	if _, err := tree.Open(3, f); err != NotFound || !slices.Equal(garbage(tree, 10), []Removed{{ID: f, At: 2}}) {

@@ -35,9 +35,10 @@ func (p *RemovalPreview) Remove(ctx context.Context, name string) (r Removal, er
 			return r, &fs.PathError{Op: "remove", Path: name, Err: fs.ErrNotExist}
 		}
 	}
-	info, err := p.Client.Lstat(ctx, r.Path)
+	top := entry{from: r.Path}
+	top.metadata, err = arkMetadata(p.Client.Lstat(ctx, r.Path))
 	if err == nil {
-		err = p.count(ctx, &r, r.Path, info)
+		err = p.count(ctx, &r, &top)
 	}
 	if err != nil {
 		return r, err
@@ -49,30 +50,24 @@ func (p *RemovalPreview) Remove(ctx context.Context, name string) (r Removal, er
 	return r, nil
 }
 
-func (p *RemovalPreview) count(ctx context.Context, r *Removal, name string, info fs.FileInfo) error {
-	if r.Files++; info.Mode().IsRegular() {
-		r.Bytes += info.Size()
+func (p *RemovalPreview) count(ctx context.Context, r *Removal, top *entry) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	visit := func(e *entry) bool {
+		if p.removed[e.from] {
+			return false
+		}
+		if e != top && !p.Recursive {
+			stop(&fs.PathError{Op: "remove", Path: top.from, Err: syscall.ENOTEMPTY})
+		}
+		r.Files, r.Bytes = r.Files+1, r.Bytes+e.size
+		return true
 	}
-	if !info.IsDir() {
-		return nil
-	}
-	for entry, err := range p.Client.List(ctx, name, ark.ListOptions{}) {
-		if err != nil {
-			return err
-		}
-		child := path.Join(name, entry.Name())
-		if p.removed[child] {
-			continue
-		}
-		if !p.Recursive {
-			return &fs.PathError{Op: "remove", Path: name, Err: syscall.ENOTEMPTY}
-		}
-		if info, err = entry.Info(); err == nil {
-			err = p.count(ctx, r, child, info)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // others may be removing files too
-			return err
+	fail := func(name string, err error) {
+		if name == top.from || !errors.Is(err, fs.ErrNotExist) { // others may be removing files too
+			stop(err)
 		}
 	}
-	return nil
+	walker{source: arkSource{p.Client}, visit: visit, fail: fail}.walk(ctx, top, nil)
+	return context.Cause(ctx)
 }
