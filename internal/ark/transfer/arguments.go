@@ -58,7 +58,7 @@ func (c *copier) checkResume(ctx context.Context, e *entry, to target) error {
 	if !c.options.Resume && !c.options.Delete || !e.mode.IsDir() || meansDirectory(to.name) {
 		return nil
 	}
-	_, copyErr := c.destination.lstat(ctx, e.to)
+	_, copyErr := c.copies.lstat(ctx, e.to.path())
 	_, namesakeErr := c.source.lstat(ctx, join(e.from, path.Base(e.from)))
 	if errors.Is(copyErr, fs.ErrNotExist) || namesakeErr == nil {
 		return usagef("the destination is ambiguous: add -T if %s is the copy of %s, or write %[1]s/ to copy into it",

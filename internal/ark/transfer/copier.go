@@ -13,7 +13,6 @@ import (
 
 // destination is the file system that is written. Its methods are called concurrently, for different entries.
 type destination interface {
-	lstat(ctx context.Context, l location) (metadata, error)
 	// makeDir ensures that e is a directory, not a link to one, and that it can be filled.
 	makeDir(ctx context.Context, e *entry) error
 	// create copies anything but a directory, atomically replacing anything but a directory.
@@ -54,7 +53,7 @@ func newCopier(s source, o Options, r *report) *copier {
 
 func (c *copier) run(ctx context.Context, roots []entry) {
 	if c.options.DryRun {
-		c.destination = dryRun{c.destination, c.source, c.report}
+		c.destination = dryRun{c.source, c.copies, c.report}
 	}
 	if c.options.Progress != nil {
 		ctx, cancel := context.WithCancel(ctx)
@@ -130,7 +129,7 @@ func (c *copier) enter(ctx context.Context, e *entry) error {
 	}
 	if e.to.rel == "" {
 		c.top.from = e.to.path()
-		c.top.metadata, _ = c.destination.lstat(ctx, e.to) // a dry run has not made it
+		c.top.metadata, _ = c.copies.lstat(ctx, e.to.path()) // a dry run has not made it
 	}
 	if c.dirs = append(c.dirs, e); c.pruner != nil {
 		c.pruner.list(ctx, e)
@@ -170,7 +169,7 @@ func (c *copier) start(ctx context.Context, e *entry, work func() error) {
 
 func (c *copier) copyFile(ctx context.Context, e *entry) error {
 	if c.options.Resume && (e.mode.IsRegular() || e.target != "") && !e.stream {
-		old, err := c.destination.lstat(ctx, e.to)
+		old, err := c.copies.lstat(ctx, e.to.path())
 		if timedOut(err) {
 			return err
 		}

@@ -9,13 +9,12 @@ import (
 
 // dryRun is a destination that reports changes instead of making them. It fails for what can be known beforehand.
 type dryRun struct {
-	destination
-	source source
-	report *report
+	source, copies source
+	report         *report
 }
 
 func (d dryRun) makeDir(ctx context.Context, e *entry) error {
-	old, err := d.lstat(ctx, e.to)
+	old, err := d.copies.lstat(ctx, e.to.path())
 	if errors.Is(err, fs.ErrNotExist) {
 		d.report.plan("copy", e.from)
 		return nil
@@ -27,7 +26,7 @@ func (d dryRun) makeDir(ctx context.Context, e *entry) error {
 }
 
 func (d dryRun) create(ctx context.Context, e *entry) error {
-	if old, err := d.lstat(ctx, e.to); err == nil && old.mode.IsDir() {
+	if old, err := d.copies.lstat(ctx, e.to.path()); err == nil && old.mode.IsDir() {
 		return &fs.PathError{Op: "create", Path: e.to.path(), Err: syscall.EISDIR}
 	}
 	if e.mode.IsRegular() && !e.stream {
@@ -42,8 +41,8 @@ func (d dryRun) create(ctx context.Context, e *entry) error {
 }
 
 func (d dryRun) link(ctx context.Context, first, e *entry) error {
-	one, _ := d.lstat(ctx, first.to) // it may not exist
-	if other, err := d.lstat(ctx, e.to); err == nil && other.id == one.id && d.report.options.Resume {
+	one, _ := d.copies.lstat(ctx, first.to.path()) // it may not exist
+	if other, err := d.copies.lstat(ctx, e.to.path()); err == nil && other.id == one.id && d.report.options.Resume {
 		return nil
 	}
 	return d.create(ctx, e)

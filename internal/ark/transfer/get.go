@@ -113,10 +113,6 @@ func (d *localDestination) getStream(ctx context.Context, from, to string) error
 	return errors.Join(err, f.Close())
 }
 
-func (*localDestination) lstat(ctx context.Context, l location) (metadata, error) {
-	return localSource{}.lstat(ctx, l.path())
-}
-
 // makeDir keeps a new directory private until it gets its attributes. An existing one loses at once what it will lose.
 func (d *localDestination) makeDir(_ context.Context, e *entry) error {
 	return withName(e.to, "mkdir", func(n localName) error {

@@ -122,10 +122,7 @@ func makeParents(ctx context.Context, client *ark.Client, name string) error {
 }
 
 func (d *arkDestination) lstat(ctx context.Context, l location) (metadata, error) {
-	if meansContents(l.path()) {
-		return arkMetadata(d.client.Stat(ctx, l.path()))
-	}
-	return arkMetadata(d.client.Lstat(ctx, l.path()))
+	return arkSource{d.client}.lstat(ctx, l.path())
 }
 
 func (d *arkDestination) makeDir(ctx context.Context, e *entry) error {
