@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/poll"
 )
@@ -70,7 +71,7 @@ func TestAddedDiskDoesNotReplaceTheOnlyReplicas(t *testing.T) {
 	f.Stop(0)
 	c := f.Configs[0]
 	c.Disks = []string{t.TempDir()}
-	s, err := server.Start(t.Context(), c)
+	s, err := arktest.StartServer(t.Context(), c)
 	if err == nil {
 		s.Close()
 	}

@@ -87,7 +87,7 @@ func TestCloneOfAStorageServerNeverTakesItsPlace(t *testing.T) {
 	elsewhere.Addr, identical.Listen = arktest.FreeAddr(t), arktest.FreeAddr(t)
 	wantRefusal := func(text string) {
 		for _, clone := range []server.Config{elsewhere, identical} {
-			s, err := server.Start(t.Context(), clone)
+			s, err := arktest.StartServer(t.Context(), clone)
 			if err == nil {
 				t.Fatal("the clone has joined;", s.Close())
 			} else if !strings.Contains(err.Error(), text) {

@@ -9,7 +9,6 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/ark/server"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -43,7 +42,7 @@ func ExampleClient_ReadFiles() {
 func dialExample(ctx context.Context) (c *ark.Client, stop func()) {
 	network := &socktest.SlowNetwork{}
 	cfg, _ := arktest.MemoryConfig(network)
-	s, err := server.Start(ctx, cfg)
+	s, err := arktest.StartServer(ctx, cfg)
 	if err == nil {
 		c, err = ark.Dial(ctx, ark.Config{Servers: []string{arktest.MemoryAddr}, Dial: network.Dial})
 	}

@@ -11,7 +11,6 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/ark/server"
 	"gopherwood/internal/poll"
 )
 
@@ -131,7 +130,7 @@ func TestServerNoticesThatItWasReplaced(t *testing.T) {
 	cfg.ID, cfg.Dir, cfg.Addr = 2, t.TempDir(), arktest.FreeAddr(t)
 	link := &gate{}
 	cfg.Env.Dial = link.dial
-	first, err := server.Start(t.Context(), cfg)
+	first, err := arktest.StartServer(t.Context(), cfg)
 	servers.must(err)
 	defer first.Close()
 	poll.Until(servers, "the server sees itself", func() bool {
@@ -142,7 +141,7 @@ func TestServerNoticesThatItWasReplaced(t *testing.T) {
 
 	link.set(closed)
 	cfg.Dir, cfg.Addr, cfg.Env.Dial = t.TempDir(), arktest.FreeAddr(t), nil
-	second, err := server.Start(t.Context(), cfg)
+	second, err := arktest.StartServer(t.Context(), cfg)
 	servers.must(err)
 	defer second.Close()
 	link.set(open)

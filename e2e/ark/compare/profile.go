@@ -49,10 +49,11 @@ func profiled(args []string) error {
 	if err != nil {
 		return err
 	}
-	s, err := server.Start(context.Background(), server.Config{ID: uint16(id), Dir: dir, Masters: all})
+	s, err := server.Open(server.Config{ID: uint16(id), Dir: dir, Masters: all})
 	if err != nil {
 		return err
 	}
+	err = s.Join(context.Background())
 	var p profile
 	names := bufio.NewScanner(os.Stdin)
 	for err == nil && names.Scan() {

@@ -104,7 +104,7 @@ func (c *Cluster) Start(indexes ...int) {
 	var wg sync.WaitGroup
 	for _, i := range indexes {
 		wg.Go(func() {
-			if c.Servers[i], errs[i] = server.Start(ctx, c.Configs[i]); errs[i] != nil {
+			if c.Servers[i], errs[i] = StartServer(ctx, c.Configs[i]); errs[i] != nil {
 				errs[i] = fmt.Errorf("start server %d: %w", i+1, errs[i])
 			}
 		})
@@ -186,4 +186,16 @@ func FreeAddr(t testing.TB) string {
 		}
 		last = port
 	}
+}
+
+// StartServer opens a server, and returns once its disks have joined the cluster.
+func StartServer(ctx context.Context, cfg server.Config) (*server.Server, error) {
+	s, err := server.Open(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Join(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
 }

@@ -64,7 +64,7 @@ func secured(t *testing.T) map[wire.Role]*wire.Link {
 		t.Fatal(err)
 	}
 	disk.SetCapacity(1 << 30)
-	s, err := Start(t.Context(), Config{
+	s, err := Open(Config{
 		ID: 1, Dir: "/s", Masters: map[uint16]string{1: "127.0.0.1:7400"}, Logger: log, TLS: &replica.TLS{CertFile: files[4].Path, CAFile: files[0].Path},
 		Env: Env{FS: func(string) vfs.FS { return disk }, Listen: network.Listen, Dial: network.Dial, ChainsPerDisk: 1},
 	})
@@ -72,6 +72,9 @@ func secured(t *testing.T) map[wire.Role]*wire.Link {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
+	if err := s.Join(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	for len(s.Cluster().Tables) == 0 {
 		_, changed := s.router.Cluster()
 		<-changed

@@ -121,20 +121,7 @@ type Server struct {
 	tasks      sync.WaitGroup
 }
 
-// Start starts a server. It returns once its disks have joined the cluster, which needs a quorum of the metadata
-// servers.
-func Start(ctx context.Context, cfg Config) (*Server, error) {
-	s, err := Open(cfg)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.Join(ctx); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	return s, nil
-}
-
-// Open is the first half of Start: it listens and starts the metadata server, without waiting for other servers.
+// Open listens and starts the metadata server, without waiting for other servers. [Server.Join] follows it.
 func Open(cfg Config) (*Server, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
@@ -212,7 +199,7 @@ func (s *Server) start(isMaster bool) (err error) {
 	return nil
 }
 
-// Join is the second half of Start: it opens the disks, and waits until they have joined the cluster.
+// Join opens the disks, and waits until they have joined the cluster. That needs a quorum of the metadata servers.
 func (s *Server) Join(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
