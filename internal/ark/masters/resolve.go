@@ -64,16 +64,12 @@ func (v *value) guards(q *wire.Query) (guards []wire.Guard) {
 // staysWithin reports whether a query's path ends in wire.Query.Within, and on its way searches only that tree and the
 // directories above it. So neither a result nor an error tells anything about the rest.
 func staysWithin(v *value, q *wire.Query) bool {
-	above, inside := make(map[namespace.Inode]bool), map[namespace.Inode]bool{q.Within: true}
-	for a, err := v.names.Stat(q.Within); err == nil && a.Parent != 0 && !above[a.Parent]; {
-		above[a.Parent] = true
-		a, err = v.names.Stat(a.Parent)
-	}
+	inside := map[namespace.Inode]bool{q.Within: true}
 	strayed, endsInside := false, false
 	enter := func(dir namespace.Attr) {
 		endsInside = inside[dir.ID] || inside[dir.Parent]
 		inside[dir.ID] = endsInside
-		strayed = strayed || !endsInside && !above[dir.ID]
+		strayed = strayed || !endsInside && !v.names.Inside(q.Within, dir.ID)
 	}
 	walk := namespace.Walk{Tree: v.names, NoFollow: q.NoFollow, Searched: enter}
 	if a, err := walk.Resolve(namespace.Root, q.Path); err == nil && a.Kind == namespace.Dir {

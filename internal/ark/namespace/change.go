@@ -114,7 +114,7 @@ func (t *Tree) Remove(now int64, dir Inode, name string, all bool) error {
 		return NotEmpty
 	}
 	p := TrashOf(t).pathFor(dir, name)
-	if t.remover != nil && p == "" && !t.inside(dir, Root) { // it is in the trash
+	if t.remover != nil && p == "" && !t.Inside(dir, Root) { // it is in the trash
 		return NotFound
 	}
 	t.discard(now, dir, name, a.ID, p)
@@ -130,7 +130,7 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 	if err := t.checkEntry(to, newName); err != nil {
 		return err
 	}
-	if a.Kind == Dir && t.inside(to, a.ID) {
+	if a.Kind == Dir && t.Inside(to, a.ID) {
 		return Invalid
 	}
 	switch old, err := t.Lookup(to, newName); {
@@ -354,7 +354,7 @@ func (t *Tree) checkEntry(dir Inode, name string) error {
 	if _, err := t.dir(dir); err != nil {
 		return err
 	}
-	if !t.inside(dir, Root) {
+	if !t.Inside(dir, Root) {
 		return NotFound
 	}
 	return CheckName(name)
@@ -374,18 +374,6 @@ func CheckName(name string) error {
 func (t *Tree) isEmpty(dir Inode) bool {
 	n, _ := t.get(dir)
 	return n.entries == 0
-}
-
-// inside reports whether directory id is other or one of its descendants.
-func (t *Tree) inside(id, other Inode) bool {
-	for id != 0 {
-		if id == other {
-			return true
-		}
-		a, _ := t.Stat(id) // a directory's parent is there as long as the directory has a name
-		id = a.Parent
-	}
-	return false
 }
 
 // inTrash reports whether an inode may be restored.

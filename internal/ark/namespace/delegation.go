@@ -52,7 +52,7 @@ func (ds Delegations) Grant(dir Inode, h Holder, s Session) bool {
 	if last.Holder != 0 || last.Recalls >= contendedAfter || t.delegations.Len() >= maxDelegations || len(ds.recalled(h)) > 0 {
 		return false
 	}
-	if _, err := t.dir(dir); err != nil || !t.inside(dir, Root) {
+	if _, err := t.dir(dir); err != nil || !t.Inside(dir, Root) {
 		return false
 	}
 	t.totals.Serial++
@@ -171,7 +171,7 @@ func (c *Conflicts) Add(id Inode) {
 // AddBelow notes the use of a directory, and of all below it.
 func (c *Conflicts) AddBelow(dir Inode) {
 	for d := range DelegationsOf(c.t).All {
-		if d.Excludes(c.holder) && c.t.inside(d.Dir, dir) {
+		if d.Excludes(c.holder) && c.t.Inside(d.Dir, dir) {
 			c.Add(d.Dir)
 		}
 	}

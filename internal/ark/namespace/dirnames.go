@@ -50,15 +50,14 @@ func (d DirNames) Path(dir Inode, name string) (string, error) {
 	if name == "" {
 		names = nil
 	}
-	for dir != Root {
-		n, _ := d.t.get(dir)
-		if n.Parent == 0 {
+	for a := d.t.ancestor(dir); a == nil || a.ID != Root; a = a.up {
+		if a == nil || a.up == nil {
 			return "", NotFound
 		}
-		if bytes += 1 + len(n.name); bytes > MaxKeptPath {
+		if bytes += 1 + len(a.name); bytes > MaxKeptPath {
 			return "", TooLong
 		}
-		names, dir = append(names, n.name), n.Parent
+		names = append(names, a.name)
 	}
 	slices.Reverse(names)
 	return "/" + strings.Join(names, "/"), nil
@@ -97,7 +96,7 @@ func (d DirNames) FilePaths(files []Inode, limit int) map[Inode]string {
 // Above returns the directories above a clean path, the nearest first.
 func Above(p string) (dirs []string) {
 	for path.IsAbs(p) && p != "/" {
-		p = path.Dir(p)
+		p = p[:max(strings.LastIndexByte(p, '/'), 1)]
 		dirs = append(dirs, p)
 	}
 	return dirs

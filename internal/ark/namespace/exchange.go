@@ -10,11 +10,11 @@ func Exchange(t *Tree, now int64, dir Inode, name string, to Inode, toName strin
 	switch {
 	case err != nil:
 		return err
-	case !t.inside(dir, Root) || !t.inside(to, Root):
+	case !t.Inside(dir, Root) || !t.Inside(to, Root):
 		return NotFound
 	case a.ID == b.ID:
 		return nil
-	case a.Kind == Dir && t.inside(to, a.ID), b.Kind == Dir && t.inside(dir, b.ID):
+	case a.Kind == Dir && t.Inside(to, a.ID), b.Kind == Dir && t.Inside(dir, b.ID):
 		return Invalid
 	case QuotasOf(t).admitInode(a.ID, dir, to, toName) != nil, QuotasOf(t).admitInode(b.ID, to, dir, name) != nil:
 		return OverQuota

@@ -93,7 +93,7 @@ func (ls Leases) Grant(now int64, s Session, wanted []Lease) (granted []Lease) {
 			continue
 		}
 		// A removed tree is purged without recalls.
-		if _, err := ls.t.dir(l.Dir); err == nil && ls.t.inside(l.Dir, Root) {
+		if _, err := ls.t.dir(l.Dir); err == nil && ls.t.Inside(l.Dir, Root) {
 			ls.set(HeldLease{Session: s, Lease: l})
 			granted = append(granted, l)
 		}
@@ -152,7 +152,7 @@ func (ls Leases) Recall(now int64, l Lease, except Session) (pending []HeldLease
 func (ls Leases) RecallSubtrees(now int64, dir Inode, except Session) (pending []HeldLease) {
 	for dir != 0 {
 		pending = append(pending, ls.Recall(now, Lease{Dir: dir, Subtree: true}, except)...)
-		a, _ := ls.t.Stat(dir) // a directory's parent is there as long as the directory has a name
+		a := ls.t.ancestor(dir)
 		dir = a.Parent
 	}
 	return pending
@@ -163,7 +163,7 @@ func (ls Leases) RecallBelow(now int64, top Inode) (pending []HeldLease) {
 	n, _ := ls.t.get(top)
 	dirs := []Inode{top}
 	if n.subdirs > 0 {
-		dirs = slices.DeleteFunc(ls.leasedDirs(), func(dir Inode) bool { return !ls.t.inside(dir, top) })
+		dirs = slices.DeleteFunc(ls.leasedDirs(), func(dir Inode) bool { return !ls.t.Inside(dir, top) })
 	}
 	for _, dir := range dirs {
 		pending = append(pending, ls.Recall(now, Lease{Dir: dir}, 0)...)

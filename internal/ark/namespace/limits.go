@@ -38,7 +38,8 @@ const (
 
 	maxLeases = 1 << 20 // in a cluster
 
-	countPage = 32 // entries of a directory that are counted at a time
+	maxAncestors = 1 << 14 // in an ancestry, before it starts again
+	countPage    = 32      // entries of a directory that are counted at a time
 
 	maxDelegations = 4096   // in a cluster, with those that were recalled lately
 	contendedAfter = 2      // recalls; a single one is often a handover to the next job

@@ -70,10 +70,7 @@ func (p Pins) CloseSession(s Session, limit int) (more bool) {
 
 // Open is [Tree.Open] for any file that can be pinned.
 func (p Pins) Open(s Session, id Inode) (Attr, error) {
-	if _, err := p.Stat(id); err != nil {
-		return Attr{}, err
-	}
-	if _, err := p.t.file(id); err != nil {
+	if _, err := (Contents{Tree: p.t}).file(id, 0); err != nil {
 		return Attr{}, err
 	}
 	p.t.open(s, id)

@@ -88,12 +88,13 @@ func (qs Quotas) All(yield func(QuotaUse) bool) {
 // Above yields the quotas of a directory and of its ancestors, the nearest first.
 func (qs Quotas) Above(dir Inode) iter.Seq[QuotaUse] {
 	return func(yield func(QuotaUse) bool) {
-		for id := dir; id != 0 && qs.Len() > 0; {
-			if q, found := qs.Of(id); found && !yield(q) {
+		if qs.Len() == 0 {
+			return
+		}
+		for a := qs.t.ancestor(dir); a != nil; a = a.up {
+			if q, found := qs.Of(a.ID); found && !yield(q) {
 				return
 			}
-			n, _ := qs.t.get(id)
-			id = n.Parent
 		}
 	}
 }

@@ -35,7 +35,10 @@ func (w *Walk) Resolve(dir Inode, p string) (Attr, error) {
 
 func (w *Walk) resolve(dir Inode, p string) (Attr, error) {
 	if path.IsAbs(p) {
-		dir = Root
+		dir, p = Root, p[1:]
+	}
+	if w.Searched == nil {
+		dir, p = w.Tree.skipAncestors(dir, p)
 	}
 	a, err := w.Tree.Stat(dir)
 	for name := range strings.SplitSeq(p, "/") {

@@ -71,7 +71,8 @@ func (r *Restorer) Restore(id TrashID, to string) Restored {
 // makeDirs returns the directory at a path. Of those that are missing, it makes the last like the one that an entry was in, and
 // the others private to that one's owner.
 func (r *Restorer) makeDirs(p string, last Owner) (Inode, error) {
-	t, dir := r.Trash.t, Root
+	t := r.Trash.t
+	dir, p := t.skipAncestors(Root, p[1:])
 	names := strings.FieldsFunc(p, func(c rune) bool { return c == '/' })
 	for i, name := range names {
 		a, err := t.Lookup(dir, name)
@@ -86,6 +87,7 @@ func (r *Restorer) makeDirs(p string, last Owner) (Inode, error) {
 		}
 		dir = a.ID
 	}
+	t.ancestor(dir) // for the next entry, which is usually nearby
 	_, err := t.dir(dir)
 	return dir, err
 }

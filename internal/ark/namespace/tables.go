@@ -68,6 +68,7 @@ func (t *Tree) update(id Inode, change func(n *inode)) {
 	}
 	before, length, changed := n.membership(), n.Length, n.Changed
 	change(&n)
+	t.dropStaleAncestor(&n)
 	n.expired, n.Changed = n.expired && n.isGarbage(), t.nextCtime(changed, n.Changed)
 	t.store.Set(key(inodeTable, id), n.encode())
 	if t.index(id, before, n.membership()); n.Length != length && n.isCounted() {

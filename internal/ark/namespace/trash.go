@@ -172,17 +172,12 @@ func (tr Trash) pathFor(dir Inode, name string) (p string) {
 
 // isOff reports whether a directory does without the trash.
 func (tr Trash) isOff(dir Inode) bool {
-	for tr.t.trashMarks && dir != 0 {
-		n, _ := tr.t.get(dir)
-		if n.Xattrs > 0 {
-			if value, err := XattrsOf(tr.t).Get(dir, TrashXattr); err == nil && value == "off" {
+	for a := tr.t.ancestor(dir); tr.t.trashMarks && a != nil; a = a.up {
+		if a.hasXattrs {
+			if value, err := XattrsOf(tr.t).Get(a.ID, TrashXattr); err == nil && value == "off" {
 				return true
 			}
 		}
-		if dir == Root {
-			break
-		}
-		dir = n.Parent
 	}
 	return false
 }

@@ -16,8 +16,9 @@ type Session uint64
 //
 // After an error of the database, inodes and entries seem to be absent. Check [Tree.Err] before acting on a result.
 type Tree struct {
-	store  *kv.Store
-	totals totals
+	store    *kv.Store
+	totals   totals
+	ancestry ancestry
 
 	opened cached[Opened]
 	pins   cached[Pin]
