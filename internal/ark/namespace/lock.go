@@ -41,11 +41,19 @@ func lockKey(l Lock) []byte {
 	return key(lockTable, uint64(l.ID), bit(l.Flock), uint64(l.Session), l.Owner, uint64(l.Start))
 }
 
+// lockLess orders an owner's locks by their ends. They do not overlap, so that is also the order of their keys.
 func lockLess(a, b Lock) bool {
 	if a.ID == b.ID && a.Flock != b.Flock {
 		return b.Flock
 	}
-	return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Session, b.Session), cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Start, b.Start)) < 0
+	return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Session, b.Session), cmp.Compare(a.Owner, b.Owner),
+		cmp.Compare(a.End, b.End), cmp.Compare(a.Start, b.Start)) < 0
+}
+
+// beyond returns the point from which the owner's locks end after an offset.
+func (l Lock) beyond(offset int64) Lock {
+	l.Start, l.End = math.MaxInt64, offset
+	return l
 }
 
 // Locks are the locks on a tree's files. Those of one owner do not overlap, and touch only if their modes differ.
@@ -63,42 +71,56 @@ func (l Locks) of(id Inode) []Lock {
 func (l Locks) All(yield func(Lock) bool) { l.t.locks.Scan(yield) }
 
 // Conflict returns another owner's lock that conflicts with want; nil if there is none.
-func (l Locks) Conflict(want Lock) (found *Lock) {
-	l.t.locks.Ascend(Lock{ID: want.ID, Flock: want.Flock}, func(o Lock) bool {
-		if o.ID != want.ID || o.Flock != want.Flock || want.Mode == Unlocked {
-			return false
+func (l Locks) Conflict(want Lock) *Lock {
+	it := l.t.locks.Iter()
+	defer it.Release()
+	var last Lock
+	for more := want.Mode != Unlocked && it.Seek(Lock{ID: want.ID, Flock: want.Flock}); more; {
+		o := it.Item()
+		overlaps := !o.sameOwner(&want) && o.Start < want.End && want.Start < o.End
+		switch {
+		case o.ID != want.ID || o.Flock != want.Flock:
+			return nil
+		case overlaps && max(o.Mode, want.Mode) == Exclusive:
+			return new(o)
+		case overlaps || !o.sameOwner(&last): // most owners have one lock, and a step costs less than a search
+			more = it.Next()
+		case o.End <= want.Start:
+			more = it.Seek(o.beyond(want.Start))
+		default:
+			more = it.Seek(o.beyond(math.MaxInt64))
 		}
-		if !o.sameOwner(&want) && o.Start < want.End && want.Start < o.End && max(o.Mode, want.Mode) == Exclusive {
-			found = new(o)
-		}
-		return found == nil
-	})
-	return found
+		last = o
+	}
+	return nil
 }
 
 // Set sets the mode of an owner's range, replacing its locks there, and reports whether the owner has any lock on the
 // file afterwards. Unlocking never fails.
 func (l Locks) Set(want Lock) (holds bool, err error) {
-	first := want
-	first.Start = 0
-	own, _ := l.t.locks.upTo(math.MaxInt, first, func(o Lock) bool { return o.sameOwner(&want) })
 	if !want.Flock {
 		want.MappedBy = l.claimant(want.ID, want.Session)
 	}
 	switch {
 	case l.Conflict(want) != nil:
-		return len(own) > 0, Locked
+		err = Locked
 	case want.Mode != Unlocked && want.MappedBy != 0 && want.MappedBy != want.Session:
-		return len(own) > 0, MappedElsewhere
+		err = MappedElsewhere
 	case want.Mode != Unlocked && l.t.locks.Len() >= MaxLocks && len(l.of(want.ID)) >= MaxLocks:
-		return len(own) > 0, TooMany
+		err = TooMany
+	default:
+		l.replace(want)
 	}
+	_, holds = l.t.locks.upTo(0, want.beyond(0), func(o Lock) bool { return o.sameOwner(&want) })
+	return holds, err
+}
+
+// replace is Set without its checks.
+func (l Locks) replace(want Lock) {
+	touches := func(o Lock) bool { return o.sameOwner(&want) && o.Start <= want.End }
+	own, _ := l.t.locks.upTo(math.MaxInt, want.beyond(want.Start-1), touches)
 	merged := want
 	for _, o := range own {
-		if o.End < want.Start || o.Start > want.End {
-			holds = true
-			continue
-		}
 		l.t.locks.Delete(o)
 		if o.Mode == want.Mode {
 			merged.Start, merged.End = min(merged.Start, o.Start), max(merged.End, o.End)
@@ -109,14 +131,12 @@ func (l Locks) Set(want Lock) (holds bool, err error) {
 		for _, rest := range []Lock{before, after} {
 			if rest.Valid() {
 				l.t.locks.Set(rest)
-				holds = true
 			}
 		}
 	}
 	if want.Mode != Unlocked {
 		l.t.locks.Set(merged)
 	}
-	return holds || want.Mode != Unlocked, nil
 }
 
 // Claim records that a session uses a file as shared memory, which no other host can share. Other sessions then get no

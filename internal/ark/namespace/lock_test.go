@@ -119,3 +119,26 @@ func TestLockLimit(t *testing.T) {
 		}
 	}
 }
+
+// Each owner has a planted lock that overlaps its others, which only a scan would meet.
+func TestLocksReadOnlyTheirNeighbors(t *testing.T) {
+	tree := newTree(t)
+	for owner := range uint64(3) {
+		for i := range int64(100) {
+			start := 10*i + 2*int64(owner)
+			tree.locks.Set(Lock{ID: 2, Owner: owner, Start: start, End: start + 1, Mode: Exclusive})
+		}
+		tree.locks.Set(Lock{ID: 2, Owner: owner, Start: 1, End: 899, Mode: Exclusive})
+	}
+	before := tree.locks.Len()
+	if _, err := LocksOf(tree).Set(Lock{ID: 2, Owner: 1, Start: 507, End: 508, Mode: Exclusive}); err != nil {
+		t.Errorf("it has read another owner's distant lock: %v", err)
+	}
+	if tree.locks.Len() != before+1 {
+		t.Error("it has merged with a distant lock of its own")
+	}
+	found := LocksOf(tree).Conflict(Lock{ID: 2, Owner: 1, Start: 504, End: 505, Mode: Shared})
+	if found == nil || found.Start != 504 {
+		t.Errorf("the conflict is %+v", found)
+	}
+}
