@@ -26,6 +26,9 @@ func (c *Client) ReadDir(ctx context.Context, name string) (all []fs.DirEntry, e
 type ListOptions struct {
 	// NamesOnly fetches only names and types, which is faster. An entry's Info method may then send a request.
 	NamesOnly bool
+	// Dir, if not nil, is what Stat or a listing has returned for the directory. Its path is then not resolved again,
+	// which is faster in a deep tree, and it is listed even if it has been renamed since.
+	Dir fs.FileInfo
 }
 
 // List iterates over the entries of a directory, sorted by name, with one page of them in memory. An error ends the
@@ -58,6 +61,9 @@ type pager struct {
 
 func (p *pager) next(ctx context.Context) ([]fs.DirEntry, error) {
 	q := &wire.Query{Path: clean(p.dir), List: true, After: p.after, Count: listNames, NamesOnly: p.options.NamesOnly}
+	if dir, ok := p.options.Dir.(info); ok && dir.IsDir() {
+		q.Inode = dir.attr.ID
+	}
 	a, err := p.c.user().Ask(ctx, q, access.ToList)
 	if err != nil {
 		return nil, pathError("readdir", p.dir, err)

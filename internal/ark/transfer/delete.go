@@ -40,7 +40,7 @@ func newPruner(ctx context.Context, c *copier, roots []entry) (*pruner, error) {
 	for _, root := range roots {
 		empty := root.mode.IsDir() && !c.options.AllowEmpty
 		if empty {
-			for first, err := range c.source.list(ctx, root.from) { // the walk reports an error
+			for first, err := range c.source.list(ctx, &root) { // the walk reports an error
 				if err != nil || first.name != "lost+found" && !isTempName(first.name) {
 					empty = false
 					break
@@ -77,7 +77,7 @@ func (p *pruner) list(ctx context.Context, dir *entry) {
 	if p.listed[key] = dir; known {
 		return
 	}
-	for c, err := range p.copies.list(ctx, dir.to.path()) {
+	for c, err := range p.copies.list(ctx, &entry{from: dir.to.path()}) {
 		to := dir.to.child(c.name)
 		isRoot := slices.ContainsFunc(p.roots, func(root entry) bool { return root.to.key() == to.key() })
 		switch err = cmp.Or(err, c.err); {

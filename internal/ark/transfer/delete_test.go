@@ -85,8 +85,8 @@ type unreadable struct {
 	dir string
 }
 
-func (s unreadable) list(ctx context.Context, dir string) iter.Seq2[child, error] {
-	if dir == s.dir {
+func (s unreadable) list(ctx context.Context, dir *entry) iter.Seq2[child, error] {
+	if dir.from == s.dir {
 		return func(yield func(child, error) bool) { yield(child{}, fs.ErrPermission) }
 	}
 	return s.localSource.list(ctx, dir)

@@ -16,9 +16,10 @@ type metadata struct {
 	modified     time.Time
 	uid, gid     uint32
 	links        uint64
-	target       string // of a symbolic link
-	major, minor uint32 // of a device
-	hasXattrs    bool   // it has extended attributes that a copy must keep or name
+	target       string      // of a symbolic link
+	major, minor uint32      // of a device
+	hasXattrs    bool        // it has extended attributes that a copy must keep or name
+	info         fs.FileInfo // from Ark; nil for a local file
 }
 
 // fileID is the same for all hard links to a file.

@@ -26,13 +26,14 @@ type localName struct {
 func withName(l location, op string, do func(localName) error) error {
 	n := localName{unix.AT_FDCWD, l.root, l.path()}
 	defer func() { n.closeDir() }()
-	for name := range strings.FieldsFuncSeq(l.rel, func(r rune) bool { return r == '/' }) {
+	for rest := l.rel; rest != ""; {
 		fd, err := n.openat(unix.O_RDONLY | unix.O_DIRECTORY)
 		if err != nil {
 			return &fs.PathError{Op: op, Path: n.path, Err: err}
 		}
 		n.closeDir()
-		n.dir, n.name = fd, name
+		n.dir, rest = descend(fd, rest)
+		n.name, rest, _ = strings.Cut(rest, "/")
 	}
 	err := do(n)
 	if _, bare := err.(unix.Errno); bare { //nolint:errorlint // a wrapped one has its path

@@ -8,6 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+func descend(dir int, rel string) (int, string) { return dir, rel }
+
 // mknod works by path, because package unix has no Mknodat for macOS.
 func (n localName) mknod(fileType uint32, device int) error {
 	parent, _ := path.Split(n.path)

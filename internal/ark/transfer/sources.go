@@ -54,12 +54,12 @@ func (localSource) lstat(_ context.Context, name string) (metadata, error) {
 }
 
 // list holds all names, because it has to sort them.
-func (s localSource) list(ctx context.Context, dir string) iter.Seq2[child, error] {
+func (s localSource) list(ctx context.Context, dir *entry) iter.Seq2[child, error] {
 	return func(yield func(child, error) bool) {
-		entries, err := os.ReadDir(dir)
+		entries, err := os.ReadDir(dir.from)
 		for _, d := range entries {
 			c := child{name: d.Name()}
-			if c.metadata, c.err = s.lstat(ctx, join(dir, c.name)); !yield(c, nil) {
+			if c.metadata, c.err = s.lstat(ctx, join(dir.from, c.name)); !yield(c, nil) {
 				return
 			}
 		}
@@ -118,9 +118,9 @@ func (s arkSource) lstat(ctx context.Context, name string) (metadata, error) {
 	return arkMetadata(Lstat(ctx, s.client, name))
 }
 
-func (s arkSource) list(ctx context.Context, dir string) iter.Seq2[child, error] {
+func (s arkSource) list(ctx context.Context, dir *entry) iter.Seq2[child, error] {
 	return func(yield func(child, error) bool) {
-		for d, err := range s.client.List(ctx, dir, ark.ListOptions{}) {
+		for d, err := range s.client.List(ctx, dir.from, ark.ListOptions{Dir: dir.info}) {
 			if err != nil {
 				yield(child{}, err)
 				return
@@ -170,6 +170,7 @@ func arkMetadata(i fs.FileInfo, err error) (metadata, error) {
 	m, n := basicMetadata(i), i.Sys().(*ark.Inode)
 	m.id, m.links, m.uid, m.gid = fileID{inode: n.Number}, uint64(n.Links), n.UID, n.GID
 	m.target, m.major, m.minor, m.hasXattrs = n.Target, n.Major, n.Minor, n.Xattrs > 0
+	m.info = i
 	return m, nil
 }
 

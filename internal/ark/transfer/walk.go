@@ -14,7 +14,7 @@ type source interface {
 	stat(ctx context.Context, name string) (metadata, error)
 	lstat(ctx context.Context, name string) (metadata, error)
 	// list yields a directory's entries by name. An error ends the listing.
-	list(ctx context.Context, dir string) iter.Seq2[child, error]
+	list(ctx context.Context, dir *entry) iter.Seq2[child, error]
 	// open opens a regular file.
 	open(ctx context.Context, e *entry) (*sourceFile, error)
 	xattrs(ctx context.Context, e *entry) xattrStore
@@ -46,7 +46,7 @@ func (w walker) walk(ctx context.Context, e *entry, ancestors []fileID) {
 		return
 	}
 	ancestors = append(ancestors, e.id)
-	for c, err := range w.source.list(ctx, e.from) {
+	for c, err := range w.source.list(ctx, e) {
 		if err != nil {
 			w.fail(e.from, err)
 			return

@@ -14,7 +14,7 @@ type failingSource struct {
 	events *[]string
 }
 
-func (s failingSource) list(context.Context, string) iter.Seq2[child, error] {
+func (s failingSource) list(context.Context, *entry) iter.Seq2[child, error] {
 	return func(yield func(child, error) bool) {
 		if yield(child{name: "a"}, nil) {
 			*s.events = append(*s.events, "next page")
