@@ -37,9 +37,6 @@ func (a Attributes) update() *namespace.Update {
 
 // changeInode is like change, for a command that needs topology.LevelIntegrity.
 func (c *Client) changeInode(ctx context.Context, op, name string, cmd *wire.Command) error {
-	if err := c.core.AwaitLevel(ctx); err != nil {
-		return pathError(op, name, err)
-	}
 	cmd.Level = max(cmd.Level, topology.LevelIntegrity)
 	return c.change(ctx, op, name, cmd)
 }
