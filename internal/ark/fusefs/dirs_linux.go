@@ -116,6 +116,11 @@ func (l *listing) entry(position uint64) fuse.DirEntry {
 		return fuse.DirEntry{Mode: fuse.S_IFDIR, Name: ".."[:position+1], Ino: uint64(id), Off: position + 1}
 	}
 	i := int(position - l.start)
-	id, kind := l.page.Listed(i)
-	return fuse.DirEntry{Mode: kind.TypeBits(), Name: l.page.Names[i], Ino: uint64(id), Off: position + 1}
+	e := fuse.DirEntry{Name: l.page.Names[i], Off: position + 1}
+	if attrs := l.page.Attrs; len(attrs) > 0 {
+		e.Mode, e.Ino = attrs[i].Kind.TypeBits(), uint64(attrs[i].ID)
+	} else {
+		e.Mode, e.Ino = l.page.Kinds[i].TypeBits(), uint64(l.page.Inodes[i])
+	}
+	return e
 }

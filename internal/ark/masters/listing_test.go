@@ -28,8 +28,11 @@ func TestListNamesOnly(t *testing.T) {
 		if (r.Attrs == nil) != namesOnly || (r.Inodes != nil) != namesOnly || (r.Kinds != nil) != namesOnly {
 			t.Errorf("NamesOnly %t: %+v", namesOnly, r)
 		}
+		for _, a := range r.Attrs {
+			r.Inodes, r.Kinds = append(r.Inodes, a.ID), append(r.Kinds, a.Kind)
+		}
 		for i, name := range r.Names {
-			if id, kind := r.Listed(i); id != ids[i+1] || kind != nodes[i+1].Kind {
+			if id, kind := r.Inodes[i], r.Kinds[i]; id != ids[i+1] || kind != nodes[i+1].Kind {
 				t.Errorf("NamesOnly %t: %s has inode %d of kind %d", namesOnly, name, id, kind)
 			}
 		}

@@ -388,11 +388,3 @@ type QueryResult struct {
 	Data []byte `cbor:"14,keyasint,omitempty"` // with Query.Data; a batch of lookups has up to MaxBatchBytes, and omits the rest
 	Room *int64 `cbor:"15,keyasint,omitempty"` // see Result.Room
 }
-
-// Listed returns the inode number and kind of Names[i] in a listing, with or without attributes.
-func (r *QueryResult) Listed(i int) (namespace.Inode, namespace.Kind) {
-	if len(r.Attrs) > 0 {
-		return r.Attrs[i].ID, r.Attrs[i].Kind
-	}
-	return r.Inodes[i], r.Kinds[i]
-}
