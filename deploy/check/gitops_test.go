@@ -101,7 +101,8 @@ metrics: {serviceMonitor: {enabled: true}}`)
 		for _, item := range slices.Concat(secret.Items, bundle.Items) {
 			got += " " + item.Key + "=" + item.Path
 		}
-		if got != "s tls.crt=tls.crt tls.key=tls.key ca.crt=ca.crt" || bundle.Name != "bundle" || len(bundle.Items) != 1 {
+		if got != "s tls.crt=tls.crt tls.key=tls.key ca.crt=ca.crt" ||
+			bundle.Name != "bundle" || len(bundle.Items) != 1 {
 			t.Errorf("%s has %s, and the bundle %v", v.Name, got, bundle)
 		}
 	}
