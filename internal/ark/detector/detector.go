@@ -70,6 +70,7 @@ type Verdict struct {
 	Down []topology.Exclusion
 	// StepDown means that the leader is the suspect. With Urgent, servers are losing their leases because of it.
 	StepDown, Urgent bool
+	Successors       []uint16   // the followers that would be better leaders then
 	SpeedTest        *SpeedTest // nil: none is wanted
 	Faults           []Fault    // new files avoid the disks of those with Avoid
 }
@@ -81,8 +82,18 @@ func (d *Detector) Step(now int64, v View) Verdict {
 	d.checkLinks(now, v, &verdict)
 	missesMost := 2*len(d.live(now, v)) <= len(v.Servers)
 	verdict.Urgent = d.missesItself(now, v) || (missesMost && (verdict.StepDown || d.isMissedByBoth(now)))
-	verdict.StepDown = verdict.StepDown || verdict.Urgent
+	unreachable := verdict.StepDown || verdict.Urgent
+	verdict.StepDown = unreachable
 	d.checkSpeed(now, v, &verdict)
+	fit := slices.DeleteFunc(slices.Clone(v.Followers), func(id uint16) bool {
+		return slices.ContainsFunc(verdict.Faults, func(f Fault) bool {
+			return f.Server == id && f.Avoid && f.Disk == topology.AllDisks
+		})
+	})
+	verdict.Successors = d.live(now, View{Servers: fit})
+	if unreachable && len(verdict.Successors) == 0 { // which explains their silence
+		verdict.Successors = fit
+	}
 	return verdict
 }
 

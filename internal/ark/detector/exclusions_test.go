@@ -142,3 +142,26 @@ func TestLeaderBesideADeadServerStepsDownForAServerAndAClient(t *testing.T) {
 		t.Errorf("it stays: %+v", r.verdict)
 	}
 }
+
+func TestSuccessorsAreHealthy(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault func(*rig)
+		want  []uint16
+	}{
+		"a silent follower":       {func(r *rig) { r.vitals[2] = nil }, []uint16{3}},
+		"an unreachable follower": {func(r *rig) { r.cut(3, 4, 5) }, []uint16{2}},
+		"both are silent":         {func(r *rig) { r.vitals[2], r.vitals[3] = nil, nil }, nil},
+		"both miss the leader": {func(r *rig) {
+			r.vitals[2], r.vitals[3] = nil, nil
+			r.cut(1, 2, 3)
+		}, []uint16{2, 3}},
+	} {
+		r := newRig(t, 5)
+		r.view.Followers = []uint16{2, 3}
+		tt.fault(r)
+		r.run(6000)
+		if !slices.Equal(r.verdict.Successors, tt.want) {
+			t.Errorf("%s: got %v, want %v", name, r.verdict.Successors, tt.want)
+		}
+	}
+}

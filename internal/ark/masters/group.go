@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/detector"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/concurrent"
 	"gopherwood/replica"
@@ -35,12 +33,8 @@ func (g *group) run(ctx context.Context) {
 			g.voters, l.faults.view.Followers = voters, followersOf(l.m.r.ServerID(), voters)
 		}
 		verdict := l.faults.verdict
+		successors := slices.DeleteFunc(slices.Clone(verdict.Successors), g.isLeftOut)
 		l.mu.Unlock()
-		successors := slices.DeleteFunc(followersOf(l.m.r.ServerID(), voters), func(id uint16) bool {
-			return g.isLeftOut(id) || slices.ContainsFunc(verdict.Faults, func(f detector.Fault) bool {
-				return f.Server == id && f.Avoid && f.Disk == topology.AllDisks
-			})
-		})
 		if verdict.StepDown && len(successors) > 0 {
 			l.m.handovers.try(ctx, l.m, successors[rand.N(len(successors))], verdict.Urgent)
 		}
