@@ -124,6 +124,16 @@ func TestThePartyInCommonIsExcluded(t *testing.T) {
 				r.clientMisses("b", 4)
 			}, whole(4), `"b"`,
 		},
+		"clients that only read": {func(r *rig) {
+			for _, host := range []string{"a", "b"} {
+				r.complain(Observer{Host: host}, Complaint{Kind: Unreachable, Server: 4, Harmless: true})
+			}
+		}, nobody, `"b"`},
+		"most clients, while another misses a second server": {func(r *rig) {
+			r.clientMisses("a", 4)
+			r.clientMisses("b", 4)
+			r.complain(Observer{Host: "c"}, Complaint{Kind: Unreachable, Server: 3, Harmless: true})
+		}, nobody, `"b"`},
 		"few clients": {
 			func(r *rig) {
 				r.view.ClientHosts = []string{"c", "d"}

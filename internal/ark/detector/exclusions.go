@@ -60,7 +60,7 @@ func (d *Detector) checkLinks(now int64, v View, verdict *Verdict) {
 		}
 	}
 	for i, f := range verdict.Faults {
-		verdict.Faults[i].Blocking = f.Blocking || d.blocksClients(f.Server)
+		verdict.Faults[i].Blocking = f.Blocking || len(d.blockedHosts(f.Server)) > 0
 	}
 }
 
@@ -114,12 +114,13 @@ func (d *Detector) review(now int64, v View, e *exclusion, suspects []suspect) {
 	e.ended = down || !slices.Contains(v.Servers, e.Server) || (!s.present() && now >= e.backoff.until)
 }
 
-// blocksClients reports whether a client's writes wait for a server.
-func (d *Detector) blocksClients(id uint16) bool {
-	for _, o := range d.observers {
-		if slices.ContainsFunc(o.complaints, func(c lasting) bool { return c.Server == id && c.Blocking }) {
-			return true
+// blockedHosts returns the client hosts whose writes wait for a server.
+func (d *Detector) blockedHosts(id uint16) (hosts []string) {
+	blocks := func(c lasting) bool { return c.Kind == Unreachable && c.Server == id && !c.Harmless }
+	for w, o := range d.observers {
+		if w.Server == 0 && slices.ContainsFunc(o.complaints, blocks) {
+			hosts = append(hosts, w.Host)
 		}
 	}
-	return false
+	return sortedSet(hosts)
 }

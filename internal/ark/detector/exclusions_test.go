@@ -94,7 +94,7 @@ func TestLaterEvidenceOfServersRanksFirst(t *testing.T) {
 func TestOnlyAClientsWaitingWritesAreBlocking(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		r := newRig(t, 3)
-		r.complain(Observer{Host: "a"}, Complaint{Kind: Unreachable, Server: 2, Blocking: writes})
+		r.complain(Observer{Host: "a"}, Complaint{Kind: Unreachable, Server: 2, Harmless: !writes})
 		r.run(2000)
 		if len(r.verdict.Faults) != 1 || r.verdict.Faults[0].Blocking != writes {
 			t.Errorf("with writes %v: %#v", writes, r.verdict.Faults)

@@ -68,7 +68,7 @@ type suspect struct {
 	accusers, accused []uint16
 	current           []uint16 // those of them that have trouble with it now
 	clients           []string
-	byClients         bool  // most clients can't reach it
+	byClients         bool  // the writes of most clients wait for it
 	unreachable       bool  // a complaint is about the network
 	stalled           bool  // writes are waiting now
 	disks             []int // of this server, that are involved in stalls
@@ -146,6 +146,10 @@ func (d *Detector) suspects(now int64, v View) (all []suspect) {
 	brokenHosts = sortedSet(brokenHosts)
 	isBroken := func(host string) bool { _, found := slices.BinarySearch(brokenHosts, host); return found }
 	ids := slices.Collect(maps.Keys(clients))
+	// Without one server, others become the heads of its chains, which must not stop the writes of other clients.
+	missed := slices.DeleteFunc(slices.Clone(ids), func(id uint16) bool {
+		return !slices.ContainsFunc(clients[id], func(host string) bool { return !isBroken(host) })
+	})
 	for _, l := range links {
 		ids = append(ids, l.from, l.to)
 	}
@@ -153,7 +157,7 @@ func (d *Detector) suspects(now int64, v View) (all []suspect) {
 	for _, id := range sortedSet(ids) {
 		s := suspectOf(id, links)
 		s.clients = sortedSet(clients[id])
-		s.byClients = v.mostClients(slices.DeleteFunc(slices.Clone(s.clients), isBroken))
+		s.byClients = slices.Equal(missed, []uint16{id}) && v.mostClients(slices.DeleteFunc(d.blockedHosts(id), isBroken))
 		candidates = append(candidates, s)
 	}
 	slices.SortStableFunc(candidates, d.compare)

@@ -27,9 +27,10 @@ type Complaint struct {
 	Server uint16 `cbor:"2,keyasint"`
 	// For SlowUpload and SlowDownload: the bytes per second of a request to this server, and to a typical other one.
 	// Without Usual, the complaint only leads to a SpeedTest.
-	Rate     int64 `cbor:"3,keyasint,omitempty"`
-	Usual    int64 `cbor:"4,keyasint,omitempty"`
-	Blocking bool  `cbor:"5,keyasint,omitempty"` // for Unreachable: a client's writes wait for the server
+	Rate  int64 `cbor:"3,keyasint,omitempty"`
+	Usual int64 `cbor:"4,keyasint,omitempty"`
+	// Harmless is for a client's Unreachable: none of its writes wait for the server, and its reads use other replicas.
+	Harmless bool `cbor:"5,keyasint,omitempty"`
 }
 
 // Observer is a server, or else a client.

@@ -135,8 +135,8 @@ func (o *observer) observation(f *topology.Cluster) wire.Observation {
 	for _, id := range slices.Sorted(maps.Keys(o.probers)) {
 		switch found := o.probers[id].finding(); {
 		case found.unreachable:
-			blocking := o.who.Server == 0 && o.router.waitsFor(id, o.probers[id].addr)
-			all = append(all, detector.Complaint{Kind: detector.Unreachable, Server: id, Blocking: blocking})
+			harmless := !o.router.waitsFor(id, o.probers[id].addr)
+			all = append(all, detector.Complaint{Kind: detector.Unreachable, Server: id, Harmless: harmless})
 		case found.measured && o.who.Server != 0:
 			trips[id] = found.tripMs
 		}
@@ -156,7 +156,9 @@ func (o *observer) observation(f *topology.Cluster) wire.Observation {
 
 // send delivers an observation that is new or due. At most one is in flight.
 func (o *observer) send(ctx context.Context, next wire.Observation) {
-	same := func(a, b detector.Complaint) bool { return a.Kind == b.Kind && a.Server == b.Server }
+	same := func(a, b detector.Complaint) bool {
+		return a.Kind == b.Kind && a.Server == b.Server && a.Harmless == b.Harmless
+	}
 	if !slices.EqualFunc(next.Complaints, o.last.Complaints, same) || next.Certificate != o.last.Certificate {
 		o.changed, o.sent = time.Now(), time.Time{}
 	}
