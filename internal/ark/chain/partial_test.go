@@ -15,11 +15,8 @@ var (
 
 // newSyncingChain returns a chain whose head has the chunk "a", and has begun to resync its successor. No message of
 // that has been delivered.
-func newSyncingChain(t *testing.T, partial bool) *testChain {
+func newSyncingChain(t *testing.T) *testChain {
 	l := newTestChain(t, topology.Serving, topology.Out)
-	if partial {
-		l.targets[1].AllowPartialUpdates()
-	}
 	l.write(1, 1, "a")
 	l.run()
 	l.reconfigure(topology.Serving, topology.Syncing)
@@ -55,26 +52,25 @@ func TestChangeForSyncing(t *testing.T) {
 	data := []byte("data")
 	pieces := Change{Data: data, Pieces: []Piece{{Offset: 9, Length: len(data)}}}
 	for _, tt := range []struct {
-		name            string
-		partial, synced bool
-		chunk           ChunkID
-		change, want    Change
+		name         string
+		synced       bool
+		chunk        ChunkID
+		change, want Change
 	}{
-		{"overwrite", true, true, "a", overwrite, overwrite},
-		{"overwrite of the start", true, true, "a", Change{Data: data}, Change{Data: data}},
-		{"pieces", true, true, "a", pieces, pieces},
-		{"truncation", true, true, "a", Change{Truncate: true, Offset: 1}, Change{Truncate: true, Offset: 1}},
-		{"removal", true, true, "a", Change{Remove: true}, Change{Whole: true, Remove: true}},
-		{"before the copy", true, false, "a", overwrite, stored},
-		{"start before the copy", true, false, "a", Change{Data: data}, stored},
-		{"replacement before the copy", true, false, "a", Change{Whole: true, Data: data}, Change{Whole: true, Data: data}},
-		{"older cluster", false, true, "a", overwrite, stored},
-		{"new chunk", false, true, "b", Change{Data: data}, Change{Whole: true, Data: data}},
-		{"new chunk with a gap", true, true, "b", overwrite, stored},
-		{"new chunk of pieces", true, true, "b", pieces, stored},
+		{"overwrite", true, "a", overwrite, overwrite},
+		{"overwrite of the start", true, "a", Change{Data: data}, Change{Data: data}},
+		{"pieces", true, "a", pieces, pieces},
+		{"truncation", true, "a", Change{Truncate: true, Offset: 1}, Change{Truncate: true, Offset: 1}},
+		{"removal", true, "a", Change{Remove: true}, Change{Whole: true, Remove: true}},
+		{"before the copy", false, "a", overwrite, stored},
+		{"start before the copy", false, "a", Change{Data: data}, stored},
+		{"replacement before the copy", false, "a", Change{Whole: true, Data: data}, Change{Whole: true, Data: data}},
+		{"new chunk", true, "b", Change{Data: data}, Change{Whole: true, Data: data}},
+		{"new chunk with a gap", true, "b", overwrite, stored},
+		{"new chunk of pieces", true, "b", pieces, stored},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			l := newSyncingChain(t, tt.partial)
+			l := newSyncingChain(t)
 			if tt.synced {
 				l.run()
 				l.want("2 has a in 1.1")
@@ -102,7 +98,7 @@ func TestPartialUpdateFallsBack(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newSyncingChain(t, true)
+			l := newSyncingChain(t)
 			l.run()
 			l.log = nil
 			l.change(2, "a", overwrite)
@@ -123,7 +119,7 @@ func TestPartialUpdateFallsBack(t *testing.T) {
 
 // TestPartialUpdateIsAppliedOnce: the successor has committed it, but its Ack is lost.
 func TestPartialUpdateIsAppliedOnce(t *testing.T) {
-	l := newSyncingChain(t, true)
+	l := newSyncingChain(t)
 	l.run()
 	l.log = nil
 	l.change(2, "a", overwrite)
@@ -147,7 +143,7 @@ func TestPartialUpdateIsAppliedOnce(t *testing.T) {
 
 // TestPartialUpdatesEndWithChainVersion: the successor may have lost its copy meanwhile.
 func TestPartialUpdatesEndWithChainVersion(t *testing.T) {
-	l := newSyncingChain(t, true)
+	l := newSyncingChain(t)
 	l.run()
 	l.reconfigure(topology.Serving, topology.Syncing)
 	l.change(2, "a", overwrite)

@@ -16,9 +16,6 @@ type Digest struct {
 	Lost bool   // some are corrupt
 }
 
-// AllowRanges tells the target that a syncing successor understands CompareRange. That needs topology.LevelDatabase.
-func (t *Target) AllowRanges() { t.ranges = true }
-
 // compareNextRange asks the successor about the range that follows what has been listed.
 func (t *Target) compareNextRange() {
 	s, version := t.resync, t.chain.Version

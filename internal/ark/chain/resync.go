@@ -67,7 +67,8 @@ func (t *Target) advanceResync() {
 	}
 	s := t.resync
 	if !s.listed && !s.listing && s.asked == nil && len(s.open) < resyncWindow/2 {
-		if s.listing = true; t.ranges && (s.differs == nil || !s.differs.has(s.next)) {
+		s.listing = true
+		if s.differs == nil || !s.differs.has(s.next) {
 			t.compareNextRange()
 		} else {
 			t.listPage(s.next, t.comparePage)
@@ -151,15 +152,11 @@ func (t *Target) changeForSyncing(c *chunk) Change {
 	case len(change.Data) > 0 && (change.Whole || v.base == Version{} && change.Offset == 0 && len(change.Pieces) == 0):
 		change.Whole = true
 		return change
-	case t.partialUpdates && c.syncedIn == t.chain.Version:
+	case c.syncedIn == t.chain.Version:
 		return change
 	}
 	return Change{Whole: true, Remove: v.Removed}
 }
-
-// AllowPartialUpdates tells the target that a syncing successor accepts changes of the chunks that it already has. That
-// needs topology.LevelBatched.
-func (t *Target) AllowPartialUpdates() { t.partialUpdates = true }
 
 // The successor's side.
 

@@ -75,12 +75,6 @@ func (l *staleChain) checkEqual() {
 func TestResyncPages(t *testing.T) {
 	for seed := range uint64(8) {
 		l := newStaleChain(t, seed)
-		if seed%2 == 0 {
-			l.targets[1].AllowPartialUpdates()
-		}
-		if seed >= 4 {
-			l.targets[1].AllowRanges()
-		}
 		l.changeAny() // it is dirty at the start
 		l.reconfigure(topology.Serving, topology.Syncing)
 		for steps := 0; l.targets[2].Report().SyncedIn != l.chain.Version; steps++ {
@@ -160,7 +154,6 @@ func TestResyncRanges(t *testing.T) {
 	l.targets[1].Tick(l.now)
 	l.run()
 
-	l.targets[1].AllowRanges()
 	l.reconfigure(topology.Serving, topology.Syncing)
 	sent := make(map[Kind]int)
 	for steps := 0; l.targets[2].Report().SyncedIn != l.chain.Version; steps++ {

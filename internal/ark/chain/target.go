@@ -100,9 +100,7 @@ type Target struct {
 	times Times
 	host  Host
 
-	timeout        int64 // see ExtendTimeout
-	partialUpdates bool  // see AllowPartialUpdates
-	ranges         bool  // see AllowRanges
+	timeout int64 // see ExtendTimeout
 
 	now         int64
 	leaseEnd    int64 // it may act until then

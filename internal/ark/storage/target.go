@@ -111,8 +111,6 @@ func (t *target) renewLease(sent int64, g heartbeat.Grant, time int64) {
 	}
 	if c.Version > t.chain.Version {
 		t.chain = *c
-		t.core.AllowPartialUpdates()
-		t.core.AllowRanges()
 		for k, ctx := range t.sending {
 			if k.chain < t.chain.Version { // the successor refuses such messages
 				ctx.Cancel()

@@ -156,10 +156,6 @@ func (n *node) start() {
 			}
 		}
 		n.targets[id] = chain.New(id, n.w.times, &host{n, id, n.life, make(map[chain.ChunkID]uint64)}, stored, p.since)
-		if n.life%3 != 0 { // otherwise it behaves as in a cluster that is being upgraded
-			n.targets[id].AllowPartialUpdates()
-			n.targets[id].AllowRanges()
-		}
 	}
 	n.report(n.life)
 	n.tick(n.life)
