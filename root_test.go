@@ -21,7 +21,7 @@ const importOrder = `
 .:                  replica/replicatest
 internal/sim:       planted cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
 internal:           server/servertest ark/arktest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
-internal:           vfs/vfstest
+internal:           vfs/vfstest cli/reference/referencetest
 internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview cliutil
 internal/cli:       adminlookup service governor watchdog
 internal/ops:       daemon console cutover safety undoscope doctor historyapi adminserver access archive recovery locks adminport lockstate trend

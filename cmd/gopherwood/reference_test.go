@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/reference"
+	"gopherwood/internal/cli/reference/referencetest"
 	"gopherwood/internal/zoocfg"
 )
 
@@ -18,12 +18,13 @@ var writeReference = flag.Bool("reference.write", false, "write the generated pa
 // TestReference fails if a generated page differs from what the code says.
 func TestReference(t *testing.T) {
 	withoutDefaults(t)
-	metrics, err := reference.Metrics(scrapeMetrics(t))
+	metrics, err := referencetest.Metrics(scrapeMetrics(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
-		"cli.md": reference.Commands(newRootCmd()), "configuration.md": reference.Configuration(), "metrics.md": metrics,
+		"cli.md": referencetest.Commands(newRootCmd()), "configuration.md": referencetest.Configuration(),
+		"metrics.md": metrics,
 	} {
 		path := filepath.Join("../../docs/reference", name)
 		if *writeReference {

@@ -15,30 +15,30 @@ import (
 // Help is the text of a command's --help for a terminal of the given width; 0 if it is unknown.
 func Help(cmd *cobra.Command, columns int) string {
 	h := &helpText{width: min(max(cmp.Or(columns, HelpColumns), minHelpColumns), HelpColumns)}
-	for _, paragraph := range paragraphs(description(cmd)) {
-		if !isPreformatted(paragraph) {
-			paragraph = strings.Join(fill(paragraph, h.width), "\n")
+	for _, paragraph := range Paragraphs(Description(cmd)) {
+		if !IsPreformatted(paragraph) {
+			paragraph = strings.Join(Fill(paragraph, h.width), "\n")
 		}
 		h.WriteString(paragraph + "\n\n")
 	}
-	fmt.Fprintf(h, "Usage:\n  %s\n", strings.Join(usageLines(cmd), "\n  "))
+	fmt.Fprintf(h, "Usage:\n  %s\n", strings.Join(UsageLines(cmd), "\n  "))
 	if len(cmd.Aliases) > 0 {
 		fmt.Fprintf(h, "\nAliases:\n  %s\n", strings.Join(cmd.Aliases, ", "))
 	}
 	if cmd.HasExample() {
 		fmt.Fprintf(h, "\nExamples:\n%s\n", cmd.Example)
 	}
-	for _, g := range commandGroups(cmd) {
+	for _, g := range CommandGroups(cmd) {
 		var rows [][2]string
-		for _, c := range g.commands {
+		for _, c := range g.Commands {
 			rows = append(rows, [2]string{c.Name(), c.Short})
 		}
-		h.list(g.title, rows)
+		h.list(g.Title, rows)
 	}
 	for _, g := range cliutil.FlagGroups(cmd.Flags()) {
 		var rows [][2]string
 		for _, f := range g.Flags {
-			rows = append(rows, [2]string{flagSyntax(f), flagUsage(f)})
+			rows = append(rows, [2]string{FlagSyntax(f), flagUsage(f)})
 		}
 		h.list(g.Title, rows)
 	}
@@ -69,16 +69,18 @@ func (h *helpText) list(title string, rows [][2]string) {
 			fmt.Fprintf(h, "  %s\n", term)
 			term = ""
 		}
-		for _, line := range fill(row[1], h.width-left-len("    ")) {
+		for _, line := range Fill(row[1], h.width-left-len("    ")) {
 			fmt.Fprintf(h, "  %-*s  %s\n", left, term, line)
 			term = ""
 		}
 	}
 }
 
-func description(cmd *cobra.Command) string { return cmp.Or(cmd.Long, cmd.Short+".") }
+// Description returns a command's long text, or else its summary.
+func Description(cmd *cobra.Command) string { return cmp.Or(cmd.Long, cmd.Short+".") }
 
-func usageLines(cmd *cobra.Command) (lines []string) {
+// UsageLines returns the forms in which a command can be called.
+func UsageLines(cmd *cobra.Command) (lines []string) {
 	if !cmd.HasAvailableSubCommands() || strings.Contains(cmd.Use, " ") {
 		line := strings.TrimSuffix(cmd.UseLine(), " [flags]")
 		if len(cliutil.FlagGroups(cmd.Flags())) > 0 { // before the arguments, which may end with another command line
@@ -92,25 +94,25 @@ func usageLines(cmd *cobra.Command) (lines []string) {
 	return lines
 }
 
-// commandGroup is a section in a list of subcommands.
-type commandGroup struct {
-	title    string
-	commands []*cobra.Command
+// CommandGroup is a section in a list of subcommands.
+type CommandGroup struct {
+	Title    string
+	Commands []*cobra.Command
 }
 
-// commandGroups returns the visible subcommands. Those without a group come last, under "Commands".
-func commandGroups(cmd *cobra.Command) (groups []commandGroup) {
+// CommandGroups returns the visible subcommands. Those without a group come last, under "Commands".
+func CommandGroups(cmd *cobra.Command) (groups []CommandGroup) {
 	for _, g := range slices.Concat(cmd.Groups(), []*cobra.Group{{Title: "Commands"}}) {
 		commands := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool { return c.Hidden || c.GroupID != g.ID })
 		if len(commands) > 0 {
-			groups = append(groups, commandGroup{g.Title, commands})
+			groups = append(groups, CommandGroup{g.Title, commands})
 		}
 	}
 	return groups
 }
 
-// flagSyntax is a flag's names and the type of its value, as in "-n, --count int".
-func flagSyntax(f *pflag.Flag) string {
+// FlagSyntax is a flag's names and the type of its value, as in "-n, --count int".
+func FlagSyntax(f *pflag.Flag) string {
 	syntax := "--" + f.Name
 	if f.Shorthand != "" {
 		syntax = "-" + f.Shorthand + ", " + syntax
@@ -127,8 +129,8 @@ func flagSyntax(f *pflag.Flag) string {
 	}
 }
 
-// flagDefault is "" for a zero value.
-func flagDefault(f *pflag.Flag) string {
+// FlagDefault is "" for a zero value.
+func FlagDefault(f *pflag.Flag) string {
 	if slices.Contains([]string{"false", "0", "0s", "[]"}, f.DefValue) {
 		return ""
 	}
@@ -139,7 +141,7 @@ func flagDefault(f *pflag.Flag) string {
 }
 
 func flagUsage(f *pflag.Flag) string {
-	if value := flagDefault(f); value != "" {
+	if value := FlagDefault(f); value != "" {
 		return f.Usage + " (default: " + value + ")"
 	}
 	return f.Usage

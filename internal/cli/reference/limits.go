@@ -7,6 +7,4 @@ const (
 	minHelpColumns = 50
 	// maxTermColumns bounds the left column of a list. A longer term gets a line of its own.
 	maxTermColumns = 28
-	// pageColumns is the width of the prose in Markdown pages.
-	pageColumns = 120
 )

@@ -1,4 +1,4 @@
-package reference
+package referencetest
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/reference"
 )
 
 // Commands is the page cli.md.
@@ -32,15 +33,15 @@ func link(text string, to *cobra.Command) string {
 
 // subcommands adds an index of a command's subcommands, and then a section for each.
 func (p *commandPage) subcommands(parent *cobra.Command) {
-	groups := commandGroups(parent)
+	groups := reference.CommandGroups(parent)
 	for _, g := range groups {
-		p.table(g.title, "Description")
-		for _, c := range g.commands {
+		p.table(g.Title, "Description")
+		for _, c := range g.Commands {
 			p.row(link(c.Name(), c), markdown(c.Short))
 		}
 	}
 	for _, g := range groups {
-		for _, c := range g.commands {
+		for _, c := range g.Commands {
 			p.command(c)
 		}
 	}
@@ -48,9 +49,9 @@ func (p *commandPage) subcommands(parent *cobra.Command) {
 
 func (p *commandPage) command(cmd *cobra.Command) {
 	p.heading(1+strings.Count(cmd.CommandPath(), " "), cmd.CommandPath())
-	p.block("text", strings.Join(usageLines(cmd), "\n"))
-	for _, paragraph := range paragraphs(description(cmd)) {
-		if isPreformatted(paragraph) {
+	p.block("text", strings.Join(reference.UsageLines(cmd), "\n"))
+	for _, paragraph := range reference.Paragraphs(reference.Description(cmd)) {
+		if reference.IsPreformatted(paragraph) {
 			p.block("text", paragraph)
 		} else {
 			p.prose(markdown(paragraph))
@@ -71,7 +72,7 @@ func (p *commandPage) flags(cmd *cobra.Command) {
 		table := &page{}
 		table.table(g.Title, "Default", "Description")
 		for _, f := range g.Flags {
-			table.row(code(flagSyntax(f)), code(flagDefault(f)), markdown(f.Usage))
+			table.row(code(reference.FlagSyntax(f)), code(reference.FlagDefault(f)), markdown(f.Usage))
 		}
 		if first := p.listed[table.String()]; first != nil && g.Title != "Flags" {
 			shared = append(shared, fmt.Sprintf("%s: as for %s.", g.Title, link(strings.Join(slices.Delete(strings.Fields(first.CommandPath()), 0, 1), " "), first)))
