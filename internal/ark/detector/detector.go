@@ -85,16 +85,26 @@ func (d *Detector) Step(now int64, v View) Verdict {
 	unreachable := verdict.StepDown || verdict.Urgent
 	verdict.StepDown = unreachable
 	d.checkSpeed(now, v, &verdict)
+	verdict.Successors = d.successors(now, v, verdict.Faults, unreachable)
+	return verdict
+}
+
+// successors returns the followers that are heard, and that all other servers reach. An unreachable leader explains
+// their silence, and then settles for any that is not known to be faulty.
+func (d *Detector) successors(now int64, v View, faults []Fault, unreachable bool) []uint16 {
 	fit := slices.DeleteFunc(slices.Clone(v.Followers), func(id uint16) bool {
-		return slices.ContainsFunc(verdict.Faults, func(f Fault) bool {
+		return slices.ContainsFunc(faults, func(f Fault) bool {
 			return f.Server == id && f.Avoid && f.Disk == topology.AllDisks
 		})
 	})
-	verdict.Successors = d.live(now, View{Servers: fit})
-	if unreachable && len(verdict.Successors) == 0 { // which explains their silence
-		verdict.Successors = fit
+	best := slices.DeleteFunc(d.live(now, View{Servers: fit}), func(id uint16) bool {
+		servers, _ := d.accusers(id, func(lasting) bool { return true })
+		return slices.ContainsFunc(servers, func(other uint16) bool { return other != d.self })
+	})
+	if unreachable && len(best) == 0 {
+		return fit
 	}
-	return verdict
+	return best
 }
 
 // span is the time for which something has been observed.

@@ -116,11 +116,6 @@ func (d *Detector) review(now int64, v View, e *exclusion, suspects []suspect) {
 
 // blockedHosts returns the client hosts whose writes wait for a server.
 func (d *Detector) blockedHosts(id uint16) (hosts []string) {
-	blocks := func(c lasting) bool { return c.Kind == Unreachable && c.Server == id && !c.Harmless }
-	for w, o := range d.observers {
-		if w.Server == 0 && slices.ContainsFunc(o.complaints, blocks) {
-			hosts = append(hosts, w.Host)
-		}
-	}
-	return sortedSet(hosts)
+	_, hosts = d.accusers(id, func(c lasting) bool { return !c.Harmless })
+	return hosts
 }

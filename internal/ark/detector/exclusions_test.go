@@ -150,6 +150,7 @@ func TestSuccessorsAreHealthy(t *testing.T) {
 	}{
 		"a silent follower":       {func(r *rig) { r.vitals[2] = nil }, []uint16{3}},
 		"an unreachable follower": {func(r *rig) { r.cut(3, 4, 5) }, []uint16{2}},
+		"one broken link":         {func(r *rig) { r.cut(3, 4) }, []uint16{2}},
 		"both are silent":         {func(r *rig) { r.vitals[2], r.vitals[3] = nil, nil }, nil},
 		"both miss the leader": {func(r *rig) {
 			r.vitals[2], r.vitals[3] = nil, nil

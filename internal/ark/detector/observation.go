@@ -86,6 +86,21 @@ func (d *Detector) eachObserver(visit func(Observer, []lasting)) {
 	}
 }
 
+// accusers returns the servers and the client hosts that can't reach a server, of those whose complaints count.
+func (d *Detector) accusers(id uint16, counts func(lasting) bool) (servers []uint16, hosts []string) {
+	accuses := func(c lasting) bool { return c.Kind == Unreachable && c.Server == id && counts(c) }
+	for w, o := range d.observers {
+		switch {
+		case !slices.ContainsFunc(o.complaints, accuses):
+		case w.Server != 0:
+			servers = append(servers, w.Server)
+		default:
+			hosts = append(hosts, w.Host)
+		}
+	}
+	return sortedSet(servers), sortedSet(hosts)
+}
+
 // mostClients reports whether some hosts are at least two, and the majority of those that transfer data.
 func (v View) mostClients(hosts []string) bool {
 	return len(hosts) >= 2 && 2*len(hosts) > len(sortedSet(slices.Concat(hosts, v.ClientHosts)))

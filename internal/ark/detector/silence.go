@@ -144,14 +144,8 @@ func (d *Detector) missesItself(now int64, v View) bool {
 // isMissedByBoth reports whether a server and a client can't reach the leader. If the other servers are down, no more
 // evidence will come.
 func (d *Detector) isMissedByBoth(now int64) bool {
-	var server, client bool
-	for w, o := range d.observers {
-		i := slices.IndexFunc(o.complaints, d.isAboutLeader)
-		if i >= 0 && now-o.complaints[i].since >= d.times.Settle {
-			server, client = server || w.Server != 0, client || w.Server == 0
-		}
-	}
-	return server && client
+	servers, hosts := d.accusers(d.self, func(c lasting) bool { return now-c.since >= d.times.Settle })
+	return len(servers) > 0 && len(hosts) > 0
 }
 
 // lastHeard returns the time of a server's last heartbeat, or else the beginning of the term.
