@@ -48,9 +48,8 @@ func (c *Console) clients(v *visit) (any, error) {
 		}
 		return c.session(v, int64(id))
 	}
-	view := &clientsView{Find: v.query.Get("find")}
 	all, missing, _ := c.members.connections(v)
-	view.Missing = missing
+	view := &clientsView{Find: v.query.Get("find"), Missing: missing}
 	find := v.find()
 	c.Server.Read(func(t *tree.Tree) { view.Sessions = t.SessionCount() })
 	for _, o := range all {

@@ -30,10 +30,6 @@ type dataView struct {
 // dataOf shows data as asked for, or as it is best to read.
 func dataOf(data []byte, as string) dataView {
 	v := dataView{Size: len(data), Null: data == nil, Left: max(0, len(data)-dataShown)}
-	if len(data) == 0 {
-		v.Plain = true
-		return v
-	}
 	text := utf8.Valid(data) && !bytes.ContainsFunc(data, isControl)
 	lines, crlf := bytes.Count(data, []byte("\n")), bytes.Count(data, []byte("\r\n"))
 	v.CRLF = crlf > 0

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -39,7 +40,7 @@ var verbs = map[change.Op][2]string{
 
 func changeOf(c *change.Change) changeView {
 	v := changeView{Verb: verbs[c.Op][0], Tone: verbs[c.Op][1]}
-	before, after := orAbsent(c.Before), orAbsent(c.After)
+	before, after := cmp.Or(c.Before, &change.Node{}), cmp.Or(c.After, &change.Node{})
 	switch {
 	case before.Withheld || after.Withheld:
 		v.Notes = append(v.Notes, "Withheld: you need read permission under both the ACL of that time and today’s.")
@@ -51,21 +52,10 @@ func changeOf(c *change.Change) changeView {
 		v.Facts = append(v.Facts, fmt.Sprintf("version %d → %d", before.Stat.Version, after.Stat.Version), sizeOf(before)+" → "+sizeOf(after))
 		v.compareData(before, after)
 	default:
-		if c.Op == change.OpCreate {
-			v.describe(after)
-		} else {
-			v.describe(before)
-		}
+		v.describe(cmp.Or(c.After, before)) // a deletion has nothing after it
 		v.compareData(before, after)
 	}
 	return v
-}
-
-func orAbsent(n *change.Node) *change.Node {
-	if n == nil {
-		return &change.Node{}
-	}
-	return n
 }
 
 func sizeOf(n *change.Node) string {

@@ -60,7 +60,7 @@ func rate(v float64) string {
 	return webui.Count(int64(v + 0.5))
 }
 
-func milliseconds(v float64) string { return strconv.FormatFloat(v, 'f', webui.Digits(v), 64) + " ms" }
+func milliseconds(v float64) string { return decimal(v) + " ms" }
 
 // clockOffset formats seconds with a sign, unless they round to zero.
 func clockOffset(seconds float64) string {

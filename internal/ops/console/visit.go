@@ -192,9 +192,8 @@ func (c *Console) usualScheme() string {
 
 // isOpen says whether a request has crossed a network as text.
 func isOpen(r *http.Request) bool {
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	ip := net.ParseIP(host)
-	return r.TLS == nil && r.Header.Get("X-Forwarded-Proto") != "https" && (err != nil || ip == nil || !ip.IsLoopback())
+	host, _, _ := net.SplitHostPort(r.RemoteAddr) // "" is not a loopback address
+	return r.TLS == nil && r.Header.Get("X-Forwarded-Proto") != "https" && !net.ParseIP(host).IsLoopback()
 }
 
 // back is a page of the console to go to; anything else leads to the first one.
