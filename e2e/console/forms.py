@@ -10,7 +10,7 @@ import sys
 import unittest
 from urllib.parse import quote
 
-from playwright.sync_api import Locator, Page, expect, sync_playwright
+from playwright.sync_api import Locator, Page, Route, expect, sync_playwright
 
 URL, PROGRAM, SERVER, FOLLOWER_PID = sys.argv[1:]
 
@@ -104,6 +104,44 @@ class Forms(unittest.TestCase):
         expect(self.page.locator("h1")).to_contain_text("does not exist")
         expect(text).to_have_value("mine")
         expect(self.page.locator("#delete")).to_have_count(0)
+
+    def test_recreated_while_editing(self) -> None:
+        text = self.edit("old")
+        text.fill("mine")
+        run("delete", self.path)
+        run("create", self.path, "theirs")
+        expect(self.page.locator("pre")).to_have_text("theirs")
+        self.save()
+        self.expect_alert("version conflict")
+        expect(text).to_have_value("mine")
+        self.assertEqual(run("get", self.path), "theirs")
+
+    def test_pending_save(self) -> None:
+        text = self.edit("old")
+        text.fill("mine")
+        held: list[Route] = []
+        self.page.route("**/write", lambda route: held.append(route), times=1)
+        self.save()
+        expect(self.page.get_by_role("status")).to_contain_text("Waiting for the server")
+        run("set", self.path, "theirs")  # an update of the page unlocks nothing
+        expect(self.page.locator("pre")).to_have_text("theirs")
+        for field in (text, self.page.locator("#create textarea"), self.page.get_by_label("Upload a file")):
+            expect(field).not_to_be_editable()
+        held[0].continue_()
+        self.expect_alert("version conflict")
+        expect(text).to_be_editable()
+        expect(self.page.get_by_role("status")).to_have_count(0)
+
+    def test_text_and_file(self) -> None:
+        text = self.edit("old")
+        self.page.get_by_label("Upload a file").set_input_files({"name": "f", "mimeType": "", "buffer": b"file"})
+        text.fill("mine")
+        self.save()
+        self.expect_alert("both edited text and a file")
+        self.page.get_by_role("button", name="Remove the file").click()
+        self.save()
+        self.expect_saved()
+        self.assertEqual(run("get", self.path), "mine")
 
     def test_double_click(self) -> None:
         self.edit("old")
@@ -201,6 +239,7 @@ class Forms(unittest.TestCase):
         run("create", "-p", self.path + "/child")
         self.visit(self.path)
         fields = {"do": "deleteall", "path": self.path, "version": "0", "name": self.path[1:], "earlier": "1"}
+        fields["czxid"] = self.page.locator("#edit [name=czxid]").input_value()
         inputs = "".join(f'<input type="hidden" name="{name}" value="{value}">' for name, value in fields.items())
         paused = f'<main><form method="post" action="write">{inputs}<button>Continue</button></form></main>'
         self.page.route("**/write", lambda route: route.fulfill(body=paused), times=1)  # a real step takes ten seconds
@@ -223,6 +262,16 @@ class Forms(unittest.TestCase):
             self.page.goto(URL + page.format(path))
             self.page.locator("details").evaluate_all("all => all.forEach(details => details.open = true)")
             self.assertLessEqual(self.page.evaluate("document.documentElement.scrollWidth"), 390, page)
+
+    def test_own_server_silent(self) -> None:
+        self.page.clock.install(time=0)
+        self.page.clock.pause_at(3600)
+        self.page.route(lambda url: "live=" in url, lambda route: route.abort())
+        self.page.goto(URL)
+        self.page.clock.run_for(5000)
+        expect(self.page.locator("#silent")).to_be_hidden()
+        self.page.clock.run_for(2000)
+        expect(self.page.locator("#silent")).to_be_visible()
 
     def test_hung_server(self) -> None:
         self.page.goto(URL)

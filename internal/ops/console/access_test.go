@@ -290,7 +290,7 @@ func TestForeignPages(t *testing.T) {
 		}
 		b.cookies = r.sites[0].loggedIn(t, bob).cookies
 		version := b.get("tree?path=/a").input("version")
-		if a := b.post("write", "do", "set", "path", "/a", "version", version, "data", tc.name); (a.Code == 303) != tc.allowed {
+		if a := b.write("do", "set", "path", "/a", "version", version, "data", tc.name); (a.Code == 303) != tc.allowed {
 			t.Errorf("%s write: %d %s", tc.name, a.Code, a.main())
 		}
 		if got := b.get("data?path=/a").Body.String(); (got == tc.name) != tc.allowed {

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"time"
 
+	"golang.org/x/text/unicode/norm"
+
 	"gopherwood/client"
 	"gopherwood/internal/webui"
 	"gopherwood/zk"
@@ -15,7 +17,7 @@ import (
 
 // confirms reports whether typed is a name as the page shows it, apart from what a reader cannot see.
 func confirms(typed, name string) bool {
-	letters := func(text string) string { return invisible.ReplaceAllString(text, "") }
+	letters := func(text string) string { return norm.NFC.String(invisible.ReplaceAllString(text, "")) }
 	return typed != "" && (letters(typed) == letters(name) || letters(typed) == letters(webui.Name(name)))
 }
 
@@ -28,14 +30,6 @@ var errPaused = errors.New("more is left to delete")
 // that may not be read, and deletes nothing if it finds one within surveyTime.
 func deleteAll(ctx context.Context, cl *client.Client, ch *edit, surveyTime, deleteTime time.Duration) error {
 	end := time.Now().Add(deleteTime)
-	switch stat, exists, err := cl.Exists(ctx, ch.path); {
-	case err != nil:
-		return err
-	case !exists:
-		return zk.ErrNoNode
-	case stat.Version != ch.version:
-		return zk.ErrBadVersion
-	}
 	if ch.earlier == 0 {
 		survey, cancel := context.WithTimeout(ctx, surveyTime)
 		defer cancel()

@@ -32,7 +32,7 @@ func TestLargeListing(t *testing.T) {
 	r.Create(c, "/other/open", "", zk.ModePersistent)
 	r.Create(c, "/other/secret", "", zk.ModePersistent, zk.ACL{Perms: zk.PermDelete, ID: zk.WorldAnyone})
 	deleteAll := func(path, name, version string) *reply {
-		return b.post("write", "do", "deleteall", "path", path, "name", name, "version", version)
+		return b.write("do", "deleteall", "path", path, "name", name, "version", version)
 	}
 	deleteAll("/other", "other", "0").has(403, "Nothing was changed")
 	deleteAll("/blocks", "block", "0").has(400, "to confirm")
@@ -61,7 +61,7 @@ func TestDeleteInSteps(t *testing.T) {
 	if _, err := c.Multi(t.Context(), txn); err != nil {
 		t.Fatal(err)
 	}
-	a, left := b.post("write", "do", "deleteall", "path", "/big", "name", "big", "version", "0"), children
+	a, left := b.write("do", "deleteall", "path", "/big", "name", "big", "version", "0"), children
 	for a.Code != 303 {
 		a.has(200, "znodes so far", "Continue deleting")
 		n, err := c.ChildrenNumber(t.Context(), "/big")
@@ -69,10 +69,10 @@ func TestDeleteInSteps(t *testing.T) {
 			t.Fatalf("%d of %d are left, %v: %s", n, left, err, a.main())
 		}
 		var form []string
-		for _, name := range []string{"do", "path", "name", "version", "earlier"} {
+		for _, name := range []string{"do", "path", "name", "version", "czxid", "earlier"} {
 			form = append(form, name, a.input(name))
 		}
-		a, left = b.post("write", form...), n
+		a, left = b.write(form...), n
 	}
 	if _, there, err := c.Exists(t.Context(), "/big"); there || err != nil || left == children {
 		t.Errorf("exists %v, %v, with %d left before the last step", there, err, left)
@@ -80,7 +80,8 @@ func TestDeleteInSteps(t *testing.T) {
 
 	r.Create(c, "/other", "", zk.ModePersistent)
 	r.Create(c, "/other/secret", "", zk.ModePersistent, zk.ACL{Perms: zk.PermDelete, ID: zk.WorldAnyone})
-	b.post("write", "do", "deleteall", "path", "/other", "name", "other", "version", "0").has(403, "Stopped after", "/other/secret")
+	b.write("do", "deleteall", "path", "/other", "name", "other", "version", "0").
+		has(403, "Stopped after", "/other/secret")
 	if n, err := c.ChildrenNumber(t.Context(), "/other"); n != 1 || err != nil {
 		t.Errorf("the unreadable znode was deleted: %d, %v", n, err)
 	}

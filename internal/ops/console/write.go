@@ -25,9 +25,11 @@ type edit struct {
 	path    string
 	name    string // of the node to be made below it; of deleteall, its own as a confirmation
 	version int32
+	czxid   int64 // tells the node from a later one at its path
 	data    []byte
-	deleted int64 // by deleteall
-	earlier int64 // by its earlier steps
+	text    []byte // of the editor, if data is from a file
+	deleted int64  // by deleteall
+	earlier int64  // by its earlier steps
 }
 
 // write takes a form that changes a node. If that fails, the answer has the text that was typed.
@@ -40,8 +42,8 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case errors.Is(err, errPaused):
-		total := ch.earlier + ch.deleted
-		view := map[string]any{"Path": ch.path, "Name": ch.name, "Version": ch.version, "Total": total}
+		view := map[string]any{"Path": ch.path, "Name": ch.name, "Version": ch.version, "Czxid": ch.czxid}
+		view["Total"] = ch.earlier + ch.deleted
 		c.answer(w, r, fixedPage("deleting", view, nil), http.StatusOK)
 	case err != nil:
 		r.Body = http.MaxBytesReader(w, r.Body, dataShown+maxForm) // the form of a refused request is still unread
@@ -102,6 +104,7 @@ func (ch *edit) parse(r *http.Request) error {
 	if ch.version = int32(version); ch.do != "make" && (err != nil || version < 0) {
 		return unchanged(http.StatusBadRequest, "the znode version is missing or invalid")
 	}
+	ch.czxid, _ = strconv.ParseInt(r.PostFormValue("czxid"), 10, 64)     // none is a conflict
 	ch.earlier, _ = strconv.ParseInt(r.PostFormValue("earlier"), 10, 64) // the first step has none
 	ch.data = []byte(r.PostFormValue("data"))
 	if r.PostFormValue("lines") != "crlf" { // a form has them so in any case
@@ -115,6 +118,7 @@ func (ch *edit) parse(r *http.Request) error {
 		return nil
 	}
 	defer f.Close()
+	ch.text = ch.data
 	ch.data, err = io.ReadAll(f)
 	return err
 }
@@ -158,6 +162,9 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *edit) error {
 		return err
 	}
 	defer cl.Close()
+	if err := ch.checkNode(ctx, cl); err != nil {
+		return err
+	}
 	switch ch.do {
 	case "set":
 		_, err = cl.Set(ctx, ch.path, ch.data, ch.version)
@@ -180,11 +187,28 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *edit) error {
 	return err
 }
 
+// checkNode refuses a form that is about an earlier node at its path, or whose file would replace edited text.
+// No request can be conditional on a czxid, so this check is not atomic with the change.
+func (ch *edit) checkNode(ctx context.Context, cl *client.Client) error {
+	if err := cl.Sync(ctx, ch.path); err != nil {
+		return err
+	}
+	switch data, stat, err := cl.Get(ctx, ch.path); {
+	case err != nil:
+		return err
+	case stat.Czxid != ch.czxid, ch.do == "deleteall" && stat.Version != ch.version:
+		return zk.ErrBadVersion
+	case stat.Version == ch.version && len(ch.text) > 0 && !bytes.Equal(ch.text, data):
+		return unchanged(http.StatusBadRequest, "the form has both edited text and a file. Remove one of them")
+	}
+	return nil
+}
+
 // explained says why nothing was changed, or that it may have been.
 func explained(err error) trouble {
 	for code, t := range map[error]trouble{
 		zk.ErrBadVersion: unchanged(http.StatusConflict,
-			"version conflict. Another client modified the znode; copy your text, reload the page and try again"),
+			"version conflict. The znode was modified or replaced; copy your text, reload the page and try again"),
 		zk.ErrNoAuth:                  unchanged(http.StatusForbidden, "permission denied by the znode's ACL"),
 		zk.ErrNoNode:                  unchanged(http.StatusNotFound, "the znode does not exist"),
 		zk.ErrNodeExists:              unchanged(http.StatusConflict, "the znode already exists"),

@@ -41,9 +41,20 @@ func (b *browser) save(fields map[string]string, file []byte) *reply {
 	return b.do("POST", "write", w.FormDataContentType(), &body)
 }
 
+// write posts a form about the node that is now at its path.
+func (b *browser) write(fields ...string) *reply {
+	b.t.Helper()
+	if i := slices.Index(fields, "path"); i >= 0 {
+		czxid := b.get(nodeLink(fields[i+1])).input("czxid")
+		fields = append([]string{"czxid", czxid}, fields...)
+	}
+	return b.post("write", fields...)
+}
+
 // form is what a node's page has in the form that changes its data.
 func (a *reply) form() map[string]string {
 	fields := map[string]string{"do": "set", "path": a.input("path"), "version": a.input("version"), "lines": a.input("lines")}
+	fields["czxid"] = a.input("czxid")
 	if area := a.first("textarea"); area != nil {
 		if fields["data"] = ""; area.FirstChild != nil {
 			fields["data"] = area.FirstChild.Data
@@ -66,7 +77,7 @@ func TestWriteIsOff(t *testing.T) {
 			t.Errorf("writing allowed %v: there is a form", allowed)
 		}
 		for _, do := range []string{"set", "make", "delete"} {
-			b.post("write", "do", do, "path", "/a", "name", "b", "version", "0", "data", "my text").has(code, "my text")
+			b.write("do", do, "path", "/a", "name", "b", "version", "0", "data", "my text").has(code, "my text")
 		}
 		b.get("tree?path=/a").has(200, "old", "Children 0")
 	}
@@ -113,7 +124,7 @@ func TestWrite(t *testing.T) {
 		{"do something else", []string{"do", "burn", "path", "/a", "version", "1"}, 400, "unknown action"},
 		{"do nothing", nil, 400, "Nothing was changed"},
 	} {
-		a := b.post("write", tc.fields...)
+		a := b.write(tc.fields...)
 		if a.Code != tc.code {
 			t.Errorf("%s: %d %s", tc.name, a.Code, a.main())
 		}
@@ -126,7 +137,7 @@ func TestWrite(t *testing.T) {
 	b.get("tree?path=/a").has(200, "new", "Children 0")
 	b.get("tree?path=/hers").has(200, "old", "Children 0")
 	r.Create(c, "/mine", "", zk.ModePersistent, only(bob))
-	b.post("write", "do", "make", "path", "/mine", "name", "too").has(303)
+	b.write("do", "make", "path", "/mine", "name", "too").has(303)
 	r.sites[0].browser(t).get("tree?path=/mine/too").has(403) // as the node above it
 	_ = log.Close()
 	for _, want := range []string{"user=192.0.2.1,bob\tip=192.0.2.1\t", "operation=setData", "znode=/a", "operation=delete"} {
@@ -168,7 +179,7 @@ func TestSaveUnchanged(t *testing.T) {
 	}
 }
 
-// TestSaveFile: a file gets into a node as it is, whatever is in the text beside it.
+// TestSaveFile: a file gets into a node as it is, unless the text beside it was edited.
 func TestSaveFile(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1, func(_ *server.Config, c *Config) { c.Write = true })
@@ -180,7 +191,6 @@ func TestSaveFile(t *testing.T) {
 	}
 	for name, data := range map[string][]byte{"any bytes": every, "lines": []byte("a\r\nb\nc\r"), "none": {}, "a megabyte": bytes.Repeat([]byte("\x00\xff\r\n"), 250_000)} {
 		fields := b.get("tree?path=/a").form()
-		fields["data"] = "text"
 		if a := b.save(fields, data); a.Code != 303 {
 			t.Errorf("%s: %d %s", name, a.Code, a.main())
 		}
@@ -188,7 +198,8 @@ func TestSaveFile(t *testing.T) {
 			t.Errorf("%s: %d bytes became %d", name, len(data), len(got))
 		}
 	}
-	a := b.save(map[string]string{"do": "make", "path": "/a", "name": "b"}, every)
+	czxid := b.get("tree?path=/a").input("czxid")
+	a := b.save(map[string]string{"do": "make", "path": "/a", "czxid": czxid, "name": "b"}, every)
 	if got := b.get("data?path=/a/b").Body.Bytes(); a.Code != 303 || !bytes.Equal(got, every) {
 		t.Errorf("a node made of a file: %d, %q", a.Code, got)
 	}
@@ -200,9 +211,43 @@ func TestConflict(t *testing.T) {
 	r := newRig(t, 1, func(_ *server.Config, c *Config) { c.Write = true })
 	r.Create(r.client(), "/a", "old", zk.ModePersistent)
 	b := r.sites[0].loggedIn(t, bob)
-	b.post("write", "do", "set", "path", "/a", "version", "0", "data", "theirs")
-	b.post("write", "do", "set", "path", "/a", "version", "0", "data", "mine, <b>at length</b>").has(409, "version conflict", "mine, <b>at length</b>")
+	b.write("do", "set", "path", "/a", "version", "0", "data", "theirs")
+	b.write("do", "set", "path", "/a", "version", "0", "data", "mine, <b>at length</b>").
+		has(409, "version conflict", "mine, <b>at length</b>")
 	b.get("tree?path=/a").has(200, "theirs")
+}
+
+// TestTextAndFile: a file does not silently replace edited text.
+func TestTextAndFile(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, func(_ *server.Config, c *Config) { c.Write = true })
+	r.Create(r.client(), "/a", "old\r\n", zk.ModePersistent)
+	b := r.sites[0].loggedIn(t, bob)
+	untouched := b.get("tree?path=/a").form()
+	edited := maps.Clone(untouched)
+	edited["data"] = "typed later"
+	b.save(edited, []byte("file")).has(400, "both edited text and a file", "typed later")
+	b.get("tree?path=/a").has(200, "old")
+	b.save(untouched, []byte("file")).has(303)
+}
+
+// TestRecreated: no form changes a later node at the same path, although its version is the same.
+func TestRecreated(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, func(_ *server.Config, c *Config) { c.Write = true })
+	c, b := r.client(), r.sites[0].loggedIn(t, bob)
+	r.Create(c, "/a", "old", zk.ModePersistent)
+	fields := b.get("tree?path=/a").form()
+	if err := c.Delete(t.Context(), "/a", 0); err != nil {
+		t.Fatal(err)
+	}
+	r.Create(c, "/a", "theirs", zk.ModePersistent)
+	b.save(fields, []byte("file")).has(409, "version conflict")
+	for _, do := range []string{"set", "make", "delete", "deleteall"} {
+		fields["do"], fields["name"], fields["data"] = do, "a", "mine"
+		b.save(fields, nil).has(409, "version conflict", "mine")
+	}
+	b.get("tree?path=/a").has(200, "theirs", "Children 0")
 }
 
 // TestStrangerNotice: the notice ends when an ACL names the user.

@@ -3,6 +3,7 @@
 const content = document.getElementById("content");
 const light = document.getElementById("live");
 const silent = document.getElementById("silent");
+const pending = Object.assign(document.createElement("p"), { role: "status", textContent: "Waiting for the server…" });
 const logouts = new BroadcastChannel(new URL(".", location.href).pathname); // between the tabs of one console
 
 const drafts = new Set(); // forms with unsaved input: they stay as they are, with the version that they are about
@@ -82,6 +83,7 @@ function render() {
   const before = user();
   fill(content, latest.cloneNode(true));
   addCopies();
+  lock();
   if (user() !== before) renderUser().catch(() => {}); // the stream reports a server that is away
 }
 
@@ -114,10 +116,40 @@ function follow() {
   };
 }
 
+// lock makes all forms read-only while an answer is awaited: its arrival leaves the page, and would lose later input.
+function lock() {
+  for (const field of content.querySelectorAll('[action="write"] :is(input, textarea, [type="reset"], .unchoose)')) {
+    if (field.matches('[type="file"], button')) field.disabled = Boolean(sending);
+    else field.readOnly = Boolean(sending);
+  }
+}
+
+// setSending notes the form whose answer is awaited, if any, and shows that it is.
+function setSending(form) {
+  sending = form;
+  lock();
+  if (form?.matches('[action="write"]')) form.append(pending);
+  else pending.remove();
+}
+
+// offerRemoval adds a button that takes back the choice of a file, and leaves the text alone.
+function offerRemoval(input) {
+  input.form.querySelector(".unchoose")?.remove();
+  if (input.files.length === 0) return;
+  const button = Object.assign(document.createElement("button"), { type: "button", className: "unchoose" });
+  button.textContent = "Remove the file";
+  button.onclick = () => {
+    input.value = "";
+    button.remove();
+  };
+  input.form.querySelector('[type="reset"]').after(button);
+}
+
 // send submits a form without leaving the page, so that its input outlasts any failure. It returns whether the
 // browser is leaving for the result.
 async function send(form) {
-  const data = new FormData(form);
+  const data = new FormData(form); // before its file input is disabled
+  setSending(form);
   const body = form.enctype === "multipart/form-data" ? data : new URLSearchParams(data);
   const signal = AbortSignal.timeout(60_000); // longer than the server takes to give up
   const answer = await fetch(form.action, { method: "POST", body, signal });
@@ -159,14 +191,13 @@ async function submit(event) {
   if (!form.matches('[action="write"], [action="logout"]')) return;
   event.preventDefault();
   if (sending) return;
-  sending = form;
   form.querySelector(".banner")?.remove();
   try {
     if (await send(form)) return;
   } catch {
     complain(form, "Outcome unknown: the server did not respond. Try again when it is back.");
   }
-  sending = undefined;
+  setSending(undefined);
 }
 
 // listen notes that the server is there, and watch says so when it has not been heard for a while: "Healthy" may be over.
@@ -177,7 +208,7 @@ function listen() {
 
 function watch() {
   const seconds = Math.round((Date.now() - heard) / 1000);
-  const gone = !document.hidden && !("static" in content.dataset) && seconds > 10;
+  const gone = !document.hidden && !("static" in content.dataset) && seconds > 6; // two keepalives
   silent.hidden = !gone;
   silent.querySelector("b").textContent = `${seconds} s`;
   content.classList.toggle("old", gone);
@@ -216,15 +247,17 @@ for (const area of document.querySelectorAll("textarea")) { // the user may have
 document.addEventListener("submit", submit);
 document.addEventListener("input", ({ target }) => {
   if (target.form?.querySelector('[type="reset"]')) drafts.add(target.form);
+  if (target.type === "file") offerRemoval(target);
 });
 document.addEventListener("reset", ({ target }) => {
   drafts.delete(target);
   target.querySelector(".banner")?.remove();
+  target.querySelector(".unchoose")?.remove();
   setTimeout(render); // after the browser has reset the fields
 });
 addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefault());
 addEventListener("pageshow", () => {
-  sending = undefined; // the browser may have kept the page as it was left
+  setSending(undefined); // the browser may have kept the page as it was left
   render();
   resume();
 });
