@@ -5,12 +5,12 @@ import (
 	"html/template"
 	"reflect"
 	"regexp"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
+	"golang.org/x/text/unicode/norm"
 )
 
 // Visible is a text of users' as one line that shows all that is in it: what would not show, or would make other
@@ -47,22 +47,39 @@ func Spelled(text, but string) string {
 // SpaceSign stands for a space that a reader would overlook.
 const SpaceSign = "␣"
 
+// blank matches the characters without a shape that [Visible] may keep: joiners, fillers and variation selectors.
+const blank = `[\x{34f}\x{61c}\x{115f}\x{1160}\x{17b4}\x{17b5}\x{180b}-\x{180f}\x{200b}-\x{200f}\x{2800}\x{3164}` +
+	`\x{fe00}-\x{fe0f}\x{ffa0}\x{e0020}-\x{e01ef}]`
+
 var (
 	hiddenSpaces = regexp.MustCompile(`^ +| +$| */ *|  +`)
 	spaceSigns   = strings.NewReplacer(" ", SpaceSign)
-	otherSpaces  = regexp.MustCompile(`[^ \P{Zs}]`)
+	blanks       = regexp.MustCompile(blank)
+	// strayBlanks begin a word, or follow a letter of a script that does not need them.
+	strayBlanks = regexp.MustCompile(`(^|[/ \p{Latin}\p{Greek}\p{Cyrillic}\p{Han}\p{Hangul}])\pM*` + blank + `+`)
+	// clusters are characters with what attaches to them, unless all is ASCII. A semicolon may end an HTML entity.
+	clusters = regexp.MustCompile(`[^;]?([\pM\x{1160}-\x{11ff}]|` + blank + `)+|[^[:ascii:]]`)
+	// deceptive clusters have an unusual space, or a blank that is not part of an emoji.
+	deceptive = regexp.MustCompile(`[^ \P{Zs}]|\x{200b}|^[^\p{So}\p{Sk}].*` + blank)
 )
 
-// Name is [Visible] for a name or a path, with [SpaceSign] for spaces that repeat, or begin or end a name.
+// Name is [Visible] for a name or a path. It also spells out the invisible characters that the script does not need,
+// and has [SpaceSign] for spaces that repeat, or begin or end a name.
 func Name(text string) string {
-	text = strings.ReplaceAll(Visible(text), SpaceSign, `\u{2423}`)
+	spell := func(s string) string { return fmt.Sprintf(`\u{%x}`, []rune(s)[0]) }
+	text = strings.ReplaceAll(Visible(text), SpaceSign, spell(SpaceSign))
+	text = strayBlanks.ReplaceAllStringFunc(text, func(s string) string { return blanks.ReplaceAllStringFunc(s, spell) })
 	return hiddenSpaces.ReplaceAllStringFunc(text, spaceSigns.Replace)
 }
 
-// MarkedName is [Name] as HTML, which also marks the spaces other than U+0020.
+// MarkedName is [Name] as HTML, which also marks what looks like other text: deceptive clusters, and those not in NFC.
 func MarkedName(text string) template.HTML {
-	return template.HTML(otherSpaces.ReplaceAllStringFunc(template.HTMLEscapeString(Name(text)), func(s string) string {
-		return fmt.Sprintf(`<span class="space" title="%U">%s</span>`, []rune(s)[0], s)
+	return template.HTML(clusters.ReplaceAllStringFunc(template.HTMLEscapeString(Name(text)), func(s string) string {
+		if norm.NFC.IsNormalString(s) && !deceptive.MatchString(s) {
+			return s
+		}
+		codes := strings.Trim(fmt.Sprintf("%U", []rune(s)), "[]")
+		return fmt.Sprintf(`<span class="space" title="%s">%s</span>`, codes, s)
 	}))
 }
 
@@ -87,23 +104,4 @@ func whole(n any) int64 {
 func Count(n any) string { return humanize.Comma(whole(n)) }
 
 // Bytes is a size for people.
-func Bytes(n any) string {
-	const units = "KMGTP"
-	v, unit := float64(whole(n)), -1
-	if v < 1024 {
-		return strconv.FormatInt(whole(n), 10) + " B"
-	}
-	for v >= 1024 && unit < len(units)-1 {
-		v /= 1024
-		unit++
-	}
-	return strconv.FormatFloat(v, 'f', Digits(v), 64) + " " + units[unit:unit+1] + "iB"
-}
-
-// Digits is how many decimal places a number is shown with.
-func Digits(v float64) int {
-	if v < 10 {
-		return 1
-	}
-	return 0
-}
+func Bytes(n any) string { return humanize.IBytes(uint64(max(0, whole(n)))) }

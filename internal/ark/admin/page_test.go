@@ -80,7 +80,7 @@ func TestPageRoutes(t *testing.T) {
 			t.Errorf("%s: %d, %v", target, w.Code, w.Header())
 		}
 	}
-	pageShows(t, getPage(h, "/ui/"), "Healthy", "Capacity 3.0 TiB 2.2 TiB free", "No replica is being moved", "Maintenance mode off", "Rebalancing on")
+	pageShows(t, getPage(h, "/ui/"), "Healthy", "Capacity 3.0 TiB 2.3 TiB free", "No replica is being moved", "Maintenance mode off", "Rebalancing on")
 	pageShows(t, getPage(h, "/ui/?server=9"), "The cluster has no server 9")
 }
 

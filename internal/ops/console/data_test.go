@@ -68,6 +68,13 @@ func TestNames(t *testing.T) {
 	for name, want := range map[string]string{
 		"a b": "a b", "a  b": "a␣␣b", " a b": "␣a b", "a b ": "a b␣", " ": "␣", "/a / b/c d": "/a␣/␣b/c d",
 		"a␣": `a\u{2423}`, "<a\u00a0b": "&lt;a<span class=\"space\" title=\"U+00A0\">\u00a0</span>b",
+		"café": "café", "café\u200b": `café\u{200b}`, "ab\ufe0f": `ab\u{fe0f}`, "\u3164": `\u{3164}`,
+		"a\u2800b": `a\u{2800}b`, "日本\u200b": `日本\u{200b}`, "<\u0301": "&lt;\u0301",
+		"👩\u200d💻": "👩\u200d💻", "❤\ufe0f\u200d🔥": "❤\ufe0f\u200d🔥", "ខ្មែរ": "ខ្មែរ", "한": "한",
+		"cafe\u0301":   "caf<span class=\"space\" title=\"U+0065 U+0301\">e\u0301</span>",
+		"\u1112\u1161": "<span class=\"space\" title=\"U+1112 U+1161\">\u1112\u1161</span>",
+		"می\u200cروم":  "م<span class=\"space\" title=\"U+06CC U+200C\">ی\u200c</span>روم",
+		"ไทย\u200bดี":  "ไท<span class=\"space\" title=\"U+0E22 U+200B\">ย\u200b</span>ดี",
 	} {
 		if got := string(webui.MarkedName(name)); got != want {
 			t.Errorf("%q: %s, want %s", name, got, want)
@@ -76,7 +83,7 @@ func TestNames(t *testing.T) {
 			t.Errorf("%q: the wrong texts confirm its deletion", name)
 		}
 	}
-	if !confirms("山田 太郎", "山田\u3000太郎") || !confirms(`a\u{200c}b`, "a\u200cb") {
+	if !confirms("山田 太郎", "山田\u3000太郎") || !confirms(`a\u{200c}b`, "a\u200cb") || !confirms("é", "e\u0301") {
 		t.Error("a name as it appears does not confirm a deletion")
 	}
 }

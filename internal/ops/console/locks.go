@@ -66,7 +66,7 @@ func (c *Console) locks(v *visit) (any, error) {
 		if find != "" {
 			r.describe(t, v, at)
 		}
-		return strings.Contains(strings.ToLower(r.Path+"\n"+r.Office+"\n"+r.Holder.Says+"\n"+r.Holder.Client), find)
+		return strings.Contains(folded(r.Path+"\n"+r.Office+"\n"+r.Holder.Says+"\n"+r.Holder.Client), find)
 	})
 	view.Total = len(view.Rows)
 	slices.SortFunc(view.Rows, func(a, b lockRow) int {

@@ -65,7 +65,7 @@ func (c *Console) names(v *visit) (any, error) {
 	}
 	all, _ := c.Names.Names()
 	for _, name := range all {
-		if s := c.Names.Service(name); s != nil && strings.Contains(name, v.find()) {
+		if s := c.Names.Service(name); s != nil && strings.Contains(folded(name), v.find()) {
 			view.Rows = append(view.Rows, serviceRow{name, s.Up(), len(s.Instances), s.Formats, len(s.Problems)})
 		}
 	}

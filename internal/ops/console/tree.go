@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -13,6 +12,9 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
 
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/lockstate"
@@ -109,9 +111,12 @@ func typedPath(text string) string {
 	return "/" + strings.Trim(strings.ReplaceAll(text, webui.SpaceSign, " "), "/")
 }
 
-// find is the text to search for, in lower case. Surrounding spaces count only if there is nothing else.
+// folded is a text without the differences that a search ignores: case and Unicode normalization.
+func folded(text string) string { return norm.NFC.String(cases.Fold().String(text)) }
+
+// find is the text to search for, folded. Surrounding spaces count only if there is nothing else.
 func (v *visit) find() string {
-	text := strings.ToLower(v.query.Get("find"))
+	text := folded(v.query.Get("find"))
 	return strings.ReplaceAll(cmp.Or(strings.TrimSpace(text), text), webui.SpaceSign, " ")
 }
 
@@ -191,7 +196,7 @@ func (w *window) collect(src discovery.Source, path string, auth []zk.ID) (child
 
 // take looks at one child.
 func (w *window) take(name []byte) {
-	if w.find != "" && !bytes.Contains(bytes.ToLower(name), []byte(w.find)) {
+	if w.find != "" && !strings.Contains(folded(string(name)), w.find) {
 		return
 	}
 	w.found++
@@ -212,17 +217,12 @@ func (w *window) take(name []byte) {
 	}
 }
 
-// order is that of names, from where the page begins.
-func (w *window) order(a, b string) int {
-	if w.before != "" {
-		return strings.Compare(b, a)
-	}
-	return strings.Compare(a, b)
-}
-
-// cut keeps a page of names.
+// cut keeps a page of names, in order from where the page begins.
 func (w *window) cut() {
-	slices.SortFunc(w.names, w.order)
+	slices.Sort(w.names)
+	if w.before != "" {
+		slices.Reverse(w.names)
+	}
 	if len(w.names) >= childrenShown {
 		w.names = w.names[:childrenShown]
 		w.edge = w.names[childrenShown-1]

@@ -171,3 +171,14 @@ func TestSearchChildren(t *testing.T) {
 type reader struct{ *tree.Tree }
 
 func (r reader) Read(f func(*tree.Tree)) { f(r.Tree) }
+
+// TestFindFolds: a search ignores case in every script, and Unicode normalization.
+func TestFindFolds(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, nil)
+	c := r.client()
+	for find, name := range map[string]string{"σοφος": "ΣΟΦΟΣ", "STRASSE": "Straße", "CAFÉ": "cafe\u0301"} {
+		r.Create(c, "/"+name, "", zk.ModePersistent)
+		r.sites[0].browser(t).get("tree?find="+find).has(200, "1 to 1 of 1")
+	}
+}
