@@ -204,9 +204,9 @@ func (w *expiryAsker) Done(_ any, err error) {
 	w.due <- due
 }
 
-// Watched are this server's watches: which session watches which paths; at most limit. Connections that have gone
-// meanwhile are left out.
-func (s *Server) Watched(limit int) map[int64][]string {
+// Watched are this server's watches: which session watches which paths, until more returns false for one.
+// Connections that have gone meanwhile are left out. more is called under watchMu.
+func (s *Server) Watched(more func(path string) bool) map[int64][]string {
 	type pair struct {
 		h    watch.Handle
 		path string
@@ -215,7 +215,7 @@ func (s *Server) Watched(limit int) map[int64][]string {
 	s.watchMu.Lock()
 	s.watches.Walk(func(h watch.Handle, path string, _ watch.Kind) bool {
 		pairs = append(pairs, pair{h, path})
-		return len(pairs) < limit
+		return more(path)
 	})
 	s.watchMu.Unlock()
 	sessions := make(map[watch.Handle]int64)

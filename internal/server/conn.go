@@ -73,7 +73,8 @@ type conn struct {
 	lease lease
 
 	// owned by the loop
-	dirty bool
+	dirty      bool
+	burstBytes int // its part of loopState.burstBytes
 
 	mu   sync.Mutex
 	cond sync.Cond // the reader waits for what waitFor says; see blockLocked

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/watch"
@@ -41,14 +42,14 @@ func (c *conn) execute(op zk.OpCode, xid int64, body []byte, auth []zk.ID, mode 
 	} else {
 		out.b = out.b[:mark]
 		c.srv.replies.release(out.cut(splices))
-		switch code {
-		case codeCostly:
+		switch {
+		case code == codeCostly && mode == readIfCheap:
 			if mark == 0 { // a client that waits holds no buffer
 				c.out = nil
 				c.srv.freeOut(out)
 			}
 			return 0, false
-		case zk.OK:
+		case code == zk.OK, code == codeCostly:
 			c.killLocked("it requested a reply that is too large")
 		default:
 			out.b = endFrame(c.xids.beginReply(out.b, xid, zxid, code))
@@ -162,20 +163,23 @@ func (c *conn) ask(b []byte, op zk.OpCode, path string, auth []zk.ID) ([]byte, z
 		n, code := c.descendants(path, auth)
 		return wire.AppendInt32(b, n), code
 	}
-	b, mark := wire.BeginVector(b)
-	n, limit := 0, c.srv.cfg.MaxReplyBytes
+	n, size, limit := 0, lengthBytes, c.srv.cfg.MaxReplyBytes
 	if c.reading.mode == readIfCheap {
 		limit = longReply
 	}
 	t.Ephemerals(c.session, path, func(p string) bool {
-		b = wire.AppendString(b, p)
+		size += lengthBytes + len(p)
 		n++
-		return len(b)-mark <= limit
+		return size <= limit
 	})
-	if c.reading.mode == readIfCheap && len(b)-mark > limit {
+	if size > limit {
 		return b, codeCostly
 	}
-	wire.EndVector(b, mark, n)
+	b = wire.AppendInt32(slices.Grow(b, size), int32(n))
+	t.Ephemerals(c.session, path, func(p string) bool {
+		b = wire.AppendString(b, p)
+		return true
+	})
 	return b, zk.OK
 }
 

@@ -36,7 +36,8 @@ type loopState struct {
 	clock func() int64 // Server.now; constant
 	nowNs int64        // it at the first Done of the batch; 0 before it
 
-	inBatch bool // readers are locked out
+	inBatch    bool // readers are locked out
+	burstBytes int  // of this batch's events in backlogs over outLow; counted only under a memory limit
 
 	// of this batch, added to the counters at its end
 	sent, answered, writes, eventBytes, applied int64
@@ -73,6 +74,7 @@ func (s *Server) EndBatch() {
 	dirty := l.dirty
 	for _, c := range dirty {
 		c.dirty = false
+		c.burstBytes = 0
 		c.mu.Lock()
 		if !c.dead {
 			c.settleLocked()
@@ -86,6 +88,7 @@ func (s *Server) EndBatch() {
 	s.logTime.update(s.tree)
 	s.memory.update(s.tree)
 	s.history.recording.flush()
+	l.burstBytes = 0
 	l.inBatch = false
 	s.treeMu.Unlock()
 	if s.migration.standby.may {

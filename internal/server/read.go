@@ -26,7 +26,7 @@ const (
 	readIfCheap            // otherwise it fails with codeCostly, and has no effect
 )
 
-// codeCostly is never sent to a client.
+// codeCostly is never sent to a client. With readAtAnyCost, it means that the reply would be too large.
 const codeCostly zk.Code = math.MinInt32
 
 // read answers a read, or queues it behind what the session has in flight.

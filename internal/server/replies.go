@@ -76,6 +76,19 @@ func (m *replyMemory) isFull() bool { return m.total.Load() > m.budget() }
 // isOverrun reports whether output that cannot wait, such as events, has taken the total far beyond the budget.
 func (m *replyMemory) isOverrun() bool { return m.total.Load() > overrunFactor*m.budget() }
 
+// shedEvents runs on the loop. It closes the connections with most of the batch's events until the rest fit the budget.
+func (m *replyMemory) shedEvents() {
+	for l := &m.srv.loop; l.burstBytes > 0 && int64(l.burstBytes) > m.budget(); {
+		c := slices.MaxFunc(l.dirty, func(a, b *conn) int { return a.burstBytes - b.burstBytes })
+		l.burstBytes -= c.burstBytes
+		c.burstBytes = 0
+		c.mu.Lock()
+		c.killLocked("watch events exceed the memory for output, and it has the largest backlog")
+		c.dropOutputLocked() // its reader may be waiting for the end of the batch
+		c.mu.Unlock()
+	}
+}
+
 // isNeeded reports whether the server, or other clients, cannot wait for output that has been stalled for so long.
 func (m *replyMemory) isNeeded(stalled time.Duration) bool {
 	return m.isFull() &&

@@ -145,6 +145,7 @@ func (s *Server) fire(events []tree.Event) {
 		s.loop.event = wire.AppendEventFrame(s.loop.event[:0], ev.Zxid, &wire.WatcherEvent{Type: ev.Type, State: zk.StateSyncConnected, Path: ev.Path})
 		for _, c := range told {
 			c.event(ev, s.loop.event)
+			s.replies.shedEvents()
 		}
 	}
 }
@@ -181,8 +182,13 @@ func (c *conn) event(ev *tree.Event, frame []byte) {
 	out.b = c.xids.appendEvent(out.b, frame)
 	c.newEventBytes += len(frame)
 	c.stats.sent++
+	c.srv.loop.touch(c)
 	c.srv.loop.sent++
 	c.srv.loop.eventBytes += int64(len(frame))
+	if c.newEventBytes > outLow && c.srv.memory.buffers.Load() != 0 {
+		c.burstBytes += len(frame)
+		c.srv.loop.burstBytes += len(frame)
+	}
 	if c.newEventBytes > c.srv.cfg.MaxOutBytes {
 		if c.writing {
 			c.killLocked("it is not reading its watch events")
@@ -190,5 +196,4 @@ func (c *conn) event(ev *tree.Event, frame []byte) {
 		}
 		c.settleLocked() // one batch has so much to tell, the end of a session with many nodes: it had no chance to read
 	}
-	c.srv.loop.touch(c)
 }

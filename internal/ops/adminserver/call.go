@@ -19,6 +19,7 @@ type call struct {
 	caller  *access.Caller // nil unless the command needs an identity
 	status  int            // 0: 200
 	err     any            // text, nil for none
+	listed  listBound
 
 	// stream, if not nil, sends the answer in place of the JSON; the headers are set.
 	stream func(w io.Writer) error
@@ -43,6 +44,9 @@ func (c *call) answer(o *Operator, w http.ResponseWriter, name string) {
 			o.cfg.Log.Info("a snapshot download over the admin port was not completed", "client", c.request.RemoteAddr)
 		}
 		return
+	}
+	if c.listed.isReached() {
+		c.put("truncated", true)
 	}
 	c.put("command", name)
 	c.put("error", c.err)

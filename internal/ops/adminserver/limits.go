@@ -9,8 +9,9 @@ const (
 	// topShown is how many of each list of the top talkers are shown if the request does not say.
 	topShown = 10
 
-	// maxListed bounds the sessions, paths or watches that one answer lists.
-	maxListed = 100_000
+	// maxListed bounds the sessions, paths or watches that one answer lists, and maxListedBytes the size of its paths.
+	maxListed      = 100_000
+	maxListedBytes = 4 << 20
 
 	// maxPathLabelBytes bounds a path in a metric's label.
 	maxPathLabelBytes = 256

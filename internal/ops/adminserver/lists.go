@@ -12,6 +12,18 @@ import (
 
 // What dump, wchc and wchp list, as text and over HTTP. Each list is bounded by maxListed.
 
+// listBound counts the paths of one answer.
+type listBound struct{ paths, bytes int }
+
+// add counts a path, and reports whether there is room for more.
+func (l *listBound) add(path string) bool {
+	l.paths++
+	l.bytes += len(path)
+	return !l.isReached()
+}
+
+func (l *listBound) isReached() bool { return l.paths >= maxListed || l.bytes >= maxListedBytes }
+
 // sessions are those of the ensemble, by id.
 func (o *Operator) sessions() (infos []tree.SessionInfo) {
 	o.srv.Read(func(t *tree.Tree) {
@@ -25,18 +37,16 @@ func (o *Operator) sessions() (infos []tree.SessionInfo) {
 }
 
 // ephemerals are the ephemeral nodes by their session.
-func (o *Operator) ephemerals(shown access.Paths) map[int64][]string {
+func (o *Operator) ephemerals(shown access.Paths, bound *listBound) map[int64][]string {
 	owners := o.sessions()
 	all := make(map[int64][]string)
-	n := 0
 	o.srv.Read(func(t *tree.Tree) {
 		for _, owner := range owners {
 			t.Ephemerals(owner.ID, "/", func(path string) bool {
 				all[owner.ID] = append(all[owner.ID], shown.Mask(t, path))
-				n++
-				return n < maxListed
+				return bound.add(path)
 			})
-			if n >= maxListed {
+			if bound.isReached() {
 				break
 			}
 		}
@@ -45,8 +55,8 @@ func (o *Operator) ephemerals(shown access.Paths) map[int64][]string {
 }
 
 // watched are the server's watches: which session watches which paths.
-func (o *Operator) watched(shown access.Paths) map[int64][]string {
-	all := o.srv.Watched(maxListed)
+func (o *Operator) watched(shown access.Paths, bound *listBound) map[int64][]string {
+	all := o.srv.Watched(bound.add)
 	for _, paths := range all {
 		for some := range slices.Chunk(paths, pathsPerLock) {
 			o.srv.Read(func(t *tree.Tree) {

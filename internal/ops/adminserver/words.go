@@ -20,7 +20,8 @@ type word struct {
 // wordAnswer is the answer to a word while it is written.
 type wordAnswer struct {
 	bytes.Buffer
-	paths func() access.Paths // returns those that it may show
+	paths  func() access.Paths // returns those that it may show
+	listed listBound
 }
 
 // words are those that are known.
@@ -76,6 +77,9 @@ func (o *Operator) Word(name string, paths func() access.Paths) []byte {
 		b.WriteString(notServing)
 	default:
 		w.write(o, &b)
+	}
+	if b.listed.isReached() {
+		b.WriteString("The listing is truncated: it has reached the limit on paths or bytes.\n")
 	}
 	return b.Bytes()
 }
@@ -220,7 +224,7 @@ func (o *Operator) writeDump(b *wordAnswer) {
 			fmt.Fprintf(b, "%s\t%dms\n", hex(i.ID), i.TimeoutMs)
 		}
 	}
-	paths := o.ephemerals(b.paths())
+	paths := o.ephemerals(b.paths(), &b.listed)
 	fmt.Fprintf(b, "ephemeral nodes dump:\nSessions with Ephemerals (%d):\n", len(paths))
 	for _, id := range slices.Sorted(maps.Keys(paths)) {
 		b.WriteString(hex(id) + ":\n")
@@ -249,7 +253,7 @@ func (o *Operator) writeConnSets(b *wordAnswer) {
 }
 
 func (o *Operator) writeWchc(b *wordAnswer) {
-	watched := o.watched(b.paths())
+	watched := o.watched(b.paths(), &b.listed)
 	for _, id := range slices.Sorted(maps.Keys(watched)) {
 		b.WriteString(hex(id) + "\n")
 		for _, p := range watched[id] {
@@ -260,7 +264,7 @@ func (o *Operator) writeWchc(b *wordAnswer) {
 }
 
 func (o *Operator) writeWchp(b *wordAnswer) {
-	paths := byPath(o.watched(b.paths()))
+	paths := byPath(o.watched(b.paths(), &b.listed))
 	for _, p := range slices.Sorted(maps.Keys(paths)) {
 		b.WriteString(p + "\n")
 		for _, id := range paths[p] {
