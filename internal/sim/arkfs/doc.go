@@ -24,7 +24,8 @@
 // The action "together" combines quotas, the trash and a disk that fills up, undoes removals, and then restores
 // metadata whose trash has files that are in use again.
 //
-// The action "pairs" repeats a lasting fault and adds a second one (lastingFaultTable), while clients write to every chain.
+// The action "pairs" repeats a lasting fault (lastingFaultTable) and adds a second one, while clients write to every
+// chain.
 //
 // Most runs give the embedded databases (the namespace and the chunk tables) tiny caches and frequent checkpoints, so that
 // rows are saved, evicted and read again, and power cuts fall into flushes and compactions. The actions
