@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -177,4 +179,116 @@ func TestNewSegmentInADeletedDirectory(t *testing.T) {
 		return errors.Is((<-s.r.writer.requestRoll()).err, fs.ErrNotExist)
 	})
 	s.wantBackup(5, 1)
+}
+
+// fillSegments writes until the log has more than one segment.
+func (s *server) fillSegments() {
+	s.t.Helper()
+	s.add(5)
+	if err := (<-s.r.writer.requestRoll()).err; err != nil {
+		s.t.Fatal(err)
+	}
+	s.add(2)
+}
+
+func (s *server) snapshotFiles() []string {
+	files, _ := filepath.Glob(filepath.Join(s.dir, "log", "*.snap"))
+	return files
+}
+
+func TestDeletedSnapshotIsReplaced(t *testing.T) {
+	for name, c := range map[string]struct {
+		config         Config
+		write, restart bool
+	}{
+		"idle":            {},
+		"with AsyncApply": {config: Config{AsyncApply: true}},
+		"after a write":   {write: true},
+		"after a restart": {restart: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startOn(t, vfs.OS(), c.config)
+			restart := func() {
+				config := c.config
+				config.Dir, config.ServerID, config.Logger = s.dir, 1, s.r.cfg.Logger
+				if err := s.r.Close(); err != nil {
+					t.Fatal(err)
+				}
+				s.sm = &sum{}
+				r, err := Start(config, s.sm)
+				if err != nil {
+					t.Fatal(err)
+				}
+				s.r = r
+			}
+			for range 3 { // until the log's beginning is gone
+				s.fillSegments()
+				if err := s.r.Snapshot(within(t)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if c.restart {
+				restart()
+				s.wantSum(21, 6) // the snapshot is loaded in the background
+			}
+			if c.write {
+				s.add(0)
+			}
+			for _, file := range s.snapshotFiles() {
+				if err := os.RemoveAll(file); err != nil {
+					t.Fatal(err)
+				}
+			}
+			poll.Until(t, "there is a snapshot again", func() bool { return len(s.snapshotFiles()) > 0 })
+			poll.Until(t, "nothing is missing", func() bool { return !s.r.files.check() })
+			restart()
+			s.add(1)
+			count := uint64(7)
+			if c.write {
+				count++
+			}
+			s.wantSum(22, count)
+		})
+	}
+}
+
+func TestWritesWaitWhileAnEarlierSegmentIsGone(t *testing.T) {
+	t.Parallel()
+	s := startOn(t, vfs.OS(), Config{})
+	s.fillSegments()
+	segments, _ := filepath.Glob(filepath.Join(s.dir, "log", "*.log"))
+	if err := os.Rename(segments[0], s.dir+".moved"); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the writer is paused", s.r.files.gone.Load)
+	s.wantBackup(7, 2)
+	if err := os.Rename(s.dir+".moved", segments[0]); err != nil {
+		t.Fatal(err)
+	}
+	s.add(1)
+}
+
+func TestCompactionIsNoLoss(t *testing.T) {
+	t.Parallel()
+	s := startOn(t, vfs.OS(), Config{})
+	s.add(1)
+	var done atomic.Bool
+	var checker sync.WaitGroup
+	defer checker.Wait()
+	defer done.Store(true)
+	checker.Go(func() {
+		for !done.Load() {
+			if s.r.files.check() {
+				t.Errorf("%q are reported", s.r.files.deleted.List())
+				return
+			}
+		}
+	})
+	for range 10 {
+		s.fillSegments()
+		if err := s.r.Snapshot(within(t)); err != nil {
+			t.Fatal(err)
+		}
+	}
 }

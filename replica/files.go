@@ -11,24 +11,32 @@ import (
 
 // vitalFiles notices when files that the next start needs are deleted. Any goroutine, once there is a node.
 type vitalFiles struct {
-	r       *Replica
-	deleted filewatch.Deleted
-	gone    atomic.Bool // the log is among them, so writes wait
+	r            *Replica
+	deleted      filewatch.Deleted
+	gone         atomic.Bool // the log is among them, so writes wait
+	snapshotLost atomic.Bool // only the snapshot is, which the loop has to replace
 }
 
-// check looks for the files, and reports whether writes must wait. They go on for a Durable state machine: its data may
-// be readable only by way of commands, as Ark's is.
-func (v *vitalFiles) check() (gone bool) {
+// check looks for the files, and reports whether an exit would lose the state. Writes wait, unless a new snapshot can
+// repair the loss or the state machine is Durable: its data may be readable only by way of commands, as Ark's is.
+func (v *vitalFiles) check() (endangered bool) {
 	r := v.r
-	identity, log := filepath.Join(r.cfg.Dir, identityFile), r.dir.log.VitalFiles()
-	current := func() bool { return slices.Equal(log, r.dir.log.VitalFiles()) } // an earlier segment may be recycled
-	if lost := v.deleted.Check(r.cfg.fs, current, append(log, identity)...); len(lost) > 0 {
+	identity := filepath.Join(r.cfg.Dir, identityFile)
+	var lost []string
+	// Those that were missing are checked again, because the log may no longer need them.
+	for _, file := range slices.Concat(v.deleted.List(), r.dir.log.VitalFiles(), []string{identity}) {
+		needed := func() bool { return file == identity || slices.Contains(r.dir.log.VitalFiles(), file) }
+		lost = append(lost, v.deleted.Check(r.cfg.fs, needed, file)...)
+	}
+	if len(lost) > 0 {
 		r.log.Error(`files have been deleted, so this server's data will not survive a restart; do not stop it `+
 			`before "gopherwood cluster backup" has succeeded`, "files", lost)
 	}
-	gone = r.database == nil && slices.ContainsFunc(v.deleted.List(), func(s string) bool { return s != identity })
-	v.gone.Store(gone)
-	return gone
+	missing := slices.DeleteFunc(v.deleted.List(), func(file string) bool { return file == identity })
+	gone := slices.ContainsFunc(missing, func(file string) bool { return filepath.Ext(file) != ".snap" })
+	v.snapshotLost.Store(len(missing) > 0 && !gone)
+	v.gone.Store(gone && r.database == nil)
+	return len(missing) > 0 && r.database == nil
 }
 
 // await pauses the log's writer while the log is gone, and is false when the replica stops.

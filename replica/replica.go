@@ -344,6 +344,7 @@ func (r *Replica) nodeConfig() node.Config {
 		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log,
 		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping, Priority: r.cfg.Priority,
 		InflightBytes: r.cfg.memory.Buffer(), Application: node.Application{Version: r.cfg.Version, Name: r.cfg.Name},
+		SnapshotLost: func() bool { return r.files.snapshotLost.Swap(false) },
 	}
 	r.cfg.timers(&cfg)
 	if r.applier != nil {

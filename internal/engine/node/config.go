@@ -57,6 +57,8 @@ type Config struct {
 	// Interrupted, if not nil, is asked before each command that the node applies itself. After true the node applies
 	// nothing more, and the owner stops it.
 	Interrupted func() bool
+	// SnapshotLost, if not nil, reports once that the newest snapshot's file is gone. The node then writes another.
+	SnapshotLost func() bool
 	// Logger takes what an operator should know. Default: nothing.
 	Logger *slog.Logger
 }

@@ -102,6 +102,7 @@ func outgoingOf(m *pb.Message) outgoing {
 type snapshots struct {
 	index     uint64 // newest
 	bytes     int64  // its payload, 0 if unknown
+	lost      bool   // its file has been deleted
 	taking    *Snapshot
 	awaitsLog bool        // taking is not being written yet, because the log is not durable up to its index
 	ended     []*Snapshot // written, and to be closed once the state machine is restored
@@ -121,6 +122,9 @@ func (s *snapshots) resting(tick uint64) bool { return tick < s.retryTick }
 // long as twice what it describes. Once a burst of commands is over, a part of that is enough: now it disturbs nobody,
 // and a restart has little to apply.
 func (n *Node) maybeSnapshot() {
+	if n.cfg.SnapshotLost != nil && n.cfg.SnapshotLost() {
+		n.snap.lost = true
+	}
 	if n.snap.resting(n.ticks) {
 		return
 	}
@@ -131,7 +135,8 @@ func (n *Node) maybeSnapshot() {
 	if n.queue != nil {
 		limit += n.storage.BytesSince(n.applied.index) // a snapshot would not cover a slow state machine's backlog
 	}
-	if n.storage.BytesSince(n.snap.index) > limit || n.snap.err != nil { // only a success clears a reported failure
+	// Only a success clears a reported failure.
+	if n.storage.BytesSince(n.snap.index) > limit || n.snap.err != nil || n.snap.lost {
 		if err := n.TakeSnapshot(); err != nil {
 			n.log.Error("a snapshot is due, but cannot be taken now", "error", err)
 		}
@@ -172,7 +177,7 @@ func (n *Node) snapshotAfter() int64 {
 
 // TakeSnapshot starts a snapshot of the present state unless one is under way or nothing has changed since the last.
 func (n *Node) TakeSnapshot() error {
-	if n.snap.taking != nil || n.restoring || n.applied.index == n.snap.index {
+	if n.snap.taking != nil || n.restoring || n.applied.index == n.snap.index && !n.snap.lost {
 		return nil
 	}
 	if n.queue != nil {
@@ -229,9 +234,9 @@ func (n *Node) SnapshotTaken(s *Snapshot, bytes int64, err error) {
 		n.log.Error("failed to write a snapshot; the Raft log grows until a snapshot succeeds", "index", s.Meta.GetIndex(), "error", err)
 		return
 	}
-	n.snap.retryTick = 0
+	n.snap.retryTick, n.snap.lost = 0, false
 	if s.Meta.GetIndex() <= n.snap.index {
-		return // one from the leader came meanwhile
+		return // it replaces a lost file, or one from the leader came meanwhile
 	}
 	n.snap.index, n.snap.bytes, n.snap.at = s.Meta.GetIndex(), bytes, s.commands
 	n.storage.SetSnapshot(s.Meta)

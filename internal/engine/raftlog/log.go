@@ -128,6 +128,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, error) {
 		return nil, errors.Join(err, l.segs.close(), l.mark.close())
 	}
 	l.noteBatch(l.writer.durable.Load())
+	l.snaps.newest.Store(l.snapshot.GetIndex())
 	return l, nil
 }
 
@@ -287,13 +288,20 @@ func (l *Log) Prepare() error { return l.segs.prepare(0) }
 // NeedsPrepare says whether Prepare has something to do. Any goroutine.
 func (l *Log) NeedsPrepare() bool { return l.segs.wanted() }
 
-// VitalFiles are the log's directory, and the files without which nothing that is written now can be read again. Any
-// goroutine.
+// VitalFiles are the log's directory, and the files without which nothing that is written now can be read again. A
+// segment or snapshot leaves the list before the log renames or removes it. Any goroutine.
 func (l *Log) VitalFiles() []string {
 	s := l.segs
+	files := []string{l.snaps.dir, s.path(watermarkName)}
+	if index := l.snaps.newest.Load(); l.snaps.has(index) { // the one that founded the log has no file
+		files = append(files, l.snaps.path(index))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return []string{l.snaps.dir, s.path(watermarkName), s.path(seqName(s.live[len(s.live)-1].seq, logSuffix))}
+	for _, g := range s.live {
+		files = append(files, s.path(seqName(g.seq, logSuffix)))
+	}
+	return files
 }
 
 // Watermark writes down which batch is known to be durable, so that if the log's very end rots it is not taken for a torn write. Any goroutine; an

@@ -28,6 +28,7 @@ type snapshots struct {
 	segs    *segments     // removes files in the background
 	older   int           // how many are kept besides the newest
 	partial atomic.Uint64 // numbers files that are being written
+	newest  atomic.Uint64 // index of the one that the log continues from
 
 	mu    sync.Mutex
 	have  []uint64 // indexes, sorted
@@ -75,6 +76,7 @@ func (s *snapshots) has(index uint64) bool {
 func (s *snapshots) keep(index uint64) { s.keepOnly(index, s.older) }
 
 func (s *snapshots) keepOnly(index uint64, older int) {
+	s.newest.Store(index)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stray = slices.DeleteFunc(s.stray, func(stray uint64) bool {
