@@ -2,6 +2,7 @@ package zoocfg
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -33,7 +34,10 @@ func (c *Config) takeEnvironment(getenv func(string) string, dir string) error {
 	vars := newShell(getenv, dir)
 	for _, name := range shellFiles {
 		if dir != "" {
-			vars.source(filepath.Join(dir, name))
+			file := filepath.Join(dir, name)
+			// A dangling link or a directory is what a failed mount leaves, but "environment" is a common name.
+			info, err := os.Lstat(file)
+			vars.source(file, err != nil || info.IsDir() && name == "environment")
 		}
 	}
 	if len(vars.unreadable) > 0 {

@@ -79,7 +79,16 @@ func TestWhereFlagsComeFrom(t *testing.T) {
 		"$(cat)":                     {files: script(`JVMFLAGS="$(cat HERE/flags) -Xmx1g"`), jaas: "/jaas"},
 		"backquotes":                 {files: script("JVMFLAGS=`cat $ZOOBINDIR/flags`"), jaas: "/jaas"},
 		"the host name":              {files: script("JVMFLAGS=" + flag + "/$HOSTNAME/$(hostname)"), jaas: "/" + host + "/" + host},
-		"$(cat) of a missing file":   {files: script(`JVMFLAGS="$(cat HERE/missing)"`), warn: "JVMFLAGS has the output of a command"},
+		"$(cat) of a missing file":   {files: script(`JVMFLAGS="$(cat HERE/missing)"`), err: "missing: this file, which"},
+		"$(cat) of a directory":      {files: script(`A=$(cat HERE/.)`), err: "java.env uses, cannot be read"},
+		"a guarded $(cat)":           {files: script(`[ -f HERE/missing ] && A=$(cat HERE/missing)`)},
+		"an unused default":          {files: script("A=1\nB=${A:-$(cat HERE/missing)}")},
+		"$(cat) of an unknown path":  {files: script(`JVMFLAGS=$(cat $(pwd)/flags)`), warn: "has the output of a command"},
+		"source of a missing file":   {files: script(". HERE/missing"), err: "missing: this file of JVM flags cannot"},
+		"source of a directory":      {files: script(". HERE/."), err: "is a directory"},
+		"a guarded missing file":     {files: script("[ -f HERE/missing ] && . HERE/missing")},
+		"a guarded directory":        {files: script("if [ -f HERE/. ]; then . HERE/.; fi")},
+		"source after a guarded one": {files: script("[ -f HERE/a ] && . HERE/a\n. HERE/b"), err: "b: this file"},
 		"a command in a value":       {files: script("JVMFLAGS=" + flag + "$(find-jaas)"), err: "-Djava.security.auth.login.config uses the output of a command"},
 		"under if":                   {files: script(`if [ -n "$SECURE" ]; then ` + set + "; fi"), err: "java.env" + refusal},
 		"after &&":                   {files: script("[ -f /jaas ] && " + set), err: "java.env" + refusal},
@@ -102,6 +111,28 @@ func TestWhereFlagsComeFrom(t *testing.T) {
 		if checkWarning(t, name, got, c.warn); got.Security.JAASFile != c.jaas {
 			t.Errorf("%s: the JAAS file is %q, want %q", name, got.Security.JAASFile, c.jaas)
 		}
+	}
+}
+
+func TestShellFileThatIsNoFile(t *testing.T) {
+	link := func(file string) error { return os.Symlink(file+".missing", file) }
+	directory := func(file string) error { return os.Mkdir(file, 0o700) }
+	for _, c := range []struct {
+		name   string
+		create func(string) error
+		err    string
+	}{
+		{"java.env", link, "java.env: this file of JVM flags cannot be read"},
+		{"java.env", directory, "java.env: this file of JVM flags cannot be read"},
+		{"environment", link, "environment: this file of JVM flags cannot be read"},
+		{"environment", directory, ""},
+	} {
+		config := write(t, "")
+		if err := c.create(filepath.Join(filepath.Dir(config), c.name)); err != nil {
+			t.Skip(err) // Windows restricts links
+		}
+		_, err := Load(config)
+		checkError(t, c.name, err, c.err)
 	}
 }
 

@@ -33,6 +33,7 @@ type shell struct {
 	file        string
 	nesting     int      // files that have sourced it
 	conditional bool     // one of them does so under a condition
+	guarded     bool     // the current statement is under a condition, so the files that it names need not exist
 	lastTest    []string // the words of the last test command
 }
 
@@ -57,15 +58,21 @@ func newShell(getenv func(string) string, dir string) *shell {
 	return s
 }
 
-// source runs a file, if it exists.
-func (s *shell) source(file string) {
+// source runs a file.
+func (s *shell) source(file string, optional bool) {
 	text, err := textfile.Read(file, maxFileBytes)
 	if err == nil {
 		s.file = file
 		err = s.run(text)
 	}
-	if err != nil && !os.IsNotExist(err) && !errors.Is(err, syscall.EISDIR) {
-		s.unreadable = append(s.unreadable, unreadable(file, "this file of JVM flags", "correct or remove it", err))
+	s.noteError(file, "this file of JVM flags", optional, err)
+}
+
+// noteError records why a file cannot be read, unless it is optional and absent.
+func (s *shell) noteError(file, what string, optional bool, err error) {
+	absent := os.IsNotExist(err) || errors.Is(err, syscall.EISDIR)
+	if err != nil && !(absent && (optional || strings.Contains(file, unknowable))) {
+		s.unreadable = append(s.unreadable, unreadable(file, what, "provide a valid file, or stop using it", err))
 	}
 }
 
@@ -75,7 +82,7 @@ func (s *shell) include(file string, conditional bool) {
 		return
 	}
 	inner := shell{getenv: s.getenv, vars: s.vars, nesting: s.nesting + 1, conditional: conditional}
-	inner.source(file)
+	inner.source(file, s.guarded)
 	s.skipped, s.warnings = append(s.skipped, inner.skipped...), append(s.warnings, inner.warnings...)
 	s.unreadable = append(s.unreadable, inner.unreadable...)
 }
@@ -92,9 +99,11 @@ func (s *shell) output(commands []*syntax.Stmt) string {
 			return host
 		}
 	case len(words) == 2 && words[0] == "cat":
-		if text, err := textfile.Read(words[1], maxFileBytes); err == nil {
+		text, err := textfile.Read(words[1], maxFileBytes)
+		if err == nil {
 			return strings.TrimRight(text, "\n")
 		}
+		s.noteError(words[1], "this file, which "+s.file+" uses,", s.guarded, err)
 	}
 	return unknowable
 }
@@ -130,6 +139,7 @@ func (s *shell) statement(stmt *syntax.Stmt, depth int, conditional bool) {
 		s.statement(list.Y, depth, true)
 		return
 	}
+	s.guarded = conditional
 	words, source, body := s.split(stmt)
 	line := int(stmt.Pos().Line())
 	switch {
@@ -239,15 +249,11 @@ func (s *shell) parameter(p *syntax.ParamExp) string {
 	if p.Exp == nil {
 		return value
 	}
-	switch strings.TrimPrefix(p.Exp.Op.String(), ":") {
-	case "-", "=":
-		return cmp.Or(value, s.word(p.Exp.Word))
-	case "+":
-		if value != "" {
-			return s.word(p.Exp.Word)
-		}
-		return ""
-	case "?":
+	op := strings.TrimPrefix(p.Exp.Op.String(), ":")
+	switch {
+	case value == "" && (op == "-" || op == "="), value != "" && op == "+":
+		return s.word(p.Exp.Word) // only if it is used, because it may read a file
+	case op == "-", op == "=", op == "+", op == "?":
 		return value
 	}
 	return unknowable // ${NAME%.*} and the like
