@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	testDir = "/data/history"
+	testDir = "/history"
 	startMs = 1_800_000_000_000
 )
 

@@ -187,7 +187,7 @@ func TestLowDisk(t *testing.T) {
 	f.must(f.Sync())
 	f.wantHeld("0-200")
 
-	other, _ := f.mem.Create("/data/log")
+	other, _ := f.mem.Create("/log")
 	f.must(other.Truncate(170_000))
 	f.Step()
 	if free, _ := f.mem.Free(testDir); free < 20_000 || f.diskBytes() < 5000 || f.Stats().Problem != "" {
@@ -437,6 +437,34 @@ func TestUnusedJournalCreatesNothing(t *testing.T) {
 	f.Step()
 	if f.must(f.Close()); f.mem.Steps() != 0 {
 		t.Errorf("%d changes to the disk", f.mem.Steps())
+	}
+}
+
+func TestDataDirectoryIsNotRecreated(t *testing.T) {
+	data := t.TempDir()
+	j, err := Open(Options{Dir: filepath.Join(data, DirName), Manual: true, MinFree: -1, SegmentBytes: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer j.Close()
+	write := func(zxid int64) error {
+		j.Append(batchOf(zxid, time.Now().UnixMilli(), "/a", "x"))
+		return j.Sync()
+	}
+	j.Identify("a")
+	if err := errors.Join(write(1), os.Rename(data, data+".away")); err != nil {
+		t.Fatal(err)
+	}
+	for zxid := int64(2); zxid <= 3; zxid++ { // a new segment, and then the sweep after that failure
+		if write(zxid) == nil {
+			t.Error("Sync succeeds without a data directory")
+		}
+	}
+	if _, err := os.Stat(data); !errors.Is(err, os.ErrNotExist) {
+		t.Fatalf("the data directory was recreated: %v", err)
+	}
+	if err := errors.Join(os.Rename(data+".away", data), write(4)); err != nil {
+		t.Fatal(err)
 	}
 }
 

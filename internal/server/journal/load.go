@@ -227,7 +227,7 @@ func (w *writer) loadIdentity() string {
 }
 
 func (w *writer) storeIdentity(ensemble string) error {
-	if err := w.opts.FS.MkdirAll(w.opts.Dir); err != nil {
+	if err := w.makeDir(); err != nil {
 		return err
 	}
 	b := []byte(ensemble)

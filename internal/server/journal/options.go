@@ -12,7 +12,7 @@ import (
 // Options configure a Journal. Only Dir is required.
 type Options struct {
 	FS       vfs.FS        // nil: the operating system's
-	Dir      string        // DirName inside the data directory; the journal creates it
+	Dir      string        // DirName inside the data directory; the journal creates it, but not its parent
 	MaxAge   time.Duration // older segments are deleted; 0: DefaultMaxAge
 	MaxBytes int64         // the oldest segments are deleted beyond it; 0: DefaultMaxBytes
 	MinFree  int64         // history is deleted while less is free; 0: min(DefaultMinFree, 10 %); negative: no bound

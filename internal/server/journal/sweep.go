@@ -76,7 +76,7 @@ func (w *writer) sweepOnce() error {
 
 // removeOthers deletes the journal's files that are not among its segments, oldest first.
 func (w *writer) removeOthers() error {
-	if err := w.opts.FS.MkdirAll(w.opts.Dir); err != nil {
+	if err := w.makeDir(); err != nil {
 		return err
 	}
 	keep := map[string]bool{identityFile: true}

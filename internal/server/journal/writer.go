@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"path/filepath"
 	"time"
 )
 
@@ -30,6 +31,14 @@ type writer struct {
 var errLowDisk = errors.New("the disk has too little free space")
 
 func (w *writer) path(name segmentName) string { return path.Join(w.opts.Dir, name.String()) }
+
+// makeDir creates the directory, but never the data directory: one that was moved away could not be moved back.
+func (w *writer) makeDir() error {
+	if _, err := w.opts.FS.List(filepath.Dir(w.opts.Dir)); isAbsent(err) {
+		return err
+	}
+	return w.opts.FS.MkdirAll(w.opts.Dir)
+}
 
 // step does what is due.
 func (w *writer) step() {
@@ -126,7 +135,7 @@ func (w *writer) write(b *block) (err error) {
 }
 
 func (w *writer) startSegment() (err error) {
-	if err := w.opts.FS.MkdirAll(w.opts.Dir); err != nil {
+	if err := w.makeDir(); err != nil {
 		return err
 	}
 	name := segmentName{number: w.nextNumber}
