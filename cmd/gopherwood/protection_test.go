@@ -53,7 +53,7 @@ func TestCreateComparesTheACLOfAnExistingZnode(t *testing.T) {
 
 // TestListFlagsAreNotReplaced finds the list flags by the examples in their help.
 func TestListFlagsAreNotReplaced(t *testing.T) {
-	list := regexp.MustCompile(`comma-separated|\w,\w|control list`)
+	list := regexp.MustCompile(`comma-separated|\S,\S|control list`)
 	eachFlag(func(command string, _ *pflag.FlagSet, f *pflag.Flag) {
 		if f.Value.Type() != "string" || !list.MatchString(f.Usage) || f.Name == "tls-super-user" { // a DN has commas
 			return
@@ -62,7 +62,9 @@ func TestListFlagsAreNotReplaced(t *testing.T) {
 			t.Errorf("%s --%s: %v, then %v", command, f.Name, first, second)
 		}
 	})
-	for _, line := range []string{"ls --server a:1 --servers b:1", "cluster members --admin a:1 --admin b:1"} {
+	for _, line := range []string{
+		"ls --server a:1 --servers b:1", "cluster members --admin a:1 --admin b:1", "serve --names /a --names /b",
+	} {
 		if _, err := dryRun(strings.Fields(line)...); cliutil.ExitCode(err) != cliutil.ExitUsage {
 			t.Errorf("%s: %v", line, err)
 		}

@@ -9,7 +9,7 @@ import (
 
 // listFlags are the names of the flags that take a comma-separated list as one string.
 var listFlags = []string{
-	"acl", "admin", "admin-hosts", "dns-zone", "follow", "from", "gone", "masters", "options", "peers",
+	"acl", "admin", "admin-hosts", "dns-zone", "follow", "from", "gone", "masters", "names", "options", "peers",
 	"server", "servers",
 }
 
