@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -58,6 +59,40 @@ func TestReleaseNames(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestNamesThatAreNoYAMLStrings(t *testing.T) {
+	unquoted := regexp.MustCompile(`(?i)(name|key)s?: \[?(123|no|true|null|1000)[]},\n]`)
+	for _, folder := range []string{chartFolder, arkFolder} {
+		for values, want := range map[string]string{
+			`nameOverride: "123"`:                                   "a-123",
+			`nameOverride: "no"`:                                    "a-no",
+			`fullnameOverride: "true"`:                              "true",
+			`fullnameOverride: b---`:                                "b",
+			`nameOverride: b---`:                                    "a-b",
+			`{nameOverride: My_App, fullnameOverride: b}`:           "b",
+			`{priorityClassName: "1000", fullnameOverride: "null"}`: "null",
+		} {
+			text, _, err := chart.Render(folder, common.ReleaseOptions{Name: "a", Namespace: "prod"}, parse(t, values))
+			if bare := unquoted.FindString(text); bare != "" {
+				t.Errorf("%s with %s: %s", folder, values, bare)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := template(t, folder, "a", values).StatefulSet.Name; got != want {
+				t.Errorf("%s with %s: the name is %q, want %q", folder, values, got, want)
+			}
+		}
+		options := common.ReleaseOptions{Name: "a", Namespace: "prod"}
+		if _, _, err := chart.Render(folder, options, parse(t, "nameOverride: My_App")); err == nil {
+			t.Errorf("%s: an invalid name is accepted", folder)
+		}
+	}
+}
+
+func TestNullMountValues(t *testing.T) {
+	template(t, arkFolder, "a", "mount: {priorityClassName: null, namespaces: null}")
 }
 
 // A new name changes an immutable object, and the servers need a key that the existing one lacks.

@@ -5,34 +5,34 @@ kind: ConfigMap
 metadata:
   name: gopherwood.gopherwood.name
   labels:
-    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/name: "gopherwood"
     app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
   annotations:
     argocd.argoproj.io/sync-wave: "-1"
 immutable: true
 data:
-  gopherwood: Under another name the servers would get empty volumes.
+  "gopherwood": Under another name the servers would get empty volumes.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: gopherwood
+  name: "gopherwood"
   labels:
-    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/name: "gopherwood"
     app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: gopherwood
+      app.kubernetes.io/name: "gopherwood"
       app.kubernetes.io/instance: "gopherwood"
   policyTypes: [Ingress]
   ingress:
     - from: # peer traffic
         - podSelector:
             matchLabels:
-              app.kubernetes.io/name: gopherwood
+              app.kubernetes.io/name: "gopherwood"
               app.kubernetes.io/instance: "gopherwood"
     - ports:
         - port: client
@@ -42,31 +42,31 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: gopherwood
+  name: "gopherwood"
   labels:
-    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/name: "gopherwood"
     app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: gopherwood
+      app.kubernetes.io/name: "gopherwood"
       app.kubernetes.io/instance: "gopherwood"
 ---
 # Client service: routes to ready servers.
 apiVersion: v1
 kind: Service
 metadata:
-  name: gopherwood
+  name: "gopherwood"
   labels:
-    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/name: "gopherwood"
     app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
 spec:
   type: ClusterIP
   selector:
-    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/name: "gopherwood"
     app.kubernetes.io/instance: "gopherwood"
   ports:
     - name: client
@@ -79,7 +79,7 @@ kind: Service
 metadata:
   name: gopherwood-headless
   labels:
-    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/name: "gopherwood"
     app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: headless
@@ -87,7 +87,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/name: "gopherwood"
     app.kubernetes.io/instance: "gopherwood"
   ports:
     - name: client
@@ -103,9 +103,9 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: gopherwood
+  name: "gopherwood"
   labels:
-    app.kubernetes.io/name: gopherwood
+    app.kubernetes.io/name: "gopherwood"
     app.kubernetes.io/instance: "gopherwood"
     app.kubernetes.io/version: "0.6.0"
 spec:
@@ -116,12 +116,12 @@ spec:
     type: RollingUpdate
   selector:
     matchLabels:
-      app.kubernetes.io/name: gopherwood
+      app.kubernetes.io/name: "gopherwood"
       app.kubernetes.io/instance: "gopherwood"
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: gopherwood
+        app.kubernetes.io/name: "gopherwood"
         app.kubernetes.io/instance: "gopherwood"
       annotations:
         gopherwood/zoo.cfg: |
@@ -230,7 +230,7 @@ spec:
         - name: name-record
           configMap:
             name: gopherwood.gopherwood.name
-            items: [{key: gopherwood, path: name}]
+            items: [{key: "gopherwood", path: name}]
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

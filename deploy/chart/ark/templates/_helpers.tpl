@@ -24,7 +24,7 @@ must leave that template alone. Where lookup finds nothing it changes, which res
 {{- define "ark.mountVersion" -}}
 {{- $mount := .Values.mount -}}
 {{- $repository := print .Values.image.repository ":" -}}
-{{- $version := dict "image" (include "gopherwood.image" .) "priorityClassName" $mount.priorityClassName "kept" false -}}
+{{- $version := dict "image" (include "gopherwood.image" .) "priorityClassName" (get $mount "priorityClassName") "kept" false -}}
 {{- $live := lookup "apps/v1" "DaemonSet" .Release.Namespace (print (include "gopherwood.fullname" .) "-mount") -}}
 {{- if get $mount "imageTag" -}}
 {{- $_ := set $version "image" (print $repository $mount.imageTag) -}}
@@ -34,7 +34,7 @@ must leave that template alone. Where lookup finds nothing it changes, which res
 {{- if and (hasPrefix $repository $image) (ne $image $version.image) -}}
 {{- $_ := set (set $version "image" $image) "kept" true -}}
 {{- /* Mounts of 0.5.0 have no class, and get the default one together with their next image. */ -}}
-{{- if and (not (get $pod "priorityClassName")) (eq $mount.priorityClassName "system-node-critical") -}}
+{{- if and (not (get $pod "priorityClassName")) (eq (get $mount "priorityClassName") "system-node-critical") -}}
 {{- $_ = set $version "priorityClassName" "" -}}
 {{- end -}}
 {{- end -}}

@@ -78,7 +78,7 @@ spec:
   {{- with include "gopherwood.placement" . | trim }}{{ . | nindent 2 }}{{ end }}
   {{- if $readsNodes }}
   {{- if not .Values.topologySpreadConstraints }}{{ include "ark.spread" . | nindent 2 }}{{ end }}
-  serviceAccountName: {{ include "gopherwood.fullname" . }}
+  serviceAccountName: {{ include "gopherwood.fullname" . | quote }}
   initContainers: {{- include "ark.rackContainer" . | nindent 4 }}
   {{- end }}
   containers:

@@ -11,7 +11,7 @@ metadata:
 spec:
   matchConstraints:
     resourceRules:
-      - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets], resourceNames: [{{ $name }}]}
+      - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets], resourceNames: [{{ quote $name }}]}
       - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [daemonsets], resourceNames: [{{ $name }}-mount]}
   variables:
     - name: tls
@@ -78,6 +78,6 @@ spec:
       matchExpressions:
         - key: kubernetes.io/metadata.name
           operator: In
-          values: {{ append $mount.namespaces .Release.Namespace | uniq | toJson }}
+          values: {{ append (get $mount "namespaces" | default list) .Release.Namespace | uniq | toJson }}
 {{- end }}
 {{- end }}

@@ -36,7 +36,7 @@ data:
         {{- include "ark.secretVolume" $client | nindent 8 }}
         {{- if $mount.enabled }}
         - name: ark
-          persistentVolumeClaim: {claimName: {{ $name }}}
+          persistentVolumeClaim: {claimName: {{ quote $name }}}
         {{- end }}
       containers:
         - name: test

@@ -75,7 +75,7 @@ spec:
         - name: volumes
           hostPath: {path: {{ $parent }}, type: DirectoryOrCreate}
         {{- include "ark.secretVolume" $client | nindent 8 }}
-{{- if hasPrefix "system-" $mount.priorityClassName }}
+{{- if hasPrefix "system-" (get $mount "priorityClassName") }}
 ---
 # Some clusters, such as GKE's, admit pods of a system class only in a namespace that has a quota for it.
 apiVersion: v1
@@ -88,7 +88,7 @@ spec:
   scopeSelector:
     matchExpressions: [{scopeName: PriorityClass, operator: In, values: [{{ $mount.priorityClassName }}]}]
 {{- end }}
-{{- range $namespace := append $mount.namespaces .Release.Namespace | uniq }}
+{{- range $namespace := append (get $mount "namespaces" | default list) .Release.Namespace | uniq }}
 {{- range $mode := list "ReadWriteMany" "ReadOnlyMany" }}
 {{- $claimName := print $name (ternary "-read-only" "" (eq $mode "ReadOnlyMany")) }}
 {{- $directory := ternary "/read-only" "" (eq $mode "ReadOnlyMany") }}
@@ -114,14 +114,14 @@ spec:
   capacity: {storage: 1Gi} # required, and no limit
   storageClassName: ""
   persistentVolumeReclaimPolicy: Retain
-  claimRef: {namespace: {{ quote $namespace }}, name: {{ $claimName }}}
+  claimRef: {namespace: {{ quote $namespace }}, name: {{ quote $claimName }}}
   # A pod waits until the node's mount has made this directory. A local volume would be chowned for each fsGroup.
   hostPath: {path: {{ $parent }}/{{ $name }}{{ $directory }}, type: Directory}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: {{ $claimName }}
+  name: {{ quote $claimName }}
   namespace: {{ quote $namespace }}
   labels: {{- include "gopherwood.labels" $ | nindent 4 }}
 spec:

@@ -5,7 +5,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
   annotations:
     gopherwood/pod-template: {{ sha256sum $template | quote }} # tells the next upgrade whether it restarts the pods

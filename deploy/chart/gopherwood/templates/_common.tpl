@@ -1,7 +1,7 @@
 {{/* What the charts gopherwood and ark share. Edit it in the chart gopherwood; "make deploy" copies it. */}}
 
 {{- define "gopherwood.name" -}}
-{{- default .Chart.Name .Values.nameOverride | trunc 40 | trimSuffix "-" }}
+{{- default .Chart.Name .Values.nameOverride | trunc 40 | trimAll "-._" }}
 {{- end }}
 
 {{/* The pods' names are this and a number. A service's name starts with a letter, and has 63 characters and no dot. */}}
@@ -13,11 +13,11 @@
 {{- if regexMatch "^[0-9]" $name -}}
 {{- $name = printf "%s-%s" .Chart.Name .Release.Name -}}
 {{- end -}}
-{{- .Values.fullnameOverride | default $name | replace "." "-" | trunc 50 | trimSuffix "-" }}
+{{- .Values.fullnameOverride | default $name | replace "." "-" | trunc 50 | trimAll "-" }}
 {{- end }}
 
 {{- define "gopherwood.selector" -}}
-app.kubernetes.io/name: {{ include "gopherwood.name" . }}
+app.kubernetes.io/name: {{ include "gopherwood.name" . | quote }}
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
@@ -70,7 +70,7 @@ nodeSelector: {{- toYaml . | nindent 2 }}
 tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- with .Values.priorityClassName }}
-priorityClassName: {{ . }}
+priorityClassName: {{ quote . }}
 {{- end }}
 {{- end }}
 
@@ -101,14 +101,14 @@ metadata:
     argocd.argoproj.io/sync-wave: "-1"
 immutable: true
 data:
-  {{ include "gopherwood.fullname" . }}: Under another name the servers would get empty volumes.
+  {{ include "gopherwood.fullname" . | quote }}: Under another name the servers would get empty volumes.
 {{- end }}
 
 {{- define "gopherwood.nameVolume" -}}
 - name: name-record
   configMap:
     name: {{ .Chart.Name | lower }}.{{ .Release.Name }}.name
-    items: [{key: {{ include "gopherwood.fullname" . }}, path: name}]
+    items: [{key: {{ include "gopherwood.fullname" . | quote }}, path: name}]
 {{- end }}
 
 {{/* The source of a volume with tls.crt, tls.key and ca.crt. Takes secret, and caConfigMap, which may be empty. */}}
@@ -144,7 +144,7 @@ nodeSelector and tolerations. */}}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .name }}
+  name: {{ quote .name }}
   labels: {{- include "gopherwood.labels" .root | nindent 4 }}
   annotations:
     helm.sh/hook: {{ .hook }}
@@ -185,7 +185,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "gopherwood.fullname" . }}
+  name: {{ include "gopherwood.fullname" . | quote }}
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
@@ -204,7 +204,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ include "gopherwood.fullname" $root }}
+  name: {{ include "gopherwood.fullname" $root | quote }}
   labels:
     {{- include "gopherwood.labels" $root | nindent 4 }}
     {{- with .serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
@@ -231,7 +231,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "gopherwood.fullname" $root }}
+  name: {{ include "gopherwood.fullname" $root | quote }}
   labels:
     {{- include "gopherwood.labels" $root | nindent 4 }}
     {{- with .prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}

@@ -10,7 +10,7 @@ Pods of chart versions up to 0.3.0 read zoo.cfg from this ConfigMap. It stays as
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
 data: {{- toYaml $old.data | nindent 2 }}
 {{- end }}

@@ -2,7 +2,7 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "gopherwood.fullname" . }}
+  name: {{ include "gopherwood.fullname" . | quote }}
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
 spec:
   podSelector:

@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "gopherwood.fullname" . }}
+  name: {{ include "gopherwood.fullname" . | quote }}
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
   {{- with .Values.service.annotations }}
   annotations: {{- toYaml . | nindent 4 }}

@@ -4,7 +4,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
   {{- if include "gopherwood.checksUpgrades" . }}
   annotations:
