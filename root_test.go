@@ -38,8 +38,8 @@ internal/ark:       filecache storage chunkstore backup client masters database 
 internal/ark:       chain detector rebalance fusedev buffer namespace kv topology codec leaseclock recent placement sum unixmode foreground workerpool
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
-internal:           sasl/krb5 certs lease lineage sasl certs/keystore bytesize filewatch fstab idle member memlimit poll
-internal:           logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs virtualtime webui concurrent
+internal:           sasl/krb5 certs lease lineage sasl certs/keystore bytesize concurrent filewatch fstab idle member memlimit poll
+internal:           logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs virtualtime webui
 `
 
 // programs are the directories that may import any package, and that no listed package may import.

@@ -3,12 +3,13 @@ package concurrent
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/virtualtime"
 )
 
 func TestSleepEndsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		began := time.Now()
