@@ -23,6 +23,8 @@ import (
 
 	"golang.org/x/term"
 
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/server"
 	"gopherwood/internal/sim"
 	"gopherwood/internal/sim/planted"
 )
@@ -35,6 +37,9 @@ const (
 
 func main() {
 	debug.SetGCPercent(400) // a simulation is garbage, mostly
+	sim.ReadinessOf = func(s *server.Server) func() (bool, string) {
+		return adminserver.New(adminserver.Config{}, s).Ready
+	}
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 

@@ -4,11 +4,15 @@ import (
 	"math"
 	"time"
 
-	"gopherwood/internal/ops/adminserver"
+	front "gopherwood/internal/server"
 	expiry "gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
+
+// ReadinessOf returns the code behind a server's /readyz. A program that runs pairs of faults sets it: an import would
+// give all of the admin port's dependencies to the users of replicatest.
+var ReadinessOf func(*front.Server) func() (ready bool, reason string)
 
 // pairRun runs a faultPair, and compares the service that clients get with what the faults leave possible.
 type pairRun struct {
@@ -29,12 +33,12 @@ type pairRun struct {
 
 // monitor is a client that keeps writing through one server, and a load balancer that polls that server's /readyz.
 type monitor struct {
-	server   *server
-	client   *zkClient
-	link     *zkLink // the client's, at the last check
-	wroteAt  int64   // when a write last succeeded
-	operator *adminserver.Operator
-	process  *process // that operator belongs to
+	server  *server
+	client  *zkClient
+	link    *zkLink // the client's, at the last check
+	wroteAt int64   // when a write last succeeded
+	ready   func() (bool, string)
+	process *process // that ready belongs to
 
 	sparedSince  int64 // since when no fault has touched the server or its links
 	readySince   int64 // since when it has been ready without interruption
@@ -247,11 +251,11 @@ func (m *monitor) pollReadiness() (ready bool, reason string) {
 	}
 	sv, status := p.audit.service(), p.node.Status()
 	if m.process != p {
-		m.process, m.operator = p, adminserver.New(adminserver.Config{}, sv.srv)
+		m.process, m.ready = p, ReadinessOf(sv.srv)
 	}
 	sv.status.Blocked, sv.status.Stalled, sv.status.DiskFull = status.Blocked, status.Stalled, p.noSpace
 	sv.status.CommitWait = time.Duration(status.CommitWaitMs) * time.Millisecond
-	return m.operator.Ready()
+	return m.ready()
 }
 
 // addClientOf adds a client that knows only one server, and sends no random requests.

@@ -3,8 +3,14 @@ package sim
 import (
 	"testing"
 
+	"gopherwood/internal/ops/adminserver"
+	front "gopherwood/internal/server"
 	"gopherwood/internal/testenv"
 )
+
+func init() {
+	ReadinessOf = func(s *front.Server) func() (bool, string) { return adminserver.New(adminserver.Config{}, s).Ready }
+}
 
 // TestPairs runs pairs of faults. In seed 263, the leader has a full disk and a broken link.
 func TestPairs(t *testing.T) {
