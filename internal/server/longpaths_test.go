@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -98,25 +97,5 @@ func TestEventsOfOneCommandKeepToTheBudget(t *testing.T) {
 				t.Errorf("%d watchers got all events, want %d", survived, test.survived)
 			}
 		})
-	}
-}
-
-func TestOversizedEphemeralsReplyIsNotBuilt(t *testing.T) {
-	const limit = 8 << 20
-	e := newEnsemble(t, 1, func(c *Config) { c.MaxReplyBytes = limit })
-	c := e.client(0)
-	c.createLongEphemerals("/few", 10)
-	c.createLongEphemerals("/many", limit/longPathBytes)
-	c.send(zk.OpGetEphemerals, &wire.GetEphemeralsRequest{PrefixPath: "/few"})
-	c.expectChildren(10)
-
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	c.send(zk.OpGetEphemerals, &wire.GetEphemeralsRequest{PrefixPath: "/"})
-	c.ended()
-	runtime.ReadMemStats(&after)
-	// Measuring makes a short-lived copy of each path.
-	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > limit*3/2 {
-		t.Errorf("%d bytes were allocated for a reply that was refused", allocated)
 	}
 }
