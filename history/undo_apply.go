@@ -13,7 +13,7 @@ import (
 
 // ApplyOptions says how to apply a plan.
 type ApplyOptions struct {
-	// RaiseLevel allows raising the feature level, after which no server can be downgraded.
+	// RaiseLevel allows raising the feature level, which the first undo needs on servers of 0.5.0.
 	RaiseLevel bool
 	// WidenAccess allows the steps in Plan.Access that widen access.
 	WidenAccess bool

@@ -90,14 +90,12 @@ func TestUndoRestoresVersionsAndCounters(t *testing.T) {
 	p := r.plan(h, history.UndoOptions{Path: "/app", To: at(to)})
 	wantSteps(t, p, "setSequence /app/again", "create /app/again/item-0000000000", "create /app/edited", "create /app/kept",
 		"create /app/queue", "create /app/queue/item-0000000001")
-	if p.Revive != change.ReviveNeedsLevel {
+	if p.Revive != change.ReviveReady {
 		t.Errorf("Revive = %q", p.Revive)
 	}
-	_, err := h.Apply(t.Context(), p, history.ApplyOptions{})
-	wantError(t, err, history.ErrNeedsLevel)
-	unaware := *p
-	unaware.Revive = change.ReviveReady
-	_, err = h.Apply(t.Context(), &unaware, history.ApplyOptions{})
+	ofLastRelease := *p
+	ofLastRelease.Revive = change.ReviveNeedsLevel
+	_, err := h.Apply(t.Context(), &ofLastRelease, history.ApplyOptions{})
 	wantError(t, err, history.ErrNeedsLevel)
 	if r.now() != p.Through {
 		t.Error("a refused undo has written")
@@ -507,9 +505,6 @@ func TestPlainUndo(t *testing.T) {
 	result, err := h.Apply(t.Context(), p, history.ApplyOptions{Conn: r.Client(r.Members[0], deaf)})
 	if err != nil || result.Done != 2 || len(result.Failed) != 1 || !errors.Is(result.Failed[0].Err, history.ErrConflict) {
 		t.Errorf("got %+v, %v", result, err)
-	}
-	if state := h.Status(t.Context())[0].Status.Revive; state != change.ReviveNeedsLevel {
-		t.Errorf("the feature level has changed: %s", state)
 	}
 }
 

@@ -95,11 +95,11 @@ func TestHistoryAndUndo(t *testing.T) {
 	s.expect(0, "diff /app --from "+v1, "^deleted /app/config\n-v1$", "^5 znodes differ")
 
 	out := s.expect(0, "history /app/config", `delete +digest:bob +127\.0\.0\.1 +0x\w+ +was "v2"$`, "!secret",
-		"^History is available since", `together with /app \(5 znodes\)`, "no server can be downgraded")
+		"^History is available since", `together with /app \(5 znodes\)`, "!downgraded")
 	undo := suggested(t, out)
-	s.expect(0, strings.TrimSuffix(undo, " --apply"), "recreate 5 znodes", "no server can be downgraded", "Nothing was changed", `--through 0x\w+ --session 0x\w+ --apply$`)
+	s.expect(0, strings.TrimSuffix(undo, " --apply"), "recreate 5 znodes", "!downgraded", "Nothing was changed", `--through 0x\w+ --session 0x\w+ --apply$`)
 	s.expect(cliutil.ExitNoNode, "stat /app")
-	s.expect(0, undo+" --json", `"raisesLevel":true`, `"result":\{"done":5,"failed":\[\]\}`, "^Warning: the first undo")
+	s.expect(0, undo+" --json", `"result":\{"done":5,"failed":\[\]\}`, "!Warning")
 	s.expect(0, undo, "nothing to do", "!downgraded")
 	s.expect(0, "create -s '/app/my q/n-'", "n-0000000002")
 	s.expect(0, "history /app/config --after "+v1, `create \(undo\)`, "!gopherwood undo", `!"v1"`)

@@ -47,7 +47,7 @@ type ReviveState string
 const (
 	// ReviveReady means that it does.
 	ReviveReady ReviveState = "ready"
-	// ReviveNeedsLevel means that the first revival raises the feature level, after which no server can be downgraded.
+	// ReviveNeedsLevel means that the first revival raises the feature level. Only servers of 0.5.0 report it.
 	ReviveNeedsLevel ReviveState = "needsLevel"
 	// ReviveMigrating means that ZooKeeper is the source of truth or a standby, and could not apply them.
 	ReviveMigrating ReviveState = "migrating"

@@ -25,11 +25,11 @@ func ReviveValues(raiseLevel bool) url.Values {
 	return url.Values{}
 }
 
-// ParseRevive decodes the parameters of a request to PathRevive.
-func ParseRevive(raw string) (raiseLevel bool, err error) {
+// CheckReviveQuery validates the parameters of a request to PathRevive. Only servers of 0.5.0 act on raiseLevel.
+func CheckReviveQuery(raw string) error {
 	p := newParams(raw, "raiseLevel")
-	raiseLevel = p.flag("raiseLevel")
-	return raiseLevel, p.err
+	p.flag("raiseLevel")
+	return p.err
 }
 
 // EncodeRevivals returns the body of a request with BinaryType, which costs much less than JSON.

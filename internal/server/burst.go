@@ -107,7 +107,7 @@ func (r *run) request(frame []byte) error {
 		c.srv.keeper.greet(r, h.Type, body)
 	}
 	if class == classUnknown {
-		class = c.srv.keeper.classOf(r, h.Type)
+		class = c.srv.keeper.classOf(h.Type)
 	}
 	if c.readOnly && (class == classWrite || class == classSync || class == classReconfig) {
 		return r.refuseWrite(&h)
@@ -257,7 +257,7 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 	if err != nil {
 		return r.malformed(h, err)
 	}
-	if c.srv.quotas.refuse(r, h) || c.srv.sequences.refuse(r, h) {
+	if c.srv.quotas.refuse(r, h) {
 		return nil
 	}
 	grant, refused := c.srv.memory.refuse(r, h)

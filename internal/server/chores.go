@@ -18,7 +18,7 @@ func (c *chores) run() {
 func (c *chores) round(age time.Duration) {
 	s := c.srv
 	s.history.housekeep()
-	s.keeper.housekeep()
+	s.keeper.logActivation()
 	s.replay.housekeep(s, age)
 	s.slow.Write(s.log)
 	s.sequences.warn(s.log, age)

@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/follow"
-	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -128,9 +127,6 @@ func (m *Migration) carryOut(c replica.Command) {
 	}
 	m.followChanged(false)
 	m.srv.lead.Restored()
-	if m.srv.caughtUp.Load() { // replaying an old cutover must not prevent a downgrade
-		m.wants.Store(true)
-	}
 	m.srv.log.Info("cutover complete: this ensemble is now the source of truth instead of ZooKeeper", "zxid", hex(m.srv.tree.LastZxid()))
 }
 
@@ -204,9 +200,6 @@ func (h *followed) Propose(command []byte, done func(zk.Code, error)) error {
 	}
 	return h.rep.Propose(command, outcome(done))
 }
-
-// RequestLevel implements follow.Ensemble.
-func (h *followed) RequestLevel(level int) { h.rep.ToLeader(leadership.LevelMessage(level)) }
 
 // outcome is a waiter that wants to know the code.
 type outcome func(zk.Code, error)

@@ -57,6 +57,9 @@ func (c *conn) handshake() error {
 	if err := c.catchUp(req.LastZxidSeen); err != nil {
 		return err
 	}
+	if err := c.srv.requireBaseLevel(); err != nil {
+		return err
+	}
 	if c.srv.cfg.LocalSessions {
 		if done, err := c.openLocal(&req); done || err != nil {
 			return err

@@ -37,7 +37,7 @@ func (r *recording) init(s *Server) tree.Options {
 // next is called before each command is applied, with the stamp that its changes get.
 func (r *recording) next(c *replica.Command, stampMs int64) {
 	if r.journal == nil || c.Index == r.index {
-		r.stampMs = stampMs // tree.LevelClock begins within an entry
+		r.stampMs = stampMs // the stamp changes within the entry that raises the feature level
 		return
 	}
 	switch {

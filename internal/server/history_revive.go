@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -15,10 +14,8 @@ import (
 
 // Errors of Revive after which nothing was changed.
 var (
-	ErrNeedsLevel       = errors.New("the first undo raises the ensemble's feature level, after which no server can be downgraded; allow that, or use --plain")
-	ErrLevelUnsupported = errors.New("undo needs all servers to be running a version that supports it, and some are down or older; start or upgrade them, or use --plain")
-	ErrMigrating        = errors.New("ZooKeeper is the source of truth or a standby, and cannot restore sequence counters; finish the migration, or use --plain")
-	ErrInvalidRevival   = errors.New("invalid batch")
+	ErrMigrating      = errors.New("ZooKeeper is the source of truth or a standby, and cannot restore sequence counters; finish the migration, or use --plain")
+	ErrInvalidRevival = errors.New("invalid batch")
 )
 
 // ReviveResult is the outcome of a batch.
@@ -30,13 +27,9 @@ type ReviveResult struct {
 
 // ReviveState says whether the ensemble accepts revivals, as far as this server knows.
 func (h *History) ReviveState() (state change.ReviveState) {
+	state = change.ReviveMigrating
 	h.srv.Read(func(t *tree.Tree) {
-		switch {
-		case !tree.AcceptsRevivals(t):
-			state = change.ReviveMigrating
-		case t.Level() < tree.LevelRevive:
-			state = change.ReviveNeedsLevel
-		default:
+		if tree.AcceptsRevivals(t) {
 			state = change.ReviveReady
 		}
 	})
@@ -45,12 +38,15 @@ func (h *History) ReviveState() (state change.ReviveState) {
 
 // Revive applies a batch of an undo with the permissions of ids, whose first is an address. After an error other than
 // those above, the outcome is unknown.
-func (h *History) Revive(ctx context.Context, ids []zk.ID, batch []change.Revival, raiseLevel bool) (ReviveResult, error) {
+func (h *History) Revive(ctx context.Context, ids []zk.ID, batch []change.Revival) (ReviveResult, error) {
 	s := h.srv
 	if err := h.validate(ids, batch); err != nil {
 		return ReviveResult{}, err
 	}
-	if err := h.reachLevel(ctx, raiseLevel); err != nil {
+	if err := h.checkRevivable(); err != nil {
+		return ReviveResult{}, err
+	}
+	if err := s.requireBaseLevel(); err != nil {
 		return ReviveResult{}, err
 	}
 	if slices.ContainsFunc(batch, func(w change.Revival) bool { return w.Action == change.ActionCreate || len(w.Data) > 0 }) {
@@ -113,9 +109,8 @@ func (h *History) validate(ids []zk.ID, batch []change.Revival) error {
 	return nil
 }
 
-// reachLevel returns nil once the ensemble accepts revivals. The level is requested only during the call, so a refused undo
-// does not raise it later.
-func (h *History) reachLevel(ctx context.Context, raise bool) error {
+// checkRevivable returns nil if the ensemble accepts revivals.
+func (h *History) checkRevivable() error {
 	s := h.srv
 	if h.ReviveState() == change.ReviveReady && s.isServing(s.cfg.ElectionGrace) {
 		return nil
@@ -123,27 +118,10 @@ func (h *History) reachLevel(ctx context.Context, raise bool) error {
 	if err := ReadBarrier(s, reviveTimeout); err != nil { // this server may not have seen the latest state
 		return err
 	}
-	for until, asked := s.now()+int64(levelPatience), false; ; asked = true {
-		switch state := h.ReviveState(); {
-		case state == change.ReviveMigrating:
-			return ErrMigrating
-		case state == change.ReviveReady:
-			if asked {
-				s.log.Warn("an undo has raised the feature level; servers can no longer be downgraded to a version without undo", "level", tree.LevelRevive)
-			}
-			return nil
-		case !raise:
-			return ErrNeedsLevel
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case s.now() >= until:
-			return ErrLevelUnsupported
-		}
-		s.rep.ToLeader(leadership.LevelMessage(tree.LevelRevive))
-		if !s.pause(levelRetry) {
-			return ErrServerClosed
-		}
+	if h.ReviveState() != change.ReviveReady {
+		return ErrMigrating
 	}
+	return nil
 }
 
 // withInterimACLs lets the caller create children under revived nodes whose ACL would deny that, and then set that ACL. It
@@ -179,7 +157,7 @@ func (h *History) propose(ctx context.Context, data []byte) (ReviveResult, error
 				return ReviveResult{}, err
 			}
 		}
-		if outcome, ok := receive(&s.runner, w.done, levelRetry); ok {
+		if outcome, ok := receive(&s.runner, w.done, reviveRetry); ok {
 			return outcome.result, outcome.err
 		}
 		if s.isClosed() {

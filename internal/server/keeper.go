@@ -3,7 +3,6 @@ package server
 import (
 	"sync/atomic"
 
-	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
@@ -33,64 +32,25 @@ const (
 type keeper struct {
 	srv *Server // constant
 
-	// atomic
-	active     atomic.Bool  // the ensemble applies Keeper's writes
-	needsLevel atomic.Bool  // it would, if all members supported them
-	deadlineNs atomic.Int64 // end of the wait for the level, shared by all connections; 0: not begun
-
-	// owned by the chores
-	announced, wasActive bool
+	active    atomic.Bool // the ensemble applies Keeper's writes
+	wasActive bool        // owned by the chores
 }
 
 // update is called under the tree's write lock after it has changed.
 func (k *keeper) update(t *tree.Tree) {
-	if !k.srv.cfg.KeeperExtensions {
-		return
-	}
-	active := tree.AcceptsKeeperWrites(t)
-	if needs := !active && tree.AcceptsRevivals(t); k.active.Load() != active || k.needsLevel.Load() != needs {
+	if active := k.srv.cfg.KeeperExtensions && tree.AcceptsKeeperWrites(t); active != k.active.Load() {
 		k.active.Store(active)
-		k.needsLevel.Store(needs)
 	}
 }
 
-// wantsLevel is false until the server knows that no migration is under way, during which a downgrade must stay possible.
-func (k *keeper) wantsLevel() bool {
-	s := k.srv
-	return k.needsLevel.Load() && s.caughtUp.Load() && s.IsServing()
-}
-
-// housekeep asks the leader for the level.
-func (k *keeper) housekeep() {
+// logActivation logs when the extensions have become available.
+func (k *keeper) logActivation() {
 	if active := k.active.Load(); active != k.wasActive && k.srv.caughtUp.Load() {
-		if k.wasActive = active; active {
+		k.wasActive = active
+		if active {
 			k.srv.log.Info("Keeper's extensions are offered to new sessions")
 		}
 	}
-	if !k.wantsLevel() {
-		return
-	}
-	if !k.announced {
-		k.announced = true
-		k.srv.log.Info("keeperExtensions raises the feature level once all servers support it; they can then no longer be downgraded to a version without it", "level", tree.LevelKeeper)
-	}
-	k.srv.rep.ToLeader(leadership.LevelMessage(tree.LevelKeeper))
-}
-
-// await gives an ensemble that has just started a moment to reach the level, because a client asks only once per session.
-// The caller holds no lock.
-func (k *keeper) await() bool {
-	s := k.srv
-	for k.wantsLevel() {
-		k.deadlineNs.CompareAndSwap(0, s.now()+int64(levelPatience))
-		if s.now() >= k.deadlineNs.Load() {
-			break
-		}
-		if s.rep.ToLeader(leadership.LevelMessage(tree.LevelKeeper)); !s.pause(levelRetry) {
-			break
-		}
-	}
-	return k.active.Load()
 }
 
 // greet chooses a connection's dialect by its first request after authentication.
@@ -99,25 +59,25 @@ func (k *keeper) greet(r *run, op zk.OpCode, body []byte) {
 	path, watch := d.String(), d.Bool()
 	chosen := dialectZooKeeper
 	if op == zk.OpGetData && !watch && (path == keeperFlagsPath || path == keeperVersionPath) {
-		r.release()
-		if chosen = dialectFallback; path == keeperFlagsPath && k.await() {
+		chosen = dialectFallback
+		if path == keeperFlagsPath && k.active.Load() {
 			chosen = dialectKeeper
 		} else if path == keeperFlagsPath {
-			k.srv.noisy.warn("a client asked for Keeper's extensions and continues without them: they need all servers to support them, and no ZooKeeper to lead or stand by", "client", r.c)
+			k.srv.noisy.warn("a client asked for Keeper's extensions and continues without them, because a ZooKeeper leads or stands by", "client", r.c)
 		}
 	}
 	r.c.dialect = chosen
 }
 
 // classOf is what to do with a request that ZooKeeper does not know.
-func (k *keeper) classOf(r *run, op zk.OpCode) class {
+func (k *keeper) classOf(op zk.OpCode) class {
 	switch op {
 	case zk.OpFilteredList, zk.OpCheckNotExists:
 		if k.srv.cfg.KeeperExtensions {
 			return classRead
 		}
 	case zk.OpCreateIfNotExists, zk.OpRemoveRecursive:
-		if r.release(); k.await() {
+		if k.active.Load() {
 			return classWrite
 		}
 	}

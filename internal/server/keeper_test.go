@@ -8,30 +8,24 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"gopherwood/internal/member"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/server/audit"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
-	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
 
 const advertised = "\xf8\x00"
 
-// withKeeper is an ensemble with the extensions that has reached their level.
+// withKeeper is an ensemble with the extensions.
 func withKeeper(t *testing.T, n int, change func(*Config)) *ensemble {
-	e := newEnsemble(t, n, func(c *Config) {
+	return newEnsemble(t, n, func(c *Config) {
 		if c.KeeperExtensions = true; change != nil {
 			change(c)
 		}
 	})
-	e.propose(0, &tree.Command{Kind: tree.KindLevel, Level: tree.LevelKeeper})
-	e.quiet()
-	return e
 }
 
 // greeted opens a session as ClickHouse does, and checks the flags that it finds: "" for none.
@@ -296,7 +290,7 @@ func (e *ensemble) wantNoKeeperWrites() {
 }
 
 func TestKeeperExtensionsAreOffByDefault(t *testing.T) {
-	e := inPieces(t, 1, tree.MaxLevel)
+	e := inPieces(t, 1)
 	e.wantNoKeeperWrites()
 	if e.greeted(0, "").failsAsKeeper() {
 		t.Error("Keeper's form of a multiRead")
@@ -308,41 +302,6 @@ func TestKeeperExtensionsAreOffByDefault(t *testing.T) {
 	c.create("/keeper", "", zk.ModePersistent)
 	c.create(keeperFlagsPath, "stored", zk.ModePersistent)
 	e.greeted(0, "stored")
-}
-
-// report has members tell the leader which level they support.
-func (e *ensemble) report(members ...int) {
-	for _, i := range members {
-		s := e.members[i].server
-		s.Housekeep(time.Duration(s.now()) + time.Minute)
-	}
-	e.quiet()
-}
-
-func TestKeeperExtensionsWaitForAllMembers(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		e := newEnsemble(t, 3, func(c *Config) { c.KeeperExtensions = true })
-		s := e.members[0].server
-		e.do(func() {
-			s.lead.FollowersChanged([]member.ID{member.MakeID(1, 1), member.MakeID(2, 1), member.MakeID(3, 1)})
-		})
-		e.report(0, 1) // the third is down, or too old to report a level
-		before := e.greeted(0, "")
-		before.create("/keeper", "", zk.ModePersistent)
-		before.create(keeperFlagsPath, advertised, zk.ModePersistent)
-		before.create(keeperVersionPath, "3", zk.ModePersistent)
-		e.greeted(0, "").wantCode(zk.ErrNoNode, zk.OpGetData, &wire.GetDataRequest{Path: keeperVersionPath})
-		e.wantNoKeeperWrites()
-		if level := s.levelNow(); level != 0 {
-			t.Errorf("level %d", level)
-		}
-
-		e.report(2, 0)
-		e.greeted(1, advertised)
-		if before.failsAsKeeper() {
-			t.Error("an open connection changed its dialect")
-		}
-	})
 }
 
 func TestKeeperExtensionsAndMigration(t *testing.T) {
@@ -360,14 +319,22 @@ func TestKeeperExtensionsAndMigration(t *testing.T) {
 	}
 	apply(takeOver[:len(takeOver)-1]...)
 	s.Read(func(x *tree.Tree) {
-		if _, _, virtual := s.keeper.virtualNode(nil, dialectZooKeeper, keeperFlagsPath); virtual || s.keeper.active.Load() || s.keeper.wantsLevel() {
+		if _, _, virtual := s.keeper.virtualNode(nil, dialectZooKeeper, keeperFlagsPath); virtual || s.keeper.active.Load() {
 			t.Error("the extensions are offered while ZooKeeper leads")
 		}
 	})
 	apply(takeOver[len(takeOver)-1])
 	e.wantNoKeeperWrites()
+	before := e.greeted(0, "")
+	before.create("/keeper", "", zk.ModePersistent)
+	before.create(keeperFlagsPath, advertised, zk.ModePersistent)
+	before.create(keeperVersionPath, "3", zk.ModePersistent)
+	e.greeted(0, "").wantCode(zk.ErrNoNode, zk.OpGetData, &wire.GetDataRequest{Path: keeperVersionPath})
 
 	apply(tree.Command{Kind: tree.KindStandby, Term: testTerm}) // migrate finish
+	if before.failsAsKeeper() {
+		t.Error("an open connection changed its dialect")
+	}
 	c := e.greeted(0, advertised)
 	c.must(zk.OpCreateIfNotExists, createReq("/a", "", zk.ModePersistent))
 

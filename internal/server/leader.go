@@ -162,10 +162,8 @@ func (s *Server) noteElection(was, now member.ID) {
 // MembersChanged implements replica.MembersObserver.
 func (s *Server) MembersChanged(members []replica.Member, joint bool) {
 	var known []leadership.Member
-	everybody := make([]member.ID, 0, len(members))
 	s.observes.Store(!slices.ContainsFunc(members, func(m replica.Member) bool { return member.Number(m.ServerID) == s.cfg.ID && !m.Learner }))
 	for _, m := range members {
-		everybody = append(everybody, member.ID(m.RaftID))
 		voted := slices.ContainsFunc(members, func(o replica.Member) bool { return o.ServerID == m.ServerID && !o.Learner })
 		if m.Learner && voted {
 			continue // it is about to take its lost predecessor's place
@@ -173,7 +171,6 @@ func (s *Server) MembersChanged(members []replica.Member, joint bool) {
 		known = append(known, leadership.Member{Server: member.Number(m.ServerID), PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr, Observer: m.Observer, Guest: m.Learner && !m.Observer})
 	}
 	s.memory.members = slices.Clone(members)
-	s.lead.FollowersChanged(everybody)
 	s.lead.MembersChanged(known, joint)
 	i := slices.IndexFunc(known, func(m leadership.Member) bool { return m.Server == s.cfg.ID && !m.Guest })
 	if i < 0 || known[i].ClientAddr == "" || known[i].ClientAddr == s.clientAddr() {
@@ -199,7 +196,7 @@ func (s *Server) Tick(nowMs int64) {
 	if s.ready.Load() {
 		s.lead.Tick()
 	}
-	s.logTime.tick(nowMs, s.lead)
+	s.logTime.tickMs.Store(nowMs)
 	s.memory.tick()
 }
 
@@ -218,7 +215,7 @@ func (s *Server) reportEvery() time.Duration {
 
 // report tells the leader which sessions were heard from, and where clients reach this server.
 func (s *Server) report(heard []int64) {
-	for data := range leadership.SessionReports(heard, s.sequences.wantedLevel(s.wantedLevel())) {
+	for data := range leadership.SessionReports(heard) {
 		s.rep.ToLeader(data)
 	}
 	if data := leadership.AddressReport(s.clientAddr()); data != nil {

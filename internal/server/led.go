@@ -109,9 +109,6 @@ func (h *led) command(e *encoder, r *standby.Request) ([]byte, error) {
 		if err == nil && h.quotas.refuseForwarded(&e.cmd) {
 			data = e.cmd.Append(nil)
 		}
-		if err == nil && h.sequences.refuseForwarded(&e.cmd) {
-			data = e.cmd.Append(nil)
-		}
 		return data, err
 	default:
 		return nil, errNoRequest

@@ -149,10 +149,6 @@ const (
 	// maxContacts bounds the housekeeper's probes in flight.
 	maxContacts = 128
 
-	// sequenceMargin is how many of a znode's last sequence numbers are refused below tree.LevelSequence. It has to exceed
-	// the creates that are proposed anywhere and not yet applied here; each server has under a million in flight.
-	sequenceMargin = 1 << 24
-
 	// sequenceCheckInterval is how often high sequence counters are checked for the log, and sequenceWarnInterval how
 	// often the same warning is repeated.
 	sequenceCheckInterval = 10 * time.Second
@@ -244,8 +240,10 @@ const (
 	historyBatchBytes = 128 << 10
 	// historyLookups is how many paths have their ACLs looked up under one read lock.
 	historyLookups = 128
-	// reviveTimeout bounds the wait for the outcome of a batch of an undo.
+	// reviveTimeout bounds the wait for the outcome of a batch of an undo, and reviveRetry is how often a batch is
+	// offered to a busy replica.
 	reviveTimeout = 10 * time.Second
+	reviveRetry   = 50 * time.Millisecond
 )
 
 // A snapshot is taken when the multis since the last one have at least replayMinOps operations, and one for every

@@ -23,7 +23,7 @@ func createCommand(path string) tree.Command {
 	return tree.Command{Kind: tree.KindWrite, Session: 1, Local: true, Ops: []tree.Op{{Code: zk.OpCreate, Path: path, ACL: zk.OpenACL()}}}
 }
 
-var raiseToClock = tree.Command{Kind: tree.KindLevel, Level: tree.LevelClock}
+var raiseToClock = tree.Command{Kind: tree.KindLevel, Level: tree.BaseLevel}
 
 // dayAhead is a replica whose log time is a day ahead.
 type dayAhead struct{ Replicator }

@@ -85,7 +85,7 @@ func (s *Server) EndBatch() {
 	s.sequences.update(s.tree)
 	s.quotas.update(s.tree)
 	s.keeper.update(s.tree)
-	s.logTime.update(s.tree)
+	s.level.update(s.tree)
 	s.memory.update(s.tree)
 	s.history.recording.flush()
 	l.burstBytes = 0
@@ -188,13 +188,13 @@ func (s *Server) Apply(c replica.Command) any {
 	env := envOf(s.tree, &c)
 	s.history.recording.next(&c, env.TimeMs)
 	s.loop.applied++
-	s.loop.proposal.Add(int64(len(c.Data)))
+	if cmd.Kind != tree.KindLevel { // which ZooKeeper's metric has no counterpart for
+		s.loop.proposal.Add(int64(len(c.Data)))
+	}
 	s.loop.long = s.loop.long || cmd.Kind == tree.KindPiece || cmd.Kind == tree.KindImportStaged
 	before := s.tree.LastZxid()
 	s.tree.Apply(env, cmd, res)
 	s.migration.keepTxns(before, &env, cmd, res)
-	s.lead.Applied(c.TimeMs)
-	s.logTime.applied(&c, s.lead)
 	if res.Asked != 0 { // ZooKeeper has to answer it
 		if f := s.migration.following.follower.Load(); f != nil && s.lead.Leadership().Mine {
 			f.Wake()

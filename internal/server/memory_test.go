@@ -14,7 +14,6 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/memlimit"
 	"gopherwood/internal/poll"
-	"gopherwood/internal/state/tree"
 	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
@@ -248,13 +247,12 @@ func TestMemoryShortage(t *testing.T) {
 
 func TestMemoryFullRefusesUndo(t *testing.T) {
 	e, _ := withMemory(t, fakeRoom)
-	e.propose(0, &tree.Command{Kind: tree.KindLevel, Level: tree.LevelRevive})
 	c := e.client(0)
 	c.create("/filler", filler, zk.ModePersistent)
 	e.quiet()
 	undo := func() error {
 		batch := []change.Revival{{Action: change.ActionCreate, Kind: change.Persistent, Path: "/back", ACL: zk.OpenACL()}}
-		_, err := e.members[0].server.History().Revive(t.Context(), []zk.ID{{Scheme: "ip", ID: "127.0.0.1"}}, batch, false)
+		_, err := e.members[0].server.History().Revive(t.Context(), []zk.ID{{Scheme: "ip", ID: "127.0.0.1"}}, batch)
 		return err
 	}
 	err := undo()

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"sync/atomic"
-
 	"gopherwood/internal/migration/follow"
 	"gopherwood/internal/state/tree"
 )
@@ -14,8 +12,6 @@ type Migration struct {
 	following following
 	standby   standingBy
 	guard     startGuard
-
-	wants atomic.Bool // the ensemble is to reach tree.LevelRollback
 
 	calling bool // owned by the housekeeper
 	warned  bool // owned by the chores
@@ -96,16 +92,4 @@ func (m *Migration) appendHeld(heard []int64) []int64 {
 		})
 	})
 	return heard
-}
-
-// wantedLevel is the level that the migration needs; 0: none. Only a leader requests tree.LevelRollback, for the reason
-// in sequenceGuard.wantedLevel.
-func (m *Migration) wantedLevel() int {
-	switch wants := m.wants.Load(); {
-	case wants && m.srv.IsLeading() && m.srv.levelNow() >= tree.LevelFollow:
-		return tree.LevelRollback
-	case wants || m.srv.cfg.Follow != nil:
-		return tree.LevelFollow
-	}
-	return 0
 }

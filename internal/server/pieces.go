@@ -6,51 +6,17 @@ import (
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
-	"gopherwood/zk"
 )
 
 // A write whose request is longer than Config.MaxEntry goes through the log in pieces, and is applied as one write when
 // the last one is (internal/state/tree/piece.go). Few pieces are under way at a time, so that those of other clients find
 // room between them, and one such write at a time, so that all servers together hold no more than one for each of them.
 // Its waiter is that of the last piece: order, reply and events are those of any write.
-//
-// Servers of older versions can't read a piece. Until all have said that they can, such a write is answered
-// UNIMPLEMENTED.
-
-// wantedLevel is the level that all servers have to know for this one to do what it is configured for.
-func (s *Server) wantedLevel() int {
-	level := s.migration.wantedLevel()
-	if level == 0 && s.cfg.MaxFrame > s.cfg.MaxEntry {
-		return tree.LevelPieces
-	}
-	return level
-}
-
-// knowsPieces says whether all servers know what a piece is. In an ensemble that has just begun that takes a moment.
-func (s *Server) knowsPieces() bool {
-	for until := s.now() + int64(levelPatience); ; {
-		s.treeMu.RLock()
-		level := s.tree.Level()
-		s.treeMu.RUnlock()
-		if level >= tree.LevelPieces {
-			return true
-		}
-		if s.now() >= until || !s.pause(levelRetry) {
-			return false
-		}
-	}
-}
 
 // writeLong is write for a request that does not fit one entry.
 func (r *run) writeLong(h *wire.RequestHeader, body []byte) error {
 	c, s := r.c, r.c.srv
 	r.release()
-	if !s.knowsPieces() {
-		s.noisy.warn("rejected a request: requests of this size require all servers to be upgraded (jute.maxbuffer)",
-			"client", c, "bytes", len(body), "limit", s.cfg.MaxEntry)
-		r.decided(h, zk.ErrUnimplemented, moreReplies)
-		return nil
-	}
 	if !s.long.enter(c) {
 		return errEnded
 	}
@@ -114,18 +80,6 @@ func (p *pieceDone) Done(any, error) {
 	c.mu.Unlock()
 }
 
-const (
-	// maxPieces bounds the pieces of one write that are under way: the origin stream has room for far more, which other
-	// clients' writes need.
-	maxPieces = 4
-	// levelPatience is how long a long request waits for all servers to have said that they can read it, and levelRetry
-	// how often it looks.
-	levelPatience = 2 * time.Second
-	levelRetry    = 50 * time.Millisecond
-)
-
-func (s *Server) levelNow() int {
-	s.treeMu.RLock()
-	defer s.treeMu.RUnlock()
-	return s.tree.Level()
-}
+// maxPieces bounds the pieces of one write that are under way: the origin stream has room for far more, which other
+// clients' writes need.
+const maxPieces = 4

@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/state/tree"
 	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
@@ -14,19 +13,14 @@ import (
 )
 
 // inPieces makes an ensemble in which a request of more than 1,000 bytes goes in pieces of 100.
-func inPieces(t testing.TB, n int, level int) *ensemble {
-	e := newEnsemble(t, n, func(c *Config) { c.MaxEntry, c.PieceBytes = 1000, 100 })
-	if level > 0 {
-		e.propose(0, &tree.Command{Kind: tree.KindLevel, Level: level})
-		e.quiet()
-	}
-	return e
+func inPieces(t testing.TB, n int) *ensemble {
+	return newEnsemble(t, n, func(c *Config) { c.MaxEntry, c.PieceBytes = 1000, 100 })
 }
 
 // TestLongWrite: it is answered, seen and watched like any other, in its session's order, and those of others go
 // between its pieces.
 func TestLongWrite(t *testing.T) {
-	e := inPieces(t, 3, tree.LevelPieces)
+	e := inPieces(t, 3)
 	c, other, far := e.client(0), e.client(0), e.client(1)
 	c.create("/a", "", 0)
 	e.quiet() // at the other server, too
@@ -84,7 +78,7 @@ func TestLongWrite(t *testing.T) {
 // TestLongWriteAbandoned: of a write whose client is gone before all pieces are there nothing is left, and the next one
 // has its turn.
 func TestLongWriteAbandoned(t *testing.T) {
-	e := inPieces(t, 2, tree.LevelPieces)
+	e := inPieces(t, 2)
 	c, next := e.client(0), e.client(0)
 	next.create("/a", "", 0)
 	e.hold()
@@ -102,42 +96,6 @@ func TestLongWriteAbandoned(t *testing.T) {
 	}
 }
 
-// TestLongWriteBeforeAllKnow: while one server is older, a long write is refused, its session goes on, and nothing is
-// in the log that the older one can't read. Once it is upgraded, the leader says so to all, and the write that waits
-// for that goes through.
-func TestLongWriteBeforeAllKnow(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		e := inPieces(t, 3, 0)
-		e.do(func() {
-			var members []replica.Member
-			for _, m := range e.members {
-				members = append(members, replica.Member{ServerID: uint16(m.id), RaftID: m.id << 48})
-			}
-			e.members[0].server.MembersChanged(members, false)
-		})
-		c := e.piped(1)
-		c.create("/a", "short", 0)
-		e.members[1].server.report(nil)
-		e.members[0].server.report(nil)
-		e.quiet()
-		e.tick(1000)
-		if h, _ := c.call(zk.OpSetData, setReq("/a", strings.Repeat("x", 2000))); h.Err != zk.ErrUnimplemented {
-			t.Errorf("%v", h.Err)
-		}
-		if data, _, code := c.get("/a", false); data != "short" || code != zk.OK {
-			t.Errorf("%q %v", data, code)
-		}
-		c.send(zk.OpSetData, setReq("/a", strings.Repeat("x", 2000)))
-		synctest.Wait()
-		e.members[2].server.report(nil)
-		e.quiet()
-		e.tick(2000)
-		if h, _ := c.reply(); h.Err != zk.OK {
-			t.Error(h.Err)
-		}
-	})
-}
-
 // urgent lets a leader's datagrams and barriers overtake a log that is held, as they overtake a slow disk.
 type urgent struct{ *replicator }
 
@@ -147,7 +105,7 @@ func (u urgent) ToLeader(data []byte)       { u.do(func() { u.server.Message(u.l
 // Pings are answered while the pieces of a write wait for slow disks, and the requests behind it keep their order.
 func TestPingOvertakesLongWrite(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := inPieces(t, 1, tree.LevelPieces)
+		e := inPieces(t, 1)
 		c := e.piped(0)
 		c.create("/a", "", 0)
 		synctest.Wait()

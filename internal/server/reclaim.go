@@ -14,7 +14,7 @@ import (
 // still be in flight. No client may be told that it has a session, and lose it at once to one that gets its locks. So the
 // leader first revalidates the session, which takes no write, and only then is the takeover proposed.
 //
-// A leader of an older version does not, nor one that follows ZooKeeper. Then the takeover that is answered is one that was
+// A leader that follows ZooKeeper does not. Then the takeover that is answered is one that was
 // proposed after the leader knew of another: such an end comes before it in the log. Mostly that takes two takeovers. One
 // is enough if the client was at some server a moment ago and gave up waiting.
 

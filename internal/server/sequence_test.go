@@ -6,13 +6,9 @@ import (
 	"math"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/migration/standby"
-	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
-	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -33,70 +29,15 @@ func withCounter(t *testing.T, counter int32) (*ensemble, *Server, *rawClient) {
 
 func enqueueReq() *wire.CreateRequest { return createReq("/q/n", "", zk.ModePersistentSequential) }
 
-func TestSequenceLevelIsRequestedOnlyWhenNeeded(t *testing.T) {
-	e, s, c := withCounter(t, tree.SequenceHigh-1)
-	expect := func(configured, want int) {
-		t.Helper()
-		e.quiet()
-		if got := s.sequences.wantedLevel(configured); got != want {
-			t.Errorf("level %d is requested, want %d", got, want)
+// The snapshot has level 0, at which the last two creates would get negative names.
+func TestExhaustedCounterOfAnOldSnapshot(t *testing.T) {
+	_, _, c := withCounter(t, math.MaxInt32-1)
+	c.write(bytes.Repeat(request1(1, zk.OpCreate, enqueueReq()), 4))
+	for i, want := range []zk.Code{zk.OK, zk.OK, zk.ErrNodeExists, zk.ErrNodeExists} {
+		if h, _ := c.reply(); h.Err != want {
+			t.Errorf("create %d: %v, want %v", i, h.Err, want)
 		}
 	}
-	expect(0, 0)
-	c.must(zk.OpCreate, enqueueReq())
-	c.must(zk.OpCreate, enqueueReq())
-	expect(0, tree.LevelSequence)
-	expect(tree.LevelPieces, tree.LevelPieces)
-	e.lead(-1)
-	expect(0, 0)
-}
-
-func TestCreatesWaitForSequenceLevel(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		e, _, c := withCounter(t, math.MaxInt32-1)
-		c.write(bytes.Repeat(request1(1, zk.OpCreate, enqueueReq()), 4))
-		synctest.Wait()
-		e.propose(0, &tree.Command{Kind: tree.KindLevel, Level: tree.LevelSequence})
-		for i, want := range []zk.Code{zk.OK, zk.OK, zk.ErrNodeExists, zk.ErrNodeExists} {
-			if h, _ := c.reply(); h.Err != want {
-				t.Errorf("create %d: %v, want %v", i, h.Err, want)
-			}
-		}
-	})
-}
-
-func TestCreatesAreRefusedWithoutSequenceLevel(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		_, s, c := withCounter(t, math.MaxInt32-1)
-		began, zxid := time.Now(), s.Account().Zxid
-		c.write(bytes.Repeat(request1(1, zk.OpCreate, enqueueReq()), 4))
-		for range 4 {
-			if h, _ := c.reply(); h.Err != zk.ErrNodeExists {
-				t.Errorf("pipelined create: %v", h.Err)
-			}
-		}
-		check := wire.Op{Type: zk.OpCheck, Path: "/q", Version: -1}
-		create := wire.Op{Type: zk.OpCreate, Path: "/q/n", ACL: zk.OpenACL(), Flags: zk.ModeEphemeralSequential}
-		var res wire.MultiResponse
-		res.Decode(c.must(zk.OpMulti, &wire.MultiRequest{Ops: []wire.Op{check, create, check}}))
-		for i, want := range []zk.Code{zk.OK, zk.ErrNodeExists, zk.ErrRuntimeInconsistency} {
-			if got := res.Results[i]; got.Type != zk.OpError || got.Err != want {
-				t.Errorf("multi, operation %d: %+v", i, got)
-			}
-		}
-		if waited, proposed := time.Since(began), s.Account().Zxid-zxid; waited != levelPatience || proposed != 0 {
-			t.Errorf("waited %v, proposed %d writes", waited, proposed)
-		}
-		c.create("/q/plain", "", zk.ModePersistent)
-		c.create("/elsewhere", "", zk.ModePersistentSequential)
-
-		var enc encoder
-		data, err := (*led)(s).command(&enc, &standby.Request{Session: c.session, Op: zk.OpCreate, Body: enqueueReq().Append(nil)})
-		var cmd tree.Command
-		if err != nil || cmd.Decode(data) != nil || cmd.Ops[0].Path != zk.Root {
-			t.Errorf("a standby's create is proposed as %+v, %v", cmd.Ops, err)
-		}
-	})
 }
 
 func TestSequenceWarnings(t *testing.T) {

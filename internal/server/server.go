@@ -57,11 +57,12 @@ type Server struct {
 	migration Migration
 	history   History
 	keeper    keeper
+	level     featureLevel
 	logTime   LogTime
 	memory    Memory
 	replay    replayGuard
 	returns   returns
-	sequences sequenceGuard
+	sequences sequenceMonitor
 	quotas    quotaGuard
 	overflows overflows
 	replies   replyMemory
@@ -224,10 +225,13 @@ func (c *catchingUp) Done(_ any, err error) {
 		s.migration.guard.replayed.Store(true)
 	}
 	switch {
+	case err == nil && tree.BelowBaseLevel(s.tree):
+		if err := s.raiseToBaseLevel(afterwards(func() { s.rep.ReadIndex(c) })); err != nil {
+			s.rep.ReadIndex(c)
+		}
 	case err == nil && s.migration.following.returned:
 	case err == nil && s.migration.awaitsZooKeeper():
 		s.migration.following.awaits = true
-		s.migration.wants.Store(true) // there is nothing that an older version would have to read
 	case err == nil && s.lacksConfig():
 		s.loop.lacksConfig = true
 	case err == nil:

@@ -63,7 +63,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	s.sequences.update(s.tree)
 	s.quotas.update(s.tree)
 	s.keeper.update(s.tree)
-	s.logTime.update(s.tree)
+	s.level.update(s.tree)
 	s.memory.locks.reset()
 	s.memory.update(s.tree)
 	s.history.recording.restored()

@@ -83,23 +83,11 @@ func (m *Migration) GiveBack(voters string, heir uint8) error {
 	if m.srv.leadsIn.Load() == 0 {
 		return ErrNotLeader
 	}
-	m.wants.Store(true)
-	for try := range giveBackTries { // all servers have to say first that they know what this is
-		if level := m.srv.levelNow(); level >= tree.LevelRollback || level >= tree.LevelFollow && try >= giveBackTries/2 {
-			return m.decide(&tree.Command{Kind: tree.KindReturn, Source: voters, Via: heir})
-		}
-		if m.srv.leadsIn.Load() == 0 {
-			return ErrNotLeader
-		}
-		if !m.srv.pause(levelRetry) {
-			return ErrServerClosed
-		}
+	if err := m.srv.requireBaseLevel(); err != nil {
+		return err
 	}
-	return errors.New("not all servers support rollback; upgrade all of them to this version")
+	return m.decide(&tree.Command{Kind: tree.KindReturn, Source: voters, Via: heir})
 }
-
-// giveBackTries bounds how often GiveBack looks whether all servers have said so: some seconds.
-const giveBackTries = 200
 
 // LeadAgain undoes GiveBack.
 func (m *Migration) LeadAgain() error {

@@ -24,7 +24,6 @@ type chronicle struct {
 	events   []happening         // in the order in which they fire
 	writes   map[int64]*written  // by zxid
 	sessions map[int64]*life
-	levelled int64            // the last zxid before all servers knew how to write in pieces; -1: they don't yet
 	sequence map[string]int64 // parent and its czxid → last sequence number given out
 	history  reference
 }
@@ -66,7 +65,7 @@ var superAuth = []zk.ID{{Scheme: "super"}}
 
 func newChronicle(s *simulation) *chronicle {
 	h := &chronicle{sim: s, nodes: map[string][]version{}, children: map[string][]string{},
-		writes: map[int64]*written{}, sessions: map[int64]*life{}, sequence: map[string]int64{}, levelled: -1}
+		writes: map[int64]*written{}, sessions: map[int64]*life{}, sequence: map[string]int64{}}
 	h.tree = tree.New(tree.Options{Seed: 1, Schemes: []string{"x509", "sasl"}, Recorder: &h.history.recorder})
 	h.history.begin(s, h.tree)
 	h.note(0, "/")
@@ -92,8 +91,8 @@ func (h *chronicle) apply(c *node.Command, body []byte, hash uint64) {
 	if (cmd.Kind == tree.KindExpire || cmd.Kind == tree.KindReap) && cmd.Term != c.Term && h.tree.LastZxid() != before {
 		h.sim.expired(cmd.Term, c.Term)
 	}
-	if h.levelled < 0 && h.tree.Level() >= tree.LevelPieces {
-		h.levelled = before
+	if tree.BelowBaseLevel(h.tree) && h.tree.LastZxid() != before && cmd.Session != 0 {
+		h.sim.fail("a client's command of kind %d is applied at feature level %d", cmd.Kind, h.tree.Level())
 	}
 	expected := h.predictKeeper(cmd, res, before)
 	h.history.take(h.tree, res, h.changes(cmd, res))

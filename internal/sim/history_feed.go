@@ -167,7 +167,7 @@ func (sv *service) revive() {
 	sv.reviving = true
 	sv.tasks.Go(func() {
 		// The chronicle sees the outcome, whatever the caller is told.
-		_, _ = sv.srv.History().Revive(context.Background(), []zk.ID{{Scheme: "ip", ID: "10.0.1.1"}}, batch, true)
+		_, _ = sv.srv.History().Revive(context.Background(), []zk.ID{{Scheme: "ip", ID: "10.0.1.1"}}, batch)
 		sv.reviving = false
 	})
 }

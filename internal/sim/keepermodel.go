@@ -24,9 +24,6 @@ func (h *chronicle) predictKeeper(cmd *tree.Command, res *tree.Result, before in
 	if !slices.ContainsFunc(cmd.Ops, func(o tree.Op) bool { return isKeeperWrite(o.Code) }) {
 		return nil
 	}
-	if h.tree.Level() < tree.LevelKeeper {
-		h.sim.fail("the log has %s at level %d", opsText(cmd.Ops), h.tree.Level())
-	}
 	if res.Code == zk.ErrSessionExpired || res.Code == zk.ErrSessionMoved {
 		return nil
 	}

@@ -26,8 +26,8 @@ func (k keeperLink) flags(r *zkReply, d *wire.Decoder) {
 	}
 	var reply wire.GetDataResponse
 	reply.Decode(d)
-	if level := k.client.sim.swarm.chronicle.tree.Level(); r.code != zk.OK || string(reply.Data) != "\xf8\x00" || level < tree.LevelKeeper {
-		k.fail("reads the feature flags at level %d and gets %v %x", level, r.code, reply.Data)
+	if r.code != zk.OK || string(reply.Data) != "\xf8\x00" {
+		k.fail("reads the feature flags and gets %v %x", r.code, reply.Data)
 	}
 	k.keeper, k.session.keeper = true, true
 }

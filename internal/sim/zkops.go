@@ -92,21 +92,7 @@ func (c *zkClient) something() []byte {
 	if r.chance(0.05) {
 		b = append(b, make([]byte, r.IntN(3000))...)
 	}
-	return c.fitting(b)
-}
-
-// fitting shortens data that would make a write go in pieces, unless the server is known to take such a one: it has applied a zxid that came after all had
-// said that they can.
-func (c *zkClient) fitting(b []byte) []byte {
-	s := c.sim
-	long := s.sp.config.MaxEntry
-	if long == 0 || len(b) < long/8 { // four of them fit a multi
-		return b
-	}
-	if h := s.swarm.chronicle; h.levelled >= 0 && c.session != nil && c.session.lastZxid > h.levelled {
-		return b
-	}
-	return b[:long/8]
+	return b
 }
 
 // operation sends one request.

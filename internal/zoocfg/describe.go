@@ -94,7 +94,7 @@ var supported = []Section{
 		{"nio.sessionlessCnxnTimeout", "", "10000", "Time for a new connection to establish a session, in ms."},
 		{"jute.maxbuffer", "", "1048575", "Maximum request size, in bytes."},
 		{"readonlymode.enabled", "read-only-mode", "false", "Serve read-only clients during quorum loss."},
-		{"keeperExtensions", "keeper-extensions", "false", "Offer ClickHouse Keeper's feature flags 0 to 4 and 64-bit xids. Once active, servers cannot be downgraded. Gopherwood only."},
+		{"keeperExtensions", "keeper-extensions", "false", "Offer ClickHouse Keeper's feature flags 0 to 4 and 64-bit xids. Gopherwood only."},
 		{"localSessionsEnabled", "", "false", "Create local sessions, which only this server knows and which cannot create ephemeral znodes."},
 		{"localSessionsUpgradingEnabled", "", "false", "Upgrade a local session to a global one when it creates an ephemeral znode."},
 	}},

@@ -11,7 +11,7 @@ import (
 )
 
 const moveLogHelp = `Move a stopped server's Raft log to its log directory (dataLogDir), or to another one. Snapshots stay in the
-data directory. With the data directory itself as --to, the log moves back; versions up to 0.3.0 need it there.
+data directory. With the data directory itself as --to, the log moves back.
 
 The command can be interrupted at any time: the log is then whole in one of the two places. Run it again, with
 either of them. In an ensemble, move one server's log at a time.

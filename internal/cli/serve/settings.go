@@ -121,7 +121,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.BoolVar(&s.readOnly, "read-only-mode", false, "serve read-only clients during quorum loss (readonlymode.enabled)")
 	f.StringVar(&s.follow, "follow", "", `ZooKeeper ensemble to replicate, as zk1:2181,zk2:2181; writes are forwarded to it until "migrate switch"`)
 	f.BoolVar(&s.followTLS, "follow-tls", false, "that ensemble uses quorum TLS, sslQuorum (default: as this one does)")
-	f.BoolVar(&s.keeper, "keeper-extensions", false, "offer ClickHouse Keeper's protocol extensions; prevents downgrades (keeperExtensions)")
+	f.BoolVar(&s.keeper, "keeper-extensions", false, "offer ClickHouse Keeper's protocol extensions (keeperExtensions)")
 	f.BoolVar(&s.linear, "linearizable-reads", false, "make every read see all acknowledged writes, at the cost of a round trip between servers")
 	f.BoolVar(&s.reconfig, "reconfig", false, "allow dynamic reconfiguration by clients that may write /zookeeper/config (reconfigEnabled)")
 	f.BoolVar(&s.pprof, "pprof", false, "serve Go profiles under /debug/pprof on the admin port")

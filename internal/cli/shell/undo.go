@@ -24,8 +24,7 @@ steps, and --apply then changes nothing without --widen-access.
 Each run makes a new plan. To apply the plan that you have reviewed, or to finish an interrupted undo, use the command
 that it prints: that has a zxid for --to, and --through, which protects later changes.
 
-The first undo raises the ensemble's feature level, which rules out a downgrade; on a terminal it asks first. --plain
-avoids that, and works with mixed versions and during a migration.`
+--plain uses ordinary writes, which also work during a migration.`
 
 func newUndoCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, needsSession: true}

@@ -27,8 +27,6 @@ type Ensemble interface {
 	// Propose proposes an encoded command, and blocks under back-pressure. done, if not nil, is called when the command
 	// was applied here or abandoned. done must not block.
 	Propose(command []byte, done func(code zk.Code, err error)) error
-	// RequestLevel asks the leader once to raise the feature level, which it does if all servers support that level.
-	RequestLevel(level int)
 	// Heard returns the sessions that were active since the last call, with their timeouts in ms.
 	Heard() iter.Seq2[int64, int32]
 	// Go runs f on a goroutine of its own.
@@ -200,7 +198,7 @@ func (f *Follower) Run() {
 
 // position describes the replicated state when a link begins.
 type position struct {
-	ready         bool // all servers support following
+	ready         bool // a link may begin
 	authoritative bool // this ensemble is the source of truth
 	follows       tree.Following
 	zxid          int64 // 0: a snapshot is needed
@@ -217,7 +215,7 @@ func (f *Follower) awaitsHeir(s *tree.Following) bool {
 
 func (f *Follower) position() (s position) {
 	f.e.Read(func(t *tree.Tree) {
-		s.ready = t.Level() >= tree.LevelFollow
+		s.ready = !tree.BelowBaseLevel(t)
 		var follows bool
 		if s.follows, follows = t.Following(); !follows {
 			s.authoritative = t.LastZxid() != 0

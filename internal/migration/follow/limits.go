@@ -22,10 +22,6 @@ const (
 	maxReadTimeout = 2 * time.Minute
 	missedPings    = 10
 	minReadTimeout = 5 * time.Second
-	// levelTimeout is how long a link waits for a feature level that it has requested, and levelPoll how often it
-	// repeats the request. It answers no ping meanwhile.
-	levelTimeout = 2 * time.Second
-	levelPoll    = 50 * time.Millisecond
 	// stageBytes is how much of a snapshot goes into one log entry.
 	stageBytes = 2 << 20
 	// maxQueued bounds the bytes of received transactions that wait for the log while a snapshot is staged.

@@ -225,7 +225,7 @@ var errMembers = errors.New("ZooKeeper's membership has changed")
 // Exact implements zab.Host. Transactions from here on are new.
 func (l *link) Exact(config string) error {
 	if l.loading != nil { // here, and not only in stage, so that the link does not count as following
-		if err := l.awaitSnapshotLevel(); err != nil {
+		if err := l.checkSnapshot(); err != nil {
 			return err
 		}
 	}

@@ -24,13 +24,8 @@ type loading struct {
 // ErrInexact is wrapped by the error of a link whose fuzzy snapshot did not become consistent.
 var ErrInexact = errors.New("ZooKeeper's state cannot be loaded")
 
-// errSnapshotLevel ends a link whose snapshot the tree refuses below tree.LevelClock.
-var errSnapshotLevel = errors.New("ZooKeeper's leader sent a full snapshot during a cutover, and loading it needs " +
-	"a feature level that is not active yet; start and upgrade all servers of this ensemble")
-
 func (l *link) load(r *zab.Reader, zxid int64) error {
-	// The level is not requested yet: this leader may never get a quorum, and then none is needed.
-	if err := l.checkSnapshot(); errors.Is(err, errInDoubt) {
+	if err := l.checkSnapshot(); err != nil {
 		return err
 	}
 	l.f.updateStatus(func(a *Status) { a.Zxid, a.Snapshots = zxid, a.Snapshots+1 })
@@ -53,34 +48,10 @@ func (s *loading) apply(x *tree.Txn) error {
 // checkSnapshot returns why the tree would refuse a snapshot now, or nil.
 func (l *link) checkSnapshot() (err error) {
 	l.e.Read(func(t *tree.Tree) {
-		switch f, _ := t.Following(); {
-		case f.Change != 0:
+		if f, _ := t.Following(); f.Change != 0 {
 			err = errInDoubt
-		case f.Proposed != 0 && t.Level() < tree.LevelClock:
-			err = errSnapshotLevel
 		}
 	})
-	return err
-}
-
-// awaitSnapshotLevel is checkSnapshot, but requests the level if that is missing, and waits for it.
-//
-// Discarding the proposed transactions with a KindPropose would need no level. It could also discard a membership
-// change that a voter has logged and acknowledged since the check.
-func (l *link) awaitSnapshotLevel() error {
-	err := l.checkSnapshot()
-	if !errors.Is(err, errSnapshotLevel) {
-		return err
-	}
-	l.f.o.Log.Warn("ZooKeeper's leader sent a full snapshot during a cutover; raising the feature level to load it, once all "+
-		"servers support that. They can then no longer be downgraded to a version without it", "level", tree.LevelClock)
-	until, signal := l.e.Now().Add(levelTimeout), NewSignal()
-	for ; errors.Is(err, errSnapshotLevel) && l.e.Now().Before(until); err = l.checkSnapshot() {
-		l.e.RequestLevel(tree.LevelClock)
-		if !l.e.Wait(signal, levelPoll) {
-			return errLinkEnded
-		}
-	}
 	return err
 }
 
@@ -96,7 +67,7 @@ func (l *link) stage(s *loading, c *tree.Command) error {
 	if err := l.stageFor(c, v); err != nil {
 		return err
 	}
-	if err := l.awaitSnapshotLevel(); err != nil { // the voters may have proposed transactions meanwhile
+	if err := l.checkSnapshot(); err != nil { // the voters may have proposed the change meanwhile
 		return err
 	}
 	if err := l.proposeAndWait(c.Append(nil)); err != nil {

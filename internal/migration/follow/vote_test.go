@@ -42,7 +42,7 @@ func joiningAt(t *testing.T, zxid, epoch int64) *tree.Tree {
 		t.Fatal(err)
 	}
 	for _, c := range []tree.Command{
-		{Kind: tree.KindLevel, Level: tree.LevelFollow},
+		{Kind: tree.KindLevel, Level: tree.BaseLevel},
 		{Kind: tree.KindStage, Stage: 1, Data: b.Bytes()},
 		{Kind: tree.KindFollow, Stage: 1, Offset: uint64(b.Len()), Epoch: epoch, Sum: sum, Source: "server.1=zk1:2888:3888"},
 		{Kind: tree.KindJoin, Offset: 1},

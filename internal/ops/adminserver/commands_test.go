@@ -139,6 +139,7 @@ func TestSnapshot(t *testing.T) {
 	if err := again.Restore(bytes.NewReader(w.Body.Bytes())); err != nil {
 		t.Fatal(err)
 	}
+	again.Apply(tree.Env{}, &tree.Command{Kind: tree.KindLevel, Level: tree.BaseLevel}, new(tree.Result))
 	if _, digest := m.op.digest(); again.Digest() != digest {
 		t.Error("the snapshot is of another state")
 	}

@@ -117,10 +117,10 @@ func (o *Operator) Migration() *Migration {
 	if m.Unwatched = o.unwatched(); m.Servers == "" {
 		m.Former = member.ParseContacts(o.oldServers.servers()).String()
 	}
+	m.Provable = state.Marked || !state.Pending
 	var zxid int64
 	o.srv.Read(func(t *tree.Tree) {
 		zxid = t.LastZxid()
-		m.Provable = state.Marked || !state.Pending && (on || t.Level() >= tree.LevelRollback) // a cutover raises the level
 		t.Sessions(func(s tree.SessionInfo) bool {
 			m.countSession(s.Owner, on && !state.Elected)
 			return true

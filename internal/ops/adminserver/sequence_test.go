@@ -5,13 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/poll"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
 )
 
-// A live restore of high counters activates the level and shows in the metrics. The ensemble's snapshots can still be
-// restored into one at a lower level.
+// A live restore of high counters shows in the metrics, also when it is repeated with that ensemble's backup.
 func TestSequenceMetrics(t *testing.T) {
 	long := "/" + strings.Repeat("é", maxPathLabelBytes)
 	snapshot := treetest.WithCounters(t, map[string]int32{`/a"b`: -1, long + "1": tree.SequenceHigh, long + "2": tree.SequenceHigh, "/low": 7})
@@ -21,10 +19,6 @@ func TestSequenceMetrics(t *testing.T) {
 		if w := m.ask("POST", "/commands/restore", anyBody, bytes.NewReader(snapshot)); w.Code != 200 {
 			t.Fatal(w.Code, w.Body)
 		}
-		poll.Until(r.t, "the level is active", func() (active bool) {
-			m.srv.Read(func(t *tree.Tree) { active = t.Level() == tree.LevelSequence })
-			return active
-		})
 		got := m.get("/metrics")
 		if !strings.Contains(got, `sequence_counter{path="/a\"b"} 2.147483648e+09`) || strings.Count(got, "sequence_counter{") != 2 || strings.Contains(got, long) {
 			t.Error(got)

@@ -137,23 +137,18 @@ func TestRevive(t *testing.T) {
 	c := r.client(bob)
 	r.Create(c, "/vault", "", zk.ModePersistent, only(bob))
 	r.must(c.SetACL(t.Context(), "/", []zk.ACL{only(bob), {Perms: zk.PermRead | zk.PermCreate, ID: zk.WorldAnyone}}, -1))
-	r.refused(r.revive("", create), historywire.CodeNeedsLevel, "feature level")
-	r.refused(r.revive("?raiseLevel=1", create, as("eve:x")), historywire.CodeForbidden, "all permissions")
 	r.refused(r.revive("?raiseLevel=1", create, owner, "Origin: https://example.org"), historywire.CodeForbidden, "cross-origin")
 	r.refused(r.revive("?raiseLevel=1", create, owner, "Content-Type: text/plain"), historywire.CodeBadRequest, "Content-Type")
 	r.refused(r.revive("?raiseLevel=1", []change.Revival{}, owner), historywire.CodeBadRequest, "0 writes")
-	if state := r.api.history.ReviveState(); state != change.ReviveNeedsLevel {
-		t.Fatalf("after refusals the state is %s", state)
-	}
 
 	var result historywire.ReviveResult
-	r.must(nil, historywire.ReadJSON(r.revive("?raiseLevel=1", create, as(bob)).Result(), &result))
+	r.must(nil, historywire.ReadJSON(r.revive("", create, as(bob)).Result(), &result))
 	if p := r.page(r.get("?path=/a&sync=1")); summary(p) != "create /a" || p.Transactions[0].Zxid != int64(result.Zxid) || p.Transactions[0].Cause != change.CauseUndo {
 		t.Errorf("%+v gave %+v", result, p)
 	}
 	inVault := create[0]
 	inVault.Path = "/vault/a"
-	for _, who := range []string{as("eve:x"), owner} { // the level is raised, so the parameter needs no permission
+	for _, who := range []string{as("eve:x"), owner} {
 		r.must(nil, historywire.ReadJSON(r.revive("?raiseLevel=1", append(create, inVault), who).Result(), &result))
 		if len(result.Codes) != 2 || result.Codes[0] != zk.ErrNodeExists || result.Codes[1] != zk.ErrNoAuth {
 			t.Errorf("%s: %+v", who, result)

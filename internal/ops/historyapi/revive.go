@@ -8,16 +8,12 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/historywire"
-	"gopherwood/internal/ops/access"
 	"gopherwood/internal/server"
-	"gopherwood/internal/state/tree"
-	"gopherwood/zk"
 )
 
 // revive applies one batch of an undo, with the permissions of the request's identities.
 func (a *API) revive(w http.ResponseWriter, r *http.Request) (any, error) {
-	raise, err := historywire.ParseRevive(r.URL.RawQuery)
-	if err != nil {
+	if err := historywire.CheckReviveQuery(r.URL.RawQuery); err != nil {
 		return nil, err
 	}
 	ids, err := a.reader(r)
@@ -32,14 +28,10 @@ func (a *API) revive(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.ensemble(true); err != nil { // the right to raise the level follows today's ACL
+	if _, err := a.ensemble(true); err != nil { // without a quorum, the outcome would be unknown
 		return nil, err
 	}
-	result, err := a.history.Revive(r.Context(), ids, batch, raise && a.mayRaiseLevel(r, ids))
-	if raise && errors.Is(err, server.ErrNeedsLevel) {
-		return nil, historywire.Errorf(historywire.CodeForbidden, "raising the feature level requires all permissions in the root's ACL, "+
-			"or a request from root or the server's user on the server's machine")
-	}
+	result, err := a.history.Revive(r.Context(), ids, batch)
 	if err != nil {
 		return nil, reviveError(err)
 	}
@@ -57,22 +49,9 @@ func readBatch(w http.ResponseWriter, r *http.Request) ([]change.Revival, error)
 	return batch, err
 }
 
-func (a *API) mayRaiseLevel(r *http.Request, ids []zk.ID) (may bool) {
-	a.cfg.Server.Read(func(t *tree.Tree) { may = t.Permits(zk.Root, zk.PermAll, ids) })
-	if may {
-		return true
-	}
-	_, err := a.admit(r, access.Manage)
-	return err == nil
-}
-
 func reviveError(err error) error {
 	code := historywire.CodeOutcomeUnknown
 	switch {
-	case errors.Is(err, server.ErrNeedsLevel):
-		code = historywire.CodeNeedsLevel
-	case errors.Is(err, server.ErrLevelUnsupported):
-		code = historywire.CodeLevelUnsupported
 	case errors.Is(err, server.ErrMigrating):
 		code = historywire.CodeMigrating
 	case errors.Is(err, server.ErrInvalidRevival), errors.Is(err, server.ErrMemoryFull):

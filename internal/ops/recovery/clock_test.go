@@ -30,7 +30,7 @@ func TestLogTimeAheadIsCorrected(t *testing.T) {
 			})
 			for _, m := range e.Members { // without any client
 				poll.Until(t, "the level is raised", func() (raised bool) {
-					m.Server.Read(func(t *tree.Tree) { raised = t.Level() == tree.LevelClock })
+					m.Server.Read(func(t *tree.Tree) { raised = t.Level() == tree.BaseLevel })
 					return raised && m.Server.LogTime().Ahead() == 0
 				})
 			}

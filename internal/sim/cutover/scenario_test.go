@@ -1,13 +1,11 @@
 package cutover
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
-	"gopherwood/internal/state/tree"
 )
 
 // scenario runs a script against a ZooKeeper with these settings.
@@ -127,30 +125,25 @@ func TestOldServersAreRememberedOverARestartAfterFinish(t *testing.T) {
 func TestSnapshotReplacesProposedWrites(t *testing.T) {
 	scenario(t, zooKeeper39, func(op *operator) {
 		op.offerSnapshotOverProposals()
-		op.awaitServiceAtLevelClock()
+		op.awaitService() // unlike settle, it applies no remedy
 	})
 }
 
-func TestSnapshotOverProposedWritesWaitsForAllServers(t *testing.T) {
-	r := scenario(t, zooKeeper39, func(op *operator) {
+func TestSnapshotReplacesProposedWritesWhileAServerIsDown(t *testing.T) {
+	scenario(t, zooKeeper39, func(op *operator) {
 		for _, h := range op.news {
 			op.stopNew(h)
 		}
-		op.startNew(op.news[0]) // the next leader does not know which levels the third server supports
+		op.startNew(op.news[0])
 		op.startNew(op.news[1])
 		op.until(recoverWithin, func() bool {
 			return op.newLeader() != nil && op.newLeader().process.Load().operator.Migration().Follows
 		}, "two new servers follow ZooKeeper")
 		leader := op.offerSnapshotOverProposals()
-		op.until(2*recoverWithin, func() bool {
-			return strings.Contains(leader.operator.Migration().Problem, "start and upgrade all servers")
-		}, "the status names the remedy")
+		op.until(2*recoverWithin, func() bool { return leader.operator.Migration().Follows }, "the snapshot is loaded")
 		op.startNew(op.news[2])
-		op.awaitServiceAtLevelClock()
+		op.awaitService()
 	})
-	if strings.Contains(r.Trace, "ahead of the clock") {
-		t.Error("the log blames the clock for the missing level")
-	}
 }
 
 // offerSnapshotOverProposals cuts the new leader off from ZooKeeper until the other servers have logged writes as
@@ -172,27 +165,11 @@ func (op *operator) offerSnapshotOverProposals() *process {
 		_, state, _ := migration.Following()
 		return state.Proposed != 0
 	}, "the voters have logged a write")
-	if level := levelOf(leader); level >= tree.LevelClock {
-		op.Fatalf("the level is %d before any snapshot needs it", level)
-	}
 	for _, h := range op.olds {
 		h.SetDiffLimit(2)
 	}
 	reconnect()
 	return leader
-}
-
-// awaitServiceAtLevelClock applies no remedy, unlike settle.
-func (op *operator) awaitServiceAtLevelClock() {
-	op.awaitService()
-	if level := levelOf(op.newLeader().process.Load()); level != tree.LevelClock {
-		op.Fatalf("the level is %d, want %d", level, tree.LevelClock)
-	}
-}
-
-func levelOf(p *process) (level int) {
-	p.server.Read(func(t *tree.Tree) { level = t.Level() })
-	return level
 }
 
 // A designated leader that was too slow keeps its quorum port open, and answers nobody, while the others elect another.

@@ -330,13 +330,6 @@ func (h *host) Propose(command []byte, done func(zk.Code, error)) error {
 	return nil
 }
 
-// RequestLevel implements follow.Ensemble. All servers support every level here.
-func (h *host) RequestLevel(level int) {
-	if !h.isOver() {
-		h.s.propose((&tree.Command{Kind: tree.KindLevel, Level: level}).Append(nil), nil)
-	}
-}
-
 // Heard implements follow.Ensemble.
 func (h *host) Heard() iter.Seq2[int64, int32] { return func(func(int64, int32) bool) {} }
 

@@ -34,7 +34,7 @@ func Run(seed uint64, trace func(format string, args ...any)) (wrong string, r R
 	defer w.close()
 	z := newZooKeeper(w)
 	o := newOurs(w, z)
-	o.servers[0].propose((&tree.Command{Kind: tree.KindLevel, Level: tree.LevelFollow}).Append(nil), nil)
+	o.servers[0].propose((&tree.Command{Kind: tree.KindLevel, Level: tree.BaseLevel}).Append(nil), nil)
 	for i := range 1 + w.IntN(4) {
 		c := &client{o: o, id: 0x7e00_0000_0000_0001 + int64(i), pause: []int64{0, 0, 500_000}[w.IntN(3)]}
 		w.after(w.soon(500_000), c.step)

@@ -60,7 +60,6 @@ type State interface {
 	Get(path string, auth []zk.ID) ([]byte, zk.Stat, zk.Code)
 	Sessions(yield func(tree.SessionInfo) bool)
 	Reapable(nowMs int64, limit int) []string
-	Level() int
 	Follows() bool // a ZooKeeper ensemble has the say: nothing is decided here
 }
 
@@ -74,7 +73,6 @@ type Leader struct {
 	live       *liveness
 	heardMs    map[uint16]int64  // when each server was last heard, by its number; at most maxMembers
 	nowMs      int64             // of the last Clock
-	timeMs     int64             // stamp of the last command
 	fresh      bool              // no Tick since this server began to lead
 	sinceMs    int64             // first Tick as the leader
 	reapMs     int64             // when to look for nodes to reap
@@ -83,7 +81,6 @@ type Leader struct {
 	proposed   bool              // a KindConfig is under way
 	due        []int64
 
-	levels levels
 	// On every server: the members, the guests, and whether one set of voters is taking over from another.
 	members  []Member
 	guests   map[uint64]bool
@@ -118,7 +115,6 @@ func (l *Leader) LeaderChanged(now Leadership) {
 		l.live.Lead(l.nowMs, l.sessions())
 		l.fresh, l.proposed = true, false
 		l.heardMs = make(map[uint16]int64)
-		l.levels = levels{everybody: l.levels.everybody}
 	case !now.Mine && was.Mine:
 		l.live.Follow()
 		l.job, l.asked, l.admitMs = nil, nil, 0
@@ -137,9 +133,6 @@ func (l *Leader) Restored() {
 		l.live.Lead(l.nowMs, l.sessions())
 	}
 }
-
-// Applied says that a command with this time stamp was applied.
-func (l *Leader) Applied(timeMs int64) { l.timeMs = timeMs }
 
 // SessionOpened says that a session was made, or has come back.
 func (l *Leader) SessionOpened(id int64, timeoutMs int32) { l.live.Add(id, timeoutMs) }
@@ -165,7 +158,7 @@ func (l *Leader) Tick() {
 		l.fresh = false
 		l.sinceMs, l.configMs, l.reapMs = nowMs, nowMs, nowMs+l.opts.ReapMs
 	}
-	if l.raiseLevel(); l.state.Follows() {
+	if l.state.Follows() {
 		return
 	}
 	l.forgiveSilent()
@@ -192,11 +185,7 @@ func (l *Leader) Sweep(nowMs int64) {
 
 // reap proposes to delete the container and TTL nodes that are due.
 func (l *Leader) reap(nowMs int64) {
-	stampMs := nowMs // that the command will get
-	if l.state.Level() < tree.LevelClock {
-		stampMs = max(stampMs, l.timeMs)
-	}
-	paths := l.state.Reapable(stampMs, l.opts.MaxReap)
+	paths := l.state.Reapable(nowMs, l.opts.MaxReap)
 	for part := range slices.Chunk(paths, maxReapPerCommand) {
 		cmd := tree.Command{Kind: tree.KindReap, Term: l.leadership.Term}
 		for _, p := range part {

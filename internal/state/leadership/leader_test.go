@@ -28,8 +28,6 @@ type stage struct {
 	term  uint64
 	ms    int64
 	hears [4][]int64           // by server: the sessions that it hears from; nil: it reports nothing
-	wants [4]int               // by server: a level; -1: it knows none
-	knows [4]byte              // by server: its highest level; 0: this program's
 	busy  bool                 // the replica takes no commands
 	begun func(zk.Code, error) // of the change of members that is asked for
 	out   strings.Builder
@@ -53,10 +51,7 @@ type stage struct {
 //	absent SERVER …              it does not, for these servers are not there
 //	busy, free                   the replica takes no commands, or does again
 //	config                       shows /zookeeper/config
-//	wants SERVER LEVEL, older SERVER    a server wants a level; another does not know what a level is
 //	configured LINE …            the server.N lines of the leader's configuration
-//	knows SERVER LEVEL           the highest level that a server supports
-//	followers SERVER …           who gets the log
 func TestStories(t *testing.T) {
 	files, err := filepath.Glob("testdata/scripts/*.txt")
 	if err != nil || len(files) == 0 {
@@ -165,22 +160,8 @@ func (s *stage) run(f []string) {
 		s.hears[s.number(f[1])] = nil
 	case "address":
 		s.l.Message(s.server(f[1]), AddressReport(f[2]))
-	case "wants":
-		s.wants[s.number(f[1])] = int(s.number(f[2]))
-	case "asks":
-		s.l.Message(s.server(f[1]), LevelMessage(int(s.number(f[2]))))
 	case "configured":
 		s.l.opts.Configured, _ = member.ParseConfig(strings.Join(f[1:], "\n"))
-	case "knows":
-		s.knows[s.number(f[1])] = byte(s.number(f[2]))
-	case "older":
-		s.wants[s.number(f[1])] = -1
-	case "followers":
-		var all []member.ID
-		for _, id := range f[1:] {
-			all = append(all, s.server(id))
-		}
-		s.l.FollowersChanged(all)
 	case "container":
 		session := int64(s.index)
 		s.apply(&tree.Command{Kind: tree.KindCreateSession, Session: session, Timeout: 10_000}, 0)
@@ -237,12 +218,7 @@ func (s *stage) tick(ms int64) {
 			if heard == nil {
 				continue
 			}
-			for data := range SessionReports(heard, max(0, s.wants[id])) {
-				if s.wants[id] < 0 {
-					data = data[:len(data)-2]
-				} else if s.knows[id] != 0 {
-					data[len(data)-2] = s.knows[id]
-				}
+			for data := range SessionReports(heard) {
 				s.l.Message(member.MakeID(uint16(id), 1), data)
 			}
 		}
@@ -254,7 +230,6 @@ func (s *stage) apply(c *tree.Command, origin uint64) {
 	s.index++
 	var res tree.Result
 	s.tree.Apply(tree.Env{Index: s.index, Term: s.term, TimeMs: s.ms, Origin: origin}, c, &res)
-	s.l.Applied(s.ms)
 	if res.Code != zk.OK {
 		s.say("applied: %v", res.Code)
 	}
@@ -325,12 +300,12 @@ func TestReportsArePartial(t *testing.T) {
 		}
 		l.Clock(3000)
 		l.live.nowMs = 3000
-		datagrams := slices.Collect(SessionReports(heard, 0))
+		datagrams := slices.Collect(SessionReports(heard))
 		if want := max(1, (n+maxReportIDs-1)/maxReportIDs); len(datagrams) != want {
 			t.Errorf("%d sessions in %d datagrams, not %d", n, len(datagrams), want)
 		}
 		for _, d := range datagrams {
-			l.Message(2<<48, d)
+			l.Message(2<<48, append(d, 7, 0)) // 0.5.0 appends its feature levels
 		}
 		l.Expiries(func(id, dueMs int64) bool {
 			if dueMs != 8000 {

@@ -39,11 +39,6 @@ const (
 	// again and takes a reconfig.
 	admitWaitMs = 2000
 
-	// levelWaitMs is how long a leader waits for all members to say what they know before its log names those that
-	// don't, and levelTellMs how often it does.
-	levelWaitMs = 5_000
-	levelTellMs = 10 * 60_000
-
 	// configEveryMs is how often the leader compares /zookeeper/config with what it knows.
 	configEveryMs = 500
 )

@@ -5,20 +5,19 @@ import (
 	"iter"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 
 // Datagrams between every server and the leader, best effort:
 //
-//	| 1 | session int64 … | knows | wants     sessions heard from since the last one, at most maxReportIDs; levels, a byte each (level.go)
+//	| 1 | session int64 …                     sessions heard from since the last one, at most maxReportIDs; a shorter rest is ignored
 //	| 2 | address                             where clients reach the sender
 //	| 3 | number uint64 | ReconfigRequest     a client wants other members
 //	| 4 | number uint64 | code int32          the leader's answer to it; AskAgain: not now, or not me
-//	| 5 | level                               raise the level now, if all support it; older leaders ignore it
-//	| 6 | number uint64 | session int64       a client is back; answered by a 4 if its session has its full timeout again. Older leaders ignore it
-//	| 7 | bytes int64 | short | high          to every member: room for znodes under the sender's memory limit. Older versions ignore it
-//	| 8 | number uint64 | session int64 …     a 6 for many sessions; answered by a 9. Older leaders ignore it
+//	| 5 | …                                   ignored
+//	| 6 | number uint64 | session int64       a client is back; answered by a 4 if its session has its full timeout again
+//	| 7 | bytes int64 | short | high          to every member: room for znodes under the sender's memory limit
+//	| 8 | number uint64 | session int64 …     a 6 for many sessions; answered by a 9
 //	| 9 | number uint64 | renewed …           a byte for each of them: 1 if it has its full timeout again
 //
 // Numbers are little endian. A datagram that is lost is made up for by the next: clients ping three times per timeout,
@@ -28,7 +27,6 @@ const (
 	kindAddress    = 2
 	kindReconfig   = 3
 	kindOutcome    = 4
-	kindLevel      = 5
 	kindRevalidate = 6
 	kindMemory     = 7
 	kindRenew      = 8
@@ -39,18 +37,18 @@ const (
 const AskAgain zk.Code = -1 << 30
 
 // SessionReports are the datagrams that tell the leader which sessions were heard from. There is always one: an empty
-// one says that this server is there. Each says which level this program knows, and which one the server wants.
-func SessionReports(heard []int64, wants int) iter.Seq[[]byte] {
+// one says that this server is there.
+func SessionReports(heard []int64) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for first := true; first || len(heard) > 0; first = false {
 			part := heard[:min(len(heard), maxReportIDs)]
 			heard = heard[len(part):]
-			b := make([]byte, 1, 1+8*len(part)+2)
+			b := make([]byte, 1, 1+8*len(part))
 			b[0] = kindSessions
 			for _, id := range part {
 				b = binary.LittleEndian.AppendUint64(b, uint64(id))
 			}
-			if !yield(append(b, tree.MaxLevel, byte(wants))) {
+			if !yield(b) {
 				return
 			}
 		}
@@ -70,10 +68,6 @@ func ReconfigMessage(number uint64, request []byte) []byte {
 	return append(binary.LittleEndian.AppendUint64([]byte{kindReconfig}, number), request...)
 }
 
-// LevelMessage asks the leader once for a level. Unlike the level in a report, it cannot make an older leader activate a
-// lower one.
-func LevelMessage(level int) []byte { return []byte{kindLevel, byte(level)} }
-
 // RevalidateMessage asks the leader to confirm that a session is not expiring, and to give it its full timeout.
 func RevalidateMessage(number uint64, session int64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64([]byte{kindRevalidate}, number), uint64(session))
@@ -83,7 +77,7 @@ func RevalidateMessage(number uint64, session int64) []byte {
 type MemoryReport struct {
 	DataLimit int64 // the highest tree.Footprint that it can hold
 	Short     bool  // it is short of memory, whatever the footprint is
-	High      bool  // it is near that; versions before 0.5.0 neither send nor read this
+	High      bool  // it is near that
 }
 
 // Message is the datagram.
@@ -100,11 +94,10 @@ func (r MemoryReport) Message() []byte {
 
 // ParseMemoryReport returns false if the datagram is another one, or malformed.
 func ParseMemoryReport(data []byte) (r MemoryReport, ok bool) {
-	if len(data) < 10 || data[0] != kindMemory {
+	if len(data) < 11 || data[0] != kindMemory {
 		return r, false
 	}
-	r = MemoryReport{DataLimit: int64(binary.LittleEndian.Uint64(data[1:])), Short: data[9] != 0}
-	r.High = len(data) > 10 && data[10] != 0
+	r = MemoryReport{DataLimit: int64(binary.LittleEndian.Uint64(data[1:])), Short: data[9] != 0, High: data[10] != 0}
 	return r, r.DataLimit > 0
 }
 
@@ -140,17 +133,12 @@ func (l *Leader) Message(from member.ID, data []byte) {
 			}
 			data = data[8:]
 		}
-		l.levelSaid(from, data)
 	case kindRevalidate:
 		if len(data) == 16 && !l.state.Follows() && l.live.Revalidate(int64(binary.LittleEndian.Uint64(data[8:]))) {
 			l.host.Tell(from, outcomeMessage(binary.LittleEndian.Uint64(data), zk.OK))
 		}
 	case kindRenew:
 		l.renew(from, data)
-	case kindLevel:
-		if len(data) == 1 && int(data[0]) > l.state.Level() && data[0] <= tree.MaxLevel {
-			l.proposeLevel(int(data[0]), "raising the feature level, because an operation needs it")
-		}
 	case kindAddress:
 		id := from.Number()
 		if len(data) > maxAddressBytes || l.addrs[id] == string(data) {

@@ -2,17 +2,16 @@ package tree
 
 // Stamp is the time that t gives to the changes of a command.
 //
-// Below LevelClock it is the log's time, which stands still after a wrong clock has put it ahead. From that level on it
-// is the leader's clock, which steps back instead.
+// It is the leader's clock, which steps back after it was wrong. The log's time would stand still instead.
 func Stamp(t *Tree, env Env) int64 {
-	if t.level >= LevelClock && env.ClockMs != 0 {
+	if !lacksClock(t.level) && env.ClockMs != 0 {
 		return env.ClockMs
 	}
 	return env.TimeMs
 }
 
-// clock measures the age of stamps across steps back. It is zero below LevelClock, and until the next command after the
-// tree has taken on stamps from elsewhere.
+// clock measures the age of stamps across steps back. It is zero until the next command after the tree has taken on
+// stamps from elsewhere.
 //
 // Every stamp in the tree that is clearly later than latestMs was given before steppedMs, whatever it says.
 type clock struct {

@@ -37,3 +37,12 @@ func (t *Tree) Held() int64 {
 	segments := len(slices.Compact(slices.Clone(t.index.dir)))
 	return (&compactor{t: t}).held() + int64(len(t.blobs.kept)*maxChunk+segments*segLen*8+len(t.reap.pages)*pageLen*16)
 }
+
+// The levels that old logs have.
+const (
+	LevelPieces   = levelPieces
+	LevelSequence = levelSequence
+	LevelRollback = levelRollback
+	LevelKeeper   = levelKeeper
+	LevelClock    = levelClock
+)

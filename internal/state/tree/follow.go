@@ -88,7 +88,7 @@ func (t *Tree) Following() (Following, bool) {
 	}
 	is := Following{Returned: f.returned, Handed: f.handed, Link: f.link, Term: f.term, Epoch: f.epoch, Source: f.source, Wrong: f.wrong, Asks: len(f.asks), Joining: f.joining, Elected: f.elected, Promised: f.promised}
 	is.Pending = f.returned || f.handed != 0 && f.link == 0
-	is.Marked = is.Pending && t.level >= LevelRollback && RollbackMarker(t) != 0 && RollbackMarker(t) >= f.handed-markerDistance
+	is.Marked = is.Pending && RollbackMarker(t) != 0 && RollbackMarker(t) >= f.handed-markerDistance
 	if len(f.proposed) > 0 {
 		is.Proposed = f.proposed[len(f.proposed)-1].zxid
 	}
@@ -115,10 +115,10 @@ func (t *Tree) changeFollowing(do func(f *following)) {
 func (t *Tree) follow(x *txn, c *Command) {
 	f := t.follows
 	switch {
-	case t.level < LevelFollow, c.Term != x.env.Term, c.Stage == 0 && f == nil,
+	case c.Term != x.env.Term, c.Stage == 0 && f == nil,
 		f == nil && t.zxid != 0, // a link that began before the ensemble had the say may come this far
 		f != nil && f.elected,
-		f != nil && c.Stage != 0 && f.refusesSnapshot(t.level),
+		f != nil && c.Stage != 0 && f.refusesSnapshot(),
 		f != nil && f.handed != 0 && c.Epoch <= f.handed>>32: // who goes on from here has all of it, and leads a later epoch
 		x.r.Code = zk.ErrBadArguments
 		return
@@ -139,7 +139,7 @@ func (t *Tree) follow(x *txn, c *Command) {
 			f.wrong, t.sum.foreign = 0, c.Sum
 		}
 	})
-	if t.level >= LevelRollback && !t.follows.joining {
+	if !lacksMarker(t.level) && !t.follows.joining {
 		listSource(t, x)
 	}
 }
@@ -248,12 +248,12 @@ func (t *Tree) takeLead(x *txn) {
 // giveBack ends all writing, for ZooKeeper to go on with what there is. With its new members that is a transaction, the last one of
 // this ensemble's: the standby has the say once a majority of it has got that. A standby stays, so that each of its servers gets it.
 func (t *Tree) giveBack(x *txn, c *Command) {
-	if t.level < LevelFollow || t.follows != nil || c.Term != x.env.Term || c.Source != "" && t.standby == nil {
+	if t.follows != nil || c.Term != x.env.Term || c.Source != "" && t.standby == nil {
 		x.r.Code = zk.ErrBadArguments
 		return
 	}
 	f := &following{returned: c.Source == "", next: 1}
-	if t.level >= LevelRollback {
+	if !lacksMarker(t.level) {
 		writeMarker(t, x)
 	}
 	if c.Source != "" {
@@ -268,7 +268,7 @@ func (t *Tree) giveBack(x *txn, c *Command) {
 	f.epoch, f.handed = t.zxid>>32, t.zxid
 	t.follows = f
 	t.sum.digest += f.digest()
-	if config, _, _ := t.Handed(); config != "" && t.level >= LevelRollback {
+	if config, _, _ := t.Handed(); config != "" && !lacksMarker(t.level) {
 		t.setConfig(x, &Command{Ops: []Op{{Data: []byte(config)}}})
 	}
 }

@@ -134,12 +134,8 @@ func (f *following) dropProposed(epoch int64) {
 
 // refusesSnapshot reports whether what is proposed keeps a snapshot of ZooKeeper's from replacing the state. The
 // membership change does, because a snapshot does not show whether it was committed. Other transactions are in the
-// snapshot, follow it, or were never committed; but versions without LevelClock refuse for them too, and all members
-// must apply the log alike.
-func (f *following) refusesSnapshot(level int) bool {
-	if level < LevelClock {
-		return len(f.proposed) > 0
-	}
+// snapshot, follow it, or were never committed.
+func (f *following) refusesSnapshot() bool {
 	return slices.ContainsFunc(f.proposed, func(p propose) bool { return p.change })
 }
 

@@ -6,25 +6,22 @@ import (
 	"gopherwood/zk"
 )
 
-// keeperWrites carries out the write operations that ClickHouse Keeper adds to ZooKeeper's. They need LevelKeeper, and are
-// refused while a ZooKeeper leads or follows the tree.
+// keeperWrites carries out the write operations that ClickHouse Keeper adds to ZooKeeper's. They are refused
+// while a ZooKeeper leads or follows the tree.
 type keeperWrites struct {
 	t *Tree
 	x *txn
 }
 
 // AcceptsKeeperWrites reports whether the tree applies them.
-func AcceptsKeeperWrites(t *Tree) bool { return t.level >= LevelKeeper && !t.keepsForeign() }
+func AcceptsKeeperWrites(t *Tree) bool { return !t.keepsForeign() }
 
 func isKeeperWrite(op zk.OpCode) bool {
 	return op >= zk.OpCheckNotExists && op <= zk.OpRemoveRecursive
 }
 
-// refusesKeeperWrites reports whether c has such an operation although the tree does not accept it.
-func refusesKeeperWrites(t *Tree, c *Command) bool {
-	if AcceptsKeeperWrites(t) {
-		return false
-	}
+// hasKeeperWrites reports whether c has such an operation.
+func hasKeeperWrites(c *Command) bool {
 	for i := range c.Ops {
 		if isKeeperWrite(c.Ops[i].Code) {
 			return true

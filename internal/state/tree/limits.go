@@ -63,7 +63,7 @@ const (
 	maxIndexDepth = 21
 )
 
-// SequenceHigh is the sequence counter from which servers warn and request LevelSequence. No command's result depends on it.
+// SequenceHigh is the sequence counter from which servers warn. No command's result depends on it.
 const SequenceHigh = SequenceLimit / 4 * 3
 
 // Sample sizes for estimating the size of a listing. No command's result depends on them.

@@ -163,7 +163,7 @@ func (t *Tree) importCreate(x *txn, op *TxnOp) (OpResult, bool) {
 	}
 	counter, pzxid := t.nodes.at(parent).cversion, t.nodes.at(parent).pzxid
 	id := t.insert(x, n)
-	if counter == SequenceLimit-1 && t.level >= LevelSequence { // ZooKeeper no longer updates this parent (DataTree.createNode)
+	if counter == SequenceLimit-1 && !wrapsCounters(t.level) { // ZooKeeper no longer updates this parent (DataTree.createNode)
 		t.importEdit(parentPath, parent, func(r *record) { r.cversion, r.pzxid = counter, pzxid })
 		x.overflows = true
 	} else if p := t.nodes.at(parent); op.ParentCversion > p.cversion {

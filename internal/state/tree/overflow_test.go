@@ -29,7 +29,7 @@ func TestCountersWrap(t *testing.T) {
 		tr.sum.digest += tr.nodeBody(d, rec) + tailDigest(d, rec) + tr.nodeGuard(d, rec)
 	}
 
-	// Below LevelSequence the counter of a sequence goes on below zero ("<path>-2147483648", ZooKeeper Programmer's Guide).
+	// Below levelSequence the counter of a sequence goes on below zero ("<path>-2147483648", ZooKeeper Programmer's Guide).
 	poke(func(r *record) { r.cversion = math.MaxInt32 })
 	for _, want := range []string{"/a/n2147483647", "/a/n-2147483648", "/a/n-2147483647"} {
 		do(Op{Code: zk.OpCreate, Path: "/a/n", Mode: zk.ModePersistentSequential})

@@ -69,7 +69,7 @@ func (t *Tree) gather(x *txn, c *Command) (whole bool) {
 	}
 	i, found := t.gatheringOf(x.env.Origin)
 	switch {
-	case t.level < LevelPieces, c.Size > MaxPiecesBytes, c.Offset > c.Size, uint64(len(c.Data)) > c.Size-c.Offset, len(c.Data) == 0:
+	case c.Size > MaxPiecesBytes, c.Offset > c.Size, uint64(len(c.Data)) > c.Size-c.Offset, len(c.Data) == 0:
 		x.r.Code = zk.ErrBadArguments
 		return false
 	case c.Offset == 0:

@@ -58,7 +58,7 @@ func (t *Tree) isReapable(id uint32, nowMs int64) bool {
 	}
 	switch r.kind() {
 	case container:
-		return r.cversion > 0 || r.cversion < 0 && t.level >= LevelSequence
+		return r.cversion > 0 || r.cversion < 0 && !wrapsCounters(t.level)
 	case ttl:
 		return t.clock.age(r.mtime, nowMs) > t.reap.at(uint32(r.owner)).ttl
 	}
@@ -69,7 +69,7 @@ func (t *Tree) isReapable(id uint32, nowMs int64) bool {
 // candidates and goes on with the others at the next call. Only the writer may call it.
 func (t *Tree) Reapable(nowMs int64, limit int) []string {
 	var paths []string
-	steps := t.level >= LevelClock && t.clock.stepsAt(nowMs)
+	steps := !lacksClock(t.level) && t.clock.stepsAt(nowMs)
 	for n := min(t.reap.len, maxReapScan); n > 0 && len(paths) < min(limit, MaxEnded); n-- {
 		if t.reapNext++; t.reapNext > t.reap.len {
 			t.reapNext = 1

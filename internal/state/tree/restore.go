@@ -191,7 +191,7 @@ func (d *loader) pieces() error {
 		d.t.gathering = append(d.t.gathering, g)
 		d.t.sum.digest += g.digest()
 	}
-	if level < LevelClock {
+	if lacksClock(int(level)) {
 		return nil
 	}
 	b, err := d.in.next(8 + 8)

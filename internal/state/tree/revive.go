@@ -19,7 +19,7 @@ type reviver struct {
 func AcceptsRevivals(t *Tree) bool { return !t.keepsForeign() }
 
 func (v reviver) apply(batch []change.Revival) {
-	if v.t.level < LevelRevive || !AcceptsRevivals(v.t) {
+	if !AcceptsRevivals(v.t) {
 		v.x.r.Code = zk.ErrUnimplemented
 		return
 	}

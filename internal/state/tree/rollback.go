@@ -5,7 +5,7 @@ import (
 	"gopherwood/zk"
 )
 
-// From LevelRollback on, a KindReturn begins with a marker: a transaction that sets /zookeeper/quota to the data that it
+// A KindReturn begins with a marker: a transaction that sets /zookeeper/quota to the data that it
 // has. Nothing else is written between the marker and the end of the ensemble's history, and nobody else has a reason to
 // write that node. So its mzxid shows whether a ZooKeeper's snapshot contains all of that history, however many
 // transactions have followed.

@@ -9,16 +9,15 @@ import (
 // A znode's sequence counter (record.cversion) counts the children ever created in it, sequential or not, and is the
 // suffix of the next sequential name. After math.MaxInt32 it turns negative, which means exhausted.
 //
-// From LevelSequence on, a sequential create under an exhausted parent fails with NODEEXISTS. Below that level it gets a
-// negative suffix, as existing logs require.
+// A sequential create under an exhausted parent fails with NODEEXISTS.
 //
 // ZooKeeper leaves the counter at math.MaxInt32 instead (DataTree.createNode), and fails only while a child with that
 // exact name exists. It hands the last number out again after a delete, or for another prefix.
 
-// nextCounter is a counter after one more create. From LevelSequence on it stays negative once it is. Its low 31 bits
-// keep counting, because Stat.Cversion is derived from them.
+// nextCounter is a counter after one more create. It stays negative once it is. Its low 31 bits keep counting,
+// because Stat.Cversion is derived from them.
 func nextCounter(counter int32, level int) int32 {
-	if counter == -1 && level >= LevelSequence {
+	if counter == -1 && !wrapsCounters(level) {
 		return math.MinInt32
 	}
 	return counter + 1

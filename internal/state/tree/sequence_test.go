@@ -73,7 +73,7 @@ func TestSequenceExhaustion(t *testing.T) {
 	}
 }
 
-// The digests are those of the last release without LevelSequence.
+// The digests are those of the last release without levelSequence.
 func TestOverflowReplaysUnchanged(t *testing.T) {
 	for level, want := range []uint64{0xdf3b3674a212e654, 0xa012e37048776736, 0xe12b8286444a2dcf} {
 		r := withCounters(t, level, map[string]int32{"/a": math.MaxInt32, "/b": -1})

@@ -137,13 +137,18 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 	t.drain()
 	if env.TimeMs = Stamp(t, env); t.follows != nil {
 		t.clock = clock{} // ZooKeeper gives the stamps
-	} else if t.level >= LevelClock {
+	} else if !lacksClock(t.level) {
 		t.clock = t.clock.at(env.TimeMs)
 	}
 	t.forgetStaged(env.TimeMs)
 	t.forgetOldPieces(env.TimeMs)
 	r.reset(t.zxid)
-	if refusesKeeperWrites(t, c) {
+	if BelowBaseLevel(t) {
+		if r.Code = refusalAtOldLevel(t, c); r.Code != zk.OK {
+			return
+		}
+	}
+	if !AcceptsKeeperWrites(t) && hasKeeperWrites(c) {
 		r.Code = zk.ErrSessionMoved // ends the connection, and the client's next session finds no extensions
 		return
 	}

@@ -51,7 +51,7 @@ func (t *Tree) Txns(before int64, env *Env, c *Command, r *Result, do func(*Txn)
 			next()
 		}
 	case KindReturn:
-		if t.level >= LevelRollback {
+		if !lacksMarker(t.level) {
 			x.Type, x.Ops = zk.OpSetData, []TxnOp{markerOp(t)}
 			next()
 		}

@@ -200,7 +200,7 @@ func (e *encoder) pieces() {
 		e.w.Write(b)
 		e.w.Write(g.data)
 	}
-	if e.v.level >= LevelClock {
+	if !lacksClock(e.v.level) {
 		b := binary.LittleEndian.AppendUint64(e.b[:0], uint64(e.v.clock.latestMs))
 		e.w.Write(binary.LittleEndian.AppendUint64(b, uint64(e.v.clock.steppedMs)))
 	}

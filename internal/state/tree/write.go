@@ -128,7 +128,7 @@ func (t *Tree) create(x *txn, op *Op) OpResult {
 	if !isValidPath(path) {
 		return failed(zk.ErrBadArguments)
 	}
-	if path == zk.Root || p.cversion < 0 && op.Mode.IsSequential() && t.level >= LevelSequence {
+	if path == zk.Root || p.cversion < 0 && op.Mode.IsSequential() && !wrapsCounters(t.level) {
 		return failed(zk.ErrNodeExists)
 	}
 	tag := t.hash.tag(path)
