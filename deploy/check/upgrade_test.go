@@ -41,40 +41,6 @@ func TestHooks(t *testing.T) {
 	}
 }
 
-// An image of 0.3.0 gets only flags that it has.
-func TestHooksOfAnOlderImage(t *testing.T) {
-	o, _, err := render(t, "image: {tag: 0.3.0}")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if containers := o.Hooks["pre-upgrade"].Spec.Template.Spec.Containers; len(containers) != 1 || slices.Contains(containers[0].Args, "--descending") {
-		t.Errorf("%+v", containers)
-	}
-}
-
-// The ConfigMap of an older chart stays unchanged until no pod can need it.
-func TestOlderConfigMap(t *testing.T) {
-	type object = map[string]any
-	old := object{"kind": "ConfigMap", "data": object{"zoo.cfg": "tickTime=1\n"},
-		"metadata": object{"name": "gopherwood", "annotations": object{"meta.helm.sh/release-name": "gopherwood"}}}
-	for _, tt := range []struct {
-		annotation, updated string
-		kept                bool
-	}{{"", "a", true}, {"tickTime=2", "b", true}, {"tickTime=2", "a", false}} {
-		live := object{"kind": "StatefulSet", "metadata": object{"name": "gopherwood"}, "status": object{"currentRevision": "a", "updateRevision": tt.updated},
-			"spec": object{"template": object{"metadata": object{"annotations": object{"gopherwood/zoo.cfg": tt.annotation}}}}}
-		text, _, err := chart.RenderOver(chartFolder, common.ReleaseOptions{Name: "gopherwood", IsUpgrade: true}, nil, old, live)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o, err := chart.Decode(text)
-		if err != nil || (len(o.ConfigMaps) == 1) != tt.kept || tt.kept && o.ConfigMaps[0].Data["zoo.cfg"] != "tickTime=1\n" {
-			t.Errorf("%+v: %v in\n%s", tt, err, text)
-		}
-	}
-}
-
-// If servers are ready and admit the job, it must not mistake their silence for a first installation.
 func TestUpgradeCheckOfRunningServers(t *testing.T) {
 	for _, tt := range []struct {
 		installed  string

@@ -164,7 +164,7 @@ groups:
             maxClientCnxns or the limit of open files.
 
       - alert: GopherwoodMemoryHigh
-        # A limit of 0 is none. Versions before 0.5.0 lack memory_high.
+        # A limit of 0 is none.
         expr: >-
           (max by (job) (memory_data_bytes / (memory_data_limit_bytes > 0)) > 0.8 or max by (job) (memory_high) == 1)
           unless on (job) memory_full == 1

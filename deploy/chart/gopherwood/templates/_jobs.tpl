@@ -26,7 +26,6 @@ volumeMounts: {{- include "gopherwood.configMounts" . | nindent 2 }}
 
 {{/* The check before "helm upgrade" or "helm rollback". Takes root, name, command and mustAnswer. */}}
 {{- define "gopherwood.checkJob" -}}
-{{- $current := not (regexMatch "^v?0\\.[0-3]\\.[0-9]+$" .root.Values.image.tag) -}}
 {{ include "gopherwood.job" (dict "root" .root "name" .name "hook" (print "pre-" .command)) }}
       containers:
         - name: check
@@ -36,17 +35,13 @@ volumeMounts: {{- include "gopherwood.configMounts" . | nindent 2 }}
             - --keep={{ until (int .root.Values.replicaCount) | join "," }}
             - --timeout=45s # longer than DNS caches keep the address of a replaced pod
             - --override-hint=to proceed anyway, use helm {{ .command }} --no-hooks
-            {{- if $current }}
             - --descending
-            {{- end }}
             {{- if not .mustAnswer }}
             - --allow-absent
             {{- end }}
           {{- include "gopherwood.jobContainer" .root | nindent 10 }}
-        {{- if $current }}
         - name: configuration
           command: [gopherwood, serve, --dry-run]
           args: {{- include "gopherwood.args" .root | nindent 12 }}
           {{- include "gopherwood.jobContainer" .root | nindent 10 }}
-        {{- end }}
 {{- end }}
