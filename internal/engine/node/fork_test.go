@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 )
@@ -61,27 +62,18 @@ func TestReusedTermIsDetected(t *testing.T) {
 	}
 }
 
-func TestReportWithoutAnchor(t *testing.T) {
-	const timed = 6
-	const finished = 1 + timed
-	const trailer = 1 + 1 + 8 + 8 + finished
-	r := report{to: 7, applied: position{5, 2}, digests: []digest{{4, 9}}, anchor: anchor{position{3, 2}, 11}, verdict: 13, finished: 4, busy: true, timing: timing{1, 2, 3, 4, 5, 6}}
-	r.priority, r.isolated, r.lastWriteMs = -3, true, 7
+func TestReportIsDecodedOnlyWhole(t *testing.T) {
+	r := report{
+		to: 7, applied: position{5, 2}, digests: []digest{{4, 9}}, anchor: anchor{position{3, 2}, 11}, verdict: 13,
+		finished: 4, busy: true, timing: timing{1, 2, 3, 4, 5, 6}, priority: -3, isolated: true, lastWriteMs: 7,
+	}
 	b := r.append(nil)
-	if got, ok := decodeReport(b); !ok || got.priority != -3 || !got.isolated || got.lastWriteMs != 7 {
+	if got, ok := decodeReport(b); !ok || !reflect.DeepEqual(got, r) {
 		t.Errorf("%+v, %v", got, ok)
 	}
-	b = b[:len(b)-3] // without the priority and the last write
-	if got, ok := decodeReport(b); !ok || got.priority != 0 || got.anchor != r.anchor || got.verdict != r.verdict || got.finished != 4 || !got.busy || got.wantsCheck || got.timing != r.timing {
-		t.Errorf("%+v, %v", got, ok)
-	}
-	if got, ok := decodeReport(b[:len(b)-timed]); !ok || got.finished != 4 || got.timing != (timing{}) {
-		t.Errorf("without the timing: %+v, %v", got, ok)
-	}
-	if got, ok := decodeReport(b[:len(b)-finished]); !ok || got.anchor != r.anchor || got.finished != r.applied.index {
-		t.Errorf("without the finished index: %+v, %v", got, ok)
-	}
-	if got, ok := decodeReport(b[:len(b)-trailer]); !ok || got.applied != r.applied || got.anchor != (anchor{}) || len(got.digests) != 1 {
-		t.Errorf("without the anchor: %+v, %v", got, ok)
+	for n := range len(b) {
+		if _, ok := decodeReport(b[:n]); ok {
+			t.Errorf("the first %d of %d bytes are accepted", n, len(b))
+		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"gopherwood/internal/member"
 )
 
-// timing is the part of a report that measures its sender. Members of versions up to 0.3.0 send none.
+// timing is the part of a report that measures its sender.
 type timing struct {
 	sentMs      int64 // the sender's monotonic clock, plus one; 0: there is no timing
 	echoMs      int64 // sentMs of the last report that the sender has received from the receiver; 0: none

@@ -10,7 +10,7 @@ import (
 // report is what every member tells every other one about once a second, and sooner when it matters
 // (peer.TopicProgress, docs/format/peer.md). Raft's followers only talk to the leader and trust it; reports let them
 // outvote a wrong state (digest.go), notice a log that went back in time (rollback.go), and confirm a change of voters
-// (committed.go). Members of versions up to 0.2.0 send none.
+// (committed.go).
 type report struct {
 	to         member.ID
 	applied    position // committed, and on the sender's disk
@@ -97,26 +97,20 @@ func decodeReport(b []byte) (r report, ok bool) {
 	d := decoder{b: b}
 	r = report{to: d.id(), applied: position{d.uvarint(), d.uvarint()}, commit: d.uvarint(), witnessed: d.uvarint()}
 	flags := d.uvarint()
-	r.wantsCheck, r.busy, r.finished = flags&reportWantsCheck != 0, flags&reportBusy != 0, r.applied.index
+	r.wantsCheck, r.busy, r.isolated = flags&reportWantsCheck != 0, flags&reportBusy != 0, flags&reportIsolated != 0
 	for i := range d.count(9) {
 		if next := (digest{d.uvarint(), d.uint64()}); i < keptDigests {
 			r.digests = append(r.digests, next)
 		}
 	}
-	if len(d.b) > 0 {
-		r.anchor, r.verdict = anchor{position{d.uvarint(), d.uvarint()}, d.uint64()}, d.uint64()
+	r.anchor, r.verdict = anchor{position{d.uvarint(), d.uvarint()}, d.uint64()}, d.uint64()
+	r.finished = d.uvarint()
+	t := &r.timing
+	for _, v := range []*int64{&t.sentMs, &t.echoMs, &t.heldMs, &t.wallMs, &t.diskMs, &t.nextWriteMs} {
+		*v = int64(min(d.uvarint(), maxReportedMs))
 	}
-	if len(d.b) > 0 {
-		r.finished = d.uvarint()
-	}
-	if t := &r.timing; len(d.b) > 0 {
-		for _, v := range []*int64{&t.sentMs, &t.echoMs, &t.heldMs, &t.wallMs, &t.diskMs, &t.nextWriteMs} {
-			*v = int64(min(d.uvarint(), maxReportedMs))
-		}
-	}
-	if r.isolated = flags&reportIsolated != 0; len(d.b) > 0 {
-		r.priority, r.lastWriteMs = int(min(d.uvarint(), 2*MaxPriority))-MaxPriority, int64(min(d.uvarint(), maxReportedMs))
-	}
+	r.priority = int(min(d.uvarint(), 2*MaxPriority)) - MaxPriority
+	r.lastWriteMs = int64(min(d.uvarint(), maxReportedMs))
 	if flags&reportUnreached != 0 {
 		for i := range d.count(8) {
 			if id := d.id(); i < maxReports {

@@ -16,9 +16,6 @@ func (t *Transport) LosesLargePackets(ctx context.Context, server uint16) bool {
 	}
 	r := p.whereabouts()
 	h := p.sideHello(purposeEcho, r)
-	if h.version() < instanceVersion {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, 2*t.cfg.HandshakeTimeout)
 	defer cancel()
 	conn, release, err := p.openSide(ctx, r, stalledTimeout)

@@ -22,7 +22,6 @@ import (
 const (
 	greetingMagic       = "gphrpeer"
 	greetingVersion     = 1
-	extendedVersion     = 2
 	loginVersion        = 3 // no hello: see login.go
 	instanceVersion     = 4
 	greetingHeaderBytes = len(greetingMagic) + 4
@@ -36,9 +35,9 @@ type purpose uint8
 const (
 	purposeMessages purpose = 1
 	purposeSnapshot purpose = 2
-	purposeUrgent   purpose = 3 // only in an extended hello
-	purposeReverse  purpose = 4 // only in a hello with an instance
-	purposeEcho     purpose = 5 // likewise
+	purposeUrgent   purpose = 3
+	purposeReverse  purpose = 4
+	purposeEcho     purpose = 5
 )
 
 func (p purpose) String() string {
@@ -61,29 +60,13 @@ type hello struct {
 	from, to uint16 // server ids
 	identity
 
-	extended bool // it has the following
+	// A version query has no instance, and none of the other fields.
+	instance Instance
 	service  Service
 	member   bool // see Caller.Member
 	lineage  string
-
-	instance Instance   // if it has an ID, the hello is extended, and has the following
 	unlisted bool       // the address that was dialled is not from the caller's configuration
 	list     listDigest // of that configuration
-}
-
-func (h hello) version() uint16 {
-	switch {
-	case !h.extended:
-		return greetingVersion
-	case h.instance.ID == 0:
-		return extendedVersion
-	}
-	return instanceVersion
-}
-
-func (h hello) hasKnownPurpose() bool {
-	return h.purpose == purposeMessages || h.purpose == purposeSnapshot || (h.purpose == purposeUrgent && h.extended) ||
-		((h.purpose == purposeReverse || h.purpose == purposeEcho) && h.version() == instanceVersion)
 }
 
 // identity is what a server is besides its server id.
@@ -180,13 +163,11 @@ func appendHello(h hello) []byte {
 	b = binary.LittleEndian.AppendUint16(b, h.to)
 	b = appendID(b, h.raftID)
 	b = binary.LittleEndian.AppendUint64(b, h.clusterID)
-	if !h.extended {
+	if h.instance.ID == 0 {
 		return appendGreeting(greetingVersion, b)
 	}
 	b = appendBool(appendString(appendString(b, h.service.Program), h.service.Name), h.member)
-	if b = appendString(b, h.lineage); h.instance.ID == 0 {
-		return appendGreeting(extendedVersion, b)
-	}
+	b = appendString(b, h.lineage)
 	for _, v := range []uint64{h.instance.ID, h.instance.Start, h.instance.Previous} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
@@ -204,24 +185,25 @@ func readHello(r io.Reader) (h hello, err error) {
 }
 
 func parseHello(version uint16, body []byte) (h hello, err error) {
-	if version != greetingVersion && version != extendedVersion && version != instanceVersion {
-		reason := fmt.Sprintf("peer format version %d; this server speaks %d to %d",
-			version, greetingVersion, instanceVersion)
+	if version > instanceVersion {
+		reason := fmt.Sprintf("peer format version %d; this server speaks %d", version, instanceVersion)
 		return h, &RefusedError{Refusal: RefusedVersion, Reason: reason}
 	}
 	d := decoder{b: body}
 	h.purpose, h.from, h.to = purpose(d.uint8()), d.uint16(), d.uint16()
 	h.raftID, h.clusterID = d.id(), d.uint64()
-	if h.extended = version != greetingVersion; h.extended {
-		h.service, h.member = Service{d.string(MaxServiceBytes), d.string(MaxServiceBytes)}, d.bool()
-		h.lineage = d.string(maxReasonBytes)
-	}
-	if version == instanceVersion {
-		h.instance, h.unlisted = Instance{d.uint64(), d.uint64(), d.uint64(), d.bool()}, d.bool()
-		h.list = listDigest(d.string(maxDigestEntries * digestEntryBytes))
-		if h.instance.ID == 0 {
-			return h, fmt.Errorf("%w: a hello without an instance", ErrMalformed)
+	if version < instanceVersion {
+		if d.err == nil && (version != greetingVersion || h != versionQuery(h.from, h.to)) {
+			return h, &RefusedError{Refusal: RefusedVersion, Reason: "the caller " + tooOld}
 		}
+		return h, d.finish()
+	}
+	h.service, h.member = Service{d.string(MaxServiceBytes), d.string(MaxServiceBytes)}, d.bool()
+	h.lineage = d.string(maxReasonBytes)
+	h.instance, h.unlisted = Instance{d.uint64(), d.uint64(), d.uint64(), d.bool()}, d.bool()
+	h.list = listDigest(d.string(maxDigestEntries * digestEntryBytes))
+	if h.instance.ID == 0 {
+		return h, fmt.Errorf("%w: a hello without an instance", ErrMalformed)
 	}
 	return h, d.finish()
 }
@@ -232,7 +214,7 @@ func (h hello) check(server uint16, own identity) *RefusedError {
 		return &RefusedError{Refusal: r, Reason: fmt.Sprintf(format, args...)}
 	}
 	switch {
-	case !h.hasKnownPurpose():
+	case h.purpose < purposeMessages || h.purpose > purposeEcho:
 		return refuse(RefusedPurpose, "unknown %v", h.purpose)
 	case h.to != server:
 		return refuse(RefusedServer, "this is server %d, not %d: the address of server %d is wrong", member.Number(server), member.Number(h.to), member.Number(h.to))

@@ -13,7 +13,7 @@ import (
 
 func TestHelloCheck(t *testing.T) {
 	own := identity{raftID: id1, clusterID: 0xc1}
-	good := hello{purpose: purposeMessages, from: 2, to: 1, identity: identity{raftID: id2, clusterID: 0xc1}}
+	good := hello{purpose: purposeMessages, from: 2, to: 1, instance: rawInstance, identity: identity{raftID: id2, clusterID: 0xc1}}
 	for _, c := range []struct {
 		name   string
 		change func(h *hello)
@@ -22,7 +22,7 @@ func TestHelloCheck(t *testing.T) {
 		{"good", func(*hello) {}, 0},
 		{"snapshot", func(h *hello) { h.purpose = purposeSnapshot }, 0},
 		{"not a member yet", func(h *hello) { h.raftID, h.clusterID = 0, 0 }, 0},
-		{"another purpose", func(h *hello) { h.purpose = 3 }, RefusedPurpose},
+		{"another purpose", func(h *hello) { h.purpose = 6 }, RefusedPurpose},
 		{"meant for another", func(h *hello) { h.to = 3 }, RefusedServer},
 		{"server 0", func(h *hello) { h.from, h.raftID = 0, 0 }, RefusedIdentity},
 		{"raft id of another", func(h *hello) { h.raftID = 3<<48 | 1 }, RefusedIdentity},
@@ -42,8 +42,8 @@ func TestHelloCheck(t *testing.T) {
 }
 
 func TestHelloGolden(t *testing.T) {
-	h := hello{purpose: purposeMessages, from: 1, to: 2, identity: identity{raftID: id1, clusterID: 0xc1}}
-	want := unhex(t, "6770687270656572 0100 1500 01 0100 0200 a100000000000100 c100000000000000")
+	h := versionQuery(1, 2)
+	want := unhex(t, "6770687270656572 0100 1500 02 0100 0200 0000000000000000 0000000000000000")
 	want = binary.LittleEndian.AppendUint32(want, crc32.Checksum(want, castagnoli))
 	if got := appendHello(h); !bytes.Equal(got, want) {
 		t.Errorf("hello\n%x, want\n%x", got, want)
@@ -84,7 +84,7 @@ func sealGreeting(b []byte) {
 
 func FuzzGreeting(f *testing.F) {
 	f.Add(appendHello(hello{purpose: purposeSnapshot, from: 1, to: 2}))
-	f.Add(appendExtendedAnswer(&RefusedError{Refusal: RefusedBusy, Reason: "busy"}, offer{true, Service{"ark", "a b"}, "1:2", 7}))
+	f.Add(appendExtendedAnswer(&RefusedError{Refusal: RefusedBusy, Reason: "busy"}, offer{Service{"ark", "a b"}, "1:2", 7}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if h, err := readHello(bytes.NewReader(b)); err == nil && !bytes.HasPrefix(b, appendHello(h)) {
 			t.Fatalf("%x reads as %+v", b, h)
@@ -109,7 +109,7 @@ func TestClosedConnectionIsNoRefusal(t *testing.T) {
 // What does not fit is refused with a reason in both logs; what is no peer is closed. The server goes on.
 func TestHostileHandshakes(t *testing.T) {
 	a := start(t, 1, func(c *Config, _ *recorder) { c.HandshakeTimeout = 500 * time.Millisecond })
-	good := appendHello(hello{purpose: purposeMessages, from: 2, to: 1, identity: identity{clusterID: 0xc1}})
+	good := appendHello(hello{purpose: purposeMessages, from: 2, to: 1, instance: rawInstance, identity: identity{clusterID: 0xc1}})
 	change := func(f func(b []byte)) []byte {
 		b := bytes.Clone(good)
 		f(b)
@@ -124,7 +124,9 @@ func TestHostileHandshakes(t *testing.T) {
 	}{
 		{"HTTP", []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 0, "not a Gopherwood peer"},
 		{"a login", appendGreeting(loginVersion, nil), RefusedLogin, "SASL, which is not enabled here"},
-		{"version 5", change(func(b []byte) { b[8] = 5 }), RefusedVersion, "version 5; this server speaks 1 to 4"},
+		{"version 5", change(func(b []byte) { b[8] = 5 }), RefusedVersion, "version 5; this server speaks 4"},
+		{"0.3.0", appendHello(hello{purpose: purposeMessages, from: 2, to: 1}), RefusedVersion, "0.4.0 or older"},
+		{"0.4.0", change(func(b []byte) { b[8] = 2 }), RefusedVersion, "0.4.0 or older"},
 		{"cluster", change(func(b []byte) { b[25] = 0xc2 }), RefusedCluster, "to ensemble c1, and server 2 to ensemble"},
 		{"server", change(func(b []byte) { b[15] = 9 }), RefusedServer, "this is server 1, not 9"},
 		{"cluster, for a snapshot", change(func(b []byte) { b[12], b[25] = 2, 0xc2 }), RefusedCluster, "to ensemble c1, and server 2 to ensemble"},

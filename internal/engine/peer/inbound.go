@@ -152,7 +152,7 @@ func (t *Transport) serveInbound(conn net.Conn) {
 // checkHello returns a *RefusedError for a connection that is not for this server.
 func (t *Transport) checkHello(h hello) error {
 	refused := h.check(t.cfg.ServerID, *t.own.Load())
-	if h.extended && !t.cfg.Service.fits(h.service) {
+	if !t.cfg.Service.fits(h.service) {
 		refused = refuseService(t.cfg.ServerID, t.cfg.Service, h.from, h.service)
 	}
 	if refused == nil {
@@ -220,7 +220,7 @@ func (t *Transport) serveMessages(in *inbound) error {
 	}
 	if old != nil {
 		// The peer started again, or gave up a connection whose end has not arrived here.
-		same := h.instance.ID != 0 && h.instance == old.hello.instance && h.identity == old.hello.identity
+		same := h.instance == old.hello.instance && h.identity == old.hello.identity
 		old.renewed.Store(err == nil && same)
 		old.conn.Close()
 		<-old.done
@@ -253,11 +253,9 @@ func (t *Transport) serveMessages(in *inbound) error {
 // deliver reads messages until the connection ends or something on it is not a message.
 func (t *Transport) deliver(conn net.Conn, in *inbound) error {
 	r := newFrameReader(conn)
-	if in.hello.version() >= instanceVersion {
-		var stop func()
-		r.r, stop = withReceipts(conn)
-		defer stop()
-	}
+	var stop func()
+	r.r, stop = withReceipts(conn)
+	defer stop()
 	if t.cfg.Receiving != nil {
 		r.receiving = func() { t.cfg.Receiving(in.hello.raftID) }
 	}

@@ -20,8 +20,7 @@ import (
 
 // Instance tells a server from copies of it.
 type Instance struct {
-	// ID is the same for two processes only if they have used the very same directory, one after the other. It is 0 for
-	// versions up to 0.4.0, as are the other fields.
+	// ID is the same for two processes only if they have used the very same directory, one after the other.
 	ID uint64
 	// Start and Previous name this start and the one before it, as the directory has recorded them.
 	Start, Previous uint64
@@ -31,7 +30,7 @@ type Instance struct {
 
 // follows reports whether i may be last's server, restarted on another machine under the same name.
 func (i Instance) follows(last Instance) bool {
-	return !i.Moving && (i.Previous == last.Start || last.ID == 0)
+	return !i.Moving && i.Previous == last.Start
 }
 
 // instances is what is known of those who call. Its mutex is taken last.

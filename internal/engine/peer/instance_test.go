@@ -33,13 +33,12 @@ func TestCopyIsRefused(t *testing.T) {
 	refused := func(when string) {
 		for name, h := range map[string]hello{
 			"a copy":            {from: 2, instance: Instance{ID: 2}},
-			"a copy of 0.4.0":   {from: 2},
 			"a server it added": {from: 4, instance: Instance{ID: 2}, unlisted: true},
 			"one that lists the original too": {
 				from: 4, instance: Instance{ID: 2}, list: digestOf(map[uint16]string{1: a.addr(), 2: "copy:1"}),
 			},
 		} {
-			h.to, h.clusterID, h.extended = 1, 0xc1, true
+			h.to, h.clusterID = 1, 0xc1
 			for _, h.purpose = range []purpose{purposeMessages, purposeUrgent, purposeSnapshot} {
 				if err := greet(dialRaw(t, a.addr()), h, guard); refusalOf(err) != RefusedInstance {
 					t.Errorf("%s, %s, for %v: %v", name, when, h.purpose, err)

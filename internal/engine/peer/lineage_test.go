@@ -10,17 +10,17 @@ import (
 )
 
 func TestLineageInGreetings(t *testing.T) {
-	h := hello{purpose: purposeMessages, from: 1, to: 2, extended: true, service: Service{"replica", "kv"}}
+	h := hello{purpose: purposeMessages, from: 1, to: 2, instance: rawInstance, service: Service{"replica", "kv"}}
 	for _, h.lineage = range []string{"", "old=", "c1:1:2:3:4:c,c2:1:5:6:7"} {
 		if got, err := readHello(bytes.NewReader(appendHello(h))); err != nil || got != h {
 			t.Errorf("%+v reads as %+v, %v", h, got, err)
 		}
-		if got, err := readAnswer(bytes.NewReader(appendExtendedAnswer(nil, offer{true, h.service, h.lineage, 0}))); err != nil || got != (offer{true, h.service, h.lineage, 0}) {
+		if got, err := readAnswer(bytes.NewReader(appendExtendedAnswer(nil, offer{h.service, h.lineage, 0}))); err != nil || got != (offer{h.service, h.lineage, 0}) {
 			t.Errorf("an answer with %q reads as %+v, %v", h.lineage, got, err)
 		}
 	}
 	tooLong := strings.Repeat("1", maxReasonBytes)
-	if got, err := readAnswer(bytes.NewReader(appendExtendedAnswer(nil, offer{true, h.service, tooLong, 0}))); err != nil || got != (offer{true, h.service, "", 0}) {
+	if got, err := readAnswer(bytes.NewReader(appendExtendedAnswer(nil, offer{h.service, tooLong, 0}))); err != nil || got != (offer{h.service, "", 0}) {
 		t.Errorf("an answer with a lineage that does not fit reads as %+v, %v", got, err)
 	}
 }

@@ -122,7 +122,7 @@ func TestEveryConnectionNeedsTheLogin(t *testing.T) {
 	link(t, a, b)
 	b.wantEvents(t, "up "+who(1, a.cfg.RaftID))
 	for _, p := range []purpose{purposeMessages, purposeUrgent, purposeSnapshot} {
-		h := hello{purpose: p, from: 1, to: 2, identity: *a.own.Load(), extended: true}
+		h := hello{purpose: p, from: 1, to: 2, identity: *a.own.Load(), instance: rawInstance}
 		if err := greet(dialRaw(t, b.addr()), h, guard); refusalOf(err) != RefusedLogin {
 			t.Errorf("%v: %v", p, err)
 		}
@@ -194,7 +194,7 @@ func TestServerMustProveItsIdentity(t *testing.T) {
 }
 
 func TestRefusedCallerLearnsNothing(t *testing.T) {
-	h := appendHello(hello{purpose: purposeMessages, from: 1, to: 2, identity: identity{id1, 0xc2}, extended: true, member: true, lineage: "ours"})
+	h := appendHello(hello{purpose: purposeMessages, from: 1, to: 2, identity: identity{id1, 0xc2}, instance: rawInstance, member: true, lineage: "ours"})
 	for name, c := range map[string]struct {
 		talk  func(net.Conn)
 		heard bool

@@ -233,7 +233,7 @@ func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 // hello returns the hello for a route.
 func (p *outbound) hello(purpose purpose, r route, own identity) hello {
 	cfg := &p.t.cfg
-	h := hello{purpose: purpose, from: cfg.ServerID, to: p.server, identity: own, extended: true}
+	h := hello{purpose: purpose, from: cfg.ServerID, to: p.server, identity: own}
 	if !r.ip.IsValid() { // a stranger at a guessed IP address is told nothing that it might act on
 		h.service, h.member, h.lineage = cfg.Service, p.t.hasMemberOn(p.server), p.t.lineage()
 	}
@@ -256,7 +256,7 @@ func (p *outbound) greet(conn net.Conn, r route, own identity) (instance uint64,
 	if refusalOf(err) == RefusedVersion { // it was downgraded
 		p.current = false
 	}
-	if a.extended && !p.t.cfg.Service.fits(a.service) {
+	if !p.t.cfg.Service.fits(a.service) {
 		return 0, refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)
 	}
 	if why := refusalOf(err); err == nil || ((why == RefusedInstance || why == RefusedTwin) && a.instance != 0) {

@@ -86,7 +86,7 @@ func TestReverseConnectionOfACopyIsRefused(t *testing.T) {
 	a, original := start(t, 1, observerIs(2)), start(t, 2, nil)
 	refused := func(what string, change func(*hello)) {
 		t.Helper()
-		h := hello{purpose: purposeReverse, from: 2, to: 1, identity: identity{clusterID: 0xc1}, extended: true}
+		h := hello{purpose: purposeReverse, from: 2, to: 1, identity: identity{clusterID: 0xc1}, instance: rawInstance}
 		h.instance = Instance{ID: 7, Previous: 7}
 		change(&h)
 		if err := greet(dialRaw(t, a.addr()), h, guard); refusalOf(err) != RefusedInstance {

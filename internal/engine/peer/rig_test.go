@@ -197,8 +197,19 @@ func freeAddr(t *testing.T) string {
 // dialGreeted opens a connection and greets as server 2 of the tests' cluster.
 func dialGreeted(t *testing.T, to *rig, p purpose) net.Conn {
 	t.Helper()
+	return dialAs(t, to, p, rawInstance)
+}
+
+// dialRestarted is like dialGreeted, for the main connection of the caller's next start.
+func dialRestarted(t *testing.T, to *rig) net.Conn {
+	t.Helper()
+	return dialAs(t, to, purposeMessages, Instance{ID: rawInstance.ID, Start: rawInstance.Start + 1})
+}
+
+func dialAs(t *testing.T, to *rig, p purpose, instance Instance) net.Conn {
+	t.Helper()
 	conn := dialRaw(t, to.addr())
-	h := hello{purpose: p, from: 2, to: to.cfg.ServerID, identity: identity{raftID: id2, clusterID: 0xc1}}
+	h := hello{purpose: p, from: 2, to: to.cfg.ServerID, instance: instance, identity: identity{raftID: id2, clusterID: 0xc1}}
 	if err := greet(conn, h, guard); err != nil {
 		t.Fatal(err)
 	}
@@ -221,3 +232,6 @@ func testContext(t *testing.T) context.Context {
 	t.Cleanup(cancel)
 	return ctx
 }
+
+// rawInstance is the instance of callers that a test plays by hand.
+var rawInstance = Instance{ID: 0x7a}

@@ -12,8 +12,7 @@ import (
 	"gopherwood/internal/member"
 )
 
-// Service is what an ensemble is for. Servers of different services never connect. An empty part fits every other, and
-// so does a server of a version up to 0.3.0.
+// Service is what an ensemble is for. Servers of different services never connect. An empty part fits every other.
 type Service struct {
 	Program string // the kind of server, such as "ark"
 	Name    string // given by its operator
@@ -48,7 +47,6 @@ func refuseService(accepting uint16, its Service, dialling uint16, theirs Servic
 // offer is what an answer says of its sender. It ends the reason, which is the only part of a handshake that older versions
 // don't check: they ignore it after an acceptance, and log it after a refusal.
 type offer struct {
-	extended bool // the sender reads an extended hello, and service is its own
 	service  Service
 	lineage  string
 	instance uint64 // follows the reason, in the answer to a hello that has one
@@ -85,5 +83,5 @@ func cutOffer(reason string) (string, offer) {
 	if err1 != nil || err2 != nil {
 		return reason, offer{}
 	}
-	return reason[:len(reason)-len(m[0])], offer{extended: true, service: Service{program, name}, lineage: m[3]}
+	return reason[:len(reason)-len(m[0])], offer{service: Service{program, name}, lineage: m[3]}
 }

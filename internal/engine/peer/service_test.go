@@ -10,8 +10,8 @@ import (
 
 func TestOfferRoundTrip(t *testing.T) {
 	for _, s := range []Service{{}, {"ark", ""}, {"replica", "a/b] [version 2 x/y]"}, {"replica", strings.Repeat("é", MaxServiceBytes/2)}} {
-		o, err := readAnswer(bytes.NewReader(appendExtendedAnswer(&RefusedError{RefusedBusy, "busy"}, offer{true, s, "1:2,3", 7})))
-		if o != (offer{true, s, "1:2,3", 7}) || err.Error() != "peer: refused: busy" {
+		o, err := readAnswer(bytes.NewReader(appendExtendedAnswer(&RefusedError{RefusedBusy, "busy"}, offer{s, "1:2,3", 7})))
+		if o != (offer{s, "1:2,3", 7}) || err.Error() != "peer: refused: busy" {
 			t.Errorf("%v reads as %+v, %v", s, o, err)
 		}
 	}

@@ -52,7 +52,7 @@ type SnapshotHeader struct {
 type Caller struct {
 	Server  uint16
 	Cluster uint64
-	// Member says that the caller's ensemble has a member with this server's id. Versions up to 0.3.0 never say so.
+	// Member says that the caller's ensemble has a member with this server's id.
 	Member bool
 	// Lineage is the caller's Config.Lineage; "" if its hello is not extended.
 	Lineage string

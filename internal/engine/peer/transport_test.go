@@ -127,7 +127,7 @@ func TestTwinIsRefused(t *testing.T) {
 	const twin = id2 + 1
 	greetAs := func(id member.ID) (net.Conn, error) {
 		conn := dialRaw(t, m.addr())
-		return conn, greet(conn, hello{purpose: purposeMessages, from: 2, to: 1, identity: identity{raftID: id, clusterID: 0xc1}}, guard)
+		return conn, greet(conn, hello{purpose: purposeMessages, from: 2, to: 1, instance: rawInstance, identity: identity{raftID: id, clusterID: 0xc1}}, guard)
 	}
 	if _, err := greetAs(twin); err != nil {
 		t.Fatal(err) // nobody knows yet who the members are
@@ -155,7 +155,7 @@ func TestPeerConnectsAgain(t *testing.T) {
 	a := start(t, 1, nil)
 	first := dialGreeted(t, a, purposeMessages)
 	a.wantEvents(t, "up 2 2-a2")
-	second := dialGreeted(t, a, purposeMessages)
+	second := dialRestarted(t, a)
 	a.wantEvents(t, "down 2 2-a2", "up 2 2-a2")
 	wantClosed(t, first)
 	if _, err := second.Write(appendFrame(nil, numbered(3))); err != nil {
@@ -176,7 +176,7 @@ func TestPeerConnectsAgainDuringDeliver(t *testing.T) {
 	}
 	guarded.Until(t, "the message in Deliver", a.atGate.Load)
 	second := dialRaw(t, a.addr())
-	h := hello{purpose: purposeMessages, from: 2, to: 1, identity: identity{raftID: 2<<48 | 0xbb, clusterID: 0xc1}}
+	h := hello{purpose: purposeMessages, from: 2, to: 1, instance: rawInstance, identity: identity{raftID: 2<<48 | 0xbb, clusterID: 0xc1}}
 	if _, err := second.Write(appendHello(h)); err != nil {
 		t.Fatal(err)
 	}
@@ -287,7 +287,7 @@ func TestSetIdentity(t *testing.T) {
 
 	other := start(t, 4, func(c *Config, _ *recorder) { c.ClusterID = 0 })
 	conn := dialRaw(t, other.addr())
-	if err := greet(conn, hello{purpose: purposeMessages, from: 2, to: 4, identity: identity{clusterID: 0xc1}}, guard); err != nil {
+	if err := greet(conn, hello{purpose: purposeMessages, from: 2, to: 4, instance: rawInstance, identity: identity{clusterID: 0xc1}}, guard); err != nil {
 		t.Fatal(err)
 	}
 	other.wantEvents(t, "up 2 none")
@@ -506,7 +506,7 @@ func TestNoCallbackBeforeSetPeers(t *testing.T) {
 	}
 	defer tr.Close()
 	conn := dialRaw(t, tr.Addr().String())
-	hi := appendHello(hello{purpose: purposeMessages, from: 2, to: 1})
+	hi := appendHello(hello{purpose: purposeMessages, from: 2, to: 1, instance: rawInstance})
 	if _, err := conn.Write(hi); err != nil {
 		t.Fatal(err)
 	}

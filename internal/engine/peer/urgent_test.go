@@ -41,7 +41,7 @@ func TestUrgentMessagesOvertake(t *testing.T) {
 
 func TestUrgentConnectionEndsWithTheMainOne(t *testing.T) {
 	a := start(t, 1, nil)
-	h := hello{purpose: purposeUrgent, from: 2, to: 1, identity: identity{raftID: id2, clusterID: 0xc1}, extended: true}
+	h := hello{purpose: purposeUrgent, from: 2, to: 1, identity: identity{raftID: id2, clusterID: 0xc1}, instance: rawInstance}
 	if err := greet(dialRaw(t, a.addr()), h, guard); refusalOf(err) != RefusedAlone {
 		t.Fatalf("without a main connection: %v", err)
 	}

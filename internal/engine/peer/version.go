@@ -3,6 +3,7 @@ package peer
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 )
@@ -11,8 +12,10 @@ import (
 // asks which version the other one reads, with a hello that all read and that changes nothing: it announces a snapshot,
 // and has no IDs. A server of this version answers with its instance, and reads the real hello on the same connection.
 
-var errOlder = errors.New("peer: it runs Gopherwood 0.4.0 or older; upgrade the servers to 0.5.0 first, " +
-	"or stop them all and start this version on their data")
+const tooOld = "runs Gopherwood 0.4.0 or older; upgrade the servers to 0.5.0 first, " +
+	"or stop them all and start this version on their data"
+
+var errOlder = errors.New("peer: it " + tooOld)
 
 func versionQuery(from, to uint16) hello { return hello{purpose: purposeSnapshot, from: from, to: to} }
 
@@ -27,7 +30,11 @@ func (t *Transport) answerVersionQuery(conn net.Conn, h hello) (hello, error) {
 	if err := conn.SetDeadline(time.Now().Add(t.cfg.HandshakeTimeout)); err != nil {
 		return h, err
 	}
-	return readHello(conn)
+	h, err := readHello(conn)
+	if err == nil && h.instance.ID == 0 {
+		err = fmt.Errorf("%w: a second version query", ErrMalformed)
+	}
+	return h, err
 }
 
 // checkVersion refuses a peer that is too old. It asks only once.
