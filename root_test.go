@@ -259,7 +259,7 @@ func TestPureStaysPure(t *testing.T) {
 func TestTypesStaySmall(t *testing.T) {
 	allowed := map[string]int{
 		"internal/engine/node.Node": 220, "internal/state/tree.Tree": 174, "replica.Replica": 124,
-		"internal/server.Server": 120, "internal/server.conn": 113,
+		"internal/server.Server": 119, "internal/server.conn": 113,
 	}
 	found, _ := packages(t)
 	methods := make(map[string]int)
