@@ -16,6 +16,10 @@ import (
 	"gopherwood/internal/ark/unixmode"
 )
 
+// betweenRemovals is a pause after which a removal is not taken for the rest of the previous one. It is no longer than
+// that, because an idle cluster costs CPU time in virtual time too.
+const betweenRemovals = 6 * time.Minute
+
 // withTrash runs a test with one server, whose trash has the default setting.
 func withTrash(t *testing.T, test func(*memoryCluster, *ark.Client)) {
 	inMemoryWith(t, 1, func(c *server.Config) { c.Env.Trash = 0 }, func(_ *testing.T, m *memoryCluster) { test(m, m.patientClient()) })
@@ -56,7 +60,7 @@ func TestRestoreChoosesARemoval(t *testing.T) {
 	withTrash(t, func(m *memoryCluster, c *ark.Client) {
 		m.plant(c, "/d/junk", "/d/a", "/d/sub/b")
 		m.must(c.Remove(m.ctx, "/d/junk"))
-		time.Sleep(6 * time.Minute)
+		time.Sleep(betweenRemovals)
 		m.must(c.Remove(m.ctx, "/d/sub/b"))
 		m.must(c.RemoveAll(m.ctx, "/d"))
 		time.Sleep(3 * keepRemoved)
@@ -256,9 +260,9 @@ func TestRestoreCountsOnlyWhatItSelectsAsWithheld(t *testing.T) {
 			if r := m.restore(user, o); r.Files != 1 || (r.Withheld == 0) != byID {
 				t.Errorf("with the removal %q: %+v", o.Removal, r)
 			}
-			time.Sleep(time.Hour)
+			time.Sleep(betweenRemovals)
 			m.must(user.Remove(m.ctx, "/tmp/mine"))
-			time.Sleep(time.Hour)
+			time.Sleep(betweenRemovals)
 		}
 	})
 }
