@@ -12,7 +12,7 @@ import (
 const plantedSeeds = 3000
 
 // firstSeed shortens the search for a bug that few seeds show.
-var firstSeed = map[string]uint64{"answered-by-old-leader": 2423}
+var firstSeed = map[string]uint64{"answered-by-old-leader": 4299}
 
 // TestPlanted plants one bug after the other and wants each to be found.
 func TestPlanted(t *testing.T) {
