@@ -10,11 +10,14 @@ import (
 	"testing"
 
 	gopackages "golang.org/x/tools/go/packages"
+
+	"gopherwood/internal/testenv"
 )
 
 // TestPortable type-checks the module with its tests for macOS and FreeBSD, and the client packages for Windows.
 // Compiling them would build all dependencies once more for each system.
 func TestPortable(t *testing.T) {
+	testenv.Long(t)
 	root, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,8 @@ jobs:
       matrix:
         include: # TestWorkflowsRunEveryStage checks that these cover the table
           - stages: sim planted fuzz
+          - stages: unit examples-lint
+          - stages: e2e
           - stages: build-program upstream differential configs clickhouse systems names console
           - stages: build-program migrate upgrade
           - stages: build-program faults chaos slow churn huge-trees ledger split-brain

@@ -1,4 +1,4 @@
-// Package testenv decides what becomes of a test whose prerequisites are missing.
+// Package testenv decides what becomes of a test that is long, or whose prerequisites are missing.
 package testenv
 
 import (
@@ -12,7 +12,8 @@ import (
 const MissingPrefix = "missing prerequisite: "
 
 // Missing ends a test that cannot run on this machine. Under CI=true the test fails, because a skip would go unnoticed.
-// It is skipped otherwise, and also with -short: make test has to pass on a machine that has only Go.
+// It is skipped otherwise, and also with -short: make test has to pass on a machine that has only Go. A stage of
+// make ci finds the message in its log, and does not pass.
 func Missing(t testing.TB, what ...any) {
 	t.Helper()
 	message := MissingPrefix + fmt.Sprint(what...)
@@ -31,11 +32,11 @@ func NeedProgram(t testing.TB, name string) {
 	}
 }
 
-// Long skips a test under -short, which leaves it to make ci.
+// Long skips a test under -short, which make test and make ci pass. make qualify runs it.
 func Long(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("runs without -short, as in make ci")
+		t.Skip("runs without -short, as in make qualify")
 	}
 }
 

@@ -1,21 +1,21 @@
 # The parts of make test and make ci.
 
 # Many tests wait for timeouts, so more packages are tested at once than there are CPUs.
-PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2) + 1)))
-# The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test other processes.
-NO_RACE := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/history ./internal/sim/migration \
-	./internal/sim/planted ./internal/ark/namespace ./internal/ark/placement ./internal/ark/rebalance ./internal/ark/topology \
-	./internal/engine/membership ./internal/engine/node ./internal/state/... ./internal/migration/zkdata \
-	./internal/wire ./internal/historywire ./history/change ./zk ./internal/doccheck ./scripts/... ./e2e/...
-# These simulators run goroutines, but take minutes under the race detector. make qualify does that.
-RACE_SIMULATORS := $(addprefix ./internal/sim/,ops cutover arkfs arkscale)
+PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2) + 2)))
 # These take longest. Started last, one would run while the other CPUs are idle.
 SLOWEST := ./replica ./cmd/gopherwood ./ark
-# The packages that have a test file with a line that matches an expression.
-packages_with = $(patsubst %/,%,$(sort $(dir $(shell grep -rlE --include='*_test.go' '$(1)' ./*.go ./*/))))
-# make test leaves out some tests of these, and make race does not make up for it.
-SHORTENED = $(filter $(NO_RACE:/...=/%) $(RACE_SIMULATORS) $(call packages_with,^//go:build.*!race), \
-	$(call packages_with,testenv[.](Long|Size|Missing)|testing[.]Short))
+# $(call except,PATTERNS) is a shell expression for all packages but those that the patterns match.
+except = $$(go list ./... | grep -vxF "$$(go list $(1))")
+
+# make test and make ci pass -short, and make qualify runs every test again without it. These lists are the exceptions.
+#
+# make test leaves these to make ci: the simulators, and the unit tests of the end-to-end suites' own code.
+NOT_IN_TEST := ./internal/sim/... ./e2e/...
+# make ci runs these without -short: the simulators' fixed seeds, the power cuts at every write, and TestPortable.
+FULL_IN_CI := $(NOT_IN_TEST) ./internal/engine/raftlog ./internal/ark/chunkstore ./internal/ops/cutover .
+# make ci runs only these under the race detector. Their tests drive the servers and clients from many goroutines.
+RACE_IN_CI := ./replica ./ark ./client/... ./internal/server ./internal/concurrent \
+	$(addprefix ./internal/engine/,peer raftlog) $(addprefix ./internal/ark/,client filecache storage workerpool)
 
 # Everything but the race detector shares one build configuration, and so its compiled packages.
 GO := CGO_ENABLED=0 go
@@ -24,7 +24,6 @@ TEST_FLAGS = -pgo=off -vet=off -timeout 30m -p $(PACKAGES_AT_ONCE) $(if $(VERBOS
 TEST = $(GO) test $(TEST_FLAGS)
 # By default, every process with the race detector sleeps for a second at its exit.
 RACE = GORACE="atexit_sleep_ms=0 $$GORACE" go test -race $(TEST_FLAGS)
-RACE_OTHERS = $$(go list ./... | grep -vxF "$$(go list $(NO_RACE) $(RACE_SIMULATORS) $(SLOWEST))")
 # The analyzers spend much of their time collecting garbage.
 ANALYZER = GOGC=400 GOMEMLIMIT=2GiB CGO_ENABLED=0
 
@@ -36,8 +35,8 @@ e2e_test = GOPHERWOOD_E2E=1 $(call go_test,$(1),$(2),$(3))
 # Runs pytest in an environment under .cache.
 PYTEST = GOPHERWOOD_E2E_BINARY="$(abspath $(RUN))" PYTHONDONTWRITEBYTECODE=1 $(CACHE)/$(1)/bin/python -m pytest -rfEs $(if $(VERBOSE),-v,-q)
 
-.PHONY: check fmt vet staticcheck lint actionlint quick unit norace race race-build race-slowest race-others \
-	examples python e2e e2e-program e2e-releases e2e-package
+.PHONY: check fmt vet staticcheck lint actionlint quick unit unit-full race-build race-short examples python e2e \
+	e2e-program e2e-releases e2e-package
 
 check: fmt vet staticcheck lint actionlint ## look at the source without running it
 
@@ -59,29 +58,22 @@ actionlint: ## check the GitHub Actions workflows, with the version that scripts
 
 quick: test
 
-unit: test norace race planted
+unit: test unit-full race-short planted
 
-norace: ## the Go tests that make test shortens and make race leaves out
-	$(TEST) $(SHORTENED)
+unit-full: ## the simulators, the power cuts and the portability check, without -short (FULL_IN_CI)
+	$(TEST) $$(go list $(FULL_IN_CI) | grep -v /e2e/smoke)
 
-race: race-slowest race-others ## the Go tests under the race detector, except those in NO_RACE and RACE_SIMULATORS
-
+# The second command builds the server of TestClients.
 race-build: deps-c
-	go list -race -pgo=off -export -test -f '{{""}}' $(SLOWEST) $(RACE_OTHERS)
+	go list -race -pgo=off -export -test -f '{{""}}' $(RACE_IN_CI)
+	go build -race -pgo=off -o $(RUN)-race ./cmd/gopherwood
 
-race-slowest: deps-c
-	$(RACE) $(SLOWEST)
-
-race-others: deps-c
-	$(RACE) $(RACE_OTHERS)
-	$(RACE) -run '^TestView(sWhileWriting)?$$' ./internal/state/tree ./internal/ark/namespace
+race-short: deps-c ## the short tests of the most concurrent packages under the race detector (RACE_IN_CI)
+	$(RACE) -short $(RACE_IN_CI)
 
 # The ledger is a module of its own, which ./... leaves out. Without cgo, Pebble does not compile zstd's C sources.
-examples: ## vet, test and staticcheck examples/ledger
-	$(GO) -C examples/ledger vet ./...
-	$(GO) -C examples/ledger test -timeout 10m $(if $(VERBOSE),-v) ./...
-	staticcheck=$$(GOFLAGS="$$GOFLAGS -pgo=off" $(GO) tool -n staticcheck) && \
-		cd examples/ledger && $(ANALYZER) "$$staticcheck" ./...
+examples: ## test examples/ledger
+	$(GO) -C examples/ledger test -vet=off -timeout 10m $(if $(VERBOSE),-v) ./...
 
 python: e2e-program $(CACHE)/python/package.stamp ## test the Python package against a cluster and an agent, also with fsspec's own suite
 	$(call PYTEST,python) python/tests
@@ -99,4 +91,4 @@ e2e-releases:
 	$(GO) run ./e2e/internal/prebuild $(addprefix gopherwood-,released $(OLDER))
 
 e2e-package:
-	$(call e2e_test,30m,$(PACKAGES))
+	$(call e2e_test,30m,$(if $(call is_on,SHORT),-short) $(PACKAGES))

@@ -3,7 +3,35 @@
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-pairs sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic sim-ark-pairs planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
-	ark-coherence soak churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build
+	ark-coherence soak churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build \
+	unit-long race race-slowest race-others sim-race examples-lint
+
+# The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test
+# other processes.
+NO_RACE := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/history ./internal/sim/migration \
+	./internal/sim/planted ./internal/ark/namespace ./internal/ark/placement ./internal/ark/rebalance \
+	./internal/ark/topology ./internal/engine/membership ./internal/engine/node ./internal/state/... \
+	./internal/migration/zkdata ./internal/wire ./internal/historywire ./history/change ./zk ./internal/doccheck \
+	./scripts/... ./e2e/...
+# These simulators run goroutines, and take minutes under the race detector.
+RACE_SIMULATORS := $(addprefix ./internal/sim/,ops cutover arkfs arkscale)
+
+unit-long: ## all Go tests without -short, except the end-to-end suites
+	$(TEST) $(SLOWEST) ./...
+
+race: race-slowest race-others ## the same under the race detector, except those in NO_RACE and RACE_SIMULATORS
+
+race-slowest: deps-c
+	$(RACE) $(SLOWEST)
+
+race-others: deps-c
+	$(RACE) $(call except,$(NO_RACE) $(RACE_SIMULATORS) $(SLOWEST))
+	$(RACE) -run '^TestView(sWhileWriting)?$$' ./internal/state/tree ./internal/ark/namespace
+
+examples-lint: ## vet and staticcheck examples/ledger, which analyzes its version of Pebble too
+	$(GO) -C examples/ledger vet ./...
+	staticcheck=$$(GOFLAGS="$$GOFLAGS -pgo=off" $(GO) tool -n staticcheck) && \
+		cd examples/ledger && $(ANALYZER) "$$staticcheck" ./...
 
 FIRST_SEED := $(or $(START),$(shell date +%s))
 # $(call simulate,PACKAGE,FLAGS,SEEDS) runs a simulator's TestSeeds.

@@ -20,7 +20,7 @@ var errTimeout = errors.New("timed out")
 
 // overrides are the variables, besides GOPHERWOOD_*, with which a caller could change what a stage runs.
 var overrides = strings.Fields(`MAKEFLAGS MFLAGS MAKELEVEL MAKEOVERRIDES ARGS CELLS CHAOS_SECONDS CHAOS_SEED CHILDREN
-	FILES FUZZTIME KEEP KILLS MEGABYTES ONLY PACKAGES PARALLEL PART SEEDS SERVERS SIZE SKIP START TESTS
+	FILES FUZZTIME KEEP KILLS MEGABYTES ONLY PACKAGES PARALLEL PART SEEDS SERVERS SHORT SIZE SKIP START TESTS
 	GORACE PYTEST_ADDOPTS`)
 
 // selectingFlag matches the words of GOFLAGS that would do the same.

@@ -12,10 +12,11 @@ import (
 func tiers() []tier {
 	limit := poll.Scale(stageLimit)
 	return []tier{
-		{name: "ci", stages: ciStages(), limit: limit, slots: map[pool]int{waiting: 2}},
+		{name: "ci", stages: ciStages(), limit: limit, slots: map[pool]int{waiting: 2, background: 2}},
 		{
 			name: "qualify", limit: limit, slots: map[pool]int{background: runtime.GOMAXPROCS(0) - 1}, release: true,
-			stages: slices.Concat(simulations(), compatibility(), faults(), ark(), deployments(), soak(), fuzzing()),
+			stages: slices.Concat(simulations(), compatibility(), unshortened(), faults(), ark(), deployments(), soak(),
+				fuzzing()),
 		},
 	}
 }
@@ -23,27 +24,44 @@ func tiers() []tier {
 // sandbox is what the tests with network namespaces, faulty disks or mounts need.
 const sandbox = "root /dev/net/tun /dev/fuse"
 
+// ciStages are bounded by CPU time. The builds that other stages wait for come first.
 func ciStages() []stage {
+	return slices.Concat(
+		[]stage{
+			install,
+			{name: "build-program", minutes: 1, pool: background, run: "make e2e-program"},
+			buildRace,
+			{name: "build-releases", minutes: 3, pool: background, run: "make e2e-releases", needs: "history"},
+			{name: "unit-full", minutes: 4, pool: background, run: "make unit-full"},
+			{name: "check-chart", minutes: 3, pool: background, run: "make deploy-check"},
+			{name: "unit-planted", minutes: 2, pool: background,
+				run: "make planted SIMULATORS='./internal/sim ./internal/sim/ark' SKIP=TestShrink"},
+			{name: "check-go", minutes: 4, pool: background, run: "make staticcheck"},
+			{name: "check-scripts", minutes: 1, pool: background, run: "make -k lint actionlint"},
+			{name: "unit-examples", minutes: 1, pool: background, run: "make examples"},
+			{name: "check-packaging", minutes: 1, pool: background, run: "make -k image-check packages-check"},
+			{name: "e2e-python", minutes: 2, pool: waiting, run: "make python", after: "install build-program"},
+		},
+		endToEnd("make e2e-package SHORT=1"),
+		[]stage{{name: "unit-race", minutes: 3, run: "make race-short", after: "build-race"}},
+	)
+}
+
+// Both tiers have these stages.
+var (
+	install   = stage{name: "install", minutes: 3, pool: waiting, run: "make ci-deps"}
+	buildRace = stage{name: "build-race", minutes: 6, pool: background, run: "make race-build"}
+)
+
+// endToEnd returns the end-to-end suites at their default sizes. Only make ci runs them with -short.
+func endToEnd(command string) []stage {
 	e2e := func(s stage, packages string) stage {
 		s.name, s.pool, s.after = "e2e-"+s.name, waiting, s.after+" build-program"
-		s.run = strings.TrimSpace("make e2e-package PACKAGES='" + packages + "' " + s.run)
+		s.run = strings.TrimSpace(command + " PACKAGES='" + packages + "' " + s.run)
 		return s
 	}
 	return slices.Concat(
 		[]stage{
-			{name: "install", minutes: 3, pool: waiting, run: "make ci-deps"},
-			{name: "build-program", minutes: 1, pool: background, run: "make e2e-program"},
-			{name: "build-releases", minutes: 2, pool: background, run: "make e2e-releases", needs: "history"},
-			{name: "check-scripts", minutes: 2, pool: background, run: "make -k lint actionlint"},
-			{name: "check-go", minutes: 4, pool: background, run: "make staticcheck"},
-			{name: "check-packaging", minutes: 2, pool: background, run: "make -k image-check packages-check"},
-			{name: "check-chart", minutes: 4, pool: background, run: "make deploy-check"},
-			{name: "unit-examples", minutes: 2, pool: background, run: "make examples"},
-			{name: "unit-planted", minutes: 3, pool: background,
-				run: "make planted SIMULATORS='./internal/sim ./internal/sim/ark' SKIP=TestShrink"},
-			{name: "build-race", minutes: 3, pool: background, run: "make race-build"},
-
-			{name: "e2e-python", minutes: 2, pool: waiting, run: "make python", after: "install build-program"},
 			e2e(stage{name: "differential", minutes: 2, after: "install"}, "./e2e/oracle"),
 			e2e(stage{name: "upstream", minutes: 2, after: "install"}, "./e2e/upstream"),
 			e2e(stage{name: "recipes", minutes: 1, after: "install"}, "./e2e/recipes ./e2e/names"),
@@ -57,16 +75,24 @@ func ciStages() []stage {
 		byTest(e2e(stage{name: "service", after: "install"}, "./e2e"),
 			stage{name: "faults", minutes: 3, tests: "TestFault.* TestBounds.*"},
 			stage{name: "upgrade", minutes: 2, tests: "TestUpgrade.*", after: "build-releases"},
-			stage{name: "clients", minutes: 6, tests: "TestClients"},
-			stage{name: "others", minutes: 7}),
+			stage{name: "clients", minutes: 3, tests: "TestClients", after: "build-race"},
+			stage{name: "others", minutes: 5}),
 		byTest(e2e(stage{name: "ark", seeds: 1, run: "GOPHERWOOD_E2E_SEED=$START"}, "./e2e/ark"),
 			stage{name: "upgrade", minutes: 2, tests: "TestUpgrade TestMountSmallFiles TestMountUpgrade",
 				after: "build-releases"},
-			stage{name: "mount", minutes: 4, tests: "TestMount.*", needs: sandbox, after: "install"},
-			stage{name: "others", minutes: 3}),
+			stage{name: "mount", minutes: 5, tests: "TestMount.*", needs: sandbox, after: "install"},
+			stage{name: "others", minutes: 4}),
+	)
+}
+
+// unshortened runs in full what make test and make ci run in part.
+func unshortened() []stage {
+	return slices.Concat(
+		[]stage{install, buildRace, {name: "examples-lint", minutes: 3, pool: background, run: "make examples-lint"}},
+		endToEnd("make e2e-package"),
 		[]stage{
-			{name: "unit-long", minutes: 3, run: "make norace"},
-			{name: "unit-race-slowest", minutes: 4, run: "make race-slowest", after: "build-race"},
+			{name: "unit-long", minutes: 8, run: "make unit-long"},
+			{name: "unit-race-slowest", minutes: 5, run: "make race-slowest", after: "build-race"},
 			{name: "unit-race-others", minutes: 7, run: "make race-others", after: "build-race"},
 		},
 	)

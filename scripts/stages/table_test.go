@@ -52,9 +52,10 @@ func TestTiersRunEveryTarget(t *testing.T) {
 	const documented = `(?m)^([a-z0-9-]+):.*## `
 	wanted := map[string][]string{
 		"ci": slices.Concat(matches(t, documented, "scripts/make/checks.mk"),
-			matches(t, `(?m)^(?:check|race):([^#\n]*)`, "scripts/make/*.mk", "*/*.mk")),
+			matches(t, `(?m)^check:([^#\n]*)`, "scripts/make/*.mk", "*/*.mk")),
 		"qualify": slices.Concat(matches(t, documented, "scripts/make/long.mk"),
-			matches(t, `(?m)^sim-ark:([^#\n]*)`, "scripts/make/long.mk"), matches(t, `(?m)^(\w+-(?:test|lint)):`, "*/*.mk")),
+			matches(t, `(?m)^(?:sim-ark|race):([^#\n]*)`, "scripts/make/long.mk"),
+			matches(t, `(?m)^(\w+-(?:test|lint)):`, "*/*.mk")),
 	}
 	exempt := strings.Fields("fmt vet check race e2e sim-ark fuzz-keep") // in make test, groups of others, or no test
 	for _, tier := range tiers() {
@@ -64,6 +65,24 @@ func TestTiersRunEveryTarget(t *testing.T) {
 				t.Errorf("no stage of make %s runs make %s", tier.name, target)
 			}
 		}
+	}
+}
+
+func TestQualifyRunsWhatCIShortens(t *testing.T) {
+	ci, qualify := tiers()[0], tiers()[1]
+	shortened := 0
+	for _, s := range ci.stages {
+		if !strings.Contains(s.run, " SHORT=1") {
+			continue
+		}
+		shortened++
+		s.run = strings.Replace(s.run, " SHORT=1", "", 1)
+		if !slices.Contains(qualify.stages, s) {
+			t.Errorf("no stage of make qualify runs %s without -short", s.name)
+		}
+	}
+	if shortened == 0 {
+		t.Error("no stage of make ci has SHORT=1")
 	}
 }
 
