@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/testenv"
 )
 
 // clients are the suites that every ensemble has to pass, each by a client that real users have.
@@ -25,13 +26,14 @@ var clients = []struct {
 }
 
 // TestClients runs every client suite against one server and against three, or against those named by the environment.
+// -short leaves out the single server.
 func TestClients(t *testing.T) {
 	need(t)
 	if connect := os.Getenv("GOPHERWOOD_E2E_CONNECT"); connect != "" {
 		runClients(t, connect)
 		return
 	}
-	for _, servers := range []int{1, 3} {
+	for _, servers := range testenv.Size([]int{3}, []int{1, 3}) {
 		t.Run(fmt.Sprintf("servers=%d", servers), func(t *testing.T) {
 			build := target()
 			if build == ensemble.Gopherwood && servers > 1 {

@@ -16,6 +16,7 @@ import (
 	"gopherwood/e2e/internal/raw"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/testenv"
 )
 
 // outcome is what somebody sees who starts a server on a configuration file: whether it serves, and what it then says and grants.
@@ -127,6 +128,7 @@ func tryConfig(t *testing.T, text string, command func(config string) *exec.Cmd)
 // sessions, answer the same words and say the same of themselves.
 func TestConfigurationFiles(t *testing.T) {
 	need(t)
+	testenv.Long(t)
 	binary, err := ensemble.Binary(ensemble.Gopherwood)
 	if err != nil {
 		t.Fatal(err)

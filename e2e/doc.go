@@ -7,7 +7,8 @@
 // The tests that ZooKeeper, Curator and kazoo publish of themselves are in the package upstream below (`make upstream`).
 //
 // They are slow and want other languages' tools, so they run only with GOPHERWOOD_E2E=1, which `make e2e` and `make ci` set
-// after they have brought what is needed. More variables:
+// after they have brought what is needed. Both pass -short, which leaves the costliest tests to `make qualify`.
+// More variables:
 //
 //	GOPHERWOOD_E2E_TARGET=zookeeper   run the suites against Apache ZooKeeper: a check that fails there is the check's fault
 //	GOPHERWOOD_E2E_TARGET=gopherwood-race   run them against a server built with the race detector
@@ -25,7 +26,7 @@
 //	GOPHERWOOD_ORACLE_FAILURES=1            stop after so many scripts that differ
 //	GOPHERWOOD_ORACLE_WORKERS=4             scripts at a time
 //	GOPHERWOOD_ORACLE_REWRITE=1             record what ZooKeeper answers to the scripts of e2e/oracle/testdata
-//	GOPHERWOOD_CHAOS_SECONDS=1800           how long e2e/chaos makes faults (default 60)
+//	GOPHERWOOD_CHAOS_SECONDS=1800           how long e2e/chaos makes faults (default 60; with -short, one round)
 //	GOPHERWOOD_CHAOS_SEED=1                 the seed of its plans
 //	GOPHERWOOD_CHAOS_ROUND=1                the first round
 //	GOPHERWOOD_CHAOS_SERVERS=3              how many servers

@@ -57,6 +57,7 @@ type filling struct {
 // sizes of values.
 func TestFaultMemoryLimit(t *testing.T) {
 	needGopherwood(t)
+	testenv.Long(t)
 	even := []int{256, 256, 256}
 	for name, f := range map[string]filling{
 		"medium": {even, 10_000, 1, 6, 32},

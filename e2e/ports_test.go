@@ -5,11 +5,13 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/testenv"
 )
 
 // TestEditedListChangesPorts gives every member a new peer port: with a rolling restart, with another after all disks were
 // replaced, and with a restart of all together, in which one also loses its disk.
 func TestEditedListChangesPorts(t *testing.T) {
+	testenv.Long(t)
 	forEachListFile(t, 3, func(t *testing.T, servers []*ensemble.Server, load *goLoad) {
 		choosePorts := func() {
 			for _, s := range servers {

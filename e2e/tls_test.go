@@ -20,6 +20,7 @@ import (
 	"gopherwood/internal/certs"
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/poll"
+	"gopherwood/internal/testenv"
 )
 
 // keys are the files of one test: authorities and, signed by ours, certificates by name.
@@ -329,6 +330,7 @@ const (
 // TestTLSIdle measures what an idle connection of TLS costs the server.
 func TestTLSIdle(t *testing.T) {
 	need(t)
+	testenv.Long(t)
 	k := newKeys(t)
 	e := ensemble.Start(t, ensemble.Options{Config: []string{
 		"client.portUnification=true", "ssl.keyStore.location=" + k.in("server.pem"), "ssl.trustStore.location=" + k.in("ca.pem")}})

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
+	"gopherwood/internal/testenv"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 // killed and a server is lost for good. A few removed results must outlast that, and so must a value that is open.
 func TestMountCacheBesideResults(t *testing.T) {
 	needFUSE(t)
+	testenv.Long(t)
 	f := newFleet(t, 4)
 	for _, s := range f.Servers {
 		f.limitDisk(s)

@@ -19,11 +19,13 @@ import (
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/testenv"
 )
 
 // TestManyFiles measures a cluster for each of some numbers of files.
 func TestManyFiles(t *testing.T) {
 	need(t)
+	testenv.Long(t)
 	list := os.Getenv("GOPHERWOOD_E2E_FILES")
 	if list == "" {
 		t.Parallel()

@@ -18,11 +18,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
+	"gopherwood/internal/testenv"
 )
 
 // TestMountPaths opens paths that another host has changed, and of which this host has just looked up every name.
 func TestMountPaths(t *testing.T) {
 	needFUSE(t)
+	testenv.Long(t)
 	f := newFleet(t, 1)
 	f.start()
 	other := f.mount()

@@ -19,6 +19,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/testenv"
 )
 
 const (
@@ -30,6 +31,7 @@ const (
 // TestMountTeam checks the trash, quotas and eviction with the commands and real mounts.
 func TestMountTeam(t *testing.T) {
 	needFUSE(t)
+	testenv.Long(t)
 	f := newFleet(t, 3)
 	f.start()
 	a, b := f.mount("--allow-other"), f.mount()

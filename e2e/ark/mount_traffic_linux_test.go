@@ -15,11 +15,13 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/testenv"
 )
 
 // TestMountTraffic measures how much data a mount reads from the servers for the access patterns of a training job.
 func TestMountTraffic(t *testing.T) {
 	needFUSE(t)
+	testenv.Long(t)
 	f := startAlone(t)
 	t.Run("PageFaults", func(t *testing.T) { randomPageFaults(f.in(t)) })
 	t.Run("SecondEpoch", func(t *testing.T) { secondEpoch(f.in(t)) })

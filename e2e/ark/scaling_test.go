@@ -13,11 +13,13 @@ import (
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/testenv"
 )
 
 // TestScaling takes a cluster from three servers to six and then to four, under load.
 func TestScaling(t *testing.T) {
 	need(t)
+	testenv.Long(t)
 	mib := setting(t, "GOPHERWOOD_E2E_MIB", 0)
 	if mib == 0 {
 		t.Parallel()

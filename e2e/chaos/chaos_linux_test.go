@@ -53,7 +53,8 @@ func TestChaos(t *testing.T) {
 		testenv.Missing(t, noSandbox)
 	}
 	seed := setting(t, "GOPHERWOOD_CHAOS_SEED", 1)
-	end := time.Now().Add(time.Duration(setting(t, "GOPHERWOOD_CHAOS_SECONDS", 60)) * time.Second)
+	seconds := setting(t, "GOPHERWOOD_CHAOS_SECONDS", testenv.Size[uint64](0, 60)) // there is always one round
+	end := time.Now().Add(time.Duration(seconds) * time.Second)
 	first := int(setting(t, "GOPHERWOOD_CHAOS_ROUND", 1))
 	b := newBottle(t, seed, int(setting(t, "GOPHERWOOD_CHAOS_SERVERS", 3)))
 	began := time.Now()

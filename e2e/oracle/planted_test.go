@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/oracle"
+	"gopherwood/internal/testenv"
 	"gopherwood/zk"
 )
 
@@ -219,7 +220,8 @@ func TestPlanted(t *testing.T) {
 	const mostSeeds, mostSteps = 50, 12
 	zookeeper := start(t, ensemble.ZooKeeper, 1)
 	honest := start(t, ensemble.Gopherwood, 1)
-	for _, name := range slices.Sorted(maps.Keys(planted)) {
+	names := testenv.Size([]string{"an event after its data", "null data as empty"}, slices.Sorted(maps.Keys(planted)))
+	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
 			liar, err := oracle.NewTarget(lie(t, honest.Addrs[0], planted[name]))
 			if err != nil {
