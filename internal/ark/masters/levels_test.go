@@ -3,14 +3,15 @@
 package masters
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -45,7 +46,7 @@ func TestLowerLevelsAreUnchanged(t *testing.T) {
 			}
 			digest.Write(codec.Append(nil, d))
 		}
-		digest.Write(codectest.Snapshot(t, h))
+		digest.Write(parts(t, h.State))
 		if got := fmt.Sprintf("%.8x", digest.Sum(nil)); got != want {
 			t.Errorf("level %d: the digest is %s, want %s", level, got, want)
 		}
@@ -78,7 +79,7 @@ func TestLevelPOSIXIsUnchanged(t *testing.T) {
 			inodes[r.IntN(len(inodes))] = d.Files[0].ID
 		}
 		if digest.Write(codec.Append(nil, d)); step%100 == 99 {
-			digest.Write(codectest.Snapshot(t, h))
+			digest.Write(parts(t, h.State))
 		}
 	}
 	if got, want := fmt.Sprintf("%.8x", digest.Sum(nil)), "adb78145da07b5ee"; got != want {
@@ -115,11 +116,70 @@ func TestLevelsBelowDatabaseAreUnchanged(t *testing.T) {
 				inodes[r.IntN(len(inodes))] = d.Files[0].ID
 			}
 			if digest.Write(codec.Append(nil, d)); step%100 == 99 {
-				digest.Write(codectest.Snapshot(t, h))
+				digest.Write(parts(t, h.State))
 			}
 		}
 		if got := fmt.Sprintf("%.8x", digest.Sum(nil)); got != want {
 			t.Errorf("level %d: the digest is %s, want %s", level, got, want)
 		}
 	}
+}
+
+// TestDeclaredLevelsKeepTheirMeaning: clients declare any level up to the cluster's, and the outcome may depend on it.
+func TestDeclaredLevelsKeepTheirMeaning(t *testing.T) {
+	for level, want := range map[uint16]string{
+		6: "39b061e14a2b75a4", 7: "5860690f47a3f843", 8: "4e4799794c17e616", 9: "71d22b5250e3fc27", 10: "bc5d0f2c96e5a489",
+	} {
+		h, r, digest := newTimeline(t), rand.New(rand.NewPCG(3, uint64(level))), sha256.New()
+		h.apply(&wire.Command{Op: wire.OpUpgrade, Level: level, ID: 77})
+		if level >= 8 {
+			h.apply(&wire.Command{Op: wire.OpConfigure, Edit: &topology.Edit{Policy: &topology.Policy{TrashMs: 1000}}})
+		}
+		inodes := []namespace.Inode{1, 1, 1, 1}
+		var session uint64
+		for step := range 4000 {
+			c := anyCommand(r, h, inodes)
+			c.Session, c.Seq, c.Level, c.Replace = session, uint64(step+1), level, r.IntN(4) == 0
+			switch {
+			case step%1000 == 500:
+				c = &wire.Command{Op: wire.OpNewEpoch, ID: 78, Epoch: uint64(h.ms/1000 + 1)}
+			case h.sessions[session] == nil:
+				c = &wire.Command{Op: wire.OpOpenSession}
+			case r.IntN(100) == 0:
+				c.Op, c.ID = wire.OpCloseSession, session
+			case r.IntN(20) == 0:
+				c = &wire.Command{Op: wire.OpMarkForGC, Inodes: inodes}
+			case validate(c) != nil:
+				continue
+			}
+			c.Level, c.Clock = uint16(r.IntN(int(level)+1)), r.Int64N(2)*h.ms/2
+			h.ms++
+			d := h.apply(c)
+			session = max(session, d.Session)
+			if len(d.Files) > 0 && !slices.Contains(inodes, d.Files[0].ID) {
+				inodes[r.IntN(len(inodes))] = d.Files[0].ID
+			}
+			digest.Write(codec.Append(nil, d))
+			if step%100 == 99 {
+				digest.Write(parts(t, h.State))
+			}
+		}
+		if got := fmt.Sprintf("%.8x", digest.Sum(nil)); got != want {
+			t.Errorf("level %d: the digest is %s, want %s", level, got, want)
+		}
+	}
+}
+
+// parts returns a snapshot in the form that lists the parts of the namespace, with the format of the state's level.
+func parts(t *testing.T, s *State) []byte {
+	h := s.header()
+	h.Format = int(s.cluster.Level) + 1
+	var b bytes.Buffer
+	out := &codec.Writer{W: &b}
+	must(t, out.Write(h))
+	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
+		must(t, out.Write(s.sessions[id]))
+	}
+	must(t, writeParts(s.names, out.Write))
+	return b.Bytes()
 }
