@@ -173,7 +173,7 @@ func (f *cluster) attr(path string) namespace.Attr {
 	known := routing.New(f.Addrs(), &wire.Dialer{})
 	defer known.Close()
 	var a wire.QueryResult
-	if err := known.Call(f.Context(), wire.KindQuery, &wire.Query{Path: path}, &a); err != nil || a.Error != 0 {
+	if err := known.Call(f.Context(), wire.KindQuery, &wire.Query{Path: path, POSIX: true}, &a); err != nil || a.Error != 0 {
 		f.Fatalf("%s: %v, %v", path, err, a.Error)
 	}
 	return a.Attr

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
@@ -35,20 +34,14 @@ func (a Attributes) update() *namespace.Update {
 	return &u
 }
 
-// changeInode is like change, for a command that needs topology.LevelIntegrity.
-func (c *Client) changeInode(ctx context.Context, op, name string, cmd *wire.Command) error {
-	cmd.Level = max(cmd.Level, topology.LevelIntegrity)
-	return c.change(ctx, op, name, cmd)
-}
-
 // SetAttributes changes several attributes atomically. It follows symbolic links.
 func (c *Client) SetAttributes(ctx context.Context, name string, a Attributes) error {
-	return c.changeInode(ctx, "setattr", name, &wire.Command{Op: wire.OpSetAttr, Set: a.update()})
+	return c.change(ctx, "setattr", name, &wire.Command{Op: wire.OpSetAttr, Set: a.update()})
 }
 
 // LsetAttributes is like SetAttributes, but if name is a symbolic link, it changes the link itself.
 func (c *Client) LsetAttributes(ctx context.Context, name string, a Attributes) error {
-	return c.changeInode(ctx, "setattr", name, &wire.Command{Op: wire.OpSetAttr, Set: a.update(), NoFollow: true})
+	return c.change(ctx, "setattr", name, &wire.Command{Op: wire.OpSetAttr, Set: a.update(), NoFollow: true})
 }
 
 // CheckAttributes returns the error with which modes and owners would refuse to set the attributes of a file that this

@@ -264,7 +264,7 @@ func batchErrors(b *batchTest) {
 
 // batchOlderLevel: a cluster below the level of 0.5.0 gets no request about files, but shows its status.
 func batchOlderLevel(b *batchTest) {
-	tp := &tap{level: topology.LevelStriping - 1}
+	tp := &tap{level: topology.MinLevel - 1}
 	c := b.tapped(tp)
 	defer c.Close()
 	for _, call := range []func(context.Context) error{

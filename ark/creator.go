@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
@@ -22,7 +21,7 @@ const (
 // asCaller completes a command that creates files, with what its Set leaves open: this process's user and group, and
 // perm less its umask. It waits for a new cluster to bootstrap, which sets the mode of the root.
 func (c *Client) asCaller(ctx context.Context, cmd *wire.Command, perm fs.FileMode) error {
-	if err := c.core.AwaitLevel(ctx); err != nil {
+	if err := c.core.AwaitUsable(ctx); err != nil {
 		return err
 	}
 	set := *cmp.Or(cmd.Set, &namespace.Update{})
@@ -37,7 +36,7 @@ func (c *Client) asCaller(ctx context.Context, cmd *wire.Command, perm fs.FileMo
 	}
 	user := c.user()
 	set.UID, set.GID = cmp.Or(set.UID, &user.UID), cmp.Or(set.GID, &user.GID)
-	cmd.Set, cmd.Flags, cmd.Level = &set, cmd.Flags|wire.Owned, topology.LevelRecovery
+	cmd.Set, cmd.Flags = &set, cmd.Flags|wire.Owned
 	return nil
 }
 

@@ -26,8 +26,8 @@ var (
 	ErrSession = client.ErrSession
 	// ErrNoDisks means that too few servers have joined the cluster for it to store data.
 	ErrNoDisks = client.ErrNoDisks
-	// ErrUpgradeNeeded means that the cluster's feature level is too low for the operation. While a server is older
-	// than 0.5.0, every operation on files returns it, after waiting for up to 30 seconds. It matches
+	// ErrUpgradeNeeded means that the cluster's feature level is too low for the operation. On a cluster from before
+	// 0.5.0, every operation on files returns it, after waiting for up to 30 seconds. It matches
 	// errors.ErrUnsupported.
 	ErrUpgradeNeeded = client.ErrUpgradeNeeded
 	// ErrQuota means that the quota of a directory would be exceeded. It matches syscall.EDQUOT.

@@ -35,7 +35,7 @@ func (c *Client) Mknod(ctx context.Context, name string, n Node) error {
 	if err := c.asCaller(ctx, cmd, perm); err != nil {
 		return pathError("create", name, err)
 	}
-	return c.changeInode(ctx, "create", name, cmd)
+	return c.change(ctx, "create", name, cmd)
 }
 
 // Symlink creates name as a symbolic link to target, which need not exist. An absolute target starts at Ark's root.
@@ -61,10 +61,10 @@ func (c *Client) Readlink(ctx context.Context, name string) (string, error) {
 
 // Link creates name as a hard link to existing, which is not followed if it is a symbolic link.
 func (c *Client) Link(ctx context.Context, existing, name string) error {
-	return c.changeInode(ctx, "link", existing, &wire.Command{Op: wire.OpLink, To: clean(name), NoFollow: true})
+	return c.change(ctx, "link", existing, &wire.Command{Op: wire.OpLink, To: clean(name), NoFollow: true})
 }
 
 // ReplaceWithLink is like Link, but atomically replaces an existing entry at name, unless it is a directory.
 func (c *Client) ReplaceWithLink(ctx context.Context, existing, name string) error {
-	return c.changeInode(ctx, "link", existing, &wire.Command{Op: wire.OpLink, To: clean(name), NoFollow: true, Replace: true})
+	return c.change(ctx, "link", existing, &wire.Command{Op: wire.OpLink, To: clean(name), NoFollow: true, Replace: true})
 }

@@ -147,6 +147,7 @@ func (m *memoryCluster) ask(q wire.Query) (namespace.Attr, namespace.Error) {
 	defer known.Close()
 	var a wire.QueryResult
 	q.POSIX = true
+	q.POSIX = true
 	m.must(known.Call(m.ctx, wire.KindQuery, &q, &a))
 	return a.Attr, a.Error
 }

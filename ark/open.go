@@ -169,9 +169,9 @@ func (c *Client) parent(ctx context.Context, name string) (namespace.Inode, stri
 	return a.ID, base, nil
 }
 
-// resolve returns the file at a path, for a command of topology.LevelPOSIX.
+// resolve returns the file at a path, for a command that takes an inode.
 func (c *Client) resolve(ctx context.Context, name string) (*namespace.Attr, error) {
-	if err := c.core.AwaitLevel(ctx); err != nil {
+	if err := c.core.AwaitUsable(ctx); err != nil {
 		return nil, err
 	}
 	found, err := c.user().Ask(ctx, &wire.Query{Path: clean(name), Special: true}, 0)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/concurrent"
 )
@@ -42,7 +41,7 @@ func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
 	}
 	var d *wire.Result
 	if err == nil {
-		d, err = q.c.core.Do(ctx, &wire.Command{Op: wire.OpSetQuota, Level: topology.LevelSharing, Path: clean(dir), Quota: (*wire.QuotaChange)(&l)})
+		d, err = q.c.core.Do(ctx, &wire.Command{Op: wire.OpSetQuota, Path: clean(dir), Quota: (*wire.QuotaChange)(&l)})
 	}
 	if errors.Is(err, namespace.TooMany) {
 		err = &RefusedError{fmt.Sprintf("a cluster has up to %d quotas: remove one first", namespace.MaxQuotas)}

@@ -14,7 +14,6 @@ import (
 
 	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -204,7 +203,7 @@ func (r *restoration) send(ctx context.Context, all []*trashEntry) error {
 	for _, step := range slices.Sorted(maps.Keys(steps)) {
 		b := r.t.batch(wire.OpRestore)
 		if step%2 == 0 && r.o.Into == "" {
-			b.cmd.Level, b.cmd.Replace, b.cmd.All = topology.LevelRecovery, true, r.t.c.user().Privileged()
+			b.cmd.Replace, b.cmd.All = true, r.t.c.user().Privileged()
 		}
 		for _, e := range steps[step] {
 			if err := r.add(ctx, b, rules, e); err != nil {

@@ -8,7 +8,6 @@ import (
 	"math"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -23,7 +22,7 @@ type Session struct {
 	IdleMs      int64  `json:"idle_ms"`               // since it was last heard from; a live client is every 10 seconds
 	Evicted     bool   `json:"evicted,omitempty"`     // and about to be closed
 
-	// These are as the client has reported them, every 5 seconds. Versions before 0.4.0 do not.
+	// These are as the client has reported them, every 5 seconds.
 
 	Host         string   `json:"host,omitempty"`
 	Process      *Process `json:"process,omitempty"`
@@ -99,7 +98,7 @@ func (noSessionError) Unwrap() error { return fs.ErrNotExist }
 // Evict ends a session. It returns when the storage servers refuse the client's writes, and its locks have been released after that.
 // The client then fails with [ErrEvicted] until it is started again.
 func (s Sessions) Evict(ctx context.Context, id uint64) error {
-	_, err := s.c.core.Do(ctx, &wire.Command{Op: wire.OpEvict, Level: topology.LevelSharing, ID: id})
+	_, err := s.c.core.Do(ctx, &wire.Command{Op: wire.OpEvict, ID: id})
 	if errors.Is(err, fs.ErrNotExist) {
 		return noSessionError(id)
 	}

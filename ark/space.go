@@ -13,7 +13,7 @@ type Space struct {
 
 // StatFS returns the capacity and usage of the file system.
 func (c *Client) StatFS(ctx context.Context) (Space, error) {
-	if err := c.core.AwaitLevel(ctx); err != nil {
+	if err := c.core.AwaitUsable(ctx); err != nil {
 		return Space{}, err
 	}
 	s, err := c.core.Space(ctx, 0)

@@ -45,7 +45,7 @@ type Status struct {
 
 	// Faults are what the failure detector has found wrong with servers that are running.
 	Faults []Fault `json:"faults,omitempty"`
-	// MetadataServers are the voters of the Raft group. Leaders before 0.5.0 do not report them.
+	// MetadataServers are the voters of the Raft group.
 	MetadataServers []MetadataServer `json:"metadata_servers,omitempty"`
 	InlineBytes     int64            `json:"inline_bytes"` // the data of small files, which the metadata servers store
 	// ClientCertificates are the expiring certificates of up to eight clients, by address.

@@ -258,7 +258,7 @@ type trashBatch struct {
 }
 
 func (t Trash) batch(op wire.Op) *trashBatch {
-	return &trashBatch{t: t, cmd: wire.Command{Op: op, Level: topology.LevelSharing}}
+	return &trashBatch{t: t, cmd: wire.Command{Op: op}}
 }
 
 func (b *trashBatch) add(ctx context.Context, item wire.TrashItem, done func(namespace.Restored)) (err error) {

@@ -20,7 +20,6 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/poll"
 )
@@ -87,7 +86,7 @@ func startPopulation(t *testing.T, root string, size, large int, limit time.Dura
 	}
 	p.core = p.connect()
 	t.Cleanup(func() { _ = p.core.Close() })
-	p.must(p.core.Require(t.Context(), topology.LevelBatched))
+	p.must(p.core.AwaitUsable(t.Context()))
 	return p
 }
 
@@ -227,7 +226,7 @@ func (p *population) logProgress(ctx context.Context, created *atomic.Int64) {
 // createCommand creates an empty file without opening it.
 func createCommand(dir namespace.Inode, name string) *wire.Command {
 	set := &namespace.Update{Mode: new(uint32(0o644))}
-	return &wire.Command{Op: wire.OpCreateAt, Level: topology.LevelPOSIX, Dir: dir, Name: name, Node: &wire.Node{}, Set: set}
+	return &wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: name, Node: &wire.Node{}, Set: set}
 }
 
 // randomWithData returns the number of a file that has data.

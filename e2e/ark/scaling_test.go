@@ -196,7 +196,7 @@ func startLoaded(f *fleet, ballastMiB int, settings ark.Change) *loaded {
 	r.Logf("seed %d", r.seed)
 	r.start()
 	r.look = r.dial()
-	r.awaitStatus(r.look, "the level rises", func(s *ark.Status) bool { return s.FeatureLevel >= int(topology.LevelElastic) })
+	r.awaitStatus(r.look, "the level rises", func(s *ark.Status) bool { return s.FeatureLevel >= int(topology.MinLevel) })
 	_, err := r.look.Admin().Configure(r.Context(), settings)
 	r.must(err)
 	data := make([]byte, r.fileBytes)

@@ -23,9 +23,17 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
+// The feature levels of the releases that work only with their own servers and clients.
+const (
+	secondLevel = 0
+	thirdLevel  = 3
+	fourthLevel = 8
+)
+
 // TestUpgrade upgrades a cluster of each release. That of 0.5.0 goes one server at a time, and one is downgraded on the
-// way, while clients of both versions write and verify files. Earlier ones are stopped as a whole, and killed while they
-// convert their data. In the end it restores a backup that the release has taken.
+// way, while clients of both versions write and verify files. Earlier ones are killed as a whole, and again while they
+// convert their data. In the end it restores a backup that the release has taken. Each earlier one is also started
+// without one of its servers.
 func TestUpgrade(t *testing.T) {
 	need(t)
 	needLongRun := func(t *testing.T) {
@@ -35,7 +43,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	t.Run("0.2.0", func(t *testing.T) {
 		needLongRun(t)
-		u := startRelease(t, ensemble.SecondRelease, topology.LevelInitial, 1)
+		u := startRelease(t, ensemble.SecondRelease, secondLevel, 1)
 		u.backUp() // a snapshot of a chunk table would need four times as many writes as with 0.3.0
 		u.convertAll()
 		u.addServer()
@@ -45,7 +53,7 @@ func TestUpgrade(t *testing.T) {
 	})
 	t.Run("0.3.0", func(t *testing.T) {
 		needLongRun(t)
-		u := startRelease(t, ensemble.ThirdRelease, topology.LevelPOSIX, 1)
+		u := startRelease(t, ensemble.ThirdRelease, thirdLevel, 1)
 		u.snapshotChunkTables()
 		u.backUp()
 		u.convertAll()
@@ -54,11 +62,53 @@ func TestUpgrade(t *testing.T) {
 	})
 	t.Run("0.4.0", func(t *testing.T) {
 		needLongRun(t)
-		upgradeWithoutConversion(t, ensemble.FourthRelease, topology.LevelSharing)
+		upgradeWithoutConversion(t, ensemble.FourthRelease, fourthLevel)
 	})
 	t.Run("0.5.0", func(t *testing.T) {
-		upgradeWithoutConversion(t, ensemble.Released, topology.LevelStriping)
+		upgradeWithoutConversion(t, ensemble.Released, topology.MinLevel)
 	})
+	for _, old := range []struct {
+		name    string
+		release ensemble.Target
+		level   uint16
+	}{
+		{"0.2.0", ensemble.SecondRelease, secondLevel},
+		{"0.3.0", ensemble.ThirdRelease, thirdLevel},
+		{"0.4.0", ensemble.FourthRelease, fourthLevel},
+	} {
+		t.Run("lost-server-"+old.name, func(t *testing.T) {
+			needLongRun(t)
+			startRelease(t, old.release, old.level, 1).upgradeWithoutLastServer()
+		})
+	}
+}
+
+// upgradeWithoutLastServer kills all servers, and starts this version on the data of all but one.
+func (u *upgrade) upgradeWithoutLastServer() {
+	for _, s := range u.Servers {
+		s.Kill()
+	}
+	last := len(u.Servers) - 1
+	for _, s := range u.Servers[:last] {
+		u.must(s.Use(ensemble.Gopherwood), s.Start())
+	}
+	u.awaitStatus(u.look, "only the next level waits for the lost server", func(s *ark.Status) bool {
+		return s.FeatureLevel == int(topology.MinLevel) && slices.Equal(s.UpgradeWaits, []uint16{uint16(u.Servers[last].ID)})
+	})
+	u.replaceOldClient()
+	u.readEarlyFiles(u.look)
+	u.nextRoundTrip()
+	if report, err := u.look.Check(u.Context(), ark.CheckOptions{}); err != nil || report.OrphanedChunks > 0 {
+		u.Errorf("fsck: %+v, %v", report, err)
+	}
+}
+
+// replaceOldClient has this version's commands take over. Those that the servers can tell from 0.5.0's are refused.
+func (u *upgrade) replaceOldClient() {
+	if u.level < fourthLevel {
+		u.old.refused(1, "use version 0.5.0 or later", "mkdir", "/refused")
+	}
+	u.client = u.now
 }
 
 // upgradeWithoutConversion tests a release whose data directories this version uses as they are.
@@ -77,6 +127,7 @@ type upgrade struct {
 	release  ensemble.Target
 	level    int    // the release's highest feature level
 	old, now *shell // of the release, and of this version
+	client   *shell // the one of those that makes the round trips
 	rand     *rand.Rand
 	first    *firstProtocol // nil if isSupported
 
@@ -98,6 +149,7 @@ func startRelease(t *testing.T, release ensemble.Target, level uint16, disks int
 	t.Logf("seed %d", r.seed)
 	env := "GOPHERWOOD_ARK=" + r.Connect()
 	u := &upgrade{run: r, release: release, level: int(level), old: newShell(t, env), now: newShell(t, env)}
+	u.client = u.old
 	var err error
 	u.old.path, err = ensemble.Binary(release)
 	u.must(err)
@@ -123,7 +175,7 @@ func startRelease(t *testing.T, release ensemble.Target, level uint16, disks int
 }
 
 // isSupported reports whether this version's client can use the release's servers.
-func (u *upgrade) isSupported() bool { return u.level >= int(topology.LevelStriping) }
+func (u *upgrade) isSupported() bool { return u.level >= int(topology.MinLevel) }
 
 // startLoad has this version's client begin to write and verify files.
 func (u *upgrade) startLoad() {
@@ -169,10 +221,11 @@ func (u *upgrade) convertAll() {
 			u.convert(s)
 		}
 	})
-	u.load.again(u.nextRoundTrip)
 	u.awaitStatus(u.look, "the level rises", func(s *ark.Status) bool {
 		return s.FeatureLevel == int(topology.MaxLevel) && s.Chains.MinCopies == 2 && s.LastCheck.CheckedFiles > 0
 	})
+	u.replaceOldClient()
+	u.load.again(u.nextRoundTrip)
 	u.checkRefusal(u.Servers[0])
 	u.startLoad()
 	for range u.killsEach() {
@@ -191,6 +244,7 @@ func (u *upgrade) rollWithoutConversion() {
 			}
 		})
 		u.release = ensemble.Gopherwood
+		u.replaceOldClient()
 	}
 	u.startLoad()
 	defer u.load.end()
@@ -228,7 +282,7 @@ func (u *upgrade) checkStriping() {
 	// The chains come in rounds that use every disk once, in any order. A file may begin in the middle of a round.
 	data := make([]byte, 2*upgradeDisks*chunkBytes)
 	fill(data, 3, 1, 0)
-	for _, pair := range [][2]*shell{{u.old, u.now}, {u.now, u.old}} {
+	for _, pair := range [][2]*shell{{u.client, u.now}, {u.now, u.client}} {
 		before := sum("written_bytes_total")
 		put := pair[0].command(u.Context(), "put", "-", "/striped")
 		put.Stdin = bytes.NewReader(data)
@@ -321,7 +375,7 @@ func (u *upgrade) dataFiles(s *ensemble.Server) map[string]string {
 	return files
 }
 
-// addServer adds a fourth server while the old client works; TestScaling covers the new one.
+// addServer adds a fourth server while a client works.
 func (u *upgrade) addServer() {
 	u.load.stop.Store(false)
 	u.load.again(u.nextRoundTrip)
@@ -337,9 +391,9 @@ func (u *upgrade) addServer() {
 // verify reads all files, and runs fsck.
 func (u *upgrade) verify() {
 	u.load.light = false
-	u.roundTrip(u.old, 0)
+	u.roundTrip(u.client, 0)
 	for n := range uint64(u.rounds.Load()) {
-		u.readBack(u.old, n+1)
+		u.readBack(u.client, n+1)
 	}
 	u.readAll(u.load.clients)
 	u.readEarlyFiles(u.look)
@@ -361,7 +415,7 @@ func (u *upgrade) readEarlyFiles(c *ark.Client) {
 			u.Fatalf("%s differs: %v", name, err)
 		}
 	}
-	if got, err := c.ReadFile(u.Context(), "/sparse"); err != nil || !bytes.Equal(got, u.sparse) || u.old.ok("cat", "/sparse") != string(u.sparse) {
+	if got, err := c.ReadFile(u.Context(), "/sparse"); err != nil || !bytes.Equal(got, u.sparse) || u.client.ok("cat", "/sparse") != string(u.sparse) {
 		u.Errorf("the sparse file differs: %v", err)
 	}
 }
@@ -386,17 +440,16 @@ func (u *upgrade) restore() {
 	}
 }
 
-// loseDisks checks that lost data which the release has written is an error for both clients, and not zeros.
+// loseDisks checks that lost data which the release has written is an error, and not zeros.
 func (u *upgrade) loseDisks() {
 	u.replaceDisks(u.Servers...)
 	u.now.ok("promote", "--apply")
 	u.now.refused(1, "part of the file is missing", "cat", "/old1")
-	u.old.refused(1, "missing from this file", "cat", "/old1")
 }
 
 func (u *upgrade) nextRoundTrip() {
 	time.Sleep(roundTripPause)
-	u.roundTrip(u.old, uint64(u.rounds.Add(1)))
+	u.roundTrip(u.client, uint64(u.rounds.Add(1)))
 }
 
 func masterDir(s *ensemble.Server) string { return filepath.Join(dataDir(s), "master") }

@@ -25,7 +25,6 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
 	replicaadmin "gopherwood/replica/admin"
@@ -183,7 +182,7 @@ func (h *Handler) examineForPage(ctx context.Context) Health {
 		defer cancel()
 	}
 	health := h.examine(ctx)
-	if health.Status != nil && health.Status.FeatureLevel >= int(topology.LevelSharing) {
+	if health.Status != nil {
 		ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 		defer cancel()
 		if c, err := h.dial(ctx); err == nil {

@@ -11,7 +11,6 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
 )
@@ -131,12 +130,9 @@ func (f *findings) trash(s *ark.Status) {
 
 // upgrade is silent during a bootstrap or a restore, whose own finding names the servers that it waits for.
 func (f *findings) upgrade(s *ark.Status) {
-	missing := "this version's new features are unavailable"
-	if s.FeatureLevel < int(topology.LevelElastic) {
-		missing = "no data is rebalanced or healed, and stale disks and missing data may go undetected"
-	}
 	f.add(len(s.UpgradeWaits) > 0 && s.Waits == "", "upgrade", Warning,
-		"back up the metadata and start them with this version, after which there is no downgrade; until then "+missing,
+		"back up the metadata and start them with this version, after which there is no downgrade; until then "+
+			"this version's new features are unavailable",
 		"the upgrade is waiting for servers %v", s.UpgradeWaits)
 }
 

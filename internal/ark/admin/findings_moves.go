@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -93,7 +92,7 @@ func healing(s *ark.Status, disks ...ark.DiskStatus) string {
 		}
 	}
 	switch {
-	case s.FeatureLevel < int(topology.LevelElastic) || !lost && !draining && inMs == 0:
+	case !lost && !draining && inMs == 0:
 		return ""
 	case !CanHeal(s):
 		return "; too few servers are left for self-healing"

@@ -12,7 +12,7 @@ import (
 
 // healthy has four servers with one disk each.
 func healthy() *ark.Status {
-	s := &ark.Status{FeatureLevel: int(topology.LevelElastic), Chains: ark.ChainStatus{All: 24, Copies: 3, Whole: 24}, Movement: ark.Movement{Settled: true}}
+	s := &ark.Status{FeatureLevel: int(topology.MinLevel), Chains: ark.ChainStatus{All: 24, Copies: 3, Whole: 24}, Movement: ark.Movement{Settled: true}}
 	for id := range uint16(4) {
 		s.Servers = append(s.Servers, ark.ServerStatus{ID: id + 1, Addr: "h", Disks: []ark.DiskStatus{{Mode: Active, Serving: 18}}, Serving: 18})
 	}
@@ -130,15 +130,5 @@ func TestNoUpgradeWarningBeforeBootstrap(t *testing.T) {
 	got := fmt.Sprint(Examine(&ark.Status{Waits: "servers [2] have not reported", UpgradeWaits: []uint16{2}}))
 	if strings.Contains(got, "upgrade") || !strings.Contains(got, "servers [2]") {
 		t.Error(got)
-	}
-}
-
-func TestUpgradeWarningFitsTheLevel(t *testing.T) {
-	for level, limited := range map[uint16]bool{topology.LevelInitial: true, topology.LevelPOSIX: false} {
-		var f findings
-		f.upgrade(&ark.Status{FeatureLevel: int(level), UpgradeWaits: []uint16{2}})
-		if text := fmt.Sprint(f); !strings.Contains(text, "no downgrade") || strings.Contains(text, "no data is rebalanced") != limited {
-			t.Errorf("level %d: %s", level, text)
-		}
 	}
 }

@@ -23,7 +23,7 @@ import (
 // pageCluster is a healthy cluster whose disks of 1 TiB are a quarter full.
 func pageCluster(servers, disks int) *ark.Status {
 	s := &ark.Status{
-		Leader: 1, FeatureLevel: int(topology.LevelElastic), Files: 1234,
+		Leader: 1, FeatureLevel: int(topology.MinLevel), Files: 1234,
 		Chains:   ark.ChainStatus{All: 24, Whole: 24, Copies: 3, FewestCopies: 3},
 		Settings: ark.Settings{Copies: 3, HealAfterMs: 300_000, MoveRate: 100 << 20}, Movement: ark.Movement{Settled: true},
 	}

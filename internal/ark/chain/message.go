@@ -11,8 +11,6 @@ type Change struct {
 	Data   []byte   `cbor:"-"`
 	Sums   []uint32 `cbor:"-"` // checksums of Data's pages; used only by the host
 
-	// These need topology.LevelPOSIX.
-
 	// Truncate shortens the chunk to Offset bytes, if it is longer. Data is empty. A chunk of length 0 still exists.
 	Truncate bool `cbor:"5,keyasint,omitempty"`
 	// Pieces, if any, are the ranges that consecutive parts of Data go to. They are sorted, not empty, and do not
@@ -66,8 +64,6 @@ const (
 	ResyncDone                // to a syncing successor: all chunks have been compared or copied
 	ResyncDoneAck             // acknowledges that
 	Slow                      // to the predecessor: the version has arrived, and is still in transit toward the tail
-
-	// These need topology.LevelDatabase.
 
 	CompareRange // to a syncing successor: do its chunks from Chunk up to Until have this Digest?
 	SameRange    // they do

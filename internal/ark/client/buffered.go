@@ -9,7 +9,6 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/concurrent"
 )
@@ -75,7 +74,7 @@ func (b Buffered) discard() error {
 	if s == nil {
 		return nil
 	}
-	d, err := c.doInSession(c.ctx, s, &wire.Command{Op: wire.OpDiscardUnsynced, Level: topology.LevelBuffered, Inode: f.id, ID: f.number})
+	d, err := c.doInSession(c.ctx, s, &wire.Command{Op: wire.OpDiscardUnsynced, Inode: f.id, ID: f.number})
 	if err == nil {
 		f.Observe(d.Files[0])
 	}
@@ -94,7 +93,7 @@ func (f *File) trimExcess(ctx context.Context) error {
 	if s == nil {
 		return nil
 	}
-	d, err := f.c.doInSession(ctx, s, &wire.Command{Op: wire.OpDiscardUnsynced, Level: topology.LevelBuffered, Inode: f.id, Flags: wire.MustExist})
+	d, err := f.c.doInSession(ctx, s, &wire.Command{Op: wire.OpDiscardUnsynced, Inode: f.id, Flags: wire.MustExist})
 	if errors.Is(err, ErrUnknown) || ctx.Err() != nil {
 		return err
 	}
@@ -137,10 +136,10 @@ func (b Buffered) reserve(ctx context.Context, length, n int64) (offset int64, e
 	f.appends.Store(true)
 	err = f.asWriter(ctx, func(s *session) (*wire.Result, error) {
 		f.mu.Lock()
-		cmd := &wire.Command{Op: wire.OpReserveAppend, Level: topology.LevelPOSIX, Inode: f.id, Truncations: f.truncations, Length: max(length, f.end), Bytes: n}
+		cmd := &wire.Command{Op: wire.OpReserveAppend, Inode: f.id, Truncations: f.truncations, Length: max(length, f.end), Bytes: n}
 		f.mu.Unlock()
 		cmd.ID = f.number
-		markBuffered(cmd)
+		cmd.Flags |= wire.Buffered
 		d, err := f.c.doInSession(ctx, s, cmd)
 		if err == nil {
 			offset = d.Offset
@@ -150,9 +149,4 @@ func (b Buffered) reserve(ctx context.Context, length, n int64) (offset int64, e
 		return d, err
 	})
 	return offset, err
-}
-
-// markBuffered sets wire.Buffered, and the level that it needs.
-func markBuffered(cmd *wire.Command) {
-	cmd.Flags, cmd.Level = cmd.Flags|wire.Buffered, max(cmd.Level, topology.LevelBuffered)
 }

@@ -245,70 +245,6 @@ func (c *Client) Cluster() topology.Cluster {
 	return f
 }
 
-// Level returns the cluster's last known feature level.
-func (c *Client) Level() uint16 { return c.Cluster().Level }
-
-// AwaitLevel waits until the cluster has a feature level that this client can use. A new cluster gets it as it
-// bootstraps, and one with older data once all its servers run a newer version. Queries and commands call it.
-func (c *Client) AwaitLevel(ctx context.Context) error {
-	if c.Level() >= minLevel {
-		return nil
-	}
-	ctx, cancel := c.opContext(ctx)
-	defer cancel()
-	if err := c.ready(ctx); err != nil {
-		return err
-	}
-	limit := time.After(upgradeWait)
-	for f, changed := c.router.Cluster(); f.Level < minLevel; f, changed = c.router.Cluster() {
-		select {
-		case <-changed:
-			continue
-		case <-limit:
-		case <-ctx.Done():
-		}
-		return ErrUpgradeNeeded
-	}
-	return nil
-}
-
-// beforeQuery is AwaitLevel, except that a cluster without disks answers at once: it has no files.
-func (c *Client) beforeQuery(ctx context.Context) error {
-	if f := c.Cluster(); f.Level >= minLevel || len(f.Tables) == 0 {
-		return nil
-	}
-	return c.AwaitLevel(ctx)
-}
-
-// Require returns ErrUpgradeNeeded if the cluster's feature level is below level. It waits for a new cluster to
-// bootstrap.
-func (c *Client) Require(ctx context.Context, level uint16) error {
-	if c.Level() >= level {
-		return nil
-	}
-	ctx, cancel := c.opContext(ctx)
-	defer cancel()
-	if err := c.ready(ctx); err != nil || c.Level() >= level {
-		return err
-	}
-	return ErrUpgradeNeeded
-}
-
-// ready waits until the file system has disks.
-func (c *Client) ready(ctx context.Context) error {
-	for {
-		f, changed := c.router.Cluster()
-		if len(f.Tables) > 0 {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ErrNoDisks
-		}
-	}
-}
-
 // Ask sends a query to the metadata servers.
 func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.QueryResult, error) {
 	if len(q.Path) > wire.MaxPath {
@@ -338,7 +274,7 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 
 // Read sends a request that any metadata server can answer.
 func (c *Client) Read(ctx context.Context, k wire.Kind, v, answer any) error {
-	if err := c.AwaitLevel(ctx); err != nil {
+	if err := c.AwaitUsable(ctx); err != nil {
 		return err
 	}
 	ctx, cancel := c.opContext(ctx)

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -76,11 +75,7 @@ func (c *Client) Reader(a namespace.Attr) *File { return c.file(a, nil, false) }
 // Writer executes a command that opens or creates a file for writing. It also returns the other inodes that the
 // command has changed.
 func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namespace.Attr, error) {
-	cmd.Level = max(cmd.Level, topology.LevelPOSIX)
 	buffered := cmd.Flags&wire.Buffered != 0
-	if buffered {
-		markBuffered(cmd)
-	}
 	d, s, err := c.doInAnySession(ctx, cmd)
 	if err != nil {
 		return nil, nil, err
@@ -98,8 +93,7 @@ func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namesp
 
 // StartWriting also opens the file for buffered writing. It must not be open for writing already.
 func (f *File) StartWriting(ctx context.Context) error {
-	cmd := &wire.Command{Op: wire.OpOpen, Level: topology.LevelPOSIX, Inode: f.id}
-	markBuffered(cmd)
+	cmd := &wire.Command{Op: wire.OpOpen, Inode: f.id, Flags: wire.Buffered}
 	f.buffered.Store(true)
 	d, s, err := f.c.doInAnySession(ctx, cmd)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/concurrent"
 )
@@ -156,7 +155,7 @@ func (h *holds) flush(ctx context.Context, what flushScope, alive bool) {
 	pins := what == withPins
 	for ctx.Err() == nil {
 		s, err := h.c.currentSession()
-		if s == nil && err == nil && pins && h.c.Level() >= minLevel && (h.reading() || h.c.identity.wantsSession()) {
+		if s == nil && err == nil && pins && h.c.isUsable() && (h.reading() || h.c.identity.wantsSession()) {
 			s, _ = h.c.ensureSession(ctx) // on failure, the next flush retries
 		}
 		if s == nil {
@@ -214,7 +213,7 @@ func (h *holds) next(s *session, pins bool) *wire.Command {
 	if len(b.Pin)+len(b.Unpin)+len(b.Close)+len(b.Abandon) == 0 {
 		return nil
 	}
-	return &wire.Command{Op: wire.OpUpdateOpenFiles, Level: topology.LevelPOSIX, OpenFiles: b}
+	return &wire.Command{Op: wire.OpUpdateOpenFiles, OpenFiles: b}
 }
 
 // addPinsLocked adds the pins and unpins to a batch.

@@ -42,10 +42,8 @@ func (id *identity) describe(cmd *wire.Command, level uint16) *wire.Command {
 	info := id.info
 	info.Read, info.Written = id.read.Load(), id.written.Load()
 	id.reported.Store(info.Read + info.Written)
-	cmd.Client, cmd.Level = &info, topology.LevelSharing
-	if level >= topology.LevelLeases {
-		info.Prompt, cmd.Level = true, topology.LevelLeases
-	}
+	info.Prompt = level >= topology.LevelLeases
+	cmd.Client = &info
 	if cmd.Op == wire.OpOpenSession {
 		cmd.ID = id.lastSession.Load()
 	}

@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -120,7 +119,7 @@ func (b Buffered) WriteInline(ctx context.Context, change chain.Change, set *nam
 		return false, ErrSession
 	}
 	f.mu.Lock()
-	cmd := &wire.Command{Op: wire.OpWriteInline, Level: topology.LevelSmallFiles, Inode: f.id, Truncations: f.truncations, Set: set}
+	cmd := &wire.Command{Op: wire.OpWriteInline, Inode: f.id, Truncations: f.truncations, Set: set}
 	f.mu.Unlock()
 	cmd.Written, cmd.Data = rangesOf(&change), change.Data
 	d, err := f.c.doInSession(ctx, s, cmd)

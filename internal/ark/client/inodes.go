@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -22,10 +21,8 @@ func (c *Client) Lookup(ctx context.Context, dir namespace.Inode, name string) (
 	return a.Attr, nil
 }
 
-// Change executes a command of topology.LevelPOSIX, and returns the changed inodes, the command's subject first.
-// It needs no cmd.Level.
+// Change executes a command, and returns the changed inodes, the command's subject first.
 func (c *Client) Change(ctx context.Context, cmd *wire.Command) ([]namespace.Attr, error) {
-	cmd.Level = topology.LevelPOSIX
 	d, err := c.Do(ctx, cmd)
 	if err != nil {
 		return nil, err

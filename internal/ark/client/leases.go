@@ -82,7 +82,7 @@ func (ls *leases) update() {
 		s, err := c.ensureSession(c.ctx)
 		if err == nil {
 			// If this fails, the servers revoke the leases when they are in the way.
-			cmd := &wire.Command{Op: wire.OpUpdateLeases, Level: topology.LevelLeases, Leases: changes}
+			cmd := &wire.Command{Op: wire.OpUpdateLeases, Leases: changes}
 			d, _ := c.send(c.ctx, s, cmd)
 			if d != nil {
 				granted = d.Leases

@@ -2,8 +2,6 @@ package client
 
 import (
 	"time"
-
-	"gopherwood/internal/ark/topology"
 )
 
 const (
@@ -12,9 +10,7 @@ const (
 	// DialTime is how long Dial waits for a server.
 	DialTime = 10 * time.Second
 
-	// minLevel is the lowest feature level at which files can be used, that of 0.5.0.
-	minLevel = topology.LevelStriping
-	// upgradeWait is how long servers that have started on older data get to raise the level.
+	// upgradeWait is how long servers of version 0.5.0 that have started on older data get to raise the level.
 	upgradeWait = 30 * time.Second
 
 	defaultTimeout = time.Minute

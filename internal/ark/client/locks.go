@@ -96,7 +96,7 @@ func (l *Locks) claim() error {
 	if !needed {
 		return nil
 	}
-	d, err := l.f.c.send(l.f.c.ctx, s, &wire.Command{Op: wire.OpClaimMapped, Level: topology.LevelLeases, Inode: l.f.id})
+	d, err := l.f.c.send(l.f.c.ctx, s, &wire.Command{Op: wire.OpClaimMapped, Inode: l.f.id})
 	l.observe(d, err == nil)
 	return err
 }
@@ -186,7 +186,7 @@ func (l *Locks) send(want namespace.Lock) error {
 		if err != nil {
 			return err
 		}
-		d, err := c.send(c.ctx, s, &wire.Command{Op: wire.OpSetLock, Level: topology.LevelPOSIX, Inode: l.f.id, Lock: &want})
+		d, err := c.send(c.ctx, s, &wire.Command{Op: wire.OpSetLock, Inode: l.f.id, Lock: &want})
 		l.observe(d, err == nil && !want.Flock && want.Mode != namespace.Unlocked)
 		if d != nil && !d.More || d == nil && fresh {
 			l.forget(o)

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -72,7 +71,7 @@ func (f *File) buildReport(set *namespace.Update, flags wire.Flags) (*wire.Comma
 		flags |= wire.Edited
 	}
 	cmd := &wire.Command{
-		Op: wire.OpSync, Level: topology.LevelPOSIX, Inode: f.id, Length: covered.end, Truncations: f.truncations,
+		Op: wire.OpSync, Inode: f.id, Length: covered.end, Truncations: f.truncations,
 		Set: set, Flags: flags,
 	}
 	for _, index := range slices.Sorted(maps.Keys(f.unreported)) {
@@ -109,7 +108,7 @@ func (f *File) finishReport(d *wire.Result, covered extent) {
 func (f *File) Extend(ctx context.Context, length int64) error {
 	return f.asWriter(ctx, func(s *session) (*wire.Result, error) {
 		f.mu.Lock()
-		cmd := &wire.Command{Op: wire.OpSync, Level: topology.LevelPOSIX, Inode: f.id, Truncations: f.truncations, Length: length, Flags: wire.Edited}
+		cmd := &wire.Command{Op: wire.OpSync, Inode: f.id, Truncations: f.truncations, Length: length, Flags: wire.Edited}
 		f.mu.Unlock()
 		d, err := f.c.doInSession(ctx, s, cmd)
 		if err == nil {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -89,13 +88,8 @@ func (c *Client) Do(ctx context.Context, cmd *wire.Command) (*wire.Result, error
 func (c *Client) doInAnySession(ctx context.Context, cmd *wire.Command) (d *wire.Result, s *session, err error) {
 	ctx, cancel := c.opContext(ctx)
 	defer cancel()
-	if err := c.AwaitLevel(ctx); err != nil {
+	if err := c.AwaitUsable(ctx); err != nil {
 		return nil, nil, err
-	}
-	if cmd.MakesFile() {
-		if err := c.ready(ctx); err != nil {
-			return nil, nil, err
-		}
 	}
 	for range sessionTries {
 		if s, err = c.ensureSession(ctx); err != nil {
@@ -173,17 +167,12 @@ func (c *Client) received(s *session, cmd *wire.Command, d *wire.Result) (*wire.
 	return d, outcome(cmd.Op, d)
 }
 
-// addressed adds the file system's ID to a command, and the time of its writes if it begins or reports some. An open also declares
-// that this client knows inline data.
+// addressed adds the file system's ID and the feature level to a command, and the time of its writes if it begins or
+// reports some.
 func (c *Client) addressed(cmd *wire.Command) *wire.Command {
-	if cmd.FileSystem = c.fileSystem(); cmd.Op == wire.OpOpen || cmd.Op == wire.OpSync || cmd.Op == wire.OpLinkTemp {
-		cmd.Level, cmd.Time = max(cmd.Level, topology.LevelBuffered), c.time.Load()
-	}
-	if cmd.Op == wire.OpOpen {
-		cmd.Level = topology.LevelSmallFiles
-	}
-	if cmd.By != nil {
-		cmd.Level = max(cmd.Level, topology.LevelSharing)
+	cmd.FileSystem, cmd.Level = c.fileSystem(), cmd.NeededLevel()
+	if cmd.Op == wire.OpOpen || cmd.Op == wire.OpSync || cmd.Op == wire.OpLinkTemp {
+		cmd.Time = c.time.Load()
 	}
 	return cmd
 }

@@ -67,9 +67,7 @@ func (f *File) Place(ctx context.Context, cmd *wire.Command) error {
 	if s == nil {
 		return errors.New("the file is closed")
 	}
-	if cmd.Op, cmd.Inode = wire.OpLinkTemp, f.id; cmd.Set != nil {
-		cmd.Level = max(cmd.Level, topology.LevelIntegrity)
-	}
+	cmd.Op, cmd.Inode = wire.OpLinkTemp, f.id
 	_, err := f.c.doInSession(ctx, s, cmd)
 	if err == nil {
 		f.writer.Store(nil)

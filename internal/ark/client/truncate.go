@@ -39,7 +39,7 @@ func (f *File) Truncate(ctx context.Context, length int64, set *namespace.Update
 
 func (f *File) truncate(ctx context.Context, length int64, set *namespace.Update) (d *wire.Result, err error) {
 	f.mu.Lock()
-	cmd := &wire.Command{Op: wire.OpTruncate, Level: topology.LevelPOSIX, Inode: f.id, Length: length, Bytes: f.attemptedEnd, Set: set}
+	cmd := &wire.Command{Op: wire.OpTruncate, Inode: f.id, Length: length, Bytes: f.attemptedEnd, Set: set}
 	f.mu.Unlock()
 	switch s := f.writer.Load(); {
 	case f.locks.Lost():

@@ -18,7 +18,6 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
@@ -69,7 +68,7 @@ func (c *cluster) cache(cfg Config) *Cache {
 	one, err := client.Dial(c.ctx, client.Config{Servers: c.Addrs(), Dial: c.network.Dial})
 	c.must(err)
 	c.Cleanup(func() { one.Close() })
-	c.must(one.Require(c.ctx, topology.LevelPOSIX))
+	c.must(one.AwaitUsable(c.ctx))
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	return New(one, cfg)
 }

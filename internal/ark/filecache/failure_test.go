@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/poll"
 )
 
@@ -35,7 +34,7 @@ func (c *cluster) corruptingCache() *Cache {
 	one, err := client.Dial(c.ctx, client.Config{Servers: c.Addrs(), Dial: dial, Timeout: 2 * time.Second})
 	c.must(err)
 	c.Cleanup(func() { one.Close() })
-	c.must(one.Require(c.ctx, topology.LevelBuffered))
+	c.must(one.AwaitUsable(c.ctx))
 	cfg := roomy
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	return New(one, cfg)

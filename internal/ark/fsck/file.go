@@ -73,7 +73,7 @@ func (f *file) record(at location, n int64) {
 
 func (f *file) check(ctx context.Context) error {
 	if f.Inline { // the database's checksums protect it
-		at := f.locate(0) // released clients read that chunk
+		at := f.locate(0) // it may have grown into that chunk after a backup
 		if f.present(at) && f.overwritten(at, f.chunks[at].newest()) && !f.wasOnlyMoved(ctx, at) {
 			f.scan.problems[f.ID] = wire.FileProblem{Problem: wire.Overwritten, Chunks: 1}
 		}

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
@@ -112,7 +111,7 @@ func TestFallocateNeedsFreeSpace(t *testing.T) {
 			t.Errorf("beyond the free space: %v", status)
 		}
 		quota := &wire.QuotaChange{Bytes: new(int64(2 << 20))}
-		cmd := &wire.Command{Op: wire.OpSetQuota, Level: topology.LevelSharing, Path: "/", Quota: quota}
+		cmd := &wire.Command{Op: wire.OpSetQuota, Path: "/", Quota: quota}
 		if _, err := fs.m.client.Do(t.Context(), cmd); err != nil {
 			t.Fatal(err)
 		}

@@ -80,7 +80,7 @@ func (fs *FS) Connect(ctx context.Context) error {
 		return nil
 	}
 	for _, step := range []func(context.Context) error{
-		m.client.Connect, m.client.AwaitLevel, m.point.findRoot, m.point.fetchSpace, m.point.fetchRoot,
+		m.client.Connect, m.client.AwaitUsable, m.point.findRoot, m.point.fetchSpace, m.point.fetchRoot,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -97,14 +97,8 @@ func grantsFor(reports []topology.Report, a *wire.HeartbeatResponse) (grants []G
 	for _, t := range a.Unchanged {
 		same[t] = true
 	}
-	for i := range a.Chains {
-		if i < len(a.For) {
-			news[a.For[i]] = &a.Chains[i]
-			continue
-		}
-		for _, m := range a.Chains[i].Members { // before topology.LevelElastic a server has only one of them
-			news[m.Target] = &a.Chains[i]
-		}
+	for i := range min(len(a.Chains), len(a.For)) {
+		news[a.For[i]] = &a.Chains[i]
 	}
 	for i := range reports {
 		if t := reports[i].Target; same[t] || news[t] != nil {

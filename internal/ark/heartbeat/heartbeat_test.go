@@ -49,11 +49,11 @@ func TestOnlyTheSameNumberRenewsLeases(t *testing.T) {
 	}
 }
 
-// A server may have two targets of a chain, and a leader of an earlier level does not say whom a chain is for.
+// A server may have two targets of a chain.
 func TestChainsGoToTheRightTarget(t *testing.T) {
 	other := topology.TargetOf(3, topology.SlotOf(1, 1))
 	chain := topology.Chain{ID: 3, Version: 6, Members: []topology.Member{{Target: target}}}
-	for want, named := range map[topology.TargetID][]topology.TargetID{target: nil, other: {other}} {
+	for want, named := range map[topology.TargetID][]topology.TargetID{target: {target}, other: {other}} {
 		s := &Sender{}
 		b := s.Compose(0, &wire.Heartbeat{Disks: make([]wire.DiskState, 2)},
 			[][]topology.Report{{{Target: target}}, {{Target: other}}}, false)

@@ -132,7 +132,7 @@ func (s *Server) ready(ctx context.Context) error {
 			return err
 		}
 	}
-	err := s.client.AwaitLevel(ctx)
+	err := s.client.AwaitUsable(ctx)
 	if errors.Is(err, client.ErrUpgradeNeeded) {
 		return refuse(syscall.ENOTSUP, "the local API needs all servers of the cluster to be upgraded; gopherwood ark status lists those that remain")
 	}

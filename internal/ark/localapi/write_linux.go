@@ -13,7 +13,6 @@ import (
 
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
@@ -210,7 +209,7 @@ func (w *writer) commit(ctx context.Context) error {
 		}
 	}
 	return e.place(ctx, w.checkName, func(replace bool) error {
-		_, err := e.c.s.client.Do(ctx, &wire.Command{Op: wire.OpLinkAt, Level: topology.LevelBatched, Inode: w.attr().ID, Dir: e.Dir.ID, Name: e.Name, Replace: replace, By: e.c.remover()})
+		_, err := e.c.s.client.Do(ctx, &wire.Command{Op: wire.OpLinkAt, Inode: w.attr().ID, Dir: e.Dir.ID, Name: e.Name, Replace: replace, By: e.c.remover()})
 		return err
 	})
 }

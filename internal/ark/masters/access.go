@@ -19,27 +19,10 @@ func roleFor(c *wire.Command) wire.Role {
 }
 
 // stamp adds to a valid command what only a server can know.
-func stamp(s *State, c *wire.Command, from *wire.Peer) {
-	f, _ := s.currentCluster()
-	if f.Level < topology.LevelSharing {
-		return
+func stamp(c *wire.Command, from *wire.Peer) {
+	if c.Op == wire.OpOpenSession || c.Client != nil || from.Role == wire.RoleReader {
+		c.Peer = new(*from)
 	}
-	if c.Op == wire.OpOpenSession || c.Client != nil || from.Role == wire.RoleReader || c.By == nil && lacksPeer(s, c.Session) {
-		if c.Peer = new(*from); f.Level < topology.LevelRecovery {
-			c.Peer.Key = ""
-		}
-	}
-	if f.Policy.TrashMs != 0 && f.Level < topology.LevelRecovery && operations[c.Op].effect >= usesFiles {
-		c.Clock = s.clock.now().UnixMilli()
-	}
-}
-
-// lacksPeer reports whether a session was opened before the upgrade, and has sent nothing since.
-func lacksPeer(s *State, id uint64) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	one := s.sessions[id]
-	return one != nil && one.Peer == (wire.Peer{})
 }
 
 // Cluster returns the topology according to this server's state.
@@ -90,8 +73,6 @@ func checkSharing(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wir
 	switch {
 	case q.TrashMs == nil && q.Roles == nil:
 		return nil
-	case f.Level < topology.LevelSharing:
-		return refuse("this needs all servers upgraded: gopherwood ark status lists those that are not")
 	case q.TrashMs != nil && (*q.TrashMs < 0 || *q.TrashMs > topology.MaxTrashMs):
 		return refuse("the trash keeps files for up to %d days", topology.MaxTrashMs/topology.DefaultTrashMs)
 	case q.TrashMs != nil && v.dirNames().Pending():

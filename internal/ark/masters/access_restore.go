@@ -16,7 +16,7 @@ func noteAccess(l *leader, f *topology.Cluster, reported *topology.Access) {
 	if l.access != nil {
 		reported = new(l.access.Merge(*reported))
 	}
-	l.access, l.newest.level = reported, max(l.newest.level, topology.LevelLeases)
+	l.access, l.newest.level = reported, topology.LevelLeases
 }
 
 // awaitsAccess reports whether a new epoch has to wait for servers that may know later access settings.
@@ -64,7 +64,7 @@ func mergeAccess(l *leader) {
 	if access == nil || f.Level < topology.LevelLeases {
 		return
 	}
-	merge := &wire.Command{Op: wire.OpConfigure, Level: f.Level, Edit: &topology.Edit{Access: access}}
+	merge := &wire.Command{Op: wire.OpConfigure, Edit: &topology.Edit{Access: access}}
 	if _, err := l.call(l.term.Context(), merge); err == nil {
 		logMergedAccess(l)
 	}

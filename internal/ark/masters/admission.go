@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"cmp"
 	"time"
 
 	"gopherwood/internal/ark/namespace"
@@ -33,6 +34,8 @@ var errRestored = wire.Refused(wire.NotReady, "the metadata was restored, and is
 
 var errNoEnsemble = wire.Refused(wire.NotReady, "the metadata servers have not formed a quorum yet")
 
+var errOldClient = wire.Refused(wire.Invalid, "this client is too old for the cluster: use version 0.5.0 or later")
+
 var errNaming = wire.Refused(wire.NotReady, "the directories are still being indexed after the upgrade")
 
 // admit refuses a valid command that must not be logged now.
@@ -47,6 +50,8 @@ func (m *Master) admit(c *wire.Command) error {
 	switch {
 	case c.Level > topology.MaxLevel:
 		return wire.Refused(wire.Unknown, "the request needs feature level %d, and this server supports up to %d: upgrade the servers", c.Level, topology.MaxLevel)
+	case c.Op == wire.OpOpenSession && c.Client == nil, c.Op == wire.OpExtend, c.Op == wire.OpClose:
+		return errOldClient
 	case e == nil:
 		return errNoEnsemble
 	case e.restored(&s.value) || l != nil && l.rolledBack.Load():
@@ -80,10 +85,21 @@ func (m *Master) rejectForeign(id uint64) error {
 	return nil
 }
 
-// requireOwn is like rejectForeign, but also refuses the request while this cluster is still bootstrapping.
+// requireOwn is like rejectForeign, but also refuses the request while this cluster is still bootstrapping, or below
+// topology.MinLevel.
 func (m *Master) requireOwn(id uint64) error {
-	if f, _ := m.state.currentCluster(); f.ID == 0 {
+	f, _ := m.state.currentCluster()
+	if f.ID == 0 {
 		return wire.Refused(wire.NotReady, "this server has no file system yet: see gopherwood ark status")
 	}
-	return m.rejectForeign(id)
+	return cmp.Or(m.rejectForeign(id), requireMinLevel(&f))
+}
+
+// requireMinLevel makes requests wait until a leader has raised the feature level of old or new metadata. That includes
+// those for the topology, because clients of 0.5.0 choose their protocol by it.
+func requireMinLevel(f *topology.Cluster) error {
+	if f.Level < topology.MinLevel {
+		return wire.Refused(wire.NotReady, "the metadata is waiting for a leader to raise its feature level")
+	}
+	return nil
 }

@@ -54,7 +54,7 @@ func (s *State) fingerprint() fingerprint {
 func (b *backups) run(ctx context.Context) {
 	for concurrent.Sleep(ctx, backupCheck) {
 		f, _ := b.l.m.state.currentCluster()
-		if f.Level < topology.LevelRecovery || len(f.Tables) == 0 || b.l.rolledBack.Load() {
+		if len(f.Tables) == 0 || b.l.rolledBack.Load() {
 			continue
 		}
 		if holders := b.holders(&f); len(holders) > 0 && b.isDue(&f, holders) {
@@ -221,7 +221,7 @@ func (b *backups) checkRoom() error {
 
 func (b *backups) status() (s wire.BackupStatus) {
 	f, _ := b.l.m.state.currentCluster()
-	if f.Level < topology.LevelRecovery || len(f.Tables) == 0 {
+	if len(f.Tables) == 0 {
 		return s
 	}
 	s.Newest, s.Servers = b.newest()

@@ -50,7 +50,7 @@ func (l *leader) firstChains(servers []topology.Server) (*wire.Command, int, err
 	all := slices.Concat(tables...)
 	l.adjustPlacement(servers, all)
 	tables = [][][]topology.Slot{rebalance.Sequence(all)}
-	return &wire.Command{Op: wire.OpAddTables, Level: topology.LevelElastic, Tables: tables}, len(all), nil
+	return &wire.Command{Op: wire.OpAddTables, Tables: tables}, len(all), nil
 }
 
 // firstServers returns the servers that get the first chains, and whether they are ready for them.
@@ -80,7 +80,7 @@ func (l *leader) firstServers(registered []topology.Server) (servers []topology.
 }
 
 // levelSettled reports whether the feature level is the highest. Otherwise the order in which servers start would
-// decide whether a new cluster gets the trash, and chains that respect its racks.
+// decide the mode of a new cluster's root.
 func (l *leader) levelSettled() bool {
 	if f, _ := l.m.state.currentCluster(); f.Level >= topology.MaxLevel {
 		return true

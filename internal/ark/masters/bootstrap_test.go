@@ -2,6 +2,7 @@ package masters
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,24 +48,21 @@ func (c *newCluster) await(holds func(*wire.Status) bool) (s *wire.Status) {
 
 func hasChains(s *wire.Status) bool { return len(s.Cluster.Chains) > 0 }
 
-// TestBootstrapWithLateServer: a storage-only server completes the number of servers before the metadata server has reported.
-// That one runs an earlier version at first.
-func TestBootstrapWithLateServer(t *testing.T) {
+// TestBootstrapWithLateUpgrade: a storage-only server runs an earlier version at first.
+func TestBootstrapWithLateUpgrade(t *testing.T) {
 	c := startNewCluster(t)
-	c.join(2, topology.MaxLevel)
+	c.join(2, topology.MinLevel)
 	awaitServer := func() {
 		t.Helper()
-		s := c.await(func(s *wire.Status) bool { return hasChains(s) || strings.Contains(s.Waits, "servers [1]") })
+		s := c.await(func(s *wire.Status) bool { return hasChains(s) || slices.Equal(s.UpgradeWaits, []uint16{2}) })
 		if hasChains(s) {
 			t.Fatalf("chains were created at feature level %d", s.Cluster.Level)
 		}
 	}
-	awaitServer()
-	c.join(1, topology.LevelStriping)
 	for began := time.Now(); time.Since(began) < 2*maintainEvery; {
 		awaitServer()
 	}
-	c.beats[1].Level = topology.MaxLevel
+	c.beats[2].Level = topology.MaxLevel
 	got := c.await(hasChains).Cluster
 	if got.Level != topology.MaxLevel || got.Policy.TrashMs == 0 {
 		t.Errorf("the cluster has feature level %d and a trash of %d ms", got.Level, got.Policy.TrashMs)
@@ -74,8 +72,8 @@ func TestBootstrapWithLateServer(t *testing.T) {
 // TestBootstrapWithoutLostServer: a server that joined and died neither counts, nor blocks the bootstrap, nor gets replicas.
 func TestBootstrapWithoutLostServer(t *testing.T) {
 	c := startNewCluster(t)
-	c.join(2, topology.MaxLevel)
-	c.await(func(s *wire.Status) bool { return strings.Contains(s.Waits, "servers [1]") })
+	c.join(2, topology.MinLevel)
+	c.await(func(s *wire.Status) bool { return strings.Contains(s.Waits, "servers [2]") })
 	delete(c.beats, 2)
 	c.await(func(s *wire.Status) bool { return strings.HasPrefix(s.Waits, "0 of the 1 ") })
 	c.join(1, topology.MaxLevel)

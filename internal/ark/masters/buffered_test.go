@@ -18,10 +18,10 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// newBuffered returns a timeline at topology.LevelBuffered.
+// newBuffered returns a timeline at levelBuffered.
 func newBuffered(t *testing.T) *timeline {
 	h := newTimeline(t)
-	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: topology.LevelBuffered, ID: 77})
+	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: levelBuffered, ID: 77})
 	return h
 }
 
@@ -45,7 +45,7 @@ func stored(t *testing.T, format int) (*State, []byte) {
 
 func TestEveryFormatIsRead(t *testing.T) {
 	for n := 1; n <= format; n++ {
-		if s, data := stored(t, n); int(s.cluster.Level) != n-1 || !bytes.Equal(codectest.Snapshot(t, s), data) {
+		if s, data := stored(t, n); int(s.cluster.Level) != n-1 || !bytes.Equal(snapshotOfLevel(t, s), data) {
 			t.Errorf("format %d is read as level %d, or written differently", n, s.cluster.Level)
 		}
 	}
@@ -58,7 +58,7 @@ func TestFormat5(t *testing.T) {
 	var channel uint32
 	do := func(session uint64, want namespace.Error, c wire.Command) *wire.Result {
 		t.Helper()
-		if c.Level = topology.LevelBuffered; session != 0 { // each reply stays in the snapshot
+		if c.Level = levelBuffered; session != 0 { // each reply stays in the snapshot
 			channel++
 			c.Session, c.Channel, c.Seq = session, channel, 1
 		}
@@ -86,7 +86,7 @@ func TestFormat5(t *testing.T) {
 	do(two, namespace.Locked, wire.Command{Op: wire.OpReserveAppend, Inode: f, Bytes: 5, ID: 4, Flags: wire.Buffered})
 	do(0, 0, wire.Command{Op: wire.OpConfigure, Edit: &topology.Edit{Full: map[topology.Slot]bool{slot: true}, MetadataFull: new(true)}})
 	do(one, namespace.NoSpace, wire.Command{Op: wire.OpMkdir, Path: "/d"})
-	codectest.Lines(t, "testdata/state-5", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, h)))
+	codectest.Lines(t, "testdata/state-5", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, h.State)))
 
 	s, _ := stored(t, 5)
 	a, _ := s.names.Stat(f)
@@ -115,49 +115,15 @@ func TestFormat5(t *testing.T) {
 	}
 }
 
-// TestBufferedNeedsItsLevel: admit compares only the declared level with the cluster's.
-func TestBufferedNeedsItsLevel(t *testing.T) {
-	m := &Master{state: newPOSIX(t).State}
-	m.cachedEnsemble.Store(&ensemble{id: 77})
-	for _, c := range []wire.Command{
-		{Op: wire.OpDiscardUnsynced}, {Op: wire.OpOpen, Flags: wire.Buffered}, {Op: wire.OpReserveAppend, Flags: wire.Buffered}, {Op: wire.OpSync, Time: 1},
-		{Op: wire.OpKeepAlive, Edit: &topology.Edit{Full: map[topology.Slot]bool{1: true}}}, {Op: wire.OpKeepAlive, Edit: &topology.Edit{MetadataFull: new(false)}},
-	} {
-		c.Session, c.Inode, c.Level = 1, 2, topology.LevelPOSIX
-		low := validate(&c)
-		c.Level = topology.LevelBuffered
-		if err, admitted := validate(&c), m.admit(&c) == nil; low == nil || err != nil || admitted {
-			t.Errorf("%+v: %v at level 3, and %v at level 4; a cluster at level 3 admits it: %v", c, low, err, admitted)
-		}
-	}
-	if err := m.admit(&wire.Command{Op: wire.OpSync, Level: topology.LevelPOSIX}); err != nil {
-		t.Error(err)
-	}
-	if validate(&wire.Command{Op: wire.OpInvalidateCaches, Session: 1, Level: topology.LevelBuffered}) == nil {
-		t.Error("a client may send Rewritten")
-	}
-}
-
-func TestLeaderRecordsFullDisksOnlyAtItsLevel(t *testing.T) {
+func TestLeaderRecordsFullDisks(t *testing.T) {
 	s := surveyOf("---")
-	s.cluster.Level, s.disks[1].full, s.metadataLow = topology.LevelPOSIX, true, true
-	if e := s.edit(); !e.IsZero() {
-		t.Errorf("level 3: %+v", e)
-	}
-	s.cluster.Level = topology.LevelBuffered
+	s.disks[1].full, s.metadataLow = true, true
 	if e := s.edit(); len(e.Full) != 1 || !e.Full[s.disks[1].Slot] || e.MetadataFull == nil || !*e.MetadataFull {
-		t.Errorf("level 4: %+v", e)
+		t.Errorf("%+v", e)
 	}
 	s.disks[1].Full, s.cluster.MetadataFull = true, true
 	if e := s.edit(); !e.IsZero() {
 		t.Errorf("recorded again: %+v", e)
-	}
-}
-
-func TestInvalidateCachesNeedsItsLevel(t *testing.T) {
-	c := &checks{peers: &peers{state: newPOSIX(t).State}} // without a leader, a proposal would panic
-	if err := c.invalidateCaches(true); err != nil {
-		t.Error(err)
 	}
 }
 
@@ -170,7 +136,7 @@ func TestBufferedWriterLeavesExcess(t *testing.T) {
 		},
 	} {
 		h := newBuffered(t)
-		c := h.caller(topology.LevelBuffered)
+		c := h.caller(levelBuffered)
 		f := c.create("f")
 		c.expect(0, wire.Command{Op: wire.OpSync, Inode: f, Length: 7, Flags: wire.Edited | wire.Buffered})
 		c.expect(0, leave(f))
@@ -183,7 +149,7 @@ func TestBufferedWriterLeavesExcess(t *testing.T) {
 func TestEveryCloseTrimsExcess(t *testing.T) {
 	for _, do := range []wire.Op{wire.OpClose, wire.OpSync, wire.OpUpdateOpenFiles} {
 		h := newBuffered(t)
-		dead, last := h.caller(topology.LevelBuffered), h.caller(topology.LevelPOSIX)
+		dead, last := h.caller(levelBuffered), h.caller(levelPOSIX)
 		f := last.create("f")
 		dead.expect(0, wire.Command{Op: wire.OpOpen, Inode: f, Flags: wire.Buffered})
 		dead.expect(0, wire.Command{Op: wire.OpCloseSession})
@@ -197,7 +163,7 @@ func TestEveryCloseTrimsExcess(t *testing.T) {
 
 func TestMetadataFull(t *testing.T) {
 	h := newBuffered(t)
-	c, root := h.caller(topology.LevelBuffered), namespace.Root
+	c, root := h.caller(levelBuffered), namespace.Root
 	f, temp := c.create("f"), c.expect(0, wire.Command{Op: wire.OpCreateTemp}).ID
 	c.create("g")
 	c.expect(0, wire.Command{Op: wire.OpSetXattr, Inode: f, Name: "user.a"})
@@ -231,7 +197,7 @@ func TestMetadataFull(t *testing.T) {
 
 func TestWritersStartAfterReportedWrites(t *testing.T) {
 	h := newBuffered(t)
-	c, now := h.caller(topology.LevelBuffered), h.ms*microseconds
+	c, now := h.caller(levelBuffered), h.ms*microseconds
 	f := c.create("f")
 	for _, tt := range []struct{ time, want int64 }{
 		{0, now + microseconds},
@@ -261,11 +227,11 @@ func TestRestoresAreRemembered(t *testing.T) {
 		generation = next
 	}
 	restore := func(name string) {
-		h.caller(topology.LevelBuffered).create(name)
+		h.caller(levelBuffered).create(name)
 		backupAt := (h.ms + 1) * microseconds
 		h = h.fork(time.Hour)
 		epoch := uint64(h.ms / 1000)
-		h.apply(&wire.Command{Op: wire.OpNewEpoch, Term: h.term, Level: topology.LevelBuffered, ID: epoch, Epoch: epoch})
+		h.apply(&wire.Command{Op: wire.OpNewEpoch, Term: h.term, Level: levelBuffered, ID: epoch, Epoch: epoch})
 		want = append(want, topology.Restore{Epoch: epoch, BackupAt: backupAt})
 	}
 	restore("a")
@@ -284,8 +250,8 @@ func TestRestoresAreRemembered(t *testing.T) {
 // TestBackupOfLowerLevelHasNoTime: with a time of zero, fsck would report every file as overwritten.
 func TestBackupOfLowerLevelHasNoTime(t *testing.T) {
 	h := newPOSIX(t)
-	h.caller(topology.LevelPOSIX).create("f")
-	h.apply(&wire.Command{Op: wire.OpNewEpoch, Level: topology.LevelBuffered, ID: 78, Epoch: 1_800_000_001})
+	h.caller(levelPOSIX).create("f")
+	h.apply(&wire.Command{Op: wire.OpNewEpoch, Level: levelBuffered, ID: 78, Epoch: 1_800_000_001})
 	if l := h.lineage; l.Restores != nil || l.Generation == 0 {
 		t.Errorf("%+v", l)
 	}
@@ -296,12 +262,12 @@ func TestBackupOfLowerLevelHasNoTime(t *testing.T) {
 func TestRollbackIsDatedBeforeItsTerm(t *testing.T) {
 	h := newBuffered(t)
 	h.lineage.Ensemble = 7
-	h.caller(topology.LevelBuffered).create("before")
+	h.caller(levelBuffered).create("before")
 	copiedAt := (h.ms + 1) * microseconds
 	h = h.fork(time.Hour)
-	h.caller(topology.LevelBuffered).create("after")
+	h.caller(levelBuffered).create("after")
 	epoch := uint64(h.ms / 1000)
-	h.apply(&wire.Command{Op: wire.OpNewEpoch, Term: h.term, Level: topology.LevelBuffered, ID: 7, Epoch: epoch})
+	h.apply(&wire.Command{Op: wire.OpNewEpoch, Term: h.term, Level: levelBuffered, ID: 7, Epoch: epoch})
 	if want := (topology.Restores{{Epoch: epoch, BackupAt: copiedAt}}); !slices.Equal(h.lineage.Restores, want) {
 		t.Errorf("got %v, want %v", h.lineage.Restores, want)
 	}

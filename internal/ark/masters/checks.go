@@ -50,9 +50,6 @@ func (c *checks) last() wire.CheckSummary {
 
 // poll returns the result of a check, or its progress.
 func (c *checks) poll(q wire.CheckRequest, by *wire.Peer) (*wire.CheckReport, error) {
-	if f, _ := c.state.currentCluster(); f.Level < topology.LevelIntegrity {
-		return nil, wire.Refused(wire.Invalid, "this needs all servers upgraded: gopherwood ark status lists those that are not")
-	}
 	if c.l.rolledBack.Load() || c.l.now() <= Times.Evict {
 		return nil, wire.Refused(wire.NotReady, "the leader has not heard from all servers yet")
 	}
@@ -105,9 +102,9 @@ func (c *checks) job(q wire.CheckRequest, by *wire.Peer) (*job, error) {
 
 // trigger is a summary of the cluster; a change in it calls for a background check.
 type trigger struct {
-	rev, unmapped uint64
-	corrupt       int
-	quarantined   int64
+	rev         uint64
+	corrupt     int
+	quarantined int64
 }
 
 func (c *checks) trigger() (t trigger, possible bool) {
@@ -120,10 +117,8 @@ func (c *checks) trigger() (t trigger, possible bool) {
 			t.quarantined += d.Quarantined
 		}
 	}
-	c.state.mu.RLock()
-	defer c.state.mu.RUnlock()
-	t.rev, t.unmapped = s.Cluster.Rev, c.state.unmapped
-	return t, s.Cluster.Level >= topology.LevelIntegrity && s.Waits == ""
+	t.rev = s.Cluster.Rev
+	return t, s.Waits == ""
 }
 
 func (c *checks) run(ctx context.Context) {
@@ -239,21 +234,18 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 // record commits the result of a check if its problems differ from the recorded ones, so that a failover keeps them.
 func (c *checks) record(ctx context.Context, s *wire.CheckSummary) error {
 	c.state.mu.RLock()
-	old, level := c.state.lineage.Checked, c.state.cluster.Level
+	old := c.state.lineage.Checked
 	c.state.mu.RUnlock()
 	same := s.Damaged == old.Damaged && s.OrphanChunks == old.OrphanChunks
-	if level < topology.LevelRecovery || (same && s.Overwritten == old.Overwritten && s.Epoch == old.Epoch) {
+	if same && s.Overwritten == old.Overwritten && s.Epoch == old.Epoch {
 		return nil
 	}
-	return c.Do(ctx, &wire.Command{Op: wire.OpRecordCheck, Level: topology.LevelRecovery, Checked: s})
+	return c.Do(ctx, &wire.Command{Op: wire.OpRecordCheck, Checked: s})
 }
 
 // invalidateCaches makes clients drop their cached data, even after a check that was cancelled.
 func (c *checks) invalidateCaches(acceptOverwritten bool) error {
-	if c.CurrentTopology().Level < topology.LevelBuffered {
-		return nil
-	}
-	return c.Do(c.l.term.Context(), &wire.Command{Op: wire.OpInvalidateCaches, Level: topology.LevelBuffered, All: acceptOverwritten})
+	return c.Do(c.l.term.Context(), &wire.Command{Op: wire.OpInvalidateCaches, All: acceptOverwritten})
 }
 
 // Do implements fsck.Cluster.

@@ -13,8 +13,9 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// Snapshots below dumpFormat list the written ranges and then the parts of the namespace. They are what versions without
-// a database have stored, and can read.
+// dumpFormat is the first snapshot format that has the namespace as a dump of its database. Those below it list the
+// written ranges and then the parts of the namespace.
+const dumpFormat = int(levelDatabase) + 1
 
 // writeParts passes a namespace to write, in that form.
 func writeParts(t *namespace.Tree, write func(any) error) error {

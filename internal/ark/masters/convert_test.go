@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
@@ -46,7 +48,7 @@ func replicaConfig() replica.Config {
 // startOn starts a standalone metadata server, and waits until it has applied its log.
 func startOn(fsys vfs.FS) (*Master, error) {
 	cfg := replicaConfig()
-	m, err := Start(Config{Replica: cfg, FS: fsys, Dialer: &wire.Dialer{}, Logger: cfg.Logger})
+	m, err := Start(Config{Replica: cfg, FS: fsys, Trash: -1, Dialer: &wire.Dialer{}, Logger: cfg.Logger})
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +88,7 @@ func TestConversionSurvivesPowerCuts(t *testing.T) {
 			must(t, err)
 			h.written().Add(a.ID, namespace.Range{Start: int64(i), End: 100})
 		}
-		old := oldDirectory(t, codectest.Snapshot(t, h), &wire.Command{Op: wire.OpMkdir, Session: session, Seq: 1, Path: "/logged"})
+		old := oldDirectory(t, parts(t, h.State), &wire.Command{Op: wire.OpMkdir, Session: session, Seq: 1, Path: "/logged"})
 		for step, cut := int64(0), true; cut; step += 2 {
 			disk := old.Crash(nil)
 			disk.CutPower(step)
@@ -113,7 +115,7 @@ func TestConversionSurvivesPowerCuts(t *testing.T) {
 
 func TestFailedVerificationKeepsTheSnapshot(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		snapshot := codectest.Snapshot(t, newState(t))
+		snapshot := parts(t, newState(t))
 		snapshot = codec.Append(snapshot, namespace.Part{Removed: &namespace.Removed{ID: 9}}) // no inode can hold it
 		disk := oldDirectory(t, snapshot)
 		before := snapshotFiles(t, disk)
@@ -141,4 +143,35 @@ func snapshotFiles(t *testing.T, fsys vfs.FS) (contents []string) {
 		}
 	}
 	return contents
+}
+
+// parts returns a snapshot that lists the parts of the namespace, as formats below dumpFormat do.
+func parts(t *testing.T, s *State) []byte {
+	out, b := beginSnapshotOfLevel(t, s)
+	must(t, writeParts(s.names, out.Write))
+	return b.Bytes()
+}
+
+// snapshotOfLevel returns the snapshot that a version writes whose highest feature level is the state's.
+func snapshotOfLevel(t *testing.T, s *State) []byte {
+	switch {
+	case s.cluster.Level >= topology.MinLevel:
+		return codectest.Snapshot(t, s)
+	case s.cluster.Level < levelDatabase:
+		return parts(t, s)
+	}
+	out, b := beginSnapshotOfLevel(t, s)
+	must(t, s.names.Dump(out))
+	return b.Bytes()
+}
+
+func beginSnapshotOfLevel(t *testing.T, s *State) (*codec.Writer, *bytes.Buffer) {
+	h, b := s.header(), &bytes.Buffer{}
+	h.Format = int(s.cluster.Level) + 1
+	out := &codec.Writer{W: b}
+	must(t, out.Write(h))
+	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
+		must(t, out.Write(s.sessions[id]))
+	}
+	return out, b
 }

@@ -23,8 +23,6 @@ func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wi
 	switch {
 	case q.Deny == nil && q.Allow == "":
 		return nil, nil
-	case f.Level < topology.LevelRecovery:
-		return nil, refuse("this needs all servers upgraded: gopherwood ark status lists those that are not")
 	case by.Key == "":
 		return nil, refuse("the cluster does not use TLS, so it checks no certificates: see gopherwood ark certs")
 	case !certs.IsKeyID(key):

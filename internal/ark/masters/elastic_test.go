@@ -40,7 +40,7 @@ func TestFormat3(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, c))
 	}
-	codectest.Lines(t, "testdata/state-3", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, h)))
+	codectest.Lines(t, "testdata/state-3", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, h.State)))
 	o := h.fork(0)
 	if !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) || len(o.cluster.Chains) != 5 || o.cluster.Servers[0].Rack != "r" || len(o.cluster.Chains[1].Members) != 2 {
 		t.Errorf("the restored state is %+v", o.cluster)
@@ -49,7 +49,7 @@ func TestFormat3(t *testing.T) {
 
 func TestNewFilesAreSpreadOverTablesByTheirSize(t *testing.T) {
 	s := newState(t)
-	s.cluster = topology.Cluster{Level: topology.LevelElastic, Chains: make([]topology.Chain, 4), Tables: []topology.Table{{Chains: []uint32{0}}, {Chains: []uint32{1, 2, 3}}}}
+	s.cluster = topology.Cluster{Level: levelElastic, Chains: make([]topology.Chain, 4), Tables: []topology.Table{{Chains: []uint32{0}}, {Chains: []uint32{1, 2, 3}}}}
 	for s.files = 0; s.files < 8; s.files++ {
 		if l := s.layout(); s.cluster.Tables[l.Table].Chains[l.First] != uint32(s.files%4) {
 			t.Errorf("file %d has %+v", s.files, l)

@@ -26,17 +26,16 @@ func (l *leader) detectRollback(f *topology.Cluster, p *wire.Heartbeat) {
 	if l.seen[p.Server] == nil {
 		changes = l.baseChanges // it can't have learned more from this leader
 	}
-	ahead := p.DiskLevel > f.Level && !l.upgrading || slices.ContainsFunc(skipped, func(r [2]namespace.Inode) bool { return r[0] <= p.Inode && p.Inode <= r[1] })
+	ahead := slices.ContainsFunc(skipped, func(r [2]namespace.Inode) bool { return r[0] <= p.Inode && p.Inode <= r[1] })
 	if p.Changes > changes {
 		ahead, l.newest.version = true, max(l.newest.version, p.Changes>>namespace.EpochShift<<topology.EpochShift)
 	}
 	if l.seen[p.Server] == nil && l.newest.epoch != 0 && uint64(p.Inode) > l.newest.epoch<<namespace.EpochShift {
 		ahead = true // the new epoch would reuse this number
 	}
-	l.newest.inode, l.newest.level = max(l.newest.inode, p.Inode), max(l.newest.level, p.DiskLevel)
+	l.newest.inode = max(l.newest.inode, p.Inode)
 	if p.PlainChains > 0 {
 		l.onDisks.plainChains = max(l.onDisks.plainChains, min(p.PlainChains, placement.MaxChains))
-		l.newest.level = max(l.newest.level, topology.LevelStriping)
 	}
 	for _, r := range p.Reports {
 		id := int(r.Target.Chain())
@@ -70,7 +69,7 @@ func (l *leader) beginEpoch() {
 	l.mu.Lock()
 	newest, access := l.newest, l.access
 	l.mu.Unlock()
-	level := max(newest.level, topology.LevelIntegrity)
+	level := max(newest.level, topology.MinLevel)
 	if f, _ := l.m.state.currentCluster(); f.Level < level && !l.upgradable(&f, level) {
 		return
 	}

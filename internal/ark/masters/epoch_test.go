@@ -13,10 +13,9 @@ import (
 // version that it learned from this leader is no sign of restored metadata. From an unknown replica it is.
 func TestReturningReplicaIsNoRollback(t *testing.T) {
 	state := newTimeline(t).State
-	state.cluster.Level, state.cluster.Chains = topology.LevelElastic, []topology.Chain{{Version: 10}}
+	state.cluster.Level, state.cluster.Chains = levelElastic, []topology.Chain{{Version: 10}}
 	l := newLeader(&Master{state: state}, nil, &ensemble{})
 	l.rolledBack.Store(false)
-	l.coordinator.Elastic = true
 	report := func(server uint16, r topology.Report) error {
 		r.Target = topology.TargetOf(0, topology.SlotOf(server, 0))
 		_, err := l.recordHeartbeat(&wire.Heartbeat{Server: server, Level: topology.MaxLevel,

@@ -11,7 +11,7 @@ import (
 
 // clusterWith has four servers with one disk each, and one table. A chain is the digits of its servers, and needs two.
 func clusterWith(full string, chains ...string) topology.Cluster {
-	f := topology.Cluster{Rev: 1, Level: topology.LevelBuffered, Policy: topology.Policy{Copies: 2}, Tables: make([]topology.Table, 1)}
+	f := topology.Cluster{Rev: 1, Level: levelBuffered, Policy: topology.Policy{Copies: 2}, Tables: make([]topology.Table, 1)}
 	for id := range uint16(4) {
 		f.Servers = append(f.Servers, topology.Server{ID: id + 1, Disks: []uint64{1}, Usage: make([]topology.Usage, 1)})
 	}

@@ -32,7 +32,7 @@ func (l *leader) grow(ctx context.Context, s *survey, stable bool) (due bool) {
 	scarce := 2*have*s.policy.Copies < active*l.m.cfg.ChainsPerDisk &&
 		!s.policy.Paused && !s.inMaintenance() && !s.awaitsDisk()
 	c, size := nextTable(&s.cluster, lost)
-	if c == nil || (size > 0 && ((!forgotten && !scarce) || have+size > placement.MaxChains)) {
+	if size > 0 && ((!forgotten && !scarce) || have+size > placement.MaxChains) {
 		return false
 	}
 	if !stable {
@@ -61,18 +61,14 @@ type tableEvidence struct {
 	plainChains int // see topology.Cluster.PlainChains
 }
 
-// nextTable returns the command for the next table, and how many new chains that needs. It returns nil if a lost table
-// needs a higher feature level.
+// nextTable returns the command for the next table, and how many new chains that needs.
 func nextTable(f *topology.Cluster, lost tableEvidence) (c *wire.Command, chains int) {
 	have := len(f.Chains)
-	if f.Level < topology.LevelStriping && lost.plainChains != 0 && have >= lost.plainChains {
-		return nil, 0
-	}
-	if f.Level < topology.LevelStriping || (f.PlainChains() == 0 && have < cmp.Or(lost.plainChains, lost.chains)) {
-		c = &wire.Command{Op: wire.OpAddTables, Level: topology.LevelElastic, Count: have}
+	if f.PlainChains() == 0 && have < cmp.Or(lost.plainChains, lost.chains) {
+		c = &wire.Command{Op: wire.OpAddTables, Count: have}
 		return c, min(have, namespace.MaxStripe)
 	}
-	c = &wire.Command{Op: wire.OpStripe, Level: topology.LevelStriping, Count: have}
+	c = &wire.Command{Op: wire.OpStripe, Count: have}
 	if !f.Striped() {
 		return c, 0
 	}

@@ -90,7 +90,7 @@ func (l *leader) saveMarks() {
 	marks := l.unsaved
 	l.unsaved = make(map[uint64]uint64)
 	l.mu.Unlock()
-	if len(marks) > 0 { // only disks of an upgraded cluster have any
+	if len(marks) > 0 {
 		l.propose(&wire.Command{Op: wire.OpSetWatermarks, Marks: marks})
 	}
 }
@@ -122,9 +122,7 @@ func (l *leader) heartbeatResponse(p *wire.Heartbeat, heard []bool) (a *wire.Hea
 			l.answerReport(&f.Chains[r.Target.Chain()], r, a)
 		}
 	}
-	if l.coordinator.Elastic {
-		a.ReportSets = l.reportSets(&f, p, heard)
-	}
+	a.ReportSets = l.reportSets(&f, p, heard)
 	return a, true
 }
 
@@ -144,9 +142,7 @@ func (l *leader) answerReport(c *topology.Chain, r topology.Report, a *wire.Hear
 	switch {
 	case !l.coordinator.MayGrantLease(c, r.Target) && !l.coordinator.IsStray(c, r.Target):
 	case c.Version != r.Chain:
-		if a.Chains = append(a.Chains, *c); l.coordinator.Elastic {
-			a.For = append(a.For, r.Target)
-		}
+		a.Chains, a.For = append(a.Chains, *c), append(a.For, r.Target)
 	default:
 		if a.Unchanged = append(a.Unchanged, r.Target); l.coordinator.ShouldDiscard(l.now(), c, r.Target) {
 			a.Discard = append(a.Discard, r.Target)

@@ -17,11 +17,8 @@ type layouts struct {
 
 // layout chooses the chains of the next file.
 func (s *State) layout() namespace.Layout {
-	if s.layouts.rev != s.cluster.Rev && s.cluster.Level >= topology.LevelIntegrity {
-		s.layouts = layouts{s.cluster.Rev, writableLayouts(&s.cluster)}
-	}
-	if n := uint64(len(s.layouts.choices)); n > 0 {
-		l := s.layouts.choices[s.pick(n)]
+	if choices := s.layoutChoices(); len(choices) > 0 {
+		l := choices[s.pick(uint64(len(choices)))]
 		l.ChunkBytes = s.chunkBytes
 		return l
 	}
@@ -31,20 +28,20 @@ func (s *State) layout() namespace.Layout {
 			First: uint32(s.pick(n)), Stripe: uint32(min(n, namespace.MaxStripe)),
 		}
 	}
-	if s.cluster.Level >= topology.LevelElastic { // tables differ in size, and each chain should get an equal share
-		first, table := int(s.files%uint64(len(s.cluster.Chains))), 0
-		for ; first >= len(s.cluster.Tables[table].Chains); table++ {
-			first -= len(s.cluster.Tables[table].Chains)
-		}
-		return namespace.Layout{Table: uint32(table), ChunkBytes: s.chunkBytes, First: uint32(first), Stripe: uint32(min(len(s.cluster.Tables[table].Chains), namespace.MaxStripe))}
+	first, table := int(s.files%uint64(len(s.cluster.Chains))), 0 // each chain gets an equal share, whatever its table
+	for ; first >= len(s.cluster.Tables[table].Chains); table++ {
+		first -= len(s.cluster.Tables[table].Chains)
 	}
-	table := s.files % uint64(len(s.cluster.Tables))
-	chains := uint64(len(s.cluster.Tables[table].Chains))
-	return namespace.Layout{Table: uint32(table), ChunkBytes: s.chunkBytes, First: uint32(s.files / uint64(len(s.cluster.Tables)) % chains), Stripe: uint32(min(chains, namespace.MaxStripe))}
+	stripe := min(len(s.cluster.Tables[table].Chains), namespace.MaxStripe)
+	return namespace.Layout{Table: uint32(table), ChunkBytes: s.chunkBytes, First: uint32(first), Stripe: uint32(stripe)}
 }
 
-// isStriped reports whether new files get the table of all chains.
-func isStriped(f *topology.Cluster) bool { return f.Level >= topology.LevelStriping && f.Striped() }
+func (s *State) layoutChoices() []namespace.Layout {
+	if s.layouts.rev != s.cluster.Rev {
+		s.layouts = layouts{s.cluster.Rev, writableLayouts(&s.cluster)}
+	}
+	return s.layouts.choices
+}
 
 // pick chooses one of n starting points for the next file. Consecutive ones would send the files of a job to the same
 // chains. Multiples of the golden ratio are far apart, and cover the range evenly for any number of files.
@@ -71,7 +68,7 @@ func writableLayouts(f *topology.Cluster) []namespace.Layout {
 	return nil
 }
 
-// layoutsOn returns runs of usable chains, which clients of every version can follow; nil if all are usable. Runs
+// layoutsOn returns runs of usable chains; nil if all are usable. Runs
 // shorter than half of the longest are omitted: a large file would have too few disks.
 func layoutsOn(f *topology.Cluster, usable func(*topology.Chain) bool) (all []namespace.Layout) {
 	if !slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return !usable(&c) }) {

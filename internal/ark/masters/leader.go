@@ -53,7 +53,6 @@ type leader struct {
 	lastIssued    int64             // cluster time, in microseconds
 	waitReason    string            // why there are no chains
 	upgradeWaits  []uint16
-	upgrading     bool   // the next feature level has been proposed
 	lastReportSet uint64 // the last ID offered to the coordinator
 	copies        int    // the latest replication factor that storage servers have reported
 	copiesAtMs    int64
@@ -80,6 +79,7 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 	l.lastIssued, l.base, l.baseChanges = m.state.reservedUntil, m.state.cluster.Chains, m.state.lineage.Changes
 	l.leases = leases{agreed: m.state.extraLeaseMs, granted: m.state.extraLeaseMs, needed: l.began}
 	l.coordinator.SetEvict(l.leases.evict())
+	l.coordinator.MinCopies = m.cfg.MinCopies
 	maps.Copy(l.marks, m.state.lineage.Marks)
 	l.rolledBack.Store(e.restored(&m.state.value))
 	return l
@@ -97,7 +97,7 @@ func (m *Master) lead(term *replica.Term) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer l.peers.close()
-	for (relocation{m}).finish(l) != nil {
+	for l.leaveOldLevel() != nil || (relocation{m}).finish(l) != nil {
 		if !concurrent.Sleep(ctx, maintainEvery) {
 			return
 		}
@@ -163,8 +163,9 @@ func (l *leader) propose(c *wire.Command) {
 // encode prepares one of the leader's own commands. Servers that don't know an operation stop when they meet it, so it must
 // not be logged before its feature level. A command that raises the level declares it.
 func (l *leader) encode(c *wire.Command) ([]byte, error) {
-	op := operations[c.Op]
-	if f, _ := l.m.state.currentCluster(); op.from&fromLeader == 0 || op.level > max(f.Level, c.Level) {
+	f, _ := l.m.state.currentCluster()
+	c.Level = max(c.Level, f.Level)
+	if operations[c.Op].from&fromLeader == 0 || c.NeededLevel() > c.Level {
 		return nil, fmt.Errorf("the leader may not send command %d at feature level %d", c.Op, f.Level)
 	}
 	c.Term = l.term.Number
@@ -193,13 +194,10 @@ func (l *leader) decide() {
 	var next []topology.Chain
 	l.mu.Lock()
 	f, _ := l.m.state.currentCluster()
-	l.coordinator.Elastic, l.coordinator.Policy = f.Level >= topology.LevelElastic, l.settings(&f)
+	l.coordinator.Policy = l.settings(&f)
 	now := l.now()
 	l.faults.update(l, &f, now)
 	l.coordinator.ExpireReportSets(now)
-	if f.Level >= topology.LevelIntegrity {
-		l.coordinator.MinCopies = l.m.cfg.MinCopies
-	}
 	for i := 0; i < len(f.Chains) && !l.rolledBack.Load(); i++ {
 		if l.coordinator.Steady(uint32(i)) { // without touching the chain, which is rarely in the CPU's cache
 			continue
@@ -223,17 +221,11 @@ func (l *leader) settings(f *topology.Cluster) topology.Policy {
 
 // proposeChains proposes the chain versions that the coordinator has produced.
 func (l *leader) proposeChains(next []topology.Chain) {
-	f, _ := l.m.state.currentCluster()
 	for i := range next {
 		l.m.cfg.Logger.Debug("chain changed", "chain", next[i].ID, "version", next[i].Version, "members", next[i].Members)
-		if f.Level < topology.LevelElastic {
-			l.propose(&wire.Command{Op: wire.OpUpdateChain, Chain: &next[i]})
-		}
 	}
-	if f.Level >= topology.LevelElastic {
-		for batch := range slices.Chunk(next, maxChainUpdates) {
-			l.propose(&wire.Command{Op: wire.OpUpdateChains, Level: topology.LevelElastic, Next: batch})
-		}
+	for batch := range slices.Chunk(next, maxChainUpdates) {
+		l.propose(&wire.Command{Op: wire.OpUpdateChains, Next: batch})
 	}
 }
 

@@ -3,7 +3,6 @@ package masters
 import (
 	"time"
 
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -51,7 +50,7 @@ func (l *leader) adaptLeases() {
 	}
 	agreed, next := l.leases.agreed, l.leases.plan(time.Now(), delay)
 	l.mu.Unlock()
-	if f, _ := l.m.state.currentCluster(); next == agreed || f.Level < topology.LevelIntegrity {
+	if next == agreed {
 		return
 	}
 	if _, err := l.call(l.term.Context(), &wire.Command{Op: wire.OpExtendLeases, Until: next}); err != nil {

@@ -3,10 +3,8 @@
 package masters
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -18,7 +16,7 @@ import (
 )
 
 // TestLowerLevelsAreUnchanged: during a rolling upgrade all versions must come to the same replies and the same state.
-// The digests are those of the last version whose highest level was topology.LevelElastic.
+// The digests are those of the last version whose highest level was levelElastic.
 func TestLowerLevelsAreUnchanged(t *testing.T) {
 	for level, want := range []string{"b1b096971651def5", "85c606dd361e1e08", "7f27dfaab6f5a0cf"} {
 		h, r, digest := newHistory(t), rand.New(rand.NewPCG(1, 1)), sha256.New()
@@ -30,8 +28,8 @@ func TestLowerLevelsAreUnchanged(t *testing.T) {
 		for step := range 2000 {
 			c := &wire.Command{Op: wire.Op(1 + r.IntN(int(wire.OpRename))), Session: session, Channel: r.Uint32N(9), Seq: uint64(step + 1), Inode: file}
 			c.Path, c.To, c.Length, c.Truncations = fmt.Sprint("/", r.IntN(5)), fmt.Sprint("/", r.IntN(5)), r.Int64N(99), r.Uint64N(5)/4
-			if level >= int(topology.LevelIntegrity) && r.IntN(2) == 0 {
-				c.Op, c.Level = wire.Op(1+r.IntN(int(wire.OpSetAttr))), topology.LevelIntegrity
+			if level >= int(levelIntegrity) && r.IntN(2) == 0 {
+				c.Op, c.Level = wire.Op(1+r.IntN(int(wire.OpSetAttr))), levelIntegrity
 				c.Written, c.Set, c.Node = []namespace.Range{{End: c.Length}}, &namespace.Update{Modified: &c.Length}, &wire.Node{Kind: namespace.FIFO}
 			}
 			switch c.Op {
@@ -53,7 +51,7 @@ func TestLowerLevelsAreUnchanged(t *testing.T) {
 	}
 }
 
-// TestLevelPOSIXIsUnchanged is the same for topology.LevelPOSIX, with the digest of the last version whose highest level
+// TestLevelPOSIXIsUnchanged is the same for levelPOSIX, with the digest of the last version whose highest level
 // that was.
 func TestLevelPOSIXIsUnchanged(t *testing.T) {
 	h, r, digest := newPOSIX(t), rand.New(rand.NewPCG(1, 1)), sha256.New()
@@ -65,7 +63,7 @@ func TestLevelPOSIXIsUnchanged(t *testing.T) {
 		c.Session, c.Seq, c.Flags = sessions[who], uint64(step+1), c.Flags&(wire.MustExist<<1-1)
 		switch {
 		case step%1000 == 500:
-			c = &wire.Command{Op: wire.OpNewEpoch, Level: topology.LevelPOSIX, ID: 78, Epoch: uint64(h.ms/1000 + 1)}
+			c = &wire.Command{Op: wire.OpNewEpoch, Level: levelPOSIX, ID: 78, Epoch: uint64(h.ms/1000 + 1)}
 		case h.sessions[c.Session] == nil:
 			c = &wire.Command{Op: wire.OpOpenSession}
 		case r.IntN(100) == 0:
@@ -87,9 +85,9 @@ func TestLevelPOSIXIsUnchanged(t *testing.T) {
 	}
 }
 
-// TestLevelsBelowDatabaseAreUnchanged has the digests of the last version whose highest level was topology.LevelBatched.
+// TestLevelsBelowDatabaseAreUnchanged has the digests of the last version whose highest level was levelBatched.
 func TestLevelsBelowDatabaseAreUnchanged(t *testing.T) {
-	for level, want := range map[uint16]string{topology.LevelBuffered: "c8f6c46d9dde318c", topology.LevelBatched: "a17e4de431f7c1af"} {
+	for level, want := range map[uint16]string{levelBuffered: "c8f6c46d9dde318c", levelBatched: "a17e4de431f7c1af"} {
 		h, r, digest := newPOSIX(t), rand.New(rand.NewPCG(2, uint64(level))), sha256.New()
 		h.apply(&wire.Command{Op: wire.OpUpgrade, Level: level, ID: 77})
 		inodes := []namespace.Inode{1, 1, 1, 1}
@@ -97,7 +95,7 @@ func TestLevelsBelowDatabaseAreUnchanged(t *testing.T) {
 		for step := range 6000 {
 			who := r.IntN(len(sessions))
 			c := anyCommand(r, h, inodes)
-			c.Session, c.Seq, c.Level, c.Replace = sessions[who], uint64(step+1), level, level == topology.LevelBatched && r.IntN(4) == 0
+			c.Session, c.Seq, c.Level, c.Replace = sessions[who], uint64(step+1), level, level == levelBatched && r.IntN(4) == 0
 			switch {
 			case step%1000 == 500:
 				c = &wire.Command{Op: wire.OpNewEpoch, Level: level, ID: 78, Epoch: uint64(h.ms/1000 + 1)}
@@ -128,7 +126,8 @@ func TestLevelsBelowDatabaseAreUnchanged(t *testing.T) {
 // TestDeclaredLevelsKeepTheirMeaning: clients declare any level up to the cluster's, and the outcome may depend on it.
 func TestDeclaredLevelsKeepTheirMeaning(t *testing.T) {
 	for level, want := range map[uint16]string{
-		6: "39b061e14a2b75a4", 7: "5860690f47a3f843", 8: "4e4799794c17e616", 9: "71d22b5250e3fc27", 10: "bc5d0f2c96e5a489",
+		6: "39b061e14a2b75a4", 7: "5860690f47a3f843", 8: "4e4799794c17e616",
+		9: "71d22b5250e3fc27", 10: "bc5d0f2c96e5a489",
 	} {
 		h, r, digest := newTimeline(t), rand.New(rand.NewPCG(3, uint64(level))), sha256.New()
 		h.apply(&wire.Command{Op: wire.OpUpgrade, Level: level, ID: 77})
@@ -168,18 +167,4 @@ func TestDeclaredLevelsKeepTheirMeaning(t *testing.T) {
 			t.Errorf("level %d: the digest is %s, want %s", level, got, want)
 		}
 	}
-}
-
-// parts returns a snapshot in the form that lists the parts of the namespace, with the format of the state's level.
-func parts(t *testing.T, s *State) []byte {
-	h := s.header()
-	h.Format = int(s.cluster.Level) + 1
-	var b bytes.Buffer
-	out := &codec.Writer{W: &b}
-	must(t, out.Write(h))
-	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
-		must(t, out.Write(s.sessions[id]))
-	}
-	must(t, writeParts(s.names, out.Write))
-	return b.Bytes()
 }

@@ -21,14 +21,12 @@ type lineage struct {
 	// clockAhead, and the lead shrinks only as real time passes.
 	MaxLeadMs int64 `cbor:"7,keyasint,omitempty"`
 
-	// These need topology.LevelBuffered.
-
 	WrittenBy  int64             `cbor:"8,keyasint,omitempty"`  // cluster time; see txn.noteUse
 	Restores   topology.Restores `cbor:"9,keyasint,omitempty"`  // copy on write
 	Generation uint64            `cbor:"10,keyasint,omitempty"` // see wire.QueryResult
 	TermBegan  int64             `cbor:"11,keyasint,omitempty"` // WrittenBy at the start of Term
 
-	// Checked is the result of the last check that has found something new. It needs topology.LevelRecovery.
+	// Checked is the result of the last check that has found something new.
 	Checked wire.CheckSummary `cbor:"12,keyasint,omitzero"`
 }
 
@@ -59,7 +57,7 @@ func (v *value) skipTo(ms uint64) {
 // minVersion returns the lowest version that a chain may get at the given time. Replicas are compared by version, so
 // those of a history that a rollback has abandoned must be lower than all later ones.
 func (v *value) minVersion(ms int64) uint64 {
-	if v.cluster.Level < topology.LevelIntegrity {
+	if !v.tracksLineage() {
 		return 0
 	}
 	return uint64(ms) << topology.EpochShift / 1000

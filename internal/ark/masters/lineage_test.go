@@ -54,7 +54,7 @@ func (h *timeline) identifiers() [3]uint64 {
 	return [3]uint64{session, uint64(file.ID), disks[0]}
 }
 
-var upgradeCommand = &wire.Command{Op: wire.OpUpgrade, Level: topology.LevelIntegrity, ID: 77}
+var upgradeCommand = &wire.Command{Op: wire.OpUpgrade, Level: levelIntegrity, ID: 77}
 
 func TestFormat2(t *testing.T) {
 	h := newTimeline(t)
@@ -74,7 +74,7 @@ func TestFormat2(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, c))
 	}
-	fmt.Fprintf(&b, "%x\n", codectest.Snapshot(t, h))
+	fmt.Fprintf(&b, "%x\n", snapshotOfLevel(t, h.State))
 	codectest.Lines(t, "testdata/state-2", b.String())
 	if o := h.fork(0); !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) || !o.written().Covers(50, namespace.Range{End: 7}) || o.lineage.Marks[1] != 40 {
 		t.Error("the restored state differs")
@@ -101,7 +101,7 @@ func TestOldCopyReusesNoIdentifier(t *testing.T) {
 // Promote compares the times of chunks with those of files. Failovers in quick succession move the former far ahead.
 func TestLeadOfTheClockIsRemembered(t *testing.T) {
 	h := newTimeline(t)
-	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: topology.LevelIntegrity, Term: h.term})
+	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: levelIntegrity, Term: h.term})
 	h.apply(&wire.Command{Op: wire.OpReserveTime, Until: (h.ms + 40_000) * 1000, Term: h.term})
 	h = h.fork(time.Hour)
 	h.apply(&wire.Command{Op: wire.OpReserveTime, Until: (h.ms + 10_000) * 1000, Term: h.term})
@@ -147,7 +147,7 @@ func TestLaterRequestsAreRefused(t *testing.T) {
 	}{
 		{map[int]any{1: wire.OpOpenSession, 99: true}, wire.Unknown},
 		{&wire.Command{Op: wire.OpOpenSession, Level: topology.MaxLevel + 1}, wire.Unknown},
-		{&wire.Command{Op: wire.OpOpenSession, Level: topology.MaxLevel}, wire.NotReady},
+		{&wire.Command{Op: wire.OpKeepAlive, Session: 1, Level: topology.MaxLevel}, wire.NotReady},
 	} {
 		if got := code(t, link, wire.KindCommand, tt.command); got != tt.want {
 			t.Errorf("%+v: code %d, want %d", tt.command, got, tt.want)

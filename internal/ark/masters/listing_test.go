@@ -6,13 +6,12 @@ import (
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 func TestListNamesOnly(t *testing.T) {
 	h := newBuffered(t)
-	c := h.caller(topology.LevelBatched)
+	c := h.caller(levelBatched)
 	names := []string{"a", "b", "c", "d", "e"}
 	nodes := []wire.Node{{}, {}, {Kind: namespace.Dir}, {Kind: namespace.Link, Target: "a"}, {Kind: namespace.FIFO}}
 	var ids []namespace.Inode

@@ -11,7 +11,6 @@ import (
 	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/kv"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/virtualtime"
 )
@@ -60,7 +59,7 @@ func TestInvalidLookups(t *testing.T) {
 		{&wire.LookupsRequest{}, 99},
 		{&wire.LookupsRequest{Queries: slices.Repeat([]*wire.Query{root}, wire.MaxBatch)}, 99},
 		{&wire.LookupsRequest{Queries: slices.Repeat([]*wire.Query{root}, wire.MaxBatch+1)}, wire.Invalid},
-		{&wire.LookupsRequest{Queries: []*wire.Query{root}, FileSystem: 5}, code(t, link, wire.KindQuery, &wire.Query{Path: "/", FileSystem: 5})},
+		{&wire.LookupsRequest{Queries: []*wire.Query{root}, FileSystem: 5}, code(t, link, wire.KindQuery, &wire.Query{Path: "/", POSIX: true, FileSystem: 5})},
 		{"no record", wire.Unknown},
 	} {
 		if got := code(t, link, wire.KindLookups, tt.v); got != tt.want {
@@ -92,7 +91,7 @@ func (s coldSnapshot) Get(key []byte) ([]byte, bool) {
 func TestColdLookupsWaitForTheDiskTogether(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		h := newBuffered(t)
-		c, queries, want := h.caller(topology.LevelBatched), []*wire.Query{}, []namespace.Inode{}
+		c, queries, want := h.caller(levelBatched), []*wire.Query{}, []namespace.Inode{}
 		for i := range 64 {
 			q := &wire.Query{POSIX: true, Inode: namespace.Root, Name: fmt.Sprint(i)}
 			create := wire.Command{
@@ -124,7 +123,7 @@ func TestColdLookupsWaitForTheDiskTogether(t *testing.T) {
 
 func TestGuards(t *testing.T) {
 	h := newBuffered(t)
-	c := h.caller(topology.LevelBatched)
+	c := h.caller(levelBatched)
 	add := func(dir namespace.Inode, name string, n wire.Node, g wire.Guard) namespace.Inode {
 		return c.expect(0, wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: name, Node: &n, Set: &namespace.Update{Mode: &g.Mode, UID: &g.UID, GID: &g.GID}}).ID
 	}
@@ -181,7 +180,7 @@ func TestGuards(t *testing.T) {
 
 func TestLinkAtReplace(t *testing.T) {
 	h := newBuffered(t)
-	c, older := h.caller(topology.LevelBatched), h.caller(topology.LevelPOSIX)
+	c, older := h.caller(levelBatched), h.caller(levelPOSIX)
 	old, unnamed := c.create("name"), c.create("")
 	c.expect(0, wire.Command{Op: wire.OpCreateAt, Dir: namespace.Root, Name: "folder", Node: &wire.Node{Kind: namespace.Dir}})
 	link := func(name string, replace bool) wire.Command {
@@ -213,7 +212,7 @@ func TestFormat6(t *testing.T) {
 	var session, seq uint64
 	do := func(c wire.Command) *wire.Result {
 		t.Helper()
-		if c.Level, c.Session = topology.LevelBatched, session; session != 0 {
+		if c.Level, c.Session = levelBatched, session; session != 0 {
 			seq++
 			c.Seq = seq
 		}
@@ -229,7 +228,7 @@ func TestFormat6(t *testing.T) {
 	do(wire.Command{Op: wire.OpCreateAt, Dir: namespace.Root, Name: "f", Node: &wire.Node{}})
 	unnamed := do(wire.Command{Op: wire.OpCreateAt, Dir: namespace.Root, Node: &wire.Node{}, Flags: wire.Opens}).Files[0].ID
 	do(wire.Command{Op: wire.OpLinkAt, Inode: unnamed, Dir: namespace.Root, Name: "f", Replace: true})
-	codectest.Lines(t, "testdata/state-6", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, h)))
+	codectest.Lines(t, "testdata/state-6", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, h.State)))
 
 	s, _ := stored(t, 6)
 	if a, err := s.names.Lookup(namespace.Root, "f"); err != nil || a.ID != unnamed {

@@ -11,7 +11,6 @@ import (
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -24,7 +23,7 @@ func anyCommand(r *rand.Rand, h *timeline, inodes []namespace.Inode) *wire.Comma
 	name := func() string { return oneOf(r, "a", "a", "b", "b", "c", "", "..", "a/b") }
 	size := func() int64 { return oneOf[int64](r, 0, 0, 1, 5, 90, 1<<54, math.MaxInt64) }
 	c := &wire.Command{
-		Op: wire.Op(int(wire.OpKeepAlive) + r.IntN(int(wire.OpUpdateOpenFiles-wire.OpCloseSession))), Level: topology.LevelPOSIX, Path: "/" + name(), To: "/" + name(), All: r.IntN(2) == 0,
+		Op: wire.Op(int(wire.OpKeepAlive) + r.IntN(int(wire.OpUpdateOpenFiles-wire.OpCloseSession))), Level: levelPOSIX, Path: "/" + name(), To: "/" + name(), All: r.IntN(2) == 0,
 		Count: r.IntN(2), Inode: inode(), Length: size(), Written: []namespace.Range{{Start: oneOf(r, -1, size()), End: size()}}, Replace: r.IntN(2) == 0,
 		Dir: oneOf(r, namespace.Root, inode()), Name: name(), ToDir: oneOf(r, namespace.Root, inode()), ToName: name(), Flags: wire.Flags(uint8(r.Uint32() & r.Uint32())),
 		Bytes: size(), Set: oneOf(r, nil, &namespace.Update{Mode: new(uint32(namespace.Setgid))}), Node: oneOf(r, nil, &wire.Node{}, &wire.Node{Kind: namespace.Kind(r.IntN(4))}),

@@ -44,8 +44,6 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 	switch {
 	case len(f.Chains) == 0:
 		return nil, refuse("%v", errNoDisks)
-	case f.Level < topology.LevelElastic && !m.l.rolledBack.Load():
-		return nil, refuse("this needs all servers upgraded: gopherwood ark status lists those that are not")
 	case !ready:
 		return nil, wire.Refused(wire.NotReady, "the leader has not heard from all servers yet")
 	}
@@ -77,7 +75,7 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 	if !q.DryRun && !c.edit.IsZero() {
 		ctx, cancel := context.WithTimeout(m.l.term.Context(), requestTimeout)
 		defer cancel()
-		if _, err := m.l.call(ctx, &wire.Command{Op: wire.OpConfigure, Level: f.Level, Edit: &c.edit}); err != nil {
+		if _, err := m.l.call(ctx, &wire.Command{Op: wire.OpConfigure, Edit: &c.edit}); err != nil {
 			return nil, wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err)
 		}
 		auditDenial(m.l.m.cfg.Logger, q, by)
@@ -151,8 +149,6 @@ func (c *change) policy(now time.Time) (topology.Policy, error) {
 		return p, refuse("the grace period must be from %v to %v", ms(topology.MinHealAfterMs), ms(topology.MaxHealAfterMs))
 	case c.MoveRate != 0 && (c.MoveRate < topology.MinMoveRate || c.MoveRate > topology.MaxMoveRate):
 		return p, refuse("the bandwidth limit must be from %d KiB to %d GiB per second", topology.MinMoveRate>>10, topology.MaxMoveRate>>30)
-	case (c.Inline != nil || c.DefaultRate) && c.before.Level < topology.LevelStriping:
-		return p, refuse("this needs all servers upgraded: gopherwood ark status lists those that are not")
 	case c.Inline != nil && (*c.Inline < -1 || *c.Inline > topology.MaxInline):
 		return p, refuse("the inline size must be from 0 to %d KiB", topology.MaxInline>>10)
 	case c.MaintenanceMs != nil && (*c.MaintenanceMs < 0 || *c.MaintenanceMs > topology.MaxMaintenanceMs):

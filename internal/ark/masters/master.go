@@ -129,6 +129,7 @@ func (m *Master) startReplica() (*replica.Replica, error) {
 	if cfg.Logger != nil {
 		cfg.Logger = slog.New(runbookHandler{cfg.Logger.Handler()})
 	}
+	cfg.Version = cmp.Or(cfg.Version, uint64(topology.MaxLevel))
 	cfg.KeepOn(m.cfg.FS)
 	cfg.FlushIn(&st.background)
 	r, err := replica.Start(cfg, m.state)
@@ -235,6 +236,9 @@ func (m *Master) serveQuery(r *wire.Request) error {
 	if err := r.Decode(q); err != nil {
 		return err
 	}
+	if !q.POSIX {
+		return errOldClient
+	}
 	if q.Inode == 0 {
 		if err := checkClean(q.Path); err != nil {
 			return err
@@ -297,7 +301,7 @@ func (m *Master) serveCommand(r *wire.Request) error {
 		return err
 	}
 	c.FileSystem = 0 // it is not logged
-	stamp(m.state, c, r.Peer)
+	stamp(c, r.Peer)
 	audit(m, c, r.Peer)
 	m.propose(r, codec.Append(nil, c))
 	return nil
@@ -331,7 +335,7 @@ func (m *Master) serveWatch(r *wire.Request) error {
 	}
 	answer := func() {
 		f, _ := m.state.currentCluster()
-		if err := (relocation{m}).check(&f); err != nil {
+		if err := cmp.Or(requireMinLevel(&f), relocation{m}.check(&f)); err != nil {
 			r.Refuse(err)
 			return
 		}

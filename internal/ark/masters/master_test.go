@@ -57,13 +57,14 @@ func code(t *testing.T, link *wire.Link, k wire.Kind, v any) wire.Code {
 // TestRequests: invalid requests never reach the log, and a server that is stopping sends clients to another one.
 func TestRequests(t *testing.T) {
 	m, link := startMaster(t)
+	openSession := &wire.Command{Op: wire.OpOpenSession, Client: &wire.ClientInfo{}}
 	long := "/" + string(make([]byte, wire.MaxPath))
 	for _, tt := range []struct {
 		k    wire.Kind
 		v    any
 		want wire.Code
 	}{
-		{wire.KindCommand, &wire.Command{Op: wire.OpOpenSession}, 99},
+		{wire.KindCommand, openSession, 99},
 		{wire.KindCommand, &wire.Command{Op: wire.OpReserveTime, Session: 1, Until: 1 << 60}, wire.Unknown},
 		{wire.KindCommand, &wire.Command{Op: wire.OpClaimMapped + 1, Session: 1}, wire.Unknown},
 		{wire.KindCommand, &wire.Command{Op: wire.OpRegisterServer}, wire.Unknown},
@@ -73,10 +74,10 @@ func TestRequests(t *testing.T) {
 		{wire.KindCommand, &wire.Command{Op: wire.OpMkdir, Session: 1, Path: long}, wire.Invalid},
 		{wire.KindCommand, &wire.Command{Op: wire.OpRename, Session: 1, Path: "/a", To: ""}, wire.Invalid},
 		{wire.KindCommand, &wire.Command{Op: wire.OpCreateTemp, Session: 1, Count: MaxTempFiles + 1}, wire.Invalid},
-		{wire.KindCommand, &wire.Command{Op: wire.OpExtend, Session: 1, Length: -1}, wire.Invalid},
+		{wire.KindCommand, &wire.Command{Op: wire.OpSync, Session: 1, Length: -1}, wire.Invalid},
 		{wire.KindCommand, &wire.Command{Op: wire.OpKeepAlive, Session: 1, Channel: MaxChannels}, wire.Invalid},
-		{wire.KindQuery, &wire.Query{Path: "/"}, 99},
-		{wire.KindQuery, &wire.Query{Path: "//"}, wire.Invalid},
+		{wire.KindQuery, &wire.Query{Path: "/", POSIX: true}, 99},
+		{wire.KindQuery, &wire.Query{Path: "//", POSIX: true}, wire.Invalid},
 		{wire.KindQuery, "no record", wire.Unknown},
 		{wire.KindWrite - 1, nil, wire.Unknown},
 	} {
@@ -93,12 +94,30 @@ func TestRequests(t *testing.T) {
 	for _, one := range []struct {
 		k wire.Kind
 		v any
-	}{{wire.KindCommand, &wire.Command{Op: wire.OpOpenSession}}, {wire.KindQuery, &wire.Query{Path: "/"}}, {wire.KindWatch, &wire.WatchRequest{}}} {
+	}{{wire.KindCommand, openSession}, {wire.KindQuery, &wire.Query{Path: "/", POSIX: true}}, {wire.KindWatch, &wire.WatchRequest{}}} {
 		if got := code(t, link, one.k, one.v); got != wire.NotReady {
 			t.Errorf("request %d to a master that has stopped: code %d", one.k, got)
 		}
 	}
 	if got := code(t, link, wire.KindHeartbeat, &wire.Heartbeat{Server: 1}); got != wire.NotLeader {
 		t.Errorf("a report to a master that has stopped: code %d", got)
+	}
+}
+
+func TestOldClientsAreRefused(t *testing.T) {
+	_, link := startMaster(t)
+	for _, tt := range []struct {
+		k wire.Kind
+		v any
+	}{
+		{wire.KindQuery, &wire.Query{Path: "/"}},
+		{wire.KindCommand, &wire.Command{Op: wire.OpOpenSession}},
+		{wire.KindCommand, &wire.Command{Op: wire.OpExtend, Session: 1}},
+		{wire.KindStatFS, nil},
+	} {
+		_, err := link.Call(t.Context(), tt.k, tt.v, nil, nil, nil)
+		if err == nil || err.Error() != errOldClient.Error() {
+			t.Errorf("%d %+v: %v", tt.k, tt.v, err)
+		}
 	}
 }

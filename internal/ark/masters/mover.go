@@ -57,7 +57,7 @@ func (m *mover) run(ctx context.Context) {
 func (m *mover) ready() (topology.Cluster, bool) {
 	l := m.l
 	f, _ := l.m.state.currentCluster()
-	if f.Level < topology.LevelElastic || len(f.Chains) == 0 || l.rolledBack.Load() || l.term.Context().Err() != nil {
+	if len(f.Chains) == 0 || l.rolledBack.Load() || l.term.Context().Err() != nil {
 		return f, false
 	}
 	l.mu.Lock()
@@ -149,7 +149,7 @@ func (m *mover) outdated(s *survey) bool {
 
 // record commits what the survey has found.
 func (m *mover) record(ctx context.Context, s *survey, e *topology.Edit) {
-	if _, err := m.l.call(ctx, &wire.Command{Op: wire.OpConfigure, Level: s.cluster.Level, Edit: e}); err != nil {
+	if _, err := m.l.call(ctx, &wire.Command{Op: wire.OpConfigure, Edit: e}); err != nil {
 		return
 	}
 	log := m.l.m.cfg.Logger

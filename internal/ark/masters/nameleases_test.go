@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -19,8 +20,8 @@ import (
 func newLeasing(t *testing.T) *caller {
 	s, _ := stored(t, 11)
 	h := &timeline{t, s, s.lineage.Term + 1, 1_800_000_001_000}
-	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: leasing, ID: 77})
-	return h.caller(leasing)
+	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: topology.LevelLeases, ID: 77})
+	return h.caller(topology.LevelLeases)
 }
 
 func (c *caller) acquire(all ...namespace.Lease) {
@@ -45,7 +46,7 @@ var (
 
 func newLeasedTree(t *testing.T) *leasedTree {
 	c := newLeasing(t)
-	lt := &leasedTree{holder: c, other: c.caller(leasing), ids: make(map[string]namespace.Inode)}
+	lt := &leasedTree{holder: c, other: c.caller(topology.LevelLeases), ids: make(map[string]namespace.Inode)}
 	for !c.dirNames().Complete() { // the trash needs that
 		c.apply(&wire.Command{Op: wire.OpNameDirs})
 	}
@@ -213,9 +214,9 @@ func TestNoOperationBypassesLeases(t *testing.T) {
 			before := lt.covered()
 			for _, cmd := range lt.aimedCommands(op) {
 				if op == wire.OpCloseSession {
-					lt.other = lt.other.caller(leasing)
+					lt.other = lt.other.caller(topology.LevelLeases)
 				}
-				cmd.Session, cmd.Level = lt.other.id, leasing
+				cmd.Session, cmd.Level = lt.other.id, topology.LevelLeases
 				if validate(&cmd) != nil {
 					continue
 				}
@@ -271,7 +272,7 @@ func TestWhatEndsLeases(t *testing.T) {
 		"closed session": func(lt *leasedTree) { lt.holder.expect(0, wire.Command{Op: wire.OpCloseSession}) },
 		"new epoch": func(lt *leasedTree) {
 			c := lt.other
-			c.apply(&wire.Command{Op: wire.OpNewEpoch, Level: leasing, ID: 78, Epoch: uint64(c.ms/1000 + 1)})
+			c.apply(&wire.Command{Op: wire.OpNewEpoch, Level: topology.LevelLeases, ID: 78, Epoch: uint64(c.ms/1000 + 1)})
 		},
 		"revocation": func(lt *leasedTree) {
 			lt.other.apply(&wire.Command{Op: wire.OpRevokeLeases, Expired: lt.other.obstacleTo(remove).leased[:1]})
@@ -318,7 +319,7 @@ func TestEvictionRecallsLeases(t *testing.T) {
 // TestFormat12 continues from a snapshot of format 11.
 func TestFormat12(t *testing.T) {
 	c := newLeasing(t)
-	silent, file := c.caller(leasing), c.create("mapped")
+	silent, file := c.caller(topology.LevelLeases), c.create("mapped")
 	plain, subtree := namespace.Lease{Dir: namespace.Root}, namespace.Lease{Dir: namespace.Root, Subtree: true}
 	var b strings.Builder
 	log := func(c *caller, cmd wire.Command) *obstacle {
@@ -334,11 +335,11 @@ func TestFormat12(t *testing.T) {
 	log(silent, acquire)
 	acquire.Leases.Release = []namespace.Lease{plain}
 	log(c, acquire)
-	recalled := log(c.caller(leasing), wire.Command{Op: wire.OpRemove, Path: "/cut"}).leased
-	revoke := &wire.Command{Op: wire.OpRevokeLeases, Level: leasing, Expired: recalled[1:]}
+	recalled := log(c.caller(topology.LevelLeases), wire.Command{Op: wire.OpRemove, Path: "/cut"}).leased
+	revoke := &wire.Command{Op: wire.OpRevokeLeases, Level: topology.LevelLeases, Expired: recalled[1:]}
 	c.apply(revoke)
 	fmt.Fprintf(&b, "%x\n", codec.Append(nil, revoke))
-	codectest.Lines(t, "testdata/state-12", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, c)))
+	codectest.Lines(t, "testdata/state-12", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, c.State)))
 
 	s, _ := stored(t, 12)
 	held, _ := s.nameLeases().Of(namespace.Session(c.id))

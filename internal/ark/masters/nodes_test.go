@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -21,7 +20,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	h := newHistory(t)
-	h.cluster.Level = topology.LevelIntegrity
+	h.cluster.Level = levelIntegrity
 	n := &fixture{h, t, h.do(&wire.Command{Op: wire.OpOpenSession}).Session}
 	n.expect(0, wire.Command{Op: wire.OpMkdir, Path: "/d/sub", All: true})
 	n.expect(0, wire.Command{Op: wire.OpCreate, Path: "/d/sub/f", Mode: 0o644})
@@ -30,7 +29,7 @@ func newFixture(t *testing.T) *fixture {
 
 func (n *fixture) expect(want namespace.Error, c wire.Command) []namespace.Attr {
 	n.t.Helper()
-	c.Session, c.Level = n.session, levelOf(&c)
+	c.Session, c.Level = n.session, levelIntegrity
 	d := n.do(&c)
 	if d.Error != want || d.Text != "" {
 		n.t.Fatalf("%+v: got %+v, want %v", c, d, want)
@@ -47,7 +46,7 @@ func (n *fixture) lstat(name string) namespace.Attr {
 	return n.runQuery(&wire.Query{Path: name, NoFollow: true, Special: true}).Attr
 }
 
-// A query of the initial level gets a link's target or an error, never something that looks like an empty file.
+// A query without Special gets a link's target or an error, never something that looks like an empty file.
 func TestPathsThroughLinks(t *testing.T) {
 	n := newFixture(t)
 	for name, target := range map[string]string{
@@ -118,8 +117,8 @@ func TestValidateNewCommands(t *testing.T) {
 		return wire.Command{Op: wire.OpMknod, Node: &wire.Node{Kind: namespace.Link, Target: target}}
 	}
 	for _, c := range []wire.Command{link("b"), {Op: wire.OpLink, To: "/b"}, {Op: wire.OpSetAttr}, {Op: wire.OpLinkTemp, Set: &namespace.Update{}}} {
-		if accepted(c, topology.LevelInitial) || !accepted(c, topology.LevelIntegrity) {
-			t.Errorf("%+v must be accepted with its level only", c)
+		if !accepted(c, levelIntegrity) {
+			t.Errorf("%+v is refused", c)
 		}
 	}
 	for _, c := range []wire.Command{
@@ -127,7 +126,7 @@ func TestValidateNewCommands(t *testing.T) {
 		{Op: wire.OpMknod}, {Op: wire.OpMknod, Node: &wire.Node{}}, {Op: wire.OpMknod, Node: &wire.Node{Kind: 99}},
 		{Op: wire.OpSetAttr, Set: &namespace.Update{Mode: new(uint32(0o10000))}}, {Op: wire.OpLinkTemp, Set: &namespace.Update{ModifiedNs: 1e6}},
 	} {
-		if accepted(c, topology.LevelIntegrity) {
+		if accepted(c, levelIntegrity) {
 			t.Errorf("%+v is accepted", c)
 		}
 	}

@@ -6,12 +6,11 @@ import (
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
-// obstacle keeps a request from being served yet. The server that has the request removes it and tries again, so clients of
-// any version only see a delay.
+// obstacle keeps a request from being served yet. The server that has the request removes it and tries again, so
+// clients only see a delay.
 type obstacle struct {
 	leased    []namespace.HeldLease // recalls that have to end
 	delegated []namespace.Inode     // or else directories to recall
@@ -28,9 +27,6 @@ func delegationObstacle(c *namespace.Conflicts) *obstacle {
 
 // obstacleToCommand returns what keeps a session's command from being applied, or nil. It changes nothing.
 func (v *value) obstacleToCommand(c *wire.Command) *obstacle {
-	if v.cluster.Level < topology.LevelSmallFiles {
-		return nil
-	}
 	if conflicts := v.delegations().Watch(c.Holder); conflicts != nil {
 		v.visitSubjects(c, conflicts)
 		if o := delegationObstacle(conflicts); o != nil {
@@ -41,10 +37,10 @@ func (v *value) obstacleToCommand(c *wire.Command) *obstacle {
 		return &obstacle{uncounted: dir}
 	}
 	var a namespace.Attr
-	switch opensForChunks := c.Op == wire.OpOpen && c.Level < topology.LevelSmallFiles; {
-	case opensForChunks && !opensByInode(c):
+	switch {
+	case opensForChunks(c) && !opensByInode(c):
 		a, _ = v.find(c.Path)
-	case opensForChunks || c.Op == wire.OpTruncate:
+	case opensForChunks(c) || c.Op == wire.OpTruncate:
 		a, _ = v.pins().Stat(c.Inode)
 	}
 	if a.Inline && (c.Op == wire.OpOpen || a.Moving != 0) {
@@ -81,14 +77,14 @@ func (v *value) visitSubjects(c *wire.Command, conflicts *namespace.Conflicts) {
 	conflicts.Add(c.Inode)
 }
 
-// obstacleToQuery returns what makes the answer to a query void, or nil. Clients that know no inline data read chunks. Those from
-// topology.LevelIntegrity on ask about a missing one, and then read it again; earlier ones ask only when they open a file.
+// obstacleToQuery returns what makes the answer to a query void, or nil. A client that asks about a missing chunk
+// then reads it again.
 func obstacleToQuery(q *wire.Query, r *wire.QueryResult, conflicts *namespace.Conflicts) *obstacle {
 	conflicts.Add(r.Attr.ID)
 	if o := delegationObstacle(conflicts); o != nil {
 		return o
 	}
-	if r.Attr.Inline && (q.Range != nil || !q.POSIX && q.Inode == 0) {
+	if r.Attr.Inline && q.Range != nil {
 		return &obstacle{inline: r.Attr.ID}
 	}
 	return nil
@@ -127,7 +123,7 @@ func (all obstacles) remove(ctx context.Context, o *obstacle) error {
 
 // call proposes a command of this server's own, and waits for the result.
 func (all obstacles) call(ctx context.Context, c *wire.Command) (*wire.Result, error) {
-	c.Level = operations[c.Op].level
+	c.Level = c.NeededLevel()
 	d, err := all.m.r.Do(ctx, codec.Append(nil, c))
 	if err = cmp.Or(err, all.m.state.Err()); err != nil {
 		return nil, errUnavailable(err)

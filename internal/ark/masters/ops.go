@@ -1,15 +1,13 @@
 package masters
 
 import (
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // operation is all that the metadata servers know about one wire.Op.
 type operation struct {
-	from  sender
-	role  wire.Role // that a sender needs
-	level uint16    // the feature level that introduced it; some fields of a command need a higher one, see levelOf
+	from sender
+	role wire.Role // that a sender needs
 	// validate checks a command from outside before it is logged, beyond the checks that all commands get; nil: no further checks.
 	validate func(*wire.Command) error
 	apply    func(txn, *wire.Command) *wire.Result
@@ -41,17 +39,6 @@ const (
 )
 
 const (
-	initial   = topology.LevelInitial
-	integrity = topology.LevelIntegrity
-	elastic   = topology.LevelElastic
-	posix     = topology.LevelPOSIX
-	buffered  = topology.LevelBuffered
-	small     = topology.LevelSmallFiles
-	sharing   = topology.LevelSharing
-	recovery  = topology.LevelRecovery
-	striping  = topology.LevelStriping
-	leasing   = topology.LevelLeases
-
 	reader = wire.RoleReader
 	writer = wire.RoleWriter
 	admin  = wire.RoleAdmin
@@ -61,101 +48,102 @@ const (
 // operations has a row for every wire.Op. The handlers of each group are in the file that it names.
 //
 // A new operation needs a new feature level (topology/level.go), unless the highest one is unreleased: a server halts
-// at a command that it does not know. A new field of wire.Command also needs a case in levelOfFields.
+// at a command that it does not know. It gets a case in wire.Command.NeededLevel, and so does a new field.
 var operations = map[wire.Op]operation{
 	// ops_sessions.go
-	wire.OpOpenSession:     {fromAnyone, reader, initial, nil, txn.openSession, noFiles},
-	wire.OpKeepAlive:       {fromSession, reader, initial, nil, txn.keepAlive, noFiles},
-	wire.OpUpdateOpenFiles: {fromSession, reader, posix, checkOpenFiles, txn.updateOpenFiles, usesFiles},
-	wire.OpCloseSession:    {fromSession | fromLeader, reader, initial, nil, txn.closeSession, noFiles},
-	wire.OpEvict:           {fromSession, admin, sharing, nil, txn.evict, noFiles},
+	wire.OpOpenSession:     {fromAnyone, reader, nil, txn.openSession, noFiles},
+	wire.OpKeepAlive:       {fromSession, reader, nil, txn.keepAlive, noFiles},
+	wire.OpUpdateOpenFiles: {fromSession, reader, checkOpenFiles, txn.updateOpenFiles, usesFiles},
+	wire.OpCloseSession:    {fromSession | fromLeader, reader, nil, txn.closeSession, noFiles},
+	wire.OpEvict:           {fromSession, admin, nil, txn.evict, noFiles},
 
 	// ops_paths.go: names, by path
-	wire.OpMkdir:      {fromSession, writer, initial, checkPath, txn.mkdir, addsFiles},
-	wire.OpCreate:     {fromSession, writer, initial, checkPath, txn.create, addsFiles},
-	wire.OpCreateTemp: {fromSession, writer, initial, nil, txn.createTemp, addsFiles},
-	wire.OpLinkTemp:   {fromSession, writer, initial, checkPath, txn.linkTemp, changesFiles},
-	wire.OpMknod:      {fromSession, writer, integrity, checkMknod, txn.mknod, addsFiles},
-	wire.OpLink:       {fromSession, writer, integrity, checkLink, txn.link, addsFiles},
-	wire.OpRemove:     {fromSession, writer, initial, checkPath, txn.remove, changesFiles},
-	wire.OpRename:     {fromSession, writer, initial, checkRename, txn.rename, changesFiles},
+	wire.OpMkdir:      {fromSession, writer, checkPath, txn.mkdir, addsFiles},
+	wire.OpCreate:     {fromSession, writer, checkPath, txn.create, addsFiles},
+	wire.OpCreateTemp: {fromSession, writer, nil, txn.createTemp, addsFiles},
+	wire.OpLinkTemp:   {fromSession, writer, checkPath, txn.linkTemp, changesFiles},
+	wire.OpMknod:      {fromSession, writer, checkMknod, txn.mknod, addsFiles},
+	wire.OpLink:       {fromSession, writer, checkLink, txn.link, addsFiles},
+	wire.OpRemove:     {fromSession, writer, checkPath, txn.remove, changesFiles},
+	wire.OpRename:     {fromSession, writer, checkRename, txn.rename, changesFiles},
 
 	// ops_entries.go: names, by directory and entry
-	wire.OpCreateAt: {fromSession, writer, posix, checkCreateAt, txn.createAt, addsFiles},
-	wire.OpLinkAt:   {fromSession, writer, posix, checkSizes, txn.linkAt, addsFiles},
-	wire.OpUnlinkAt: {fromSession, writer, posix, checkSizes, txn.unlinkAt, changesFiles},
-	wire.OpRenameAt: {fromSession, writer, posix, checkSizes, txn.renameAt, changesFiles},
+	wire.OpCreateAt: {fromSession, writer, checkCreateAt, txn.createAt, addsFiles},
+	wire.OpLinkAt:   {fromSession, writer, checkSizes, txn.linkAt, addsFiles},
+	wire.OpUnlinkAt: {fromSession, writer, checkSizes, txn.unlinkAt, changesFiles},
+	wire.OpRenameAt: {fromSession, writer, checkSizes, txn.renameAt, changesFiles},
 
 	// ops_contents.go
-	wire.OpOpen:            {fromSession, writer, initial, checkOpen, txn.open, changesFiles},
-	wire.OpExtend:          {fromSession, writer, initial, nil, txn.extend, changesFiles},
-	wire.OpClose:           {fromSession, writer, initial, nil, txn.close, changesFiles},
-	wire.OpSync:            {fromSession | fromBatch, writer, posix, checkSizes, txn.sync, changesFiles},
-	wire.OpReserveAppend:   {fromSession, writer, posix, checkSizes, txn.reserveAppend, changesFiles},
-	wire.OpTruncate:        {fromSession, writer, posix, checkSizes, txn.truncate, changesFiles},
-	wire.OpDiscardUnsynced: {fromSession, writer, buffered, checkSizes, txn.discardUnsynced, changesFiles},
-	wire.OpFinishTruncate:  {fromSession | fromLeader, writer, posix, checkSizes, txn.finishTruncate, changesFiles},
-	wire.OpRecoverLength:   {fromSession | fromLeader, writer, posix, checkSizes, txn.recoverLength, changesFiles},
+	wire.OpOpen:            {fromSession, writer, checkOpen, txn.open, changesFiles},
+	wire.OpSync:            {fromSession | fromBatch, writer, checkSizes, txn.sync, changesFiles},
+	wire.OpReserveAppend:   {fromSession, writer, checkSizes, txn.reserveAppend, changesFiles},
+	wire.OpTruncate:        {fromSession, writer, checkSizes, txn.truncate, changesFiles},
+	wire.OpDiscardUnsynced: {fromSession, writer, checkSizes, txn.discardUnsynced, changesFiles},
+	wire.OpFinishTruncate:  {fromSession | fromLeader, writer, checkSizes, txn.finishTruncate, changesFiles},
+	wire.OpRecoverLength:   {fromSession | fromLeader, writer, checkSizes, txn.recoverLength, changesFiles},
 
 	// ops_inline.go
-	wire.OpWriteInline: {fromSession | fromBatch, writer, small, checkWriteInline, txn.writeInline, changesFiles},
-	wire.OpBeginMove:   {fromLeader, server, small, nil, txn.beginMove, noFiles},
-	wire.OpFinishMove:  {fromLeader, server, small, nil, txn.finishMove, usesFiles},
+	wire.OpWriteInline: {fromSession | fromBatch, writer, checkWriteInline, txn.writeInline, changesFiles},
+	wire.OpBeginMove:   {fromLeader, server, nil, txn.beginMove, noFiles},
+	wire.OpFinishMove:  {fromLeader, server, nil, txn.finishMove, usesFiles},
 
 	// ops_delegations.go; wire.OpBatch is in ops_batch.go
-	wire.OpDeferredCreate: {fromBatch, writer, small, checkSizes, txn.deferredCreate, changesFiles},
-	wire.OpDeferredUnlink: {fromBatch, writer, small, checkSizes, txn.deferredUnlink, changesFiles},
-	wire.OpRelease:        {fromBatch, writer, small, checkRelease, txn.release, noFiles},
-	wire.OpRecall:         {fromLeader, server, small, nil, txn.recall, noFiles},
-	wire.OpRevoke:         {fromLeader, server, small, nil, txn.revoke, noFiles},
+	wire.OpDeferredCreate: {fromBatch, writer, checkSizes, txn.deferredCreate, changesFiles},
+	wire.OpDeferredUnlink: {fromBatch, writer, checkSizes, txn.deferredUnlink, changesFiles},
+	wire.OpRelease:        {fromBatch, writer, checkRelease, txn.release, noFiles},
+	wire.OpRecall:         {fromLeader, server, nil, txn.recall, noFiles},
+	wire.OpRevoke:         {fromLeader, server, nil, txn.revoke, noFiles},
 
 	// ops_attributes.go
-	wire.OpSetAttr:     {fromSession, writer, integrity, checkSubject, txn.setAttr, changesFiles},
-	wire.OpSetXattr:    {fromSession, writer, posix, checkSizes, txn.setXattr, addsFiles},
-	wire.OpRemoveXattr: {fromSession, writer, posix, checkSizes, txn.removeXattr, changesFiles},
+	wire.OpSetAttr:     {fromSession, writer, checkSubject, txn.setAttr, changesFiles},
+	wire.OpSetXattr:    {fromSession, writer, checkSizes, txn.setXattr, addsFiles},
+	wire.OpRemoveXattr: {fromSession, writer, checkSizes, txn.removeXattr, changesFiles},
 
 	// ops_locks.go
-	wire.OpSetLock:     {fromSession, reader, posix, checkLock, txn.setLock, usesFiles},
-	wire.OpClaimMapped: {fromSession, writer, leasing, nil, txn.claimMapped, noFiles},
+	wire.OpSetLock:     {fromSession, reader, checkLock, txn.setLock, usesFiles},
+	wire.OpClaimMapped: {fromSession, writer, nil, txn.claimMapped, noFiles},
 
 	// ops_leases.go
-	wire.OpUpdateLeases: {fromSession, reader, leasing, checkLeases, txn.updateLeases, noFiles},
-	wire.OpRevokeLeases: {fromLeader, server, leasing, nil, txn.revokeLeases, noFiles},
+	wire.OpUpdateLeases: {fromSession, reader, checkLeases, txn.updateLeases, noFiles},
+	wire.OpRevokeLeases: {fromLeader, server, nil, txn.revokeLeases, noFiles},
 
 	// ops_quotas.go
-	wire.OpSetQuota: {fromSession, admin, sharing, checkSetQuota, txn.setQuota, changesFiles},
-	wire.OpCount:    {fromLeader, server, sharing, nil, txn.count, noFiles},
-	wire.OpNameDirs: {fromLeader, server, sharing, nil, txn.nameDirs, noFiles},
+	wire.OpSetQuota: {fromSession, admin, checkSetQuota, txn.setQuota, changesFiles},
+	wire.OpCount:    {fromLeader, server, nil, txn.count, noFiles},
+	wire.OpNameDirs: {fromLeader, server, nil, txn.nameDirs, noFiles},
 
 	// ops_trash.go
-	wire.OpRestore:   {fromSession | fromLeader, writer, sharing, checkItems, txn.restore, changesFiles},
-	wire.OpDropTrash: {fromSession | fromLeader, admin, sharing, checkItems, txn.dropTrash, noFiles},
+	wire.OpRestore:   {fromSession | fromLeader, writer, checkItems, txn.restore, changesFiles},
+	wire.OpDropTrash: {fromSession | fromLeader, admin, checkItems, txn.dropTrash, noFiles},
 
 	// ops_gc.go
-	wire.OpPurgeDir:     {fromLeader, server, initial, nil, txn.purgeDir, noFiles},
-	wire.OpMarkForGC:    {fromLeader, server, posix, nil, txn.markForGC, noFiles},
-	wire.OpDeleteInodes: {fromLeader, server, initial, nil, txn.deleteInodes, noFiles},
+	wire.OpPurgeDir:     {fromLeader, server, nil, txn.purgeDir, noFiles},
+	wire.OpMarkForGC:    {fromLeader, server, nil, txn.markForGC, noFiles},
+	wire.OpDeleteInodes: {fromLeader, server, nil, txn.deleteInodes, noFiles},
 
 	// ops_cluster.go
-	wire.OpRegisterServer: {fromAnyone | fromLeader, server, initial, checkRegisterServer, txn.registerServer, noFiles},
-	wire.OpBootstrap:      {fromLeader, server, initial, nil, txn.bootstrap, noFiles},
-	wire.OpCreateTables:   {fromLeader, server, initial, nil, txn.createTables, noFiles},
-	wire.OpAddTables:      {fromLeader, server, elastic, nil, txn.addTables, noFiles},
-	wire.OpStripe:         {fromLeader, server, striping, nil, txn.stripe, noFiles},
-
-	wire.OpUpdateChain:  {fromLeader, server, initial, nil, txn.updateChain, noFiles},
-	wire.OpUpdateChains: {fromLeader, server, elastic, nil, txn.updateChains, noFiles},
-	wire.OpConfigure:    {fromLeader, server, elastic, nil, txn.configure, noFiles},
-	wire.OpReserveTime:  {fromLeader, server, initial, nil, txn.reserveTime, noFiles},
-	wire.OpExtendLeases: {fromLeader, server, integrity, nil, txn.extendLeases, noFiles},
-	wire.OpUpgrade:      {fromLeader, server, integrity, nil, txn.upgrade, noFiles},
+	wire.OpRegisterServer: {fromAnyone | fromLeader, server, checkRegisterServer, txn.registerServer, noFiles},
+	wire.OpBootstrap:      {fromLeader, server, nil, txn.bootstrap, noFiles},
+	wire.OpAddTables:      {fromLeader, server, nil, txn.addTables, noFiles},
+	wire.OpStripe:         {fromLeader, server, nil, txn.stripe, noFiles},
+	wire.OpUpdateChains:   {fromLeader, server, nil, txn.updateChains, noFiles},
+	wire.OpConfigure:      {fromLeader, server, nil, txn.configure, noFiles},
+	wire.OpReserveTime:    {fromLeader, server, nil, txn.reserveTime, noFiles},
+	wire.OpExtendLeases:   {fromLeader, server, nil, txn.extendLeases, noFiles},
+	wire.OpUpgrade:        {fromLeader, server, nil, txn.upgrade, noFiles},
 
 	// ops_recovery.go
-	wire.OpNewEpoch:         {fromLeader, server, integrity, nil, txn.newEpoch, noFiles},
-	wire.OpSetWatermarks:    {fromLeader, server, integrity, nil, txn.setWatermarks, noFiles},
-	wire.OpRecordWritten:    {fromLeader, server, integrity, nil, txn.recordWritten, noFiles},
-	wire.OpRecordOrphans:    {fromLeader, server, integrity, nil, txn.recordOrphans, noFiles},
-	wire.OpAdoptOrphans:     {fromLeader, server, integrity, nil, txn.adoptOrphans, noFiles},
-	wire.OpInvalidateCaches: {fromLeader, server, buffered, nil, txn.invalidateCaches, noFiles},
-	wire.OpRecordCheck:      {fromLeader, server, recovery, nil, txn.recordCheck, noFiles},
+	wire.OpNewEpoch:         {fromLeader, server, nil, txn.newEpoch, noFiles},
+	wire.OpSetWatermarks:    {fromLeader, server, nil, txn.setWatermarks, noFiles},
+	wire.OpRecordWritten:    {fromLeader, server, nil, txn.recordWritten, noFiles},
+	wire.OpRecordOrphans:    {fromLeader, server, nil, txn.recordOrphans, noFiles},
+	wire.OpAdoptOrphans:     {fromLeader, server, nil, txn.adoptOrphans, noFiles},
+	wire.OpInvalidateCaches: {fromLeader, server, nil, txn.invalidateCaches, noFiles},
+	wire.OpRecordCheck:      {fromLeader, server, nil, txn.recordCheck, noFiles},
+
+	// oldlog.go
+	wire.OpExtend:       {fromSession, writer, nil, txn.extend, changesFiles},
+	wire.OpClose:        {fromSession, writer, nil, txn.extend, changesFiles},
+	wire.OpCreateTables: {fromLeader, server, nil, txn.createTables, noFiles},
+	wire.OpUpdateChain:  {fromLeader, server, nil, txn.updateChain, noFiles},
 }

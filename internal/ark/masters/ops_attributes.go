@@ -11,7 +11,8 @@ func (t txn) setAttr(c *wire.Command) *wire.Result {
 	if err != nil {
 		return reply(a, err)
 	}
-	if a, err = t.names.Set(t.now, a.ID, c.Set.Apply); c.Level >= topology.LevelPOSIX {
+	a, err = t.names.Set(t.now, a.ID, c.Set.Apply)
+	if declaresPOSIX(c) {
 		t.contents().Describe(&a)
 	}
 	return reply(a, err)
@@ -24,7 +25,7 @@ func (t txn) setXattr(c *wire.Command) *wire.Result {
 	}
 	xattrs := namespace.XattrsOf(t.names)
 	switch _, missing := xattrs.Get(c.Inode, c.Name); {
-	case c.Name == namespace.TrashXattr && c.Value != "off" && t.cluster.Level >= leasing:
+	case c.Name == namespace.TrashXattr && c.Value != "off" && t.cluster.Level >= topology.LevelLeases:
 		err = namespace.Invalid
 	case c.Flags&wire.NoReplace != 0 && missing == nil:
 		err = namespace.Exists

@@ -6,7 +6,7 @@ import (
 
 // The handler of a batch uses the table of operations, so the table's declaration can't name it.
 func init() {
-	operations[wire.OpBatch] = operation{fromSession, writer, small, checkBatch, txn.batch, usesFiles}
+	operations[wire.OpBatch] = operation{fromSession, writer, checkBatch, txn.batch, usesFiles}
 }
 
 // batch applies several commands of one session. None of them has to wait for another client.
@@ -19,7 +19,7 @@ func (t txn) batch(c *wire.Command) *wire.Result {
 		if limit := maxDeferral.Milliseconds(); one.At > t.now-limit && one.At < t.now+limit {
 			then.now = one.At
 		}
-		if all.Batch[i] = *then.do(one); one.At != 0 { // the session keeps the result, so it should be small
+		if all.Batch[i] = *then.doAsLogged(one); one.At != 0 { // the session keeps the result, so it should be small
 			all.Batch[i] = wire.Result{Error: all.Batch[i].Error, Text: all.Batch[i].Text}
 		}
 	}

@@ -25,21 +25,6 @@ func (t txn) bootstrap(c *wire.Command) *wire.Result {
 	return &wire.Result{}
 }
 
-// createTables makes a chain table of each run of chains whose heads have the same disk index on their servers.
-func (t txn) createTables(c *wire.Command) *wire.Result {
-	for chains := c.Chains; len(chains) > 0; {
-		n := 1
-		for n < len(chains) && chains[n][0].Disk() == chains[0][0].Disk() {
-			n++
-		}
-		if err := t.cluster.Bootstrap(chains[:n]); err != nil {
-			return &wire.Result{Text: err.Error()}
-		}
-		chains = chains[n:]
-	}
-	return &wire.Result{}
-}
-
 func (t txn) addTables(c *wire.Command) *wire.Result {
 	if len(t.cluster.Chains) != c.Count { // a retry of a command that has been applied
 		return &wire.Result{}
@@ -67,13 +52,6 @@ func (t txn) stripe(c *wire.Command) *wire.Result {
 	return &wire.Result{Text: errorText(err)}
 }
 
-func (t txn) updateChain(c *wire.Command) *wire.Result {
-	if t.cluster.UpdateChain(*c.Chain, t.minVersion(t.logged())) && !c.Chain.Writable() {
-		t.unwritableAt = time.Now()
-	}
-	return &wire.Result{}
-}
-
 func (t txn) updateChains(c *wire.Command) *wire.Result {
 	if t.cluster.UpdateChains(c.Next, t.minVersion(t.logged())) &&
 		slices.ContainsFunc(c.Next, func(c topology.Chain) bool { return !c.Writable() }) {
@@ -92,9 +70,7 @@ func (t txn) reserveTime(c *wire.Command) *wire.Result {
 	t.reservedUntil = max(t.reservedUntil, c.Until)
 	t.delegations().Expire(t.now)
 	t.nameLeases().Expire(t.now)
-	if t.cluster.Level >= topology.LevelIntegrity {
-		t.lineage.MaxLeadMs = max(t.lineage.MaxLeadMs, t.reservedUntil/1000-t.now)
-	}
+	t.lineage.MaxLeadMs = max(t.lineage.MaxLeadMs, t.reservedUntil/1000-t.now)
 	return &wire.Result{}
 }
 
@@ -106,7 +82,7 @@ func (t txn) extendLeases(c *wire.Command) *wire.Result {
 // upgrade raises the feature level.
 func (t txn) upgrade(c *wire.Command) *wire.Result {
 	t.raiseLevel(c)
-	if c.Level >= topology.LevelSharing && len(t.cluster.Tables) == 0 {
+	if len(t.cluster.Tables) == 0 {
 		t.cluster.Policy.TrashMs = c.Until
 	}
 	t.cluster.Rev++
@@ -122,7 +98,7 @@ func (t txn) raiseLevel(c *wire.Command) {
 	}
 	t.cluster.Level = max(t.cluster.Level, c.Level)
 	t.publishRestores()
-	if t.cluster.Level >= topology.LevelSharing {
+	if t.recordsDirNames() {
 		t.dirNames().Begin()
 		t.dirNames().Step(nameBatch)
 	}

@@ -1,23 +1,14 @@
 package masters
 
 import (
-	"errors"
-
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-)
-
-// Errors for clients below topology.LevelPOSIX, which know nothing of truncation.
-var (
-	errTruncated = errors.New("another client has truncated the file, so that what was written since it was opened may be lost: open it again")
-	errTrimming  = errors.New("another client is truncating the file: try again")
 )
 
 // open opens a file for writing.
 func (t txn) open(c *wire.Command) *wire.Result {
 	a, err := t.addWriter(c)
-	if err == nil && t.cluster.Level >= topology.LevelIntegrity {
+	if err == nil {
 		namespace.RecoveryOf(t.names).Seal(a.ID, false)
 	}
 	return reply(a, err)
@@ -28,53 +19,13 @@ func (t txn) addWriter(c *wire.Command) (namespace.Attr, error) {
 		return t.pins().Open(sessionOf(c), c.Inode)
 	}
 	a, err := t.find(c.Path)
-	switch {
-	case err != nil:
+	if err != nil {
 		return a, err
-	case a.TrimTo != 0 && c.Level < topology.LevelPOSIX:
-		return a, errTrimming
 	}
 	return t.names.Open(sessionOf(c), a.ID)
 }
 
-func opensByInode(c *wire.Command) bool { return c.Inode != 0 && c.Level >= topology.LevelPOSIX }
-
-// extend raises a file's length, unless it was truncated since the client opened it. From topology.LevelPOSIX on,
-// clients use sync instead.
-func (t txn) extend(c *wire.Command) *wire.Result {
-	a, err := t.names.Extend(t.now, c.Inode, c.Length, c.Truncations)
-	return t.extended(c, a, err)
-}
-
-// close is extend, and closes the file.
-func (t txn) close(c *wire.Command) *wire.Result {
-	a, err := t.names.Extend(t.now, c.Inode, c.Length, c.Truncations)
-	if err == nil {
-		err = t.contents().Close(sessionOf(c), c.Inode)
-	}
-	return t.extended(c, a, err)
-}
-
-// extended records the ranges that an extend or a close reports as written.
-func (t txn) extended(c *wire.Command, a namespace.Attr, err error) *wire.Result {
-	truncated := a.Truncations != c.Truncations
-	if err == nil && truncated && c.Length > 0 && t.cluster.Level >= topology.LevelPOSIX {
-		err = errTruncated
-	}
-	if err != nil || truncated || t.cluster.Level < topology.LevelIntegrity {
-		return reply(a, err)
-	}
-	if t.cluster.Level >= topology.LevelPOSIX {
-		t.contents().Edited(c.Inode)
-	}
-	for _, r := range c.Written {
-		t.written().Add(c.Inode, r)
-	}
-	if c.Level < topology.LevelIntegrity && c.Length > 0 && !t.written().Covers(c.Inode, namespace.Range{End: c.Length}) {
-		t.unmapped++
-	}
-	return reply(a, nil)
-}
+func opensByInode(c *wire.Command) bool { return c.Inode != 0 && declaresPOSIX(c) }
 
 // sync records a client's report: the length and the ranges that it has written. The data are already durable.
 func (t txn) sync(c *wire.Command) *wire.Result {

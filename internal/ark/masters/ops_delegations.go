@@ -12,9 +12,6 @@ func (t txn) withGrant(c *wire.Command, d *wire.Result) *wire.Result {
 	if c.Flags&wire.Delegate == 0 || c.Holder == 0 || d.Error != 0 || d.Text != "" || !t.hasRoomToDefer(c.Dir) {
 		return d
 	}
-	if t.cluster.Level >= recovery && c.Level < recovery { // earlier mounts ask although their user has not chosen that
-		return d
-	}
 	if !t.delegations().Grant(c.Dir, c.Holder, sessionOf(c)) {
 		return d
 	}

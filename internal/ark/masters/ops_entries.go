@@ -2,7 +2,6 @@ package masters
 
 import (
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -25,7 +24,7 @@ func (t txn) createInode(c *wire.Command) (namespace.Inode, error) {
 		if len(t.cluster.Tables) == 0 {
 			return 0, errNoDisks
 		}
-		a.Layout = t.layout()
+		a.Layout = t.layoutAsLogged()
 	}
 	if c.Name == "" && opens { // O_TMPFILE
 		a, err = t.names.CreateTemp(t.now, sessionOf(c), a)
@@ -53,7 +52,7 @@ func (t txn) linkAt(c *wire.Command) *wire.Result {
 		return t.describe(c, err, c.Inode)
 	}
 	switch _, err = t.lookup(c.Dir, c.Name); {
-	case err == nil && (!c.Replace || c.Level < topology.LevelBatched): // lower levels ignore Replace
+	case err == nil && !c.Replace:
 		err = namespace.Exists
 	case err == nil || err == namespace.NotFound:
 		_, err = t.names.LinkReplace(t.now, a.ID, c.Dir, c.Name) // unlike Link, this accepts an open file without a name

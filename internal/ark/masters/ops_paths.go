@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -66,7 +65,7 @@ func (t txn) createFiles(c *wire.Command, named bool) *wire.Result {
 	}
 	d := &wire.Result{}
 	for range min(max(c.Count, 1), MaxTempFiles) {
-		a, err := t.names.CreateTemp(t.now, sessionOf(c), namespace.Attr{Mode: c.Mode, Layout: t.layout()})
+		a, err := t.names.CreateTemp(t.now, sessionOf(c), namespace.Attr{Mode: c.Mode, Layout: t.layoutAsLogged()})
 		if id := a.ID; err == nil && named {
 			if a, err = t.giveName(id, c); err != nil {
 				_ = t.names.Close(sessionOf(c), id) // it is open, so this cannot fail
@@ -116,7 +115,7 @@ func (t txn) linkTemp(c *wire.Command) *wire.Result {
 	if err == nil {
 		err = t.names.Close(sessionOf(c), c.Inode)
 	}
-	if err == nil && t.cluster.Level >= topology.LevelIntegrity {
+	if err == nil && t.tracksLineage() {
 		t.written().Add(c.Inode, namespace.Range{End: c.Length})
 		namespace.RecoveryOf(t.names).Seal(c.Inode, true)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 
@@ -26,23 +25,17 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 	t.skipTo(c.Epoch * 1000)
 	backup := t.lineage
 	t.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: backup.Marks, Changes: c.Epoch << namespace.EpochShift, MaxLeadMs: backup.MaxLeadMs}
-	if t.cluster.Level >= topology.LevelBuffered {
-		at := backup.WrittenBy
-		if backup.Ensemble == c.ID { // an old copy accepts commands until the disks reveal that it is one
-			at = cmp.Or(backup.TermBegan, at)
-		}
-		if t.lineage.WrittenBy, t.lineage.Restores = backup.WrittenBy, backup.Restores; at != 0 {
-			restore := topology.Restore{Epoch: t.cluster.Epoch, BackupAt: at}
-			t.lineage.Restores = append(slices.Clip(backup.Restores), restore)
-		}
-		t.advanceGeneration()
-		t.publishRestores()
+	at := backup.WrittenBy
+	if backup.Ensemble == c.ID { // an old copy accepts commands until the disks reveal that it is one
+		at = cmp.Or(backup.TermBegan, at)
 	}
-	limit := math.MaxInt
-	if t.cluster.Level >= topology.LevelDatabase {
-		limit = forgetBatch
+	if t.lineage.WrittenBy, t.lineage.Restores = backup.WrittenBy, backup.Restores; at != 0 {
+		restore := topology.Restore{Epoch: t.cluster.Epoch, BackupAt: at}
+		t.lineage.Restores = append(slices.Clip(backup.Restores), restore)
 	}
-	namespace.RecoveryOf(t.names).CloseAll(t.now, limit)
+	t.advanceGeneration()
+	t.publishRestores()
+	namespace.RecoveryOf(t.names).CloseAll(t.now, t.forgetLimit())
 	t.delegations().EndAll(t.now, func(namespace.Delegation) bool { return true })
 	for _, id := range slices.Sorted(maps.Keys(t.sessions)) {
 		t.nameLeases().ReleaseAll(t.now, namespace.Session(id))

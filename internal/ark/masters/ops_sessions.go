@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -24,10 +23,10 @@ func (t txn) keepAlive(c *wire.Command) *wire.Result {
 	return &wire.Result{Time: t.logged() * microseconds, Lease: t.renew(c.Session)}
 }
 
-// renew extends a session's write lease, and returns its end; 0 below topology.LevelPOSIX.
+// renew extends a session's write lease, and returns its end.
 func (t txn) renew(id uint64) int64 {
 	s := t.sessions[id]
-	if s == nil || t.cluster.Level < topology.LevelPOSIX {
+	if s == nil {
 		return 0
 	}
 	s.Lease = max(s.Lease, max(t.reservedUntil, t.logged()*microseconds)+writeLease.Microseconds())
@@ -60,7 +59,7 @@ func (t txn) updateOpenFiles(c *wire.Command) *wire.Result {
 // renewed since the leader read Until.
 func (t txn) closeSession(c *wire.Command) *wire.Result {
 	id, one, more := namespace.Session(c.ID), t.sessions[c.ID], false
-	leased := t.cluster.Level >= topology.LevelPOSIX && one != nil
+	leased := t.fencesWriters() && one != nil
 	if c.Session == 0 && one != nil {
 		if leased && c.Until != one.Lease {
 			return &wire.Result{}
@@ -74,7 +73,7 @@ func (t txn) closeSession(c *wire.Command) *wire.Result {
 		t.contents().AbandonAll(id, closeBatch)
 		more = t.pins().CloseSession(id, closeBatch)
 	}
-	if t.cluster.Level >= topology.LevelIntegrity {
+	if t.tracksLineage() {
 		namespace.RecoveryOf(t.names).Touch(t.now, id, closeBatch)
 	}
 	if more = t.contents().CloseSession(id, closeBatch) || more; !more {

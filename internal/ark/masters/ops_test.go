@@ -23,7 +23,7 @@ func TestEveryOperationHasARow(t *testing.T) {
 		t.Errorf("package wire declares %d operations, and the table has %d rows", len(ops), len(operations))
 	}
 	for number, name := range ops {
-		if op := operations[number]; op.from == 0 || op.role == wire.NoRole || op.apply == nil || op.level > topology.MaxLevel {
+		if op := operations[number]; op.from == 0 || op.role == wire.NoRole || op.apply == nil {
 			t.Errorf("wire.%s needs a complete row in ops.go", name)
 		}
 	}
@@ -40,9 +40,10 @@ func TestOnlyTheLeaderSendsItsOperations(t *testing.T) {
 
 func TestLeaderWaitsForTheLevelOfAnOperation(t *testing.T) {
 	l := &leader{m: &Master{state: newState(t)}}
-	for _, c := range []wire.Command{{Op: wire.OpSetWatermarks}, {Op: wire.OpMarkForGC}, {Op: wire.OpRename}} {
+	l.m.state.cluster.Level = topology.MinLevel
+	for _, c := range []wire.Command{{Op: wire.OpRevokeLeases}, {Op: wire.OpRename}} {
 		if _, err := l.encode(&c); err == nil {
-			t.Errorf("command %d is logged at the initial level", c.Op)
+			t.Errorf("command %d is logged below its level", c.Op)
 		}
 	}
 }

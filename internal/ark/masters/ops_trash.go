@@ -1,7 +1,6 @@
 package masters
 
 import (
-	"cmp"
 	"path"
 
 	"gopherwood/internal/ark/namespace"
@@ -16,10 +15,7 @@ func (t txn) removerOf(c *wire.Command) *namespace.Remover {
 	if s == nil || t.cluster.Policy.TrashMs == 0 || !t.dirNames().Complete() {
 		return nil
 	}
-	by := &namespace.Remover{At: cmp.Or(c.Clock, t.now), Session: sessionOf(c), Client: s.label(), Process: c.By}
-	if t.cluster.Level >= recovery { // so that it can be compared with change times
-		by.At = t.now
-	}
+	by := &namespace.Remover{At: t.removalTime(c), Session: sessionOf(c), Client: s.label(), Process: c.By}
 	if by.Process == nil && s.Client != nil {
 		by.Process = &s.Client.Process
 	}
@@ -27,10 +23,8 @@ func (t txn) removerOf(c *wire.Command) *namespace.Remover {
 }
 
 func (t txn) restore(c *wire.Command) *wire.Result {
-	r, d := namespace.Restorer{Trash: t.trash(), Now: t.now, Work: purgeDirBatch}, &wire.Result{}
-	if c.Level >= recovery {
-		r.Adopts, r.Privileged = c.Replace, c.All
-	}
+	r := namespace.Restorer{Trash: t.trash(), Now: t.now, Work: purgeDirBatch, Adopts: c.Replace, Privileged: c.All}
+	d := &wire.Result{}
 	for _, item := range c.Items {
 		if item.To == "" {
 			d.Restored = append(d.Restored, r.Split(item.ID))

@@ -37,12 +37,9 @@ func (p *peers) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v an
 // Purge removes all chunks of the given files from a chain.
 func (p *peers) Purge(ctx context.Context, chain uint32, files []namespace.Inode) error {
 	f, _ := p.state.currentCluster()
-	c, q := &f.Chains[chain], &wire.PurgeRequest{Chain: chain, Inodes: files}
+	c, q := &f.Chains[chain], &wire.PurgeRequest{Chain: chain, Inodes: files, FileSystem: f.ID}
 	if !c.Writable() {
 		return fmt.Errorf("chain %d is not writable", chain)
-	}
-	if f.Level >= topology.LevelIntegrity {
-		q.FileSystem = f.ID
 	}
 	ctx, cancel := context.WithTimeout(ctx, purgeTimeout)
 	defer cancel()

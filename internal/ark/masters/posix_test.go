@@ -10,14 +10,13 @@ import (
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
-// newPOSIX returns a timeline at topology.LevelPOSIX.
+// newPOSIX returns a timeline at levelPOSIX.
 func newPOSIX(t *testing.T) *timeline {
 	h := newTimeline(t)
-	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: topology.LevelPOSIX, ID: 77})
+	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: levelPOSIX, ID: 77})
 	return h
 }
 
@@ -81,14 +80,14 @@ func pin(ids ...namespace.Inode) wire.Command {
 // TestFormat4 continues from a snapshot of format 3.
 func TestFormat4(t *testing.T) {
 	h := newTimeline(t)
-	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: topology.LevelElastic, ID: 77})
+	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: levelElastic, ID: 77})
 	h = h.fork(0)
 	var b strings.Builder
 	var session uint64
 	var channel uint32
 	do := func(c wire.Command) *wire.Result {
 		t.Helper()
-		if c.Level = topology.LevelPOSIX; c.Op > wire.OpCloseSession && c.Op <= wire.OpUpdateOpenFiles { // each reply stays in the snapshot
+		if c.Level = levelPOSIX; c.Op > wire.OpCloseSession && c.Op <= wire.OpUpdateOpenFiles { // each reply stays in the snapshot
 			channel++
 			c.Session, c.Channel, c.Seq = session, channel, 1
 		}
@@ -136,7 +135,7 @@ func TestFormat4(t *testing.T) {
 	ending := do(wire.Command{Op: wire.OpOpenSession}).Session
 	h.sessions[ending].Ended = true // reaching this through commands would need a thousand files
 
-	codectest.Lines(t, "testdata/state-4", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, h)))
+	codectest.Lines(t, "testdata/state-4", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, h.State)))
 	o := h.fork(0)
 	if a := o.stat(g); !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) || a.TrimTo != 30 || a.Recover == 0 || !o.sessions[ending].Ended {
 		t.Errorf("the restored state differs; it has %+v", a)
@@ -147,37 +146,9 @@ func TestFormat4(t *testing.T) {
 	}
 }
 
-// TestPOSIXNeedsItsLevel: admit compares only the declared level with the cluster's.
-func TestPOSIXNeedsItsLevel(t *testing.T) {
-	all := []wire.Command{
-		{Dir: 1}, {Name: "a"}, {ToDir: 1}, {ToName: "a"}, {Flags: wire.Opens}, {Bytes: 1}, {Value: "a"}, {Lock: &namespace.Lock{}}, {OpenFiles: &wire.OpenFileChanges{}},
-		{Set: &namespace.Update{Accessed: new(int64)}}, {Set: &namespace.Update{AccessedNs: 1}},
-	}
-	for i := range all {
-		all[i].Op = wire.OpKeepAlive
-	}
-	for op := wire.OpCreateAt; op <= wire.OpUpdateOpenFiles; op++ {
-		if need := levelOf(&wire.Command{Op: op}); need != topology.LevelPOSIX {
-			t.Errorf("command %d needs level %d", op, need)
-		}
-	}
-	for _, c := range all {
-		c.Session, c.Level = 1, topology.LevelElastic
-		low := validate(&c)
-		c.Level = topology.LevelPOSIX
-		if err := validate(&c); low == nil || err != nil {
-			t.Errorf("%+v: %v at level 2, and %v at level 3", c, low, err)
-		}
-	}
-	if err := validate(&wire.Command{Op: wire.OpOpen, Session: 1, Inode: 2, Level: topology.LevelElastic}); err == nil {
-		t.Error("an Open by number is accepted at level 2")
-	}
-}
-
 func TestValidatePOSIX(t *testing.T) {
 	long, many := strings.Repeat("x", namespace.MaxXattrValue+1), make([]namespace.Inode, wire.MaxOpenFileChanges+1)
 	for i, c := range []wire.Command{
-		{Op: wire.OpUpdateOpenFiles + 1},
 		{Op: wire.OpMarkForGC},
 		{Op: wire.OpCreateAt},
 		{Op: wire.OpCreateAt, Node: &wire.Node{Target: "a"}},
@@ -200,7 +171,7 @@ func TestValidatePOSIX(t *testing.T) {
 		{Op: wire.OpUpdateOpenFiles, OpenFiles: &wire.OpenFileChanges{Close: many}},
 		{Op: wire.OpUpdateOpenFiles, OpenFiles: &wire.OpenFileChanges{Abandon: many}},
 	} {
-		if c.Session, c.Level = 1, topology.LevelPOSIX; validate(&c) == nil {
+		if c.Session, c.Level = 1, levelPOSIX; validate(&c) == nil {
 			t.Errorf("case %d, command %d, is accepted", i, c.Op)
 		}
 	}
@@ -208,7 +179,7 @@ func TestValidatePOSIX(t *testing.T) {
 
 func TestCommandsByNumber(t *testing.T) {
 	const root = namespace.Root
-	c := newPOSIX(t).caller(topology.LevelPOSIX)
+	c := newPOSIX(t).caller(levelPOSIX)
 	mkdir := func(dir namespace.Inode, set *namespace.Update) namespace.Attr {
 		return c.expect(0, wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: "d", Node: &wire.Node{Kind: namespace.Dir}, Set: set})
 	}
@@ -237,7 +208,7 @@ func TestCommandsByNumber(t *testing.T) {
 // TestCloseSessionInBatches: a lock is released only when all files of its session are marked for recovery.
 func TestCloseSessionInBatches(t *testing.T) {
 	h := newPOSIX(t)
-	dead, next := h.caller(topology.LevelPOSIX), h.caller(topology.LevelPOSIX)
+	dead, next := h.caller(levelPOSIX), h.caller(levelPOSIX)
 	var files []namespace.Inode
 	for i := range closeBatch + 1 {
 		files = append(files, dead.create(fmt.Sprint(i)))
@@ -267,7 +238,7 @@ func TestCloseSessionInBatches(t *testing.T) {
 func TestExpiryIsIgnoredAfterRenewal(t *testing.T) {
 	for _, renew := range []wire.Command{{Op: wire.OpKeepAlive}, pin()} {
 		h := newPOSIX(t)
-		c := h.caller(topology.LevelPOSIX)
+		c := h.caller(levelPOSIX)
 		f, seen := c.create("f"), h.sessions[c.id].Lease
 		h.ms += SessionTimeout.Milliseconds()
 		lease := c.send(renew).Lease
@@ -282,7 +253,7 @@ func TestExpiryIsIgnoredAfterRenewal(t *testing.T) {
 
 func TestOldClientMeetsTruncation(t *testing.T) {
 	h := newPOSIX(t)
-	old, current := h.caller(topology.LevelIntegrity), h.caller(topology.LevelPOSIX)
+	old, current := h.caller(levelIntegrity), h.caller(levelPOSIX)
 	refused := func(cmd wire.Command, want error) {
 		t.Helper()
 		if d := old.send(cmd); d.Text != want.Error() {
@@ -311,7 +282,7 @@ func TestOldClientMeetsTruncation(t *testing.T) {
 
 func TestEpochEndsPinsAndLocks(t *testing.T) {
 	h := newPOSIX(t)
-	c := h.caller(topology.LevelPOSIX)
+	c := h.caller(levelPOSIX)
 	kept, removed := c.create("kept"), c.create("removed")
 	c.expect(0, pin(kept, removed))
 	c.expect(0, lockAll(kept))
@@ -321,11 +292,11 @@ func TestEpochEndsPinsAndLocks(t *testing.T) {
 
 	h = h.fork(0)
 	epoch := uint64(h.ms/1000 + 3600) // the clock is behind the history that was lost
-	h.apply(&wire.Command{Op: wire.OpNewEpoch, Level: topology.LevelPOSIX, ID: 78, Epoch: epoch})
+	h.apply(&wire.Command{Op: wire.OpNewEpoch, Level: levelPOSIX, ID: 78, Epoch: epoch})
 	if all := h.contentsAt(0).Unsettled(0, 9); len(all) != 1 || all[0].ID != kept || all[0].Open != 0 || all[0].Readers != 0 {
 		t.Errorf("unsettled: %+v", all)
 	}
-	c = h.caller(topology.LevelPOSIX)
+	c = h.caller(levelPOSIX)
 	c.expect(0, lockAll(kept))
 	c.expect(namespace.Stale, wire.Command{Op: wire.OpOpen, Inode: removed})
 	c.expect(0, wire.Command{Op: wire.OpFinishTruncate, Inode: kept, Truncations: truncations})

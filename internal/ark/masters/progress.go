@@ -98,7 +98,7 @@ func remaining(s *survey, running []wire.RunningMove, queued []rebalance.Move) (
 	add := func(chain uint32, to topology.Slot, n int64) {
 		bytes += n
 		charge(in, to, n)
-		sources := s.cluster.Sources(&s.cluster.Chains[chain])
+		sources := s.cluster.Chains[chain].Sources()
 		for _, from := range sources {
 			charge(out, from.Target.Slot(), n/int64(len(sources)))
 		}

@@ -68,7 +68,8 @@ func (l *leader) promote(next *topology.Chain) (bool, error) {
 	if !ok {
 		return false, nil
 	}
-	if _, err := l.call(l.term.Context(), &wire.Command{Op: wire.OpUpdateChain, Chain: next}); err != nil {
+	update := &wire.Command{Op: wire.OpUpdateChains, Next: []topology.Chain{*next}}
+	if _, err := l.call(l.term.Context(), update); err != nil {
 		return false, err
 	}
 	slot := next.Head().Slot()

@@ -44,15 +44,16 @@ func (v *value) answer(q *wire.Query) *wire.QueryResult {
 			r.Attrs = append(r.Attrs, one)
 		}
 	}
-	if r.Attr = a; err == nil && q.POSIX {
-		err = v.addPOSIX(q, r)
+	r.Attr = a
+	if err == nil {
+		err = v.addDetails(q, r)
 	}
 	r.Error, _ = splitError(err)
 	return r
 }
 
-// addPOSIX adds to an answer what topology.LevelPOSIX has introduced.
-func (v *value) addPOSIX(q *wire.Query, r *wire.QueryResult) (err error) {
+// addDetails adds to an answer the computed attributes, and whatever else the query asks for.
+func (v *value) addDetails(q *wire.Query, r *wire.QueryResult) (err error) {
 	contents := v.contentsAt(0)
 	contents.Describe(&r.Attr)
 	for i := range r.Attrs {
@@ -89,7 +90,7 @@ func (v *value) moved(via []namespace.Entry) (moved []namespace.Entry) {
 
 // explainGap completes the answer to a client that has found no data in a file: it tells a hole from lost data.
 func (s *State) explainGap(q *wire.Query, a *wire.QueryResult) error {
-	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != namespace.File || q.POSIX && q.Range == nil {
+	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != namespace.File || q.Range == nil {
 		return nil
 	}
 	v := s.read()
@@ -99,20 +100,10 @@ func (s *State) explainGap(q *wire.Query, a *wire.QueryResult) error {
 		a.Error = namespace.NotFound
 		return nil
 	}
-	if q.Range != nil && now.Inline {
+	if now.Inline {
 		return wire.Refused(wire.NotReady, "the file has just been rewritten")
 	}
-	if q.Range != nil {
-		a.WrittenTo = v.written().File(q.Inode).WrittenEnd(*q.Range)
-		a.Attr, a.Mapped = now, now.Mapped || v.written().Has(q.Inode)
-		return nil
-	}
-	// Clients of the initial level ask this way about an absent chunk, and take it for a hole unless they get an error.
-	if a.Attr.Inline {
-		return wire.Refused(wire.Invalid, "the file was rewritten while it was being read: open it again")
-	}
-	if a.Attr.Open == 0 && v.written().Covers(q.Inode, namespace.Range{End: a.Attr.Length}) {
-		return wire.Refused(wire.Invalid, "data is missing from this file: run gopherwood ark fsck")
-	}
+	a.WrittenTo = v.written().File(q.Inode).WrittenEnd(*q.Range)
+	a.Attr, a.Mapped = now, now.Mapped || v.written().Has(q.Inode)
 	return nil
 }

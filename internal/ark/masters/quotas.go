@@ -80,15 +80,15 @@ func nextCount(s *State) *wire.Command {
 	v := s.read()
 	defer v.release()
 	if v.dirNames().Pending() {
-		return &wire.Command{Op: wire.OpNameDirs, Level: sharing}
+		return &wire.Command{Op: wire.OpNameDirs}
 	}
 	for q := range v.quotas().All {
 		if a, _ := v.names.Stat(q.Dir); q.Counting && (a.Nlink > 0 || a.ID == namespace.Root) {
-			return &wire.Command{Op: wire.OpCount, Level: sharing, Inode: q.Dir}
+			return &wire.Command{Op: wire.OpCount, Inode: q.Dir}
 		}
 	}
 	if dir := v.trash().Uncounted(); dir != 0 {
-		return &wire.Command{Op: wire.OpCount, Level: sharing, Inode: dir}
+		return &wire.Command{Op: wire.OpCount, Inode: dir}
 	}
 	return nil
 }

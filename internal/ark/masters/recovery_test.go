@@ -21,8 +21,8 @@ func newRecovering(t *testing.T) *caller {
 	before.expect(0, wire.Command{Op: wire.OpMkdir, Path: "/gone"})
 	before.expect(0, wire.Command{Op: wire.OpRemove, Path: "/gone"})
 	h := before.fork(0)
-	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: recovery, ID: 77})
-	return h.caller(recovery)
+	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: levelRecovery, ID: 77})
+	return h.caller(levelRecovery)
 }
 
 func owner(mode, uid, gid uint32) *namespace.Update {
@@ -43,13 +43,13 @@ func TestFormat10(t *testing.T) {
 		{Op: wire.OpDropTrash, Items: item(2, ""), All: true, Fate: namespace.FateEarly},
 		{Op: wire.OpRestore, Items: item(1, "/old"), Replace: true, All: true},
 	} {
-		if cmd.Level = recovery; cmd.Fate == 0 {
+		if cmd.Level = levelRecovery; cmd.Fate == 0 {
 			cmd.Session, cmd.Seq = c.id, c.seq+1+uint64(i)
 		}
 		c.apply(cmd)
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, cmd))
 	}
-	codectest.Lines(t, "testdata/state-10", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, c)))
+	codectest.Lines(t, "testdata/state-10", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, c.State)))
 
 	s, _ := stored(t, 10)
 	trash, all := slices.Collect(s.trash().After(namespace.TrashID{})), s.trash().Totals()
@@ -67,7 +67,7 @@ func TestFileTimesFollowACorrectedClock(t *testing.T) {
 	right, ahead := c.ms, c.ms+(72*time.Hour).Milliseconds()
 	do := func(clock int64, cmd wire.Command) *wire.Result {
 		c.seq++
-		cmd.Session, cmd.Seq, cmd.Level = c.id, c.seq, recovery
+		cmd.Session, cmd.Seq, cmd.Level = c.id, c.seq, levelRecovery
 		c.BeginBatch()
 		defer c.EndBatch()
 		return c.Apply(replica.Command{Term: c.term, TimeMs: ahead, ClockMs: clock,
@@ -154,7 +154,7 @@ func TestMergedDirectoryExposesNothing(t *testing.T) {
 
 func TestEarlierMountsGetNoDelegation(t *testing.T) {
 	c := newRecovering(t)
-	if _, granted := c.caller(sharing).delegate("/old"); granted {
+	if _, granted := c.caller(levelSharing).delegate("/old"); granted {
 		t.Error("a mount that defers by default may do so")
 	}
 	if _, granted := c.delegate("/old/dir"); !granted {

@@ -12,7 +12,7 @@ import (
 // the original's disks, and its leader would delete chunks there. Metadata servers that find themselves elsewhere than
 // the metadata says therefore forget every address before they use or hand out any. Each server then registers its own.
 //
-// That takes one registration per server, which every version can apply. The first one leaves a mark in the place of an
+// That takes one registration per server. The first one leaves a mark in the place of an
 // address, and the last one removes it, so that no server takes a half-finished list for a clean one.
 
 // forgetting is that mark.
@@ -65,7 +65,7 @@ func (r relocation) isRestored() bool {
 func isMarked(s topology.Server) bool   { return s.Addr == forgetting }
 func hasAddress(s topology.Server) bool { return s.Addr != "" }
 
-// finish forgets all addresses, if that is pending. A new leader calls it before anything else.
+// finish forgets all addresses, if that is pending. A new leader calls it before it serves.
 func (r relocation) finish(l *leader) error {
 	f, _ := r.m.state.currentCluster()
 	if !r.isPending(&f) {

@@ -102,14 +102,14 @@ func isBehind(m topology.Member) bool { return m.Stays() && m.State != topology.
 func (d *moveDispatcher) count(c *topology.Chain, m wire.RunningMove) {
 	d.running = append(d.running, m)
 	d.in[load{m.To, repairs(m.Reason)}]++
-	for _, from := range d.s.cluster.Sources(c) {
+	for _, from := range c.Sources() {
 		d.out[load{from.Target.Slot(), repairs(m.Reason)}]++
 	}
 }
 
 // isBusy reports whether the destination or the sources of a move have no capacity for it.
 func (d *moveDispatcher) isBusy(c *topology.Chain, m rebalance.Move) bool {
-	sources, out := d.s.cluster.Sources(c), 0
+	sources, out := c.Sources(), 0
 	for _, from := range sources {
 		out += d.out[load{from.Target.Slot(), repairs(m.Reason)}]
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -36,17 +35,10 @@ func (v *value) lookup(id namespace.Inode, name string) (namespace.Attr, error) 
 
 // resolve returns the inode that a query names.
 func (v *value) resolve(q *wire.Query) (namespace.Attr, error) {
-	switch {
-	case q.Inode == 0:
+	if q.Inode == 0 {
 		return (&namespace.Walk{Tree: v.names, NoFollow: q.NoFollow}).Resolve(namespace.Root, q.Path)
-	case q.POSIX:
-		return v.lookup(q.Inode, q.Name)
 	}
-	a, err := v.names.Stat(q.Inode)
-	if err == nil && a.ID != namespace.Root && a.Nlink == 0 && a.Open == 0 {
-		return namespace.Attr{}, namespace.NotFound
-	}
-	return a, err
+	return v.lookup(q.Inode, q.Name)
 }
 
 // guards returns wire.QueryResult.Guards.
@@ -80,5 +72,8 @@ func staysWithin(v *value, q *wire.Query) bool {
 
 // subject returns the inode that a command names by number or by path.
 func (v *value) subject(c *wire.Command) (namespace.Attr, error) {
-	return v.resolve(&wire.Query{Inode: c.Inode, Path: c.Path, NoFollow: c.NoFollow, POSIX: c.Level >= topology.LevelPOSIX})
+	if c.Inode != 0 && !declaresPOSIX(c) {
+		return v.statWithoutPins(c.Inode)
+	}
+	return v.resolve(&wire.Query{Inode: c.Inode, Path: c.Path, NoFollow: c.NoFollow})
 }

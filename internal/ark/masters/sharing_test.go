@@ -18,11 +18,11 @@ func newSharing(t *testing.T) *caller {
 	before := newSmall(t)
 	before.expect(0, wire.Command{Op: wire.OpMkdir, Path: "/old/dir", All: true})
 	h := before.fork(0)
-	if h.apply(&wire.Command{Op: wire.OpUpgrade, Level: sharing, ID: 77, Until: topology.DefaultTrashMs}); h.cluster.Policy.TrashMs != 0 {
+	if h.apply(&wire.Command{Op: wire.OpUpgrade, Level: levelSharing, ID: 77, Until: topology.DefaultTrashMs}); h.cluster.Policy.TrashMs != 0 {
 		t.Fatal("an upgrade has turned the trash on")
 	}
 	h.apply(&wire.Command{Op: wire.OpConfigure, Edit: &topology.Edit{Policy: &topology.Policy{TrashMs: 1000}}})
-	return h.caller(sharing)
+	return h.caller(levelSharing)
 }
 
 func TestUsersSeeTheirOwnTrash(t *testing.T) {
@@ -66,11 +66,11 @@ func TestFormat9(t *testing.T) {
 		{Op: wire.OpRestore, Items: []wire.TrashItem{{ID: namespace.TrashID{Seq: 1}}}},
 		{Op: wire.OpEvict, ID: c.id},
 	} {
-		cmd.Level, cmd.Session, cmd.Seq = sharing, c.id, c.seq+1+uint64(i)
+		cmd.Level, cmd.Session, cmd.Seq = levelSharing, c.id, c.seq+1+uint64(i)
 		c.apply(cmd)
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, cmd))
 	}
-	codectest.Lines(t, "testdata/state-9", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, c)))
+	codectest.Lines(t, "testdata/state-9", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, c.State)))
 
 	s, _ := stored(t, 9)
 	trash, quotas := slices.Collect(s.trash().After(namespace.TrashID{})), s.listQuotas(0)

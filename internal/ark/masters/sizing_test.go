@@ -39,7 +39,7 @@ func TestSizing(t *testing.T) {
 		servers, err := strconv.Atoi(size)
 		must(t, err)
 		began := time.Now()
-		p := plan(t, servers, sizingDisks, topology.LevelStriping)
+		p := plan(t, servers, sizingDisks, topology.MinLevel)
 		fmt.Printf("%d servers, %d chains\n  placement at bootstrap: %.1f s\n", servers, len(p.cluster.Chains),
 			time.Since(began).Seconds())
 		for _, c := range p.cluster.Chains { // in the order that a rolling restart leaves

@@ -19,8 +19,8 @@ const holder namespace.Holder = 5
 // newSmall returns a session of a cluster that was upgraded from a snapshot of format 4.
 func newSmall(t *testing.T) *caller {
 	h := newPOSIX(t).fork(0)
-	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: small, ID: 77})
-	return h.caller(small)
+	h.apply(&wire.Command{Op: wire.OpUpgrade, Level: levelSmallFiles, ID: 77})
+	return h.caller(levelSmallFiles)
 }
 
 func writeInline(id namespace.Inode, off int64, data string) wire.Command {
@@ -64,8 +64,10 @@ func TestInlineData(t *testing.T) {
 
 func TestInlineIsRefused(t *testing.T) {
 	for name, prepare := range map[string]func(*caller, namespace.Inode){
-		"another writer": func(c *caller, f namespace.Inode) { c.caller(small).expect(0, wire.Command{Op: wire.OpOpen, Inode: f}) },
-		"not the writer": func(c *caller, _ namespace.Inode) { *c = *c.caller(small) },
+		"another writer": func(c *caller, f namespace.Inode) {
+			c.caller(levelSmallFiles).expect(0, wire.Command{Op: wire.OpOpen, Inode: f})
+		},
+		"not the writer": func(c *caller, _ namespace.Inode) { *c = *c.caller(levelSmallFiles) },
 		"chunks": func(c *caller, f namespace.Inode) {
 			c.expect(0, wire.Command{Op: wire.OpSync, Inode: f, Length: 1, Flags: wire.Edited})
 		},
@@ -112,14 +114,14 @@ func TestReleasedClientsNeedChunks(t *testing.T) {
 		q     wire.Query
 		moves bool
 	}{
-		{wire.Query{Path: "/f"}, true}, {wire.Query{POSIX: true, Inode: f, Range: &namespace.Range{End: 1}}, true},
+		{wire.Query{POSIX: true, Inode: f, Range: &namespace.Range{End: 1}}, true},
 		{wire.Query{POSIX: true, Path: "/f"}, false}, {wire.Query{Path: "/", List: true, Count: 9}, false},
 	} {
 		if _, o := c.tryQuery(&tt.q); (o != nil) != tt.moves {
 			t.Errorf("%+v: %+v", tt.q, o)
 		}
 	}
-	if c.caller(initial).obstacleTo(wire.Command{Op: wire.OpOpen, Path: "/f"}) == nil || c.caller(posix).obstacleTo(wire.Command{Op: wire.OpOpen, Inode: f}) == nil {
+	if c.caller(levelInitial).obstacleTo(wire.Command{Op: wire.OpOpen, Path: "/f"}) == nil || c.caller(levelPOSIX).obstacleTo(wire.Command{Op: wire.OpOpen, Inode: f}) == nil {
 		t.Error("a released client may write the chunks of an inline file")
 	}
 	if o := c.obstacleTo(wire.Command{Op: wire.OpOpen, Inode: f}); o != nil {
@@ -160,7 +162,7 @@ func TestWhatRecallsADelegation(t *testing.T) {
 	c := newSmall(t)
 	c.expect(0, wire.Command{Op: wire.OpMknod, Path: "/link", Node: &wire.Node{Kind: namespace.Link, Target: "x/y"}})
 	dir, _ := c.delegate("/x/y")
-	above, other, want := c.stat(dir).Parent, c.caller(posix), &obstacle{delegated: []namespace.Inode{dir}}
+	above, other, want := c.stat(dir).Parent, c.caller(levelPOSIX), &obstacle{delegated: []namespace.Inode{dir}}
 	for _, cmd := range []wire.Command{
 		{Op: wire.OpCreate, Path: "/x/y/new"}, {Op: wire.OpMkdir, Path: "/link/a/b", All: true}, {Op: wire.OpOpen, Path: "/link/f"},
 		{Op: wire.OpRemove, Path: "/x", All: true}, {Op: wire.OpRename, Path: "/x", To: "/z"}, {Op: wire.OpRename, Path: "/link", To: "/x/y/z"},
@@ -244,7 +246,7 @@ func TestMalformedSmallCommands(t *testing.T) {
 		{Op: wire.OpDeferredUnlink}, {Op: wire.OpRevoke}, {Op: wire.OpFinishMove},
 		batch(nil), batch(&overlapping), batch(&wire.Command{Op: wire.OpBatch}), batch(&wire.Command{Op: wire.OpRemove, Path: "/a"}),
 	} {
-		if c.Session, c.Level = 1, small; validate(&c) == nil {
+		if c.Session, c.Level = 1, levelSmallFiles; validate(&c) == nil {
 			t.Errorf("%+v is accepted", c)
 		}
 	}
@@ -262,11 +264,11 @@ func TestFormat8(t *testing.T) {
 		}},
 		{Op: wire.OpBeginMove, Inode: f}, {Op: wire.OpRecall, Inodes: []namespace.Inode{dir}}, {Op: wire.OpConfigure, Edit: &topology.Edit{NoInline: new(true)}},
 	} {
-		cmd.Level = small
+		cmd.Level = levelSmallFiles
 		c.apply(cmd)
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, cmd))
 	}
-	codectest.Lines(t, "testdata/state-8", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, c)))
+	codectest.Lines(t, "testdata/state-8", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, c.State)))
 
 	s, _ := stored(t, 8)
 	r := s.runQuery(&wire.Query{POSIX: true, Path: "/x/small", Data: true, Holder: holder})

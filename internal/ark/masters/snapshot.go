@@ -19,12 +19,10 @@ type view struct {
 }
 
 const (
-	// format is the highest snapshot format. A snapshot uses the lowest that can hold it: its feature level plus one.
-	format = int(topology.MaxLevel) + 1
-	// databaseFormat is the lowest of a database: that of the first release that has one.
-	databaseFormat = int(topology.LevelSharing) + 1
-	// dumpFormat is the first that has the namespace as a dump of its database.
-	dumpFormat = int(topology.LevelDatabase) + 1
+	// format is the highest snapshot format. A snapshot has that of its feature level, which is one higher, but at least
+	// minFormat.
+	format    = int(topology.MaxLevel) + 1
+	minFormat = int(topology.MinLevel) + 1
 )
 
 // snapshotHeader begins a snapshot; the sessions and the namespace follow.
@@ -43,7 +41,10 @@ type snapshotHeader struct {
 }
 
 func (v *value) header() snapshotHeader {
-	return snapshotHeader{v.cluster, v.lastSession, v.files, v.reservedUntil, len(v.sessions), int(v.cluster.Level) + 1, v.lineage, v.written().Len(), v.extraLeaseMs, v.evicted}
+	return snapshotHeader{
+		v.cluster, v.lastSession, v.files, v.reservedUntil, len(v.sessions),
+		max(int(v.cluster.Level)+1, minFormat), v.lineage, v.written().Len(), v.extraLeaseMs, v.evicted,
+	}
 }
 
 // value returns a state without sessions and without a namespace.
@@ -85,12 +86,8 @@ func (v view) WriteTo(w io.Writer) (int64, error) {
 			err = out.Write(v.sessions[id])
 		}
 	}
-	switch {
-	case err != nil:
-	case h.Format >= dumpFormat:
+	if err == nil {
 		err = v.names.Dump(out)
-	default:
-		err = writeParts(v.names, out.Write)
 	}
 	return out.N, err
 }

@@ -10,7 +10,9 @@ import (
 // serveStatFS replies with the total and free space for files.
 func serveStatFS(m *Master, r *wire.Request) error {
 	var q wire.SpaceRequest
-	_ = r.Decode(&q) // clients up to version 0.3.0 send nothing
+	if r.Decode(&q) != nil {
+		return errOldClient
+	}
 	if err := m.requireOwn(q.FileSystem); err != nil {
 		return err
 	}

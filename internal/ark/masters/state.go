@@ -32,7 +32,6 @@ type State struct {
 	recalled      chan struct{} // closed when namespace.Tree.Recalls changes
 	leaseRecalled chan struct{} // closed when namespace.Leases.LastRecall changes
 	layouts       layouts
-	unmapped      uint64               // commands from clients that do not report written ranges
 	unwritableAt  time.Time            // when an unwritable chain last changed; not replicated
 	lastActive    map[uint64]time.Time // when each session last had a command applied; not replicated
 	uptime        uptime               // not replicated
@@ -66,12 +65,8 @@ type session struct {
 	Seen int64                  `cbor:"2,keyasint"` // time of its last command, in milliseconds
 	Last map[uint32]lastCommand `cbor:"3,keyasint,omitempty"`
 
-	// These need topology.LevelPOSIX.
-
 	Lease int64 `cbor:"4,keyasint,omitempty"` // cluster time until which storage accepts its writes
 	Ended bool  `cbor:"5,keyasint,omitempty"` // some of its files are still to be closed
-
-	// These need topology.LevelSharing.
 
 	Peer       wire.Peer        `cbor:"6,keyasint,omitzero"`
 	Client     *wire.ClientInfo `cbor:"7,keyasint,omitempty"` // as last reported; it is not modified
@@ -124,14 +119,14 @@ func (s *State) Apply(c replica.Command) (result any) {
 	if cmd.Level > topology.MaxLevel {
 		return s.halt(fmt.Errorf("it has feature level %d", cmd.Level))
 	}
-	if s.cluster.Level >= topology.LevelIntegrity && s.lineage.Term != c.Term {
+	if s.tracksLineage() && s.lineage.Term != c.Term {
 		s.lineage.Term, s.lineage.TermBegan = c.Term, s.lineage.WrittenBy
 		s.skipTo(uint64(c.TimeMs))
 	}
 	before, recalls, lastRecall := s.cluster, s.names.Recalls(), s.nameLeases().LastRecall()
 	s.uptime.tick()
 	s.storage.unflushed++
-	d := newTxn(s, &c).applyOnce(&cmd)
+	d := newTxnAsLogged(s, &c).applyOnce(&cmd)
 	if s.cluster.Rev != before.Rev {
 		if s.clusterChanged != nil {
 			s.clusterChanged(before, s.cluster)
@@ -151,7 +146,7 @@ func (s *State) Apply(c replica.Command) (result any) {
 func (t txn) applyOnce(c *wire.Command) any {
 	s, now := t.State, t.logged()
 	if c.Session == 0 {
-		return t.do(c)
+		return t.doAsLogged(c)
 	}
 	v := s.sessions[c.Session]
 	if v == nil || v.Evicted || v.Ended && c.Op != wire.OpCloseSession || !v.admits(c) {
@@ -172,7 +167,7 @@ func (t txn) applyOnce(c *wire.Command) any {
 		return &obstacle{leased: recalled}
 	}
 	v.describe(c, now)
-	d := t.do(c)
+	d := t.doAsLogged(c)
 	if v.Last == nil {
 		v.Last = make(map[uint32]lastCommand)
 	}

@@ -164,9 +164,9 @@ func TestSessionEnds(t *testing.T) {
 	if a := h.runQuery(&wire.Query{Path: "/placed"}); a.Error != 0 || a.Attr.Open != 0 {
 		t.Errorf("%+v", a)
 	}
-	for i, want := range []namespace.Error{0, namespace.NotFound} {
-		if a := h.runQuery(&wire.Query{Inode: temps[i].ID}); a.Error != want {
-			t.Errorf("file %d: %+v", i, a)
+	for i, want := range []error{nil, namespace.NotFound} {
+		if _, err := h.statWithoutPins(temps[i].ID); err != want {
+			t.Errorf("file %d: %v", i, err)
 		}
 	}
 	if d := h.do(&wire.Command{Op: wire.OpLinkTemp, Session: other, Seq: 1, Inode: temps[1].ID, Path: "/late"}); d.Error != namespace.NotFound {

@@ -141,9 +141,7 @@ func (s *State) save() error {
 		return err // the state may include a part of a batch
 	}
 	st, b := &s.storage, s.storage.db.NewBatch()
-	h := s.header()
-	h.Format = max(h.Format, databaseFormat)
-	b.Set(headerKey, codec.Append(nil, h))
+	b.Set(headerKey, codec.Append(nil, s.header()))
 	b.Set(markKey, st.mark)
 	for id := range st.sessions {
 		if s.sessions[id] == nil {

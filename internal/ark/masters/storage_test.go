@@ -14,7 +14,6 @@ import (
 	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -78,7 +77,7 @@ func TestFormat7(t *testing.T) {
 	var session, seq uint64
 	do := func(c wire.Command) *wire.Result {
 		t.Helper()
-		if c.Level, c.Session = topology.LevelDatabase, session; session != 0 {
+		if c.Level, c.Session = levelDatabase, session; session != 0 {
 			seq++
 			c.Seq = seq
 		}
@@ -98,7 +97,7 @@ func TestFormat7(t *testing.T) {
 	do(wire.Command{Op: wire.OpSetXattr, Inode: f, Name: "user.a"})
 	do(lockAll(f))
 	do(pin(f))
-	codectest.Lines(t, "testdata/state-7", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, h)))
+	codectest.Lines(t, "testdata/state-7", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, h.State)))
 
 	s, _ := stored(t, 7)
 	if a, err := s.names.Resolve(namespace.Root, "/l"); err != nil || a != h.stat(f) ||
@@ -133,11 +132,11 @@ func TestFailedDatabaseAnswersNothing(t *testing.T) {
 		},
 	} {
 		for kind, request := range map[wire.Kind]any{
-			wire.KindQuery:   &wire.Query{Path: "/"},
+			wire.KindQuery:   &wire.Query{Path: "/", POSIX: true},
 			wire.KindLookups: &wire.LookupsRequest{Queries: []*wire.Query{{Path: "/", POSIX: true}}},
 		} {
 			m, link := startMaster(t)
-			if code(t, link, wire.KindCommand, &wire.Command{Op: wire.OpOpenSession}) != 99 || code(t, link, kind, request) != 99 {
+			if code(t, link, wire.KindCommand, &wire.Command{Op: wire.OpOpenSession, Client: &wire.ClientInfo{}}) != 99 || code(t, link, kind, request) != 99 {
 				t.Fatalf("request %d is refused by a healthy server", kind)
 			}
 			fail(m.state)

@@ -32,7 +32,7 @@ func plan(t *testing.T, servers, disks int, level uint16) planned {
 	}
 	s.cluster.Level = level
 	c, _, err := p.firstChains(s.cluster.Servers)
-	if level < topology.LevelStriping { // the releases of those levels began with plain tables
+	if level < topology.MinLevel { // the releases of those levels began with plain tables
 		c.Tables, err = plainTables(s.cluster.Servers, chainsPerDisk, copies, rand.New(rand.NewPCG(1, 1)))
 	}
 	must(t, err)
@@ -51,12 +51,11 @@ func (p planned) run(t *testing.T, c *wire.Command) {
 	}
 }
 
-// nextTable adds the next table, or raises the level if that is waited for. It reports whether that has new chains.
+// nextTable adds the next table, as a leader of the cluster's level does. It reports whether that has new chains.
 func (p planned) nextTable(t *testing.T, lost tableEvidence) bool {
 	c, chains := nextTable(&p.cluster, lost)
-	if c == nil {
-		p.cluster.Level = topology.LevelStriping
-		return false
+	if have := len(p.cluster.Chains); p.cluster.Level < topology.MinLevel {
+		c, chains = &wire.Command{Op: wire.OpAddTables, Count: have}, min(have, namespace.MaxStripe)
 	}
 	if chains > 0 {
 		one := []topology.Slot{topology.SlotOf(1, 0), topology.SlotOf(2, 0), topology.SlotOf(3, 0)}
@@ -89,12 +88,12 @@ func (p planned) balance(files, chunks, stride int) float64 {
 }
 
 func TestFilesUseAllDisks(t *testing.T) {
-	for _, level := range []uint16{topology.LevelSharing, topology.LevelStriping} {
+	for _, level := range []uint16{levelSharing, topology.MinLevel} {
 		for _, size := range [][2]int{{3, 8}, {7, 4}} {
 			p := plan(t, size[0], size[1], level)
 			chains := p.cluster.Chains
-			p.cluster.Level = topology.LevelStriping
-			if level < topology.LevelStriping && p.nextTable(t, tableEvidence{}) {
+			p.cluster.Level = topology.MinLevel
+			if level < topology.MinLevel && p.nextTable(t, tableEvidence{}) {
 				t.Fatal("an upgrade has added chains")
 			}
 			if &chains[0] != &p.cluster.Chains[0] {
@@ -113,7 +112,7 @@ func TestFilesUseAllDisks(t *testing.T) {
 // disks whose loss loses a chain.
 func TestFirstChains(t *testing.T) {
 	const servers = 6
-	p, used := plan(t, servers, 2, topology.LevelStriping), make(map[uint16]int)
+	p, used := plan(t, servers, 2, topology.MinLevel), make(map[uint16]int)
 	for i, c := range p.cluster.Chains {
 		on := make(map[uint16]bool)
 		for _, m := range c.Members {
@@ -132,7 +131,7 @@ func TestFirstChains(t *testing.T) {
 }
 
 func TestFullDiskIsLeftOut(t *testing.T) {
-	p := plan(t, 3, 4, topology.LevelStriping)
+	p := plan(t, 3, 4, topology.MinLevel)
 	p.cluster.Apply(&topology.Edit{Full: map[topology.Slot]bool{topology.SlotOf(2, 1): true}})
 	if got := p.balance(100, 6, 1); got > 0.75 || got < 0.5 {
 		t.Errorf("the balance is %.2f, with three quarters of the disks", got)
@@ -144,19 +143,17 @@ func TestRestoreRecreatesTables(t *testing.T) {
 	const steps = 4
 	for disks := 1; disks <= 2; disks++ {
 		for upgradeAt := range steps {
-			p := plan(t, 3, disks, topology.LevelSharing)
+			p := plan(t, 3, disks, levelSharing)
 			var backups []topology.Cluster
 			for step := range steps {
 				if backups = append(backups, p.cluster); step == upgradeAt {
-					p.cluster.Level = topology.LevelStriping
+					p.cluster.Level = topology.MinLevel
 				}
 				p.nextTable(t, tableEvidence{})
 			}
 			want, lost := p.cluster.Tables, tableEvidence{len(p.cluster.Chains), p.cluster.PlainChains()}
 			for at, backup := range backups {
-				if at%2 == 0 { // otherwise the level rises as late as possible
-					backup.Level = topology.LevelStriping
-				}
+				backup.Level = topology.MinLevel
 				for p.cluster = backup; len(p.cluster.Tables) < len(want); {
 					p.nextTable(t, lost)
 				}
@@ -174,7 +171,7 @@ func TestRestoreRecreatesTables(t *testing.T) {
 func TestFormat11(t *testing.T) {
 	c := newRecovering(t)
 	c.timeline = c.fork(0)
-	c.apply(&wire.Command{Op: wire.OpUpgrade, Level: striping, ID: 77})
+	c.apply(&wire.Command{Op: wire.OpUpgrade, Level: topology.MinLevel, ID: 77})
 	create := wire.Command{Op: wire.OpCreateAt, Dir: namespace.Root, Name: "cut", Node: &wire.Node{}}
 	file := c.expect(0, create).ID
 	var b strings.Builder
@@ -187,13 +184,13 @@ func TestFormat11(t *testing.T) {
 		{Op: wire.OpTruncate, Inode: file, Length: 500},
 		{Op: wire.OpTruncate, Inode: file, Length: 5},
 	} {
-		if cmd.Level = striping; cmd.Inode != 0 {
+		if cmd.Level = topology.MinLevel; cmd.Inode != 0 {
 			cmd.Session, cmd.Seq = c.id, c.seq+1+uint64(i)
 		}
 		c.apply(cmd)
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, cmd))
 	}
-	codectest.Lines(t, "testdata/state-11", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, c)))
+	codectest.Lines(t, "testdata/state-11", fmt.Sprintf("%s%x\n", &b, snapshotOfLevel(t, c.State)))
 
 	s, _ := stored(t, 11)
 	a, err := s.names.Stat(file)

@@ -158,15 +158,13 @@ func (v *surveyor) noInline(f *topology.Cluster, copies int) string {
 		return !isListed && !slices.Contains(voters, s.ID) && !s.IsRemoved()
 	}
 	switch {
-	case f.Level < topology.LevelSmallFiles:
 	case f.Policy.Inline < 0:
 		return "the inline size is 0"
 	case cmp.Or(len(voters), len(listed), 1) < copies:
 		return "there are fewer metadata servers than replicas"
 	case state.contentsAt(0).Inline().Bytes() >= MaxInlineBytes || slices.ContainsFunc(voters, isTight):
 		return "the metadata servers have no room for their data"
-	case f.Level >= topology.LevelStriping && f.Policy.Inline == 0 && len(voters) > 0 &&
-		slices.ContainsFunc(f.Servers, onlyStores):
+	case f.Policy.Inline == 0 && len(voters) > 0 && slices.ContainsFunc(f.Servers, onlyStores):
 		return "the cluster has further storage servers; see gopherwood ark config --inline-size"
 	}
 	return ""
@@ -283,11 +281,9 @@ func (s *survey) edit() *topology.Edit {
 			e.Lost[d.Slot] = true
 		}
 	}
-	if s.cluster.Level >= topology.LevelBuffered {
-		s.editSpace(e)
-	}
+	s.editSpace(e)
 	for _, d := range s.disks {
-		if d.avoided != d.Avoided && s.cluster.Level >= topology.LevelRecovery {
+		if d.avoided != d.Avoided {
 			if e.Avoided == nil {
 				e.Avoided = make(map[topology.Slot]bool)
 			}

@@ -102,7 +102,7 @@ func (s *State) pinsPromptly() bool {
 			return false
 		}
 	}
-	return s.cluster.Level >= leasing
+	return s.cluster.Level >= topology.LevelLeases
 }
 
 // age adds a view if it is time for one, and drops those that a later one replaces.
@@ -192,7 +192,7 @@ func (s *sweeper) collect(ctx context.Context, batch func(namespace.Inode) ([]na
 	if err != nil || f.Epoch != s.epoch {
 		return 0, err
 	}
-	if files, err = s.markForGC(ctx, &f, files); err != nil {
+	if files, err = s.markForGC(ctx, files); err != nil {
 		return 0, err
 	}
 	if purged := s.purge(ctx, &f, files); len(purged) > 0 {
@@ -202,11 +202,8 @@ func (s *sweeper) collect(ctx context.Context, batch func(namespace.Inode) ([]na
 }
 
 // markForGC marks the files that no reader has pinned, so that none can pin them any more, and returns them.
-func (s *sweeper) markForGC(ctx context.Context, f *topology.Cluster, files []namespace.Attr) ([]namespace.Attr, error) {
-	if f.Level < topology.LevelPOSIX {
-		return files, nil
-	}
-	cmd := &wire.Command{Op: wire.OpMarkForGC, Level: topology.LevelPOSIX}
+func (s *sweeper) markForGC(ctx context.Context, files []namespace.Attr) ([]namespace.Attr, error) {
+	cmd := &wire.Command{Op: wire.OpMarkForGC}
 	for i := range files {
 		if s.pendingChains[files[i].ID] == nil {
 			cmd.Inodes = append(cmd.Inodes, files[i].ID)
@@ -265,7 +262,7 @@ func chainsOf(f *topology.Cluster, a *namespace.Attr) (chains []uint32) {
 		return nil
 	}
 	table, n := f.Tables[a.Layout.Table].Chains, uint64(a.Layout.Stripe)
-	if size := uint64(a.Layout.ChunkBytes); unrestored && (a.Sealed || f.Level >= topology.LevelStriping) {
+	if size := uint64(a.Layout.ChunkBytes); unrestored {
 		n = min(n, (uint64(a.Extent())+size-1)/size)
 	}
 	for i := range n {

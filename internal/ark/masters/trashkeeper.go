@@ -124,7 +124,7 @@ func (k *trashKeeper) drop(ctx context.Context, items []wire.TrashItem, fate nam
 	aged := sort.Search(len(items), func(i int) bool { return items[i].ID.Seq > k.aged })
 	for _, part := range [][]wire.TrashItem{items[:aged], items[aged:]} {
 		for some := range slices.Chunk(part, wire.MaxItems) {
-			c := &wire.Command{Op: wire.OpDropTrash, Level: recovery, Items: some, Fate: fate}
+			c := &wire.Command{Op: wire.OpDropTrash, Items: some, Fate: fate}
 			c.All = some[0].ID.Seq <= k.aged
 			if _, err := k.l.call(ctx, c); err != nil {
 				return err

@@ -118,7 +118,7 @@ func (p *trimPlan) pass(ctx context.Context, rank int) (next int, err error) {
 			}
 		}
 		if more = len(trees) > 0; more {
-			_, err = p.k.l.call(ctx, &wire.Command{Op: wire.OpRestore, Level: sharing, Items: trees})
+			_, err = p.k.l.call(ctx, &wire.Command{Op: wire.OpRestore, Items: trees})
 			p.v.release()
 			p.v = p.k.l.m.state.read()
 		}

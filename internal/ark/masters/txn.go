@@ -19,13 +19,8 @@ type txn struct {
 	ahead int64 // by which a wrong clock has left the log's time ahead of that
 }
 
-// newTxn takes the times of files from the leader's clock, which recovers from having been ahead. Earlier feature
-// levels take the log's time, which then stands still.
+// newTxn takes the times of files from the leader's clock, which recovers from having been ahead.
 func newTxn(s *State, c *replica.Command) txn {
-	recovers := s.cluster.Level >= topology.LevelRecovery
-	if namespace.RecoveryOf(s.names).Enable(recovers); !recovers {
-		return txn{State: s, now: c.TimeMs}
-	}
 	now := cmp.Or(c.ClockMs, c.TimeMs)
 	return txn{s, now, c.TimeMs - now}
 }
@@ -42,21 +37,18 @@ func (t txn) do(c *wire.Command) *wire.Result {
 	case op.effect == addsFiles && t.cluster.MetadataFull:
 		return &wire.Result{Error: namespace.NoSpace}
 	}
-	t.trash().SetRemover(t.removerOf(c), t.cluster.Level >= leasing)
+	t.trash().SetRemover(t.removerOf(c), t.cluster.Level >= topology.LevelLeases)
 	d := op.apply(t, c)
-	if d.Error == namespace.OverQuota {
-		d.Text = d.Error.Error() // for older clients
-	}
 	if d.Error != 0 || d.Text != "" {
 		return d
 	}
 	if len(d.Files) > 0 && d.Files[0].Kind == namespace.File {
 		d.Room = t.roomOf(d.Files[0].ID)
 	}
-	if op.effect >= changesFiles && c.Session != 0 && t.cluster.Level >= topology.LevelIntegrity {
+	if op.effect >= changesFiles && c.Session != 0 {
 		t.lineage.Changes++
 	}
-	if op.effect >= usesFiles && (c.Session != 0 || op.from&fromLeader != 0) && t.cluster.Level >= topology.LevelBuffered {
+	if op.effect >= usesFiles && (c.Session != 0 || op.from&fromLeader != 0) {
 		t.noteUse(c, d)
 	}
 	return d
@@ -72,9 +64,7 @@ func (t txn) noteUse(c *wire.Command, d *wire.Result) {
 	}
 	logged := (t.logged() + 1) * microseconds
 	t.lineage.WrittenBy = max(t.lineage.WrittenBy, logged, min(c.Time, max(t.reservedUntil, logged)+maxWriterLead.Microseconds()))
-	if c.Level >= topology.LevelBuffered {
-		d.After = t.lineage.WrittenBy + 1
-	}
+	d.After = t.lineage.WrittenBy + 1
 }
 
 func (t txn) contents() namespace.Contents {
@@ -88,7 +78,7 @@ func (v *value) contentsAt(now int64) namespace.Contents {
 	stamp := max(uint64(now), v.cluster.Epoch*1000) * microseconds
 	return namespace.Contents{
 		Tree: v.names, Now: now, Stamp: stamp, Epoch: v.cluster.Epoch,
-		Reaches: v.cluster.Level >= topology.LevelStriping,
+		Reaches: v.recordsReach(),
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 func TestRoutingUpdatesAreEncodedOnce(t *testing.T) {
 	older := topology.Cluster{ID: 7, Rev: 2, Chains: []topology.Chain{{Version: 1, Rev: 1}, {ID: 1, Version: 1, Rev: 2}}}
 	newer := older
-	newer.UpdateChain(topology.Chain{Version: 2}, 0)
+	newer.UpdateChains([]topology.Chain{{Version: 2}}, 0)
 	var u updates
 	for _, q := range []struct {
 		cluster topology.Cluster

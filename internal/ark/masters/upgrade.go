@@ -9,22 +9,35 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
+// leaveOldLevel raises the feature level to topology.MinLevel, before the leader does anything else. It waits for no
+// server, because all that may connect support that level.
+func (l *leader) leaveOldLevel() error {
+	f, _ := l.m.state.currentCluster()
+	if f.Level >= topology.MinLevel {
+		return nil
+	}
+	return l.raiseLevel(&f, topology.MinLevel)
+}
+
 // upgrade raises the feature level when all servers support a higher one.
 func (l *leader) upgrade() {
 	f, _ := l.m.state.currentCluster()
-	if f.Level >= topology.MaxLevel || !l.upgradable(&f, topology.MaxLevel) || l.rolledBack.Load() {
-		return
+	if f.Level < topology.MaxLevel && l.upgradable(&f, topology.MaxLevel) && !l.rolledBack.Load() {
+		_ = l.raiseLevel(&f, topology.MaxLevel) // the next round tries again
 	}
-	l.mu.Lock()
-	l.upgrading = true
-	l.mu.Unlock()
-	_, err := l.call(l.term.Context(), &wire.Command{
-		Op: wire.OpUpgrade, Level: topology.MaxLevel, ID: l.ensemble.id, Until: l.m.cfg.Trash.Milliseconds(),
-		Mode: l.rootMode(&f, topology.MaxLevel),
-	})
+}
+
+func (l *leader) raiseLevel(f *topology.Cluster, level uint16) error {
+	c := &wire.Command{Op: wire.OpUpgrade, Level: level, Until: l.m.cfg.Trash.Milliseconds(), Mode: l.rootMode(f, level)}
+	if !l.rolledBack.Load() { // restored metadata has to remain recognizable until its new epoch
+		c.ID = l.ensemble.id
+	}
+	_, err := l.call(l.term.Context(), c)
 	if err == nil && len(f.Tables) > 0 {
-		l.m.cfg.Logger.Info("all servers are upgraded; earlier versions can no longer open their data", "feature_level", topology.MaxLevel)
+		l.m.cfg.Logger.Info("the cluster is upgraded; versions without this feature level can no longer open its data",
+			"feature_level", level)
 	}
+	return err
 }
 
 // rootMode returns the mode that a change of the feature level gives an untouched root, or 0. A cluster with TLS and
@@ -37,17 +50,16 @@ func (l *leader) rootMode(f *topology.Cluster, level uint16) uint32 {
 	return namespace.SharedRootMode
 }
 
-// upgradable reports whether every required server is running and supports a feature level.
+// upgradable reports whether every required server is running and supports a feature level. The members of the
+// metadata group announce theirs through the replica, and the other servers in their heartbeats.
 func (l *leader) upgradable(f *topology.Cluster, level uint16) bool {
-	needed := make(map[uint16]bool)
-	for _, m := range l.m.r.Status().Members {
-		needed[m.ServerID] = true
-	}
-	if len(needed) == 0 {
+	members := l.m.r.Status().Members
+	if len(members) == 0 {
 		return false // the replica has not answered
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	needed := make(map[uint16]bool)
 	if l.newest.level < level { // otherwise all had been upgraded after the backup
 		for i := range f.Chains {
 			for _, m := range f.Chains[i].Members {
@@ -61,6 +73,14 @@ func (l *leader) upgradable(f *topology.Cluster, level uint16) bool {
 		}
 	}
 	maps.DeleteFunc(needed, func(id uint16, _ bool) bool { return l.seen[id].up() && l.seen[id].level >= level })
+	for _, m := range members {
+		delete(needed, m.ServerID)
+	}
+	for _, m := range members { // a server may be listed twice while it is replaced
+		if !m.Announced || m.Version < uint64(level) {
+			needed[m.ServerID] = true
+		}
+	}
 	l.upgradeWaits = slices.Sorted(maps.Keys(needed))
 	return len(needed) == 0
 }

@@ -33,7 +33,7 @@ func checkFields(c *wire.Command) error {
 	if c.Channel >= MaxChannels || c.Count > MaxTempFiles || c.Length < 0 {
 		return wire.Refused(wire.Invalid, "channel %d, count %d or length %d is out of range", c.Channel, c.Count, c.Length)
 	}
-	if need := levelOf(c); c.Level < need {
+	if need := c.NeededLevel(); need > max(c.Level, topology.MinLevel) {
 		return wire.Refused(wire.Invalid, "command %d uses feature level %d, but declares level %d", c.Op, need, c.Level)
 	}
 	if c.Set != nil && !c.Set.Valid() {
@@ -50,35 +50,6 @@ func checkFields(c *wire.Command) error {
 
 func errUnsupported(c *wire.Command) error {
 	return wire.Refused(wire.Unknown, "the metadata servers do not support command %d; is the client a newer version?", c.Op)
-}
-
-// levelOf returns the lowest feature level at which every server applies a client's command in the same way.
-func levelOf(c *wire.Command) uint16 { return max(operations[c.Op].level, levelOfFields(c)) }
-
-func levelOfFields(c *wire.Command) uint16 {
-	switch {
-	case c.Leases != nil, c.Edit != nil && c.Edit.Access != nil, c.Client != nil && c.Client.Prompt:
-		return topology.LevelLeases
-	case c.Edit != nil && c.Edit.Policy != nil && c.Edit.Policy.Inline != 0:
-		return topology.LevelStriping
-	case c.Flags >= wire.Owned, c.Fate != 0, c.Op == wire.OpRestore && (c.All || c.Replace), c.Checked != nil,
-		c.Edit != nil && (c.Edit.Avoided != nil || c.Edit.Denied != nil):
-		return topology.LevelRecovery
-	case c.By != nil, c.Client != nil, c.Quota != nil, c.Items != nil, c.Peer != nil, c.Clock != 0:
-		return topology.LevelSharing
-	case c.Flags >= wire.Delegate, c.Data != nil, c.Holder != 0, c.Batch != nil, c.At != 0, c.Edit != nil && c.Edit.NoInline != nil:
-		return topology.LevelSmallFiles
-	case c.Flags&wire.Buffered != 0, c.Time != 0, c.Edit != nil && (c.Edit.Full != nil || c.Edit.MetadataFull != nil):
-		return topology.LevelBuffered
-	case c.Dir != 0, c.ToDir != 0, c.Name != "", c.ToName != "", c.Flags != 0, c.Bytes != 0, c.Value != "", c.Lock != nil, c.OpenFiles != nil,
-		c.Set != nil && (c.Set.Accessed != nil || c.Set.AccessedNs != 0):
-		return topology.LevelPOSIX
-	case c.Next != nil, c.Edit != nil, c.Tables != nil, c.Server != nil && (c.Server.Rack != "" || c.Server.Usage != nil):
-		return topology.LevelElastic
-	case c.Set != nil, c.Node != nil, c.Replace, c.NoFollow, len(c.Written) > 0:
-		return topology.LevelIntegrity
-	}
-	return topology.LevelInitial
 }
 
 func checkRegisterServer(c *wire.Command) error {

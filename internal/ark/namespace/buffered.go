@@ -2,7 +2,7 @@ package namespace
 
 // A buffered writer sends a file's chunks in parallel, after write(2) has returned. If it fails, the chunks beyond the
 // length can have gaps that are indistinguishable from holes. They are therefore excess: they do not extend the file,
-// and are trimmed as soon as no other writer may have data there. All this needs topology.LevelBuffered.
+// and are trimmed as soon as no other writer may have data there.
 
 // Buffer notes that a session, which has a file open for writing, buffers its writes.
 func (c Contents) Buffer(s Session, id Inode) {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// DirNames keeps each directory's name in its inode, so that its path can be found from its number. It needs
-// topology.LevelSharing; the directories that are older get their names in steps.
+// DirNames keeps each directory's name in its inode, so that its path can be found from its number. Directories
+// from before version 0.4.0 get their names in steps.
 type DirNames struct{ t *Tree }
 
 // DirNamesOf returns the names of a tree's directories.

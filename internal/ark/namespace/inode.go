@@ -78,8 +78,6 @@ type Attr struct {
 	Major      uint32 `cbor:"17,keyasint,omitempty"` // of a device
 	Minor      uint32 `cbor:"18,keyasint,omitempty"`
 
-	// These need topology.LevelPOSIX.
-
 	Accessed    int64  `cbor:"19,keyasint,omitempty"` // with HasAccessed; reads do not change it
 	AccessedNs  uint32 `cbor:"20,keyasint,omitempty"`
 	HasAccessed bool   `cbor:"21,keyasint,omitempty"`
@@ -95,18 +93,16 @@ type Attr struct {
 	Recover  uint64 `cbor:"27,keyasint,omitempty"`
 	Reserved int64  `cbor:"28,keyasint,omitempty"` // end of the ranges that appending writers have reserved
 
-	// These need topology.LevelBuffered.
-
 	Excess     bool        `cbor:"31,keyasint,omitempty"` // a writer that has failed may have left chunks beyond Length
 	AppendLock *AppendLock `cbor:"32,keyasint,omitempty"`
 
-	// These need topology.LevelSmallFiles; see Inline.
+	// These are for small files; see Inline.
 
 	Inline bool   `cbor:"33,keyasint,omitempty"` // the data are in the metadata, and not in chunks
 	Moving uint64 `cbor:"34,keyasint,omitempty"` // if not 0, identifies the move of those data to a chunk
 
 	// Reach, if not 0, is an offset beyond which the file has no chunks but those within its length. It is recorded
-	// when a truncation or a failed writer leaves such chunks. It needs topology.LevelStriping.
+	// when a truncation or a failed writer leaves such chunks.
 	Reach int64 `cbor:"35,keyasint,omitempty"`
 
 	// These need topology.LevelLeases.
@@ -173,8 +169,6 @@ const (
 	Loop       // more than MaxFollow symbolic links in a path
 	NotRegular // a special file, where data are needed
 
-	// These need topology.LevelPOSIX.
-
 	Stale       // an inode that was given by number is gone
 	Behind      // the file has been truncated or is unsettled: the writer has to catch up
 	Locked      // by another owner
@@ -182,16 +176,10 @@ const (
 	TooLarge    // a file, or an extended attribute
 	TooMany     // extended attributes or locks
 
-	// This needs topology.LevelBuffered.
-
 	NoSpace // for metadata
-
-	// These need topology.LevelSmallFiles.
 
 	NotInline // the data have to be written to the file's chunks
 	Revoked   // the delegation under which a change was deferred
-
-	// This needs topology.LevelSharing.
 
 	OverQuota
 

@@ -73,8 +73,6 @@ type inode struct {
 	removedAt   int64
 	markedForGC bool
 
-	// These need topology.LevelSharing.
-
 	name    string // of a directory; see DirNames
 	lastDir Inode  // that a regular file was last linked into, or made for
 	trashed uint64 // entries of the trash

@@ -5,7 +5,7 @@ import "iter"
 // EpochShift turns an epoch, or seconds since 1970, into its first inode number.
 const EpochShift = 20
 
-// Legacy reports whether an inode was made at the initial feature level, when numbers were counted from 1.
+// Legacy reports whether an inode was made by version 0.2.0, which counted numbers from 1.
 func (id Inode) Legacy() bool { return id < 1<<48 }
 
 // Recovery has the tree operations for fsck and restores.
@@ -20,7 +20,7 @@ func (r Recovery) Last() Inode { return r.t.totals.Last }
 // Skip leaves all inode numbers up to to unused.
 func (r Recovery) Skip(to Inode) { r.t.totals.Last = max(r.t.totals.Last, to) }
 
-// Enable sets whether the tree behaves as from topology.LevelRecovery on: change times rise although the time has
+// Enable sets whether the tree behaves as from version 0.5.0 on: change times rise although the time has
 // stepped back, and the trash keeps records, and restores nothing where more users could read it.
 func (r Recovery) Enable(on bool) { r.t.recovers = on }
 

@@ -6,7 +6,7 @@ import (
 	"gopherwood/internal/ark/kv"
 )
 
-// Part is one record of a tree in the snapshots below topology.LevelDatabase, which list the written ranges first.
+// Part is one record of a tree in the snapshots of versions up to 0.3.0, which list the written ranges first.
 // Exactly one field is set.
 type Part struct {
 	Last    Inode    `cbor:"1,keyasint,omitempty"` // the highest inode number allocated

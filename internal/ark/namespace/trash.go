@@ -77,7 +77,6 @@ type TrashEntry struct {
 	Counting bool   `cbor:"11,keyasint,omitempty"` // Size and Frees of that tree are not known yet
 	SplitTo  string `cbor:"12,keyasint,omitempty"` // the last name that was split from it
 
-	// These need topology.LevelRecovery.
 	Changed int64 `cbor:"13,keyasint,omitempty"` // the inode's last change before the removal; 0: unknown
 	Fate    Fate  `cbor:"14,keyasint,omitempty"`
 
@@ -265,7 +264,7 @@ func (tr Trash) Forget(id TrashID) {
 }
 
 // Retire takes an entry out of the trash, and reports whether it was there. With a fate, it leaves a record from
-// topology.LevelRecovery on. expired means that the removal is so long ago that no reader can still pin the inode.
+// version 0.5.0 on. expired means that the removal is so long ago that no reader can still pin the inode.
 func (tr Trash) Retire(now int64, id TrashID, expired bool, fate Fate) bool {
 	e, found := tr.kept(id)
 	if !found {

@@ -8,8 +8,6 @@ type Update struct {
 	Modified   *int64  `cbor:"4,keyasint,omitempty"`
 	ModifiedNs uint32  `cbor:"5,keyasint,omitempty"` // with Modified
 
-	// These need topology.LevelPOSIX.
-
 	Accessed   *int64 `cbor:"6,keyasint,omitempty"`
 	AccessedNs uint32 `cbor:"7,keyasint,omitempty"`
 }

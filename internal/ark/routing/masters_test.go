@@ -80,7 +80,7 @@ func TestMastersAreLearned(t *testing.T) {
 		m.expect(c, "nan", context.DeadlineExceeded)
 		m.expect(c, "ann", nil) // the given address stays
 
-		m.members.Store([]uint16(nil)) // an earlier version names none
+		m.members.Store([]uint16(nil)) // a server that has just started names none
 		m.expect(c, "ann", nil)
 		m.expect(c, "nna", nil)
 	})

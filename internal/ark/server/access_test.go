@@ -138,8 +138,8 @@ func TestReaderStaysInItsOwnSession(t *testing.T) {
 			}
 			return d
 		}
-		writer := must(wire.RoleWriter, &wire.Command{Op: wire.OpOpenSession}).Session
-		reader := must(wire.RoleReader, &wire.Command{Op: wire.OpOpenSession}).Session
+		writer := must(wire.RoleWriter, &wire.Command{Op: wire.OpOpenSession, Client: &wire.ClientInfo{}}).Session
+		reader := must(wire.RoleReader, &wire.Command{Op: wire.OpOpenSession, Client: &wire.ClientInfo{}}).Session
 		must(wire.RoleReader, &wire.Command{Op: wire.OpCloseSession, Session: writer, Seq: 9})
 		if d := must(wire.RoleWriter, &wire.Command{Op: wire.OpKeepAlive, Session: writer, Seq: 1}); d.NoSession || d.Text != "" {
 			t.Errorf("after a reader has tried to close the writer's session: %+v", d)

@@ -279,7 +279,6 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 		ManualMembership: true, // a server that is listed for its disks does not get a vote
 		Dial:             env.Dial,
 	}
-	rc.Version = uint64(topology.MaxLevel)
 	rc.RunAs(peer.Service{Program: "ark", Name: s.cfg.ClusterName})
 	rc.JoinOnly(findOldData(&s.cfg))
 	if env.Listen != nil {

@@ -30,7 +30,7 @@ type Backend interface {
 
 // Step makes one attempt at the next step for an unsettled file, and returns the file's new attributes.
 func Step(ctx context.Context, c Backend, a namespace.Attr) (namespace.Attr, error) {
-	cmd := &wire.Command{Op: wire.OpFinishTruncate, Level: topology.LevelPOSIX, Inode: a.ID, Truncations: a.Truncations}
+	cmd := &wire.Command{Op: wire.OpFinishTruncate, Inode: a.ID, Truncations: a.Truncations}
 	var err error
 	if a.TrimTo != 0 {
 		_, err = send(ctx, c, &a, namespace.Range{Start: a.Length, End: a.TrimTo}, false)

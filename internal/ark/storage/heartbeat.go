@@ -90,7 +90,6 @@ func (s *Server) newHeartbeat() *wire.Heartbeat {
 		}
 		sum := d.Summary()
 		p.Changes = max(p.Changes, sum.Witnessed)
-		p.DiskLevel = max(p.DiskLevel, d.level())
 		id := d.identity.Load()
 		if p.PlainChains = max(p.PlainChains, id.PlainChains); id.CopiesAtMs > p.CopiesAtMs {
 			p.Copies, p.CopiesAtMs = id.Copies, id.CopiesAtMs

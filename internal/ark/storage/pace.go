@@ -54,7 +54,7 @@ func (s *shares) count(f *topology.Cluster) {
 		if !ok || m.State != topology.Syncing {
 			continue
 		}
-		for _, source := range f.Sources(&f.Chains[i]) {
+		for _, source := range f.Chains[i].Sources() {
 			from, to := source.Target.Slot(), m.Target.Slot()
 			s.out[from.Server()]++
 			s.in[to.Server()]++

@@ -27,7 +27,7 @@ func newReconciler(d *disk) *reconciler {
 // openStored opens the targets that have data on the disk, whether or not they are in their chains: the leader decides
 // what becomes of them. It does so once, as soon as the disk's format allows.
 func (w *reconciler) openStored() {
-	if w.opened || w.d.level() < topology.LevelElastic {
+	if w.opened || !w.d.recordsDeletions() {
 		return
 	}
 	w.opened = true
@@ -42,17 +42,17 @@ func (w *reconciler) run() {
 	d := w.d
 	for {
 		f, changed := d.s.cfg.Router.Cluster()
-		if f.Level >= topology.LevelIntegrity {
-			err := cmp.Or(d.Upgrade(min(int(f.Level)+1, chunkstore.FormatPOSIX)), d.NoteTopology(&f), w.saveAccess())
+		if f.Level >= topology.MinLevel { // a leader of version 0.5.0 raises it only when all servers are running
+			err := cmp.Or(d.Upgrade(chunkstore.FormatPOSIX), d.NoteTopology(&f), w.saveAccess())
 			if err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 				d.fail(err)
 				return
 			}
 			d.identity.Store(new(d.Identity()))
 			w.openStored()
+			w.discard()
+			w.reconcile(&f)
 		}
-		w.discard()
-		w.reconcile(&f)
 		select {
 		case <-changed:
 		case <-d.discards:
@@ -101,25 +101,15 @@ func (w *reconciler) discard() {
 	}
 }
 
-// level is the highest feature level that the disk has been used at.
-func (d *disk) level() uint16 {
-	switch {
-	case d.identity.Load().Format >= chunkstore.FormatPOSIX:
-		return topology.LevelPOSIX
-	case d.identity.Load().Format >= chunkstore.FormatElastic:
-		return topology.LevelElastic
-	case d.Summary().Upgraded:
-		return topology.LevelIntegrity
-	}
-	return topology.LevelInitial
-}
+// recordsDeletions is false only until the disk is upgraded, which a lack of space can delay.
+func (d *disk) recordsDeletions() bool { return d.identity.Load().Format >= chunkstore.FormatElastic }
 
 // close shuts a target down permanently if the leader has discarded it in its current chain version, and returns that
 // version.
 func (t *target) close() (version uint64, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.discarded == 0 || t.discarded != t.chain.Version || t.disk.level() < topology.LevelElastic {
+	if t.discarded == 0 || t.discarded != t.chain.Version || !t.disk.recordsDeletions() {
 		return 0, false
 	}
 	t.closed = true

@@ -139,7 +139,7 @@ func (d *disk) checkOwner(fileSystem uint64, server uint16) error {
 }
 
 // checkRollback compares a disk with the metadata servers' record of it. A disk that has been rolled back gives up its
-// number: metadata servers of every version then treat it as a replacement, which is refilled and never a source.
+// number: the metadata servers then treat it as a replacement, which is refilled and never a source.
 func (r *registration) checkRollback(d *disk, f *topology.Cluster, mark uint64) {
 	var warning string
 	known, _ := f.Server(d.slot.Server())
@@ -199,7 +199,7 @@ func (r *registration) register(ctx context.Context, f *topology.Cluster) ([]uin
 	}
 	join, done := &wire.Command{Op: wire.OpRegisterServer, Server: &me}, &wire.Result{}
 	if old, known := f.Server(cfg.Server); known && old.IsRemoved() && cfg.DefaultDir && cfg.MasterDir != "" { // it runs only as a metadata server
-		me.Usage, join.Level = slices.Repeat([]topology.Usage{{Mode: topology.Removed}}, len(me.Disks)), topology.LevelElastic
+		me.Usage, join.Level = slices.Repeat([]topology.Usage{{Mode: topology.Removed}}, len(me.Disks)), topology.MinLevel
 	}
 	if err := cfg.Router.Call(ctx, wire.KindCommand, join, done); err != nil {
 		return nil, err

@@ -84,8 +84,7 @@ func (t *target) sendStored(ctx context.Context, link *wire.Link, m *chain.Messa
 	one := stored{t: t, link: link, m: m, deadline: deadline, moves: m.Kind == chain.Copy && next.Joining != 0}
 	one.healing = next.Joining == topology.Heal || known.Replicas() < known.ReplicationFactor()
 	if one.moves {
-		f, _ := t.s.cfg.Router.Cluster()
-		source, ok := t.sources.acquire(ctx, f.Sources(&known))
+		source, ok := t.sources.acquire(ctx, known.Sources())
 		if !ok {
 			return
 		}

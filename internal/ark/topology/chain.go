@@ -54,8 +54,6 @@ type Member struct {
 	// again if the resync is interrupted.
 	WasLast bool `cbor:"5,keyasint,omitempty"`
 
-	// The following fields need LevelElastic.
-
 	// Joining is why the member was added. It is 0 once the member has been up to date.
 	Joining Reason `cbor:"6,keyasint,omitempty"`
 	// Outgoing is why the member is to be removed as soon as enough others are up to date; 0: it stays.
@@ -103,7 +101,7 @@ type Chain struct {
 	Version uint64   `cbor:"2,keyasint"`           // of this list; the first is 1
 	Members []Member `cbor:"3,keyasint"`           // sorted by state; the serving ones from head to tail
 	Rev     uint64   `cbor:"4,keyasint,omitempty"` // of the Cluster that first had this version
-	// Min is how many serving members a write needs; 0, at the initial feature level, stands for 1.
+	// Min is how many serving members a write needs; 0, from version 0.2.0, stands for 1.
 	Min int `cbor:"5,keyasint,omitempty"`
 	// Restored is the version that restored metadata had, until the chain has been reconciled with its disks.
 	Restored uint64 `cbor:"6,keyasint,omitempty"`

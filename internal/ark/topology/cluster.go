@@ -2,7 +2,6 @@ package topology
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 )
@@ -27,7 +26,7 @@ type Server struct {
 	Rev   uint64   `cbor:"4,keyasint"`
 	Level uint16   `cbor:"5,keyasint,omitempty"` // highest feature level that it supports
 
-	// These need LevelElastic, and are changed by [Cluster.Apply] only.
+	// These are changed by [Cluster.Apply] only.
 	Rack  string  `cbor:"6,keyasint,omitempty"`
 	Usage []Usage `cbor:"7,keyasint,omitempty"` // by disk; empty: all are active
 }
@@ -51,24 +50,20 @@ type Cluster struct {
 	Epoch   uint64   `cbor:"8,keyasint,omitempty"` // grows with every restore of the metadata; 0: there was none
 	Policy  Policy   `cbor:"9,keyasint,omitzero"`
 
-	// MetadataFull means that commands which add to the namespace are refused. It needs LevelBuffered.
+	// MetadataFull means that commands which add to the namespace are refused.
 	MetadataFull bool `cbor:"10,keyasint,omitempty"`
 	// Masters are the IDs of the metadata servers. They are only in replies to clients.
 	Masters []uint16 `cbor:"11,keyasint,omitempty"`
-	// NoInline means that the metadata servers accept no further inline data. It needs LevelSmallFiles.
+	// NoInline means that the metadata servers accept no further inline data.
 	NoInline bool `cbor:"12,keyasint,omitempty"`
-	// Denied is nil if no certificate has ever been denied, or in an update that does not change the list. It needs
-	// LevelRecovery.
+	// Denied is nil if no certificate has ever been denied, or in an update that does not change the list.
 	Denied *Denials `cbor:"13,keyasint,omitempty"`
 	// Restores tell storage servers which chunks not to serve. They need LevelLeases.
 	Restores Restores `cbor:"14,keyasint,omitempty"`
 }
 
-// The reasons to refuse a server.
-var (
-	ErrForeign   = errors.New("the disk belongs to another file system")
-	ErrDiskCount = fmt.Errorf("a server has 1 to %d disks", MaxDisks)
-)
+// ErrDiskCount refuses a server with too few or too many disks.
+var ErrDiskCount = fmt.Errorf("a server has 1 to %d disks", MaxDisks)
 
 // Join registers or updates a server, and returns the numbers of its disks. A 0 in s.Disks is a new disk. A removed
 // server that reports itself as removed stays removed, even with new disks.
@@ -81,13 +76,8 @@ func (f *Cluster) Join(s Server) ([]uint64, error) {
 	}
 	staysRemoved := s.IsRemoved()
 	s.Disks, s.Rack, s.Usage = slices.Clone(s.Disks), "", nil
-	if f.Level >= LevelIntegrity { // the disks may be newer than restored metadata
-		f.Disks = max(f.Disks, slices.Max(s.Disks))
-	}
+	f.Disks = max(f.Disks, slices.Max(s.Disks)) // the disks may be newer than restored metadata
 	for i, n := range s.Disks {
-		if n > f.Disks {
-			return nil, ErrForeign
-		}
 		if n == 0 {
 			f.Disks++
 			s.Disks[i] = f.Disks
@@ -168,13 +158,9 @@ func (f *Cluster) DisksInUse(server uint16) (used [MaxDisks]bool) {
 	return used
 }
 
-// UpdateChain installs next if it is the following version of its chain, and reports whether it did. The version is
-// then raised to at least least. See [Coordinator.Decide] for when that is safe.
-func (f *Cluster) UpdateChain(next Chain, least uint64) bool {
-	return f.UpdateChains([]Chain{next}, least)
-}
-
-// UpdateChains is [Cluster.UpdateChain] for several chains, in one revision. It reports whether any changed.
+// UpdateChains installs, in one revision, those of all that are the following versions of their chains, and reports
+// whether there were any. Their versions are then raised to at least least. See [Coordinator.Decide] for when that is
+// safe.
 func (f *Cluster) UpdateChains(all []Chain, least uint64) (changed bool) {
 	for _, next := range all {
 		if int(next.ID) >= len(f.Chains) {

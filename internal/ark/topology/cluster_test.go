@@ -60,7 +60,7 @@ func change(r *rand.Rand, f *Cluster) {
 	default:
 		if n := len(f.Chains); n > 0 {
 			c := f.Chains[r.IntN(n)]
-			f.UpdateChain(Chain{ID: c.ID, Version: c.Version + uint64(r.IntN(3)), Members: []Member{{Target: 1, Incarnation: r.Uint64N(9)}}}, 0)
+			f.UpdateChains([]Chain{{ID: c.ID, Version: c.Version + uint64(r.IntN(3)), Members: []Member{{Target: 1, Incarnation: r.Uint64N(9)}}}}, 0)
 		}
 	}
 }
@@ -117,7 +117,6 @@ func TestJoin(t *testing.T) {
 		{2, "b", []uint64{1, 2}, []uint64{1, 2}, nil, 2}, // it has been started again
 		{2, "c", []uint64{1, 2}, []uint64{1, 2}, nil, 3}, // elsewhere
 		{2, "c", []uint64{1, 0}, []uint64{1, 4}, nil, 4}, // with an empty disk in the place of a lost one
-		{3, "d", []uint64{9}, nil, ErrForeign, 4},
 		{3, "d", nil, nil, ErrDiskCount, 4},
 		{3, "d", make([]uint64, MaxDisks+1), nil, ErrDiskCount, 4},
 	} {
@@ -153,7 +152,7 @@ func TestBootstrap(t *testing.T) {
 			t.Errorf("chain %d is %+v", i, c)
 		}
 	}
-	if f.UpdateChain(Chain{ID: 1, Version: 3}, 0) || f.UpdateChain(Chain{ID: 9, Version: 2}, 0) || !f.UpdateChain(Chain{ID: 1, Version: 2}, 0) || f.UpdateChain(Chain{ID: 1, Version: 2}, 0) {
+	if f.UpdateChains([]Chain{{ID: 1, Version: 3}}, 0) || f.UpdateChains([]Chain{{ID: 9, Version: 2}}, 0) || !f.UpdateChains([]Chain{{ID: 1, Version: 2}}, 0) || f.UpdateChains([]Chain{{ID: 1, Version: 2}}, 0) {
 		t.Error("only the next version is one")
 	}
 }

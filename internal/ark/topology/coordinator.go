@@ -42,8 +42,6 @@ type Times struct {
 type Coordinator struct {
 	// MinCopies is the value for [Chain.Min], in chains with at least that many members.
 	MinCopies int
-	// Elastic means that the cluster is at [LevelElastic].
-	Elastic bool
 	// Policy is the cluster's, with the defaults filled in.
 	Policy Policy
 
@@ -137,9 +135,8 @@ func (j *Coordinator) Decide(now int64, c *Chain) (next Chain, changed bool) {
 		return Chain{}, false
 	}
 	j.applyExclusions(now, c)
-	if next = j.nextVersion(c); j.Elastic {
-		j.adopt(now, &next)
-	}
+	next = j.nextVersion(c)
+	j.adopt(now, &next)
 	m := next.Members
 	latest, gone := j.began-1, j.began-1 // latest report of a live serving member, and latest failure of a serving one
 	for i := range m {
@@ -266,9 +263,7 @@ func (j *Coordinator) admit(now int64, c *Chain) {
 	}
 	h := j.targets[next.Target]
 	next.WasLast = next.State == Last && h.Disk == next.Disk && h.Deleted <= next.Admitted
-	if next.State, next.Disk, next.Incarnation = Syncing, h.Disk, h.Incarnation; j.Elastic {
-		next.Admitted = c.Version
-	}
+	next.State, next.Disk, next.Incarnation, next.Admitted = Syncing, h.Disk, h.Incarnation, c.Version
 }
 
 // resyncPriority orders the members that wait for a resync, lowest first.

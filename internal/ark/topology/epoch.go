@@ -15,10 +15,8 @@ func (f *Cluster) BeginEpoch(epoch uint64) {
 	first := epoch << EpochShift
 	f.Epoch, f.Rev, f.Disks = epoch, max(f.Rev+1, first), max(f.Disks, first)
 	f.Servers, f.Chains = slices.Clone(f.Servers), slices.Clone(f.Chains)
-	if f.Level >= LevelRecovery { // running servers may know a later list
-		a := f.Access()
-		f.Denied = &Denials{f.Rev, a.Denied, a.Cancelled}
-	}
+	a := f.Access()
+	f.Denied = &Denials{f.Rev, a.Denied, a.Cancelled} // running servers may know a later list
 	for i := range f.Servers {
 		f.Servers[i].Rev = f.Rev
 	}

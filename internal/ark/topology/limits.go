@@ -16,7 +16,7 @@ const (
 	MinHealAfterMs, MaxHealAfterMs = 1000, 365 * 24 * 3600_000
 	// MaxInline bounds Policy.Inline, and is its default while only the metadata servers have disks.
 	MaxInline = 16 << 10
-	// DefaultMoveRate is the default of Policy.MoveRate. From LevelStriping on, it applies to each disk.
+	// DefaultMoveRate is the default of Policy.MoveRate. It applies to each disk.
 	DefaultMoveRate = 100 << 20
 	// MinMoveRate and MaxMoveRate bound it.
 	MinMoveRate, MaxMoveRate = 64 << 10, 1 << 40

@@ -24,14 +24,8 @@ func (c *Chain) Joiner() (Member, bool) {
 	return Member{}, false
 }
 
-// Sources returns the members that a new replica of a chain is copied from.
-func (f *Cluster) Sources(c *Chain) []Member {
-	n := c.Serving()
-	if f.Level < LevelStriping {
-		return c.Members[max(0, n-1):n]
-	}
-	return c.Members[:n]
-}
+// Sources returns the members that a new replica is copied from.
+func (c *Chain) Sources() []Member { return c.Members[:c.Serving()] }
 
 // edit proposes the next version of a chain, unless one is proposed already.
 func (j *Coordinator) edit(c *Chain, change func(next *Chain)) (Chain, bool) {
@@ -182,7 +176,7 @@ func (j *Coordinator) adopt(now int64, c *Chain) {
 
 // IsStray reports whether a target that has reported is not in its chain, and may be told so.
 func (j *Coordinator) IsStray(c *Chain, t TargetID) bool {
-	return j.Elastic && j.targets[t] != nil && c.index(t) < 0 && !j.changePending(c)
+	return j.targets[t] != nil && c.index(t) < 0 && !j.changePending(c)
 }
 
 // ShouldDiscard reports whether a stray is to be deleted. One that has never been complete need not wait for full redundancy:

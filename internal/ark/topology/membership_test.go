@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// cluster is one chain at LevelElastic on servers 1 to 6, each with two disks. Running targets report every 10 ms.
+// cluster is one chain on servers 1 to 6, each with two disks. Running targets report every 10 ms.
 type cluster struct {
 	*testing.T
 	j     *Coordinator
@@ -21,11 +21,11 @@ func on(server uint16) TargetID { return TargetOf(0, SlotOf(server, 0)) }
 
 func newCluster(t *testing.T, copies uint16) *cluster {
 	c := &cluster{T: t, up: map[TargetID]*Report{}, slow: map[TargetID]bool{}, stale: map[TargetID]bool{}}
-	c.f.Level = LevelElastic
+	c.f.Level = MinLevel
 	c.elect()
 	var slots []Slot
 	for id := range uint16(6) {
-		if _, err := c.f.Join(Server{ID: id + 1, Disks: []uint64{0, 0}, Level: LevelElastic}); err != nil {
+		if _, err := c.f.Join(Server{ID: id + 1, Disks: []uint64{0, 0}, Level: MinLevel}); err != nil {
 			t.Fatal(err)
 		}
 		if id < copies {
@@ -42,7 +42,7 @@ func newCluster(t *testing.T, copies uint16) *cluster {
 
 func (c *cluster) elect() {
 	c.j = NewCoordinator(Times{Evict: 100, Gather: 200}, c.now)
-	c.j.MinCopies, c.j.Elastic = 2, true
+	c.j.MinCopies = 2
 }
 
 func (c *cluster) chain() *Chain { return &c.f.Chains[0] }
@@ -75,7 +75,7 @@ func (c *cluster) run(ms int64) {
 }
 
 func (c *cluster) take(next Chain, ok bool) {
-	if ok && !c.f.UpdateChain(next, 0) {
+	if ok && !c.f.UpdateChains([]Chain{next}, 0) {
 		c.Fatalf("%+v does not follow %+v", next, c.chain())
 	}
 }
@@ -334,7 +334,7 @@ func TestModesOutlastRestarts(t *testing.T) {
 		6: " [{removed false false false} {active false false false} {active false false false}]",
 	} {
 		s, _ := c.f.Server(id)
-		if _, err := c.f.Join(Server{ID: id, Disks: []uint64{s.Disks[0], 0, 0}, Level: LevelElastic}); err != nil {
+		if _, err := c.f.Join(Server{ID: id, Disks: []uint64{s.Disks[0], 0, 0}, Level: MinLevel}); err != nil {
 			t.Fatal(err)
 		}
 		if s, _ = c.f.Server(id); fmt.Sprint(s.Rack, " ", s.Usage) != want {

@@ -20,12 +20,10 @@ type Policy struct {
 	// CopiesAtMs is when Copies was set. Disks record both, so that restoring older metadata does not delete replicas.
 	CopiesAtMs int64 `cbor:"6,keyasint,omitempty"`
 
-	// These need LevelSharing.
-
 	TrashMs int64 `cbor:"7,keyasint,omitempty"` // for which the trash keeps what is removed; 0: it is off
 	Roles   bool  `cbor:"8,keyasint,omitempty"` // certificates without a role are refused
 
-	// Inline is the size up to which new files are kept in the metadata; negative: none are. It needs LevelStriping.
+	// Inline is the size up to which new files are kept in the metadata; negative: none are.
 	Inline int64 `cbor:"9,keyasint,omitempty"`
 
 	// RolesAtMs is when Roles was set; see [Access]. It needs LevelLeases.
@@ -39,7 +37,7 @@ type Policy struct {
 
 // InlineLimit returns the size up to which the metadata servers now accept a file's data; 0 if they accept none.
 func (f *Cluster) InlineLimit() int64 {
-	if f.Level < LevelSmallFiles || f.NoInline || f.Policy.Inline < 0 {
+	if f.NoInline || f.Policy.Inline < 0 {
 		return 0
 	}
 	return cmp.Or(f.Policy.Inline, MaxInline)
@@ -51,7 +49,7 @@ func (f *Cluster) Settings() Policy {
 	if p.Copies == 0 && len(f.Chains) > 0 {
 		p.Copies = f.Chains[0].ReplicationFactor()
 	}
-	p.PerDisk, p.InlineLimit = p.MoveRate == 0 && f.Level >= LevelStriping, f.InlineLimit()
+	p.PerDisk, p.InlineLimit = p.MoveRate == 0, f.InlineLimit()
 	p.HealAfterMs, p.MoveRate = cmp.Or(p.HealAfterMs, DefaultHealAfterMs), cmp.Or(p.MoveRate, DefaultMoveRate)
 	return p
 }
@@ -79,8 +77,8 @@ func (m Mode) String() string {
 type Usage struct {
 	Mode Mode `cbor:"1,keyasint,omitempty"`
 	Lost bool `cbor:"2,keyasint,omitempty"` // it has been down for longer than Policy.HealAfterMs
-	Full bool `cbor:"3,keyasint,omitempty"` // new files avoid its chains; needs LevelBuffered
-	// Avoided means that new files avoid its chains, because it is slow or can't be reached. It needs LevelRecovery.
+	Full bool `cbor:"3,keyasint,omitempty"` // new files avoid its chains
+	// Avoided means that new files avoid its chains, because it is slow or can't be reached.
 	Avoided bool `cbor:"4,keyasint,omitempty"`
 }
 
@@ -177,14 +175,11 @@ type Edit struct {
 	Modes  map[Slot]Mode     `cbor:"3,keyasint,omitempty"`
 	Lost   map[Slot]bool     `cbor:"4,keyasint,omitempty"`
 
-	// These need LevelBuffered.
-
 	Full         map[Slot]bool `cbor:"5,keyasint,omitempty"`
 	MetadataFull *bool         `cbor:"6,keyasint,omitempty"`
 
-	NoInline *bool `cbor:"7,keyasint,omitempty"` // it needs LevelSmallFiles
+	NoInline *bool `cbor:"7,keyasint,omitempty"`
 
-	// These need LevelRecovery.
 	Avoided map[Slot]bool `cbor:"8,keyasint,omitempty"`
 	Denied  *Denials      `cbor:"9,keyasint,omitempty"` // replaces the list
 

@@ -4,7 +4,8 @@ import (
 	"slices"
 )
 
-// Freshness is what a target's disk shows about how recent its data are. It is zero from servers of the initial level.
+// Freshness is what a target's disk shows about how recent its data are. It is zero for data that only version
+// 0.2.0 has written.
 type Freshness struct {
 	_ struct{} `cbor:",toarray"`
 	// Served is the last version of the chain in which the target was up to date and writes were possible.
@@ -116,9 +117,8 @@ func (j *Coordinator) restartFrom(now int64, c *Chain, source int) {
 	m := &c.Members[source]
 	h := j.targets[m.Target]
 	m.State, m.Disk, m.Incarnation, c.Restored = Serving, h.Disk, h.Incarnation, 0
-	if m.Joining, m.Replaces = 0, 0; j.Elastic {
-		m.Admitted, c.Forked = c.Version, c.Version
-	}
+	m.Joining, m.Replaces = 0, 0
+	m.Admitted, c.Forked = c.Version, c.Version
 }
 
 // demoteStale reports whether the member that serves a read-only chain is behind one that has returned. Its reports are

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Before LevelStriping, every chain is in one table, which is called plain. From then on, each new table lists all
+// Before version 0.5.0, every chain is in one table, which is called plain. From then on, each new table lists all
 // chains, so that a file can use all disks.
 //
 // Clients keep their tables across a restore, and number them in the order of their arrival. A table must therefore

@@ -2,8 +2,6 @@ package wire
 
 import "cmp"
 
-// The records in this file need topology.LevelRecovery.
-
 // BackupPiece is the next part of a metadata backup. One without data ends it.
 type BackupPiece struct {
 	FileSystem uint64 `cbor:"1,keyasint"`

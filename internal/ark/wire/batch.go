@@ -2,8 +2,6 @@ package wire
 
 import "gopherwood/internal/ark/namespace"
 
-// The requests in this file need topology.LevelBatched.
-
 // IsLookup reports whether a query asks for attributes only, so that its result is small.
 func (q *Query) IsLookup() bool { return !q.List && !q.Xattrs && q.Xattr == "" && q.Range == nil }
 

@@ -11,7 +11,7 @@ type Op uint8
 // Client operations. Each of a client's channels numbers its commands and has one in flight at a time, so a retry gets
 // the same result.
 const (
-	OpOpenSession  Op = iota + 1 // opens a session; from topology.LevelSharing on, ID is the client's last one
+	OpOpenSession  Op = iota + 1 // opens a session; ID is the client's last one
 	OpCloseSession               // closes the session and its files
 	OpKeepAlive                  // keeps the session alive
 	OpMkdir                      // creates the directory Path, with its parents if All
@@ -19,21 +19,19 @@ const (
 	OpCreateTemp                 // creates and opens Count unnamed files, like O_TMPFILE
 	OpLinkTemp                   // links the unnamed Inode at Path, replacing an existing file, sets its Length, and closes it
 	OpOpen                       // opens the file at Path
-	OpExtend                     // extends Inode to at least Length, if Truncations is current
+	OpExtend                     // only in old logs: extends Inode to at least Length, if Truncations is current
 	OpClose                      // like OpExtend, and closes the file
 	OpRemove                     // removes Path, recursively if All
 	OpRename                     // renames Path to To
-
-	// These need topology.LevelIntegrity.
 
 	OpMknod   // creates Node at Path, with the attributes in Set
 	OpLink    // creates To as a hard link to Inode, or to Path
 	OpSetAttr // applies Set to Inode, or to Path
 
-	// These need topology.LevelPOSIX. They address inodes by number, and so does OpOpen at that level.
+	// These address inodes by number, and so can OpOpen.
 
 	OpCreateAt        // creates Node as Name in Dir, with Set; Opens also opens it, and without a Name it is unnamed
-	OpLinkAt          // creates Name in Dir as a hard link to Inode; Replace needs topology.LevelBatched
+	OpLinkAt          // creates Name in Dir as a hard link to Inode
 	OpUnlinkAt        // removes Name from Dir; it must be a directory if and only if IsDir
 	OpRenameAt        // renames Name in Dir to ToName in ToDir, with NoReplace or Exchange
 	OpSync            // with Edited, records Length and Written of Inode as of Truncations; then applies Set; Closes closes it
@@ -46,19 +44,13 @@ const (
 	OpSetLock         // acquires Lock, or unlocks its range
 	OpUpdateOpenFiles // like OpKeepAlive, and applies OpenFiles
 
-	// This needs topology.LevelBuffered.
-
 	OpDiscardUnsynced // discards what appender ID wrote or reserved beyond the length of Inode; with MustExist, only existing excess
-
-	// These need topology.LevelSmallFiles.
 
 	OpWriteInline    // puts Data at the ranges Written of Inode, as of Truncations, and applies Set; see namespace.Inline
 	OpBatch          // applies the commands of Batch in order; each has its own result
 	OpDeferredCreate // in a batch: applies Set to the unnamed Inode, and links it as Name in Dir
 	OpDeferredUnlink // in a batch: removes Name from Dir, which must be a link to Inode
 	OpRelease        // in a batch: ends the delegations of Holder for the directories Inodes
-
-	// These need topology.LevelSharing.
 
 	OpSetQuota  // sets the Quota of the directory at Path
 	OpRestore   // takes Items out of the trash; Replace and All are namespace.Restorer's Adopts and Privileged
@@ -71,7 +63,7 @@ const (
 	OpClaimMapped  // claims Inode, which the session uses as shared memory; see namespace.Locks.Claim
 )
 
-// Flags modify commands of topology.LevelPOSIX.
+// Flags modify commands.
 type Flags uint16
 
 // The flags.
@@ -84,13 +76,13 @@ const (
 	Exchange
 	MustExist
 	// Buffered, with OpOpen, OpCreateAt, OpSync and OpReserveAppend, means that the session buffers its writes to the
-	// file. OpReserveAppend then waits until appender ID gets the append lock. It needs topology.LevelBuffered.
+	// file. OpReserveAppend then waits until appender ID gets the append lock.
 	Buffered
 	// Delegate, with OpCreateAt and OpUnlinkAt, asks that Dir be delegated to Holder. It occurs only in logs up to
 	// version 0.5.0: servers clear it.
 	Delegate
 
-	// These need topology.LevelRecovery. They modify the commands that create by path.
+	// These modify the commands that create by path.
 
 	// Owned gives each new inode the attributes in Set, also with OpMkdir and OpCreate.
 	Owned
@@ -117,37 +109,25 @@ const (
 	OpAdoptOrphans                  // links the chunks of Orphans into /lost+found as files
 	OpExtendLeases                  // records that no lease exceeds the usual length by more than Until milliseconds
 
-	// These need topology.LevelElastic.
-
 	OpUpdateChains // installs new versions of the chains in Next
 	OpConfigure    // applies Edit
 	OpAddTables    // adds Tables if there are Count chains; All: disks have reported replicas of them
 
-	// This needs topology.LevelPOSIX.
-
 	OpMarkForGC // marks the removed Inodes that are not open for garbage collection
-
-	// This needs topology.LevelBuffered.
 
 	OpInvalidateCaches // records that chunks were salvaged or promoted; All accepts files that were overwritten after the backup
 
-	// These need topology.LevelSmallFiles. Any metadata server may propose them.
+	// Any metadata server may propose these four.
 
 	OpBeginMove  // freezes the inline data of Inode; the move ID, which has failed, is replaced by one from Time on
 	OpFinishMove // records that the move ID has written the inline data of Inode to its chunk, at Time
 	OpRecall     // recalls the delegations of the directories Inodes
 	OpRevoke     // ends all delegations of the holder of the directory Inode, if that one has the serial number ID
 
-	// These need topology.LevelSharing.
-
 	OpNameDirs // continues to record the names of directories
 	OpCount    // continues to count the usage of the directory Inode; any metadata server may propose it
 
-	// This needs topology.LevelRecovery.
-
 	OpRecordCheck // records Checked
-
-	// This needs topology.LevelStriping.
 
 	OpStripe // is OpAddTables for at most one table, and makes a table of all chains instead
 
@@ -173,9 +153,9 @@ type Command struct {
 	Length      int64           `cbor:"12,keyasint,omitempty"`
 	Truncations uint64          `cbor:"13,keyasint,omitempty"`
 
-	// Level is the feature level that the command needs. It is refused in a cluster with a lower one.
+	// Level is at least NeededLevel, except from version 0.5.0. A cluster with a lower one refuses the command.
 	Level   uint16            `cbor:"14,keyasint,omitempty"`
-	Written []namespace.Range `cbor:"15,keyasint,omitempty"` // with OpExtend, OpClose and OpSync: acknowledged since the last one
+	Written []namespace.Range `cbor:"15,keyasint,omitempty"` // with OpSync: acknowledged since the last one
 
 	Set      *namespace.Update `cbor:"16,keyasint,omitempty"` // attributes to set; see the operations
 	Node     *Node             `cbor:"17,keyasint,omitempty"`
@@ -191,8 +171,6 @@ type Command struct {
 	Value     string           `cbor:"26,keyasint,omitempty"`
 	Lock      *namespace.Lock  `cbor:"27,keyasint,omitempty"`
 	OpenFiles *OpenFileChanges `cbor:"28,keyasint,omitempty"`
-
-	// These need topology.LevelBuffered.
 
 	Time       int64  `cbor:"29,keyasint,omitempty"` // the latest of the sender's writes, in cluster time
 	FileSystem uint64 `cbor:"30,keyasint,omitempty"` // expected ID; 0: any. It is not logged
@@ -213,26 +191,21 @@ type Command struct {
 	Edit   *topology.Edit      `cbor:"43,keyasint,omitempty"`
 	Tables [][][]topology.Slot `cbor:"44,keyasint,omitempty"`
 
-	// These need topology.LevelSmallFiles.
-
 	Data   []byte           `cbor:"45,keyasint,omitempty"`
 	Holder namespace.Holder `cbor:"46,keyasint,omitempty"` // whose delegations need no recall
 	Batch  []*Command       `cbor:"47,keyasint,omitempty"`
 	At     int64            `cbor:"48,keyasint,omitempty"` // in a batch: when the change was deferred, in milliseconds
-
-	// These need topology.LevelSharing.
 
 	By     *namespace.Process `cbor:"49,keyasint,omitempty"` // on whose behalf a mount or an agent sends it
 	Client *ClientInfo        `cbor:"50,keyasint,omitempty"` // with OpOpenSession, OpKeepAlive and OpUpdateOpenFiles
 	Quota  *QuotaChange       `cbor:"51,keyasint,omitempty"`
 	Items  []TrashItem        `cbor:"52,keyasint,omitempty"`
 
-	// The server that receives a command adds these.
+	// The server that receives a command sets these.
 
 	Peer  *Peer `cbor:"53,keyasint,omitempty"` // to OpOpenSession, to a command with Client, and to all of a reader
-	Clock int64 `cbor:"54,keyasint,omitempty"` // the servers' time in milliseconds, while the trash is on
+	Clock int64 `cbor:"54,keyasint,omitempty"` // only in old logs: the time of a removal, in milliseconds
 
-	// These need topology.LevelRecovery.
 	Checked *CheckSummary  `cbor:"56,keyasint,omitempty"`
 	Fate    namespace.Fate `cbor:"55,keyasint,omitempty"` // with the leader's OpDropTrash; none: Items are records
 
@@ -240,6 +213,16 @@ type Command struct {
 
 	Leases  *LeaseChanges         `cbor:"57,keyasint,omitempty"`
 	Expired []namespace.HeldLease `cbor:"58,keyasint,omitempty"`
+}
+
+// NeededLevel returns the lowest feature level, from topology.MinLevel on, at which every server knows the command.
+func (c *Command) NeededLevel() uint16 {
+	switch {
+	case c.Op == OpUpdateLeases, c.Op == OpClaimMapped, c.Op == OpRevokeLeases, c.Leases != nil,
+		c.Edit != nil && c.Edit.Access != nil, c.Client != nil && c.Client.Prompt:
+		return topology.LevelLeases
+	}
+	return topology.MinLevel
 }
 
 // MakesFile reports whether the command creates regular files, which need chains assigned.
@@ -285,22 +268,16 @@ type Result struct {
 	NoSession  bool             `cbor:"8,keyasint,omitempty"` // the session does not exist
 	More       bool             `cbor:"9,keyasint,omitempty"` // OpCloseSession, OpPurgeDir: the command must be repeated; OpSetLock: the owner holds locks on the file
 
-	// These are set at topology.LevelPOSIX.
-
 	Lease  int64             `cbor:"10,keyasint,omitempty"` // cluster time until which the session may write
 	Offset int64             `cbor:"11,keyasint,omitempty"` // of OpReserveAppend
 	Edits  uint64            `cbor:"12,keyasint,omitempty"` // of the file, before OpSync or OpTruncate
 	Inodes []namespace.Inode `cbor:"13,keyasint,omitempty"` // that OpMarkForGC has marked
 
-	// After is a time that the sender's next writes must not precede. It is set at topology.LevelBuffered.
+	// After is a time that the sender's next writes must not precede.
 	After int64 `cbor:"14,keyasint,omitempty"`
-
-	// These are set at topology.LevelSmallFiles.
 
 	Batch []Result `cbor:"15,keyasint,omitempty"` // one for each command of the batch; deferred ones have no Files
 	Grant *Grant   `cbor:"16,keyasint,omitempty"` // nil unless the directory was delegated
-
-	// These are set at topology.LevelSharing.
 
 	Room     *int64               `cbor:"17,keyasint,omitempty"` // bytes by which the first of Files may grow; nil: no quota applies
 	Restored []namespace.Restored `cbor:"18,keyasint,omitempty"` // one for each of Command.Items
@@ -315,18 +292,15 @@ type Query struct {
 	List  bool   `cbor:"2,keyasint,omitempty"`
 	After string `cbor:"3,keyasint,omitempty"` // with List: start after this name
 	Count int    `cbor:"4,keyasint,omitempty"` // with List: maximum number of names
-	// Inode selects an inode by number instead of Path. It is found only while its chunks are certain to exist.
+	// Inode selects an inode by number instead of Path. It is namespace.Stale once it is marked for GC.
 	Inode namespace.Inode  `cbor:"5,keyasint,omitempty"`
 	Range *namespace.Range `cbor:"6,keyasint,omitempty"` // with Inode: asks whether this part of one chunk is a hole
 	// NoFollow returns a symbolic link at the end of Path instead of following it.
 	NoFollow bool `cbor:"7,keyasint,omitempty"`
-	// Special accepts a special file at Path. Without it the result is namespace.NotRegular, because clients of the
-	// initial level would read it as an empty file.
+	// Special accepts a special file at Path. Without it the result is namespace.NotRegular.
 	Special bool `cbor:"8,keyasint,omitempty"`
 
-	// These need topology.LevelPOSIX.
-
-	// POSIX asks for all attributes. Inode is then found until it is marked for GC, and is namespace.Stale afterwards.
+	// POSIX has to be set. A query without it is from version 0.2.0, and is refused.
 	POSIX  bool            `cbor:"9,keyasint,omitempty"`
 	Name   string          `cbor:"10,keyasint,omitempty"` // asks for this entry of the directory Inode
 	Xattr  string          `cbor:"11,keyasint,omitempty"` // asks for the value of this extended attribute
@@ -336,17 +310,15 @@ type Query struct {
 	FileSystem uint64            `cbor:"14,keyasint,omitempty"` // expected ID; 0: any
 	Via        []namespace.Entry `cbor:"15,keyasint,omitempty"` // asks whether these entries still refer to their inodes
 
-	Guards bool `cbor:"16,keyasint,omitempty"` // asks for QueryResult.Guards; it needs topology.LevelBatched
+	Guards bool `cbor:"16,keyasint,omitempty"` // asks for QueryResult.Guards
 
 	// NamesOnly, with List, asks for Inodes and Kinds instead of Attrs.
 	NamesOnly bool `cbor:"17,keyasint,omitempty"`
 
-	// These are ignored below topology.LevelSmallFiles.
-
 	Data   bool             `cbor:"18,keyasint,omitempty"` // asks for the file's inline data
 	Holder namespace.Holder `cbor:"19,keyasint,omitempty"` // whose delegations need no recall
 
-	Room bool `cbor:"20,keyasint,omitempty"` // asks for QueryResult.Room; it needs topology.LevelSharing
+	Room bool `cbor:"20,keyasint,omitempty"` // asks for QueryResult.Room
 
 	// Within, if not 0, is a directory that Path must lead into, or the result is namespace.Outside. It needs
 	// topology.LevelLeases.

@@ -18,11 +18,10 @@ type ManageRequest struct {
 	TrashMs       *int64 `cbor:"10,keyasint,omitempty"` // 0 turns the trash off
 	Roles         *bool  `cbor:"11,keyasint,omitempty"`
 
-	// Deny denies a certificate, and Allow is the key of a denial to cancel. They need topology.LevelRecovery.
+	// Deny denies a certificate, and Allow is the key of a denial to cancel.
 	Deny  *topology.Denial `cbor:"12,keyasint,omitempty"`
 	Allow string           `cbor:"13,keyasint,omitempty"`
 
-	// These need topology.LevelStriping.
 	DefaultRate bool   `cbor:"14,keyasint,omitempty"` // resets the move rate
 	Inline      *int64 `cbor:"15,keyasint,omitempty"` // as in topology.Policy
 

@@ -36,7 +36,7 @@ const (
 	KindStatus    Kind = 20 // nothing → Status: leader only
 	KindCheck     Kind = 21 // CheckRequest → CheckReport: leader only
 	KindManage    Kind = 22 // ManageRequest → Estimate: leader only
-	KindStatFS    Kind = 23 // SpaceRequest or nothing → Space: leader only
+	KindStatFS    Kind = 23 // SpaceRequest → Space: leader only
 	KindLookups   Kind = 24 // LookupsRequest → LookupsResponse: like KindQuery
 	KindRenew     Kind = 25 // from a mount of version 0.5.0 → an empty record: it has to release its delegations
 	KindTrash     Kind = 26 // TrashRequest → TrashPage: like KindQuery, as are the next two
@@ -59,7 +59,7 @@ const (
 	KindTrim     Kind = 40 // TrimRequest → TrimResponse
 	KindReads    Kind = 41 // ReadsRequest → ReadsResponse, with data
 	KindBackup   Kind = 42 // BackupPiece, with data → nothing
-	KindCopy     Kind = 43 // CopyRequest → nothing; needs topology.LevelStriping
+	KindCopy     Kind = 43 // CopyRequest → nothing
 )
 
 // Identity identifies the server at an address.
@@ -82,7 +82,7 @@ type WriteRequest struct {
 	MinLength int64          `cbor:"8,keyasint,omitempty"`
 	IfVersion *chain.Version `cbor:"9,keyasint,omitempty"` // see chain.Write
 
-	// These need topology.LevelPOSIX; see chain.Write.
+	// For these, see chain.Write.
 
 	Truncations uint64 `cbor:"10,keyasint,omitempty"`
 	Expires     int64  `cbor:"11,keyasint,omitempty"`
@@ -172,7 +172,6 @@ type Heartbeat struct {
 
 	FileSystem uint64          `cbor:"4,keyasint,omitempty"`  // expected ID; 0: any
 	Level      uint16          `cbor:"5,keyasint,omitempty"`  // highest feature level that the server supports
-	DiskLevel  uint16          `cbor:"6,keyasint,omitempty"`  // highest level that its disks have been used at
 	Inode      namespace.Inode `cbor:"7,keyasint,omitempty"`  // highest inode that its disks have stored chunks of
 	DelayMs    int64           `cbor:"8,keyasint,omitempty"`  // latency of its fastest recent heartbeats
 	Changes    uint64          `cbor:"9,keyasint,omitempty"`  // the highest HeartbeatResponse.Changes that its disks have recorded
@@ -244,7 +243,6 @@ type HeartbeatResponse struct {
 	ExtraLeaseMs int64               `cbor:"6,keyasint,omitempty"` // by which the lease is longer than usual
 	Changes      uint64              `cbor:"7,keyasint,omitempty"` // of the namespace
 
-	// These are set at topology.LevelElastic.
 	For     []topology.TargetID `cbor:"8,keyasint,omitempty"` // the target that each of Chains is for; it may not be a member
 	Discard []topology.TargetID `cbor:"9,keyasint,omitempty"` // those of Unchanged that are to be deleted
 	// ReportSets has, by disk index, the number that a disk may send instead of its reports; 0: it must send them. All

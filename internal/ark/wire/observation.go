@@ -2,7 +2,7 @@ package wire
 
 import "gopherwood/internal/ark/detector"
 
-// Observation is all that a server or a client has to complain of. It needs topology.LevelRecovery.
+// Observation is all that a server or a client has to complain of.
 type Observation struct {
 	FileSystem  uint64               `cbor:"1,keyasint,omitempty"`
 	Observer    detector.Observer    `cbor:"2,keyasint"` // the receiver sets its Host

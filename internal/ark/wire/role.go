@@ -49,7 +49,7 @@ type Peer struct {
 	Address     string `cbor:"1,keyasint,omitempty"` // without the port
 	Certificate string `cbor:"2,keyasint,omitempty"` // its common name, or else its subject; empty without TLS
 	Role        Role   `cbor:"3,keyasint,omitempty"`
-	Key         string `cbor:"4,keyasint,omitempty"` // see certs.KeyID; it is logged from topology.LevelRecovery on
+	Key         string `cbor:"4,keyasint,omitempty"` // see certs.KeyID
 }
 
 // NewPeer describes who has connected from host:port with a verified chain of certificates, which may be empty.

@@ -2,8 +2,6 @@ package wire
 
 import "gopherwood/internal/ark/namespace"
 
-// The records in this file need topology.LevelSharing.
-
 // ClientInfo is what a client says about itself.
 type ClientInfo struct {
 	Host    string            `cbor:"1,keyasint,omitempty"`
@@ -69,7 +67,7 @@ type ClientsRequest struct {
 type SessionInfo struct {
 	ID      uint64      `cbor:"1,keyasint"`
 	Peer    Peer        `cbor:"2,keyasint"`
-	Client  *ClientInfo `cbor:"3,keyasint,omitempty"` // nil for an older client
+	Client  *ClientInfo `cbor:"3,keyasint,omitempty"` // nil for a session from before version 0.4.0
 	IdleMs  int64       `cbor:"4,keyasint,omitempty"` // since its last command
 	Evicted bool        `cbor:"5,keyasint,omitempty"`
 	Reading int         `cbor:"6,keyasint,omitempty"` // files that it has pinned, and does not write

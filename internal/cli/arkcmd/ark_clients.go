@@ -16,8 +16,7 @@ import (
 )
 
 const arkClientsHelp = `With an ID it also lists that client's key, open files and locks. READING counts the files that have been open
-for a few seconds. Clients report their traffic every 5 seconds; those older than 0.4.0 report nothing, and
-appear only while they write or keep a file open.`
+for a few seconds. Clients report their traffic every 5 seconds.`
 
 const arkEvictHelp = `The client's writes are fenced first, and then its locks are released and its files closed. What it has not
 written back is lost, and its calls fail until it is started or mounted again. This takes a few seconds, or up

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/sim/bubble"
 )
@@ -129,7 +128,7 @@ func (d *sharedNames) replace(s *scene, p *peer, at slot) {
 	path, reaches := d.anyPath(s, at)
 	op := d.begin(p.name)
 	r, err := p.core.Do(p.ctx, &wire.Command{
-		Op: wire.OpMknod, Level: topology.LevelIntegrity, Path: path, Replace: true,
+		Op: wire.OpMknod, Path: path, Replace: true,
 		Node: &wire.Node{Kind: namespace.FIFO},
 	})
 	if !s.found(err, "replace") {

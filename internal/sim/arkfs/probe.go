@@ -31,7 +31,7 @@ func (p *probe) lookup(path string) (namespace.Attr, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, commandTimeout)
 	defer cancel()
 	var a wire.QueryResult
-	err := p.router.Call(ctx, wire.KindQuery, &wire.Query{Path: path}, &a)
+	err := p.router.Call(ctx, wire.KindQuery, &wire.Query{Path: path, POSIX: true}, &a)
 	if err == nil && a.Error != 0 {
 		err = a.Error
 	}
