@@ -103,3 +103,15 @@ func (t *chunkTable) copyRows(in codec.Reader, c *database.Conversion) error {
 	b.Set([]byte{headerTable}, codec.Append(nil, h))
 	return b.Commit()
 }
+
+// upgradeTable makes a table of format 1 count its changes. A new table begins in that format too.
+func (d *Disk) upgradeTable() {
+	d.log.order.Lock()
+	defer d.log.order.Unlock()
+	d.mu.Lock()
+	upgraded := d.table.live.Upgraded
+	d.mu.Unlock()
+	if !upgraded {
+		d.log.add(&change{Kind: upgrade}, nil)
+	}
+}

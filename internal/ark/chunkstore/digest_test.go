@@ -15,9 +15,6 @@ func TestDigestOfSavedRows(t *testing.T) {
 	mem := vfs.NewMem(1)
 	d := mustOpen(t, mem)
 	defer func() { mustClose(t, d) }()
-	if err := d.Upgrade(FormatPOSIX); err != nil {
-		t.Fatal(err)
-	}
 	var want chain.Digest
 	for i, id := range []chain.ChunkID{"a", "b", "c"} {
 		seq := uint64(300 * (i + 1))

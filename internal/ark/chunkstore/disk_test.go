@@ -331,7 +331,7 @@ func TestSpace(t *testing.T) {
 func TestIdentity(t *testing.T) {
 	mem := vfs.NewMem(1)
 	d := mustOpen(t, mem)
-	want := Identity{Format: 1, FileSystem: 5, Disk: 3, Server: 2}
+	want := Identity{FileSystem: 5, Disk: 3, Server: 2}
 	if err := d.SetIdentity(want); err != nil || d.Generation() != 1 {
 		t.Errorf("%v, life %d", err, d.Generation())
 	}

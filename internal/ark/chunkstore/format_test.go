@@ -174,7 +174,7 @@ func TestFormat5(t *testing.T) {
 	d.NoteVerified(first.Target, first.Chunk, 3)
 	id := Identity{FileSystem: 5, Disk: 3, Server: 1}
 	cluster := &topology.Cluster{Policy: topology.Policy{Copies: 2, CopiesAtMs: 1000}}
-	if err := errors.Join(d.SetIdentity(id), d.Upgrade(FormatPOSIX), d.NoteTopology(cluster)); err != nil {
+	if err := errors.Join(d.SetIdentity(id), d.NoteTopology(cluster)); err != nil {
 		t.Fatal(err)
 	}
 	identity, err := vfs.ReadFile(d.cfg.FS, IdentityFile("/d"), 4096)

@@ -123,7 +123,6 @@ type Summary struct {
 	// Mark counts the durable changes of data since the upgrade to format 2. An image of the disk that lacks any of them
 	// has a lower one. Opening the disk does not raise it.
 	Mark                uint64
-	Upgraded            bool // to format 2
 	Stored, Quarantined Usage
 	Corrupt             int           // chunks
 	Highest             chain.ChunkID // the highest chunk name; empty if there has been none
@@ -135,7 +134,7 @@ func (d *Disk) Summary() Summary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	t := &d.table.live
-	return Summary{d.table.durable.Mark, t.Upgraded, t.Stored, t.Quarantined, t.Corrupt, t.Highest, t.Witnessed}
+	return Summary{d.table.durable.Mark, t.Stored, t.Quarantined, t.Corrupt, t.Highest, t.Witnessed}
 }
 
 // TargetSummary describes one target's contents.
@@ -157,26 +156,21 @@ func (d *Disk) SummaryOf(t topology.TargetID) TargetSummary {
 	}}
 }
 
-// Serve records that a target is up to date in a version of its chain. That is durable before any later write is. It
-// returns false on a disk of format 1, which has no place for it.
-func (d *Disk) Serve(t topology.TargetID, version uint64) bool {
+// Serve records that a target is up to date in a version of its chain. That is durable before any later write is.
+func (d *Disk) Serve(t topology.TargetID, version uint64) {
 	d.log.order.Lock()
 	defer d.log.order.Unlock()
 	d.mu.Lock()
-	upgraded := d.table.live.Upgraded
 	delete(d.torn, t)
 	d.mu.Unlock()
-	if upgraded {
-		d.log.add(&change{Kind: serve, Target: t, Version: chain.Version{Chain: version}}, nil)
-	}
-	return upgraded
+	d.log.add(&change{Kind: serve, Target: t, Version: chain.Version{Chain: version}}, nil)
 }
 
 // Witness records how many changes the metadata have had, so that an older copy of them can be recognized.
 func (d *Disk) Witness(changes uint64) {
 	d.log.order.Lock()
 	defer d.log.order.Unlock()
-	if s := d.Summary(); s.Upgraded && changes > s.Witnessed {
+	if changes > d.Summary().Witnessed {
 		d.log.add(&change{Kind: witness, Version: chain.Version{Seq: changes}}, nil)
 	}
 }

@@ -41,19 +41,10 @@ func TestFormat2(t *testing.T) {
 	}
 }
 
-func openUpgraded(t *testing.T, fs vfs.FS) *Disk {
-	t.Helper()
-	d := mustOpen(t, fs)
-	if err := d.Upgrade(2); err != nil {
-		t.Fatal(err)
-	}
-	return d
-}
-
 // TestMark: an old image does not catch up by being opened.
 func TestMark(t *testing.T) {
 	mem := vfs.NewMem(1)
-	d := openUpgraded(t, mem)
+	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 10)})
 	image := mem.Crash(nil)
 	commitIt(t, d, "a", 2, chain.Change{Data: testData(2, 10)})
@@ -61,7 +52,7 @@ func TestMark(t *testing.T) {
 	crashed := mem.Crash(nil)
 	mustClose(t, d)
 	for i, fs := range []*vfs.Mem{crashed, image, image, image} {
-		d := openUpgraded(t, fs)
+		d := mustOpen(t, fs)
 		if got := d.Summary().Mark; (got < mark) != (fs == image) {
 			t.Errorf("start %d: mark %d, and %d was reported", i, got, mark)
 		}
@@ -71,7 +62,7 @@ func TestMark(t *testing.T) {
 
 func TestRepair(t *testing.T) {
 	mem, want := vfs.NewMem(1), testData(1, 100_000)
-	d := openUpgraded(t, mem)
+	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: want})
 	if err := mem.FlipBit("/d/blocks/128k.0", 70_000, 1); err != nil {
 		t.Fatal(err)
@@ -103,7 +94,7 @@ func TestRepair(t *testing.T) {
 func TestQuarantine(t *testing.T) {
 	for _, size := range []int{100, 100_000} {
 		mem := vfs.NewMem(1)
-		d := openUpgraded(t, mem)
+		d := mustOpen(t, mem)
 		commitIt(t, d, "a", 1, chain.Change{Data: testData(1, size)})
 		d.Quarantine(target).Add("a", time.UnixMicro(5))
 		d.Remove(target, "a")
@@ -150,7 +141,7 @@ func TestBlockOfDroppedVersion(t *testing.T) {
 
 func TestBlockFileLost(t *testing.T) {
 	mem := vfs.NewMem(1)
-	d := openUpgraded(t, mem)
+	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
 	commitIt(t, d, "b", 2, chain.Change{Data: testData(1, 50_000)})
 	mustClose(t, d)

@@ -8,7 +8,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 
 	"gopherwood/internal/ark/backup"
@@ -19,24 +18,23 @@ import (
 
 // Identity identifies a disk and its owner.
 type Identity struct {
-	Format     int    `json:"format"`      // up to FormatPOSIX; see identityFile
 	FileSystem uint64 `json:"file_system"` // 0: none yet
 	Disk       uint64 `json:"disk"`        // the number that the metadata servers assigned
 	Server     uint16 `json:"server"`
 	Place      int    `json:"place"` // among the server's disks
 
-	// In format 3: the last change of the replication factor; see topology.Policy.
+	// The last change of the replication factor; see topology.Policy.
 	Copies     int   `json:"copies,omitempty"`
 	CopiesAtMs int64 `json:"copies_at_ms,omitempty"`
 	// PlainChains lets restored metadata recreate its chain tables; see topology.Cluster.PlainChains.
 	PlainChains int `json:"plain_chains,omitempty"`
 }
 
-// identityFile is disk.json. A disk is converted to format 5 by itself, but gets the features of formats 2 to 4 only when its
-// cluster supports them. Features says how far that is, and is Identity.Format.
+// identityFile is disk.json.
 type identityFile struct {
+	Format int `json:"format"`
 	Identity
-	Features int `json:"features,omitempty"`
+	Features int `json:"features,omitempty"` // the highest earlier format whose records the table may have
 }
 
 // ScrubFile is the file in a disk's directory that holds the scrub's position.
@@ -50,13 +48,8 @@ const (
 	tableDir         = "table"
 	maxIdentityBytes = 4096
 	format           = 5 // has the table in a database
+	features         = 4
 )
-
-// FormatElastic is the format that records deleted targets; see [Disk.Delete].
-const FormatElastic = 3
-
-// FormatPOSIX is the format that logs small overwrites as patches.
-const FormatPOSIX = 4
 
 // VitalFiles returns the files in a disk's directory that are unused while it is open, but are needed to open it.
 func VitalFiles(dir string) []string {
@@ -101,11 +94,9 @@ type ConfigError struct{ error }
 
 // identityStore is a disk's disk.json.
 type identityStore struct {
-	fs       vfs.FS
-	dir      string
-	id       Identity
-	format   int         // of the file; 0 if there is none
-	canPatch atomic.Bool // the file has FormatPOSIX
+	fs   vfs.FS
+	dir  string
+	file identityFile // zero if there is none
 }
 
 // read reads disk.json. A directory that has other files instead is refused: they may be a user's.
@@ -130,27 +121,22 @@ func (s *identityStore) read() error {
 	if _, err := f.ReadAt(b, 0); err != nil && size > 0 {
 		return fmt.Errorf("open a disk: %w", err)
 	}
-	var file identityFile
-	if err := json.Unmarshal(b, &file); err != nil {
+	if err := json.Unmarshal(b, &s.file); err != nil {
 		return fmt.Errorf("%s can't be read (%w); if the disk is new, remove it, and if it has data, restore the file from a copy", name, err)
 	}
-	if s.id, s.format = file.Identity, file.Format; s.id.Format < 1 || s.id.Format > format {
+	if s.file.Format < 1 || s.file.Format > format {
 		return ConfigError{fmt.Errorf("%s has format %d, and this version reads up to %d: "+
-			"use the version that wrote it, or a later one", name, s.id.Format, format)}
+			"use the version that wrote it, or a later one", name, s.file.Format, format)}
 	}
-	if file.Format == format {
-		s.id.Format = min(max(file.Features, 1), FormatPOSIX)
-	}
-	s.canPatch.Store(s.id.Format >= FormatPOSIX)
 	return nil
 }
 
 // noteConverted makes earlier versions refuse the disk, whose table they can't read any more.
 func (s *identityStore) noteConverted() error {
-	if s.format == 0 {
+	if s.file.Format == 0 {
 		return nil
 	}
-	if err := s.write(s.id); !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
+	if err := s.write(s.file.Identity); !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 		return err
 	}
 	return nil
@@ -177,18 +163,19 @@ func isSetAside(name string) bool {
 }
 
 // Identity returns the disk's identity.
-func (d *Disk) Identity() Identity { return d.identity.id }
+func (d *Disk) Identity() Identity { return d.identity.file.Identity }
 
 // SetIdentity stores the disk's identity. It must be called before other goroutines use the disk.
 func (d *Disk) SetIdentity(id Identity) error {
-	id.Format, id.Copies, id.CopiesAtMs = max(d.identity.id.Format, 1), d.identity.id.Copies, d.identity.id.CopiesAtMs
-	id.PlainChains = d.identity.id.PlainChains
+	old := d.Identity()
+	id.Copies, id.CopiesAtMs, id.PlainChains = old.Copies, old.CopiesAtMs, old.PlainChains
 	return d.identity.write(id)
 }
 
-// NoteTopology records what older metadata must not undo after a restore. It is called like [Disk.Upgrade].
+// NoteTopology records what older metadata must not undo after a restore. It must be called after SetIdentity, by
+// one goroutine at a time.
 func (d *Disk) NoteTopology(f *topology.Cluster) error {
-	id := d.identity.id
+	id := d.Identity()
 	if f.Policy.CopiesAtMs > id.CopiesAtMs {
 		id.Copies, id.CopiesAtMs = f.Policy.Copies, f.Policy.CopiesAtMs
 	}
@@ -198,26 +185,11 @@ func (d *Disk) NoteTopology(f *topology.Cluster) error {
 	return d.identity.write(id)
 }
 
-// Upgrade gives the disk the features of format 2, 3 or 4, unless it has more. It must be called
-// after SetIdentity, by one goroutine at a time.
-func (d *Disk) Upgrade(to int) error {
-	id := d.identity.id
-	id.Format = max(id.Format, to)
-	if err := d.identity.write(id); err != nil || d.Summary().Upgraded {
-		return err
-	}
-	d.log.order.Lock()
-	defer d.log.order.Unlock()
-	d.log.add(&change{Kind: upgrade}, nil)
-	return nil
-}
-
 func (s *identityStore) write(id Identity) error {
-	if id == s.id && s.format == format {
+	file := identityFile{format, id, features}
+	if file == s.file {
 		return nil
 	}
-	file := identityFile{id, id.Format}
-	file.Format = format
 	b, err := json.Marshal(file)
 	if err != nil {
 		return err
@@ -226,7 +198,6 @@ func (s *identityStore) write(id Identity) error {
 	if err := vfs.WriteFile(s.fs, name, append(b, '\n')); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
-	s.id, s.format = id, format
-	s.canPatch.Store(id.Format >= FormatPOSIX)
+	s.file = file
 	return nil
 }

@@ -60,9 +60,6 @@ func versionOf(seq uint64) chain.Version { return chain.Version{Chain: 1, Seq: s
 func (m *model) open(mem *vfs.Mem) {
 	mem.SetDirect(m.direct)
 	m.mem, m.d, m.readers = mem, mustOpenCaching(m, &meter{Mem: mem}, m.rows), nil
-	if err := m.d.Upgrade(FormatPOSIX); err != nil {
-		m.Fatal(err)
-	}
 	checkRecount(m, m.d)
 	m.d.Reclaim()
 }

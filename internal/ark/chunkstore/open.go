@@ -113,6 +113,7 @@ func (d *Disk) start(ctx context.Context) error {
 		}
 		d.life.fail(cmp.Or(d.table.db.Err(), d.log.r.Err()))
 	})
+	d.upgradeTable()
 	d.markTruncated()
 	d.dropTorn()
 	d.tasks.Go(d.blocks.punch)

@@ -100,7 +100,7 @@ func checkConverted(t *testing.T, mem *vfs.Mem, want map[chain.ChunkID][]byte) {
 		t.Fatalf("the quarantined version differs: %v", err)
 	}
 	const identity = `{"format":5,"file_system":5,"disk":3,"server":1,"place":0,"features":4}` + "\n"
-	if got := readFile(t, mem, IdentityFile("/d")); string(got) != identity || d.Identity().Format != FormatPOSIX {
+	if got := readFile(t, mem, IdentityFile("/d")); string(got) != identity {
 		t.Fatalf("disk.json is %s, read as %+v", got, d.Identity())
 	}
 }

@@ -71,7 +71,7 @@ func (w *write) patch(length int64) bool {
 }
 
 func (w *write) canPatch(length int64) bool {
-	if !w.d.identity.canPatch.Load() || w.base == nil || w.base.image == nil || classOf(length) > w.base.Place.class() {
+	if w.base == nil || w.base.image == nil || classOf(length) > w.base.Place.class() {
 		return false
 	}
 	w.d.mu.Lock()

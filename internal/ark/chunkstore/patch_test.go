@@ -244,37 +244,6 @@ func TestPatchOfCorruptChunk(t *testing.T) {
 	}
 }
 
-// TestOlderFormats: they open, and get no patches until they are upgraded.
-func TestOlderFormats(t *testing.T) {
-	for format := 1; format < FormatPOSIX; format++ {
-		mem, want := vfs.NewMem(1), testData(1, 100_000)
-		d := mustOpen(t, mem)
-		err := d.SetIdentity(Identity{FileSystem: 1})
-		if err == nil && format > 1 {
-			err = d.Upgrade(format)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		commitIt(t, d, "a", 1, chain.Change{Data: want})
-		for seq := uint64(2); seq <= 3; seq++ {
-			mustClose(t, d)
-			if d = mustOpen(t, mem); seq == 3 {
-				if err := d.Upgrade(FormatPOSIX); err != nil {
-					t.Fatal(err)
-				}
-			}
-			old := d.Committed(target, "a") // keeps patches from being merged
-			commitIt(t, d, "a", seq, chain.Change{Offset: 10, Data: testData(seq, 10)})
-			if want = overlay(want, 10, testData(seq, 10)); !bytes.Equal(content(t, d, "a"), want) || (patchCount(d) > 0) != (seq == 3) {
-				t.Errorf("format %d, then %d: wrong data, or %d patches", format, d.Identity().Format, patchCount(d))
-			}
-			old.Release()
-		}
-		mustClose(t, d)
-	}
-}
-
 // samplePatches continues sampleChanges with the changes of format 4.
 func samplePatches() []*change {
 	first := sampleChanges()[1]

@@ -131,14 +131,10 @@ func (c *Chunk) reportCorrupt() {
 }
 
 func (c *Chunk) mark() {
-	k := lose
-	if c.d.Summary().Upgraded {
-		k = damage
-	}
 	e := c.d.table.hold(c.key)
 	defer c.d.table.release(e)
 	c.d.log.order.Lock()
-	c.d.log.add(e.change(k, c.item.Record.Version), nil)
+	c.d.log.add(e.change(damage, c.item.Record.Version), nil)
 	c.d.log.order.Unlock()
 }
 

@@ -29,23 +29,23 @@ func TestFormat3(t *testing.T) {
 	}
 }
 
-// TestDelete: a disk of format 2 keeps its data through the upgrade, and a deleted target leaves only its tombstone.
+// TestDelete: a deleted target leaves only its tombstone.
 func TestDelete(t *testing.T) {
 	mem := vfs.NewMem(1)
-	d := openUpgraded(t, mem)
+	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
 	id := d.Targets()[0]
 	d.Serve(id, 4)
 	mustClose(t, d)
 	d = mustOpen(t, mem)
-	if err := d.Upgrade(FormatElastic); err != nil || d.SummaryOf(id).Space != 102_400+rowBytes {
-		t.Fatal(d.SummaryOf(id), err)
+	if d.SummaryOf(id).Space != 102_400+rowBytes {
+		t.Fatal(d.SummaryOf(id))
 	}
 	d.Delete(id, 9)
 	mustClose(t, d)
-	d = openUpgraded(t, mem)
+	d = mustOpen(t, mem)
 	defer mustClose(t, d)
-	if got := d.SummaryOf(id); got != (TargetSummary{Deleted: 9}) || len(d.Targets()) > 0 || d.Summary().Stored.Chunks > 0 || d.Identity().Format != FormatElastic {
+	if got := d.SummaryOf(id); got != (TargetSummary{Deleted: 9}) || len(d.Targets()) > 0 || d.Summary().Stored.Chunks > 0 {
 		t.Errorf("%+v, targets %v, %+v", got, d.Targets(), d.Identity())
 	}
 	if d.Serve(id, 12); d.SummaryOf(id).Deleted != 0 {

@@ -71,7 +71,7 @@ const (
 	remove                 // discards the chunk
 	settle                 // stores Since; see chain.Host.Barrier
 	begin                  // a process has opened the disk
-	lose                   // the data of the committed version, if it is Version, are corrupt
+	lose                   // only in old logs: the data of the committed version, if it is Version, are corrupt
 
 	// Format 2.
 

@@ -11,9 +11,6 @@ import (
 func openPOSIX(t testing.TB, fs vfs.FS) *Disk {
 	t.Helper()
 	d := mustOpen(t, fs)
-	if err := d.Upgrade(FormatPOSIX); err != nil {
-		t.Fatal(err)
-	}
 	return d
 }
 

@@ -13,9 +13,6 @@ import (
 // markTruncated marks chunks as corrupt if their block files are absent or too short, which a scrub would take long to
 // find. It must run before anything is written. It reads all rows only if a file ends before a block of a saved one does.
 func (d *Disk) markTruncated() {
-	if !d.Summary().Upgraded {
-		return // format 1 would give up their blocks, and the files may yet be put back
-	}
 	pages, n := slices.Values([][]row{d.table.activeRows()}), 0
 	if d.filesAreShort() {
 		pages = d.table.rowPages(allKeys)

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"syscall"
 
-	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/topology"
 )
 
-// reconciler keeps a disk's format and its set of targets in line with the topology.
+// reconciler keeps a disk's records and its set of targets in line with the topology.
 type reconciler struct {
 	d           *disk
 	opened      bool                         // see openStored
@@ -25,9 +24,10 @@ func newReconciler(d *disk) *reconciler {
 }
 
 // openStored opens the targets that have data on the disk, whether or not they are in their chains: the leader decides
-// what becomes of them. It does so once, as soon as the disk's format allows.
+// what becomes of them. It does so once, as soon as the feature level allows.
 func (w *reconciler) openStored() {
-	if w.opened || !w.d.recordsDeletions() {
+	f, _ := w.d.s.cfg.Router.Cluster()
+	if w.opened || f.Level < topology.MinLevel {
 		return
 	}
 	w.opened = true
@@ -43,7 +43,7 @@ func (w *reconciler) run() {
 	for {
 		f, changed := d.s.cfg.Router.Cluster()
 		if f.Level >= topology.MinLevel { // a leader of version 0.5.0 raises it only when all servers are running
-			err := cmp.Or(d.Upgrade(chunkstore.FormatPOSIX), d.NoteTopology(&f), w.saveAccess())
+			err := cmp.Or(d.NoteTopology(&f), w.saveAccess())
 			if err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 				d.fail(err)
 				return
@@ -101,15 +101,12 @@ func (w *reconciler) discard() {
 	}
 }
 
-// recordsDeletions is false only until the disk is upgraded, which a lack of space can delay.
-func (d *disk) recordsDeletions() bool { return d.identity.Load().Format >= chunkstore.FormatElastic }
-
 // close shuts a target down permanently if the leader has discarded it in its current chain version, and returns that
 // version.
 func (t *target) close() (version uint64, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.discarded == 0 || t.discarded != t.chain.Version || !t.disk.recordsDeletions() {
+	if t.discarded == 0 || t.discarded != t.chain.Version {
 		return 0, false
 	}
 	t.closed = true

@@ -120,7 +120,8 @@ func (t *target) renewLease(sent int64, g heartbeat.Grant, time int64) {
 	if t.chain.ReceivesWrites(t.id) {
 		t.disk.Reclaim()
 	}
-	if t.served != t.chain.Version && t.is(topology.Serving) && t.chain.Writable() && t.disk.Serve(t.id, t.chain.Version) {
+	if t.served != t.chain.Version && t.is(topology.Serving) && t.chain.Writable() {
+		t.disk.Serve(t.id, t.chain.Version)
 		t.served = t.chain.Version
 	}
 	t.clusterTime = max(t.clusterTime, time)
