@@ -31,6 +31,11 @@ var oldLevels = []struct {
 			"internal/ark/storage/reconcile.go", "internal/ark/client/usable.go",
 		},
 	},
+	{ // the tree's old levels, by name or by number
+		[]string{"internal", "history", "cmd"},
+		`\blevel(Pieces|Follow|Sequence|Rollback|Revive|Keeper|Clock)\b|\b(t|v|tree)\.(level|Level\(\)) [<>]=? (\d|BaseLevel|tree\.)`,
+		[]string{"internal/state/tree/oldlog.go"},
+	},
 }
 
 // TestOldLevelsStayInTheirFiles keeps the main paths free of branches for old releases.

@@ -117,13 +117,13 @@ type MemberStatus struct {
 	Priority int // its Config.Priority, as it has last reported it to the member that was asked
 
 	// Version and Name are from its Config, likewise. Announced says that they are current: it has reported them since
-	// it last connected. Members with a release of this package before 0.5.0 report 0 and "".
+	// it last connected.
 	Version   uint64
 	Name      string
 	Announced bool
 
 	// Measured says that the next three are known. Every member knows them of itself, and of the members that it hears
-	// from, except those of versions up to 0.3.0.
+	// from.
 	Measured    bool
 	DiskLatency time.Duration // of its slowest log write in the last 10 to 20 s, including the one in flight
 	RoundTrip   time.Duration // between the member that was asked and this one
