@@ -1,7 +1,10 @@
 package ark_test
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
@@ -73,4 +76,61 @@ func BenchmarkWriteFile(b *testing.B) {
 			}
 		}
 	})
+}
+
+// BenchmarkRead reads a file in sequence, with buffers of several sizes.
+func BenchmarkRead(b *testing.B) {
+	for _, size := range []int{4 << 10, 1 << 20} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			c := start(b, 3).dial()
+			const length = 64 << 20
+			if err := c.WriteFile(b.Context(), "/f", some(1, length)); err != nil {
+				b.Fatal(err)
+			}
+			b.SetBytes(length)
+			p := make([]byte, size)
+			for b.Loop() {
+				f, err := c.Open(b.Context(), "/f")
+				for err == nil {
+					_, err = f.Read(p)
+				}
+				if err != io.EOF {
+					b.Fatal(err)
+				}
+				f.Close()
+			}
+		})
+	}
+}
+
+func BenchmarkPut(b *testing.B) {
+	for _, size := range []int{4 << 10, 32 << 20} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			c, data := start(b, 3).dial(), some(1, size)
+			b.SetBytes(int64(size))
+			for b.Loop() {
+				if _, err := c.Put(b.Context(), "/f", bytes.NewReader(data)); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+// BenchmarkSmallFile creates, writes and closes a file, and reads it back.
+func BenchmarkSmallFile(b *testing.B) {
+	c, data := start(b, 3).dial(), some(1, 4<<10)
+	for b.Loop() {
+		f, err := c.Create(b.Context(), "/f", 0o644)
+		if err != nil {
+			b.Fatal(err)
+		}
+		_, err = f.Write(data)
+		if err = errors.Join(err, f.Close()); err != nil {
+			b.Fatal(err)
+		}
+		if _, err := c.Get(b.Context(), "/f", io.Discard); err != nil {
+			b.Fatal(err)
+		}
+	}
 }

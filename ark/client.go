@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/unixmode"
 )
 
@@ -33,8 +34,8 @@ type Client struct {
 	core    *client.Client
 	ctx     context.Context // canceled by Close
 	owners  atomic.Uint64   // the last lock owner ID assigned
-	streams *atomic.Int64   // bytes of streamBytes in use
-	claimed *unixmode.User  // nil: the user of the process
+	buffers filecache.Pool
+	claimed *unixmode.User // nil: the user of the process
 }
 
 // Dial connects to the file system. It fails if no server responds within ten seconds.
@@ -48,7 +49,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{core: core, ctx: core.Context(), streams: new(atomic.Int64), claimed: claimed}, nil
+	return &Client{core: core, ctx: core.Context(), buffers: filecache.NewPool(core, streamBytes), claimed: claimed}, nil
 }
 
 // Close ends the session and closes the connection. Close any files that are open for writing first.

@@ -1,4 +1,4 @@
 package ark
 
 // StreamBytes returns how much of the streams' budget is in use.
-func (c *Client) StreamBytes() int64 { return c.streams.Load() }
+func (c *Client) StreamBytes() int64 { return c.buffers.Used() }

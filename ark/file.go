@@ -13,26 +13,24 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/filecache"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/unixmode"
 )
 
 // File is an open file.
 type File struct {
-	c           *Client
-	name        string
-	core        *client.File
-	length      atomic.Int64  // as known to this client, including data that Write has buffered
-	truncations atomic.Uint64 // the file's truncation stamp when length was determined
-	ctx         context.Context
-	access      openMode
-	owner       uint64          // of its locks
-	cleanup     runtime.Cleanup // releases a read-only file that was never closed
+	c       *Client
+	name    string
+	core    *client.File
+	buffer  *filecache.Buffer
+	ctx     context.Context
+	access  openMode
+	owner   uint64          // of its locks
+	cleanup runtime.Cleanup // releases a read-only file that was never closed
 
 	closed atomic.Bool
-	edits  atomic.Uint64 // incremented to invalidate read-ahead data, as by WriteAt
-
-	in  reader
-	out writer
+	offset int64 // of Read, Write and Seek
 }
 
 // openMode is the mode in which a file was opened.
@@ -52,11 +50,8 @@ func (m openMode) needs() (need uint32) {
 }
 
 func (c *Client) file(name string, core *client.File, how openMode) *File {
-	f := &File{c: c, name: name, core: core, ctx: c.ctx, access: how, owner: c.owners.Add(1)}
-	a := core.Attr()
-	f.length.Store(a.Length)
-	f.truncations.Store(a.Truncations)
-	f.in.f, f.out.f = f, f
+	f := &File{c: c, name: name, core: core, buffer: c.buffers.NewBuffer(core), ctx: c.ctx, access: how}
+	f.owner = c.owners.Add(1)
 	if !how.writes {
 		f.cleanup = runtime.AddCleanup(f, (*client.File).Unpin, core)
 	}
@@ -64,16 +59,17 @@ func (c *Client) file(name string, core *client.File, how openMode) *File {
 }
 
 // SetContext makes ctx govern the methods that take no context. Call it before the first read or write.
-func (f *File) SetContext(ctx context.Context) { f.ctx = ctx }
+func (f *File) SetContext(ctx context.Context) {
+	f.ctx = ctx
+	f.buffer.SetContext(ctx)
+}
 
 // Name returns the name with which the file was opened.
 func (f *File) Name() string { return f.name }
 
 // Stat returns the file's last known attributes and length. It does not contact the servers; see [File.Refresh].
 func (f *File) Stat() (fs.FileInfo, error) {
-	a := f.core.Attr()
-	a.Length = f.length.Load()
-	return info{path.Base(clean(f.name)), a}, nil
+	return info{path.Base(clean(f.name)), f.buffer.Attr()}, nil
 }
 
 // readable and writable return an error unless the file is open for that kind of access.
@@ -148,9 +144,9 @@ func (f *File) ReadRanges(ctx context.Context, ranges []Range) error {
 	}
 	reads := make([]client.Range, len(ranges))
 	for {
-		truncations, length := f.truncations.Load(), f.length.Load()
+		a := f.buffer.Attr()
 		for i := range ranges {
-			reads[i] = ranges[i].within(f.core, length)
+			reads[i] = ranges[i].within(f.core, a.Length)
 		}
 		f.c.core.ReadRanges(ctx, reads)
 		var failed error
@@ -158,7 +154,7 @@ func (f *File) ReadRanges(ctx context.Context, ranges []Range) error {
 			ranges[i].finish(&reads[i])
 			failed = cmp.Or(failed, reads[i].Err)
 		}
-		if failed != nil || !f.truncated() && f.truncations.Load() == truncations { // a concurrent read may have noticed first
+		if failed != nil || !f.truncatedSince(&a) {
 			return pathError("read", f.name, failed)
 		}
 	}
@@ -172,21 +168,21 @@ func (f *File) prepareRead(ranges []Range) error {
 	if err := f.check("read", ranges, func(r *Range) bool { return r.Offset >= 0 }); err != nil {
 		return err
 	}
-	if f.out.busy() {
-		return pathError("write", f.name, f.out.flush())
+	if f.access.writes {
+		return pathError("write", f.name, f.buffer.Flush())
 	}
 	return nil
 }
 
 // readRange reads a range. It returns any error except io.EOF.
 func (f *File) readRange(ctx context.Context, r *Range) error {
-	truncations := f.truncations.Load()
-	want := int(max(0, min(int64(len(r.Data)), f.length.Load()-r.Offset)))
+	a := f.buffer.Attr()
+	want := int(max(0, min(int64(len(r.Data)), a.Length-r.Offset)))
 	r.N, r.Err = f.read(ctx, r.Data[:want], r.Offset)
 	if r.Err != nil {
 		return pathError("read", f.name, r.Err)
 	}
-	if f.truncated() || f.truncations.Load() != truncations { // a concurrent read may have noticed first
+	if f.truncatedSince(&a) {
 		return f.readRange(ctx, r)
 	}
 	if want < len(r.Data) {
@@ -195,18 +191,9 @@ func (f *File) readRange(ctx context.Context, r *Range) error {
 	return nil
 }
 
-// truncated reports whether a read has detected a truncation by another client. If so, it adopts the new length, so
-// that the removed part is not read as a hole.
-func (f *File) truncated() bool {
-	a := f.core.Attr()
-	if a.Truncations == f.truncations.Load() {
-		return false
-	}
-	f.length.Store(a.Length)
-	f.extendLength(f.core.Attr().Length) // a concurrent WriteAt may have extended it
-	f.truncations.Store(a.Truncations)
-	f.edits.Add(1)
-	return true
+// truncatedSince reports whether a read has detected a truncation. It has then read the removed part as a hole.
+func (f *File) truncatedSince(a *namespace.Attr) bool {
+	return f.core.Attr().Truncations != a.Truncations
 }
 
 // read fills p, which must lie within the file.
@@ -265,7 +252,7 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 	if err := f.check("write", ranges, fits); err != nil {
 		return err
 	}
-	if err := f.out.flush(); err != nil {
+	if err := f.buffer.Flush(); err != nil {
 		return pathError("write", f.name, err)
 	}
 	for i := range ranges {
@@ -275,7 +262,7 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 			}
 		}
 	}
-	defer f.edits.Add(1)
+	defer f.buffer.Invalidate()
 	var g errgroup.Group
 	g.SetLimit(f.c.core.Parallelism())
 	for i := range ranges {
@@ -287,18 +274,11 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 					return pathError("write", f.name, err)
 				}
 				r.N += len(p.data)
-				f.extendLength(r.Offset + int64(r.N))
 			}
 			return nil
 		})
 	}
 	return g.Wait()
-}
-
-// extendLength raises the known length to at least end.
-func (f *File) extendLength(end int64) {
-	for old := f.length.Load(); end > old && !f.length.CompareAndSwap(old, end); old = f.length.Load() {
-	}
 }
 
 // WriteAt implements io.WriterAt. When it returns, the data is durable on all replicas. If the write extends the file,

@@ -3,15 +3,11 @@ package ark
 import "time"
 
 const (
-	reportBytes = 256 << 20 // bytes after which Write syncs the length automatically
-
 	relocateAfter = 3 * time.Second // wait for a new file's chains before restarting it, once, on others
 	replayBytes   = 1 << 20         // bytes of a stream that are retained for that restart
 
 	pieceBytes  = 1 << 20   // large reads are split into pieces, which any replica may serve
-	readAhead   = 8         // pieces that any sequential reader may have
-	writeBehind = 4         // chunks that any writer may have in flight
-	streamBytes = 256 << 20 // that all files of a client may have beyond those
+	streamBytes = 256 << 20 // that the files of a client share for read-ahead and write-back
 
 	smallFilesAtOnce = 64 // that are being moved out of the metadata
 

@@ -84,10 +84,10 @@ func (f *File) setLock(ctx context.Context, want namespace.Lock) error {
 	if err := f.checkLock(want); err != nil {
 		return err
 	}
-	err := f.out.flush()
+	err := f.buffer.Flush()
 	if err != nil && want.Mode != namespace.Unlocked {
 		return err
 	}
-	defer f.edits.Add(1)
-	return errors.Join(err, f.trackChanges(func() error { return f.core.Locks().Set(ctx, want) }))
+	defer f.buffer.Invalidate()
+	return errors.Join(err, f.core.Locks().Set(ctx, want))
 }

@@ -88,12 +88,12 @@ func (c *Client) put(
 	defer temp.Release()
 	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) (err error) {
 		f := c.file(name, temp, readWrite)
-		f.ctx = ctx
+		f.SetContext(ctx)
 		if s != nil { // n stays 0, because placing a file records that many bytes as written
-			return cmp.Or(f.fill(r, s), f.out.flush())
+			return cmp.Or(f.fill(r, s), f.buffer.Flush())
 		}
 		n, err = f.ReadFrom(r)
-		return cmp.Or(err, f.out.flush())
+		return cmp.Or(err, f.buffer.Flush())
 	})
 	if err == nil {
 		err = c.place(ctx, temp, p, n)
@@ -115,7 +115,7 @@ func (c *Client) Get(ctx context.Context, name string, w io.Writer) (fs.FileInfo
 		return nil, err
 	}
 	defer f.Close()
-	f.ctx = ctx
+	f.SetContext(ctx)
 	if _, err := f.WriteTo(w); err != nil {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func (c *Client) ReadFile(ctx context.Context, name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	all := Range{Data: make([]byte, f.length.Load())}
+	all := Range{Data: make([]byte, f.buffer.Attr().Length)}
 	err = f.readRange(ctx, &all)
 	return all.Data[:all.N], err
 }

@@ -69,15 +69,15 @@ func (f *File) fill(r io.Reader, s *Sparse) error {
 		return fs.ErrInvalid
 	}
 	for _, x := range s.Extents {
-		if x.Start < f.in.at || x.End < x.Start || x.End > s.Size {
+		if x.Start < f.offset || x.End < x.Start || x.End > s.Size {
 			return fs.ErrInvalid
 		}
-		f.in.at = x.Start
-		if _, err := f.ReadFrom(io.LimitReader(r, x.End-x.Start)); err != nil || f.in.at < x.End {
+		f.offset = x.Start
+		if _, err := f.ReadFrom(io.LimitReader(r, x.End-x.Start)); err != nil || f.offset < x.End {
 			return cmp.Or(err, io.ErrUnexpectedEOF)
 		}
 	}
-	if err := f.sync(f.ctx); err != nil {
+	if err := f.buffer.Sync(f.ctx); err != nil {
 		return err
 	}
 	return f.core.Extend(f.ctx, s.Size)

@@ -1,7 +1,6 @@
 package ark
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -12,7 +11,12 @@ func (f *File) Read(p []byte) (int, error) {
 	if err := f.readable(); err != nil {
 		return 0, err
 	}
-	n, err := f.in.read(p)
+	if len(p) == 0 {
+		return 0, nil
+	}
+	data, err := f.buffer.Peek(f.offset)
+	n := copy(p, data)
+	f.offset += int64(n)
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = pathError("read", f.name, err)
 	}
@@ -25,37 +29,16 @@ func (f *File) Write(p []byte) (int, error) {
 	if err := f.writable(); err != nil {
 		return 0, err
 	}
-	if f.in.drop(); f.access.appends && len(p) > 0 {
-		n, err := f.append(p)
+	if f.access.appends && len(p) > 0 {
+		at, n, err := f.buffer.Append(p)
+		if n > 0 {
+			f.offset = at + int64(n)
+		}
 		return n, pathError("write", f.name, err)
 	}
-	n, err := f.out.write(p, f.in.at)
-	f.in.at += int64(n)
+	n, err := f.buffer.Write(p, f.offset)
+	f.offset += int64(n)
 	return n, pathError("write", f.name, err)
-}
-
-// append writes at the end of the file. It does not buffer, because other appenders wait until its range is reported.
-func (f *File) append(p []byte) (int, error) {
-	if err := f.out.failed(); err != nil {
-		return 0, err
-	}
-	if err := f.core.Admit(f.ctx, f.core.Attr().Length+int64(len(p)), f.sync); err != nil {
-		return 0, err
-	}
-	var at int64
-	n, err := 0, f.trackChanges(func() (err error) {
-		at, err = f.core.Buffered().Reserve(f.ctx, 0, int64(len(p)), func() error { return nil })
-		return err
-	})
-	if err == nil {
-		n, err = f.out.write(p, at)
-		f.in.at, err = at+int64(n), cmp.Or(err, f.sync(f.ctx))
-	}
-	if errors.Is(err, ErrUnknown) { // it may hold a range
-		f.out.fail(err, at)
-		err = f.out.flush()
-	}
-	return n, err
 }
 
 // ReadFrom implements io.ReaderFrom. It writes the data from r until EOF, as Write does.
@@ -66,9 +49,8 @@ func (f *File) ReadFrom(r io.Reader) (int64, error) {
 	if f.access.appends {
 		return io.CopyBuffer(struct{ io.Writer }{f}, struct{ io.Reader }{r}, make([]byte, pieceBytes))
 	}
-	f.in.drop()
-	n, err := f.out.readFrom(r, f.in.at)
-	f.in.at += n
+	n, err := f.buffer.WriteFrom(r, f.offset)
+	f.offset += n
 	return n, pathError("write", f.name, err)
 }
 
@@ -78,7 +60,7 @@ func (f *File) WriteTo(w io.Writer) (n int64, err error) {
 		return 0, err
 	}
 	for {
-		data, err := f.in.next()
+		data, err := f.buffer.Peek(f.offset)
 		if errors.Is(err, io.EOF) {
 			return n, nil
 		}
@@ -86,7 +68,7 @@ func (f *File) WriteTo(w io.Writer) (n int64, err error) {
 			return n, pathError("read", f.name, err)
 		}
 		k, err := w.Write(data)
-		f.in.consume(k)
+		f.offset += int64(k)
 		n += int64(k)
 		if err != nil {
 			return n, err
@@ -98,16 +80,16 @@ func (f *File) WriteTo(w io.Writer) (n int64, err error) {
 func (f *File) Seek(off int64, whence int) (int64, error) {
 	switch whence {
 	case io.SeekCurrent:
-		off += f.in.at
+		off += f.offset
 	case io.SeekEnd:
-		off += f.length.Load()
+		off += f.buffer.Attr().Length
 	}
 	if off < 0 {
-		return f.in.at, pathError("seek", f.name, fs.ErrInvalid)
+		return f.offset, pathError("seek", f.name, fs.ErrInvalid)
 	}
-	if off != f.in.at {
-		f.in.drop()
-		f.in.at = off
+	if off != f.offset {
+		f.buffer.Drop()
+		f.offset = off
 	}
 	return off, nil
 }

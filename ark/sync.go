@@ -8,33 +8,19 @@ import (
 )
 
 // Sync waits until all written data is durable on all replicas, and reports the file's length to the metadata servers.
-func (f *File) Sync() error { return pathError("sync", f.name, f.sync(f.ctx)) }
-
-func (f *File) sync(ctx context.Context) error {
-	if err := f.out.flush(); err != nil || !f.access.writes {
-		return err
+func (f *File) Sync() error {
+	if !f.access.writes {
+		return nil
 	}
-	return f.trackChanges(func() error { return f.core.Sync(ctx, nil) })
-}
-
-// trackChanges runs an operation that may reveal changes by other writers, and adopts the resulting length. The write
-// buffer must be empty.
-func (f *File) trackChanges(op func() error) error {
-	before := f.core.Attr()
-	err := op()
-	after := f.core.Attr()
-	if f.extendLength(after.Length); !f.truncated() && (!f.core.Unchanged(before.Edits) || after.Length != before.Length) {
-		f.edits.Add(1)
-	}
-	return err
+	return pathError("sync", f.name, f.buffer.Sync(f.ctx))
 }
 
 // Refresh makes visible the data and the length that other clients have synced since the file was opened.
 func (f *File) Refresh(ctx context.Context) error {
-	err := cmp.Or(f.usable(), f.out.flush())
+	err := cmp.Or(f.usable(), f.buffer.Flush())
 	if err == nil {
-		err = f.trackChanges(func() error { return f.core.Refresh(ctx) })
-		f.edits.Add(1)
+		err = f.core.Refresh(ctx)
+		f.buffer.Invalidate()
 	}
 	return pathError("stat", f.name, err)
 }
@@ -44,9 +30,10 @@ func (f *File) Truncate(size int64) error {
 	if err := f.writable(); err != nil {
 		return err
 	}
-	err := f.out.flush()
+	err := f.buffer.Flush()
 	if err == nil {
-		err = f.trackChanges(func() error { return truncate(f.ctx, f.core, size) })
+		err = truncate(f.ctx, f.core, size)
+		f.buffer.Drop()
 	}
 	return pathError("truncate", f.name, err)
 }
@@ -57,8 +44,8 @@ func (f *File) Close() error {
 		return pathError("close", f.name, fs.ErrClosed)
 	}
 	f.cleanup.Stop()
-	f.in.drop()
-	err := f.out.flush()
+	f.buffer.Drop()
+	err := f.buffer.Flush()
 	if f.access.writes {
 		err = errors.Join(err, f.core.Close(f.ctx))
 	}

@@ -8,6 +8,8 @@
 //
 // Consistency between clients is close-to-open: [Cache.Open] and a lock fetch the attributes, and [Handle.Sync] and an
 // unlock return when the data are durable and the length is reported. Any goroutine may use a Cache and a Handle.
+//
+// The Go package ark uses the same write-back and read-ahead through a [Buffer], which has one user and no timers.
 package filecache
 
 import (
@@ -42,13 +44,15 @@ type Cache struct {
 	cfg    Config
 	client *client.Client
 	ctx    context.Context // for background work; the client's context
+	pooled bool            // it belongs to a Pool
 
-	dirty, sending atomic.Int64 // bytes; sending is a subset of dirty
-	ahead, streams atomic.Int64 // read-ahead bytes, and the number of handles that have any
-	written        event        // a write-back has ended
-	closed         atomic.Bool
-	readers        sync.Map    // has each open *Reader that has read ahead as a key
-	full           atomic.Bool // the last write-back to a chain has found no space
+	dirty, ahead *atomic.Int64 // bytes; in a Pool they are one counter
+	sending      atomic.Int64  // bytes; a subset of dirty
+	streams      atomic.Int64  // handles that have read ahead
+	written      event         // a write-back has ended
+	closed       atomic.Bool
+	readers      sync.Map    // has each open *Reader that has read ahead as a key
+	full         atomic.Bool // the last write-back to a chain has found no space
 
 	mu      sync.Mutex // guards the fields below, and file.handles
 	files   map[namespace.Inode]*file
@@ -57,9 +61,14 @@ type Cache struct {
 
 // New returns a cache, which works until the client is closed.
 func New(c *client.Client, cfg Config) *Cache {
-	cache := &Cache{cfg: cfg, client: c, ctx: c.Context(), files: make(map[namespace.Inode]*file), handles: make(map[*Handle]struct{})}
+	cache := newCache(c, cfg)
+	cache.files, cache.handles = make(map[namespace.Inode]*file), make(map[*Handle]struct{})
 	go cache.run()
 	return cache
+}
+
+func newCache(c *client.Client, cfg Config) *Cache {
+	return &Cache{cfg: cfg, client: c, ctx: c.Context(), dirty: new(atomic.Int64), ahead: new(atomic.Int64)}
 }
 
 // LoggerOf returns a logger that names an inode, with its path if that is known.

@@ -41,7 +41,9 @@ func (f *file) trimLoss(l *loss) {
 	f.mu.Lock()
 	from := l.from
 	f.mu.Unlock()
-	_ = f.core.Buffered().Discard(from) // fails only if the session has ended, and then the metadata servers trim
+	if !f.core.IsTemp() { // that is never published
+		_ = f.core.Buffered().Discard(from) // fails only if the session has ended, and then the metadata servers trim
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.loss = nil
@@ -68,7 +70,8 @@ func (f *file) awaitTrim(parent context.Context) error {
 // flushAndComplete writes back all data that has an offset, and lets the next report cover it unless some is lost.
 func (f *file) flushAndComplete(ctx context.Context) error {
 	f.mu.Lock()
-	end, failures, intact := f.endLocked(), f.failures, f.loss == nil
+	end, failures := f.endLocked(), f.failures
+	intact := f.loss == nil && (!f.c.pooled || failures == 0) // a Buffer never resumes
 	f.mu.Unlock()
 	err := f.dirty.flush(ctx, 0, -1)
 	f.mu.Lock()

@@ -17,7 +17,8 @@ type file struct {
 	c       *Cache
 	id      namespace.Inode
 	core    *client.File
-	handles int // guarded by Cache.mu
+	ctx     context.Context // for write-back and read-ahead
+	handles int             // guarded by Cache.mu
 
 	exclusive semaphore // serializes sync, truncate and changes of writers
 	writers   int       // handles that are open for writing; guarded by exclusive
@@ -42,7 +43,8 @@ type file struct {
 
 func newFile(c *Cache, core *client.File, writes bool) *file {
 	f := &file{c: c, id: core.Attr().ID, core: core, handles: 1, exclusive: make(semaphore, 1), appending: make(semaphore, 1), locking: make(semaphore, 1)}
-	if f.dirty.f = f; writes {
+	f.ctx, f.dirty.f = c.ctx, f
+	if writes {
 		f.writers = 1
 	}
 	return f
@@ -114,6 +116,11 @@ func (f *file) unchanged(edits uint64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.failures == 0 && f.core.Unchanged(edits)
+}
+
+// current reports whether nothing is known to have changed the data since file.edits and Attr.Edits had these values.
+func (f *file) current(edits [2]uint64) bool {
+	return f.edits.Load() == edits[0] && f.core.Unchanged(edits[1])
 }
 
 // touchLocked notes a write.

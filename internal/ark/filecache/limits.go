@@ -10,6 +10,10 @@ const (
 	sendsAtOnce  = 64      // chunks of one file that are being written back
 	appendBytes  = 4 << 20 // appended bytes that are buffered before their range is reserved
 
+	ownDirty  = 16 << 20  // that a Buffer may have when its pool is used up
+	ownAhead  = 7 << 20   // likewise, besides the block that is being read
+	syncBytes = 256 << 20 // after which a Buffer syncs
+
 	maxNamedFiles = 10 // in the error of Cache.Close
 
 	tick      = 250 * time.Millisecond

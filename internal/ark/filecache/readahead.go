@@ -31,8 +31,9 @@ type block struct {
 	data  []byte
 	err   error
 	done  chan struct{}
-	users int // the stream, the request, and readers
-	read  int // bytes that readers have taken
+	users int   // the stream, the request, and readers
+	cost  int64 // bytes that count against the budget
+	read  int   // bytes that readers have taken
 }
 
 // View is the result of a read. Its parts are valid until Release, and must not be modified.
@@ -69,9 +70,14 @@ func (s *stream) read(ctx context.Context, p []byte, off int64, a *namespace.Att
 	for len(p) > 0 {
 		in, n := off%blockBytes, len(p)
 		var b *block
+		var err error
 		if ahead {
 			n = min(n, int(blockBytes-in))
-			b = s.take(ctx, off-in, int(in), n)
+			b, err = s.take(ctx, off-in, int(in), n)
+		}
+		if err != nil && s.f.c.pooled { // a second attempt would double the timeout
+			v.Release()
+			return View{}, err
 		}
 		if b != nil {
 			v.Parts, v.blocks = append(v.Parts, b.data[in:int(in)+n]), append(v.blocks, b)
@@ -90,11 +96,10 @@ func (s *stream) read(ctx context.Context, p []byte, off int64, a *namespace.Att
 func (s *stream) advance(off, n int64, a *namespace.Attr) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	edits := s.f.edits.Load()
 	near := off == s.next || s.run > 0 && max(off-s.next, s.next-off) <= min(s.run+n, reorderSpan)
-	if !near || edits != s.edits[0] || !s.f.core.Unchanged(s.edits[1]) {
+	if !near || !s.f.current(s.edits) {
 		s.dropLocked()
-		s.run, s.next, s.edits, s.window = 0, off+n, [2]uint64{edits, a.Edits}, client.StreamWindow{}
+		s.run, s.next, s.edits, s.window = 0, off+n, [2]uint64{s.f.edits.Load(), a.Edits}, client.StreamWindow{}
 		return false
 	}
 	if s.next > 0 {
@@ -122,10 +127,16 @@ func (s *stream) limit() int64 {
 
 func (s *stream) fillLocked(length int64) {
 	c := s.f.c
-	window := min(2*s.run, s.window.Size(s.limit()))
+	window, own := min(2*s.run, s.window.Size(s.limit())), int64(0)
+	if c.pooled {
+		window, own = max(window, ownAhead), ownAhead
+	}
 	s.requested = max(s.requested, (s.next+blockBytes-1)/blockBytes*blockBytes)
-	for ; s.requested < min(length, s.next+window) && c.ahead.Load()+blockBytes <= c.cfg.Ahead; s.requested += blockBytes {
+	for ; s.requested < min(length, s.next+window); s.requested += blockBytes {
 		at := s.requested
+		if at >= s.next+own && c.ahead.Load()+blockBytes > c.cfg.Ahead {
+			return
+		}
 		b := &block{data: buffer.Get(int(min(blockBytes, length-at))), done: make(chan struct{}), users: 2}
 		if s.blocks == nil {
 			s.blocks = make(map[int64]*block)
@@ -133,10 +144,11 @@ func (s *stream) fillLocked(length int64) {
 		if s.blocks[at] = b; len(s.blocks) == 1 {
 			c.streams.Add(1)
 		}
-		c.ahead.Add(int64(cap(b.data)))
+		b.cost = int64(cap(b.data))
+		c.ahead.Add(b.cost)
 		s.arriving++
 		go func() {
-			b.err = s.f.read(c.ctx, b.data, at)
+			b.err = s.f.read(s.f.ctx, b.data, at)
 			close(b.done)
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -146,18 +158,23 @@ func (s *stream) fillLocked(length int64) {
 	}
 }
 
-// take returns the block at file offset at if it has n bytes from offset in, or else nil. The caller must release it.
-func (s *stream) take(ctx context.Context, at int64, in, n int) *block {
+// take returns the block at file offset at if it has n bytes from offset in, or else nil and the error of
+// its request, if any. The caller must release the block.
+func (s *stream) take(ctx context.Context, at int64, in, n int) (*block, error) {
 	s.mu.Lock()
 	b := s.blocks[at]
 	if b == nil {
 		s.mu.Unlock()
-		return nil
+		return nil, nil
 	}
 	b.users++
 	s.mu.Unlock()
 	began := time.Now()
-	ok := await(ctx, b.done) == nil && b.err == nil && in+n <= len(b.data)
+	err := await(ctx, b.done)
+	if err == nil {
+		err = b.err
+	}
+	ok := err == nil && in+n <= len(b.data)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.window.Waited(time.Since(began))
@@ -166,13 +183,18 @@ func (s *stream) take(ctx context.Context, at int64, in, n int) *block {
 	}
 	if !ok {
 		s.releaseLocked(b)
-		return nil
+		return nil, err
 	}
-	return b
+	return b, nil
 }
 
 func (s *stream) removeLocked(at int64) {
-	s.releaseLocked(s.blocks[at])
+	b := s.blocks[at]
+	if s.f.c.pooled { // a Buffer keeps its last block for as long as it likes
+		s.f.c.ahead.Add(-b.cost)
+		b.cost = 0
+	}
+	s.releaseLocked(b)
 	if delete(s.blocks, at); len(s.blocks) == 0 {
 		s.f.c.streams.Add(-1)
 	}
@@ -180,7 +202,7 @@ func (s *stream) removeLocked(at int64) {
 
 func (s *stream) releaseLocked(b *block) {
 	if b.users--; b.users == 0 {
-		s.f.c.ahead.Add(-int64(cap(b.data)))
+		s.f.c.ahead.Add(-b.cost)
 		buffer.Put(b.data)
 	}
 }

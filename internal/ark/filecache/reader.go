@@ -69,7 +69,7 @@ func (r *Reader) read(ctx context.Context, all *client.Range) {
 	for at := all.Offset; at < end; {
 		in := at % blockBytes
 		part := all.Data[at-all.Offset:][:min(blockBytes-in, end-at)]
-		if b := s.take(ctx, at-in, int(in), len(part)); b != nil {
+		if b, _ := s.take(ctx, at-in, int(in), len(part)); b != nil { // a block that has failed is read again
 			copy(part, b.data[in:])
 			(&View{stream: s, blocks: []*block{b}}).Release()
 		} else {

@@ -29,11 +29,11 @@ type writeBack struct {
 func (w *writeBack) admit(ctx context.Context) error {
 	c := w.f.c
 	for {
-		if !w.atLimit() && c.dirty.Load() < c.cfg.Dirty {
+		if !w.atLimit() && (c.pooled || c.dirty.Load() < c.cfg.Dirty) {
 			return nil
 		}
 		written := c.written.after()
-		full := c.dirty.Load() >= c.cfg.Dirty
+		full := !c.pooled && c.dirty.Load() >= c.cfg.Dirty
 		if full && 2*c.sending.Load() < c.dirty.Load() {
 			for _, h := range c.openHandles() {
 				h.f.startWriteBack()
@@ -57,7 +57,9 @@ func (w *writeBack) admit(ctx context.Context) error {
 func (w *writeBack) atLimit() bool {
 	w.f.mu.Lock()
 	defer w.f.mu.Unlock()
-	crowded := w.bytes >= dirtyWindows*w.window.Size(w.limit())
+	c := w.f.c
+	crowded := w.bytes >= dirtyWindows*w.window.Size(w.limit()) ||
+		c.pooled && w.bytes >= ownDirty && c.dirty.Load() >= c.cfg.Dirty
 	if crowded && 2*w.sending < w.bytes {
 		w.sendAllLocked()
 	}
@@ -83,16 +85,13 @@ func (f *file) startWriteBack() {
 // of the chunk, or the batch has the whole chunk or chain.MaxPieces segments.
 func (w *writeBack) putLocked(p []byte, off int64) {
 	c, size := w.f.c, w.f.core.ChunkBytes()
-	if w.chunks == nil {
-		w.chunks, w.slots = make(map[uint32]*batch), make(semaphore, sendsAtOnce)
-	}
 	for len(p) > 0 {
 		index, in := uint32(off/size), off%size
 		n := min(int64(len(p)), size-in)
 		b := w.chunks[index]
 		if b == nil || b.done != nil {
 			b = &batch{before: b}
-			w.chunks[index] = b
+			w.addLocked(index, b)
 		}
 		reserve, had := 0, b.bytes
 		if in == 0 && off == w.next && off > 0 && c.dirty.Load()+size < c.cfg.Dirty { // a stream will fill the chunk
@@ -108,6 +107,27 @@ func (w *writeBack) putLocked(p []byte, off int64) {
 		p, off = p[n:], off+n
 		w.next, w.end = off, max(w.end, off)
 	}
+}
+
+// adoptLocked makes p the buffer of a new batch, so that putLocked has nothing to copy. It returns false unless p
+// starts a chunk without dirty data.
+func (w *writeBack) adoptLocked(p []byte, off int64) bool {
+	index := uint32(off / w.f.core.ChunkBytes())
+	if off%w.f.core.ChunkBytes() != 0 || w.chunks[index] != nil {
+		return false
+	}
+	w.addLocked(index, &batch{segments: []segment{{data: p}}, bytes: int64(cap(p))})
+	return true
+}
+
+// addLocked makes a batch the latest of its chunk.
+func (w *writeBack) addLocked(index uint32, b *batch) {
+	if w.chunks == nil {
+		w.chunks, w.slots = make(map[uint32]*batch), make(semaphore, sendsAtOnce)
+	}
+	w.chunks[index] = b
+	w.bytes += b.bytes
+	w.f.c.dirty.Add(b.bytes)
 }
 
 func (w *writeBack) sendAllLocked() {
@@ -139,16 +159,16 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	b.before = nil
 	dropped := b.dropped
 	b.sent = !dropped
-	small := index == 0 && w.end <= namespace.MaxInline
+	small := !c.pooled && index == 0 && w.end <= namespace.MaxInline
 	f.mu.Unlock()
 	var err error
 	if !dropped {
 		change := b.change(f.core.ChunkBytes())
 		if small {
-			b.reported, err = f.core.Buffered().WriteInline(c.ctx, change, b.set)
+			b.reported, err = f.core.Buffered().WriteInline(f.ctx, change, b.set)
 		}
 		if !b.reported && err == nil {
-			err = f.core.Buffered().Write(c.ctx, index, change)
+			err = f.core.Buffered().Write(f.ctx, index, change)
 		}
 		if full := errors.Is(err, client.ErrNoSpace); full || (err == nil && !b.reported) { // inline data need no disk
 			c.full.Store(full)
