@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"golang.org/x/text/unicode/norm"
 )
 
@@ -84,12 +85,7 @@ func MarkedName(text string) template.HTML {
 }
 
 // Plural is a count and a noun.
-func Plural(n int64, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return Count(n) + " " + what + "s"
-}
+func Plural(n int64, what string) string { return english.Plural(int(n), what, "") }
 
 // whole is a whole number of any type: templates don't know generic functions.
 func whole(n any) int64 {

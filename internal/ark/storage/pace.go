@@ -2,10 +2,12 @@ package storage
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
+	"golang.org/x/time/rate"
 
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/topology"
@@ -37,11 +39,11 @@ func (s *shares) between(router *routing.Router, from, to topology.Slot) share {
 	if s.rev < f.Rev || s.out == nil {
 		s.count(&f)
 	}
-	rate := float64(s.policy.MoveRate)
+	total := float64(s.policy.MoveRate)
 	one := share{streams: max(s.diskOut[from], s.diskIn[to], 1)}
-	one.ofServer = rate / float64(max(s.out[from.Server()], s.in[to.Server()], 1))
+	one.ofServer = total / float64(max(s.out[from.Server()], s.in[to.Server()], 1))
 	if one.limit = one.ofServer; s.policy.PerDisk {
-		one.limit = rate / float64(one.streams)
+		one.limit = total / float64(one.streams)
 	}
 	return one
 }
@@ -64,31 +66,34 @@ func (s *shares) count(f *topology.Cluster) {
 	}
 }
 
-// pacer is a token bucket for the copies of one move. It begins empty, so that many small moves keep the limit too.
+// pacer limits the copies of one move. It has no tokens at first, and gains none while it is idle, so that many small
+// moves keep the limit too.
 type pacer struct {
-	sem    *semaphore.Weighted // guards what follows
-	at     time.Time
-	tokens float64
+	sem     *semaphore.Weighted // guards what follows
+	at      time.Time           // of the last attempt
+	limiter *rate.Limiter
 }
 
-func newPacer() *pacer { return &pacer{sem: semaphore.NewWeighted(1)} }
+func newPacer() *pacer { return &pacer{sem: semaphore.NewWeighted(1), limiter: rate.NewLimiter(0, 0)} }
 
 // wait blocks until that many bytes may be sent. It returns false if ctx ends first; the accumulated tokens are kept.
-func (p *pacer) wait(ctx context.Context, bytes int64, rate func() float64) bool {
+func (p *pacer) wait(ctx context.Context, bytes int64, limit func() float64) bool {
 	if p.sem.Acquire(ctx, 1) != nil {
 		return false
 	}
 	defer p.sem.Release(1)
 	for {
-		r, now := rate(), time.Now()
-		if passed := now.Sub(p.at); passed < 2*paceStep { // otherwise nobody has been waiting
-			p.tokens = min(p.tokens+r*passed.Seconds(), float64(bytes)+r*paceStep.Seconds())
+		r, now := limit(), time.Now()
+		p.limiter.SetBurstAt(p.at, int(min(float64(bytes)+r*paceStep.Seconds(), math.MaxInt32)))
+		if now.Sub(p.at) >= 2*paceStep { // nobody has been waiting
+			p.limiter.SetLimitAt(p.at, 0)
 		}
-		if p.at = now; p.tokens >= float64(bytes) {
-			p.tokens -= float64(bytes)
+		p.at = now
+		p.limiter.SetLimitAt(now, rate.Limit(r))
+		if p.limiter.AllowN(now, int(bytes)) {
 			return true
 		}
-		refill := time.Duration((float64(bytes) - p.tokens) / r * float64(time.Second))
+		refill := time.Duration((float64(bytes) - p.limiter.TokensAt(now)) / r * float64(time.Second))
 		if !concurrent.Sleep(ctx, min(paceStep, refill+time.Millisecond)) {
 			return false
 		}

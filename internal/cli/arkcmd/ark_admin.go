@@ -51,7 +51,7 @@ func writeEstimate(w io.Writer, e *ark.Estimate) error {
 		fmt.Fprintf(&b, "to change: %d replicas, with no data to copy\n", e.Moves)
 	case e.Moves > 0:
 		fmt.Fprintf(&b, "to copy: %s in %d replicas, about %s at %s\n",
-			bytesOf(uint64(e.Bytes)), e.Moves, arkadmin.Roughly(e.LeftMs), moveRateOf(e.Settings))
+			bytesOf(e.Bytes), e.Moves, arkadmin.Roughly(e.LeftMs), moveRateOf(e.Settings))
 	}
 	for _, note := range e.Notes {
 		fmt.Fprintf(&b, "note: %s\n", note)
@@ -66,12 +66,12 @@ func progressOf(m ark.Movement) string {
 	if total <= 0 {
 		return moves
 	}
-	line := fmt.Sprintf("%d%% of %s", 100*m.DoneBytes/total, bytesOf(uint64(total)))
+	line := fmt.Sprintf("%d%% of %s", 100*m.DoneBytes/total, bytesOf(total))
 	if m.LeftMs > 0 {
 		line += fmt.Sprintf(", about %s left", arkadmin.Roughly(m.LeftMs))
 	}
 	if m.Rate > 0 {
-		line += fmt.Sprintf(", %s/s", bytesOf(uint64(m.Rate)))
+		line += fmt.Sprintf(", %s/s", bytesOf(m.Rate))
 	}
 	return line + "; " + moves
 }

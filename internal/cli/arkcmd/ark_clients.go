@@ -115,9 +115,9 @@ func writeSessions(w io.Writer, all []ark.Session, detailed bool) error {
 
 func trafficOf(bytes, rate int64) string {
 	if rate == 0 {
-		return bytesOf(uint64(bytes))
+		return bytesOf(bytes)
 	}
-	return fmt.Sprintf("%s (%s/s)", bytesOf(uint64(bytes)), bytesOf(uint64(rate)))
+	return fmt.Sprintf("%s (%s/s)", bytesOf(bytes), bytesOf(rate))
 }
 
 func locksOf(all []ark.HeldLock) string {

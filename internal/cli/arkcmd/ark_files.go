@@ -70,7 +70,7 @@ func previewRemovals(ctx context.Context, w io.Writer, c *ark.Client, names []st
 			return err
 		}
 		fmt.Fprintf(w, "would remove %s: %d files and directories, %s\n",
-			cliutil.Printable(r.Path), r.Files, bytesOf(uint64(r.Bytes)))
+			cliutil.Printable(r.Path), r.Files, bytesOf(r.Bytes))
 	}
 	return nil
 }

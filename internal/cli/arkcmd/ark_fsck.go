@@ -42,7 +42,7 @@ func newArkFsckCmd() *cobra.Command {
 			display := cliutil.NewProgress(cmd.ErrOrStderr(), 0)
 			if display.Terminal {
 				o.Progress = func(s ark.CheckSummary) {
-					display.Show(fmt.Sprintf("checked %d chunk replicas, %s", s.CheckedChunks, bytesOf(uint64(s.CheckedBytes))))
+					display.Show(fmt.Sprintf("checked %d chunk replicas, %s", s.CheckedChunks, bytesOf(s.CheckedBytes)))
 				}
 			}
 			if s.dryRun {
@@ -98,9 +98,9 @@ func (r arkReport) writeCheck(out io.Writer) error {
 	w := bufio.NewWriter(out)
 	r.writeFiles(w)
 	for _, o := range r.Orphans {
-		fmt.Fprintf(w, "%-11s  inode %d  (%d chunks, %s, written %s)\n", "orphaned", o.Inode, o.Chunks, bytesOf(uint64(o.Bytes)), o.Written.Format(time.RFC3339))
+		fmt.Fprintf(w, "%-11s  inode %d  (%d chunks, %s, written %s)\n", "orphaned", o.Inode, o.Chunks, bytesOf(o.Bytes), o.Written.Format(time.RFC3339))
 	}
-	fmt.Fprintf(w, "checked %d files and %d chunk replicas (%s): %d files have problems\n", r.CheckedFiles, r.CheckedChunks, bytesOf(uint64(r.CheckedBytes)), r.AffectedFiles)
+	fmt.Fprintf(w, "checked %d files and %d chunk replicas (%s): %d files have problems\n", r.CheckedFiles, r.CheckedChunks, bytesOf(r.CheckedBytes), r.AffectedFiles)
 	for _, line := range []struct {
 		n    int64
 		text string
@@ -108,7 +108,7 @@ func (r arkReport) writeCheck(out io.Writer) error {
 		{r.RepairedChunks, "corrupt chunk replicas were repaired"},
 		{r.SalvagedChunks, "chunks were salvaged; those without a file are in /lost+found"},
 		{r.DeletedChunks, "orphaned or displaced chunks were deleted"},
-		{r.OrphanedChunks, fmt.Sprintf("orphaned chunks (%s) are quarantined until %s: see --salvage and --delete-orphans", bytesOf(uint64(r.OrphanedBytes)), r.OrphansExpire.Format(time.RFC3339))},
+		{r.OrphanedChunks, fmt.Sprintf("orphaned chunks (%s) are quarantined until %s: see --salvage and --delete-orphans", bytesOf(r.OrphanedBytes), r.OrphansExpire.Format(time.RFC3339))},
 		{r.QuarantinedChunks, "chunks that a resync displaced are quarantined: see --salvage and --delete-orphans"},
 	} {
 		if line.n > 0 {

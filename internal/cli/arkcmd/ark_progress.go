@@ -49,12 +49,12 @@ func copyProgressLine(p *transfer.Progress, elapsed time.Duration) string {
 	if bytes == 0 && files == 0 {
 		return ""
 	}
-	line := bytesOf(uint64(bytes))
+	line := bytesOf(bytes)
 	if total > 0 && bytes <= total {
 		bar := strings.Repeat("=", int(progressBarColumns*bytes/total))
-		line = fmt.Sprintf("[%-*s] %3d%%  %s of %s", progressBarColumns, bar, 100*bytes/total, line, bytesOf(uint64(total)))
+		line = fmt.Sprintf("[%-*s] %3d%%  %s of %s", progressBarColumns, bar, 100*bytes/total, line, bytesOf(total))
 	}
-	line += fmt.Sprintf("  %s/s", bytesOf(uint64(float64(bytes)/elapsed.Seconds())))
+	line += fmt.Sprintf("  %s/s", bytesOf(float64(bytes)/elapsed.Seconds()))
 	if all := p.TotalFiles.Load(); all > 1 {
 		line += fmt.Sprintf("  %d of %d files", files, all)
 	}

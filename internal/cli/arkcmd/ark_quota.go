@@ -62,7 +62,7 @@ func writeQuotas(w io.Writer, all []ark.Quota) error {
 	for _, q := range all {
 		maxBytes, maxFiles, state := "", "", "ok"
 		if q.MaxBytes > 0 {
-			maxBytes = bytesOf(uint64(q.MaxBytes))
+			maxBytes = bytesOf(q.MaxBytes)
 		}
 		if q.MaxFiles > 0 {
 			maxFiles = fmt.Sprint(q.MaxFiles)
@@ -72,7 +72,7 @@ func writeQuotas(w io.Writer, all []ark.Quota) error {
 		} else if q.MaxBytes > 0 && q.Bytes >= q.MaxBytes || q.MaxFiles > 0 && q.Files >= q.MaxFiles {
 			state = "full"
 		}
-		t.row(bytesOf(uint64(q.Bytes)), maxBytes, q.Files, maxFiles, state, q.Path)
+		t.row(bytesOf(q.Bytes), maxBytes, q.Files, maxFiles, state, q.Path)
 	}
 	return t.flush()
 }

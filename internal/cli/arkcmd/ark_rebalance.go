@@ -84,10 +84,10 @@ func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Clien
 type movedFiles ark.MovedFiles
 
 func (m movedFiles) write(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "moved %d files with %s to the storage servers\n", m.Files, bytesOf(uint64(m.Bytes)))
+	_, err := fmt.Fprintf(w, "moved %d files with %s to the storage servers\n", m.Files, bytesOf(m.Bytes))
 	if err == nil && m.InlineSize > 0 {
 		_, err = fmt.Fprintf(w, "files of up to %s stay in the metadata; see gopherwood ark config --inline-size\n",
-			bytesOf(uint64(m.InlineSize)))
+			bytesOf(m.InlineSize))
 	}
 	return err
 }
@@ -124,7 +124,7 @@ func (r movementReport) write(w io.Writer) error {
 		fmt.Fprintln(t, "CHAIN\tREASON\tFROM\tTO\tCOPIED\tSIZE")
 	}
 	for _, m := range r.Running[:min(len(r.Running), maxListedMoves)] {
-		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\n", m.Chain, m.Reason, cliutil.OrDash(m.From), m.To, bytesOf(uint64(m.CopiedBytes)), bytesOf(uint64(m.Bytes)))
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\n", m.Chain, m.Reason, cliutil.OrDash(m.From), m.To, bytesOf(m.CopiedBytes), bytesOf(m.Bytes))
 	}
 	if more := len(r.Running) - maxListedMoves; more > 0 {
 		fmt.Fprintf(t, "and %d more; --json lists all\n", more)

@@ -187,19 +187,19 @@ func (r settingsResult) writeConsequences(w io.Writer) error {
 
 func moveRateOf(s ark.Settings) string {
 	if s.MoveRatePerDisk {
-		return bytesOf(uint64(s.MoveRate)) + "/s per disk"
+		return bytesOf(s.MoveRate) + "/s per disk"
 	}
-	return bytesOf(uint64(s.MoveRate)) + "/s"
+	return bytesOf(s.MoveRate) + "/s"
 }
 
 func inlineSizeOf(s ark.Settings) string {
 	switch {
 	case s.DefaultInlineSize:
-		return bytesOf(uint64(s.InlineSize)) + " (auto)"
+		return bytesOf(s.InlineSize) + " (auto)"
 	case s.InlineSize != s.MaxInlineSize:
-		return fmt.Sprintf("%s (%s for now)", bytesOf(uint64(s.MaxInlineSize)), bytesOf(uint64(s.InlineSize)))
+		return fmt.Sprintf("%s (%s for now)", bytesOf(s.MaxInlineSize), bytesOf(s.InlineSize))
 	}
-	return bytesOf(uint64(s.InlineSize))
+	return bytesOf(s.InlineSize)
 }
 
 func rebalancingOf(s ark.Settings) string {

@@ -62,7 +62,7 @@ func (s arkStatus) write(w io.Writer) error {
 		removed = fmt.Sprintf("; %d more await garbage collection", s.Removed)
 	}
 	if s.TrashFiles > 0 {
-		removed += fmt.Sprintf("; the trash has %d, with %s", s.TrashFiles, bytesOf(uint64(s.TrashBytes)))
+		removed += fmt.Sprintf("; the trash has %d, with %s", s.TrashFiles, bytesOf(s.TrashBytes))
 	}
 	fmt.Fprintf(w, "metadata leader: server %d; %d files and directories%s\n", s.Leader, s.Files, removed)
 	switch c := s.Chains; {
@@ -81,7 +81,7 @@ func (s arkStatus) write(w io.Writer) error {
 	}
 	if b := s.Backup; len(b.Servers) > 0 {
 		fmt.Fprintf(w, "metadata backup: %s old, on servers %v; %s as of %s\n",
-			arkadmin.Roughly(b.AgeMs), b.Servers, bytesOf(uint64(b.Bytes)), b.Time.Format(time.RFC3339))
+			arkadmin.Roughly(b.AgeMs), b.Servers, bytesOf(b.Bytes), b.Time.Format(time.RFC3339))
 	} else if b.AgeMs > 0 {
 		fmt.Fprintln(w, "metadata backup: none yet")
 	}
@@ -119,7 +119,7 @@ func (s arkStatus) writeDisks(w io.Writer) error {
 func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {
 	d := server.Disks[i]
 	var capacity, incoming, healing string
-	free, stored := bytesOf(d.FreeBytes), bytesOf(uint64(d.StoredBytes))
+	free, stored := bytesOf(d.FreeBytes), bytesOf(d.StoredBytes)
 	if server.AgoMs < 0 { // this leader has had no report
 		free, stored = "?", "?"
 	}
@@ -174,7 +174,7 @@ func writeFindings(w io.Writer, all []arkadmin.Finding) error {
 func (s arkStatus) inlineException() string {
 	if n := len(s.MetadataServers); s.InlineBytes > 0 && n > 0 && n != s.Chains.Copies {
 		return fmt.Sprintf(", except %s of small files in the metadata, which have %d",
-			bytesOf(uint64(s.InlineBytes)), n)
+			bytesOf(s.InlineBytes), n)
 	}
 	return ""
 }

@@ -35,11 +35,11 @@ func writeRemovals(w io.Writer, all []ark.Removal) error {
 	var lost strings.Builder
 	for _, r := range all {
 		uid, program := processCells(r.Process)
-		t.row(r.ID, r.First.Format(time.RFC3339), max(0, r.Last.Sub(r.First)).Round(time.Second), countOf(r.Files, r.Counting), bytesOf(uint64(r.Bytes)), uid, program, r.Client, r.Path)
+		t.row(r.ID, r.First.Format(time.RFC3339), max(0, r.Last.Sub(r.First)).Round(time.Second), countOf(r.Files, r.Counting), bytesOf(r.Bytes), uid, program, r.Client, r.Path)
 		if r.LostFiles > 0 {
 			fmt.Fprintf(&lost,
 				"warning: %d more files of removal %s, with %s, were deleted early because their space was needed\n",
-				r.LostFiles, r.ID, bytesOf(uint64(r.LostBytes)))
+				r.LostFiles, r.ID, bytesOf(r.LostBytes))
 		}
 	}
 	if err := t.flush(); err != nil {
@@ -72,7 +72,7 @@ func (s *arkShell) listEntries(ctx context.Context, to io.Writer, t ark.Trash, f
 			if e.Dir {
 				e.Path += "/"
 			}
-			_, err := fmt.Fprintf(w, "%s  %s  uid %-5s  %9s  %s\n", e.Removal, e.Time.Format(time.RFC3339), cliutil.OrDash(uid), bytesOf(uint64(e.Bytes)), cliutil.Printable(e.Path))
+			_, err := fmt.Fprintf(w, "%s  %s  uid %-5s  %9s  %s\n", e.Removal, e.Time.Format(time.RFC3339), cliutil.OrDash(uid), bytesOf(e.Bytes), cliutil.Printable(e.Path))
 			return err
 		})
 	})
@@ -142,7 +142,7 @@ func writeRestore(w io.Writer, r *ark.RestoreReport, failure error) error {
 		fmt.Fprintf(w, "%s: %s\n", conflictTexts[c.Reason], cliutil.Printable(c.Path))
 	}
 	if failure == nil || r.Files > 0 {
-		fmt.Fprintf(w, "restored %s files and directories, %s\n", countOf(r.Files, r.Counting), bytesOf(uint64(r.Bytes)))
+		fmt.Fprintf(w, "restored %s files and directories, %s\n", countOf(r.Files, r.Counting), bytesOf(r.Bytes))
 	}
 	if n := len(r.Others); n > 0 {
 		fmt.Fprintf(w, "note: other removals there stay in the trash (%d); --removal or --all restores them. The latest:\n", n)

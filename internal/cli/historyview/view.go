@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
@@ -225,9 +227,4 @@ func (v *View) describePoint(ctx context.Context, zxid int64, m change.Moment) s
 }
 
 // count is "1 znode" or "2 znodes".
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}
+func count(n int, noun string) string { return english.Plural(n, noun, "") }
