@@ -22,8 +22,12 @@ func (l *leader) leaveOldLevel() error {
 // upgrade raises the feature level when all servers support a higher one.
 func (l *leader) upgrade() {
 	f, _ := l.m.state.currentCluster()
-	if f.Level < topology.MaxLevel && l.upgradable(&f, topology.MaxLevel) && !l.rolledBack.Load() {
-		_ = l.raiseLevel(&f, topology.MaxLevel) // the next round tries again
+	if f.Level >= topology.MaxLevel || !l.upgradable(&f, topology.MaxLevel) || l.rolledBack.Load() {
+		return
+	}
+	if err := l.raiseLevel(&f, topology.MaxLevel); err == nil && len(f.Tables) > 0 {
+		l.m.cfg.Logger.Info("all servers are upgraded; earlier versions can no longer open their data",
+			"feature_level", topology.MaxLevel)
 	}
 }
 
@@ -33,10 +37,6 @@ func (l *leader) raiseLevel(f *topology.Cluster, level uint16) error {
 		c.ID = l.ensemble.id
 	}
 	_, err := l.call(l.term.Context(), c)
-	if err == nil && len(f.Tables) > 0 {
-		l.m.cfg.Logger.Info("the cluster is upgraded; versions without this feature level can no longer open its data",
-			"feature_level", level)
-	}
 	return err
 }
 
