@@ -96,6 +96,9 @@ func (h *chronicle) apply(c *node.Command, body []byte, hash uint64) {
 	}
 	expected := h.predictKeeper(cmd, res, before)
 	h.history.take(h.tree, res, h.changes(cmd, res))
+	for zxid := before + 1; zxid <= h.tree.LastZxid(); zxid++ {
+		h.history.stamps[zxid] = tree.Stamp(h.tree, tree.Env{TimeMs: c.TimeMs, ClockMs: c.ClockMs})
+	}
 	expected.compare(res.Zxid)
 	if cmd.Kind == tree.KindRevive {
 		h.sim.stats.Swarm.History.revived(res)

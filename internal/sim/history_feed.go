@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/state/timeline"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -118,8 +117,9 @@ func (h *historyVolume) resolve() {
 	}
 	s.stats.Swarm.History.Resolved++
 	i := r.first(zxid)
-	// A zxid without changes may be the first after the clock has stepped back; the reference has no stamp for it.
-	steppedBack := i > 0 && i < len(r.txns) && timeline.StepsBack(r.txns[i-1].TimeMs, r.txns[i].TimeMs) && !timeline.StepsBack(r.txns[i].TimeMs, timeMs)
+	// The zxid may have no changes, and be the first after the clock has stepped back. Its own stamp then counts.
+	stampMs, isStamped := r.stamps[zxid]
+	steppedBack := isStamped && stampMs <= timeMs
 	if i > 0 && r.txns[i-1].TimeMs > timeMs && !steppedBack || i < len(r.txns) && r.txns[i].TimeMs <= timeMs {
 		s.fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.disk.srv.id, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals())
 	}

@@ -19,7 +19,8 @@ type reference struct {
 	sim      *simulation
 	recorder tree.Recorder
 	txns     []change.Transaction
-	zxids    []int64 // after each number of commands
+	zxids    []int64         // after each number of commands
+	stamps   map[int64]int64 // by zxid, also of those that have changed no znode
 	nodes    map[string]change.Node
 }
 
@@ -33,6 +34,7 @@ var eventOps = map[zk.EventType]change.Op{
 // begin notes the nodes of an empty tree.
 func (r *reference) begin(s *simulation, t *tree.Tree) {
 	r.sim, r.zxids, r.nodes = s, []int64{0}, map[string]change.Node{}
+	r.stamps = map[int64]int64{}
 	for _, path := range []string{"/", "/zookeeper", "/zookeeper/quota"} {
 		data, stat, _ := t.Get(path, superAuth)
 		r.nodes[path] = change.Node{Data: slices.Clone(data), Stat: stat}
