@@ -1,6 +1,6 @@
 # Container images, made without a container engine: packaging/image says of what, docs/install/docker.md how they are used.
 
-.PHONY: image image-test image-check
+.PHONY: image image-test image-check image-lint
 check: image-check
 
 IMAGE_ARCHES ?= amd64 arm64
@@ -28,10 +28,12 @@ $(IMAGE_CACHE)/base-%.tar: packaging/image.mk
 		--extract-hook='packaging/image/note-packages "$$1"' --format=tar $(IMAGE_DEBIAN) $@.new
 	mv $@.new $@
 
-image-check: ## look at the source of what makes the images, and test it on small ones
+image-check: ## test what makes the images, on small ones
+	$(GO) -C packaging/image test -vet=off $(if $(VERBOSE),-v) ./...
+
+image-lint: ## vet and staticcheck what makes the images
 	$(GO) -C packaging/image vet ./...
 	$(GO) -C packaging/image tool staticcheck ./...
-	$(GO) -C packaging/image test $(if $(VERBOSE),-v) ./...
 
 # The first step says why if this host cannot run the engine. TESTS selects tests, as go test -run does.
 image-test: ## run the Docker page's commands and Compose files with the three images in a Docker engine of its own (needs root)

@@ -21,7 +21,7 @@ jobs:
           - stages: build-program migrate upgrade
           - stages: build-program faults chaos slow churn huge-trees ledger split-brain
           - stages: build-program ark mount python
-          - stages: deploy-lint docker packages release kubernetes
+          - stages: deploy-lint image-lint docker packages release kubernetes
           - stages: soak
     uses: ./.github/workflows/stages.yml
     with:

@@ -240,6 +240,7 @@ func deployments() []stage {
 	return slices.Concat(
 		[]stage{
 			{name: "deploy-lint", minutes: 8, pool: background, run: "make deploy-lint"},
+			{name: "image-lint", minutes: 2, pool: background, run: "make image-lint"},
 			{name: "build-image", minutes: 4, run: "make image IMAGE_ARCHES=$(go env GOARCH)"},
 			{name: "docker", minutes: 5, run: "make image-test", needs: "root micromamba", after: "build-image"},
 			{name: "packages-build", minutes: 5, run: "make packages"},
