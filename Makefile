@@ -13,8 +13,9 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 export GOFLAGS += -tags=pebblegozstd
 
 # The test tiers spend much of their time compiling. They need no debug information, and Go's tools can collect garbage
-# less often. The profile would compile every package once more, so only make qualify tests the optimized program.
-test ci qualify e2e: export GOFLAGS += -buildvcs=false -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
+# less often. Packages compile side by side, so one thread for each takes less CPU time. The profile would compile every
+# package once more, so only make qualify tests the optimized program.
+test ci qualify e2e: export GOFLAGS += -buildvcs=false '-gcflags=all=-dwarf=false -c=1' '-toolexec=env GOGC=400'
 ci e2e: export GOFLAGS += -pgo=off
 
 .PHONY: build run test ci qualify docs module-path clean help help-all

@@ -12,7 +12,7 @@ deploy: ## generate the plain manifests, the Grafana dashboards and the charts' 
 # Not from the cache of results, which doesn't see the chart beside the module. Vet reads all of Kubernetes' libraries:
 # deploy-lint has it. Those libraries compile faster without optimization.
 deploy-check: $(PROMETHEUS)/promtool ## check the chart, the manifests, the alert rules and the dashboard without running a server
-	$(GO) -C deploy/check test -count=1 -vet=off $(if $(VERBOSE),-v) -gcflags='k8s.io/...=-N -l -dwarf=false' ./...
+	$(GO) -C deploy/check test -count=1 -vet=off $(if $(VERBOSE),-v) -gcflags='k8s.io/...=-N -l -dwarf=false -c=1' ./...
 	$(PROMETHEUS)/promtool test rules deploy/check/testdata/alerts.yaml deploy/check/testdata/ark-alerts.yaml
 
 deploy-lint: ## vet and staticcheck the chart's tests, and check the dashboard with Grafana's libraries

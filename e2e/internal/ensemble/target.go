@@ -96,7 +96,7 @@ func Binary(target Target) (string, error) {
 	case GopherwoodRace:
 		args, cgo = append(args, "-race", "-pgo=off"), "CGO_ENABLED=1"
 	case FirstRelease, SecondRelease, ThirdRelease, FourthRelease, Released:
-		args = append(args, "-pgo=off", "-gcflags=./...=-l -dwarf=false") // it need not be fast, but soon there
+		args = append(args, "-pgo=off", "-gcflags=./...=-l -dwarf=false -c=1") // it need not be fast, but soon there
 	}
 	cmd := exec.Command("go", append(args, "./cmd/gopherwood")...)
 	cmd.Dir, cmd.Env = root, append(os.Environ(), cgo)
