@@ -78,7 +78,7 @@ func TestRestoreSinceGivesOneMoment(t *testing.T) {
 	withTrash(t, func(m *memoryCluster, c *ark.Client) {
 		o := under("/d")
 		slowly(func() { m.plant(c, "/d/a", "/d/b") }, func() { o.Since = time.Now() }, func() { m.remove(c, "/d/a") },
-			func() { time.Sleep(time.Hour / 2) }, func() { m.remove(c, "/d/b") },
+			func() { time.Sleep(betweenRemovals) }, func() { m.remove(c, "/d/b") },
 			func() { m.must(c.WriteFile(m.ctx, "/d/a", []byte("second"))) }, func() { m.plant(c, "/d/c") },
 			func() { m.remove(c, "/d/a", "/d/c") })
 		m.restore(c, o, ark.Conflict{Path: "/d/c", Reason: "later"})
