@@ -26,7 +26,7 @@ var clients = []struct {
 }
 
 // TestClients runs every client suite against one server and against three, or against those named by the environment.
-// -short leaves out the single server.
+// -short leaves out the single server and the race detector.
 func TestClients(t *testing.T) {
 	need(t)
 	if connect := os.Getenv("GOPHERWOOD_E2E_CONNECT"); connect != "" {
@@ -36,7 +36,7 @@ func TestClients(t *testing.T) {
 	for _, servers := range testenv.Size([]int{3}, []int{1, 3}) {
 		t.Run(fmt.Sprintf("servers=%d", servers), func(t *testing.T) {
 			build := target()
-			if build == ensemble.Gopherwood && servers > 1 {
+			if build == ensemble.Gopherwood && servers > 1 && !testing.Short() {
 				build = ensemble.GopherwoodRace // as much work under the race detector as without it
 			}
 			e := ensemble.Start(t, ensemble.Options{Target: build, Servers: servers})

@@ -63,10 +63,8 @@ unit: test unit-full race-short planted
 unit-full: ## the simulators, the power cuts and the portability check, without -short (FULL_IN_CI)
 	$(TEST) $$(go list $(FULL_IN_CI) | grep -v /e2e/smoke)
 
-# The second command builds the server of TestClients.
 race-build: deps-c
 	go list -race -pgo=off -export -test -f '{{""}}' $(RACE_IN_CI)
-	go build -race -pgo=off -o $(RUN)-race ./cmd/gopherwood
 
 race-short: deps-c ## the short tests of the most concurrent packages under the race detector (RACE_IN_CI)
 	$(RACE) -short $(RACE_IN_CI)

@@ -30,9 +30,9 @@ func ciStages() []stage {
 		[]stage{
 			install,
 			{name: "build-program", minutes: 1, pool: background, run: "make e2e-program"},
-			buildRace,
 			{name: "build-releases", minutes: 3, pool: background, run: "make e2e-releases", needs: "history"},
 			{name: "unit-full", minutes: 4, pool: background, run: "make unit-full"},
+			{name: "build-race", minutes: 5, pool: background, run: "make race-build"},
 			{name: "check-chart", minutes: 3, pool: background, run: "make deploy-check"},
 			{name: "unit-planted", minutes: 2, pool: background,
 				run: "make planted SIMULATORS='./internal/sim ./internal/sim/ark' SKIP=TestShrink"},
@@ -47,11 +47,8 @@ func ciStages() []stage {
 	)
 }
 
-// Both tiers have these stages.
-var (
-	install   = stage{name: "install", minutes: 3, pool: waiting, run: "make ci-deps"}
-	buildRace = stage{name: "build-race", minutes: 6, pool: background, run: "make race-build"}
-)
+// install is in both tiers.
+var install = stage{name: "install", minutes: 3, pool: waiting, run: "make ci-deps"}
 
 // endToEnd returns the end-to-end suites at their default sizes. Only make ci runs them with -short.
 func endToEnd(command string) []stage {
@@ -75,7 +72,7 @@ func endToEnd(command string) []stage {
 		byTest(e2e(stage{name: "service", after: "install"}, "./e2e"),
 			stage{name: "faults", minutes: 3, tests: "TestFault.* TestBounds.*"},
 			stage{name: "upgrade", minutes: 2, tests: "TestUpgrade.*", after: "build-releases"},
-			stage{name: "clients", minutes: 3, tests: "TestClients", after: "build-race"},
+			stage{name: "clients", minutes: 6, tests: "TestClients"},
 			stage{name: "others", minutes: 5}),
 		byTest(e2e(stage{name: "ark", seeds: 1, run: "GOPHERWOOD_E2E_SEED=$START"}, "./e2e/ark"),
 			stage{name: "upgrade", minutes: 2, tests: "TestUpgrade TestMountSmallFiles TestMountUpgrade",
@@ -88,12 +85,12 @@ func endToEnd(command string) []stage {
 // unshortened runs in full what make test and make ci run in part.
 func unshortened() []stage {
 	return slices.Concat(
-		[]stage{install, buildRace, {name: "examples-lint", minutes: 3, pool: background, run: "make examples-lint"}},
+		[]stage{install, {name: "examples-lint", minutes: 3, pool: background, run: "make examples-lint"}},
 		endToEnd("make e2e-package"),
 		[]stage{
 			{name: "unit-long", minutes: 8, run: "make unit-long"},
-			{name: "unit-race-slowest", minutes: 5, run: "make race-slowest", after: "build-race"},
-			{name: "unit-race-others", minutes: 7, run: "make race-others", after: "build-race"},
+			{name: "unit-race-slowest", minutes: 7, run: "make race-slowest"},
+			{name: "unit-race-others", minutes: 8, run: "make race-others"},
 		},
 	)
 }
