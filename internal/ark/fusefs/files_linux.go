@@ -42,21 +42,21 @@ func (m *mount) withHandle(cancel <-chan struct{}, in *fuse.InHeader, fh uint64,
 }
 
 func (f files) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (result fuse.ReadResult, status fuse.Status) {
+	var refusal fuse.Status
 	status = f.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
 		v, err := f.read(ctx, h, in, buf[:min(len(buf), int(in.Size))])
-		switch {
-		case err != nil:
-		case f.m.acceptRead(ctx, h, in, (&readResult{v}).Size()):
+		if err != nil {
+			return err
+		}
+		refusal = f.m.acceptRead(ctx, h, in, (&readResult{v}).Size())
+		if refusal.Ok() {
 			result = &readResult{v}
-		default:
+		} else {
 			v.Release()
 		}
-		return err
+		return nil
 	})
-	if status.Ok() && result == nil {
-		return nil, fuse.EAGAIN
-	}
-	return result, status
+	return result, cmp.Or(status, refusal)
 }
 
 func (f files) read(ctx context.Context, h *handle, in *fuse.ReadIn, buf []byte) (filecache.View, error) {

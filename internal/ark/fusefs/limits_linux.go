@@ -30,8 +30,9 @@ const (
 
 	nodeBytes = 64 // that a record of nodes takes in its map
 
-	shortenedFor  = time.Second           // for which the kernel may not have taken a shorter length
-	truncateGrace = 50 * time.Millisecond // for the kernel to apply the reply to a truncation
+	shortenedFor   = time.Second            // for which the kernel may not have taken a shorter length
+	shortReadGrace = 500 * time.Millisecond // for a reader to apply the length from a short read
+	truncateGrace  = 50 * time.Millisecond  // for the kernel to apply the reply to a truncation
 
 	refreshEvery   = 250 * time.Millisecond // between checks of the open files
 	maxRefreshed   = 512                    // files whose attributes one check fetches

@@ -53,6 +53,7 @@ func (m *mount) invalidate(ctx context.Context, id namespace.Inode, off, n int64
 	if err := m.stalls.await(ctx, id, opRead, opWrite); err != nil {
 		return err
 	}
+	defer m.beginInvalidation(id)()
 	m.kernel.Invalidate(uint64(id), off, n)
 	return nil
 }
@@ -110,8 +111,7 @@ func (m *mount) refresh() {
 			if h == nil || (m.pagesValid(h) && !f.maps.mayClaim(h)) {
 				continue
 			}
-			// An invalidation would make the kernel discard a new length that it has yet to apply.
-			if time.Since(m.inodes.get(f.id).resizing.shown) < refreshEvery/2 || !f.dropping.TryAcquire(1) {
+			if !m.inodes.get(f.id).resizing.isSettled() || !f.dropping.TryAcquire(1) {
 				continue
 			}
 			go func() { // it may wait for a slow read of this file
