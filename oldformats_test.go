@@ -28,7 +28,7 @@ var oldLevels = []struct {
 		`[<>]=? (int\()?(topology\.)?MinLevel\b`,
 		[]string{
 			"internal/ark/masters/oldlog.go", "internal/ark/masters/upgrade.go", "internal/ark/masters/admission.go",
-			"internal/ark/storage/reconcile.go", "internal/ark/client/usable.go",
+			"internal/ark/storage/reconcile.go", "internal/ark/client/usable.go", "internal/ark/admin/findings.go",
 		},
 	},
 	{ // the tree's old levels, by name or by number

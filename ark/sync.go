@@ -47,7 +47,7 @@ func (f *File) Close() error {
 	f.buffer.Drop()
 	err := f.buffer.Flush()
 	if f.access.writes {
-		err = errors.Join(err, f.core.Close(f.ctx))
+		err = cmp.Or(err, f.core.Close(f.ctx))
 	}
 	f.core.Release()
 	return pathError("close", f.name, errors.Join(err, f.core.Locks().Wait(f.ctx)))

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
 )
@@ -100,7 +101,7 @@ func (f *findings) bootstrap(s *ark.Status) {
 		"if the metadata servers have lost their data, stop them and see gopherwood ark recover; otherwise stop "+
 			"those servers",
 		"servers %v have the disks of another file system", s.Strangers)
-	f.add(s.Waits != "" && len(s.Strangers) == 0, "not_bootstrapped", Error, "start the remaining servers",
+	f.add(s.Waits != "" && len(s.Strangers) == 0, "not_bootstrapped", Error, "start the remaining servers with this version",
 		"no data can be stored yet: %q",
 		s.Waits)
 }
@@ -130,6 +131,10 @@ func (f *findings) trash(s *ark.Status) {
 
 // upgrade is silent during a bootstrap or a restore, whose own finding names the servers that it waits for.
 func (f *findings) upgrade(s *ark.Status) {
+	if s.Chains.All > 0 && s.FeatureLevel < int(topology.MinLevel) && s.Waits == "" {
+		f.add(true, "upgrade", Error, topology.OldServersRemedy, "the cluster has servers older than 0.5.0")
+		return
+	}
 	f.add(len(s.UpgradeWaits) > 0 && s.Waits == "", "upgrade", Warning,
 		"back up the metadata and start them with this version, after which there is no downgrade; until then "+
 			"this version's new features are unavailable",

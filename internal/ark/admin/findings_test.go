@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -130,5 +131,14 @@ func TestNoUpgradeWarningBeforeBootstrap(t *testing.T) {
 	got := fmt.Sprint(Examine(&ark.Status{Waits: "servers [2] have not reported", UpgradeWaits: []uint16{2}}))
 	if strings.Contains(got, "upgrade") || !strings.Contains(got, "servers [2]") {
 		t.Error(got)
+	}
+}
+
+func TestOldClusterIsAnError(t *testing.T) {
+	s := &ark.Status{FeatureLevel: 8}
+	s.Chains.All = 24
+	isOld := func(f Finding) bool { return f.Level == Error && strings.Contains(f.Do, "0.5.0 first") }
+	if all := Examine(s); !slices.ContainsFunc(all, isOld) {
+		t.Errorf("%+v", all)
 	}
 }

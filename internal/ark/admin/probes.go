@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"gopherwood/ark"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/server"
@@ -126,7 +128,7 @@ func readiness(f topology.Cluster, id uint16, stats storage.Stats) error {
 	case len(f.Tables) == 0:
 		return errors.New("the cluster is waiting for more servers")
 	case behind > 0:
-		return fmt.Errorf("%d replicas are not up to date", behind)
+		return fmt.Errorf("%s not up to date", english.Plural(behind, "replica is", "replicas are"))
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func TestReadiness(t *testing.T) {
-	const ok, behind = "<nil>", "1 replicas are not up to date"
+	const ok, behind = "<nil>", "1 replica is not up to date"
 	failed := storage.DiskStats{State: wire.DiskState{Bad: "EIO"}}
 	for name, c := range map[string]struct {
 		member *topology.Member // on the server's only disk

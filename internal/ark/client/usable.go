@@ -29,7 +29,7 @@ func (c *Client) AwaitUsable(ctx context.Context) error {
 	ctx, cancel = context.WithTimeout(ctx, upgradeWait)
 	defer cancel()
 	if !c.awaitCluster(ctx, func(f *topology.Cluster) bool { return f.Level >= topology.MinLevel }) {
-		return ErrUpgradeNeeded
+		return errOldCluster{}
 	}
 	return nil
 }
@@ -61,3 +61,12 @@ func (c *Client) Require(ctx context.Context, level uint16) error {
 	}
 	return ErrUpgradeNeeded
 }
+
+// errOldCluster is ErrUpgradeNeeded for a cluster that a rolling upgrade cannot bring to this version.
+type errOldCluster struct{}
+
+func (errOldCluster) Error() string {
+	return "the cluster has servers older than 0.5.0; " + topology.OldServersRemedy
+}
+
+func (errOldCluster) Unwrap() error { return ErrUpgradeNeeded }

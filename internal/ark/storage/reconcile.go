@@ -10,11 +10,12 @@ import (
 
 // reconciler keeps a disk's records and its set of targets in line with the topology.
 type reconciler struct {
-	d           *disk
-	opened      bool                         // see openStored
-	rev         uint64                       // of the topology that it last reconciled
-	deleted     map[topology.TargetID]uint64 // by this process: in which version of the chain
-	savedAccess *accessFile                  // see saveAccess
+	d             *disk
+	opened        bool                         // see openStored
+	rev           uint64                       // of the topology that it last reconciled
+	deleted       map[topology.TargetID]uint64 // by this process: in which version of the chain
+	warnedOfLevel bool
+	savedAccess   *accessFile // see saveAccess
 }
 
 func newReconciler(d *disk) *reconciler {
@@ -52,6 +53,9 @@ func (w *reconciler) run() {
 			w.openStored()
 			w.discard()
 			w.reconcile(&f)
+		} else if f.ID != 0 && !w.warnedOfLevel {
+			w.warnedOfLevel = true
+			d.log.Error("this disk is not served, because the cluster has servers older than 0.5.0; " + topology.OldServersRemedy)
 		}
 		select {
 		case <-changed:

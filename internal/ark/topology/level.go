@@ -1,5 +1,8 @@
 package topology
 
+// OldServersRemedy is for a cluster whose leader leaves it below MinLevel.
+const OldServersRemedy = "upgrade all servers to 0.5.0 first, or stop them all and start this version on their data"
+
 // Feature levels. A cluster uses a level only when every server supports it, and never goes back.
 const (
 	// MinLevel is the level of version 0.5.0, the oldest that works together with this one. Metadata from earlier

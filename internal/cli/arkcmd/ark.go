@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
@@ -156,5 +155,15 @@ func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error 
 	})
 }
 
-// bytesOf is a size for people.
-func bytesOf[N int64 | uint64 | float64](n N) string { return humanize.IBytes(uint64(n)) }
+// bytesOf keeps one decimal up to 100. humanize.IBytes would show a quota of 10.4 TiB as 10 TiB.
+func bytesOf[N int64 | uint64 | float64](n N) string {
+	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
+	v, i := float64(uint64(n)), 0
+	for ; v >= 1024 && i < len(units)-1; i++ {
+		v /= 1024
+	}
+	if i == 0 || v >= 100 {
+		return fmt.Sprintf("%.0f %s", v, units[i])
+	}
+	return fmt.Sprintf("%.1f %s", v, units[i])
+}

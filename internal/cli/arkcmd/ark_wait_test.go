@@ -80,7 +80,7 @@ func TestMoveDisplay(t *testing.T) {
 			d.show(s)
 			time.Sleep(reportInterval)
 		}
-		want := `25% of 4.0 GiB, about 1m1s left, 50 MiB/s; 2 moves running, 5 queued
+		want := `25% of 4.0 GiB, about 1m1s left, 50.0 MiB/s; 2 moves running, 5 queued
 warning: moves of 7 chains are blocked: the other disks have too little space
     add a server or a disk, or remove files
 waiting

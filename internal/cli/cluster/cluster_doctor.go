@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
@@ -56,6 +57,6 @@ func (c *checkup) writeText(w io.Writer) error {
 	if !c.Healthy {
 		verdict = "not healthy"
 	}
-	_, err := fmt.Fprintf(w, "%s: %d asked, %d findings\n", verdict, len(c.Asked), len(c.Findings))
+	_, err := fmt.Fprintf(w, "%s: %d asked, %s\n", verdict, len(c.Asked), english.Plural(len(c.Findings), "finding", ""))
 	return err
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"gopherwood/history/change"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/recovery"
@@ -172,7 +174,8 @@ func tornNote(s *segment) string {
 // String is the report for people, without the next steps.
 func (r *Restored) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Source: %s, ensemble %s, rolled forward by %d transactions", r.Backup, r.Ensemble, r.Transactions)
+	fmt.Fprintf(&b, "Source: %s, ensemble %s, rolled forward by %d %s", r.Backup, r.Ensemble, r.Transactions,
+		english.PluralWord(int(r.Transactions), "transaction", ""))
 	if r.LastChange != 0 {
 		fmt.Fprintf(&b, ", the last one at %s", stamp(int64(r.LastChange)))
 	}

@@ -176,7 +176,7 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	}
 }
 
-const linkRemedy = "check its log, and the network, MTU, firewalls and proxies between the two"
+const linkRemedy = "check its log and its version, and the network, MTU, firewalls and proxies between the two"
 
 // ensemble looks at the members through the eyes of one of them.
 func (r *Report) ensemble(s *admin.Status, all []Member) {
