@@ -22,8 +22,10 @@ const importOrder = `
 internal/sim:       planted cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
 internal:           server/servertest ark/arktest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
 internal:           vfs/vfstest cli/reference/referencetest
-internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview cliutil
-internal/cli:       adminlookup service governor watchdog
+internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview
+internal/coord:     cli/flags
+internal/platform:  supervisor
+internal/cli:       cliutil adminlookup service governor watchdog
 internal/ops:       daemon console cutover safety undoscope doctor historyapi adminserver access archive recovery locks adminport lockstate trend
 internal/server:    . journal audit metrics
 internal/migration: preflight migrate follow standby zkdata quorumauth zab
@@ -40,6 +42,7 @@ internal/ark:       chain detector rebalance fusedev buffer namespace kv topolog
 internal/engine:    node peer membership admission raftlog background
 internal:           sasl/krb5 certs lease lineage sasl certs/keystore bytesize concurrent filewatch fstab idle member memlimit poll
 internal:           logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs virtualtime webui
+internal/platform:  adminhttp errclass
 `
 
 // programs are the directories that may import any package, and that no listed package may import.
@@ -212,7 +215,7 @@ func TestCommandsAreOnTop(t *testing.T) {
 		}
 	}
 	for dir := range found {
-		if dir == program || topDir(dir) == "cli" {
+		if dir == program || topDir(dir) == "cli" || strings.Contains(dir, "/cli/") || dir == "internal/platform/supervisor" {
 			continue
 		}
 		for dep, importer := range dependencies(t, found, dir) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gopherwood/internal/platform/errclass"
 	"gopherwood/zk"
 )
 
@@ -45,6 +46,15 @@ func (e *Error) Error() string {
 
 // Unwrap is the cause.
 func (e *Error) Unwrap() error { return e.Cause }
+
+// As describes the request for Gopherwood's commands.
+func (e *Error) As(target any) bool {
+	request, ok := target.(*errclass.Request)
+	if ok {
+		*request = errclass.Request{Path: e.Path, Cause: e.Cause}
+	}
+	return ok
+}
 
 // OutcomeUnknown reports whether err is of a write that may have been carried out although no answer came. An error of
 // which it reports false (a refusal by the server, a request never sent) left nothing behind, and the call may be
@@ -96,6 +106,9 @@ func (e *ConnectError) Error() string {
 	}
 	return s
 }
+
+// Is classifies the error for Gopherwood's commands.
+func (*ConnectError) Is(target error) bool { return target == errclass.Unavailable }
 
 // Unwrap is every server's failure and the context's error.
 func (e *ConnectError) Unwrap() []error {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/platform/adminhttp"
 )
 
 // Options says how a Client behaves. The zero value works.
@@ -81,7 +81,7 @@ func New(addrs []string, o Options) (*Client, error) {
 	if c.http == nil {
 		c.http = &http.Client{
 			Transport: &http.Transport{
-				Proxy: historywire.Proxy, DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
+				Proxy: adminhttp.Proxy, DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
 				TLSClientConfig: o.TLS.Clone(), IdleConnTimeout: idleTimeout,
 			},
 			// No history route redirects, and credentials are for the given addresses only.

@@ -14,10 +14,11 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/lineage"
+	"gopherwood/internal/platform/errclass"
 )
 
 // ErrDataLoss says that a recovery would lose writes which are known to exist, and RestoreConfig.AllowDataLoss is not set.
-var ErrDataLoss = errors.New("acknowledged writes may be lost")
+var ErrDataLoss = errclass.Refused.New("acknowledged writes may be lost")
 
 // Survivor describes the log of a stopped server.
 type Survivor struct {

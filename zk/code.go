@@ -1,6 +1,10 @@
 package zk
 
-import "strconv"
+import (
+	"strconv"
+
+	"gopherwood/internal/platform/errclass"
+)
 
 // Code is an error code of the protocol as a reply's header carries it (KeeperException.Code). It implements error, so
 // that a protocol outcome travels as an ordinary Go error and errors.Is(err, zk.ErrNoNode) finds it through wrapping.
@@ -79,6 +83,19 @@ var codeNames = map[Code]string{
 
 // Error is the code in words, after "zk: ".
 func (c Code) Error() string { return "zk: " + c.String() }
+
+// Is classifies the code for Gopherwood's commands. To test for a code, use errors.Is(err, code).
+func (c Code) Is(target error) bool {
+	class, ok := target.(errclass.Class)
+	return ok && class == codeClasses[c]
+}
+
+var codeClasses = map[Code]errclass.Class{
+	ErrNoNode: errclass.NotFound, ErrNodeExists: errclass.Exists, ErrNotEmpty: errclass.NotEmpty,
+	ErrNoAuth: errclass.Denied, ErrAuthFailed: errclass.Denied,
+	ErrBadVersion: errclass.VersionMismatch, ErrBadArguments: errclass.Invalid,
+	ErrConnectionLoss: errclass.Unavailable, ErrSessionExpired: errclass.Unavailable,
+}
 
 // String is the code in words; a number that ZooKeeper does not define is printed as it is.
 func (c Code) String() string {

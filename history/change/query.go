@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"gopherwood/internal/platform/errclass"
 	"gopherwood/zk"
 )
 
@@ -103,6 +104,9 @@ func (e *ClockError) Error() string {
 	return fmt.Sprintf("a server's clock was wrong, so the zxid at that time is unknown: it is between %#x and %#x; pass a zxid instead of the time",
 		e.After, e.Through)
 }
+
+// Is classifies the error for Gopherwood's commands.
+func (*ClockError) Is(target error) bool { return target == errclass.NoHistory }
 
 // ResetError says that the whole tree was replaced, by a restore or a reload from ZooKeeper. Earlier cursors end there.
 type ResetError struct {

@@ -1,4 +1,4 @@
-// Package timetext writes times for people, in forms that they can paste into a command.
+// Package timetext writes times for people, and parses the forms that they type or paste into a command.
 package timetext
 
 import "time"

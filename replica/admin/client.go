@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/platform/errclass"
 	"gopherwood/replica"
 )
 
@@ -24,6 +25,15 @@ type Error struct {
 
 // Error returns e.Text.
 func (e *Error) Error() string { return e.Text }
+
+// Is classifies the error for Gopherwood's commands.
+func (e *Error) Is(target error) bool { return target == statusClasses[e.Status] }
+
+var statusClasses = map[int]errclass.Class{
+	http.StatusBadRequest: errclass.Invalid, http.StatusForbidden: errclass.Denied,
+	http.StatusUnauthorized: errclass.Denied, http.StatusMisdirectedRequest: errclass.NotLeader,
+	http.StatusConflict: errclass.Refused, http.StatusServiceUnavailable: errclass.Unavailable,
+}
 
 // NotLeader reports whether the request failed because it must be sent to the leader.
 func (e *Error) NotLeader() bool { return e.Status == http.StatusMisdirectedRequest }

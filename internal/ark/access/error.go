@@ -5,6 +5,7 @@ import (
 	"syscall"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/platform/errclass"
 )
 
 // Error is a refusal. It matches its Errno, and so fs.ErrPermission.
@@ -15,6 +16,9 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string { return e.Errno.Error() + e.remedy }
+
+// Is reports the error's class.
+func (*Error) Is(target error) bool { return target == errclass.Denied }
 
 // Unwrap returns the Errno.
 func (e *Error) Unwrap() error { return e.Errno }

@@ -9,11 +9,12 @@ import (
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/platform/errclass"
 )
 
 // The errors of package ark, which describes them.
 var (
-	ErrUnknown     = errors.New("timed out; outcome unknown")
+	ErrUnknown     = errclass.Unavailable.New("timed out; outcome unknown")
 	ErrNoSpace     = errors.New("the disks are full: remove files, or add disks")
 	ErrDamaged     = errors.New("no replica has an intact copy of this data: run gopherwood ark fsck")
 	ErrMissing     = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
@@ -21,7 +22,7 @@ var (
 		"incomplete: replace it, remove it, or accept it with gopherwood ark fsck --salvage")
 	ErrRemoved             = errors.New("the file was removed or replaced, and its data have been deleted")
 	ErrSession             = errors.New("this client's session expired: its locks are released, files that it was writing are closed, and unnamed ones are deleted")
-	ErrNoDisks             = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
+	ErrNoDisks             = errclass.Unavailable.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
 	ErrUpgradeNeeded       = fmt.Errorf("%w until all servers of the cluster are upgraded; gopherwood ark status lists those that remain", errors.ErrUnsupported)
 	ErrQuota               = fmt.Errorf("%w: remove files, or see gopherwood ark quota", syscall.EDQUOT)
 	ErrEvicted       error = evictedError{}

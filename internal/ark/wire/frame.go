@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/platform/errclass"
 )
 
 // preamble begins a connection.
@@ -140,7 +141,7 @@ const (
 func (r *Refusal) Error() string { return r.Text }
 
 // ErrForbidden is matched by every refusal with the code Forbidden.
-var ErrForbidden = errors.New("the certificate's role does not allow this")
+var ErrForbidden = errclass.Denied.New("the certificate's role does not allow this")
 
 // Is makes such a refusal match ErrForbidden and fs.ErrPermission.
 func (r *Refusal) Is(target error) bool {

@@ -14,7 +14,6 @@ import (
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/dev"
 )
 
 const arkServersHelp = "--servers or " + cliutil.ArkVariable + " lists metadata servers; one reachable server is enough."
@@ -44,7 +43,7 @@ clients read and write it directly on the storage servers.
 
 ` + arkHelp,
 	}
-	cmd.AddCommand(newArkServeCmd(), dev.NewArkCommand(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd(),
+	cmd.AddCommand(newArkServeCmd(), newArkDevCmd(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd(),
 		newArkRecoverCmd())
 	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
 	cmd.AddCommand(newArkTrashCmd(), newArkQuotaCmd(), newArkClientsCmd(), newArkEvictCmd(), newArkDenyCmd(),

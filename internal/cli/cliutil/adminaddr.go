@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/platform/adminhttp"
 )
 
 // AdminList is the addresses of --admin; a comma too many does no harm.
@@ -54,7 +54,7 @@ func AdminURL(admin string, secure bool) string {
 // AdminClient is how all commands reach admin ports. It follows no redirect, which could lead a password elsewhere.
 func AdminClient(config *tls.Config) *http.Client {
 	return &http.Client{
-		Transport:     &http.Transport{Proxy: historywire.Proxy, TLSClientConfig: config},
+		Transport:     &http.Transport{Proxy: adminhttp.Proxy, TLSClientConfig: config},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
@@ -68,7 +68,7 @@ func AnyHTTPS(addrs []string) bool {
 func AdminAuthorization(flag string) (string, error) {
 	auth := cmp.Or(flag, os.Getenv(AuthVariable))
 	if auth == "" {
-		return historywire.NoCredentials, nil
+		return adminhttp.NoCredentials, nil
 	}
 	scheme, secret, ok := strings.Cut(auth, ":")
 	if !ok || scheme == "" {
@@ -80,7 +80,7 @@ func AdminAuthorization(flag string) (string, error) {
 // AdminURLs adds schemes to the addresses of --admin. Unless an address has "http://", a password leaves this host only
 // over TLS if it is a SASL password, or if any flag, variable or address asks for TLS.
 func AdminURLs(addrs []string, t *ClientTLS, config *tls.Config, authorization string) (urls []string) {
-	needsTLS := authorization != historywire.NoCredentials &&
+	needsTLS := authorization != adminhttp.NoCredentials &&
 		(config != nil || AnyHTTPS(addrs) || strings.HasPrefix(authorization, "sasl "))
 	for _, addr := range addrs {
 		u, _ := url.Parse(AdminURL(addr, false)) // AdminList has checked it

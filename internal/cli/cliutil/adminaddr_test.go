@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/platform/adminhttp"
 )
 
 func TestPasswordsKeepTheirProtection(t *testing.T) {
@@ -18,7 +18,7 @@ func TestPasswordsKeepTheirProtection(t *testing.T) {
 	}{
 		{"a:1", "digest u:p", nil, "http://a:1"},
 		{"a:1 localhost:2 [::1]:3", "digest u:p", &tls.Config{}, "https://a:1 http://localhost:2 http://[::1]:3"},
-		{"a:1", historywire.NoCredentials, &tls.Config{}, "http://a:1"},
+		{"a:1", adminhttp.NoCredentials, &tls.Config{}, "http://a:1"},
 		{"a:1 http://b:2", "sasl u:p", nil, "https://a:1 http://b:2"},
 		{"a:1 https://b:2", "digest u:p", nil, "https://a:1 https://b:2"},
 	} {

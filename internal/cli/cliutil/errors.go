@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/logqueue"
+	"gopherwood/internal/platform/errclass"
 )
 
 // CodeError is an error with an exit code of its own. Without an inner one there is nothing to say.
@@ -81,7 +82,7 @@ func (e *LateError) Unwrap() error { return e.Err }
 var ErrAuthFlag = Usagef("--auth must be scheme:credentials, as in digest:user:password")
 
 // ErrNoQuorum is the outcome of status when no server serves.
-var ErrNoQuorum = errors.New("no server of the ensemble is serving")
+var ErrNoQuorum = errclass.Unavailable.New("no server of the ensemble is serving")
 
 // ErrReported is the outcome of a command that has said itself what went wrong.
 var ErrReported = errors.New("the error has already been reported")

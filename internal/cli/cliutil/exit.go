@@ -14,13 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"gopherwood/ark"
-	"gopherwood/client"
-	"gopherwood/history/change"
-	"gopherwood/internal/ark/access"
-	"gopherwood/replica"
-	"gopherwood/replica/admin"
-	"gopherwood/zk"
+	"gopherwood/internal/platform/errclass"
 )
 
 // The exit codes that a script can rely on.
@@ -71,42 +65,26 @@ func ExitCode(err error) int {
 		is   error
 		code int
 	}{
-		{zk.ErrNoNode, ExitNoNode},
-		{zk.ErrNodeExists, ExitExists},
-		{zk.ErrNoAuth, ExitNoAuth},
-		{zk.ErrAuthFailed, ExitNoAuth},
-		{zk.ErrBadVersion, ExitBadVersion},
-		{zk.ErrNotEmpty, ExitNotEmpty},
-		{zk.ErrBadArguments, ExitUsage},
-		{zk.ErrConnectionLoss, ExitNoServer},
-		{zk.ErrSessionExpired, ExitNoServer},
+		{errclass.NotFound, ExitNoNode},
+		{errclass.Exists, ExitExists},
+		{errclass.Denied, ExitNoAuth},
+		{errclass.VersionMismatch, ExitBadVersion},
+		{errclass.NotEmpty, ExitNotEmpty},
+		{errclass.Invalid, ExitUsage},
+		{errclass.Unavailable, ExitNoServer},
 		{context.DeadlineExceeded, ExitNoServer},
-		{ErrNoQuorum, ExitNoServer},
-		{replica.ErrDataLoss, ExitRefused},
+		{errclass.NotLeader, ExitNotLeader},
+		{errclass.Refused, ExitRefused},
 		{ErrUnhealthy, ExitUnhealthy},
 		{ErrUnsafeRestart, ExitUnhealthy},
 		{fs.ErrNotExist, ExitNoNode},
 		{syscall.ENOTEMPTY, ExitNotEmpty}, // which is an fs.ErrExist, too
 		{fs.ErrExist, ExitExists},
-		{ark.ErrForbidden, ExitNoAuth},
-		{ark.ErrUnknown, ExitNoServer},
-		{ark.ErrNoDisks, ExitNoServer},
+		{errclass.NoHistory, ExitNoHistory},
 	} {
 		if errors.Is(err, c.is) {
 			return c.code
 		}
-	}
-	if _, ok := errors.AsType[*access.Error](err); ok {
-		return ExitNoAuth
-	}
-	if _, ok := errors.AsType[*change.ClockError](err); ok {
-		return ExitNoHistory
-	}
-	if _, ok := errors.AsType[*client.ConnectError](err); ok {
-		return ExitNoServer
-	}
-	if e, ok := errors.AsType[*admin.Error](err); ok {
-		return adminExitCode(e)
 	}
 	if _, ok := errors.AsType[*net.OpError](err); ok {
 		return ExitNoServer
@@ -119,14 +97,12 @@ func ExitCode(err error) int {
 func Explain(err error) string {
 	s := err.Error()
 	late, known := errors.AsType[*LateError](err)
-	if e, ok := errors.AsType[*client.Error](err); ok && errors.Is(err, context.DeadlineExceeded) {
+	if e, ok := errors.AsType[errclass.Request](err); ok && errors.Is(err, context.DeadlineExceeded) {
 		why := "timed out (no quorum?)"
 		if known {
 			why = "timed out: " + late.Why
 		}
-		told := *e
-		told.Cause = errors.New(why)
-		s = strings.Replace(s, e.Error(), told.Error(), 1)
+		s = strings.Replace(s, e.Error(), e.Path+": "+why, 1)
 	} else if known {
 		s = "timed out creating a session: " + late.Why
 	}
@@ -140,21 +116,4 @@ func Explain(err error) string {
 		s += "; --help lists the flags"
 	}
 	return tidy(s, err)
-}
-
-// adminExitCode is the exit code for what a member refuses.
-func adminExitCode(e *admin.Error) int {
-	switch e.Status {
-	case http.StatusBadRequest:
-		return ExitUsage
-	case http.StatusForbidden, http.StatusUnauthorized:
-		return ExitNoAuth
-	case http.StatusMisdirectedRequest:
-		return ExitNotLeader
-	case http.StatusConflict:
-		return ExitRefused
-	case http.StatusServiceUnavailable:
-		return ExitNoServer
-	}
-	return ExitOther
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"gopherwood/history/change"
 	"gopherwood/internal/bytesize"
+	"gopherwood/internal/timetext"
 )
 
 // All commands declare their durations, sizes, times and server lists with this file, so that a spelling that one
@@ -32,7 +32,7 @@ func ParseDuration(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
-	return change.ParseDuration(text)
+	return timetext.ParseDuration(text)
 }
 
 // DurationVar declares a flag for a duration.
@@ -99,40 +99,17 @@ func exactSize(n int64) string {
 	return strconv.FormatInt(n, 10) + unit
 }
 
-// Point is the value of a flag for a point in history: a zxid or a time.
-type Point struct{ Moment *change.Moment } // nil: not given
-
-// Set implements pflag.Value.
-func (p *Point) Set(text string) error {
-	m, err := change.ParseMoment(text, time.Now())
-	if err == nil {
-		p.Moment = &m
-	}
-	return err
-}
-
-// String implements pflag.Value.
-func (p *Point) String() string {
-	if p.Moment == nil {
-		return ""
-	}
-	return p.Moment.String()
-}
-
-// Type implements pflag.Value.
-func (*Point) Type() string { return "point" }
-
 // Time is the value of a flag for a time, where there are no zxids.
 func Time(t *time.Time) pflag.Value {
 	return Func("time", func(text string) (err error) {
 		if *t, err = time.ParseInLocation(time.DateTime, text, time.Local); err == nil {
 			return nil // also one that the local clock showed twice
 		}
-		m, err := change.ParseMoment(strings.TrimPrefix(text, "+"), time.Now())
-		if *t = m.Time; !m.IsTime {
+		*t, err = timetext.Parse(strings.TrimPrefix(text, "+"), time.Now())
+		if err != nil {
 			return errors.New(`use a time such as 30m, 7d, "2 hours ago", 14:30 or "2026-01-02 14:30 UTC"`)
 		}
-		return err
+		return nil
 	})
 }
 

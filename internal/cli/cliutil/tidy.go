@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"gopherwood/client"
+	"gopherwood/internal/platform/errclass"
 )
 
 // packagePrefixes matches the names of packages at the beginning of a clause.
@@ -56,7 +56,7 @@ func withoutPrefixes(text string) string { return packagePrefixes.ReplaceAllStri
 
 // pathOf is the znode or file that an error is about; "" if it names none.
 func pathOf(err error) string {
-	if e, ok := errors.AsType[*client.Error](err); ok {
+	if e, ok := errors.AsType[errclass.Request](err); ok {
 		return e.Path
 	}
 	if e, ok := errors.AsType[*fs.PathError](err); ok {

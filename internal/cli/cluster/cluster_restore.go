@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/coord/cli/flags"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/archive"
 	"gopherwood/internal/ops/recovery"
@@ -78,7 +79,7 @@ func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
 
 func newRestoreCmd() *cobra.Command {
 	var f rebuildFlags
-	var at cliutil.Point
+	var at flags.Point
 	cmd := &cobra.Command{
 		Use:   "restore FILE|ARCHIVE --data-dir DIR --id ID",
 		Short: "Create a data directory from a backup, a snapshot or an archive",

@@ -1,2 +1,2 @@
-// Package dev is the commands dev and ark dev, which run a local cluster as child processes.
+// Package dev is the command dev, which runs a local ensemble as child processes.
 package dev

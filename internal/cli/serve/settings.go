@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/engine/peer"
 	hosts "gopherwood/internal/member"
 	"gopherwood/internal/ops/daemon"
@@ -73,7 +74,7 @@ type settings struct {
 	identities identities
 	tls        tlsFlags
 	admin      adminFlags
-	names      cliutil.NameFlags
+	names      flags.Names
 	console    consoleFlags
 	history    historyFlags
 

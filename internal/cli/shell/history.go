@@ -8,12 +8,13 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
+	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/historywire"
 )
 
 func newHistoryCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}}
-	var since, after cliutil.Point
+	var since, after flags.Point
 	var recursive, follow, cursors bool
 	cmd := h.command("history PATH", "Show who changed or deleted a znode, and when",
 		`Lists the changes oldest first; the znode need not exist. After a deletion it prints the undo command that reverses
@@ -69,7 +70,7 @@ func newHistoryStatusCmd() *cobra.Command {
 
 func newHistoryPurgeCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, thorough: true}
-	var before cliutil.Point
+	var before flags.Point
 	cmd := h.command("purge --before TIME", "Delete old history on all servers",
 		`Deletes the history of the whole tree before a time, such as now, 7d or "2026-01-02 14:30". It needs the same right as
 "cluster add", and fails if it misses a server. The Raft log and snapshots keep their values until "cluster snapshot
@@ -90,7 +91,7 @@ func newHistoryPurgeCmd() *cobra.Command {
 
 func newDiffCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}}
-	var from, to cliutil.Point
+	var from, to flags.Point
 	cmd := h.command("diff PATH --from POINT", "Show how a subtree differs between two points in history",
 		"Lists the znodes that were created, deleted or changed, with a unified diff of each value.\n\n"+momentHelp,
 		cobra.ExactArgs(1), func(args []string) (viewAction, error) {

@@ -16,7 +16,7 @@ import (
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/platform/adminhttp"
 )
 
 const (
@@ -143,7 +143,7 @@ func authorization(o client.Options) (headers []string) {
 		headers = append(headers, "sasl "+o.SASL.User+":"+o.SASL.Password)
 	}
 	if headers == nil {
-		return []string{historywire.NoCredentials}
+		return []string{adminhttp.NoCredentials}
 	}
 	return headers
 }

@@ -11,13 +11,14 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
+	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/zk"
 )
 
 // withAt gives a reading command the flag --at, with which read runs in its place.
 func (s *Shell) withAt(cmd *cobra.Command, read func(ctx context.Context, past *historyview.Past, path string, out io.Writer) error) *cobra.Command {
 	h := &historyShell{Shell: s, needsSession: true}
-	var at cliutil.Point
+	var at flags.Point
 	cmd.Flags().Var(&at, "at", "read from history, as of this zxid or time (10m, 14:30, RFC 3339); --timeout then applies to each request")
 	h.adminFlag(cmd)
 	cmd.Long = strings.TrimSuffix(cmd.Long, ".") + "; with --at, 12 history is not available for that point."

@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/discovery/catalog"
 	"gopherwood/zk"
 )
@@ -20,7 +21,7 @@ import (
 // servicesFlags are those of services.
 type servicesFlags struct {
 	Shell
-	names cliutil.NameFlags
+	names flags.Names
 	all   bool
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
+	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/ops/archive"
 )
 
@@ -29,7 +30,7 @@ that it prints: that has a zxid for --to, and --through, which protects later ch
 func newUndoCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, needsSession: true}
 	var u historyview.Undo
-	var to, through cliutil.Point
+	var to, through flags.Point
 	var session string
 	cmd := h.command("undo PATH --to POINT", "Return a subtree to an earlier state", undoHelp+"\n\n"+momentHelp,
 		cobra.ExactArgs(1), func(args []string) (do viewAction, err error) {

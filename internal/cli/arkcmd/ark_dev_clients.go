@@ -1,4 +1,4 @@
-package dev
+package arkcmd
 
 import (
 	"context"
@@ -35,11 +35,10 @@ func contains(dir, path string) bool {
 }
 
 // runClient runs a command of ark against the cluster, until it exits; stop sends it SIGTERM, and giveUp SIGINT. As a process of its
-// own, it has its own memory limit. The caller's thread must be locked, for cliutil.DieWithParent.
-func (e *devEnsemble) runClient(stop, giveUp context.Context, command, level string, args ...string) error {
-	c := exec.Command(e.binary, append([]string{"ark", command, "--servers", strings.Join(e.addrs, ","), "--log-level", level, "--"}, args...)...)
-	cliutil.DieWithParent(c)
-	c.Stdout, c.Stderr = &lineWriter{out: e.out, name: command}, &lineWriter{out: e.out, name: command}
+// own, it has its own memory limit.
+func (e *devCluster) runClient(stop, giveUp context.Context, command, level string, args ...string) error {
+	common := []string{"ark", command, "--servers", strings.Join(e.addrs, ","), "--log-level", level, "--"}
+	c := e.Command(command, append(common, args...))
 	if err := c.Start(); err != nil {
 		return err
 	}
@@ -49,21 +48,21 @@ func (e *devEnsemble) runClient(stop, giveUp context.Context, command, level str
 }
 
 // runMount runs ark mount until it is unmounted or a signal has made it write back its data.
-func (e *devEnsemble) runMount(signals *mount.Signals, dir, level string) error {
+func (e *devCluster) runMount(signals *mount.Signals, dir, level string) error {
 	if err := e.runClient(signals.Stop, signals.GiveUp, "mount", level, dir); err != nil {
 		return fmt.Errorf("the mount on %q failed (%v)", dir, err)
 	}
 	if signals.Stop.Err() == nil {
-		e.out.printf("%s was unmounted; the servers keep running\n", cliutil.Escaped(dir))
+		e.Printf("%s was unmounted; the servers keep running\n", cliutil.Escaped(dir))
 	}
 	return nil
 }
 
 // runAgent runs ark agent. The cluster is of use without it, so it fails only if it has lost data at a stop.
-func (e *devEnsemble) runAgent(stop, giveUp context.Context, level string) error {
+func (e *devCluster) runAgent(stop, giveUp context.Context, level string) error {
 	err := e.runClient(stop, giveUp, "agent", level)
 	if stop.Err() == nil {
-		e.out.printf("the agent has exited; the servers keep running\n")
+		e.Printf("the agent has exited; the servers keep running\n")
 	} else if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
 		return fmt.Errorf("the agent failed (%v)", err)
 	}

@@ -1,4 +1,4 @@
-package cliutil
+package flags
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/discovery/catalog"
 	"gopherwood/zk"
 )
@@ -17,8 +18,8 @@ const (
 	defaultMaxStale = 30 * time.Second
 )
 
-// NameFlags say which services have names, and where they are told.
-type NameFlags struct {
+// Names say which services have names, and where they are told.
+type Names struct {
 	Subtrees string
 	Port     int
 	Host     string
@@ -28,20 +29,20 @@ type NameFlags struct {
 }
 
 // Flags adds the flags to a command.
-func (n *NameFlags) Flags(f *pflag.FlagSet) {
+func (n *Names) Flags(f *pflag.FlagSet) {
 	f.StringVar(&n.Subtrees, "names", "", `subtrees to publish over DNS and under /names on the admin port, such as
 /services,/staging/services=staging; the label after = is appended to their service names (default with
 --dns-port: `+catalog.DefaultSubtrees+")")
 	f.IntVar(&n.Port, "dns-port", 0, "DNS port (UDP and TCP), such as 8600; 0 disables DNS")
 	f.StringVar(&n.Host, "dns-address", "", "address to bind the DNS port to (default: all interfaces)")
 	f.StringVar(&n.Zones, "dns-zone", catalog.DefaultZone, "comma-separated DNS zones to serve; a zone named consul also answers Consul-style names")
-	DurationVar(f, &n.TTL, "dns-ttl", defaultDNSTTL, "TTL of DNS responses")
-	DurationVar(f, &n.MaxStale, "names-max-stale", defaultMaxStale,
+	cliutil.DurationVar(f, &n.TTL, "dns-ttl", defaultDNSTTL, "TTL of DNS responses")
+	cliutil.DurationVar(f, &n.MaxStale, "names-max-stale", defaultMaxStale,
 		"time without quorum contact after which role names (such as primary) and the HTTP feeds fail; 0 for no limit")
 }
 
 // Roots are the subtrees; none: nothing has a name.
-func (n *NameFlags) Roots() ([]catalog.Root, error) {
+func (n *Names) Roots() ([]catalog.Root, error) {
 	text := n.Subtrees
 	if text == "" && n.Port != 0 {
 		text = catalog.DefaultSubtrees
@@ -53,10 +54,10 @@ func (n *NameFlags) Roots() ([]catalog.Root, error) {
 		}
 		path, label, labelled := strings.Cut(part, "=")
 		if err := zk.ValidatePath(path); err != nil {
-			return nil, Usagef("--names: %w", err)
+			return nil, cliutil.Usagef("--names: %w", err)
 		}
 		if labelled && catalog.Label(label) != label {
-			return nil, Usagef("--names %s: invalid label %q; use lowercase letters, digits and -", part, label)
+			return nil, cliutil.Usagef("--names %s: invalid label %q; use lowercase letters, digits and -", part, label)
 		}
 		roots = append(roots, catalog.Root{Path: path, Label: label})
 	}

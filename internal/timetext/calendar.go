@@ -1,4 +1,4 @@
-package change
+package timetext
 
 import (
 	"errors"
@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// errNoTime says that a text has none of the forms of a time.
-var errNoTime = errors.New("not a time")
+// ErrNoTime says that a text has none of the forms of a time.
+var ErrNoTime = errors.New("not a time")
 
 // calendar is the parts of a time as it was written. Those that were left out are 0.
 type calendar struct {
@@ -65,13 +65,13 @@ func parseCalendar(s string) (c calendar, err error) {
 	}
 	if m := clockTime.FindStringSubmatch(s); m != nil {
 		if !c.setClock(m) {
-			return c, errNoTime
+			return c, ErrNoTime
 		}
 		s = strings.Replace(s, m[0], " ", 1)
 	}
 	for _, word := range strings.Fields(strings.ReplaceAll(s, ",", " ")) {
 		if !c.setWord(word) {
-			return c, errNoTime
+			return c, ErrNoTime
 		}
 	}
 	return c, nil
@@ -124,7 +124,7 @@ func (c *calendar) setWord(word string) (valid bool) {
 func (c calendar) instant(now time.Time) (t time.Time, err error) {
 	switch hasDate := c.month != 0 || c.day != 0 || c.year != 0; {
 	case hasDate && (c.month == 0 || c.day == 0 || c.relative != ""), !hasDate && (!c.hasClock || c.weekday != ""):
-		return t, errNoTime
+		return t, ErrNoTime
 	case hasDate && c.year != 0:
 		t, err = c.on(c.year, c.month, c.day, now.Location())
 	case hasDate:
@@ -182,7 +182,7 @@ func (c calendar) fixedZone() (zone *time.Location, known bool) {
 func (c calendar) on(year, month, day int, local *time.Location) (time.Time, error) {
 	wall := time.Date(year, time.Month(month), day, c.hour, c.minute, c.sec, c.nano, time.UTC)
 	if wall.Day() != day || int(wall.Month()) != month {
-		return wall, errNoTime
+		return wall, ErrNoTime
 	}
 	var readings []time.Time
 	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} { // the offset may change in between

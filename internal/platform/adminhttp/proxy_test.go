@@ -1,4 +1,4 @@
-package historywire
+package adminhttp
 
 import (
 	"net/http/httptest"

@@ -1,4 +1,5 @@
-package historywire
+// Package adminhttp has the rules that every client of an admin port follows.
+package adminhttp
 
 import (
 	"net/http"

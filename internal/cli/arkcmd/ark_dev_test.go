@@ -1,4 +1,4 @@
-package dev
+package arkcmd
 
 import (
 	"path/filepath"
