@@ -22,18 +22,22 @@ const importOrder = `
 internal/sim:       planted cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
 internal:           server/servertest ark/arktest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
 internal:           vfs/vfstest cli/reference/referencetest
-internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview
-internal/coord:     cli/flags
+internal/coord:     cli/admincmd
+internal/cli:       migratecmd serve zkcli arkcmd cluster entrypoint reference shell benchcmd dev historyview
+internal/coord:     cli/flags adminprobe
 internal/platform:  supervisor
 internal/cli:       cliutil adminlookup service governor watchdog
-internal/ops:       daemon console cutover safety undoscope doctor historyapi adminserver access archive recovery locks adminport lockstate trend
+internal:           ops/daemon ops/console coord/health
+internal/ops:       cutover undoscope historyapi adminserver access archive locks adminport lockstate trend
+internal/coord:     treerecovery
 internal/server:    . journal audit metrics
 internal/migration: preflight migrate follow standby zkdata quorumauth zab
 internal/discovery: feeds . dnsd catalog hosts
 .:                  history internal/zoocfg internal/historywire internal/bench
 internal/state:     leadership tree changelog timeline watch
 .:                  client/recipe client history/change internal/wire internal/locknode zk
-internal/ark:       admin transfer mount pki
+internal/ark:       metarecovery admin transfer mount pki
+internal:           ops/doctor ops/recovery cluster/machine
 .:                  ark
 internal/ark:       localapi access fusefs server
 internal/ark:       filecache storage chunkstore backup client masters database fsck heartbeat routing settle wire
@@ -209,7 +213,7 @@ func TestCommandsAreOnTop(t *testing.T) {
 	found, _ := packages(t)
 	for _, s := range found[program] {
 		for _, p := range imports(t, s.file) {
-			if to, ours := strings.CutPrefix(p, module); ours && topDir(to) != "cli" {
+			if to, ours := strings.CutPrefix(p, module); ours && topDir(to) != "cli" && !strings.Contains(to, "/cli/") {
 				t.Errorf("%s imports %s; put the command into a package of internal/cli", s.name, to)
 			}
 		}

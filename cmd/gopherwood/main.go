@@ -26,6 +26,7 @@ import (
 	"gopherwood/internal/cli/serve"
 	"gopherwood/internal/cli/shell"
 	"gopherwood/internal/cli/zkcli"
+	"gopherwood/internal/coord/cli/admincmd"
 )
 
 func main() {
@@ -56,7 +57,7 @@ func newRootCmd() *cobra.Command {
 	}
 	root.AddCommand(serve.NewCommand(), dev.NewCommand(), serve.NewSASLUserCommand(), shell.NewACLDigestCommand())
 	root.AddCommand(shell.Commands()...)
-	root.AddCommand(benchcmd.NewCommand(), cluster.NewCommand(), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand(), newManCmd())
+	root.AddCommand(benchcmd.NewCommand(), cluster.NewCommand(admincmd.Service(), arkcmd.Service()), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand(), newManCmd())
 	addHelp(root)
 	checkUsage(root)
 	return root

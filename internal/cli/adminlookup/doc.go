@@ -1,8 +1,8 @@
 // Package adminlookup finds the admin ports of an ensemble's members, starting from the addresses in a connect string.
 //
-//	client address --mntr--> admin port --/replica/status--> members --/zookeeper/config--> client addresses ...
+//	client address --AskPort--> admin port --/replica/status--> members --Config--> client addresses ...
 //
 // A port number proves nothing: a container may be published under another one, and a second ensemble on the same host
-// may have taken 8080 first. So a port is accepted only if its ensemble has the session that the caller has just opened
-// through the client port. No request of this package carries a password.
+// may have taken 8080 first. So a port is accepted only if the caller confirms its ensemble.
+// No request of this package carries a password.
 package adminlookup

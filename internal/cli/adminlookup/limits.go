@@ -5,6 +5,4 @@ const (
 	maxProbes = 128
 	// idDigits is the length of an ensemble's ID, in hexadecimal.
 	idDigits = 16
-	// maxAnswerBytes bounds the answer to the session check.
-	maxAnswerBytes = 4 << 10
 )

@@ -23,7 +23,6 @@ type Options struct {
 	Hints   []string // admin ports to try besides, as host:port or URLs
 	Only    []string // admin ports likewise; if set, no others are tried
 	Config  string   // the data of /zookeeper/config, which has the other client addresses; "": unknown
-	Session int64    // of the ensemble that is meant; 0: the ensemble of the first port in Only that answers
 
 	TLS  *tls.Config  // of the client ports; nil: plain
 	HTTP *http.Client // for the admin ports
@@ -31,12 +30,15 @@ type Options struct {
 	// SASL protects elsewhere would be sent there.
 	NeedTLS bool
 
-	// NoWords says that the client ports are another service's. All members are then expected to use the same admin port.
-	NoWords bool
+	// AskPort asks a client address for the number of its admin port. likely is that of the member that has named the
+	// address, or 0. If AskPort is nil, all members are expected to use the same admin port.
+	AskPort func(ctx context.Context, o *Options, addr string, likely int) (int, error)
+	// Confirm checks that an admin port belongs to the ensemble that is meant. If it is nil, that is the ensemble of the
+	// first port that answers.
+	Confirm func(ctx context.Context, o *Options, url string) error
 
-	DefaultPort int           // tried if a server has mntr disabled; 0: none
-	Timeout     time.Duration // of each request
-	Grace       time.Duration // how long other members are waited for after the first; 0: until they time out
+	Timeout time.Duration // of each request
+	Grace   time.Duration // how long other members are waited for after the first; 0: until they time out
 }
 
 // Ensemble is what a lookup has found.
@@ -130,7 +132,7 @@ func Find(ctx context.Context, o Options) (*Ensemble, error) {
 			if r.confirmed && impatient == nil && o.Grace > 0 {
 				impatient = time.After(o.Grace)
 			}
-			if e, err := l.outcome(); err == nil && len(e.Missing) == 0 && o.Session != 0 {
+			if e, err := l.outcome(); err == nil && len(e.Missing) == 0 && o.Confirm != nil {
 				return e, nil
 			}
 		}

@@ -3,7 +3,6 @@ package adminlookup
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,8 +13,6 @@ import (
 	"strings"
 	"syscall"
 
-	"gopherwood/client"
-	"gopherwood/internal/historywire"
 	"gopherwood/replica/admin"
 )
 
@@ -33,7 +30,7 @@ type result struct {
 	found     string        // URL of the admin port that was tried
 	port      int           // its number
 	status    *admin.Status // nil: it is no admin port
-	confirmed bool          // it has history, and belongs to the ensemble that is meant
+	confirmed bool          // it belongs to the ensemble that is meant
 	err       error         // nil if confirmed
 }
 
@@ -64,56 +61,20 @@ func (o *Options) probe(ctx context.Context, t target) *result {
 	case t.url != "":
 		r.found, r.status, r.err = o.eitherScheme(ctx, t.url)
 	default:
-		if r.port, r.err = o.adminPort(ctx, t); r.err == nil {
+		r.port = t.likelyPort
+		if o.AskPort != nil {
+			r.port, r.err = o.AskPort(ctx, o, t.client, t.likelyPort)
+		}
+		if r.err == nil {
 			host, _, _ := net.SplitHostPort(t.client) // it is well-formed
 			r.found, r.status, r.err = o.eitherScheme(ctx, net.JoinHostPort(host, strconv.Itoa(r.port)))
 		}
 	}
-	if r.err == nil {
-		r.err = o.confirm(ctx, r.found)
+	if r.err == nil && o.Confirm != nil {
+		r.err = o.Confirm(ctx, o, r.found)
 	}
 	r.confirmed = r.err == nil
 	return r
-}
-
-// adminPort asks a client port for the number.
-func (o *Options) adminPort(ctx context.Context, t target) (int, error) {
-	if o.NoWords {
-		return t.likelyPort, nil
-	}
-	text, err := o.word(ctx, t.client, "mntr")
-	if _, rest, ok := strings.Cut(text, "zk_admin_port\t"); ok {
-		number, _, _ := strings.Cut(rest, "\n")
-		if port, err := strconv.Atoi(number); err == nil && port > 0 {
-			return port, nil
-		}
-		return 0, errors.New("its admin port is disabled")
-	}
-	if err == nil {
-		text, err = o.word(ctx, t.client, "srvr") // it cannot be disabled
-	}
-	switch {
-	case strings.HasPrefix(text, "Zookeeper version:") && !strings.Contains(text, "-gopherwood-"):
-		return 0, ErrZooKeeper
-	case t.likelyPort != 0: // members are usually configured alike, and this one may take clients only with, or without, TLS
-		return t.likelyPort, nil
-	case err != nil:
-		return 0, innermost(err)
-	case !strings.Contains(text, "-gopherwood-"):
-		return 0, errors.New("it is not serving")
-	case o.DefaultPort == 0:
-		return 0, errors.New("it has the four-letter word mntr disabled")
-	}
-	return o.DefaultPort, nil
-}
-
-func (o *Options) word(ctx context.Context, addr, word string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
-	defer cancel()
-	if o.TLS != nil {
-		return client.FourLetterWordTLS(ctx, addr, word, o.TLS)
-	}
-	return client.FourLetterWord(ctx, addr, word)
 }
 
 // eitherScheme tries the scheme that goes with the client port, and the other if the admin port turns out to want it.
@@ -151,7 +112,7 @@ func (o *Options) status(ctx context.Context, base string) (*admin.Status, error
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return nil, errors.New("connection closed without a response; is it a client port?")
 	case unreachable:
-		return nil, innermost(err)
+		return nil, Innermost(err)
 	case refused && refusal.Status != http.StatusNotFound:
 		return nil, refusal
 	case err != nil || s.RaftID == "":
@@ -163,39 +124,8 @@ func (o *Options) status(ctx context.Context, base string) (*admin.Status, error
 	return s, nil
 }
 
-// confirm checks that the port's ensemble has the session.
-func (o *Options) confirm(ctx context.Context, base string) error {
-	if o.Session == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
-	defer cancel()
-	u := strings.TrimSuffix(base, "/") + historywire.PathSession + "?" + historywire.SessionValues(o.Session).Encode()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u, nil)
-	if err != nil {
-		return err
-	}
-	resp, err := o.HTTP.Do(req)
-	if err != nil {
-		return innermost(err)
-	}
-	defer resp.Body.Close()
-	var answer struct {
-		historywire.Session
-		Error string `json:"error"`
-	}
-	err = json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(&answer)
-	switch {
-	case resp.StatusCode != http.StatusOK || err != nil:
-		return &admin.Error{Status: resp.StatusCode, Text: cmp.Or(answer.Error, "unexpected response: "+resp.Status)}
-	case !answer.Known:
-		return ErrForeign
-	}
-	return nil
-}
-
-// innermost drops the method and the URL from a network error, since the caller names the address.
-func innermost(err error) error {
+// Innermost drops the method and the URL from a network error, since the caller names the address.
+func Innermost(err error) error {
 	if e, ok := errors.AsType[*net.OpError](err); ok {
 		return &net.OpError{Op: e.Op, Err: cmp.Or(errors.Unwrap(e.Err), e.Err)}
 	}

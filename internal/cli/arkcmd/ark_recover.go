@@ -2,14 +2,18 @@ package arkcmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"math"
 
 	"github.com/spf13/cobra"
 
+	"gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/metarecovery"
 	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/cli/cluster"
+	"gopherwood/internal/ops/doctor"
 )
 
 const arkRecoverHelp = `Rebuild the metadata after a majority of the metadata servers has lost it.
@@ -25,7 +29,7 @@ It fails, and changes nothing, on a server that the backups do not show as a met
 Exit codes: 0 success, 1 failure, 2 usage error, 3 no such SOURCE or disk, 10 --allow-data-loss is needed.`
 
 func newArkRecoverCmd() *cobra.Command {
-	var o recovery.ArkOptions
+	var o metarecovery.Options
 	var id int
 	var json bool
 	cmd := &cobra.Command{
@@ -35,7 +39,7 @@ func newArkRecoverCmd() *cobra.Command {
 			if o.Sources, o.ServerID = args, uint16(id); o.DataDir == "" {
 				return cliutil.Usagef("--data-dir is required: give that of the server")
 			}
-			report, failure := recovery.RecoverArk(o)
+			report, failure := metarecovery.Recover(o)
 			err := cliutil.Emit(cmd.OutOrStdout(), json, report, func(w io.Writer) error {
 				text := report.Table()
 				if failure == nil {
@@ -58,4 +62,12 @@ func newArkRecoverCmd() *cobra.Command {
 	cliutil.Range(f, "id", 0, math.MaxUint16)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
+}
+
+// Service describes Ark to the command cluster.
+func Service() cluster.Service {
+	return cluster.Service{
+		Doctor:   func(context.Context) doctor.Service { return admin.DoctorService() },
+		Recovery: metarecovery.Service(),
+	}
 }

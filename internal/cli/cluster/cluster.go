@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cluster/machine"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/doctor"
-	"gopherwood/internal/ops/recovery"
 	"gopherwood/replica/admin"
 )
 
@@ -32,7 +32,8 @@ const (
 	addWait = 10 * time.Second
 )
 
-const clusterHelp = `--admin lists the admin ports of one or more members: of Gopherwood, Ark, or any service that embeds package
+// Help ends the help of the commands.
+const Help = `--admin lists the admin ports of one or more members: of Gopherwood, Ark, or any service that embeds package
 replica and mounts its admin endpoint. Requests that need the leader are tried on each.
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 5 not authorized, 8 unreachable or timed out, 9 the
@@ -47,19 +48,25 @@ type Client struct {
 	Timeout time.Duration
 	wait    time.Duration // add, promote: for the server to be up to date
 	tls     cliutil.ClientTLS
+
+	services services
 }
 
 // NewCommand returns the command cluster.
-func NewCommand() *cobra.Command {
-	c := &Client{}
+func NewCommand(described ...Service) *cobra.Command {
+	c := &Client{services: described}
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Manage membership, backups and recovery",
-		Long:  "Manage the membership, backups and recovery of an ensemble.\n\n" + clusterHelp,
+		Long:  "Manage the membership, backups and recovery of an ensemble.\n\n" + Help,
 	}
 	log := &cobra.Command{Use: "log", Short: "Inspect the Raft log"}
 	log.AddCommand(c.logDump())
-	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.endSession(), c.snapshot(), c.backup(), newArchiveCmd(), newRestoreCmd(), newRecoverCmd(), newMoveLogCmd(), c.doctor(), c.checkRestart(), log)
+	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.snapshot(), c.backup())
+	cmd.AddCommand(newRestoreCmd(described), newRecoverCmd(described), newMoveLogCmd(), c.doctor(), c.checkRestart(), log)
+	for _, s := range described {
+		cmd.AddCommand(s.Commands...)
+	}
 	return cmd
 }
 
@@ -70,10 +77,10 @@ func untilSignalOr(parent context.Context, timeout time.Duration) (context.Conte
 	return ctx, func() { cancel(); stop() }
 }
 
-// command makes a cluster command.
-func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run func(ctx context.Context, cmd *cobra.Command, args []string) error) *cobra.Command {
+// Command makes a cluster command.
+func (c *Client) Command(use, short, long string, args cobra.PositionalArgs, run func(ctx context.Context, cmd *cobra.Command, args []string) error) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: use, Short: short, Long: strings.TrimSpace(short+".\n\n"+long) + "\n\n" + clusterHelp, Args: cliutil.UsageArgs(args),
+		Use: use, Short: short, Long: strings.TrimSpace(short+".\n\n"+long) + "\n\n" + Help, Args: cliutil.UsageArgs(args),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cliutil.CheckTimeout(c.Timeout); err != nil {
 				return err
@@ -121,18 +128,18 @@ func (c *Client) Clients() ([]*admin.Client, error) {
 	return all, nil
 }
 
-// answered is a member that was asked for its status.
-type answered struct {
+// Answer is a member that was asked for its status.
+type Answer struct {
 	Addr   string        `json:"admin"`
 	Status *admin.Status `json:"status,omitempty"`
 	Error  string        `json:"error,omitempty"`
-	client *admin.Client
+	Client *admin.Client `json:"-"`
 	err    error
 	at     time.Time // of the answer
 }
 
 // askEach asks all members for their status, at the same time.
-func (c *Client) askEach(ctx context.Context) ([]*answered, error) {
+func (c *Client) askEach(ctx context.Context) ([]*Answer, error) {
 	clients, err := c.Clients()
 	if err != nil {
 		return nil, err
@@ -141,7 +148,7 @@ func (c *Client) askEach(ctx context.Context) ([]*answered, error) {
 	defer cancel()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	all := make([]*answered, len(clients))
+	all := make([]*Answer, len(clients))
 	var wg sync.WaitGroup
 	for i, cl := range clients {
 		wg.Go(func() {
@@ -154,8 +161,8 @@ func (c *Client) askEach(ctx context.Context) ([]*answered, error) {
 	return all, nil
 }
 
-func askStatus(ctx context.Context, cl *admin.Client) *answered {
-	a := &answered{Addr: cl.Addr, client: cl}
+func askStatus(ctx context.Context, cl *admin.Client) *Answer {
+	a := &Answer{Addr: cl.Addr, Client: cl}
 	if a.Status, a.err = cl.Status(ctx); a.err != nil {
 		a.Status, a.Error = nil, cliutil.Explain(a.err)
 	}
@@ -164,21 +171,21 @@ func askStatus(ctx context.Context, cl *admin.Client) *answered {
 }
 
 // toDoctor is what a doctor has to know of them.
-func toDoctor(all []*answered) []doctor.Member {
+func toDoctor(all []*Answer) []doctor.Member {
 	members := make([]doctor.Member, len(all))
 	for i, a := range all {
 		members[i] = doctor.Member{
 			Addr: a.Addr, Status: a.Status, Problem: a.Error, Cause: doctor.CauseOf(a.err), At: a.at,
-			Source: doctor.Remote{Client: a.client},
+			Source: doctor.Remote{Client: a.Client},
 		}
 	}
 	return members
 }
 
 // best is the one whose answer is the best, and the error if nobody has answered.
-func best(all []*answered) (*answered, error) {
+func best(all []*Answer) (*Answer, error) {
 	if m := doctor.Best(toDoctor(all)); m != nil {
-		return all[slices.IndexFunc(all, func(a *answered) bool { return a.Status == m.Status })], nil
+		return all[slices.IndexFunc(all, func(a *Answer) bool { return a.Status == m.Status })], nil
 	}
 	var err error
 	for _, a := range all {
@@ -235,11 +242,11 @@ func (c *Client) Alive(ctx context.Context) ([]*admin.Client, error) {
 	for _, a := range all {
 		switch {
 		case a.err != nil:
-			silent = append(silent, a.client)
+			silent = append(silent, a.Client)
 		case a.Status.Leads:
-			answer = slices.Insert(answer, 0, a.client)
+			answer = slices.Insert(answer, 0, a.Client)
 		default:
-			answer = append(answer, a.client)
+			answer = append(answer, a.Client)
 		}
 	}
 	if len(answer) == 0 {
@@ -262,7 +269,7 @@ func serverArg(text string) (uint16, error) {
 }
 
 func (c *Client) members() *cobra.Command {
-	return c.command("members", "List the members with their roles, replication lag and versions",
+	return c.Command("members", "List the members with their roles, replication lag and versions",
 		"Only the leader knows the lag; include it in --admin. VERSION is the highest one of the service's\n"+
 			"commands that a member supports, or 0 if it does not say.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
@@ -309,7 +316,7 @@ func writeMembers(w io.Writer, s *admin.Status) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, max(s.Last, s.Commit), s.Snapshot, s.Phase, recovery.ServiceName(s.Machine))
+	_, err := fmt.Fprintf(w, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, max(s.Last, s.Commit), s.Snapshot, s.Phase, machine.Title(s.Machine))
 	return err
 }
 
@@ -323,7 +330,7 @@ func (c *Client) changed(cmd *cobra.Command, s *admin.Status, err error) error {
 
 func (c *Client) add() *cobra.Command {
 	observer := false
-	cmd := c.command("add ID", "Add a server as a voter or an observer",
+	cmd := c.Command("add ID", "Add a server as a voter or an observer",
 		"Start the server first, with an empty data directory and the current members in its server list. It replicates as a learner until it is added.", cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			return c.addServer(ctx, cmd, args[0], observer)
@@ -334,7 +341,7 @@ func (c *Client) add() *cobra.Command {
 }
 
 func (c *Client) promote() *cobra.Command {
-	cmd := c.command("promote ID", "Promote an observer or a learner to voter", "The server must be connected and caught up.", cobra.ExactArgs(1),
+	cmd := c.Command("promote ID", "Promote an observer or a learner to voter", "The server must be connected and caught up.", cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			return c.addServer(ctx, cmd, args[0], false)
 		})
@@ -371,7 +378,7 @@ func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, 
 }
 
 func (c *Client) transfer() *cobra.Command {
-	return c.command("transfer [ID]", "Transfer leadership to another voter", "Without ID, the most up-to-date voter becomes the leader.", cobra.MaximumNArgs(1),
+	return c.Command("transfer [ID]", "Transfer leadership to another voter", "Without ID, the most up-to-date voter becomes the leader.", cobra.MaximumNArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			to := uint16(0)
 			if len(args) > 0 {

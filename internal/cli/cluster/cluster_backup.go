@@ -39,7 +39,7 @@ func backupPause(members []recovery.Member) time.Duration {
 
 func (c *Client) backup() *cobra.Command {
 	allowStale := false
-	cmd := c.command("backup FILE", "Back up a running ensemble to a file", backupHelp, cobra.ExactArgs(1),
+	cmd := c.Command("backup FILE", "Back up a running ensemble to a file", backupHelp, cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return cliutil.Usagef("the file name is empty")
@@ -81,7 +81,7 @@ func (c *Client) backup() *cobra.Command {
 			if kept != "" {
 				fmt.Fprintf(cmd.ErrOrStderr(), "The previous file is from before this ensemble was rebuilt, and was kept as %s.\n", kept)
 			}
-			summary := head.Summary(info)
+			summary := head.Summary(info, c.services.recoveries())
 			if info.Stale {
 				fmt.Fprintln(cmd.ErrOrStderr(), `warning: this backup may be stale: it can lack acknowledged writes, even some on that server's disk, which "gopherwood cluster recover" would keep`)
 			}
@@ -102,7 +102,7 @@ func (c *Client) backupSources(ctx context.Context) (members []recovery.Member, 
 	}
 	for _, a := range all {
 		if a.err == nil {
-			members = append(members, recovery.Member{Client: a.client, Status: a.Status})
+			members = append(members, recovery.Member{Client: a.Client, Status: a.Status})
 		}
 	}
 	return members, err

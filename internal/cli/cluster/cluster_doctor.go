@@ -10,25 +10,23 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/doctor"
 )
 
 // checkup is the report, with those that were asked.
 type checkup struct {
 	*doctor.Report
-	Asked []*answered `json:"asked"`
+	Asked []*Answer `json:"asked"`
 }
 
 func (c *Client) doctor() *cobra.Command {
-	return c.command("doctor", "Diagnose problems and suggest fixes", "It finds the members that --admin leaves out, and names those that it can't reach. Warnings alone exit with 0.", cobra.NoArgs,
+	return c.Command("doctor", "Diagnose problems and suggest fixes", "It finds the members that --admin leaves out, and names those that it can't reach. Warnings alone exit with 0.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			all, missing, err := c.askMembers(ctx)
 			if err != nil {
 				return err
 			}
-			in := doctor.Input{Members: toDoctor(all), Missing: map[uint16]string{}}
-			in.Probe = func(m *adminserver.Migration) { ProbeUnwatched(ctx, m) }
+			in := doctor.Input{Members: toDoctor(all), Missing: map[uint16]string{}, Services: c.services.doctors(ctx)}
 			for _, m := range missing {
 				in.Missing[numbers.Inside(m.Server)] = m.Reason
 			}

@@ -30,7 +30,7 @@ func (c *Client) logDump() *cobra.Command {
 	var count int
 	var dir string
 	var ids []replica.CommandID
-	cmd := c.command("dump", "Print entries of a member's Raft log", logDumpHelp, cobra.NoArgs,
+	cmd := c.Command("dump", "Print entries of a member's Raft log", logDumpHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			flags := cmd.Flags()
 			switch {
@@ -47,7 +47,7 @@ func (c *Client) logDump() *cobra.Command {
 			switch {
 			case err != nil:
 			case len(ids) == 1:
-				part, err = read.command(ids[0])
+				part, err = read.Command(ids[0])
 				shown = replica.MaxCommandBytes
 			case flags.Changed("from"):
 				part, err = read(from, count)
@@ -87,7 +87,7 @@ func (read logReader) end(count int) (*replica.Log, error) {
 }
 
 // command returns an entry with only that command.
-func (read logReader) command(id replica.CommandID) (*replica.Log, error) {
+func (read logReader) Command(id replica.CommandID) (*replica.Log, error) {
 	part, err := read(id.Index, 1)
 	if err != nil {
 		return nil, err

@@ -9,14 +9,12 @@ import (
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/doctor"
-	"gopherwood/internal/ops/recovery"
 	"gopherwood/replica/admin"
 )
 
 // askMembers is askEach, also of the members that --admin leaves out. It returns those whose admin ports were not found.
-func (c *Client) askMembers(ctx context.Context) (all []*answered, missing []adminlookup.Missing, err error) {
+func (c *Client) askMembers(ctx context.Context) (all []*Answer, missing []adminlookup.Missing, err error) {
 	if all, err = c.askEach(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -34,19 +32,19 @@ func (c *Client) askMembers(ctx context.Context) (all []*answered, missing []adm
 	if !strings.Contains(url, "://") {
 		url = "http://" + url
 	}
-	var settings adminserver.Settings
-	brief, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
-	defer cancel()
-	_ = from.client.Ask(brief, http.MethodGet, adminserver.SettingsPath, nil, &settings) // without them the ports are guessed
-	found, err := adminlookup.Find(ctx, adminlookup.Options{
-		Hints: []string{url}, Config: settings[adminserver.ServersKey], HTTP: from.client.HTTP, Timeout: cliutil.WordTimeout, NoWords: !recovery.IsCoordinator(from.Status.Machine),
-	})
+	lookup := adminlookup.Options{Hints: []string{url}, HTTP: from.Client.HTTP, Timeout: cliutil.WordTimeout}
+	for _, s := range c.services {
+		if s.PrepareLookup != nil {
+			s.PrepareLookup(ctx, from, &lookup)
+		}
+	}
+	found, err := adminlookup.Find(ctx, lookup)
 	for _, server := range unasked {
-		a, reason := (*answered)(nil), ""
+		a, reason := (*Answer)(nil), ""
 		if err != nil {
 			reason = cliutil.Explain(err)
 		} else {
-			a, reason = askFound(ctx, found, numbers.Number(server), from.client)
+			a, reason = askFound(ctx, found, numbers.Number(server), from.Client)
 		}
 		if a != nil {
 			all = append(all, a)
@@ -58,7 +56,7 @@ func (c *Client) askMembers(ctx context.Context) (all []*answered, missing []adm
 }
 
 // askFound asks a member like the one that was given, or says why that is not possible.
-func askFound(ctx context.Context, found *adminlookup.Ensemble, server uint64, like *admin.Client) (a *answered, reason string) {
+func askFound(ctx context.Context, found *adminlookup.Ensemble, server uint64, like *admin.Client) (a *Answer, reason string) {
 	if i := slices.IndexFunc(found.Missing, func(m adminlookup.Missing) bool { return m.Server == server }); i >= 0 {
 		return nil, found.Missing[i].Reason
 	}

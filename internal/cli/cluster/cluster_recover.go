@@ -35,8 +35,8 @@ Keep the client from sending the command again.
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 10 known data loss without --allow-data-loss.`
 
-func newRecoverCmd() *cobra.Command {
-	var f rebuildFlags
+func newRecoverCmd(described services) *cobra.Command {
+	f := rebuildFlags{Options: recovery.Options{Services: described.recoveries()}}
 	cmd := &cobra.Command{
 		Use:   "recover SURVIVOR_DIR... --data-dir DIR",
 		Short: "Recover from quorum loss with a survivor's data directory",

@@ -8,12 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/ops/safety"
+	"gopherwood/internal/ops/doctor"
 	"gopherwood/replica/admin"
 )
 
 func (c *Client) remove() *cobra.Command {
-	cmd := c.command("remove ID", "Remove a server from the ensemble",
+	cmd := c.Command("remove ID", "Remove a server from the ensemble",
 		"A removed server that is still running keeps replicating as a learner; stop it.", cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			id, err := serverArg(args[0])
@@ -33,7 +33,7 @@ func (c *Client) remove() *cobra.Command {
 }
 
 func (c *Client) previewRemoval(ctx context.Context, cmd *cobra.Command, id uint16) error {
-	r, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*safety.Removal, error) {
+	r, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*doctor.Removal, error) {
 		if err := cl.Authorize(ctx); err != nil {
 			return nil, err
 		}
@@ -41,7 +41,7 @@ func (c *Client) previewRemoval(ctx context.Context, cmd *cobra.Command, id uint
 		if err != nil {
 			return nil, err
 		}
-		return safety.PredictRemoval(status, id)
+		return doctor.PredictRemoval(status, id)
 	})
 	if err != nil {
 		return err

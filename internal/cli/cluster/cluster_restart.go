@@ -10,7 +10,6 @@ import (
 	"gopherwood/internal/cli/cliutil"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/doctor"
-	"gopherwood/internal/ops/safety"
 )
 
 const checkRestartHelp = `Changes nothing. Succeeds if the remaining voters are healthy, and keep a quorum while the others are gone
@@ -20,11 +19,11 @@ and one of them restarts. Retries until the timeout, then exits with 11. It find
 For Ark, all data must also have its replicas, and the servers that --keep leaves out must be drained or removed.`
 
 func (c *Client) checkRestart() *cobra.Command {
-	var plan safety.Restart
+	var plan doctor.Restart
 	var override string
-	cmd := c.command("check-restart", "Check that a rolling restart or scale-down keeps the quorum", checkRestartHelp, cobra.NoArgs,
+	cmd := c.Command("check-restart", "Check that a rolling restart or scale-down keeps the quorum", checkRestartHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
-			verdict, err := plan.Await(ctx, func(ctx context.Context) ([]doctor.Member, error) {
+			verdict, err := plan.Await(ctx, c.services.doctors(ctx), func(ctx context.Context) ([]doctor.Member, error) {
 				all, _, err := c.askMembers(ctx)
 				return toDoctor(all), err
 			})
@@ -46,10 +45,10 @@ func (c *Client) checkRestart() *cobra.Command {
 	return cmd
 }
 
-func writeVerdict(w io.Writer, r safety.Verdict, override string) error {
+func writeVerdict(w io.Writer, r doctor.Verdict, override string) error {
 	text, refused := "", "refused: the restart could lose the quorum"
-	if r.IsArk {
-		refused += ", or access to data"
+	if r.Risk != "" {
+		refused += ", or " + r.Risk
 	}
 	for _, f := range r.Findings {
 		text += fmt.Sprintf("%s: %s\n    %s\n", f.Level, f.What, f.Do)

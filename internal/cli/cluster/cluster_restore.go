@@ -9,13 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"gopherwood/history/change"
 	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/coord/cli/flags"
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/ops/archive"
 	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/server"
 )
 
 const restoreHelp = `Create a data directory from a backup, from a .snap file that a server has retained, or from the directory
@@ -63,7 +59,7 @@ func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
 
 func (f *rebuildFlags) options(cmd *cobra.Command) recovery.Options {
 	o := f.Options
-	if o.Tree = server.TreeOptions; cmd.Flags().Changed("id") {
+	if cmd.Flags().Changed("id") {
 		o.ServerID = numbers.Inside(uint64(f.id))
 	}
 	return o
@@ -77,9 +73,9 @@ func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
 	return err
 }
 
-func newRestoreCmd() *cobra.Command {
-	var f rebuildFlags
-	var at flags.Point
+func newRestoreCmd(described services) *cobra.Command {
+	f := rebuildFlags{Options: recovery.Options{Services: described.recoveries()}}
+	var restorers []Restorer
 	cmd := &cobra.Command{
 		Use:   "restore FILE|ARCHIVE --data-dir DIR --id ID",
 		Short: "Create a data directory from a backup, a snapshot or an archive",
@@ -93,11 +89,14 @@ func newRestoreCmd() *cobra.Command {
 			if err := o.CheckID(); err != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; restoring replaces that file\n", err)
 			}
-			if args[0] != "-" && archive.IsArchive(args[0]) {
-				return f.restoreArchive(cmd, o, args[0], at.Moment)
-			}
-			if cmd.Flags().Changed("at") {
-				return notAnArchive(args[0])
+			for _, restore := range restorers {
+				report, text, err := restore(o, args[0])
+				if err != nil {
+					return err
+				}
+				if report != nil {
+					return f.print(cmd, report, text)
+				}
 			}
 			var info recovery.Summary
 			if args[0] == "-" {
@@ -113,28 +112,12 @@ func newRestoreCmd() *cobra.Command {
 	}
 	f.declare(cmd, "the ID of the server that will use it")
 	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "leave newer or unrelated data behind, in DIR/old* or on other servers; --at implies it for newer data")
-	cmd.Flags().Var(&at, "at",
-		"the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")
+	for _, s := range described {
+		if s.ExtendRestore != nil {
+			restorers = append(restorers, s.ExtendRestore(cmd))
+		}
+	}
 	return cmd
-}
-
-func (f *rebuildFlags) restoreArchive(cmd *cobra.Command, o recovery.Options, dir string, point *change.Moment) error {
-	if point != nil && point.IsNow {
-		return cliutil.Usagef("--at now: an archive may lack the latest writes; omit --at to restore all that it has")
-	}
-	restored, err := archive.Restore(cmd.Context(), o, dir, point)
-	if err != nil {
-		return err
-	}
-	return f.print(cmd, restored, restored.String()+recovery.NextSteps(o))
-}
-
-// notAnArchive refuses --at for the argument of restore.
-func notAnArchive(name string) error {
-	if err := unix.Access(name, unix.R_OK); err != nil && name != "-" {
-		return cliutil.UsageError{Err: &os.PathError{Op: "open", Path: name, Err: err}}
-	}
-	return cliutil.Usagef(`--at needs the directory of "gopherwood cluster archive", and %s is not one; a backup file holds a single point`, name)
 }
 
 // readableFile checks the argument of restore without opening it, for it may be a pipe.

@@ -21,7 +21,7 @@ members: each deletes its log and its older snapshots. It fails if it misses a m
 
 func (c *Client) snapshot() *cobra.Command {
 	purge := false
-	cmd := c.command("snapshot", "Make each member in --admin write a snapshot now", snapshotHelp, cobra.NoArgs,
+	cmd := c.Command("snapshot", "Make each member in --admin write a snapshot now", snapshotHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			if purge {
 				return c.purgeLogs(ctx, cmd)
@@ -54,16 +54,16 @@ func (c *Client) purgeLogs(ctx context.Context, cmd *cobra.Command) error {
 }
 
 // snapshotEach asks the members that have answered, at the same time, and prints a line for each.
-func (c *Client) snapshotEach(ctx context.Context, cmd *cobra.Command, all []*answered,
+func (c *Client) snapshotEach(ctx context.Context, cmd *cobra.Command, all []*Answer,
 	take func(*admin.Client, context.Context) (*admin.Status, error), suffix string) (failed error) {
 	var wg sync.WaitGroup
 	for _, a := range all {
 		switch {
 		case a.err != nil: // one that has not even sent its status would keep the others waiting
 		case c.dryRun:
-			wg.Go(func() { a.err = a.client.Authorize(ctx) })
+			wg.Go(func() { a.err = a.Client.Authorize(ctx) })
 		default:
-			wg.Go(func() { a.Status, a.err = take(a.client, ctx) })
+			wg.Go(func() { a.Status, a.err = take(a.Client, ctx) })
 		}
 	}
 	wg.Wait()

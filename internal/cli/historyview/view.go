@@ -15,6 +15,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/coord/adminprobe"
 	"gopherwood/internal/shellword"
 	"gopherwood/internal/shutdown"
 	"gopherwood/internal/timetext"
@@ -26,7 +27,7 @@ type Config struct {
 	// Dial opens a session without a chroot. Nil: only Lookup.Only says where the ensemble is.
 	Dial    func(context.Context) (*client.Client, error)
 	Chroot  string
-	Lookup  adminlookup.Options // without Session, Config and Grace
+	Lookup  adminlookup.Options // without Confirm, Config and Grace
 	History history.Options     // without Ensemble and OnRetry
 	// Thorough waits for every member's admin port until it times out.
 	Thorough bool
@@ -71,7 +72,10 @@ func (v *View) connect(ctx context.Context) (err error) {
 		if v.conn, err = v.cfg.Dial(ctx); err != nil {
 			return err
 		}
-		lookup.Session, lookup.Config = v.conn.SessionID(), v.memberList(ctx)
+		lookup.Config = v.memberList(ctx)
+		if id := v.conn.SessionID(); id != 0 {
+			lookup.Confirm = adminprobe.Session(id).Confirm
+		}
 	}
 	found, err := adminlookup.Find(ctx, lookup)
 	if err != nil {

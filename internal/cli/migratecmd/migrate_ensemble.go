@@ -14,7 +14,7 @@ import (
 )
 
 // ensemble implements cutover.Ensemble over the admin ports.
-type ensemble struct{ *cluster.MigrationClient }
+type ensemble struct{ *migrationClient }
 
 // Step implements cutover.Ensemble.
 func (e ensemble) Step(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error) {
@@ -37,14 +37,14 @@ func (e ensemble) SendRest(ctx context.Context, write func(io.Writer) error) (*a
 func (e ensemble) Members() (members []cutover.Member, err error) {
 	clients, err := e.Clients()
 	for _, cl := range clients {
-		members = append(members, ensembleMember{e.MigrationClient, cl})
+		members = append(members, ensembleMember{e.migrationClient, cl})
 	}
 	return members, err
 }
 
 // ensembleMember implements cutover.Member over one admin port.
 type ensembleMember struct {
-	api    *cluster.MigrationClient
+	api    *migrationClient
 	client *admin.Client
 }
 

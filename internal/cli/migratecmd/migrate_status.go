@@ -11,15 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/cluster"
+	"gopherwood/internal/coord/health"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/cutover"
-	"gopherwood/internal/ops/doctor"
 )
 
 func newStatusCmd() *cobra.Command {
-	m := &cluster.MigrationClient{}
+	m := &migrationClient{}
 	return m.Command("status", "Show the migration's state and the next step",
 		"Shows the source of truth, the old servers and their clients. Only the leader knows the state of the link to ZooKeeper, and whether there is a split brain.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
@@ -30,7 +29,7 @@ func newStatusCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			cluster.ProbeUnwatched(ctx, s)
+			health.ProbeUnwatched(ctx, s)
 			if !s.Leads {
 				if missing := m.MissingLeader(ctx); missing != nil {
 					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v\n", missing)
@@ -123,11 +122,11 @@ func (p *statusWriter) problems() {
 	}
 	for _, r := range p.Rivals {
 		p.linef("  ERROR: ZooKeeper's old server %d at %s leads again (%s)", r.ID, r.Addr, r.Mode)
-		p.linef("    %s", doctor.StopRival)
+		p.linef("    %s", health.StopRival)
 	}
 	for _, z := range p.Unwatched {
 		if p.MayFollow {
-			p.linef("  WARNING: the leader can't reach ZooKeeper's old server %d at %s; %s", z.ID, z.Addr, doctor.ReachOldServer)
+			p.linef("  WARNING: the leader can't reach ZooKeeper's old server %d at %s; %s", z.ID, z.Addr, health.ReachOldServer)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.Refused)) {

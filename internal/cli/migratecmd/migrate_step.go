@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/cluster"
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
@@ -21,7 +20,7 @@ const switchTimeout = 10 * time.Minute
 
 // stepFlags is what switch, back and finish have in common: the connection to both sides, and the output.
 type stepFlags struct {
-	cluster.MigrationClient
+	migrationClient
 	dryRun bool
 
 	zooKeeper cutover.LiveZooKeeper
@@ -73,7 +72,7 @@ func (f *stepFlags) execute(ctx context.Context, cmd *cobra.Command, do func(*cu
 	}
 	r := &result{Findings: []preflight.Finding{}, DryRun: f.dryRun}
 	err := f.withExitCode(ctx, do(&cutover.Migration{
-		Ensemble: ensemble{&f.MigrationClient}, ZooKeeper: f.zooKeeper, Backups: &f.backup, Out: f.progress(cmd),
+		Ensemble: ensemble{&f.migrationClient}, ZooKeeper: f.zooKeeper, Backups: &f.backup, Out: f.progress(cmd),
 		OnFindings: func(found []preflight.Finding) { r.Findings = append(r.Findings, found...) },
 	}, r))
 	if r.Backup = f.backup.Saved; err != nil {

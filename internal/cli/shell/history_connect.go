@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
+	"gopherwood/internal/coord/adminprobe"
 	"gopherwood/internal/platform/adminhttp"
 )
 
@@ -101,7 +102,7 @@ func (h *historyShell) config(cmd *cobra.Command) (cfg historyview.Config, err e
 		History: history.Options{Authorization: authorization(o), HTTP: web, Timeout: h.timeout, Archive: h.archive, Stale: h.stale},
 		Lookup: adminlookup.Options{
 			Servers: servers, TLS: o.TLS, HTTP: web,
-			DefaultPort: cliutil.DefaultAdminPort, Timeout: h.timeout,
+			AskPort: adminprobe.DefaultPort(cliutil.DefaultAdminPort).Ask, Timeout: h.timeout,
 		},
 	}
 	// Admin addresses alone say which ensemble is meant, unless there is a connect string too.

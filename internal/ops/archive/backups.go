@@ -11,8 +11,8 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/concurrent"
+	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/idle"
-	"gopherwood/internal/ops/recovery"
 )
 
 // keepBackups takes a backup now, on schedule, and when a chain has ended. It fails only if the first one is refused.
@@ -98,7 +98,7 @@ func (a *Archiver) download(ctx context.Context, h head) (id backupID, ensemble 
 		return id, 0, err
 	}
 	id.timeMs, id.sum = info.Time.UnixMilli(), sum.Sum32()
-	if id.zxid, err = recovery.LastZxid(io.NewSectionReader(f, 0, math.MaxInt64)); err != nil {
+	if id.zxid, err = treerecovery.LastZxid(io.NewSectionReader(f, 0, math.MaxInt64)); err != nil {
 		return id, 0, err
 	}
 	ensemble, err = a.admit(Point{Ensemble: info.Ensemble, Ancestors: info.Ancestors, Zxid: id.zxid}, h)

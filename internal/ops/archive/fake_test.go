@@ -18,6 +18,7 @@ import (
 
 	"gopherwood/history"
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/state/changelog"
 	"gopherwood/internal/state/tree"
@@ -254,7 +255,7 @@ func (r *rig) rollOver() { r.a.store.opened = r.a.store.opened.Add(-segmentAge) 
 func (r *rig) restore(at *change.Moment) (*Restored, *tree.Tree, error) {
 	r.t.Helper()
 	disk := r.disk.Crash(nil)
-	result, err := Restore(r.t.Context(), recovery.Options{FS: disk, Dir: "/new", ServerID: 1}, archiveDir, at)
+	result, err := Restore(r.t.Context(), Target{Options: recovery.Options{FS: disk, Dir: "/new", ServerID: 1}}, archiveDir, at)
 	if err != nil {
 		if names, _ := disk.List("/new"); len(names) > 0 {
 			r.t.Errorf("a failed restore has left %v", names)
@@ -264,7 +265,7 @@ func (r *rig) restore(at *change.Moment) (*Restored, *tree.Tree, error) {
 	var b bytes.Buffer
 	_, err = wrapSnapshot(&b, disk, "/new", original, 0)
 	must(r.t, err)
-	restored, _, err := recovery.LoadTree(tree.Options{}, &b)
+	restored, _, err := treerecovery.LoadTree(tree.Options{}, &b)
 	must(r.t, err)
 	must(r.t, restored.Check())
 	return result, restored, nil

@@ -17,6 +17,7 @@ import (
 
 	"gopherwood/history"
 	"gopherwood/history/change"
+	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/historywire"
 	"gopherwood/internal/ops/recovery"
 	"gopherwood/replica"
@@ -96,8 +97,8 @@ func (r *Remote) ask(ctx context.Context) ([]answer, error) {
 	}
 	slices.SortStableFunc(answers, func(a, b answer) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, a := range answers {
-		if !recovery.IsCoordinator(a.Status.Machine) {
-			return nil, refusedf(`%s belongs to %s, which keeps no history of its changes; use "gopherwood cluster backup" for it`, a.Client.Addr, recovery.ServiceName(a.Status.Machine))
+		if a.Status.Machine != machine.Coordination {
+			return nil, refusedf(`%s belongs to %s, which keeps no history of its changes; use "gopherwood cluster backup" for it`, a.Client.Addr, machine.Title(a.Status.Machine))
 		}
 	}
 	return answers, nil

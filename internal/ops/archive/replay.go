@@ -8,7 +8,7 @@ import (
 	"io"
 	"path/filepath"
 
-	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/state/changelog"
 	"gopherwood/internal/state/tree"
 )
@@ -93,7 +93,7 @@ type state struct {
 // load reads a backup. If it is damaged, that is also recorded in b.
 func (c *catalog) load(o tree.Options, b *backup) (s *state, err error) {
 	err = c.readBackup(b, func(r io.Reader) error {
-		t, _, err := recovery.LoadTree(o, r)
+		t, _, err := treerecovery.LoadTree(o, r)
 		if err == nil && t.LastZxid() != b.zxid {
 			err = fmt.Errorf("it ends at zxid %#x, which is not what its name says", t.LastZxid())
 		}

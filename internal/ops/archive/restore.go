@@ -13,8 +13,10 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/timetext"
 )
 
@@ -37,10 +39,16 @@ type Restored struct {
 	backupTime change.Millis
 }
 
+// Target is the data directory that Restore makes.
+type Target struct {
+	recovery.Options
+	Tree tree.Options
+}
+
 // Restore makes a data directory with the state at a point of the archive in dir, which is on o.FS too. A nil point is the
 // latest. A point that cannot be restored exactly is an *UncoveredError or a *change.ClockError, and
 // leaves the target untouched.
-func Restore(ctx context.Context, o recovery.Options, dir string, at *change.Moment) (*Restored, error) {
+func Restore(ctx context.Context, o Target, dir string, at *change.Moment) (*Restored, error) {
 	for try := 1; ; try++ {
 		c, err := readCatalog(o.FS, dir)
 		if err != nil {
@@ -56,7 +64,7 @@ func Restore(ctx context.Context, o recovery.Options, dir string, at *change.Mom
 // errExpired says that the archiver has removed a file while it was needed.
 var errExpired = errors.New("the archive has changed during the restore; try again")
 
-func (c *catalog) restore(ctx context.Context, o recovery.Options, at *change.Moment) (*Restored, error) {
+func (c *catalog) restore(ctx context.Context, o Target, at *change.Moment) (*Restored, error) {
 	r := &Restored{Excluded: []string{}, Warnings: []string{}, Dir: o.Dir, DryRun: o.DryRun}
 	if o.ServerID != 0 {
 		r.Server = new(member.Number(o.ServerID))
@@ -104,7 +112,7 @@ func (c *catalog) restore(ctx context.Context, o recovery.Options, at *change.Mo
 	// Old servers are compared by the timestamp of their last write. The chain may lack a write that has an earlier
 	// timestamp than its end, and was acknowledged after it.
 	completeMs := min(int64(r.Time), ch.end().untilMs-commitSlack.Milliseconds())
-	summary, err := recovery.RestoreTree(o, f, s.tree, max(completeMs, int64(r.LastChange)), c.marks())
+	summary, err := treerecovery.RestoreTree(o.Options, f, s.tree, max(completeMs, int64(r.LastChange)), c.marks())
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +135,7 @@ func (c *catalog) intactEnd() *chain {
 }
 
 // stateAt rolls the newest usable backup forward. It returns a nil state if none leads to the zxid.
-func (c *catalog) stateAt(ctx context.Context, o recovery.Options, chains []*chain, to int64) (*chain, *backup, *state, error) {
+func (c *catalog) stateAt(ctx context.Context, o Target, chains []*chain, to int64) (*chain, *backup, *state, error) {
 	for {
 		ch, b := base(chains, to)
 		if b == nil {
@@ -145,10 +153,10 @@ func (c *catalog) stateAt(ctx context.Context, o recovery.Options, chains []*cha
 }
 
 // marks are the highest zxids of all chains.
-func (c *catalog) marks() (marks []recovery.Mark) {
+func (c *catalog) marks() (marks []treerecovery.Mark) {
 	for _, ch := range c.chains {
 		if end := ch.end(); end.untilMs != 0 {
-			marks = append(marks, recovery.Mark{Zxid: end.through, Time: time.UnixMilli(end.untilMs)})
+			marks = append(marks, treerecovery.Mark{Zxid: end.through, Time: time.UnixMilli(end.untilMs)})
 		}
 	}
 	return marks

@@ -67,7 +67,7 @@ func TestWriteInProgressAtTheEndCountsAsNewer(t *testing.T) {
 		must(t, r.a.Close())
 		for _, at := range []*change.Moment{nil, atMs(r.nowMs)} {
 			disk := r.disk.Crash(nil)
-			_, err := Restore(t.Context(), recovery.Options{FS: disk, Dir: "/new", ServerID: 1}, archiveDir, at)
+			_, err := Restore(t.Context(), Target{Options: recovery.Options{FS: disk, Dir: "/new", ServerID: 1}}, archiveDir, at)
 			must(t, err)
 			c := replica.RestoreConfig{}
 			c.KeepOn(disk)
@@ -176,7 +176,7 @@ func TestMissedChangeIsFound(t *testing.T) {
 	}
 	next := r.archive(1)[0]
 	r.remove(path.Join(archiveDir, id.name()))
-	if _, err := Restore(t.Context(), recovery.Options{FS: r.disk, DryRun: true}, archiveDir, next.byZxid()); err == nil {
+	if _, err := Restore(t.Context(), Target{Options: recovery.Options{FS: r.disk, DryRun: true}}, archiveDir, next.byZxid()); err == nil {
 		t.Error("rolled forward across a missed change")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	checks "gopherwood/internal/coord/health"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/doctor"
@@ -65,7 +66,7 @@ func recordHealth(ctx context.Context, id uint64, addr, commands string) (health
 	}
 	remote := doctor.Remote{Client: client}
 	h := health{Member: doctor.Member{Addr: addr, Status: status, At: time.Now()}}
-	h.Source = doctor.Record(ctx, remote)
+	h.Source = doctor.Record(ctx, remote, checks.Service(nil))
 	_ = remote.Fetch(ctx, commands+"/top", &h.top) // the page names the servers that it covers
 	return h, nil
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	checks "gopherwood/internal/coord/health"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/doctor"
@@ -117,8 +118,9 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, move 
 			}
 		}
 	}
-	local := visibleSource{doctor.Local{Operator: c.Operator, History: c.History}, c.Server, v, move}
+	local := visibleSource{checks.Local{Operator: c.Operator, History: c.History}, c.Server, v, move}
 	in := doctor.Input{Members: []doctor.Member{{Status: own, At: time.Now(), Source: local}}, ClientPorts: map[uint16]error{}}
+	in.Services = []doctor.Service{checks.Service(nil)}
 	for i := range own.Members {
 		m := &own.Members[i]
 		if slices.ContainsFunc(in.Members, func(o doctor.Member) bool { return o.Status.Server == m.Server }) {

@@ -1,8 +1,12 @@
 package daemon
 
-import "gopherwood/internal/ops/doctor"
+import (
+	"gopherwood/internal/ops/doctor"
+
+	"gopherwood/internal/coord/health"
+)
 
 // Health returns the source from which the health checks read this server without its admin port.
 func (d *Daemon) Health() doctor.Source {
-	return doctor.Local{Operator: d.operator, History: d.admin.history}
+	return health.Local{Operator: d.operator, History: d.admin.history}
 }

@@ -12,61 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/server"
 	"gopherwood/replica/admin"
 )
 
 func examine(all []Member) *Report { return Examine(context.Background(), Input{Members: all}) }
 
-// portWith is an admin port with nothing to report, except that one route fails with a status.
-func portWith(t *testing.T, path string, status int) Source {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == path {
-			http.Error(w, "a new reason\x1b", status)
-			return
-		}
-		fmt.Fprint(w, "null")
-	}))
-	t.Cleanup(s.Close)
-	return Remote{&admin.Client{Addr: s.URL}}
-}
-
 func coordinator(from Source) Member {
 	s := leader()
-	s.Machine = fmt.Sprintf("%T", (*server.Server)(nil))
 	return Member{Status: s, At: now, Source: from}
-}
-
-func TestCheckThatCannotRunIsAFinding(t *testing.T) {
-	for _, r := range routesOf(checks()) {
-		if r.ark {
-			continue
-		}
-		for status, do := range map[int]string{404: "upgrade it", 403: "--auth", 500: "try again"} {
-			want := Finding{"warning", 1, "could not run on it (" + r.subject + ")", do}
-			if status == 500 && (r == readyRoute || r == resourcesRoute) {
-				want.Level = "error"
-			}
-			m := coordinator(portWith(t, r.path, status))
-			expect(t, fmt.Sprint(r.path, status), examine([]Member{m}), want)
-			m.Status.Machine = "*main.store"
-			expect(t, "another service", examine([]Member{m}))
-		}
-	}
-}
-
-func TestOneServerAnswersForTheEnsemble(t *testing.T) {
-	old, upgraded := coordinator(portWith(t, listingsRoute.path, 404)), coordinator(portWith(t, "", 0))
-	upgraded.Status.Server, upgraded.Status.Leads = 2, false
-	expect(t, "an older leader", examine([]Member{upgraded, old}))
-}
-
-func TestReadinessGivesTheServersReason(t *testing.T) {
-	m := coordinator(portWith(t, "/readyz", http.StatusServiceUnavailable))
-	want := Finding{"error", 1, "it is not ready: a new reason\uFFFD", ""}
-	expect(t, "asked", examine([]Member{m}), want)
-	m.Source = Record(t.Context(), m.Source)
-	expect(t, "recorded", examine([]Member{m}), want, Finding{Note, 1, "(sequences, log time, listings)", ""})
 }
 
 func TestNoRecoveryBesideAQuorum(t *testing.T) {

@@ -1,6 +1,6 @@
 // Package doctor finds what is wrong with an ensemble, and says what to do about it.
 //
-//	each member's status and Source ─▶ Examine ─▶ the table in checks.go ─▶ Report
+//	each member's status and Source ─▶ Examine ─▶ the checks of checks.go and of the Service ─▶ Report
 //
 // "gopherwood cluster doctor", the console and the simulator all call Examine. The caller finds the members and asks
 // for their status; the package fetches the rest.
@@ -46,7 +46,7 @@ type Report struct {
 
 	loginsFail bool // see logins
 	hasQuorum  bool // see orRecover
-	isArk      bool
+	service    *Service
 }
 
 // Add adds a finding: what is wrong, as a format with its arguments, and what to do about it. Server 0 is the ensemble.

@@ -47,7 +47,7 @@ func knowsMore(a, b *admin.Status) bool {
 }
 
 // checkServers reports the servers that don't answer, and what the others say of themselves.
-func checkServers(e *exam) {
+func checkServers(e *Exam) {
 	for i, m := range e.Members {
 		switch {
 		case m.Status != nil:
@@ -66,7 +66,7 @@ func checkServers(e *exam) {
 }
 
 // checkLineage reports several leaders or ensembles, and data that does not belong to this one.
-func checkLineage(e *exam) {
+func checkLineage(e *Exam) {
 	r, all := e.Report, e.Members
 	leaders := map[uint64][]uint16{} // by term
 	ensembles := map[string][]*admin.Status{}
@@ -96,7 +96,7 @@ func checkLineage(e *exam) {
 }
 
 // checkMembership reports missing members, and server lists that differ from the members.
-func checkMembership(e *exam) {
+func checkMembership(e *Exam) {
 	if m := Best(e.Members); m != nil && !e.loginsFail {
 		e.ensemble(m.Status, e.Members)
 		e.lists(m.Status)
@@ -118,7 +118,7 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 		r.Add("error", s.Server, r.orRecover("start the servers that it is waiting for, or correct its server list"), "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Blocked != "":
 		r.Add("error", s.Server, "test full-sized packets in both directions (ping -M do -s SIZE); it recovers by itself",
-			"%s", strings.Map(printable, s.Blocked))
+			"%s", strings.Map(Printable, s.Blocked))
 	case s.Leader == 0 && s.QuorumConnected && len(s.Members) == 1:
 		r.Add("error", s.Server, "after a recovery or a restore, wait for a few seconds; if it lasts, check its disk",
 			"it is the only voter, and has not elected itself yet")
@@ -166,7 +166,7 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	}
 	for _, reason := range s.OtherServices {
 		r.Add("warning", s.Server, "correct the wrong server's ports or its name (ensembleName, --cluster-name or Config.Name); to change a name, start it without one first",
-			"it can't connect with a server of another service: %s", strings.Map(printable, reason))
+			"it can't connect with a server of another service: %s", strings.Map(Printable, reason))
 	}
 	if s.LogBytes > maxHealthyLog {
 		r.Add("warning", s.Server, "take a snapshot: gopherwood cluster snapshot", "its Raft log has grown by %d MiB since the last snapshot", s.LogBytes>>20)
@@ -209,9 +209,9 @@ func (r *Report) ensemble(s *admin.Status, all []Member) {
 			r.Add("warning", m.Server, "wait, or check its disk and network load", "it is %d entries behind the leader", lag)
 		}
 	}
-	do := "start " + list(stopped)
+	do := "start " + ServerList(stopped)
 	if len(stopped) == 0 {
-		do = "repair the links to " + list(away)
+		do = "repair the links to " + ServerList(away)
 	}
 	switch {
 	case voters > 0 && there <= voters/2 && !s.QuorumConnected:
@@ -240,8 +240,8 @@ func rejoining(s *admin.Status, m admin.Member) bool {
 	return slices.ContainsFunc(s.Members, func(o admin.Member) bool { return o.Server == m.Server && o.RaftID != m.RaftID && connected(s, o) })
 }
 
-// list names servers.
-func list(servers []uint16) string {
+// ServerList names servers.
+func ServerList(servers []uint16) string {
 	var b strings.Builder
 	for i, s := range servers {
 		switch {
@@ -255,8 +255,8 @@ func list(servers []uint16) string {
 	return b.String()
 }
 
-// printable keeps another server's text from controlling the terminal.
-func printable(r rune) rune {
+// Printable keeps another server's text from controlling the terminal.
+func Printable(r rune) rune {
 	if unicode.IsPrint(r) {
 		return r
 	}

@@ -10,30 +10,6 @@ import (
 
 var now = time.UnixMilli(1_700_000_000_000)
 
-// leader is how the leader of three healthy voters tells of itself and the others.
-func leader() *admin.Status {
-	return &admin.Status{Server: 1, Leader: 1, Leads: true, Term: 3, Ensemble: "a", Phase: "running", ClockMs: now.UnixMilli(), Last: 100, Members: []admin.Member{
-		{Server: 1, Kind: "voter", Match: 100}, {Server: 2, Kind: "voter", Connected: true, Match: 99}, {Server: 3, Kind: "voter", Connected: true, Match: 100},
-	}}
-}
-
-// expect compares findings, each as "level server: what; do". The parts that are wanted may be the beginnings.
-func expect(t *testing.T, name string, r *Report, want ...Finding) {
-	t.Helper()
-	healthy := true
-	same := len(r.Findings) == len(want)
-	for i, w := range want {
-		healthy = healthy && w.Level != "error"
-		if same {
-			f := r.Findings[i]
-			same = f.Level == w.Level && f.Server == w.Server && strings.Contains(f.What, w.What) && strings.Contains(f.Do, w.Do) && f.Do != ""
-		}
-	}
-	if !same || r.Healthy != healthy {
-		t.Errorf("%s: healthy %t, %+v\nwant %t, %+v", name, r.Healthy, r.Findings, healthy, want)
-	}
-}
-
 // TestExamine: each thing that can be wrong, with what to do about it.
 func TestExamine(t *testing.T) {
 	voter := func(s *admin.Status, server uint16, connected bool) {
@@ -140,5 +116,29 @@ func TestBest(t *testing.T) {
 		if got != c.want {
 			t.Errorf("best is %q, want %q", got, c.want)
 		}
+	}
+}
+
+// leader is how the leader of three healthy voters tells of itself and the others.
+func leader() *admin.Status {
+	return &admin.Status{Server: 1, Leader: 1, Leads: true, Term: 3, Ensemble: "a", Phase: "running", ClockMs: now.UnixMilli(), Last: 100, Members: []admin.Member{
+		{Server: 1, Kind: "voter", Match: 100}, {Server: 2, Kind: "voter", Connected: true, Match: 99}, {Server: 3, Kind: "voter", Connected: true, Match: 100},
+	}}
+}
+
+// expect compares findings, each as "level server: what; do". The parts that are wanted may be the beginnings.
+func expect(t *testing.T, name string, r *Report, want ...Finding) {
+	t.Helper()
+	healthy := true
+	same := len(r.Findings) == len(want)
+	for i, w := range want {
+		healthy = healthy && w.Level != "error"
+		if same {
+			f := r.Findings[i]
+			same = f.Level == w.Level && f.Server == w.Server && strings.Contains(f.What, w.What) && strings.Contains(f.Do, w.Do) && f.Do != ""
+		}
+	}
+	if !same || r.Healthy != healthy {
+		t.Errorf("%s: healthy %t, %+v\nwant %t, %+v", name, r.Healthy, r.Findings, healthy, want)
 	}
 }

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -9,17 +10,18 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"gopherwood/internal/ops/recovery"
+	"time"
 )
 
-// route is a route of the admin port that a check reads.
-type route struct {
-	path      string
-	subject   string // what is not checked without it
-	shared    bool   // the response is about the whole ensemble, so one server's is enough
-	vital     bool   // an unexplained failure is an error, because it can hide that writes are refused
-	ark       bool   // it belongs to Ark, not to the coordination service
+// Route is a route of the admin port that a check reads.
+type Route struct {
+	Path    string
+	Subject string        // what is not checked without it
+	Machine string        // of the service that has it; "": any service may
+	Shared  bool          // the response is about the whole ensemble, so one server's is enough
+	Vital   bool          // an unexplained failure is an error, because it can hide that writes are refused
+	Timeout time.Duration // default: fetchTimeout
+
 	newAnswer func() any
 }
 
@@ -29,14 +31,15 @@ type response struct {
 	err   error
 }
 
-func routeOf[T any](r route) *route {
+// RouteOf completes a route whose response has the type T.
+func RouteOf[T any](r Route) *Route {
 	r.newAnswer = func() any { return new(T) }
 	return &r
 }
 
-func routesOf(checks []check) (all []*route) {
+func routesOf(checks []Check) (all []*Route) {
 	for _, c := range checks {
-		for _, r := range c.needs {
+		for _, r := range c.Needs {
 			if !slices.Contains(all, r) {
 				all = append(all, r)
 			}
@@ -45,54 +48,50 @@ func routesOf(checks []check) (all []*route) {
 	return all
 }
 
-func (r *route) fetch(ctx context.Context, from Source) response {
-	timeout := fetchTimeout
-	if r.ark {
-		timeout = arkFetchTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (r *Route) fetch(ctx context.Context, from Source) response {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.Timeout, fetchTimeout))
 	defer cancel()
 	answer := r.newAnswer()
-	if err := from.Fetch(ctx, r.path, answer); err != nil {
+	if err := from.Fetch(ctx, r.Path, answer); err != nil {
 		return response{err: err}
 	}
 	return response{value: answer}
 }
 
 // ask fetches the route from a member. A failure does not count if the member's service need not have the route.
-func (r *route) ask(ctx context.Context, m *Member) response {
-	if m.Status == nil || m.Source == nil || (r.ark && !recovery.IsArk(m.Status.Machine)) {
+func (e *Exam) ask(ctx context.Context, r *Route, m *Member) response {
+	if m.Status == nil || m.Source == nil || (r.Machine != "" && r.Machine != m.Status.Machine) {
 		return response{}
 	}
 	got := r.fetch(ctx, m.Source)
-	if !r.ark && !recovery.IsCoordinator(m.Status.Machine) {
+	if r == readyRoute && !serviceOf(e.Services, *m).RequiresReadiness {
 		got.err = nil
 	}
 	return got
 }
 
 // fetch sends the requests concurrently, so that a server that hangs costs one timeout.
-func (e *exam) fetch(ctx context.Context, routes []*route) {
+func (e *Exam) fetch(ctx context.Context, routes []*Route) {
 	var wg sync.WaitGroup
-	e.responses = map[*route][]response{}
+	e.responses = map[*Route][]response{}
 	for _, r := range routes {
 		all := make([]response, len(e.Members))
 		e.responses[r] = all
-		if r.shared {
+		if r.Shared {
 			wg.Go(func() { e.fetchShared(ctx, r, all) })
 			continue
 		}
 		for i := range all {
-			wg.Go(func() { all[i] = r.ask(ctx, &e.Members[i]) })
+			wg.Go(func() { all[i] = e.ask(ctx, r, &e.Members[i]) })
 		}
 	}
 	wg.Wait()
 }
 
 // fetchShared keeps the response of the leader, or else of the first member that offers the route.
-func (e *exam) fetchShared(ctx context.Context, r *route, all []response) {
+func (e *Exam) fetchShared(ctx context.Context, r *Route, all []response) {
 	for _, i := range e.bestFirst() {
-		got := r.ask(ctx, &e.Members[i])
+		got := e.ask(ctx, r, &e.Members[i])
 		if got.value == nil && got.err == nil {
 			continue
 		}
@@ -105,7 +104,7 @@ func (e *exam) fetchShared(ctx context.Context, r *route, all []response) {
 }
 
 // bestFirst returns the indexes of the members, beginning with that of Best.
-func (e *exam) bestFirst() (order []int) {
+func (e *Exam) bestFirst() (order []int) {
 	best := Best(e.Members)
 	for i := range e.Members {
 		if &e.Members[i] == best {
@@ -117,8 +116,8 @@ func (e *exam) bestFirst() (order []int) {
 	return order
 }
 
-// answers yields the successful responses of a route, whose type is T.
-func answers[T any](e *exam, r *route) iter.Seq2[*Member, *T] {
+// Answers yields the successful responses of a route, whose type is T, in the order of the members.
+func Answers[T any](e *Exam, r *Route) iter.Seq2[*Member, *T] {
 	return func(yield func(*Member, *T) bool) {
 		for i, got := range e.responses[r] {
 			if got.value != nil && !yield(&e.Members[i], got.value.(*T)) {
@@ -128,9 +127,19 @@ func answers[T any](e *exam, r *route) iter.Seq2[*Member, *T] {
 	}
 }
 
+// AnswersBestFirst returns those responses, beginning with that of the Best member.
+func AnswersBestFirst[T any](e *Exam, r *Route) (all []*T) {
+	for _, i := range e.bestFirst() {
+		if answer, ok := e.responses[r][i].value.(*T); ok {
+			all = append(all, answer)
+		}
+	}
+	return all
+}
+
 // reportFailures reports the checks that could not run on the member with that index, in one finding for each cause.
-func (e *exam) reportFailures(i int, routes []*route) {
-	failed := map[Cause][]*route{}
+func (e *Exam) reportFailures(i int, routes []*Route) {
+	failed := map[Cause][]*Route{}
 	for _, r := range routes {
 		if err := e.responses[r][i].err; err != nil {
 			failed[CauseOf(err)] = append(failed[CauseOf(err)], r)
@@ -139,7 +148,7 @@ func (e *exam) reportFailures(i int, routes []*route) {
 	for _, cause := range slices.Sorted(maps.Keys(failed)) {
 		var subjects []string
 		for _, r := range failed[cause] {
-			subjects = append(subjects, r.subject)
+			subjects = append(subjects, r.Subject)
 		}
 		err := e.responses[failed[cause][0]][i].err
 		if request, ok := errors.AsType[*url.Error](err); ok {
@@ -157,11 +166,11 @@ func (e *exam) reportFailures(i int, routes []*route) {
 			why = "the request timed out"
 			fallthrough
 		default:
-			if slices.ContainsFunc(failed[cause], func(r *route) bool { return r.vital }) {
+			if slices.ContainsFunc(failed[cause], func(r *Route) bool { return r.Vital }) {
 				level = "error"
 			}
 		}
 		e.Add(level, e.Members[i].Status.Server, do, "some checks could not run on it (%s): %s",
-			strings.Join(subjects, ", "), strings.Map(printable, why))
+			strings.Join(subjects, ", "), strings.Map(Printable, why))
 	}
 }

@@ -3,8 +3,9 @@ package doctor
 import (
 	"slices"
 	"testing"
+	"time"
 
-	"gopherwood/history/change"
+	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
 
@@ -30,46 +31,6 @@ func TestLeftBehind(t *testing.T) {
 			s.LeftBehind, s.Foreign = []admin.LeftBehind{c.left}, c.foreign
 		}
 		expect(t, name, examine([]Member{{Addr: "x", Status: one, At: now}, {Addr: "y", Status: two, At: now}}), c.want...)
-	}
-}
-
-func TestLeftBehindOnArk(t *testing.T) {
-	for _, dir := range []string{"", "/srv/ark/master/old"} {
-		s := leader()
-		s.Machine = "*masters.State"
-		s.LeftBehind = []admin.LeftBehind{{Server: 3, Dir: dir, Amount: "3 newer writes", Unexpected: true}}
-		expect(t, "directory "+dir, examine([]Member{{Addr: "x", Status: s, At: now}}),
-			Finding{"error", 3, "holds 3 newer writes", "gopherwood ark recover"})
-	}
-}
-
-func TestSettings(t *testing.T) {
-	history := func(maxBytes int64, excluded ...string) change.Status {
-		return change.Status{Enabled: true, MaxAgeMs: 3_600_000, MaxBytes: maxBytes, Excluded: excluded}
-	}
-	for name, c := range map[string]struct {
-		third    map[string]string
-		itsState change.Status
-		want     []Finding
-	}{
-		"equal":         {map[string]string{"tickTime": "2000"}, history(10, "/b", "/a"), nil},
-		"older release": {nil, history(10, "/a", "/b"), nil},
-		"tickTime":      {map[string]string{"tickTime": "500"}, history(10, "/a", "/b"), []Finding{{"warning", 0, `tickTime differs: "2000" on server 1 and server 2; "500" on server 3`, "same value"}}},
-		"history": {nil, history(20, "/a"), []Finding{
-			{"warning", 0, `history.exclude differs: "/a" on server 3; "/a,/b" on`, "can be read from the others"}, {"warning", 0, "history.maxBytes differs", "same value"},
-		}},
-		"history is off": {nil, change.Status{}, []Finding{{"warning", 0, `history.maxAge differs: "0s" on server 3`, "same value"}}},
-	} {
-		s := Settings{}
-		for _, server := range []uint16{1, 2} {
-			s.Add(server, map[string]string{"tickTime": "2000"})
-			s.AddHistory(server, history(10, "/a", "/b"))
-		}
-		s.Add(3, c.third)
-		s.AddHistory(3, c.itsState)
-		r := &Report{Healthy: true}
-		r.settings(s)
-		expect(t, name, r, c.want...)
 	}
 }
 
@@ -103,4 +64,38 @@ func TestUnexamined(t *testing.T) {
 		r.unexamined([]Member{{Problem: "refused"}, {Status: s}}, 3, "refused\x1b")
 		expect(t, name, r, c.want)
 	}
+}
+
+func TestCertificates(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		kind     string
+		left     time.Duration
+		required bool
+		want     []Finding
+	}{
+		"valid":           {"certificate", 15 * day, true, nil},
+		"expiring":        {"certificate", 13 * day, true, []Finding{{"warning", 1, "its TLS certificate CN=x in /x.pem expires on 2023-11-27", "renew it"}}},
+		"expired":         {"certificate", -time.Second, true, []Finding{{"error", 1, "CN=x in /x.pem has expired", "renew it"}}},
+		"its CA expiring": {"ca", day, true, []Finding{{"warning", 1, "the CA certificate CN=x", "renew it"}}},
+		"its CA expired":  {"ca", -day, true, []Finding{{"error", 1, "the CA certificate CN=x in /x.pem has expired", "renew it"}}},
+		"an unused CA":    {"ca", -day, false, []Finding{{"warning", 1, "has expired", "remove a CA"}}},
+	} {
+		s := leader()
+		for _, use := range []string{"clients", "members"} { // a file with two uses is one finding
+			s.Certificates = append(s.Certificates, replica.Certificate{Use: use, Kind: c.kind, Subject: "CN=x", File: "/x.pem", NotAfter: now.Add(c.left), Required: c.required})
+		}
+		expect(t, name, examine([]Member{{Addr: "x", Status: s, At: now}}), c.want...)
+	}
+	expect(t, "the admin port's has expired", examine([]Member{{Addr: "x", Cause: CertificateExpired, Problem: "x509: certificate has expired or is not yet valid", At: now}}),
+		Finding{"error", 0, "x does not respond", "renew the certificate"})
+}
+
+func TestFailedLoginsReplaceTheUsualAdvice(t *testing.T) {
+	s := leader()
+	s.Leads, s.Leader, s.Phase, s.FailedLogins = false, 0, "replaying the log", map[uint16]string{2: "wrong password"}
+	for i := range s.Members {
+		s.Members[i].Connected = false
+	}
+	expect(t, "logins", examine([]Member{{Addr: "x", Status: s, At: now}}), Finding{"error", 1, "SASL login to server 2 fails: wrong password", "correct the JAAS files"})
 }

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -21,7 +20,7 @@ func (r *Report) leftBehind(all []Member) (servers []uint64) {
 				continue
 			}
 			seen = append(seen, l)
-			level, amount, dir := "warning", strings.Map(printable, l.Amount), strings.Map(printable, l.Dir)
+			level, amount, dir := "warning", strings.Map(Printable, l.Amount), strings.Map(Printable, l.Dir)
 			if l.Unexpected {
 				level = "error"
 			}
@@ -31,7 +30,7 @@ func (r *Report) leftBehind(all []Member) (servers []uint64) {
 					"it was fenced, and its data directory holds %s, which this ensemble lacks", amount)
 			} else {
 				r.Add(level, member.Inside(l.Server),
-					r.getBack(dir)+"; to give it up, move it out of the data directory",
+					r.service.ReturnToData(dir)+"; to give it up, move it out of the data directory",
 					"%s holds %s, which this ensemble lacks", dir, amount)
 			}
 		}
@@ -40,19 +39,6 @@ func (r *Report) leftBehind(all []Member) (servers []uint64) {
 }
 
 func (r *Report) fencedRemedy() string {
-	if r.isArk {
-		return "do not delete its data: rename its master directory and start the server, which then rejoins; " +
-			r.getBack("the renamed directory")
-	}
-	return "do not delete its data: set it aside in old/ and start the server, which then rejoins; " +
-		r.getBack("DATA/old")
-}
-
-func (r *Report) getBack(dir string) string {
-	if r.isArk {
-		return fmt.Sprintf(`to go back to %s, and lose the changes since, see "gopherwood ark recover --help"`, dir)
-	}
-	return fmt.Sprintf(`to read that data, serve a copy: "gopherwood cluster recover %s --data-dir left-behind --allow-data-loss"; `+
-		`to go back to it, and lose the writes since, set the data aside on all servers and recover from it `+
-		`(a service with its own database also needs that of the same time)`, dir)
+	s := r.service
+	return "do not delete its data: " + s.Rejoin + " and start the server, which then rejoins; " + s.ReturnToData(s.FencedData)
 }

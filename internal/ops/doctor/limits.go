@@ -3,9 +3,8 @@ package doctor
 import "time"
 
 const (
-	// fetchTimeout bounds one request. Ark's health takes longer, because its server asks the metadata leader.
-	fetchTimeout    = 5 * time.Second
-	arkFetchTimeout = 30 * time.Second
+	// fetchTimeout bounds one request.
+	fetchTimeout = 5 * time.Second
 
 	// maxReasonBytes bounds the response of /readyz.
 	maxReasonBytes = 2048
@@ -31,19 +30,4 @@ const (
 
 	// maxHealthyLog is how much log there may be since a snapshot: much more than what makes one.
 	maxHealthyLog = 4 << 30
-
-	// maxJavaListing is the largest reply that a Java client accepts by default, and maxListing the largest that a server
-	// sends (server.DefaultMaxReplyBytes).
-	maxJavaListing = 1 << 20
-	maxListing     = 65 << 20
-
-	// maxHealthyConnectionPercent is how much of its connection limit a server may use.
-	maxHealthyConnectionPercent = 90
-
-	// minHealthyHistory is how far back a full history should reach: time to notice a mistake.
-	minHealthyHistory = time.Hour
-
-	// maxHealthySilence is how long a ZooKeeper that follows may say nothing: it is asked for a sign of life twice a
-	// second.
-	maxHealthySilence = 5 * time.Second
 )

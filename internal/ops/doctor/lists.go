@@ -35,7 +35,7 @@ func (r *Report) lists(s *admin.Status) {
 		if f.Listed.Role == membership.Voter && f.Actual.Role != membership.Voter && voters.Majority(func(id uint16) bool { return slices.Contains(f.unapplied, id) }) {
 			level = "error"
 		}
-		r.Add(level, f.Server, f.remedy(s), "in the configuration of %s, %v", list(f.in), f.Difference)
+		r.Add(level, f.Server, f.remedy(s), "in the configuration of %s, %v", ServerList(f.in), f.Difference)
 	}
 }
 
@@ -62,7 +62,7 @@ func (r *Report) split(ensembles map[string][]*admin.Status) {
 		for _, s := range ensembles[id] {
 			servers = append(servers, s.Server)
 		}
-		groups = append(groups, list(servers)+" in "+id)
+		groups = append(groups, ServerList(servers)+" in "+id)
 	}
 	r.Add("error", 0, "list the members of one ensemble in --admin; if these should be one, each side may have writes of its "+
 		"own: back up both, choose one, and start the other side's servers with their data set aside in old/", "the members belong to %d different ensembles: %s", len(ensembles), strings.Join(groups, "; "))

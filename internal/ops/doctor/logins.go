@@ -18,7 +18,7 @@ func (r *Report) logins(all []Member) (failing bool) {
 		for _, server := range slices.Sorted(maps.Keys(m.Status.FailedLogins)) {
 			failing = true
 			r.Add("error", m.Status.Server, "correct the JAAS files, which are reloaded automatically, or quorum.auth.*; restart no other server meanwhile, and remove none",
-				"its SASL login to server %d fails: %s", member.Number(server), strings.Map(printable, m.Status.FailedLogins[server]))
+				"its SASL login to server %d fails: %s", member.Number(server), strings.Map(Printable, m.Status.FailedLogins[server]))
 		}
 	}
 	return failing

@@ -11,12 +11,7 @@ func (r *Report) orRecover(do string) string {
 	if r.hasQuorum {
 		return do
 	}
-	if r.isArk {
-		return do + "; if a majority of the metadata servers has lost its data permanently, stop all of them and " +
-			"rebuild the metadata: gopherwood ark recover"
-	}
-	return do + "; if a majority of the voters has lost its data permanently, stop all servers and rebuild the ensemble " +
-		"from a survivor: gopherwood cluster recover"
+	return do + "; " + r.service.Recover
 }
 
 // hasQuorum reports whether a majority of the voters serves, or at least runs with its data.

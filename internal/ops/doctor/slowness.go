@@ -62,15 +62,15 @@ func (r *Report) commitWaits(views []*admin.Status) {
 	}
 }
 
-// IsDiskStalled reports whether a server's sync has been in progress for so long that its vote can't be counted on.
-func IsDiskStalled(s *admin.Status) bool { return seconds(s.WriteAgeSeconds) > maxCommitWait }
+// isDiskStalled reports whether a server's sync has been in progress for so long that its vote can't be counted on.
+func isDiskStalled(s *admin.Status) bool { return seconds(s.WriteAgeSeconds) > maxCommitWait }
 
 // diskAndClock looks at what s has measured of m.
 func (r *Report) diskAndClock(s *admin.Status, m admin.Member) {
 	const do = "check its storage, other I/O (iostat -x 1) and IOPS limits"
 	switch own := m.Server == s.Server; {
 	case own && (s.DiskFull || len(s.DeletedFiles) > 0): // it has a finding of its own
-	case own && IsDiskStalled(s):
+	case own && isDiskStalled(s):
 		r.Add("error", m.Server, do, "its disk is stalled: a sync has been in progress for %v", rounded(s.WriteAgeSeconds))
 	case seconds(m.DiskSeconds) > maxHealthySync:
 		r.Add("warning", m.Server, do, "its disk is slow: a recent sync took %v", rounded(m.DiskSeconds))

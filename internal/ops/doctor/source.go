@@ -9,11 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"gopherwood/history/change"
-	"gopherwood/internal/ops/access"
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/ops/historyapi"
-	"gopherwood/internal/state/tree"
 	"gopherwood/replica/admin"
 )
 
@@ -24,8 +19,8 @@ type Source interface {
 	Fetch(ctx context.Context, path string, answer any) error
 }
 
-// readiness is the response of /readyz.
-type readiness struct {
+// Readiness is the response of /readyz.
+type Readiness struct {
 	Ready  bool
 	Reason string // why not, in the server's words
 }
@@ -35,7 +30,7 @@ type Remote struct{ Client *admin.Client }
 
 // Fetch implements Source.
 func (r Remote) Fetch(ctx context.Context, path string, answer any) error {
-	ready, ok := answer.(*readiness)
+	ready, ok := answer.(*Readiness)
 	if !ok {
 		return r.Client.Ask(ctx, http.MethodGet, path, nil, answer)
 	}
@@ -56,40 +51,7 @@ func (r Remote) Fetch(ctx context.Context, path string, answer any) error {
 		return &admin.Error{Status: resp.StatusCode, Text: path + " returned " + resp.Status}
 	}
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxReasonBytes))
-	*ready = readiness{resp.StatusCode == http.StatusOK, strings.TrimSpace(string(text))}
-	return err
-}
-
-// Local is the Source of a server in this process.
-type Local struct {
-	Operator *adminserver.Operator
-	History  *historyapi.API // nil: there is no history
-}
-
-// Fetch implements Source.
-func (l Local) Fetch(_ context.Context, path string, answer any) (err error) {
-	switch a := answer.(type) {
-	case *readiness:
-		a.Ready, a.Reason = l.Operator.Ready()
-	case *adminserver.Settings:
-		*a = adminserver.SettingsOf(l.Operator)
-	case *adminserver.Migration:
-		*a = *l.Operator.Migration()
-	case *adminserver.Resources:
-		*a = adminserver.ResourcesOf(l.Operator)
-	case *adminserver.LogTime:
-		*a = adminserver.LogTimeOf(l.Operator)
-	case *[]tree.Sequence:
-		*a = adminserver.SequencesOf(l.Operator, access.Paths{All: true})
-	case *[]tree.Width:
-		*a = adminserver.WideListingsOf(l.Operator, access.Paths{All: true})
-	case *change.Status:
-		if l.History != nil {
-			*a, err = l.History.Status()
-		}
-	default:
-		err = &admin.Error{Status: http.StatusNotFound, Text: path + " is not served"}
-	}
+	*ready = Readiness{resp.StatusCode == http.StatusOK, strings.TrimSpace(string(text))}
 	return err
 }
 
@@ -98,12 +60,12 @@ func (l Local) Fetch(_ context.Context, path string, answer any) (err error) {
 type Recording map[string]response
 
 // Record fetches the routes that the checks need from every server. It leaves out those that need credentials.
-func Record(ctx context.Context, from Source) Recording {
+func Record(ctx context.Context, from Source, service Service) Recording {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	all := Recording{}
-	for _, r := range routesOf(checks()) {
-		if r.shared {
+	for _, r := range routesOf(checks([]Service{service})) {
+		if r.Shared {
 			continue
 		}
 		wg.Go(func() {
@@ -111,7 +73,7 @@ func Record(ctx context.Context, from Source) Recording {
 			mu.Lock()
 			defer mu.Unlock()
 			if CauseOf(got.err) != Denied {
-				all[r.path] = got
+				all[r.Path] = got
 			}
 		})
 	}

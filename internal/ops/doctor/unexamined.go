@@ -32,7 +32,7 @@ func (r *Report) unexamined(all []Member, server uint16, reason string) {
 			return m.Server == server && ((m.Connected && (m.Active || m.Measured)) || isCurrentObserver(o.Status, m))
 		})
 	}
-	if reason = strings.Map(printable, reason); slices.ContainsFunc(all, hears) {
+	if reason = strings.Map(Printable, reason); slices.ContainsFunc(all, hears) {
 		r.Add("warning", server, do, "it takes part in the ensemble, but was not examined: its admin port was not found (%s)", reason)
 	} else {
 		r.Add("error", server, do, "it was not examined: its admin port was not found (%s), and no server that was asked hears from it", reason)
@@ -40,7 +40,7 @@ func (r *Report) unexamined(all []Member, server uint16, reason string) {
 }
 
 // checkMissing reports the members whose admin or client ports the caller could not use.
-func checkMissing(e *exam) {
+func checkMissing(e *Exam) {
 	for _, server := range slices.Sorted(maps.Keys(e.Missing)) {
 		e.unexamined(e.Members, server, e.Missing[server])
 	}

@@ -69,7 +69,7 @@ func makeWay(name string, info replica.BackupInfo) (kept string, err error) {
 
 // CheckReplacement returns a replica.ErrDataLoss unless the new backup has all that the old one has, which is in the file name.
 func CheckReplacement(name string, old, new replica.BackupInfo) error {
-	v := lineage.Compare(lineageOf(new), lineageOf(old))
+	v := lineage.Compare(LineageOf(new), LineageOf(old))
 	concurrent := old.Ensemble == new.Ensemble && new.Complete && old.Time.Sub(new.Time).Abs() < concurrentBackups
 	if v.Relation == lineage.Contained || concurrent {
 		return nil
@@ -78,7 +78,8 @@ func CheckReplacement(name string, old, new replica.BackupInfo) error {
 		replica.ErrDataLoss, name, v.Amount(0), new.Ensemble)
 }
 
-func lineageOf(b replica.BackupInfo) lineage.Lineage {
+// LineageOf says whose data a backup holds, and how far that goes.
+func LineageOf(b replica.BackupInfo) lineage.Lineage {
 	ensemble, _ := strconv.ParseUint(b.Ensemble, 16, 64) // a snapshot file does not say, and is foreign to all
 	end := lineage.Point{Term: b.Term, Index: b.Index}
 	if !b.Time.IsZero() {

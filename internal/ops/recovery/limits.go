@@ -5,11 +5,8 @@ import "time"
 const (
 	// maxMyIDBytes bounds myIDFile.
 	maxMyIDBytes = 64
-	// headBytes is how much of a backup is kept to read the tree's header from.
+	// headBytes is how much of a backup is kept to read its state's header from.
 	headBytes = 4 << 20
 	// concurrentBackups is how close together two complete backups of one ensemble are if the older may be written last.
 	concurrentBackups = time.Second
 )
-
-// maxSearchDepth is how far below a given directory RecoverArk looks for metadata and backups.
-const maxSearchDepth = 6

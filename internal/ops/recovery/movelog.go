@@ -33,7 +33,7 @@ func MoveLog(dataDir, to string) (segments string, err error) {
 		segments = ""
 	} else {
 		ours := []string{filepath.Base(segments), "LOCK"}
-		err = errors.Join(err, giveToOwner(dataDir, filepath.Dir(segments), func(name string) bool {
+		err = errors.Join(err, GiveToOwner(dataDir, filepath.Dir(segments), func(name string) bool {
 			top, _, _ := strings.Cut(name, "/")
 			return !slices.Contains(ours, top) && name != "."
 		}))

@@ -11,13 +11,13 @@ import (
 // inheritOwner gives the files that root has made in a data directory to the directory's owner, who runs the server.
 // Entries named in keep, and data set aside, were there before, and stay as they are.
 func inheritOwner(dir string, keep []string) error {
-	return giveToOwner(dir, dir, func(name string) bool {
+	return GiveToOwner(dir, dir, func(name string) bool {
 		return name == "lost+found" || strings.HasPrefix(name, "old") || name != myIDFile && slices.Contains(keep, name)
 	})
 }
 
-// giveToOwner gives dir and what is in it to the owner of the data directory, except for the entries to keep.
-func giveToOwner(dataDir, dir string, keep func(name string) bool) error {
+// GiveToOwner gives dir and what is in it to the owner of the data directory, except for the entries to keep.
+func GiveToOwner(dataDir, dir string, keep func(name string) bool) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}

@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
-	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
 
@@ -33,30 +31,13 @@ func Recover(o Options, sources []string) (*Report, error) {
 			return report, fmt.Errorf("%w: %s: %s. To proceed with %s anyway, add --allow-data-loss", replica.ErrDataLoss, s.Dir, s.Loss, best.Dir)
 		}
 	}
-	c := o.config(sources...)
+	c := o.Config(sources...)
 	c.Skipping = func(s replica.Skipped) { // several passes may report it
 		if !slices.ContainsFunc(report.Skipped, func(known replica.Skipped) bool { return known.ID == s.ID }) {
 			report.Skipped = append(report.Skipped, s)
 		}
 	}
-	r := &replayer{tree: tree.New(o.Tree), lastWrite: best.Time, ours: best.Machine != ""}
-	c.AmendEnd(func(end *lineage.Point) { end.Zxid = r.lastZxid })
-	err = errOtherService
-	if best.Machine == "" && !best.Durable || best.Machine == serverMachine {
-		c.LeftBehind = noteLeftBehind(&report.LeftBehind)
-		if err = replica.Recover(best.Dir, c, r); err == nil {
-			report.Tree = &r.summary
-		}
-	}
-	if errors.Is(err, errOtherService) {
-		c.LeftBehind = noteLeftBehind(&report.LeftBehind)
-		if best.Machine == arkMachine && best.Durable {
-			err = o.recoverArk(best.Dir, c)
-		} else {
-			err = replica.Recover(best.Dir, c, nil)
-		}
-	}
-	return report, o.finish(c, err)
+	return report, o.finish(c, o.recoverFrom(best, c, report))
 }
 
 // survey ranks the survivors.
@@ -66,7 +47,7 @@ func survey(o *Options, sources []string) (*Report, error) {
 		if o.Dir != "" && topInside(dir, o.Dir) != "" {
 			return nil, fmt.Errorf("--data-dir %s is, or is inside, the survivor %s, which stays unchanged; move the survivor aside first, or specify another directory", o.Dir, dir)
 		}
-		s, err := replica.Survey(dir, o.config())
+		s, err := replica.Survey(dir, o.Config())
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,5 @@
 // Package recovery is what "gopherwood cluster backup", "restore" and "recover" do on top of package replica: it chooses
-// the member to back up and the survivor to recover from, and makes sure that ZooKeeper clients learn of the rebuild.
-// The state of any other service that embeds replica passes through unchanged.
+// the member to back up and the survivor to recover from. A Service adds what its own state needs.
 package recovery
 
 import (
@@ -10,12 +9,10 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 
-	"gopherwood/internal/ark/database"
-	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
-	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
@@ -29,7 +26,7 @@ type Options struct {
 	DryRun        bool
 	AllowDataLoss bool
 	RollsBack     bool // AllowDataLoss, for later writes of the same ensemble only
-	Tree          tree.Options
+	Services      []Service
 	Name          string              // replica.RestoreConfig.Name
 	Skip          []replica.CommandID // replica.RestoreConfig.Skip
 }
@@ -37,20 +34,21 @@ type Options struct {
 // myIDFile is where a server with a zoo.cfg finds its number.
 const myIDFile = "myid"
 
-func (o *Options) disk() vfs.FS {
+// Disk is FS, or its default.
+func (o *Options) Disk() vfs.FS {
 	if o.FS == nil {
 		return vfs.OS()
 	}
 	return o.FS
 }
 
-// config lets the sources lie inside the target, which may be the mount point of the only volume.
-func (o *Options) config(sources ...string) replica.RestoreConfig {
+// Config is what package replica needs. It lets the sources lie inside the target, which may be the mount point of the only volume.
+func (o *Options) Config(sources ...string) replica.RestoreConfig {
 	c := replica.RestoreConfig{
-		Dir: o.Dir, LogDirs: o.LogDirs, ServerID: o.ServerID, Keep: []string{myIDFile, database.DirName}, DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
+		Dir: o.Dir, LogDirs: o.LogDirs, ServerID: o.ServerID, Keep: append(o.databases(), myIDFile), DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
 	}
 	c.Name, c.Skip = o.Name, o.Skip
-	if c.KeepOn(o.disk()); o.RollsBack {
+	if c.KeepOn(o.Disk()); o.RollsBack {
 		c.RollBack()
 	}
 	for _, source := range sources {
@@ -75,17 +73,21 @@ func topInside(dir, path string) string {
 
 // Restore makes a data directory from a backup, or from a snapshot file.
 func Restore(o Options, backup io.Reader) (Summary, error) {
-	return o.restore(o.config(), func(c replica.RestoreConfig) (replica.BackupInfo, error) { return replica.Restore(c, backup) })
+	return o.restore(o.Config(), func(c replica.RestoreConfig) (replica.BackupInfo, error) { return replica.Restore(c, backup) })
 }
 
 // RestoreFile is Restore by file name (replica.RestoreFile).
 func RestoreFile(o Options, name string) (Summary, error) {
-	return o.restore(o.config(name), func(c replica.RestoreConfig) (replica.BackupInfo, error) { return replica.RestoreFile(c, name) })
+	return o.restore(o.Config(name), func(c replica.RestoreConfig) (replica.BackupInfo, error) { return replica.RestoreFile(c, name) })
 }
 
 func (o *Options) restore(c replica.RestoreConfig, from func(replica.RestoreConfig) (replica.BackupInfo, error)) (s Summary, err error) {
-	c.Change, c.LeftBehind = newHistory(o.Tree, &s), noteLeftBehind(&s.LeftBehind)
-	c.AmendEnd(func(end *lineage.Point) { end.Zxid = int64(s.Zxid) })
+	c.LeftBehind = noteLeftBehind(&s.LeftBehind)
+	for _, service := range o.Services {
+		if service.Restore != nil {
+			service.Restore(&c, &s)
+		}
+	}
 	s.BackupInfo, err = from(c)
 	return s, o.finish(c, err)
 }
@@ -95,10 +97,11 @@ func (o *Options) finish(c replica.RestoreConfig, err error) error {
 	if err != nil || o.DryRun {
 		return err
 	}
-	if err := WriteMyID(o.disk(), o.Dir, member.Number(o.ServerID)); err != nil || o.FS != nil {
+	if err := WriteMyID(o.Disk(), o.Dir, member.Number(o.ServerID)); err != nil || o.FS != nil {
 		return err
 	}
-	if err := inheritOwner(o.Dir, withoutDatabase(c.Keep)); err != nil && !errors.Is(err, fs.ErrPermission) { // some filesystems have fixed owners
+	untouched := slices.DeleteFunc(slices.Clone(c.Keep), func(name string) bool { return slices.Contains(o.databases(), name) })
+	if err := inheritOwner(o.Dir, untouched); err != nil && !errors.Is(err, fs.ErrPermission) { // some filesystems have fixed owners
 		return fmt.Errorf("the data directory is complete, but belongs to root (%w); give it to the server's user with chown -R", err)
 	}
 	return nil
@@ -106,7 +109,7 @@ func (o *Options) finish(c replica.RestoreConfig, err error) error {
 
 // myID is the server that the target directory names; 0: none.
 func (o *Options) myID() uint16 {
-	text, err := vfs.ReadFile(vfs.ReadOnly(o.disk()), filepath.Join(o.Dir, myIDFile), maxMyIDBytes)
+	text, err := vfs.ReadFile(vfs.ReadOnly(o.Disk()), filepath.Join(o.Dir, myIDFile), maxMyIDBytes)
 	if number, ok := member.ParseNumber(strings.TrimSpace(string(text))); ok && err == nil && o.Dir != "" {
 		return member.Inside(number)
 	}

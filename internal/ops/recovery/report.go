@@ -6,6 +6,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/member"
 	"gopherwood/internal/timetext"
 	"gopherwood/replica"
@@ -44,7 +45,7 @@ func (r *Report) Table() string {
 	t := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "SERVER\tENSEMBLE\tTERM\tINDEX\tLAST WRITE\tDIRECTORY")
 	for _, s := range r.Survivors {
-		fmt.Fprintf(t, "%d\t%s\t%d\t%d\t%s\t%q\n", s.Server, s.Ensemble, s.Term, s.Index, stamp(s.Time), s.Dir)
+		fmt.Fprintf(t, "%d\t%s\t%d\t%d\t%s\t%q\n", s.Server, s.Ensemble, s.Term, s.Index, Stamp(s.Time), s.Dir)
 	}
 	t.Flush() // into a Builder, which never fails
 	for _, s := range r.Survivors {
@@ -71,57 +72,40 @@ func (r *Report) String() string {
 	}
 	if len(r.Skipped) > 0 {
 		fmt.Fprintf(&b, "warning: %s. The source still has those.\n", replica.SkipWarning)
-		if best.Durable && best.Machine != arkMachine {
+		if best.Durable && best.Machine != machine.Ark {
 			b.WriteString("The recovered server refuses a database that has already applied a skipped command.\n")
 		}
 	}
 	if t := r.Tree; t != nil {
 		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)
 	}
-	if best.Durable && best.Machine != arkMachine {
+	if best.Durable && best.Machine != machine.Ark {
 		fmt.Fprintf(&b, "State: in the service's own database, which is not copied. Start the recovered server with the database of server %d, and keep a copy of it.\n", best.Server)
 	}
-	fmt.Fprintf(&b, "May be missing: writes after %s that reached only servers not listed above, or listed with a warning.\n", bothZones(best.Time))
+	fmt.Fprintf(&b, "May be missing: writes after %s that reached only servers not listed above, or listed with a warning.\n", BothZones(best.Time))
 	b.WriteString(DescribeLeftBehind(r.LeftBehind))
 	b.WriteString("If other disks have survived, compare them with --dry-run: the highest TERM wins, then the highest INDEX.\n")
 	if r.DryRun {
-		return b.String() + dryRunNote
+		return b.String() + DryRunNote
 	}
 	return b.String() + nextSteps(r.Dir, *r.Server)
-}
-
-// IsArk reports whether a state machine is that of Ark's metadata servers.
-func IsArk(machine string) bool { return machine == arkMachine }
-
-// arkMachine is the state machine of Ark's metadata servers, as package replica records it.
-const arkMachine = "*masters.State"
-
-// ServiceName is what messages call a state machine.
-func ServiceName(machine string) string {
-	switch machine {
-	case arkMachine:
-		return "Ark's metadata service"
-	case serverMachine:
-		return "the coordination service"
-	}
-	return machine
 }
 
 // DescribeRestore says what Restore has done, and the next steps.
 func DescribeRestore(o Options, info *Summary) string {
 	earlier := "those that were made while the backup was being taken"
 	if !info.Began.IsZero() {
-		earlier = "those after " + stamp(info.Began) + ", when the backup began"
+		earlier = "those after " + Stamp(info.Began) + ", when the backup began"
 	}
 	text := fmt.Sprintf("Source: %s.\nMissing: all writes after %s, and possibly %s.\n",
-		info.State(), bothZones(info.Time), earlier) + DescribeLeftBehind(info.LeftBehind)
+		info.State(), BothZones(info.Time), earlier) + DescribeLeftBehind(info.LeftBehind)
 	if info.Stale {
 		text += "warning: the backup was taken with --allow-stale, so earlier writes may be missing, too.\n"
 	}
 	if info.Ensemble == "" {
 		text += "warning: a snapshot outside its log directory does not name its ensemble, so the old servers may not get fenced; make sure that none starts with its old data.\n"
 	}
-	if info.Machine != "" && info.Machine != serverMachine && info.Machine != arkMachine {
+	if info.Machine != "" && info.Machine != machine.Coordination && info.Machine != machine.Ark {
 		text += "If the service keeps its state in a database, move that aside on EVERY server first: a server that joins overwrites its own, even a newer one.\n"
 	}
 	text += "If a data directory has survived and its later writes are wanted, use \"gopherwood cluster recover\" instead.\n"
@@ -131,25 +115,28 @@ func DescribeRestore(o Options, info *Summary) string {
 // NextSteps says what to do after a restore.
 func NextSteps(o Options) string {
 	if o.DryRun {
-		return dryRunNote
+		return DryRunNote
 	}
 	return nextSteps(o.Dir, member.Number(o.ServerID))
 }
 
-const dryRunNote = "Dry run: nothing was written.\n"
+// DryRunNote ends the report of a dry run.
+const DryRunNote = "Dry run: nothing was written.\n"
 
 func nextSteps(dir string, server uint64) string {
 	return fmt.Sprintf("%q holds a new ensemble. To replace the old one, set the data of all its servers aside; start server %d with it, and then the others; then run \"gopherwood cluster doctor\".\n", dir, server)
 }
 
-func stamp(t time.Time) string {
+// Stamp writes a time for a table.
+func Stamp(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
 	return t.UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-func bothZones(t time.Time) string {
+// BothZones writes a time for a sentence.
+func BothZones(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}

@@ -7,22 +7,21 @@ import (
 	"fmt"
 	"io"
 
-	"gopherwood/history/change"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/cluster/machine"
 	"gopherwood/replica"
 )
 
 // Summary says whose data a command has handled, and how much.
 type Summary struct {
 	replica.BackupInfo
-	Znodes     int        `json:"znodes,omitempty"` // this and the next: of the coordination service only
-	Zxid       change.Hex `json:"zxid,omitzero"`
-	LeftBehind []string   `json:"left_behind,omitempty"` // what was set aside in the target, and is not in the new ensemble
+	Znodes     int      `json:"znodes,omitempty"` // this and the next: of the coordination service only
+	Zxid       string   `json:"zxid,omitempty"`
+	LeftBehind []string `json:"left_behind,omitempty"` // what was set aside in the target, and is not in the new ensemble
 }
 
 // State is like "the state of the coordination service, ensemble 0123456789abcdef, at index 7: 5 znodes, zxid 0x4".
 func (s *Summary) State() string {
-	text := "the state of " + cmp.Or(ServiceName(s.Machine), "a snapshot")
+	text := "the state of " + cmp.Or(machine.Title(s.Machine), "a snapshot")
 	if s.Name != "" {
 		text += fmt.Sprintf(" named %q", s.Name)
 	}
@@ -58,14 +57,28 @@ func (h *Head) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Summary adds the size of the tree to what the backup says of itself.
-func (h *Head) Summary(info replica.BackupInfo) *Summary {
+// Summary adds what the services find in the state to what the backup says of itself.
+func (h *Head) Summary(info replica.BackupInfo, services []Service) *Summary {
 	s := &Summary{BackupInfo: info}
-	_, _ = readState(bytes.NewReader(h.bytes), func(state io.Reader) error { // other services have no tree
-		if zxid, znodes, err := tree.SnapshotHead(state); err == nil {
-			s.Zxid, s.Znodes = change.Hex(zxid), znodes
+	for _, service := range services {
+		if service.Describe == nil {
+			continue
 		}
-		return errors.ErrUnsupported // the rest is not there
-	})
+		_, _ = ReadState(bytes.NewReader(h.bytes), func(_ replica.BackupInfo, state io.Reader) error {
+			service.Describe(state, s)
+			return errors.ErrUnsupported // the rest is not there
+		})
+	}
 	return s
+}
+
+// ReadState verifies a backup, and passes its state to read.
+func ReadState(backup io.Reader, read func(replica.BackupInfo, io.Reader) error) (replica.BackupInfo, error) {
+	c := (&Options{DryRun: true}).Config()
+	c.Change = func(info replica.BackupInfo, state io.Reader, _ io.Writer) error { return read(info, state) }
+	info, err := replica.Restore(c, backup)
+	if cause := errors.Unwrap(err); cause != nil { // nothing is being restored
+		err = cause
+	}
+	return info, err
 }

@@ -75,7 +75,7 @@ func (op *operator) checkClaim(a *archiver) {
 // fromArchive is "gopherwood cluster restore" with the archive on the same disk. A nil point is the latest.
 func fromArchive(at *change.Moment) func(recovery.Options) error {
 	return func(o recovery.Options) error {
-		_, err := archive.Restore(context.Background(), o, archiveDir, at)
+		_, err := archive.Restore(context.Background(), archive.Target{Options: o, Tree: server.TreeOptions}, archiveDir, at)
 		return err
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/coord/health"
 	"gopherwood/internal/ops/doctor"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica/admin"
@@ -49,7 +50,7 @@ func (w *world) examine(ids ...uint16) *doctor.Report {
 		}
 		all = append(all, m)
 	}
-	return doctor.Examine(context.Background(), doctor.Input{Members: all})
+	return doctor.Examine(context.Background(), doctor.Input{Members: all, Services: []doctor.Service{health.Service(nil)}})
 }
 
 // advises reports whether a remedy contains the text.

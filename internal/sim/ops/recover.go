@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
@@ -84,7 +85,7 @@ func (op *operator) recoverOn(id uint16, survivors []uint16) {
 }
 
 func rebuildOptions(id uint16, disk vfs.FS) recovery.Options {
-	return recovery.Options{FS: disk, Dir: dataDir, ServerID: id, Tree: server.TreeOptions}
+	return recovery.Options{FS: disk, Dir: dataDir, ServerID: id, Services: []recovery.Service{treerecovery.Service(server.TreeOptions)}}
 }
 
 // rebuild runs a restore or a recovery for a stopped server, with power cuts in between and one right after its

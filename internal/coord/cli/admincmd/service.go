@@ -1,0 +1,81 @@
+// Package admincmd is the coordination service's part of the command cluster.
+package admincmd
+
+import (
+	"context"
+	"net/http"
+	"os"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/cli/adminlookup"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/cluster"
+	"gopherwood/internal/cluster/machine"
+	"gopherwood/internal/coord/adminprobe"
+	"gopherwood/internal/coord/cli/flags"
+	"gopherwood/internal/coord/health"
+	"gopherwood/internal/coord/treerecovery"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/archive"
+	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/server"
+)
+
+// Service describes the coordination service.
+func Service() cluster.Service {
+	return cluster.Service{
+		Doctor: func(ctx context.Context) doctor.Service {
+			return health.Service(func(m *adminserver.Migration) { health.ProbeUnwatched(ctx, m) })
+		},
+		Recovery:      treerecovery.Service(server.TreeOptions),
+		Commands:      []*cobra.Command{newEndSessionCmd(), newArchiveCmd()},
+		PrepareLookup: prepareLookup,
+		ExtendRestore: restoreArchives,
+	}
+}
+
+func prepareLookup(ctx context.Context, member *cluster.Answer, o *adminlookup.Options) {
+	if member.Status.Machine != machine.Coordination {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
+	defer cancel()
+	var settings adminserver.Settings
+	_ = member.Client.Ask(ctx, http.MethodGet, adminserver.SettingsPath, nil, &settings) // without them the ports are guessed
+	o.Config, o.AskPort = settings[adminserver.ServersKey], adminprobe.DefaultPort(0).Ask
+}
+
+// restoreArchives lets the command restore take an archive and --at.
+func restoreArchives(cmd *cobra.Command) cluster.Restorer {
+	var at flags.Point
+	cmd.Flags().Var(&at, "at",
+		"the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")
+	return func(o recovery.Options, source string) (any, string, error) {
+		isArchive := source != "-" && archive.IsArchive(source)
+		switch {
+		case at.Moment == nil && !isArchive:
+			return nil, "", nil
+		case !isArchive:
+			return nil, "", notAnArchive(source)
+		case at.Moment != nil && at.Moment.IsNow:
+			return nil, "", cliutil.Usagef(
+				"--at now: an archive may lack the latest writes; omit --at to restore all that it has")
+		}
+		restored, err := archive.Restore(cmd.Context(), archive.Target{Options: o, Tree: server.TreeOptions}, source, at.Moment)
+		if err != nil {
+			return nil, "", err
+		}
+		return restored, restored.String() + recovery.NextSteps(o), nil
+	}
+}
+
+// notAnArchive refuses --at for the argument of restore.
+func notAnArchive(name string) error {
+	if err := unix.Access(name, unix.R_OK); err != nil && name != "-" {
+		return cliutil.UsageError{Err: &os.PathError{Op: "open", Path: name, Err: err}}
+	}
+	return cliutil.Usagef(`--at needs the directory of "gopherwood cluster archive", and %s is not one; a backup file holds a single point`, name)
+}
