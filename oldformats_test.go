@@ -18,23 +18,23 @@ var oldLevels = []struct {
 	files   []string
 }{
 	{ // Ark's old levels, by name or by number
-		[]string{"ark", "internal/ark", "internal/cli/arkcmd"},
+		[]string{"ark", "internal/ark"},
 		`\b[lL]evel(Initial|Integrity|Elastic|POSIX|Buffered|Batched|Database|SmallFiles|Sharing|Recovery)\b|` +
 			`[lL]evel(\(\))? ?([<>]=?|[!=]=|:) ?\d\b`,
-		[]string{"internal/ark/masters/oldlog.go", "internal/ark/masters/convert.go"},
+		[]string{"internal/ark/metadata/masters/oldlog.go", "internal/ark/metadata/masters/convert.go"},
 	},
 	{ // comparisons with the level of 0.5.0
-		[]string{"ark", "internal/ark", "internal/cli/arkcmd"},
+		[]string{"ark", "internal/ark"},
 		`[<>]=? (int\()?(topology\.)?MinLevel\b`,
 		[]string{
-			"internal/ark/masters/oldlog.go", "internal/ark/masters/upgrade.go", "internal/ark/masters/admission.go",
+			"internal/ark/metadata/masters/oldlog.go", "internal/ark/metadata/masters/upgrade.go", "internal/ark/metadata/masters/admission.go",
 			"internal/ark/storage/reconcile.go", "internal/ark/client/usable.go", "internal/ark/admin/findings.go",
 		},
 	},
 	{ // the tree's old levels, by name or by number
 		[]string{"internal", "history", "cmd"},
 		`\blevel(Pieces|Follow|Sequence|Rollback|Revive|Keeper|Clock)\b|\b(t|v|tree)\.(level|Level\(\)) [<>]=? (\d|BaseLevel|tree\.)`,
-		[]string{"internal/state/tree/oldlog.go"},
+		[]string{"internal/coord/state/tree/oldlog.go"},
 	},
 }
 

@@ -18,35 +18,38 @@ import (
 
 // importOrder lists the packages: each may import only those after it. A line names a directory and packages in it.
 const importOrder = `
-.:                  replica/replicatest
-internal/sim:       planted cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
-internal:           server/servertest ark/arktest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
-internal:           vfs/vfstest cli/reference/referencetest
-internal/coord:     cli/admincmd
-internal/cli:       migratecmd serve zkcli arkcmd cluster entrypoint reference shell benchcmd dev historyview
-internal/coord:     cli/flags adminprobe
-internal/platform:  supervisor
-internal/cli:       cliutil adminlookup service governor watchdog
-internal:           ops/daemon ops/console coord/health
-internal/ops:       cutover undoscope historyapi adminserver access archive locks adminport lockstate trend
-internal/coord:     treerecovery
-internal/server:    . journal audit metrics
-internal/migration: preflight migrate follow standby zkdata quorumauth zab
-internal/discovery: feeds . dnsd catalog hosts
-.:                  history internal/zoocfg internal/historywire internal/bench
-internal/state:     leadership tree changelog timeline watch
-.:                  client/recipe client history/change internal/wire internal/locknode zk
-internal/ark:       metarecovery admin transfer mount pki
-internal:           ops/doctor ops/recovery cluster/machine
-.:                  ark
-internal/ark:       localapi access fusefs server
-internal/ark:       filecache storage chunkstore backup client masters database fsck heartbeat routing settle wire
-internal/ark:       chain detector rebalance fusedev buffer namespace kv topology codec leaseclock recent placement sum unixmode foreground workerpool
-.:                  replica/admin replica internal/sasl/peerauth
-internal/engine:    node peer membership admission raftlog background
-internal:           sasl/krb5 certs lease lineage sasl certs/keystore bytesize concurrent filewatch fstab idle member memlimit poll
-internal:           logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs virtualtime webui
-internal/platform:  adminhttp errclass
+.:                 replica/replicatest
+internal/sim:      planted cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
+internal/coord:    server/servertest state/tree/treetest cli/clitest fakezk cli/admincmd cli/migratecmd cli/serve
+internal/coord:    cli/zkcli cli/entrypoint cli/shell cli/benchcmd cli/dev cli/historyview cli/flags admin/adminprobe
+internal/coord:    daemon admin/console admin/health migration/cutover history/undoscope history/historyapi
+internal/coord:    admin/adminserver admin/access history/archive locks locks/lockstate admin/trend treerecovery server
+internal/coord:    history/journal server/audit server/metrics migration/preflight migration/migrate migration/follow
+internal/coord:    migration/standby migration/zkdata migration/quorumauth migration/zab discovery/feeds discovery
+internal/coord:    discovery/dnsd discovery/catalog discovery/hosts
+.:                 history
+internal/coord:    zoocfg history/historywire bench state/leadership state/tree history/changelog history/timeline
+internal/coord:    state/watch
+.:                 client/recipe client history/change
+internal/coord:    wire locks/locknode
+.:                 zk
+internal/coord:    sasl/peerauth sasl/krb5 locks/lease sasl
+internal/ark:      arktest common/database/databasetest common/codec/codectest common/wire/wiretest arkcmd
+internal/ark:      metadata/metarecovery admin client/transfer client/mount pki
+.:                 ark
+internal/ark:      client/localapi client/access client/fusefs server client/filecache storage storage/chunkstore
+internal/ark:      storage/backup client metadata/masters common/database metadata/fsck storage/heartbeat
+internal/ark:      common/routing common/settle common/wire common/chain common/detector metadata/rebalance
+internal/ark:      client/fusedev common/buffer metadata/namespace common/kv common/topology common/codec
+internal/ark:      common/leaseclock common/recent metadata/placement common/sum client/unixmode common/foreground
+internal/ark:      common/workerpool
+internal/cluster:  clustercmd adminlookup service doctor recovery machine
+.:                 replica/admin replica
+internal/engine:   node peer membership admission raftlog background lineage
+internal/platform: certs/certtest doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
+internal/platform: governor watchdog adminport certs certs/keystore bytesize concurrent filewatch fstab idle member
+internal/platform: memlimit poll logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs
+internal/platform: virtualtime webui adminhttp errclass
 `
 
 // programs are the directories that may import any package, and that no listed package may import.
@@ -54,20 +57,20 @@ var programs = []string{"cmd", "e2e", "examples", "scripts"}
 
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
-var pure = []string{"internal/state/tree", "internal/state/watch", "internal/state/changelog", "internal/state/timeline", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
-	"internal/engine/admission", "internal/ark/detector",
-	"internal/ark/placement", "internal/ark/rebalance", "internal/ark/topology", "internal/ark/chain", "internal/ark/namespace", "examples/fsmaster/core"}
+var pure = []string{"internal/coord/state/tree", "internal/coord/state/watch", "internal/coord/history/changelog", "internal/coord/history/timeline", "internal/engine/node", "internal/engine/membership", "internal/coord/state/leadership", "internal/coord/migration/zab", "internal/coord/locks/lease", "internal/coord/discovery/catalog", "internal/coord/locks/lockstate",
+	"internal/engine/admission", "internal/ark/common/detector",
+	"internal/ark/metadata/placement", "internal/ark/metadata/rebalance", "internal/ark/common/topology", "internal/ark/common/chain", "internal/ark/metadata/namespace", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.
 var (
 	impureImports = []string{"context", "crypto/rand", "net", "net/http", "os", "os/exec", "os/signal", "runtime", "sync", "syscall", "time",
-		module + "internal/sock", module + "internal/vfs"}
+		module + "internal/platform/sock", module + "internal/platform/vfs"}
 	impureCalls = []string{"rand.Float64", "rand.Int", "rand.Int64", "rand.IntN", "rand.Intn", "rand.N", "rand.Perm", "rand.Shuffle", "rand.Uint32", "rand.Uint64"}
 )
 
 // impureAllowed are the exceptions, each with its reason.
 var impureAllowed = map[string]string{
-	"internal/state/tree rand.Uint64": "the key of the path index's hash, against chosen collisions; it shows in no result, digest or snapshot",
+	"internal/coord/state/tree rand.Uint64": "the key of the path index's hash, against chosen collisions; it shows in no result, digest or snapshot",
 }
 
 // module is the import path of this repository.
@@ -193,18 +196,40 @@ func dependencies(t *testing.T, found map[string][]source, dir string) map[strin
 	return importer
 }
 
-// TestLibrariesStayApart: Ark and the engine know nothing of ZooKeeper, and its clients nothing of the servers.
-func TestLibrariesStayApart(t *testing.T) {
+// layerOf is the directory below internal that a package belongs to. The public packages count as their product's.
+func layerOf(dir string) string {
+	top, _, _ := strings.Cut(dir, "/")
+	switch top {
+	case "zk", "client", "history":
+		return "coord"
+	case "ark":
+		return "ark"
+	}
+	return topDir(dir)
+}
+
+// TestProductsStayApart: neither product depends on the other, and ZooKeeper's clients know nothing of the servers.
+// importOrder keeps both out of the layers below them.
+func TestProductsStayApart(t *testing.T) {
 	found, _ := packages(t)
+	other := map[string]string{"coord": "ark", "ark": "coord"}
 	for dir := range found {
-		generic := dir == "ark" || dir == "replica" || topDir(dir) == "ark" || topDir(dir) == "engine"
 		client := dir == "zk" || dir == "client" || strings.HasPrefix(dir, "client/")
 		for dep, importer := range dependencies(t, found, dir) {
-			if generic && dep == "zk" || client && (topDir(dep) == "ark" || topDir(dep) == "engine") && found[dep] != nil {
+			crosses := other[layerOf(dir)] != "" && other[layerOf(dir)] == layerOf(dep)
+			if found[dep] != nil && (crosses || client && topDir(dep) == "engine") {
 				t.Errorf("%s may not depend on %s (by %s)", dir, dep, importer)
 			}
 		}
 	}
+}
+
+// isCommands reports whether a package is part of the command line.
+func isCommands(dir string) bool {
+	return strings.HasPrefix(dir, "internal/coord/cli/") || slices.Contains([]string{
+		"internal/ark/arkcmd", "internal/cluster/clustercmd",
+		"internal/platform/cliutil", "internal/platform/reference", "internal/platform/supervisor",
+	}, dir)
 }
 
 // TestCommandsAreOnTop: main only assembles commands, and nothing below them knows the command line.
@@ -213,18 +238,18 @@ func TestCommandsAreOnTop(t *testing.T) {
 	found, _ := packages(t)
 	for _, s := range found[program] {
 		for _, p := range imports(t, s.file) {
-			if to, ours := strings.CutPrefix(p, module); ours && topDir(to) != "cli" && !strings.Contains(to, "/cli/") {
-				t.Errorf("%s imports %s; put the command into a package of internal/cli", s.name, to)
+			if to, ours := strings.CutPrefix(p, module); ours && !isCommands(to) {
+				t.Errorf("%s imports %s; put the command into its product's package of commands", s.name, to)
 			}
 		}
 	}
 	for dir := range found {
-		if dir == program || topDir(dir) == "cli" || strings.Contains(dir, "/cli/") || dir == "internal/platform/supervisor" {
+		if dir == program || strings.HasPrefix(dir, program+"/") || isCommands(dir) {
 			continue
 		}
 		for dep, importer := range dependencies(t, found, dir) {
 			if strings.HasPrefix(dep, "github.com/spf13/") {
-				t.Errorf("%s depends on %s (by %s); flags belong into internal/cli", dir, dep, importer)
+				t.Errorf("%s depends on %s (by %s); flags belong into a package of commands", dir, dep, importer)
 			}
 		}
 	}
@@ -265,8 +290,8 @@ func TestPureStaysPure(t *testing.T) {
 // TestTypesStaySmall lets no type get more than 100 methods, and keeps those that have more from growing.
 func TestTypesStaySmall(t *testing.T) {
 	allowed := map[string]int{
-		"internal/engine/node.Node": 220, "internal/state/tree.Tree": 174, "replica.Replica": 124,
-		"internal/server.Server": 119, "internal/server.conn": 113,
+		"internal/engine/node.Node": 220, "internal/coord/state/tree.Tree": 174, "replica.Replica": 124,
+		"internal/coord/server.Server": 119, "internal/coord/server.conn": 113,
 	}
 	found, _ := packages(t)
 	methods := make(map[string]int)

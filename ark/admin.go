@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Admin controls data placement: draining, the replication factor and rebalancing. Changes are stored in the metadata

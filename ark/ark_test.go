@@ -13,13 +13,13 @@ import (
 	"testing/fstest"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/unixmode"
-	"gopherwood/internal/ark/wire"
 )
 
 // cluster is a set of servers in this process.

@@ -5,9 +5,9 @@ import (
 	"io/fs"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/unixmode"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Attributes are values to set on a file. A zero field leaves its attribute unchanged, or at its default in a new file.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/wire"
 )
 
 // A chain's last replica is never excluded, so the chain stays writable although nobody can reach it.

@@ -7,7 +7,7 @@ import (
 	"path"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Result is the outcome for one file of a batch.

@@ -19,10 +19,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // batchChunk is too large for a disk's log, so that reads go to its blocks.

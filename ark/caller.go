@@ -1,9 +1,9 @@
 package ark
 
 import (
-	"gopherwood/internal/ark/access"
-	"gopherwood/internal/ark/unixmode"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // user returns who the process is now. An administrator's certificate gives it the rights of root.

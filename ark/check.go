@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // CheckOptions configures [Client.Check]. The zero value reads every replica and deletes nothing.

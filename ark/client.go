@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/filecache"
-	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/client/filecache"
+	"gopherwood/internal/ark/client/unixmode"
 )
 
 // Config configures a [Client].

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/unixmode"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // The permissions of new files and directories, before the umask.

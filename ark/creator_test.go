@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/client/unixmode"
 )
 
 func TestEveryCreationIsTheCallers(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"crypto/x509"
 	"time"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Denial denies all certificates with one key.

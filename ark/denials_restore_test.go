@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/replica"
 )
 

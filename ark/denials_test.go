@@ -16,8 +16,8 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/admin"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/certs/certtest"
 	"gopherwood/replica"
 )
 

@@ -4,7 +4,7 @@ import (
 	"io/fs"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 var (

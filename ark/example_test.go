@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/platform/sock/socktest"
 )
 
 // Read a batch of samples with one request to each server.

@@ -3,8 +3,8 @@ package ark
 import (
 	"cmp"
 
-	"gopherwood/internal/ark/detector"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Fault is a problem of a server that is running.

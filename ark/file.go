@@ -11,11 +11,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/filecache"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/client/filecache"
+	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // File is an open file.

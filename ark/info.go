@@ -4,8 +4,8 @@ import (
 	"io/fs"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Inode holds a file's Unix metadata. The Sys method of this package's fs.FileInfo values returns an *Inode.

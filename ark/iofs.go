@@ -5,9 +5,9 @@ import (
 	"io/fs"
 	"path"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/unixmode"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // FS returns a read-only fs.FS rooted at dir. It also implements fs.ReadDirFS, fs.ReadFileFS, fs.ReadLinkFS, fs.StatFS

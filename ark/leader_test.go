@@ -6,8 +6,8 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // A follower has to ask the leader for each lookup, so a client that only reads must find the leader too.

@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"slices"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Node describes a file without data: a symbolic link, a FIFO, a socket, a device or a directory.

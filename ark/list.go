@@ -6,9 +6,9 @@ import (
 	"iter"
 	"path"
 
-	"gopherwood/internal/ark/access"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // ReadDir returns the entries of a directory, sorted by name. For a large directory, use [Client.List].

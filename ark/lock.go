@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"math"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Lock is an advisory lock. The zero value is an exclusive lock on the whole file.

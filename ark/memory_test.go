@@ -14,13 +14,13 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 const (

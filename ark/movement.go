@@ -3,8 +3,8 @@ package ark
 import (
 	"time"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Settings are the cluster's settings; see [Change].

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"path"
 
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // clean returns the clean, absolute path that the metadata servers require. Relative paths start at the root.

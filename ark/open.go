@@ -10,9 +10,9 @@ import (
 	"syscall"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/unixmode"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Open opens a file for reading. It stays readable until it is closed, even if it is removed or replaced.

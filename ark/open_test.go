@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/poll"
 )
 
 func TestOpenFileFlags(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"io"
 	"io/fs"
 
-	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/common/chain"
 )
 
 // WriteFile atomically creates or replaces the named file with data. Readers that have the old file open continue to

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Quota is the limits of a directory, and its usage. Everything below the directory counts: each name as a file, and for each name

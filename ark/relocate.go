@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // errRelocate aborts the write of an unnamed file whose chains are unsuitable, so that it can restart on other chains.

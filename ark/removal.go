@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Removal sums up what one user has removed in one burst, from a directory, or with it. All of its entries existed side

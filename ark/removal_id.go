@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // span is the entries in a range of namespace.TrashID.Seq that have a key. Its text is a Removal.ID, which stays valid

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // purge removes the chunks of files at once, without the metadata servers.

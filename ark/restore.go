@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/ark/access"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // RestoreOptions configures [Trash.Restore].

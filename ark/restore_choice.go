@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // choose selects the entries to restore, so that what is removed later stays. It selects none if it has had to split

@@ -14,11 +14,11 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/filecache"
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/client/filecache"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 func TestFileUsesAllDisks(t *testing.T) {

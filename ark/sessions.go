@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"math"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Session describes a connected client. Mounts and agents always have one; other clients from their first change, or a few seconds

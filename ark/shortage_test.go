@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/testenv"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/vfs"
 )
 
 const (

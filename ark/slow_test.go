@@ -15,8 +15,8 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // dialInMemory starts a server on a network inside a synctest bubble, and connects to it with a timeout of 2 s.

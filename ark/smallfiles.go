@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // MovedFiles is the result of [Admin.MoveSmallFiles].

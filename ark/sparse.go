@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Extent is the part of a file from Start up to End.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Status reports cluster health.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/codec"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/vfs"
 )
 
 // tap is the network of one client of a memoryCluster. It counts the requests, and may interfere with them.

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 type trashEntry = namespace.TrashEntry

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/access"
+	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/unixmode"
 )
 
 // betweenRemovals is a pause after which a removal is not taken for the rest of the previous one. It is no longer than

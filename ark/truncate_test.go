@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/poll"
 )
 
 func resized(data []byte, n int) []byte {

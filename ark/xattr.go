@@ -4,8 +4,8 @@ import (
 	"context"
 	"io/fs"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // XattrMode specifies whether [Client.Setxattr] requires the attribute to exist.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 func TestXattrs(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/lease"
+	"gopherwood/internal/coord/locks/lease"
 	"gopherwood/zk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gopherwood/client"
-	"gopherwood/internal/fakezk"
+	"gopherwood/internal/coord/fakezk"
 	"gopherwood/zk"
 )
 

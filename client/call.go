@@ -6,8 +6,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/virtualtime"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/virtualtime"
 	"gopherwood/zk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"strings"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/fakezk"
-	"gopherwood/internal/server"
-	"gopherwood/internal/server/servertest"
+	"gopherwood/internal/coord/fakezk"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/server/servertest"
 	"gopherwood/zk"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

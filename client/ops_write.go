@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

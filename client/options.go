@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
 

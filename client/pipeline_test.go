@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"gopherwood/client"
-	"gopherwood/internal/fakezk"
+	"gopherwood/internal/coord/fakezk"
 	"gopherwood/zk"
 )
 

@@ -6,9 +6,9 @@ import (
 	"io"
 	"net"
 
-	"gopherwood/internal/sasl"
-	"gopherwood/internal/sock"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/sasl"
+	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/sock"
 	"gopherwood/zk"
 )
 

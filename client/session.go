@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/sock"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/sock"
 	"gopherwood/zk"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/fakezk"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/coord/fakezk"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // A new session takes a write, which may be slower than a server's share of the session timeout.

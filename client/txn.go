@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

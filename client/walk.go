@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -1,7 +1,7 @@
 package client
 
 import (
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

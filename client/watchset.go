@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -18,10 +18,10 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/sock/socktest"
 )
 
 var (

@@ -14,9 +14,9 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/testenv"
 )
 
 // outcome is what somebody sees who starts a server on a configuration file: whether it serves, and what it then says and grants.

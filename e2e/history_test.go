@@ -20,7 +20,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/history/change"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

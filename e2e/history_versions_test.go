@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // needLong skips a test that `make ci` has no time for.

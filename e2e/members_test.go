@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // TestFaultTwoOfFive kills the leader and a follower of five servers at once: the clients of the other three notice nothing.

@@ -16,7 +16,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 	"gopherwood/zk"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/replica/admin"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/testenv"
 )
 
 // TestEditedListChangesPorts gives every member a new peer port: with a rolling restart, with another after all disks were

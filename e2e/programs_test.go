@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // program returns the path of the gopherwood program.

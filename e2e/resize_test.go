@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 var (

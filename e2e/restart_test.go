@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // folderNodes is how many of the restart test's nodes share a parent.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 const runbookPage = "../docs/operations/backup-restore.md"

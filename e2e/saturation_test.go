@@ -13,8 +13,8 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 )
 
 // TestBoundsSaturatedPorts: with 2,048 descriptors and idle connections beyond that on every port, a client that is

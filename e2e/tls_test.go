@@ -17,10 +17,10 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/certs"
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 )
 
 // keys are the files of one test: authorities and, signed by ours, certificates by name.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/coord/history/historywire"
 )
 
 // final wraps an error after which no other server is to be asked.

@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/zk"
 )
 

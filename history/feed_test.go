@@ -15,9 +15,9 @@ import (
 	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

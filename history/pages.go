@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/zk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/coord/history/historywire"
 )
 
 // reader moves a cursor through the history, taking each stretch from whoever has it.

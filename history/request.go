@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/historywire"
-	"gopherwood/internal/idle"
+	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/platform/idle"
 )
 
 // adminHeader must be in every request that changes something. A page in a browser cannot send it to another site.

@@ -13,11 +13,11 @@ import (
 	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/ops/historyapi"
-	"gopherwood/internal/server"
-	"gopherwood/internal/server/servertest"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/history/historyapi"
+	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/server/servertest"
 	"gopherwood/zk"
 )
 

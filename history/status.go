@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/coord/history/historywire"
 )
 
 // ServerStatus is one server's answer to Status.

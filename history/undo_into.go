@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/zk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/server"
 	"gopherwood/zk"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/history/change"
-	"gopherwood/internal/historywire"
+	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/zk"
 )
 

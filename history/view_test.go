@@ -14,8 +14,8 @@ import (
 	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // machine is the user's state machine as the stepped core knows one. The contract is declared twice, for readers in

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 // addresses are all places where each server may listen, the most likely one first. Loop goroutine.

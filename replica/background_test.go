@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/background"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // flushInBackground has the member's database flushed by a background.Flusher, which passes the gate first.

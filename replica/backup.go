@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // A backup is a line that says what it is, a line of JSON (BackupInfo), and a snapshot file

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // CommandID names a command in the log. It is the same on all members, and says nothing of the command's contents.

@@ -10,14 +10,14 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/certs"
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/background"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
-	"gopherwood/internal/memlimit"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/memlimit"
+	"gopherwood/internal/platform/vfs"
 )
 
 // The outcomes of a Waiter and the refusals of Propose and Reconfigure. A *NotSyncedError is another.

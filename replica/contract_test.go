@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // faulty is a sum that goes wrong where it is told to.
@@ -597,7 +597,7 @@ func TestNothingOfZooKeeperComesAlong(t *testing.T) {
 	for dep := range strings.Lines(string(out)) {
 		dep = strings.TrimSpace(dep)
 		seen = seen || dep == "gopherwood/internal/engine/node"
-		for _, zookeeper := range []string{"zk", "client", "internal/state/tree", "internal/wire", "internal/state/watch", "internal/state/leadership", "internal/server", "internal/ops/adminserver", "internal/sasl"} {
+		for _, zookeeper := range []string{"zk", "client", "internal/coord"} {
 			if dep == "gopherwood/"+zookeeper || strings.HasPrefix(dep, "gopherwood/"+zookeeper+"/") {
 				t.Errorf("%s comes along", dep)
 			}

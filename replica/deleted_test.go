@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"testing"
 
-	"gopherwood/internal/poll"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func (s *server) awaitDeleted() {

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/member"
+	"gopherwood/internal/engine/lineage"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
 )
 
 // descent is what a server knows of its data's lineage, and of data that its ensemble lacks. Servers tell each other their

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/engine/lineage"
+	"gopherwood/internal/platform/poll"
 )
 
 func TestRebuiltServerIsFencedBesideNewerData(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 // directory is a server's data directory, and what this process has of it open:

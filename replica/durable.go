@@ -11,10 +11,10 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/admission"
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/lineage"
 )
 
 // Durable may be implemented by a state machine that keeps its state in a database. It implies Config.AsyncApply.

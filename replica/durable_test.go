@@ -15,10 +15,10 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func startAll(servers []*storeServer) []*storeServer {

@@ -7,7 +7,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // echo lets a follower confirm its leader for a linearizable read without waking the loop.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // exporter writes full copies of a Durable state machine for lagging members and for backups, and of any other for

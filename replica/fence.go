@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/admission"
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
 )
 
 // fencing keeps two ensembles from serving at the same addresses after a restore or a recovery.

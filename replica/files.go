@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/filewatch"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/filewatch"
 )
 
 // vitalFiles notices when files that the next start needs are deleted. Any goroutine, once there is a node.

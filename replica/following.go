@@ -7,7 +7,7 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // FollowObserver may be implemented by an Observer that wants to know how the other members follow while this one

@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/poll"
 )
 
 // follows is an Observer that is told how the others follow.

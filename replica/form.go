@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // How a server finds its ensemble. An empty directory gets a random incarnation, written down before anybody hears of

@@ -14,11 +14,11 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 // A directory comes to belong to an ensemble in one of three ways: found, join and begins. Each makes a log, and then

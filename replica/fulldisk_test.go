@@ -4,9 +4,9 @@ import (
 	"syscall"
 	"testing"
 
-	"gopherwood/internal/poll"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // On a copy-on-write file system, a write into a segment or the watermark needs new space too.

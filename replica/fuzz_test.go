@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // FuzzIdentity: an identity file that is taken is one that can be written and read again; any other is refused with an error, never with a panic.

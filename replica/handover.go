@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // ErrNoSuccessor says that no other server can take over leadership.

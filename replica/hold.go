@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // hold keeps a seeded server from serving until a majority of its configured voters has joined it. Several servers of one

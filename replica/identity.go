@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 
 	"gopherwood/internal/engine/admission"
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 // identity is who the owner of a data directory is: the file "identity" (docs/format/identity.md), replaced whole.

@@ -4,12 +4,12 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
 )
 
 // inbox is where everything waits that happens to the loop. Messages are bounded: whoever delivers waits for room. The

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // LogEntry is an entry of the log, taken apart for people.

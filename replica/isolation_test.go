@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 func briefly(t *testing.T) context.Context {

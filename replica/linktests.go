@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // linkTests tests a follower's links to the other voters while it may be about to take over from a running leader. They

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // lists drives package membership: it exchanges the servers' configured lists, has the leader apply edited ones, and

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // roll restarts servers one at a time with a list.

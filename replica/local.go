@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 
 	"gopherwood/internal/engine/membership"
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 // localState is what a server remembers of its own configuration: the file "local" (docs/format/identity.md). It is

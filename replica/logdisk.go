@@ -12,9 +12,9 @@ import (
 
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
-	"gopherwood/internal/shellword"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/shellword"
+	"gopherwood/internal/platform/vfs"
 )
 
 // logDisk is Config.LogDir, for a data directory that this process has taken. Every log is created in the data directory, and

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // disks are a server's two directories.

@@ -1,9 +1,9 @@
 package replica
 
 import (
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/lineage"
 )
 
 // lastWrite finds the last entry with commands after an index; false if there is none. It takes the snapshot for such an entry

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // logWriter is the queue in front of the goroutine that owns the raftlog.Writer. Everything that is queued while a

@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // loop steps the node. Everything that happened since the last round is taken at once: batches form by themselves.

@@ -3,7 +3,7 @@ package replica
 import (
 	"io"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Command is one replicated command, as Apply gets it.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/engine/admission"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // Markers are files in the data directory that decide about the next start. Each holds a sentence for people.

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // book is where the servers are: those of the configuration, the members, whose addresses may be newer, and strangers

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // newcomer starts one more server, which knows the others and itself; they do not know it.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 // shell runs a script in a folder, without a network, and returns what it prints. The go command has the module cache

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // Read brings a state machine to the state that is in a data directory, and returns the index of the log that it is at. It

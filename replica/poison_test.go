@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // poison makes a store panic: it is too short for a number.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // predecessorsFile lists the ensembles whose log a recovery has copied into a directory (docs/format/mark.md). A Durable

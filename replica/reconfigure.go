@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
 )
 
 // Reconfigure makes target the ensemble, all of it, and waits until the change is complete: a server that is a member

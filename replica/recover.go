@@ -11,9 +11,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/lineage"
 	"gopherwood/internal/platform/errclass"
 )
 

@@ -20,10 +20,10 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/engine/lineage"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/vfs"
 )
 
 func (s *server) waitVoters(want ...uint16) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // On an old kernel, in a strict container or on an odd filesystem a replica starts, writes, and has it after a restart.

@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Logs that were moved aside have one of these suffixes, and then the time.

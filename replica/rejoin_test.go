@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // bootstrapped returns the open directory of a member.

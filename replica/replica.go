@@ -13,11 +13,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/certs"
 	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/member"
 )
 
 // Replica is one member at work. Its methods may be called from any goroutine unless they say otherwise.

@@ -19,8 +19,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gopherwood/internal/poll"
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/sock/socktest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

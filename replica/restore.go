@@ -13,13 +13,13 @@ import (
 	"strconv"
 	"time"
 
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 // RestoreConfig says where Restore, Recover or Seed makes a data directory. Dir and ServerID are required.

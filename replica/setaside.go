@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // asidePrefix begins the names of subdirectories in which an operator has set old data aside (docs/operations/backup-restore.md).

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // setAside stops the server, and moves its data into a subdirectory, which it returns.

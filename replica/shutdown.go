@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Shutdown stops the replica in order. It refuses new commands, with an error that is both ErrBusy and ErrClosed. It

@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/timetext"
+	"gopherwood/internal/platform/timetext"
 )
 
 // SkipWarning is what the operator consents to with RestoreConfig.Skip.

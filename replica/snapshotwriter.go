@@ -9,9 +9,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/concurrent"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // snapshotWriter is what a view is written to. It fails once the result is of no use. If it is paced, it rests after each

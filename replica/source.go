@@ -14,10 +14,10 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // source is a survivor's log, open for reading. It goes by the log alone, so the identity file may be lost.

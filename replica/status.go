@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Status is a replica's account of itself.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // batchCounter counts the batches of a sum.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Term is a term in which this member leads.

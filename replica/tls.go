@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"gopherwood/internal/certs"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/platform/certs"
 )
 
 // TLS protects the connections between members. Each member shows a certificate for its host's name or address, signed

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 // secure starts a member with certificates of ca, or changed ones.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/poll"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // rejoinWithFailingSyncs replaces the disk of a member by an empty one, on which syncs of the named files fail. A

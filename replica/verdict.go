@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 
 	"gopherwood/internal/engine/admission"
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // ErrFenced says that a server must not run, because its data directory holds another history than the ensemble at the

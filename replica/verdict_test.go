@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/engine/admission"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 func TestEveryRefusalIsExplained(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // SupportedVersion returns the lowest Config.Version of all members, including observers and guests. Call it before a

@@ -2,5 +2,5 @@
 // operation codes, under ZooKeeper's own names and numbers (zookeeper.jute, ZooDefs.java, KeeperException.java).
 //
 // It holds no connection, does no I/O and has no state; everything in it may be used from any goroutine. Bytes on the
-// wire are internal/wire's, the Go client is package client.
+// wire are internal/coord/wire's, the Go client is package client.
 package zk

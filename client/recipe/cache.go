@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"gopherwood/client"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gopherwood/client"
-	"gopherwood/internal/locknode"
+	"gopherwood/internal/coord/locks/locknode"
 	"gopherwood/zk"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/client/recipe"
-	"gopherwood/internal/fakezk"
+	"gopherwood/internal/coord/fakezk"
 )
 
 func Example() {

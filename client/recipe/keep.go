@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"gopherwood/client"
-	"gopherwood/internal/locknode"
+	"gopherwood/internal/coord/locks/locknode"
 	"gopherwood/zk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/locknode"
+	"gopherwood/internal/coord/locks/locknode"
 	"gopherwood/zk"
 )
 

@@ -13,8 +13,8 @@ import (
 	"go.uber.org/goleak"
 
 	"gopherwood/client"
-	"gopherwood/internal/fakezk"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/coord/fakezk"
+	"gopherwood/internal/platform/virtualtime"
 	"gopherwood/zk"
 )
 

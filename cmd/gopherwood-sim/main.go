@@ -23,8 +23,8 @@ import (
 
 	"golang.org/x/term"
 
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/server"
 	"gopherwood/internal/sim"
 	"gopherwood/internal/sim/planted"
 )

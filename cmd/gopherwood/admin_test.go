@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/coord/cli/clitest"
 )
 
 // TestMetricsPort: metricsProvider.httpPort is plain and asks nobody who they are, so it has the metrics and nothing

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 )
 
 // browser asks an admin port: with TLS it trusts ca, and shows show if there is one.

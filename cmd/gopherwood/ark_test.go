@@ -7,9 +7,9 @@ import (
 
 	"gopherwood/internal/ark/arktest"
 	arkserver "gopherwood/internal/ark/server"
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 )
 
 func TestArkUsageErrors(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/coord/admin/adminserver"
 )
 
 func TestDoctorReportsListings(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/platform/cliutil"
 )
 
 func TestDoctorReportsLogTime(t *testing.T) {

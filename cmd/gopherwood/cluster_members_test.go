@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 )
 
 // configuredServer is a member of an ensemble that was started from zoo.cfg files.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // The leader runs an older release, so the counters come from a follower.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )

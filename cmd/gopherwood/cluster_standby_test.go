@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/platform/cliutil"
 	"gopherwood/replica/admin"
 )
 

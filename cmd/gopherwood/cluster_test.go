@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/zoocfg"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )

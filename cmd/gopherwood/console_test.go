@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/poll"
 )
 
 // TestConsole: the admin port's root leads browsers to the console, and gives everybody else the plain list of pages, which is all

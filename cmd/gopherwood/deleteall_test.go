@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/fakezk"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/fakezk"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 )
 
 // Each dry run fails as its command would, and otherwise leaves everything in place.

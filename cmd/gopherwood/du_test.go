@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"gopherwood/client"
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/server/servertest"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/server/servertest"
+	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/reference"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/reference"
 )
 
 // sections are the headings in the lists of commands, by the parent's path.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/reference"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/reference"
 )
 
 // withoutDefaults clears the variables that change the defaults of flags.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"unicode"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 )
 
 // historyServer is a standalone server on which a test runs commands.

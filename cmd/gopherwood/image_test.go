@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 )
 
 // imageNames are the names by which newContainer has the program.

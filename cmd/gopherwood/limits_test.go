@@ -17,10 +17,10 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 )
 
 // serveOnLoopback starts a server, and waits until its admin port says that it is ready. Unlike newHistoryServer, it

@@ -13,12 +13,12 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/client/recipe"
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/shell"
-	"gopherwood/internal/fakezk"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/cli/shell"
+	"gopherwood/internal/coord/fakezk"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 )
 
 // promptly bounds the cleanup after a command, which must not wait for a process or a session to end by itself.

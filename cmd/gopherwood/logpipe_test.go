@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 )
 
 // fullPipe returns a pipe that blocks every write until it is read.

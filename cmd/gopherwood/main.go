@@ -1,7 +1,7 @@
 // Command gopherwood is the whole of Gopherwood in one binary: the server, its tools, and the file system Ark.
 // "gopherwood help" lists the commands.
 //
-// This package only assembles the commands of internal/cli, and has help, man pages and the version. Called by a name
+// This package only assembles the products' commands, and has help, man pages and the version. Called by a name
 // that ZooKeeper's images have, the binary does what that name does there (package entrypoint). It is also the
 // helper that mount(8) runs for Ark.
 //
@@ -16,17 +16,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/arkcmd"
-	"gopherwood/internal/cli/benchcmd"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/cluster"
-	"gopherwood/internal/cli/dev"
-	"gopherwood/internal/cli/entrypoint"
-	"gopherwood/internal/cli/migratecmd"
-	"gopherwood/internal/cli/serve"
-	"gopherwood/internal/cli/shell"
-	"gopherwood/internal/cli/zkcli"
+	"gopherwood/internal/ark/arkcmd"
+	"gopherwood/internal/cluster/clustercmd"
 	"gopherwood/internal/coord/cli/admincmd"
+	"gopherwood/internal/coord/cli/benchcmd"
+	"gopherwood/internal/coord/cli/dev"
+	"gopherwood/internal/coord/cli/entrypoint"
+	"gopherwood/internal/coord/cli/migratecmd"
+	"gopherwood/internal/coord/cli/serve"
+	"gopherwood/internal/coord/cli/shell"
+	"gopherwood/internal/coord/cli/zkcli"
+	"gopherwood/internal/platform/cliutil"
 )
 
 func main() {
@@ -57,7 +57,7 @@ func newRootCmd() *cobra.Command {
 	}
 	root.AddCommand(serve.NewCommand(), dev.NewCommand(), serve.NewSASLUserCommand(), shell.NewACLDigestCommand())
 	root.AddCommand(shell.Commands()...)
-	root.AddCommand(benchcmd.NewCommand(), cluster.NewCommand(admincmd.Service(), arkcmd.Service()), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand(), newManCmd())
+	root.AddCommand(benchcmd.NewCommand(), clustercmd.NewCommand(admincmd.Service(), arkcmd.Service()), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand(), newManCmd())
 	addHelp(root)
 	checkUsage(root)
 	return root

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // newManCmd makes the manual pages for packages. Cobra has a generator, too, but reads the texts of commands as

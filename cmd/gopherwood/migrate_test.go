@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/server"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/vfs"
 )
 
 // TestMigrate goes from a server's data to a ZooKeeper's directory and back, and types wrong things.

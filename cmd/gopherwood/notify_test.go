@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/testenv"
 )
 
 // TestServeNotifies starts a server as systemd does, with both kinds of sockets.

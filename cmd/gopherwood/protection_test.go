@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // Commands never leave a weaker state than was asked for.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

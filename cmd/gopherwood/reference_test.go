@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/reference/referencetest"
-	"gopherwood/internal/zoocfg"
+	"gopherwood/cmd/gopherwood/referencetest"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/zoocfg"
 )
 
 var writeReference = flag.Bool("reference.write", false, "write the generated pages of docs/reference")

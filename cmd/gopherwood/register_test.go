@@ -8,10 +8,10 @@ import (
 	"syscall"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/shell"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/cli/shell"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

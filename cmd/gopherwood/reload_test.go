@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/testenv"
 )
 
 // startService runs a server as systemd does, and waits until it is ready. hangUp returns the result that it logs.

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"gopherwood/client"
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
 )
 

@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/fakezk"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/fakezk"
+	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
 )
 

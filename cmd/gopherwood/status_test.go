@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/fakezk"
+	"gopherwood/internal/coord/fakezk"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // wordy is a server that answers four-letter words and nothing else.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 )
 
 func TestTop(t *testing.T) {

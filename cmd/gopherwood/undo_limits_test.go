@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 )
 
 func TestPlainUndoFailsIfASequenceCounterCollides(t *testing.T) {

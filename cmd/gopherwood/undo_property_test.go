@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/testenv"
 	"gopherwood/zk"
 )
 

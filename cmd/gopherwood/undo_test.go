@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 )
 
 // timeAfterAll is a time that separates the writes so far from those to come.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/testenv"
 )
 
 func TestAllUnitsAlwaysRestart(t *testing.T) {

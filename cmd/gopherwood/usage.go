@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // checkUsage makes unknown commands, malformed or repeated flags and out-of-range values usage errors, at every level.

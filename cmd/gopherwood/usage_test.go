@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/shell"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/coord/cli/shell"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // dryRun parses and validates a command line, and returns the path of the command that would run.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // release is the version of this source. VERSION at the repository's root is a link to this file.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

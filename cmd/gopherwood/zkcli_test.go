@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/coord/cli/clitest"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // connected is what ZooKeeper's shell prints before the output of a command.

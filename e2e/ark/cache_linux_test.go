@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 const (

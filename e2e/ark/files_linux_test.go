@@ -18,8 +18,8 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/testenv"
 )
 
 // TestManyFiles measures a cluster for each of some numbers of files.

@@ -19,9 +19,9 @@ import (
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/poll"
 )
 
 const largeDir = "/large"

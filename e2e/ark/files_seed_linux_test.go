@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/database"
-	metadata "gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/codec"
+	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/ark/common/topology"
+	metadata "gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/replica"
 )
 

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 )
 
 // needFUSE skips a test unless end-to-end tests were asked for and can mount. `make ark-mount` fails instead.

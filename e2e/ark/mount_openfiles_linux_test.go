@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // openFileBytes is the length of a file before its change.

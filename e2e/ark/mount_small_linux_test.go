@@ -15,7 +15,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // TestMountSmallFiles checks inline data, and the creation and removal of small files.

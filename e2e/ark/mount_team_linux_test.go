@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/testenv"
 )
 
 const (

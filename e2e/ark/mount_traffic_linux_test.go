@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/testenv"
 )
 
 // TestMountTraffic measures how much data a mount reads from the servers for the access patterns of a training job.

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // TestMountUpgrade upgrades the servers under a mount of 0.5.0 that defers its changes, and so holds delegations.

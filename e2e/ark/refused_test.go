@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/platform/sock/socktest"
 )
 
 // TestWrongDirectories: a server is started with what is another one's, or nobody's. It says so in a sentence, and

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"gopherwood/ark"
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 // TestRoles starts a cluster with the certificates of ark certs, and uses it with each, and with one that has no role.

@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/testenv"
 )
 
 // TestScaling takes a cluster from three servers to six and then to four, under load.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gopherwood/ark"
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 // TestTLS: all connections are TLS, and everybody shows a certificate.

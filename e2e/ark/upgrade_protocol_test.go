@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // firstProtocol writes files with the requests of 0.2.0, whose commands can make no holes, and are slow for many files.

@@ -20,7 +20,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // The feature levels of the releases that work only with their own servers and clients.

@@ -11,8 +11,8 @@ import (
 
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/platform/testenv"
 	"gopherwood/internal/sim/history"
-	"gopherwood/internal/testenv"
 )
 
 // noSandbox is why there is none; nil in the sandbox.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 func TestFreezesAreReported(t *testing.T) {

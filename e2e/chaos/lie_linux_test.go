@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/baddisk"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 	"gopherwood/internal/sim/history"
-	"gopherwood/internal/testenv"
 )
 
 // TestLyingDisks is the test's own test. All disks say that all is durable when nothing is, and then all lose power: acknowledged writes are lost, and

@@ -17,8 +17,8 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 )
 
 // TestPartial runs the cases that match GOPHERWOOD_CHAOS_CASES, or else one shortened case.

@@ -16,7 +16,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 const storePassword = "store-secret"

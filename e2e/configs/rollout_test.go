@@ -14,8 +14,8 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/poll"
 )
 
 // TestGopherwoodKerberosRollout enables quorum.auth by ZooKeeper's three rolling restarts, renews the servers' key without a

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/platform/sock/socktest"
 )
 
 // exportEnvironment starts the script of both kinds of server, which runs in the server's directory with the command as its arguments.

@@ -22,7 +22,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/bench"
+	"gopherwood/internal/coord/bench"
 	"gopherwood/zk"
 )
 

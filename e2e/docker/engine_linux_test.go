@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lab"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 var (

@@ -129,7 +129,7 @@ func checkPanels(panels []panel) error {
 var identifier = regexp.MustCompile(`([a-z]+(?:_[a-z]+)+)(\()?`)
 
 // checkRuleMetrics checks that the servers export the metrics that the alert rules name. The standby metrics exist only
-// after a migration; the tests of internal/ops/adminserver cover them.
+// after a migration; the tests of internal/coord/admin/adminserver cover them.
 func (n *namespace) checkRuleMetrics() {
 	n.Helper()
 	var names []string

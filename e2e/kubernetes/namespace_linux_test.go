@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/manual"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 const (

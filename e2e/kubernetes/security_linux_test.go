@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 // TLS for clients and between servers, and a SASL users file in an extra volume, also in the upgrade check.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 const quorumJAAS = `QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_member="by \"and\" by"; };

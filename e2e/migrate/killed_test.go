@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/platform/poll"
 )
 
 // victims are processes of each kind that may die while the say moves.

@@ -13,10 +13,10 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/migration/zkdata"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

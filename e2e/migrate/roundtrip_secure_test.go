@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/sock/socktest"
 	"gopherwood/zk"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/platform/poll"
 )
 
 // janitor stops and starts ZooKeepers for commands that only know their numbers.

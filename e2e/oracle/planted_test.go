@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/oracle"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 	"gopherwood/zk"
 )
 

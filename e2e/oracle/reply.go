@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

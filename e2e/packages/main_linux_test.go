@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/lan"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // smallJVM lets dozens of JVMs share a small machine.

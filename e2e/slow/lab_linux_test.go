@@ -15,7 +15,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 // noSandbox is why the tests cannot make networks and mounts; nil in the sandbox.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 func must(t *testing.T, err error) {

@@ -14,7 +14,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/lab"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // These variables name directories with packages.

@@ -13,7 +13,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/e2e/internal/soak"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

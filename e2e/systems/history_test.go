@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // gopherwood is a shell command for the stage's servers.

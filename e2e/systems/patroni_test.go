@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/platform/sock/socktest"
 )
 
 // patroni is three PostgreSQL servers, one of which is the primary for as long as it holds a lock in ZooKeeper.

@@ -15,8 +15,8 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/e2e/internal/soak"
-	"gopherwood/internal/certs/certtest"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/testenv"
 )
 
 // noSandbox is why the soak test can't have a network of its own.

@@ -14,7 +14,7 @@ import (
 	"gopherwood/examples/fsmaster/core"
 	"gopherwood/examples/fsmaster/fsclient"
 	"gopherwood/examples/fsmaster/stage"
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // newStage builds the binaries and starts a ZooKeeper of one server.

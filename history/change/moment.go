@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/timetext"
+	"gopherwood/internal/platform/timetext"
 )
 
 // Moment is a point in history: a zxid, or a time, which stands for the last zxid stamped at or before it.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 // applySeeds is how many seeds a plain run of the tests takes of each profile with an applier.

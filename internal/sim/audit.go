@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sort"
 	"strings"
 
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -3,8 +3,8 @@ package sim
 import (
 	"fmt"
 
+	front "gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/node"
-	front "gopherwood/internal/server"
 )
 
 // episode is the only fault of a run of the profile Degraded: disks or links are slow, or a clock is wrong, from

@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 // TestDegraded runs production's timeouts under slow disks, slow links and wrong clocks.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"syscall"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // disk is a server's disk: a vfs.Mem, and the simulator's own account of which log files have bytes that are not durable. The account

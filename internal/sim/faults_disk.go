@@ -3,8 +3,8 @@ package sim
 import (
 	"strings"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 func (s *simulation) faultStallDisk(v *server) bool {

@@ -7,13 +7,13 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 
 // forest is the real tree as the machine under test. The checks compare every field of every result and the digest after every entry
-// among replicas; what the results have to be is internal/state/tree's own tests' matter.
+// among replicas; what the results have to be is internal/coord/state/tree's own tests' matter.
 type forest struct {
 	sim     *simulation
 	tree    *tree.Tree

@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // ghost is what the simulator knows and no server does: everything that was ever submitted and applied anywhere. The checks

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // heal ends the fault phase: everything works again, and soon everything has to be done and equal. What is damaged on a disk stays damaged.

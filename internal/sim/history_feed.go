@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sort"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/state/changelog"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/history/changelog"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 

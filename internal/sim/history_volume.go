@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/server/journal"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/coord/history/journal"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // historyParams are what a seed draws for the history.

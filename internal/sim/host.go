@@ -11,8 +11,8 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 // host carries out the effects of a process's node.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 

@@ -4,9 +4,9 @@ import (
 	"math"
 	"time"
 
-	front "gopherwood/internal/server"
-	expiry "gopherwood/internal/state/leadership"
-	"gopherwood/internal/state/tree"
+	front "gopherwood/internal/coord/server"
+	expiry "gopherwood/internal/coord/state/leadership"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 

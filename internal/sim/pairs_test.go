@@ -3,9 +3,9 @@ package sim
 import (
 	"testing"
 
-	"gopherwood/internal/ops/adminserver"
-	front "gopherwood/internal/server"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/coord/admin/adminserver"
+	front "gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/testenv"
 )
 
 func init() {

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Picture runs a simulation once more and draws what its servers went through as SVG: a lane for each, with who leads which term, when it was down or

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 const prioritySeeds = 50

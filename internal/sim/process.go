@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // process is one run of the program on a server, from start to death. It is the node's owner and what package replica is in production.

@@ -3,7 +3,7 @@ package sim
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // vote is a member's in a term.

@@ -9,8 +9,8 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 )
 
 // server is one machine: its disk and its clock stay when its processes come and go.

@@ -10,16 +10,16 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	front "gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
-	front "gopherwood/internal/server"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
 
 // service is the real server as the machine under test (workload "server"): the connections, the order of requests, sessions, watches and expiry of
-// internal/server, whose goroutines are tasks, over the process's node. It is what package replica is to it in production (server.Replicator), and the network
+// internal/coord/server, whose goroutines are tasks, over the process's node. It is what package replica is to it in production (server.Replicator), and the network
 // of its clients.
 //
 //	zkClient ═══ line ═══ server.Server (tasks) ── Propose, Barrier, datagrams ──▶ node

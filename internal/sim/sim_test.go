@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 // How many seeds a plain run of the tests takes: of any workload, and with the real server.

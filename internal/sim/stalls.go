@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	front "gopherwood/internal/server"
+	front "gopherwood/internal/coord/server"
 )
 
 // role is a set of kinds of a server's goroutines.

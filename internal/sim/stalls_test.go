@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 const stallSeeds = 20

@@ -5,8 +5,8 @@ import (
 	"sort"
 	"strings"
 
-	front "gopherwood/internal/server"
-	"gopherwood/internal/state/tree"
+	front "gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 

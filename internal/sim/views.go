@@ -6,7 +6,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // This file is the applier's handling of views: snapshots that a job has taken, and exports.

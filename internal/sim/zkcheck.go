@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/state/watch"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/state/watch"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

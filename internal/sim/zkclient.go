@@ -5,9 +5,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/state/watch"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/state/watch"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -3,9 +3,9 @@ package sim
 import (
 	"slices"
 
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/state/watch"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/state/watch"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -3,9 +3,9 @@ package sim
 import (
 	"strings"
 
-	"gopherwood/internal/lease"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/locks/lease"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/state/watch"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/sim/history"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/state/watch"
-	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
 

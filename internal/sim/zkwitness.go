@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/sim/history"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
 

@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/poll"
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/sock/socktest"
 	"gopherwood/replica"
 )
 

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"testing"
 
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 	"gopherwood/replica"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gopherwood/internal/member"
 	"gopherwood/internal/platform/errclass"
+	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
 

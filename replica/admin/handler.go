@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
 

@@ -3,7 +3,7 @@ package admin
 import (
 	"encoding/json"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // JSON uses the server IDs that operators see: server 0 is 0 in JSON, but 65535 in Go, where 0 means no server. So

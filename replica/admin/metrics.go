@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // metrics writes the metrics in Prometheus's text format. It uses no client library, because there are few metrics, and

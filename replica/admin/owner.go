@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 
-	"gopherwood/internal/sockowner"
+	"gopherwood/internal/platform/sockowner"
 )
 
 // FromOwner reports whether a request is local ([FromHere]) and was made by root or by the user that runs this process.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
 

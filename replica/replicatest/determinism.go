@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/virtualtime"
 	"gopherwood/replica"
 )
 

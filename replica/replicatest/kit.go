@@ -55,7 +55,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
 

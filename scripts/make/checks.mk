@@ -12,10 +12,10 @@ except = $$(go list ./... | grep -vxF "$$(go list $(1))")
 # make test leaves these to make ci: the simulators, and the unit tests of the end-to-end suites' own code.
 NOT_IN_TEST := ./internal/sim/... ./e2e/...
 # make ci runs these without -short: the simulators' fixed seeds, the power cuts at every write, and TestPortable.
-FULL_IN_CI := $(NOT_IN_TEST) ./internal/engine/raftlog ./internal/ark/chunkstore ./internal/ops/cutover .
+FULL_IN_CI := $(NOT_IN_TEST) ./internal/engine/raftlog ./internal/ark/storage/chunkstore ./internal/coord/migration/cutover .
 # make ci runs only these under the race detector. Their tests drive the servers and clients from many goroutines.
-RACE_IN_CI := ./replica ./ark ./client/... ./internal/server ./internal/concurrent \
-	$(addprefix ./internal/engine/,peer raftlog) $(addprefix ./internal/ark/,client filecache storage workerpool)
+RACE_IN_CI := ./replica ./ark ./client/... ./internal/coord/server ./internal/platform/concurrent \
+	$(addprefix ./internal/engine/,peer raftlog) $(addprefix ./internal/ark/,client client/filecache storage common/workerpool)
 
 # Everything but the race detector shares one build configuration, and so its compiled packages.
 GO := CGO_ENABLED=0 go

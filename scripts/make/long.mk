@@ -9,9 +9,9 @@
 # The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test
 # other processes.
 NO_RACE := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/history ./internal/sim/migration \
-	./internal/sim/planted ./internal/ark/namespace ./internal/ark/placement ./internal/ark/rebalance \
-	./internal/ark/topology ./internal/engine/membership ./internal/engine/node ./internal/state/... \
-	./internal/migration/zkdata ./internal/wire ./internal/historywire ./history/change ./zk ./internal/doccheck \
+	./internal/sim/planted ./internal/ark/metadata/namespace ./internal/ark/metadata/placement ./internal/ark/metadata/rebalance \
+	./internal/ark/common/topology ./internal/engine/membership ./internal/engine/node ./internal/coord/state/... \
+	./internal/coord/migration/zkdata ./internal/coord/wire ./internal/coord/history/historywire ./history/change ./zk ./internal/platform/doccheck \
 	./scripts/... ./e2e/...
 # These simulators run goroutines, and take minutes under the race detector.
 RACE_SIMULATORS := $(addprefix ./internal/sim/,ops cutover arkfs arkscale)
@@ -26,7 +26,7 @@ race-slowest: deps-c
 
 race-others: deps-c
 	$(RACE) $(call except,$(NO_RACE) $(RACE_SIMULATORS) $(SLOWEST))
-	$(RACE) -run '^TestView(sWhileWriting)?$$' ./internal/state/tree ./internal/ark/namespace
+	$(RACE) -run '^TestView(sWhileWriting)?$$' ./internal/coord/state/tree ./internal/ark/metadata/namespace
 
 examples-lint: ## vet and staticcheck examples/ledger, which analyzes its version of Pebble too
 	$(GO) -C examples/ledger vet ./...

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/shellword"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/shellword"
+	"gopherwood/internal/platform/testenv"
 )
 
 var errTimeout = errors.New("timed out")

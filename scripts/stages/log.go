@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 var (

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/poll"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/testenv"
 )
 
 func must(t *testing.T, err error) {

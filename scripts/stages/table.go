@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 func tiers() []tier {

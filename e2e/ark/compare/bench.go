@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // probe is a file that shows that both mounts work.

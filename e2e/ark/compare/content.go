@@ -7,7 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // ring is the pool followed by its first block, so that a block at any offset is contiguous.

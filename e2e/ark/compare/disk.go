@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gopherwood/internal/ark/buffer"
+	"gopherwood/internal/ark/common/buffer"
 )
 
 // The disk's loads that bound others.

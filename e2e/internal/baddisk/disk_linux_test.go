@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/lan"
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 var noSandbox error

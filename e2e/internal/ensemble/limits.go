@@ -3,7 +3,7 @@ package ensemble
 import (
 	"time"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 const (

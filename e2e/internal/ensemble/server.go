@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/poll"
+	"gopherwood/internal/platform/poll"
 )
 
 // Server is one process of an ensemble. Its methods are for one goroutine at a time.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"syscall"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 // Target says which servers to run.

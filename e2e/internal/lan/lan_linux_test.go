@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 var noSandbox error

@@ -23,10 +23,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/certs"
+	"gopherwood/internal/platform/certs"
 	replicaadmin "gopherwood/replica/admin"
 )
 

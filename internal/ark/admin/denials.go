@@ -13,7 +13,7 @@ import (
 	"strconv"
 
 	"gopherwood/ark"
-	"gopherwood/internal/certs"
+	"gopherwood/internal/platform/certs"
 )
 
 // DenialChange modifies what ChangeDenial does.

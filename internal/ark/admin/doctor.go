@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/cluster/machine"
-	"gopherwood/internal/ops/doctor"
 )
 
 // healthRoute takes longer than others, because its server asks the metadata leader.

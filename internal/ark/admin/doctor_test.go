@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/cluster/doctor"
 	"gopherwood/replica/admin"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/certs"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/platform/certs"
 )
 
 // The levels of findings.

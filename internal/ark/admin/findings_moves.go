@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // The values of ark.DiskStatus.Mode.

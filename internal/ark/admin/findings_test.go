@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // healthy has four servers with one disk each.

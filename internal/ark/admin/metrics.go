@@ -12,14 +12,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/certs"
-	"gopherwood/internal/logqueue"
+	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/logqueue"
 )
 
 func metricsHandler(s *server.Server) http.Handler {

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 func TestMovementMetrics(t *testing.T) {

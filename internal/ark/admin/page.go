@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/webui"
+	"gopherwood/internal/platform/webui"
 )
 
 //go:embed page.html

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // pageCluster is a healthy cluster whose disks of 1 TiB are a quarter full.

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/webui"
+	"gopherwood/internal/platform/webui"
 )
 
 // pageView is what the status page shows.

@@ -13,10 +13,10 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/replica"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
 

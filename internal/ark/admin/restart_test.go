@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // fiveServers is a healthy cluster whose first three servers keep the metadata.

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // CheckRole returns the error that the servers would give a client whose certificate lacks a role. It is for dry runs,

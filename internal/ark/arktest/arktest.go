@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/vfs"
 )
 
 const (

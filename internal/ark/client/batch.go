@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // A batch is only a faster first attempt. Whatever it does not deliver is read piece by piece (File.readAlone), with

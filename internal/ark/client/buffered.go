@@ -7,10 +7,10 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Buffered is the view of a file for a write buffer. The buffer sends chunks in parallel, so an acknowledged chunk may

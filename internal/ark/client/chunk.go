@@ -6,11 +6,11 @@ import (
 	"io/fs"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Why an attempt has failed.

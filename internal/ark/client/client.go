@@ -21,14 +21,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/leaseclock"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/ark/workerpool"
-	"gopherwood/internal/certs"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/ark/common/leaseclock"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/common/workerpool"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Config configures a Client. See ark.Config.

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/common/workerpool"
 )
 
 // combiner gathers concurrent requests to the same server into batches.

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/ark/workerpool"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/ark/common/workerpool"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // slowCombiner has batches of up to four requests, which take a second. They mark their requests when they end.

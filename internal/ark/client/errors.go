@@ -7,8 +7,8 @@ import (
 	"slices"
 	"syscall"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/errclass"
 )
 

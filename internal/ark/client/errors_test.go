@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"testing"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 func TestReplyWithoutItsFileIsAnError(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Reads and writes distinguish holes from lost data. A File knows the ranges written through it; the metadata servers

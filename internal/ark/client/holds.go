@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // holds keeps the session alive, and sends pins, unpins and closes to the metadata servers in batches. Most files are

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // A small file may have its data in the metadata; see namespace.Inline. That is only a faster first attempt: any file can be

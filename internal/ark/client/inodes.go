@@ -3,8 +3,8 @@ package client
 import (
 	"context"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Stat returns the attributes of an inode.

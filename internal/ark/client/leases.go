@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/recent"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/recent"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // leases acquires, renews and releases the client's leases on names, in the background. One command is in flight at a

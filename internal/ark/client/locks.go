@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Locks are the advisory locks that are taken through a [File]. Owners are numbers that the caller chooses; they are the

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Lookup is one query of a batch, and what [Client.Ask] would return for it.

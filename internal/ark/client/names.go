@@ -3,9 +3,9 @@ package client
 import (
 	"context"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/recent"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/recent"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Names is a cache of directory entries that is never stale. It keeps what the servers have answered under a lease

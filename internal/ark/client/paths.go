@@ -4,8 +4,8 @@ import (
 	"context"
 	"syscall"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Opened is a file of a batch, or why it could not be opened.

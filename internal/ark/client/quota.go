@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Data go to the storage servers without the metadata servers, so a writer keeps to quotas itself. Replies tell it the room that is

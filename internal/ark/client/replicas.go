@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 func servesReads(m topology.Member) bool { return m.State == topology.Serving && !m.Fenced }

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // Unreported reports whether there are acknowledged writes that have not been reported to the metadata servers.

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // retry paces and limits the attempts of one chunk read or write. The operation's context expires only without

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // A truncation backs off without retry.attempt, and without a chain.

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // session identifies a client to the metadata servers. Files open for writing, pins and locks belong to a session and

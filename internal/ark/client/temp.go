@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // TempMode is the mode of preallocated unnamed files.

@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // Level returns the cluster's last known feature level.

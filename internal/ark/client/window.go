@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // window limits a client's bulk data in flight in one direction to what the network delivers in windowTime. On a slow

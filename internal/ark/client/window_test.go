@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 func TestWindow(t *testing.T) {

@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 type withinKey struct{}

@@ -20,7 +20,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // The files of the authority. Only the first is needed to run a cluster.

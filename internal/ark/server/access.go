@@ -3,8 +3,8 @@ package server
 import (
 	"crypto/x509"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // roles has the lowest role for every wire.Kind. Commands also need the role of their operation; see package masters.

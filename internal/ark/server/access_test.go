@@ -11,13 +11,13 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/common/wire/wiretest"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/pki"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/ark/wire/wiretest"
-	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/virtualtime"
 	"gopherwood/replica"
 )
 
@@ -103,7 +103,7 @@ func send(ctx context.Context, l *wire.Link, c *wire.Command) (*wire.Result, err
 
 // TestEveryRequestByRole sends each with each role. They are malformed, so that one that is allowed fails for another reason.
 func TestEveryRequestByRole(t *testing.T) {
-	kinds, ops := wiretest.Constants(t, "Kind"), wiretest.Constants(t, "Op")
+	kinds, ops := wiretest.Constants(t, "../common/wire", "Kind"), wiretest.Constants(t, "../common/wire", "Op")
 	virtualtime.Test(t, func(t *testing.T) {
 		for role, link := range secured(t) {
 			check := func(name string, err error) {

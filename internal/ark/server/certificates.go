@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/certs"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/certs"
 )
 
 // vetTimeout bounds the connections with which changed certificates are tried.

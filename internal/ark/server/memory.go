@@ -1,6 +1,6 @@
 package server
 
-import "gopherwood/internal/ark/database"
+import "gopherwood/internal/ark/common/database"
 
 // A memory limit bounds the cache to these fractions of it.
 const defaultCacheShare, maxCacheShare = 8, 2

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/ark/backup"
-	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/storage/backup"
+	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/engine/admission"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // MasterDirName is the directory of the metadata in a server's data directory.

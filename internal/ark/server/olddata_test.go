@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/storage/chunkstore"
 )
 
 func TestFindOldData(t *testing.T) {

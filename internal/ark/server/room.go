@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/storage/chunkstore"
 )
 
 // roomTimeout is how long a start waits for a disk's answer to checkRoom. One that hangs is checked when it is opened.

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/vfs"
 )
 
 // AccessKeeper merges the access settings of a server's disks with those of the metadata, which may be older after a

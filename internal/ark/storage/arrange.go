@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // arrange puts known disks into their places, in whatever order they are given, and new disks into the gaps, starting

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/backup"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/storage/backup"
 )
 
 // backupDisk keeps the metadata backups on one disk. Only its goroutine touches the files, so a hung disk delays

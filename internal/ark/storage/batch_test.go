@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/storage/chunkstore"
 )
 
 func (a *testServer) readPieces(q *wire.ReadsRequest) (results []wire.PieceResult, data []byte, err error) {

@@ -14,14 +14,14 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/database"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/vfs"
 )
 
 // disk is one of a server's disks. Everything that may block on it has its own goroutine or budget, so that its failure

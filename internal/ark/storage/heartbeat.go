@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/heartbeat"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/storage/heartbeat"
 )
 
 // heartbeater reports the targets' state to the metadata leader. A response renews their leases, counted from when the

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // host implements chain.Host. Its methods are called with the target's lock held.

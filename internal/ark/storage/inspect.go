@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/buffer"
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/codec"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // inspector serves the requests of fsck and of repairs, which address one replica and not its chain.

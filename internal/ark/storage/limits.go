@@ -3,9 +3,9 @@ package storage
 import (
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/heartbeat"
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/storage/heartbeat"
 )
 
 // times are the targets' timeouts.

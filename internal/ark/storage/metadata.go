@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/metadata/masters"
 )
 
 // metadataSpace watches the file system that holds this server's metadata. The zero value suits a server without any.

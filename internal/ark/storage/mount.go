@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"time"
 
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // A disk's file system may be mounted after the server has started. Its directory is then missing or empty, and must

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 var errUnmounted = errors.New("not mounted")

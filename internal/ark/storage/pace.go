@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // shares counts the streams that share a server's bandwidth, and a disk's time. A move has one from each of its

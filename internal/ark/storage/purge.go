@@ -4,9 +4,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/codec"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // purge removes the chunks of files, as the head of their chain.

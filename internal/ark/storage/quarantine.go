@@ -3,7 +3,7 @@ package storage
 import (
 	"time"
 
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/metadata/masters"
 )
 
 // expire deletes the chunks whose quarantine has ended. Those that are certainly garbage go sooner; see package fsck.

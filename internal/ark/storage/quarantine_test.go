@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
 )
 
 func TestWrongClockEndsNoQuarantine(t *testing.T) {

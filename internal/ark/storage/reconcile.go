@@ -5,7 +5,7 @@ import (
 	"errors"
 	"syscall"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // reconciler keeps a disk's records and its set of targets in line with the topology.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // registration registers a server and its disks with the metadata servers.

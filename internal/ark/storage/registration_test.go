@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/vfs"
 )
 
 // A registration that is applied twice numbers a new disk twice. The server has to insist on the number that it was told.

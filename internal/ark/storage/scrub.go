@@ -8,10 +8,10 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/vfs"
 )
 
 // scrubber periodically reads all chunks of a disk, to find corruption while other replicas are still intact.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/storage/chunkstore"
 )
 
 func TestScrubPace(t *testing.T) {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"gopherwood/internal/ark/buffer"
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/codec"
+	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/storage/chunkstore"
 )
 
 // Admit waits until n bytes of a client's data fit into the write budget; see wire.Server.

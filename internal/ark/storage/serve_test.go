@@ -14,17 +14,17 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/heartbeat"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/sum"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/ark/storage/heartbeat"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 var id = topology.TargetOf(0, topology.SlotOf(1, 0))

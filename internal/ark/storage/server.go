@@ -13,18 +13,18 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/database"
-	"gopherwood/internal/ark/detector"
-	"gopherwood/internal/ark/foreground"
-	"gopherwood/internal/ark/leaseclock"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/ark/workerpool"
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/filewatch"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/ark/common/foreground"
+	"gopherwood/internal/ark/common/leaseclock"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/common/workerpool"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/filewatch"
+	"gopherwood/internal/platform/vfs"
 )
 
 // Config describes a server.

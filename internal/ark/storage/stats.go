@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/storage/chunkstore"
 )
 
 // counters are a disk's, since the server started.

@@ -3,7 +3,7 @@ package storage
 import (
 	"testing"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 func TestCountTarget(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/heartbeat"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/storage/heartbeat"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // target is a chain.Target with the state that its host needs.

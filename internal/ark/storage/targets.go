@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // targetSet is a server's open targets. It has two of one chain while a replica moves between the server's disks. The

@@ -3,11 +3,11 @@ package storage
 import (
 	"sync"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/codec"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/ark/storage/chunkstore"
 )
 
 // trimmer truncates or measures the chunks of a file, as the head of their chain.

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/vfs"
 )
 
 // copyFile marks a disk that was started beside its original. Without it, a service manager's restarts would have the

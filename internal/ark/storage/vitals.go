@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"sync"
 
-	"gopherwood/internal/ark/detector"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/platform/vfs"
 )
 
 // vitals returns what the failure detector learns from a heartbeat.

@@ -1,8 +1,8 @@
 package storage
 
 import (
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // clientWrite is a write at the head of its chain.

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/server/servertest"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/treerecovery"
-	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/server"
-	"gopherwood/internal/server/servertest"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 

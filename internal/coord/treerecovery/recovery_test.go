@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

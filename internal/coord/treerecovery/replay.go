@@ -6,9 +6,9 @@ import (
 	"io"
 	"time"
 
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/replica"
 )
 

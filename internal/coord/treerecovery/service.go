@@ -9,9 +9,9 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/cluster/machine"
-	"gopherwood/internal/lineage"
-	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/lineage"
 	"gopherwood/replica"
 )
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Role is what a server is in a list.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Report is a server's list as the others get it (docs/format/peer.md).

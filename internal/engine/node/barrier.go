@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // barriers turn raft's ReadIndex into "all that was committed when you asked is applied here". Those that arrive while

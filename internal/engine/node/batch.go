@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // An entry's data is one batch:

@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 func commands(from, to int) []byte {

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // A link with a wrong MTU, or a broken proxy, carries heartbeats but no writes. The transport replaces a connection

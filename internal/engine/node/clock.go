@@ -3,7 +3,7 @@ package node
 import (
 	"log/slog"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // clock is the time that this member uses: its own wall clock, unless the other voters' clocks contradict it. Their

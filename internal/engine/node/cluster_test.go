@@ -16,7 +16,7 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // memoryLog is a Log over raft's own MemoryStorage.

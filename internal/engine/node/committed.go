@@ -5,7 +5,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // A server that lost power may go by an older configuration than the others: raft makes a change of members count when

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Config is what a Node is made of. It is copied.

@@ -7,7 +7,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Replicas compare their states. Now and then the leader puts a check into the log: an entry whose only segment has

@@ -4,7 +4,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // exports are full snapshots of a Durable machine. They are written on demand, for members that are behind the log and

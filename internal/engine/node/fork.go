@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Members that start from old copies elect leaders in terms that were used before. Raft takes two entries with the same

@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // ConfState is raft's configuration as of the last applied change; while one configuration takes over from another, it

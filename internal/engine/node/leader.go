@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // leaderMayHaveChanged compares what raft says with what it said before.

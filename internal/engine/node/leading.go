@@ -5,7 +5,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // leading is the timers of a leader. Raft's own run on one fixed timeout, after which it steps down for want of

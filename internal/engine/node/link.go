@@ -3,7 +3,7 @@ package node
 import (
 	"slices"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // timing is the part of a report that measures its sender.

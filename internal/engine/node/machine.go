@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Command is one replicated command as the state machine gets it.

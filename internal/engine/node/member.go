@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // A member whose disk was lost or condemned comes back under the same server id with a new incarnation, so a new raft

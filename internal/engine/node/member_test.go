@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 func (c *cluster) askToJoin(id member.ID) {

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Host carries out the effects. It is called from within the Node's methods, on their goroutine, and must not call

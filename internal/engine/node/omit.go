@@ -6,7 +6,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Omitter rewrites a log without some of its commands, for a new ensemble.

@@ -2,7 +2,7 @@ package node
 
 import (
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Chunk is a run of commands that the driver collected: what one Submit takes. Data holds one (uvarint length, bytes)

@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // This file has the events of the connections to other members. link.go has what is measured on them.

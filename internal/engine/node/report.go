@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // report is what every member tells every other one about once a second, and sooner when it matters

@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 	"google.golang.org/protobuf/proto"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Snapshot is a picture of the replica to be written to a file: Meta names it, Write writes its payload.

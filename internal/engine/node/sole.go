@@ -3,7 +3,7 @@ package node
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // A copy of a sole voter's data directory that predates the growth of its ensemble needs no other member to elect itself

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // originState is how far one server's stream has been applied.

@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/tracker"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // Transfer hands leadership to the best connected voter: one that answers heartbeats, then the highest priority that has

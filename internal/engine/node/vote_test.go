@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // rafts takes the raft messages of one type off the wire and leaves the rest.

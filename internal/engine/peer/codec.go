@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // AppendMessage adds m's encoding to b. A message that no peer may get (of no kind, or a raft message meant for a local

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // ErrMalformed is wrapped by every error that says a message's bytes are not what docs/format/peer.md draws.

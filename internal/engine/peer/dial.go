@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/sock"
+	"gopherwood/internal/platform/sock"
 )
 
 // connect opens the main connection to the peer at addr. If the handshake fails on one route, another server may have that IP

@@ -9,8 +9,8 @@ import (
 	"net"
 	"time"
 
-	"gopherwood/internal/certs"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/member"
 )
 
 // A greeting opens a connection in each direction: the dialling side's hello, then the other's answer.

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/member"
-	"gopherwood/internal/sock"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/sock"
 )
 
 // inbound is the messages connection from one server. Owned by the goroutine that serves it.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // A copy of a data directory has the same IDs as its original, and remembers the original's peers. So a server does not

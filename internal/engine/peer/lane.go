@@ -9,8 +9,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/sock"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/sock"
 )
 
 // lane is the queue in front of one connection to a peer. Whoever has dialled the connection calls serve:

@@ -9,7 +9,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/sock"
+	"gopherwood/internal/platform/sock"
 )
 
 func raftMessage(kind pb.MessageType, context []byte) *Message {

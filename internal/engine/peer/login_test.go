@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 // NewPasswords returns peerauth's credentials, and a function that sets the password to log in with and the one to accept.

@@ -1,6 +1,6 @@
 package peer
 
-import "gopherwood/internal/member"
+import "gopherwood/internal/platform/member"
 
 // A notice is a datagram for the receiving replica itself, not for its state machine: a KindApp message addressed to
 // incarnation 0, which no member has. Versions without notices decode it and drop it like any message for another

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/member"
-	"gopherwood/internal/sock"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/sock"
 )
 
 // outbound is the sending direction to one peer. Its run goroutine dials, and serves the main lane while connected.

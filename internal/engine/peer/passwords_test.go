@@ -3,9 +3,9 @@ package peer_test
 import (
 	"testing"
 
+	"gopherwood/internal/coord/sasl"
+	"gopherwood/internal/coord/sasl/peerauth"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/sasl"
-	"gopherwood/internal/sasl/peerauth"
 )
 
 func init() {

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/concurrent"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // TCP's acknowledgments may come from a proxy, and after an outage TCP retransmits only when its backoff ends. So the

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/member"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // sidecar is a proxy that keeps taking the bytes of connections that lead nowhere any more.

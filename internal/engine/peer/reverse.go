@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/member"
-	"gopherwood/internal/sock"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/sock"
 )
 
 // An observer behind a NAT or a firewall cannot be dialled. While a peer does not connect to it, it keeps one reverse

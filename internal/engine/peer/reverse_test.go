@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 func observerIs(observer uint16) option {

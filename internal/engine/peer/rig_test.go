@@ -17,9 +17,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/sock/socktest"
 )
 
 // guard is how long a test waits for what must happen before it calls it a failure. Nothing is asserted about times.

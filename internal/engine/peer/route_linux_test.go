@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 // resolve makes m resolve the name "moved" with stale, and connect from the address that it listens on.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 func TestOfferRoundTrip(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // A snapshot connection, after the handshake: a frame with the header, frames with at most snapshotChunkBytes of the

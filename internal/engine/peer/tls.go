@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/certs"
-	"gopherwood/internal/sock"
+	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/sock"
 )
 
 // TLS protects the connections between members. With it a member has to show a certificate of a trusted authority

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"testing"
 
-	"gopherwood/internal/certs"
-	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/certs/certtest"
 )
 
 // withTLS makes a member use a certificate of ca, for hosts (nil: localhost and 127.0.0.1), and trust ca.

@@ -16,8 +16,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/sock"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/sock"
 )
 
 // Handler is what a Transport delivers to. Its methods are called on the transport's goroutines, concurrently for

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 )
 
 // numbered takes the main connection: it is a notice without a known topic.

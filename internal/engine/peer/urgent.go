@@ -5,8 +5,8 @@ import (
 	"net"
 	"time"
 
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
 )
 
 // On a saturated link, seconds of log entries wait in the buffers of a connection. Messages that decide whether a client keeps

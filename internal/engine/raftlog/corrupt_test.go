@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // damaged is a log of ten entries of one batch each, 2 to 11, of one block but for entry 6, which has three. The first segment has room for five

@@ -11,8 +11,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // TestEveryError lets every operation of every script fail, one by one. After an error of its own the writer refuses everything, and whatever

@@ -8,7 +8,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // TestFormat pins the bytes that docs/format/log.md and snapshot-file.md draw. A log that an earlier version wrote must stay readable: when this

@@ -11,7 +11,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // rebuilder makes records of what it is told, so that they can be encoded again.

@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // Inspect opens the log in dir for reading, whoever owns it, and changes no file. Unlike Open it accepts a log that is

@@ -1,6 +1,6 @@
 package raftlog
 
-import "gopherwood/internal/vfs"
+import "gopherwood/internal/platform/vfs"
 
 const (
 	// blockSize is the unit of the log: batches start at and fill up to multiples of it.

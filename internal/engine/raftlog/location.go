@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // The segments and the watermark may be on a disk of their own. The log's directory then keeps the snapshots, and a file

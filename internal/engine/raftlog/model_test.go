@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // TestModel does random things to a log, crashes among them, and compares it with a plain slice after each.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // Move moves the segments of the closed log in dir to a new directory in parent, or into dir itself if parent is "".

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // A killed process leaves changes that are visible but not durable. Its successor must not rely on them.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/testenv"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/vfs"
 )
 
 const leaked = "leaked-secret"

@@ -8,7 +8,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // zeroCounter is a file system that counts the bytes of new segments that are zeroed.

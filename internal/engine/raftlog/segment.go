@@ -13,7 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 const (

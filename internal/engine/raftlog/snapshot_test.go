@@ -17,9 +17,9 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/testing/protocmp"
 
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 // everywhere runs a test in memory and on the real filesystem, with direct writes and without.

@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // partFile is a snapshot file that has no name yet under which it would be found.

@@ -8,7 +8,7 @@ import (
 	"io"
 	"sync"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/logqueue"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/logqueue"
 )
 
 // MaxServers bounds a local cluster: more than this on one machine teaches nothing.

@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/concurrent"
-	"gopherwood/internal/logqueue"
-	"gopherwood/internal/shutdown"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/logqueue"
+	"gopherwood/internal/platform/shutdown"
 )
 
 const (

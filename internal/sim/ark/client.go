@@ -3,8 +3,8 @@ package ark
 import (
 	"fmt"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
 )
 
 const chunksOf = 6 // of each chain

@@ -3,8 +3,8 @@ package ark
 import (
 	"bytes"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // history is everything that was ever committed.

@@ -3,8 +3,8 @@ package ark
 import (
 	"slices"
 
-	"gopherwood/internal/ark/detector"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // masters are one replicated state and whoever leads it, or thinks so.

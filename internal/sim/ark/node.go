@@ -8,8 +8,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // node is a process and its disk, which has a target of each of some chains.

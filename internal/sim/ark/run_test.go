@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/testenv"
+	"gopherwood/internal/platform/testenv"
 )
 
 // defaultSeeds is how many seeds a plain run of the tests takes.

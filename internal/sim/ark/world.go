@@ -6,10 +6,10 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/detector"
-	"gopherwood/internal/ark/placement"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/metadata/placement"
 )
 
 // Times in milliseconds.

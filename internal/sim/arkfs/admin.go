@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/sim/bubble"
 )
 

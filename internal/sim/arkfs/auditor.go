@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/vfs"
 )
 
 // auditor verifies, while replicas are being retired, that the disks themselves have enough copies of settled files. It

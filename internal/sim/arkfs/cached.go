@@ -9,9 +9,9 @@ import (
 	"os"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/filecache"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/filecache"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // handle is an open file of a workload: a directFile or a cachedFile.

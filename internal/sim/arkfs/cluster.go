@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/sim/bubble"
 )
 

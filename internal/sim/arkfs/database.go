@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing/synctest"
 
-	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 

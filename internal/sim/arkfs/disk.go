@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"testing/synctest"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 // disk is a drive of a host. Its faults outlast restarts.

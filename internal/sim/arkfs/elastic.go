@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 // operation makes replicas move. It calls interrupt once, when it has set that going.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // moment orders the events of the model.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/sim/bubble"
 )
 

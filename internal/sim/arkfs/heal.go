@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // heal ends all faults, waits until all replicas serve and moves are done, and pauses the clients.

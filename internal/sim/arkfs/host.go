@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 const stateDir = "/state"

@@ -6,10 +6,10 @@ import (
 	"math"
 	"testing/synctest"
 
-	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/vfs"
 )
 
 // image is a copy of a disk that is read without its server.

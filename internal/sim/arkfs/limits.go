@@ -3,7 +3,7 @@ package arkfs
 import (
 	"time"
 
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/metadata/masters"
 )
 
 // The size of a run.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/sim/bubble"
 )
 

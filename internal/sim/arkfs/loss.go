@@ -3,8 +3,8 @@ package arkfs
 import (
 	"slices"
 
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/vfs"
 )
 
 // crashServers crashes some or all servers, at once or one after the other.

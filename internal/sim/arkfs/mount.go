@@ -6,10 +6,10 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/ark/database"
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 // mount is a disk as one process sees it. Log appends, block I/O, the syncs of a database and the reads of a chunk table

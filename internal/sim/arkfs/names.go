@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/filecache"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client/filecache"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/admin"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/access"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/filecache"
-	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/client/filecache"
+	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/sim/bubble"
 )
 

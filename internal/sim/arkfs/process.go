@@ -6,10 +6,10 @@ import (
 	"net"
 	"sync/atomic"
 
-	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 

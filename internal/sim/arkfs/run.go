@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/database"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/platform/testenv"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/testenv"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -5,8 +5,8 @@ import (
 	"os"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/sim/bubble"
 )
 

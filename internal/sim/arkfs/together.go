@@ -12,10 +12,10 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/filecache"
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/client/filecache"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/sim/bubble"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // settle heals the cluster, verifies all files, and removes those that the action has destroyed.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
 )
 
 // watcher judges every change of a chain that a metadata server applies. Any goroutine may use it.

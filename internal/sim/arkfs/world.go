@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 // world is the machines of one run. One goroutine, the operator's, owns it: faults begin and end, and servers are

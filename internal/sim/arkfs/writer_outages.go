@@ -8,8 +8,8 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/sim/bubble"
 )
 

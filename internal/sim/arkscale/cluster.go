@@ -10,11 +10,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 // cluster is all servers. Its methods belong to the scenario's goroutine.

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/heartbeat"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/storage/heartbeat"
 )
 
 // replicas are the targets of a simulated server, as far as its heartbeats show them.

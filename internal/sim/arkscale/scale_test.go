@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/heartbeat"
-	"gopherwood/internal/virtualtime"
+	"gopherwood/internal/ark/storage/heartbeat"
+	"gopherwood/internal/platform/virtualtime"
 )
 
 var (

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/ark/heartbeat"
-	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/storage/heartbeat"
 )
 
 // Config describes a run.

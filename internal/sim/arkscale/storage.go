@@ -8,12 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/detector"
-	"gopherwood/internal/ark/heartbeat"
-	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/ark/common/routing"
+	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/storage/heartbeat"
 	"gopherwood/internal/sim/bubble"
 )
 

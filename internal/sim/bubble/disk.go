@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // keepAll is the crash in which nothing is lost.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 )
 
 // SlowDisk is one process's view of its disk, on which durable writes take time. Appends to the Raft log always do; the

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 // action is something that an operator, or configuration management, does in any state.

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/migration/preflight"
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/ops/cutover"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/migration/cutover"
+	"gopherwood/internal/coord/migration/preflight"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica/admin"
 )

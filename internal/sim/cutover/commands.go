@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/ops/cutover"
+	"gopherwood/internal/coord/migration/cutover"
+	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/sim/bubble"
 )
 

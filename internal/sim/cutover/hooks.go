@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica"
 )

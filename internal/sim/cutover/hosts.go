@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/shutdown"
+	"gopherwood/internal/platform/shutdown"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/cutover/zkmodel"
-	"gopherwood/internal/vfs"
 )
 
 // newHost is a machine with a Gopherwood server. Only the operator's goroutine changes it.

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/ops/cutover"
+	"gopherwood/internal/coord/migration/cutover"
+	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 	"gopherwood/zk"
 )
 

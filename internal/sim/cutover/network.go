@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
 )

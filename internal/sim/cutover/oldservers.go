@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/member"
-	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/ops/cutover"
+	"gopherwood/internal/coord/migration/cutover"
+	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/platform/member"
 	"gopherwood/internal/sim/cutover/zkmodel"
 	"gopherwood/zk"
 )

@@ -1,6 +1,6 @@
 package cutover
 
-import "gopherwood/internal/state/tree"
+import "gopherwood/internal/coord/state/tree"
 
 // phase is how far the migration is, by the replicated state of the new servers.
 type phase string

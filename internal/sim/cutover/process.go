@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/ops/daemon"
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/daemon"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

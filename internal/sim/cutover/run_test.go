@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"gopherwood/internal/platform/testenv"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/testenv"
 )
 
 var seeds = bubble.SeedFlags("cutover", defaultSeeds, 1)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/coord/migration/follow"
 )
 
 // awaitService applies no remedy, unlike settle.

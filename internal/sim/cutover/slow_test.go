@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/platform/testenv"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/testenv"
 )
 
 var allSlow = flag.Bool("cutover.slow", false, "run every slowness on all servers and on the leader, before and after a switch")

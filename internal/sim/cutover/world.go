@@ -6,10 +6,10 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"gopherwood/internal/member"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
-	"gopherwood/internal/vfs"
 )
 
 // world is the machines of one run. The operator's goroutine owns it: servers are restarted, faults end and monitors

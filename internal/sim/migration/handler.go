@@ -8,10 +8,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/migration/zkdata"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/migration/follow"
-	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/migration/follow"
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
 

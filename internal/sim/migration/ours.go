@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/migration/follow"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/migration/follow"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/migration/follow"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/migration/follow"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/member"
 )
 
 // lines are ZooKeeper's servers as its configuration names them.

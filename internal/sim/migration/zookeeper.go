@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/migration/zkdata"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"gopherwood/history"
-	"gopherwood/internal/ops/daemon"
+	"gopherwood/internal/coord/daemon"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica/admin"
 )

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/ops/archive"
-	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/server"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/history/archive"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 // archiveUnderFaults runs an archiver whose own machine fails too. What its metrics claim has to be restorable.

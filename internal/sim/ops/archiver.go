@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"time"
 
-	"gopherwood/internal/ops/archive"
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/history/archive"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
 )
 
 // archiveDir is where an archiver writes, on a disk of its own.

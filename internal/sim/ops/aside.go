@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/cluster/doctor"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs"
 )
 
 // asideDir is where the runbook sets a server's data aside.

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica"
 )

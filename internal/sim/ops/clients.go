@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs"
 )
 
 // replaceDisk gives one member an empty disk, and perhaps another while it rejoins.

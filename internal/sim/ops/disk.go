@@ -9,8 +9,8 @@ import (
 	"path"
 	"strings"
 
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 )
 
 // Where a server keeps its data.

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
 )
 
 // severity says which background faults may occur.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/coord/health"
-	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/cluster/doctor"
+	"gopherwood/internal/coord/admin/health"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica/admin"
 )

@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/replica"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/ops/daemon"
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/daemon"
+	"gopherwood/internal/coord/server"
 )
 
 // serverList is the server.N lines of a configuration file. It is not changed once it is made.

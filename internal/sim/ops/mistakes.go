@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/replica"
 )
 

@@ -10,13 +10,13 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gopherwood/internal/ops/daemon"
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/daemon"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	wrapper "gopherwood/internal/sim/ops/server"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs"
-	"gopherwood/internal/vfs/vfstest"
 	"gopherwood/replica"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/treerecovery"
-	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/server"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 

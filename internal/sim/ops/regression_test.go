@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/vfs/vfstest"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/replica"
 )
 

@@ -10,10 +10,10 @@ import (
 	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
-	"gopherwood/internal/ops/archive"
+	"gopherwood/internal/coord/history/archive"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica/admin"
 )
 

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"fmt"
 
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/server"
+	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/cluster"
-	"gopherwood/internal/logqueue"
-	"gopherwood/internal/ops/archive"
-	"gopherwood/internal/server"
+	"gopherwood/internal/cluster/clustercmd"
+	"gopherwood/internal/coord/history/archive"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/logqueue"
 )
 
 const archiveHelp = `Run it on another machine, and list all members in --admin. Until it is stopped, it copies the ensemble's
@@ -54,7 +54,7 @@ type archiveFlags struct {
 
 func newArchiveCmd() *cobra.Command {
 	f := archiveFlags{}
-	c := &cluster.Client{} // of its own, since its timeout has another default
+	c := &clustercmd.Client{} // of its own, since its timeout has another default
 	cmd := c.Command("archive DIR", "Back up an ensemble continuously, for point-in-time restore", "", cobra.ExactArgs(1),
 		func(_ context.Context, cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
@@ -85,7 +85,7 @@ func newArchiveCmd() *cobra.Command {
 	return cmd
 }
 
-func verifyArchive(ctx context.Context, c *cluster.Client, cmd *cobra.Command, dir string) error {
+func verifyArchive(ctx context.Context, c *clustercmd.Client, cmd *cobra.Command, dir string) error {
 	if _, err := os.ReadDir(dir); err != nil {
 		return cliutil.UsageError{Err: err}
 	}
@@ -103,7 +103,7 @@ func verifyArchive(ctx context.Context, c *cluster.Client, cmd *cobra.Command, d
 	return err
 }
 
-func runArchiver(ctx context.Context, c *cluster.Client, dir string, f *archiveFlags) (err error) {
+func runArchiver(ctx context.Context, c *clustercmd.Client, dir string, f *archiveFlags) (err error) {
 	logqueue.Protect()
 	members, err := c.Clients()
 	if err != nil {

@@ -9,24 +9,24 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"gopherwood/internal/cli/adminlookup"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/cluster"
+	"gopherwood/internal/cluster/adminlookup"
+	"gopherwood/internal/cluster/clustercmd"
+	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/cluster/machine"
-	"gopherwood/internal/coord/adminprobe"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/admin/adminprobe"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/admin/health"
 	"gopherwood/internal/coord/cli/flags"
-	"gopherwood/internal/coord/health"
+	"gopherwood/internal/coord/history/archive"
+	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/treerecovery"
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/ops/archive"
-	"gopherwood/internal/ops/doctor"
-	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/server"
+	"gopherwood/internal/platform/cliutil"
 )
 
 // Service describes the coordination service.
-func Service() cluster.Service {
-	return cluster.Service{
+func Service() clustercmd.Service {
+	return clustercmd.Service{
 		Doctor: func(ctx context.Context) doctor.Service {
 			return health.Service(func(m *adminserver.Migration) { health.ProbeUnwatched(ctx, m) })
 		},
@@ -37,7 +37,7 @@ func Service() cluster.Service {
 	}
 }
 
-func prepareLookup(ctx context.Context, member *cluster.Answer, o *adminlookup.Options) {
+func prepareLookup(ctx context.Context, member *clustercmd.Answer, o *adminlookup.Options) {
 	if member.Status.Machine != machine.Coordination {
 		return
 	}
@@ -49,7 +49,7 @@ func prepareLookup(ctx context.Context, member *cluster.Answer, o *adminlookup.O
 }
 
 // restoreArchives lets the command restore take an archive and --at.
-func restoreArchives(cmd *cobra.Command) cluster.Restorer {
+func restoreArchives(cmd *cobra.Command) clustercmd.Restorer {
 	var at flags.Point
 	cmd.Flags().Var(&at, "at",
 		"the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/cluster"
-	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/cluster/clustercmd"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/platform/cliutil"
 	"gopherwood/replica/admin"
 )
 
@@ -23,7 +23,7 @@ longer works under those locks. "gopherwood stat" shows a znode's ephemeralOwner
 only if its server is in --admin. A session that does not exist exits with 3.`
 
 func newEndSessionCmd() *cobra.Command {
-	c, dryRun := &cluster.Client{}, false
+	c, dryRun := &clustercmd.Client{}, false
 	cmd := c.Command("end-session SESSION_ID", "Expire a client's session", endSessionHelp, cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			if _, err := adminserver.ParseSessionID(args[0]); err != nil {
@@ -48,7 +48,7 @@ func newEndSessionCmd() *cobra.Command {
 
 // endSessionOnAny tries the members in turn: one may lack a quorum, or not have a local session.
 func endSessionOnAny(
-	ctx context.Context, c *cluster.Client, id string, dryRun bool,
+	ctx context.Context, c *clustercmd.Client, id string, dryRun bool,
 ) (ended adminserver.EndedSession, failed error) {
 	alive, err := c.Alive(ctx)
 	if err != nil {

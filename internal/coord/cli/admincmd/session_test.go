@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"gopherwood/client"
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/ops/adminserver"
-	"gopherwood/internal/poll"
-	"gopherwood/internal/server"
-	"gopherwood/internal/server/servertest"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/server/servertest"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/poll"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/discovery/catalog"
+	"gopherwood/internal/coord/discovery/catalog"
+	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
 )
 

@@ -5,8 +5,8 @@ import (
 	"io"
 	"net"
 
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

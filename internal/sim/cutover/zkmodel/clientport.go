@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 

@@ -3,8 +3,8 @@ package zkmodel
 import (
 	"maps"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/platform/member"
 )
 
 // config is a list of members with its version (QuorumMaj). It is never changed in place.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/migration/zkdata"
-	"gopherwood/internal/state/tree"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 

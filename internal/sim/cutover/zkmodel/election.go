@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/coord/migration/zab"
 )
 
 // noLeader is whom observers vote for.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/migration/zkdata"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

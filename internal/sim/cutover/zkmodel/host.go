@@ -6,8 +6,8 @@ import (
 	"net"
 	"sync"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/migration/zkdata"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/coord/wire"
 )
 
 // stage is how far a leader, or one of its learners, has come. A leader reaches a stage when a quorum has.

@@ -6,10 +6,10 @@ import (
 	"net"
 	"time"
 
-	"gopherwood/internal/migration/zab"
-	"gopherwood/internal/migration/zkdata"
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/wire"
 )
 
 var errRoleChanged = errors.New("a reconfig has changed its role or its leader")

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/coord/migration/zab"
 )
 
 // mesh is the connections between election ports (QuorumCnxManager). Of two servers' connections only the one that the

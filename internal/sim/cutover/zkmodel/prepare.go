@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/migration/zkdata"
-	"gopherwood/internal/state/tree"
-	"gopherwood/internal/wire"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/coord/migration/zab"
 )
 
 // process is one run of a server (QuorumPeer).

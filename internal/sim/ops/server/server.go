@@ -5,7 +5,7 @@
 package server
 
 import (
-	"gopherwood/internal/server"
+	"gopherwood/internal/coord/server"
 	"gopherwood/replica"
 )
 

@@ -1,0 +1,168 @@
+package arkcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/cliutil"
+)
+
+const arkServersHelp = "--servers or " + cliutil.ArkVariable + " lists metadata servers; one reachable server is enough."
+
+const arkHelp = arkServersHelp + `
+
+Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such file, 4 file exists, 5 permission denied,
+7 directory not empty, 8 timed out.`
+
+// arkShell is the flags that all commands have that talk to the file system.
+type arkShell struct {
+	servers string
+	timeout time.Duration
+	json    bool
+	dryRun  bool      // only some commands have that flag
+	role    wire.Role // that the command needs, which a dry run checks by itself
+	tls     cliutil.PEMFiles
+}
+
+// NewCommand returns the command ark.
+func NewCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "ark",
+		Short: "Run and use Ark, a distributed file system (experimental)",
+		Long: `Ark is an experimental distributed file system for large files. Data is replicated across servers, and
+clients read and write it directly on the storage servers.
+
+` + arkHelp,
+	}
+	cmd.AddCommand(newArkServeCmd(), newArkDevCmd(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd(),
+		newArkRecoverCmd())
+	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
+	cmd.AddCommand(newArkTrashCmd(), newArkQuotaCmd(), newArkClientsCmd(), newArkEvictCmd(), newArkDenyCmd(),
+		newArkCertsCmd())
+	mountCmd, _ := newArkMountCmd()
+	cmd.AddCommand(mountCmd, newArkAgentCmd())
+	cmd.AddCommand(arkFileCommands()...)
+	return cmd
+}
+
+// arkRun is the handler of a command that talks to the file system.
+type arkRun func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error
+
+// command makes a command that does something with a client.
+func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, run arkRun) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: use, Short: short, Long: strings.TrimSpace(short+".\n\n"+long) + "\n\n" + arkHelp, Args: cliutil.UsageArgs(args),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cliutil.CheckTimeout(s.timeout); err != nil {
+				return err
+			}
+			s.defaultToLocalCluster(cmd)
+			return runUntilSignal(cmd.Context(), func(ctx context.Context) error {
+				c, err := s.dial(ctx)
+				if err != nil {
+					return err
+				}
+				defer closeClient(c)
+				if s.dryRun {
+					if err := arkadmin.CheckRole(s.tlsFiles(), s.role); err != nil {
+						return err
+					}
+				}
+				return run(ctx, cmd, c, args)
+			})
+		},
+	}
+	s.connectionFlags(cmd)
+	return cmd
+}
+
+func (s *arkShell) connectionFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	servers := os.Getenv(cliutil.ArkVariable)
+	if servers == "" {
+		servers = fmt.Sprintf("127.0.0.1:%d", cliutil.ArkPort)
+	}
+	cliutil.ServersVar(f, &s.servers, "servers", servers,
+		"metadata servers, as host:port,host:port; overrides "+cliutil.ArkVariable)
+	cliutil.DurationVar(f, &s.timeout, "timeout", time.Minute, "how long to retry unreachable servers")
+	s.tls.ArkFlags(f)
+	cliutil.GroupFlags(f, "Connection", "servers", "timeout", "tls-cert", "tls-key", "tls-ca")
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
+}
+
+// defaultToLocalCluster selects the cluster of this machine's service, unless servers were given.
+func (s *arkShell) defaultToLocalCluster(cmd *cobra.Command) {
+	if !cmd.Flags().Changed("servers") && os.Getenv(cliutil.ArkVariable) == "" {
+		s.servers = localServers(serviceRuntimeDir, s.servers)
+	}
+}
+
+func (s *arkShell) config() (ark.Config, error) {
+	config := ark.Config{Timeout: s.timeout}
+	servers := cliutil.SplitList(s.servers)
+	if len(servers) == 0 {
+		return config, cliutil.Usagef("--servers lists no server; use host:port,host:port")
+	}
+	for _, a := range servers {
+		addr, err := arkAddr(a)
+		if err != nil {
+			return config, err
+		}
+		config.Servers = append(config.Servers, addr)
+	}
+	s.tls.ApplyArkVariables()
+	if err := s.tls.Check(); err != nil {
+		return config, err
+	}
+	if s.tls.Cert != "" {
+		config.TLS = new(s.tlsFiles())
+	}
+	return config, nil
+}
+
+func (s *arkShell) tlsFiles() ark.TLS {
+	return ark.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
+}
+
+func (s *arkShell) dial(ctx context.Context) (*ark.Client, error) {
+	config, err := s.config()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	return ark.Dial(ctx, config)
+}
+
+// emit prints JSON if asked to, or else text. After a dry run the text ends with a note.
+func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error {
+	return cliutil.Emit(w, s.json, cliutil.MarkDryRun(v, s.dryRun), func(w io.Writer) error {
+		if err := text(w); err != nil || !s.dryRun {
+			return err
+		}
+		_, err := fmt.Fprintln(w, cliutil.DryRunNote)
+		return err
+	})
+}
+
+// bytesOf keeps one decimal up to 100. humanize.IBytes would show a quota of 10.4 TiB as 10 TiB.
+func bytesOf[N int64 | uint64 | float64](n N) string {
+	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
+	v, i := float64(uint64(n)), 0
+	for ; v >= 1024 && i < len(units)-1; i++ {
+		v /= 1024
+	}
+	if i == 0 || v >= 100 {
+		return fmt.Sprintf("%.0f %s", v, units[i])
+	}
+	return fmt.Sprintf("%.1f %s", v, units[i])
+}

@@ -1,0 +1,164 @@
+package arkcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/client/mount"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/supervisor"
+)
+
+// devFlags are those of ark dev.
+type devFlags struct{ supervisor.Flags }
+
+// devCluster is the processes of ark dev.
+type devCluster struct {
+	*supervisor.Group
+	addrs []string
+}
+
+func newArkDevCmd() *cobra.Command {
+	var f devFlags
+	var mountPoint string
+	cmd := &cobra.Command{
+		Use:   "dev",
+		Short: "Run a local three-server Ark cluster for development",
+		Long: `Run a local Ark cluster for development and failure testing, with one process per server.
+
+It prints the addresses and process IDs. A server that dies is restarted after a few seconds. Ctrl-C stops
+all servers. Without --data-dir the data is in a temporary directory that is removed on exit.
+
+With --mount, the file system is mounted when the cluster is ready, and unmounted before the servers stop.
+On Linux, the mount or else an agent serves the local API for Python programs.`,
+		Args: cliutil.UsageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.runArk(cmd, mountPoint) },
+	}
+	f.Declare(cmd, "port", "first port; each server uses three consecutive ports (default: 7400, or free ports if in use)")
+	cmd.Flags().StringVar(&mountPoint, "mount", "", "mount the file system on this directory, which is created if it is missing (Linux)")
+	return cmd
+}
+
+func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
+	if err := f.Check(); err != nil {
+		return err
+	}
+	first, err := f.arkPorts()
+	if err != nil {
+		return err
+	}
+	ctx, stopServers := context.WithCancel(context.WithoutCancel(cmd.Context())) // they outlive the mount
+	defer stopServers()
+	group, err := f.NewGroup(ctx, cmd.OutOrStdout())
+	if err != nil {
+		return err
+	}
+	defer group.Close()
+	if cmd.Flags().Changed("mount") {
+		if mountPoint, err = checkMountPoint(mountPoint, group.Dir); err != nil {
+			return err
+		}
+	}
+	signals := mount.WatchSignals(cmd.Context())
+	defer signals.Release()
+	e := &devCluster{Group: group}
+	e.Printf("data in %s; Ctrl-C stops all\n", e.Dir)
+	if err := f.startServers(e, first); err != nil {
+		return err
+	}
+	waiting, giveUp := context.WithCancel(signals.Stop)
+	defer giveUp()
+	go func() {
+		e.Wait()
+		giveUp()
+	}()
+	switch ready := e.welcomeArk(waiting); {
+	case ready && mountPoint != "":
+		err = e.runMount(signals, mountPoint, f.LogLevel)
+	case ready && runtime.GOOS == "linux":
+		err = e.runAgent(waiting, signals.GiveUp, f.LogLevel)
+	case !ready && signals.Stop.Err() == nil:
+		err = errors.New("all servers have exited; their messages above say why")
+	}
+	if err != nil {
+		stopServers()
+	}
+	defer context.AfterFunc(signals.Stop, stopServers)()
+	e.Wait()
+	return err
+}
+
+// startServers starts the servers on the ports from first on.
+func (f *devFlags) startServers(e *devCluster, first int) error {
+	var masters []string
+	for i := range f.Servers {
+		e.addrs = append(e.addrs, net.JoinHostPort("127.0.0.1", strconv.Itoa(first+3*i)))
+		masters = append(masters, fmt.Sprintf("%d=%s", i+1, e.addrs[i]))
+	}
+	for i, addr := range e.addrs {
+		id, adminPort := strconv.Itoa(i+1), strconv.Itoa(first+3*i+2)
+		pid, err := e.Start(i+1, []string{
+			"ark", "serve", "--id", id, "--data-dir", filepath.Join(e.Dir, "server-"+id),
+			"--masters", strings.Join(masters, ","),
+			"--admin-address", "127.0.0.1", "--admin-port", adminPort, "--log-level", f.LogLevel,
+		})
+		if err != nil {
+			return err
+		}
+		e.Printf("server %s is process %d, on %s, admin on http://127.0.0.1:%s\n", id, pid, addr, adminPort)
+	}
+	return nil
+}
+
+// arkPorts is the first of three ports for each server.
+func (f *devFlags) arkPorts() (int, error) {
+	free := func(first int) bool {
+		for p := range 3 * f.Servers {
+			if !supervisor.IsFree(first + p) {
+				return false
+			}
+		}
+		return true
+	}
+	switch {
+	case f.Port != 0 && (f.Port < 1 || f.Port > 65535-3*supervisor.MaxServers):
+		return 0, cliutil.Usagef("--port %d is out of range; use 1 to %d", f.Port, 65535-3*supervisor.MaxServers)
+	case f.Port != 0 && !free(f.Port):
+		return 0, fmt.Errorf("not all ports from %d to %d are free; give another --port", f.Port, f.Port+3*f.Servers-1)
+	case f.Port != 0:
+		return f.Port, nil
+	}
+	for first := cliutil.ArkPort; first < 65535-3*supervisor.MaxServers; first += 100 {
+		if free(first) {
+			return first, nil
+		}
+	}
+	return 0, fmt.Errorf("no %d consecutive ports are free", 3*f.Servers)
+}
+
+// welcomeArk says how to reach the file system, once data can be kept. It returns false if ctx ends first.
+func (e *devCluster) welcomeArk(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		if c, err := ark.Dial(ctx, ark.Config{Servers: e.addrs}); err == nil {
+			s, err := c.Status(ctx)
+			_ = c.Close()
+			if err == nil && s.Waits == "" && s.Chains.All > 0 && s.Chains.Waiting == 0 {
+				e.Printf("ready:\n  export %s=%s\n", cliutil.ArkVariable, strings.Join(e.addrs, ","))
+				return true
+			}
+		}
+		concurrent.Sleep(ctx, 50*time.Millisecond)
+	}
+	return false
+}

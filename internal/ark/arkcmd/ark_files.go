@@ -1,0 +1,88 @@
+package arkcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/client/transfer"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/cliutil"
+)
+
+func arkFileCommands() []*cobra.Command {
+	return []*cobra.Command{
+		arkPut(), arkGet(), arkCat(), arkLs(), arkStat(), arkCp(), arkMv(), arkRm(), arkMkdir(),
+		arkChmod(), arkChown(),
+	}
+}
+
+func arkCat() *cobra.Command {
+	s := &arkShell{}
+	return s.command("cat PATH...", "Write files to standard output", "", cobra.MinimumNArgs(1), func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+		for _, name := range args {
+			if err := transfer.Cat(ctx, c, name, cmd.OutOrStdout()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func arkMv() *cobra.Command {
+	s := &arkShell{}
+	return s.command("mv FROM TO", "Rename or move a file or directory", "TO is the new name, or a directory. An existing file is replaced.", cobra.ExactArgs(2),
+		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
+			return transfer.Move(ctx, c, args[0], args[1])
+		})
+}
+
+func arkRm() *cobra.Command {
+	s, all := &arkShell{role: wire.RoleWriter}, false
+	cmd := s.command("rm PATH...", "Remove files and empty directories", `They go to the trash if that is on; see "gopherwood ark trash". Otherwise their space counts as free at once.`, cobra.MinimumNArgs(1),
+		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+			if s.dryRun {
+				return s.emit(cmd.OutOrStdout(), nil, func(w io.Writer) error { return previewRemovals(ctx, w, c, args, all) })
+			}
+			for _, name := range args {
+				if err := transfer.Remove(ctx, c, name, all); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	cmd.Flags().BoolVarP(&all, "recursive", "r", false, "remove directories and their contents")
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "count what would be removed")
+	return cmd
+}
+
+func previewRemovals(ctx context.Context, w io.Writer, c *ark.Client, names []string, recursive bool) error {
+	preview := transfer.RemovalPreview{Client: c, Recursive: recursive}
+	for _, name := range names {
+		r, err := preview.Remove(ctx, name)
+		if err == nil {
+			err = c.CheckRemoveAll(ctx, r.Path)
+		}
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(w, "would remove %s: %d files and directories, %s\n",
+			cliutil.Printable(r.Path), r.Files, bytesOf(r.Bytes))
+	}
+	return nil
+}
+
+func arkMkdir() *cobra.Command {
+	s := &arkShell{}
+	return s.command("mkdir PATH...", "Create directories, including missing parents", "", cobra.MinimumNArgs(1), func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
+		for _, name := range args {
+			if err := transfer.MkdirAll(ctx, c, name); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

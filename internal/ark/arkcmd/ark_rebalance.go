@@ -1,0 +1,136 @@
+package arkcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/platform/cliutil"
+)
+
+const arkRebalanceHelp = `The cluster moves data by itself: to even out the disks, to drain them, and to replace lost replicas. This
+command shows all such moves, the time left, and why any are blocked.
+
+--pause cancels and suspends only the moves that even out the disks. --wait returns when no move is running,
+planned or blocked; after Ctrl-C the moves continue.
+
+Small files that are kept in the metadata never move by themselves. --small-files moves those that exceed the
+inline size of "gopherwood ark config" to the storage servers, and returns when it has. After Ctrl-C, only the
+files that it has begun are completed.`
+
+// arkRebalance is the command rebalance.
+type arkRebalance struct {
+	arkShell
+	wait, pause, resume, smallFiles bool
+}
+
+func newArkRebalanceCmd() *cobra.Command {
+	r := &arkRebalance{}
+	cmd := r.adminCommand("rebalance", "Show, await, pause or resume data movement", arkRebalanceHelp, r.validate, r.run)
+	f := cmd.Flags()
+	f.BoolVar(&r.wait, "wait", false, "wait until all moves have finished")
+	f.BoolVar(&r.pause, "pause", false, "suspend rebalancing; drains and self-healing continue")
+	f.BoolVar(&r.resume, "resume", false, "resume rebalancing")
+	f.BoolVar(&r.smallFiles, "small-files", false, "move files that exceed the inline size out of the metadata")
+	describeWaitTimeout(cmd)
+	return cmd
+}
+
+func (r *arkRebalance) validate(cmd *cobra.Command, args []string) error {
+	if r.pause && r.resume {
+		return errors.New("give either --pause or --resume")
+	}
+	if r.smallFiles && (r.pause || r.resume) {
+		return errors.New("--small-files cannot be combined with --pause or --resume")
+	}
+	return cobra.NoArgs(cmd, args)
+}
+
+func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
+	if r.smallFiles {
+		moved, err := c.Admin().MoveSmallFiles(ctx)
+		if err != nil {
+			if moved.Files > 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "at least %d files were moved; the same command moves the others\n",
+					moved.Files)
+			}
+			return err
+		}
+		return r.emit(cmd.OutOrStdout(), moved, movedFiles(moved).write)
+	}
+	if r.pause || r.resume {
+		e, err := c.Admin().Configure(ctx, ark.Change{PauseRebalancing: &r.pause})
+		if err != nil {
+			return err
+		}
+		if !r.wait { // the status would not show the effect yet
+			return r.emit(cmd.OutOrStdout(), settingsResult{Estimate: e}, settingsResult{Estimate: e}.writeRebalancing)
+		}
+	}
+	s, err := r.status(ctx, cmd, c)
+	if err != nil {
+		return err
+	}
+	report := movementReport{s.Movement, s.Settings, append(arkadmin.Obstacles(s), arkadmin.Suspensions(s.Settings)...)}
+	return r.emit(cmd.OutOrStdout(), report, report.write)
+}
+
+type movedFiles ark.MovedFiles
+
+func (m movedFiles) write(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "moved %d files with %s to the storage servers\n", m.Files, bytesOf(m.Bytes))
+	if err == nil && m.InlineSize > 0 {
+		_, err = fmt.Fprintf(w, "files of up to %s stay in the metadata; see gopherwood ark config --inline-size\n",
+			bytesOf(m.InlineSize))
+	}
+	return err
+}
+
+func (r *arkRebalance) status(ctx context.Context, cmd *cobra.Command, c *ark.Client) (*ark.Status, error) {
+	if !r.wait {
+		return c.Status(ctx)
+	}
+	s, err := r.waiter(cmd, c).until(ctx, func(s *ark.Status) (bool, error) { return s.Movement.Settled, nil })
+	if ctx.Err() != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "the moves continue in the background")
+	}
+	return s, err
+}
+
+// movementReport is the output of rebalance.
+type movementReport struct {
+	ark.Movement
+	Settings ark.Settings       `json:"settings"`
+	Findings []arkadmin.Finding `json:"findings"`
+}
+
+func (r movementReport) write(w io.Writer) error {
+	switch {
+	case len(r.Running)+r.Queued > 0:
+		fmt.Fprintln(w, progressOf(r.Movement))
+	case r.Settled:
+		fmt.Fprintln(w, "no moves are running or planned")
+	default:
+		fmt.Fprintln(w, "no moves are running yet")
+	}
+	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	if len(r.Running) > 0 {
+		fmt.Fprintln(t, "CHAIN\tREASON\tFROM\tTO\tCOPIED\tSIZE")
+	}
+	for _, m := range r.Running[:min(len(r.Running), maxListedMoves)] {
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\n", m.Chain, m.Reason, cliutil.OrDash(m.From), m.To, bytesOf(m.CopiedBytes), bytesOf(m.Bytes))
+	}
+	if more := len(r.Running) - maxListedMoves; more > 0 {
+		fmt.Fprintf(t, "and %d more; --json lists all\n", more)
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	return writeFindings(w, r.Findings)
+}

@@ -1,0 +1,148 @@
+package arkcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/cliutil"
+)
+
+const arkTrashHelp = `The trash keeps what was removed, or replaced by a rename or an upload, for the time that "gopherwood ark
+config --trash" sets. It does not keep data that was overwritten or truncated in place.
+
+A user sees what they have removed, what they own, and what was in their directories, unless a directory above
+it is closed to them. Root sees all, and so does a certificate with the role admin. Paths are those in Ark, not in
+a mount.`
+
+const arkTrashListHelp = `Each line is a removal: what one user has removed in one burst, from a directory or with it. The versions
+of a file that was replaced are separate removals. --files lists the entries instead. A directory that "gopherwood ark
+rm -r" has removed is one entry.`
+
+const arkTrashRestoreHelp = `It restores what PATH held just before the last burst of removals there, whoever has made them.
+With --since, that is just before the first removal since then. Nothing is replaced: a directory that exists again is
+merged and gets its attributes back, and an entry whose name is taken stays in the trash.
+
+The exit code is 4 unless everything is back, and the output names the rest. --into with the same --removal
+restores conflicts elsewhere. An interrupted restore can be repeated.`
+
+func newArkTrashCmd() *cobra.Command {
+	cmd := &cobra.Command{Use: "trash", Short: "List, restore or delete removed files", Long: arkTrashHelp}
+	cmd.AddCommand(newTrashListCmd(), newTrashRestoreCmd(), newTrashEmptyCmd(),
+		newTrashSwitchCmd("off", "Let a directory do without the trash"),
+		newTrashSwitchCmd("on", "Keep what is removed in a directory again"))
+	return cmd
+}
+
+func newTrashSwitchCmd(state, short string) *cobra.Command {
+	const long = `"off" applies to everything below DIR, and "on" takes it back. The setting is the extended
+attribute ` + namespace.TrashXattr + `. A cluster without a trash keeps nothing in any case.`
+	s := &arkShell{}
+	return s.command(state+" DIR", short, long, onePath,
+		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
+			return c.Trash().SetKept(ctx, args[0], state == "on")
+		})
+}
+
+// trashCommand makes a command that selects entries.
+func (s *arkShell) trashCommand(use, short, long string, args cobra.PositionalArgs, f *ark.TrashFilter, run func(context.Context, io.Writer, ark.Trash) error) *cobra.Command {
+	cmd := s.command(use, short, long, args, func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+		if len(args) > 0 {
+			f.Path = args[0]
+		}
+		return run(ctx, cmd.OutOrStdout(), c.Trash())
+	})
+	cmd.Flags().Var(cliutil.Filter(&f.Removal), "removal", `only this removal, by its ID in "gopherwood ark trash list"`)
+	cmd.Flags().Var(cliutil.Time(&f.Since), "since", "only what was removed since this time, such as 30m or 14:30")
+	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
+	return cmd
+}
+
+// onePath is cobra.ExactArgs(1) that refuses an empty argument, as from an unset variable.
+func onePath(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 || args[0] == "" {
+		return errors.New("give a path, or / for the whole trash")
+	}
+	return cobra.ExactArgs(1)(cmd, args)
+}
+
+func newTrashListCmd() *cobra.Command {
+	s, f, files := &arkShell{}, ark.TrashFilter{}, false
+	cmd := s.trashCommand("list [PATH]", "Show who has removed what", arkTrashListHelp, cobra.MaximumNArgs(1), &f, func(ctx context.Context, w io.Writer, t ark.Trash) error {
+		if files {
+			return s.listEntries(ctx, w, t, f)
+		}
+		all, hidden, err := t.Removals(ctx, f)
+		if err != nil {
+			return err
+		}
+		r := removalList{all, hidden}
+		return s.emit(w, r, r.write)
+	})
+	cmd.Flags().BoolVar(&files, "files", false, "list each entry; with --json, one object on each line")
+	return cmd
+}
+
+func newTrashRestoreCmd() *cobra.Command {
+	s, o := &arkShell{}, ark.RestoreOptions{}
+	cmd := s.trashCommand("restore PATH", "Put back a file, or a whole rm -rf", arkTrashRestoreHelp, onePath, &o.TrashFilter, func(ctx context.Context, w io.Writer, t ark.Trash) error {
+		report, err := t.Restore(ctx, o)
+		return s.reportRestore(w, report, err)
+	})
+	cmd.Flags().BoolVar(&o.All, "all", false, "restore every removal, and mix versions; of several entries with one path, the newest gets it")
+	cmd.Flags().StringVar(&o.Into, "into", "", "restore to this path instead of PATH")
+	return cmd
+}
+
+func newTrashEmptyCmd() *cobra.Command {
+	s, f := &arkShell{role: wire.RoleAdmin}, ark.TrashFilter{}
+	const long = "It deletes the entries at or below PATH; / is the whole trash."
+	empty := func(ctx context.Context, w io.Writer, t ark.Trash) error {
+		if s.dryRun {
+			return s.previewEmpty(ctx, w, t, f)
+		}
+		files, hidden, err := t.Empty(ctx, f)
+		if err != nil {
+			return err
+		}
+		return s.emit(w, map[string]int64{"files": files, "hidden": hidden}, func(w io.Writer) error {
+			fmt.Fprintf(w, "deleted %d files and directories\n", files)
+			return writeHidden(w, hidden)
+		})
+	}
+	cmd := s.trashCommand("empty PATH", "Delete removed files for good", long, onePath, &f, empty)
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "list the removals that would be deleted")
+	return cmd
+}
+
+func (s *arkShell) previewEmpty(ctx context.Context, w io.Writer, t ark.Trash, f ark.TrashFilter) error {
+	if err := t.CheckEmpty(ctx, f); err != nil {
+		return err
+	}
+	all, hidden, err := t.Removals(ctx, f)
+	if err != nil {
+		return err
+	}
+	result := struct {
+		removalList
+		Files int64 `json:"files"`
+	}{removalList: removalList{all, hidden}}
+	bound, top := "", path.Clean("/"+f.Path)
+	for _, r := range all {
+		if result.Files += r.Files; !namespace.IsWithin(r.Path, top) {
+			bound = ", at most: of a directory that was removed whole, only the part at " + cliutil.Printable(top)
+		}
+	}
+	return s.emit(w, result, func(w io.Writer) error {
+		err := result.write(w)
+		fmt.Fprintf(w, "would delete %d files and directories%s\n", result.Files, bound)
+		return err
+	})
+}

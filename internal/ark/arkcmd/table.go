@@ -1,0 +1,38 @@
+package arkcmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+
+	"gopherwood/ark"
+	"gopherwood/internal/platform/cliutil"
+)
+
+// table aligns columns of users' text.
+type table struct{ w *tabwriter.Writer }
+
+func newTable(w io.Writer, headings ...any) table {
+	t := table{tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)}
+	t.row(headings...)
+	return t
+}
+
+func (t table) row(values ...any) {
+	cells := make([]string, len(values))
+	for i, v := range values {
+		cells[i] = cliutil.OrDash(cliutil.Printable(fmt.Sprint(v)))
+	}
+	fmt.Fprintln(t.w, strings.Join(cells, "\t"))
+}
+
+func (t table) flush() error { return t.w.Flush() }
+
+// processCells returns the user and the program of a process, which may be nil.
+func processCells(p *ark.Process) (uid, program string) {
+	if p == nil {
+		return "", ""
+	}
+	return fmt.Sprint(p.UID), fmt.Sprintf("%s[%d]", p.Program, p.PID)
+}

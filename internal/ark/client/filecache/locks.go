@@ -1,0 +1,124 @@
+package filecache
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/metadata/namespace"
+)
+
+type lockOwner struct {
+	flock bool
+	id    uint64
+}
+
+// Lock takes a lock, or returns client.ErrLocked. Afterwards reads see all that earlier holders have written.
+func (h *Handle) Lock(ctx context.Context, l namespace.Lock) error {
+	f := h.f
+	if err := f.locking.acquire(ctx); err != nil {
+		return err
+	}
+	defer f.locking.release()
+	if f.core.Locks().Lost() {
+		return client.ErrSession
+	}
+	if l.Mode == namespace.Shared && f.core.Locks().Holds(l.Flock, l.Owner) { // it may let readers in
+		if _, err := f.sync(ctx, nil); err != nil {
+			return err
+		}
+	}
+	f.mu.Lock()
+	if f.lockers == nil {
+		f.lockers = make(map[lockOwner]*Handle)
+	}
+	f.lockers[lockOwner{l.Flock, l.Owner}] = h
+	f.mu.Unlock()
+	h.locked.Store(true)
+	return f.core.Locks().Set(ctx, l)
+}
+
+// AwaitLock waits until a lock was seen to be free. It returns context.Canceled when stop is closed.
+func (h *Handle) AwaitLock(ctx context.Context, l namespace.Lock, stop <-chan struct{}) error {
+	if l.Flock { // waiting gives up the shared lock that is being converted
+		if err := h.Unlock(ctx, l); err != nil {
+			return err
+		}
+	}
+	wait, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		_ = await(wait, stop) // either way the wait is over
+		cancel()
+	}()
+	if err := h.f.core.Locks().Await(wait, l); err != nil {
+		return cmp.Or(wait.Err(), err)
+	}
+	return nil
+}
+
+// TestLock returns another owner's lock that conflicts with l, or nil.
+func (h *Handle) TestLock(ctx context.Context, l namespace.Lock) (*namespace.Lock, error) {
+	return h.f.core.Locks().Test(ctx, l)
+}
+
+// Unlock syncs the file and then releases a range, if the owner has any lock. Both continue if ctx ends.
+func (h *Handle) Unlock(ctx context.Context, l namespace.Lock) error {
+	f := h.f
+	if !f.core.Locks().Holds(l.Flock, l.Owner) {
+		return nil
+	}
+	l.Mode = namespace.Unlocked
+	result := make(chan error, 1)
+	go func() {
+		err := f.locking.acquire(f.c.ctx)
+		if err == nil {
+			defer f.locking.release()
+			err = f.unlock(l)
+		}
+		result <- err
+	}()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// UnlockAll releases all the ranges that an owner has locked as by fcntl(2).
+func (h *Handle) UnlockAll(ctx context.Context, owner uint64) error {
+	return h.Unlock(ctx, namespace.Lock{Owner: owner, End: math.MaxInt64})
+}
+
+// unlock requires file.locking. It syncs first, so that the next holder sees all written data.
+func (f *file) unlock(l namespace.Lock) error {
+	_, err := f.sync(f.c.ctx, nil)
+	return errors.Join(err, f.core.Locks().Set(f.c.ctx, l))
+}
+
+// releaseLocks releases the locks whose owners have last used the handle: the kernel does not say when an open file
+// description that owns locks goes away.
+func (h *Handle) releaseLocks() {
+	f := h.f
+	if !h.locked.Load() || f.locking.acquire(f.c.ctx) != nil {
+		return
+	}
+	defer f.locking.release()
+	var owners []lockOwner
+	f.mu.Lock()
+	for o, by := range f.lockers {
+		if by == h {
+			owners = append(owners, o)
+			delete(f.lockers, o)
+		}
+	}
+	f.mu.Unlock()
+	for _, o := range owners {
+		if f.core.Locks().Holds(o.flock, o.id) {
+			_ = f.unlock(namespace.Lock{Flock: o.flock, Owner: o.id, End: math.MaxInt64}) // it goes on after a timeout
+		}
+	}
+}

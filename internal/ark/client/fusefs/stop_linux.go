@@ -1,0 +1,127 @@
+package fusefs
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gopherwood/internal/ark/client/filecache"
+	"gopherwood/internal/ark/metadata/namespace"
+)
+
+var errAborted = errors.New("the kernel has discarded any changes to memory maps that were not synced")
+
+// stopping is the state of a mount that writes its data back for the last time.
+type stopping struct {
+	begun atomic.Bool // files are no longer opened for writing, and those that are get no further pages
+
+	writeBacks atomic.Int64 // of mapped pages, that have begun
+	inFlight   atomic.Int64 // those that have not ended
+
+	mu   sync.Mutex
+	lost map[namespace.Inode]error // files whose mapped pages have not been accepted since it has begun
+}
+
+// beginWriteBack counts the write-back of mapped pages until end is called with its result.
+func (s *stopping) beginWriteBack(id namespace.Inode) (end func(error)) {
+	s.writeBacks.Add(1)
+	s.inFlight.Add(1)
+	return func(err error) {
+		if err != nil && s.begun.Load() {
+			s.noteLost(id, err)
+		}
+		s.inFlight.Add(-1)
+	}
+}
+
+func (s *stopping) noteLost(id namespace.Inode, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lost == nil {
+		s.lost = make(map[namespace.Inode]error)
+	}
+	s.lost[id] = err
+}
+
+// Aborted precedes Close if the kernel has ended the connection without writing back its mapped pages.
+func (fs *FS) Aborted() {
+	for _, f := range fs.m.writableFiles() {
+		fs.m.stop.noteLost(f.id, errAborted)
+	}
+}
+
+func (m *mount) writableFiles() []*openFile {
+	return slices.DeleteFunc(m.files.list(), func(f *openFile) bool { return f.state().writers == 0 })
+}
+
+// Close writes back all that is dirty, including the pages of memory maps, and refuses further writes. Its error names
+// the files that have lost data, also earlier while they were open. It gives up when ctx ends, or after
+// filecache.CloseWait without progress. Files and locks are released when the client is closed.
+func (fs *FS) Close(parent context.Context) error {
+	m := fs.m
+	m.stop.begun.Store(true)
+	ctx, cancel := m.cache.WhileClosing(parent)
+	defer cancel()
+	m.collectMappedPages(ctx)
+	lost := m.cache.Shutdown(ctx)
+	m.stop.mu.Lock()
+	defer m.stop.mu.Unlock()
+	for id, err := range m.stop.lost {
+		lost[id] = err
+	}
+	return m.cache.Explain(ctx, lost)
+}
+
+// collectMappedPages takes all modified pages from the kernel. Invalidating a page writes it back, and as no further
+// pages are read, programs can't modify it again.
+func (m *mount) collectMappedPages(ctx context.Context) {
+	writable := m.writableFiles()
+	if len(writable) == 0 {
+		return
+	}
+	for ctx.Err() == nil {
+		before := m.stop.writeBacks.Load()
+		var all errgroup.Group
+		all.SetLimit(maxBackground)
+		for _, f := range writable {
+			all.Go(func() error { return m.invalidateUntil(ctx, f.id) })
+		}
+		if all.Wait() != nil {
+			break
+		}
+		// A page stays if it was modified again during its write-back. And before Linux 6.16, the kernel does not wait
+		// for a write-back that it had already begun.
+		time.Sleep(writeBackPause)
+		if m.stop.writeBacks.Load() == before && m.stop.inFlight.Load() == 0 {
+			return
+		}
+	}
+	for _, f := range writable {
+		m.stop.noteLost(f.id, ctx.Err())
+	}
+}
+
+// invalidateUntil invalidates a file's pages, and stops waiting for that when ctx ends.
+func (m *mount) invalidateUntil(ctx context.Context, id namespace.Inode) error {
+	done := make(chan error, 1)
+	go func() { done <- m.invalidate(ctx, id, 0, 0) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// check refuses an access that could modify pages after they have been collected.
+func (s *stopping) check(writable bool) error {
+	if writable && s.begun.Load() {
+		return filecache.ErrClosed
+	}
+	return nil
+}

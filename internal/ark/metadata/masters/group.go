@@ -1,0 +1,110 @@
+package masters
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/replica"
+)
+
+// group watches the Raft group for the leader, and hands over the leadership when the failure detector suspects it.
+type group struct {
+	l       *leader
+	members map[uint16]*memberProgress // only run uses it
+	voters  []wire.MetadataServer      // guarded by the leader's mu; copied on write
+}
+
+type memberProgress struct {
+	heard    time.Time
+	target   uint64    // the commit index at caughtUp
+	caughtUp time.Time // when it had reached the target before
+}
+
+func (g *group) run(ctx context.Context) {
+	g.members = make(map[uint16]*memberProgress)
+	for l := g.l; ; {
+		voters, hosts := g.survey(l.m.r.Status()), l.m.state.activeClientHosts()
+		l.mu.Lock()
+		if l.faults.view.ClientHosts = hosts; len(voters) > 0 {
+			g.voters, l.faults.view.Followers = voters, followersOf(l.m.r.ServerID(), voters)
+		}
+		verdict := l.faults.verdict
+		successors := slices.DeleteFunc(slices.Clone(verdict.Successors), g.isLeftOut)
+		l.mu.Unlock()
+		if verdict.StepDown && len(successors) > 0 {
+			l.m.handovers.try(ctx, l.m, successors[rand.N(len(successors))], verdict.Urgent)
+		}
+		if !concurrent.Sleep(ctx, groupEvery) {
+			return
+		}
+	}
+}
+
+func (g *group) survey(s replica.Status) (voters []wire.MetadataServer) {
+	now := time.Now()
+	for _, m := range s.Members {
+		if m.Learner || !s.Leadership.Mine {
+			continue
+		}
+		p, self := g.members[m.ServerID], m.ServerID == g.l.m.r.ServerID()
+		if p == nil {
+			p = &memberProgress{heard: now}
+			g.members[m.ServerID] = p
+		}
+		if m.Active || self {
+			p.heard = now
+		}
+		if m.Match >= p.target || self {
+			p.target, p.caughtUp = s.Commit, now
+		}
+		voters = append(voters, wire.MetadataServer{
+			ID: m.ServerID, Silent: now.Sub(p.heard) > raftSilence, Behind: now.Sub(p.caughtUp) > raftLag,
+			DiskMs: m.DiskLatency.Milliseconds(),
+		})
+	}
+	return voters
+}
+
+// followersOf returns the voters that respond to a leader.
+func followersOf(leader uint16, voters []wire.MetadataServer) (ids []uint16) {
+	for _, v := range voters {
+		if v.ID != leader && !v.Silent {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}
+
+// isLeftOut reports whether a server is a voter that does not follow the log. The leader's mu is held.
+func (g *group) isLeftOut(id uint16) bool {
+	return slices.ContainsFunc(g.voters, func(v wire.MetadataServer) bool {
+		return v.ID == id && (v.Silent || v.Behind)
+	})
+}
+
+// handovers is the backoff of a server's attempts to hand over its leadership. It outlasts terms, because the next
+// leader may be no better. The goroutine of the present term uses it.
+type handovers struct {
+	last  time.Time
+	pause time.Duration
+}
+
+// try hands over the leadership unless it is too soon. If that is urgent, the pause does not grow.
+func (h *handovers) try(ctx context.Context, m *Master, to uint16, urgent bool) {
+	since := time.Since(h.last)
+	if since < h.pause && (!urgent || since < handoverPause) {
+		return
+	}
+	if h.pause = min(max(2*h.pause, handoverPause), maxHandoverPause); since > 2*h.pause+time.Minute {
+		h.pause = handoverPause
+	}
+	h.last = time.Now()
+	m.cfg.Logger.Warn("handing over the metadata leadership, because this server is unreachable or slow for others")
+	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
+	defer cancel()
+	_ = m.r.TransferLeadershipTo(ctx, to) // if it fails, the suspicion remains, and the status shows it
+}

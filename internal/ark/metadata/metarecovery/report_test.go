@@ -1,0 +1,19 @@
+package metarecovery
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/replica"
+)
+
+func TestRestoreNamesArk(t *testing.T) {
+	machine := fmt.Sprintf("%T", (*masters.State)(nil))
+	text := recovery.DescribeRestore(recovery.Options{}, &recovery.Summary{BackupInfo: replica.BackupInfo{Machine: machine}})
+	if !strings.Contains(text, "Ark") || strings.Contains(text, machine) || strings.Contains(text, "database") {
+		t.Error(text)
+	}
+}

@@ -1,0 +1,95 @@
+package metarecovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/cluster/machine"
+	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/replica"
+)
+
+// Service describes Ark's metadata service.
+func Service() recovery.Service {
+	return recovery.Service{Database: database.DirName, Recover: recoverWithDatabase}
+}
+
+// recoverWithDatabase is replica.Recover for a metadata server, whose state is in a database beside its log. The new
+// directory gets a copy of that.
+func recoverWithDatabase(o *recovery.Options, best replica.Survivor, c replica.RestoreConfig, _ *recovery.Report) error {
+	if best.Machine != machine.Ark || !best.Durable {
+		return recovery.ErrOtherService
+	}
+	from := best.Dir
+	check := c
+	check.DryRun = true
+	if err := replica.Recover(from, check, nil); err != nil {
+		return err
+	}
+	c.LeftBehind, check.LeftBehind = nil, nil // that has been reported
+	fsys, source, target := o.Disk(), databaseOf(o, from), filepath.Join(c.Dir, database.DirName)
+	if c.Dir != "" && database.HasRecords(fsys, target) { // it may be the last copy
+		return fmt.Errorf("%s already holds a database; move it aside first, or specify another directory", target)
+	}
+	survivor, err := replica.Survey(from, check)
+	if err != nil || survivor.Running { // its files change
+		return err
+	}
+	cfg := database.Config{FS: fsys, Dir: source, Logger: c.Logger, ReadOnly: true}
+	if !database.HasRecords(fsys, source) { // the log may be complete
+		cfg.FS, cfg.ReadOnly = vfs.NewMem(0), false
+	}
+	state := masters.NewState(cfg)
+	defer state.Close() // nothing was written to it
+	switch err := replica.Recover(from, check, state); {
+	case errors.Is(err, replica.ErrDatabaseMismatch) && len(c.Skip) == 0:
+		c.Name = cmp.Or(c.Name, survivor.Name)
+		return seedFrom(state, from, c)
+	case err != nil || c.DryRun:
+		return err
+	}
+	err = database.Copy(fsys, source, target)
+	if err == nil {
+		err = replica.Recover(from, c, nil)
+	}
+	if err != nil { // the copy would be in the way of the next attempt
+		return errors.Join(err, database.Remove(fsys, target))
+	}
+	return nil
+}
+
+// databaseOf returns the database of a survivor, which is a data directory or a log directory in one.
+func databaseOf(o *recovery.Options, survivor string) string {
+	if _, err := raftlog.Owner(o.Disk(), survivor, o.LogDirs...); err == nil {
+		return filepath.Join(survivor, "..", database.DirName)
+	}
+	return filepath.Join(survivor, database.DirName)
+}
+
+// seedFrom builds the new directory from a survivor's database alone.
+func seedFrom(state *masters.State, from string, c replica.RestoreConfig) error {
+	switch {
+	case !state.HasFileSystem():
+		return fmt.Errorf("the database of %s is missing or incomplete: use another survivor, or restore a backup", from)
+	case !c.AllowDataLoss:
+		return fmt.Errorf("%w: the log of %s does not continue its database. To proceed with the database alone, add --allow-data-loss", replica.ErrDataLoss, from)
+	case c.DryRun:
+		return nil
+	}
+	return replica.Seed(c, func(w io.Writer) error {
+		view, err := state.View()
+		if err != nil {
+			return err
+		}
+		defer view.Close()
+		_, err = view.WriteTo(w)
+		return err
+	})
+}

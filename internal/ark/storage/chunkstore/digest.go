@@ -1,0 +1,38 @@
+package chunkstore
+
+import (
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
+	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/codec"
+	"gopherwood/internal/ark/common/topology"
+)
+
+// The keys of row.Committed, item.Record, chain.Record.Version and item.Lost.
+const committedKey, recordKey, versionKey, lostKey = 3, 1, 1, 5
+
+// Digest returns the digest of up to limit committed chunks of a target, and where to continue; see chain.Host. Servers
+// compare it, so the hash is part of their protocol. It may wait for the disk.
+func (d *Disk) Digest(t topology.TargetID, from, to chain.ChunkID, limit int) (digest chain.Digest, next chain.ChunkID) {
+	var b []byte
+	v, lost := new(chain.Version), new(bool)
+	for f := range d.table.scan(rowsTable, chunksOf(t, from, to)) {
+		if *v, *lost = (chain.Version{}), false; f.live == nil {
+			d.table.db.Fail(codec.DecodeField(f.value, v, committedKey, recordKey, versionKey))
+			d.table.db.Fail(codec.DecodeField(f.value, lost, committedKey, lostKey))
+		} else if i := f.live.Committed; i != nil {
+			*v, *lost = i.Record.Version, i.Lost
+		}
+		if *v == (chain.Version{}) {
+			continue
+		}
+		if limit--; limit < 0 {
+			return digest, f.key.chunk
+		}
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(b[:0], f.key.chunk...), v.Chain), v.Seq)
+		digest.Sum, digest.Lost = digest.Sum+xxhash.Sum64(b), digest.Lost || *lost
+	}
+	return digest, ""
+}

@@ -1,3 +1,0 @@
-// Package cluster is the command cluster: membership, backups, recovery and diagnosis, over the admin ports of any
-// service that embeds package replica.
-package cluster

@@ -1,0 +1,192 @@
+package adminserver
+
+import (
+	"maps"
+	"net"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gopherwood/internal/platform/member"
+	"gopherwood/replica"
+)
+
+// The commands that tell of the ensemble's members.
+
+func (o *Operator) putLeader(c *call) {
+	if len(o.limits.Members) == 0 {
+		c.fail(0, "server is not initialized") // what ZooKeeper says when it is alone
+		return
+	}
+	a := o.srv.Account()
+	leader := a.Members[uint64(a.Leader)] // none for -1
+	c.put("is_leader", a.Leader == int64(o.limits.ID))
+	c.put("leader_id", max(0, a.Leader))
+	c.put("leader_ip", bareHost(&leader))
+}
+
+// bareHost is a member's host as its address has it, an IPv6 address in brackets.
+func bareHost(l *member.Line) string {
+	if l.Host == "" {
+		return ""
+	}
+	addr := l.PeerAddr()
+	return addr[:strings.LastIndexByte(addr, ':')]
+}
+
+func (o *Operator) putVoters(c *call) {
+	view := map[uint64]any{}
+	for id, m := range o.srv.Account().Members {
+		if m.Observer {
+			continue
+		}
+		view[id] = map[string]any{"server_addresses": []string{m.PeerAddr()}, "election_addresses": []string{bareHost(&m) + ":" + strconv.Itoa(m.ElectionPort())},
+			"client_address": m.ClientListen(), "learner_type": "participant"}
+	}
+	c.put("current_config", view)
+}
+
+// putObservers lists the learners that follow this server, which only a leader has: what ZooKeeper tells of its
+// connections to them is 0 where there is no such thing.
+func (o *Operator) putObservers(c *call) {
+	infos := []*object{}
+	var st replica.Status
+	if rep := o.srv.Replica(); rep != nil {
+		st = rep.Status()
+	}
+	a := o.srv.Account()
+	members := a.Members
+	for _, m := range st.Members {
+		if a.Mode != "leader" || !m.Learner || !m.Connected {
+			continue
+		}
+		addr := ""
+		if l, ok := members[member.Number(m.ServerID)]; ok {
+			addr = l.PeerAddr()
+		}
+		info := &object{}
+		info.put("remote_socket_address", addr)
+		info.put("sid", member.Number(m.ServerID))
+		info.put("established", established(a.Stats.Followers.Since(m.ServerID)))
+		info.put("queued_packets", 0)
+		info.put("queued_packets_size", 0)
+		info.put("packets_received", 0)
+		info.put("packets_sent", 0)
+		info.put("requests", 0)
+		info.put("last_zxid", -1)
+		infos = append(infos, info)
+	}
+	c.put("synced_observers", syncedObservers(&st))
+	c.put("observers", infos)
+}
+
+// established is a time in ms since 1970, or null if it is not known.
+func established(at time.Time) any {
+	if at.IsZero() {
+		return nil
+	}
+	return at.UnixMilli()
+}
+
+// putZabState: there is no Zab here. Its phases have counterparts all the same: a server looks for a leader, catches up
+// with it, or serves.
+func (o *Operator) putZabState(c *call) {
+	a := o.srv.Account()
+	self, ok := a.Members[o.limits.ID]
+	if !ok {
+		c.put("voting", false)
+		c.put("zabstate", "")
+		return
+	}
+	rep := o.srv.Replica()
+	c.put("myid", o.limits.ID)
+	c.put("is_leader", a.Mode == "leader")
+	c.put("quorum_address", multiAddress(self.Host, self.PeerPort))
+	c.put("election_address", multiAddress(self.Host, self.ElectionPort()))
+	c.put("client_address", a.ClientAddr)
+	c.put("voting", rep != nil && rep.Status().Role != "learner")
+	c.put("last_zxid", hex(a.Zxid))
+	c.put("zab_epoch", a.Zxid>>32)
+	c.put("zab_counter", a.Zxid&(1<<32-1))
+	state := "broadcast"
+	switch {
+	case a.Leader < 0:
+		state = "election"
+	case !o.srv.IsServing():
+		state = "synchronization"
+	}
+	c.put("zabstate", state)
+}
+
+// multiAddress is one address as ZooKeeper shows its MultipleAddresses.
+func multiAddress(host string, port int) *object {
+	addr := net.JoinHostPort(host, strconv.Itoa(port))
+	o := &object{}
+	o.put("empty", false)
+	o.put("all_addresses", []string{addr})
+	o.put("wildcard_addresses", []string{net.JoinHostPort("0.0.0.0", strconv.Itoa(port))})
+	o.put("all_ports", []int{port})
+	o.put("all_host_strings", []string{host})
+	o.put("reachable_address", addr)
+	o.put("all_reachable_addresses", []string{addr})
+	o.put("all_reachable_addresses_or_all", []string{addr})
+	o.put("reachable_or_one", addr)
+	o.put("one", addr)
+	return o
+}
+
+// putProperties are what a Java program would find in its system properties and is true here.
+func (o *Operator) putProperties(c *call) {
+	all := map[string]string{
+		"file.separator": string(os.PathSeparator), "path.separator": string(os.PathListSeparator), "line.separator": "\n",
+		"os.name": runtime.GOOS, "os.arch": runtime.GOARCH, "os.version": osVersion(), "go.version": runtime.Version(),
+	}
+	for _, e := range o.environment() {
+		if strings.HasPrefix(e[0], "user.") {
+			all[e[0]] = e[1]
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		c.put(key, all[key])
+	}
+}
+
+// voters counts the members with a vote.
+func voters(st *replica.Status) (n int) {
+	for _, m := range st.Members {
+		if !m.Learner {
+			n++
+		}
+	}
+	return n
+}
+
+// syncedLag is how many entries a follower may be behind and still count as synced.
+const syncedLag = 1000
+
+// syncedObservers counts the learners that keep up, as far as this server knows.
+func syncedObservers(st *replica.Status) (n int) {
+	for _, m := range st.Members {
+		if m.Learner && m.Active && m.Match+syncedLag >= st.Commit {
+			n++
+		}
+	}
+	return n
+}
+
+// followers counts the other members that are connected, and those of them that vote and keep up.
+func followers(st *replica.Status) (known, synced int) {
+	for _, m := range st.Members {
+		if m.RaftID == st.RaftID || !m.Connected {
+			continue
+		}
+		known++
+		if !m.Learner && m.Active && m.Match+syncedLag >= st.Commit {
+			synced++
+		}
+	}
+	return known, synced
+}

@@ -1,0 +1,129 @@
+package adminserver
+
+import (
+	"math"
+	"net/http"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/replica"
+)
+
+// metricsHandler is /metrics: the server's figures, the process's and the runtime's.
+func (o *Operator) metricsHandler() http.Handler {
+	r := prometheus.NewRegistry()
+	r.MustRegister(collector{o})
+	if !o.cfg.NoRuntimeStats {
+		r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	}
+	return promhttp.HandlerFor(r, promhttp.HandlerOpts{Registry: r})
+}
+
+// collector shows monitor's figures to Prometheus, under the names that ZooKeeper's own provider gives them, so that
+// dashboards keep working. It makes them when it is asked; nothing is counted twice.
+type collector struct {
+	o *Operator
+}
+
+// quantiles of the latency summaries, as ZooKeeper has them.
+var quantiles = []float64{0.5, 0.9, 0.99}
+
+// Describe sends nothing: the set of figures depends on the server's role, which makes this an unchecked collector.
+func (c collector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	a := c.o.srv.Account()
+	for _, m := range c.o.samples(a) {
+		collectSample(ch, &m)
+	}
+	sequenceReport{c.o.srv}.collect(ch, c.o.Gate.Policy())
+	if rep, ok := c.o.srv.Replica().(*replica.Replica); ok {
+		collectCertificates(ch, rep.Certificates())
+	}
+	if a.Stages != nil {
+		collectLatencies(ch, a)
+	}
+	one := func(name, help string, n int64) {
+		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.CounterValue, float64(n))
+	}
+	one("slow_requests", "Requests at least as slow as --slow-request.", a.SlowRequests)
+	var total int64
+	for _, op := range a.Operations {
+		total += op.Count
+		one("op_count_"+op.Name, "Requests of the operation "+op.Name+".", op.Count)
+	}
+	one("op_count_total", "Requests of all operations.", total)
+}
+
+// collectSample shows a figure: a summary with the quantiles that ZooKeeper's Prometheus provider has, one with keys
+// with a label. Texts are left out.
+func collectSample(ch chan<- prometheus.Metric, m *sample) {
+	kind := prometheus.GaugeValue
+	if m.kind == counter {
+		kind = prometheus.CounterValue
+	}
+	desc, byKey := prometheus.NewDesc(m.name, m.help, nil, nil), prometheus.NewDesc(m.name, m.help, []string{"key"}, nil)
+	switch v := m.value.(type) {
+	case metrics.Summary:
+		ch <- prometheus.MustNewConstSummary(desc, uint64(v.Count), v.Sum, quantilesOf(&v))
+	case metrics.ByKey[metrics.Summary]:
+		v.Each(func(key string, s metrics.Summary) {
+			ch <- prometheus.MustNewConstSummary(byKey, uint64(s.Count), s.Sum, quantilesOf(&s), label(key))
+		})
+	case metrics.Keyed:
+		v.Each(func(key string, value int64) {
+			ch <- prometheus.MustNewConstMetric(byKey, kind, float64(value), label(key))
+		})
+	case int:
+		ch <- prometheus.MustNewConstMetric(desc, kind, float64(v))
+	case int64:
+		ch <- prometheus.MustNewConstMetric(desc, kind, float64(v))
+	case float64:
+		ch <- prometheus.MustNewConstMetric(desc, kind, v)
+	}
+}
+
+// label is a key as Prometheus takes it.
+func label(key string) string { return strings.ToValidUTF8(key, "\uFFFD") }
+
+// quantilesOf are the quantiles that ZooKeeper shows of a summary, NaN if there was no value.
+func quantilesOf(v *metrics.Summary) map[float64]float64 {
+	shown := quantiles
+	if v.Basic {
+		shown = quantiles[:1]
+	}
+	all := make(map[float64]float64, len(shown))
+	for _, q := range shown {
+		if all[q] = math.NaN(); v.Quantile != nil {
+			all[q] = v.Quantile(q)
+		}
+	}
+	return all
+}
+
+// histogramBounds are the upper ends of the histograms' buckets, in seconds: four to a decade.
+var histogramBounds = []float64{50e-6, 100e-6, 250e-6, 500e-6, 1e-3, 2.5e-3, 5e-3, 10e-3, 25e-3, 50e-3, 100e-3, 250e-3, 500e-3, 1, 2.5, 5, 10}
+
+// collectLatencies shows how long operations and the stages of writes take.
+func collectLatencies(ch chan<- prometheus.Metric, a *server.Account) {
+	histogram := func(l *metrics.Latency, desc *prometheus.Desc, label string) {
+		n, upTo := l.Cumulative(histogramBounds)
+		ch <- prometheus.MustNewConstHistogram(desc, n, l.Sum().Seconds(), upTo, label)
+	}
+	ops := prometheus.NewDesc("op_latency_seconds", "Request latency, by operation.", []string{"op"}, nil)
+	for _, op := range a.Operations {
+		if op.Latency != nil && op.Latency.Count() > 0 {
+			histogram(op.Latency, ops, op.Name)
+		}
+	}
+	stages := prometheus.NewDesc("stage_seconds", "Time that a local client's write spends in each stage; the stages add up to its latency.", []string{"stage"}, nil)
+	for i := range a.Stages {
+		histogram(&a.Stages[i], stages, metrics.Stage(i).String())
+	}
+}

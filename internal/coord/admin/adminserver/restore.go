@@ -1,0 +1,252 @@
+package adminserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"time"
+
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/replica"
+	"gopherwood/zk"
+)
+
+// The admin port's restore: a snapshot that somebody sends becomes the state of the whole ensemble. It is read to its
+// end and tried before anything is proposed; then its bytes go through the log in pieces, and one more command makes
+// them the state everywhere (internal/coord/state/tree/stage.go). ZooKeeper's own restore replaces the state of one server, and has
+// to be run on every server in turn with nobody writing.
+
+// restore answers restore with what ZooKeeper does: the last zxid, or a status and why nothing was changed.
+func (o *Operator) restore(c *call) {
+	switch {
+	case o.cfg.NoRestore:
+		c.fail(http.StatusServiceUnavailable, "the command is disabled by admin.restore.enabled")
+		return
+	case c.request.ContentLength == 0:
+		c.fail(http.StatusBadRequest, "the request contains no snapshot; send one produced by the snapshot command")
+		return
+	case !o.restores.enter(o.cfg.Interval):
+		o.restsLimited.Add(1)
+		c.fail(http.StatusTooManyRequests, "one restore per "+o.cfg.Interval.String()+" (admin.rateLimiterIntervalInMS), one at a time")
+		return
+	}
+	defer o.restores.leave()
+	began := time.Now()
+	zxid, err := o.restoreFrom(c)
+	if err != nil {
+		o.restoreErrors.Add(1)
+		status := http.StatusInternalServerError
+		if e, ok := errors.AsType[*restoreError](err); ok {
+			status = e.status
+		}
+		o.cfg.Log.Warn("a restore over the admin port failed", "client", c.request.RemoteAddr, "error", err)
+		c.fail(status, err.Error())
+		return
+	}
+	o.restoreTimes.Add(1, time.Since(began))
+	o.cfg.Log.Warn("the state of the ensemble was replaced over the admin port", "client", c.request.RemoteAddr, "zxid", hex(zxid))
+	c.put("last_zxid", hex(zxid))
+}
+
+// restoreError is why a restore failed, with a status of its own.
+type restoreError struct {
+	status int
+	text   string
+}
+
+// Error implements error.
+func (e *restoreError) Error() string { return e.text }
+
+// restoreFrom is restore up to its answer.
+func (o *Operator) restoreFrom(c *call) (zxid int64, err error) {
+	f, err := os.CreateTemp("", "gopherwood-restore-*")
+	if err != nil {
+		return 0, fmt.Errorf("no space for the snapshot: %w; nothing was changed", err)
+	}
+	defer f.Close()
+	if err := os.Remove(f.Name()); err != nil { // it goes with this process, however that ends
+		return 0, fmt.Errorf("no space for the snapshot: %w; nothing was changed", err)
+	}
+	size, err := c.receive(f)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("the snapshot upload is incomplete: %w; nothing was changed", err)
+	case size > tree.MaxStagedBytes:
+		return 0, &restoreError{http.StatusRequestEntityTooLarge, fmt.Sprintf("the snapshot has more than %d bytes; nothing was changed", int64(tree.MaxStagedBytes))}
+	}
+	if o.srv.Memory().Admit(restoreMemoryFactor*size) != nil {
+		return 0, &restoreError{http.StatusRequestEntityTooLarge, "the snapshot does not fit into the servers' memory limit beside the present data; raise the limit, or use gopherwood cluster restore; nothing was changed"}
+	}
+	if err := trySnapshot(f); err != nil {
+		return 0, err
+	}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return 0, err
+	}
+	return stageAndRestore(c.request.Context(), o.srv.Replica(), f, size)
+}
+
+// trySnapshot says what is wrong with a snapshot, for whoever has sent it.
+func trySnapshot(f io.ReadSeeker) error {
+	magic := make([]byte, 4)
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	if _, err := io.ReadFull(f, magic); err == nil && string(magic) == "ZKSN" {
+		return errors.New("this is a ZooKeeper snapshot, which a running server cannot restore: stop the ensemble, and pass ZooKeeper's dataDir to gopherwood migrate import; nothing was changed")
+	}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	if _, err := tree.CheckSnapshot(server.TreeOptions, f); err != nil {
+		return fmt.Errorf("this is not a complete Gopherwood snapshot: %w; nothing was changed", err)
+	}
+	return nil
+}
+
+// receive writes the request's body to w, up to a byte more than may be staged, for as long as it comes. The request
+// has no other deadline from then on.
+func (c *call) receive(w io.Writer) (size int64, err error) {
+	rc := http.NewResponseController(c.writer)
+	// Errors are those of a writer that has no deadlines, as in tests.
+	_ = rc.SetWriteDeadline(time.Time{})
+	defer func() { _ = rc.SetReadDeadline(time.Time{}) }()
+	return io.Copy(w, io.LimitReader(readerFunc(func(p []byte) (int, error) {
+		_ = rc.SetReadDeadline(time.Now().Add(restoreStall))
+		return c.request.Body.Read(p)
+	}), tree.MaxStagedBytes+1))
+}
+
+// readerFunc is an io.Reader.
+type readerFunc func(p []byte) (int, error)
+
+// Read implements io.Reader.
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+// stageAndRestore sends size bytes through the log and makes them the state.
+func stageAndRestore(ctx context.Context, rep server.Replicator, r io.Reader, size int64) (zxid int64, err error) {
+	st := stager{rep: rep, id: rand.Uint64() | 1, done: make(chan stagerDone, stagesInFlight)}
+	defer func() {
+		if err != nil { // what is staged would be given up in time, too
+			_ = rep.TryPropose((&tree.Command{Kind: tree.KindUnstage, Stage: st.id}).Append(nil), nil)
+		}
+	}()
+	buf := make([]byte, stageBytes)
+	for at := int64(0); at < size; {
+		n, err := io.ReadFull(r, buf[:min(size-at, stageBytes)])
+		if err == nil {
+			err = st.propose(ctx, &tree.Command{Kind: tree.KindStage, Stage: st.id, Offset: uint64(at), Data: buf[:n]})
+		}
+		if err != nil {
+			return 0, fmt.Errorf("%w; nothing was changed", err)
+		}
+		at += int64(n)
+	}
+	for st.inFlight > 0 {
+		if err := st.wait(ctx); err != nil {
+			return 0, fmt.Errorf("%w; nothing was changed", err)
+		}
+	}
+	if err := st.propose(ctx, &tree.Command{Kind: tree.KindRestore, Stage: st.id, Offset: uint64(size)}); err != nil {
+		return 0, fmt.Errorf("%w; nothing was changed", err)
+	}
+	if err := st.wait(ctx); errors.Is(err, errStaging) {
+		return 0, fmt.Errorf("%w; nothing was changed", err)
+	} else if err != nil {
+		return 0, &restoreError{http.StatusServiceUnavailable, err.Error() + "; it is unknown whether the state was replaced: check before retrying"}
+	}
+	return st.zxid, nil
+}
+
+// stager proposes the commands of one restore, a few at a time.
+type stager struct {
+	rep      server.Replicator
+	id       uint64
+	inFlight int
+	done     chan stagerDone // has room for all in flight
+	zxid     int64           // of the last one
+}
+
+// stagerDone is an outcome.
+type stagerDone struct {
+	code zk.Code
+	zxid int64
+	err  error
+}
+
+// Done implements replica.Waiter.
+func (st *stager) Done(result any, err error) {
+	d := stagerDone{err: err}
+	if err == nil {
+		r := result.(*tree.Result) // lasts until the next Apply
+		d.code, d.zxid = r.Code, r.Zxid
+	}
+	st.done <- d
+}
+
+var _ replica.Waiter = (*stager)(nil)
+
+// errStaging is a command of a restore that was refused.
+var errStaging = errors.New("the restore was refused")
+
+// propose waits until there is room for one more, and proposes it. The server's other commands have the same room, so
+// it does not wait inside Propose, which knows no end.
+func (st *stager) propose(ctx context.Context, cmd *tree.Command) error {
+	for st.inFlight == stagesInFlight {
+		if err := st.wait(ctx); err != nil {
+			return err
+		}
+	}
+	b := cmd.Append(nil)
+	for began := time.Now(); ; {
+		err := st.rep.TryPropose(b, st)
+		if err == nil {
+			st.inFlight++
+			return nil
+		}
+		if !errors.Is(err, replica.ErrBusy) {
+			return err
+		}
+		if time.Since(began) > restoreStall {
+			return errRestoreStalled
+		}
+		if !concurrent.Sleep(ctx, stageRetry) {
+			return errRestoreLeft
+		}
+	}
+}
+
+var (
+	errRestoreStalled = &restoreError{http.StatusServiceUnavailable, "the ensemble accepts no writes: no quorum, or no leader"}
+	errRestoreLeft    = &restoreError{http.StatusServiceUnavailable, "the client disconnected"}
+)
+
+// wait takes one outcome.
+func (st *stager) wait(ctx context.Context) error {
+	t := time.NewTimer(restoreStall)
+	defer t.Stop()
+	select {
+	case d := <-st.done:
+		st.inFlight--
+		st.zxid = d.zxid
+		switch {
+		case d.err != nil:
+			return d.err
+		case d.code == zk.ErrMarshalling:
+			return fmt.Errorf("%w: the members can't read it as a snapshot", errStaging)
+		case d.code != zk.OK:
+			return fmt.Errorf("%w: another restore has started in the meantime", errStaging)
+		}
+		return nil
+	case <-t.C:
+		return errRestoreStalled
+	case <-ctx.Done():
+		return errRestoreLeft
+	}
+}

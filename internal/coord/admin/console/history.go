@@ -1,0 +1,109 @@
+package console
+
+import (
+	"net/url"
+	"time"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/zk"
+)
+
+// historyView is the changes of a znode, newest first.
+type historyView struct {
+	Path     string
+	Above    []string
+	Disabled bool
+	Exists   bool   // as far as the visitor may know
+	Scope    string // a key of scopes, or "" for the znode alone
+	Entries  []historyEntry
+	Changes  int // in Entries
+	Withheld int
+	Older    string // link; "": there is nothing older
+	Newest   string // link; "": this is the first page
+	Reached  int64  // the zxid back to which the history was examined
+}
+
+// historyEntry is a transaction, or a break.
+type historyEntry struct {
+	Break *breakView
+
+	Zxid    int64
+	At      time.Time
+	Author  authorView
+	Changes []changeView
+	More    int // changes that are not shown
+}
+
+// scopes are the tabs of the page.
+var scopes = map[string]change.Scope{"children": change.ScopeChildren, "subtree": change.ScopeSubtree}
+
+func (c *Console) history(v *visit) (any, error) {
+	path, err := v.path()
+	if err != nil {
+		return nil, err
+	}
+	view := &historyView{Path: path, Above: crumbs(path), Disabled: !c.hasHistory(), Exists: c.exists(v, path)}
+	if view.Disabled {
+		return view, nil
+	}
+	l := lookback{c: c, v: v, filter: change.Filter{Path: path}}
+	here := url.Values{"path": {path}}
+	if scope, ok := scopes[v.query.Get("scope")]; ok {
+		l.filter.Scope, view.Scope = scope, v.query.Get("scope")
+		here.Set("scope", view.Scope)
+	}
+	if v.query.Has("until") {
+		view.Newest = "history?" + here.Encode()
+	}
+	room := diffBytesShown
+	l.take = func(t *change.Transaction) bool {
+		view.add(t, &room)
+		return view.Changes < changesShown && room > 0
+	}
+	l.cross = func(b breakView) { view.Entries = append(view.Entries, historyEntry{Break: &b}) }
+	if err := l.run(); err != nil {
+		return nil, err
+	}
+	view.Withheld, view.Older, view.Reached = l.withheld, l.older("history", here), l.cursor
+	return view, nil
+}
+
+// add shows a transaction, with its changes in their order. room is what is left of the page's bytes.
+func (view *historyView) add(t *change.Transaction, room *int) {
+	e := historyEntry{Zxid: t.Zxid, At: time.UnixMilli(t.TimeMs), Author: authorView{t.Author, causes[t.Cause]}}
+	for i := 0; i < min(len(t.Changes), changesShown) && *room > 0; i++ {
+		shown := changeOf(&t.Changes[i])
+		if view.Scope != "" {
+			shown.Path = t.Changes[i].Path
+		}
+		e.Changes, *room = append(e.Changes, shown), *room-shown.size()
+	}
+	e.More = len(t.Changes) - len(e.Changes)
+	view.Entries, view.Changes = append(view.Entries, e), view.Changes+len(e.Changes)
+}
+
+// exists reports whether the visitor can read a znode now.
+func (c *Console) exists(v *visit, path string) (readable bool) {
+	c.Server.Read(func(t *tree.Tree) { readable = t.Permits(path, zk.PermRead, v.auth) })
+	return readable
+}
+
+// historyReach says how far back this server's history is complete.
+func (c *Console) historyReach() string {
+	if !c.hasHistory() {
+		return "off"
+	}
+	s, err := c.History.Status()
+	if err != nil || len(s.Intervals) == 0 {
+		return "–"
+	}
+	newest := s.Intervals[len(s.Intervals)-1]
+	if newest.FromMs == 0 && !newest.Reset {
+		return "complete"
+	}
+	return ago(time.UnixMilli(newest.FromMs))
+}
+
+// historyLink leads to a znode's history.
+func historyLink(path string) string { return "history?path=" + url.QueryEscape(path) }

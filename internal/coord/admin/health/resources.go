@@ -1,0 +1,56 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"gopherwood/internal/cluster/doctor"
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/shellword"
+)
+
+// checkResources reports the limits that a server is near. Those of memory concern the ensemble, and are reported once.
+func checkResources(r *doctor.Report, res adminserver.Resources, server uint16) {
+	checkMemory(r, res)
+	const raise = "look for a client that leaks connections (/commands/cons on the admin port lists them), or raise "
+	switch c := res.Connections; {
+	case c.Max == 0:
+	case c.Open >= int64(c.Max):
+		r.Add("error", server, raise+"maxCnxns and the limit of open files", "its client port is full: it has %d connections, and refuses more", c.Open)
+	case c.Full:
+		r.Add("warning", server, raise+"maxCnxns and the limit of open files", "its client port was full in the last minute, at %d connections", c.Max)
+	case c.Open*100 >= int64(c.Max)*maxHealthyConnectionPercent:
+		r.Add("warning", server, raise+"maxCnxns and the limit of open files", "its client port is nearly full: %d of %d connections", c.Open, c.Max)
+	}
+	if c := res.Connections; c.Crowded != "" {
+		r.Add("warning", server, raise+"maxClientCnxns", "it has refused connections from %s in the last minute, at the limit of %d for an address", strings.Map(doctor.Printable, c.Crowded), c.MaxPerIP)
+	}
+	if res.UnusedLogDir != "" {
+		r.Add("warning", server, fmt.Sprintf("stop it, run gopherwood cluster move-log --data-dir %s --to %s, and start it again; or remove dataLogDir",
+			shellword.Quote(res.DataDir), shellword.Quote(res.UnusedLogDir)), "its Raft log is still in dataDir, not in dataLogDir")
+	}
+}
+
+func checkMemory(r *doctor.Report, res adminserver.Resources) {
+	const remedy = "delete znodes (gopherwood du shows where the data is), or raise the memory limit"
+	const heapRemedy = "raise its memory limit; look for slow snapshots, and for clients with very many watches"
+	add := func(level, do, what string, args ...any) {
+		if !slices.ContainsFunc(r.Findings, func(f doctor.Finding) bool { return f.Do == do && f.Level == level }) {
+			r.Add(level, 0, do, what, args...)
+		}
+	}
+	switch m := res.Memory; {
+	case m.Short != 0 && m.Data < m.DataLimit:
+		add("error", heapRemedy,
+			"server %d is near its memory limit with %d MiB of znodes, so writes that add data or rewrite large values are refused", member.Number(m.Short), m.Data>>20)
+	case m.IsFull():
+		add("error", remedy, "the znodes take %d MiB, and the memory limit of server %d allows %d MiB, so writes that add data are refused", m.Data>>20, member.Number(m.Lowest), m.DataLimit>>20)
+	case m.High != 0 && !m.IsDataHigh():
+		add("warning", heapRemedy, "server %d is approaching its memory limit with %d MiB of znodes",
+			member.Number(m.High), m.Data>>20)
+	case m.IsHigh():
+		add("warning", remedy, "the znodes take %d MiB; at %d MiB, the memory limit of server %d will refuse writes that add data", m.Data>>20, m.DataLimit>>20, member.Number(m.Lowest))
+	}
+}

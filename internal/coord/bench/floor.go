@@ -1,0 +1,348 @@
+package bench
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/sock"
+	"gopherwood/internal/platform/vfs"
+	"gopherwood/zk"
+)
+
+const (
+	echoBytes   = 150     // about what a set of 100 B takes on the wire
+	appendBytes = 4 << 10 // the smallest write of a log
+	appendFile  = 4 << 20 // written from front to back, again and again
+	floorRounds = 10      // the measurements take turns, so that a slow spell hits them all
+	floorSet    = 100     // bytes
+)
+
+// FloorConfig says what Floor is to measure.
+type FloorConfig struct {
+	Dir      string        // where to append; on the filesystem that the servers use
+	Duration time.Duration // of each measurement, default 3 s
+	Servers  []string      // for one client's writes beside it; empty leaves them out
+	// EchoCommand starts a program that calls ServeEcho: a server in a process of its own, as real ones are. Given a directory as one argument more, it
+	// has to append there.
+	EchoCommand []string
+}
+
+// FloorResult is what Floor measured.
+type FloorResult struct {
+	Echo    Latency // round trip to a process that sends back what it gets, over loopback TCP
+	Append  Latency // a write of 4 KiB into a zero-filled file, durable when it returns
+	Direct  bool    // the append went past the page cache (O_DIRECT|O_DSYNC); otherwise a write and an fdatasync
+	Both    Latency // round trip to a process that makes such an append before it answers, and does nothing else
+	Write   Latency // one client's set of 100 B, with nothing else going on; zero without servers
+	Dir     string
+	Servers []string
+}
+
+// Sum is the median round trip plus the median append. Both together may take longer: a disk, or the host of a virtual machine, falls asleep between
+// two appends that do not follow at once.
+func (r *FloorResult) Sum() time.Duration { return r.Echo.P50 + r.Append.P50 }
+
+// Ratio is the median write in terms of the median of Both.
+func (r *FloorResult) Ratio() float64 { return float64(r.Write.P50) / float64(r.Both.P50) }
+
+// SumRatio is the median write in terms of Sum.
+func (r *FloorResult) SumRatio() float64 { return float64(r.Write.P50) / float64(r.Sum()) }
+
+// Floor measures what the machine itself takes for a round trip and for a durable write, and one client's writes at a server.
+func Floor(ctx context.Context, cfg FloorConfig) (*FloorResult, error) {
+	if cfg.Duration == 0 {
+		cfg.Duration = 3 * time.Second
+	}
+	a, err := openAppender(cfg.Dir)
+	if err != nil {
+		return nil, err
+	}
+	defer a.close()
+	e, err := startEcho(ctx, cfg.EchoCommand)
+	if err != nil {
+		return nil, err
+	}
+	defer e.stop()
+	both, err := startEcho(ctx, append(slices.Clone(cfg.EchoCommand), cfg.Dir))
+	if err != nil {
+		return nil, err
+	}
+	defer both.stop()
+	probes := []*probe{newProbe(e.roundTrip), newProbe(a.append), newProbe(both.roundTrip)}
+	if len(cfg.Servers) > 0 {
+		s, err := startSetter(ctx, cfg.Servers[0])
+		if err != nil {
+			return nil, err
+		}
+		defer s.close()
+		probes = append(probes, newProbe(s.set))
+	}
+	for range floorRounds {
+		for _, p := range probes {
+			if err := p.run(ctx, cfg.Duration/floorRounds); err != nil {
+				return nil, err
+			}
+		}
+	}
+	res := &FloorResult{
+		Echo: latencyOf(probes[0].hist), Append: latencyOf(probes[1].hist), Both: latencyOf(probes[2].hist),
+		Direct: a.direct, Dir: cfg.Dir, Servers: cfg.Servers,
+	}
+	if len(probes) > 3 {
+		res.Write = latencyOf(probes[3].hist)
+	}
+	return res, nil
+}
+
+// probe measures one thing over and over.
+type probe struct {
+	once func() error
+	hist *hdrhistogram.Histogram
+}
+
+func newProbe(once func() error) *probe {
+	return &probe{once: once, hist: hdrhistogram.New(1, int64(maxLatency), latencyDigits)}
+}
+
+func (p *probe) run(ctx context.Context, d time.Duration) error {
+	for end := time.Now().Add(d); ; {
+		start := time.Now()
+		if start.After(end) {
+			return nil
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := p.once(); err != nil {
+			return err
+		}
+		_ = p.hist.RecordValue(min(int64(time.Since(start)), int64(maxLatency)))
+	}
+}
+
+// echo is the other process and a connection to it.
+type echo struct {
+	server *child
+	nc     net.Conn
+	buf    []byte
+}
+
+func startEcho(ctx context.Context, command []string) (*echo, error) {
+	server, err := startChild(command)
+	if err != nil {
+		return nil, fmt.Errorf("bench: echo server: %w", err)
+	}
+	nc, err := new(net.Dialer).DialContext(ctx, "tcp", server.addr)
+	if err != nil {
+		server.stop()
+		return nil, fmt.Errorf("bench: echo server: %w", err)
+	}
+	return &echo{server: server, nc: nc, buf: make([]byte, echoBytes)}, nil
+}
+
+func (e *echo) roundTrip() error {
+	if _, err := e.nc.Write(e.buf); err != nil {
+		return err
+	}
+	_, err := io.ReadFull(e.nc, e.buf)
+	return err
+}
+
+func (e *echo) stop() {
+	_ = e.nc.Close()
+	e.server.stop()
+}
+
+// ServeEcho is the echo server's main: it prints its address to out and sends back what it gets, to one client at a time, until in ends. With a dir it first
+// makes an append there that is durable: no server that keeps what it is told can do less.
+func ServeEcho(in io.Reader, out io.Writer, dir string) error {
+	before := func() error { return nil }
+	if dir != "" {
+		a, err := openAppender(dir)
+		if err != nil {
+			return err
+		}
+		defer a.close()
+		before = a.append
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	go func() {
+		_, _ = io.Copy(io.Discard, in)
+		_ = l.Close()
+	}()
+	if _, err := fmt.Fprintln(out, l.Addr()); err != nil {
+		return err
+	}
+	for {
+		nc, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := echoTo(nc, before); err != nil {
+			return err
+		}
+	}
+}
+
+// echoTo serves one client until it hangs up. Its error is before's.
+func echoTo(nc net.Conn, before func() error) error {
+	nc = sock.Wrap(nc) // as cheap as the servers have it
+	defer nc.Close()
+	buf := make([]byte, 4<<10)
+	for {
+		n, err := nc.Read(buf)
+		if err != nil {
+			return nil
+		}
+		if err := before(); err != nil {
+			return err
+		}
+		if _, err := nc.Write(buf[:n]); err != nil {
+			return nil
+		}
+	}
+}
+
+// appender writes 4 KiB after 4 KiB as a log does.
+type appender struct {
+	f      vfs.File
+	name   string
+	direct bool
+	buf    []byte
+	off    int64
+}
+
+func openAppender(dir string) (*appender, error) {
+	fs := vfs.OS()
+	a := &appender{name: filepath.Join(dir, fmt.Sprintf("gopherwood-bench-%d.tmp", os.Getpid()))}
+	var err error
+	if a.f, a.direct, err = fs.OpenLog(a.name, true); err != nil {
+		return nil, fmt.Errorf("bench: append in %s: %w", dir, err)
+	}
+	zeros := vfs.AlignedBuffer(1 << 20)
+	for off := int64(0); off < appendFile; off += int64(len(zeros)) {
+		if _, err = a.f.WriteAt(zeros, off); err != nil {
+			break
+		}
+	}
+	if err == nil {
+		err = a.f.Sync()
+	}
+	if err != nil {
+		a.close()
+		return nil, fmt.Errorf("bench: append in %s: %w", dir, err)
+	}
+	a.buf = vfs.AlignedBuffer(appendBytes)
+	return a, nil
+}
+
+func (a *appender) append() error {
+	a.buf[0]++ // never what is there already
+	if _, err := a.f.WriteAt(a.buf, a.off); err != nil {
+		return err
+	}
+	a.off = (a.off + appendBytes) % appendFile
+	if a.direct {
+		return nil
+	}
+	return a.f.Sync()
+}
+
+func (a *appender) close() {
+	_ = a.f.Close()
+	_ = vfs.OS().Remove(a.name)
+}
+
+// setter is one client alone.
+type setter struct {
+	c    *conn
+	path string
+	req  wire.SetDataRequest
+}
+
+func startSetter(ctx context.Context, server string) (*setter, error) {
+	c, err := dial(ctx, server, minBufferBytes)
+	if err != nil {
+		return nil, err
+	}
+	s := &setter{c: c, path: fmt.Sprintf("/gopherwood-bench-floor-%d", os.Getpid())}
+	s.req = wire.SetDataRequest{Path: s.path, Data: make([]byte, floorSet), Version: -1}
+	code, _, err := c.call(zk.OpCreate, &wire.CreateRequest{Path: s.path, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral})
+	if err == nil {
+		err = code.Err()
+	}
+	if err != nil {
+		c.abort()
+		return nil, fmt.Errorf("bench: create %s: %w", s.path, err)
+	}
+	return s, nil
+}
+
+func (s *setter) set() error {
+	code, _, err := s.c.call(zk.OpSetData, &s.req)
+	if err == nil {
+		err = code.Err()
+	}
+	return err
+}
+
+func (s *setter) close() { _ = s.c.close() }
+
+// WriteText prints the result for people.
+func (r *FloorResult) WriteText(w io.Writer) error {
+	var b strings.Builder
+	how := "O_DIRECT|O_DSYNC"
+	if !r.Direct {
+		how = "write and fdatasync"
+	}
+	line := func(what string, l Latency) {
+		fmt.Fprintf(&b, "%-58s %9s   (p99 %s)\n", what, ms(l.P50), ms(l.P99))
+	}
+	line(fmt.Sprintf("loopback round trip, echo of %d B", echoBytes), r.Echo)
+	line(fmt.Sprintf("append of 4 KiB, %s, in %s", how, r.Dir), r.Append)
+	fmt.Fprintf(&b, "%-58s %9s\n", "the sum of these two", ms(r.Sum()))
+	line("a minimal server that only appends and responds", r.Both)
+	if len(r.Servers) > 0 {
+		line(fmt.Sprintf("one client's set of %d B at %s", floorSet, r.Servers[0]), r.Write)
+		fmt.Fprintf(&b, "%-58s %8.2f×   (%.2f× the sum)\n", "times that server's", r.Ratio(), r.SumRatio())
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// MarshalJSON puts units into the names.
+func (r *FloorResult) MarshalJSON() ([]byte, error) {
+	out := struct {
+		Echo   jsonLatency  `json:"echoMicros"`
+		Append jsonLatency  `json:"appendMicros"`
+		Direct bool         `json:"direct"`
+		Sum    float64      `json:"sumMicros"`
+		Both   jsonLatency  `json:"bothMicros"`
+		Write  *jsonLatency `json:"writeMicros,omitempty"`
+		Ratio  float64      `json:"timesBoth,omitempty"`
+		OfSum  float64      `json:"timesSum,omitempty"`
+	}{Echo: jsonLatencyOf(r.Echo), Append: jsonLatencyOf(r.Append), Direct: r.Direct, Sum: float64(r.Sum().Nanoseconds()) / 1e3, Both: jsonLatencyOf(r.Both)}
+	if len(r.Servers) > 0 {
+		l := jsonLatencyOf(r.Write)
+		out.Write, out.Ratio, out.OfSum = &l, r.Ratio(), r.SumRatio()
+	}
+	return json.Marshal(out)
+}

@@ -1,0 +1,168 @@
+package entrypoint
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/platform/member"
+)
+
+// line is a line of a zoo.cfg, and the variable that it comes from, for errors.
+type line struct {
+	variable, key, value string
+	raw                  bool // the value is in the file's own format already
+}
+
+// lines are a zoo.cfg in the making.
+type lines []line
+
+// set adds a key, or replaces its value.
+func (l *lines) set(variable, key, value string) {
+	l.put(line{variable: variable, key: key, value: value})
+}
+
+func (l *lines) put(s line) {
+	if i := slices.IndexFunc(*l, func(other line) bool { return other.key == s.key }); i >= 0 {
+		(*l)[i] = s
+		return
+	}
+	*l = append(*l, s)
+}
+
+// escaped is a value in the properties format, where a backslash escapes.
+func escaped(value string) string {
+	return strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`).Replace(value)
+}
+
+// text is the file. Each setting has exactly one line, so that an error's line leads back to its variable.
+func (l lines) text() string {
+	var b strings.Builder
+	for _, s := range l {
+		value := s.value
+		if !s.raw {
+			value = escaped(value)
+		}
+		fmt.Fprintf(&b, "%s=%s\n", s.key, value)
+	}
+	return b.String()
+}
+
+// writeConfig makes the file for the server with the number id if all of it is right, and no variable of another image
+// contradicts it. Otherwise the error names the variable.
+func (c *call) writeConfig(file, id string, l lines, others []foreign) error {
+	draft := file + ".new"
+	if err := os.WriteFile(draft, []byte(l.text()), 0o640); err != nil {
+		return cannotWrite(filepath.Dir(file), "or mount a "+filepath.Base(file)+" at "+file, err)
+	}
+	config, err := l.load(draft)
+	if err == nil {
+		err = c.checkForeign(others, outcome{id, l, config})
+	}
+	if err == nil {
+		err = l.checkListed(config, id)
+	}
+	if err != nil {
+		_ = os.Remove(draft)
+		return err
+	}
+	return os.Rename(draft, file)
+}
+
+// load reads the draft as the server will.
+func (l lines) load(draft string) (*zoocfg.Config, error) {
+	config, err := zoocfg.Load(draft)
+	if wrong, ok := errors.AsType[*zoocfg.Error](err); ok && wrong.File == draft {
+		if wrong.Line > 0 {
+			return nil, fmt.Errorf("%s: %s", l[wrong.Line-1].variable, wrong.Text)
+		}
+		return nil, errors.New(wrong.Text)
+	}
+	return config, err
+}
+
+// checkListed refuses a list of servers without this one.
+func (l lines) checkListed(config *zoocfg.Config, id string) error {
+	var all []string
+	for _, s := range config.Servers {
+		all = append(all, strconv.FormatUint(s.ID, 10))
+	}
+	if len(all) == 0 || slices.Contains(all, id) {
+		return nil
+	}
+	variable := "dynamicConfigFile"
+	if i := slices.IndexFunc(l, func(s line) bool { return strings.HasPrefix(s.key, "server.") }); i >= 0 {
+		variable = l[i].variable
+	}
+	return fmt.Errorf("this is server %s, and %s has only %s; correct it, or the server ID", id, variable, strings.Join(all, ", "))
+}
+
+// isLoneOfficialServer says whether a list is a single server in the official image's format. The other images run
+// standalone with one server, whatever its format.
+func isLoneOfficialServer(servers []string) bool {
+	return len(servers) == 1 && strings.HasPrefix(servers[0], "server.") && strings.Contains(servers[0], "=")
+}
+
+// cannotWrite says why a folder can't be written to, and what helps; alternative may add another way.
+func cannotWrite(dir, alternative string, err error) error {
+	if alternative != "" {
+		alternative = ", " + alternative
+	}
+	switch {
+	case errors.Is(err, syscall.EROFS):
+		return fmt.Errorf("%s is read-only; mount a volume there that can be written to%s", dir, alternative)
+	case errors.Is(err, fs.ErrPermission):
+		owner := ""
+		if info, statErr := os.Stat(dir); statErr == nil {
+			if s, ok := info.Sys().(*syscall.Stat_t); ok {
+				owner = fmt.Sprintf(" It belongs to user %d: start the container as that one, or", s.Uid)
+			}
+		}
+		return fmt.Errorf("user %d may not write to %s.%s give the directory to user %d (chown)%s", os.Getuid(), dir, owner, os.Getuid(), alternative)
+	case errors.Is(err, syscall.ENOSPC):
+		return fmt.Errorf("the disk of %s is full; free space", dir)
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%s is missing; mount a volume there%s", dir, alternative)
+	}
+	return err
+}
+
+// identity is a server's number: that of the file myid if it is there, else what the variable says.
+func (c *call) identity(dataDir, variable, fallback string) (id string, isNew bool, err error) {
+	told := c.getenv(variable)
+	if _, ok := member.ParseNumber(told); told != "" && !ok {
+		return "", false, fmt.Errorf("%s=%s is not a server ID; give one from 0 to %d", variable, told, member.MaxNumber)
+	}
+	file := filepath.Join(dataDir, "myid")
+	text, err := os.ReadFile(file)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		if told == "" {
+			told = fallback
+		}
+		return told, true, nil
+	case err != nil:
+		return "", false, fmt.Errorf("%s can't be read: %w", file, err)
+	}
+	id, _, _ = strings.Cut(strings.TrimSpace(string(text)), "\n")
+	id = strings.TrimSpace(id)
+	if told != "" && told != id {
+		c.say("%s says that this is server %s, and %s=%s; the file takes precedence", file, id, variable, told)
+	}
+	return id, false, nil
+}
+
+// writeIdentity writes myid, and so finds out whether the data can be written.
+func writeIdentity(dataDir, id string) error {
+	if err := os.WriteFile(filepath.Join(dataDir, "myid"), []byte(id+"\n"), 0o644); err != nil {
+		return cannotWrite(dataDir, "", err)
+	}
+	return nil
+}

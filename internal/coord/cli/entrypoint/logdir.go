@@ -1,0 +1,63 @@
+package entrypoint
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"gopherwood/internal/coord/zoocfg"
+)
+
+// The Raft log is the only copy of the latest writes, so it goes to a log directory only if that outlives the container. An
+// anonymous volume does not, and the engine makes one for each VOLUME of an image that nobody has mounted.
+
+// wantsLogDir reports whether a generated configuration names dir as its dataLogDir: to use it, or because gopherwood migrate
+// import will find ZooKeeper's log there.
+func (c *call) wantsLogDir(dir string) bool {
+	info, err := os.Stat(filepath.Join(dir, "version-2"))
+	return dir != "" && (err == nil && info.IsDir() || c.isDurable(dir))
+}
+
+// logDirFlags keeps the server from using a dataLogDir that nobody has mounted.
+func (c *call) logDirFlags(config *zoocfg.Config) []string {
+	if dir := config.DataLogDir; dir != "" && !c.isDurable(dir) && c.mountOf(dir).point != c.mountOf(config.DataDir).point {
+		c.say("dataLogDir=%s is not a mounted volume, so the Raft log stays in %s; mount a named volume or a directory there to use it", dir, config.DataDir)
+		return []string{"--data-log-dir="}
+	}
+	return nil
+}
+
+// mount is a line of /proc/self/mountinfo.
+type mount struct{ root, point, kind string }
+
+// disposable matches the sources of anonymous volumes, which have a 64-digit ID, and of Kubernetes' emptyDir.
+var disposable = regexp.MustCompile(`/[0-9a-f]{64}(/|$)|/kubernetes\.io~empty-dir/`)
+
+func (c *call) isDurable(dir string) bool {
+	m := c.mountOf(dir)
+	return len(m.point) > 1 && m.kind != "tmpfs" && m.kind != "ramfs" && !disposable.MatchString(m.root)
+}
+
+// mountOf is the mount that holds dir, or would.
+func (c *call) mountOf(dir string) (found mount) {
+	dir, _ = filepath.Abs(dir) // "" is on no mount
+	if target, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = target
+	}
+	text, _ := os.ReadFile(c.root + "/proc/self/mountinfo") // without it nothing is known to be mounted
+	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+	for line := range strings.Lines(string(text)) {
+		before, after, _ := strings.Cut(line, " - ")
+		fields := strings.Fields(before)
+		if len(fields) < 5 {
+			continue
+		}
+		m := mount{root: fields[3], point: unescape.Replace(fields[4])}
+		m.kind, _, _ = strings.Cut(after, " ")
+		if strings.HasPrefix(dir+"/", strings.TrimSuffix(m.point, "/")+"/") && len(m.point) >= len(found.point) {
+			found = m
+		}
+	}
+	return found
+}

@@ -1,0 +1,147 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/client/recipe"
+	"gopherwood/internal/platform/cliutil"
+)
+
+// electFlags are those of elect.
+type electFlags struct {
+	holder
+	as      string
+	who     bool
+	observe bool
+}
+
+func newElectCmd() *cobra.Command {
+	f := &electFlags{}
+	cmd := &cobra.Command{
+		Use:   "elect PATH --as VALUE -- COMMAND [ARGUMENT…]",
+		Short: "Run a command as the winner of a leader election",
+		Long: `Run a command as the winner of a leader election.
+
+One candidate at a time runs its command. The next takes over when that command exits or its machine fails.
+VALUE is published to observers, for example the leader's address. --who prints the current leader's value;
+--observe prints a line for each new leader, and an empty line while there is none.
+
+The command is supervised, and gets a fencing token in GOPHERWOOD_TOKEN, as with "gopherwood lock".
+
+` + namesHelp + `
+
+
+` + childCodesHelp + `
+With --who, 3 means that there is no leader.`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if f.who || f.observe {
+				return cliutil.UsageArgs(cobra.ExactArgs(1))(cmd, args)
+			}
+			return childArgs(1)(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
+	}
+	f.flags(cmd)
+	cmd.Flags().StringVar(&f.as, "as", ownName(), "value to publish while leading")
+	cmd.Flags().Lookup("as").DefValue = "the host name"
+	cmd.Flags().BoolVar(&f.who, "who", false, "print the current leader's value")
+	cmd.Flags().BoolVar(&f.observe, "observe", false, "print the leader's value on every change, until Ctrl-C")
+	return cmd
+}
+
+// ownName is what people know this machine by.
+func ownName() string {
+	name, err := os.Hostname()
+	if err != nil {
+		return strconv.Itoa(os.Getpid())
+	}
+	return name
+}
+
+// errNobody is the outcome of --who without a leader.
+var errNobody = &cliutil.CodeError{Err: errors.New("there is no leader"), Code: cliutil.ExitNoNode}
+
+func (f *electFlags) run(cmd *cobra.Command, args []string) error {
+	switch {
+	case f.who:
+		return f.with(cmd, func(ctx context.Context, c *client.Client) error {
+			l, err := (&recipe.Election{Client: c, Path: args[0]}).Leader(ctx)
+			if err == nil && l.Token == 0 {
+				return errNobody
+			}
+			if err != nil {
+				return err
+			}
+			return f.print(cmd.OutOrStdout(), l)
+		})
+	case f.observe:
+		return f.follow(cmd, args[0])
+	}
+	return f.holder.run(cmd, args, "the leadership of", candidate(args[0], []byte(f.as)))
+}
+
+func candidate(path string, value []byte) contender {
+	return func(ctx context.Context, c *client.Client, names recipe.Names, patient bool) (*recipe.Held, error) {
+		e := &recipe.Election{Client: c, Path: path, Names: names}
+		if patient {
+			return e.Campaign(ctx, value)
+		}
+		return e.Try(ctx, value)
+	}
+}
+
+func (f *electFlags) print(w io.Writer, l recipe.Leader) error {
+	v := struct {
+		jsonData
+		Token int64 `json:"token"`
+	}{jsonDataOf(l.Value), l.Token}
+	return cliutil.EmitData(w, f.json, v, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "%s\n", l.Value)
+		return err
+	})
+}
+
+// follow prints each leader, with one session after the other, until it is told to stop.
+func (f *electFlags) follow(cmd *cobra.Command, path string) error {
+	ctx, cancel := cliutil.Until(cmd.Context())
+	defer cancel()
+	last := int64(-1)
+	for {
+		first, done := context.WithTimeout(ctx, f.timeout)
+		q := f.inquire(first)
+		c, err := f.connect(first, client.Options{})
+		err = q.explain(err)
+		done()
+		if err != nil {
+			if ctx.Err() != nil {
+				return nil
+			}
+			return err
+		}
+		for l, failed := range (&recipe.Election{Client: c, Path: path}).Observe(ctx) {
+			if err = failed; err == nil && l.Token != last {
+				last = l.Token
+				err = f.print(cmd.OutOrStdout(), l)
+			}
+			if err != nil {
+				break
+			}
+		}
+		gone := c.Err() != nil
+		leave(ctx, c)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if !gone {
+			return err
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package shell
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/internal/coord/cli/flags"
+	"gopherwood/internal/coord/cli/historyview"
+	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/platform/cliutil"
+)
+
+func newHistoryCmd() *cobra.Command {
+	h := &historyShell{Shell: &Shell{}}
+	var since, after flags.Point
+	var recursive, follow, cursors bool
+	cmd := h.command("history PATH", "Show who changed or deleted a znode, and when",
+		`Lists the changes oldest first; the znode need not exist. After a deletion it prints the undo command that reverses
+it. Values need READ and authors need ADMIN, both then and now.
+
+--follow then waits for more. It prints each change once and in order, also across a failover, and with --json one
+transaction per line. To resume, pass the last zxid to --after. With --cursors that zxid stays recent on a quiet subtree.
+
+`+momentHelp, cobra.ExactArgs(1), func(args []string) (viewAction, error) {
+			q := historyview.Query{Path: args[0], Recursive: recursive, After: since.Moment}
+			if cursors {
+				q.Heartbeat = cursorInterval
+			}
+			switch {
+			case cursors && !(follow && h.json):
+				return nil, cliutil.Usagef("--cursors needs --follow and --json")
+			case h.stale && follow:
+				return nil, cliutil.Usagef("--allow-stale and --follow exclude each other")
+			case after.Moment == nil:
+			case since.Moment != nil:
+				return nil, cliutil.Usagef("--since and --after exclude each other")
+			case after.Moment.IsTime:
+				return nil, cliutil.Usagef("--after takes a zxid; use --since for a time")
+			default:
+				q.After = after.Moment
+			}
+			return func(ctx context.Context, v *historyview.View) error {
+				if follow {
+					return v.Follow(ctx, q)
+				}
+				return v.List(ctx, q)
+			}, checkPath(q.Path)
+		})
+	f := cmd.Flags()
+	f.BoolVarP(&recursive, "recursive", "R", false, "include all descendants")
+	f.Var(&since, "since", "show only changes after this time (default: all that is available)")
+	f.Var(&after, "after", "show only changes after this zxid")
+	f.BoolVarP(&follow, "follow", "f", false, "keep printing changes until Ctrl-C")
+	f.BoolVar(&cursors, "cursors", false, "with --follow --json, also print the position as a transaction without changes while only other znodes change")
+	f.BoolVar(&h.stale, "allow-stale", false, "work without a quorum, from the servers in --admin; the latest changes may be missing")
+	cmd.AddCommand(newHistoryStatusCmd(), newHistoryPurgeCmd())
+	return cmd
+}
+
+func newHistoryStatusCmd() *cobra.Command {
+	h := &historyShell{Shell: &Shell{}, thorough: true}
+	return h.command("status", "Show how much history each server has",
+		"A server with several lines has gaps between them. Commands take what one server lacks from another.",
+		cobra.NoArgs, func([]string) (viewAction, error) {
+			return func(ctx context.Context, v *historyview.View) error { return v.Status(ctx) }, nil
+		})
+}
+
+func newHistoryPurgeCmd() *cobra.Command {
+	h := &historyShell{Shell: &Shell{}, thorough: true}
+	var before flags.Point
+	cmd := h.command("purge --before TIME", "Delete old history on all servers",
+		`Deletes the history of the whole tree before a time, such as now, 7d or "2026-01-02 14:30". It needs the same right as
+"cluster add", and fails if it misses a server. The Raft log and snapshots keep their values until "cluster snapshot
+--purge", and backups and archives until you delete them.`,
+		cobra.NoArgs, func([]string) (viewAction, error) {
+			if before.Moment == nil || !before.Moment.IsTime {
+				return nil, cliutil.Usagef("purge needs --before with a time, such as 7d or now, and takes no zxid")
+			}
+			if time.Until(before.Moment.Time) > historywire.ClockSlack {
+				return nil, cliutil.Usagef("nothing was purged: --before is in the future; use now for all history")
+			}
+			return func(ctx context.Context, v *historyview.View) error { return v.Purge(ctx, *before.Moment, h.dryRun) }, nil
+		})
+	cmd.Flags().Var(&before, "before", "delete the history before this time")
+	cliutil.DryRunVar(cmd.Flags(), &h.dryRun, "show the time and the servers")
+	return cmd
+}
+
+func newDiffCmd() *cobra.Command {
+	h := &historyShell{Shell: &Shell{}}
+	var from, to flags.Point
+	cmd := h.command("diff PATH --from POINT", "Show how a subtree differs between two points in history",
+		"Lists the znodes that were created, deleted or changed, with a unified diff of each value.\n\n"+momentHelp,
+		cobra.ExactArgs(1), func(args []string) (viewAction, error) {
+			if from.Moment == nil {
+				return nil, cliutil.Usagef("diff needs --from with a zxid or a time, such as 10m")
+			}
+			return func(ctx context.Context, v *historyview.View) error {
+				return v.Diff(ctx, args[0], *from.Moment, to.Moment)
+			}, checkPath(args[0])
+		})
+	cmd.Flags().Var(&from, "from", "the earlier zxid or time")
+	cmd.Flags().Var(&to, "to", "the later zxid or time (default: now)")
+	return cmd
+}

@@ -1,0 +1,185 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/client/recipe"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/logqueue"
+	"gopherwood/internal/platform/watchdog"
+)
+
+// holder runs a command while it holds something.
+type holder struct {
+	Shell
+	wait    patience
+	session time.Duration
+	names   string
+}
+
+func (h *holder) flags(cmd *cobra.Command) {
+	h.Shell.flags(cmd)
+	f := cmd.Flags()
+	f.VarP(waitFlag{&h.wait, true}, "within", "w", "give up after this duration or number of seconds, like flock -w; 0 does not wait")
+	f.Var(waitFlag{&h.wait, false}, "wait", "like --within, but 0 waits forever")
+	f.BoolVarP(&h.wait.none, "no-wait", "n", false, "exit with 124 instead of waiting")
+	cliutil.DurationVar(f, &h.session, "session", cliutil.DefaultTimeout,
+		"session timeout: the longest that others wait if this machine fails")
+	f.StringVar(&h.names, "names", "", "znode naming scheme: curator, kazoo, or a single recipe (default: match the existing znodes)")
+	cliutil.AtLeast(f, "within", time.Duration(0))
+	cliutil.AtLeast(f, "wait", time.Duration(0))
+	cliutil.Range(f, "session", 0, cliutil.MaxSessionTimeout)
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return ownError(cliutil.UsageError{Err: err}) })
+}
+
+func newLockCmd() *cobra.Command {
+	h := &holder{}
+	cmd := &cobra.Command{
+		Use:   "lock PATH -- COMMAND [ARGUMENT…]",
+		Short: "Run a command while holding a distributed lock",
+		Long: `Run a command while holding a distributed lock.
+
+Acquires the lock, runs the command, and releases the lock when it exits. Signals are forwarded to the
+command and all its descendants, including daemons. They are stopped when the command exits. If the ensemble
+is unreachable, or gopherwood is killed or suspended, they are stopped before another client can acquire the
+lock.
+
+` + namesHelp + `
+
+
+GOPHERWOOD_TOKEN holds a fencing token, which increases with each holder. The protected resource should reject
+tokens lower than the highest it has seen.
+
+
+` + childCodesHelp,
+		Args: childArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return h.run(cmd, args, "the lock", lockContender(args[0]))
+		},
+	}
+	h.flags(cmd)
+	return cmd
+}
+
+// contender takes a lock or an office. Unless it is patient, it fails with recipe.ErrHeld instead of waiting.
+type contender func(ctx context.Context, c *client.Client, names recipe.Names, patient bool) (*recipe.Held, error)
+
+func lockContender(path string) contender {
+	return func(ctx context.Context, c *client.Client, names recipe.Names, patient bool) (*recipe.Held, error) {
+		l := &recipe.Lock{Client: c, Path: path, Names: names, Data: []byte(ownName())}
+		if patient {
+			return l.Acquire(ctx)
+		}
+		return l.Try(ctx)
+	}
+}
+
+// childArgs wants so many arguments, and a command behind "--".
+func childArgs(n int) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if dash := cmd.ArgsLenAtDash(); dash != n || len(args) == n {
+			return ownError(cliutil.Usagef("usage: %s", cmd.UseLine()))
+		}
+		return checkOwnPath(args[0])
+	}
+}
+
+func checkOwnPath(path string) error { return ownError(checkPath(path)) }
+
+// run waits for what hold waits for, and runs the command behind the path while it lasts.
+func (h *holder) run(cmd *cobra.Command, args []string, what string, hold contender) error {
+	logqueue.Protect()
+	signals, stop := catchSignals()
+	defer stop()
+	ctx, cancel := context.WithCancel(cmd.Context())
+	defer cancel()
+	type got struct {
+		c    *client.Client
+		held *recipe.Held
+		err  error
+	}
+	ready := make(chan got, 1)
+	go func() {
+		var g got
+		g.c, g.held, g.err = h.acquire(ctx, hold)
+		ready <- g
+	}()
+	var g got
+	select {
+	case g = <-ready:
+	case s := <-signals:
+		cancel()
+		if g = <-ready; g.held != nil {
+			g.err = g.held.Release()
+		}
+		if g.c != nil {
+			leave(ctx, g.c)
+		}
+		return signalled(s)
+	}
+	if g.c != nil {
+		defer g.c.Close()
+	}
+	switch {
+	case errors.Is(g.err, recipe.ErrHeld):
+		return &cliutil.CodeError{Err: fmt.Errorf("another client holds %s %s", what, args[0]), Code: exitLate}
+	case errors.Is(g.err, context.DeadlineExceeded) && g.c != nil:
+		return &cliutil.CodeError{Err: fmt.Errorf("timed out waiting for %s %s after %v", what, args[0], h.wait.limit), Code: exitLate}
+	case g.err != nil:
+		return ownError(g.err)
+	}
+	return runHolding(cmd, args[1:], what+" "+args[0], g.c, g.held, signals)
+}
+
+// runHolding runs a command for as long as something is held, and then releases that.
+func runHolding(cmd *cobra.Command, command []string, what string, c *client.Client, held *recipe.Held, signals <-chan os.Signal) error {
+	job := child{
+		args: command, env: []string{"GOPHERWOOD_TOKEN=" + strconv.FormatInt(held.Token, 10)}, out: cmd.OutOrStdout(), err: cmd.ErrOrStderr(),
+		grace: c.SessionTimeout() / 6, // of the third that is left when the context ends
+		lease: c.AliveFor,
+	}
+	err := job.run(held.Context(), signals)
+	if cause := whyLost(held, err); cause != nil {
+		err = &cliutil.CodeError{Err: fmt.Errorf("%s is lost, so the command was stopped: %w", what, cause), Code: ExitOwn}
+	}
+	if left := held.Release(); left != nil {
+		fmt.Fprintln(logqueue.For(cmd.ErrOrStderr()), "gopherwood: "+cliutil.Explain(left))
+	}
+	return err
+}
+
+// whyLost is why a command with this outcome lost what it ran under; nil if it did not.
+func whyLost(held *recipe.Held, outcome error) error {
+	switch {
+	case held.Context().Err() != nil:
+		return context.Cause(held.Context())
+	case errors.Is(outcome, watchdog.ErrExpired):
+		return client.ErrInDoubt
+	}
+	return nil
+}
+
+// acquire connects, and waits for what is to be held.
+func (h *holder) acquire(ctx context.Context, hold contender) (*client.Client, *recipe.Held, error) {
+	names, err := parseNames(h.names)
+	if err != nil {
+		return nil, nil, err
+	}
+	first, cancel := context.WithTimeout(ctx, h.timeout)
+	defer cancel()
+	q := h.inquire(first)
+	c, err := h.connect(first, client.Options{SessionTimeout: h.session})
+	if err != nil {
+		return nil, nil, q.explain(err)
+	}
+	held, err := h.wait.contend(ctx, func(ctx context.Context, patient bool) (*recipe.Held, error) { return hold(ctx, c, names, patient) })
+	return c, held, err
+}

@@ -1,0 +1,361 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/zk"
+)
+
+// A quota on /a/b is two nodes, as ZooKeeper's shell makes them (Quotas):
+//
+//	/zookeeper/quota/a/b/zookeeper_limits    what the client allows
+//	/zookeeper/quota/a/b/zookeeper_stats     what the server counts
+const (
+	quotaRoot   = "/zookeeper/quota"
+	QuotaLimits = "zookeeper_limits"
+	QuotaStats  = "zookeeper_stats"
+)
+
+// The names of the figures in both nodes (StatsTrack).
+const (
+	softCount = "count"
+	softBytes = "bytes"
+	hardCount = "countHardLimit"
+	hardBytes = "byteHardLimit"
+)
+
+// QuotaFigures is the text of one of a quota's nodes. A name that is not in it is -1: no limit.
+type QuotaFigures map[string]int64
+
+func (f QuotaFigures) get(name string) int64 {
+	if n, ok := f[name]; ok {
+		return n
+	}
+	return -1
+}
+
+// readQuota reads "count=3,bytes=-1=;byteHardLimit=-1;countHardLimit=7"; unknown names are kept.
+func readQuota(text string) (QuotaFigures, error) {
+	f := QuotaFigures{}
+	for pair := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ';' }) {
+		name, value, _ := strings.Cut(pair, "=")
+		value, _, _ = strings.Cut(value, "=")
+		if value == "" {
+			value = "-1"
+		}
+		n, err := strconv.ParseInt(value, 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("%q is not a quota as ZooKeeper writes it", text)
+		}
+		f[name] = n
+	}
+	return f, nil
+}
+
+// String is the text in the order that ZooKeeper's older clients need, with the "=" behind the second figure that makes
+// them pass over those that they don't know.
+func (f QuotaFigures) String() string {
+	s := fmt.Sprintf("%s=%d,%s=%d", softCount, f.get(softCount), softBytes, f.get(softBytes))
+	separator := "=;"
+	for _, name := range slices.Sorted(maps.Keys(f)) {
+		if name != softCount && name != softBytes {
+			s += fmt.Sprintf("%s%s=%d", separator, name, f[name])
+			separator = ";"
+		}
+	}
+	return s
+}
+
+// quotaFlags are the limits that a command names, with the flags of ZooKeeper's shell.
+type quotaFlags struct{ limits [4]int64 }
+
+var QuotaLimitFlags = [4]struct{ name, Short, Figure, set, remove string }{
+	{"nodes", "n", softCount, "soft limit on znodes, including PATH itself; exceeding it logs a warning", "remove the soft limit on znodes"},
+	{"bytes", "b", softBytes, "soft limit on bytes of data", "remove the soft limit on bytes"},
+	{"hard-nodes", "N", hardCount, "hard limit on znodes; writes beyond it fail", "remove the hard limit on znodes"},
+	{"hard-bytes", "B", hardBytes, "hard limit on bytes of data", "remove the hard limit on bytes"},
+}
+
+func newQuotaCmd() *cobra.Command {
+	parent := &cobra.Command{
+		Use:   "quota",
+		Short: "Manage quotas on the znodes and bytes of a subtree",
+		Long: `Manage quotas on the znodes and bytes of a subtree.
+
+These are ZooKeeper's quotas: setquota, listquota and delquota in zkCli.sh operate on the same ones.`,
+	}
+	parent.AddCommand(newQuotaListCmd(), newQuotaSetCmd(), newQuotaDeleteCmd())
+	return parent
+}
+
+// QuotaNode is where the quota of a path is.
+func QuotaNode(path string) string {
+	if path == zk.Root {
+		return quotaRoot
+	}
+	return quotaRoot + path
+}
+
+// FiguresOf reads one of a quota's nodes.
+func FiguresOf(ctx context.Context, c *client.Client, path, name string) (QuotaFigures, int32, error) {
+	data, stat, err := c.Get(ctx, zk.Join(QuotaNode(path), name))
+	if errors.Is(err, zk.ErrNoNode) {
+		return nil, 0, fmt.Errorf("%s has no quota: %w", path, zk.ErrNoNode)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	f, err := readQuota(string(data))
+	return f, stat.Version, err
+}
+
+// quota is one as --json prints it; -1 is no limit.
+type quota struct {
+	Path      string `json:"path"`
+	Nodes     int64  `json:"nodes"`
+	Bytes     int64  `json:"bytes"`
+	SoftNodes int64  `json:"softNodes"`
+	HardNodes int64  `json:"hardNodes"`
+	SoftBytes int64  `json:"softBytes"`
+	HardBytes int64  `json:"hardBytes"`
+}
+
+func newQuotaListCmd() *cobra.Command {
+	s := &Shell{}
+	return s.command("list [PATH]", "List quotas and their usage",
+		"Without PATH, all quotas are listed.", cobra.MaximumNArgs(1),
+		func(cmd *cobra.Command, args []string) (action, error) {
+			if err := s.noChroot(); err != nil {
+				return nil, err
+			}
+			if len(args) > 0 {
+				if err := checkPath(args[0]); err != nil {
+					return nil, err
+				}
+			}
+			return func(ctx context.Context, c *client.Client) error {
+				paths, failed := args, error(nil)
+				if len(args) == 0 {
+					paths, failed = quotaPaths(ctx, c)
+					failed = Partly(failed)
+				}
+				all := []quota{}
+				for _, path := range paths {
+					q, err := readQuotaOf(ctx, c, cmd.ErrOrStderr(), path)
+					if err != nil { // the others are listed all the same
+						failed = errors.Join(failed, err)
+						continue
+					}
+					all = append(all, q)
+				}
+				if failed != nil && len(all) == 0 {
+					return failed
+				}
+				return errors.Join(s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeQuotas(w, all) }), failed)
+			}, nil
+		})
+}
+
+func readQuotaOf(ctx context.Context, c *client.Client, errs io.Writer, path string) (quota, error) {
+	limits, _, err := FiguresOf(ctx, c, path, QuotaLimits)
+	if err != nil {
+		return quota{}, err
+	}
+	used, _, err := FiguresOf(ctx, c, path, QuotaStats)
+	if err != nil && !errors.Is(err, zk.ErrNoNode) { // a client may have made the limits alone
+		return quota{}, err
+	}
+	warnUnenforced(ctx, c, errs, path, limits)
+	return quota{
+		Path: path, Nodes: used.get(softCount), Bytes: used.get(softBytes),
+		SoftNodes: limits.get(softCount), HardNodes: limits.get(hardCount), SoftBytes: limits.get(softBytes), HardBytes: limits.get(hardBytes),
+	}, nil
+}
+
+// noChroot refuses a chroot: the quotas of all paths are outside of it.
+func (s *Shell) noChroot() error {
+	if _, chroot, err := client.ParseServers(s.Server); err == nil && chroot != "" {
+		return cliutil.Usagef("quotas are stored outside the chroot %s; remove it from --server and prefix the path with it", chroot)
+	}
+	return nil
+}
+
+// quotaPaths are the nodes that have a quota.
+func quotaPaths(ctx context.Context, c *client.Client) ([]string, error) {
+	all, err := Walk(ctx, c, quotaRoot)
+	if errors.Is(err, zk.ErrNoNode) { // nobody has ever set one
+		return nil, nil
+	}
+	var paths []string
+	for _, p := range all {
+		if on, ok := strings.CutSuffix(p, "/"+QuotaLimits); ok {
+			paths = append(paths, strings.TrimPrefix(on, quotaRoot))
+		}
+	}
+	return paths, err
+}
+
+func writeQuotas(w io.Writer, all []quota) error {
+	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(t, "NODES\tSOFT\tHARD\tBYTES\tSOFT\tHARD\tPATH")
+	limit := func(n int64) string {
+		if n < 0 {
+			return "-"
+		}
+		return strconv.FormatInt(n, 10)
+	}
+	for _, q := range all {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", limit(q.Nodes), limit(q.SoftNodes), limit(q.HardNodes), limit(q.Bytes), limit(q.SoftBytes), limit(q.HardBytes), q.Path)
+	}
+	return t.Flush()
+}
+
+func newQuotaSetCmd() *cobra.Command {
+	s := &Shell{}
+	f := quotaFlags{}
+	cmd := s.command("set PATH", "Set a quota on a subtree",
+		`Limits that are not given stay unchanged. Quotas cannot be nested. Setting a hard limit makes the servers enforce
+both hard limits of the quota, unless they have enforceQuota=false.`, cobra.ExactArgs(1),
+		func(cmd *cobra.Command, args []string) (action, error) {
+			if err := s.CheckQuotaPath(args[0]); err != nil {
+				return nil, err
+			}
+			change := QuotaFigures{}
+			for i, flag := range QuotaLimitFlags {
+				if !cmd.Flags().Changed(flag.name) {
+					continue
+				}
+				least := int64(1 - i%2) // the node itself counts, its data may be empty
+				if f.limits[i] < least {
+					return nil, cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete removes a limit", flag.name, f.limits[i], least)
+				}
+				change[flag.Figure] = f.limits[i]
+			}
+			if len(change) == 0 {
+				return nil, cliutil.Usagef("name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes")
+			}
+			return func(ctx context.Context, c *client.Client) error {
+				return SetQuota(ctx, c, cmd.ErrOrStderr(), args[0], change)
+			}, nil
+		})
+	for i, flag := range QuotaLimitFlags {
+		if strings.HasSuffix(flag.name, "bytes") { // the command checks the range
+			size := cliutil.Size{Bytes: &f.limits[i], Min: math.MinInt64, Max: math.MaxInt64}
+			cmd.Flags().VarP(size, flag.name, flag.Short, flag.set)
+		} else {
+			cmd.Flags().Int64VarP(&f.limits[i], flag.name, flag.Short, 0, flag.set)
+		}
+	}
+	return cmd
+}
+
+// CheckQuotaPath refuses what can have no quota.
+func (s *Shell) CheckQuotaPath(path string) error {
+	if err := s.noChroot(); err != nil {
+		return err
+	}
+	if err := checkPath(path); err != nil {
+		return err
+	}
+	if path == zk.Root || path == "/zookeeper" || strings.HasPrefix(path, "/zookeeper/") {
+		return cliutil.Usagef("%s can't have a quota; name another node", path)
+	}
+	return nil
+}
+
+// SetQuota sets or changes the quota of an existing znode. It refuses one above or below another quota.
+func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string, change QuotaFigures) error {
+	if _, ok, err := c.Exists(ctx, path); err != nil || !ok {
+		if err == nil {
+			err = &client.Error{Op: "quota", Path: path, Cause: zk.ErrNoNode}
+		}
+		return err
+	}
+	paths, err := quotaPaths(ctx, c)
+	if err != nil && !errors.Is(err, zk.ErrNoAuth) {
+		return err
+	}
+	for _, other := range paths {
+		if strings.HasPrefix(path, other+"/") || strings.HasPrefix(other, path+"/") {
+			return &NestedQuotaError{path, other}
+		}
+	}
+	limits, err := ChangeQuota(ctx, c, path, change)
+	if errors.Is(err, zk.ErrNoNode) {
+		limits, err = createQuota(ctx, c, path, change)
+	}
+	if err != nil {
+		return err
+	}
+	if used, _, err := FiguresOf(ctx, c, path, QuotaStats); err == nil {
+		warnOfQuota(errs, path, limits, used)
+	}
+	warnUnenforced(ctx, c, errs, path, limits)
+	return nil
+}
+
+// NestedQuotaError is a quota that would lie above or below another.
+type NestedQuotaError struct{ Path, Other string }
+
+// Error implements error.
+func (e *NestedQuotaError) Error() string {
+	return fmt.Sprintf("%s can't have a quota, because %s has one; delete that first", e.Path, e.Other)
+}
+
+// warnOfQuota says which limits are exceeded from the beginning.
+func warnOfQuota(errs io.Writer, path string, limits, used QuotaFigures) {
+	for _, l := range QuotaLimitFlags {
+		figure, unit := softCount, "nodes"
+		if strings.HasPrefix(l.Figure, "byte") {
+			figure, unit = softBytes, "bytes"
+		}
+		if n := limits.get(l.Figure); n >= 0 && used.get(figure) > n {
+			fmt.Fprintf(errs, "gopherwood: %s has %d %s already, more than its limit of %d (--%s)\n", path, used.get(figure), unit, n, l.name)
+		}
+	}
+}
+
+func newQuotaDeleteCmd() *cobra.Command {
+	s := &Shell{}
+	var which [4]bool
+	cmd := s.command("delete PATH", "Remove the given limits, or the whole quota", "", cobra.ExactArgs(1),
+		func(cmd *cobra.Command, args []string) (action, error) {
+			if err := s.CheckQuotaPath(args[0]); err != nil {
+				return nil, err
+			}
+			change := QuotaFigures{}
+			for i, flag := range QuotaLimitFlags {
+				if which[i] {
+					change[flag.Figure] = -1
+				}
+			}
+			return func(ctx context.Context, c *client.Client) error {
+				if s.dryRun {
+					return s.previewQuotaDelete(ctx, c, cmd.OutOrStdout(), args[0], change)
+				}
+				if len(change) > 0 {
+					_, err := ChangeQuota(ctx, c, args[0], change)
+					return err
+				}
+				return DeleteQuota(ctx, c, args[0])
+			}, nil
+		})
+	for i, flag := range QuotaLimitFlags {
+		cmd.Flags().BoolVarP(&which[i], flag.name, flag.Short, false, flag.remove)
+	}
+	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "show the limits that would be removed")
+	return cmd
+}

@@ -1,0 +1,249 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/zk"
+)
+
+const (
+	// ConnectRounds is how often the shell tries all servers: about a second, which outlives most elections and does
+	// not make a person wait for servers that are down.
+	ConnectRounds = 6
+	// MaxInputBytes bounds data from a file or standard input; servers take about 1 MiB.
+	MaxInputBytes = 64 << 20
+)
+
+// Commands is the commands that talk to a server as its client.
+func Commands() []*cobra.Command {
+	return []*cobra.Command{
+		newGetCmd(), newSetCmd(), newLsCmd(), newDuCmd(), newCreateCmd(), newDeleteCmd(), newDeleteAllCmd(), newStatCmd(), newWatchCmd(),
+		newACLCmd(), newSyncCmd(), newMultiCmd(), newWhoAmICmd(), newEphemeralsCmd(), newQuotaCmd(), newStatusCmd(), newTopCmd(),
+		newLockCmd(), newElectCmd(), newRegisterCmd(), newServicesCmd(), newHistoryCmd(), newDiffCmd(), newUndoCmd(),
+	}
+}
+
+// Shell is the flags that all shell commands have, and what they print with.
+type Shell struct {
+	Server  string
+	json    bool
+	dryRun  bool // only some commands have that flag
+	timeout time.Duration
+	auth    []string
+	sasl    string
+	tls     cliutil.ClientTLS
+
+	longRunning bool      // the timeout applies to each request; set before command is called
+	progress    *Progress // of such a command, once it is connected
+}
+
+// action is what a command does once it is connected. Its context ends with the timeout.
+type action func(ctx context.Context, c *client.Client) error
+
+// command makes a shell command. plan looks at the arguments, before there is a connection, and says what to do with
+// one.
+func (s *Shell) command(use, short, long string, args cobra.PositionalArgs, plan func(cmd *cobra.Command, args []string) (action, error)) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   use,
+		Short: short,
+		Long:  strings.ReplaceAll(short+".\n\n"+long+"\n\n"+cliutil.ExitCodesHelp, "\n\n\n\n", "\n\n"),
+		Args:  cliutil.UsageArgs(args),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			do, err := plan(cmd, args)
+			if err != nil {
+				return err
+			}
+			return s.with(cmd, do)
+		},
+	}
+	s.flags(cmd)
+	return cmd
+}
+
+// onPath is the plan of a command whose first argument is a path, "/" if it is left out.
+func onPath(do func(ctx context.Context, c *client.Client, path string, out io.Writer) error) func(*cobra.Command, []string) (action, error) {
+	return func(cmd *cobra.Command, args []string) (action, error) {
+		path := append(args, zk.Root)[0]
+		if err := checkPath(path); err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, c *client.Client) error { return do(ctx, c, path, cmd.OutOrStdout()) }, nil
+	}
+}
+
+func (s *Shell) flags(cmd *cobra.Command) {
+	server := os.Getenv(cliutil.ServerVariable)
+	if server == "" {
+		server = cliutil.DefaultServer
+	}
+	f := cmd.Flags()
+	cliutil.ServersVar(f, &s.Server, "server", server,
+		"servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
+	f.BoolVar(&s.json, "json", false, "print JSON")
+	cliutil.DurationVar(f, &s.timeout, "timeout", cliutil.DefaultTimeout,
+		"timeout for the whole command; for ls, du, deleteall and ephemerals, for each request")
+	f.StringArrayVar(&s.auth, "auth", nil, "credentials, as scheme:credentials (digest:user:password); may be repeated; overrides "+cliutil.AuthVariable+
+		", which keeps them out of the process list")
+	f.StringVar(&s.sasl, "sasl", "", "SASL login, as mechanism:user[:password] with digest-md5 or scram-sha-256; the password is otherwise "+
+		"taken from "+cliutil.PasswordVariable)
+	cliutil.GroupFlags(f, "Connection", "server", "timeout", "auth", "sasl")
+	s.tls.Flags(f)
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
+}
+
+// with connects, does it and closes the session.
+func (s *Shell) with(cmd *cobra.Command, do action) error {
+	if s.longRunning {
+		return s.withoutDeadline(cmd, do)
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
+	defer cancel()
+	q := s.inquire(ctx)
+	c, err := s.connect(ctx, client.Options{})
+	if err != nil {
+		return q.explain(err)
+	}
+	defer leave(ctx, c)
+	return q.explain(s.blameChroot(ctx, c, do(ctx, c)))
+}
+
+// leaveGrace is what a session gets to be closed when the command's time is over.
+const leaveGrace = 100 * time.Millisecond
+
+// leave closes the session, within the command's time: a server that can't write does not answer. The session then ends
+// by its timeout.
+func leave(ctx context.Context, c *client.Client) {
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		_ = c.Close() // what could be told of it is told of the command
+	}()
+	select {
+	case <-closed:
+		return
+	case <-ctx.Done():
+	}
+	select {
+	case <-closed:
+	case <-time.After(leaveGrace):
+	}
+}
+
+// blameChroot names the chroot if it is what does not exist.
+func (s *Shell) blameChroot(ctx context.Context, c *client.Client, err error) error {
+	_, chroot, _ := client.ParseServers(s.Server)
+	if chroot == "" || !errors.Is(err, zk.ErrNoNode) {
+		return err
+	}
+	if _, ok, lost := c.Exists(ctx, zk.Root); ok || lost != nil {
+		return err
+	}
+	return fmt.Errorf("the chroot %s of --server does not exist: %w", chroot, err)
+}
+
+func (s *Shell) connect(ctx context.Context, o client.Options) (*client.Client, error) {
+	if err := s.complete(&o); err != nil {
+		return nil, err
+	}
+	o.ConnectRounds = ConnectRounds
+	return client.Connect(ctx, s.Server, o)
+}
+
+// complete adds what the flags say of a client.
+func (s *Shell) complete(o *client.Options) error {
+	if err := cliutil.CheckTimeout(s.timeout); err != nil {
+		return err
+	}
+	if _, _, err := client.ParseServers(s.Server); err != nil {
+		return cliutil.UsageError{Err: err}
+	}
+	auth := s.auth
+	if v := os.Getenv(cliutil.AuthVariable); len(auth) == 0 && v != "" {
+		auth = []string{v}
+	}
+	for _, a := range auth {
+		scheme, credentials, ok := strings.Cut(a, ":")
+		if !ok || scheme == "" {
+			return cliutil.ErrAuthFlag
+		}
+		if user, password, _ := strings.Cut(credentials, ":"); scheme == "sasl" { // addauth would send the password
+			o.SASL = &client.SASL{Mechanism: "SCRAM-SHA-256", User: user, Password: password}
+			continue
+		}
+		o.Auth = append(o.Auth, client.Auth{Scheme: scheme, Auth: []byte(credentials)})
+	}
+	if s.sasl != "" {
+		login, err := saslLogin(s.sasl)
+		if err != nil {
+			return err
+		}
+		o.SASL = login
+	}
+	var err error
+	o.TLS, err = s.tls.Config()
+	return err
+}
+
+// saslLogin reads mechanism:user[:password]. Its errors do not repeat it.
+func saslLogin(text string) (*client.SASL, error) {
+	mechanism, rest, _ := strings.Cut(text, ":")
+	user, password, given := strings.Cut(rest, ":")
+	if !given {
+		password, given = os.LookupEnv(cliutil.PasswordVariable)
+	}
+	switch mechanism = strings.ToUpper(mechanism); {
+	case user == "" || (mechanism != "DIGEST-MD5" && mechanism != "SCRAM-SHA-256"):
+		return nil, cliutil.Usagef("--sasl must be mechanism:user or mechanism:user:password, with digest-md5 or scram-sha-256, as in scram-sha-256:bob")
+	case !given:
+		return nil, cliutil.Usagef("--sasl has no password; set the environment variable %s, or append :password", cliutil.PasswordVariable)
+	}
+	return &client.SASL{Mechanism: mechanism, User: user, Password: password}, nil
+}
+
+// emit prints v as one line of JSON if asked to, or else calls text.
+func (s *Shell) emit(w io.Writer, v any, text func(w io.Writer) error) error {
+	return cliutil.Emit(w, s.json, v, text)
+}
+
+// readData is data from the command line: the argument itself, "-" for standard input, "@name" for a file.
+func readData(arg string, stdin io.Reader) ([]byte, error) {
+	var r io.Reader
+	switch {
+	case arg == "-":
+		r = stdin
+	case strings.HasPrefix(arg, "@"):
+		f, err := os.Open(arg[1:])
+		if err != nil {
+			return nil, cliutil.UsageError{Err: err}
+		}
+		defer f.Close()
+		r = f
+	default:
+		return []byte(arg), nil
+	}
+	data, err := io.ReadAll(io.LimitReader(r, MaxInputBytes+1))
+	if err == nil && len(data) > MaxInputBytes {
+		err = fmt.Errorf("more than %d bytes of data", MaxInputBytes)
+	}
+	return data, err
+}
+
+const dataHelp = `DATA is used literally; "-" reads standard input, and "@file" reads a file.`
+
+// checkPath refuses a path that no node can have, before a connection is opened for it.
+func checkPath(path string) error {
+	if err := zk.ValidatePath(path); err != nil {
+		return cliutil.UsageError{Err: err}
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/logqueue"
+	"gopherwood/zk"
+)
+
+func newWatchCmd() *cobra.Command {
+	s := &Shell{}
+	var f watchFlags
+	cmd := &cobra.Command{
+		Use:   "watch PATH [--exec -- COMMAND [ARGUMENT…]]",
+		Short: "Print a znode's watch events until Ctrl-C",
+		Long: "Print a znode's watch events until Ctrl-C.\n\nOne event per line; the znode need not exist. The watch survives failover to another server;" +
+			"\na \"Reconnected\" line means that events may have been missed. Against ZooKeeper it requires 3.6 or later.\n\n" + execHelp + "\n\n" + cliutil.ExitCodesHelp,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if f.exec && cmd.ArgsLenAtDash() == 1 && len(args) > 1 {
+				return nil
+			}
+			if f.exec {
+				return cliutil.Usagef("--exec needs a command after --; usage: %s", cmd.UseLine())
+			}
+			return cliutil.UsageArgs(cobra.ExactArgs(1))(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return f.run(s, cmd, args) },
+	}
+	s.flags(cmd)
+	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "watch the whole subtree; reports only creations, deletions and data changes")
+	cmd.Flags().BoolVarP(&f.data, "data", "d", false, "print the data after each change")
+	cmd.Flags().BoolVar(&f.exec, "exec", false, "run a command after changes")
+	cmd.Flags().IntVarP(&f.count, "count", "n", 0, "exit after this many events; 0 for no limit")
+	cliutil.AtLeast(cmd.Flags(), "count", 0)
+	return cmd
+}
+
+// watchBuffer is how many events may wait to be printed: bursts are long, terminals are slow.
+const watchBuffer = 1 << 16
+
+type watchFlags struct {
+	recursive, data, exec bool
+	count                 int
+}
+
+func (f *watchFlags) run(s *Shell, cmd *cobra.Command, args []string) error {
+	if err := checkPath(args[0]); err != nil {
+		return err
+	}
+	ctx, cancel := cliutil.Until(cmd.Context())
+	defer cancel()
+	err := f.follow(ctx, s, cmd, args)
+	if ctx.Err() != nil { // told to stop, at whatever moment
+		return nil
+	}
+	return err
+}
+
+func (f *watchFlags) follow(ctx context.Context, s *Shell, cmd *cobra.Command, args []string) error {
+	first, cancelFirst := context.WithTimeout(ctx, s.timeout)
+	defer cancelFirst()
+	q := s.inquire(first)
+	c, err := s.connect(first, client.Options{
+		WatchBuffer: watchBuffer,
+		OnState:     func(change client.StateChange) { reportState(logqueue.For(cmd.ErrOrStderr()), change) },
+	})
+	if err = q.explain(err); err != nil {
+		return err
+	}
+	defer c.Close()
+	mode := zk.AddWatchPersistent
+	if f.recursive {
+		mode = zk.AddWatchPersistentRecursive
+	}
+	w, err := c.AddWatch(first, args[0], mode)
+	if err != nil {
+		return err
+	}
+	if f.exec {
+		return f.runEach(ctx, s, cmd, args[1:], c, w)
+	}
+	for seen := 0; f.count == 0 || seen < f.count; seen++ {
+		select {
+		case e, ok := <-w.Events():
+			if !ok {
+				return w.Err()
+			}
+			if err := f.print(ctx, s, c, cmd.OutOrStdout(), e); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return nil
+}
+
+// reportState tells the person at the terminal about the connection; scripts find it on standard error.
+func reportState(w io.Writer, s client.StateChange) {
+	switch s.State {
+	case zk.StateDisconnected:
+		fmt.Fprintf(w, "lost the connection to %s: %v\n", s.Server, cliutil.Explain(s.Err))
+	case zk.StateSyncConnected:
+		if cliutil.IsTerminal(w) {
+			fmt.Fprintf(w, "connected to %s\n", s.Server)
+		}
+	}
+}
+
+// print prints one event, with the data as it is now if asked for.
+func (f *watchFlags) print(ctx context.Context, s *Shell, c *client.Client, out io.Writer, e client.Event) error {
+	v := struct {
+		Time string `json:"time"`
+		Type string `json:"type"`
+		Path string `json:"path"`
+		Zxid string `json:"zxid,omitempty"`
+		jsonData
+	}{Time: time.Now().UTC().Format("2006-01-02T15:04:05.000Z"), Type: eventName(e.Type), Path: e.Path}
+	if e.Zxid != 0 {
+		v.Zxid = cliutil.Hex(e.Zxid)
+	}
+	if f.data && e.Type != zk.EventNodeDeleted {
+		data, _, err := c.Get(ctx, e.Path)
+		if err != nil && !errors.Is(err, zk.ErrNoNode) {
+			return err
+		}
+		v.jsonData = jsonDataOf(data)
+	}
+	return s.emit(out, v, func(w io.Writer) error {
+		line := fmt.Sprintf("%s %s %s", v.Time, v.Type, v.Path)
+		switch {
+		case v.Data != nil:
+			line += " " + fmt.Sprintf("%q", *v.Data)
+		case v.DataBase64 != nil:
+			line += " base64:" + *v.DataBase64
+		}
+		_, err := fmt.Fprintln(w, line)
+		return err
+	})
+}

@@ -1,0 +1,55 @@
+package zkcli
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"gopherwood/internal/platform/cliutil"
+	"gopherwood/zk"
+)
+
+// javaDate is how Java prints a Date, in the local time zone.
+const javaDate = "Mon Jan 02 15:04:05 MST 2006"
+
+func (z *zkCli) printStat(s zk.Stat) {
+	fmt.Fprintf(z.out, "cZxid = %s\nctime = %s\nmZxid = %s\nmtime = %s\npZxid = %s\ncversion = %d\ndataVersion = %d\naclVersion = %d\n"+
+		"ephemeralOwner = %s\ndataLength = %d\nnumChildren = %d\n",
+		cliutil.Hex(s.Czxid), time.UnixMilli(s.Ctime).Format(javaDate), cliutil.Hex(s.Mzxid), time.UnixMilli(s.Mtime).Format(javaDate), cliutil.Hex(s.Pzxid),
+		s.Cversion, s.Version, s.Aversion, cliutil.Hex(s.EphemeralOwner), s.DataLength, s.NumChildren)
+}
+
+// statIf prints a Stat if the option -s asks for it.
+func (z *zkCli) statIf(a zkArgs, stat zk.Stat) error {
+	if a.has("s") {
+		z.printStat(stat)
+	}
+	return nil
+}
+
+// hexTable is the table of get -x.
+func hexTable(data []byte) string {
+	const perRow = 16
+	if len(data) == 0 {
+		return ""
+	}
+	bytesRule, indent := strings.Repeat("-", 3*perRow+1), strings.Repeat(" ", 9)
+	rule := "+--------+" + bytesRule + "+" + strings.Repeat("-", perRow) + "+"
+	var b strings.Builder
+	b.WriteString(indent + "+" + bytesRule + "+\n" + indent + "|")
+	for i := range perRow {
+		fmt.Fprintf(&b, "%3x", i)
+	}
+	b.WriteString(" |\n" + rule + "\n")
+	for at := 0; at < len(data); at += perRow {
+		row := data[at:min(at+perRow, len(data))]
+		text := make([]byte, len(row))
+		for i, c := range row {
+			if text[i] = c; c < ' ' || c > '~' {
+				text[i] = '.'
+			}
+		}
+		fmt.Fprintf(&b, "|%08x| %-*s|%-*s|\n", at, 3*perRow, fmt.Sprintf("% x", row), perRow, text)
+	}
+	return b.String() + rule
+}

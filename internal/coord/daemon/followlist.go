@@ -1,0 +1,182 @@
+package daemon
+
+import (
+	"log/slog"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/engine/membership"
+	"gopherwood/internal/platform/member"
+	"gopherwood/replica"
+)
+
+// rereadEvery is how often the configuration files are read again while they differ from the ensemble's members, or a
+// member is away.
+const rereadEvery = time.Second
+
+// listFollower connects the server list in the configuration files with the running ensemble: it rewrites dynamic files
+// as the members change, and tells the replica when the files have been brought up to date.
+type listFollower struct {
+	cfg   *Config
+	files *zoocfg.Follower // nil: there are none to be changed
+	log   *slog.Logger
+
+	news chan string // what /zookeeper/config said last
+	quit chan struct{}
+	wg   sync.WaitGroup
+
+	// Owned by the goroutine.
+	known  []member.Line // the lines at the start, or as last written
+	failed bool          // the last write
+}
+
+func newListFollower(c *Config) *listFollower {
+	f := &listFollower{cfg: c, log: c.Log, news: make(chan string, 1), quit: make(chan struct{})}
+	if c.File != nil {
+		f.files, f.known = c.File.Loaded.Follower(c.File.Name, c.Server.ID), c.File.Loaded.Servers
+	}
+	return f
+}
+
+// tell notes what /zookeeper/config says. One goroutine calls it.
+func (f *listFollower) tell(config string) {
+	if f.files == nil {
+		return
+	}
+	select {
+	case <-f.news: // superseded
+	default:
+	}
+	f.news <- config
+}
+
+// start begins to work, until close.
+func (f *listFollower) start(rep *replica.Replica) {
+	if f.cfg.File == nil {
+		return
+	}
+	f.wg.Go(func() {
+		tick := time.NewTicker(rereadEvery)
+		defer tick.Stop()
+		for unwritten := ""; ; {
+			select {
+			case unwritten = <-f.news:
+			case <-tick.C:
+			case <-f.quit:
+				return
+			}
+			status := rep.Status()
+			list := status.OwnList()
+			if unwritten != "" && !f.wouldLoseEdit(unwritten, &status) {
+				f.write(unwritten)
+				unwritten = ""
+			}
+			if len(list.Differences) > 0 || lacksContact(&status) {
+				f.note(rep)
+			}
+		}
+	})
+}
+
+// lacksContact reports whether some member is not connected. It may have moved to an address that only the files have.
+func lacksContact(s *replica.Status) bool {
+	return slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool {
+		return m.RaftID != s.RaftID && !m.Connected
+	})
+}
+
+// wouldLoseEdit reports whether the files hold a list that is still to be applied, and must not be overwritten.
+func (f *listFollower) wouldLoseEdit(config string, status *replica.Status) bool {
+	list := status.OwnList()
+	pending := slices.ContainsFunc(status.Lists, func(l replica.ListStatus) bool { return l.State == string(membership.Edited) })
+	lines, _ := member.ParseConfig(config)
+	if _, listed := lines[f.cfg.Server.ID]; !listed && list.State != string(membership.Applied) {
+		return true // this server is about to be added, and could not start from a list without it
+	}
+	if (pending && list.State != string(membership.Applied)) || isUnsettled(lines, f.known, status) {
+		return true
+	}
+	file := f.reread()
+	return !f.cfg.Server.Reconfig && file != nil && !slices.Equal(file.Servers, f.known) // it waits for the next start
+}
+
+// isUnsettled reports whether lines may have an address that a member has left. In a copy of an ensemble that is the
+// original's, which must not get into the files: they say whom this server may trust.
+func isUnsettled(lines member.Lines, inFile []member.Line, s *replica.Status) bool {
+	unknown := len(s.Members) == 0 // as while the replica starts or stops
+	if unknown || slices.ContainsFunc(s.Lists, func(l replica.ListStatus) bool { return l.Moving }) {
+		return true
+	}
+	return slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool {
+		line, listed := lines[member.Number(m.ServerID)]
+		isKnown := func(l member.Line) bool { return l.PeerAddr() == line.PeerAddr() }
+		if !listed || line.Unspecified() || m.RaftID == s.RaftID || slices.ContainsFunc(inFile, isKnown) {
+			return false
+		}
+		return !m.Connected || m.PeerAddr != line.PeerAddr()
+	})
+}
+
+func (f *listFollower) write(config string) {
+	err := f.files.Follow(config)
+	if err != nil && !f.failed {
+		f.log.Warn("cannot write the new membership to the configuration files, so their server list is stale; "+
+			"make them and their directory writable for this user", "file", f.cfg.File.Name, "error", err)
+	}
+	f.failed = err != nil
+	if file := f.reread(); file != nil {
+		f.known = file.Servers
+	}
+}
+
+// note tells the replica what the files list now.
+func (f *listFollower) note(rep *replica.Replica) {
+	if file := f.reread(); file != nil {
+		rep.NotePeers(peersOf(MembersInFile(file, f.cfg.Server.ID)))
+	}
+}
+
+// reread returns nil for files that can't be read, as while they are being edited, and for a pipe.
+func (f *listFollower) reread() *zoocfg.Config {
+	if st, err := os.Stat(f.cfg.File.Name); err != nil || !st.Mode().IsRegular() {
+		return nil
+	}
+	file, err := f.cfg.File.Reload()
+	if err != nil {
+		return nil
+	}
+	return file
+}
+
+func (f *listFollower) close() {
+	close(f.quit)
+	f.wg.Wait()
+}
+
+// MembersInFile are the servers that a configuration lists, for the server self.
+func MembersInFile(file *zoocfg.Config, self uint64) (members []server.Member) {
+	for _, l := range file.Servers {
+		m := server.Member{ID: l.ID, PeerAddr: l.PeerAddr(), ClientAddr: l.ClientAddr(), Observer: l.Observer || file.Observer && l.ID == self}
+		if l.ElectPort != 0 {
+			m.ElectPort = strconv.Itoa(l.ElectPort)
+		}
+		members = append(members, m)
+	}
+	return members
+}
+
+// peersOf returns replica.Config's Peers and Observers.
+func peersOf(members []server.Member) (peers map[uint16]string, observers []uint16) {
+	peers = make(map[uint16]string)
+	for _, m := range members {
+		if peers[member.Inside(m.ID)] = m.PeerAddr; m.Observer {
+			observers = append(observers, member.Inside(m.ID))
+		}
+	}
+	return peers, observers
+}

@@ -1,0 +1,78 @@
+package daemon
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"syscall"
+	"time"
+
+	"gopherwood/internal/platform/sock"
+)
+
+// keepAliveEvery is how often a silent client's connection is probed if clientTcpKeepAlive asks for it. Sessions have
+// timeouts of their own.
+const keepAliveEvery = 15 * time.Second
+
+// listen binds a port.
+func (c *Config) listen(kind PortKind, addr Address) (l net.Listener, err error) {
+	if c.Env.Listen != nil {
+		l, err = c.Env.Listen(addr.String())
+	} else {
+		lc := net.ListenConfig{KeepAlive: -1} // sessions have timeouts of their own
+		l, err = lc.Listen(context.Background(), "tcp", addr.String())
+	}
+	if err != nil {
+		return nil, &PortError{kind, addr, err}
+	}
+	return l, nil
+}
+
+// listenClients is listen with the socket options for clients' connections.
+func (c *Config) listenClients(kind PortKind, addr Address) (net.Listener, error) {
+	l, err := c.listen(kind, addr)
+	if err != nil {
+		return nil, err
+	}
+	if c.Clients.Backlog > 0 {
+		if err := setBacklog(l, c.Clients.Backlog); err != nil {
+			l.Close()
+			return nil, &SetupError{PartBacklog, err}
+		}
+	}
+	if c.Clients.KeepAlive {
+		return keptAlive{l}, nil
+	}
+	return sock.WrapListener(l)
+}
+
+// setBacklog bounds the connections that wait to be accepted: listening a second time changes nothing else.
+func setBacklog(l net.Listener, n int) error {
+	sc, ok := l.(syscall.Conn)
+	if !ok {
+		return nil
+	}
+	raw, err := sc.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var failed error
+	if err := raw.Control(func(fd uintptr) { failed = syscall.Listen(int(fd), n) }); err != nil {
+		return err
+	}
+	return failed
+}
+
+// keptAlive is a listener whose connections the system probes when they are silent.
+type keptAlive struct{ net.Listener }
+
+// Accept implements net.Listener.
+func (k keptAlive) Accept() (net.Conn, error) {
+	c, err := k.Listener.Accept()
+	if t, ok := c.(*net.TCPConn); ok && err == nil {
+		if err := t.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: keepAliveEvery, Interval: keepAliveEvery}); err != nil {
+			slog.Debug("setting keep-alive", "error", err)
+		}
+	}
+	return c, err
+}

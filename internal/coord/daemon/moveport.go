@@ -1,0 +1,137 @@
+package daemon
+
+import (
+	"errors"
+	"log/slog"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/member"
+)
+
+// portMover makes the port without TLS the one that a reconfig has given, as ZooKeeper does: the clients that are
+// connected stay. While the new port cannot be had, the old one stays open.
+type portMover struct {
+	cfg   *Config
+	ports *clientPorts
+	srv   *server.Server
+	log   *slog.Logger
+
+	host string // the interface of the open port; owned by the goroutine
+
+	moves chan string // the last address that a reconfig has given
+	quit  chan struct{}
+	wg    sync.WaitGroup
+}
+
+func newPortMover(c *Config, ports *clientPorts) *portMover {
+	return &portMover{cfg: c, ports: ports, log: c.Log, host: c.Clients.Plain.Host, moves: make(chan string, 1), quit: make(chan struct{})}
+}
+
+// tell notes an address. One goroutine calls it.
+func (m *portMover) tell(addr string) {
+	select {
+	case <-m.moves: // superseded
+	default:
+	}
+	m.moves <- addr
+}
+
+// start begins to follow what it is told, until close.
+func (m *portMover) start(srv *server.Server, failed chan<- error) {
+	m.srv = srv
+	m.wg.Go(func() { m.run(failed) })
+}
+
+func (m *portMover) close() {
+	close(m.quit)
+	m.wg.Wait()
+}
+
+func (m *portMover) run(failed chan<- error) {
+	retry := time.NewTicker(portRetry)
+	defer retry.Stop()
+	var want string
+	told := false
+	for {
+		select {
+		case want = <-m.moves:
+			told = false
+		case <-retry.C:
+		case <-m.quit:
+			return
+		}
+		if want == "" {
+			continue
+		}
+		if err := m.move(want, failed); err != nil {
+			if !told {
+				m.log.Error("cannot bind the client port set by a reconfig; keeping the old port and retrying", "address", want, "error", m.cfg.Explain(err))
+			}
+			told = true
+			continue
+		}
+		want = ""
+	}
+}
+
+// move opens the port of addr and closes the one that was open. clientPortAddress wins over the interface in addr, and
+// with an advertised address nothing moves: then what clients are told is not where this server listens.
+func (m *portMover) move(addr string, failed chan<- error) error {
+	host, p, err := net.SplitHostPort(addr)
+	if err != nil {
+		return err
+	}
+	switch self := m.cfg.self(); {
+	case !m.cfg.Clients.HostInList:
+		host = m.cfg.Clients.Plain.Host
+	case member.Nowhere(addr):
+		host = ""
+	case self != nil && strings.HasPrefix(self.PeerAddr, net.JoinHostPort(host, "")): // every reconfig fills that in for lines without a host
+		host = m.host
+	}
+	port, err := strconv.Atoi(p)
+	if err != nil || m.cfg.Clients.Advertise != "" || m.ports.port() == 0 || port == m.ports.port() && host == m.host {
+		return err
+	}
+	if port == m.ports.port() {
+		return m.rebind(host, port, failed)
+	}
+	l, err := m.cfg.listenClients(ClientPort, Address{host, port})
+	if err != nil {
+		return err
+	}
+	m.host = host
+	old := m.ports.replace(l)
+	m.ports.servePlain(m.srv, l, failed)
+	if err := old.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
+		m.log.Debug("closing a listener", "error", err)
+	}
+	m.log.Info("client port changed by a reconfig", "from", old.Addr(), "to", l.Addr())
+	return nil
+}
+
+// rebind moves the port to another interface, for which it has to be closed first. If that can't be had, it is opened again
+// where it was.
+func (m *portMover) rebind(host string, port int, failed chan<- error) error {
+	trial, err := m.cfg.listen(ClientPort, Address{Host: host})
+	if err != nil {
+		return err
+	}
+	err = errors.Join(trial.Close(), m.ports.replace(nil).Close())
+	l, why := m.cfg.listenClients(ClientPort, Address{host, port})
+	if why == nil {
+		m.host = host
+		m.log.Info("client address changed by a reconfig", "to", l.Addr())
+	} else if l, err = m.cfg.listenClients(ClientPort, Address{m.host, port}); err != nil {
+		failed <- err
+		return err
+	}
+	m.ports.replace(l)
+	m.ports.servePlain(m.srv, l, failed)
+	return errors.Join(err, m.cfg.Explain(why))
+}

@@ -1,0 +1,123 @@
+package discovery
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/platform/concurrent"
+)
+
+// Notes say what of a tree is to be read again. The server's loop leaves them without waiting, and one goroutine looks.
+//
+//	Add(path) ──▶ what has changed since the last look ──▶ look(paths, all)
+//
+// Before Start they are thrown away, since everything is read then.
+type Notes struct {
+	max   int // more paths than that are everything
+	pause time.Duration
+	share int // the pause is as many times as long as the look at least
+
+	begun atomic.Bool // written under mu
+
+	mu sync.Mutex
+	// guarded by mu
+	paths map[string]bool
+	all   bool
+	over  bool
+
+	bell chan struct{}
+	quit chan struct{}
+	wg   sync.WaitGroup
+}
+
+// NewNotes is for up to so many paths. Between two looks is a pause, which is share times as long as a look at least.
+func NewNotes(most int, pause time.Duration, share int) *Notes {
+	return &Notes{max: most, pause: pause, share: share, paths: map[string]bool{}, bell: make(chan struct{}, 1), quit: make(chan struct{})}
+}
+
+// Wanted says whether anything is looked at: else a change need not be looked into.
+func (n *Notes) Wanted() bool { return n.begun.Load() }
+
+// Add notes a path, which is good until it returns.
+func (n *Notes) Add(path string) {
+	if !n.Wanted() {
+		return
+	}
+	n.mu.Lock()
+	switch {
+	case n.all:
+		n.mu.Unlock()
+		return
+	case len(n.paths) >= n.max:
+		n.all = true
+		clear(n.paths)
+	default:
+		n.paths[strings.Clone(path)] = true
+	}
+	n.mu.Unlock()
+	n.ring()
+}
+
+// AddAll notes that everything may be another.
+func (n *Notes) AddAll() {
+	n.mu.Lock()
+	n.all = true
+	clear(n.paths)
+	n.mu.Unlock()
+	n.ring()
+}
+
+func (n *Notes) ring() { concurrent.Notify(n.bell) }
+
+// Start looks at everything, and from then on at what is noted, until Close. A second call does nothing.
+func (n *Notes) Start(look func(paths []string, all bool)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.begun.Load() || n.over {
+		return
+	}
+	n.begun.Store(true)
+	n.all = true
+	n.ring()
+	n.wg.Go(func() {
+		for {
+			select {
+			case <-n.bell:
+			case <-n.quit:
+				return
+			}
+			began := time.Now()
+			look(n.take())
+			select {
+			case <-time.After(max(n.pause, time.Duration(n.share)*time.Since(began))):
+			case <-n.quit:
+				return
+			}
+		}
+	})
+}
+
+// take is what was noted since the last look.
+func (n *Notes) take() (paths []string, all bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	paths, all = slices.Sorted(maps.Keys(n.paths)), n.all
+	n.paths, n.all = map[string]bool{}, false
+	return paths, all
+}
+
+// Done is closed when the looking has to end.
+func (n *Notes) Done() <-chan struct{} { return n.quit }
+
+// Close ends the looking, and nothing starts it any more.
+func (n *Notes) Close() {
+	n.mu.Lock()
+	n.over = true
+	n.mu.Unlock()
+	close(n.quit)
+	n.wg.Wait()
+}

@@ -1,0 +1,199 @@
+package journal
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"gopherwood/internal/coord/history/timeline"
+)
+
+// Journal is one server's history. Its methods are safe for concurrent use, except that with Options.Manual only one of
+// Step, Sync, Purge and Close may run at a time.
+type Journal struct {
+	opts    Options
+	held    holdings
+	writer  writer
+	readers sync.Pool // of *blockReader
+
+	requests chan func() // for the writer's goroutine
+	stop     chan struct{}
+	stopped  chan struct{}
+	close    sync.Once
+	closeErr error
+
+	finishErr error // of the goroutine, once stopped is closed
+}
+
+// ErrClosed is the error of Sync and Purge after Close.
+var ErrClosed = errors.New("journal: closed")
+
+// Open loads the journal in opts.Dir. It fails only for invalid options: trouble with the disk is logged and leaves a gap.
+func Open(opts Options) (*Journal, error) {
+	if err := opts.validate(); err != nil {
+		return nil, err
+	}
+	opts.setDefaults()
+	j := &Journal{opts: opts, requests: make(chan func()), stop: make(chan struct{}), stopped: make(chan struct{})}
+	h, w := &j.held, &j.writer
+	h.blockBytes, h.queueBytes, h.work = opts.BlockBytes, opts.QueueBytes, make(chan struct{}, 1)
+	h.stats.MaxBytes, h.stats.MaxAge = opts.MaxBytes, opts.MaxAge
+	w.opts, w.held = &j.opts, h
+	w.ensemble = w.loadIdentity()
+	h.stored, h.ensemble = w.load(), w.ensemble
+	h.resumeLocked()
+	w.expiry = expiry{seenMs: cmp.Or(j.Position().StampMs, opts.Now().UnixMilli()), seenAt: opts.Uptime()}
+	h.report(w.sizeBytes(), len(w.segments), "")
+	if !opts.Manual {
+		go j.run()
+	}
+	return j, nil
+}
+
+// run is the writer's goroutine.
+func (j *Journal) run() {
+	defer close(j.stopped)
+	tick := time.NewTicker(tickInterval)
+	defer tick.Stop()
+	for {
+		j.Step()
+		select {
+		case <-j.held.work:
+		case <-tick.C:
+		case request := <-j.requests:
+			request()
+		case <-j.stop:
+			j.finishErr = j.writer.close()
+			return
+		}
+	}
+}
+
+// do runs work as the writer. After the timeout it returns, but work that has begun goes on.
+func (j *Journal) do(timeout time.Duration, work func() error) error {
+	select {
+	case <-j.stop:
+		return ErrClosed
+	default:
+	}
+	if j.opts.Manual {
+		return work()
+	}
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	done := make(chan error, 1)
+	for requests := j.requests; ; requests = nil {
+		select {
+		case requests <- func() { done <- work() }:
+		case err := <-done:
+			return err
+		case <-j.stopped:
+			return ErrClosed
+		case <-timer.C:
+			return timedOut(timeout)
+		}
+	}
+}
+
+func timedOut(after time.Duration) error {
+	return fmt.Errorf("journal: timed out after %v waiting for the disk", after)
+}
+
+// Position returns that of the last batch; zero if there is none.
+func (j *Journal) Position() Position {
+	j.held.mu.Lock()
+	defer j.held.mu.Unlock()
+	if t := j.held.tail; t != nil {
+		return Position{Index: t.index, TimeMs: t.timeMs, StampMs: t.untilMs, Zxid: t.through}
+	}
+	return Position{}
+}
+
+// Append copies a batch into the journal. It never waits for I/O. A batch that begins after the last one's end leaves a
+// gap; one that begins before it replaces everything.
+func (j *Journal) Append(b Batch) { j.held.append(&b) }
+
+// Rewind drops every block with a log entry at or after an index. It must precede the first Append.
+func (j *Journal) Rewind(index uint64) { j.held.rewind(index) }
+
+// Identify names the ensemble. If the stored ID differs, everything from before Open is dropped.
+func (j *Journal) Identify(ensemble string) {
+	if j.held.identify(ensemble) {
+		j.opts.Log.Warn("deleting the history of another ensemble", "dir", j.opts.Dir)
+	}
+}
+
+// Sync makes all batches durable. It returns within a bounded time; after an error, a crash may turn them into a gap.
+func (j *Journal) Sync() error { return j.do(syncTimeout, j.writer.sync) }
+
+// Purge is PurgeAt with the journal's own clock.
+func (j *Journal) Purge(beforeMs int64) error { return j.PurgeAt(beforeMs, j.opts.Now().UnixMilli()) }
+
+// PurgeAt removes every record from before a time, from disk and from memory. nowMs is as for ResolveAt. With a
+// *change.ClockError it has removed nothing. After another error, some may remain, or return when the Raft log is replayed.
+func (j *Journal) PurgeAt(beforeMs, nowMs int64) error {
+	if beforeMs != timeline.End {
+		beforeMs--
+	}
+	return j.do(purgeTimeout, func() error {
+		var p timeline.Point
+		err := j.inspect(func(v *view, r *blockReader) (b *block, err error) {
+			p, b, err = v.locate(r, beforeMs, nowMs)
+			return b, err
+		})
+		if err != nil {
+			return err
+		}
+		return j.writer.purge(p.Last)
+	})
+}
+
+// Step does one round of the writer's work. Only with Options.Manual may it be called from outside.
+func (j *Journal) Step() { j.writer.step() }
+
+// Stats returns the current figures.
+func (j *Journal) Stats() Stats {
+	v := j.held.view()
+	defer v.release()
+	j.held.mu.Lock()
+	s := j.held.stats
+	j.held.mu.Unlock()
+	for i := range v.memory {
+		s.QueuedBytes += int64(v.memory[i].rawBytes)
+	}
+	if all := v.intervals(); len(all) > 0 {
+		s.OldestMs = all[len(all)-1].FromMs
+	}
+	// An interval that begins with the ensemble has no time of its own.
+	for i := 0; s.OldestMs == 0 && i < v.len(); i++ {
+		if b := v.at(i); b.rawBytes > 0 {
+			s.OldestMs = b.oldestMs
+		}
+	}
+	return s
+}
+
+// Close syncs and stops the journal. What it holds can still be read. If the disk hangs, Close returns an error after a
+// bounded time, and the writer ends when the disk responds.
+func (j *Journal) Close() error {
+	j.close.Do(func() {
+		j.held.mu.Lock()
+		j.held.closed = true
+		j.held.releaseWaitersLocked()
+		j.held.mu.Unlock()
+		close(j.stop)
+		if j.opts.Manual {
+			j.closeErr = j.writer.close()
+			return
+		}
+		select {
+		case <-j.stopped:
+			j.closeErr = j.finishErr
+		case <-time.After(syncTimeout):
+			j.closeErr = timedOut(syncTimeout)
+		}
+	})
+	return j.closeErr
+}

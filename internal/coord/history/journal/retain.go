@@ -1,0 +1,154 @@
+package journal
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+
+	"gopherwood/internal/coord/history/changelog"
+)
+
+// retire drops the oldest segments while they exceed a bound. The next sweep deletes their files.
+func (w *writer) retire() {
+	nowMs := w.opts.Now().UnixMilli()
+	cutoffMs := w.expiry.cutoffMs(w.opts, nowMs)
+	noteFutureStamps(w.segments, nowMs)
+	if w.problem != "" {
+		w.held.dropQueued(func(b *block) bool { return b.hasBefore(cutoffMs) })
+	}
+	missing, excess := w.missingBytes(), w.sizeBytes()-w.opts.MaxBytes
+	for i, s := range w.segments {
+		last := i == len(w.segments)-1
+		if missing <= 0 && excess <= 0 && cmp.Or(s.boundMs, s.untilMs) >= cutoffMs || last && !s.hasRecords {
+			break
+		}
+		if last {
+			w.keepPosition()
+		}
+		if missing > 0 {
+			w.shortage.unseen += s.sizeBytes
+			w.opts.Log.Warn("disk space is low; deleting the oldest history early", "file", w.path(s.name))
+		}
+		w.held.dropSegment(s)
+		missing, excess = missing-s.sizeBytes, excess-s.sizeBytes
+		if last {
+			break
+		}
+	}
+	w.low = missing > 0
+}
+
+// keepPosition starts a segment with only the position of the last one, so that a replay of the Raft log does not record
+// again what is about to be deleted. If that fails, deleting matters more.
+func (w *writer) keepPosition() {
+	w.finishActive()
+	a := w.held.agenda()
+	if len(a.stored) == 0 {
+		return
+	}
+	b := a.stored[len(a.stored)-1].successor()
+	if err := w.write(&b); err != nil {
+		w.held.countError()
+		return
+	}
+	w.held.store(&b, nil, a.epoch)
+	w.syncActive()
+}
+
+// missingBytes is how much has to be deleted to leave enough of the disk free.
+func (w *writer) missingBytes() int64 {
+	if w.opts.MinFree < 0 {
+		return 0
+	}
+	minFree := uint64(w.opts.MinFree)
+	if minFree == 0 {
+		capacity, err := w.opts.FS.Capacity(w.opts.Dir) // volumes grow
+		if err != nil || capacity == 0 {
+			return 0
+		}
+		minFree = min(DefaultMinFree, capacity/minFreeShare)
+	}
+	free, err := w.opts.FS.Free(w.opts.Dir)
+	if err != nil {
+		return 0
+	}
+	return w.shortage.missing(int64(minFree), int64(min(free, math.MaxInt64)))
+}
+
+// shortage keeps one lack of space from being paid for again in every round. A file system may report freed space late,
+// or never if one of its snapshots holds the files.
+type shortage struct {
+	free   int64 // bytes, at the last look
+	unseen int64 // bytes that were deleted for this shortage, and have not shown up as free
+}
+
+// missing counts the unseen bytes as free. Other files may have taken them instead, so it does that only while half of
+// the reserve is left for the Raft log.
+func (s *shortage) missing(reserve, free int64) int64 {
+	s.unseen, s.free = max(0, s.unseen-max(0, free-s.free)), free
+	if free >= reserve || free < reserve/2 {
+		s.unseen = 0
+	}
+	return reserve - free - s.unseen
+}
+
+// purge removes the records up to a zxid.
+func (w *writer) purge(through int64) error {
+	if w.sync() != nil {
+		w.held.dropQueued(func(b *block) bool { return b.rawBytes > 0 && b.after < through })
+	}
+	w.held.dropSpares()
+	w.packer = packer{}
+	if err := w.dropStored(through); err != nil {
+		return err
+	}
+	// The position must be durable as well, or a replay of the Raft log could bring the records back.
+	if err := w.sync(); err != nil && (!errors.Is(err, errLowDisk) || w.held.agenda().queued > 0) {
+		return err
+	}
+	return nil
+}
+
+// dropStored drops the blocks with the records up to a zxid, and keeps the rest of the last one.
+func (w *writer) dropStored(through int64) error {
+	stored := w.held.agenda().stored
+	for i, b := range slices.Backward(stored) {
+		if b.rawBytes == 0 || b.after >= through {
+			continue
+		}
+		r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
+		records, err := r.records(b)
+		r.close()
+		if err != nil && !errors.Is(err, errDamaged) {
+			return err
+		}
+		with := map[*block]*block{b: b.since(through, records)}
+		for _, older := range stored[:i] {
+			with[older] = nil
+		}
+		b.segment.hasJunk = true
+		w.held.replace(with)
+		break
+	}
+	w.held.setUnswept(true)
+	return nil
+}
+
+// since returns the part of b that follows its records up to a zxid. Without records, that is nothing.
+func (b *block) since(through int64, records []byte) *block {
+	part := b.successor()
+	part.segment = b.segment
+	for len(records) > 0 {
+		r, rest, err := changelog.Next(records)
+		if err != nil {
+			break
+		}
+		if records = rest; r.Zxid() <= through {
+			part.after, part.fromMs, part.records = r.Zxid(), r.TimeMs(), rest
+		}
+	}
+	part.records = slices.Clone(part.records)
+	part.note(part.records)
+	return &part
+}

@@ -1,0 +1,71 @@
+package cutover
+
+import (
+	"context"
+
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/migration/preflight"
+)
+
+// FinishOptions say how to end a migration.
+type FinishOptions struct {
+	Force  bool // even if that disconnects clients, or an old server leads
+	DryRun bool
+}
+
+// Finish releases the standby servers, and returns the ensemble's status then. A dry run returns no status.
+func (m *Migration) Finish(ctx context.Context, o FinishOptions) (*adminserver.Migration, error) {
+	s, err := m.finish(ctx, o)
+	if err != nil || o.DryRun {
+		return nil, m.conclude(ctx, err)
+	}
+	return s, nil
+}
+
+func isFinished(s *adminserver.Migration) bool { return isLeading(s) && !s.MayFollow }
+
+func (m *Migration) finish(ctx context.Context, o FinishOptions) (*adminserver.Migration, error) {
+	s, err := m.leaderStatus(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case isFinished(s):
+		m.sayf("the migration is already finished")
+		return s, nil
+	case !isLeading(s):
+		return nil, outOfOrder("the migration can't be finished", s, s.Next())
+	}
+	f := &findings{}
+	checkFinish(f, s, m.look(ctx, s, ""), o.Force)
+	if err := m.verdict(ctx, f); err != nil {
+		return nil, err
+	}
+	if o.DryRun {
+		m.endDryRun("release the standby servers")
+		return nil, nil
+	}
+	return m.step(ctx, "/finish", nil, isFinished)
+}
+
+// checkFinish reports the clients that would be cut off, and old servers that are an ensemble of their own.
+func checkFinish(f *findings, s *adminserver.Migration, servers oldServers, force bool) {
+	severity, orForce := preflight.Error, "; or pass --force"
+	if force {
+		severity, orForce = preflight.Warning, ""
+	}
+	var rivals Gone
+	for _, r := range s.Rivals {
+		rivals = rivals.with(r.ID)
+	}
+	for _, z := range servers {
+		if rivals.has(z.ID) || z.votes() && !z.standby {
+			f.add(severity, "stop it first"+orForce, "old server %v is part of a second ensemble, which finish would no longer fence", z)
+		}
+		switch n := s.Clients[z.ID]; {
+		case n > 0 && z.down:
+			f.warnf("", "sessions on old server %v, which is stopped: %d; they expire unless their clients connect to the new servers", z, n)
+		case n > 0:
+			f.add(severity, "move those clients to the new servers"+orForce, "sessions on old server %v, which finish would cut off: %d", z, n)
+		}
+	}
+}

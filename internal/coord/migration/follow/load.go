@@ -1,0 +1,133 @@
+package follow
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/state/tree"
+)
+
+// loading is a ZooKeeper snapshot on its way into the log. It is fuzzy: it may reflect some of the transactions that
+// follow it, and is exact once the last of those is applied.
+type loading struct {
+	tree *tree.Tree
+	im   *tree.Importer
+	from int64
+}
+
+// ErrInexact is wrapped by the error of a link whose fuzzy snapshot did not become consistent.
+var ErrInexact = errors.New("ZooKeeper's state cannot be loaded")
+
+func (l *link) load(r *zab.Reader, zxid int64) error {
+	if err := l.checkSnapshot(); err != nil {
+		return err
+	}
+	l.f.updateStatus(func(a *Status) { a.Zxid, a.Snapshots = zxid, a.Snapshots+1 })
+	t := tree.New(tree.Options{})
+	l.loading = &loading{tree: t, im: t.Import(zxid), from: zxid}
+	l.timeout = maxReadTimeout
+	if err := errors.Join(zkdata.ReadState(r.Reader, l.loading.im), zab.EndOfState(r.Reader)); err != nil {
+		return err
+	}
+	return l.from.verifySnapshot(t)
+}
+
+func (s *loading) apply(x *tree.Txn) error {
+	if x.Zxid <= s.from {
+		return nil
+	}
+	return s.im.Apply(x)
+}
+
+// checkSnapshot returns why the tree would refuse a snapshot now, or nil.
+func (l *link) checkSnapshot() (err error) {
+	l.e.Read(func(t *tree.Tree) {
+		if f, _ := t.Following(); f.Change != 0 {
+			err = errInDoubt
+		}
+	})
+	return err
+}
+
+// stage sends the state through the log and begins to follow with it.
+func (l *link) stage(s *loading, c *tree.Command) error {
+	sum, err := s.im.Settle()
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrInexact, err)
+	}
+	v := s.tree.View()
+	defer v.Close()
+	c.Sum = sum
+	if err := l.stageFor(c, v); err != nil {
+		return err
+	}
+	if err := l.checkSnapshot(); err != nil { // the voters may have proposed the change meanwhile
+		return err
+	}
+	if err := l.proposeAndWait(c.Append(nil)); err != nil {
+		return cmp.Or(l.checkSnapshot(), err) // or even since that check
+	}
+	return nil
+}
+
+// stageTxn imports a transaction that is too large for one log entry.
+func (l *link) stageTxn(txn []byte) error {
+	c := &tree.Command{Kind: tree.KindImportStaged}
+	if err := l.stageFor(c, bytes.NewReader(txn)); err != nil {
+		return err
+	}
+	return l.proposeAndWait(c.Append(nil))
+}
+
+// stageFor stages bytes, and makes c refer to them.
+func (l *link) stageFor(c *tree.Command, from io.WriterTo) error {
+	w := &stager{l: l, id: rand.Uint64() | 1}
+	if _, err := from.WriteTo(w); err != nil {
+		return err
+	}
+	if err := w.flush(); err != nil {
+		return err
+	}
+	c.Stage, c.Offset = w.id, uint64(w.size)
+	return nil
+}
+
+// stager writes into the log.
+type stager struct {
+	l    *link
+	id   uint64
+	size int64
+	buf  []byte
+}
+
+// Write implements io.Writer.
+func (w *stager) Write(p []byte) (int, error) {
+	for rest := p; len(rest) > 0; {
+		n := min(len(rest), stageBytes-len(w.buf))
+		w.buf, rest = append(w.buf, rest[:n]...), rest[n:]
+		if len(w.buf) == stageBytes {
+			if err := w.flush(); err != nil {
+				return len(p) - len(rest), err
+			}
+		}
+	}
+	return len(p), nil
+}
+
+func (w *stager) flush() error {
+	if len(w.buf) == 0 {
+		return nil
+	}
+	c := &tree.Command{Kind: tree.KindStage, Stage: w.id, Offset: uint64(w.size), Data: w.buf}
+	w.size += int64(len(w.buf))
+	w.buf = w.buf[:0]
+	return w.l.proposeAndWait(c.Append(nil))
+}
+
+var _ io.Writer = (*stager)(nil)

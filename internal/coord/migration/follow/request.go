@@ -1,0 +1,63 @@
+package follow
+
+import (
+	"fmt"
+
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
+	"gopherwood/zk"
+)
+
+// request encodes a command as a ZooKeeper client request.
+func request(c *tree.Command) (op zk.OpCode, body []byte, err error) {
+	switch c.Kind {
+	case tree.KindCreateSession:
+		return zk.OpCreateSession, wire.AppendInt32(nil, c.Timeout), nil
+	case tree.KindCloseSession:
+		return zk.OpCloseSession, nil, nil
+	case tree.KindMulti:
+		m := wire.MultiRequest{Ops: make([]wire.Op, len(c.Ops))}
+		for i := range c.Ops {
+			o := &c.Ops[i]
+			m.Ops[i] = wire.Op{Type: o.Code, Version: o.Version, Flags: o.Mode, TTL: o.TTL, Path: o.Path, Data: o.Data, ACL: o.ACL}
+		}
+		return zk.OpMulti, m.Append(nil), nil
+	case tree.KindWrite:
+		return write(&c.Ops[0])
+	}
+	return 0, nil, fmt.Errorf("a command of kind %d cannot be forwarded to ZooKeeper", c.Kind)
+}
+
+// toLegacy rewrites a command for ZooKeeper 3.4, and reports whether that is possible.
+func toLegacy(c *tree.Command) bool {
+	for i := range c.Ops {
+		switch o := &c.Ops[i]; o.Code {
+		case zk.OpCreate2:
+			o.Code = zk.OpCreate // the response is built here, so it still has the Stat
+		case zk.OpCreateContainer, zk.OpCreateTTL:
+			return false
+		}
+	}
+	return true
+}
+
+func write(o *tree.Op) (op zk.OpCode, body []byte, err error) {
+	switch o.Code {
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer:
+		r := wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
+		return o.Code, r.Append(nil), nil
+	case zk.OpCreateTTL:
+		r := wire.CreateTTLRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode, TTL: o.TTL}
+		return o.Code, r.Append(nil), nil
+	case zk.OpDelete, zk.OpCheck: // their records have the same fields
+		r := wire.DeleteRequest{Path: o.Path, Version: o.Version}
+		return o.Code, r.Append(nil), nil
+	case zk.OpSetData:
+		r := wire.SetDataRequest{Path: o.Path, Data: o.Data, Version: o.Version}
+		return o.Code, r.Append(nil), nil
+	case zk.OpSetACL:
+		r := wire.SetACLRequest{Path: o.Path, ACL: o.ACL, Version: o.Version}
+		return o.Code, r.Append(nil), nil
+	}
+	return 0, nil, fmt.Errorf("the operation %v cannot be forwarded to ZooKeeper", o.Code)
+}

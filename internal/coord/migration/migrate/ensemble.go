@@ -1,0 +1,218 @@
+package migrate
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/member"
+	"gopherwood/zk"
+)
+
+// superuser may read everything.
+var superuser = []zk.ID{{Scheme: tree.SchemeSuper}}
+
+// Read builds a tree from the directories of one or more members of a ZooKeeper ensemble.
+func Read(sources []*Source, cfg Config) (*tree.Tree, *Summary, error) {
+	m := members{cfg: &cfg}
+	var failed error
+	for _, src := range sources {
+		r, err := load(src, &cfg, everything)
+		if err != nil {
+			failed = errors.Join(failed, err)
+			m.notes = append(m.notes, strings.ReplaceAll(fmt.Sprintf("%v. It was skipped", err), "zkdata: ", ""))
+			continue
+		}
+		m.add(r)
+	}
+	if len(m.all) == 0 || len(sources) == 1 && failed != nil {
+		return nil, nil, failed
+	}
+	best := m.all[0]
+	if len(sources) > 1 {
+		var err error
+		if best, err = m.agree(len(sources)); err != nil {
+			return nil, nil, err
+		}
+	}
+	return best.tree, summarize(best, m.notes), nil
+}
+
+// members are the directories of one ensemble. Only one has its tree in memory at a time, as long as they don't differ.
+type members struct {
+	cfg   *Config
+	all   []*memberState
+	notes []string
+}
+
+// memberState is one member's state, with a digest that remains after its tree is dropped.
+type memberState struct {
+	*reading
+	digest uint64
+}
+
+// add keeps a state, and its tree if it is the first.
+func (m *members) add(r *reading) {
+	c := &memberState{reading: r, digest: r.tree.Digest()}
+	if len(m.all) > 0 {
+		c.drop()
+	}
+	m.all = append(m.all, c)
+}
+
+func (c *memberState) drop() { c.tree, c.im = nil, nil }
+
+// ensureLoaded makes sure that c has its tree, up to a transaction.
+func (m *members) ensureLoaded(c *memberState, upTo int64) error {
+	if c.tree != nil && c.last <= upTo {
+		return nil
+	}
+	r, err := load(c.src, m.cfg, upTo)
+	if err != nil {
+		return err
+	}
+	c.reading, c.digest = r, r.tree.Digest()
+	return nil
+}
+
+// agree finds the state that a majority has. given is how many directories there were, readable or not.
+func (m *members) agree(given int) (*memberState, error) {
+	upTo := m.confirmed(given)
+	groups := map[uint64][]*memberState{}
+	for _, c := range m.all {
+		switch {
+		case c.last < upTo:
+			m.note(c, "was behind: it ends at transaction 0x%x, and the last one used is 0x%x", c.last, upTo)
+			c.drop()
+			continue
+		case c.last > upTo:
+			m.note(c, "has transactions up to 0x%x that did not reach a quorum: they were never acknowledged to a client, and are skipped", c.last)
+			if err := m.ensureLoaded(c, upTo); err != nil {
+				return nil, err
+			}
+		}
+		groups[c.digest] = append(groups[c.digest], c)
+		if len(groups) == 1 && len(groups[c.digest]) > 1 {
+			c.drop()
+		}
+	}
+	var most []*memberState
+	for _, c := range m.all { // in order, so that the first of equally large groups wins
+		if g := groups[c.digest]; c.last >= upTo && len(g) > len(most) {
+			most = g
+		}
+	}
+	best := most[0]
+	if err := m.ensureLoaded(best, upTo); err != nil {
+		return nil, err
+	}
+	times := timesIn(best.tree)
+	for _, c := range m.all {
+		if c.last == upTo && c.digest == best.digest {
+			continue
+		}
+		if err := m.ensureLoaded(c, upTo); err != nil {
+			return nil, err
+		}
+		if zxid := times.conflict(c.tree); zxid != 0 {
+			return nil, fmt.Errorf("%s and %s belong to different ensembles: their transactions 0x%x differ. Specify directories of one ensemble only",
+				best.src.Name, c.src.Name, zxid)
+		}
+		if c.last < upTo {
+			c.drop()
+			continue
+		}
+		m.note(c, "has different data from %s after the same transactions, at %s", best.src.Name, differences(best.tree, c.tree))
+		c.drop()
+	}
+	return best, nil
+}
+
+func (m *members) note(c *memberState, format string, args ...any) {
+	m.notes = append(m.notes, c.src.Name+" "+fmt.Sprintf(format, args...))
+}
+
+// confirmed returns the last transaction that a majority of the ensemble may have. A write was acknowledged once a
+// majority had it on disk, so each acknowledged write is in at least needed of these directories.
+func (m *members) confirmed(given int) int64 {
+	voters := given | 1 // if the number of voters is unknown, assume an odd one
+	for _, c := range m.all {
+		if n := max(c.src.Voters, c.voters); n >= given {
+			voters = n
+		}
+	}
+	var last []int64
+	for _, c := range m.all {
+		last = append(last, c.last)
+	}
+	slices.Sort(last)
+	slices.Reverse(last)
+	needed := max(1, voters/2+1-(voters-len(m.all)))
+	return last[needed-1]
+}
+
+// votersIn returns how many voters /zookeeper/config lists; 0 before ZooKeeper 3.5.
+func votersIn(t *tree.Tree) (voters int) {
+	data, _, _ := t.Get("/zookeeper/config", superuser)
+	lines, _ := member.ParseConfig(string(data))
+	for _, l := range lines {
+		if !l.Observer {
+			voters++
+		}
+	}
+	return voters
+}
+
+// differences names nodes that differ.
+func differences(a, b *tree.Tree) string {
+	d := differ{}
+	d.other, d.compareShared = b, true
+	_ = a.Foreign(&d) // it has no errors
+	d.other, d.compareShared = a, false
+	_ = b.Foreign(&d)
+	if d.n == 0 {
+		return "its sessions"
+	}
+	text := fmt.Sprintf("%q", d.paths)
+	if d.n > len(d.paths) {
+		text += fmt.Sprintf(" and %d more znodes", d.n-len(d.paths))
+	}
+	return text
+}
+
+// differ is a tree.ForeignSink that compares.
+type differ struct {
+	other         *tree.Tree
+	compareShared bool // whether nodes that are in both trees are compared
+	paths         []string
+	n             int
+}
+
+// Session implements tree.ForeignSink.
+func (d *differ) Session(int64, int32) error { return nil }
+
+// Node implements tree.ForeignSink.
+func (d *differ) Node(n *tree.Foreign) error {
+	path := n.Path
+	if path == "" {
+		path = zk.Root
+	}
+	data, stat, code := d.other.Get(path, superuser)
+	same := code == zk.OK
+	if same && d.compareShared {
+		acl, _, _ := d.other.ACL(path, superuser)
+		mine := n.Stat
+		mine.Cversion, mine.EphemeralOwner = stat.Cversion, stat.EphemeralOwner
+		same = mine == stat && bytes.Equal(n.Data, data) && (n.Data == nil) == (data == nil) && slices.Equal(acl, n.ACL)
+	}
+	if same {
+		return nil
+	}
+	if d.n++; len(d.paths) < maxDifferences {
+		d.paths = append(d.paths, string([]byte(path)))
+	}
+	return nil
+}

@@ -1,0 +1,45 @@
+package migrate
+
+import (
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/zk"
+)
+
+// txnTimes maps zxids to the timestamps that znodes record. Within one ensemble, a zxid has one timestamp.
+type txnTimes map[int64]int64
+
+// timesIn returns the timestamps in a tree.
+func timesIn(t *tree.Tree) txnTimes {
+	all := txnTimes{}
+	eachTime(t, func(zxid, ms int64) { all[zxid] = ms })
+	return all
+}
+
+// conflict returns a zxid that has a different timestamp in t, or 0.
+func (all txnTimes) conflict(t *tree.Tree) (bad int64) {
+	eachTime(t, func(zxid, ms int64) {
+		if was, ok := all[zxid]; ok && was != ms {
+			bad = zxid
+		}
+	})
+	return bad
+}
+
+// eachTime calls see for the creation and the last change of each znode.
+func eachTime(t *tree.Tree, see func(zxid, ms int64)) { _ = t.Foreign(timeSink(see)) } // it has no errors
+
+// timeSink is the tree.ForeignSink of eachTime.
+type timeSink func(zxid, ms int64)
+
+// Session implements tree.ForeignSink.
+func (timeSink) Session(int64, int32) error { return nil }
+
+// Node implements tree.ForeignSink. Nodes that no transaction created have zxid 0.
+func (see timeSink) Node(n *tree.Foreign) error {
+	for _, at := range [...]struct{ zxid, ms int64 }{{n.Stat.Czxid, n.Stat.Ctime}, {n.Stat.Mzxid, n.Stat.Mtime}} {
+		if at.zxid != 0 && n.Path != configPath && n.Path != zk.Root {
+			see(at.zxid, at.ms)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,329 @@
+package standby
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"gopherwood/internal/coord/migration/zab"
+	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/member"
+)
+
+// link is the connection of one learner. One goroutine reads it, and another writes.
+type link struct {
+	s      *Standby
+	e      Ensemble
+	nc     net.Conn
+	signal chan struct{} // wakes the writer
+	epoch  int64         // constant, because a Zab leader has one epoch
+	old    member.Lines  // the servers that may join; constant
+
+	// owned by the reader
+	deferred func() error // work that a packet has deferred until mu is released
+	number   uint8
+	line     member.Line
+
+	// owned by the writer
+	sentZxid int64 // the last transaction that was sent
+	synced   bool  // the DIFF or SNAP was sent
+	pingedAt time.Time
+
+	mu sync.Mutex
+	// guarded by mu
+	h         *zab.Handler
+	out       []byte
+	peerZxid  int64 // the learner's last zxid
+	wantsSync bool  // peerZxid is known
+	peerEpoch int64 // the learner's accepted epoch, if that is above this ensemble's
+	responses []response
+	status    Follower
+	failed    error
+	closed    bool
+}
+
+// response must be sent after transaction zxid, and before the next. Up to 3.5 a ZooKeeper has one queue for the
+// requests of all its clients: a response that overtakes that to an earlier request is dropped, and the server hangs.
+type response struct {
+	zxid int64
+	send func(*zab.Handler)
+}
+
+var (
+	errEpoch        = errors.New("the ensemble started a new epoch, so it must rejoin")
+	errTooFarBehind = errors.New("it is too far behind, and needs a full snapshot")
+	errNoLeader     = errors.New("this server has lost contact with its ensemble")
+	errReconnected  = errors.New("it reconnected")
+
+	errMembers = errors.New("this ensemble's membership changed, and it needs the new configuration to find its leader")
+)
+
+// lead serves a ZooKeeper that joins.
+func (s *Standby) lead(nc net.Conn, r *zab.Reader) error {
+	l := &link{s: s, e: s.e, nc: nc, old: s.oldServers(), signal: make(chan struct{}, 1)}
+	l.e.Read(func(t *tree.Tree, _ *History) { l.epoch = t.LastZxid() >> 32 })
+	l.h = zab.Handle(l)
+	over := make(chan struct{}, 1)
+	l.e.Go(func() {
+		if err := l.write(); err != nil {
+			l.fail(err)
+		}
+		l.e.Notify(over)
+	})
+	err := l.read(r)
+	l.mu.Lock()
+	l.closed = true
+	if l.failed != nil { // the root cause
+		err = l.failed
+	}
+	status := l.status
+	l.mu.Unlock()
+	s.mu.Lock()
+	if s.links[l.number] == l {
+		delete(s.links, l.number)
+		s.departed[l.number] = status
+	}
+	s.mu.Unlock()
+	_ = nc.Close() // err has the cause
+	l.e.Notify(l.signal)
+	l.e.Wait(over, s.o.InitTimeout())
+	if l.number == 0 {
+		return err
+	}
+	return fmt.Errorf("server %d: %w", l.number, err)
+}
+
+// fail ends the link from another goroutine.
+func (l *link) fail(err error) {
+	l.mu.Lock()
+	if l.failed == nil && !l.closed {
+		l.failed = err
+	}
+	l.mu.Unlock()
+	_ = l.nc.Close() // the reader reports the error
+}
+
+func (l *link) read(r *zab.Reader) error {
+	for {
+		var p zab.Packet
+		if err := r.Read(&p); err != nil {
+			return err
+		}
+		now := l.e.Now()
+		l.mu.Lock()
+		l.status.HeardAt = now
+		err := l.h.Receive(&p)
+		then, follows := l.deferred, l.status.Follows
+		l.deferred = nil
+		l.mu.Unlock()
+		if then != nil {
+			err = errors.Join(err, then())
+		}
+		if err != nil {
+			return err
+		}
+		timeout := max(loadTimeout, l.s.o.InitTimeout())
+		if follows {
+			timeout = l.s.o.syncTimeout()
+		}
+		if err := l.nc.SetReadDeadline(l.e.Now().Add(timeout)); err != nil {
+			return err
+		}
+	}
+}
+
+// write syncs the learner, and then sends transactions and pings until the link ends.
+func (l *link) write() error {
+	for {
+		l.mu.Lock()
+		closed, wantsSync, peerZxid := l.closed, l.wantsSync, l.peerZxid
+		l.mu.Unlock()
+		switch {
+		case closed:
+			return nil
+		case wantsSync && !l.synced:
+			if err := l.syncLearner(peerZxid); err != nil {
+				return err
+			}
+		}
+		more, err := false, error(nil)
+		if l.synced {
+			more, err = l.advance()
+		}
+		if err == nil {
+			err = l.ping()
+		}
+		if err == nil {
+			err = l.flush()
+		}
+		if err != nil {
+			return err
+		}
+		if !more && !l.e.Wait(l.signal, pingEvery) {
+			return net.ErrClosed
+		}
+	}
+}
+
+// flush writes the buffered packets.
+func (l *link) flush() error {
+	l.mu.Lock()
+	b := l.out
+	l.out = nil
+	l.mu.Unlock()
+	if len(b) == 0 {
+		return nil
+	}
+	_, err := (*deadlineWriter)(l).Write(b)
+	return err
+}
+
+// deadlineWriter writes to a link with a timeout, in case the learner stops reading.
+type deadlineWriter link
+
+// Write implements io.Writer.
+func (l *deadlineWriter) Write(b []byte) (int, error) {
+	if err := l.nc.SetWriteDeadline(l.e.Now().Add(l.s.o.InitTimeout())); err != nil {
+		return 0, err
+	}
+	return l.nc.Write(b)
+}
+
+var _ io.Writer = (*deadlineWriter)(nil)
+
+// syncLearner brings a learner whose last transaction is zxid up to date, by DIFF or else by SNAP.
+func (l *link) syncLearner(zxid int64) error {
+	known, last := false, int64(0)
+	l.e.Read(func(t *tree.Tree, h *History) { known, last = h.Has(zxid), t.LastZxid() })
+	if known {
+		l.sentZxid = zxid
+		l.mu.Lock()
+		l.h.Diff(last)
+		l.mu.Unlock()
+	} else if err := l.snapshot(); err != nil {
+		return err
+	}
+	for {
+		more, err := l.advance()
+		if err == nil {
+			err = l.flush()
+		}
+		if err != nil {
+			return err
+		}
+		if !more {
+			break
+		}
+	}
+	l.synced = true
+	config := l.e.Config()
+	l.e.Read(func(t *tree.Tree, _ *History) {
+		if handed, _, zxid := t.Handed(); handed != "" && l.sentZxid >= zxid { // else it would vote before it has logged the missing transactions
+			config = handed
+		}
+	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.status.Whole = !known
+	return l.h.CaughtUp(config)
+}
+
+func (l *link) snapshot() error {
+	v, done := l.e.View()
+	defer done()
+	l.mu.Lock()
+	l.h.Snap(v.Zxid())
+	l.mu.Unlock()
+	if err := l.flush(); err != nil {
+		return err
+	}
+	w := (*deadlineWriter)(l)
+	if err := zkdata.WriteState(w, func(to zkdata.Sink) error { return v.Foreign(to) }); err != nil {
+		return err
+	}
+	l.sentZxid = v.Zxid()
+	_, err := w.Write(zab.AppendEndOfState(nil))
+	return err
+}
+
+// advance sends a batch of new transactions, and the responses that follow them. It reports whether there may be more.
+func (l *link) advance() (more bool, err error) {
+	var txns []txn
+	var nextLeader uint8
+	l.e.Read(func(t *tree.Tree, h *History) {
+		var handed int64
+		_, nextLeader, handed = t.Handed()
+		if handed != 0 && l.sentZxid >= handed {
+			return // later transactions are ZooKeeper's own
+		}
+		switch last := t.LastZxid(); {
+		case isRolledBack(t):
+			err = errNoStandby
+		case last>>32 != l.epoch:
+			err = errEpoch
+		case last == l.sentZxid:
+		case !h.Has(l.sentZxid):
+			err = errTooFarBehind
+		default:
+			txns = h.after(l.sentZxid)
+		}
+	})
+	if err != nil {
+		return false, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range txns {
+		if txns[i].rollback && !l.status.Follows { // until UPTODATE it keeps transactions only in memory, and would vote without them
+			txns = txns[:i]
+			break
+		}
+		l.sendResponses(txns[i].zxid - 1)
+		switch {
+		case txns[i].data == nil:
+		case txns[i].rollback:
+			l.h.Activate(txns[i].zxid, txns[i].data, int64(nextLeader))
+		default:
+			l.h.Txn(txns[i].zxid, txns[i].data)
+		}
+		l.sentZxid = txns[i].zxid
+	}
+	l.sendResponses(l.sentZxid)
+	return len(txns) > 0, nil
+}
+
+// sendResponses sends the responses that must precede all transactions after zxid.
+func (l *link) sendResponses(zxid int64) {
+	for len(l.responses) > 0 && l.responses[0].zxid <= zxid {
+		l.responses[0].send(l.h)
+		l.responses = l.responses[1:]
+	}
+}
+
+// ping pings the learner when that is due. A server without a leader drops the link, so that the learner finds another.
+func (l *link) ping() error {
+	now := l.e.Now()
+	if now.Sub(l.pingedAt) < pingEvery {
+		return nil
+	}
+	l.pingedAt = now
+	if _, known := l.e.Leader(); !known {
+		return errNoLeader
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.h.Ping(l.sentZxid)
+	return nil
+}
+
+// respondAfter queues a response to be sent after transaction zxid.
+func (l *link) respondAfter(zxid int64, give func(*zab.Handler)) {
+	l.mu.Lock()
+	l.responses = append(l.responses, response{zxid, give})
+	l.mu.Unlock()
+	l.e.Notify(l.signal)
+}

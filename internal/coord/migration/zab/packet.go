@@ -1,0 +1,154 @@
+package zab
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"io"
+
+	"gopherwood/internal/coord/wire"
+	"gopherwood/zk"
+)
+
+// Kind is the type of a Packet (the constants in ZooKeeper's Leader class).
+type Kind int32
+
+// The kinds of packets that an observer sees or sends.
+const (
+	KindRequest      Kind = 1  // to the leader: a client's write
+	KindProposal     Kind = 2  // a transaction that may be committed
+	KindAck          Kind = 3  // to the leader
+	KindCommit       Kind = 4  // of the oldest proposal
+	KindPing         Kind = 5  // both ways
+	KindRevalidate   Kind = 6  // both ways: is this session alive?
+	KindSync         Kind = 7  // answers an OpSync request, after all earlier transactions
+	KindInform       Kind = 8  // a committed transaction
+	KindActivate     Kind = 9  // COMMITANDACTIVATE: commits a reconfig
+	KindNewLeader    Kind = 10 // the sync is complete
+	KindFollowerInfo Kind = 11 // to the leader: a follower joins
+	KindUpToDate     Kind = 12 // the observer may serve
+	KindDiff         Kind = 13 // the missing transactions follow
+	KindTrunc        Kind = 14 // the learner must drop transactions that were never committed
+	KindSnap         Kind = 15 // a snapshot follows
+	KindObserverInfo Kind = 16 // to the leader: an observer joins
+	KindLeaderInfo   Kind = 17 // the leader's epoch
+	KindAckEpoch     Kind = 18 // to the leader: the learner's last zxid
+	KindInformActive Kind = 19 // INFORMANDACTIVATE: a committed reconfig
+)
+
+// A Packet is a message between servers (QuorumPacket).
+type Packet struct {
+	Kind Kind
+	Zxid int64
+	Data []byte // nil: null, which is not empty
+	Auth []zk.ID
+}
+
+// Append appends the encoded packet:
+//
+//	int kind │ long zxid │ buffer data │ vector of {string scheme, string id}, -1 for null
+func (p *Packet) Append(b []byte) []byte {
+	b = wire.AppendInt32(b, int32(p.Kind))
+	b = wire.AppendInt64(b, p.Zxid)
+	b = wire.AppendBuffer(b, p.Data)
+	if p.Auth == nil {
+		return wire.AppendInt32(b, -1)
+	}
+	b = wire.AppendInt32(b, int32(len(p.Auth)))
+	for i := range p.Auth {
+		b = wire.AppendString(wire.AppendString(b, p.Auth[i].Scheme), p.Auth[i].ID)
+	}
+	return b
+}
+
+// A Reader reads packets, one after the other.
+type Reader struct {
+	*bufio.Reader
+	buf []byte
+}
+
+// NewReader returns a Reader for a connection.
+func NewReader(r io.Reader) *Reader { return &Reader{Reader: bufio.NewReaderSize(r, readBytes)} }
+
+// Read reads the next packet. Its data are valid until the next call.
+func (r *Reader) Read(p *Packet) error {
+	r.buf = r.buf[:0]
+	head, err := r.take(4 + 8 + 4)
+	if err != nil {
+		return err
+	}
+	*p = Packet{Kind: Kind(binary.BigEndian.Uint32(head)), Zxid: int64(binary.BigEndian.Uint64(head[4:]))}
+	n := int32(binary.BigEndian.Uint32(head[12:]))
+	if n > MaxPacketBytes || n < -1 {
+		return fmt.Errorf("zab: a packet of kind %d with %d bytes, and the limit is %d", p.Kind, n, MaxPacketBytes)
+	}
+	from := len(r.buf)
+	if n > 0 {
+		if _, err := r.take(int(n)); err != nil {
+			return err
+		}
+	}
+	count, err := r.count()
+	if err != nil {
+		return err
+	}
+	for range count {
+		var id zk.ID
+		if id.Scheme, err = r.text(); err == nil {
+			id.ID, err = r.text()
+		}
+		if err != nil {
+			return err
+		}
+		p.Auth = append(p.Auth, id)
+	}
+	if n >= 0 {
+		p.Data = r.buf[from : from+int(n) : from+int(n)]
+	}
+	return nil
+}
+
+// take appends n bytes of input to buf, which grows only as they arrive.
+func (r *Reader) take(n int) ([]byte, error) {
+	from := len(r.buf)
+	for n > 0 {
+		step := min(n, readBytes)
+		at := len(r.buf)
+		r.buf = append(r.buf, make([]byte, step)...)
+		if _, err := io.ReadFull(r.Reader, r.buf[at:]); err != nil {
+			if at > 0 && err == io.EOF {
+				err = io.ErrUnexpectedEOF
+			}
+			return nil, err
+		}
+		n -= step
+	}
+	return r.buf[from:], nil
+}
+
+// count reads the length of a vector; null is 0.
+func (r *Reader) count() (int, error) {
+	b, err := r.take(4)
+	if err != nil {
+		return 0, err
+	}
+	n := int32(binary.BigEndian.Uint32(b))
+	if n > maxIdentities {
+		return 0, fmt.Errorf("zab: a packet with %d identities, and the limit is %d", n, maxIdentities)
+	}
+	return max(0, int(n)), nil
+}
+
+// text reads a string.
+func (r *Reader) text() (string, error) {
+	b, err := r.take(4)
+	if err != nil {
+		return "", err
+	}
+	n := int32(binary.BigEndian.Uint32(b))
+	if n > maxIdentityBytes {
+		return "", fmt.Errorf("zab: an identity of %d bytes, and the limit is %d", n, maxIdentityBytes)
+	}
+	b, err = r.take(max(0, int(n)))
+	return string(b), err
+}

@@ -1,0 +1,281 @@
+package server
+
+import (
+	"time"
+
+	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/coord/state/leadership"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/state/watch"
+	"gopherwood/internal/platform/member"
+)
+
+// What a server tells people and monitors of itself; package adminserver puts it into words. Nothing here is called by the
+// loop goroutine.
+
+// Account is a server's figures at one moment. Stats and Operations go on counting.
+type Account struct {
+	Mode       string // see Server.Mode
+	Leader     int64  // the number of the server that leads; -1: none is known
+	LeadingFor time.Duration
+	Uptime     time.Duration
+	ClientAddr string       // "host:port" where clients reach this server
+	Members    member.Lines // of the ensemble, as /zookeeper/config has them or, before it is written, the configuration
+
+	// the state
+	Zxid                        int64
+	DataBytes                   int64 // about
+	Nodes, Ephemerals, Sessions int
+	Quotas                      QuotaFigures
+
+	// this server's clients
+	Connections int64
+	Outstanding int64 // writes and syncs that are not answered yet
+	Watches     watch.Counts
+	DropChance  float64         // share of new connections that are dropped at random
+	Deficit     metrics.Summary // tokens that were gone from the bucket when a connection took some
+
+	Stats         *Stats
+	SlowRequests  int64
+	Reads, Writes *metrics.Latency
+	Operations    []Operation
+	Stages        *[metrics.StageCount]metrics.Latency // of writes; nil if they are not observed
+}
+
+// Operation is the figures of one kind of request.
+type Operation struct {
+	Name    string
+	Count   int64
+	Latency *metrics.Latency // nil if it is not observed
+}
+
+// Account may take as long as a batch of the log, and as an answer of the replica.
+func (s *Server) Account() *Account {
+	a := &Account{
+		Mode: s.Mode(), Leader: s.leaderNumber(), LeadingFor: s.leadingFor(), Uptime: time.Duration(s.now()), ClientAddr: s.clientAddr(),
+		Quotas: s.quotaFigures(), Connections: s.connCount.Load(), Outstanding: s.outstanding.Load(), DropChance: s.tokens.dropChance(), Deficit: s.tokens.deficit.Summary(),
+		Stats: &s.stats, SlowRequests: s.slow.Total(),
+	}
+	s.Read(func(t *tree.Tree) {
+		a.Zxid, a.DataBytes, a.Nodes, a.Ephemerals, a.Sessions = t.LastZxid(), t.ApproximateDataSize(), t.NodeCount(), t.EphemeralCount(), t.SessionCount()
+		data, _, _ := t.Get(leadership.ConfigPath, superAuth)
+		a.Members, _ = member.ParseConfig(string(data))
+	})
+	if len(a.Members) == 0 {
+		a.Members = s.configured
+	}
+	s.watchMu.Lock()
+	a.Watches = s.watches.Counts()
+	s.watchMu.Unlock()
+	a.Reads, a.Writes = s.latencies()
+	if s.observed.on {
+		a.Stages = &s.observed.stages
+	}
+	for slot, info := range opTable {
+		if info.metric != "" {
+			a.Operations = append(a.Operations, Operation{info.metric, s.stats.ops[slot].Load(), s.observed.ops[slot]})
+		}
+	}
+	return a
+}
+
+// Mode is what srvr calls the server's role: standalone, leader, follower, observer read-only or, without a leader,
+// looking.
+func (s *Server) Mode() string {
+	leader := member.ID(s.leader.Load())
+	switch {
+	case s.cfg.alone():
+		return "standalone"
+	case s.IsReadOnly():
+		return "read-only"
+	case leader == 0:
+		return "looking"
+	case leader.Number() == s.cfg.ID:
+		return "leader"
+	case s.rep.Status().Role == "learner":
+		return "observer" // has no vote: it joined instead of a server that lost its disk, and is catching up
+	}
+	return "follower"
+}
+
+func (s *Server) leaderNumber() int64 {
+	if id := member.ID(s.leader.Load()); id != 0 {
+		return int64(id.Number())
+	}
+	return -1
+}
+
+// IsDraining says whether it is shutting down.
+func (s *Server) IsDraining() bool { return s.draining.Load() }
+
+// Replica is what Attach was given; nil before it.
+func (s *Server) Replica() Replicator {
+	if !s.ready.Load() {
+		return nil
+	}
+	return s.rep
+}
+
+// Config is the server's configuration with all defaults.
+func (s *Server) Config() Config { return s.cfg }
+
+// Talkers says who asks for what; nil if nobody counts it.
+func (s *Server) Talkers() *metrics.Talkers { return s.top }
+
+// SlowRequests are the last requests that took long, the newest first.
+func (s *Server) SlowRequests() []metrics.LoggedRequest { return s.slow.Recent() }
+
+// Age is the time since the server was made, as the top talkers count it.
+func (s *Server) Age() time.Duration { return time.Duration(s.now()) }
+
+// Read lets f read the state, and keeps the loop waiting meanwhile. f changes nothing and keeps nothing.
+func (s *Server) Read(f func(*tree.Tree)) {
+	s.treeMu.RLock()
+	defer s.treeMu.RUnlock()
+	f(s.tree)
+}
+
+// OutOfTouch is for how long nothing has proven that this server knows what was acknowledged elsewhere; 0 for one that is alone.
+func (s *Server) OutOfTouch() time.Duration {
+	if s.cfg.alone() {
+		return 0
+	}
+	return s.contact.silence(time.Duration(s.now()), 0)
+}
+
+// TakeView is the state of one moment, which nobody has to wait for. Whoever has it calls done when it is read.
+func (s *Server) TakeView() (v *tree.View, done func()) {
+	s.treeMu.Lock()
+	defer s.treeMu.Unlock()
+	v = s.tree.View()
+	return v, func() {
+		s.treeMu.Lock()
+		defer s.treeMu.Unlock()
+		v.Close()
+	}
+}
+
+// LastSnapshot is the last snapshot that was written or taken over: when, and of which zxid. The zero time: none.
+func (s *Server) LastSnapshot() (zxid int64, at time.Time) {
+	if last := s.lastSnapshot.Load(); last != nil {
+		return last.zxid, last.at
+	}
+	return 0, time.Time{}
+}
+
+// Expiries are the sessions by when they are due, in ms since 1970; at most limit. ok is false on a server that does
+// not lead, or that gets no answer in time from the loop goroutine, which alone knows: then nobody here does.
+func (s *Server) Expiries(limit int) (due map[int64][]int64, ok bool) {
+	if !s.ready.Load() || s.leadingFor() == 0 {
+		return nil, false
+	}
+	w := &expiryAsker{s: s, limit: limit, due: make(chan map[int64][]int64, 1)}
+	s.rep.ReadIndex(w)
+	timer := time.NewTimer(askLoopTimeout)
+	defer timer.Stop()
+	select {
+	case due = <-w.due:
+		return due, due != nil
+	case <-timer.C:
+		return nil, false
+	}
+}
+
+// expiryAsker is the waiter of a barrier that reads what only the loop goroutine may.
+type expiryAsker struct {
+	s     *Server
+	limit int
+	due   chan map[int64][]int64 // has room for the one answer
+}
+
+// Done implements replica.Waiter.
+func (w *expiryAsker) Done(_ any, err error) {
+	if err != nil || !w.s.lead.Leadership().Mine {
+		w.due <- nil
+		return
+	}
+	due := make(map[int64][]int64)
+	n := 0
+	w.s.lead.Expiries(func(id, dueMs int64) bool {
+		due[dueMs] = append(due[dueMs], id)
+		n++
+		return n < w.limit
+	})
+	w.due <- due
+}
+
+// Watched are this server's watches: which session watches which paths, until more returns false for one.
+// Connections that have gone meanwhile are left out. more is called under watchMu.
+func (s *Server) Watched(more func(path string) bool) map[int64][]string {
+	type pair struct {
+		h    watch.Handle
+		path string
+	}
+	var pairs []pair
+	s.watchMu.Lock()
+	s.watches.Walk(func(h watch.Handle, path string, _ watch.Kind) bool {
+		pairs = append(pairs, pair{h, path})
+		return more(path)
+	})
+	s.watchMu.Unlock()
+	sessions := make(map[watch.Handle]int64)
+	for _, c := range s.conns() {
+		c.mu.Lock()
+		sessions[c.handle] = c.session
+		c.mu.Unlock()
+	}
+	all := make(map[int64][]string)
+	for _, p := range pairs {
+		if id := sessions[p.h]; id != 0 {
+			all[id] = append(all[id], p.path)
+		}
+	}
+	return all
+}
+
+// WatchedBy are the paths that a session watches whose client is connected here; at most limit.
+func (s *Server) WatchedBy(session int64, limit int) (paths []string) {
+	c := s.sessionConn(session)
+	if c == nil {
+		return nil
+	}
+	s.watchMu.Lock()
+	defer s.watchMu.Unlock()
+	s.watches.WalkOf(c.handle, func(path string) bool {
+		paths = append(paths, path)
+		return len(paths) < limit
+	})
+	return paths
+}
+
+// ResetStats begins to count anew what srst says.
+func (s *Server) ResetStats() {
+	s.stats.reset()
+	s.observed.reset()
+}
+
+// EnsembleConfig is the data of /zookeeper/config.
+func (s *Server) EnsembleConfig() (data string) {
+	s.Read(func(t *tree.Tree) {
+		b, _, _ := t.Get(leadership.ConfigPath, superAuth)
+		data = string(b)
+	})
+	return data
+}
+
+// Listed is what /zookeeper/config says, or is about to.
+func (s *Server) Listed() string {
+	s.treeMu.RLock()
+	defer s.treeMu.RUnlock()
+	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
+	if len(data) == 0 && !s.cfg.alone() {
+		return s.configured.String()
+	}
+	return string(data)
+}
+
+// Configured are the members as this server's configuration names them.
+func (s *Server) Configured() member.Lines { return s.configured }
+
+// Client is where clients reach this server; "" if it does not know.
+func (s *Server) Client() string { return s.clientAddr() }

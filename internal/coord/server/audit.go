@@ -1,0 +1,145 @@
+package server
+
+import (
+	"strings"
+
+	"gopherwood/internal/coord/server/audit"
+	"gopherwood/internal/coord/state/leadership"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/replica"
+	"gopherwood/zk"
+)
+
+// The audit log (FinalRequestProcessor, AuditHelper): the server that a client is connected to writes a line for each
+// of its changes, and for each attempt at one, when it is applied. Every server writes one for each ephemeral node that
+// goes with its session (DataTree.deleteNodes). All of this is called by the loop, which Log.Add never makes to wait.
+
+// auditWrite is the line of a client's write, or the lines of a multi.
+func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Result) {
+	if c.Origin != s.origin() || len(cmd.Ops) == 0 {
+		return
+	}
+	e := audit.Event{Session: cmd.Session, User: AuditUsers(cmd.Auth), Result: audit.Success}
+	if len(cmd.Auth) > 0 && cmd.Auth[0].Scheme == schemeIP {
+		e.IP = cmd.Auth[0].ID
+	}
+	switch {
+	case cmd.Kind == tree.KindWrite && len(res.Ops) == 0:
+		if res.Code != zk.OK {
+			e.Result = audit.Failure
+		}
+		s.auditOp(e, &cmd.Ops[0], res.Path)
+	case res.Code != zk.OK || res.Failed() != zk.OK:
+		e.Operation, e.Result = audit.OpMulti, audit.Failure
+		s.cfg.Audit.Add(&e)
+	default:
+		for i := range cmd.Ops {
+			switch o := &res.Ops[i]; {
+			case cmd.Ops[i].Code == zk.OpRemoveRecursive:
+				for _, path := range o.Removed {
+					s.auditOp(e, &tree.Op{Code: zk.OpDelete, Path: path}, "")
+				}
+			case !o.Existed:
+				s.auditOp(e, &cmd.Ops[i], o.Path)
+			}
+		}
+	}
+}
+
+// auditAsked is auditWrite for what a client of this server has asked for, and ZooKeeper has answered.
+func (s *Server) auditAsked(res *tree.Result) {
+	var cmd tree.Command
+	if err := cmd.Decode(res.Command); err == nil && (cmd.Kind == tree.KindWrite || cmd.Kind == tree.KindMulti) {
+		s.auditWrite(replica.Command{Origin: s.origin()}, &cmd, res)
+	}
+}
+
+// auditOp is the line of one write. made is the path of a node that was created, which may have got a number.
+func (s *Server) auditOp(e audit.Event, o *tree.Op, made string) {
+	e.Znode = o.Path
+	switch o.Code {
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
+		e.Operation = audit.OpCreate
+		if o.Mode.IsValid() {
+			e.ZnodeType = strings.ToLower(o.Mode.String())
+		}
+		if made != "" && e.Result == audit.Success {
+			e.Znode = made
+		}
+	case zk.OpDelete, zk.OpRemoveRecursive:
+		e.Operation = audit.OpDelete
+	case zk.OpSetData:
+		e.Operation = audit.OpSetData
+	case zk.OpSetACL:
+		e.Operation, e.ACL = audit.OpSetACL, auditACL(o.ACL)
+	default: // a check changes nothing
+		return
+	}
+	s.cfg.Audit.Add(&e)
+}
+
+// auditReconfig is the line of a client's reconfig. Its connection's reader calls it.
+func (s *Server) auditReconfig(c *conn, code zk.Code) {
+	e := audit.Event{Session: c.session, User: AuditUsers(c.auth), IP: c.auth[0].ID, Operation: audit.OpReconfig, Result: audit.Failure}
+	if code == zk.OK {
+		e.Znode, e.Result = leadership.ConfigPath, audit.Success
+	}
+	s.cfg.Audit.Add(&e)
+}
+
+// AuditUsers are the names of a client, without those of its digests' hashes (AuthUtil.getUsers).
+func AuditUsers(ids []zk.ID) string {
+	var all []string
+	for _, id := range ids {
+		if id.Scheme == schemeAnySASL {
+			continue // says nothing about who it is
+		}
+		if user := userOf(id); strings.TrimSpace(user) != "" {
+			all = append(all, user)
+		}
+	}
+	return strings.Join(all, ",")
+}
+
+// userOf is an identity's name (AuthenticationProvider.getUserName).
+func userOf(id zk.ID) string {
+	if id.Scheme == schemeDigest {
+		user, _, _ := strings.Cut(id.ID, ":")
+		return user
+	}
+	return id.ID
+}
+
+// auditACL is an ACL as text (ZKUtil.aclToString), with commas between its entries, and with no hash of a password in
+// it.
+func auditACL(acl []zk.ACL) string {
+	var b strings.Builder
+	for i, a := range acl {
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		name := a.ID.ID
+		if a.ID.Scheme == schemeDigest {
+			name = userOf(a.ID) + ":x"
+		}
+		b.WriteString(a.ID.Scheme + ":" + name + ":")
+		for k, perm := range [...]zk.Perms{zk.PermCreate, zk.PermDelete, zk.PermRead, zk.PermWrite, zk.PermAdmin} {
+			if a.Perms&perm != 0 {
+				b.WriteByte("cdrwa"[k])
+			}
+		}
+	}
+	return b.String()
+}
+
+// auditEnded is the lines of the nodes that have gone with their sessions. A server that is still catching up says
+// nothing: it has told of them before, or others have.
+func (s *Server) auditEnded(res *tree.Result) {
+	if s.cfg.Audit == nil || !s.caughtUp.Load() {
+		return
+	}
+	e := audit.Event{User: s.auditUser, Operation: audit.OpDeleteEphemeral, Result: audit.Success}
+	for e.Session, e.Znode = range res.Ephemerals {
+		s.cfg.Audit.Add(&e)
+	}
+}

@@ -1,0 +1,227 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"gopherwood/internal/coord/state/leadership"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/member"
+	"gopherwood/replica"
+	"gopherwood/zk"
+)
+
+// What this server does for the ensemble: package leadership decides it, and this file tells it what happens and carries out
+// what it says. All methods but report belong to the loop goroutine.
+
+// newLeader makes the part that decides.
+func (s *Server) newLeader() *leadership.Leader {
+	o := leadership.Options{
+		Configured: s.configured, StartedMs: s.start.UnixMilli(),
+		TickMs: s.cfg.TickMs, PauseMs: leaderPause(&s.cfg).Milliseconds(), ReportMs: s.reportEvery().Milliseconds(),
+		Heard: s.migration.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), NoClientAddrs: s.cfg.NoClientAddr,
+		Log: s.log, Often: s.noisy.info,
+	}
+	if !s.cfg.Manual {
+		o.MonotonicMs = func() int64 { return s.Age().Milliseconds() }
+	}
+	return leadership.New(o, (*leaderHost)(s), s.tree)
+}
+
+// leaderPause is the gap between two ticks above which a leader concludes that it was paused.
+func leaderPause(cfg *Config) time.Duration { return ms(cfg.MinSessionTimeoutMs) / 4 }
+
+// leastVotes is how many voters a reconfig has to leave.
+func (s *Server) leastVotes() int {
+	if s.cfg.StandaloneOff {
+		return 1
+	}
+	return 2
+}
+
+// leaderHost is the server as its leader's part sees it.
+type leaderHost Server
+
+// Propose implements leadership.Host.
+func (h *leaderHost) Propose(c *tree.Command, done func()) error {
+	if done == nil {
+		return h.rep.TryPropose(c.Append(nil), nil)
+	}
+	return h.rep.TryPropose(c.Append(nil), afterwards(done))
+}
+
+// afterwards is a waiter that does not care for the outcome.
+type afterwards func()
+
+// Done implements replica.Waiter.
+func (f afterwards) Done(any, error) { f() }
+
+// Reconfigure implements leadership.Host.
+func (h *leaderHost) Reconfigure(target member.Lines, done func(zk.Code, error)) {
+	var members []replica.Member
+	for _, id := range target.IDs() {
+		line := target[id]
+		addr := line.PeerAddr()
+		if line.Unspecified() {
+			addr = "" // keep the address at which the server is reached
+		}
+		members = append(members, replica.Member{ServerID: member.Inside(id), PeerAddr: addr, ClientAddr: line.ClientListen(), Observer: line.Observer})
+	}
+	h.rep.BeginReconfigure(members, func(err error) {
+		code := reconfigCode(err)
+		if absent, ok := errors.AsType[*replica.NotSyncedError](err); ok {
+			err = &leadership.AbsentError{Servers: member.Numbers(absent.Servers), Err: err}
+		}
+		done(code, err)
+	})
+}
+
+// reconfigCode is what a client is told of a change of members that was begun, or not.
+func reconfigCode(err error) zk.Code {
+	var absent *replica.NotSyncedError
+	switch {
+	case err == nil:
+		return zk.OK
+	case errors.Is(err, replica.ErrNotLeader):
+		return leadership.AskAgain
+	case errors.Is(err, replica.ErrReconfigInProgress):
+		return zk.ErrReconfigInProgress
+	case errors.As(err, &absent):
+		return zk.ErrNewConfigNoQuorum
+	}
+	return zk.ErrBadArguments
+}
+
+// Reached implements leadership.Host.
+func (h *leaderHost) Reached() string {
+	if r, ok := h.rep.(interface{ Reached() string }); ok {
+		return r.Reached()
+	}
+	return ""
+}
+
+// Tell implements leadership.Host.
+func (h *leaderHost) Tell(to member.ID, data []byte) {
+	if l := h.lead.Leadership(); l.Mine && to == l.Leader {
+		h.outcomes.take(data)
+		h.contact.take(data)
+		return
+	}
+	h.rep.ToMember(uint64(to), data)
+}
+
+// LeaderChanged implements replica.LeaderObserver.
+func (s *Server) LeaderChanged(l replica.Leadership) {
+	was := s.lead.Leadership()
+	now := leadership.Leadership{Leader: member.ID(l.Leader), Term: l.Term, Mine: l.Mine}
+	s.noteElection(was.Leader, now.Leader)
+	s.setLeader(now.Leader)
+	defer s.migration.standby.LeaderChanged()
+	begins := now.Mine && (!was.Mine || was.Term != now.Term)
+	if begins {
+		s.log.Info("this server is the leader", "term", now.Term, "sessions", s.tree.SessionCount())
+	}
+	s.lead.LeaderChanged(now)
+	if begins || !now.Mine && was.Mine {
+		s.setLeading(now.Mine)
+	}
+	if s.leadsIn.Store(0); now.Mine {
+		s.leadsIn.Store(now.Term)
+	}
+	if now.Leader != was.Leader && now.Leader.Number() != s.cfg.ID {
+		level, msg := slog.LevelInfo, "another server is the leader"
+		if now.Leader == 0 {
+			level, msg = slog.LevelWarn, "there is no leader; writes are blocked until one is elected"
+		}
+		s.log.Log(context.Background(), level, msg, "term", now.Term, "leader", leaderNumber(now.Leader))
+	}
+}
+
+// leaderNumber is a leader for the log.
+func leaderNumber(id member.ID) any {
+	if id == 0 {
+		return "none"
+	}
+	return id.Number()
+}
+
+// noteElection counts the times without a leader.
+func (s *Server) noteElection(was, now member.ID) {
+	switch {
+	case now == 0 && was != 0:
+		s.stats.Looked.Add(1) // and once at the start, see New
+		s.loop.lostNs = s.now()
+	case now != 0 && was == 0 && s.isMember() && !s.observes.Load(): // others elect nobody
+		s.stats.Elections.Add(1, time.Duration(s.now()-s.loop.lostNs))
+	}
+}
+
+// MembersChanged implements replica.MembersObserver.
+func (s *Server) MembersChanged(members []replica.Member, joint bool) {
+	var known []leadership.Member
+	s.observes.Store(!slices.ContainsFunc(members, func(m replica.Member) bool { return member.Number(m.ServerID) == s.cfg.ID && !m.Learner }))
+	for _, m := range members {
+		voted := slices.ContainsFunc(members, func(o replica.Member) bool { return o.ServerID == m.ServerID && !o.Learner })
+		if m.Learner && voted {
+			continue // it is about to take its lost predecessor's place
+		}
+		known = append(known, leadership.Member{Server: member.Number(m.ServerID), PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr, Observer: m.Observer, Guest: m.Learner && !m.Observer})
+	}
+	s.memory.members = slices.Clone(members)
+	s.lead.MembersChanged(known, joint)
+	i := slices.IndexFunc(known, func(m leadership.Member) bool { return m.Server == s.cfg.ID && !m.Guest })
+	if i < 0 || known[i].ClientAddr == "" || known[i].ClientAddr == s.clientAddr() {
+		return
+	}
+	s.movedTo.Store(&known[i].ClientAddr)
+	if s.cfg.ClientMoved != nil {
+		s.cfg.ClientMoved(known[i].ClientAddr)
+	}
+}
+
+// clientAddr is where clients reach this server: what a reconfig has said, or the configuration.
+func (s *Server) clientAddr() string {
+	if moved := s.movedTo.Load(); moved != nil {
+		return *moved
+	}
+	return s.cfg.ClientAddr
+}
+
+// Tick implements replica.Ticker.
+func (s *Server) Tick(nowMs int64) {
+	s.lead.Clock(nowMs)
+	if s.ready.Load() {
+		s.lead.Tick()
+	}
+	s.logTime.tickMs.Store(nowMs)
+	s.memory.tick()
+}
+
+// Message implements replica.MessageHandler: a datagram has come.
+func (s *Server) Message(from uint64, data []byte) {
+	s.outcomes.take(data)
+	s.contact.take(data)
+	s.memory.heard(from, data)
+	s.lead.Message(member.ID(from), data)
+}
+
+// reportEvery is how often every server reports to the leader.
+func (s *Server) reportEvery() time.Duration {
+	return min(max(ms(s.cfg.MinSessionTimeoutMs)/8, 50*time.Millisecond), 500*time.Millisecond)
+}
+
+// report tells the leader which sessions were heard from, and where clients reach this server.
+func (s *Server) report(heard []int64) {
+	for data := range leadership.SessionReports(heard) {
+		s.rep.ToLeader(data)
+	}
+	if data := leadership.AddressReport(s.clientAddr()); data != nil {
+		s.rep.ToLeader(data)
+	}
+}
+
+// superAuth may read and write everything.
+var superAuth = []zk.ID{{Scheme: schemeSuper}}

@@ -1,0 +1,289 @@
+package server
+
+import (
+	"encoding/binary"
+	"time"
+
+	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/replica"
+	"gopherwood/zk"
+)
+
+// observing is what a server measures beyond ZooKeeper's counters. on is constant; without it nothing is measured.
+type observing struct {
+	on     bool
+	stages [metrics.StageCount]metrics.Latency
+	ops    [opSlots]*metrics.Latency // by slotOf; nil for what is no operation
+	timer  interface {
+		Times(index uint64) replica.Times
+	}
+}
+
+func (o *observing) start(on bool) {
+	if o.on = on; !on {
+		return
+	}
+	for slot := range opTable {
+		if opTable[slot].metric != "" {
+			o.ops[slot] = new(metrics.Latency)
+		}
+	}
+}
+
+// latencies is how long reads and writes take, as of now.
+func (s *Server) latencies() (reads, writes *metrics.Latency) {
+	if !s.observed.on {
+		return &s.stats.reads, &s.stats.writes
+	}
+	reads, writes = new(metrics.Latency), new(metrics.Latency)
+	for slot, l := range s.observed.ops {
+		switch {
+		case l == nil:
+		case opTable[slot].class == classWrite:
+			writes.Merge(l)
+		default:
+			reads.Merge(l)
+		}
+	}
+	return reads, writes
+}
+
+func (o *observing) reset() {
+	for i := range o.stages {
+		o.stages[i].Reset()
+	}
+	for _, l := range o.ops {
+		if l != nil {
+			l.Reset()
+		}
+	}
+}
+
+// Taken implements replica.Observer.
+func (s *Server) Taken(count int, wait time.Duration) {
+	s.observed.stages[metrics.StageQueue].Add(int64(count), wait)
+}
+
+// Synced implements replica.Observer.
+func (s *Server) Synced(d time.Duration) { s.stats.Syncs.Add(1, d) }
+
+var _ replica.Observer = (*Server)(nil)
+
+// entryStages belongs to the loop goroutine: the entry that is being applied, and what this server's writes in it have
+// in common.
+type entryStages struct {
+	index  uint64
+	asked  bool // measureEntry was called
+	known  bool // times is of index
+	writes int64
+	times  metrics.StageTimes
+}
+
+// nextEntry is called for each command; it hands in what the entry before it was.
+func (s *Server) nextEntry(c *replica.Command) {
+	l := &s.loop
+	if l.entry.index != c.Index {
+		s.settleEntry()
+		l.entry.index, l.entry.asked, l.entry.known = c.Index, false, false
+		l.way.stampMs = c.TimeMs
+	}
+	if s.observed.on && l.began.IsZero() {
+		l.began = s.clock()
+	}
+	l.way.commands++
+}
+
+// settleEntry adds an entry's stages to the histograms, once for all of its writes that came from here.
+func (s *Server) settleEntry() {
+	e := &s.loop.entry
+	if s.observed.on {
+		s.measureWay(e.index, &s.loop.way)
+	}
+	if e.writes > 0 && e.known {
+		for i := metrics.StageForward; i <= metrics.StageCommit; i++ {
+			s.observed.stages[i].Add(e.writes, e.times[i])
+		}
+	}
+	e.writes = 0
+}
+
+// observeWrite is called when a write of this server's client was applied, which came at startNs.
+func (s *Server) observeWrite(r *request, total time.Duration) {
+	e := &s.loop.entry
+	if !e.asked {
+		e.asked = true
+		e.times = metrics.StageTimes{}
+		if s.observed.timer != nil {
+			s.measureEntry(e)
+		}
+	}
+	e.writes++
+	if l := s.observed.ops[slotOf(r.op)]; l != nil {
+		l.Add(1, total)
+	}
+	if !s.slow.Is(total) {
+		return
+	}
+	cmd := &s.loop.cmd
+	entry := r.c.slow(r.op, int32(r.xid), total)
+	entry.Stages, entry.Requests = e.times, len(cmd.Ops)
+	if len(cmd.Ops) > 0 {
+		entry.Path = cmd.Ops[0].Path
+	}
+	known := time.Duration(0)
+	for _, d := range e.times {
+		known += d
+	}
+	if e.known { // what is left was before the loop took it
+		entry.Stages[metrics.StageQueue] = max(0, total-known)
+	}
+	s.slow.Add(entry)
+}
+
+// measureEntry asks when the entry was where.
+func (s *Server) measureEntry(e *entryStages) {
+	t := s.observed.timer.Times(e.index)
+	if t.Taken.IsZero() || t.Logged.IsZero() || t.Logged.Before(t.Taken) {
+		return // it was proposed more than once, or is older than what is kept
+	}
+	e.known = true
+	began := s.start.Add(time.Duration(s.loop.nowNs)) // of the batch, but for its first command: one look at the clock less
+	e.times[metrics.StageForward] = t.Logged.Sub(t.Taken)
+	if t.Synced.IsZero() || t.Synced.After(began) {
+		e.times[metrics.StageCommit] = max(0, began.Sub(t.Logged)) // by the disks of others
+		return
+	}
+	e.times[metrics.StageSync] = t.Synced.Sub(t.Logged)
+	e.times[metrics.StageCommit] = max(0, began.Sub(t.Synced))
+}
+
+// observeBatch is called at the end of a batch, when the lock was let go.
+func (s *Server) observeBatch(writes int64) (endNs int64) {
+	s.settleEntry()
+	endNs = s.now()
+	s.measureBatch(writes, endNs)
+	if writes > 0 {
+		s.observed.stages[metrics.StageApply].Add(writes, time.Duration(endNs-s.loop.nowNs))
+	}
+	return endNs
+}
+
+// opCounts are the operations of one burst, so that each is counted once per burst.
+type opCounts struct {
+	n    int
+	last int // where the last request was counted
+	list [4]struct {
+		slot  int
+		seen  int64
+		reads int64 // answered at once
+	}
+}
+
+// count takes a request in. full says that there is no room, and nothing was counted.
+func (o *opCounts) count(slot int) (full bool) {
+	if o.n > 0 && o.list[o.last].slot == slot {
+		o.list[o.last].seen++
+		return false
+	}
+	for i := range o.list[:o.n] {
+		if o.list[i].slot == slot {
+			o.last = i
+			o.list[i].seen++
+			return false
+		}
+	}
+	if o.n == len(o.list) {
+		return true
+	}
+	o.last = o.n
+	o.list[o.n].slot, o.list[o.n].seen, o.list[o.n].reads = slot, 1, 0
+	o.n++
+	return false
+}
+
+// read says that the last request was a read, and was answered.
+func (o *opCounts) read() { o.list[o.last].reads++ }
+
+// settle adds the counts to the server's.
+func (o *opCounts) settle(s *Server, lat time.Duration) {
+	for i := range o.list[:o.n] {
+		c := &o.list[i]
+		s.stats.ops[c.slot].Add(c.seen)
+		if l := s.observed.ops[c.slot]; l != nil {
+			l.Add(c.reads, lat)
+		} else {
+			s.stats.reads.Add(c.reads, lat)
+		}
+	}
+	o.n = 0
+}
+
+// slowBurst logs a burst of reads that took long, by its last one.
+func (r *run) slowBurst(lat time.Duration) {
+	e := r.c.slow(r.lastOp, r.lastXid, lat)
+	e.Path, e.Requests = loggedPath(r.lastOp, r.lastBody), r.reads
+	r.c.srv.slow.Add(e)
+}
+
+// observeQueued counts a read that waited behind something. The loop calls it.
+func (c *conn) observeQueued(r *request, lat time.Duration) {
+	s := c.srv
+	if l := s.observed.ops[slotOf(r.op)]; l != nil {
+		l.Add(1, lat)
+	} else {
+		s.stats.reads.Add(1, lat)
+	}
+	if !s.slow.Is(lat) {
+		return
+	}
+	e := c.slow(r.op, int32(r.xid), lat)
+	e.Path = loggedPath(r.op, r.body)
+	s.slow.Add(e)
+}
+
+// slow is what the log of slow requests says of one, but for its path.
+func (c *conn) slow(op zk.OpCode, xid int32, total time.Duration) metrics.SlowRequest {
+	return metrics.SlowRequest{Client: c, Session: c.session, Op: opTable[slotOf(op)].metric, Xid: xid, Total: total}
+}
+
+// sample looks at a request for the top talkers, if it is its turn.
+func (c *conn) sample(op zk.OpCode, body []byte) {
+	t := c.srv.top
+	c.random ^= c.random << 13
+	c.random ^= c.random >> 7
+	c.random ^= c.random << 17
+	weight := float64(c.passed + 1)
+	c.passed = t.Pick(c.random)
+	c.untilSample = c.passed
+	info := &opTable[slotOf(op)]
+	path, _ := requestPath(op, body)
+	t.Look(&metrics.Request{Client: c.remote.Addr(), Op: info.metric, Path: path, Bytes: len(body), Write: info.class == classWrite}, c.srv.now(), weight)
+}
+
+// requestPath is the path that a request's record starts with; that of a multi is its first member's.
+func requestPath(op zk.OpCode, body []byte) (path []byte, ok bool) {
+	switch op {
+	case zk.OpPing, zk.OpAuth, zk.OpSASL, zk.OpSetWatches, zk.OpSetWatches2, zk.OpWhoAmI, zk.OpCloseSession:
+		return nil, false
+	case zk.OpMulti, zk.OpMultiRead:
+		const multiHeader = 9 // type, done, err
+		if len(body) < multiHeader {
+			return nil, false
+		}
+		body = body[multiHeader:]
+	}
+	if len(body) < 4 {
+		return nil, false
+	}
+	n := binary.BigEndian.Uint32(body)
+	if uint64(n) > uint64(len(body)-4) {
+		return nil, false
+	}
+	return body[4 : 4+n], true
+}
+
+// loggedPath is a request's path as a log line has it.
+func loggedPath(op zk.OpCode, body []byte) string {
+	path, _ := requestPath(op, body)
+	return string(path[:min(len(path), maxLoggedPath)])
+}

@@ -1,0 +1,131 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"gopherwood/internal/coord/state/leadership"
+	"gopherwood/replica"
+)
+
+// probe is a report of active sessions, followed by a barrier. It proves that a session is alive for its timeout from
+// askedNs on once two responses have arrived, in either order and with no change of the leader or the term:
+//
+//   - The leader has acknowledged the session, so that leader does not expire it earlier.
+//   - A quorum has confirmed the barrier, so any other leader begins later, and restarts all timeouts.
+//
+// Neither needs a disk.
+type probe struct {
+	// constant once it is sent
+	contact   *contact
+	age       time.Duration // of the server, as the sender was told it
+	askedNs   int64         // now() before anything was sent
+	epoch     uint64        // standing.leaderChanges then
+	onDemand  bool
+	following bool // ZooKeeper owns the sessions
+	conns     []*conn
+	sessions  []int64 // of conns
+	number    uint64  // a request about the sessions from index i on has number + i
+
+	// guarded by contact.mu
+	acked     []*conn // whose leases are yet to be extended
+	answered  bool    // the leader has acknowledged the probe, or is not expected to
+	confirmed bool
+	doneNs    int64 // now() plus one when the barrier ended
+}
+
+var _ replica.Waiter = (*probe)(nil)
+
+// addLocked adds the session of c, whose mu the caller holds.
+func (p *probe) addLocked(c *conn) {
+	p.conns, p.sessions = append(p.conns, c), append(p.sessions, c.session)
+	c.lease.reportedNs = max(c.lease.reportedNs, p.askedNs)
+}
+
+// send reports the sessions in heard, which begins with the probe's own, and requests the proof.
+func (p *probe) send(heard []int64) {
+	c, s := p.contact, p.contact.srv
+	c.stall.probed(p.age)
+	hasLeader := s.ready.Load() && s.leader.Load() != 0
+	if hasLeader {
+		s.report(heard)
+	}
+	if !p.onDemand && c.open.Load() >= maxContacts {
+		return
+	}
+	c.open.Add(1)
+	c.register(p)
+	if hasLeader && !p.following {
+		p.requestAcks()
+	}
+	s.migration.reach(0, p)
+}
+
+// requestAcks asks the leader to acknowledge the sessions.
+func (p *probe) requestAcks() {
+	rep, count := p.contact.srv.rep, len(p.sessions)
+	for i := 0; i == 0 || i < count; i += leadership.MaxRenewIDs {
+		rep.ToLeader(leadership.RenewMessage(p.number+uint64(i), p.sessions[i:min(count, i+leadership.MaxRenewIDs)]))
+	}
+}
+
+// Confirmed implements node.Confirmer. It does not count during a migration: the entries that this server lacks may
+// hand the sessions to ZooKeeper.
+func (p *probe) Confirmed() {
+	c := p.contact
+	if m := &c.srv.migration; m.standby.theirs.Load() == nil && !m.following.on.Load() {
+		c.confirmedNs.Store(max(c.confirmedNs.Load(), int64(p.age)))
+		p.update(func() { p.confirmed = true })
+	}
+}
+
+// Done implements replica.Waiter. Without an error it is called on the loop goroutine.
+func (p *probe) Done(result any, err error) {
+	c := p.contact
+	if err == nil && c.srv.migration.hold(p, result) {
+		return
+	}
+	c.open.Add(-1)
+	if err == nil {
+		c.stall.reset()
+		c.askedNs.Store(max(c.askedNs.Load(), int64(p.age)))
+		p.update(p.applied)
+	}
+	c.mu.Lock()
+	p.doneNs = c.srv.now() + 1
+	c.mu.Unlock()
+	if p.onDemand {
+		c.renewals.inFlight.Add(-1)
+		for _, conn := range p.conns {
+			conn.lease.requested.Store(false)
+		}
+		c.flushHeld(p.conns) // those that still lack proof request it again
+	}
+}
+
+// applied notes that the barrier has ended. ZooKeeper acknowledges no reports. There the barrier stands in for that: it
+// has followed the report, and has applied any expiry that was committed.
+func (p *probe) applied() {
+	p.confirmed = true
+	if p.following {
+		p.answered, p.acked = true, slices.Clone(p.conns)
+	}
+}
+
+// update applies a response under contact.mu, unless the leader has changed, and extends the leases that are proven.
+func (p *probe) update(apply func()) {
+	c := p.contact
+	var proven []*conn
+	c.mu.Lock()
+	if c.srv.leaderChanges.Load() == p.epoch {
+		if apply(); p.answered && p.confirmed {
+			proven, p.acked = p.acked, nil
+			c.provedNs.Store(c.srv.now())
+		}
+	}
+	c.mu.Unlock()
+	for _, conn := range proven {
+		conn.extendLease(p.askedNs)
+	}
+	c.flushHeld(proven)
+}

@@ -1,0 +1,103 @@
+package server
+
+import (
+	"maps"
+	"strings"
+	"sync"
+
+	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/coord/state/tree"
+)
+
+// What a server says about quotas, which package tree keeps: lines in the log, and figures per namespace, the first
+// element of a path (QuotaMetricsUtils). A limit that was exceeded is told of by the server whose client did it.
+
+// quotaRefusals counts writes refused for a quota, by namespace.
+type quotaRefusals struct {
+	mu    sync.Mutex
+	count map[string]int64 // at most maxNamespaces; further ones are counted under otherNamespaces
+}
+
+// otherNamespaces stands for all beyond maxNamespaces. No path has it.
+const otherNamespaces = "/"
+
+func (q *quotaRefusals) add(namespace string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.count == nil {
+		q.count = make(map[string]int64)
+	}
+	if _, known := q.count[namespace]; !known {
+		if len(q.count) >= maxNamespaces {
+			namespace = otherNamespaces
+		}
+		namespace = strings.Clone(namespace)
+	}
+	q.count[namespace]++
+}
+
+func (q *quotaRefusals) counts() map[string]int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return maps.Clone(q.count)
+}
+
+// tellQuotas logs and counts the limits that a command of this server's clients exceeded. The loop calls it.
+func (s *Server) tellQuotas(over []tree.QuotaExcess) {
+	for i := range over {
+		e := &over[i]
+		path := printable(e.Path)
+		switch {
+		case e.Unit == tree.QuotaMalformed:
+			s.noisy.warn("cannot parse a quota's limits, so it is ignored; set them again with setquota", "path", path)
+			continue
+		case e.Refused:
+			s.quotaRefused.add(namespaceOf(e.Path))
+			s.noisy.warn("refused a write that would exceed a quota", "path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
+		case e.Hard:
+			s.noisy.warn("a hard quota is exceeded; it is not enforced (gopherwood quota list says why)",
+				"path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
+		default:
+			s.noisy.warn("a soft quota is exceeded", "path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
+		}
+	}
+}
+
+// namespaceOf is the first element of a path (PathUtils.getTopNamespace).
+func namespaceOf(path string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return name
+}
+
+// QuotaFigures are the quotas' figures by namespace: nested quotas are added up, as in ZooKeeper, and a limit is the
+// hard one if there is one; -1 each that allows any number.
+type QuotaFigures struct {
+	CountLimits, ByteLimits metrics.Keyed
+	Counts, Bytes           metrics.Keyed
+	Refused                 metrics.Keyed // writes of this server's clients
+}
+
+func (s *Server) quotaFigures() QuotaFigures {
+	f := QuotaFigures{CountLimits: metrics.Keyed{}, ByteLimits: metrics.Keyed{}, Counts: metrics.Keyed{}, Bytes: metrics.Keyed{}, Refused: s.quotaRefused.counts()}
+	s.treeMu.RLock()
+	defer s.treeMu.RUnlock()
+	s.tree.Quotas(func(q tree.Quota) bool {
+		name := namespaceOf(q.Path)
+		if _, known := f.Counts[name]; !known && len(f.Counts) >= maxNamespaces {
+			name = otherNamespaces
+		}
+		f.Counts[name] += q.Count
+		f.Bytes[name] += q.Bytes
+		f.CountLimits[name] += limitOf(q.CountLimit, q.CountHardLimit)
+		f.ByteLimits[name] += limitOf(q.BytesLimit, q.BytesHardLimit)
+		return true
+	})
+	return f
+}
+
+func limitOf(soft, hard int64) int64 {
+	if hard > -1 {
+		return hard
+	}
+	return soft
+}

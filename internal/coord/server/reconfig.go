@@ -1,0 +1,147 @@
+package server
+
+import (
+	"slices"
+	"sync"
+
+	"gopherwood/internal/coord/state/leadership"
+	"gopherwood/internal/coord/wire"
+	"gopherwood/zk"
+)
+
+// A client's reconfig, on the server that it is connected to: this server checks whether the client may, asks the
+// leader again and again until it is answered (package leadership), and keeps the session's later requests waiting meanwhile.
+
+// outcomes are what the leader answers to the requests of this server's clients.
+type outcomes struct {
+	time *runner // constant
+
+	mu sync.Mutex
+	// guarded by mu
+	last    uint64
+	waiting map[uint64]chan zk.Code
+}
+
+// expect gives a request its number, and the channel that its outcome comes on.
+func (o *outcomes) expect() (number uint64, outcome chan zk.Code) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.waiting == nil {
+		o.waiting = make(map[uint64]chan zk.Code)
+		o.last = uint64(o.time.start.UnixNano()) // no number of an earlier start
+	}
+	o.last++
+	outcome = make(chan zk.Code, 1)
+	o.waiting[o.last] = outcome
+	return o.last, outcome
+}
+
+func (o *outcomes) forget(number uint64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.waiting, number)
+}
+
+// take takes the leader's answer, if that is what the datagram is.
+func (o *outcomes) take(data []byte) {
+	number, code, ok := leadership.ParseOutcome(data)
+	if !ok {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if ch := o.waiting[number]; ch != nil && len(ch) == 0 { // else nobody waits, or an answer is there already
+		post(o.time, ch, code)
+	}
+}
+
+// reconfig handles a client's request on its reader, which waits for the outcome.
+func (r *run) reconfig(h *wire.RequestHeader, body []byte) error {
+	var req wire.ReconfigRequest
+	d := wire.NewDecoder(body)
+	req.Decode(&d)
+	if err := d.Err(); err != nil {
+		return r.malformed(h, err)
+	}
+	c := r.c
+	r.release()
+	c.flushWait()
+	c.mu.Lock()
+	alive := c.waitLocked(waitIdle) // everything before it is answered
+	c.mu.Unlock()
+	if !alive {
+		return errEnded
+	}
+	code := c.srv.reconfigure(c, &req, body)
+	c.srv.auditReconfig(c, code)
+	if code != zk.OK {
+		r.decided(h, code, moreReplies)
+		return nil
+	}
+	get := wire.GetDataRequest{Path: leadership.ConfigPath}
+	r.hold()
+	c.execute(zk.OpGetData, c.xids.of(h), get.Append(nil), superAuth, readAtAnyCost)
+	c.note(h.Type, h.Xid, r.startNs, 0)
+	r.release()
+	return nil
+}
+
+// reconfigure carries a request to the leader and waits for the outcome, and then until it can be read here.
+func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk.Code {
+	switch {
+	case !s.cfg.Reconfig:
+		s.noisy.warn("a client requested reconfig, which is disabled; set reconfigEnabled=true (--reconfig) on every server to allow it", "client", c)
+		return zk.ErrReconfigDisabled
+	case s.migration.following.on.Load():
+		s.noisy.warn("a client requested reconfig while ZooKeeper is the source of truth; send it to a ZooKeeper server", "client", c)
+		return zk.ErrReconfigDisabled
+	case s.cfg.alone():
+		return zk.ErrUnimplemented
+	}
+	s.treeMu.RLock()
+	may := s.tree.Permits(leadership.ConfigPath, zk.PermWrite, c.auth)
+	config, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
+	config = slices.Clone(config)
+	s.treeMu.RUnlock()
+	if !may {
+		if code := leadership.CheckReconfig(req, config, s.leastVotes()); code != zk.OK {
+			return code
+		}
+		return zk.ErrNoAuth
+	}
+	number, outcome := s.outcomes.expect()
+	defer s.outcomes.forget(number)
+	late := s.now() + int64(s.cfg.ReconfigTimeout)
+	message := leadership.ReconfigMessage(number, body)
+	var code zk.Code
+	for {
+		s.rep.ToLeader(slices.Clone(message))
+		c.heard.Store(true) // its pings wait behind this
+		answer, ok := receive(&s.runner, outcome, reconfigRetry)
+		if ok && answer != leadership.AskAgain {
+			code = answer
+			break
+		}
+		switch {
+		case ok && !s.pause(reconfigRetry), s.isClosed(), c.isDead(): // its session's next connection waits for this one's end
+			return zk.ErrConnectionLoss
+		case s.now() > late:
+			s.log.Warn("a reconfig timed out; it may still take effect", "client", c, "waited", s.cfg.ReconfigTimeout)
+			return zk.ErrOperationTimeout
+		}
+	}
+	if code != zk.OK {
+		return code
+	}
+	b := &barrier{s: s, done: make(chan barrierDone, 1)}
+	s.rep.ReadIndex(b)
+	for s.now() < late {
+		if _, ok := receive(&s.runner, b.done, reconfigRetry); ok {
+			return zk.OK
+		}
+		if s.isClosed() || c.isDead() {
+			return zk.ErrConnectionLoss
+		}
+	}
+	return zk.ErrOperationTimeout
+}

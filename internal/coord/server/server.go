@@ -1,0 +1,378 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"gopherwood/internal/coord/sasl"
+	"gopherwood/internal/coord/server/audit"
+	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/coord/state/leadership"
+	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/state/watch"
+	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/sock"
+	"gopherwood/replica"
+)
+
+// Replicator is what the server needs of the replica that it is the state machine of. *replica.Replica is one.
+type Replicator interface {
+	// Propose appends a command to this server's origin stream; it may block. The bytes are copied.
+	Propose(data []byte, w replica.Waiter) error
+	// TryPropose never blocks.
+	TryPropose(data []byte, w replica.Waiter) error
+	// ReadIndex tells w when this server has applied everything that was committed before the call.
+	ReadIndex(w replica.Waiter)
+	// BeginReconfigure makes target the ensemble; done is told on the loop goroutine whether the change is under way.
+	BeginReconfigure(target []replica.Member, done func(error))
+	// ToMember sends a datagram to another server's Server.Message, best effort; data becomes the replica's.
+	ToMember(to uint64, data []byte)
+	// ToLeader sends a datagram to the leader's Server.Message, best effort; data becomes the replica's.
+	ToLeader(data []byte)
+	// Origin is what replica.Command.Origin says of this server's own commands.
+	Origin() uint64
+	// Status is an account for people. It must not be called on the loop goroutine.
+	Status() replica.Status
+	// TimeAhead is how far the log's time is ahead of the clock. It never blocks.
+	TimeAhead() time.Duration
+}
+
+// ErrServerClosed is returned by Serve after Drain or Close.
+var ErrServerClosed = errors.New("server: closed")
+
+// Server is the state machine of one replica and the server of its clients. Make it with New, start the replica with it
+// as the state machine, give it the replica with Attach, then Serve.
+type Server struct {
+	runner    // goroutines and time
+	standing  // whether it takes requests
+	contact   contact
+	migration Migration
+	history   History
+	keeper    keeper
+	level     featureLevel
+	logTime   LogTime
+	memory    Memory
+	replay    replayGuard
+	returns   returns
+	sequences sequenceMonitor
+	quotas    quotaGuard
+	overflows overflows
+	replies   replyMemory
+	gates     gates
+	registry  // what is open
+	pools
+
+	// constant after Attach
+	cfg        Config
+	configured member.Lines // Config.Members
+	log        *slog.Logger
+	noisy      *limiter
+	words      map[string]func(Asker) []byte // see AnswerWords
+	rep        Replicator
+	auditUser  string // who the server is in its audit log
+	slow       *metrics.SlowLog
+	top        *metrics.Talkers // nil: off
+
+	// guarded by treeMu: written by the loop between BeginBatch and EndBatch
+	treeMu sync.RWMutex
+	tree   *tree.Tree
+
+	watchMu sync.Mutex
+	watches *watch.Table // guarded by watchMu
+
+	// owned by the loop goroutine
+	loop loopState
+	lead *leadership.Leader
+
+	// atomic
+	draining     atomic.Bool                      // Drain was called
+	observes     atomic.Bool                      // it has no vote
+	zxid         atomic.Int64                     // the tree's last, as of the last batch
+	movedTo      atomic.Pointer[string]           // see clientAddr
+	mechanisms   atomic.Pointer[[]sasl.Mechanism] // see SetSASL; nil: those of cfg
+	nextSession  atomic.Int64
+	inTotal      atomic.Int64 // bytes of long requests and of waiting reads
+	outstanding  atomic.Int64 // requests proposed or queued
+	lastSnapshot atomic.Pointer[snapshotTaken]
+	stats        Stats
+	observed     observing
+
+	tokens       *tokens
+	turns        turnstile // writes and syncs under way, if they are limited
+	openings     turnstile // sessions being opened
+	long         turnstile // writes being proposed in pieces
+	large        largeRequests
+	quotaRefused quotaRefusals
+	outcomes     outcomes
+	stint        sock.Stint // not used under a Runtime: a simulation's processor is its own
+
+	house  house  // owned by the housekeeper
+	chores chores // owned by their goroutine
+}
+
+// New makes a server with an empty tree.
+func New(cfg Config) (*Server, error) {
+	cfg = cfg.withDefaults()
+	if err := cfg.validate(); err != nil {
+		return nil, err
+	}
+	s := &Server{
+		runner: runner{rt: cfg.Runtime, quit: make(chan struct{})}, cfg: cfg, log: cfg.Log, stint: sock.Stint{Pieces: stintBursts},
+		watches: watch.New(cfg.Watches),
+	}
+	s.history.srv, s.house.srv, s.chores.srv = s, s, s
+	s.tree = tree.New(s.history.recording.init(s))
+	s.start = s.clock()
+	s.standing.time, s.outcomes.time = &s.runner, &s.runner
+	s.registry.init(&s.cfg)
+	s.replies.srv, s.replies.current = s, make(map[segmentKey]*segment)
+	s.replies.versions = make(map[string]int)
+	s.pools.init(s.newFlush)
+	s.noisy = newLimiter(s.log, s.now)
+	s.auditUser = audit.ServerUser()
+	s.tokens = newTokens(cfg.Throttle, cfg.LocalSessions)
+	s.large.threshold, s.large.max, s.large.refused = cfg.Throttle.LargeThreshold, cfg.Throttle.LargeMaxBytes, &s.stats.LargeRejected
+	s.turns.limit, s.openings.limit, s.long.limit = cfg.Throttle.MaxRequests, maxOpenings, 1
+	s.loop.clock = s.now
+	s.observed.start(!cfg.Unobserved)
+	s.slow = metrics.NewSlowLog(0)
+	if !cfg.Unobserved {
+		s.slow = metrics.NewSlowLog(cfg.SlowRequest)
+		s.top = metrics.NewTalkers(cfg.TopDepth, 0)
+	}
+	s.configured = make(member.Lines)
+	for i := range cfg.Members {
+		s.configured[cfg.Members[i].ID] = cfg.Members[i].line()
+	}
+	if s.isMember() {
+		s.stats.Looked.Store(1)
+	}
+	s.standing.served = func(away, since time.Duration) {
+		s.contact.stall.reset()
+		s.contact.provedNs.Store(s.now())
+		s.countAway(away, since)
+	}
+	s.contact.init(s)
+	s.migration.init(s)
+	s.sequences.srv, s.quotas.srv, s.keeper.srv, s.logTime.srv = s, s, s, s
+	s.memory.init(s)
+	s.keeper.update(s.tree)
+	s.lead = s.newLeader()
+	s.awaySinceNs.Store(1)
+	s.nextSession.Store(s.start.UnixMilli() << 16)
+	return s, nil
+}
+
+// Attach gives the server its replica, before Serve. The replica may have begun to apply its log.
+func (s *Server) Attach(rep Replicator) {
+	s.rep = rep
+	if timer, ok := rep.(interface {
+		Times(index uint64) replica.Times
+	}); ok {
+		s.observed.timer = timer
+	}
+	s.ready.Store(true)
+	s.beginToCatchUp()
+	if !s.cfg.Manual {
+		s.spawn(s.house.run)
+		s.spawn(s.chores.run)
+		if s.cfg.ReapInterval < replicaTick {
+			s.spawn((&sweeper{srv: s}).run)
+		}
+	}
+	s.migration.start()
+}
+
+// origin is this server's incarnation; 0 before Attach, when it has no clients.
+func (s *Server) origin() uint64 {
+	if !s.ready.Load() {
+		return 0
+	}
+	return s.rep.Origin()
+}
+
+// lastZxid is the tree's last zxid as of the last batch.
+func (s *Server) lastZxid() int64 { return s.zxid.Load() }
+
+// AnswerWords says what answers a connection that begins with a four-letter word in place of a frame's length. Call it
+// before Serve.
+func (s *Server) AnswerWords(words map[string]func(Asker) []byte) { s.words = words }
+
+// beginToCatchUp makes this server serve once it has applied everything that is committed now, as a follower of
+// ZooKeeper's does (Learner.syncWithLeader). A client that came earlier would wait, or be sent away when a snapshot
+// arrives.
+func (s *Server) beginToCatchUp() {
+	s.setCaughtUp(false)
+	s.rep.ReadIndex((*catchingUp)(s))
+}
+
+// catchingUp is the Waiter of beginToCatchUp's barrier. Its Done comes on the loop goroutine, or on another when the
+// replica is closed.
+type catchingUp Server
+
+// Done implements replica.Waiter.
+func (c *catchingUp) Done(_ any, err error) {
+	s := (*Server)(c)
+	if err == nil {
+		s.migration.guard.replayed.Store(true)
+	}
+	switch {
+	case err == nil && tree.BelowBaseLevel(s.tree):
+		if err := s.raiseToBaseLevel(afterwards(func() { s.rep.ReadIndex(c) })); err != nil {
+			s.rep.ReadIndex(c)
+		}
+	case err == nil && s.migration.following.returned:
+	case err == nil && s.migration.awaitsZooKeeper():
+		s.migration.following.awaits = true
+	case err == nil && s.lacksConfig():
+		s.loop.lacksConfig = true
+	case err == nil:
+		s.loop.hasConfig = !s.cfg.alone()
+		s.setCaughtUp(true)
+		s.tellListed()
+	case !errors.Is(err, replica.ErrClosed):
+		s.rep.ReadIndex(c)
+	}
+}
+
+// tellListed passes on what /zookeeper/config says. Before this server has caught up that may be of the past.
+func (s *Server) tellListed() {
+	if s.cfg.Listed == nil || !s.caughtUp.Load() || s.tree.Follows() {
+		return
+	}
+	if data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth); len(data) > 0 {
+		s.cfg.Listed(string(data))
+	}
+}
+
+// lacksConfig says whether nobody has written /zookeeper/config yet. In a new ensemble that is so for a moment, in
+// which clients would read an empty one, while ZooKeeper's always have it. The leader writes it in any case after
+// configWaitMs.
+func (s *Server) lacksConfig() bool {
+	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
+	return !s.cfg.alone() && len(data) == 0 && !s.tree.Follows()
+}
+
+// Serve accepts clients on l, which becomes the server's, until Close. It may be called for several listeners. The
+// error is never nil; after Close it is ErrServerClosed.
+func (s *Server) Serve(l net.Listener) error { return s.serve(l, nil) }
+
+func (s *Server) serve(l net.Listener, g *guard) error {
+	s.mu.Lock()
+	if s.closed {
+		s.mu.Unlock()
+		return errors.Join(ErrServerClosed, l.Close())
+	}
+	s.listeners[l] = struct{}{}
+	s.wg.Add(1)
+	s.mu.Unlock()
+	defer s.wg.Done()
+	for {
+		nc, err := l.Accept()
+		switch {
+		case err == nil:
+			s.serveConn(nc, g)
+		case s.isClosed() || s.draining.Load():
+			return ErrServerClosed
+		case isTemporary(err): // out of descriptors, most likely
+			s.noisy.warn("failed to accept a client connection; check the open file limit", "error", err)
+			if !s.pause(acceptRetry) {
+				return ErrServerClosed
+			}
+		default:
+			s.mu.Lock()
+			delete(s.listeners, l) // whoever has closed it may go on with another
+			s.mu.Unlock()
+			return fmt.Errorf("server: accept: %w", err)
+		}
+	}
+}
+
+// acceptRetry is how long Serve waits when the system has no room for another connection.
+const acceptRetry = 50 * time.Millisecond
+
+// isTemporary reports whether a listener is still usable after an error. Linux also passes on the network errors of the
+// new connection, and those must not stop the server; see accept(2).
+func isTemporary(err error) bool {
+	errno, ok := errors.AsType[syscall.Errno](err)
+	return ok && errno != syscall.EBADF && errno != syscall.EINVAL && errno != syscall.ENOTSOCK
+}
+
+// ServeConn serves one connection on a goroutine of its own.
+func (s *Server) ServeConn(nc net.Conn) { s.serveConn(nc, nil) }
+
+func (s *Server) serveConn(nc net.Conn, g *guard) { s.admitConn(s.newConn(nc, g)) }
+
+// admitConn serves a connection if there is room for it.
+func (s *Server) admitConn(c *conn) {
+	if why := s.addConn(c); why != "" {
+		s.stats.Rejected.Add(1)
+		s.noisy.warn("rejected a client connection: "+why, "client", c)
+		if c.raw != nil && why != whyClosing { // a new socket has room for it
+			_, _ = c.nc.Write(wire.AppendLimitNotice(nil, why)) // its client may have gone
+		}
+		c.hangUp()
+		return
+	}
+	s.spawn(c.serve)
+}
+
+// Drain stops accepting, reads no further request and waits until everything that was read is answered, or ctx ends.
+// Close comes next, and between the two the replica's: a reader may wait in Propose for a quorum that is not there.
+func (s *Server) Drain(ctx context.Context) error {
+	s.draining.Store(true) // first, so that Serve knows why its listener is closed
+	s.stopAccepting(s.log)
+	tick := time.NewTicker(drainPoll)
+	defer tick.Stop()
+	for {
+		busy := s.busy()
+		if busy == 0 {
+			return nil
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return fmt.Errorf("server: %d connections still had requests in flight: %w", busy, ctx.Err())
+		}
+	}
+}
+
+// drainPoll is how often Drain looks whether everything is answered.
+const drainPoll = 5 * time.Millisecond
+
+// busy is how many connections have something unanswered or unsent.
+func (s *Server) busy() (n int) {
+	for _, c := range s.conns() {
+		c.mu.Lock()
+		if !c.dead && c.state == stateOpen && (c.queue.len > 0 || !c.idleLocked()) {
+			n++
+		}
+		c.mu.Unlock()
+	}
+	return n
+}
+
+// Close ends every connection and returns when all goroutines of the server have ended. The replica should be closed
+// before, so that none waits in it. It is idempotent.
+func (s *Server) Close() error {
+	s.mu.Lock()
+	if !s.closed {
+		s.closed = true
+		close(s.quit)
+	}
+	s.mu.Unlock()
+	s.stopAccepting(s.log)
+	s.killAll(reasonQuiet)
+	s.closeAll()
+	s.migration.standby.Close()
+	s.wg.Wait()
+	return nil
+}
