@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
-
 	"gopherwood/internal/platform/timetext"
 )
 
@@ -99,11 +97,11 @@ func (v Verdict) Amount(writes int) string {
 	case v.Relation == Unknown:
 		what = "possibly newer data"
 	case writes > 0:
-		what = english.Plural(int(writes), "newer write", "")
+		what = count(uint64(writes), "newer write", "newer writes")
 	case end.Zxid > v.Fork.Zxid && v.Fork.Zxid != 0:
-		what = english.Plural(int(end.Zxid-v.Fork.Zxid), "newer transaction", "")
+		what = count(uint64(end.Zxid-v.Fork.Zxid), "newer transaction", "newer transactions")
 	case end.Index > v.Fork.Index && v.Fork.Index != 0:
-		what = english.Plural(int(end.Index-v.Fork.Index), "newer batch of writes or other log entry",
+		what = count(end.Index-v.Fork.Index, "newer batch of writes or other log entry",
 			"newer batches of writes or other log entries")
 	}
 	what += fmt.Sprintf(" of ensemble %016x", v.Theirs.Ensemble)
@@ -114,4 +112,11 @@ func (v Verdict) Amount(writes int) string {
 		what += ", up to " + timetext.Both(time.UnixMilli(end.TimeMs))
 	}
 	return what
+}
+
+func count(n uint64, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
 }
