@@ -145,7 +145,7 @@ var ErrForbidden = errclass.Denied.New("the certificate's role does not allow th
 
 // Is makes such a refusal match ErrForbidden and fs.ErrPermission.
 func (r *Refusal) Is(target error) bool {
-	return r.Code == Forbidden && (target == ErrForbidden || target == fs.ErrPermission)
+	return r.Code == Forbidden && (errors.Is(ErrForbidden, target) || target == fs.ErrPermission)
 }
 
 // Refused returns a Refusal with a formatted message.
