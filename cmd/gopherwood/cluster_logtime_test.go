@@ -19,7 +19,8 @@ func TestDoctorReportsLogTime(t *testing.T) {
 	mux.HandleFunc(adminserver.LogTimePath, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"ahead_ms":7200000}`) })
 	follower := httptest.NewServer(mux)
 	t.Cleanup(follower.Close)
-	got := run(t.Context(), "", "cluster", "doctor", "--admin", adminOf(t, 1, nil)+","+follower.Listener.Addr().String())
+	leader := adminOf(t, 1, nil, adminserver.LogTimePath)
+	got := run(t.Context(), "", "cluster", "doctor", "--admin", leader+","+follower.Listener.Addr().String())
 	if got.code != cliutil.ExitUnhealthy || !strings.Contains(got.out, "the log's time is 2h0m0s ahead of the clock") {
 		t.Errorf("%+v", got)
 	}

@@ -32,7 +32,8 @@ func TestDoctorReportsSequences(t *testing.T) {
 		})
 		follower := httptest.NewServer(mux)
 		t.Cleanup(follower.Close)
-		got := run(t.Context(), "", "cluster", "doctor", "--admin", adminOf(t, 1, nil)+","+follower.Listener.Addr().String())
+		leader := adminOf(t, 1, nil, adminserver.SequencesPath)
+		got := run(t.Context(), "", "cluster", "doctor", "--admin", leader+","+follower.Listener.Addr().String())
 		if got.code != tc.code || !strings.Contains(got.out, tc.want) {
 			t.Errorf("counter %d: %+v, want %q", tc.used, got, tc.want)
 		}

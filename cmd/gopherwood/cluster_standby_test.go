@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/replica/admin"
@@ -21,24 +23,31 @@ func aMove() *adminserver.Migration {
 	}
 }
 
-// adminOf is an admin port that tells of a healthy ensemble of one, and of a move unless that is nil.
-func adminOf(t *testing.T, server uint16, move *adminserver.Migration) string {
+// adminOf is an admin port that tells of a healthy ensemble of one, and of a move unless that is nil. It lacks
+// the routes that are named, as an older release would.
+func adminOf(t *testing.T, server uint16, move *adminserver.Migration, lacks ...string) string {
 	mux := http.NewServeMux()
 	answer := func(path string, v func() any) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(v()) })
 	}
 	answer(admin.Prefix+"status", func() any {
-		return &admin.Status{Server: server, Leader: 1, Leads: server == 1, Phase: "running", ClockMs: time.Now().UnixMilli(), Members: []admin.Member{{Server: 1, Kind: "voter", Connected: true}}}
+		return &admin.Status{Machine: machine.Coordination, Server: server, Leader: 1, Leads: server == 1, Phase: "running", ClockMs: time.Now().UnixMilli(), Members: []admin.Member{{Server: 1, Kind: "voter", Connected: true}}}
 	})
-	if move != nil {
-		answer("/migration", func() any { return move })
+	answer("/migration", func() any { return move })
+	answer("/", func() any { return struct{}{} })
+	for _, path := range []string{adminserver.SequencesPath, adminserver.ListingsPath, adminserver.LogTimePath} {
+		if slices.Contains(lacks, path) {
+			mux.Handle("GET "+path, http.NotFoundHandler())
+		} else {
+			answer(path, func() any { return nil })
+		}
 	}
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	return s.Listener.Addr().String()
 }
 
-// TestDoctorAsksForTheStandby: a ZooKeeper follows over any member, and other services have no such thing.
+// TestDoctorAsksForTheStandby: a ZooKeeper follows over any member, and an ensemble that has not moved has none.
 func TestDoctorAsksForTheStandby(t *testing.T) {
 	leader, other := aMove(), aMove()
 	leader.Standby, other.Standby = leader.Standby[:1], other.Standby[1:]

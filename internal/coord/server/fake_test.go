@@ -94,6 +94,7 @@ func newEnsemble(t testing.TB, n int, change func(*Config)) *ensemble {
 	}
 	go e.run()
 	e.lead(0)
+	e.quiet() // the servers raise the level of their new tree
 	t.Cleanup(e.close)
 	return e
 }
