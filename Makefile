@@ -28,7 +28,7 @@ run: ## start one server on port 2181 (ARGS='--client-port 2182')
 	$(BUILD) -o $(RUN) ./cmd/gopherwood
 	exec $(RUN) serve $(ARGS)
 
-test: fmt vet ## formatting, vet, short Go tests and smoke tests; needs only Go
+test: fmt ## formatting, short Go tests and smoke tests; needs only Go
 	$(TEST) -short $(SLOWEST) ./e2e/smoke $(call except,$(NOT_IN_TEST))
 
 ci: ## race detector, linters, end-to-end tests; installs what it needs

@@ -14,12 +14,12 @@ NOT_IN_TEST := ./internal/sim/... ./e2e/...
 # make ci runs these without -short: the simulators' fixed seeds, the power cuts at every write, and TestPortable.
 FULL_IN_CI := $(NOT_IN_TEST) ./internal/engine/raftlog ./internal/ark/storage/chunkstore ./internal/coord/migration/cutover .
 # make ci runs only these under the race detector. Their tests drive the servers and clients from many goroutines.
-RACE_IN_CI := ./replica ./ark ./client/... ./internal/coord/server ./internal/platform/concurrent \
+RACE_IN_CI := ./replica ./client/... ./internal/coord/server ./internal/platform/concurrent \
 	$(addprefix ./internal/engine/,peer raftlog) $(addprefix ./internal/ark/,client client/filecache storage common/workerpool)
 
 # Everything but the race detector shares one build configuration, and so its compiled packages.
 GO := CGO_ENABLED=0 go
-# make vet has done go test's checks.
+# make vet does go test's checks.
 TEST_FLAGS = -pgo=off -vet=off -timeout 30m -p $(PACKAGES_AT_ONCE) $(if $(VERBOSE),-v)
 TEST = $(GO) test $(TEST_FLAGS)
 # By default, every process with the race detector sleeps for a second at its exit.

@@ -36,7 +36,7 @@ func ciStages() []stage {
 			{name: "check-chart", minutes: 3, pool: background, run: "make deploy-check"},
 			{name: "unit-planted", minutes: 2, pool: background,
 				run: "make planted SIMULATORS='./internal/sim ./internal/sim/ark' SKIP=TestShrink"},
-			{name: "check-go", minutes: 4, pool: background, run: "make staticcheck"},
+			{name: "check-go", minutes: 4, pool: background, run: "make -k vet staticcheck"},
 			{name: "check-scripts", minutes: 1, pool: background, run: "make -k lint actionlint"},
 			{name: "unit-examples", minutes: 1, pool: background, run: "make examples"},
 			{name: "check-packaging", minutes: 1, pool: background, run: "make -k image-check packages-check"},

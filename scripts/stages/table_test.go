@@ -57,7 +57,7 @@ func TestTiersRunEveryTarget(t *testing.T) {
 			matches(t, `(?m)^(?:sim-ark|race):([^#\n]*)`, "scripts/make/long.mk"),
 			matches(t, `(?m)^(\w+-(?:test|lint)):`, "*/*.mk")),
 	}
-	exempt := strings.Fields("fmt vet check race e2e sim-ark fuzz-keep") // in make test, groups of others, or no test
+	exempt := strings.Fields("fmt check race e2e sim-ark fuzz-keep") // in make test, groups of others, or no test
 	for _, tier := range tiers() {
 		for _, target := range wanted[tier.name] {
 			runs := func(s stage) bool { return slices.Contains(strings.Fields(s.run), target) }
