@@ -29,7 +29,7 @@ run: ## start one server on port 2181 (ARGS='--client-port 2182')
 	exec $(RUN) serve $(ARGS)
 
 test: fmt ## formatting, short Go tests and smoke tests; needs only Go
-	$(TEST) -short $(SLOWEST) ./e2e/smoke $(call except,$(NOT_IN_TEST))
+	$(TEST) -short $(SLOWEST) ./e2e/smoke $(call except,$(FULL_IN_CI) $(TOOLS))
 
 ci: ## race detector, linters, end-to-end tests; installs what it needs
 qualify: ## every long test; takes hours, and resumes (BUDGET=2h, LIST=1)

@@ -9,10 +9,12 @@ except = $$(go list ./... | grep -vxF "$$(go list $(1))")
 
 # make test and make ci pass -short, and make qualify runs every test again without it. These lists are the exceptions.
 #
-# make test leaves these to make ci: the simulators, and the unit tests of the end-to-end suites' own code.
-NOT_IN_TEST := ./internal/sim/... ./e2e/...
-# make ci runs these without -short: the simulators' fixed seeds, the power cuts at every write, and TestPortable.
-FULL_IN_CI := $(NOT_IN_TEST) ./internal/engine/raftlog ./internal/ark/storage/chunkstore ./internal/coord/migration/cutover .
+# make ci runs these without -short, and make test leaves them out: the simulators' fixed seeds, the unit tests of the
+# end-to-end suites' own code, and the power cuts at every write.
+FULL_IN_CI := ./internal/sim/... ./e2e/... \
+	$(addprefix ./internal/,engine/raftlog ark/storage/chunkstore coord/migration/cutover)
+# make test leaves these to make ci too, because they are no part of the product.
+TOOLS := ./scripts/... ./cmd/gopherwood-sim ./examples/...
 # make ci runs only these under the race detector. Their tests drive the servers and clients from many goroutines.
 RACE_IN_CI := ./replica ./client/... ./internal/coord/server ./internal/platform/concurrent \
 	$(addprefix ./internal/engine/,peer raftlog) $(addprefix ./internal/ark/,client client/filecache storage common/workerpool)
@@ -35,8 +37,8 @@ e2e_test = GOPHERWOOD_E2E=1 $(call go_test,$(1),$(2),$(3))
 # Runs pytest in an environment under .cache.
 PYTEST = GOPHERWOOD_E2E_BINARY="$(abspath $(RUN))" PYTHONDONTWRITEBYTECODE=1 $(CACHE)/$(1)/bin/python -m pytest -rfEs $(if $(VERBOSE),-v,-q)
 
-.PHONY: check fmt vet staticcheck lint actionlint quick unit unit-full race-build race-short examples python e2e \
-	e2e-program e2e-releases e2e-package
+.PHONY: check fmt vet staticcheck lint actionlint quick unit unit-full unit-tools race-build race-short examples python \
+	e2e e2e-program e2e-releases e2e-package
 
 check: fmt vet staticcheck lint actionlint ## look at the source without running it
 
@@ -58,10 +60,13 @@ actionlint: ## check the GitHub Actions workflows, with the version that scripts
 
 quick: test
 
-unit: test unit-full race-short planted
+unit: test unit-full unit-tools race-short planted
 
 unit-full: ## the simulators, the power cuts and the portability check, without -short (FULL_IN_CI)
-	$(TEST) $$(go list $(FULL_IN_CI) | grep -v /e2e/smoke)
+	$(TEST) $$(go list $(FULL_IN_CI) . | grep -v /e2e/smoke)
+
+unit-tools: ## the short tests of the scripts, the simulator's command and the examples (TOOLS)
+	$(TEST) -short $(TOOLS)
 
 race-build: deps-c
 	go list -race -pgo=off -export -test -f '{{""}}' $(RACE_IN_CI)

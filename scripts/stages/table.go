@@ -38,7 +38,7 @@ func ciStages() []stage {
 				run: "make planted SIMULATORS='./internal/sim ./internal/sim/ark' SKIP=TestShrink"},
 			{name: "check-go", minutes: 4, pool: background, run: "make -k vet staticcheck"},
 			{name: "check-scripts", minutes: 1, pool: background, run: "make -k lint actionlint"},
-			{name: "unit-examples", minutes: 1, pool: background, run: "make examples"},
+			{name: "unit-examples", minutes: 1, pool: background, run: "make -k unit-tools examples"},
 			{name: "check-packaging", minutes: 1, pool: background, run: "make -k image-check packages-check"},
 			{name: "e2e-python", minutes: 2, pool: waiting, run: "make python", after: "install build-program"},
 		},
