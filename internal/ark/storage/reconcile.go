@@ -55,7 +55,8 @@ func (w *reconciler) run() {
 			w.reconcile(&f)
 		} else if f.ID != 0 && !w.warnedOfLevel {
 			w.warnedOfLevel = true
-			d.log.Error("this disk is not served, because the cluster has servers older than 0.5.0; " + topology.OldServersRemedy)
+			d.log.Warn("this disk waits for the cluster to reach the feature level of 0.5.0, which it does when all " +
+				"servers are running. If some are older than 0.5.0, " + topology.OldServersRemedy)
 		}
 		select {
 		case <-changed:

@@ -78,7 +78,11 @@ func (m *mount) fillEntry(parent uint64, n entryName, a namespace.Attr, requeste
 	// Of two concurrent replies the kernel keeps the one that it applies first, which may have the old mode. So after a
 	// change, no entry is sent until an invalidation has returned. That makes the kernel ignore all earlier requests.
 	if needed.accessChanges > 0 && needed != done {
-		m.kernel.Invalidate(out.NodeId, -1, 0)
+		if a.Kind == namespace.File {
+			m.invalidateNow(a.ID, -1, 0)
+		} else {
+			m.kernel.Invalidate(out.NodeId, -1, 0) // a directory can have several nodes
+		}
 		m.inodes.with(a.ID, func(i *inode) { i.invalidated = needed })
 	}
 }

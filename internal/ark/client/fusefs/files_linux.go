@@ -33,9 +33,14 @@ func (m *mount) withHandle(cancel <-chan struct{}, in *fuse.InHeader, fh uint64,
 		return fuse.EBADF
 	}
 	return m.serve(cancel, in, func(ctx context.Context) error {
+		if in.Opcode == opWrite || in.Opcode == opFallocate {
+			m.beginChange(h.id, in.Pid)
+			defer m.endChange(h.id, in.Pid)
+		}
 		err := do(ctx, h)
-		if h.interrupted.Store(err != nil && ctx.Err() != nil); err != nil && h.Access().Writes {
-			m.kernel.Invalidate(uint64(h.id), -1, 0) // the kernel's length may include lost data
+		h.interrupted.Store(err != nil && ctx.Err() != nil)
+		if err != nil && h.Access().Writes {
+			m.invalidateNow(h.id, -1, 0) // the kernel's length may include lost data
 		}
 		return err
 	})
@@ -180,7 +185,7 @@ func (f files) dropPrivileges(ctx context.Context, h *handle) error {
 	a, err := f.m.cache.SetAttr(ctx, h.id, &namespace.Update{Mode: new(unixmode.WithoutPrivileges(old))})
 	if err == nil {
 		f.m.inodes.changed(a, requested)
-		f.m.kernel.Invalidate(uint64(h.id), -1, 0)
+		f.m.invalidateNow(h.id, -1, 0)
 	}
 	return err
 }
@@ -194,7 +199,7 @@ func (f files) sync(ctx context.Context, h *handle) error {
 		h.wrote.Store(true)
 	case wrote:
 		f.m.inodes.changed(h.Reported(), requested)
-		f.m.kernel.Invalidate(uint64(h.id), -1, 0) // the kernel may have a provisional change time
+		f.m.invalidateNow(h.id, -1, 0) // the kernel may have a provisional change time
 	}
 	return err
 }

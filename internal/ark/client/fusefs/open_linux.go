@@ -82,7 +82,7 @@ func (f files) register(
 		return err
 	}
 	if how.Writes && a.Length > 0 && a.Holes == a.Length { // it no longer counts as one hole
-		m.kernel.Invalidate(uint64(h.id), -1, 0)
+		m.invalidateNow(h.id, -1, 0)
 	}
 	m.inodes.pin(h.id)
 	out.Fh, out.OpenFlags = m.open.add(h), fuse.FOPEN_KEEP_CACHE

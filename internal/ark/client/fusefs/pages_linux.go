@@ -53,8 +53,7 @@ func (m *mount) invalidate(ctx context.Context, id namespace.Inode, off, n int64
 	if err := m.stalls.await(ctx, id, opRead, opWrite); err != nil {
 		return err
 	}
-	defer m.beginInvalidation(id)()
-	m.kernel.Invalidate(uint64(id), off, n)
+	m.invalidateNow(id, off, n)
 	return nil
 }
 
@@ -74,7 +73,7 @@ func (m *mount) lastByte(parent context.Context, h *handle, length int64) ([]byt
 // length that it has, and do not fetch a new one. For a shorter length, see shortread_linux.go.
 func (m *mount) raiseLength(id namespace.Inode, length int64, last []byte) {
 	m.kernel.Store(uint64(id), length-1, last)
-	m.kernel.Invalidate(uint64(id), length-1, 1) // a local write may have changed that byte meanwhile
+	m.invalidateNow(id, length-1, 1) // a local write may have changed that byte meanwhile
 	m.inodes.with(id, func(i *inode) { i.shown.length = length })
 }
 
@@ -111,7 +110,8 @@ func (m *mount) refresh() {
 			if h == nil || (m.pagesValid(h) && !f.maps.mayClaim(h)) {
 				continue
 			}
-			if !m.inodes.get(f.id).resizing.isSettled() || !f.dropping.TryAcquire(1) {
+			// An invalidation would make the kernel discard a new length that it has yet to apply.
+			if time.Since(m.inodes.get(f.id).resizing.shown) < refreshEvery/2 || !f.dropping.TryAcquire(1) {
 				continue
 			}
 			go func() { // it may wait for a slow read of this file

@@ -61,9 +61,10 @@ func (m *mount) serveByPath(signaled <-chan struct{}, in *fuse.InHeader, do func
 
 // FUSE's operation codes.
 const (
-	opRead  = 15
-	opWrite = 16
-	opFlush = 25
+	opRead      = 15
+	opWrite     = 16
+	opFlush     = 25
+	opFallocate = 43
 )
 
 // watch returns when a slow request is over, or is to be interrupted: its caller is killed, has a signal to handle that is meant

@@ -12,18 +12,29 @@ import (
 
 // The kernel fills the rest of a short read with zeros, and takes the file's new length from it. But it ignores that
 // length, and keeps the zeros, if the attributes have changed since it sent the request, or if a program on this host
-// is truncating the file. An invalidation changes them too. After another host has shortened a file, the mount avoids
-// all that, or fails the read.
+// is truncating the file. Every write and every invalidation is such a change.
+//
+// So when a read finds that another host has shortened a file, the mount holds back the changes of other threads for
+// shortReadGrace. If one of them may have overtaken the read already, the mount refuses it. The kernel then sends a new
+// one, or the program gets EINTR.
 
 // resizing is what the mount knows about the changes of a file's length.
 type resizing struct {
-	shown         time.Time // when the kernel was last told of another length
-	shortened     time.Time // when that was a shorter one, other than by a truncation on this host
-	shortRead     time.Time // when a read last found a shorter one
-	invalidations int       // of its pages, in progress
-	truncates     int       // in progress on this host
-	truncated     time.Time // when the last one ended
+	shown     time.Time // when the kernel was last told of another length
+	shortened time.Time // when that was a shorter one, other than by a truncation on this host
+	shortRead time.Time // when a read last found a shorter one
+	reader    uint32    // the thread of that read
+	changes   int       // of the kernel's attributes, in progress
+	changed   bool      // one has ended since a read was last refused
+	changer   uint32    // the thread that made all of those, or anyThread
+	truncates int       // in progress on this host
+	truncated time.Time // when the last one ended
 }
+
+// anyThread stands for the mount itself, for several threads, and for one outside the mount's PID namespace.
+const anyThread = 0
+
+func sameThread(a, b uint32) bool { return a == b && a != anyThread }
 
 // noteLength records a length that the kernel is told, or finds by a short read.
 func (i *inode) noteLength(length int64) {
@@ -57,48 +68,79 @@ func (m *mount) noteExtension(id namespace.Inode, end int64) {
 // acceptRead returns OK if a read may be answered with n bytes, and waits until it may.
 //
 // Read-ahead does not block the program, whose next write would change the attributes. So it fails at a length that the
-// kernel does not know, and the kernel then reads the pages that it needs one by one. Such a read fails only if an
-// invalidation may have overtaken it. When the program repeats its call, the kernel fetches the length first.
+// kernel does not know, and the kernel then reads the pages that it needs one by one.
 func (m *mount) acceptRead(ctx context.Context, h *handle, in *fuse.ReadIn, n int) (status fuse.Status) {
 	if n == int(in.Size) || in.ReadFlags&fuse.READ_LOCKOWNER != 0 { // only direct reads have an owner
 		return fuse.OK
 	}
 	end, page := int64(in.Offset)+int64(n), os.Getpagesize()
+	var overtaken bool
 	m.inodes.with(h.id, func(i *inode) {
+		r := &i.resizing
 		shortens := end < i.shown.length
-		if shortens {
-			i.resizing.shortRead = time.Now()
+		// A change can also have made the kernel ignore the shorter length in a recent reply.
+		doubtful := shortens || time.Since(r.shortened) < truncateGrace
+		overtaken = doubtful && (r.changes > 0 || r.changed && !sameThread(r.changer, in.Pid))
+		if shortens || overtaken {
+			r.shortRead, r.reader = time.Now(), in.Pid
 		}
 		switch {
 		case int(in.Size) > page && (shortens || int(in.Size)-n >= page):
 			status = fuse.EAGAIN
-		case shortens && i.resizing.invalidations > 0:
+		case overtaken:
 			status = fuse.EINTR
 		default:
 			i.noteLength(min(i.shown.length, end))
 		}
 	})
-	if status.Ok() {
+	switch {
+	case overtaken:
+		time.Sleep(truncateGrace) // for the changes in progress to end, and for the kernel to apply them
+		m.inodes.with(h.id, func(i *inode) { i.resizing.changed = false })
+	case status.Ok():
 		m.awaitTruncation(ctx, h.id)
 	}
 	return status
 }
 
-// beginInvalidation counts an invalidation of a file's pages until end is called. It cannot end before the reads that
-// it has overtaken are answered, because it needs their pages.
-func (m *mount) beginInvalidation(id namespace.Inode) (end func()) {
-	m.inodes.pin(id)
-	m.inodes.with(id, func(i *inode) { i.resizing.invalidations++ })
-	return func() {
-		m.inodes.with(id, func(i *inode) { i.resizing.invalidations-- })
-		m.inodes.unpin(id)
+// beginChange waits until a thread may change the kernel's attributes of a file, whose record must be pinned. The caller
+// then calls endChange.
+func (m *mount) beginChange(id namespace.Inode, thread uint32) {
+	for {
+		var wait time.Duration
+		m.inodes.with(id, func(i *inode) {
+			if r := &i.resizing; !r.shortRead.IsZero() && !sameThread(r.reader, thread) {
+				wait = shortReadGrace - time.Since(r.shortRead)
+			}
+			if wait <= 0 {
+				i.resizing.changes++
+			}
+		})
+		if wait <= 0 {
+			return
+		}
+		time.Sleep(wait)
 	}
 }
 
-// isSettled reports whether the kernel has had time to apply the last length that it was told. An invalidation would
-// make it discard that.
-func (r resizing) isSettled() bool {
-	return time.Since(r.shown) >= refreshEvery/2 && time.Since(r.shortRead) >= shortReadGrace
+func (m *mount) endChange(id namespace.Inode, thread uint32) {
+	m.inodes.with(id, func(i *inode) {
+		r := &i.resizing
+		if r.changed && r.changer != thread {
+			thread = anyThread
+		}
+		r.changes--
+		r.changed, r.changer = true, thread
+	})
+}
+
+// invalidateNow is fusedev.Conn.Invalidate for a caller that is not within a change yet.
+func (m *mount) invalidateNow(id namespace.Inode, off, n int64) {
+	m.inodes.pin(id)
+	defer m.inodes.unpin(id)
+	m.beginChange(id, anyThread)
+	defer m.endChange(id, anyThread)
+	m.kernel.Invalidate(uint64(id), off, n)
 }
 
 // awaitTruncation waits until the kernel has the length from a truncation that is in progress, if it may have missed a

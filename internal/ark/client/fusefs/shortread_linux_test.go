@@ -5,6 +5,7 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
@@ -14,26 +15,47 @@ import (
 )
 
 // The kernel would ignore the length in the reply, and pass the rest of the page to the program as zeros.
-func TestShortReadFailsDuringAnInvalidation(t *testing.T) {
+func TestNoChangeOvertakesAShortRead(t *testing.T) {
+	const reader, writer = 7, 8
 	virtualtime.Test(t, func(t *testing.T) {
 		fs := inMemory(t, vfs.NewMem(1), slog.New(slog.DiscardHandler))
 		file := created(t, fs, inRoot, "log", syscall.O_RDWR)
 		id, page := namespace.Inode(file.NodeId), os.Getpagesize()
-		read := func() fuse.Status {
-			_, status := fs.Read(nil, &fuse.ReadIn{InHeader: file.InHeader, Fh: file.Fh, Size: uint32(page)}, make([]byte, page))
-			return status
+		from := func(thread, opcode uint32) fuse.InHeader {
+			header := file.InHeader
+			header.Pid, header.Opcode = thread, opcode
+			return header
 		}
-		fs.m.noteExtension(id, 100_000) // the length before another host's truncation
-		end := fs.m.beginInvalidation(id)
-		if status := read(); status != fuse.EINTR {
-			t.Errorf("during the invalidation: %v, want EINTR", status)
+		read := func(want fuse.Status, when string) {
+			t.Helper()
+			fs.m.noteExtension(id, 100_000) // the length before another host's truncation
+			in := &fuse.ReadIn{InHeader: from(reader, opRead), Fh: file.Fh, Size: uint32(page)}
+			if _, status := fs.Read(nil, in, make([]byte, page)); status != want {
+				t.Errorf("a read %s: %v, want %v", when, status, want)
+			}
 		}
-		end()
-		succeeds(t, read())
-		if fs.m.inodes.get(id).resizing.isSettled() {
-			t.Error("an invalidation may begin before the reader has applied the length")
+		write := func(thread uint32) (took time.Duration) {
+			t.Helper()
+			began := time.Now()
+			_, status := fs.Write(nil, &fuse.WriteIn{InHeader: from(thread, opWrite), Fh: file.Fh}, []byte("x"))
+			succeeds(t, status)
+			return time.Since(began)
 		}
-		defer fs.m.beginInvalidation(id)()
-		succeeds(t, read()) // the kernel knows that length
+
+		fs.m.beginChange(id, anyThread)
+		read(fuse.EINTR, "during an invalidation")
+		fs.m.endChange(id, anyThread)
+		read(fuse.EINTR, "that the end of an invalidation may have overtaken")
+		read(fuse.OK, "after a refusal")
+
+		if took := write(reader); took >= shortReadGrace {
+			t.Errorf("the reader's own write waited %v", took)
+		}
+		read(fuse.OK, "after the reader's own write")
+		if took := write(writer); took < shortReadGrace {
+			t.Errorf("another thread's write waited only %v for the reader", took)
+		}
+		read(fuse.EINTR, "that another thread's write may have overtaken")
+		read(fuse.OK, "after a refusal")
 	})
 }
