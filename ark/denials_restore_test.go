@@ -14,9 +14,9 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/certs/certtest"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // giveRole replaces a certificate by one with a role.
@@ -38,9 +38,9 @@ func (c *securedCluster) restoreAfter(change func()) {
 		c.addDisk(config.ID, "metadata")
 	}
 	dir := c.Configs[0].Dir
-	restore := replica.RestoreConfig{Dir: dir + "/" + server.MasterDirName, ServerID: 1, Logger: c.Configs[0].Logger}
-	restore.KeepOn(c.disks[dir])
-	_, err = replica.Restore(restore, &backup)
+	restore := offline.RestoreConfig{Dir: dir + "/" + server.MasterDirName, ServerID: 1, Logger: c.Configs[0].Logger}
+	restore.FS = c.disks[dir]
+	_, err = offline.Restore(restore, &backup)
 	c.must(err)
 }
 

@@ -17,8 +17,8 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/admin"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/replica"
 )
 
 // securedCluster has a certificate for each server and client, in files that a test may replace.
@@ -34,7 +34,7 @@ func withSecuredCluster(t *testing.T, test func(*securedCluster)) {
 		c := &securedCluster{slow, slow.TempDir(), certtest.NewAuthority(slow, "ca"), map[string]*certtest.Pair{}}
 		for i := range c.Configs {
 			files := c.issue(fmt.Sprint(i+1), c.ca, time.Time{})
-			c.Configs[i].TLS = &replica.TLS{CertFile: files.CertFile, CAFile: files.CAFile}
+			c.Configs[i].TLS = &replica.TLSFiles{CertFile: files.CertFile, CAFile: files.CAFile}
 		}
 		c.tls = c.issue("admin", c.ca, time.Time{})
 		c.startAll()

@@ -20,12 +20,12 @@ import (
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs/certtest"
 	"gopherwood/internal/platform/sock/socktest"
 	"gopherwood/internal/platform/testenv"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 )
 
 // slowDisk is a disk in memory whose syncs take time.
@@ -127,7 +127,7 @@ func (c *slowCluster) useTLS() {
 	cert, key := ca.Issue(c, certtest.Leaf{Name: "ark"}).Files(c, dir, "ark")
 	c.tls = &ark.TLS{CertFile: cert, KeyFile: key, CAFile: ca.File(c, dir, "ca.crt")}
 	for i := range c.Configs {
-		c.Configs[i].TLS = &replica.TLS{CertFile: cert, KeyFile: key, CAFile: c.tls.CAFile}
+		c.Configs[i].TLS = &replica.TLSFiles{CertFile: cert, KeyFile: key, CAFile: c.tls.CAFile}
 	}
 }
 

@@ -5,9 +5,12 @@ import "hash/crc32"
 // commandGuard keeps an Apply that changes Command.Data from changing the log entry, which other members may still be sent.
 // Small commands are copied. That would cost large ones a fifth more CPU time, so they are checked instead.
 type commandGuard struct {
-	on   bool   // constant: there are other members, and the state machine is not one of the project's own
+	on   bool   // constant: there are other members
 	slab []byte // its free part takes the next copies. It is never reused, so a command that Apply keeps stays whole
 }
+
+// maxCopiedCommandBytes is the largest command of which Apply gets a copy.
+const maxCopiedCommandBytes = 16 << 10
 
 var commandTable = crc32.MakeTable(crc32.Castagnoli)
 

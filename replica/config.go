@@ -1,51 +1,13 @@
 package replica
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net"
-	"slices"
 	"time"
 
-	"gopherwood/internal/engine/admission"
-	"gopherwood/internal/engine/background"
-	"gopherwood/internal/engine/node"
-	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/platform/certs"
-	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/memlimit"
-	"gopherwood/internal/platform/vfs"
+	engine "gopherwood/internal/engine/replica"
 )
-
-// The outcomes of a Waiter and the refusals of Propose and Reconfigure. A *NotSyncedError is another.
-var (
-	// ErrOutcomeUnknown says that the result of a command is not known: either the caller stopped waiting for it, and
-	// the command may or may not be applied; or it was applied, but this member got the state in a snapshot from the
-	// leader, without the result.
-	ErrOutcomeUnknown = node.ErrOutcomeUnknown
-	// ErrClosed says that the replica has stopped. A command that was under way may or may not have been applied, or be
-	// applied later.
-	ErrClosed = node.ErrClosed
-	// ErrBusy says that a bound is reached, or that Do gave up before it had sent its command: the command is not applied, and never will be.
-	ErrBusy = node.ErrBusy
-	// ErrReconfigInProgress says that an earlier change of members is not complete.
-	ErrReconfigInProgress = node.ErrReconfigInProgress
-	// ErrNoVoters says that the new ensemble would have no voter.
-	ErrNoVoters = node.ErrNoVoters
-	// ErrTwice says that the new ensemble names a server twice.
-	ErrTwice = node.ErrTwice
-)
-
-// NotSyncedError says which servers of a new ensemble are not there, or not up to date.
-type NotSyncedError struct{ Servers []uint16 }
-
-// Error names them.
-func (e *NotSyncedError) Error() string {
-	return fmt.Sprintf("replica: servers %d are not connected or not up to date; start them and let them catch up first", member.Numbers(e.Servers))
-}
 
 // Config describes a member. The zero value of every field but Dir and ServerID works.
 type Config struct {
@@ -91,15 +53,6 @@ type Config struct {
 	// Dial connects to another member, always at its listed address. Default: TCP, which also tries the IP address that a
 	// member connects from, so that a stale DNS answer does not delay it.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Strangers, if not nil, is offered each connection to Listen that does not begin as another server's, with its first bytes,
-	// which it reads again. true: it has served the connection to its end.
-	Strangers func(conn net.Conn, first []byte) (taken bool)
-	// StrangerTimeout, if not nil, says how long a connection to Listen may stay silent before its first bytes. It is at least
-	// 5 s.
-	StrangerTimeout func() time.Duration
-
-	// ownPort: Listen has the port that the others know, and so goes with it when a reconfiguration changes that.
-	ownPort bool
 	// TLS protects the connections between members; nil: they are plain.
 	TLS *TLS
 	// Tick is the step of logical time. Default 20 ms. A heartbeat goes out every 5 ticks.
@@ -132,111 +85,49 @@ type Config struct {
 	// Logger takes what an operator should know. It is called synchronously, so a handler that blocks stalls this
 	// member. Default slog.Default().
 	Logger *slog.Logger
-
-	fs      vfs.FS          // nil: the operating system's; tests of this package have others
-	program string          // see RunAs
-	login   *peer.Login     // see LogInWith
-	memory  memlimit.Plan   // see FitInto
-	sources []*certs.Source // see ReportCertificates
-
-	background *background.Flusher // see FlushIn
-	evidence   *admission.Evidence // nil: none
 }
 
-// RunAs is how the gopherwood program tells its own kinds of servers apart. Its argument can't be made outside this module.
-func (c *Config) RunAs(s peer.Service) { c.program, c.Name = s.Program, s.Name }
-
-// LogInWith is how the gopherwood program has its servers authenticate with SASL. Its argument can't be made outside this module.
-func (c *Config) LogInWith(l *peer.Login) { c.login = l }
-
-// FitInto is how the gopherwood program bounds buffers under a memory limit. Its argument can't be made outside this module.
-func (c *Config) FitInto(p memlimit.Plan) { c.memory = p }
-
-// JoinOnly is how the gopherwood program keeps a server with an empty directory from bootstrapping an ensemble. Its
-// argument can't be made outside this module.
-func (c *Config) JoinOnly(e *admission.Evidence) { c.evidence = e }
-
-// FlushIn is how the gopherwood program flushes its databases while commands are applied. Its argument can't be made outside this module.
-func (c *Config) FlushIn(b *background.Flusher) { c.background = b }
-
-func (c *Config) service() peer.Service {
-	return peer.Service{Program: cmp.Or(c.program, "replica"), Name: c.Name}
+func (c *Config) internal() engine.Config {
+	return engine.Config{
+		Dir: c.Dir, LogDir: c.LogDir, ServerID: c.ServerID, Name: c.Name, Version: c.Version, Peers: c.Peers,
+		ManualMembership: c.ManualMembership, Joinable: c.Joinable, Observers: c.Observers, Priority: c.Priority,
+		Listen: c.Listen, Listener: c.Listener, Dial: c.Dial, Tick: c.Tick, ElectionTimeout: c.ElectionTimeout,
+		SyncLimit: c.SyncLimit, SnapshotBytes: c.SnapshotBytes, RetainSnapshots: c.RetainSnapshots,
+		AsyncApply: c.AsyncApply, ApplyTimeout: c.ApplyTimeout, BufferedLog: c.BufferedLog, Observer: c.Observer,
+		Logger: c.Logger, TLSFiles: (*engine.TLSFiles)(c.TLS),
+	}
 }
 
-// KeepOn has the data directory be on another file system than the machine's: the tests of this module have some that lose power.
-// Its argument can't be made outside this module.
-func (c *Config) KeepOn(fs vfs.FS) { c.fs = fs }
-
-func (c *Config) validate() error {
-	if c.Dir == "" {
-		return errors.New("replica: Dir is required")
-	}
-	if c.ServerID == 0 {
-		return errors.New("replica: ServerID is required, 1 to 65535")
-	}
-	if err := peer.CheckName(c.Name); err != nil {
-		return fmt.Errorf("replica: Name %w", err)
-	}
-	if c.Priority < -MaxPriority || c.Priority > MaxPriority {
-		return fmt.Errorf("replica: Priority %d is not between %d and %d", c.Priority, -MaxPriority, MaxPriority)
-	}
-	if _, ok := c.Peers[c.ServerID]; len(c.Peers) > 0 && !ok {
-		return fmt.Errorf("replica: Peers does not include this server (ID %d)", member.Number(c.ServerID))
-	}
-	for _, o := range c.Observers {
-		if _, ok := c.Peers[o]; !ok {
-			return fmt.Errorf("replica: server %d is in Observers, but not in Peers", member.Number(o))
-		}
-	}
-	if len(c.Peers) > 0 && c.voters() == 0 {
-		return errors.New("replica: every server is an observer; an ensemble needs at least one voter")
-	}
-	if _, ok := c.Peers[0]; ok {
-		return errors.New("replica: Peers has a server 0; ids are 1 to 65535")
-	}
-	if c.Joinable && len(c.Peers) == 0 {
-		return errors.New("replica: Joinable needs this server's own address in Peers")
-	}
-	if c.Tick < 0 || c.SnapshotBytes < 0 {
-		return fmt.Errorf("replica: Tick %v and SnapshotBytes %d must not be negative", c.Tick, c.SnapshotBytes)
-	}
-	if c.ApplyTimeout < 0 {
-		return fmt.Errorf("replica: ApplyTimeout %v must not be negative", c.ApplyTimeout)
-	}
-	c.ApplyTimeout = cmp.Or(c.ApplyTimeout, defaultApplyTimeout)
-	own := c.Peers[c.ServerID]
-	if c.Listen == "" {
-		c.Listen = own
-	}
-	c.ownPort = c.Listener == nil && portOf(c.Listen) == portOf(own)
-	c.Tick = cmp.Or(c.Tick, defaultTick)
-	c.ElectionTimeout, c.SyncLimit = cmp.Or(c.ElectionTimeout, defaultElectionTicks*c.Tick), cmp.Or(c.SyncLimit, defaultSyncLimit)
-	if c.ElectionTimeout < minElectionTicks*c.Tick || c.SyncLimit < 0 {
-		return fmt.Errorf("replica: ElectionTimeout %v must be at least %v (%d ticks), and SyncLimit %v must not be negative",
-			c.ElectionTimeout, minElectionTicks*c.Tick, minElectionTicks, c.SyncLimit)
-	}
-	if c.fs == nil {
-		c.fs = vfs.OS()
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	return nil
+// TLS protects the connections between members. Each member shows a certificate for its host's name or address, signed
+// by an authority in CAFile, and requires one of the others. The files are PEM, and are read again when they change.
+type TLS struct {
+	CertFile string // this server's certificate chain; it serves for both directions
+	KeyFile  string // its private key; empty: in CertFile, too
+	CAFile   string // the authorities of the members' certificates
+	// AlsoPlain accepts connections without TLS, too; DialPlain connects to other members without TLS. With them an
+	// ensemble changes over to TLS one member after the other: set both on all members, then only AlsoPlain on all,
+	// then neither.
+	AlsoPlain, DialPlain bool
 }
 
-// alone says that no other server is expected, ever.
-func (c *Config) alone() bool { return len(c.Peers) <= 1 && !c.Joinable }
-
-// applyTimeoutTicks has one more, because a call begins between two ticks.
-func (c *Config) applyTimeoutTicks() int { return int(max(c.ApplyTimeout/c.Tick, 1)) + 1 }
-
-// timers sets the node's timeouts.
-func (c *Config) timers(n *node.Config) {
-	n.TickUs, n.ElectionTicks, n.SyncLimitTicks = max(c.Tick.Microseconds(), 1), int(c.ElectionTimeout/c.Tick), int(max(c.SyncLimit/c.Tick, 1))
-	n.HeartbeatTicks = min(maxHeartbeatTicks, n.ElectionTicks/heartbeatsPerElection)
+// Observer is told how long the stages of a command take. It costs a look at the clock per batch, not per command. Its
+// methods must not block.
+type Observer interface {
+	// Taken says that count commands of this server were taken by the loop, the first of them after waiting for wait.
+	// The loop goroutine calls it.
+	Taken(count int, wait time.Duration)
+	// Synced says that a batch of the log was written and synced in d. The goroutine that writes the log calls it.
+	Synced(d time.Duration)
 }
 
-// voters is how many servers form the ensemble.
-func (c *Config) voters() int { return max(1, len(c.Peers)) - len(c.Observers) }
-
-func (c *Config) observes(server uint16) bool { return slices.Contains(c.Observers, server) }
+// The limits.
+const (
+	// MaxCommandBytes bounds one command.
+	MaxCommandBytes = 4 << 20
+	// MaxLogEntries bounds what Replica.Log reads at a time.
+	MaxLogEntries = 1000
+	// MaxPriority bounds Config.Priority in both directions.
+	MaxPriority = 1000
+	// MaxTermFloor bounds RestoreConfig.TermFloor, so that terms remain positive as an int64.
+	MaxTermFloor = 1 << 62
+)

@@ -103,8 +103,7 @@
 // ensemble has up to 64 members, of which up to 16 may be guests; up to 65536 barriers wait at a time. The log is cut
 // at snapshots, so the data directory holds two snapshots and the log since the older one, plus spare segments: up to
 // about 260 MiB for a small state with the default Config.SnapshotBytes, and 256 MiB more while a member is away. That
-// of a Durable state machine holds the log, and one copy of the state while that is being sent or restored. The other
-// bounds are in limits.go.
+// of a Durable state machine holds the log, and one copy of the state while that is being sent or restored.
 //
 // # Goroutines
 //

@@ -131,6 +131,38 @@ type MembersObserver interface {
 	MembersChanged(members []Member, joint bool)
 }
 
+// Durable may be implemented by a state machine that keeps its state in a database. It implies Config.AsyncApply.
+//
+// The database stores a mark, an opaque position in the log, in the same transaction as each batch of commands. A start
+// resumes from the mark: nothing is restored, and each command takes effect once, also after a power loss has undone the
+// last commits. No periodic snapshots are written; the log is compacted after Flush. View is called only for a backup, or
+// for a member that is new or far behind, and its output is staged in Config.Dir until it is sent.
+//
+// A batch is BeginBatch, Apply for each command, Commit, the waiters, and EndBatch. Unlike those of other state machines,
+// the waiters are told after Commit, so results must stay valid until then. A batch that only releases barriers has no
+// Commit. Digest is called only when there are no uncommitted changes.
+//
+// Restore discards the state that the database held, and leaves the stored mark as it is. It need not be atomic. Before it,
+// a mark that stands for "incomplete" is committed and flushed, and after it the real one; until then each start repeats it.
+// If Restore deletes the mark instead, Open has to clear a database that has none. Readers may see an empty, old or partial
+// state until the first Sync after a start has returned, and during a Restore.
+//
+// The database and Config.Dir belong together. If the database is lost, is an old copy, or is another ensemble's, the member
+// waits until the others have a leader, moves its log aside, and rejoins as a new member, whose state Restore replaces. A
+// member without others fails to start with ErrDatabaseMismatch.
+type Durable interface {
+	// Open returns the mark of the last commit that the database has kept, or nil if it is empty. Start calls it once, before
+	// any other method.
+	Open() (mark []byte, err error)
+	// Commit stores the changes of the current batch and mark atomically, and makes them visible to readers. It need not
+	// sync, but a crash must leave the database as it was after some Commit. If an Apply of the batch met an I/O error, Commit
+	// stores nothing and returns that error. An error stops this member, and the batch is applied again at its next start.
+	// mark must not be modified.
+	Commit(mark []byte) error
+	// Flush makes all commits durable. Nothing is applied meanwhile. An error stops this member.
+	Flush() error
+}
+
 // Waiter is told the outcome of one command (Propose) or barrier (Barrier), exactly once, in the order of the calls, on
 // the goroutine that calls Apply, between BeginBatch and EndBatch; only ErrClosed and ErrBusy may come elsewhere. It must not
 // block. A barrier has no result. When a command's err
@@ -144,15 +176,3 @@ type WaiterFunc func(result any, err error)
 
 // Done implements Waiter.
 func (f WaiterFunc) Done(result any, err error) { f(result, err) }
-
-// Member is a member of the ensemble.
-type Member struct {
-	ServerID   uint16 // Config.ServerID of that server
-	RaftID     uint64 // this incarnation of it: ServerID << 48 | a random number, a new one after its disk was lost
-	PeerAddr   string // host:port that members talk on; empty: as it was configured
-	ClientAddr string // host:port for clients; empty while unknown
-	// Learner: it follows and has no vote. It is an Observer, which stays one, or a guest, which Reconfigure can make a
-	// voter.
-	Learner  bool
-	Observer bool
-}

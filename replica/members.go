@@ -1,237 +1,113 @@
 package replica
 
 import (
-	"maps"
-	"net"
-	"os"
-	"slices"
-	"strconv"
-	"strings"
-	"time"
+	"context"
 
-	"gopherwood/internal/engine/node"
-	"gopherwood/internal/engine/peer"
+	engine "gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 )
 
-// book is where the servers are: those of the configuration, the members, whose addresses may be newer, and strangers
-// who have said where they are, so that they can be answered. It belongs to the loop goroutine.
-type book struct {
-	members    []peer.Member // those with an address
-	strangers  map[uint16]string
-	failedPort string // that this server should listen on and can't
-	told       string // members, as the log has them last
+// Member is a member of the ensemble.
+type Member struct {
+	ServerID   uint16 // Config.ServerID of that server
+	RaftID     uint64 // this incarnation of it: ServerID << 48 | a random number, a new one after its disk was lost
+	PeerAddr   string // host:port that members talk on; empty: as it was configured
+	ClientAddr string // host:port for clients; empty while unknown
+	// Learner: it follows and has no vote. It is an Observer, which stays one, or a guest, which Reconfigure can make a
+	// voter.
+	Learner  bool
+	Observer bool
 }
 
-// introduction is what this server's probes say of members: those who formed its ensemble; before that, with whom it
-// would form one, and where it is itself, so that it can be answered.
-func (r *Replica) introduction() []peer.Member {
-	if r.dir.id.formed() {
-		return r.founders()
-	}
-	var members []peer.Member
-	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
-		m := peer.Member{ServerID: server, Observer: r.cfg.observes(server), PeerAddr: r.cfg.Peers[server]}
-		if server == r.cfg.ServerID {
-			m.RaftID = r.dir.id.RaftID
-		}
-		members = append(members, m)
-	}
-	return members
+func memberOf(m engine.Member) Member {
+	return Member{m.ServerID, uint64(m.RaftID), m.PeerAddr, m.ClientAddr, m.Learner, m.Observer}
 }
 
-// founders are those who formed the ensemble, and where they are for this server.
-func (r *Replica) founders() []peer.Member {
-	members := membersOf(r.dir.id.Bootstrap)
-	for i := range members {
-		members[i].PeerAddr = r.cfg.Peers[members[i].ServerID]
-	}
-	return members
-}
-
-// hear notes what another server's list calls this one.
-func (r *Replica) hear(told []peer.Member) {
-	for _, m := range told {
-		if m.ServerID == r.cfg.ServerID && !member.Nowhere(m.PeerAddr) {
-			r.called.Store(&m.PeerAddr)
-		}
+func (m Member) internal() engine.Member {
+	return engine.Member{
+		ServerID: m.ServerID, RaftID: member.ID(m.RaftID), PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr,
+		Learner: m.Learner, Observer: m.Observer,
 	}
 }
 
-// Reached is where the other servers reach this one, as far as it knows: its own address in Peers, or, if that is one to
-// listen on (0.0.0.0), what the others' lists say, or where they have connected, or this machine's name. "" if it does not know.
-func (r *Replica) Reached() string {
-	if own := r.cfg.Peers[r.cfg.ServerID]; !member.Nowhere(own) {
-		return own
-	}
-	if called := r.called.Load(); called != nil {
-		return *called
-	}
-	if r.transport != nil && r.transport.Reached() != "" {
-		return r.transport.Reached()
-	}
-	name, err := os.Hostname()
-	if port := portOf(r.cfg.Peers[r.cfg.ServerID]); err == nil && port != "" {
-		return net.JoinHostPort(name, port)
-	}
-	return ""
+// Reconfigure makes target the ensemble, all of it, and waits until the change is complete: a server that is a member
+// and not named leaves, except for guests, who may stay. Of each member of target ServerID, PeerAddr, ClientAddr and
+// Observer count; empty addresses stay as they were. The servers that are to become voters must have joined and caught
+// up (start them with an empty directory, with this ensemble in their Peers, and they follow as guests), so that the
+// change itself is quick; a majority of them must be there. It waits five seconds for that, for an election, and for an
+// earlier change to end; then the error is a *NotSyncedError, a *NotLeaderError or ErrReconfigInProgress.
+//
+// Only the leader can do it: others return a *NotLeaderError. So does a leader that is to leave: it hands leadership over and
+// stays a member, so repeat the call on the new leader. If ctx ends first the change may be made all the same.
+//
+// A server that is removed and keeps running rejoins as a guest, which still gets the state and can write. Stop it.
+func (r *Replica) Reconfigure(ctx context.Context, target []Member) error {
+	return exported(r.runtime().Reconfigure(ctx, convert(target, Member.internal)))
 }
 
-// agrees says whether a server that has no ensemble yet would form one with the same servers as this one.
-func (r *Replica) agrees(p *peer.Probe) bool {
-	voters := 0
-	for _, m := range p.Members {
-		if m.Observer {
-			continue
-		}
-		if _, ok := r.cfg.Peers[m.ServerID]; !ok || r.cfg.observes(m.ServerID) {
-			return false
-		}
-		voters++
-	}
-	return voters == r.cfg.voters() && !p.Established
+// ChangeMembers calls change with the present ensemble, each server once and without guests, and then does what
+// Reconfigure does with what change returns. No other change of members comes in between. change is called on the loop
+// goroutine and must not block; if it returns an error, nothing is changed. While the change has to wait, it is called again.
+func (r *Replica) ChangeMembers(ctx context.Context, change func(present []Member) ([]Member, error)) error {
+	return exported(r.runtime().ChangeMembers(ctx, func(present []engine.Member) ([]engine.Member, error) {
+		target, err := change(convert(present, memberOf))
+		return convert(target, Member.internal), err
+	}))
 }
 
-// meet notes where a server says it is, if nobody has said so before. It is called on the transport's goroutines.
-func (r *Replica) meet(from member.ID, told []peer.Member) {
-	server := from.Server()
-	i := slices.IndexFunc(told, func(m peer.Member) bool { return m.RaftID == from && m.PeerAddr != "" })
-	if _, ok := r.cfg.Peers[server]; ok || server == 0 || i < 0 || r.transport.Knows(server, told[i].PeerAddr) {
-		return
-	}
-	addr := told[i].PeerAddr
-	r.call(func() {
-		if slices.ContainsFunc(r.book.members, func(m peer.Member) bool { return m.RaftID == from }) {
-			return
-		}
-		if len(r.book.strangers) >= maxStrangers {
-			r.forgetStrangers()
-		}
-		if _, ok := r.book.strangers[server]; !ok && len(r.book.strangers) >= maxStrangers {
-			r.log.Warn("too many join requests from unknown servers; ignoring this one", "server", member.Number(server), "addr", addr)
-			return
-		}
-		if r.book.strangers == nil {
-			r.book.strangers = make(map[uint16]string)
-		}
-		r.book.strangers[server] = addr
-		r.dialPeers()
-	}, nil)
+// NotePeers says what Config.Peers and Config.Observers will be at the next start. A service that rereads or rewrites
+// its configuration may call it, so that a list which was brought up to date with the members is no longer reported as
+// different, and is not taken for an edit later. It never changes the members. Its addresses are dialled too, so a
+// server that moves to one of them is admitted before this one restarts.
+func (r *Replica) NotePeers(peers map[uint16]string, observers []uint16) {
+	r.runtime().NotePeers(peers, observers)
 }
 
-// forgetStrangers drops those that are no longer connected, so that they keep nobody out.
-func (r *Replica) forgetStrangers() {
-	connected := make(map[uint16]bool)
-	for id := range r.up {
-		connected[id.Server()] = true
-	}
-	maps.DeleteFunc(r.book.strangers, func(server uint16, _ string) bool { return !connected[server] })
+// SupportedVersion returns the lowest Config.Version of all members, including observers and guests. Call it before a
+// command that enables what older releases do not understand.
+//
+// It needs a quorum, and waits for up to two election timeouts for members that this one does not hear from. Then it
+// returns a *NotSyncedError that names them, as they may come back with any release. Observers may not hear each other;
+// the leader hears all.
+func (r *Replica) SupportedVersion(ctx context.Context) (uint64, error) {
+	version, err := r.runtime().SupportedVersion(ctx)
+	return version, exported(err)
 }
 
-// describe is the members for a line of the log, as in "1 (a:2888), 2 (b:2888) observer".
-func describe(members []peer.Member) string {
-	if len(members) == 0 {
-		return "not known yet"
-	}
-	var all []string
-	for _, m := range members {
-		text := strconv.FormatUint(member.Number(m.ServerID), 10)
-		if m.PeerAddr != "" {
-			text += " (" + m.PeerAddr + ")"
-		}
-		switch {
-		case m.Observer:
-			text += " observer"
-		case m.Learner:
-			text += " learner"
-		}
-		all = append(all, text)
-	}
-	return strings.Join(all, ", ")
+// Term is a term in which this member leads. It has one field and one method:
+//
+//	Number    uint64
+//	Context() context.Context
+//
+// Number is Raft's. A command that only this term's leader may give carries it, and Apply compares it with
+// Command.Term. It is a fencing token: each leader's is higher, also after Restore, Recover or Seed. Those continue
+// above the milliseconds since the Unix epoch, so it needs 64 bits.
+//
+// Context ends when this member knows that it does not lead in this term any more, when the replica stops, or when its state
+// machine hangs: for Config.ApplyTimeout with AsyncApply, and otherwise for Config.ElectionTimeout, after which another voter may
+// lead. A process that was paused learns it late: whatever must not happen after the term has to be a command that carries Number.
+type Term = engine.Term
+
+// Terms is a channel of the terms in which this member leads. A term comes once this member was elected and has applied
+// an entry of its own term, so that its state holds everything that was acknowledged before. There is one channel, for
+// one receiver:
+//
+//	for term := range r.Terms() {
+//		lead(term.Context(), term.Number) // returns when the context ends
+//	}
+//
+// A term that is over before it is received is skipped. If a state machine that hung goes on before another member could
+// take over, a Term with the same Number follows. The channel is closed when the replica stops.
+func (r *Replica) Terms() <-chan *Term { return r.runtime().Terms() }
+
+// TransferLeadership hands leadership to the member whose log is furthest and waits until another leads. It tries
+// again, perhaps with another member, until ctx ends. A member that does not lead returns a *NotLeaderError.
+func (r *Replica) TransferLeadership(ctx context.Context) error {
+	return r.TransferLeadershipTo(ctx, 0)
 }
 
-// membersChanged brings the book up to the members.
-func (r *Replica) membersChanged(members []peer.Member) {
-	if text := describe(members); text != r.book.told {
-		r.book.told = text
-		r.log.Info("ensemble membership changed", "members", text)
-	}
-	r.roles.Store(new(slices.Clone(members)))
-	r.lists.membersChanged()
-	r.book.members = nil
-	for _, m := range members {
-		if !member.Nowhere(m.PeerAddr) {
-			r.book.members = append(r.book.members, m)
-			delete(r.book.strangers, m.ServerID)
-		}
-	}
-	if r.transport != nil {
-		ids := make([]member.ID, len(members))
-		for i, m := range members {
-			ids[i] = m.RaftID
-		}
-		r.transport.SetMembers(ids)
-		r.dialPeers()
-	}
-	r.followPort()
-}
-
-// isObserver is peer.Config.IsObserver. The membership goes before the list. A server that neither knows can only ask
-// to join.
-func (r *Replica) isObserver(server uint16) bool {
-	if members := r.roles.Load(); members != nil {
-		if i := slices.IndexFunc(*members, func(m peer.Member) bool { return m.ServerID == server }); i >= 0 {
-			return (*members)[i].Observer
-		}
-	}
-	_, listed := r.cfg.Peers[server]
-	return !listed || r.cfg.observes(server)
-}
-
-// askToJoin asks everybody to be let in: when this server is no member, and now and then when it has been without a
-// leader for long, for it may have been removed and not know. Only the leader acts on it.
-func (r *Replica) askToJoin() {
-	if r.node.Leadership().Leader != 0 || r.node.GivesWay() {
-		r.leaderTick, r.warnedTick = r.tick, 0
-	}
-	r.warnOfNoQuorum()
-	isMember := slices.ContainsFunc(r.node.State().Members(), func(m peer.Member) bool { return m.RaftID == r.dir.id.RaftID })
-	if isMember && r.tick-r.leaderTick < uint64(joinAnyway/r.cfg.Tick) {
-		return
-	}
-	applied, _ := r.node.Applied()
-	me := peer.Member{
-		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, PeerAddr: r.cfg.Peers[r.cfg.ServerID], Learner: true,
-		// One that has followed the ensemble and is no member now was removed: it goes on as a guest.
-		Observer: r.cfg.observes(r.cfg.ServerID) && applied <= node.BootstrapIndex,
-	}
-	for server := range r.peers() {
-		if server != r.cfg.ServerID {
-			r.transport.Send(server, &peer.Message{Kind: peer.KindJoin, From: r.dir.id.RaftID, Join: peer.Join{Member: me}})
-		}
-	}
-}
-
-// warnOfNoQuorum says what to do when there has been no leader for long.
-func (r *Replica) warnOfNoQuorum() {
-	since := func(tick uint64) time.Duration { return time.Duration(r.tick-tick) * r.cfg.Tick }
-	if since(r.leaderTick) >= noQuorumAfter && (r.warnedTick == 0 || since(r.warnedTick) >= noQuorumEvery) {
-		r.warnedTick = r.tick
-		if r.node.QuorumPresent() {
-			r.log.Warn("there is no leader, although a majority of the voters is connected; an election needs their disks, so look for slow disks and links: gopherwood cluster doctor",
-				"for", since(r.leaderTick).Round(time.Second))
-			return
-		}
-		r.log.Warn("no quorum: start the other voters with their data directories, and check the network; "+recoverHint,
-			"for", since(r.leaderTick).Round(time.Second), "members", r.book.told)
-	}
-}
-
-// ToMember sends a datagram to the MessageHandler of a member, by its raft id, best effort; data becomes the replica's.
-func (r *Replica) ToMember(to uint64, data []byte) {
-	r.call(func() {
-		if r.node != nil {
-			r.node.ToMember(member.ID(to), data)
-		}
-	}, nil)
+// TransferLeadershipTo hands leadership to one server, which has to be a voter; 0 stands for any. If another server
+// leads in the end, it returns a *NotLeaderError that names that one.
+func (r *Replica) TransferLeadershipTo(ctx context.Context, server uint16) error {
+	return exported(r.runtime().TransferLeadershipTo(ctx, server))
 }

@@ -1,10 +1,53 @@
 package replica
 
 import (
-	"slices"
-	"sync/atomic"
 	"time"
+
+	"gopherwood/internal/engine/meter"
 )
+
+// Phase is how far a start has come.
+type Phase int32
+
+// The phases of a start, in their order. A member that needs a snapshot from the leader later goes through Loading and Replaying
+// again.
+const (
+	// Forming: the ensemble has not been found yet, and Status.Forming says what it waits for; or a member with an empty
+	// directory waits for the leader's snapshot.
+	Forming Phase = iota
+	// Loading: a snapshot is being read into the state machine.
+	Loading
+	// Replaying: what the log holds after the snapshot is being applied.
+	Replaying
+	// Running: all that the log held at the start is applied; after a snapshot from the leader, all that was committed when that
+	// was loaded.
+	Running
+)
+
+// String names the phase.
+func (p Phase) String() string { return meter.Phase(p).String() }
+
+// Progress says how far a start has come: how much of the present phase is done, and when it should be.
+type Progress struct {
+	Phase Phase
+	// Done and Total are bytes of the snapshot file, or entries of the log. Entries that this member has but does not know to be committed wait
+	// for a leader.
+	Done, Total int64
+	// Elapsed is how long the phase has taken, Left how long it should take from now on at the same speed; 0 while that can't be said.
+	Elapsed, Left time.Duration
+
+	// Loaded and Replayed are how long those phases first took, once they are over. Replaying includes the wait for a leader,
+	// who knows what is committed of the log's end.
+	Loaded, Replayed time.Duration
+	// Commands is how many the log held after the snapshot; 0 before they are applied.
+	Commands int64
+}
+
+// Progress says how far the start of this member has come. It may be called at any time, also while the loop is busy replaying.
+func (r *Replica) Progress() Progress {
+	p := r.runtime().Progress()
+	return Progress{Phase(p.Phase), p.Done, p.Total, p.Elapsed, p.Left, p.Loaded, p.Replayed, p.Commands}
+}
 
 // Metrics are a member's measurements since Start.
 type Metrics struct {
@@ -32,45 +75,15 @@ type Bucket struct {
 	Count uint64
 }
 
-var bucketLimits = [...]time.Duration{
-	100 * time.Microsecond, 250 * time.Microsecond, 500 * time.Microsecond, time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond,
-	10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
-	time.Second, 2500 * time.Millisecond, 5 * time.Second, 10 * time.Second, 30 * time.Second,
-}
-
-// histogram records a Histogram. Any goroutine.
-type histogram struct {
-	counts [len(bucketLimits) + 1]atomic.Uint64
-	sumUs  atomic.Uint64
-}
-
-func (h *histogram) add(d time.Duration, count int) {
-	i, _ := slices.BinarySearch(bucketLimits[:], d)
-	h.counts[i].Add(uint64(count))
-	h.sumUs.Add(uint64(d.Round(time.Microsecond).Microseconds()) * uint64(count))
-}
-
-func (h *histogram) read() (out Histogram) {
-	for i := range h.counts {
-		if out.Count += h.counts[i].Load(); i < len(bucketLimits) {
-			out.Buckets = append(out.Buckets, Bucket{bucketLimits[i], out.Count})
-		}
-	}
-	out.Seconds = float64(h.sumUs.Load()) / 1e6
-	return out
-}
-
-// meters records Metrics.
-type meters struct {
-	elections                      atomic.Uint64
-	command, sync, logWrite, apply histogram
-}
-
 // Metrics returns the member's measurements. It never blocks. Package admin serves them to Prometheus.
 func (r *Replica) Metrics() Metrics {
-	m := &r.meters
+	m := r.runtime().Metrics()
 	return Metrics{
-		Elections: m.elections.Load(), Staleness: r.freshness.staleness(r.published.now()),
-		Command: m.command.read(), Sync: m.sync.read(), LogWrite: m.logWrite.read(), Apply: m.apply.read(),
+		Elections: m.Elections, Staleness: m.Staleness, Command: histogramOf(m.Command), Sync: histogramOf(m.Sync),
+		LogWrite: histogramOf(m.LogWrite), Apply: histogramOf(m.Apply),
 	}
+}
+
+func histogramOf(h meter.Histogram) Histogram {
+	return Histogram{convert(h.Buckets, func(b meter.Bucket) Bucket { return Bucket(b) }), h.Count, h.Seconds}
 }

@@ -6,10 +6,12 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"gopherwood/internal/engine/datadir"
 )
 
 // ParsePeers reads a list of servers as it is given on a command line, "1=a:7001,2=b:7001,3=c:7001", into what
-// Config.Peers takes. An empty list is nil: a server alone.
+// Config.Peers takes.
 func ParsePeers(list string) (map[uint16]string, error) {
 	if list == "" {
 		return nil, nil
@@ -29,7 +31,7 @@ func ParsePeers(list string) (map[uint16]string, error) {
 		}
 		peers[uint16(id)] = addr
 	}
-	if len(peers) > maxPeers {
+	if len(peers) > datadir.MaxPeers {
 		return nil, errors.New("replica: too many servers")
 	}
 	return peers, nil

@@ -2,464 +2,120 @@ package replica
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"log/slog"
-	"maps"
-	"net"
-	"os"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/engine/admission"
-	"gopherwood/internal/engine/node"
-	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/platform/certs"
+	engine "gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 )
 
 // Replica is one member at work. Its methods may be called from any goroutine unless they say otherwise.
-type Replica struct {
-	// Constant after Start.
-	cfg      Config
-	log      *slog.Logger
-	machine  *machine
-	applier  *applier        // nil without AsyncApply
-	database *database       // nil unless the state machine is Durable
-	certs    *certs.Source   // that the replica opened; nil: none
-	ctx      context.Context // ends when the replica stops
-	cancel   context.CancelCauseFunc
-	tasks    sync.WaitGroup // every goroutine
-	callers  sync.WaitGroup // those besides the loop that call the state machine: the applier, and a restore
-	stopped  chan struct{}  // closed when all is quiet
-	stopOnce sync.Once
+type Replica engine.Replica
 
-	proposals proposals
-	inbox     inbox
-	echo      echo
-	exporter  exporter
-	files     vitalFiles
-	writer    logWriter
-	info      atomic.Pointer[peer.Probe] // what this member answers to a probe
-	status    atomic.Pointer[Status]     // before there is a node
-	called    atomic.Pointer[string]     // this member's address in the others' lists; nil: not heard
-	origin    atomic.Uint64              // dir.id.Origin, for everybody
-	published published
-	viewEpoch atomic.Uint64 // a view's writer gives up when it changes
-	progress  progress
-	freshness freshness
-	logTime   logTime
-	meters    meters
-	terms     terms
-	fencing   fencing
-	refusals  refusals
-	descent   descent
-	calm      atomic.Bool                   // node.Calm, for the writer of a snapshot
-	givesWay  atomic.Bool                   // see GivesWay
-	roles     atomic.Pointer[[]peer.Member] // the members, for isObserver
-
-	dir       directory       // the loop's, but for what its type allows others
-	transport *peer.Transport // constant once open has returned; nil when alone
-
-	// Owned by the loop goroutine.
-	node      *node.Node
-	tick      uint64
-	up        map[member.ID]bool // whose messages arrive; told to the node when there is one
-	early     []Waiter           // barriers from before there was a node
-	calls     []call             // taken from the inbox and not run yet; some are left when the state machine panics
-	book      book
-	lists     lists
-	listening string // port for members
-	timing    timing
-	following following
-	hold      hold
-	diskWatch diskWatch
-	linkTests linkTests
-	shapedIn  uint64 // term of the last Reconfigure; 0: there was none. See reform
-	// leaderTick is the last tick at which a leader was known, as far as askToJoin has looked.
-	leaderTick uint64
-	warnedTick uint64 // of the last warnOfNoQuorum since
-}
+func (r *Replica) runtime() *engine.Replica { return (*engine.Replica)(r) }
 
 // Start opens the data directory and starts the member. It returns before there is a leader, and before the ensemble is
 // formed; commands wait meanwhile. Unless it is Durable, sm must be empty: what the directory holds is restored into it.
 func Start(cfg Config, sm StateMachine) (*Replica, error) {
-	if err := cfg.validate(); err != nil {
-		return nil, err
-	}
-	if sm == nil {
-		return nil, errors.New("replica: a state machine is required")
-	}
-	if err := checkNearlyDurable(sm, cfg.Logger); err != nil {
-		return nil, err
-	}
-	r := &Replica{cfg: cfg, log: cfg.Logger, stopped: make(chan struct{}), up: make(map[member.ID]bool)}
-	r.machine = r.adapt(sm)
-	if r.machine.durable != nil {
-		r.cfg.AsyncApply, r.database = true, &database{r: r}
-	}
-	if r.cfg.AsyncApply {
-		r.applier = newApplier(r)
-	}
-	r.dir = directory{fs: cfg.fs, path: cfg.Dir, server: cfg.ServerID, alone: cfg.alone(), joinable: cfg.Joinable && len(cfg.Peers) == 1, buffered: cfg.BufferedLog, logger: cfg.Logger}
-	r.dir.retain, r.dir.machine, r.dir.durable = cfg.RetainSnapshots, r.machine.name, r.database != nil
-	r.dir.name, r.dir.interfaces = cfg.Name, interfacesOf(sm)
-	r.dir.logDisk.use(&r.dir, cfg.LogDir)
-	r.dir.segmentBytes = segmentBytesFor(cfg.SnapshotBytes)
-	r.hold.r, r.exporter.r, r.files.r = r, r, r
-	r.terms.ch = make(chan *Term, 1)
-	r.ctx, r.cancel = context.WithCancelCause(context.Background())
-	r.terms.ctx, r.published.base = r.ctx, time.Now()
-	r.freshness.served.Store(&served{replaced: make(chan struct{})})
-	r.inbox.init()
-	r.writer.init()
-	if cfg.Observer != nil {
-		r.timing.entries = make([]entryTimes, keptEntries)
-		r.proposals.observed = true
-		r.following.init(cfg.Observer)
-	}
-	if err := r.open(); err != nil {
-		r.cancel(err)
-		return nil, errors.Join(err, r.abandon())
-	}
-	unread := r.dir.id.formed()
-	r.tasks.Go(func() { r.descent.watchSetAside(unread) })
-	r.tasks.Add(1)
-	go r.run()
-	r.tasks.Go(r.refuseAtStop)
-	r.tasks.Go(r.watchApply)
-	return r, nil
+	r, err := engine.Start(cfg.internal(), adapt(sm, len(cfg.Peers) > 1 || cfg.Joinable))
+	return (*Replica)(r), exported(err)
 }
 
-// refuseAtStop lets nobody wait for a stopped replica whose state machine is still in a long call.
-func (r *Replica) refuseAtStop() {
-	<-r.ctx.Done()
-	r.proposals.close()
-	r.terms.close(context.Cause(r.ctx))
+// Do proposes a command and waits for its result, and for the end of its batch (Batcher). Its errors:
+//
+//   - ErrBusy: ctx ended before the command was sent, as when there is no leader or no room (the error is ctx.Err(), too). It is
+//     withdrawn, and never applied.
+//   - ErrOutcomeUnknown: ctx ended after it was sent (the error is ctx.Err(), too), or the result was lost in a
+//     snapshot. The command may be applied, or be applied later.
+//   - ErrClosed: the replica has stopped. As above, if the command was under way.
+//   - Both ErrBusy and ErrClosed: Shutdown has begun, and the command was not proposed. Use another server.
+//   - ErrTooLarge: nothing was done.
+//
+// A change of leader is no reason to try again: the replica does that itself.
+func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
+	result, err := r.runtime().Do(ctx, data)
+	return result, exported(err)
 }
 
-// stopping reports whether the replica has stopped or is about to.
-func (r *Replica) stopping() bool { return r.ctx.Err() != nil }
+// Propose appends a command to this server's origin stream. It is applied exactly once, in the order of the Propose
+// calls, and then w (nil if nobody waits) is told; any member takes commands, whoever leads. The bytes are copied.
+// Propose blocks while too much is under way, as it is without a leader sooner or later, and callers get room in the
+// order of their calls. It fails only when the replica is closed or shutting down (ErrClosed) or the command too large
+// (ErrTooLarge). It must not be called from the state machine or from a Waiter (TryPropose may).
+func (r *Replica) Propose(data []byte, w Waiter) error { return r.runtime().Propose(data, w) }
 
-// abandon gives back what open had taken before it failed.
-func (r *Replica) abandon() error {
-	if r.certs != nil {
-		r.certs.Close()
-	}
-	err := r.dir.closeLog()
-	if r.cfg.Listener != nil {
-		err = errors.Join(err, ignoreClosed(r.cfg.Listener.Close()))
-	}
-	return errors.Join(err, r.dir.release())
-}
+// TryPropose is Propose that returns ErrBusy if there is no room. Its commands may overtake each caller that waits,
+// until 256 KiB have done so. Thus neither kind starves the other.
+func (r *Replica) TryPropose(data []byte, w Waiter) error { return r.runtime().TryPropose(data, w) }
 
-func ignoreClosed(err error) error {
-	if errors.Is(err, net.ErrClosed) {
-		return nil
-	}
-	return err
-}
+// Sync waits until everything that was committed anywhere before the call is applied here. A read of the state machine
+// after it is linearizable. It changes nothing, so it may be called again after any error. Unlike Barrier, it neither
+// waits for uncommitted commands nor begins a batch (Batcher).
+func (r *Replica) Sync(ctx context.Context) error { return r.runtime().Sync(ctx) }
 
-// open takes the directory, finds out who this server is, and lets its peers find it.
-func (r *Replica) open() error {
-	err := r.dir.take(fmt.Sprintf("server %d, process %d", member.Number(r.cfg.ServerID), os.Getpid()))
-	if err == nil && r.database != nil {
-		err = r.database.open()
-	}
-	if err == nil {
-		err = r.dir.identify(r.cfg.voters())
-	}
-	if err == nil {
-		r.origin.Store(uint64(r.dir.id.Origin))
-		err = r.dir.open()
-	}
-	if err == nil && r.database != nil {
-		if err = r.database.compare(); err == nil {
-			err = r.dir.check()
-		}
-	}
-	if err == nil {
-		err = r.lists.open(r)
-	}
-	if err != nil {
-		return err
-	}
-	r.descent.open(r)
-	found := &r.dir.findings
-	found.aside, found.evidence = r.descent.setAside(), r.cfg.evidence
-	found.SetAside, found.Imported = found.aside != "" || found.evidence != nil, r.hold.needed()
-	if r.dir.id.first() && found.Marker == 0 && len(r.cfg.Peers) > 1 && !r.dir.local.Checked {
-		found.Peers = admission.PeersUnchecked
-	}
-	if err := r.dir.check(); err != nil {
-		return err
-	}
-	if r.cfg.alone() {
-		if r.cfg.Listener != nil {
-			return ignoreClosed(r.cfg.Listener.Close()) // nobody is expected
-		}
-		return nil
-	}
-	hadData := !r.dir.id.formed() && (found.SetAside || r.database.hasState()) // then it helps to form no empty ensemble
-	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
-	r.fencing.open(r)
-	var protect *peer.TLS
-	if protect, r.certs, err = r.cfg.TLS.open(r.log); err != nil {
-		return err
-	}
-	r.transport, err = peer.New(peer.Config{
-		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID, Service: r.cfg.service(),
-		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
-		TLS: protect, Login: r.cfg.login, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
-		Lineage: r.descent.offer, Offered: r.descent.heard, LastIPs: r.lastIPs(),
-		Instance: r.instance(), Listed: r.cfg.Peers, IsObserver: r.isObserver,
-		Receiving: (*peerHandler)(r).receiving, HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
-	})
-	if err != nil {
-		return fmt.Errorf("replica: listen for members: %w", err)
-	}
-	r.listening = portOf(r.cfg.Listen)
-	r.dialPeers()
-	return nil
-}
+// SyncProposals is Sync that also waits for the commands that were proposed here before it, as Barrier does.
+func (r *Replica) SyncProposals(ctx context.Context) error { return r.runtime().SyncProposals(ctx) }
 
-// run is the loop goroutine: find the ensemble, then step the node until told to stop.
-func (r *Replica) run() {
-	defer r.tasks.Done()
-	r.machine.supervise(func() {
-		if err := r.work(); err != nil && r.ctx.Err() == nil {
-			r.fatal(err)
-		}
-	})
-	r.callers.Wait()
-	if e := (*MachineError)(nil); errors.As(context.Cause(r.ctx), &e) && e.Panic != nil {
-		r.machine.broken = true // perhaps in Restore; whoever waits is told without it
-	}
-	defer r.shut() // also after runtime.Goexit
-	if r.node != nil {
-		if err := r.stopNode(); err != nil {
-			r.log.Error("the state machine has panicked while this server was stopping", "error", err)
-			r.node.Stop() // without the state machine
-		}
-	}
-}
+// Barrier tells w when everything is applied here that was committed anywhere before the call, and what was proposed
+// here before it; a read of the state machine after that is linearizable, and shows the caller's own commands. It waits
+// for as long as there is no leader. w gets ErrBusy, out of order, if too many barriers wait. w is told inside a
+// batch, so a Batcher's readers can hold up this member as they do with a command; Sync needs no batch.
+func (r *Replica) Barrier(w Waiter) { r.runtime().Barrier(w) }
 
-// stopNode fails the waiters, inside a batch.
-func (r *Replica) stopNode() (err error) {
-	defer r.machine.guard(&err)
-	r.node.Stop()
-	return nil
-}
+// ReadIndex is Barrier without the order: it does not wait for the commands that are under way from here, and w may be
+// told before those who proposed them.
+func (r *Replica) ReadIndex(w Waiter) { r.runtime().ReadIndex(w) }
 
-// work is run without its end. It also ends when the state machine panics.
-func (r *Replica) work() (err error) {
-	if !r.cfg.AsyncApply {
-		defer r.machine.guard(&err)
-	}
-	v, err := r.awaitAdmission()
-	if err != nil {
-		return err
-	}
-	if err := r.start(v); err != nil {
-		return err
-	}
-	r.loop()
-	return nil
-}
+// Staleness is how far behind this member's state may be: a read that begins after the call sees every command that was
+// acknowledged anywhere longer ago than that. It is the largest Duration until the member has first caught up after Start, and
+// it keeps growing without a quorum, on a deposed leader too, and while Apply hangs.
+//
+//	if r.Staleness() > limit {
+//		err = r.Sync(ctx) // or refuse the read
+//	}
+//
+// It never blocks, and needs no synchronized clocks. On a healthy member it stays below 100 ms plus two round trips while it is
+// called at least once a minute; the first call after a longer pause may return up to 500 ms more.
+func (r *Replica) Staleness() time.Duration { return r.runtime().Staleness() }
 
-// awaitAdmission follows the verdicts on the directory until it may have a node.
-func (r *Replica) awaitAdmission() (admission.Verdict, error) {
-	for {
-		v, err := r.dir.decide()
-		switch {
-		case err != nil:
-		case v.Action == admission.Bootstrap:
-			err = r.formAlone()
-		case v.Action == admission.Rejoin:
-			err = r.admit(func() error { return r.dir.rejoin(v.Reason) })
-		case v.Reason == admission.NoEnsemble:
-			err = r.form()
-		case v.Reason == admission.NobodyToRejoin, v.Reason == admission.UnconfirmedStale:
-			err = r.awaitRejoin()
-		case v.Reason == admission.FirstStart:
-			err = r.fencing.checkFirstStart()
-		default:
-			return v, nil
-		}
-		if err != nil {
-			return v, err
-		}
-	}
-}
+// TimeAhead is how far Command.TimeMs is ahead of the ensemble's clock, after a clock was wrong. TimeMs stands still
+// for that long. It is 0 up to 5 s. TimeAhead never waits.
+func (r *Replica) TimeAhead() time.Duration { return r.runtime().TimeAhead() }
 
-// start makes the node out of the log.
-func (r *Replica) start(v admission.Verdict) error {
-	cfg := r.nodeConfig()
-	r.machine.applying.ensemble.Store(cfg.Ensemble)
-	cfg.Hold = v.Action != admission.Serve
-	state, err := r.load(&cfg)
-	if err != nil {
-		return err
-	}
-	for {
-		cfg.Origin = r.dir.id.Origin
-		r.node, err = node.New(cfg, r.dir.log, state, r.machine.core(), (*host)(r))
-		var older *node.OriginError
-		if !errors.As(err, &older) {
-			break
-		}
-		r.dir.id.Origin = older.Known + 1
-		r.origin.Store(uint64(r.dir.id.Origin))
-		if err := r.dir.save(); err != nil {
-			return err
-		}
-	}
-	if err != nil {
-		return err
-	}
-	for _, id := range slices.Sorted(maps.Keys(r.up)) {
-		r.node.PeerUp(id)
-	}
-	for _, w := range r.early {
-		r.readIndex(w)
-	}
-	r.early = nil
-	r.node.TellMembers()
-	r.replay()
-	r.published.loading.Store(false)
-	if r.applier != nil {
-		r.callers.Go(func() { r.machine.supervise(r.applier.run) })
-	}
-	r.tasks.Add(2)
-	go r.writeLog()
-	go r.prepareLog()
-	r.wakeLoop() // there may be a log to apply
-	return nil
-}
+// ToLeader sends a datagram to the leader's MessageHandler, best effort; data becomes the replica's.
+func (r *Replica) ToLeader(data []byte) { r.runtime().ToLeader(data) }
 
-func (r *Replica) nodeConfig() node.Config {
-	cfg := node.Config{
-		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log,
-		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping, Priority: r.cfg.Priority,
-		InflightBytes: r.cfg.memory.Buffer(), Application: node.Application{Version: r.cfg.Version, Name: r.cfg.Name},
-		SnapshotLost: func() bool { return r.files.snapshotLost.Swap(false) },
-	}
-	r.cfg.timers(&cfg)
-	if r.applier != nil {
-		cfg.Applier = r.applier
-	}
-	if r.database != nil {
-		cfg.Durable, cfg.Background = r.machine, r.cfg.background != nil
-	}
-	return cfg
-}
+// ToMember sends a datagram to the MessageHandler of a member, by its raft id, best effort; data becomes the replica's.
+func (r *Replica) ToMember(to uint64, data []byte) { r.runtime().ToMember(member.ID(to), data) }
 
-// replay notes what there is to be applied before this member has what its log held.
-func (r *Replica) replay() {
-	if last, err := r.dir.log.LastIndex(); err != nil || last > 0 { // otherwise it is still to be let in
-		r.progress.replay(r, last)
-	}
-}
+// Origin is the id of this server's origin stream: the Command.Origin of its own commands. It may still change until
+// this server has applied its first command.
+func (r *Replica) Origin() uint64 { return r.runtime().Origin() }
 
-// load brings the state machine to the state that the node begins with, and completes cfg.
-func (r *Replica) load(cfg *node.Config) (state *node.State, err error) {
-	snap, err := r.dir.log.Snapshot()
-	if err != nil {
-		return nil, fmt.Errorf("replica: %w", err)
-	}
-	index := snap.GetMetadata().GetIndex()
-	s := Status{Role: "loading", Origin: uint64(r.dir.id.Origin), SnapshotIndex: index}
-	r.describeDirectory(&s)
-	r.published.store(s)
-	r.published.loading.Store(true)
-	switch {
-	case r.database != nil:
-		cfg.Resume, state, err = r.database.load(index)
-	case index > node.BootstrapIndex:
-		state, cfg.LoadedBytes, err = r.loadSnapshot(index)
-	}
-	return state, err
-}
+// ServerID is Config.ServerID.
+func (r *Replica) ServerID() uint16 { return r.runtime().ServerID() }
 
-// fatal stops the replica because it can't go on.
-func (r *Replica) fatal(err error) {
-	r.log.Error("fatal error; this server is stopping", "server", member.Number(r.cfg.ServerID), "error", err)
-	r.cancel(err)
-	r.wakeLoop()
-}
+// Name is Config.Name.
+func (r *Replica) Name() string { return r.runtime().Name() }
 
-// shut ends what the loop goroutine started, when it is over.
-func (r *Replica) shut() {
-	p := &r.proposals
-	p.close()
-	p.mu.Lock()
-	var left []node.Waiter
-	for _, c := range append(p.full, p.open) {
-		if c != nil {
-			left = append(left, c.Waiters...)
-		}
-	}
-	for _, b := range p.passes {
-		left = append(left, b.w)
-	}
-	p.full, p.open, p.passes = nil, nil, nil
-	p.mu.Unlock()
-	for _, w := range left {
-		if w != nil {
-			w.Done(nil, ErrClosed)
-		}
-	}
-	for _, w := range r.early {
-		w.Done(nil, ErrClosed)
-	}
-	for _, c := range r.calls {
-		if c.refused != nil {
-			c.refused()
-		}
-	}
-	r.inbox.close()
-	r.writer.close()
-}
+// Machine is the Go type of the state machine, for people.
+func (r *Replica) Machine() string { return r.runtime().Machine() }
 
 // Done is closed when the replica has stopped, by Close or because it can't go on; Err says which.
-func (r *Replica) Done() <-chan struct{} { return r.ctx.Done() }
+func (r *Replica) Done() <-chan struct{} { return r.runtime().Done() }
 
 // Err is why the replica stopped: nil while it runs, ErrClosed after Close.
-func (r *Replica) Err() error { return context.Cause(r.ctx) }
+func (r *Replica) Err() error { return exported(r.runtime().Err()) }
 
 // Close stops the replica at once and returns when all is quiet. Commands under way end with ErrClosed. It waits
 // for a call of the state machine that has begun, whose reader or writer fails, and begins no further Apply. Afterwards all
 // views are closed, and so a database may be. It is idempotent.
-func (r *Replica) Close() error {
-	r.cancel(ErrClosed)
-	r.stopOnce.Do(func() {
-		defer close(r.stopped)
-		if r.transport != nil {
-			r.inbox.close() // so that no delivery waits
-			if err := r.transport.Close(); err != nil {
-				r.log.Warn("failed to close the peer connections cleanly", "error", err)
-			}
-		}
-		r.tasks.Wait()
-		if r.node != nil && !r.machine.broken {
-			r.node.CloseViews()
-		}
-		if r.certs != nil {
-			r.certs.Close()
-		}
-		if err := r.dir.closeLog(); err != nil {
-			r.log.Warn("failed to close the Raft log cleanly", "error", err)
-		}
-		if err := r.dir.release(); err != nil {
-			r.log.Warn("failed to release the data directory lock", "error", err)
-		}
-	})
-	<-r.stopped
-	return nil
-}
+func (r *Replica) Close() error { return r.runtime().Close() }
 
-// Origin is the id of this server's origin stream: the Command.Origin of its own commands. It may still change until
-// this server has applied its first command.
-func (r *Replica) Origin() uint64 { return r.origin.Load() }
+// Shutdown stops the replica in order. It refuses new commands, with an error that is both ErrBusy and ErrClosed. It
+// hands leadership over, if this member leads and another can, and waits for the results of the commands that it has
+// accepted. Then it closes.
+//
+// When ctx ends, the remaining commands get ErrClosed. If ctx has no deadline, Shutdown also stops waiting after
+// Config.SyncLimit without a quorum. Like Close, it waits for a call of the state machine that has begun, even after
+// ctx has ended.
+func (r *Replica) Shutdown(ctx context.Context) error { return exported(r.runtime().Shutdown(ctx)) }

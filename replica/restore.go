@@ -1,25 +1,13 @@
 package replica
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"io"
 	"log/slog"
-	"maps"
-	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
 	"time"
 
-	"gopherwood/internal/engine/lineage"
-	"gopherwood/internal/engine/membership"
-	"gopherwood/internal/engine/node"
-	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/engine/fsm"
+	"gopherwood/internal/engine/offline"
 )
 
 // RestoreConfig says where Restore, Recover or Seed makes a data directory. Dir and ServerID are required.
@@ -57,99 +45,29 @@ type RestoreConfig struct {
 	AllowDataLoss bool
 	// LeftBehind, if not nil, is called for each directory that was set aside in Dir and holds data that the source lacks.
 	LeftBehind func(LeftBehind)
-
-	fs        vfs.FS               // nil: the operating system's
-	end       func(*lineage.Point) // nil: the source says where it ends
-	member    func(uint16)         // nil: nobody asks
-	rollsBack bool
 }
 
-// AmendEnd is for this module's commands. They know the zxid at which the state ends, and may roll it forward in Change.
-func (c *RestoreConfig) AmendEnd(amend func(*lineage.Point)) { c.end = amend }
-
-// NoteMembers is for this module's commands. Restore calls note with each server of the backup's ensemble.
-func (c *RestoreConfig) NoteMembers(note func(server uint16)) { c.member = note }
-
-// RollBack is for this module's commands. It is AllowDataLoss, except beside unrelated data.
-func (c *RestoreConfig) RollBack() { c.rollsBack = true }
-
-// descent is the lineage that a rebuilt ensemble records for its source.
-func (c *RestoreConfig) descent(source lineage.Lineage) func() lineage.Lineage {
-	return func() lineage.Lineage {
-		last := source.Last()
-		if last.Consent = c.AllowDataLoss || c.rollsBack; c.end != nil {
-			c.end(&last.End)
+func (c *RestoreConfig) internal() offline.RestoreConfig {
+	to := offline.RestoreConfig{
+		Dir: c.Dir, ServerID: c.ServerID, Keep: c.Keep, Logger: c.Logger, LogDirs: c.LogDirs, Name: c.Name,
+		TermFloor: c.TermFloor, DryRun: c.DryRun, AllowDataLoss: c.AllowDataLoss,
+		Skip: convert(c.Skip, func(id CommandID) fsm.CommandID { return fsm.CommandID(id) }),
+	}
+	if c.Skipping != nil {
+		to.Skipping = func(s offline.Skipped) {
+			copies := convert(s.Copies, func(id fsm.CommandID) CommandID { return CommandID(id) })
+			c.Skipping(Skipped{CommandID(s.ID), s.Bytes, s.Time, copies})
 		}
-		return source.Ancestors().Then(last)
 	}
-}
-
-// KeepOn is like Config.KeepOn, for source and target.
-func (c *RestoreConfig) KeepOn(fs vfs.FS) { c.fs = fs }
-
-func (c *RestoreConfig) disk() vfs.FS {
-	if c.fs == nil {
-		return vfs.OS()
+	if c.Change != nil {
+		to.Change = func(info offline.BackupInfo, state io.Reader, changed io.Writer) error {
+			return c.Change(BackupInfo(info), state, changed)
+		}
 	}
-	return c.fs
-}
-
-func (c *RestoreConfig) validate(what string) error {
-	switch err := peer.CheckName(c.Name); {
-	case err != nil:
-		return fmt.Errorf("the name %w", err)
-	case c.TermFloor > MaxTermFloor:
-		return fmt.Errorf("TermFloor is %d, and the limit is %d", c.TermFloor, uint64(MaxTermFloor))
-	case len(c.Skip) > 0 && what != "recover":
-		return errors.New("only Recover can skip commands")
+	if c.LeftBehind != nil {
+		to.LeftBehind = func(l datadir.LeftBehind) { c.LeftBehind(LeftBehind(l)) }
 	}
-	return nil
-}
-
-// termAfter returns the term at which a new ensemble begins, if its source was in a term at some time. Terms are
-// fencing tokens, so it is above all that the source can have reached since.
-func (c *RestoreConfig) termAfter(term uint64, then time.Time) uint64 {
-	return lineage.TermFloor(term, c.TermFloor, then, time.Now())
-}
-
-// take makes the directory that c names this process's own, sees that nothing is in it, and marks it as
-// incomplete until begins has succeeded. source is nil for data that is from no ensemble.
-func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*directory, error) {
-	if (c.Dir == "" || c.ServerID == 0) && !c.DryRun {
-		return nil, fmt.Errorf("replica: %s: Dir and ServerID are required", what)
-	}
-	if err := c.validate(what); err != nil {
-		return nil, fmt.Errorf("replica: %s: %w", what, err)
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	d := &directory{fs: c.disk(), path: c.Dir, server: c.ServerID, alone: true, dryRun: c.DryRun, logger: c.Logger}
-	d.name = c.Name
-	if c.Dir == "" {
-		return d, nil
-	}
-	err := d.mustBeEmpty(c.Keep) // before the lock, too: a wrong target stays untouched
-	if err == nil && source != nil {
-		err = c.checkSetAside(source())
-	}
-	if err != nil || c.DryRun {
-		return d, err
-	}
-	if err := d.take(fmt.Sprintf("%s, process %d", what, os.Getpid())); errors.Is(err, vfs.ErrLocked) {
-		return nil, fmt.Errorf("%w; stop that server first", err)
-	} else if err != nil {
-		return nil, err
-	}
-	err = d.mustBeEmpty(c.Keep)
-	if err == nil {
-		err = d.mark(incompleteFile, "an interrupted "+what+" left it incomplete")
-	}
-	if err != nil {
-		d.release()
-		return nil, err
-	}
-	return d, nil
+	return to
 }
 
 // Restore makes a data directory out of a backup, for a server that is not running. Started with it, the server is the
@@ -168,79 +86,13 @@ func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*direc
 // the former ensemble still has a quorum, or a server holds newer data. Such data in a subdirectory of c.Dir whose name
 // begins with "old" is ErrDataLoss. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
 func Restore(c RestoreConfig, backup io.Reader) (BackupInfo, error) {
-	return restore(c, backup, raftlog.Identity{}, localState{})
+	return backupOf(offline.Restore(c.internal(), backup))
 }
 
 // RestoreFile is Restore from a backup file, or from a snapshot file that a server has retained (Config.RetainSnapshots).
 // Leave a snapshot file in its log directory: that says which ensemble is to be fenced.
 func RestoreFile(c RestoreConfig, name string) (BackupInfo, error) {
-	f, err := vfs.ReadOnly(c.disk()).Open(name)
-	if err != nil {
-		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
-	}
-	defer f.Close()
-	owner, _ := raftlog.Owner(c.disk(), filepath.Dir(name)) // zero outside a log directory
-	local, _ := readLocal(vfs.ReadOnly(c.disk()), filepath.Join(name, "..", ".."))
-	return restore(c, f, owner, local)
-}
-
-// restore goes by owner and its local state if the file does not say whose it is.
-func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity, local localState) (BackupInfo, error) {
-	info, s, err := readBackup(backup)
-	if err != nil {
-		return BackupInfo{}, err
-	}
-	defer s.Close()
-	if cluster, server := splitOwner(owner); info.Ensemble == "" && cluster != 0 {
-		info.Ensemble, info.Server = fmt.Sprintf("%016x", cluster), server
-		info.Ancestors, info.Name = local.Ancestors, local.Name
-	}
-	old, err := strconv.ParseUint(info.Ensemble, 16, 64)
-	if err != nil {
-		old = clusterOfVoters(s.Meta().GetConfState())
-	}
-	if conf := s.Meta().GetConfState(); c.member != nil {
-		for _, id := range slices.Concat(conf.GetVoters(), conf.GetVotersOutgoing(), conf.GetLearners()) {
-			c.member(member.ID(id).Server())
-		}
-	}
-	replicas, err := node.ReadState(s)
-	if err != nil {
-		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
-	}
-	if replicas.IsCheckpoint() {
-		return BackupInfo{}, errCheckpointFile
-	}
-	source := c.descent(lineage.Of(info.Ancestors, old, lineage.Point{Term: info.Term, Index: info.Index, TimeMs: replicas.TimeMs()}))
-	d, err := c.take("restore", source)
-	if err != nil {
-		return BackupInfo{}, err
-	}
-	defer d.release()
-	state := func(w io.Writer) error {
-		checked := &checkedReader{r: s} // Change may ignore an error
-		if c.Change != nil {
-			if err := c.Change(info, checked, w); err != nil {
-				return err
-			}
-			w = io.Discard // the end mark carries the check of the whole
-		}
-		_, err := io.Copy(w, checked)
-		return err
-	}
-	if d.machine = info.Machine; info.Time.IsZero() {
-		info.Time = timeOf(replicas.TimeMs())
-	}
-	d.name = cmp.Or(d.name, info.Name)
-	err = d.begins(&beginning{
-		source: source, replicas: replicas, index: info.Index, term: info.Term, state: state,
-		currentTerm: c.termAfter(info.Term, info.Time),
-	})
-	if err != nil {
-		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
-	}
-	c.Logger.Info("backup restored", "dir", c.Dir, "server", member.Number(c.ServerID), "index", info.Index, "dry_run", c.DryRun)
-	return info, nil
+	return backupOf(offline.RestoreFile(c.internal(), name))
 }
 
 // Seed makes a data directory whose state machine begins with a state of your own, for a server that is not running:
@@ -251,61 +103,74 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity, local lo
 // configured voters has joined it; Status.Forming says what it waits for. So if several servers were seeded, at most one of
 // the states is ever changed.
 func Seed(c RestoreConfig, state func(io.Writer) error) error {
-	d, err := c.take("seed", nil)
-	if err != nil {
-		return err
-	}
-	defer d.release()
-	b := &beginning{replicas: &node.State{}, index: node.BootstrapIndex + 1, state: state}
-	// The snapshot has the term, so that a restore of that file keeps the floor.
-	b.term = c.termAfter(node.BootstrapTerm, time.Time{})
-	if err := d.begins(b); err != nil {
-		return fmt.Errorf("replica: seed: %w", err)
-	}
-	c.Logger.Info("data directory seeded with its initial state", "dir", c.Dir, "server", member.Number(c.ServerID))
-	return nil
+	return offline.Seed(c.internal(), state)
 }
 
-// reform makes the servers that were configured voters again, once all of them have joined the one that was restored
-// and leads. A call of Reconfigure ends it, and another voter does for good: from then on the server is a member like
-// any other. A seeded server needs only a majority of them: see hold.
-func (r *Replica) reform() {
-	if r.node.Held() {
-		r.hold.step()
-		return
-	}
-	if len(r.node.ConfState().GetVoters()) > 1 {
-		r.reformed()
-		return
-	}
-	if r.shapedIn != 0 || !r.node.Leadership().Mine || len(r.cfg.Peers) == 1 {
-		return
-	}
-	var target []peer.Member
-	for _, m := range r.ensemble() { // others may have joined since
-		if _, ok := r.cfg.Peers[m.ServerID]; !ok {
-			target = append(target, peerMembers([]Member{m})...)
-		}
-	}
-	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
-		if r.cfg.observes(server) && r.lists.members[server].Role == membership.None && r.cfg.voters() > 1 {
-			continue // the voters don't wait for it
-		}
-		target = append(target, peer.Member{ServerID: server, PeerAddr: r.cfg.Peers[server], Observer: r.cfg.observes(server)})
-	}
-	switch err := r.node.Reconfigure(target); {
-	case err != nil:
-	case r.node.Changed(): // nothing is left to be changed: the others only observe
-		r.reformed()
-	default:
-		r.log.Info("all servers have joined the restored server; promoting them to voters", "servers", len(target))
-	}
+// Recover builds a new ensemble from one stopped server of an ensemble that has lost its quorum for good. from is that
+// server's data directory, or a log directory in it, and stays unchanged. The rest is as after Restore.
+//
+// The new state has the survivor's whole log, including entries that it did not know to be committed: any of them may
+// have been acknowledged. Writes that reached only the lost servers are gone.
+//
+// With c.Skip it leaves out commands that the state machine cannot apply. A Durable one's database must not have
+// applied them.
+//
+// sm is an empty state machine, which replays the log. With nil the log is copied, and the first start replays it;
+// c.Change can't be used then.
+//
+// The log of a Durable state machine is always copied, and the recovered server is started with the survivor's database, or
+// a copy of it. If sm is not nil, it has that database, and Recover only checks that the two belong together.
+func Recover(from string, c RestoreConfig, sm StateMachine) error {
+	return exported(offline.Recover(from, c.internal(), adapt(sm, false)))
 }
 
-// reformed makes a server that was restored a member like any other.
-func (r *Replica) reformed() {
-	r.dir.id.Restored, r.dir.id.Bootstrap = false, nil
-	if err := r.dir.save(); err != nil {
-		r.log.Warn("the ensemble is complete again after the restore, but the identity file could not be updated; the next start will retry", "error", err)
-	}
+// Survivor describes the log of a stopped server.
+type Survivor struct {
+	Dir      string    `json:"dir"`
+	Server   uint16    `json:"server"`
+	Ensemble string    `json:"ensemble"`
+	Machine  string    `json:"machine,omitempty"` // Go type of the state machine; versions up to 0.2.0 don't record it
+	Index    uint64    `json:"index"`             // of the last entry
+	Term     uint64    `json:"term"`              // of the last entry
+	Commit   uint64    `json:"commit"`            // on this disk; later entries may be acknowledged all the same
+	Time     time.Time `json:"time,omitzero"`     // of the last command
+	// Durable says that the state is in a database beside the log. The recovered server needs this survivor's database.
+	Durable bool `json:"durable,omitempty"`
+	// Loss is the evidence that this log lacks acknowledged writes; "" if there is none.
+	Loss string `json:"loss,omitempty"`
+	// Running says that its server was running, so that the log may have grown since. Only a dry run without a target allows that.
+	Running bool `json:"running,omitempty"`
+	// Ancestors is as in BackupInfo.
+	Ancestors string `json:"ancestors,omitempty"`
+	// Name is the Config.Name of its last start.
+	Name string `json:"name,omitempty"`
+}
+
+// Compare orders the survivors of one ensemble as a Raft election does. The greatest has every acknowledged write that
+// any of them has, even if another log is longer.
+func (s Survivor) Compare(o Survivor) int { return datadir.Survivor(s).Compare(datadir.Survivor(o)) }
+
+// Survey describes what Recover would find in from, to choose among several survivors. It changes nothing, and c may be
+// empty.
+func Survey(from string, c RestoreConfig) (Survivor, error) {
+	s, err := offline.Survey(from, c.internal())
+	return Survivor(s), err
+}
+
+// SkipWarning is what the operator consents to with RestoreConfig.Skip.
+const SkipWarning = offline.SkipWarning
+
+// Skipped describes a command that Recover leaves out.
+type Skipped struct {
+	ID    CommandID `json:"id"`
+	Bytes int       `json:"bytes"`
+	Time  time.Time `json:"time"`
+	// Copies are the first later commands with the same data that are not skipped, such as a client's retries.
+	Copies []CommandID `json:"copies,omitempty"`
+}
+
+// String is a sentence without the command's data.
+func (s Skipped) String() string {
+	copies := convert(s.Copies, func(id CommandID) fsm.CommandID { return fsm.CommandID(id) })
+	return offline.Skipped{ID: fsm.CommandID(s.ID), Bytes: s.Bytes, Time: s.Time, Copies: copies}.String()
 }

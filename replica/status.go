@@ -1,11 +1,11 @@
 package replica
 
 import (
-	"cmp"
 	"time"
 
-	"gopherwood/internal/engine/lineage"
-	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/datadir"
+	engine "gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/member"
 )
 
@@ -130,121 +130,60 @@ type MemberStatus struct {
 	ClockOffset time.Duration // by which its clock is certainly ahead of the ensemble's time; negative: behind
 }
 
+// LeftBehind is data that an ensemble lacks, or may lack.
+type LeftBehind struct {
+	ServerID uint16 // that has it
+	Dir      string // where it was set aside there; "" for the data directory of a server that was fenced
+	Amount   string // whose data it is, and how much, for people
+	// Unexpected says that it is known to be newer than the ensemble's source, and that nobody has accepted its loss.
+	Unexpected bool
+}
+
 // Status is this member's account of itself and, on the leader, of the others. It is for people: it waits for the loop, a
 // second at most. While the state machine holds up the loop, it returns what was true just before.
-func (r *Replica) Status() Status {
-	s := r.currentStatus()
-	s.OtherServices, s.FailedLogins = r.refusals.otherServices(), r.refusals.failedLogins()
-	s.LeftBehind, s.Ancestors = r.descent.leftBehind(), r.descent.own().Ancestors().String()
-	s.TimeAhead, s.StalledCommand = r.TimeAhead(), r.machine.applying.stalledCommand()
-	s.Leadership.Mine = s.Leadership.Mine && !r.terms.isExpired()
-	if s.RaftID == 0 && r.ctx.Err() == nil {
-		if f := r.status.Load(); f != nil {
-			s = *f
-			s.Durable, s.OtherServices = r.database != nil, r.refusals.otherServices()
-			return s
-		}
-	}
-	for i := range s.Members {
-		m := &s.Members[i]
-		if member.Nowhere(m.PeerAddr) {
-			m.PeerAddr = r.cfg.Peers[m.ServerID]
-		}
-		if m.ServerID == r.cfg.ServerID && member.Nowhere(m.PeerAddr) {
-			m.PeerAddr = r.Reached()
-		}
-	}
-	return s
-}
+func (r *Replica) Status() Status { return statusOf(r.runtime().Status()) }
 
-// currentStatus asks the loop, or takes the published copy. It is the zero value while there is no node, or none any more.
-func (r *Replica) currentStatus() Status {
-	p := &r.published
-	got := make(chan Status, 1)
-	asked := false
-	patience := time.NewTicker(statusPatience)
-	defer patience.Stop()
-	for waited := time.Duration(0); r.ctx.Err() == nil; waited += statusPatience {
-		if p.loading.Load() || p.blocked(waited) || waited >= statusTimeout {
-			return p.load(r.cfg.ApplyTimeout)
-		}
-		if !asked {
-			r.call(func() { got <- r.loopStatus() }, nil)
-			asked = true
-		}
-		select {
-		case s := <-got:
-			return s
-		case <-patience.C:
-		case <-r.ctx.Done():
-		}
-	}
-	return Status{}
-}
-
-// publish renews the published copy. Loop goroutine.
-func (r *Replica) publish() {
-	if r.node != nil {
-		r.published.store(r.loopStatus())
+func statusOf(s engine.Status) Status {
+	return Status{
+		RaftID: uint64(s.RaftID), Origin: s.Origin, Role: s.Role, Applied: s.Applied, Commit: s.Commit,
+		LastIndex: s.LastIndex, SnapshotIndex: s.SnapshotIndex, LogBytes: s.LogBytes, TimeMs: s.TimeMs,
+		Commands: s.Commands, Pending: s.Pending, Joint: s.Joint, Ensemble: s.Ensemble, Rebuilt: s.Rebuilt,
+		Forming: s.Forming, Initializing: s.Initializing, SnapshotError: s.SnapshotError, DiskFull: s.DiskFull,
+		DeletedFiles: s.DeletedFiles, Durable: s.Durable, Restoring: s.Restoring, Stalled: s.Stalled,
+		TimeAhead: s.TimeAhead, Disputed: s.Disputed, Blocked: s.Blocked, ApplyLag: s.ApplyLag, Foreign: s.Foreign,
+		OtherServices: s.OtherServices, FailedLogins: s.FailedLogins, Ancestors: s.Ancestors,
+		QuorumConnected: s.QuorumConnected, WriteAge: s.WriteAge, CommitWait: s.CommitWait,
+		Leadership: leadershipOf(s.Leadership), StalledCommand: CommandID(s.StalledCommand),
+		Members: convert(s.Members, memberStatusOf), Lists: convert(s.Lists, listStatusOf),
+		LeftBehind: convert(s.LeftBehind, func(l datadir.LeftBehind) LeftBehind { return LeftBehind(l) }),
 	}
 }
 
-// loopStatus is Status on the loop goroutine.
-func (r *Replica) loopStatus() Status {
-	if r.node == nil {
-		return Status{}
+func memberStatusOf(m engine.MemberStatus) MemberStatus {
+	return MemberStatus{
+		Connected: m.Connected, Match: m.Match, Active: m.Active, Priority: m.Priority, Version: m.Version,
+		Name: m.Name, Announced: m.Announced, Measured: m.Measured, DiskLatency: m.DiskLatency,
+		RoundTrip: m.RoundTrip, ClockOffset: m.ClockOffset, Member: memberOf(m.Member),
 	}
-	of := r.node.Status()
-	s := statusOf(&of)
-	if _, _, err := r.node.SnapshotStatus(); cmp.Or(err, r.node.ExportError()) != nil {
-		s.SnapshotError = cmp.Or(err, r.node.ExportError()).Error()
-	}
-	r.describeDirectory(&s)
-	s.ApplyLag = time.Duration(of.LagTicks) * r.cfg.Tick
-	s.Lists, s.Foreign = r.lists.status(), r.refusals.strangers()
-	s.DiskFull, s.DeletedFiles = r.writer.noSpace.Load(), r.files.deleted.List()
-	if r.node.Held() {
-		s.Role, s.Forming, s.Leadership = "forming", r.hold.reason(), Leadership{Term: s.Leadership.Term}
-	}
-	return s
 }
 
-// describeDirectory fills in what is known without a node. Loop goroutine.
-func (r *Replica) describeDirectory(s *Status) {
-	id := &r.dir.id
-	s.RaftID, s.Ensemble, s.Rebuilt, s.Durable = uint64(id.RaftID), id.ClusterID, lineage.IsRebuilt(id.ClusterID), r.database != nil
+func listStatusOf(l engine.ListStatus) ListStatus {
+	differences := convert(l.Differences, func(d engine.ListDifference) ListDifference { return ListDifference(d) })
+	return ListStatus{l.ServerID, l.State, l.Moving, differences}
 }
 
-func statusOf(of *node.Status) Status {
-	s := Status{
-		RaftID: uint64(of.RaftID), Origin: uint64(of.Origin), Leadership: leadershipOf(of.Leadership), Role: of.Role, Applied: of.Applied, Commit: of.Commit,
-		LastIndex:     max(of.LastIndex, of.Commit), // a quorum of other disks may be ahead of this one
-		SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
-		QuorumConnected: of.QuorumPresent, WriteAge: duration(of.WriteAgeMs), CommitWait: duration(of.CommitWaitMs),
-		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Disputed: of.Disputed,
-		Blocked: of.Blocked, Members: make([]MemberStatus, 0, len(of.Members)),
-	}
-	for _, m := range of.Members {
-		s.Members = append(s.Members, MemberStatus{
-			Member: memberOf(m.Member), Connected: m.Connected, Match: m.Match, Active: m.Active, Priority: m.Priority,
-			Version: m.Application.Version, Name: m.Application.Name, Announced: m.Announced,
-			Measured: m.Measured, DiskLatency: duration(m.DiskLatencyMs), RoundTrip: duration(m.RoundTripMs), ClockOffset: duration(m.ClockOffsetMs),
-		})
-	}
-	return s
+// Certificate says when a certificate or a CA that a server uses expires.
+type Certificate struct {
+	Use      string    `json:"use"`  // the connections that it is for: "members", or others of the service
+	Kind     string    `json:"kind"` // "certificate" for the server's own, "ca" for its chain and for those that it trusts
+	Subject  string    `json:"subject"`
+	Serial   string    `json:"serial"` // hexadecimal
+	File     string    `json:"file"`
+	NotAfter time.Time `json:"not_after"`
+	Required bool      `json:"required"` // it is the server's own certificate, or has signed that
 }
 
-func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
-
-// GivesWay reports whether this member is Status.Blocked while a majority is not, so that its clients had better use
-// another one. It reports no leader meanwhile. GivesWay never waits.
-func (r *Replica) GivesWay() bool { return r.givesWay.Load() }
-
-// ServerID is Config.ServerID.
-func (r *Replica) ServerID() uint16 { return r.cfg.ServerID }
-
-// Name is Config.Name.
-func (r *Replica) Name() string { return r.cfg.Name }
-
-// Machine is the Go type of the state machine, for people.
-func (r *Replica) Machine() string { return r.machine.name }
+// Certificates are those of Config.TLS, as they were last read.
+func (r *Replica) Certificates() []Certificate {
+	return convert(r.runtime().Certificates(), func(e certs.Expiry) Certificate { return Certificate(e) })
+}

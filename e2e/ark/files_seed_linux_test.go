@@ -12,8 +12,8 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	metadata "gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // seedChains is how many chains three servers with a disk each begin with.
@@ -51,7 +51,7 @@ func (p *population) seed() {
 			p.Fatalf("seed %s: %v", p.path(i), err)
 		}
 	}
-	p.must(replica.Seed(replica.RestoreConfig{Dir: filepath.Join(dataDir(p.Servers[0]), "master"), ServerID: 1, Logger: quiet}, func(w io.Writer) error {
+	p.must(offline.Seed(offline.RestoreConfig{Dir: filepath.Join(dataDir(p.Servers[0]), "master"), ServerID: 1, Logger: quiet}, func(w io.Writer) error {
 		out := &codec.Writer{W: w}
 		if err := out.Write(map[int]any{1: topology.Cluster{Level: topology.MaxLevel}, 6: topology.MaxLevel + 1}); err != nil { // docs/format/ark-masters.md
 			return err

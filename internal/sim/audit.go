@@ -10,7 +10,6 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 // machine is a state machine under test. Its commands come without the auditor's header.
@@ -244,7 +243,7 @@ func (a *auditor) LeaderChanged(l node.Leadership) {
 		a.p.applier.LeaderChanged(l)
 	}
 	if sv := a.service(); sv != nil {
-		sv.srv.LeaderChanged(replica.Leadership{Leader: uint64(l.Leader), Term: l.Term, Mine: l.Mine})
+		sv.srv.LeaderChanged(l)
 	}
 }
 
@@ -267,7 +266,7 @@ func (a *auditor) Tick(nowMs int64) {
 // Message implements node.MessageHandler.
 func (a *auditor) Message(from member.ID, data []byte) {
 	if sv := a.service(); sv != nil {
-		sv.srv.Message(uint64(from), data)
+		sv.srv.Message(from, data)
 		return
 	}
 	if !bytes.Equal(data, datagram(from)) {

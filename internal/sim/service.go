@@ -14,8 +14,8 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 // service is the real server as the machine under test (workload "server"): the connections, the order of requests, sessions, watches and expiry of
@@ -125,7 +125,7 @@ func (sv *service) closedLine(l *line) {
 // The machine.
 
 func (sv *service) apply(c *node.Command, body []byte) outcome {
-	cmd := replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: body}
+	cmd := replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: c.Origin, Data: body}
 	res, ok := sv.srv.Apply(cmd).(*tree.Result)
 	if !ok {
 		sv.p.sim.fail("the server's result is no *tree.Result")
@@ -354,10 +354,10 @@ func (sv *service) BeginReconfigure(want []replica.Member, done func(error)) {
 }
 
 // ToMember implements server.Replicator.
-func (sv *service) ToMember(to uint64, data []byte) {
+func (sv *service) ToMember(to member.ID, data []byte) {
 	sv.call(func() {
 		if sv.p.node != nil {
-			sv.p.node.ToMember(member.ID(to), data)
+			sv.p.node.ToMember(to, data)
 		}
 	})
 }
@@ -395,13 +395,7 @@ func (a *auditor) service() *service {
 // MembersChanged implements node.MembersObserver.
 func (a *auditor) MembersChanged(members []peer.Member, joint bool) {
 	if sv := a.service(); sv != nil {
-		told := make([]replica.Member, 0, len(members))
-		for _, m := range members {
-			told = append(told, replica.Member{
-				ServerID: m.ServerID, RaftID: uint64(m.RaftID), PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr, Learner: m.Learner, Observer: m.Observer,
-			})
-		}
-		sv.srv.MembersChanged(told, joint)
+		sv.srv.MembersChanged(members, joint)
 	}
 }
 

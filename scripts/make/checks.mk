@@ -3,7 +3,7 @@
 # Many tests wait for timeouts, so more packages are tested at once than there are CPUs.
 PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2) + 2)))
 # These take longest. Started last, one would run while the other CPUs are idle.
-SLOWEST := ./replica ./cmd/gopherwood ./ark
+SLOWEST := ./internal/engine/replica ./cmd/gopherwood ./ark
 # $(call except,PATTERNS) is a shell expression for all packages but those that the patterns match.
 except = $$(go list ./... | grep -vxF "$$(go list $(1))")
 
@@ -16,8 +16,8 @@ FULL_IN_CI := ./internal/sim/... ./e2e/... \
 # make test leaves these to make ci too, because they are no part of the product.
 TOOLS := ./scripts/... ./cmd/gopherwood-sim ./examples/...
 # make ci runs only these under the race detector. Their tests drive the servers and clients from many goroutines.
-RACE_IN_CI := ./replica ./client/... ./internal/coord/server ./internal/platform/concurrent \
-	$(addprefix ./internal/engine/,peer raftlog) $(addprefix ./internal/ark/,client client/filecache storage common/workerpool)
+RACE_IN_CI := ./client/... ./internal/coord/server ./internal/platform/concurrent \
+	$(addprefix ./internal/engine/,replica peer raftlog) $(addprefix ./internal/ark/,client client/filecache storage common/workerpool)
 
 # Everything but the race detector shares one build configuration, and so its compiled packages.
 GO := CGO_ENABLED=0 go

@@ -27,6 +27,7 @@ import (
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/platform/certs"
+	public "gopherwood/replica"
 	replicaadmin "gopherwood/replica/admin"
 )
 
@@ -60,7 +61,7 @@ func New(s *server.Server) *Handler {
 	h.mux.HandleFunc("GET "+HealthPath, h.health)
 	newStatusPage(s.Config().ID, h.examineForPage, func() ownState { return ownStateOf(s) }).route(h.mux)
 	if m := s.Master(); m != nil {
-		h.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(m.Replica(), replicaadmin.Options{Logger: s.Config().Logger, Authorize: h.authorizeChange}))
+		h.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler((*public.Replica)(m.Replica()), replicaadmin.Options{Logger: s.Config().Logger, Authorize: h.authorizeChange}))
 	}
 	return h
 }

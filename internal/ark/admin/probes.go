@@ -17,7 +17,7 @@ import (
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 func probe(check func(*http.Request) error) http.HandlerFunc {

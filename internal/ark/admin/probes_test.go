@@ -8,7 +8,8 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/member"
 )
 
 func TestReadiness(t *testing.T) {
@@ -44,7 +45,7 @@ func TestReadiness(t *testing.T) {
 
 func TestMetadataReadiness(t *testing.T) {
 	const own, lost = 11, 12
-	member := func(server uint16, raftID uint64, learner bool) replica.MemberStatus {
+	member := func(server uint16, raftID member.ID, learner bool) replica.MemberStatus {
 		return replica.MemberStatus{Member: replica.Member{ServerID: server, RaftID: raftID, Learner: learner}}
 	}
 	other, voter, learner := member(2, 21, false), member(1, own, false), member(1, own, true)

@@ -20,13 +20,14 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/adminport"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/governor"
 	"gopherwood/internal/platform/memlimit"
 	"gopherwood/internal/platform/sock"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
+	public "gopherwood/replica"
 )
 
 // arkServeFlags is what a server of the file system was told.
@@ -187,7 +188,7 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 			return c, err
 		}
 	}
-	if c.Masters, err = replica.ParsePeers(withDefaultPorts(s.masters)); err != nil {
+	if c.Masters, err = public.ParsePeers(withDefaultPorts(s.masters)); err != nil {
 		return c, cliutil.UsageError{Err: fmt.Errorf("--masters: %w", err)}
 	}
 	if len(c.Masters) == 0 {
@@ -205,7 +206,7 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 		return c, cliutil.Usagef("--copies %d exceeds the number of servers; use --wait-for %d, or fewer copies", s.copies, s.copies)
 	}
 	if s.tls.Cert != "" {
-		c.TLS = &replica.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
+		c.TLS = &replica.TLSFiles{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
 	}
 	c.CacheBytes = s.cache
 	err = s.integrity.apply(&c)

@@ -13,11 +13,11 @@ import (
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/cluster/service"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/logqueue"
 	"gopherwood/internal/platform/shutdown"
-	"gopherwood/replica"
 )
 
 // run serves until a signal or a fatal error.

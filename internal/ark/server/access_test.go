@@ -15,10 +15,10 @@ import (
 	"gopherwood/internal/ark/common/wire/wiretest"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/pki"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/sock/socktest"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 )
 
 // lowestRoles lists every request and every command, by the lowest role that may send it.
@@ -65,7 +65,7 @@ func secured(t *testing.T) map[wire.Role]*wire.Link {
 	}
 	disk.SetCapacity(1 << 30)
 	s, err := Open(Config{
-		ID: 1, Dir: "/s", Masters: map[uint16]string{1: "127.0.0.1:7400"}, Logger: log, TLS: &replica.TLS{CertFile: files[4].Path, CAFile: files[0].Path},
+		ID: 1, Dir: "/s", Masters: map[uint16]string{1: "127.0.0.1:7400"}, Logger: log, TLS: &replica.TLSFiles{CertFile: files[4].Path, CAFile: files[0].Path},
 		Env: Env{FS: func(string) vfs.FS { return disk }, Listen: network.Listen, Dial: network.Dial, ChainsPerDisk: 1},
 	})
 	if err != nil {

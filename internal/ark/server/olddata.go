@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/internal/ark/storage/backup"
 	"gopherwood/internal/ark/storage/chunkstore"
-	"gopherwood/internal/engine/admission"
+	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -20,7 +20,7 @@ const oldDataRemedy = `if no metadata server has its data any more, or only a mi
 
 // findOldData returns evidence that a file system has existed here, or nil. A metadata server that has lost its own
 // directory then helps to bootstrap no empty one. It does not wait for a disk that hangs.
-func findOldData(cfg *Config) *admission.Evidence {
+func findOldData(cfg *Config) *datadir.Evidence {
 	found := make(chan string, 1+len(cfg.Disks))
 	go func() { found <- strayMetadata(cfg.Env.fs(cfg.Dir), cfg.Dir) }()
 	for _, dir := range cfg.Disks {
@@ -31,7 +31,7 @@ func findOldData(cfg *Config) *admission.Evidence {
 		select {
 		case what := <-found:
 			if what != "" {
-				return &admission.Evidence{What: what, Remedy: oldDataRemedy}
+				return &datadir.Evidence{What: what, Remedy: oldDataRemedy}
 			}
 		case <-late:
 			return nil

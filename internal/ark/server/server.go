@@ -30,11 +30,11 @@ import (
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/fstab"
 	"gopherwood/internal/platform/sock"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Config describes a server.
@@ -47,7 +47,7 @@ type Config struct {
 	Listen  string            // default: Addr
 	Servers int               // that must join before data can be stored; default: the number of metadata servers
 	Copies  int               // replication factor; default: 3, or the number of servers if lower
-	TLS     *replica.TLS      // for all connections; nil: plaintext
+	TLS     *replica.TLSFiles // for all connections; nil: plaintext
 	Logger  *slog.Logger      // nil: slog.Default()
 	Rack    string            // its failure domain; empty: it shares none with another server
 
@@ -275,12 +275,12 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	}
 	env := &s.cfg.Env
 	rc := replica.Config{
-		Dir: s.masterDir(), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: replica.TLSWith(secured), Logger: s.cfg.Logger,
+		Dir: s.masterDir(), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: secured, Logger: s.cfg.Logger,
 		ManualMembership: true, // a server that is listed for its disks does not get a vote
 		Dial:             env.Dial,
 	}
-	rc.RunAs(peer.Service{Program: "ark", Name: s.cfg.ClusterName})
-	rc.JoinOnly(findOldData(&s.cfg))
+	rc.Program, rc.Name = "ark", s.cfg.ClusterName
+	rc.Evidence = findOldData(&s.cfg)
 	if env.Listen != nil {
 		if rc.Listener, err = env.Listen(listen); err != nil {
 			return nil, err

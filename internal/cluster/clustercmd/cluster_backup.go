@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/idle"
 	numbers "gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 const backupHelp = `The backup contains every write acknowledged before it began, which requires a quorum. A follower takes it
@@ -57,9 +57,9 @@ func (c *Client) backup() *cobra.Command {
 				defer timer.Stop()
 				progress = timer
 			}
-			var info replica.BackupInfo
+			var info offline.BackupInfo
 			var head recovery.Head
-			write := func(w io.Writer) (_ replica.BackupInfo, err error) {
+			write := func(w io.Writer) (_ offline.BackupInfo, err error) {
 				info, err = recovery.Backup(ctx, members, allowStale, io.MultiWriter(w, progress, &head))
 				return info, err
 			}

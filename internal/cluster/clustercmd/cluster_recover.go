@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/replica"
 )
 
 const recoverHelp = `Recover from permanent quorum loss, using a surviving server's data directory.
@@ -65,13 +65,13 @@ func newRecoverCmd(described services) *cobra.Command {
 }
 
 // commandIDs is a repeatable flag.
-type commandIDs struct{ all *[]replica.CommandID }
+type commandIDs struct{ all *[]fsm.CommandID }
 
 func (commandIDs) Type() string   { return "id" }
 func (commandIDs) String() string { return "" }
 
 func (f commandIDs) Set(text string) error {
-	var id replica.CommandID
+	var id fsm.CommandID
 	err := id.UnmarshalText([]byte(text))
 	*f.all = append(*f.all, id)
 	return err

@@ -10,13 +10,13 @@ import (
 	"strconv"
 
 	"gopherwood/internal/engine/lineage"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // SaveBackup writes a backup under another name first, so that a failure or a refusal leaves an earlier file as it is. The backup
 // of an ancestor is kept: the ensemble may be a clone. kept is then its new name.
-func SaveBackup(name string, write func(io.Writer) (replica.BackupInfo, error)) (kept string, err error) {
+func SaveBackup(name string, write func(io.Writer) (offline.BackupInfo, error)) (kept string, err error) {
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part") // of its own, should two write at a time
 	if err != nil {
 		return "", &TargetError{err}
@@ -47,7 +47,7 @@ type TargetError struct{ error }
 func (e *TargetError) Unwrap() error { return e.error }
 
 // makeWay compares an existing file with the backup that is to replace it.
-func makeWay(name string, info replica.BackupInfo) (kept string, err error) {
+func makeWay(name string, info offline.BackupInfo) (kept string, err error) {
 	if st, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) || err == nil && !st.Mode().IsRegular() {
 		return "", nil
 	}
@@ -56,7 +56,7 @@ func makeWay(name string, info replica.BackupInfo) (kept string, err error) {
 		return "", fmt.Errorf("the existing file can't be compared with the new backup, and was not replaced: %w", err)
 	}
 	defer f.Close()
-	old, err := replica.PeekBackup(f)
+	old, err := offline.PeekBackup(f)
 	if err != nil { // it is no backup, or of no use
 		return "", nil
 	}
@@ -67,19 +67,19 @@ func makeWay(name string, info replica.BackupInfo) (kept string, err error) {
 	return kept, os.Rename(name, kept)
 }
 
-// CheckReplacement returns a replica.ErrDataLoss unless the new backup has all that the old one has, which is in the file name.
-func CheckReplacement(name string, old, new replica.BackupInfo) error {
+// CheckReplacement returns a offline.ErrDataLoss unless the new backup has all that the old one has, which is in the file name.
+func CheckReplacement(name string, old, new offline.BackupInfo) error {
 	v := lineage.Compare(LineageOf(new), LineageOf(old))
 	concurrent := old.Ensemble == new.Ensemble && new.Complete && old.Time.Sub(new.Time).Abs() < concurrentBackups
 	if v.Relation == lineage.Contained || concurrent {
 		return nil
 	}
 	return fmt.Errorf("%w: %s holds %s, and was not replaced by a backup of ensemble %s. If these are the right servers, move the file away or choose another name",
-		replica.ErrDataLoss, name, v.Amount(0), new.Ensemble)
+		offline.ErrDataLoss, name, v.Amount(0), new.Ensemble)
 }
 
 // LineageOf says whose data a backup holds, and how far that goes.
-func LineageOf(b replica.BackupInfo) lineage.Lineage {
+func LineageOf(b offline.BackupInfo) lineage.Lineage {
 	ensemble, _ := strconv.ParseUint(b.Ensemble, 16, 64) // a snapshot file does not say, and is foreign to all
 	end := lineage.Point{Term: b.Term, Index: b.Index}
 	if !b.Time.IsZero() {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/lineage"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/offline"
 )
 
 // Ensembles: two that were rebuilt from the original, an hour and two hours after backupEpoch, and another.
@@ -28,8 +28,8 @@ var (
 )
 
 // backupOf describes a complete backup at an index, which is taken as many minutes after backupEpoch.
-func backupOf(ensemble, index uint64, ancestors ...lineage.Stage) replica.BackupInfo {
-	return replica.BackupInfo{
+func backupOf(ensemble, index uint64, ancestors ...lineage.Stage) offline.BackupInfo {
+	return offline.BackupInfo{
 		Ensemble: fmt.Sprintf("%016x", ensemble), Term: 1, Index: index, Time: backupEpoch.Add(time.Duration(index) * time.Minute),
 		Complete: true, Ancestors: lineage.Lineage(ancestors).String(),
 	}
@@ -40,21 +40,21 @@ func originalUpTo(index uint64) lineage.Stage {
 }
 
 func TestCheckReplacement(t *testing.T) {
-	with := func(b replica.BackupInfo, change func(*replica.BackupInfo)) replica.BackupInfo { change(&b); return b }
+	with := func(b offline.BackupInfo, change func(*offline.BackupInfo)) offline.BackupInfo { change(&b); return b }
 	old := backupOf(original, 20)
-	concurrent := with(backupOf(original, 19), func(b *replica.BackupInfo) { b.Time = old.Time.Add(-concurrentBackups / 2) })
-	olderRelease := with(old, func(b *replica.BackupInfo) { b.Complete = false })
+	concurrent := with(backupOf(original, 19), func(b *offline.BackupInfo) { b.Time = old.Time.Add(-concurrentBackups / 2) })
+	olderRelease := with(old, func(b *offline.BackupInfo) { b.Complete = false })
 	consented := originalUpTo(10)
 	consented.Consent = true
 	for name, c := range map[string]struct {
-		old, new replica.BackupInfo
+		old, new offline.BackupInfo
 		refusal  string
 	}{
 		"later":                            {old, backupOf(original, 21), ""},
 		"the same":                         {old, old, ""},
 		"earlier":                          {old, backupOf(original, 17), "3 newer batches of writes"},
 		"concurrent":                       {old, concurrent, ""},
-		"concurrent, but stale":            {old, with(concurrent, func(b *replica.BackupInfo) { b.Complete, b.Stale = false, true }), "1 newer batch"},
+		"concurrent, but stale":            {old, with(concurrent, func(b *offline.BackupInfo) { b.Complete, b.Stale = false, true }), "1 newer batch"},
 		"unrelated":                        {old, backupOf(unrelated, 30), "the unrelated data"},
 		"unrelated, at the same time":      {old, backupOf(unrelated, 20), "the unrelated data"},
 		"rebuilt from it":                  {old, backupOf(rebuilt, 90, originalUpTo(20)), ""},
@@ -65,10 +65,10 @@ func TestCheckReplacement(t *testing.T) {
 		"over an older release's":          {olderRelease, backupOf(original, 21), ""},
 		"over an older release's, earlier": {olderRelease, backupOf(original, 19), "1 newer batch"},
 		"rebuilt by an older release":      {old, backupOf(rebuilt, 90), "possibly newer data"},
-		"over a snapshot file":             {replica.BackupInfo{Term: 1, Index: 5}, old, "the unrelated data"},
+		"over a snapshot file":             {offline.BackupInfo{Term: 1, Index: 5}, old, "the unrelated data"},
 	} {
 		err := CheckReplacement("backup.gw", c.old, c.new)
-		if c.refusal == "" && err != nil || c.refusal != "" && (!errors.Is(err, replica.ErrDataLoss) || !strings.Contains(err.Error(), c.refusal)) {
+		if c.refusal == "" && err != nil || c.refusal != "" && (!errors.Is(err, offline.ErrDataLoss) || !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%s: %v, want %q", name, err, c.refusal)
 		}
 	}
@@ -82,21 +82,21 @@ type backupFiles struct {
 
 func newBackupFiles(t *testing.T) backupFiles {
 	t.Helper()
-	c := replica.RestoreConfig{Dir: t.TempDir(), ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
-	err := replica.Seed(c, func(w io.Writer) error { _, err := io.WriteString(w, "state"); return err })
+	c := offline.RestoreConfig{Dir: t.TempDir(), ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
+	err := offline.Seed(c, func(w io.Writer) error { _, err := io.WriteString(w, "state"); return err })
 	names, _ := filepath.Glob(filepath.Join(c.Dir, "log", "*.snap"))
 	if err != nil || len(names) != 1 {
 		t.Fatal(names, err)
 	}
 	snapshot, err := os.ReadFile(names[0])
-	info, peekErr := replica.PeekBackup(bytes.NewReader(snapshot))
+	info, peekErr := offline.PeekBackup(bytes.NewReader(snapshot))
 	if err := errors.Join(err, peekErr); err != nil {
 		t.Fatal(err)
 	}
 	return backupFiles{info.Index, snapshot}
 }
 
-func (f backupFiles) of(info replica.BackupInfo) string {
+func (f backupFiles) of(info offline.BackupInfo) string {
 	head, _ := json.Marshal(info) // it has only numbers, strings and a time
 	return fmt.Sprintf("gopherwood backup 1\n%s\n%s", head, f.snapshot)
 }
@@ -125,19 +125,19 @@ func TestSaveBackup(t *testing.T) {
 	keptName := fmt.Sprintf("%s.%016x-%d", name, original, at)
 	for what, c := range map[string]struct {
 		existing string // "": there is no file
-		new      replica.BackupInfo
+		new      offline.BackupInfo
 		fails    error // the writing
 		want     error
 		kept     bool
 	}{
 		"first":                        {new: backupOf(original, at)},
 		"later":                        {existing: old, new: backupOf(original, at+1)},
-		"earlier":                      {existing: old, new: backupOf(original, at-1), want: replica.ErrDataLoss},
-		"unrelated":                    {existing: old, new: backupOf(unrelated, at+1), want: replica.ErrDataLoss},
+		"earlier":                      {existing: old, new: backupOf(original, at-1), want: offline.ErrDataLoss},
+		"unrelated":                    {existing: old, new: backupOf(unrelated, at+1), want: offline.ErrDataLoss},
 		"descendant":                   {existing: old, new: backupOf(rebuilt, 90, originalUpTo(at)), kept: true},
-		"descendant that lacks writes": {existing: old, new: backupOf(rebuilt, 90, originalUpTo(at-1)), want: replica.ErrDataLoss},
+		"descendant that lacks writes": {existing: old, new: backupOf(rebuilt, 90, originalUpTo(at-1)), want: offline.ErrDataLoss},
 		"older release, later":         {existing: olderRelease, new: backupOf(original, at+1)},
-		"older release, unrelated":     {existing: olderRelease, new: backupOf(unrelated, at+1), want: replica.ErrDataLoss},
+		"older release, unrelated":     {existing: olderRelease, new: backupOf(unrelated, at+1), want: offline.ErrDataLoss},
 		"older release, descendant":    {existing: olderRelease, new: backupOf(rebuilt, 90, originalUpTo(at)), kept: true},
 		"over a file that is none":     {existing: "notes", new: backupOf(original, at)},
 		"interrupted":                  {existing: old, new: backupOf(original, at+1), fails: io.ErrUnexpectedEOF, want: io.ErrUnexpectedEOF},
@@ -149,7 +149,7 @@ func TestSaveBackup(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			kept, err := SaveBackup(filepath.Join(dir, name), func(w io.Writer) (replica.BackupInfo, error) {
+			kept, err := SaveBackup(filepath.Join(dir, name), func(w io.Writer) (offline.BackupInfo, error) {
 				_, err := io.WriteString(w, fresh)
 				return c.new, errors.Join(err, c.fails)
 			})
@@ -167,9 +167,9 @@ func TestSaveBackup(t *testing.T) {
 }
 
 func TestSaveBackupFindsABadTargetBeforeTheDownload(t *testing.T) {
-	_, err := SaveBackup(filepath.Join(t.TempDir(), "missing", "backup.gw"), func(io.Writer) (replica.BackupInfo, error) {
+	_, err := SaveBackup(filepath.Join(t.TempDir(), "missing", "backup.gw"), func(io.Writer) (offline.BackupInfo, error) {
 		t.Error("the backup was requested")
-		return replica.BackupInfo{}, nil
+		return offline.BackupInfo{}, nil
 	})
 	if _, ok := errors.AsType[*TargetError](err); !ok {
 		t.Error(err)

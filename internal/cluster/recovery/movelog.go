@@ -10,19 +10,19 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
-// MoveLog is replica.MoveLog, and gives the log directory and what root has created to the owner of the data directory. It returns the
+// MoveLog is datadir.MoveLog, and gives the log directory and what root has created to the owner of the data directory. It returns the
 // directory that holds the log's segments; "" if that is the data directory.
 func MoveLog(dataDir, to string) (segments string, err error) {
 	if to, err = filepath.Abs(to); err != nil { // the answer goes into a configuration file
 		return "", err
 	}
 	dataDir = vfs.Absolute(dataDir) // or the answer could be relative to it
-	moved := replica.MoveLog(replica.Config{Dir: dataDir, LogDir: to})
+	moved := datadir.MoveLog(vfs.OS(), dataDir, to)
 	home := filepath.Join(dataDir, "log")
 	segments, err = raftlog.Locate(vfs.OS(), home)
 	if _, notOurs := os.Stat(filepath.Join(dataDir, "identity")); err != nil || notOurs != nil {

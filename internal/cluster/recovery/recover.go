@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 // Recover builds a new ensemble from the best of the survivors: data directories of stopped servers. All of them must be
@@ -28,12 +28,12 @@ func Recover(o Options, sources []string) (*Report, error) {
 	}
 	for _, s := range report.Survivors { // one that is corrupt or fenced may have ranked too low
 		if s.Loss != "" && !o.AllowDataLoss {
-			return report, fmt.Errorf("%w: %s: %s. To proceed with %s anyway, add --allow-data-loss", replica.ErrDataLoss, s.Dir, s.Loss, best.Dir)
+			return report, fmt.Errorf("%w: %s: %s. To proceed with %s anyway, add --allow-data-loss", offline.ErrDataLoss, s.Dir, s.Loss, best.Dir)
 		}
 	}
 	c := o.Config(sources...)
-	c.Skipping = func(s replica.Skipped) { // several passes may report it
-		if !slices.ContainsFunc(report.Skipped, func(known replica.Skipped) bool { return known.ID == s.ID }) {
+	c.Skipping = func(s offline.Skipped) { // several passes may report it
+		if !slices.ContainsFunc(report.Skipped, func(known offline.Skipped) bool { return known.ID == s.ID }) {
 			report.Skipped = append(report.Skipped, s)
 		}
 	}
@@ -47,7 +47,7 @@ func survey(o *Options, sources []string) (*Report, error) {
 		if o.Dir != "" && topInside(dir, o.Dir) != "" {
 			return nil, fmt.Errorf("--data-dir %s is, or is inside, the survivor %s, which stays unchanged; move the survivor aside first, or specify another directory", o.Dir, dir)
 		}
-		s, err := replica.Survey(dir, o.Config())
+		s, err := offline.Survey(dir, o.Config())
 		if err != nil {
 			return nil, err
 		}

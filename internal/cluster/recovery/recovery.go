@@ -12,9 +12,10 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/engine/fsm"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Options say where the new data directory goes.
@@ -22,13 +23,13 @@ type Options struct {
 	FS            vfs.FS // nil: the operating system's
 	Dir           string
 	ServerID      uint16   // as in package replica. For Recover 0 is the one in Dir/myid, or else that of the only survivor
-	LogDirs       []string // replica.RestoreConfig.LogDirs
+	LogDirs       []string // offline.RestoreConfig.LogDirs
 	DryRun        bool
 	AllowDataLoss bool
 	RollsBack     bool // AllowDataLoss, for later writes of the same ensemble only
 	Services      []Service
-	Name          string              // replica.RestoreConfig.Name
-	Skip          []replica.CommandID // replica.RestoreConfig.Skip
+	Name          string          // offline.RestoreConfig.Name
+	Skip          []fsm.CommandID // offline.RestoreConfig.Skip
 }
 
 // myIDFile is where a server with a zoo.cfg finds its number.
@@ -43,14 +44,12 @@ func (o *Options) Disk() vfs.FS {
 }
 
 // Config is what package replica needs. It lets the sources lie inside the target, which may be the mount point of the only volume.
-func (o *Options) Config(sources ...string) replica.RestoreConfig {
-	c := replica.RestoreConfig{
+func (o *Options) Config(sources ...string) offline.RestoreConfig {
+	c := offline.RestoreConfig{
 		Dir: o.Dir, LogDirs: o.LogDirs, ServerID: o.ServerID, Keep: append(o.databases(), myIDFile), DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
 	}
 	c.Name, c.Skip = o.Name, o.Skip
-	if c.KeepOn(o.Disk()); o.RollsBack {
-		c.RollBack()
-	}
+	c.FS, c.RollsBack = o.Disk(), o.RollsBack
 	for _, source := range sources {
 		if top := topInside(o.Dir, source); top != "" && top != "log" { // the new log would take that one's place
 			c.Keep = append(c.Keep, top)
@@ -73,15 +72,15 @@ func topInside(dir, path string) string {
 
 // Restore makes a data directory from a backup, or from a snapshot file.
 func Restore(o Options, backup io.Reader) (Summary, error) {
-	return o.restore(o.Config(), func(c replica.RestoreConfig) (replica.BackupInfo, error) { return replica.Restore(c, backup) })
+	return o.restore(o.Config(), func(c offline.RestoreConfig) (offline.BackupInfo, error) { return offline.Restore(c, backup) })
 }
 
-// RestoreFile is Restore by file name (replica.RestoreFile).
+// RestoreFile is Restore by file name (offline.RestoreFile).
 func RestoreFile(o Options, name string) (Summary, error) {
-	return o.restore(o.Config(name), func(c replica.RestoreConfig) (replica.BackupInfo, error) { return replica.RestoreFile(c, name) })
+	return o.restore(o.Config(name), func(c offline.RestoreConfig) (offline.BackupInfo, error) { return offline.RestoreFile(c, name) })
 }
 
-func (o *Options) restore(c replica.RestoreConfig, from func(replica.RestoreConfig) (replica.BackupInfo, error)) (s Summary, err error) {
+func (o *Options) restore(c offline.RestoreConfig, from func(offline.RestoreConfig) (offline.BackupInfo, error)) (s Summary, err error) {
 	c.LeftBehind = noteLeftBehind(&s.LeftBehind)
 	for _, service := range o.Services {
 		if service.Restore != nil {
@@ -93,7 +92,7 @@ func (o *Options) restore(c replica.RestoreConfig, from func(replica.RestoreConf
 }
 
 // finish completes a directory unless making it has failed.
-func (o *Options) finish(c replica.RestoreConfig, err error) error {
+func (o *Options) finish(c offline.RestoreConfig, err error) error {
 	if err != nil || o.DryRun {
 		return err
 	}

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"gopherwood/internal/cluster/machine"
+	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/timetext"
-	"gopherwood/replica"
 )
 
 // Report says what Recover has found and done.
@@ -23,12 +24,12 @@ type Report struct {
 	// LeftBehind is as in Summary.
 	LeftBehind []string `json:"left_behind,omitempty"`
 	// Skipped are the commands that the new ensemble lacks on request.
-	Skipped []replica.Skipped `json:"skipped,omitempty"`
+	Skipped []offline.Skipped `json:"skipped,omitempty"`
 }
 
-// Survivor is a replica.Survivor with the server's number as people know it.
+// Survivor is a datadir.Survivor with the server's number as people know it.
 type Survivor struct {
-	replica.Survivor
+	datadir.Survivor
 	Server uint64 `json:"server"`
 }
 
@@ -71,7 +72,7 @@ func (r *Report) String() string {
 		fmt.Fprintf(&b, "Skipped: %v.\n", s)
 	}
 	if len(r.Skipped) > 0 {
-		fmt.Fprintf(&b, "warning: %s. The source still has those.\n", replica.SkipWarning)
+		fmt.Fprintf(&b, "warning: %s. The source still has those.\n", offline.SkipWarning)
 		if best.Durable && best.Machine != machine.Ark {
 			b.WriteString("The recovered server refuses a database that has already applied a skipped command.\n")
 		}

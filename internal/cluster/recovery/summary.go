@@ -8,12 +8,13 @@ import (
 	"io"
 
 	"gopherwood/internal/cluster/machine"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/engine/offline"
 )
 
 // Summary says whose data a command has handled, and how much.
 type Summary struct {
-	replica.BackupInfo
+	offline.BackupInfo
 	Znodes     int      `json:"znodes,omitempty"` // this and the next: of the coordination service only
 	Zxid       string   `json:"zxid,omitempty"`
 	LeftBehind []string `json:"left_behind,omitempty"` // what was set aside in the target, and is not in the new ensemble
@@ -34,10 +35,10 @@ func (s *Summary) State() string {
 	return text
 }
 
-// noteLeftBehind is a replica.RestoreConfig.LeftBehind that collects sentences.
-func noteLeftBehind(all *[]string) func(replica.LeftBehind) {
+// noteLeftBehind is a offline.RestoreConfig.LeftBehind that collects sentences.
+func noteLeftBehind(all *[]string) func(datadir.LeftBehind) {
 	*all = nil
-	return func(l replica.LeftBehind) { *all = append(*all, fmt.Sprintf("%q holds %s", l.Dir, l.Amount)) }
+	return func(l datadir.LeftBehind) { *all = append(*all, fmt.Sprintf("%q holds %s", l.Dir, l.Amount)) }
 }
 
 // DescribeLeftBehind is a warning for each of those sentences.
@@ -58,13 +59,13 @@ func (h *Head) Write(b []byte) (int, error) {
 }
 
 // Summary adds what the services find in the state to what the backup says of itself.
-func (h *Head) Summary(info replica.BackupInfo, services []Service) *Summary {
+func (h *Head) Summary(info offline.BackupInfo, services []Service) *Summary {
 	s := &Summary{BackupInfo: info}
 	for _, service := range services {
 		if service.Describe == nil {
 			continue
 		}
-		_, _ = ReadState(bytes.NewReader(h.bytes), func(_ replica.BackupInfo, state io.Reader) error {
+		_, _ = ReadState(bytes.NewReader(h.bytes), func(_ offline.BackupInfo, state io.Reader) error {
 			service.Describe(state, s)
 			return errors.ErrUnsupported // the rest is not there
 		})
@@ -73,10 +74,10 @@ func (h *Head) Summary(info replica.BackupInfo, services []Service) *Summary {
 }
 
 // ReadState verifies a backup, and passes its state to read.
-func ReadState(backup io.Reader, read func(replica.BackupInfo, io.Reader) error) (replica.BackupInfo, error) {
+func ReadState(backup io.Reader, read func(offline.BackupInfo, io.Reader) error) (offline.BackupInfo, error) {
 	c := (&Options{DryRun: true}).Config()
-	c.Change = func(info replica.BackupInfo, state io.Reader, _ io.Writer) error { return read(info, state) }
-	info, err := replica.Restore(c, backup)
+	c.Change = func(info offline.BackupInfo, state io.Reader, _ io.Writer) error { return read(info, state) }
+	info, err := offline.Restore(c, backup)
 	if cause := errors.Unwrap(err); cause != nil { // nothing is being restored
 		err = cause
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // condition is the state of a server at one moment.

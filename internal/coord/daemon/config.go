@@ -18,9 +18,9 @@ import (
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Config describes a server. The zero value of a field selects its production default. Start copies it. The certificate

@@ -20,8 +20,9 @@ import (
 	"gopherwood/internal/coord/admin/console"
 	"gopherwood/internal/coord/history/historyapi"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/shutdown"
-	"gopherwood/replica"
+	public "gopherwood/replica"
 	replicaadmin "gopherwood/replica/admin"
 )
 
@@ -154,7 +155,7 @@ func (d *Daemon) serve() {
 	d.server.Attach(d.replica)
 	checked := func(*http.Request) error { return nil } // adminserver.Guard is in front of it
 	options := replicaadmin.Options{Authorize: checked, Logger: d.log}
-	d.admin.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(d.replica, options))
+	d.admin.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler((*public.Replica)(d.replica), options))
 	d.announce()
 	d.clients.serve(d.server, d.portFailed)
 	d.mover.start(d.server, d.portFailed)

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/shutdown"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 )
 
 func TestCleanUpGoesOnAfterStepThatHangs(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/engine/membership"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 // rereadEvery is how often the configuration files are read again while they differ from the ensemble's members, or a

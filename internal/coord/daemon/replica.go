@@ -9,11 +9,10 @@ import (
 
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/memlimit"
-	"gopherwood/replica"
 )
 
 // startReplica starts the replica. A container may start before its own name resolves, or before its predecessor has
@@ -63,15 +62,15 @@ func (c *Config) replicaConfig(srv *server.Server) replica.Config {
 		Dir: c.DataDir, LogDir: c.LogDir, ServerID: member.Inside(c.Server.ID), Logger: c.Log,
 		BufferedLog: c.BufferedLog, SnapshotBytes: c.SnapshotBytes, RetainSnapshots: c.RetainSnapshots,
 		ElectionTimeout: c.ElectionTimeout, SyncLimit: max(c.ticks(cmp.Or(c.SyncLimit, defaultSyncLimit)), minSyncLimit),
-		Priority: c.LeaderPriority, Listen: c.Peers.Listen, Dial: c.Env.Dial, TLS: replica.TLSWith(c.Peers.TLS),
+		Priority: c.LeaderPriority, Listen: c.Peers.Listen, Dial: c.Env.Dial, TLS: c.Peers.TLS,
 		Strangers: srv.Migration().TakeZooKeeper, StrangerTimeout: srv.Migration().ZooKeeperTimeout,
 	}
-	r.KeepOn(c.Env.FS)
-	r.FitInto(c.memoryPlan())
-	r.LogInWith(c.Peers.Login)
-	r.ReportCertificates(c.Certificates()...)
+	r.FS = c.Env.FS
+	r.Memory = c.memoryPlan()
+	r.Login = c.Peers.Login
+	r.Certificates = c.Certificates()
 	r.Version = tree.MaxLevel
-	r.RunAs(peer.Service{Program: "gopherwood", Name: c.EnsembleName})
+	r.Program, r.Name = "gopherwood", c.EnsembleName
 	if !c.Server.Unobserved {
 		r.Observer = srv
 	}

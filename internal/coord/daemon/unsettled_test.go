@@ -3,8 +3,8 @@ package daemon
 import (
 	"testing"
 
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 func TestFilesGetNoAddressOfTheOriginal(t *testing.T) {

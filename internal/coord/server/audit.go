@@ -6,7 +6,8 @@ import (
 	"gopherwood/internal/coord/server/audit"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
 
@@ -16,7 +17,7 @@ import (
 
 // auditWrite is the line of a client's write, or the lines of a multi.
 func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Result) {
-	if c.Origin != s.origin() || len(cmd.Ops) == 0 {
+	if uint64(c.Origin) != s.origin() || len(cmd.Ops) == 0 {
 		return
 	}
 	e := audit.Event{Session: cmd.Session, User: AuditUsers(cmd.Auth), Result: audit.Success}
@@ -50,7 +51,7 @@ func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Resu
 func (s *Server) auditAsked(res *tree.Result) {
 	var cmd tree.Command
 	if err := cmd.Decode(res.Command); err == nil && (cmd.Kind == tree.KindWrite || cmd.Kind == tree.KindMulti) {
-		s.auditWrite(replica.Command{Origin: s.origin()}, &cmd, res)
+		s.auditWrite(replica.Command{Origin: member.ID(s.origin())}, &cmd, res)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 

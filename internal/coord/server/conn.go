@@ -15,8 +15,8 @@ import (
 	"gopherwood/internal/coord/sasl"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/sock"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -181,7 +181,7 @@ func (e *ensemble) apply(batch []proposal) {
 				}
 				continue
 			}
-			res := m.server.Apply(replica.Command{Index: e.index + uint64(i), Term: testTerm, TimeMs: e.timeMs, Origin: p.from.Origin(), Data: p.data})
+			res := m.server.Apply(replica.Command{Index: e.index + uint64(i), Term: testTerm, TimeMs: e.timeMs, Origin: member.ID(p.from.Origin()), Data: p.data})
 			if p.from == m && p.w != nil {
 				p.w.Done(res, nil)
 			}
@@ -262,12 +262,12 @@ func (e *ensemble) release() {
 // lead makes members[i] the leader; -1: none.
 func (e *ensemble) lead(i int) {
 	e.do(func() {
-		var leader uint64
+		var leader member.ID
 		if i >= 0 {
-			leader = uint64(member.MakeID(uint16(e.members[i].id), 1))
+			leader = member.MakeID(uint16(e.members[i].id), 1)
 		}
 		for k, m := range e.members {
-			m.server.LeaderChanged(replica.Leadership{Leader: leader, Term: testTerm, Mine: k == i})
+			m.server.LeaderChanged(replica.Leadership{Leader: member.ID(leader), Term: testTerm, Mine: k == i})
 			m.leads = replica.Leadership{Leader: leader, Term: testTerm, Mine: k == i}
 		}
 	})
@@ -299,11 +299,11 @@ func (m *replicator) BeginReconfigure(_ []replica.Member, done func(error)) {
 	m.add(proposal{call: func() { done(replica.ErrNotLeader) }})
 }
 
-func (m *replicator) ToMember(to uint64, data []byte) {
+func (m *replicator) ToMember(to member.ID, data []byte) {
 	m.add(proposal{call: func() {
 		for _, o := range m.members {
 			if uint16(o.id) == member.ID(to).Server() {
-				o.server.Message(uint64(member.MakeID(uint16(m.id), 1)), data)
+				o.server.Message(member.MakeID(uint16(m.id), 1), data)
 			}
 		}
 	}})
@@ -316,7 +316,7 @@ func (m *replicator) ToLeader(data []byte) {
 	m.add(proposal{call: func() {
 		for _, to := range m.members {
 			if to.leads.Mine {
-				to.server.Message(uint64(member.MakeID(uint16(m.id), 1)), data)
+				to.server.Message(member.MakeID(uint16(m.id), 1), data)
 			}
 		}
 	}})
@@ -325,10 +325,10 @@ func (m *replicator) ToLeader(data []byte) {
 func (m *replicator) Status() replica.Status {
 	var st replica.Status
 	m.do(func() {
-		st.RaftID, st.Leadership, st.Applied, st.Commit = uint64(member.MakeID(uint16(m.id), 1)), m.leads, m.index, m.index
+		st.RaftID, st.Leadership, st.Applied, st.Commit = member.MakeID(uint16(m.id), 1), m.leads, m.index, m.index
 		for _, o := range m.members {
 			st.Members = append(st.Members, replica.MemberStatus{
-				Member:    replica.Member{RaftID: uint64(member.MakeID(uint16(o.id), 1)), ServerID: uint16(o.id)},
+				Member:    replica.Member{RaftID: member.MakeID(uint16(o.id), 1), ServerID: uint16(o.id)},
 				Connected: true, Active: true, Match: m.index,
 			})
 		}

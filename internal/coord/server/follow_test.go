@@ -8,8 +8,8 @@ import (
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/poll"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

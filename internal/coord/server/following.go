@@ -8,8 +8,8 @@ import (
 
 	"gopherwood/internal/coord/migration/follow"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -121,7 +121,7 @@ func (m *Migration) carryOut(c replica.Command) {
 	env := envOf(m.srv.tree, &c)
 	for before := m.srv.tree.LastZxid(); m.srv.tree.NextAsk(&env, &cmd, &res); before = m.srv.tree.LastZxid() {
 		m.keepTxns(before, &env, &cmd, &res)
-		c.Origin = env.Origin
+		c.Origin = member.ID(env.Origin)
 		m.srv.applied(&c, &cmd, &res)
 		m.answered(&res)
 	}

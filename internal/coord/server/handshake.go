@@ -10,9 +10,9 @@ import (
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/sock"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

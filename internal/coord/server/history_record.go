@@ -5,7 +5,7 @@ import (
 
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // recording passes the tree's changes to the journal, in batches of whole log entries. After a restart it is paused while

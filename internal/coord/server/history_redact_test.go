@@ -7,7 +7,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 

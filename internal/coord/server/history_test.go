@@ -12,7 +12,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -110,13 +110,13 @@ func (h *leaderHost) Tell(to member.ID, data []byte) {
 		h.contact.take(data)
 		return
 	}
-	h.rep.ToMember(uint64(to), data)
+	h.rep.ToMember(to, data)
 }
 
 // LeaderChanged implements replica.LeaderObserver.
 func (s *Server) LeaderChanged(l replica.Leadership) {
 	was := s.lead.Leadership()
-	now := leadership.Leadership{Leader: member.ID(l.Leader), Term: l.Term, Mine: l.Mine}
+	now := leadership.Leadership{Leader: l.Leader, Term: l.Term, Mine: l.Mine}
 	s.noteElection(was.Leader, now.Leader)
 	s.setLeader(now.Leader)
 	defer s.migration.standby.LeaderChanged()
@@ -201,11 +201,11 @@ func (s *Server) Tick(nowMs int64) {
 }
 
 // Message implements replica.MessageHandler: a datagram has come.
-func (s *Server) Message(from uint64, data []byte) {
+func (s *Server) Message(from member.ID, data []byte) {
 	s.outcomes.take(data)
 	s.contact.take(data)
 	s.memory.heard(from, data)
-	s.lead.Message(member.ID(from), data)
+	s.lead.Message(from, data)
 }
 
 // reportEvery is how often every server reports to the leader.

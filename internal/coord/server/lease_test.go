@@ -10,9 +10,9 @@ import (
 
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -139,7 +139,7 @@ func TestBlockedLog(t *testing.T) {
 		}
 		defer s.Close()
 		cfg := replica.Config{Dir: "/data", ServerID: 1, Logger: quietLog(t)}
-		cfg.KeepOn(vfs.NewMem(1))
+		cfg.FS = vfs.NewMem(1)
 		rep, err := replica.Start(cfg, s)
 		if err != nil {
 			t.Fatal(err)

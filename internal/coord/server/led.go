@@ -10,8 +10,8 @@ import (
 	"gopherwood/internal/coord/migration/standby"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

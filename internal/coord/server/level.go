@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // featureLevel says whether the tree has reached tree.BaseLevel. A new tree is below it, and so are most that 0.5.0 has

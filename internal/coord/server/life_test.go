@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/poll"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

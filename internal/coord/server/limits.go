@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // The bounds of a server. Those that Config can change are the defaults; zero in a Config means the default.

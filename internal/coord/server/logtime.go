@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // LogTime compares the stamps of writes with the clock. They differ only until the tree has reached tree.BaseLevel.
@@ -36,7 +36,7 @@ func (l *LogTime) NowMs() int64 {
 
 // envOf is the environment of a command, with the stamp that the tree gives it as TimeMs.
 func envOf(t *tree.Tree, c *replica.Command) tree.Env {
-	env := tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: c.Origin}
+	env := tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin)}
 	env.TimeMs = tree.Stamp(t, env)
 	return env
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"time"
 
+	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 
@@ -233,7 +235,7 @@ func (s *Server) applied(c *replica.Command, cmd *tree.Command, res *tree.Result
 	if s.cfg.Changed != nil {
 		s.tellChanged(cmd, res)
 	}
-	if len(res.Quotas) > 0 && c.Origin == s.origin() {
+	if len(res.Quotas) > 0 && uint64(c.Origin) == s.origin() {
 		s.tellQuotas(res.Quotas)
 	}
 	if s.cfg.Audit != nil && (cmd.Kind == tree.KindWrite || cmd.Kind == tree.KindMulti) {
@@ -249,7 +251,7 @@ func (s *Server) applied(c *replica.Command, cmd *tree.Command, res *tree.Result
 			s.attached(&res.Session, res.Session.Owner)
 		}
 	case tree.KindExpire, tree.KindCloseSession:
-		s.ended(cmd.Kind, c.Origin, res.Closed)
+		s.ended(cmd.Kind, uint64(c.Origin), res.Closed)
 	case tree.KindConfig:
 		s.configWritten()
 	case tree.KindRestore:
@@ -348,12 +350,15 @@ func (s *Server) configWritten() {
 // Digest implements replica.Digester.
 func (s *Server) Digest() uint64 { return s.tree.Digest() }
 
+// MachineName is what data directories and backups call this state machine.
+func (*Server) MachineName() string { return machine.Coordination }
+
 var (
-	_ replica.StateMachine    = (*Server)(nil)
-	_ replica.Batcher         = (*Server)(nil)
-	_ replica.LeaderObserver  = (*Server)(nil)
-	_ replica.MembersObserver = (*Server)(nil)
-	_ replica.Ticker          = (*Server)(nil)
-	_ replica.MessageHandler  = (*Server)(nil)
-	_ replica.Digester        = (*Server)(nil)
+	_ replica.StateMachine = (*Server)(nil)
+	_ node.Batcher         = (*Server)(nil)
+	_ node.LeaderObserver  = (*Server)(nil)
+	_ node.MembersObserver = (*Server)(nil)
+	_ node.Ticker          = (*Server)(nil)
+	_ node.MessageHandler  = (*Server)(nil)
+	_ node.Digester        = (*Server)(nil)
 )

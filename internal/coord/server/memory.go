@@ -11,9 +11,9 @@ import (
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/memlimit"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -155,7 +155,7 @@ func (m *Memory) compact(t *tree.Tree) {
 }
 
 // heard takes a datagram, on the loop goroutine.
-func (m *Memory) heard(from uint64, data []byte) {
+func (m *Memory) heard(from member.ID, data []byte) {
 	report, ok := leadership.ParseMemoryReport(data)
 	if !ok || !slices.ContainsFunc(m.members, func(o replica.Member) bool { return o.RaftID == from && !o.Learner }) {
 		return

@@ -12,11 +12,11 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/memlimit"
 	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -50,7 +50,7 @@ func withMemory(t *testing.T, limits ...int64) (*ensemble, []*fakeMemory) {
 		m := &fakeMemory{}
 		m.data.Store(limits[c.ID-1])
 		c.Memory, memories = m, append(memories, m)
-		members = append(members, replica.Member{RaftID: uint64(member.MakeID(uint16(c.ID), 1)), ServerID: uint16(c.ID), Learner: c.ID == 4, Observer: c.ID == 4})
+		members = append(members, replica.Member{RaftID: member.MakeID(uint16(c.ID), 1), ServerID: uint16(c.ID), Learner: c.ID == 4, Observer: c.ID == 4})
 	})
 	e.do(func() {
 		for _, m := range e.members {

@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/server/metrics"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/meter"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 
@@ -15,7 +16,7 @@ type observing struct {
 	stages [metrics.StageCount]metrics.Latency
 	ops    [opSlots]*metrics.Latency // by slotOf; nil for what is no operation
 	timer  interface {
-		Times(index uint64) replica.Times
+		Times(index uint64) meter.Times
 	}
 }
 
@@ -59,15 +60,15 @@ func (o *observing) reset() {
 	}
 }
 
-// Taken implements replica.Observer.
+// Taken implements meter.Observer.
 func (s *Server) Taken(count int, wait time.Duration) {
 	s.observed.stages[metrics.StageQueue].Add(int64(count), wait)
 }
 
-// Synced implements replica.Observer.
+// Synced implements meter.Observer.
 func (s *Server) Synced(d time.Duration) { s.stats.Syncs.Add(1, d) }
 
-var _ replica.Observer = (*Server)(nil)
+var _ meter.Observer = (*Server)(nil)
 
 // entryStages belongs to the loop goroutine: the entry that is being applied, and what this server's writes in it have
 // in common.

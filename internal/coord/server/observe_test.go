@@ -11,8 +11,8 @@ import (
 
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/platform/poll"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -22,9 +22,9 @@ type timed struct {
 	taken, logged, synced time.Duration // ago
 }
 
-func (m *timed) Times(uint64) replica.Times {
+func (m *timed) Times(uint64) meter.Times {
 	now := time.Now()
-	return replica.Times{Taken: now.Add(-m.taken), Logged: now.Add(-m.logged), Synced: now.Add(-m.synced)}
+	return meter.Times{Taken: now.Add(-m.taken), Logged: now.Add(-m.logged), Synced: now.Add(-m.synced)}
 }
 
 // slowEnsemble is one server whose every request counts as slow, and its log.

@@ -5,7 +5,7 @@ import (
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // A write whose request is longer than Config.MaxEntry goes through the log in pieces, and is applied as one write when

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/leadership"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // probe is a report of active sessions, followed by a barrier. It proves that a session is alive for its timeout from

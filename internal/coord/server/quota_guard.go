@@ -7,7 +7,8 @@ import (
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
 
@@ -97,7 +98,7 @@ func (g *quotaGuard) refuse(r *run, h *wire.RequestHeader) bool {
 		return false
 	}
 	if s := g.srv; s.cfg.Audit != nil {
-		s.auditWrite(replica.Command{Origin: s.origin()}, cmd, &tree.Result{Code: zk.ErrNoAuth})
+		s.auditWrite(replica.Command{Origin: member.ID(s.origin())}, cmd, &tree.Result{Code: zk.ErrNoAuth})
 	}
 	r.refuseOp(h, denied, zk.ErrNoAuth)
 	return true

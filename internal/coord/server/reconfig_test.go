@@ -3,8 +3,8 @@ package server
 import (
 	"testing"
 
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 // recordedReconfig is a Replicator that records the target of a reconfig.

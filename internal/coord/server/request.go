@@ -5,7 +5,7 @@ import (
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 

@@ -18,9 +18,10 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/meter"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/sock"
-	"gopherwood/replica"
 )
 
 // Replicator is what the server needs of the replica that it is the state machine of. *replica.Replica is one.
@@ -34,7 +35,7 @@ type Replicator interface {
 	// BeginReconfigure makes target the ensemble; done is told on the loop goroutine whether the change is under way.
 	BeginReconfigure(target []replica.Member, done func(error))
 	// ToMember sends a datagram to another server's Server.Message, best effort; data becomes the replica's.
-	ToMember(to uint64, data []byte)
+	ToMember(to member.ID, data []byte)
 	// ToLeader sends a datagram to the leader's Server.Message, best effort; data becomes the replica's.
 	ToLeader(data []byte)
 	// Origin is what replica.Command.Origin says of this server's own commands.
@@ -175,7 +176,7 @@ func New(cfg Config) (*Server, error) {
 func (s *Server) Attach(rep Replicator) {
 	s.rep = rep
 	if timer, ok := rep.(interface {
-		Times(index uint64) replica.Times
+		Times(index uint64) meter.Times
 	}); ok {
 		s.observed.timer = timer
 	}

@@ -9,8 +9,8 @@ import (
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -244,7 +244,7 @@ func TestExpiryOfDeposedLeader(t *testing.T) {
 	c := e.client(0)
 	e.tick(50)
 	e.do(func() {
-		e.members[0].server.LeaderChanged(replica.Leadership{Leader: uint64(member.MakeID(1, 1)), Term: testTerm - 1, Mine: true})
+		e.members[0].server.LeaderChanged(replica.Leadership{Leader: member.MakeID(1, 1), Term: testTerm - 1, Mine: true})
 	})
 	e.tick(30_000)
 	c.must(zk.OpPing, nil)

@@ -4,7 +4,7 @@ import (
 	"io"
 	"time"
 
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

@@ -9,8 +9,8 @@ import (
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -50,7 +50,7 @@ func (s *Server) measureWay(index uint64, e *entryWay) {
 	if !s.isMember() {
 		return
 	}
-	var t replica.Times
+	var t meter.Times
 	if s.observed.timer != nil {
 		t = s.observed.timer.Times(index)
 	}
@@ -185,7 +185,7 @@ func (f *Followers) Acks() metrics.ByKey[metrics.Summary] {
 	return all
 }
 
-// Followed implements replica.FollowObserver.
+// Followed implements meter.FollowObserver.
 func (s *Server) Followed(server uint16, snapshot bool) {
 	f := &s.stats.Followers
 	if snapshot {
@@ -201,10 +201,10 @@ func (s *Server) Followed(server uint16, snapshot bool) {
 	f.since[server] = s.clock()
 }
 
-// Sending implements replica.FollowObserver.
+// Sending implements meter.FollowObserver.
 func (s *Server) Sending(snapshots int) { s.stats.Followers.Sending.Add(int64(snapshots)) }
 
-// Acked implements replica.FollowObserver.
+// Acked implements meter.FollowObserver.
 func (s *Server) Acked(server uint16, d time.Duration) {
 	f := &s.stats.Followers
 	f.mu.Lock()
@@ -218,4 +218,4 @@ func (s *Server) Acked(server uint16, d time.Duration) {
 	f.acks[server].Add(1, d)
 }
 
-var _ replica.FollowObserver = (*Server)(nil)
+var _ meter.FollowObserver = (*Server)(nil)

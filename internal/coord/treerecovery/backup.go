@@ -8,11 +8,11 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/lineage"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/offline"
 )
 
 // LoadTree returns the tree in a backup of the coordination service.
-func LoadTree(o tree.Options, backup io.Reader) (*tree.Tree, replica.BackupInfo, error) {
+func LoadTree(o tree.Options, backup io.Reader) (*tree.Tree, offline.BackupInfo, error) {
 	t := tree.New(o)
 	info, err := readState(backup, t.Restore)
 	return t, info, err
@@ -27,8 +27,8 @@ func LastZxid(backup io.Reader) (zxid int64, err error) {
 	return zxid, err
 }
 
-func readState(backup io.Reader, read func(io.Reader) error) (replica.BackupInfo, error) {
-	return recovery.ReadState(backup, func(info replica.BackupInfo, state io.Reader) error {
+func readState(backup io.Reader, read func(io.Reader) error) (offline.BackupInfo, error) {
+	return recovery.ReadState(backup, func(info offline.BackupInfo, state io.Reader) error {
 		if info.Machine != machine.Coordination {
 			return recovery.ErrOtherService
 		}
@@ -46,11 +46,11 @@ type Mark struct {
 // all that can have followed the marks. t has all writes with a timestamp up to untilMs.
 func RestoreTree(o recovery.Options, backup io.Reader, t *tree.Tree, untilMs int64, marks []Mark) (recovery.Summary, error) {
 	zxid := t.LastZxid()
-	replace := func(c *replica.RestoreConfig, _ *recovery.Summary) {
-		c.AmendEnd(func(end *lineage.Point) { // history has no indexes
+	replace := func(c *offline.RestoreConfig, _ *recovery.Summary) {
+		c.AmendEnd = func(end *lineage.Point) { // history has no indexes
 			*end = lineage.Point{Zxid: zxid, TimeMs: max(untilMs, end.TimeMs)}
-		})
-		c.Change = func(info replica.BackupInfo, _ io.Reader, changed io.Writer) error {
+		}
+		c.Change = func(info offline.BackupInfo, _ io.Reader, changed io.Writer) error {
 			now := time.Now()
 			floor := zxidFloor(t.LastZxid(), info.Time, now)
 			for _, m := range marks {

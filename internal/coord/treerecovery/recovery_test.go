@@ -18,8 +18,10 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/fsm"
+	"gopherwood/internal/engine/offline"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -103,7 +105,7 @@ func TestRecoverChoosesAmongAnotherServicesSurvivors(t *testing.T) {
 		t.Fatal(report, err)
 	}
 	var sm recorder
-	if _, err := replica.Read(o.Dir, &sm); err != nil || sm.commands != 2 {
+	if _, err := offline.Read(o.Dir, &sm); err != nil || sm.commands != 2 {
 		t.Errorf("%d commands, %v", sm.commands, err)
 	}
 }
@@ -118,9 +120,9 @@ func TestRecoverRefusesALogThatItCannotReadWhole(t *testing.T) {
 func TestRestoreLeavesOtherStatesAlone(t *testing.T) {
 	for _, state := range []string{"", "x", "another service's state"} {
 		var changed bytes.Buffer
-		var c replica.RestoreConfig
+		var c offline.RestoreConfig
 		beginHistory(tree.Options{}, &c, &recovery.Summary{})
-		if err := c.Change(replica.BackupInfo{}, strings.NewReader(state), &changed); err != nil || changed.String() != state {
+		if err := c.Change(offline.BackupInfo{}, strings.NewReader(state), &changed); err != nil || changed.String() != state {
 			t.Errorf("%q became %q, %v", state, &changed, err)
 		}
 	}
@@ -128,7 +130,7 @@ func TestRestoreLeavesOtherStatesAlone(t *testing.T) {
 
 func TestRestoreWarnsOtherServicesOfTheirDatabases(t *testing.T) {
 	for machine, want := range map[string]bool{"*main.Store": true, "*server.Server": false, "": false} {
-		if text := recovery.DescribeRestore(recovery.Options{Services: services}, &recovery.Summary{BackupInfo: replica.BackupInfo{Machine: machine}}); strings.Contains(text, "database") != want {
+		if text := recovery.DescribeRestore(recovery.Options{Services: services}, &recovery.Summary{BackupInfo: offline.BackupInfo{Machine: machine}}); strings.Contains(text, "database") != want {
 			t.Errorf("%q: %s", machine, text)
 		}
 	}
@@ -165,7 +167,7 @@ func TestSurvivorThatIsPassedOverMayTakeConsent(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := recovery.Options{Services: services, Dir: t.TempDir(), ServerID: 1}
-	if _, err := recovery.Recover(o, []string{fenced, ahead}); !errors.Is(err, replica.ErrDataLoss) {
+	if _, err := recovery.Recover(o, []string{fenced, ahead}); !errors.Is(err, offline.ErrDataLoss) {
 		t.Errorf("without consent: %v", err)
 	}
 	o.AllowDataLoss = true
@@ -195,16 +197,16 @@ func TestRecoverRespectsTheTargetsIDAndOwner(t *testing.T) {
 }
 
 // idOf finds a command in a directory's log.
-func idOf(t *testing.T, dir string, data []byte) []replica.CommandID {
+func idOf(t *testing.T, dir string, data []byte) []fsm.CommandID {
 	t.Helper()
-	log, err := replica.ReadLog(dir, 0, replica.MaxLogEntries)
+	log, err := offline.ReadLog(dir, 0, offline.MaxLogEntries)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, e := range log.Entries {
 		for _, c := range e.Commands {
 			if slices.Equal(c.Data, data) {
-				return []replica.CommandID{c.ID}
+				return []fsm.CommandID{c.ID}
 			}
 		}
 	}
@@ -216,7 +218,7 @@ func TestCoordinationServiceSkipsACommand(t *testing.T) {
 	poison := []byte{0xff}
 	from := []string{survivor(t, t.TempDir(), slices.Insert(lockAndData(), 1, poison)...)}
 	o := recovery.Options{Services: services, Dir: t.TempDir(), Skip: idOf(t, from[0], poison)}
-	if _, err := recovery.Recover(o, from); !errors.Is(err, replica.ErrDataLoss) {
+	if _, err := recovery.Recover(o, from); !errors.Is(err, offline.ErrDataLoss) {
 		t.Errorf("without consent: %v", err)
 	}
 	o.AllowDataLoss = true

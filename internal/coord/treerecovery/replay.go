@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/lineage"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // zxidFloor returns a zxid above all that an ensemble can have given out which was at zxid at the time then.
@@ -61,7 +61,7 @@ func (r *replayer) Apply(c replica.Command) any {
 	case tree.KindCreateSession, tree.KindConfig, tree.KindFollow, tree.KindRestore:
 		r.ours = true
 	}
-	r.tree.Replay(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: c.Origin}, &r.cmd, &r.res)
+	r.tree.Replay(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin)}, &r.cmd, &r.res)
 	return nil
 }
 

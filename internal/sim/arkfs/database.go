@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 
 	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // databaseSettings decide how much the embedded databases are used. Zero is the product's default.
@@ -212,5 +212,5 @@ func (h *host) voterID() (uint64, error) {
 	if !votes || s.Joint || s.Restoring || s.Leadership.Leader == 0 {
 		return 0, fmt.Errorf("server %d has the status %+v", h.id, s)
 	}
-	return s.RaftID, nil
+	return uint64(s.RaftID), nil
 }

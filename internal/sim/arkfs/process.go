@@ -8,9 +8,9 @@ import (
 
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // process is one run of "ark serve".

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // restoreMetadata restores a backup that is older than the disks, perhaps twice.
@@ -28,9 +28,9 @@ func prepareRestore(op *operator) (restore func()) {
 			h.state.mem = op.emptyDisk(h.state)
 		}
 		h := bubble.Pick(op.Rand, op.metadataHosts())
-		c := replica.RestoreConfig{Dir: stateDir + "/master", ServerID: h.id, Logger: op.Trace.Logger(h.id)}
-		c.KeepOn(h.state.mem)
-		_, err := replica.Restore(c, bytes.NewReader(backup.Bytes()))
+		c := offline.RestoreConfig{Dir: stateDir + "/master", ServerID: h.id, Logger: op.Trace.Logger(h.id)}
+		c.FS = h.state.mem
+		_, err := offline.Restore(c, bytes.NewReader(backup.Bytes()))
 		op.Must(err, "restore the metadata")
 		op.start(h)
 	}

@@ -11,9 +11,9 @@ import (
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // metadataServer is a real one, on the host with its ID. Its disk and its counters outlast a restart.

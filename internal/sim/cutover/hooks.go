@@ -6,9 +6,9 @@ import (
 	"io"
 	"strings"
 
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // stopHook is "systemctl disable --now".
@@ -52,7 +52,7 @@ func (b backups) Save(write func(io.Writer) error) (name string, err error) {
 		if err := write(&data); err != nil {
 			return err
 		}
-		_, err := replica.VerifyBackup(&data)
+		_, err := offline.VerifyBackup(&data)
 		return err
 	})
 }

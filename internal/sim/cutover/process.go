@@ -13,10 +13,10 @@ import (
 	"gopherwood/internal/coord/daemon"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

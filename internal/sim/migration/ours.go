@@ -15,8 +15,8 @@ import (
 
 	"gopherwood/internal/coord/migration/follow"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

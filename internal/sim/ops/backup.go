@@ -8,8 +8,8 @@ import (
 
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // backup is a file and the writes that it must hold.

@@ -13,8 +13,8 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -98,16 +98,16 @@ func (op *operator) restoreOnly(node *tree.Foreign) func(recovery.Options) error
 	state := tree.New(tree.Options{})
 	importer := state.Import(op.ledger.highestZxid() + unacknowledged)
 	op.Must(errors.Join(importer.Node(node), importer.Finish()), "import")
-	change := func(_ replica.BackupInfo, _ io.Reader, changed io.Writer) error {
+	change := func(_ offline.BackupInfo, _ io.Reader, changed io.Writer) error {
 		view := state.View()
 		defer view.Close()
 		_, err := view.WriteTo(changed)
 		return err
 	}
 	return func(o recovery.Options) error {
-		c := replica.RestoreConfig{Dir: o.Dir, ServerID: o.ServerID, Change: change, Logger: op.Trace.Logger(o.ServerID)}
-		c.KeepOn(o.FS)
-		_, err := replica.Restore(c, bytes.NewReader(op.lastBackup().data))
+		c := offline.RestoreConfig{Dir: o.Dir, ServerID: o.ServerID, Change: change, Logger: op.Trace.Logger(o.ServerID)}
+		c.FS = o.FS
+		_, err := offline.Restore(c, bytes.NewReader(op.lastBackup().data))
 		return err
 	}
 }

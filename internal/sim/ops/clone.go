@@ -14,9 +14,9 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // These actions point a backup or an archiver at the wrong ensemble.
@@ -135,12 +135,12 @@ func (op *operator) backUpTo(name string, ids []uint16) (err error) {
 			if members == nil {
 				return errKilled
 			}
-			_, err := recovery.SaveBackup(name, func(w io.Writer) (replica.BackupInfo, error) {
+			_, err := recovery.SaveBackup(name, func(w io.Writer) (offline.BackupInfo, error) {
 				return recovery.Backup(ctx, members, false, w)
 			})
 			return err
 		})
-		return err == nil || errors.Is(err, replica.ErrDataLoss)
+		return err == nil || errors.Is(err, offline.ErrDataLoss)
 	}, "a backup of servers %v ends", ids)
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/coord/admin/health"
 	"gopherwood/internal/sim/bubble"
+	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 )
 
@@ -19,7 +20,7 @@ func (h *host) status() *admin.Status {
 	if h.process == nil || h.process.paused.Load() {
 		return nil
 	}
-	return admin.StatusOf(h.process.replica)
+	return admin.StatusOf((*public.Replica)(h.process.replica))
 }
 
 // leader is the server that leads in the highest term, with its status; nil if none does.

@@ -7,10 +7,10 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // host is a machine with a supervisor that restarts its server. It belongs to the operator's goroutine.
@@ -32,8 +32,8 @@ type host struct {
 // machine is its number in the network.
 func (h *host) machine() uint16 { return cmp.Or(h.copyOn, h.id) }
 
-func isFenced(err error) bool     { return errors.Is(err, replica.ErrFenced) }
-func isRolledBack(err error) bool { return errors.Is(err, replica.ErrRolledBack) }
+func isFenced(err error) bool     { return errors.Is(err, datadir.ErrFenced) }
+func isRolledBack(err error) bool { return errors.Is(err, datadir.ErrRolledBack) }
 
 func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, raftlog.ErrNoSpace)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // spares draws hosts that are no members.

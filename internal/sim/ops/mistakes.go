@@ -6,9 +6,10 @@ import (
 	"strings"
 
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // These actions rebuild an ensemble from the wrong source, or in the wrong order. Writes that some disk still holds may
@@ -152,7 +153,7 @@ func startBeforeRecovery(op *operator) {
 func (op *operator) mustRefuse(id uint16, command func(recovery.Options) error) {
 	disk := op.hosts[id].disk
 	steps := disk.Steps()
-	if err := command(rebuildOptions(id, disk)); !errors.Is(err, replica.ErrDataLoss) {
+	if err := command(rebuildOptions(id, disk)); !errors.Is(err, offline.ErrDataLoss) {
 		op.Fatalf("a rebuild beside the newer data that was set aside on server %d returns %v", id, err)
 	}
 	if disk.Steps() != steps {
@@ -176,11 +177,11 @@ func fromAside(o recovery.Options) error {
 
 // bestSurvivor compares the data that servers have set aside, as dry runs do. It also returns the writes in all of it.
 func (op *operator) bestSurvivor(ids []uint16) (best uint16, held []string) {
-	var newest replica.Survivor
+	var newest datadir.Survivor
 	for _, id := range ids {
-		var c replica.RestoreConfig
-		c.KeepOn(bubble.Clone(op.hosts[id].disk))
-		s, err := replica.Survey(asideDir, c)
+		var c offline.RestoreConfig
+		c.FS = bubble.Clone(op.hosts[id].disk)
+		s, err := offline.Survey(asideDir, c)
 		if op.Must(err, "survey"); best == 0 || s.Compare(newest) > 0 {
 			best, newest = id, s
 		}

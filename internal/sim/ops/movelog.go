@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // logDisks are the places for a log. "" is the data directory.
@@ -76,11 +76,7 @@ func (op *operator) moveLog(h *host, to string) {
 	op.settle()
 }
 
-func runMoveLog(disk vfs.FS, to string) error {
-	c := replica.Config{Dir: dataDir, LogDir: to}
-	c.KeepOn(disk)
-	return replica.MoveLog(c)
-}
+func runMoveLog(disk vfs.FS, to string) error { return datadir.MoveLog(disk, dataDir, to) }
 
 // cutEveryStep cuts the power before each file operation of a move, on copies of the disk.
 func (w *world) cutEveryStep(disk *vfs.Mem, to string, held []string) {

@@ -13,11 +13,11 @@ import (
 	"gopherwood/internal/coord/daemon"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	wrapper "gopherwood/internal/sim/ops/server"
-	"gopherwood/replica"
 )
 
 var errKilled = errors.New("the process was killed")

@@ -10,9 +10,9 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/treerecovery"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 )
 
 // sourcesDir is where the operator collects the survivors' data directories.
@@ -67,7 +67,7 @@ func (op *operator) recoverOn(id uint16, survivors []uint16) {
 	dryRun := rebuildOptions(id, disk)
 	dryRun.DryRun = true
 	if isFenced(op.hosts[survivors[0]].exit) { // the other side's writes are given up
-		if err := command(dryRun); !errors.Is(err, replica.ErrDataLoss) {
+		if err := command(dryRun); !errors.Is(err, offline.ErrDataLoss) {
 			op.Fatalf("a recovery from a fenced server does not ask for consent: %v", err)
 		}
 		op.consent = true

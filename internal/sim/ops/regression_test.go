@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs/vfstest"
-	"gopherwood/replica"
 )
 
 // scenario runs a script on three voters, without background faults.

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
+	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 )
 
@@ -176,7 +177,7 @@ func (r *slowRun) add(leader *host) error {
 		return append(present, replica.Member{ServerID: r.spare}), nil
 	}
 	err := r.call(func(ctx context.Context) error { return rep.ChangeMembers(ctx, change) })
-	if s := admin.StatusOf(rep); err == nil && (s.Joint || r.lacksRole(serverList{}.with(r.spare), s) != 0) {
+	if s := admin.StatusOf((*public.Replica)(rep)); err == nil && (s.Joint || r.lacksRole(serverList{}.with(r.spare), s) != 0) {
 		r.Fatalf("adding server %d has succeeded, but it is no voter: %+v", r.spare, s.Members)
 	}
 	return err
@@ -184,9 +185,9 @@ func (r *slowRun) add(leader *host) error {
 
 func (r *slowRun) transfer(leader *host) error {
 	rep := leader.process.replica
-	term := admin.StatusOf(rep).Term
+	term := admin.StatusOf((*public.Replica)(rep)).Term
 	err := r.call(rep.TransferLeadership)
-	if s := admin.StatusOf(rep); err == nil && s.Leads && s.Term == term && len(r.members.voters()) > 1 {
+	if s := admin.StatusOf((*public.Replica)(rep)); err == nil && s.Leads && s.Term == term && len(r.members.voters()) > 1 {
 		r.Fatalf("a leadership transfer has succeeded, but server %d still leads", leader.id)
 	}
 	return err

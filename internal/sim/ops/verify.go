@@ -6,10 +6,10 @@ import (
 
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -76,7 +76,7 @@ func (w *world) testState(file []byte, test func(*tree.Tree, []string) error, pa
 	state, err := server.New(server.Config{Manual: true, Unobserved: true, Log: w.Trace.Logger(bubble.ClientHost)})
 	w.Must(err, "configure a server")
 	defer state.Close()
-	_, err = replica.ReadBackup(bytes.NewReader(file), state)
+	_, err = offline.ReadBackup(bytes.NewReader(file), state)
 	w.Must(err, "read a backup")
 	state.Read(func(t *tree.Tree) { err = test(t, paths) })
 	return err

@@ -23,9 +23,9 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/pki"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // secret is in the data, an extended attribute and the names that only the owner may know.
@@ -177,7 +177,7 @@ func startCluster(t *testing.T, roles bool) *cluster {
 	c.servers = arktest.Start(t, arktest.Options{Config: func(cfg *server.Config) {
 		cfg.Env.FS, cfg.Env.ChainsPerDisk, cfg.Env.ChunkBytes = func(string) vfs.FS { return disk }, 2, 64<<10
 		if own := c.certs[wire.RoleServer]; own != nil {
-			cfg.TLS = &replica.TLS{CertFile: own.CertFile, CAFile: own.CAFile}
+			cfg.TLS = &replica.TLSFiles{CertFile: own.CertFile, CAFile: own.CAFile}
 		}
 	}}).Addrs()
 	for _, user := range []unixmode.User{{}, stranger, rival, owner, operator} {

@@ -7,8 +7,8 @@ import (
 
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 )
 
 const year = 365 * 24 * time.Hour

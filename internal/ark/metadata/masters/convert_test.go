@@ -17,10 +17,10 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 )
 
 // withoutDatabase is the state machine of a version that kept its state in snapshots.
@@ -63,7 +63,7 @@ func startOn(fsys vfs.FS) (*Master, error) {
 // oldDirectory returns the disk of a version without a database: a snapshot, and then commands in the log.
 func oldDirectory(t *testing.T, snapshot []byte, commands ...*wire.Command) *vfs.Mem {
 	disk, cfg := vfs.NewMem(1), replicaConfig()
-	cfg.KeepOn(disk)
+	cfg.FS = disk
 	r, err := replica.Start(cfg, &withoutDatabase{snapshot})
 	must(t, err)
 	_, err = r.Do(t.Context(), []byte("in the snapshot"))

@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/common/detector"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/member"
 )
 
 // faults drives the leader's failure detector. The leader's mu guards it.
@@ -130,7 +131,7 @@ func serveObserve(m *Master, r *wire.Request) error {
 }
 
 // Message implements replica.MessageHandler. The datagram is a wire.Observation.
-func (s *State) Message(_ uint64, data []byte) {
+func (s *State) Message(_ member.ID, data []byte) {
 	select {
 	case s.observations <- data:
 	default: // it is repeated

@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // state1 holds commands in format 1, one per line, and the resulting snapshot.

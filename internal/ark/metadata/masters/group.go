@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
-	"gopherwood/replica"
 )
 
 // group watches the Raft group for the leader, and hands over the leadership when the failure detector suspects it.

@@ -15,8 +15,8 @@ import (
 	"gopherwood/internal/ark/common/detector"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
-	"gopherwood/replica"
 )
 
 // leader is the state that only the leading metadata server has. It lasts for one term.

@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // timeline applies commands to a state that has already applied those of format 1.

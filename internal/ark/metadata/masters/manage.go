@@ -11,7 +11,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/rebalance"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // serveManage passes an operator's request to the leader's mover.

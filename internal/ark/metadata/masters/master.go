@@ -17,9 +17,10 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/common/workerpool"
+	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Config configures a metadata server.
@@ -130,12 +131,12 @@ func (m *Master) startReplica() (*replica.Replica, error) {
 		cfg.Logger = slog.New(runbookHandler{cfg.Logger.Handler()})
 	}
 	cfg.Version = cmp.Or(cfg.Version, uint64(topology.MaxLevel))
-	cfg.KeepOn(m.cfg.FS)
-	cfg.FlushIn(&st.background)
+	cfg.FS = m.cfg.FS
+	cfg.Background = &st.background
 	r, err := replica.Start(cfg, m.state)
 	if err == nil {
 		st.db.WaitForSpace(true)
-	} else if errors.Is(err, replica.ErrDatabaseMismatch) { // without the remedies for programmers
+	} else if errors.Is(err, datadir.ErrDatabaseMismatch) { // without the remedies for programmers
 		err = fmt.Errorf(`%s is missing, or does not belong to the log beside it; put the right one back, `+
 			`or rebuild the metadata with "gopherwood ark recover"`, st.cfg.Dir)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/poll"
-	"gopherwood/replica"
 )
 
 // startMaster starts a standalone metadata server, and returns it with a link to it.

@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 
 	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
-	"gopherwood/replica"
 )
 
 // members caches the IDs of the metadata servers, so that readers don't wait for the replica.

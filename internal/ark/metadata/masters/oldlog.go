@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // A command keeps the meaning that it had when it was logged. That depends on the cluster's feature level, in logs from

@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/ark/common/codec/codectest"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // newRecovering returns a session of a cluster that was upgraded from a snapshot of format 9.

@@ -11,7 +11,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 const holder namespace.Holder = 5

@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // view is a point-in-time snapshot of the state.

@@ -13,12 +13,11 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // State is the replicated state machine of the metadata servers. It implements replica.StateMachine and
-// replica.Durable.
+// fsm.Durable.
 type State struct {
 	chunkBytes     uint32                               // of new files
 	clusterChanged func(before, after topology.Cluster) // may be nil
@@ -95,7 +94,7 @@ func NewState(cfg database.Config) *State {
 
 // LeaderChanged implements replica.LeaderObserver.
 func (s *State) LeaderChanged(l replica.Leadership) {
-	s.leader.Store(uint32(member.ID(l.Leader).Server()))
+	s.leader.Store(uint32(l.Leader.Server()))
 }
 
 // Apply implements replica.StateMachine. It runs the command's handler from the operations table, under the lock that

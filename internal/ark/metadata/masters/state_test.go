@@ -10,8 +10,10 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
+	public "gopherwood/replica"
 	"gopherwood/replica/replicatest"
 )
 
@@ -80,9 +82,20 @@ func randomLeaderCommand(r *rand.Rand, file namespace.Inode) *wire.Command {
 	return c
 }
 
+// publicState is a State with the public contract, which replicatest checks.
+type publicState struct{ *State }
+
+func (s publicState) View() (public.View, error) { return s.State.View() }
+
+func (s publicState) Apply(c public.Command) any {
+	return s.State.Apply(replica.Command{
+		Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: member.ID(c.Origin), Data: c.Data,
+	})
+}
+
 func TestConforms(t *testing.T) {
 	replicatest.Test(t, replicatest.Kit{
-		New:      func() replica.StateMachine { return NewState(inMemory(vfs.NewMem(1))) },
+		New:      func() public.StateMachine { return publicState{NewState(inMemory(vfs.NewMem(1)))} },
 		Command:  func(r *rand.Rand) []byte { return codec.Append(nil, random(r)) },
 		NewDisk:  func() replicatest.Disk { return &memoryDisk{mem: vfs.NewMem(1)} },
 		Commands: commands, Seed: firstSeed, Seeds: seeds,

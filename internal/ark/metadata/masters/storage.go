@@ -12,8 +12,8 @@ import (
 	"gopherwood/internal/ark/common/kv"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/engine/background"
+	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/node"
-	"gopherwood/replica"
 )
 
 // The keys beside those of the namespace; see docs/format/ark-masters.md.
@@ -43,9 +43,9 @@ type storage struct {
 	sessions  map[uint64]bool // in the database
 }
 
-var _ replica.Durable = (*State)(nil)
+var _ fsm.Durable = (*State)(nil)
 
-// Open implements replica.Durable. The caller of replica.Start calls Close in the end.
+// Open implements fsm.Durable. The caller of replica.Start calls Close in the end.
 func (s *State) Open() (mark []byte, err error) {
 	st := &s.storage
 	if st.db, err = st.open(); err != nil {
@@ -99,7 +99,7 @@ func (s *State) BeginBatch() {
 	s.mu.Lock()
 }
 
-// Commit implements replica.Durable.
+// Commit implements fsm.Durable.
 func (s *State) Commit(mark []byte) error {
 	if err := s.Err(); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (s *State) save() error {
 	return err
 }
 
-// Flush implements replica.Durable. It is called only around a restore, whose marks need nothing of the log; see checkpoint.
+// Flush implements fsm.Durable. It is called only around a restore, whose marks need nothing of the log; see checkpoint.
 func (s *State) Flush() error {
 	return s.flush(context.Background(), func(context.Context) error { return nil })
 }

@@ -16,7 +16,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
+	public "gopherwood/replica"
 )
 
 const dataDir = "/metadata"
@@ -57,9 +57,9 @@ type memoryDisk struct {
 	state *State
 }
 
-func (d *memoryDisk) Machine() (replica.StateMachine, error) {
+func (d *memoryDisk) Machine() (public.StateMachine, error) {
 	d.state = NewState(inMemory(d.mem))
-	return d.state, nil
+	return publicState{d.state}, nil
 }
 
 func (d *memoryDisk) LosePower(r *rand.Rand) error {

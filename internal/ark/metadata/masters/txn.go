@@ -8,7 +8,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // txn applies one committed command, with the state locked. Handlers must be deterministic. Nothing is rolled back, so one

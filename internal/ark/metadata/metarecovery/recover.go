@@ -16,8 +16,8 @@ import (
 	arkserver "gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // newMasterDir is where the metadata is rebuilt, before it takes the place of the old.
@@ -141,7 +141,7 @@ func (o *Options) choose(r *Report) error {
 		loss = "the changes after " + recovery.BothZones(r.Chosen.Time) + " are in no backup that was found"
 	}
 	if loss != "" && !o.AllowDataLoss && !o.DryRun {
-		return fmt.Errorf("%w: %s. If no other server has a newer copy, add --allow-data-loss", replica.ErrDataLoss,
+		return fmt.Errorf("%w: %s. If no other server has a newer copy, add --allow-data-loss", offline.ErrDataLoss,
 			loss)
 	}
 	return nil

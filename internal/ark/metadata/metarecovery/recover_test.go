@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/offline"
 )
 
 // arkBackups returns a backup of a file system with /saved, and a later one that also has /logged.
@@ -54,7 +54,7 @@ func TestRecoverArkFromBackups(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := Options{DataDir: dataDirWith(t, own[0], tt.newest), ServerID: 1}
 			master := filepath.Join(o.DataDir, "master")
-			if _, err := Recover(o); !errors.Is(err, replica.ErrDataLoss) {
+			if _, err := Recover(o); !errors.Is(err, offline.ErrDataLoss) {
 				t.Errorf("without consent: %v", err)
 			}
 			if _, err := os.Stat(master); err == nil {

@@ -7,12 +7,12 @@ import (
 
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/cluster/recovery"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/offline"
 )
 
 func TestRestoreNamesArk(t *testing.T) {
 	machine := fmt.Sprintf("%T", (*masters.State)(nil))
-	text := recovery.DescribeRestore(recovery.Options{}, &recovery.Summary{BackupInfo: replica.BackupInfo{Machine: machine}})
+	text := recovery.DescribeRestore(recovery.Options{}, &recovery.Summary{BackupInfo: offline.BackupInfo{Machine: machine}})
 	if !strings.Contains(text, "Ark") || strings.Contains(text, machine) || strings.Contains(text, "database") {
 		t.Error(text)
 	}

@@ -9,18 +9,19 @@ import (
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/cluster/recovery"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/fsm"
+	"gopherwood/internal/engine/offline"
 )
 
 // idOf finds a command in a directory's log.
-func idOf(t *testing.T, dir string, data []byte) []replica.CommandID {
+func idOf(t *testing.T, dir string, data []byte) []fsm.CommandID {
 	t.Helper()
-	log, err := replica.ReadLog(dir, 0, replica.MaxLogEntries)
+	log, err := offline.ReadLog(dir, 0, offline.MaxLogEntries)
 	must(t, err)
 	for _, e := range log.Entries {
 		for _, c := range e.Commands {
 			if slices.Equal(c.Data, data) {
-				return []replica.CommandID{c.ID}
+				return []fsm.CommandID{c.ID}
 			}
 		}
 	}
@@ -40,7 +41,7 @@ func TestArkSkipsACommand(t *testing.T) {
 	// A server would refuse to propose this, as it lacks its Server.
 	poison := codec.Append(nil, &wire.Command{Op: wire.OpRegisterServer})
 	_, _ = m.Replica().Do(t.Context(), poison)
-	failure, ok := errors.AsType[*replica.MachineError](m.Replica().Err())
+	failure, ok := errors.AsType[*fsm.Error](m.Replica().Err())
 	if m.Close(); !ok || failure.Command != idOf(t, dir, poison)[0] {
 		t.Fatalf("the server has stopped with %v", m.Replica().Err())
 	}

@@ -20,8 +20,8 @@ import (
 	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/lineage"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Source is a copy of Ark's metadata.
@@ -96,8 +96,8 @@ func isDir(parent string, e fs.DirEntry) bool {
 func readBackup(path string, named bool) *Source {
 	one := &Source{Path: path, Backup: true, named: named}
 	c := (&recovery.Options{DryRun: true}).Config()
-	c.NoteMembers(func(server uint16) { one.members = append(one.members, server) })
-	c.Change = func(info replica.BackupInfo, state io.Reader, _ io.Writer) (err error) {
+	c.NoteMember = func(server uint16) { one.members = append(one.members, server) }
+	c.Change = func(info offline.BackupInfo, state io.Reader, _ io.Writer) (err error) {
 		one.Time, one.Index = cmp.Or(info.Began, info.Time), info.Index
 		if info.Machine != "" && info.Machine != machine.Ark {
 			return fmt.Errorf("it is a backup of %s", machine.Title(info.Machine))
@@ -106,7 +106,7 @@ func readBackup(path string, named bool) *Source {
 		one.fileSystem, err = masters.FileSystemOf(state)
 		return err
 	}
-	if _, err := replica.RestoreFile(c, path); err != nil {
+	if _, err := offline.RestoreFile(c, path); err != nil {
 		one.Problem = strings.TrimPrefix(strings.TrimPrefix(err.Error(), "replica: "), "restore: ")
 	}
 	return one
@@ -115,7 +115,7 @@ func readBackup(path string, named bool) *Source {
 // readDirectory fails only if its server is running.
 func (s *search) readDirectory(path string, named bool) (*Source, error) {
 	one := &Source{Path: path, named: named}
-	found, err := replica.Survey(path, (&recovery.Options{DryRun: s.o.DryRun}).Config())
+	found, err := offline.Survey(path, (&recovery.Options{DryRun: s.o.DryRun}).Config())
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
 		return one, err

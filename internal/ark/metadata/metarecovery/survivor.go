@@ -11,9 +11,10 @@ import (
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Service describes Ark's metadata service.
@@ -21,16 +22,16 @@ func Service() recovery.Service {
 	return recovery.Service{Database: database.DirName, Recover: recoverWithDatabase}
 }
 
-// recoverWithDatabase is replica.Recover for a metadata server, whose state is in a database beside its log. The new
+// recoverWithDatabase is offline.Recover for a metadata server, whose state is in a database beside its log. The new
 // directory gets a copy of that.
-func recoverWithDatabase(o *recovery.Options, best replica.Survivor, c replica.RestoreConfig, _ *recovery.Report) error {
+func recoverWithDatabase(o *recovery.Options, best datadir.Survivor, c offline.RestoreConfig, _ *recovery.Report) error {
 	if best.Machine != machine.Ark || !best.Durable {
 		return recovery.ErrOtherService
 	}
 	from := best.Dir
 	check := c
 	check.DryRun = true
-	if err := replica.Recover(from, check, nil); err != nil {
+	if err := offline.Recover(from, check, nil); err != nil {
 		return err
 	}
 	c.LeftBehind, check.LeftBehind = nil, nil // that has been reported
@@ -38,7 +39,7 @@ func recoverWithDatabase(o *recovery.Options, best replica.Survivor, c replica.R
 	if c.Dir != "" && database.HasRecords(fsys, target) { // it may be the last copy
 		return fmt.Errorf("%s already holds a database; move it aside first, or specify another directory", target)
 	}
-	survivor, err := replica.Survey(from, check)
+	survivor, err := offline.Survey(from, check)
 	if err != nil || survivor.Running { // its files change
 		return err
 	}
@@ -48,8 +49,8 @@ func recoverWithDatabase(o *recovery.Options, best replica.Survivor, c replica.R
 	}
 	state := masters.NewState(cfg)
 	defer state.Close() // nothing was written to it
-	switch err := replica.Recover(from, check, state); {
-	case errors.Is(err, replica.ErrDatabaseMismatch) && len(c.Skip) == 0:
+	switch err := offline.Recover(from, check, state); {
+	case errors.Is(err, datadir.ErrDatabaseMismatch) && len(c.Skip) == 0:
 		c.Name = cmp.Or(c.Name, survivor.Name)
 		return seedFrom(state, from, c)
 	case err != nil || c.DryRun:
@@ -57,7 +58,7 @@ func recoverWithDatabase(o *recovery.Options, best replica.Survivor, c replica.R
 	}
 	err = database.Copy(fsys, source, target)
 	if err == nil {
-		err = replica.Recover(from, c, nil)
+		err = offline.Recover(from, c, nil)
 	}
 	if err != nil { // the copy would be in the way of the next attempt
 		return errors.Join(err, database.Remove(fsys, target))
@@ -74,16 +75,16 @@ func databaseOf(o *recovery.Options, survivor string) string {
 }
 
 // seedFrom builds the new directory from a survivor's database alone.
-func seedFrom(state *masters.State, from string, c replica.RestoreConfig) error {
+func seedFrom(state *masters.State, from string, c offline.RestoreConfig) error {
 	switch {
 	case !state.HasFileSystem():
 		return fmt.Errorf("the database of %s is missing or incomplete: use another survivor, or restore a backup", from)
 	case !c.AllowDataLoss:
-		return fmt.Errorf("%w: the log of %s does not continue its database. To proceed with the database alone, add --allow-data-loss", replica.ErrDataLoss, from)
+		return fmt.Errorf("%w: the log of %s does not continue its database. To proceed with the database alone, add --allow-data-loss", offline.ErrDataLoss, from)
 	case c.DryRun:
 		return nil
 	}
-	return replica.Seed(c, func(w io.Writer) error {
+	return offline.Seed(c, func(w io.Writer) error {
 		view, err := state.View()
 		if err != nil {
 			return err

@@ -14,8 +14,9 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/engine/offline"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 func must(t *testing.T, err error) {
@@ -120,7 +121,7 @@ func TestRecoverArk(t *testing.T) {
 				must(t, os.WriteFile(name, bytes.ReplaceAll(b, []byte("/saved"), []byte("/wrong")), 0o600))
 			}
 		}
-		if _, err := recovery.Recover(o, []string{from}); !errors.Is(err, replica.ErrDataLoss) {
+		if _, err := recovery.Recover(o, []string{from}); !errors.Is(err, offline.ErrDataLoss) {
 			t.Fatalf("without consent: %v", err)
 		}
 		o.AllowDataLoss = true

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 const (
@@ -107,7 +107,7 @@ func (w *Writer) Append(data []byte) error {
 
 // Commit verifies the backup, and gives it its name.
 func (w *Writer) Commit(epoch uint64) error {
-	info, err := replica.VerifyBackup(io.NewSectionReader(w.file, 0, w.Bytes))
+	info, err := offline.VerifyBackup(io.NewSectionReader(w.file, 0, w.Bytes))
 	if err != nil {
 		return err
 	}

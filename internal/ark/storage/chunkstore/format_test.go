@@ -16,8 +16,8 @@ import (
 	"gopherwood/internal/ark/common/codec/codectest"
 	"gopherwood/internal/ark/common/kv"
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // table1 has the changes of a table, one per line, and the resulting snapshot, in format 1.

@@ -12,8 +12,8 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/codec/codectest"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 func TestFormat2(t *testing.T) {

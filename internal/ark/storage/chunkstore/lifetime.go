@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"sync/atomic"
 
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
-	"gopherwood/replica"
 )
 
 // lifetime tells the parts of a disk that it has failed or is being closed.

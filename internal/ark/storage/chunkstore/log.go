@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/codec"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // tableLog makes the changes of the table durable, in batches.

@@ -9,15 +9,16 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/database"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/fsm"
+	"gopherwood/internal/engine/replica"
 )
 
 // machine is the durable table as a replica.StateMachine. Commands change only memory; see chunkTable.save.
 type machine struct{ *chunkTable }
 
-var _ replica.Durable = machine{}
+var _ fsm.Durable = machine{}
 
-// Open implements replica.Durable.
+// Open implements fsm.Durable.
 func (m machine) Open() (mark []byte, err error) {
 	dir := path.Join(m.cfg.Dir, tableDir, database.DirName)
 	m.db, err = database.Open(database.Config{FS: m.cfg.FS, Dir: dir, Cache: m.cfg.Cache, Logger: m.cfg.Logger})
@@ -42,7 +43,7 @@ func (m machine) BeginBatch() {
 // EndBatch implements replica.Batcher.
 func (m machine) EndBatch() { m.applying.unlock() }
 
-// Commit implements replica.Durable.
+// Commit implements fsm.Durable.
 func (m machine) Commit(mark []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -51,7 +52,7 @@ func (m machine) Commit(mark []byte) error {
 	return errors.Join(m.unreadable, m.db.Err())
 }
 
-// Flush implements replica.Durable.
+// Flush implements fsm.Durable.
 func (m machine) Flush() error { return m.checkpoint(context.Background()) }
 
 // Apply implements replica.StateMachine. A command has one or more changes. Those that this process has proposed are

@@ -13,10 +13,10 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/workerpool"
 	"gopherwood/internal/engine/background"
-	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Open opens the disk in a directory, which may be empty. It converts the table of an earlier version.
@@ -35,14 +35,14 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 			d, err = open(ctx, cfg)
 		}
 	}
-	if !errors.Is(err, database.ErrCorrupt) && !errors.Is(err, replica.ErrDatabaseMismatch) {
+	if !errors.Is(err, database.ErrCorrupt) && !errors.Is(err, datadir.ErrDatabaseMismatch) {
 		return d, err
 	}
 	aside, failed := database.SetAside(cfg.FS, path.Join(cfg.Dir, tableDir))
 	if failed != nil {
 		return nil, fmt.Errorf("%v; it can't be set aside: %w", err, failed)
 	}
-	if errors.Is(err, replica.ErrDatabaseMismatch) { // without the remedies for an ensemble
+	if errors.Is(err, datadir.ErrDatabaseMismatch) { // without the remedies for an ensemble
 		err = errors.New("its database is missing, or does not match its log")
 	}
 	cfg.Logger.Error("the chunk table is lost: the disk is refilled from other replicas, and data without one is unavailable; check the disk", "err", err, "kept", aside)
@@ -80,9 +80,9 @@ func newDisk(cfg Config) *Disk {
 // openTable opens the table, replays its log, and opens the files of blocks.
 func (d *Disk) openTable(ctx context.Context) (err error) {
 	rc := replica.Config{Dir: path.Join(d.cfg.Dir, tableDir), ServerID: 1, SnapshotBytes: cmp.Or(d.cfg.CheckpointBytes, tableLogBytes), Logger: d.cfg.Logger}
-	rc.KeepOn(d.cfg.FS)
-	rc.RunAs(peer.Service{Program: "ark"})
-	rc.FlushIn(&background.Flusher{Flush: d.table.checkpoint}) // a single member applies nothing that is not in its log
+	rc.FS = d.cfg.FS
+	rc.Program = "ark"
+	rc.Background = &background.Flusher{Flush: d.table.checkpoint} // a single member applies nothing that is not in its log
 	if d.log.r, err = replica.Start(rc, machine{d.table}); err == nil {
 		if err = d.log.r.Sync(ctx); err == nil {
 			d.blocks, err = openBlocks(d.cfg.FS, path.Join(d.cfg.Dir, "blocks"), d.cfg.Handles)

@@ -13,9 +13,9 @@ import (
 
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/database"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 )
 
 const (
@@ -54,9 +54,9 @@ func releasedDisk(t *testing.T) (*vfs.Mem, map[chain.ChunkID][]byte) {
 	snapshot := snapshotOf(t, machine{d.table})
 	mustClose(t, d)
 	must(t, mem.Rename(testTable, "/d/converted"))
-	c := replica.RestoreConfig{Dir: testTable, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
-	c.KeepOn(mem)
-	must(t, replica.Seed(c, func(w io.Writer) error {
+	c := offline.RestoreConfig{Dir: testTable, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
+	c.FS = mem
+	must(t, offline.Seed(c, func(w io.Writer) error {
 		_, err := w.Write(snapshot)
 		return err
 	}))

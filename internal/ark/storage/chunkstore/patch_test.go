@@ -17,10 +17,10 @@ import (
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/codec/codectest"
 	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 )
 
 // meter is a file system in memory that counts the bytes of I/O, and in which a punch destroys data.

@@ -6,7 +6,8 @@ import (
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/metrics"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/meter"
+	"gopherwood/internal/engine/replica"
 )
 
 // Metric describes a metric as Prometheus sees it.
@@ -45,7 +46,7 @@ func MetricCatalog() (groups []MetricGroup, zero []Metric) {
 	add("Raft and membership", raftSamples(a, replica.Status{}, 1), raftSamples(&server.Account{Mode: "observer"}, replica.Status{}, 1))
 	add("Elections and catch-up", roles(a.Stats))
 	add("Write path", proposals(a))
-	add("Storage and startup", o.files(a.Stats), startupSamples(replica.Progress{}))
+	add("Storage and startup", o.files(a.Stats), startupSamples(meter.Progress{}))
 	add("History", historySamples(journal.Stats{}, 0, 0))
 	add("Quotas and throttling", quotas(&a.Quotas), throttles(a))
 	add("Limits and certificates", Resources{}.samples())

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 // The commands that tell of the ensemble's members.

@@ -7,9 +7,10 @@ import (
 
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/engine/meter"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/logqueue"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -197,18 +198,18 @@ func roles(st *server.Stats) []sample {
 
 // startup is how long the server took to have its state.
 func (o *Operator) startup() []sample {
-	rep, ok := o.srv.Replica().(interface{ Progress() replica.Progress })
+	rep, ok := o.srv.Replica().(interface{ Progress() meter.Progress })
 	if !ok {
 		return nil
 	}
 	p := rep.Progress()
-	if p.Phase != replica.Running {
+	if p.Phase != meter.Running {
 		return nil
 	}
 	return startupSamples(p)
 }
 
-func startupSamples(p replica.Progress) []sample {
+func startupSamples(p meter.Progress) []sample {
 	once := func(v float64) metrics.Summary {
 		return metrics.Summary{Count: 1, Sum: v, Low: v, High: v, Quantile: func(float64) float64 { return v }, Basic: true}
 	}

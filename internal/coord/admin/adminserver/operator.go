@@ -9,8 +9,8 @@ import (
 	"gopherwood/internal/coord/admin/access"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Operator answers for one server. All methods may be called on any goroutine but the replica's loop.

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/metrics"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // metricsHandler is /metrics: the server's figures, the process's and the runtime's.

@@ -6,8 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // ResourcesPath is where the admin port answers with its Resources.
@@ -57,7 +57,7 @@ var certificateMetric = Metric{
 	Help: "When a certificate or a CA in use expires. Not in mntr.",
 }
 
-func collectCertificates(ch chan<- prometheus.Metric, all []replica.Certificate) {
+func collectCertificates(ch chan<- prometheus.Metric, all []certs.Expiry) {
 	desc := prometheus.NewDesc(certificateMetric.Name, certificateMetric.Help, certificateMetric.Labels, nil)
 	for _, c := range all {
 		ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), c.Use, c.Kind, c.Subject, c.Serial)

@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

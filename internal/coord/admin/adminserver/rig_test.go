@@ -9,8 +9,8 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/servertest"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/poll"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
 )
 
 // slownessSamples are what this server has measured of its own disk and clock, and of its links.

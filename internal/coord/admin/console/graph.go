@@ -11,7 +11,6 @@ import (
 	"gopherwood/internal/coord/admin/trend"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/metrics"
-	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/webui"
 )
 
@@ -72,7 +71,7 @@ func readingOf(srv *server.Server) trend.Reading {
 	}
 	if rep := srv.Replica(); rep != nil {
 		if l := rep.Status().Leadership; l.Leader != 0 {
-			r.Leader = trend.Leader{Server: member.ID(l.Leader).Number(), Term: l.Term}
+			r.Leader = trend.Leader{Server: l.Leader.Number(), Term: l.Term}
 		}
 	}
 	return r

@@ -10,6 +10,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/poll"
+	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 )
 
@@ -25,7 +26,7 @@ func TestOverviewChecksTheOtherServers(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.Handle("/", other.port)
 	mux.Handle("/history/", other.pages.History.Handler())
-	mux.Handle(admin.Prefix, admin.Handler(other.Replica, admin.Options{}))
+	mux.Handle(admin.Prefix, admin.Handler((*public.Replica)(other.Replica), admin.Options{}))
 	port := httptest.NewServer(mux)
 	t.Cleanup(port.Close)
 	members := &s.pages.members

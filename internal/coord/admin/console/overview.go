@@ -18,8 +18,10 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/meter"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica"
+	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 )
 
@@ -90,7 +92,7 @@ func (c *Console) overview(v *visit) (any, error) {
 		view.Unknown = "This server is still loading its data."
 		return view, nil
 	}
-	own := admin.StatusOf(rep)
+	own := admin.StatusOf((*public.Replica)(rep))
 	now, recorded := c.members.poll(v, own)
 	m := c.Operator.Migration()
 	c.addStandby(m, now)
@@ -165,7 +167,7 @@ func mayBeFirewalled(m *admin.Member) bool { return m.Kind == "observer" && (m.A
 func (c *Console) statusBy(f said, m *admin.Member, own *admin.Status) *admin.Status {
 	s := &admin.Status{
 		Server: m.Server, RaftID: m.RaftID, Ensemble: own.Ensemble, Role: f["server_state"], Leader: own.Leader, Term: uint64(f.int("raft_term")), Applied: uint64(f.int("raft_applied_index")),
-		Commit: uint64(f.int("raft_commit_index")), LogBytes: f.int("raft_log_bytes"), DiskFull: f.int("disk_full") == 1, Phase: replica.Running.String(),
+		Commit: uint64(f.int("raft_commit_index")), LogBytes: f.int("raft_log_bytes"), DiskFull: f.int("disk_full") == 1, Phase: meter.Running.String(),
 		QuorumConnected: own.QuorumConnected && m.Connected, Disputed: f.int("raft_state_disputed") == 1,
 		Machine: own.Machine,
 	}

@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/virtualtime"
+	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
@@ -90,7 +91,7 @@ func TestKilledMember(t *testing.T) {
 	})
 	s.pages.members.figures.keep()
 	r.Members[2].Close()
-	poll.Until(t, "server 3 is disconnected", func() bool { return !admin.StatusOf(s.Replica).Members[2].Connected })
+	poll.Until(t, "server 3 is disconnected", func() bool { return !admin.StatusOf((*public.Replica)(s.Replica)).Members[2].Connected })
 	poll.Until(t, "the overview says so", func() bool {
 		page := s.browser(t).get("").main()
 		return strings.Contains(page, "Server 3") && strings.Contains(page, "start it") &&

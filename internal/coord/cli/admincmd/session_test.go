@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/coord/server/servertest"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/poll"
+	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
@@ -32,7 +33,7 @@ func TestEndSession(t *testing.T) {
 	port := func(m *servertest.Member, from string) string {
 		o, mux := operators[m], http.NewServeMux()
 		mux.Handle("/", o.Handler())
-		mux.Handle(admin.Prefix, admin.Handler(m.Replica, admin.Options{Logger: quiet}))
+		mux.Handle(admin.Prefix, admin.Handler((*public.Replica)(m.Replica), admin.Options{Logger: quiet}))
 		guarded := adminserver.Guard(o, mux)
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if from != "" {

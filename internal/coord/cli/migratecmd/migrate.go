@@ -17,10 +17,10 @@ import (
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/cliutil"
 	numbers "gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // NewCommand returns the command migrate.
@@ -102,8 +102,8 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if !f.dryRun {
-		c := replica.RestoreConfig{Dir: f.dir, ServerID: numbers.Inside(uint64(f.id)), Keep: []string{"myid"}, Logger: slog.New(slog.DiscardHandler)}
-		err := replica.Seed(c, func(w io.Writer) error {
+		c := offline.RestoreConfig{Dir: f.dir, ServerID: numbers.Inside(uint64(f.id)), Keep: []string{"myid"}, Logger: slog.New(slog.DiscardHandler)}
+		err := offline.Seed(c, func(w io.Writer) error {
 			v := t.View()
 			defer v.Close()
 			_, err := v.WriteTo(w)

@@ -15,9 +15,9 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // Ensemble is what an Archiver pulls from. Backup may be called while the other methods run.
@@ -32,7 +32,7 @@ type Ensemble interface {
 	Salvage(ctx context.Context, from history.Cursor) (page change.Page, found bool)
 	// Backup writes a backup that includes every write acknowledged before the call. No change in it is stamped later than
 	// the Time returned.
-	Backup(ctx context.Context, w io.Writer) (replica.BackupInfo, error)
+	Backup(ctx context.Context, w io.Writer) (offline.BackupInfo, error)
 }
 
 // Point is a position in an ensemble's history.

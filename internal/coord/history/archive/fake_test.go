@@ -22,8 +22,8 @@ import (
 	"gopherwood/internal/coord/history/changelog"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/treerecovery"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -157,7 +157,7 @@ func (f *fake) Changes(_ context.Context, after, until int64) iter.Seq2[change.P
 }
 
 // Backup wraps the snapshot file of a seeded data directory.
-func (f *fake) Backup(_ context.Context, w io.Writer) (info replica.BackupInfo, err error) {
+func (f *fake) Backup(_ context.Context, w io.Writer) (info offline.BackupInfo, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.down != nil {
@@ -165,9 +165,9 @@ func (f *fake) Backup(_ context.Context, w io.Writer) (info replica.BackupInfo, 
 	}
 	disk, v := vfs.NewMem(1), f.tree.View()
 	defer v.Close()
-	c := replica.RestoreConfig{Dir: "/d", ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
-	c.KeepOn(disk)
-	if err := replica.Seed(c, func(w io.Writer) error { _, err := v.WriteTo(w); return err }); err != nil {
+	c := offline.RestoreConfig{Dir: "/d", ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
+	c.FS = disk
+	if err := offline.Seed(c, func(w io.Writer) error { _, err := v.WriteTo(w); return err }); err != nil {
 		return info, err
 	}
 	f.backups++
@@ -177,7 +177,7 @@ func (f *fake) Backup(_ context.Context, w io.Writer) (info replica.BackupInfo, 
 }
 
 // wrapSnapshot writes the snapshot of a data directory as a backup.
-func wrapSnapshot(w io.Writer, disk vfs.FS, dir string, ensemble uint64, nowMs int64) (info replica.BackupInfo, err error) {
+func wrapSnapshot(w io.Writer, disk vfs.FS, dir string, ensemble uint64, nowMs int64) (info offline.BackupInfo, err error) {
 	names, err := disk.List(dir + "/log")
 	if err != nil {
 		return info, err
@@ -186,7 +186,7 @@ func wrapSnapshot(w io.Writer, disk vfs.FS, dir string, ensemble uint64, nowMs i
 	if err != nil {
 		return info, err
 	}
-	if info, err = replica.VerifyBackup(bytes.NewReader(file)); err != nil {
+	if info, err = offline.VerifyBackup(bytes.NewReader(file)); err != nil {
 		return info, err
 	}
 	info.Ensemble, info.Machine, info.Time = ensembleName(ensemble), coordinator, time.UnixMilli(nowMs)

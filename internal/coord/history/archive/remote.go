@@ -20,7 +20,7 @@ import (
 	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/history/historywire"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
@@ -249,10 +249,10 @@ func (r *Remote) doubt(stampMs int64) {
 }
 
 // Backup implements Ensemble.
-func (r *Remote) Backup(ctx context.Context, w io.Writer) (replica.BackupInfo, error) {
+func (r *Remote) Backup(ctx context.Context, w io.Writer) (offline.BackupInfo, error) {
 	answers, err := r.ask(ctx)
 	if err != nil {
-		return replica.BackupInfo{}, err
+		return offline.BackupInfo{}, err
 	}
 	members := make([]recovery.Member, len(answers))
 	for i, a := range answers {

@@ -13,7 +13,7 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/lineage"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/zk"
 )
 
@@ -69,9 +69,9 @@ func TestWriteInProgressAtTheEndCountsAsNewer(t *testing.T) {
 			disk := r.disk.Crash(nil)
 			_, err := Restore(t.Context(), Target{Options: recovery.Options{FS: disk, Dir: "/new", ServerID: 1}}, archiveDir, at)
 			must(t, err)
-			c := replica.RestoreConfig{}
-			c.KeepOn(disk)
-			restored, err := replica.Survey("/new", c)
+			c := offline.RestoreConfig{}
+			c.FS = disk
+			restored, err := offline.Survey("/new", c)
 			must(t, err)
 			for stampMs, want := range map[int64]lineage.Relation{last.timeMs: lineage.Contained, r.nowMs - 1: lineage.Newer} {
 				old := lineage.Of("", original, lineage.Point{Term: 2, Index: 9, TimeMs: stampMs})

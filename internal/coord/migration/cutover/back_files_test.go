@@ -16,9 +16,9 @@ import (
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/virtualtime"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -43,7 +43,7 @@ func backupAt(t *testing.T, zxid int64) []byte {
 		apply(tree.Command{Kind: tree.KindWrite, Session: session, Ops: []tree.Op{{Code: zk.OpCreate, Path: path, ACL: zk.OpenACL()}}})
 	}
 	dir := filepath.Join(t.TempDir(), "data")
-	err := replica.Seed(replica.RestoreConfig{Dir: dir, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}, func(w io.Writer) error {
+	err := offline.Seed(offline.RestoreConfig{Dir: dir, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}, func(w io.Writer) error {
 		_, err := state.View().WriteTo(w)
 		return err
 	})

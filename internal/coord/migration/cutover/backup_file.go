@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/replica"
 )
 
 // BackupFile is the Backups that are a file, which only its owner can read.
@@ -80,7 +80,7 @@ func writeVerified(f *os.File, write func(io.Writer) error) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	_, err := replica.VerifyBackup(f)
+	_, err := offline.VerifyBackup(f)
 	return err
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/migration/preflight"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/offline"
 )
 
 var usualSettings = preflight.Settings{MaxBuffer: 1<<20 - 1, MinSessionMs: 4000, MaxSessionMs: 40000, MaxPerIP: 60, InitMs: 20000}
@@ -117,7 +117,7 @@ func (w *world) Save(write func(io.Writer) error) (string, error) {
 	if err := write(&b); err != nil {
 		return "", err
 	}
-	if _, err := replica.VerifyBackup(&b); err != nil {
+	if _, err := offline.VerifyBackup(&b); err != nil {
 		return "", err
 	}
 	return "a.backup", w.call(context.Background(), "save", func(fault) error {

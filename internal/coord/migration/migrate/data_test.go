@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 

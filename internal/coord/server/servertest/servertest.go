@@ -14,8 +14,8 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/poll"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 

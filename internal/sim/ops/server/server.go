@@ -6,7 +6,7 @@ package server
 
 import (
 	"gopherwood/internal/coord/server"
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 // Server is the real state machine with two hooks, which run on the replica's loop.

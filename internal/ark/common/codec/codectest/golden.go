@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/replica"
+	"gopherwood/internal/engine/replica"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write what this version writes into testdata")

@@ -1,0 +1,391 @@
+package replica
+
+import (
+	"container/list"
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+)
+
+// ErrTooLarge says that a command is over MaxCommandBytes.
+var ErrTooLarge = fmt.Errorf("replica: a command is larger than %d bytes", MaxCommandBytes)
+
+// proposals is where Propose puts commands until the loop takes them: the chunk being filled and those that are full.
+type proposals struct {
+	mu      sync.Mutex
+	open    *node.Chunk
+	full    []*node.Chunk
+	free    []*node.Chunk
+	window  int    // bytes proposed and not yet applied
+	count   uint64 // of commands, ever
+	passes  []pass // barriers that the loop has not taken yet
+	closed  bool
+	refusal error // of new commands; not nil if closed
+
+	waiting   list.List // of those who wait for room, oldest first: a chan struct{} that wakes each
+	overtaken int       // bytes that TryPropose has put ahead of the first of them
+
+	observed bool      // constant: first is kept
+	first    time.Time // when the oldest command of full and open came
+}
+
+// Propose appends a command to this server's origin stream.
+func (r *Replica) Propose(data []byte, w Waiter) error {
+	return r.enqueue(context.Background(), data, w)
+}
+
+// TryPropose is Propose that returns ErrBusy if there is no room.
+func (r *Replica) TryPropose(data []byte, w Waiter) error {
+	return r.enqueue(noWait, data, w)
+}
+
+// noWait is the context of those who do not wait for room at all.
+var noWait context.Context = impatient{}
+
+type impatient struct{ context.Context }
+
+// enqueue waits for room until ctx ends.
+func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
+	if len(data) > MaxCommandBytes {
+		return ErrTooLarge
+	}
+	p := &r.proposals
+	p.mu.Lock()
+	if err := p.admitLocked(ctx, len(data)); err != nil {
+		p.mu.Unlock()
+		return err
+	}
+	if p.open == nil {
+		if p.observed && len(p.full) == 0 {
+			p.first = time.Now()
+		}
+		p.open = p.take()
+		p.open.BeganNs = int64(r.published.now())
+	}
+	c := p.open
+	before := len(c.Data)
+	c.Data = peer.AppendCommand(c.Data, data)
+	c.Waiters = append(c.Waiters, w)
+	if _, ok := w.(*waiter); ok {
+		c.MayShrink = true
+	}
+	p.window += len(c.Data) - before
+	p.count++
+	if len(c.Data) >= maxChunkBytes {
+		p.full = append(p.full, c)
+		p.open = nil
+	}
+	p.mu.Unlock()
+	r.wakeLoop()
+	return nil
+}
+
+// admitLocked waits until it is the turn of a command of size bytes, and there is room for it.
+func (p *proposals) admitLocked(ctx context.Context, size int) error {
+	fits := func() bool { return p.window == 0 || p.window+size <= node.MaxOriginBytes }
+	switch {
+	case p.refusal != nil || fits() && p.waiting.Len() == 0:
+		return p.refusal
+	case ctx == noWait && fits() && p.overtaken < maxOvertakingBytes:
+		p.overtaken += size + 1 // empty commands take room too
+		return nil
+	case ctx == noWait:
+		return ErrBusy
+	}
+	woken := make(chan struct{}, 1)
+	place := p.waiting.PushBack(woken)
+	defer p.wakeFirstLocked()
+	defer p.waiting.Remove(place)
+	for p.refusal == nil && (p.waiting.Front() != place || !fits()) {
+		if err := ctx.Err(); err != nil {
+			return fmt.Errorf("%w: %w", ErrBusy, err)
+		}
+		p.mu.Unlock()
+		select {
+		case <-woken:
+		case <-ctx.Done():
+		}
+		p.mu.Lock()
+	}
+	p.overtaken = 0
+	return p.refusal
+}
+
+func (p *proposals) wakeFirstLocked() {
+	if first := p.waiting.Front(); first != nil && len(first.Value.(chan struct{})) == 0 {
+		first.Value.(chan struct{}) <- struct{}{}
+	}
+}
+
+// refuse ends the acceptance of commands, also of those that wait for room.
+func (p *proposals) refuse(why error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refusal == nil {
+		p.refusal = why
+	}
+	p.wakeFirstLocked()
+}
+
+// close also refuses barriers.
+func (p *proposals) close() {
+	p.refuse(ErrClosed)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+}
+
+// idle reports whether all commands have been applied.
+func (p *proposals) idle() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.window == 0
+}
+
+func (p *proposals) take() *node.Chunk {
+	if n := len(p.free); n > 0 {
+		c := p.free[n-1]
+		p.free = p.free[:n-1]
+		return c
+	}
+	return &node.Chunk{}
+}
+
+// keepChunk and keepChunks bound what is kept for reuse.
+const (
+	keepChunk  = 64 << 10
+	keepChunks = 16
+)
+
+// acked takes back a chunk whose commands are applied.
+func (p *proposals) acked(c *node.Chunk) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.window -= len(c.Data) + c.Dropped
+	if cap(c.Data) <= keepChunk && len(p.free) < keepChunks {
+		clear(c.Waiters)
+		*c = node.Chunk{Data: c.Data[:0], Waiters: c.Waiters[:0]}
+		p.free = append(p.free, c)
+	}
+	p.wakeFirstLocked()
+}
+
+// pass is a barrier in the order of the commands: after is how many were proposed before it.
+type pass struct {
+	after uint64
+	w     Waiter
+}
+
+// Barrier tells w when everything is applied here that was committed anywhere before the call, and what was proposed
+// here before it; a read of the state machine after that is linearizable, and shows the caller's own commands.
+func (r *Replica) Barrier(w Waiter) {
+	p := &r.proposals
+	p.mu.Lock()
+	closed, full := p.closed, len(p.passes) >= maxEarlyBarriers
+	if !closed && !full {
+		p.passes = append(p.passes, pass{p.count, w})
+	}
+	p.mu.Unlock()
+	switch {
+	case closed:
+		w.Done(nil, ErrClosed)
+	case full:
+		r.call(func() { w.Done(nil, ErrBusy) }, func() { w.Done(nil, ErrClosed) })
+	default:
+		r.wakeLoop()
+	}
+}
+
+// ReadIndex is Barrier without the order: it does not wait for the commands that are under way from here, and w may be
+// told before those who proposed them.
+func (r *Replica) ReadIndex(w Waiter) {
+	r.call(func() { r.readIndex(w) }, func() { w.Done(nil, ErrClosed) })
+}
+
+// readIndex is ReadIndex on the loop goroutine. While the ensemble is being looked for it waits for the node; start
+// hands it over.
+func (r *Replica) readIndex(w Waiter) {
+	err := error(ErrBusy)
+	switch {
+	case r.node != nil:
+		err = r.node.Barrier(w)
+	case len(r.early) < maxEarlyBarriers:
+		r.early = append(r.early, w)
+		return
+	}
+	if err != nil {
+		w.Done(nil, err)
+	}
+}
+
+// ToLeader sends a datagram to the leader's MessageHandler, best effort; data becomes the replica's.
+func (r *Replica) ToLeader(data []byte) {
+	r.call(func() {
+		if r.node != nil { // else there is no leader either
+			r.node.ToLeader(data)
+		}
+	}, nil)
+}
+
+// waiter is a Waiter for a caller who blocks.
+type waiter struct {
+	ch      chan outcome
+	machine *machine
+	state   atomic.Int32 // of its command
+}
+
+// The states of a command. Only a queued one changes to withdrawn.
+const (
+	commandQueued = iota
+	commandSent
+	commandWithdrawn
+)
+
+func newWaiter(r *Replica) *waiter { return &waiter{ch: make(chan outcome, 1), machine: r.machine} }
+
+// Claim implements node.Withdrawable.
+func (w *waiter) Claim() bool { return w.state.CompareAndSwap(commandQueued, commandSent) }
+
+// Unclaim implements node.Withdrawable.
+func (w *waiter) Unclaim() { w.state.CompareAndSwap(commandSent, commandQueued) }
+
+// Withdrawn implements node.Withdrawable.
+func (w *waiter) Withdrawn() bool { return w.state.Load() == commandWithdrawn }
+
+// giveUp is the outcome for a caller who waits no longer.
+func (w *waiter) giveUp(cause error) outcome {
+	if w.state.CompareAndSwap(commandQueued, commandWithdrawn) {
+		return outcome{err: fmt.Errorf("%w: %w", withdrawnError{}, cause)}
+	}
+	select {
+	case o := <-w.ch:
+		return o
+	default:
+		return outcome{err: &unknownError{cause}}
+	}
+}
+
+type outcome struct {
+	result any
+	err    error
+}
+
+// Done holds a success back until the batch has ended: only then are its changes sure to be visible.
+func (w *waiter) Done(result any, err error) {
+	if m := w.machine; err == nil && m.sm.Batcher != nil {
+		m.held = append(m.held, heldOutcome{w.ch, result})
+		return
+	}
+	w.ch <- outcome{result, err}
+}
+
+// afterStop is the outcome when the replica has stopped, perhaps with its state machine still in a call.
+func (w *waiter) afterStop() outcome {
+	select {
+	case o := <-w.ch:
+		return o
+	default:
+		return outcome{err: ErrClosed}
+	}
+}
+
+// Do proposes a command and waits for its result, and for the end of its batch (Batcher).
+func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
+	if err := ctx.Err(); err != nil && len(data) <= MaxCommandBytes {
+		return nil, fmt.Errorf("%w: %w", notProposedError{}, err)
+	}
+	w := newWaiter(r)
+	if err := r.enqueue(ctx, data, w); err != nil {
+		return nil, err
+	}
+	select {
+	case o := <-w.ch:
+		return o.result, o.err
+	case <-ctx.Done():
+		o := w.giveUp(ctx.Err())
+		return o.result, o.err
+	case <-r.ctx.Done():
+		o := w.afterStop()
+		return o.result, o.err
+	}
+}
+
+// notProposedError is ErrBusy for a command whose context had ended before.
+type notProposedError struct{}
+
+func (notProposedError) Error() string        { return "replica: the command was not proposed" }
+func (notProposedError) Is(target error) bool { return target == ErrBusy }
+
+// withdrawnError is ErrBusy for a command that was taken back.
+type withdrawnError struct{}
+
+func (withdrawnError) Error() string {
+	return "replica: the command was withdrawn before it could be sent to a leader, and will not be applied"
+}
+func (withdrawnError) Is(target error) bool { return target == ErrBusy }
+
+// unknownError says that somebody did not wait for the outcome of a command.
+type unknownError struct{ cause error }
+
+func (e *unknownError) Error() string {
+	return "replica: stopped waiting for the result; the command may still be applied: " + e.cause.Error()
+}
+func (e *unknownError) Is(target error) bool { return target == ErrOutcomeUnknown }
+func (e *unknownError) Unwrap() error        { return e.cause }
+
+// Sync waits until everything that was committed anywhere before the call is applied here.
+func (r *Replica) Sync(ctx context.Context) error {
+	f, began := &r.freshness, r.published.now()
+	ticket := f.tickets.Add(1)
+	r.wakeLoop()
+	for s := f.served.Load(); s.ticket < ticket; s = f.served.Load() {
+		select {
+		case <-s.replaced:
+		case <-r.ctx.Done():
+			return ErrClosed
+		case <-ctx.Done():
+			return fmt.Errorf("replica: still waiting for a quorum, or for the state machine to catch up: %w",
+				ctx.Err())
+		}
+	}
+	f.advance(began)
+	r.meters.Sync.Add(r.published.now()-began, 1)
+	return nil
+}
+
+// SyncProposals is Sync that also waits for the commands that were proposed here before it, as Barrier does.
+func (r *Replica) SyncProposals(ctx context.Context) error {
+	w := newWaiter(r)
+	r.Barrier(w)
+	select {
+	case o := <-w.ch:
+		return o.err
+	case <-r.ctx.Done():
+		return w.afterStop().err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// ask runs f on the loop goroutine and returns what it returns. f may still run after ctx has ended: it must not write
+// to what the caller has.
+func ask[T any](ctx context.Context, r *Replica, f func() T) (T, error) {
+	got, closed := make(chan T, 1), make(chan struct{})
+	r.call(func() { got <- f() }, func() { close(closed) })
+	var none T
+	select {
+	case v := <-got:
+		return v, nil
+	case <-closed:
+		return none, ErrClosed
+	case <-r.ctx.Done():
+		return none, ErrClosed
+	case <-ctx.Done():
+		return none, ctx.Err()
+	}
+}

@@ -1,0 +1,48 @@
+package replica
+
+import (
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/filewatch"
+)
+
+// vitalFiles notices when files that the next start needs are deleted. Any goroutine, once there is a node.
+type vitalFiles struct {
+	r            *Replica
+	deleted      filewatch.Deleted
+	gone         atomic.Bool // the log is among them, so writes wait
+	snapshotLost atomic.Bool // only the snapshot is, which the loop has to replace
+}
+
+// check looks for the files, and reports whether an exit would lose the state. Writes wait, unless a new snapshot can
+// repair the loss or the state machine is Durable: its data may be readable only by way of commands, as Ark's is.
+func (v *vitalFiles) check() (endangered bool) {
+	r := v.r
+	identity := filepath.Join(r.cfg.Dir, datadir.IdentityFile)
+	var lost []string
+	// Those that were missing are checked again, because the log may no longer need them.
+	for _, file := range slices.Concat(v.deleted.List(), r.dir.Log.VitalFiles(), []string{identity}) {
+		needed := func() bool { return file == identity || slices.Contains(r.dir.Log.VitalFiles(), file) }
+		lost = append(lost, v.deleted.Check(r.cfg.FS, needed, file)...)
+	}
+	if len(lost) > 0 {
+		r.log.Error(`files have been deleted, so this server's data will not survive a restart; do not stop it `+
+			`before "gopherwood cluster backup" has succeeded`, "files", lost)
+	}
+	missing := slices.DeleteFunc(v.deleted.List(), func(file string) bool { return file == identity })
+	gone := slices.ContainsFunc(missing, func(file string) bool { return filepath.Ext(file) != ".snap" })
+	v.snapshotLost.Store(len(missing) > 0 && !gone)
+	v.gone.Store(gone && r.database == nil)
+	return len(missing) > 0 && r.database == nil
+}
+
+// await pauses the log's writer while the log is gone, and is false when the replica stops.
+func (v *vitalFiles) await() bool {
+	for v.gone.Load() && concurrent.Sleep(v.r.ctx, noSpaceRetry) {
+	}
+	return !v.r.stopping()
+}

@@ -1,0 +1,60 @@
+package replica
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+)
+
+// freshness is the time as of which the local state is known to be complete. Times count from published.base. Any goroutine.
+type freshness struct {
+	asOf  atomic.Int64 // plus one; 0: it never was
+	asked atomic.Int64 // when Staleness was last called, plus one; 0: never
+
+	tickets atomic.Uint64 // calls of Sync, ever
+	served  atomic.Pointer[served]
+}
+
+// served says which calls of Sync may return. They only watch it, so one that gives up leaves nothing behind.
+type served struct {
+	ticket   uint64        // the highest
+	replaced chan struct{} // closed when there is a higher one
+}
+
+// serve releases the calls of Sync up to a ticket. Loop goroutine.
+func (f *freshness) serve(ticket uint64) {
+	if was := f.served.Load(); ticket > was.ticket {
+		f.served.Store(&served{ticket, make(chan struct{})})
+		close(was.replaced)
+	}
+}
+
+func (f *freshness) advance(to time.Duration) {
+	for was := f.asOf.Load(); was <= int64(to) && !f.asOf.CompareAndSwap(was, int64(to)+1); was = f.asOf.Load() {
+	}
+}
+
+func (f *freshness) staleness(now time.Duration) time.Duration {
+	if asOf := f.asOf.Load(); asOf != 0 {
+		return max(0, now-time.Duration(asOf-1))
+	}
+	return math.MaxInt64
+}
+
+// interval is how often the leader is asked. An idle ensemble whose users don't care stays quiet.
+func (f *freshness) interval(cfg *Config, now time.Duration) time.Duration {
+	if asked := f.asked.Load(); asked != 0 && now-time.Duration(asked) < stalenessWatchedFor {
+		return maxHeartbeatTicks * cfg.Tick
+	}
+	return stalenessIdleTicks * cfg.Tick
+}
+
+// Staleness is how far behind this member's state may be: a read that begins after the call sees every command that was
+// acknowledged anywhere longer ago than that.
+func (r *Replica) Staleness() time.Duration {
+	now := r.published.now()
+	if asked := r.freshness.asked.Load(); asked == 0 || now-time.Duration(asked) > time.Second { // rarely: readers share the cache line
+		r.freshness.asked.Store(int64(now) + 1)
+	}
+	return r.freshness.staleness(now)
+}

@@ -1,0 +1,189 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"time"
+
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/platform/member"
+)
+
+// loop steps the node. Everything that happened since the last round is taken at once: batches form by themselves.
+func (r *Replica) loop() {
+	ticker := time.NewTicker(r.cfg.Tick)
+	defer ticker.Stop()
+	defer r.echo.disarm()
+	var work batchOfEvents
+	var chunks []*node.Chunk
+	var passes []pass
+	for r.ctx.Err() == nil {
+		ticked := false
+		select {
+		case <-r.inbox.wake:
+		case <-ticker.C:
+			ticked = true
+		case <-r.ctx.Done():
+			return
+		}
+		r.echo.disarm()
+		runtime.Gosched() // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
+		if ticked {
+			r.readClock()
+			if r.applier != nil {
+				r.applier.tick()
+			}
+			r.node.Tick()
+			r.everyTick()
+		}
+		r.inbox.take(&work)
+		r.readClock() // after take, so that no message seems to have arrived before it was sent
+		for _, m := range work.messages {
+			if body, ok := m.Notice(peer.TopicList); ok {
+				r.lists.receive(m.From, body)
+			}
+			if r.following.Wants(m) && r.node.Leadership().Leader == r.dir.ID.RaftID {
+				r.following.Received(m, r.node.Leadership().Term, r.timing.Now)
+			}
+			r.node.Deliver(m)
+		}
+		for _, rec := range work.persisted {
+			if r.cfg.Observer != nil {
+				r.timing.Persisted(rec)
+			}
+			r.node.Persisted(rec)
+		}
+		r.calls = work.calls
+		for len(r.calls) > 0 {
+			f := r.calls[0]
+			r.calls = r.calls[1:]
+			f.run()
+		}
+		if r.stopsOnFault() {
+			return
+		}
+		chunks, passes = r.takeChunks(chunks, passes)
+		for _, b := range passes { // before the commands that come behind them
+			if err := r.node.BarrierAfter(b.after, b.w); err != nil {
+				b.w.Done(nil, err)
+			}
+		}
+		for _, c := range chunks {
+			r.node.Submit(c)
+		}
+		interval := r.freshness.interval(&r.cfg, r.timing.Now.Sub(r.published.base))
+		r.node.Refresh(interval.Milliseconds(), r.freshness.tickets.Load())
+		r.node.Flush()
+		if r.stopsOnFault() {
+			return
+		}
+		r.writer.kick()
+		if monoMs, ticket, known := r.node.FreshAsOf(); known {
+			r.freshness.advance(duration(monoMs))
+			r.freshness.serve(ticket)
+		}
+		r.echo.arm(&work, r.node.Leadership)
+	}
+}
+
+// stopsOnFault stops the replica if the node has found a fault, and reports whether it has.
+func (r *Replica) stopsOnFault() bool {
+	fault := r.node.Fault()
+	if fault != nil {
+		r.fatal(r.dir.Faulted(fault))
+	}
+	return fault != nil
+}
+
+func (r *Replica) readClock() {
+	r.timing.Now = time.Now()
+	r.node.Now(r.timing.Now.UnixMilli(), r.timing.Now.Sub(r.published.base).Milliseconds())
+}
+
+// takeChunks takes what Propose and Barrier have collected. What it returned last is used again.
+func (r *Replica) takeChunks(chunks []*node.Chunk, passes []pass) ([]*node.Chunk, []pass) {
+	clear(chunks)
+	clear(passes)
+	chunks, passes = chunks[:0], passes[:0]
+	p := &r.proposals
+	p.mu.Lock()
+	first := p.first
+	chunks = append(chunks, p.full...)
+	clear(p.full)
+	p.full = p.full[:0]
+	if p.open != nil {
+		chunks = append(chunks, p.open)
+		p.open = nil
+	}
+	p.passes, passes = passes, p.passes
+	p.mu.Unlock()
+	if r.cfg.Observer != nil && len(chunks) > 0 {
+		r.observeTaken(chunks, first)
+	}
+	return chunks, passes
+}
+
+// observeTaken notes that chunks were taken, the first of whose commands was proposed at first.
+func (r *Replica) observeTaken(chunks []*node.Chunk, first time.Time) {
+	count := 0
+	for _, c := range chunks {
+		if len(c.Waiters) > 0 { // as Submit
+			count += len(c.Waiters)
+			r.timing.Submitted()
+		}
+	}
+	r.cfg.Observer.Taken(count, r.timing.Now.Sub(first))
+}
+
+// everyTick does what is due now and then.
+func (r *Replica) everyTick() {
+	r.tick++
+	if known := r.node.LaterOrigin(); known != 0 {
+		r.startLater(known)
+	}
+	paused := r.writer.noSpace.Load() || r.files.gone.Load()
+	if err := r.diskWatch.tick(&r.cfg, time.Duration(r.node.OutpacedTicks())*r.cfg.Tick, paused); err != nil {
+		r.fatal(err)
+	}
+	if r.applier == nil && len(r.exporter.backups) > 0 {
+		r.exporter.request()
+	}
+	r.calm.Store(r.node.Calm())
+	r.logTime.tick(r.node.TimeAheadMs(), r.log)
+	r.givesWay.Store(r.node.GivesWay())
+	r.watchTerm()
+	r.lineage.Tick()
+	if r.published.age() >= statusPatience {
+		r.publish()
+	}
+	if r.transport == nil {
+		return
+	}
+	if r.dir.ID.Restored && r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 {
+		r.reform()
+	}
+	l := r.node.Leadership()
+	r.fencing.tick()
+	r.linkTests.tick(r)
+	applied, term := r.node.Applied()
+	r.info.Store(&peer.Probe{
+		Established: applied > node.BootstrapIndex, ClusterID: r.dir.ID.ClusterID, RaftID: r.dir.ID.RaftID,
+		Leader: l.Leader, Term: term, Commit: applied, Members: r.founders(),
+	})
+	if r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 {
+		r.askToJoin()
+		r.followPort()
+		r.lists.step()
+	}
+}
+
+// startLater stops a server of whose earlier incarnation a later start is on record: its clock was ahead. The next
+// start goes on from there.
+func (r *Replica) startLater(known member.ID) {
+	r.dir.ID.Origin = known
+	err := r.dir.Save()
+	r.fatal(errors.Join(fmt.Errorf("replica: restart this server: its clock was ahead before it lost its disk, and the offset has only now been determined: %w",
+		&node.OriginError{Known: known}), err))
+}

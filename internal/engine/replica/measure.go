@@ -1,0 +1,47 @@
+package replica
+
+import (
+	"time"
+
+	"gopherwood/internal/engine/meter"
+)
+
+// Metrics returns the member's measurements. It never blocks. Package admin serves them to Prometheus.
+func (r *Replica) Metrics() meter.Metrics {
+	m := &r.meters
+	return meter.Metrics{
+		Elections: m.Elections.Load(), Staleness: r.freshness.staleness(r.published.now()),
+		Command: m.Command.Read(), Sync: m.Sync.Read(), LogWrite: m.LogWrite.Read(), Apply: m.Apply.Read(),
+	}
+}
+
+// Times returns the times of the entry with that index. It may be called on the loop goroutine alone, and is empty
+// without Config.Observer or with AsyncApply. Taken is of the command of this server's whose Waiter is being told, and means nothing
+// elsewhere.
+func (r *Replica) Times(index uint64) meter.Times {
+	if r.cfg.Observer == nil || r.cfg.AsyncApply {
+		return meter.Times{}
+	}
+	return r.timing.Times(index)
+}
+
+// Progress says how far the start of this member has come. It never blocks.
+func (r *Replica) Progress() meter.Progress { return r.progress.Progress() }
+
+// beginReplay begins the phase that ends at an index. Loop goroutine.
+func (r *Replica) beginReplay(to uint64) {
+	index, _ := r.node.Applied()
+	r.progress.Begin(meter.Replaying, int64(index), int64(max(index, to)))
+	r.noteReplayed()
+}
+
+// noteReplayed notes, at the end of a batch, how far the replay is. Loop goroutine.
+func (r *Replica) noteReplayed() {
+	if !r.progress.Replaying() || r.node == nil {
+		return
+	}
+	index := r.node.Finished()
+	if took, complete := r.progress.Advance(index, func() uint64 { return r.node.Status().Commands }); complete {
+		r.log.Info("log replay complete", "index", index, "took", took.Round(time.Millisecond))
+	}
+}

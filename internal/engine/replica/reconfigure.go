@@ -1,0 +1,152 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gopherwood/internal/engine/membership"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
+)
+
+// Reconfigure makes target the ensemble, all of it, and waits until the change is complete: a server that is a member
+// and not named leaves, except for guests, who may stay.
+func (r *Replica) Reconfigure(ctx context.Context, target []Member) error {
+	return r.ChangeMembers(ctx, func([]Member) ([]Member, error) { return target, nil })
+}
+
+// ChangeMembers calls change with the present ensemble, each server once and without guests, and then does what
+// Reconfigure does with what change returns.
+func (r *Replica) ChangeMembers(ctx context.Context, change func(present []Member) ([]Member, error)) error {
+	for until := time.Now().Add(max(changePatienceTicks*r.cfg.Tick, r.cfg.SyncLimit/2)); ; {
+		try, err := ask(ctx, r, func() attempt { return r.attemptChange(change) })
+		switch {
+		case err != nil:
+			return err
+		case try.err == nil:
+			return r.awaitChange(ctx, listOfMembers(try.target))
+		case !try.mayPass || time.Now().After(until):
+			return try.err
+		}
+		if !concurrent.Sleep(ctx, maxHeartbeatTicks*r.cfg.Tick) {
+			return fmt.Errorf("%w (%w)", try.err, ctx.Err())
+		}
+	}
+}
+
+// attempt is one try to begin a change of members.
+type attempt struct {
+	target  []Member
+	err     error
+	mayPass bool // err is likely to go away by itself
+}
+
+// attemptChange runs on the loop goroutine.
+func (r *Replica) attemptChange(change func([]Member) ([]Member, error)) (a attempt) {
+	if r.node == nil || r.node.Held() || !r.node.Leadership().Mine {
+		a.err = r.notLeader()
+	} else if a.target, a.err = change(r.ensemble()); a.err != nil {
+		return a
+	} else {
+		a.err = r.reconfigure(a.target)
+	}
+	_, absent := errors.AsType[*NotSyncedError](a.err)
+	other, refused := errors.AsType[*NotLeaderError](a.err)
+	a.mayPass = absent || refused && other.Leader.ServerID == 0 || errors.Is(a.err, ErrReconfigInProgress)
+	return a
+}
+
+// awaitChange waits until a change of members that has begun is complete.
+func (r *Replica) awaitChange(ctx context.Context, want membership.List) error {
+	poll := time.NewTicker(r.cfg.Tick)
+	defer poll.Stop()
+	for {
+		outcome, err := ask(ctx, r, func() error { return r.changeOutcome(want) })
+		if err != nil || outcome != ErrReconfigInProgress {
+			return cmp.Or(err, outcome)
+		}
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// changeOutcome is ErrReconfigInProgress while the last change is open. A leader that is deposed may lose the change that
+// it has proposed. Loop goroutine.
+func (r *Replica) changeOutcome(want membership.List) error {
+	switch l := r.node.Leadership(); {
+	case !r.node.Changed():
+		return ErrReconfigInProgress
+	case l.Mine && l.Term == r.shapedIn, want.SameRoles(r.lists.members):
+		return nil
+	case !r.node.Current():
+		return ErrReconfigInProgress
+	}
+	return r.notLeader()
+}
+
+// BeginReconfigure is the first half of Reconfigure: it does not wait for the change. done is called once, with nil if
+// the change is proposed, and with the error otherwise; on the loop goroutine, or on another one if the replica is
+// closed. A MembersObserver learns when the change is made.
+func (r *Replica) BeginReconfigure(target []Member, done func(error)) {
+	r.call(func() {
+		if r.node == nil || r.node.Held() {
+			done(r.notLeader())
+			return
+		}
+		done(r.reconfigure(target))
+	}, func() { done(ErrClosed) })
+}
+
+// reconfigure is node's on the loop goroutine. Once somebody has said who the members are, a restored server no longer
+// does so by itself (reform).
+func (r *Replica) reconfigure(target []Member) error {
+	err := r.proposeMembers(slices.Clone(target))
+	if err == nil {
+		r.shapedIn = r.node.Leadership().Term
+	}
+	return r.explained(err)
+}
+
+// proposeMembers is node.Reconfigure, but makes no voter of a server that the leader cannot connect to.
+func (r *Replica) proposeMembers(target []peer.Member) error {
+	for _, m := range target {
+		votes := func(o peer.Member) bool { return o.ServerID == m.ServerID && !o.Learner }
+		promoted := !m.Observer && r.node.Leadership().Mine && !slices.ContainsFunc(r.node.State().Members(), votes)
+		if promoted && r.transport != nil && r.transport.ConnectsOnlyOutwards(m.ServerID) {
+			return unreachableError(m.ServerID)
+		}
+	}
+	return r.node.Reconfigure(target)
+}
+
+// unreachableError is the NotSyncedError of a server that can only connect outwards.
+type unreachableError uint16
+
+func (e unreachableError) Error() string {
+	return fmt.Sprintf("replica: server %d cannot vote, because the leader cannot connect to its peer port; "+
+		"open that port, or keep it as an observer", member.Number(uint16(e)))
+}
+
+func (e unreachableError) Unwrap() error { return &NotSyncedError{Servers: []uint16{uint16(e)}} }
+
+// ensemble is every server that is not a guest, once: as a voter if one of its incarnations is. Loop goroutine.
+func (r *Replica) ensemble() []Member {
+	var all []Member
+	for _, voters := range []bool{true, false} {
+		for _, m := range r.node.State().Members() {
+			known := slices.ContainsFunc(all, func(k Member) bool { return k.ServerID == m.ServerID })
+			if m.Learner != voters && !known && (voters || m.Observer) {
+				all = append(all, m)
+			}
+		}
+	}
+	return all
+}

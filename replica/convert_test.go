@@ -1,0 +1,113 @@
+package replica
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"testing"
+
+	"gopherwood/internal/engine/fsm"
+	"gopherwood/internal/engine/meter"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/offline"
+	engine "gopherwood/internal/engine/replica"
+)
+
+// filled returns a T in which every exported field, at any depth, has a value of its own. Interfaces stay nil.
+func filled[T any]() (v T) {
+	fill(reflect.ValueOf(&v).Elem(), new(int))
+	return v
+}
+
+func fill(v reflect.Value, count *int) {
+	*count++
+	switch v.Kind() {
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.String:
+		v.SetString(fmt.Sprint(*count))
+	case reflect.Map:
+		v.Set(reflect.MakeMap(v.Type()))
+	case reflect.Func:
+		v.Set(reflect.MakeFunc(v.Type(), nil))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		fill(v.Index(0), count)
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			if field.IsExported() {
+				fill(value, count)
+			}
+		}
+	case reflect.Interface:
+	default:
+		v.Set(reflect.ValueOf(*count).Convert(v.Type()))
+	}
+}
+
+func TestResultsKeepEveryField(t *testing.T) {
+	status, log := filled[engine.Status](), filled[offline.Log]()
+	publicLog, _ := logOf(log, nil)
+	for _, pair := range [][2]any{{status, statusOf(status)}, {log, publicLog}} {
+		internal, _ := json.Marshal(pair[0])
+		public, err := json.Marshal(pair[1])
+		if err != nil || !bytes.Equal(internal, public) {
+			t.Errorf("the runtime's\n%s\nbecomes\n%s (%v)", internal, public, err)
+		}
+	}
+}
+
+func TestSettingsKeepEveryField(t *testing.T) {
+	config, restore := filled[Config](), filled[RestoreConfig]()
+	for _, pair := range [][2]any{{config, config.internal()}, {restore, restore.internal()}} {
+		for field, public := range reflect.ValueOf(pair[0]).Fields() {
+			name := field.Name
+			if name == "TLS" {
+				name = "TLSFiles"
+			}
+			internal := reflect.ValueOf(pair[1]).FieldByName(name)
+			if public.IsZero() != internal.IsZero() || public.Kind() != reflect.Func && fmt.Sprint(public) != fmt.Sprint(internal) {
+				t.Errorf("%T.%s: %v becomes %v", pair[0], field.Name, public, internal)
+			}
+		}
+	}
+}
+
+// The constants are spelled out, so that go doc shows their values.
+func TestConstantsAreTheRuntimes(t *testing.T) {
+	public := []int64{MaxCommandBytes, MaxLogEntries, MaxPriority, MaxTermFloor, int64(Loading), int64(Running)}
+	internal := []int64{
+		engine.MaxCommandBytes, offline.MaxLogEntries, node.MaxPriority, offline.MaxTermFloor,
+		int64(meter.Loading), int64(meter.Running),
+	}
+	if !reflect.DeepEqual(public, internal) {
+		t.Errorf("%v, but the runtime has %v", public, internal)
+	}
+}
+
+func TestErrorsHavePublicTypes(t *testing.T) {
+	cause := errors.New("the cause")
+	checkExported(t, &fsm.Error{Method: "View", Err: cause}, &MachineError{Method: "View", Err: cause})
+	checkExported(t, &engine.NotLeaderError{Leader: engine.Member{ServerID: 2}}, &NotLeaderError{Member{ServerID: 2}})
+	checkExported(t, &engine.NotSyncedError{Servers: []uint16{3}}, &NotSyncedError{[]uint16{3}})
+	if err := exported(ErrClosed); err != ErrClosed {
+		t.Errorf("ErrClosed becomes %#v", err)
+	}
+}
+
+func checkExported[E error](t *testing.T, internal error, want E) {
+	t.Helper()
+	if got := exported(internal); !reflect.DeepEqual(got, want) || got.Error() != internal.Error() {
+		t.Errorf("%v becomes %#v", internal, got)
+	}
+	wrapped := fmt.Errorf("%w (%w)", internal, ErrBusy)
+	err := exported(wrapped)
+	got, _ := errors.AsType[E](err)
+	if !reflect.DeepEqual(got, want) || !errors.Is(err, ErrBusy) || err.Error() != wrapped.Error() {
+		t.Errorf("%v becomes %#v", wrapped, err)
+	}
+}
