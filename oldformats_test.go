@@ -21,13 +21,13 @@ var oldLevels = []struct {
 		[]string{"ark", "internal/ark"},
 		`\b[lL]evel(Initial|Integrity|Elastic|POSIX|Buffered|Batched|Database|SmallFiles|Sharing|Recovery)\b|` +
 			`[lL]evel(\(\))? ?([<>]=?|[!=]=|:) ?\d\b`,
-		[]string{"internal/ark/metadata/masters/oldlog.go", "internal/ark/metadata/masters/convert.go"},
+		[]string{"internal/ark/metadata/state/oldlog.go", "internal/ark/metadata/state/convert.go"},
 	},
 	{ // comparisons with the level of 0.5.0
 		[]string{"ark", "internal/ark"},
 		`[<>]=? (int\()?(topology\.)?MinLevel\b`,
 		[]string{
-			"internal/ark/metadata/masters/oldlog.go", "internal/ark/metadata/masters/upgrade.go", "internal/ark/metadata/masters/admission.go",
+			"internal/ark/metadata/state/oldlog.go", "internal/ark/metadata/leader/upgrade.go", "internal/ark/metadata/masters/admission.go",
 			"internal/ark/storage/reconcile.go", "internal/ark/client/usable.go", "internal/ark/admin/findings.go",
 		},
 	},

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/platform/testenv"
 	"gopherwood/internal/platform/vfs"
@@ -69,14 +69,14 @@ func (m *memoryCluster) lack(disk *tightDisk, bytes int64, delay time.Duration) 
 	stats := m.Servers[0].Storage()
 	stored := func() int64 { return stats.Stats().Disks[0].Stored.Bytes }
 	before := stored()
-	disk.data.Store(uint64(masters.ReserveBytes - bytes))
+	disk.data.Store(uint64(leader.ReserveBytes - bytes))
 	done := make(chan struct{})
 	m.Cleanup(func() { <-done })
 	go func() {
 		defer close(done)
 		for history := make([]int64, delay/time.Second); m.ctx.Err() == nil; time.Sleep(time.Second) {
 			history = append(history, before-stored())
-			disk.data.Store(uint64(masters.ReserveBytes - bytes + history[0]))
+			disk.data.Store(uint64(leader.ReserveBytes - bytes + history[0]))
 			history = history[1:]
 		}
 	}()
@@ -128,7 +128,7 @@ func TestMistakeOnANearlyFullDiskIsUndone(t *testing.T) {
 func TestTrashStopsGivingWayWithoutEffect(t *testing.T) {
 	testenv.Long(t)
 	withTrashedFiles(t, func(m *memoryCluster, c *ark.Client, disk *tightDisk) {
-		disk.data.Store(masters.ReserveBytes - mib)
+		disk.data.Store(leader.ReserveBytes - mib)
 		time.Sleep(time.Second)
 		var written int
 		for written < 100 && c.WriteFile(m.ctx, fmt.Sprint("/new", written), make([]byte, 64<<10)) == nil {
@@ -147,7 +147,7 @@ func TestTrashStaysUnlessItHelps(t *testing.T) {
 		m.must(c.WriteFile(m.ctx, "/linked", make([]byte, 4*largeFile)))
 		m.must(c.Link(m.ctx, "/linked", "/link"))
 		m.must(c.Remove(m.ctx, "/link"))
-		disk.metadata.Store(masters.MetadataReserveBytes - 64<<10)
+		disk.metadata.Store(leader.MetadataReserveBytes - 64<<10)
 		time.Sleep(3 * time.Second)
 		m.fails(c.Mkdir(m.ctx, "/new", 0o755), ark.ErrNoSpace)
 		disk.metadata.Store(0)
@@ -170,8 +170,8 @@ func TestRemovingFilesFreesTheMetadataDisk(t *testing.T) {
 			m.must(c.MkdirAll(m.ctx, name, fs.ModePerm))
 			m.must(c.Setxattr(m.ctx, name, "user.a", value, 0))
 		}
-		disk.metadata.Store(masters.MetadataReserveBytes)
-		size := m.Servers[0].Master().MetadataBytes
+		disk.metadata.Store(leader.MetadataReserveBytes)
+		size := m.Servers[0].Master().State().DatabaseBytes
 		time.Sleep(5 * time.Second)
 		before := size()
 		m.must(c.RemoveAll(m.ctx, "/many"))
@@ -196,7 +196,7 @@ func TestTrashGivesUpExtendedAttributes(t *testing.T) {
 				m.must(c.Setxattr(m.ctx, name, "user.a", value, 0))
 			}
 			m.must(c.RemoveAll(m.ctx, "/many"))
-			disk.metadata.Store(masters.MetadataReserveBytes - 64<<10)
+			disk.metadata.Store(leader.MetadataReserveBytes - 64<<10)
 			time.Sleep(10 * time.Second)
 			defer time.AfterFunc(10*time.Second, func() { disk.metadata.Store(0) }).Stop()
 			m.must(c.Mkdir(m.ctx, "/new", 0o755))

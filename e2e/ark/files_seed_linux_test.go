@@ -10,8 +10,8 @@ import (
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/ark/common/topology"
-	metadata "gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/metadata/namespace"
+	metadata "gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
 )

@@ -39,4 +39,4 @@ sim-ark-scale: ## measure Ark's metadata leader with SERVERS ('18 180') simulate
 	go test -pgo=off -count=1 -timeout 0 -v -run TestMeasure ./internal/sim/arkscale -arkscale.servers '$(or $(SERVERS),18 180)' -arkscale.profiles '$(abspath $(PROFILES))'
 
 sim-ark-sizing: ## compute bootstrap, balance, healing and fsck for SERVERS ('6 12 180') simulated servers of Ark with 16 disks each
-	go test -pgo=off -count=1 -timeout 0 -v -run TestSizing ./internal/ark/metadata/masters -sizing.servers '$(or $(SERVERS),6 12 180)'
+	go test -pgo=off -count=1 -timeout 0 -v -run TestSizing ./internal/ark/metadata/leader -sizing.servers '$(or $(SERVERS),6 12 180)'

@@ -24,7 +24,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/platform/certs"
 	public "gopherwood/replica"
@@ -197,7 +197,7 @@ func (h *Handler) examineForPage(ctx context.Context) Health {
 // leaderResponds reports whether this server's heartbeats are being answered.
 func (h *Handler) leaderResponds() bool {
 	disks := h.s.Storage()
-	return disks != nil && disks.Stats().HeartbeatAge <= masters.SilentAfter
+	return disks != nil && disks.Stats().HeartbeatAge <= leader.SilentAfter
 }
 
 // noStatus explains why the leader has not reported the status.

@@ -1,18 +1,17 @@
 package admin
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/replica/admin"
 )
 
 func TestDoctorNamesArksRemedies(t *testing.T) {
 	for _, dir := range []string{"", "/srv/ark/master/old"} {
-		s := &admin.Status{Machine: fmt.Sprintf("%T", (*masters.State)(nil))}
+		s := &admin.Status{Machine: state.MachineName}
 		s.LeftBehind = []admin.LeftBehind{{Server: 3, Dir: dir, Amount: "3 newer writes", Unexpected: true}}
 		in := doctor.Input{Members: []doctor.Member{{Status: s}}, Services: []doctor.Service{DoctorService()}, Only: "lineage"}
 		r := doctor.Examine(t.Context(), in)

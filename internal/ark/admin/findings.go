@@ -12,7 +12,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/platform/certs"
 )
 
@@ -86,7 +86,7 @@ func Examine(s *ark.Status) []Finding {
 }
 
 // Down reports whether a server's heartbeats have stopped.
-func Down(agoMs int64) bool { return agoMs < 0 || agoMs > masters.SilentAfter.Milliseconds() }
+func Down(agoMs int64) bool { return agoMs < 0 || agoMs > leader.SilentAfter.Milliseconds() }
 
 // Retired reports whether a disk has been emptied on request, so that nothing depends on it.
 func Retired(d ark.DiskStatus) bool { return d.Mode == Drained || d.Mode == Removed }

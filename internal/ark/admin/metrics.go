@@ -14,7 +14,6 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
@@ -57,7 +56,10 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		e.cluster(cluster)
 		e.movement(cluster)
 		e.findings(Examine(ark.StatusOf(cluster)))
-		for _, q := range masters.Quotas(c.s.Master()) {
+		v := c.s.Master().State().Read()
+		quotas := v.Quotas(0)
+		v.Release()
+		for _, q := range quotas {
 			e.quota(q)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/engine/replica"
@@ -121,7 +121,7 @@ func readiness(f topology.Cluster, id uint16, stats storage.Stats) error {
 	switch {
 	case working == 0 && retired < len(stats.Disks):
 		return errors.New("no healthy disk")
-	case stats.HeartbeatAge > masters.SilentAfter:
+	case stats.HeartbeatAge > leader.SilentAfter:
 		return errors.New("no metadata leader responds")
 	case stats.Unready != "":
 		return errors.New(stats.Unready)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
@@ -34,7 +35,7 @@ func (s *arkIntegrityFlags) define(f *pflag.FlagSet) {
 		return err
 	}), "scrub-rate", fmt.Sprintf("background scrub rate per disk and second; a number without a unit is in MiB, and 0 "+
 		"disables it (default: %dMiB, or enough for a weekly pass)", storage.DefaultScrubRate>>20))
-	cliutil.DurationVar(f, &s.quarantine, "quarantine", masters.DefaultQuarantine,
+	cliutil.DurationVar(f, &s.quarantine, "quarantine", leader.DefaultQuarantine,
 		"how long orphaned chunks, and chunks that a resync displaced, are kept")
 }
 

@@ -7,7 +7,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 )
 
-// roles has the lowest role for every wire.Kind. Commands also need the role of their operation; see package masters.
+// roles has the lowest role for every wire.Kind. Commands also need the role of their operation; see package state.
 var roles = map[wire.Kind]wire.Role{
 	wire.KindQuery:   wire.RoleReader,
 	wire.KindLookups: wire.RoleReader,

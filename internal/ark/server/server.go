@@ -54,7 +54,7 @@ type Config struct {
 	ClusterName string        // replica.Config.Name of the metadata servers
 	MinCopies   int           // up-to-date replicas that a write needs; see masters.Config
 	ScrubRate   int64         // see storage.Config
-	Quarantine  time.Duration // how long orphaned and displaced chunks are kept; default: masters.DefaultQuarantine
+	Quarantine  time.Duration // how long orphaned and displaced chunks are kept; default: leader.DefaultQuarantine
 	CacheBytes  int64         // for the namespace and the chunk tables together; default: see cacheBytes
 	MemoryLimit int64         // of the process, in bytes; 0: none
 
@@ -180,7 +180,7 @@ func (s *Server) start(isMaster bool) (err error) {
 		if s.master, err = s.startMaster(dialer); err != nil {
 			return err
 		}
-		s.access.Note(masters.Cluster(s.master)) // it knows even without a quorum
+		s.access.Note(s.master.State().Cluster()) // it knows even without a quorum
 	}
 	var all []string
 	for _, id := range slices.Sorted(maps.Keys(s.cfg.Masters)) {
@@ -208,13 +208,13 @@ func (s *Server) Join(ctx context.Context) error {
 	var complaints func() []detector.Complaint
 	var awaitMember func(context.Context) error
 	if s.master != nil {
-		masterDir, metadataBytes, awaitMember = s.masterDir(), s.master.MetadataBytes, s.master.Replica().Sync
-		complaints = func() []detector.Complaint { return masters.Complaints(s.master) }
+		masterDir, metadataBytes, awaitMember = s.masterDir(), s.master.State().DatabaseBytes, s.master.Replica().Sync
+		complaints = func() []detector.Complaint { return s.master.Complaints() }
 		go func() { // the disks may be waiting for this metadata server, so give up if it stops
 			select {
 			case <-s.master.Replica().Done():
 				cancel()
-			case <-s.master.DatabaseFailed():
+			case <-s.master.State().DatabaseFailed():
 				cancel()
 			case <-ctx.Done():
 			}

@@ -11,7 +11,8 @@ import (
 
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
+	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/ark/storage/backup"
 )
 
@@ -40,7 +41,7 @@ type backupPiece struct {
 type backups struct {
 	s      *Server
 	target atomic.Pointer[disk] // of the current transfer
-	clock  masters.Clock
+	clock  state.Clock
 }
 
 // newest returns the newest backup on the disks that work.
@@ -146,7 +147,7 @@ func (b *backupDisk) receive(p *backupPiece) error {
 	switch {
 	case p.Offset+int64(len(data)) > b.limit():
 		return fmt.Errorf("a backup would take over a tenth of the disk in %s", b.d.dir)
-	case b.d.free.Load() < masters.ReserveBytes/2+uint64(len(data)):
+	case b.d.free.Load() < leader.ReserveBytes/2+uint64(len(data)):
 		return fmt.Errorf("the disk in %s is full", b.d.dir)
 	}
 	return b.writer.Append(data)

@@ -18,7 +18,7 @@ import (
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
@@ -242,7 +242,7 @@ func (d *disk) measure() {
 		}
 		d.noteFree(n, err)
 		d.releasing.Store(releasing)
-		if releasing > 0 && d.free.Load() < masters.ReserveBytes { // writes may be waiting for that space
+		if releasing > 0 && d.free.Load() < leader.ReserveBytes { // writes may be waiting for that space
 			d.ReleaseNow()
 		}
 	}
@@ -276,7 +276,7 @@ func (d *disk) state() wire.DiskState {
 	r := wire.DiskState{Disk: d.number, Mark: sum.Mark, Quarantined: sum.Quarantined.Bytes, Capacity: d.capacity.Load(), Stored: sum.Stored.Bytes, Used: sum.Stored.Space}
 	if free := d.free.Load(); free != unknownSpace {
 		r.Free = d.s.metadata.leftOn(r.Capacity, free)
-		r.Full = r.Free < masters.ReserveBytes
+		r.Full = r.Free < leader.ReserveBytes
 		r.Releasing = d.releasing.Load() + d.backups.spare.Load()
 	}
 	if w := d.warning.Load(); w != nil {

@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/storage/heartbeat"
 )
 
@@ -29,7 +29,7 @@ func (h *heartbeater) init(s *Server) {
 	h.Loop = heartbeat.NewLoop(heartbeat.Config{
 		Router: s.cfg.Router, Now: s.now, Collect: h.collect,
 		Introduce: func(p *wire.Heartbeat) { p.Access = s.cfg.Access.report() },
-		Lease:     time.Duration(times.Lease) * time.Millisecond, MaxLease: masters.MaxLease,
+		Lease:     time.Duration(times.Lease) * time.Millisecond, MaxLease: leader.MaxLease,
 	})
 }
 

@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/storage/heartbeat"
 )
 
 // times are the targets' timeouts.
-var times = chain.Times{Lease: masters.Times.Evict / 2, Resend: 500, SuccessorTimeout: 3000, Retention: 2 * 60_000}
+var times = chain.Times{Lease: leader.Times.Evict / 2, Resend: 500, SuccessorTimeout: 3000, Retention: 2 * 60_000}
 
 // DefaultScrubRate is how many bytes per second the scrub reads from each disk, unless that is too slow for its size.
 const DefaultScrubRate = 16 << 20
@@ -86,8 +86,8 @@ const (
 	checksAtOnce = 2                      // such pages in progress on one disk
 	expireEvery  = time.Hour              // between checks for expired quarantined chunks
 
-	backupShare      = 10                       // backups of the metadata take up to this fraction of a disk
-	roomyBytes       = 2 * masters.ReserveBytes // with less free space, a disk keeps only the required ones
+	backupShare      = 10                      // backups of the metadata take up to this fraction of a disk
+	roomyBytes       = 2 * leader.ReserveBytes // with less free space, a disk keeps only the required ones
 	backupCheckEvery = time.Second
 	backupListEvery  = 30 * time.Second
 	backupAbandoned  = time.Minute // without a further piece, after which an incomplete one is deleted

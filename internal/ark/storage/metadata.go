@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 )
 
 // metadataSpace watches the file system that holds this server's metadata. The zero value suits a server without any.
@@ -18,7 +18,7 @@ type metadataSpace struct {
 func (m *metadataSpace) watch(s *Server) {
 	fsys := s.cfg.FS(filepath.Dir(s.cfg.MasterDir))
 	for s.sleep(heartbeatInterval) {
-		reserve := masters.MetadataCopies * s.cfg.MetadataBytes()
+		reserve := leader.MetadataCopies * s.cfg.MetadataBytes()
 		capacity, _ := fsys.Capacity(s.cfg.MasterDir) // 0 is unknown
 		free, err := fsys.Free(s.cfg.MasterDir)
 		m.capacity.Store(capacity)
@@ -26,8 +26,8 @@ func (m *metadataSpace) watch(s *Server) {
 		if err != nil {
 			free = unknownSpace
 		}
-		m.missing.Store(max(free, masters.MetadataReserveBytes+reserve) - free)
-		need := masters.InlineReserveBytes + 2*reserve
+		m.missing.Store(max(free, leader.MetadataReserveBytes+reserve) - free)
+		need := leader.InlineReserveBytes + 2*reserve
 		if m.tight.Load() { // so that a compaction does not flip it
 			need += need / 8
 		}

@@ -3,12 +3,12 @@ package storage
 import (
 	"time"
 
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/state"
 )
 
 // expire deletes the chunks whose quarantine has ended. Those that are certainly garbage go sooner; see package fsck.
 func (d *disk) expire() {
-	var clock masters.Clock
+	var clock state.Clock
 	clock.Set(time.Now().Round(0))
 	for d.s.sleep(min(max(d.s.cfg.Quarantine/4, time.Second), expireEvery)) && d.Err() == nil {
 		clock.Set(time.Now().Round(0))
@@ -16,7 +16,7 @@ func (d *disk) expire() {
 	}
 }
 
-func (d *disk) expireBy(clock *masters.Clock) {
+func (d *disk) expireBy(clock *state.Clock) {
 	deleted := 0
 	for _, t := range d.targets() {
 		q := d.Quarantine(t.id)

@@ -6,7 +6,7 @@ import (
 
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/state"
 )
 
 func TestWrongClockEndsNoQuarantine(t *testing.T) {
@@ -18,9 +18,9 @@ func TestWrongClockEndsNoQuarantine(t *testing.T) {
 	q, now := d.Quarantine(id), time.Now().Round(0)
 	stamp := now.AddDate(-1, 0, 0)
 	q.Add(chunk, stamp)
-	var jumped, wrongAtStart masters.Clock
+	var jumped, wrongAtStart state.Clock
 	jumped.Set(stamp)
-	for _, clock := range []*masters.Clock{&jumped, &wrongAtStart} {
+	for _, clock := range []*state.Clock{&jumped, &wrongAtStart} {
 		clock.Set(now)
 		if d.expireBy(clock); len(q.List("", "", 1)) != 1 {
 			t.Fatal("the chunk was deleted")

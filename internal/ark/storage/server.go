@@ -20,7 +20,7 @@ import (
 	"gopherwood/internal/ark/common/routing"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/common/workerpool"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/filewatch"
@@ -60,7 +60,7 @@ type Config struct {
 
 	MemoryLimit int64         // of the process, in bytes; 0: none
 	ScrubRate   int64         // bytes per second that the scrub reads from each disk; 0: see scrubPace, negative: none
-	Quarantine  time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
+	Quarantine  time.Duration // how long chunks are kept that a resync has displaced; 0: leader.DefaultQuarantine
 }
 
 // budget returns so many bytes, but at most a fraction of the memory limit that still holds a chunk.
@@ -102,7 +102,7 @@ func newServer(cfg Config) *Server {
 		cfg.FS = func(string) vfs.FS { return vfs.OS() }
 	}
 	cfg.Access = cmp.Or(cfg.Access, &AccessKeeper{})
-	cfg.Quarantine = cmp.Or(cfg.Quarantine, masters.DefaultQuarantine)
+	cfg.Quarantine = cmp.Or(cfg.Quarantine, leader.DefaultQuarantine)
 	s := &Server{
 		cfg: cfg, clock: leaseclock.New(), pool: workerpool.New(),
 		writeBudget: semaphore.NewWeighted(cfg.budget(writeBytes, writeShare)),

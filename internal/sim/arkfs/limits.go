@@ -3,7 +3,7 @@ package arkfs
 import (
 	"time"
 
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 )
 
 // The size of a run.
@@ -96,7 +96,7 @@ const (
 	// lastHeartbeat is how long before its crash a server may have been heard last.
 	lastHeartbeat = 200 * time.Millisecond
 	// evictedWithin is how long after a fault a server may be evicted for it.
-	evictedWithin = 2*masters.MaxLease + reportWithin
+	evictedWithin = 2*leader.MaxLease + reportWithin
 	// progressWithin bounds a write while a server is half broken, and namedWithin the time until the status says so.
 	progressWithin, namedWithin = 10 * time.Second, 20 * time.Second
 	// calmTime is how long the failure detector needs to take complaints about a server that has returned.
@@ -143,7 +143,7 @@ const (
 	// sharedKeepRemoved is keepRemoved as in production, where it leaves readers the time to pin their files.
 	sharedKeepRemoved = 30 * time.Second
 	// expiryWithin is how long a session may outlive its client, as each new leader starts its timeout again.
-	expiryWithin = 4 * masters.SessionTimeout
+	expiryWithin = 4 * leader.SessionTimeout
 	// workloadsWithin bounds them all.
 	workloadsWithin = 2 * expiryWithin
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -129,7 +129,7 @@ func (s *scene) succeedHolder(path string, by ending) []byte {
 	}
 
 	s.did(ours.Lock(s.ctx, s.drawLock(flock, 0)), "lock %s after its holder", path)
-	if waited := time.Since(lost); by == expiry && waited < masters.SessionTimeout/2 {
+	if waited := time.Since(lost); by == expiry && waited < leader.SessionTimeout/2 {
 		s.Fatalf("the lock on %s was released %v after its holder was lost", path, waited)
 	}
 	history := versions{all: [][]byte{acked, overwritten(acked, late, 0)}}

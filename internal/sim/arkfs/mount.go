@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/database"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
 )
@@ -79,10 +79,10 @@ func (m *mount) count(event string) { m.world.CountSilently(m.disk.databaseKind(
 // Free implements vfs.FS.
 func (m *mount) Free(dir string) (uint64, error) {
 	if m.disk.full.Load() {
-		return masters.ReserveBytes / 2, nil
+		return leader.ReserveBytes / 2, nil
 	}
 	if room, s := m.disk.room.Load(), m.process.server.Load(); room > 0 && s != nil && s.Storage() != nil {
-		return uint64(masters.ReserveBytes + room - storedOn(s, m.disk)), nil
+		return uint64(leader.ReserveBytes + room - storedOn(s, m.disk)), nil
 	}
 	return m.FS.Free(dir)
 }

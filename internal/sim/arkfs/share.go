@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -94,7 +94,7 @@ func (op *operator) shareFiles(workloads []workload) {
 	op.faults.suspend()
 	op.recover()
 	if !op.noFaults && op.OneIn(3) {
-		runUntil(masters.SessionTimeout + bubble.UpTo(op.Rand, busyTime))
+		runUntil(leader.SessionTimeout + bubble.UpTo(op.Rand, busyTime))
 		op.Count("timing: when sessions expire")
 		op.disturb()
 	}

@@ -9,7 +9,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -68,7 +68,7 @@ func stopCluster(op *operator, at *stage) {
 	op.Wait(bubble.UpTo(op.Rand, maxThinkTime))
 	op.Count("fault: stopped cluster")
 	op.crash(op.hosts...)
-	op.Wait(masters.SessionTimeout + bubble.UpTo(op.Rand, maxStoppedTime))
+	op.Wait(leader.SessionTimeout + bubble.UpTo(op.Rand, maxStoppedTime))
 	op.stagger(shuffled(op.Rand, op.hosts)...)
 }
 
@@ -80,7 +80,7 @@ func freezeCluster(op *operator, at *stage) {
 	for _, h := range op.hosts {
 		op.Net.PowerOff(h.id)
 	}
-	op.Wait(masters.SessionTimeout + bubble.UpTo(op.Rand, maxFrozenTime))
+	op.Wait(leader.SessionTimeout + bubble.UpTo(op.Rand, maxFrozenTime))
 	op.watcher.disturb(op.hosts...)
 	for _, h := range op.hosts {
 		op.Net.PowerOn(h.id)

@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/ark/common/routing"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/storage/heartbeat"
 	"gopherwood/internal/sim/bubble"
 )
@@ -39,7 +39,7 @@ func newStorageServer(c *cluster, id uint16, disks *replicas) *storageServer {
 	began, process := time.Now(), rand.Uint64()
 	s.loop = heartbeat.NewLoop(heartbeat.Config{
 		Router: s.router, Now: func() int64 { return time.Since(began).Milliseconds() }, Lease: lease,
-		MaxLease: masters.MaxLease,
+		MaxLease: leader.MaxLease,
 		Collect:  func() (*wire.Heartbeat, [][]topology.Report, heartbeat.Handler) { return s.collect(process) },
 	})
 	return s

@@ -1,17 +1,31 @@
 package masters
 
 import (
+	"context"
 	"sync/atomic"
 
 	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
 )
 
-// members caches the IDs of the metadata servers, so that readers don't wait for the replica.
+// members caches what the replica knows of the metadata servers, so that readers don't wait for it.
 type members struct {
-	ids  atomic.Pointer[[]uint16]
-	slow atomic.Pointer[[]detector.Complaint]
+	r     *replica.Replica
+	known atomic.Pointer[state.Ensemble]
+	ids   atomic.Pointer[[]uint16]
+	slow  atomic.Pointer[[]detector.Complaint]
+}
+
+// ensemble returns nil until the ensemble has bootstrapped.
+func (m *members) ensemble() *state.Ensemble {
+	if m.known.Load() == nil {
+		if s := m.r.Status(); s.Ensemble != 0 {
+			m.known.Store(&state.Ensemble{ID: s.Ensemble, Rebuilt: s.Rebuilt})
+		}
+	}
+	return m.known.Load()
 }
 
 func (m *members) get() []uint16 {
@@ -21,38 +35,28 @@ func (m *members) get() []uint16 {
 	return nil
 }
 
-func (m *members) update(all []replica.MemberStatus) {
-	var ids []uint16
-	for _, one := range all {
-		if !one.Learner {
+func (m *members) poll(ctx context.Context) {
+	for pause := retryPause; concurrent.Sleep(ctx, pause); pause = min(2*pause, membersEvery) {
+		var ids []uint16
+		trips := make(map[uint16]int64)
+		for _, one := range m.r.Status().Members {
+			if one.Learner {
+				continue
+			}
 			ids = append(ids, one.ServerID)
+			if one.Measured && one.ServerID != m.r.ServerID() {
+				trips[one.ServerID] = one.RoundTrip.Milliseconds()
+			}
 		}
-	}
-	if len(ids) > 0 {
-		m.ids.Store(&ids)
-	}
-}
-
-func (m *Master) pollMembers() {
-	for pause := maintainEvery; concurrent.Sleep(m.ctx, pause); pause = min(2*pause, membersEvery) {
-		all := m.r.Status().Members
-		m.members.update(all)
-		m.members.slow.Store(new(slowMembers(all, m.r.ServerID())))
-	}
-}
-
-func slowMembers(all []replica.MemberStatus, self uint16) []detector.Complaint {
-	trips := make(map[uint16]int64)
-	for _, one := range all {
-		if one.Measured && !one.Learner && one.ServerID != self {
-			trips[one.ServerID] = one.RoundTrip.Milliseconds()
+		if len(ids) > 0 {
+			m.ids.Store(&ids)
 		}
+		m.slow.Store(new(detector.SlowRoundTrips(detector.SlowRaft, trips)))
 	}
-	return detector.SlowRoundTrips(detector.SlowRaft, trips)
 }
 
 // Complaints returns what this server has observed of the other metadata servers.
-func Complaints(m *Master) []detector.Complaint {
+func (m *Master) Complaints() []detector.Complaint {
 	if slow := m.members.slow.Load(); slow != nil {
 		return *slow
 	}

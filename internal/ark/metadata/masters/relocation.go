@@ -1,11 +1,16 @@
 package masters
 
 import (
+	"context"
+	"errors"
 	"math"
 	"slices"
 
+	"gopherwood/internal/ark/common/routing"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/leader"
+	"gopherwood/internal/ark/metadata/state"
 )
 
 // The metadata holds the addresses of all servers, so a copy of it leads to the original's: its clients would write to
@@ -22,11 +27,15 @@ var errRelocated = wire.Refused(wire.NotReady,
 	"this metadata server has a new address, and is waiting for a quorum to record it")
 
 // relocation tells whether the addresses in the metadata are this cluster's.
-type relocation struct{ m *Master }
+type relocation struct {
+	cfg     *Config
+	state   *state.State
+	members *members
+}
 
 // check refuses a topology whose addresses may be those of another cluster.
 func (r relocation) check(f *topology.Cluster) error {
-	if _, known := f.Server(r.m.cfg.Replica.ServerID); !known && r.m.r.Staleness() == math.MaxInt64 {
+	if _, known := f.Server(r.cfg.Replica.ServerID); !known && r.members.r.Staleness() == math.MaxInt64 {
 		return wire.Refused(wire.NotReady, "this metadata server has not caught up with a quorum yet")
 	}
 	if r.isPending(f) {
@@ -36,7 +45,7 @@ func (r relocation) check(f *topology.Cluster) error {
 }
 
 func (r relocation) isPending(f *topology.Cluster) bool {
-	cfg := &r.m.cfg
+	cfg := r.cfg
 	if slices.ContainsFunc(f.Servers, isMarked) {
 		return true
 	}
@@ -52,46 +61,67 @@ func (r relocation) isPending(f *topology.Cluster) bool {
 	if own, known := f.Server(cfg.Replica.ServerID); known {
 		return hasAddress(own) && own.Addr != cfg.Addr
 	}
-	return slices.ContainsFunc(f.Servers, hasAddress) && r.isRestored()
-}
-
-func (r relocation) isRestored() bool {
-	e, s := r.m.ensemble(), r.m.state
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return e != nil && e.restored(&s.value)
+	if !slices.ContainsFunc(f.Servers, hasAddress) {
+		return false
+	}
+	e := r.members.ensemble()
+	return e != nil && r.state.IsRestored(*e)
 }
 
 func isMarked(s topology.Server) bool   { return s.Addr == forgetting }
 func hasAddress(s topology.Server) bool { return s.Addr != "" }
 
 // finish forgets all addresses, if that is pending. A new leader calls it before it serves.
-func (r relocation) finish(l *leader) error {
-	f, _ := r.m.state.currentCluster()
+func (r relocation) finish(ctx context.Context, l *leader.Leader) error {
+	f := r.state.Cluster()
 	if !r.isPending(&f) {
 		return nil
 	}
-	r.m.cfg.Logger.Warn("the metadata servers were moved or copied: forgetting the recorded addresses until each " +
+	r.cfg.Logger.Warn("the metadata servers were moved or copied: forgetting the recorded addresses until each " +
 		"server registers again")
 	marked := f.Servers[max(0, slices.IndexFunc(f.Servers, isMarked))].ID
-	if err := r.record(l, marked, forgetting); err != nil {
+	if err := r.record(ctx, l, marked, forgetting); err != nil {
 		return err
 	}
 	for _, s := range f.Servers {
 		if s.ID != marked && hasAddress(s) {
-			if err := r.record(l, s.ID, ""); err != nil {
+			if err := r.record(ctx, l, s.ID, ""); err != nil {
 				return err
 			}
 		}
 	}
-	return r.record(l, marked, "")
+	return r.record(ctx, l, marked, "")
 }
 
 // record changes a server's address, and nothing else.
-func (r relocation) record(l *leader, id uint16, addr string) error {
-	f, _ := r.m.state.currentCluster()
+func (r relocation) record(ctx context.Context, l *leader.Leader, id uint16, addr string) error {
+	f := r.state.Cluster()
 	was, _ := f.Server(id)
 	s := topology.Server{ID: id, Addr: addr, Disks: was.Disks, Level: max(was.Level, f.Level)}
-	_, err := l.call(l.term.Context(), &wire.Command{Op: wire.OpRegisterServer, Server: &s})
+	_, err := l.Commit(ctx, &wire.Command{Op: wire.OpRegisterServer, Server: &s})
 	return err
 }
+
+// peers are links to the storage servers. They implement leader.Storage.
+type peers struct {
+	state      *state.State
+	relocation relocation
+	links      *routing.Router
+}
+
+func (m *Master) newPeers() *peers {
+	return &peers{m.state, m.relocation, routing.New(nil, m.cfg.Dialer)}
+}
+
+// Call sends a request to the server of a target; see wire.Link.Call.
+func (p *peers) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+	f := p.state.Cluster()
+	s, ok := f.Server(t.Slot().Server())
+	if !ok || p.relocation.isPending(&f) {
+		return 0, errors.New("the chain is unavailable")
+	}
+	return p.links.Link(s.Addr).Call(ctx, k, v, data, answer, into)
+}
+
+// Link returns the link to an address.
+func (p *peers) Link(addr string) *wire.Link { return p.links.Link(addr) }

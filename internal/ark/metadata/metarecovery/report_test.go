@@ -1,17 +1,16 @@
 package metarecovery
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/offline"
 )
 
 func TestRestoreNamesArk(t *testing.T) {
-	machine := fmt.Sprintf("%T", (*masters.State)(nil))
+	machine := state.MachineName
 	text := recovery.DescribeRestore(recovery.Options{}, &recovery.Summary{BackupInfo: offline.BackupInfo{Machine: machine}})
 	if !strings.Contains(text, "Ark") || strings.Contains(text, machine) || strings.Contains(text, "database") {
 		t.Error(text)

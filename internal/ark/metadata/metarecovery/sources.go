@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/database"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/ark/storage/backup"
 	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/cluster/machine"
@@ -97,13 +97,13 @@ func readBackup(path string, named bool) *Source {
 	one := &Source{Path: path, Backup: true, named: named}
 	c := (&recovery.Options{DryRun: true}).Config()
 	c.NoteMember = func(server uint16) { one.members = append(one.members, server) }
-	c.Change = func(info offline.BackupInfo, state io.Reader, _ io.Writer) (err error) {
+	c.Change = func(info offline.BackupInfo, snapshot io.Reader, _ io.Writer) (err error) {
 		one.Time, one.Index = cmp.Or(info.Began, info.Time), info.Index
 		if info.Machine != "" && info.Machine != machine.Ark {
 			return fmt.Errorf("it is a backup of %s", machine.Title(info.Machine))
 		}
 		one.lineage = recovery.LineageOf(info)
-		one.fileSystem, err = masters.FileSystemOf(state)
+		one.fileSystem, err = state.FileSystemOf(snapshot)
 		return err
 	}
 	if _, err := offline.RestoreFile(c, path); err != nil {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"gopherwood/internal/ark/common/database"
-	"gopherwood/internal/ark/metadata/masters"
+	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/datadir"
@@ -47,12 +47,12 @@ func recoverWithDatabase(o *recovery.Options, best datadir.Survivor, c offline.R
 	if !database.HasRecords(fsys, source) { // the log may be complete
 		cfg.FS, cfg.ReadOnly = vfs.NewMem(0), false
 	}
-	state := masters.NewState(cfg)
-	defer state.Close() // nothing was written to it
-	switch err := offline.Recover(from, check, state); {
+	s := state.New(state.Config{Database: cfg})
+	defer s.Close() // nothing was written to it
+	switch err := offline.Recover(from, check, s); {
 	case errors.Is(err, datadir.ErrDatabaseMismatch) && len(c.Skip) == 0:
 		c.Name = cmp.Or(c.Name, survivor.Name)
-		return seedFrom(state, from, c)
+		return seedFrom(s, from, c)
 	case err != nil || c.DryRun:
 		return err
 	}
@@ -75,9 +75,9 @@ func databaseOf(o *recovery.Options, survivor string) string {
 }
 
 // seedFrom builds the new directory from a survivor's database alone.
-func seedFrom(state *masters.State, from string, c offline.RestoreConfig) error {
+func seedFrom(s *state.State, from string, c offline.RestoreConfig) error {
 	switch {
-	case !state.HasFileSystem():
+	case !s.HasFileSystem():
 		return fmt.Errorf("the database of %s is missing or incomplete: use another survivor, or restore a backup", from)
 	case !c.AllowDataLoss:
 		return fmt.Errorf("%w: the log of %s does not continue its database. To proceed with the database alone, add --allow-data-loss", offline.ErrDataLoss, from)
@@ -85,7 +85,7 @@ func seedFrom(state *masters.State, from string, c offline.RestoreConfig) error 
 		return nil
 	}
 	return offline.Seed(c, func(w io.Writer) error {
-		view, err := state.View()
+		view, err := s.View()
 		if err != nil {
 			return err
 		}

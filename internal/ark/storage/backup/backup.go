@@ -3,7 +3,7 @@
 //
 //	DISK/backups/FILESYSTEM/20260102T143005Z-EPOCH-INDEX.backup
 //
-// The metadata leader makes them (package masters), and package recovery rebuilds a metadata server from one.
+// The metadata leader makes them (package leader), and package recovery rebuilds a metadata server from one.
 package backup
 
 import (

@@ -1,0 +1,4 @@
+package masters
+
+// ErrOldClient is errOldClient.
+var ErrOldClient = errOldClient

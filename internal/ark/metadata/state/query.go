@@ -1,0 +1,109 @@
+package state
+
+import (
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+)
+
+// Query serves a query from this server's state. The result is void if there is an obstacle, or if Err returns an error
+// afterward.
+func (s *State) Query(q *wire.Query) (*wire.QueryResult, *Obstacle) {
+	v := s.Read()
+	defer v.Release()
+	return v.tryQuery(q)
+}
+
+func (v *value) tryQuery(q *wire.Query) (*wire.QueryResult, *Obstacle) {
+	conflicts := v.delegations().Watch(q.Holder)
+	r := v.answer(q)
+	return r, obstacleToQuery(q, r, conflicts)
+}
+
+func (v *value) answer(q *wire.Query) *wire.QueryResult {
+	if q.Within != 0 && q.Inode == 0 && !staysWithin(v, q) {
+		return &wire.QueryResult{Error: namespace.Outside}
+	}
+	r := &wire.QueryResult{Moved: v.moved(q.Via), Generation: v.lineage.Generation}
+	if q.Guards && q.Inode == 0 {
+		r.Guards = v.guards(q)
+	}
+	a, err := v.resolve(q)
+	if a.Kind.Special() && q.Inode == 0 && !q.Special && !q.List {
+		return &wire.QueryResult{Error: namespace.NotRegular, Guards: r.Guards}
+	}
+	if err == nil && q.List {
+		var list []namespace.Entry
+		list, err = v.names.List(a.ID, q.After, min(max(q.Count, 1), MaxList))
+		for _, e := range list {
+			r.Names = append(r.Names, e.Name)
+			if q.NamesOnly {
+				r.Inodes, r.Kinds = append(r.Inodes, e.ID), append(r.Kinds, e.Kind)
+				continue
+			}
+			one, _ := v.names.Stat(e.ID) // every entry has an inode
+			r.Attrs = append(r.Attrs, one)
+		}
+	}
+	r.Attr = a
+	if err == nil {
+		err = v.addDetails(q, r)
+	}
+	r.Error, _ = splitError(err)
+	return r
+}
+
+// addDetails adds to an answer the computed attributes, and whatever else the query asks for.
+func (v *value) addDetails(q *wire.Query, r *wire.QueryResult) (err error) {
+	contents := v.contentsAt(0)
+	contents.Describe(&r.Attr)
+	for i := range r.Attrs {
+		contents.Describe(&r.Attrs[i])
+	}
+	if q.Data && r.Attr.Inline {
+		r.Data = contents.Inline().Read(r.Attr.ID)
+	}
+	if q.Room {
+		r.Room = v.roomOf(r.Attr.ID)
+	}
+	switch xattrs := namespace.XattrsOf(v.names); {
+	case q.Xattr != "":
+		r.Value, err = xattrs.Get(r.Attr.ID, q.Xattr)
+	case q.Xattrs:
+		for _, x := range xattrs.All(r.Attr.ID) {
+			r.Names = append(r.Names, x.Name)
+		}
+	case q.Lock != nil:
+		r.Conflict = namespace.LocksOf(v.names).Conflict(*q.Lock)
+	}
+	return err
+}
+
+// moved returns the entries that no longer lead to their inodes.
+func (v *value) moved(via []namespace.Entry) (moved []namespace.Entry) {
+	for _, e := range via {
+		if !v.names.Has(e) {
+			moved = append(moved, e)
+		}
+	}
+	return moved
+}
+
+// ExplainGap completes the answer to a client that has found no data in a file: it tells a hole from lost data.
+func (s *State) ExplainGap(q *wire.Query, a *wire.QueryResult) error {
+	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != namespace.File || q.Range == nil {
+		return nil
+	}
+	v := s.Read()
+	defer v.Release()
+	now, err := v.names.Stat(q.Inode)
+	if err != nil { // it has just been collected
+		a.Error = namespace.NotFound
+		return nil
+	}
+	if now.Inline {
+		return wire.Refused(wire.NotReady, "the file has just been rewritten")
+	}
+	a.WrittenTo = v.written().File(q.Inode).WrittenEnd(*q.Range)
+	a.Attr, a.Mapped = now, now.Mapped || v.written().Has(q.Inode)
+	return nil
+}
