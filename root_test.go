@@ -37,7 +37,7 @@ internal/coord:    sasl/peerauth sasl/krb5 locks/lease sasl
 internal/ark:      arktest common/database/databasetest common/codec/codectest common/wire/wiretest arkcmd
 internal/ark:      metadata/masters/masterstest metadata/metarecovery admin client/transfer client/mount pki
 .:                 ark
-internal/ark:      client/localapi client/access client/fusefs server client/filecache storage storage/chunkstore
+internal/ark:      client/trash client/localapi client/access client/fusefs server client/filecache storage storage/chunkstore
 internal/ark:      storage/backup client metadata/masters metadata/leader metadata/state
 internal/ark:      common/database metadata/fsck storage/heartbeat
 internal/ark:      common/routing common/settle common/wire common/chain common/detector metadata/rebalance

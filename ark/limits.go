@@ -21,10 +21,5 @@ const recheckAfter = time.Second
 // pollEvery is the interval at which a method asks whether the servers have finished its work.
 const pollEvery = 200 * time.Millisecond
 
-const (
-	removalPause = 10 * time.Second // that ends a burst of removals
-	removalBreak = 5 * time.Minute  // after which the next one can't be the rest of an interrupted one
-)
-
 // holeProbes is how many chunks of a very large file are sampled to find out whether it has holes.
 const holeProbes = 64

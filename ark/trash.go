@@ -1,20 +1,17 @@
 package ark
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"io/fs"
 	"syscall"
 	"time"
 
+	"gopherwood/internal/ark/client/trash"
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
-
-type trashEntry = namespace.TrashEntry
 
 // Trash has what was removed or replaced, for the time that [Change.Trash] sets.
 //
@@ -32,12 +29,17 @@ type TrashFilter struct {
 	Since   time.Time // removed at or after this time
 }
 
+// resolve returns the filter with a clean path.
+func (f TrashFilter) resolve() trash.Filter { return trash.Filter{Path: clean(f.Path), Removal: f.Removal, Since: f.Since} }
+
 // Origin says who has removed something.
 type Origin struct {
 	Session uint64   `json:"session"`
 	Client  string   `json:"client"`            // its certificate, host and address
 	Process *Process `json:"process,omitempty"` // nil for a client before version 0.4.0
 }
+
+func originOf(by namespace.Remover) Origin { return Origin{uint64(by.Session), by.Client, (*Process)(by.Process)} }
 
 // TrashEntry is a name that was removed or replaced.
 type TrashEntry struct {
@@ -51,35 +53,48 @@ type TrashEntry struct {
 	Counting bool  `json:"counting,omitempty"` // Files and Bytes are still incomplete
 }
 
+// Removal sums up what one user has removed in one burst, from a directory, or with it. All of its entries existed side
+// by side when it began, so it has one version of its files.
+type Removal struct {
+	ID       string    `json:"id"`
+	Path     string    `json:"path"` // the deepest that has all of them
+	First    time.Time `json:"first"`
+	Last     time.Time `json:"last"`
+	Origin             // of the last entry
+	Files    int64     `json:"files"`
+	Bytes    int64     `json:"bytes"`
+	Counting bool      `json:"counting,omitempty"`
+	// LostFiles and LostBytes have left the trash early, because their space was needed. The others do not include
+	// them.
+	LostFiles int64 `json:"lost_files,omitempty"`
+	LostBytes int64 `json:"lost_bytes,omitempty"`
+}
+
+func removalsOf(all []*trash.Removal) []Removal {
+	listed := []Removal{}
+	for _, r := range all {
+		listed = append(listed, Removal{
+			r.ID, r.Path, r.First, time.UnixMilli(r.By.At), originOf(r.By), r.Files, r.Bytes, r.Counting, r.LostFiles, r.LostBytes,
+		})
+	}
+	return listed
+}
+
 // Walk calls visit for each entry, oldest first, until that fails. It returns the number of entries at or below the path that belong
 // to other users.
 func (t Trash) Walk(ctx context.Context, f TrashFilter, visit func(TrashEntry) error) (hidden int64, err error) {
-	l, err := t.load(ctx, f)
-	if err != nil {
-		return 0, err
-	}
-	ids := make(map[uint64]string) // by sequence number
-	for _, b := range removalsOf(clean(f.Path), l.entries) {
-		for _, e := range b.entries {
-			ids[e.ID.Seq] = b.ID
-		}
-	}
-	slices.SortFunc(l.entries, func(a, b *trashEntry) int { return a.ID.Compare(b.ID) })
-	for _, e := range l.entries {
-		if e.Fate == namespace.FateKept && err == nil {
-			err = visit(TrashEntry{
-				Path: e.Path, Time: time.UnixMilli(e.By.At), Removal: ids[e.ID.Seq], Origin: originOf(e),
-				Dir: e.Kind == namespace.Dir, Files: e.Size.Files, Bytes: e.Size.Bytes, Counting: e.Counting,
-			})
-		}
-	}
-	return l.hidden, err
+	return trash.Walk(ctx, t.c.user(), f.resolve(), func(e *namespace.TrashEntry, removal string) error {
+		return visit(TrashEntry{
+			Path: e.Path, Time: time.UnixMilli(e.By.At), Removal: removal, Origin: originOf(e.By),
+			Dir: e.Kind == namespace.Dir, Files: e.Size.Files, Bytes: e.Size.Bytes, Counting: e.Counting,
+		})
+	})
 }
 
 // Removals groups the entries into removals, oldest first. hidden is as for Walk.
 func (t Trash) Removals(ctx context.Context, f TrashFilter) (all []Removal, hidden int64, err error) {
-	l, err := t.load(ctx, f)
-	return summaries(removalsOf(clean(f.Path), l.entries)), l.hidden, err
+	found, hidden, err := trash.Removals(ctx, t.c.user(), f.resolve())
+	return removalsOf(found), hidden, err
 }
 
 // SetKept says whether what is removed in a directory, and below it, goes to the trash. It sets the extended attribute
@@ -111,182 +126,88 @@ func (t Trash) SetKept(ctx context.Context, dir string, kept bool) error {
 
 // CheckEmpty returns the error with which modes and owners would refuse [Trash.Empty]. It changes nothing.
 func (t Trash) CheckEmpty(ctx context.Context, f TrashFilter) error {
-	if t.c.user().Privileged() {
-		return nil
-	}
-	rules := t.c.user().Trash()
-	_, err := t.scan(ctx, f, func(e *trashEntry) error {
-		if e.Fate != namespace.FateKept || !namespace.IsWithin(e.Path, clean(f.Path)) {
-			return nil
-		}
-		return pathError("delete", e.Path, rules.CheckDeletion(e))
-	})
-	return err
+	return trash.CheckEmpty(ctx, t.c.user(), f.resolve())
 }
 
 // Empty deletes entries for good, and returns how many files they had. It deletes none if the caller could not have
 // removed one of them. hidden is as for Walk.
 func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, err error) {
-	if err := t.splitAbove(ctx, clean(f.Path)); err != nil {
-		return 0, 0, err
+	return trash.Empty(ctx, t.c.user(), f.resolve())
+}
+
+// RestoreOptions configures [Trash.Restore].
+type RestoreOptions struct {
+	// By default, Restore takes what Path held just before the last burst of removals there, whoever has made them. With
+	// Since, it takes what it held just before the first removal since then.
+	TrashFilter
+	// All restores every selected entry, and so may mix versions. Of several entries with one path, the newest gets it.
+	All bool
+	// Into, if not empty, is the path that takes the place of Path. If a part of the last burst has been restored, and
+	// there are earlier ones, a removal must be selected.
+	Into string
+}
+
+// RestoreReport is the result of [Trash.Restore].
+type RestoreReport struct {
+	Removal   string     `json:"removal,omitempty"` // that was restored, unless All or Since has selected the entries
+	Files     int64      `json:"files"`             // that were restored, with directories
+	Bytes     int64      `json:"bytes"`
+	Counting  bool       `json:"counting,omitempty"` // a directory was restored whole before it had been counted, so there are more
+	Conflicts []Conflict `json:"conflicts"`
+	Others    []Removal  `json:"other_removals"` // at or below the path, which were not selected
+	Hidden    int64      `json:"hidden"`         // entries there that belong to other users
+	// Withheld counts those of them that are a part of the removal. Root or an administrator can restore them.
+	Withheld int64 `json:"withheld,omitempty"`
+	// Whole, after conflicts with the reason "earlier", is the removal that includes them.
+	Whole string `json:"whole_removal,omitempty"`
+}
+
+// Conflict is an entry that was not restored as it was.
+type Conflict struct {
+	Path string `json:"path"` // at which it was to be restored
+	// Reason is one of these:
+	//   - "exists", "not_a_directory" (a name above it is taken), "quota" or "permission": the entry stays in the
+	//     trash. A private directory also "exists" if the one in its place would show its files to others, and has to
+	//     stay so.
+	//   - "earlier": it stays there too. It was removed shortly before, perhaps in the same mistake.
+	//   - "later": likewise. It was made or changed after the moment that Since has selected.
+	//   - "expired", "emptied" or "deleted_early": it has left the trash.
+	//   - "restored": it was restored before, and is now neither at its own path nor at this one.
+	//   - "not_kept": the path ends in "*", and stands for the contents of a directory that did without the trash.
+	//   - "attributes": the directory exists again, and could not be given all the attributes that it had.
+	Reason string `json:"reason"`
+}
+
+// ErrNotInTrash means that no entry of the trash is selected. It matches fs.ErrNotExist.
+var ErrNotInTrash = trash.ErrNotFound
+
+// AmbiguousError reports that [Trash.Restore] needs to be told which removal to restore.
+type AmbiguousError struct{ Removals []Removal }
+
+// Error implements error.
+func (e *AmbiguousError) Error() string { return trash.ErrAmbiguous.Error() }
+
+// Restore puts entries back, with their contents and attributes. It replaces nothing, and merges directories that exist
+// again. The result is complete only if the report has no conflicts and nothing is withheld. If it is interrupted, it
+// can be repeated. The report is valid even after an error.
+func (t Trash) Restore(ctx context.Context, o RestoreOptions) (*RestoreReport, error) {
+	options := trash.RestoreOptions{Filter: o.resolve(), All: o.All}
+	if o.Into != "" {
+		options.Into = clean(o.Into)
 	}
-	if err := t.CheckEmpty(ctx, f); err != nil {
-		return 0, 0, err
+	if options.Into == "/" && options.Path != "/" {
+		return &RestoreReport{Conflicts: []Conflict{}, Others: []Removal{}}, pathError("restore", o.Into, fs.ErrExist)
 	}
-	b := t.batch(wire.OpDropTrash)
-	l, err := t.scan(ctx, f, func(e *trashEntry) error {
-		switch e.Fate {
-		case namespace.FateKept:
-			return b.add(ctx, wire.TrashItem{ID: e.ID}, func(namespace.Restored) { files += e.Size.Files })
-		case namespace.FateEarly: // it is no longer listed then
-			return b.add(ctx, wire.TrashItem{ID: e.ID}, nil)
-		}
-		return nil
-	})
-	if err == nil {
-		err = b.flush(ctx)
+	r, err := trash.Restore(ctx, t.c.user(), options)
+	report := &RestoreReport{
+		Removal: r.Removal, Files: r.Files, Bytes: r.Bytes, Counting: r.Counting, Conflicts: []Conflict{},
+		Others: removalsOf(r.Others), Hidden: r.Hidden, Withheld: r.Withheld, Whole: r.Whole,
 	}
-	return files, l.hidden, err
-}
-
-// listing is what a caller learns of the trash at a path.
-type listing struct {
-	entries  []*trashEntry // that a filter has selected, newest first; a tree that was split comes before its parts
-	above    []*trashEntry // the other directories above the path
-	hidden   int64         // entries of other users
-	withheld []*trashEntry // those, and the ones that have left the trash unrestored
-}
-
-func (t Trash) load(ctx context.Context, f TrashFilter) (l listing, err error) {
-	var all []*trashEntry
-	l, err = t.scan(ctx, f, func(e *trashEntry) error {
-		all = append(all, e)
-		return nil
-	})
-	l.entries = slices.SortedFunc(slices.Values(all), func(a, b *trashEntry) int {
-		return cmp.Or(cmp.Compare(b.ID.Seq, a.ID.Seq), cmp.Compare(a.ID.Part, b.ID.Part))
-	})
-	return l, err
-}
-
-// scan is load that visits the entries, oldest first, instead of keeping them. They include records, and the trees
-// that may contain the path.
-func (t Trash) scan(ctx context.Context, f TrashFilter, visit func(*trashEntry) error) (l listing, err error) {
-	top, selects, rules := clean(f.Path), f.selector(), t.c.user().Trash()
-	if f.Removal != "" && parseSpan(f.Removal).key == "" {
-		return l, fmt.Errorf("%q is not the ID of a removal: %w", f.Removal, ErrNotInTrash)
+	for _, c := range r.Conflicts {
+		report.Conflicts = append(report.Conflicts, Conflict(c))
 	}
-	if !t.c.user().Privileged() {
-		if err := t.read(ctx, top, rules.Note); err != nil {
-			return l, err
-		}
+	if errors.Is(err, trash.ErrAmbiguous) { // nothing was selected, so the others are all
+		err = &AmbiguousError{removalsOf(r.Others)}
 	}
-	err = t.read(ctx, top, func(e *trashEntry) error {
-		shown, err := rules.Shows(ctx, e)
-		switch isAbove := !namespace.IsWithin(e.Path, top) && (!e.Tree || e.Fate != namespace.FateKept); {
-		case shown && isAbove:
-			l.above = append(l.above, e)
-		case shown && selects(e):
-			return visit(e)
-		case !shown && !isAbove && e.Fate != namespace.FateRestored:
-			l.withheld = append(l.withheld, e)
-			if e.Fate == namespace.FateKept {
-				l.hidden++
-			}
-		}
-		return err
-	})
-	return l, err
-}
-
-// read visits the entries of all users.
-func (t Trash) read(ctx context.Context, top string, visit func(*trashEntry) error) error {
-	q := &wire.TrashRequest{FileSystem: t.c.core.Cluster().ID, Path: top, Records: true}
-	for {
-		var page wire.TrashPage
-		if err := t.c.core.Read(ctx, wire.KindTrash, q, &page); err != nil {
-			return err
-		}
-		for _, e := range page.Entries {
-			if err := visit(&e); err != nil {
-				return err
-			}
-		}
-		if page.Next == nil {
-			return nil
-		}
-		q.After = *page.Next
-	}
-}
-
-// selector returns a test of entries for all but the path.
-func (f *TrashFilter) selector() func(*trashEntry) bool {
-	s := parseSpan(f.Removal)
-	return func(e *trashEntry) bool {
-		return (f.Removal == "" || s.has(e)) && !time.UnixMilli(e.By.At).Before(f.Since)
-	}
-}
-
-// splitAbove splits the trees that may contain a path, until that has entries of its own.
-func (t Trash) splitAbove(ctx context.Context, top string) (err error) {
-	for more := top != "/"; more && err == nil; {
-		b := t.batch(wire.OpRestore)
-		more = false
-		_, err = t.scan(ctx, TrashFilter{Path: top}, func(e *trashEntry) error {
-			if namespace.IsWithin(e.Path, top) {
-				return nil
-			}
-			more = true
-			return b.add(ctx, wire.TrashItem{ID: e.ID}, nil)
-		})
-		err = cmp.Or(err, b.flush(ctx))
-	}
-	return err
-}
-
-func originOf(e *trashEntry) Origin {
-	return Origin{uint64(e.By.Session), e.By.Client, (*Process)(e.By.Process)}
-}
-
-// trashBatch sends items in order, in as few commands as possible.
-type trashBatch struct {
-	t     Trash
-	cmd   wire.Command // without the items
-	items []wire.TrashItem
-	done  []func(namespace.Restored) // of each item; may be nil
-	bytes int
-}
-
-func (t Trash) batch(op wire.Op) *trashBatch {
-	return &trashBatch{t: t, cmd: wire.Command{Op: op}}
-}
-
-func (b *trashBatch) add(ctx context.Context, item wire.TrashItem, done func(namespace.Restored)) (err error) {
-	if len(b.items) == wire.MaxItems || b.bytes+len(item.To) > wire.MaxCommandBytes {
-		err = b.flush(ctx)
-	}
-	b.items, b.done, b.bytes = append(b.items, item), append(b.done, done), b.bytes+len(item.To)
-	return err
-}
-
-// flush sends the items, and repeats those that need more than one command.
-func (b *trashBatch) flush(ctx context.Context) error {
-	for b.bytes = 0; len(b.items) > 0; {
-		items, done := b.items, b.done
-		b.items, b.done = nil, nil
-		cmd := b.cmd
-		cmd.Items = items
-		d, err := b.t.c.core.Do(ctx, &cmd)
-		if err != nil {
-			return err
-		}
-		for i, outcome := range slices.Concat(d.Restored, make([]namespace.Restored, len(items)))[:len(items)] {
-			if outcome == namespace.RestoredAgain {
-				b.items, b.done = append(b.items, items[i]), append(b.done, done[i])
-			} else if done[i] != nil {
-				done[i](outcome)
-			}
-		}
-	}
-	return nil
+	return report, pathError("restore", options.Path, err)
 }

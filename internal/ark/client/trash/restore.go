@@ -1,10 +1,9 @@
-package ark
+package trash
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"math"
@@ -17,48 +16,28 @@ import (
 	"gopherwood/internal/ark/metadata/namespace"
 )
 
-// RestoreOptions configures [Trash.Restore].
+// RestoreOptions is ark.RestoreOptions, with clean paths.
 type RestoreOptions struct {
-	// By default, Restore takes what Path held just before the last burst of removals there, whoever has made them. With
-	// Since, it takes what it held just before the first removal since then.
-	TrashFilter
-	// All restores every selected entry, and so may mix versions. Of several entries with one path, the newest gets it.
-	All bool
-	// Into, if not empty, is the path that takes the place of Path. If a part of the last burst has been restored, and
-	// there are earlier ones, a removal must be selected.
+	Filter
+	All  bool
 	Into string
 }
 
-// RestoreReport is the result of [Trash.Restore].
-type RestoreReport struct {
-	Removal   string     `json:"removal,omitempty"` // that was restored, unless All or Since has selected the entries
-	Files     int64      `json:"files"`             // that were restored, with directories
-	Bytes     int64      `json:"bytes"`
-	Counting  bool       `json:"counting,omitempty"` // a directory was restored whole before it had been counted, so there are more
-	Conflicts []Conflict `json:"conflicts"`
-	Others    []Removal  `json:"other_removals"` // at or below the path, which were not selected
-	Hidden    int64      `json:"hidden"`         // entries there that belong to other users
-	// Withheld counts those of them that are a part of the removal. Root or an administrator can restore them.
-	Withheld int64 `json:"withheld,omitempty"`
-	// Whole, after conflicts with the reason "earlier", is the removal that includes them.
-	Whole string `json:"whole_removal,omitempty"`
+// Report is ark.RestoreReport.
+type Report struct {
+	Removal, Whole                 string
+	Files, Bytes, Hidden, Withheld int64
+	Counting                       bool
+	Conflicts                      []Conflict
+	Others                         []*Removal
 }
 
-// Conflict is an entry that was not restored as it was.
-type Conflict struct {
-	Path string `json:"path"` // at which it was to be restored
-	// Reason is one of these:
-	//   - "exists", "not_a_directory" (a name above it is taken), "quota" or "permission": the entry stays in the
-	//     trash. A private directory also "exists" if the one in its place would show its files to others, and has to
-	//     stay so.
-	//   - "earlier": it stays there too. It was removed shortly before, perhaps in the same mistake.
-	//   - "later": likewise. It was made or changed after the moment that Since has selected.
-	//   - "expired", "emptied" or "deleted_early": it has left the trash.
-	//   - "restored": it was restored before, and is now neither at its own path nor at this one.
-	//   - "not_kept": the path ends in "*", and stands for the contents of a directory that did without the trash.
-	//   - "attributes": the directory exists again, and could not be given all the attributes that it had.
-	Reason string `json:"reason"`
-}
+// Conflict is ark.Conflict.
+type Conflict struct{ Path, Reason string }
+
+// ErrAmbiguous means that Restore has to be told which of Report.Others to restore.
+var ErrAmbiguous = errors.New(
+	"the last removal was restored, at least in part: select with --removal or --since, or restore --all")
 
 var conflictReasons = map[namespace.Restored]string{
 	namespace.RestoredExists: "exists", namespace.RestoredNotDir: "not_a_directory", namespace.RestoredOverQuota: "quota",
@@ -70,40 +49,24 @@ var lossReasons = map[namespace.Fate]string{
 	namespace.FateSkipped: "not_kept",
 }
 
-// ErrNotInTrash means that no entry of the trash is selected. It matches fs.ErrNotExist.
-var ErrNotInTrash = fmt.Errorf("the trash has no such entries: see gopherwood ark trash list%.0w", fs.ErrNotExist)
-
-// AmbiguousError reports that [Trash.Restore] needs to be told which removal to restore.
-type AmbiguousError struct{ Removals []Removal }
-
-// Error implements error.
-func (e *AmbiguousError) Error() string {
-	return "the last removal was restored, at least in part: select with --removal or --since, or restore --all"
-}
-
-// Restore puts entries back, with their contents and attributes. It replaces nothing, and merges directories that exist
-// again. The result is complete only if the report has no conflicts and nothing is withheld. If it is interrupted, it
-// can be repeated. The report is valid even after an error.
-func (t Trash) Restore(ctx context.Context, o RestoreOptions) (*RestoreReport, error) {
-	o.Path = clean(o.Path)
-	r := &restoration{t: t, o: o, report: &RestoreReport{Conflicts: []Conflict{}, Others: []Removal{}}}
-	r.dirs, r.refused = make(map[string]namespace.TrashID), make(map[string]bool)
-	if o.Into != "" && clean(o.Into) == "/" && o.Path != "/" {
-		return r.report, pathError("restore", o.Into, fs.ErrExist)
+// Restore puts entries back. The report is valid even after an error.
+func Restore(ctx context.Context, who *access.Caller, o RestoreOptions) (*Report, error) {
+	r := &restoration{
+		who: who, o: o, report: &Report{}, dirs: make(map[string]namespace.TrashID), refused: make(map[string]bool),
 	}
-	err := t.splitAbove(ctx, o.Path)
+	err := splitAbove(ctx, who, o.Path)
 	for r.again = true; r.again && err == nil; {
 		err = r.round(ctx)
 	}
 	slices.SortStableFunc(r.report.Conflicts, func(a, b Conflict) int { return cmp.Compare(a.Path, b.Path) })
-	return r.report, pathError("restore", o.Path, err)
+	return r.report, err
 }
 
-// restoration is a call of Trash.Restore.
+// restoration is a call of Restore.
 type restoration struct {
-	t      Trash
+	who *access.Caller
 	o      RestoreOptions
-	report *RestoreReport
+	report *Report
 
 	taken   map[uint64]bool              // by sequence number; nil until the entries have been chosen
 	settled map[namespace.TrashID]bool   // not to be restored, or done with
@@ -114,14 +77,14 @@ type restoration struct {
 
 // round restores the chosen entries that are still in the trash.
 func (r *restoration) round(ctx context.Context) error {
-	l, err := r.t.load(ctx, TrashFilter{Path: r.o.Path})
+	l, err := load(ctx, r.who, Filter{Path: r.o.Path})
 	if err == nil && r.taken == nil {
 		err = r.choose(ctx, &l)
 	}
 	if err != nil || r.taken == nil {
 		return err
 	}
-	var chosen []*trashEntry
+	var chosen []*entry
 	for _, e := range l.entries {
 		switch {
 		case !r.isChosen(e):
@@ -138,19 +101,23 @@ func (r *restoration) round(ctx context.Context) error {
 	return r.send(ctx, append(chosen, r.parents(ctx, &l, chosen)...))
 }
 
+func (r *restoration) lstat(ctx context.Context, p string) (*wire.QueryResult, error) {
+	return r.who.Ask(ctx, &wire.Query{Path: p, Special: true, NoFollow: true}, 0)
+}
+
 func (r *restoration) isMissing(ctx context.Context, p string) bool {
-	_, err := r.t.c.Lstat(ctx, p)
+	_, err := r.lstat(ctx, p)
 	return err != nil && !errors.Is(err, fs.ErrPermission)
 }
 
-func (r *restoration) isChosen(e *trashEntry) bool {
+func (r *restoration) isChosen(e *entry) bool {
 	return r.taken[e.ID.Seq] && !r.settled[e.ID] && namespace.IsWithin(e.Path, r.o.Path)
 }
 
 // parents returns the other directories that the chosen entries need: those that are missing, and those that were
 // removed after them, whose attributes may have protected them.
-func (r *restoration) parents(ctx context.Context, l *listing, chosen []*trashEntry) (all []*trashEntry) {
-	newest := make(map[string]*trashEntry)
+func (r *restoration) parents(ctx context.Context, l *listing, chosen []*entry) (all []*entry) {
+	newest := make(map[string]*entry)
 	for _, e := range slices.Concat(l.entries, l.above) {
 		isEmptyDir := e.Kind == namespace.Dir && !e.Tree && e.Fate == namespace.FateKept
 		if d := newest[e.Path]; isEmptyDir && !r.settled[e.ID] && r.o.Into == "" && (d == nil || d.ID.Seq < e.ID.Seq) {
@@ -170,8 +137,8 @@ func (r *restoration) parents(ctx context.Context, l *listing, chosen []*trashEn
 	}
 	for _, dir := range slices.Sorted(maps.Keys(contained)) {
 		_, restored := r.dirs[dir]
-		info, err := r.t.c.Lstat(ctx, dir)
-		if errors.Is(err, fs.ErrNotExist) || (err == nil && info.IsDir() && contained[dir] && !restored) {
+		found, err := r.lstat(ctx, dir)
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && found.Attr.Kind == namespace.Dir && contained[dir] && !restored) {
 			all = append(all, newest[dir])
 		}
 	}
@@ -182,13 +149,13 @@ func (r *restoration) target(p string) string {
 	if r.o.Into == "" {
 		return p
 	}
-	return path.Join(clean(r.o.Into), strings.TrimPrefix(p, r.o.Path))
+	return path.Join(r.o.Into, strings.TrimPrefix(p, r.o.Path))
 }
 
 // send restores entries, which are newest first, in steps: each level of directories, and then the files. Of the
 // directories with one path, the first gives it its attributes, and the others follow in an odd step.
-func (r *restoration) send(ctx context.Context, all []*trashEntry) error {
-	steps, rules := make(map[int][]*trashEntry), r.t.c.user().Trash()
+func (r *restoration) send(ctx context.Context, all []*entry) error {
+	steps, rules := make(map[int][]*entry), r.who.Trash()
 	for _, e := range all {
 		step := 2 * strings.Count(e.Path, "/")
 		if first, known := r.dirs[e.Path]; e.Kind != namespace.Dir {
@@ -201,9 +168,9 @@ func (r *restoration) send(ctx context.Context, all []*trashEntry) error {
 		steps[step] = append(steps[step], e)
 	}
 	for _, step := range slices.Sorted(maps.Keys(steps)) {
-		b := r.t.batch(wire.OpRestore)
+		b := newBatch(r.who, wire.OpRestore)
 		if step%2 == 0 && r.o.Into == "" {
-			b.cmd.Replace, b.cmd.All = true, r.t.c.user().Privileged()
+			b.cmd.Replace, b.cmd.All = true, r.who.Privileged()
 		}
 		for _, e := range steps[step] {
 			if err := r.add(ctx, b, rules, e); err != nil {
@@ -218,7 +185,7 @@ func (r *restoration) send(ctx context.Context, all []*trashEntry) error {
 }
 
 // add adds an entry to a batch, or reports why it can't be restored.
-func (r *restoration) add(ctx context.Context, b *trashBatch, rules *access.Trash, e *trashEntry) error {
+func (r *restoration) add(ctx context.Context, b *batch, rules *access.Trash, e *entry) error {
 	if hasAncestor(r.refused, e.Path) {
 		r.refuse(e, "not_a_directory")
 		return nil
@@ -234,14 +201,14 @@ func (r *restoration) add(ctx context.Context, b *trashBatch, rules *access.Tras
 }
 
 // refuse reports a conflict, unless the entry has been restored before. That it is lost outranks the given reason.
-func (r *restoration) refuse(e *trashEntry, reason string) {
+func (r *restoration) refuse(e *entry, reason string) {
 	r.settled[e.ID] = true
 	if e.Fate != namespace.FateRestored {
 		r.report.Conflicts = append(r.report.Conflicts, Conflict{r.target(e.Path), cmp.Or(lossReasons[e.Fate], reason)})
 	}
 }
 
-func (r *restoration) note(e *trashEntry, outcome namespace.Restored) {
+func (r *restoration) note(e *entry, outcome namespace.Restored) {
 	if reason := conflictReasons[outcome]; reason != "" {
 		r.refuse(e, reason)
 	}
@@ -255,3 +222,4 @@ func (r *restoration) note(e *trashEntry, outcome namespace.Restored) {
 		report.Counting, r.settled[e.ID] = report.Counting || e.Counting, true
 	}
 }
+

@@ -1,4 +1,4 @@
-package ark
+package trash
 
 import (
 	"cmp"
@@ -15,19 +15,19 @@ import (
 // trees first.
 func (r *restoration) choose(ctx context.Context, l *listing) error {
 	r.taken, r.settled = make(map[uint64]bool), make(map[namespace.TrashID]bool)
-	*r.report = RestoreReport{Removal: r.o.Removal, Conflicts: []Conflict{}, Hidden: l.hidden}
+	*r.report = Report{Removal: r.o.Removal, Hidden: l.hidden}
 	chosen, err := r.pick(l.entries)
 	for _, e := range chosen {
 		r.taken[e.ID.Seq] = true
 	}
-	r.report.Others = summaries(removalsOf(r.o.Path, slices.DeleteFunc(slices.Clone(l.entries), r.isChosen)))
+	r.report.Others = removalsOf(r.o.Path, slices.DeleteFunc(slices.Clone(l.entries), r.isChosen))
 	if err != nil || !slices.ContainsFunc(chosen, isListed) {
-		return cmp.Or(err, ErrNotInTrash)
+		return cmp.Or(err, ErrNotFound)
 	}
-	kin, pause := span{parseSpan(r.o.Removal).key, 0, math.MaxUint64}, removalPause.Milliseconds()
+	related, pause := span{parseSpan(r.o.Removal).key, 0, math.MaxUint64}, removalPause.Milliseconds()
 	for _, e := range l.withheld {
 		isNear := e.By.At+pause > chosen[len(chosen)-1].By.At && e.By.At-pause < chosen[0].By.At
-		if isNear && (r.o.Removal == "" || kin.has(e)) {
+		if isNear && (r.o.Removal == "" || related.has(e)) {
 			r.report.Withheld++
 		}
 	}
@@ -38,20 +38,20 @@ func (r *restoration) choose(ctx context.Context, l *listing) error {
 }
 
 // pick returns the entries that the options select. Both lists are newest first.
-func (r *restoration) pick(all []*trashEntry) ([]*trashEntry, error) {
+func (r *restoration) pick(all []*entry) ([]*entry, error) {
 	selects := r.o.selector()
-	selected := slices.DeleteFunc(slices.Clone(all), func(e *trashEntry) bool { return !selects(e) })
+	selected := slices.DeleteFunc(slices.Clone(all), func(e *entry) bool { return !selects(e) })
 	switch {
 	case r.o.Removal != "":
 		return selected, nil
 	case r.o.All:
-		listed := make(map[*trashEntry]bool)
+		listed := make(map[*entry]bool)
 		for _, b := range removalsOf(r.o.Path, selected) {
 			for _, e := range b.entries {
 				listed[e] = true
 			}
 		}
-		return slices.DeleteFunc(selected, func(e *trashEntry) bool { return !listed[e] }), nil
+		return slices.DeleteFunc(selected, func(e *entry) bool { return !listed[e] }), nil
 	case !r.o.Since.IsZero():
 		return r.firstVersion(selected), nil
 	}
@@ -60,14 +60,14 @@ func (r *restoration) pick(all []*trashEntry) ([]*trashEntry, error) {
 
 // lastBurst returns what the path held just before the last burst of removals. If that has been restored already, it
 // does not go on to an earlier version, which it would mix with that one, nor put only its remainder elsewhere.
-func (r *restoration) lastBurst(all []*trashEntry) ([]*trashEntry, error) {
+func (r *restoration) lastBurst(all []*entry) ([]*entry, error) {
 	for rest := all; len(rest) > 0; {
-		b := newBurst(keyOf(r.o.Path), rest[0])
+		b := newRemoval(keyOf(r.o.Path), rest[0])
 		for rest = rest[1:]; len(rest) > 0 && b.extend(rest[0]); {
 			rest = rest[1:]
 		}
 		if b.restored && (b.listed && r.o.Into != "" || !b.listed && slices.ContainsFunc(rest, isListed)) {
-			return nil, &AmbiguousError{summaries(removalsOf(r.o.Path, all))}
+			return nil, ErrAmbiguous
 		}
 		if b.listed {
 			r.report.Removal = b.id()
@@ -80,7 +80,7 @@ func (r *restoration) lastBurst(all []*trashEntry) ([]*trashEntry, error) {
 
 // noteEarlier reports the entries before a burst that may have gone in the same mistake: one that was interrupted, or
 // during which a program wrote. Those of an evident earlier version are not among them.
-func (r *restoration) noteEarlier(b *burst, rest []*trashEntry) {
+func (r *restoration) noteEarlier(b *Removal, rest []*entry) {
 	replaced, since, whole := make(map[string]bool), b.First, b.span
 	for _, e := range rest {
 		window := removalBreak
@@ -101,7 +101,7 @@ func (r *restoration) noteEarlier(b *burst, rest []*trashEntry) {
 }
 
 // firstVersion returns what the path held just before the first of some entries was removed.
-func (r *restoration) firstVersion(all []*trashEntry) []*trashEntry {
+func (r *restoration) firstVersion(all []*entry) []*entry {
 	removed := make(map[string]bool)
 	for _, e := range slices.Backward(all) {
 		if removed[e.Path] || hasAncestor(removed, e.Path) {
@@ -111,7 +111,7 @@ func (r *restoration) firstVersion(all []*trashEntry) []*trashEntry {
 		}
 		removed[e.Path] = true
 	}
-	return slices.DeleteFunc(all, func(e *trashEntry) bool { return r.settled[e.ID] })
+	return slices.DeleteFunc(all, func(e *entry) bool { return r.settled[e.ID] })
 }
 
 func hasAncestor(in map[string]bool, p string) bool {
@@ -120,8 +120,8 @@ func hasAncestor(in map[string]bool, p string) bool {
 
 // splitLaterTrees splits the trees that were removed after something else. Only their parts tell whether they are of
 // the same version as that, so the choice has to be made again.
-func (r *restoration) splitLaterTrees(ctx context.Context, all []*trashEntry) error {
-	b, taken, first := r.t.batch(wire.OpRestore), r.taken, int64(math.MaxInt64)
+func (r *restoration) splitLaterTrees(ctx context.Context, all []*entry) error {
+	b, taken, first := newBatch(r.who, wire.OpRestore), r.taken, int64(math.MaxInt64)
 	for _, e := range slices.Backward(all) {
 		if taken[e.ID.Seq] || r.settled[e.ID] {
 			first = min(first, e.By.At)
@@ -136,3 +136,4 @@ func (r *restoration) splitLaterTrees(ctx context.Context, all []*trashEntry) er
 	}
 	return b.flush(ctx)
 }
+
