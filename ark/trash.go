@@ -30,7 +30,9 @@ type TrashFilter struct {
 }
 
 // resolve returns the filter with a clean path.
-func (f TrashFilter) resolve() trash.Filter { return trash.Filter{Path: clean(f.Path), Removal: f.Removal, Since: f.Since} }
+func (f TrashFilter) resolve() trash.Filter {
+	return trash.Filter{Path: clean(f.Path), Removal: f.Removal, Since: f.Since}
+}
 
 // Origin says who has removed something.
 type Origin struct {
@@ -39,7 +41,9 @@ type Origin struct {
 	Process *Process `json:"process,omitempty"` // nil for a client before version 0.4.0
 }
 
-func originOf(by namespace.Remover) Origin { return Origin{uint64(by.Session), by.Client, (*Process)(by.Process)} }
+func originOf(by namespace.Remover) Origin {
+	return Origin{uint64(by.Session), by.Client, (*Process)(by.Process)}
+}
 
 // TrashEntry is a name that was removed or replaced.
 type TrashEntry struct {

@@ -198,21 +198,7 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 		if err := r.attempt(ctx, &c.downloads, len(p), func() int {
 			at, changed = c.chain(f.layout, index)
 			t, q.Chain, q.Version = c.pickReplica(at, len(p), avoid, suspect), at.ID, at.Version
-			link := c.router.Server(t.Slot().Server())
-			if link == nil {
-				err = errNoReplica
-				return 0
-			}
-			one := wire.WithIdleTimeout(ctx, idleLimit+link.Delay())
-			defer one.Cancel()
-			measured := c.router.Reads.Begin(t.Slot().Server(), len(p))
-			if r.last == nil && suspect == 0 {
-				c.hedge(measured, one, at, t)
-			}
-			n, err = c.callWhileServing(one, one.CancelCause, t, wire.KindRead, q, nil, &answer, p)
-			if measured.End(err == nil && answer.Outcome == chain.OK); err != nil {
-				return 0
-			}
+			n, err = c.readReplica(ctx, at, t, idleLimit, r.last == nil && suspect == 0, q, &answer, p)
 			return n
 		}); err != nil {
 			return 0, false, err
@@ -256,6 +242,29 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 			return n, answer.Version != chain.Version{}, nil
 		}
 	}
+}
+
+// readReplica sends a read to one replica. If hedged, it gives up when that is much slower than the others.
+func (c *Client) readReplica(
+	ctx context.Context, at topology.Chain, t topology.TargetID, idleLimit time.Duration, hedged bool,
+	q *wire.ReadRequest, answer *wire.ReadResponse, p []byte,
+) (int, error) {
+	link := c.router.Server(t.Slot().Server())
+	if link == nil {
+		return 0, errNoReplica
+	}
+	one := wire.WithIdleTimeout(ctx, idleLimit+link.Delay())
+	defer one.Cancel()
+	measured := c.router.Reads.Begin(t.Slot().Server(), len(p))
+	if hedged {
+		c.hedge(measured, one, at, t)
+	}
+	n, err := c.callWhileServing(one, one.CancelCause, t, wire.KindRead, q, nil, answer, p)
+	measured.End(err == nil && answer.Outcome == chain.OK)
+	if err != nil {
+		return 0, err
+	}
+	return n, nil
 }
 
 // readAttemptTime is how long a read waits for one replica. A short Config.Timeout must leave time for another.

@@ -136,4 +136,3 @@ func (r *restoration) splitLaterTrees(ctx context.Context, all []*entry) error {
 	}
 	return b.flush(ctx)
 }
-

@@ -189,4 +189,3 @@ func identify(all []*Removal, wholeTrash bool) {
 }
 
 func hasFiles(e *entry) bool { return e.Kind != namespace.Dir || e.Tree }
-

@@ -64,7 +64,7 @@ func Restore(ctx context.Context, who *access.Caller, o RestoreOptions) (*Report
 
 // restoration is a call of Restore.
 type restoration struct {
-	who *access.Caller
+	who    *access.Caller
 	o      RestoreOptions
 	report *Report
 
@@ -222,4 +222,3 @@ func (r *restoration) note(e *entry, outcome namespace.Restored) {
 		report.Counting, r.settled[e.ID] = report.Counting || e.Counting, true
 	}
 }
-

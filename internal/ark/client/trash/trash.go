@@ -102,7 +102,7 @@ func Empty(ctx context.Context, who *access.Caller, f Filter) (files, hidden int
 type listing struct {
 	entries  []*entry // that a filter has selected, newest first; a tree that was split comes before its parts
 	above    []*entry // the other directories above the path
-	hidden   int64         // entries of other users
+	hidden   int64    // entries of other users
 	withheld []*entry // those, and the ones that have left the trash unrestored
 }
 
@@ -195,7 +195,7 @@ func splitAbove(ctx context.Context, who *access.Caller, top string) (err error)
 
 // batch sends items in order, in as few commands as possible.
 type batch struct {
-	core *client.Client
+	core  *client.Client
 	cmd   wire.Command // without the items
 	items []wire.TrashItem
 	done  []func(namespace.Restored) // of each item; may be nil
