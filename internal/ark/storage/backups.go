@@ -79,10 +79,8 @@ func (b *backups) serve(r *wire.Request) error {
 
 // choose returns the disk that has the newest backup, unless that is short of space. Otherwise it is the emptiest.
 func (b *backups) choose() *disk {
-	f, _ := b.s.cfg.Router.Cluster()
-	me, _ := f.Server(b.s.cfg.Server)
 	usable := slices.DeleteFunc(slices.Clone(b.s.disks), func(d *disk) bool {
-		return d.unavailable() != nil || me.UsageOf(int(d.slot.Disk())).Mode != topology.Active
+		return d.unavailable() != nil || d.mode() != topology.Active
 	})
 	if len(usable) == 0 {
 		return nil

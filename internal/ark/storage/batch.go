@@ -46,11 +46,7 @@ type diskReads struct {
 	bytes  int64
 }
 
-func serveReads(s *Server, r *wire.Request) error {
-	var q wire.ReadsRequest
-	if err := r.Decode(&q); err != nil {
-		return err
-	}
+func (s *Server) serveReads(r *wire.Request, q *wire.ReadsRequest) error {
 	if err := checkPieces(q.Pieces); err != nil {
 		return err
 	}

@@ -291,9 +291,7 @@ func (d *disk) state() wire.DiskState {
 
 // needed is false for a disk that has been drained.
 func (d *disk) needed() bool {
-	f, _ := d.s.cfg.Router.Cluster()
-	me, _ := f.Server(d.slot.Server())
-	return me.UsageOf(int(d.slot.Disk())).Mode == topology.Active || f.InUse(d.slot)
+	return d.mode() == topology.Active || d.awaitsTargets()
 }
 
 // awaitsTargets reports whether a disk without targets is in a chain.
@@ -312,3 +310,9 @@ func (l leveled) Enabled(ctx context.Context, v slog.Level) bool {
 }
 func (l leveled) WithAttrs(a []slog.Attr) slog.Handler { return leveled{l.Handler.WithAttrs(a)} }
 func (l leveled) WithGroup(n string) slog.Handler      { return leveled{l.Handler.WithGroup(n)} }
+
+func (d *disk) mode() topology.Mode {
+	f, _ := d.s.cfg.Router.Cluster()
+	me, _ := f.Server(d.slot.Server())
+	return me.UsageOf(int(d.slot.Disk())).Mode
+}

@@ -5,16 +5,11 @@ import (
 	"sync/atomic"
 
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/wire"
 )
 
 // purge removes the chunks of files, as the head of their chain.
-func (s *Server) purge(r *wire.Request) error {
-	p := &wire.PurgeRequest{}
-	if err := r.Decode(codec.Exact{V: p}); err != nil {
-		return err
-	}
+func (s *Server) purge(r *wire.Request, p *wire.PurgeRequest) error {
 	if s.foreign(p.FileSystem) {
 		return wire.ErrForeign
 	}

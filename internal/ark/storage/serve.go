@@ -6,7 +6,6 @@ import (
 
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage/chunkstore"
@@ -28,19 +27,19 @@ func (s *Server) Serve(r *wire.Request) {
 	var err error
 	switch r.Kind {
 	case wire.KindWrite:
-		err = s.write(r)
+		err = wire.HandleExact(r, s.write)
 	case wire.KindRead:
-		err = s.read(r)
+		err = wire.Handle(r, s.read)
 	case wire.KindReads:
-		err = serveReads(s, r)
+		err = wire.Handle(r, s.serveReads)
 	case wire.KindForward:
-		err = s.receive(r)
+		err = wire.HandleExact(r, s.receive)
 	case wire.KindCopy:
-		err = serveCopy(s, r)
+		err = wire.HandleExact(r, s.serveCopy)
 	case wire.KindPurge:
-		err = s.purge(r)
+		err = wire.HandleExact(r, s.purge)
 	case wire.KindTrim:
-		err = trimmer{s}.serve(r)
+		err = wire.HandleExact(r, trimmer{s}.serve)
 	case wire.KindList:
 		err = inspector{s}.list(r)
 	case wire.KindFetch:
@@ -63,11 +62,7 @@ func (s *Server) Serve(r *wire.Request) {
 var moved = chain.Answer{Outcome: chain.Moved}
 
 // write validates a client's write, and passes it to this server's target in the chain, which replies later.
-func (s *Server) write(r *wire.Request) error {
-	w := &wire.WriteRequest{}
-	if err := r.Decode(codec.Exact{V: w}); err != nil {
-		return err
-	}
+func (s *Server) write(r *wire.Request, w *wire.WriteRequest) error {
 	if err := check(w.Chunk, w.Change.Offset, len(r.Data)); err != nil {
 		return err
 	}
@@ -103,11 +98,7 @@ func check(chunk chain.ChunkID, offset int64, n int) error {
 	return nil
 }
 
-func (s *Server) read(r *wire.Request) error {
-	q := &wire.ReadRequest{}
-	if err := r.Decode(q); err != nil {
-		return err
-	}
+func (s *Server) read(r *wire.Request, q *wire.ReadRequest) error {
 	if q.Offset < 0 || q.Bytes < 0 || q.Bytes > chunkstore.MaxChunkBytes {
 		return wire.Refused(wire.Invalid, "a read has up to %d bytes, not %d at %d", chunkstore.MaxChunkBytes, q.Bytes, q.Offset)
 	}
@@ -179,11 +170,7 @@ func (d *disk) serveRead(r *wire.Request, q *wire.ReadRequest, a chain.Answer, c
 
 // receive handles a chain message from another target. The reply does not acknowledge a write: chain.Ack does, in a
 // request of its own.
-func (s *Server) receive(r *wire.Request) error {
-	p := &wire.ForwardRequest{}
-	if err := r.Decode(codec.Exact{V: p}); err != nil {
-		return err
-	}
+func (s *Server) receive(r *wire.Request, p *wire.ForwardRequest) error {
 	m := &p.Message
 	if m.NamesChunk() {
 		if err := check(m.Chunk, m.Change.Offset, len(r.Data)); err != nil {

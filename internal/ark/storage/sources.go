@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 )
@@ -72,11 +71,7 @@ func (o stored) delegate(source topology.TargetID) bool {
 }
 
 // serveCopy is the other side of stored.delegate.
-func serveCopy(s *Server, r *wire.Request) error {
-	q := &wire.CopyRequest{}
-	if err := r.Decode(codec.Exact{V: q}); err != nil {
-		return err
-	}
+func (s *Server) serveCopy(r *wire.Request, q *wire.CopyRequest) error {
 	m := &q.Message
 	if err := check(m.Chunk, 0, 0); err != nil {
 		return err

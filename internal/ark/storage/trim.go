@@ -4,7 +4,6 @@ import (
 	"sync"
 
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/storage/chunkstore"
@@ -13,11 +12,7 @@ import (
 // trimmer truncates or measures the chunks of a file, as the head of their chain.
 type trimmer struct{ s *Server }
 
-func (tr trimmer) serve(r *wire.Request) error {
-	q := &wire.TrimRequest{}
-	if err := r.Decode(codec.Exact{V: q}); err != nil {
-		return err
-	}
+func (tr trimmer) serve(r *wire.Request, q *wire.TrimRequest) error {
 	if q.Length < 0 || q.ChunkBytes <= 0 || q.ChunkBytes > chunkstore.MaxChunkBytes {
 		return wire.Refused(wire.Invalid, "length %d or chunk size %d is out of range", q.Length, q.ChunkBytes)
 	}

@@ -59,6 +59,24 @@ func (r *Request) Decode(v any) error {
 	return nil
 }
 
+// Handle passes a request on to serve with its decoded record. It may be called only during Serve.
+func Handle[Q any](r *Request, serve func(*Request, *Q) error) error {
+	q := new(Q)
+	if err := r.Decode(q); err != nil {
+		return err
+	}
+	return serve(r, q)
+}
+
+// HandleExact is like Handle, but refuses unknown fields; see codec.Exact.
+func HandleExact[Q any](r *Request, serve func(*Request, *Q) error) error {
+	q := new(Q)
+	if err := r.Decode(codec.Exact{V: q}); err != nil {
+		return err
+	}
+	return serve(r, q)
+}
+
 // Reply responds with a record and data. sent, if not nil, is called when data is no longer needed.
 func (r *Request) Reply(v any, data []byte, sent func()) { r.ReplyParts(v, sent, data) }
 

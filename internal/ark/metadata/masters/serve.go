@@ -31,28 +31,28 @@ func (m *Master) Serve(r *wire.Request) {
 func (m *Master) dispatch(r *wire.Request) error {
 	switch r.Kind {
 	case wire.KindQuery:
-		return decode(r, m.serveQuery)
+		return wire.Handle(r, m.serveQuery)
 	case wire.KindLookups:
-		return decode(r, m.serveLookups)
+		return wire.Handle(r, m.serveLookups)
 	case wire.KindRenew:
 		r.Reply(struct{}{}, nil, nil)
 		return nil
 	case wire.KindLeases:
-		return decode(r, m.serveLeases)
+		return wire.Handle(r, m.serveLeases)
 	case wire.KindTrash:
-		return decode(r, m.serveTrash)
+		return wire.Handle(r, m.serveTrash)
 	case wire.KindQuotas:
-		return decode(r, m.serveQuotas)
+		return wire.Handle(r, m.serveQuotas)
 	case wire.KindClients:
-		return decode(r, m.serveClients)
+		return wire.Handle(r, m.serveClients)
 	case wire.KindObserve:
-		return decode(r, m.serveObserve)
+		return wire.Handle(r, m.serveObserve)
 	case wire.KindCommand:
-		return m.serveCommand(r)
+		return wire.HandleExact(r, m.serveCommand)
 	case wire.KindWatch:
-		return decode(r, m.serveWatch)
+		return wire.Handle(r, m.serveWatch)
 	case wire.KindHeartbeat:
-		return decode(r, m.serveHeartbeat)
+		return wire.Handle(r, m.serveHeartbeat)
 	case wire.KindStatus:
 		return m.serveStatus(r)
 	case wire.KindCheck:
@@ -63,15 +63,6 @@ func (m *Master) dispatch(r *wire.Request) error {
 		return m.serveStatFS(r)
 	}
 	return wire.Refused(wire.Unknown, "the metadata servers do not support request %d; is the client a newer version?", r.Kind)
-}
-
-// decode passes a request on with its decoded body.
-func decode[Q any](r *wire.Request, serve func(*wire.Request, *Q) error) error {
-	q := new(Q)
-	if err := r.Decode(q); err != nil {
-		return err
-	}
-	return serve(r, q)
 }
 
 // serveQuery serves a linearizable read of the namespace.
@@ -216,11 +207,7 @@ func (m *Master) replyAfterReadIndex(r *wire.Request, answer func() (any, error)
 
 // serveCommand validates and proposes a command; on a follower, the replica forwards it to the leader. The reply is the
 // result of this server's State.Apply, once the command is committed.
-func (m *Master) serveCommand(r *wire.Request) error {
-	c := &wire.Command{}
-	if err := r.Decode(codec.Exact{V: c}); err != nil {
-		return err
-	}
+func (m *Master) serveCommand(r *wire.Request, c *wire.Command) error {
 	if err := cmp.Or(r.Peer.Require(state.RoleFor(c)), state.Validate(c)); err != nil {
 		return err
 	}
