@@ -139,16 +139,10 @@ func reportOf(w *wire.CheckReport) *Report {
 }
 
 func summaryOf(w wire.CheckSummary) CheckSummary {
-	at := func(ms int64) (t time.Time) {
-		if ms != 0 {
-			t = time.UnixMilli(ms)
-		}
-		return t
-	}
 	return CheckSummary{
-		Finished: at(w.AtMs), CheckedFiles: w.Files, CheckedChunks: w.Chunks, CheckedBytes: w.Bytes, AffectedFiles: w.Affected, DamagedFiles: w.Damaged,
+		Finished: timeOf(w.AtMs), CheckedFiles: w.Files, CheckedChunks: w.Chunks, CheckedBytes: w.Bytes, AffectedFiles: w.Affected, DamagedFiles: w.Damaged,
 		AbsentReplicas: w.Unchecked, RepairedChunks: w.Repaired, SalvagedChunks: w.Salvaged, DeletedChunks: w.Deleted,
-		OrphanedChunks: w.OrphanChunks, OrphanedBytes: w.OrphanBytes, OrphansExpire: at(w.OrphansUntilMs), QuarantinedChunks: w.Quarantined,
+		OrphanedChunks: w.OrphanChunks, OrphanedBytes: w.OrphanBytes, OrphansExpire: timeOf(w.OrphansUntilMs), QuarantinedChunks: w.Quarantined,
 		OverwrittenFiles: w.Overwritten,
 	}
 }

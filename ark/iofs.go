@@ -1,6 +1,7 @@
 package ark
 
 import (
+	"context"
 	"io"
 	"io/fs"
 	"path"
@@ -46,45 +47,19 @@ func (d dirFS) Open(name string) (fs.File, error) {
 	return d.c.file(name, d.c.core.Reader(i.attr), readOnly), nil
 }
 
-// renamed replaces the path in err with the name that the caller gave.
-func renamed(err error, name string) error {
-	if e, ok := err.(*fs.PathError); ok { //nolint:errorlint // it is never wrapped here
-		return pathError(e.Op, name, e.Err)
-	}
-	return err
-}
-
 // ReadDir implements fs.ReadDirFS.
 func (d dirFS) ReadDir(name string) ([]fs.DirEntry, error) {
-	p, err := d.at("readdir", name)
-	if err != nil {
-		return nil, err
-	}
-	all, err := d.c.ReadDir(d.c.ctx, p)
-	return all, renamed(err, name)
+	return forward(d, "readdir", name, d.c.ReadDir)
 }
 
 // ReadFile implements fs.ReadFileFS.
 func (d dirFS) ReadFile(name string) ([]byte, error) {
-	p, err := d.at("open", name)
-	if err != nil {
-		return nil, err
-	}
-	b, err := d.c.ReadFile(d.c.ctx, p)
-	return b, renamed(err, name)
+	return forward(d, "open", name, d.c.ReadFile)
 }
 
 // Stat implements fs.StatFS.
 func (d dirFS) Stat(name string) (fs.FileInfo, error) {
-	p, err := d.at("stat", name)
-	if err != nil {
-		return nil, err
-	}
-	i, err := d.c.Stat(d.c.ctx, p)
-	if err != nil {
-		return nil, renamed(err, name)
-	}
-	return i, nil
+	return forward(d, "stat", name, d.c.Stat)
 }
 
 // Lstat implements fs.ReadLinkFS.
@@ -92,22 +67,12 @@ func (d dirFS) Lstat(name string) (fs.FileInfo, error) {
 	if name == "." { // the directory may have been named by a link
 		return d.Stat(name)
 	}
-	p, err := d.at("lstat", name)
-	if err != nil {
-		return nil, err
-	}
-	i, err := d.c.Lstat(d.c.ctx, p)
-	return i, renamed(err, name)
+	return forward(d, "lstat", name, d.c.Lstat)
 }
 
 // ReadLink implements fs.ReadLinkFS.
 func (d dirFS) ReadLink(name string) (string, error) {
-	p, err := d.at("readlink", name)
-	if err != nil {
-		return "", err
-	}
-	target, err := d.c.Readlink(d.c.ctx, p)
-	return target, renamed(err, name)
+	return forward(d, "readlink", name, d.c.Readlink)
 }
 
 // Sub implements fs.SubFS.
@@ -152,4 +117,21 @@ func (o *openDir) ReadDir(n int) ([]fs.DirEntry, error) {
 	some := o.list[:n]
 	o.list = o.list[n:]
 	return some, nil
+}
+
+// forward calls a method of the client with the path of a name, and puts that name into its error.
+func forward[T any](d dirFS, op, name string, method func(context.Context, string) (T, error)) (result T, err error) {
+	p, err := d.at(op, name)
+	if err == nil {
+		result, err = method(d.c.ctx, p)
+	}
+	return result, renamed(err, name)
+}
+
+// renamed replaces the path in err with the name that the caller gave.
+func renamed(err error, name string) error {
+	if e, ok := err.(*fs.PathError); ok { //nolint:errorlint // it is never wrapped here
+		return pathError(e.Op, name, e.Err)
+	}
+	return err
 }

@@ -63,9 +63,7 @@ type Blocked struct {
 func settingsOf(p topology.Policy) Settings {
 	s := Settings{Copies: p.Copies, HealAfterMs: p.HealAfterMs, MoveRate: p.MoveRate, RebalancingPaused: p.Paused, TrashMs: p.TrashMs, Roles: p.Roles}
 	s.MoveRatePerDisk, s.InlineSize, s.DefaultInlineSize = p.PerDisk, p.InlineLimit, p.Inline == 0
-	if s.MaxInlineSize = max(p.Inline, 0); p.MaintenanceUntilMs != 0 {
-		s.MaintenanceUntil = time.UnixMilli(p.MaintenanceUntilMs)
-	}
+	s.MaxInlineSize, s.MaintenanceUntil = max(p.Inline, 0), timeOf(p.MaintenanceUntilMs)
 	return s
 }
 

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,7 +27,7 @@ type Locks struct {
 	mu      sync.Mutex     // guards the fields below
 	session *session       // in which the owners hold their locks
 	owners  map[owner]bool // owners that hold locks, or may
-	last    chan struct{}  // closed when the latest command completes; nil if there was none
+	last    chan error     // closed when the latest command completes; nil if there was none
 	changed chan struct{}  // closed by the next local unlock; nil without waiters
 	claimed bool           // it has claimed the file, and has held byte-range locks ever since
 }
@@ -81,12 +83,7 @@ func (l *Locks) Claim(ctx context.Context) error {
 	}
 	ctx, cancel := l.f.c.opContext(ctx)
 	defer cancel()
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
-	}
+	return awaitOutcome(ctx, result)
 }
 
 func (l *Locks) claim() error {
@@ -120,19 +117,14 @@ func (l *Locks) Set(parent context.Context, want namespace.Lock) error {
 	if !l.queue(func() { l.set(ctx, want, result) }) {
 		return ErrClosed
 	}
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
-	}
+	return awaitOutcome(ctx, result)
 }
 
 // queue runs a task after those before it, and reports false if the client is closed.
 func (l *Locks) queue(task func()) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	before, done := l.last, make(chan struct{})
+	before, done := l.last, make(chan error)
 	ok := l.f.c.background(func() {
 		defer close(done)
 		if before != nil {
@@ -307,12 +299,7 @@ func (l *Locks) Wait(ctx context.Context) error {
 	}
 	ctx, cancel := l.f.c.opContext(ctx)
 	defer cancel()
-	select {
-	case <-last:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
-	}
+	return awaitOutcome(ctx, last)
 }
 
 // releaseAll releases the locks of all owners, in the background.
@@ -325,13 +312,20 @@ func (l *Locks) releaseAll() {
 	}
 	l.queue(func() {
 		l.mu.Lock()
-		var all []owner
-		for o := range l.owners {
-			all = append(all, o)
-		}
+		all := slices.Collect(maps.Keys(l.owners))
 		l.mu.Unlock()
 		for _, o := range all {
 			_ = l.send(o.all()) // it fails only when the session ends, and its locks with it
 		}
 	})
+}
+
+// awaitOutcome returns the result of a queued command; nil if the channel is closed.
+func awaitOutcome(ctx context.Context, result <-chan error) error {
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+	}
 }
