@@ -27,6 +27,7 @@ import (
 	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/concurrent"
 	public "gopherwood/replica"
 	replicaadmin "gopherwood/replica/admin"
 )
@@ -88,12 +89,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // endIfWithdrawn ends a long request, such as a page that updates itself, when its certificate loses its access.
 func (h *Handler) endIfWithdrawn(ctx context.Context, end func(), r *http.Request) {
-	for tick := time.Tick(certs.WatchInterval); ; {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return
-		}
+	for concurrent.Sleep(ctx, certs.WatchInterval) {
 		if _, err := h.authorize(r, wire.RoleReader); errors.Is(err, wire.ErrForbidden) {
 			end()
 		}

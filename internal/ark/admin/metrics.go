@@ -45,7 +45,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		e.certificate(expiry)
 	}
 	if disks := c.s.Storage(); disks != nil {
-		own := ownServer(c.s.Cluster(), c.s.Config().ID)
+		own, _ := new(c.s.Cluster()).Server(c.s.Config().ID)
 		for i, d := range disks.Stats().Disks {
 			if own.UsageOf(i).Mode != topology.Removed { // its failure must raise no alert
 				e.disk(i, d)

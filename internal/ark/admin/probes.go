@@ -99,7 +99,7 @@ func metadataReadiness(id uint16, s replica.Status) error {
 // readiness is Ready for a server that has started. A failed disk beside working ones is no reason to wait, as waiting
 // does not help. Neither is a move, which adds a replica before it takes one away.
 func readiness(f topology.Cluster, id uint16, stats storage.Stats) error {
-	own := ownServer(f, id)
+	own, _ := f.Server(id)
 	working, retired, behind := 0, 0, 0
 	for i, d := range stats.Disks {
 		slot := topology.SlotOf(id, uint8(i))
@@ -139,12 +139,4 @@ func hasSettledMember(f topology.Cluster, s topology.Slot) bool {
 		m, ok := c.Member(topology.TargetOf(c.ID, s))
 		return ok && m.Joining == 0 && m.Outgoing == 0
 	})
-}
-
-// ownServer is empty until the server has learned of its registration.
-func ownServer(f topology.Cluster, id uint16) *topology.Server {
-	if i := slices.IndexFunc(f.Servers, func(s topology.Server) bool { return s.ID == id }); i >= 0 {
-		return &f.Servers[i]
-	}
-	return &topology.Server{}
 }

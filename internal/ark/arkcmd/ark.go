@@ -1,6 +1,7 @@
 package arkcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/shutdown"
 )
 
 const arkServersHelp = "--servers or " + cliutil.ArkVariable + " lists metadata servers; one reachable server is enough."
@@ -71,7 +73,8 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 				if err != nil {
 					return err
 				}
-				defer closeClient(c)
+				// All writes have been acknowledged or reported by then.
+				defer func() { _ = shutdown.CloseWithin(interruptGrace, c.Close) }()
 				if s.dryRun {
 					if err := arkadmin.CheckRole(s.tlsFiles(), s.role); err != nil {
 						return err
@@ -87,10 +90,7 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 
 func (s *arkShell) connectionFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	servers := os.Getenv(cliutil.ArkVariable)
-	if servers == "" {
-		servers = fmt.Sprintf("127.0.0.1:%d", cliutil.ArkPort)
-	}
+	servers := cmp.Or(os.Getenv(cliutil.ArkVariable), fmt.Sprintf("127.0.0.1:%d", cliutil.ArkPort))
 	cliutil.ServersVar(f, &s.servers, "servers", servers,
 		"metadata servers, as host:port,host:port; overrides "+cliutil.ArkVariable)
 	cliutil.DurationVar(f, &s.timeout, "timeout", time.Minute, "how long to retry unreachable servers")

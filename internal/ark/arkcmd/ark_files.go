@@ -23,12 +23,7 @@ func arkFileCommands() []*cobra.Command {
 func arkCat() *cobra.Command {
 	s := &arkShell{}
 	return s.command("cat PATH...", "Write files to standard output", "", cobra.MinimumNArgs(1), func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
-		for _, name := range args {
-			if err := transfer.Cat(ctx, c, name, cmd.OutOrStdout()); err != nil {
-				return err
-			}
-		}
-		return nil
+		return each(args, func(name string) error { return transfer.Cat(ctx, c, name, cmd.OutOrStdout()) })
 	})
 }
 
@@ -47,12 +42,7 @@ func arkRm() *cobra.Command {
 			if s.dryRun {
 				return s.emit(cmd.OutOrStdout(), nil, func(w io.Writer) error { return previewRemovals(ctx, w, c, args, all) })
 			}
-			for _, name := range args {
-				if err := transfer.Remove(ctx, c, name, all); err != nil {
-					return err
-				}
-			}
-			return nil
+			return each(args, func(name string) error { return transfer.Remove(ctx, c, name, all) })
 		})
 	cmd.Flags().BoolVarP(&all, "recursive", "r", false, "remove directories and their contents")
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "count what would be removed")
@@ -78,11 +68,16 @@ func previewRemovals(ctx context.Context, w io.Writer, c *ark.Client, names []st
 func arkMkdir() *cobra.Command {
 	s := &arkShell{}
 	return s.command("mkdir PATH...", "Create directories, including missing parents", "", cobra.MinimumNArgs(1), func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
-		for _, name := range args {
-			if err := transfer.MkdirAll(ctx, c, name); err != nil {
-				return err
-			}
-		}
-		return nil
+		return each(args, func(name string) error { return transfer.MkdirAll(ctx, c, name) })
 	})
+}
+
+// each calls do for some arguments, until that fails.
+func each(args []string, do func(string) error) error {
+	for _, arg := range args {
+		if err := do(arg); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/ark"
 	"gopherwood/internal/platform/cliutil"
 )
 
@@ -48,14 +47,4 @@ func runUntilSignal(ctx context.Context, run func(context.Context) error) error 
 		err.Signal = received
 	}
 	return err
-}
-
-// closeClient ends a command's session, but does not keep the process waiting for an unavailable cluster.
-func closeClient(c *ark.Client) {
-	closed := make(chan error, 1)
-	go func() { closed <- c.Close() }()
-	select {
-	case <-closed: // all writes have been acknowledged or reported by now
-	case <-time.After(interruptGrace):
-	}
 }

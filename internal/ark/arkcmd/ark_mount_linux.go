@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/ark/client/fusefs"
 	"gopherwood/internal/ark/client/mount"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/governor"
 	"gopherwood/internal/platform/logqueue"
 )
@@ -69,13 +70,8 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 func (m *mountFlags) followKernelCache(fs *fusefs.FS) (stop context.CancelFunc) {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
-		for clock := time.Tick(time.Second); ; {
-			select {
-			case <-clock:
-				debug.SetMemoryLimit(m.memory - programBytes + fs.KernelCacheBytes())
-			case <-ctx.Done():
-				return
-			}
+		for concurrent.Sleep(ctx, time.Second) {
+			debug.SetMemoryLimit(m.memory - programBytes + fs.KernelCacheBytes())
 		}
 	}()
 	return stop

@@ -104,16 +104,13 @@ func (a *attributeChange) walk(
 		}
 		return visit(name, info)
 	}
-	for _, name := range names {
+	return each(names, func(name string) error {
 		info, err := a.stat(c, ctx, name)
-		if err == nil {
-			err = descend(name, info)
-		}
 		if err != nil {
 			return err
 		}
-	}
-	return nil
+		return descend(name, info)
+	})
 }
 
 // namedPaths accepts a value and paths. It refuses an empty one, as from an unset variable, which would mean the root.

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/ark/client/transfer"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
 )
 
 const (
@@ -24,21 +25,16 @@ func printCopyMessage(display *cliutil.Progress, prefix string, err error) {
 
 // showCopyProgress draws the bar until stop is called.
 func showCopyProgress(display *cliutil.Progress, p *transfer.Progress) (stop func()) {
-	done := make(chan struct{})
+	ctx, cancel := context.WithCancel(context.Background())
 	var drawing sync.WaitGroup
 	drawing.Go(func() {
-		for start := time.Now(); ; {
-			select {
-			case <-done:
-				display.Clear()
-				return
-			case <-time.After(progressInterval):
-				display.Show(copyProgressLine(p, time.Since(start)))
-			}
+		for start := time.Now(); concurrent.Sleep(ctx, progressInterval); {
+			display.Show(copyProgressLine(p, time.Since(start)))
 		}
+		display.Clear()
 	})
 	return func() {
-		close(done)
+		cancel()
 		drawing.Wait()
 	}
 }

@@ -85,7 +85,9 @@ func (s *arkServeFlags) runServer(ctx context.Context, c server.Config, version 
 	joinErr := srv.Join(ctx)
 	if joinErr == nil {
 		c.Logger.Info("serving", "version", version, "address", cmp.Or(c.Addr, c.Masters[c.ID]), "data", s.dataDir)
-		awaitEnd(ctx, srv)
+		for ctx.Err() == nil && srv.Err() == nil && srv.Corrupt() == nil && srv.Storage().Arrived() == "" {
+			concurrent.Sleep(ctx, time.Second)
+		}
 	}
 	notifier.Close()
 	stopAdmin()
@@ -109,18 +111,6 @@ func (s *arkServeFlags) runServer(ctx context.Context, c server.Config, version 
 	bounded, cancel := context.WithTimeout(context.Background(), shutdown.HandoverTimeout)
 	defer cancel()
 	return shutdown.CloseWithin(shutdown.DrainTimeout, func() error { return srv.Shutdown(bounded) })
-}
-
-// awaitEnd returns when ctx ends, the server fails, a database is corrupt, or a disk that was absent arrives.
-func awaitEnd(ctx context.Context, srv *server.Server) {
-	poll := time.NewTicker(time.Second)
-	defer poll.Stop()
-	for ctx.Err() == nil && srv.Err() == nil && srv.Corrupt() == nil && srv.Storage().Arrived() == "" {
-		select {
-		case <-ctx.Done():
-		case <-poll.C:
-		}
-	}
 }
 
 // notifyOf reports to systemd what /readyz answers.

@@ -123,9 +123,7 @@ type Server struct {
 
 // Open listens and starts the metadata server, without waiting for other servers. [Server.Join] follows it.
 func Open(cfg Config) (*Server, error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.Default()
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if len(cfg.Disks) == 0 {
 		cfg.Disks = []string{DefaultDisk(cfg.Dir)}
 	}
@@ -133,15 +131,11 @@ func Open(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	own, isMaster := cfg.Masters[cfg.ID]
-	if cfg.Addr == "" {
-		cfg.Addr = own
-	}
+	cfg.Addr = cmp.Or(cfg.Addr, own)
 	if cfg.Addr == "" {
 		return nil, fmt.Errorf("server %d is not a metadata server, so it needs an advertised address", cfg.ID)
 	}
-	if cfg.Listen == "" {
-		cfg.Listen = cfg.Addr
-	}
+	cfg.Listen = cmp.Or(cfg.Listen, cfg.Addr)
 	if err := checkRoom(&cfg); err != nil {
 		return nil, err
 	}
@@ -209,7 +203,7 @@ func (s *Server) Join(ctx context.Context) error {
 	var awaitMember func(context.Context) error
 	if s.master != nil {
 		masterDir, metadataBytes, awaitMember = s.masterDir(), s.master.State().DatabaseBytes, s.master.Replica().Sync
-		complaints = func() []detector.Complaint { return s.master.Complaints() }
+		complaints = s.master.Complaints
 		go func() { // the disks may be waiting for this metadata server, so give up if it stops
 			select {
 			case <-s.master.Replica().Done():

@@ -60,10 +60,8 @@ func (l *Leader) upgradable(f *topology.Cluster, level uint16) bool {
 	defer l.mu.Unlock()
 	needed := make(map[uint16]bool)
 	if l.newest.level < level { // otherwise all had been upgraded after the backup
-		for i := range f.Chains {
-			for _, m := range f.Chains[i].Members {
-				needed[m.Target.Slot().Server()] = true
-			}
+		for _, id := range serversInUse(f) {
+			needed[id] = true
 		}
 		for _, s := range f.Servers {
 			if l.mayBeUp(s.ID) || len(f.Chains) == 0 && l.rolledBack.Load() {

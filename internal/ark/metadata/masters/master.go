@@ -86,12 +86,8 @@ type Master struct {
 
 // Start starts a metadata server.
 func Start(cfg Config) (*Master, error) {
-	if cfg.Servers == 0 {
-		cfg.Servers = max(1, len(cfg.Replica.Peers))
-	}
-	if cfg.Copies == 0 {
-		cfg.Copies = min(copies, cfg.Servers)
-	}
+	cfg.Servers = cmp.Or(cfg.Servers, len(cfg.Replica.Peers), 1)
+	cfg.Copies = cmp.Or(cfg.Copies, min(copies, cfg.Servers))
 	if cfg.Copies > cfg.Servers {
 		return nil, fmt.Errorf("a replication factor of %d needs as many servers, but %d are expected", cfg.Copies, cfg.Servers)
 	}
