@@ -27,7 +27,8 @@ var oldLevels = []struct {
 		[]string{"ark", "internal/ark"},
 		`[<>]=? (int\()?(topology\.)?MinLevel\b`,
 		[]string{
-			"internal/ark/metadata/state/oldlog.go", "internal/ark/metadata/leader/upgrade.go", "internal/ark/metadata/masters/admission.go",
+			"internal/ark/metadata/state/oldlog.go", "internal/ark/metadata/leader/upgrade.go",
+			"internal/ark/metadata/masters/admission.go",
 			"internal/ark/storage/reconcile.go", "internal/ark/client/usable.go", "internal/ark/admin/findings.go",
 		},
 	},

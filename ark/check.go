@@ -140,9 +140,10 @@ func reportOf(w *wire.CheckReport) *Report {
 
 func summaryOf(w wire.CheckSummary) CheckSummary {
 	return CheckSummary{
-		Finished: timeOf(w.AtMs), CheckedFiles: w.Files, CheckedChunks: w.Chunks, CheckedBytes: w.Bytes, AffectedFiles: w.Affected, DamagedFiles: w.Damaged,
+		Finished: timeOf(w.AtMs), CheckedFiles: w.Files, CheckedChunks: w.Chunks, CheckedBytes: w.Bytes,
+		AffectedFiles: w.Affected, DamagedFiles: w.Damaged,
 		AbsentReplicas: w.Unchecked, RepairedChunks: w.Repaired, SalvagedChunks: w.Salvaged, DeletedChunks: w.Deleted,
-		OrphanedChunks: w.OrphanChunks, OrphanedBytes: w.OrphanBytes, OrphansExpire: timeOf(w.OrphansUntilMs), QuarantinedChunks: w.Quarantined,
-		OverwrittenFiles: w.Overwritten,
+		OrphanedChunks: w.OrphanChunks, OrphanedBytes: w.OrphanBytes, OrphansExpire: timeOf(w.OrphansUntilMs),
+		QuarantinedChunks: w.Quarantined, OverwrittenFiles: w.Overwritten,
 	}
 }

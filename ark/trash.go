@@ -78,7 +78,8 @@ func removalsOf(all []*trash.Removal) []Removal {
 	listed := []Removal{}
 	for _, r := range all {
 		listed = append(listed, Removal{
-			r.ID, r.Path, r.First, time.UnixMilli(r.By.At), originOf(r.By), r.Files, r.Bytes, r.Counting, r.LostFiles, r.LostBytes,
+			r.ID, r.Path, r.First, time.UnixMilli(r.By.At), originOf(r.By),
+			r.Files, r.Bytes, r.Counting, r.LostFiles, r.LostBytes,
 		})
 	}
 	return listed

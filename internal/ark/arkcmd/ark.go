@@ -73,7 +73,7 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 				if err != nil {
 					return err
 				}
-				// All writes have been acknowledged or reported by then.
+				// All writes have been acknowledged or reported by then, so an unavailable cluster is not waited for.
 				defer func() { _ = shutdown.CloseWithin(interruptGrace, c.Close) }()
 				if s.dryRun {
 					if err := arkadmin.CheckRole(s.tlsFiles(), s.role); err != nil {

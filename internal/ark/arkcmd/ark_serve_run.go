@@ -85,6 +85,7 @@ func (s *arkServeFlags) runServer(ctx context.Context, c server.Config, version 
 	joinErr := srv.Join(ctx)
 	if joinErr == nil {
 		c.Logger.Info("serving", "version", version, "address", cmp.Or(c.Addr, c.Masters[c.ID]), "data", s.dataDir)
+		// Serve until ctx ends, the server fails, a database is corrupt, or a disk that was absent arrives.
 		for ctx.Err() == nil && srv.Err() == nil && srv.Corrupt() == nil && srv.Storage().Arrived() == "" {
 			concurrent.Sleep(ctx, time.Second)
 		}

@@ -106,7 +106,8 @@ func (s *Server) newHeartbeat() *wire.Heartbeat {
 // until it returns to service: it keeps its number, so it would fail again after every restart.
 func (s *Server) checkMarks(marks map[uint64]uint64) {
 	for _, d := range s.disks {
-		if mark := marks[d.number]; mark > 0 && d.Err() == nil && mark > d.Summary().Mark && d.mode() != topology.Removed {
+		if mark := marks[d.number]; mark > 0 && d.Err() == nil && mark > d.Summary().Mark &&
+			d.mode() != topology.Removed {
 			d.fail(errors.New("it was rolled back to an older state, as when a virtual machine is reverted; a restart refills it"))
 		}
 	}

@@ -138,7 +138,8 @@ func (r *restoration) parents(ctx context.Context, l *listing, chosen []*entry) 
 	for _, dir := range slices.Sorted(maps.Keys(contained)) {
 		_, restored := r.dirs[dir]
 		found, err := r.lstat(ctx, dir)
-		if errors.Is(err, fs.ErrNotExist) || (err == nil && found.Attr.Kind == namespace.Dir && contained[dir] && !restored) {
+		if errors.Is(err, fs.ErrNotExist) ||
+			(err == nil && found.Attr.Kind == namespace.Dir && contained[dir] && !restored) {
 			all = append(all, newest[dir])
 		}
 	}

@@ -29,7 +29,9 @@ type Filter struct {
 }
 
 // Walk calls visit for each entry and the ID of its removal, oldest first, until that fails.
-func Walk(ctx context.Context, who *access.Caller, f Filter, visit func(*namespace.TrashEntry, string) error) (hidden int64, err error) {
+func Walk(
+	ctx context.Context, who *access.Caller, f Filter, visit func(*namespace.TrashEntry, string) error,
+) (hidden int64, err error) {
 	l, err := load(ctx, who, f)
 	if err != nil {
 		return 0, err

@@ -107,7 +107,9 @@ func (l *Leader) adjustPlacement(servers []topology.Server, chains [][]topology.
 	l.mu.Lock()
 	for _, s := range servers {
 		for i := range s.Disks {
-			d := rebalance.Disk{Slot: topology.SlotOf(s.ID, uint8(i)), Rack: l.seen[s.ID].Rack, Up: true, Free: unknownFree}
+			d := rebalance.Disk{
+				Slot: topology.SlotOf(s.ID, uint8(i)), Rack: l.seen[s.ID].Rack, Up: true, Free: unknownFree,
+			}
 			if diskStates := l.seen[s.ID].Disks; i < len(diskStates) {
 				d.Capacity = capacity(diskStates[i])
 			}

@@ -95,7 +95,8 @@ func (c *checks) job(q wire.CheckRequest, by *wire.Peer) (*job, error) {
 		delete(c.jobs, q.ID)
 	})}
 	if q.DeleteOrphans || q.Salvage || q.Apply {
-		c.log.Info("an operator has started a repair", "by", by, "delete_orphans", q.DeleteOrphans, "salvage", q.Salvage, "promote", q.Apply)
+		c.log.Info("an operator has started a repair", "by", by,
+			"delete_orphans", q.DeleteOrphans, "salvage", q.Salvage, "promote", q.Apply)
 	}
 	c.jobs[q.ID] = j
 	c.queue <- j

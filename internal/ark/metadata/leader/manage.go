@@ -60,7 +60,8 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 			return nil, wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err)
 		}
 		auditDenial(m.log, q, by)
-		m.log.Info("an operator has changed disks or settings", "by", by, "disks", len(c.edit.Modes), "mode", q.Mode, "settings", changedSettings(f.Settings(), s.policy))
+		m.log.Info("an operator has changed disks or settings", "by", by, "disks", len(c.edit.Modes), "mode", q.Mode,
+			"settings", changedSettings(f.Settings(), s.policy))
 	}
 	return m.estimate(s, plan, c.notes(s, m.cfg.Replica.Status().Members)), nil
 }

@@ -64,7 +64,8 @@ func (m *mover) ready() (topology.Cluster, bool) {
 	}
 	m.registry.mu.Lock()
 	defer m.registry.mu.Unlock()
-	return f, time.Since(m.began) > SilentAfter || !slices.ContainsFunc(f.Servers, func(s topology.Server) bool { return m.registry.seen[s.ID] == nil })
+	unheard := func(s topology.Server) bool { return m.registry.seen[s.ID] == nil }
+	return f, time.Since(m.began) > SilentAfter || !slices.ContainsFunc(f.Servers, unheard)
 }
 
 func (m *mover) step(ctx context.Context, f topology.Cluster) {

@@ -134,7 +134,8 @@ func (r *registry) assessSpace(f *topology.Cluster, garbage map[topology.Slot]in
 	needs, stored := make(map[topology.Slot]shortfall), int64(1)
 	rs.urgent, rs.counting = false, trash.Counting > 0
 	for slot, one := range rs.disks {
-		if pause := one.backoff; pause != nil && (time.Now().After(pause.retry) || pause.last != trash.Last && time.Now().After(pause.rest)) {
+		b, now := one.backoff, time.Now()
+		if b != nil && (now.After(b.retry) || b.last != trash.Last && now.After(b.rest)) {
 			one.backoff = nil
 		}
 		if time.Since(one.relievedAt) > lateFreeTime {
@@ -145,7 +146,8 @@ func (r *registry) assessSpace(f *topology.Cluster, garbage map[topology.Slot]in
 			one.collected, one.collectedAt = one.garbage, time.Now()
 		}
 		one.garbage, stored = garbage[slot], stored+one.stored
-		if slot == metadataDisks || !r.seen[slot.Server()].up() || server.UsageOf(int(slot.Disk())).Mode != topology.Active {
+		if slot == metadataDisks || !r.seen[slot.Server()].up() ||
+			server.UsageOf(int(slot.Disk())).Mode != topology.Active {
 			continue
 		}
 		n := one.shortfall(rs.moveBytes, trash.Frees > 0 || rs.counting)
@@ -164,9 +166,9 @@ func (r *registry) assessSpace(f *topology.Cluster, garbage map[topology.Slot]in
 // headroom is the free space that the trash leaves.
 func (one *diskSpace) headroom() int64 { return max(0, one.free+one.used) / headroomShare }
 
-// shortfall returns what the trash has to free on a disk. Below the headroom it gives way once new data has taken half of
-// the room that there was, and by twice as much. So the free space returns to the headroom while data is written, and a
-// removal from a nearly full disk is not lost to a few writes, or to another program's files.
+// shortfall returns what the trash has to free on a disk. Below the headroom it gives way once new data has taken half
+// of the room that there was, and by twice as much. So the free space returns to the headroom while data is written,
+// and a removal from a nearly full disk is not lost to a few writes, or to another program's files.
 func (one *diskSpace) shortfall(moveBytes int64, hasTrash bool) shortfall {
 	room, taken, starved := one.free+one.garbage, one.used-one.garbage, one.starved
 	one.starved = false
@@ -187,7 +189,8 @@ func (one *diskSpace) shortfall(moveBytes int64, hasTrash bool) shortfall {
 	return shortfall{}
 }
 
-// metadataShortfall returns what the metadata disks lack, if a creation waits for that. A minority of them may stay full.
+// metadataShortfall returns what the metadata disks lack, if a creation waits for that. A minority of them may stay
+// full.
 func (r *pressure) metadataShortfall(f *topology.Cluster, seen map[uint16]*serverReport, members []uint16,
 ) (n shortfall, short bool) {
 	one := r.of(metadataDisks)
@@ -207,8 +210,8 @@ func (r *pressure) metadataShortfall(f *topology.Cluster, seen map[uint16]*serve
 	return shortfall{low[last] + trashMargin, low[last]}, waits && one.relievedAt.IsZero() && one.backoff == nil
 }
 
-// recordTrim records how a need has ended. The trash does not give way twice for waiting writes, unless the first time has
-// let some through: the file system may report freed space late, or another program may be taking it.
+// recordTrim records how a shortfall has ended. The trash does not give way twice for waiting writes, unless the first
+// time has let some through: the file system may report freed space late, or another program may be taking it.
 func (r *pressure) recordTrim(slot topology.Slot, n shortfall, freed int64, pause *backoff) {
 	one := r.of(slot)
 	one.garbage += freed
@@ -226,5 +229,6 @@ func (l *Leader) MayHelpCreation(trash namespace.TrashTotals) bool {
 	defer l.mu.Unlock()
 	one := l.pressure.of(metadataDisks)
 	one.starved = true
-	return time.Since(one.relievedAt) < reclaimTime || trash.Entries > 0 && one.relievedAt.IsZero() && one.backoff == nil
+	return time.Since(one.relievedAt) < reclaimTime ||
+		trash.Entries > 0 && one.relievedAt.IsZero() && one.backoff == nil
 }

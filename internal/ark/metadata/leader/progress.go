@@ -55,7 +55,8 @@ func (m *meter) measure(s *survey, d *moveDispatcher, plan *rebalance.Plan) *pro
 		return p
 	}
 	p.DoneBytes, p.Rate = m.add(s, p.Running)
-	if p.Rate*int64(rateWindow/time.Second) >= state.ChunkBytes { // less only shows that the first chunks are in transit
+	// Less than a chunk only shows that the first ones are in transit.
+	if p.Rate*int64(rateWindow/time.Second) >= state.ChunkBytes {
 		p.LeftMs = max(p.LeftMs, int64(float64(p.LeftBytes)*1000/float64(p.Rate)))
 	}
 	return p

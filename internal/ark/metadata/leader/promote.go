@@ -58,7 +58,8 @@ func (c *checks) noteDamaged(files int64) {
 	c.summary.Damaged, c.summary.Affected = max(c.summary.Damaged, files), max(c.summary.Affected, files)
 }
 
-// commitPromotion commits a promotion as the next version of its chain, unless the chain or its disks have changed since.
+// commitPromotion commits a promotion as the next version of its chain, unless the chain or its disks have changed
+// since.
 func (c *checks) commitPromotion(next *topology.Chain) (bool, error) {
 	c.registry.mu.Lock()
 	f := c.state.Cluster()

@@ -58,7 +58,8 @@ func (r *registry) listed(servers []topology.Server) []topology.Server {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(servers), func(s topology.Server) bool {
-		return s.IsRemoved() && !r.seen[s.ID].up() && !slices.ContainsFunc(metadata, func(m replica.MemberStatus) bool { return m.ServerID == s.ID && !m.Learner })
+		votes := func(m replica.MemberStatus) bool { return m.ServerID == s.ID && !m.Learner }
+		return s.IsRemoved() && !r.seen[s.ID].up() && !slices.ContainsFunc(metadata, votes)
 	})
 }
 

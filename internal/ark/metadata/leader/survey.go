@@ -47,7 +47,8 @@ func (s *survey) inMaintenance() bool { return s.maintenanceLeftMs() > 0 }
 
 // maintenanceLeftMs ignores an end time that only a wrong clock can have set.
 func (s *survey) maintenanceLeftMs() int64 {
-	if leftMs := s.policy.MaintenanceUntilMs - s.nowMs; leftMs <= topology.MaxMaintenanceMs+state.ClockJump.Milliseconds() {
+	leftMs := s.policy.MaintenanceUntilMs - s.nowMs
+	if leftMs <= topology.MaxMaintenanceMs+state.ClockJump.Milliseconds() {
 		return leftMs
 	}
 	return 0
@@ -108,7 +109,10 @@ func (v *surveyor) survey(f topology.Cluster) *survey {
 	v.registry.mu.Lock()
 	policy := v.registry.settings(&f)
 	v.registry.mu.Unlock()
-	s := &survey{cluster: f, policy: policy, at: time.Now(), nowMs: v.state.Clock().Now().UnixMilli(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
+	s := &survey{
+		cluster: f, policy: policy, at: time.Now(), nowMs: v.state.Clock().Now().UnixMilli(),
+		disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse)),
+	}
 	s.metadataLow, s.noInline = v.metadataLow(), v.noInline(&f, policy.Copies)
 	for _, server := range f.Servers {
 		used, unreachable, avoided := false, make([]bool, len(server.Disks)), make([]bool, len(server.Disks))

@@ -60,7 +60,8 @@ func (s *sweeper) reset() {
 func (s *sweeper) round(ctx context.Context) error {
 	s.delayed = 0
 	var nextDir, nextFile, nextExpired namespace.Inode
-	for moreDirs, moreFiles := true, true; (moreDirs || moreFiles || nextExpired != 0) && ctx.Err() == nil && !s.rolledBack.Load(); {
+	for moreDirs, moreFiles := true, true; (moreDirs || moreFiles || nextExpired != 0) &&
+		ctx.Err() == nil && !s.rolledBack.Load(); {
 		s.age()
 		var err error
 		if nextDir, moreDirs, err = s.purgeDirs(ctx, nextDir); err != nil {
@@ -137,7 +138,9 @@ func (s *sweeper) expired(from namespace.Inode) (files []namespace.Attr, next na
 	return s.stillGarbage(now, namespace.GarbageOf(now.Names()).Expired(from, sweepBatch))
 }
 
-func (s *sweeper) stillGarbage(now *state.View, ids []namespace.Inode) (files []namespace.Attr, next namespace.Inode, err error) {
+func (s *sweeper) stillGarbage(
+	now *state.View, ids []namespace.Inode,
+) (files []namespace.Attr, next namespace.Inode, err error) {
 	for _, id := range ids {
 		if a, still := namespace.GarbageOf(now.Names()).Stat(id); !still {
 			delete(s.pendingChains, id)

@@ -89,8 +89,8 @@ func (t *term) propose(c *wire.Command) {
 	_ = t.cfg.Replica.Propose(data, nil) // an error means that the replica is stopping
 }
 
-// encode prepares one of the leader's own commands. Servers that don't know an operation stop when they meet it, so it must
-// not be logged before its feature level. A command that raises the level declares it.
+// encode prepares one of the leader's own commands. Servers that don't know an operation stop when they meet it, so it
+// must not be logged before its feature level. A command that raises the level declares it.
 func (t *term) encode(c *wire.Command) ([]byte, error) {
 	f := t.state.Cluster()
 	c.Level = max(c.Level, f.Level)

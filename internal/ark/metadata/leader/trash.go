@@ -15,8 +15,8 @@ import (
 	"gopherwood/internal/platform/concurrent"
 )
 
-// trashCollector drops the entries of the trash when their time is over, or earlier when their space is needed (pressure.go,
-// trashtrim.go).
+// trashCollector drops the entries of the trash when their time is over, or earlier when their space is needed
+// (pressure.go, trashtrim.go).
 //
 // What it has known to be there for registry.pinTime is collected at once, as its readers have pinned it by then.
 type trashCollector struct {

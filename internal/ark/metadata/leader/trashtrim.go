@@ -39,7 +39,10 @@ func (k *trashCollector) trim(ctx context.Context, needs map[topology.Slot]short
 		k.log.Info("the trash has given way to new data; see gopherwood ark trash list",
 			"files", len(p.items))
 	}
-	pause := &backoff{p.v.Trash().Totals().Last, time.Now().Add(trimRest * time.Since(began)), time.Now().Add(lateFreeTime)}
+	pause := &backoff{
+		last: p.v.Trash().Totals().Last,
+		rest: time.Now().Add(trimRest * time.Since(began)), retry: time.Now().Add(lateFreeTime),
+	}
 	if p.sawOpen {
 		pause.retry = pause.rest.Add(time.Second)
 	}

@@ -14,7 +14,7 @@ const (
 	chainsPerDisk = 24 // enough to spread the load of a lost disk, and to fill new ones
 
 	ensemblePause = 20 * time.Millisecond  // between a new leader's checks whether the ensemble has formed
-	retryPause    = 100 * time.Millisecond // after a failure to take up the leadership, and before the first list of members
+	retryPause    = 100 * time.Millisecond // after a failure to begin leading, and until the members are known
 	membersEvery  = 2 * time.Second        // refreshes the list of metadata servers for clients
 
 	closeTimeout = 2 * time.Second // for the last flush

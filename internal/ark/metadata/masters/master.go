@@ -46,7 +46,8 @@ type Config struct {
 	Copies int
 	// MinCopies is how many up-to-date replicas a write needs, 1 or 2. Default: 2, or 1 if Copies is 1.
 	MinCopies int
-	// ChunkBytes is the chunk size of new files, the same on all metadata servers. Default: [state.ChunkBytes]. For tests.
+	// ChunkBytes is the chunk size of new files, the same on all metadata servers. Default: [state.ChunkBytes]. For
+	// tests.
 	ChunkBytes uint32
 	// ChainsPerDisk is how many chains a disk is in at bootstrap. Default 24. For tests.
 	ChainsPerDisk int
@@ -105,7 +106,9 @@ func Start(cfg Config) (*Master, error) {
 		return nil, err
 	}
 	m := &Master{cfg: cfg, history: leader.NewHistory()}
-	db := database.Config{FS: cfg.FS, Dir: path.Join(cfg.Replica.Dir, database.DirName), Cache: cfg.Cache, Logger: cfg.Logger}
+	db := database.Config{
+		FS: cfg.FS, Dir: path.Join(cfg.Replica.Dir, database.DirName), Cache: cfg.Cache, Logger: cfg.Logger,
+	}
 	m.state = state.New(state.Config{
 		Database: db, Replaceable: len(cfg.Replica.Peers) > 1, ChunkBytes: cfg.ChunkBytes, Clients: cfg.Clients,
 		ClusterChanged: cfg.ClusterChanged, SessionExpired: m.logExpiry,

@@ -93,8 +93,9 @@ func (all obstacles) awaitRelease(ctx context.Context, recalled []namespace.Held
 // recall returns when the present delegations of some directories have been released, or it has tried to revoke them.
 // Any metadata server can do that, by its own monotonic clock.
 //
-// A holder's lease counts from when it sent a request whose linearizable answer showed no recall of any of its delegations, and
-// so from before the recall was committed. All its leases are therefore over state.RevokeAfter from when a server sees the recall.
+// A holder's lease counts from when it sent a request whose linearizable answer showed no recall of any of its
+// delegations, and so from before the recall was committed. All its leases are therefore over state.RevokeAfter from
+// when a server sees the recall.
 func (all obstacles) recall(ctx context.Context, dirs []namespace.Inode) error {
 	if slices.ContainsFunc(all.delegations(dirs), func(d namespace.Delegation) bool { return !d.Recalled }) {
 		if _, err := all.call(ctx, &wire.Command{Op: wire.OpRecall, Inodes: dirs}); err != nil {
@@ -180,7 +181,9 @@ func (all obstacles) moveInline(ctx context.Context, id namespace.Inode) error {
 	}
 }
 
-func (all obstacles) writeChunk(ctx context.Context, a *namespace.Attr, data []byte) (answer wire.WriteResponse, err error) {
+func (all obstacles) writeChunk(
+	ctx context.Context, a *namespace.Attr, data []byte,
+) (answer wire.WriteResponse, err error) {
 	f := all.state.Cluster()
 	table := f.Tables[a.Layout.Table].Chains
 	c := &f.Chains[table[a.Layout.Chain(0, len(table))]]

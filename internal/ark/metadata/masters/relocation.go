@@ -114,7 +114,9 @@ func (m *Master) newPeers() *peers {
 }
 
 // Call sends a request to the server of a target; see wire.Link.Call.
-func (p *peers) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+func (p *peers) Call(
+	ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte,
+) (int, error) {
 	f := p.state.Cluster()
 	s, ok := f.Server(t.Slot().Server())
 	if !ok || p.relocation.isPending(&f) {

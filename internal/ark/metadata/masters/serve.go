@@ -62,7 +62,8 @@ func (m *Master) dispatch(r *wire.Request) error {
 	case wire.KindStatFS:
 		return m.serveStatFS(r)
 	}
-	return wire.Refused(wire.Unknown, "the metadata servers do not support request %d; is the client a newer version?", r.Kind)
+	return wire.Refused(wire.Unknown,
+		"the metadata servers do not support request %d; is the client a newer version?", r.Kind)
 }
 
 // serveQuery serves a linearizable read of the namespace.

@@ -33,7 +33,9 @@ func (s *State) layout() namespace.Layout {
 		first -= len(s.cluster.Tables[table].Chains)
 	}
 	stripe := min(len(s.cluster.Tables[table].Chains), namespace.MaxStripe)
-	return namespace.Layout{Table: uint32(table), ChunkBytes: s.cfg.ChunkBytes, First: uint32(first), Stripe: uint32(stripe)}
+	return namespace.Layout{
+		Table: uint32(table), ChunkBytes: s.cfg.ChunkBytes, First: uint32(first), Stripe: uint32(stripe),
+	}
 }
 
 func (s *State) layoutChoices() []namespace.Layout {

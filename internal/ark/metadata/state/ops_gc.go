@@ -34,8 +34,8 @@ func (t txn) deleteInodes(c *wire.Command) *wire.Result {
 	return &wire.Result{}
 }
 
-// PrefetchPurge reads what the next OpPurgeDir of a directory needs into the cache. Heartbeats wait for commands, so these
-// should not wait for the disk a thousand times.
+// PrefetchPurge reads what the next OpPurgeDir of a directory needs into the cache. Heartbeats wait for commands, so
+// these should not wait for the disk a thousand times.
 func (s *State) PrefetchPurge(dir namespace.Inode) {
 	v := s.Read()
 	defer v.Release()

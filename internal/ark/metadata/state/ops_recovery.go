@@ -24,7 +24,10 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 	t.cluster.BeginEpoch(c.Epoch)
 	t.skipTo(c.Epoch * 1000)
 	backup := t.lineage
-	t.lineage = Lineage{Ensemble: c.ID, Term: c.Term, Marks: backup.Marks, Changes: c.Epoch << namespace.EpochShift, MaxLeadMs: backup.MaxLeadMs}
+	t.lineage = Lineage{
+		Ensemble: c.ID, Term: c.Term, Marks: backup.Marks,
+		Changes: c.Epoch << namespace.EpochShift, MaxLeadMs: backup.MaxLeadMs,
+	}
 	at := backup.WrittenBy
 	if backup.Ensemble == c.ID { // an old copy accepts commands until the disks reveal that it is one
 		at = cmp.Or(backup.TermBegan, at)

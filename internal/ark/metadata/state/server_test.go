@@ -145,7 +145,8 @@ func TestFailedDatabaseAnswersNothing(t *testing.T) {
 			wire.KindLookups: &wire.LookupsRequest{Queries: []*wire.Query{{Path: "/", POSIX: true}}},
 		} {
 			m, link := masterstest.Start(t)
-			if masterstest.Code(t, link, wire.KindCommand, &wire.Command{Op: wire.OpOpenSession, Client: &wire.ClientInfo{}}) != 99 || masterstest.Code(t, link, kind, request) != 99 {
+			if masterstest.Code(t, link, wire.KindCommand, &wire.Command{Op: wire.OpOpenSession, Client: &wire.ClientInfo{}}) != 99 ||
+				masterstest.Code(t, link, kind, request) != 99 {
 				t.Fatalf("request %d is refused by a healthy server", kind)
 			}
 			fail(m.State())

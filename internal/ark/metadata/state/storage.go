@@ -163,7 +163,8 @@ func (s *State) save() error {
 	return err
 }
 
-// Flush implements fsm.Durable. It is called only around a restore, whose marks need nothing of the log; see Checkpoint.
+// Flush implements fsm.Durable. It is called only around a restore, whose marks need nothing of the log; see
+// Checkpoint.
 func (s *State) Flush() error {
 	return s.flush(context.Background(), func(context.Context) error { return nil })
 }

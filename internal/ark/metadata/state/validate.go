@@ -164,7 +164,8 @@ func (s *State) Admit(c *wire.Command, e Ensemble) (full bool, err error) {
 		return false, ErrRestored
 	case c.Level > s.cluster.Level: // this server may only be lagging
 		return false, wire.Refused(wire.NotReady,
-			"the request needs feature level %d, and the cluster is at %d: upgrade all servers", c.Level, s.cluster.Level)
+			"the request needs feature level %d, and the cluster is at %d: upgrade all servers",
+			c.Level, s.cluster.Level)
 	case c.Op == wire.OpSetQuota && s.dirNames().Pending():
 		return false, ErrNaming
 	case c.MakesFile() && time.Since(s.unwritableAt) < failoverWait && !allWritable(&s.cluster):

@@ -26,7 +26,9 @@ func ReplicaConfig() replica.Config {
 // StartOn starts a standalone metadata server, and waits until it has applied its log.
 func StartOn(fsys vfs.FS) (*masters.Master, error) {
 	cfg := ReplicaConfig()
-	m, err := masters.Start(masters.Config{Replica: cfg, FS: fsys, Trash: -1, Dialer: &wire.Dialer{}, Logger: cfg.Logger})
+	m, err := masters.Start(masters.Config{
+		Replica: cfg, FS: fsys, Trash: -1, Dialer: &wire.Dialer{}, Logger: cfg.Logger,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +44,9 @@ func StartOn(fsys vfs.FS) (*masters.Master, error) {
 func Start(t *testing.T) (*masters.Master, *wire.Link) {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	m, err := masters.Start(masters.Config{Replica: replica.Config{Dir: t.TempDir(), ServerID: 1, Logger: log}, Dialer: &wire.Dialer{}, Logger: log})
+	m, err := masters.Start(masters.Config{
+		Replica: replica.Config{Dir: t.TempDir(), ServerID: 1, Logger: log}, Dialer: &wire.Dialer{}, Logger: log,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
