@@ -22,7 +22,7 @@ const importOrder = `
 internal/sim:      planted cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
 internal/coord:    server/servertest state/tree/treetest cli/clitest fakezk cli/admincmd cli/migratecmd cli/serve
 internal/coord:    cli/zkcli cli/entrypoint cli/shell cli/benchcmd cli/dev cli/historyview cli/flags admin/adminprobe
-internal/coord:    daemon admin/console admin/health migration/cutover history/undoscope history/historyapi
+internal/coord:    config daemon admin/console admin/health migration/cutover history/undoscope history/historyapi
 internal/coord:    admin/adminserver admin/access history/archive locks locks/lockstate admin/trend treerecovery server
 internal/coord:    history/journal server/audit server/metrics migration/preflight migration/migrate migration/follow
 internal/coord:    migration/standby migration/zkdata migration/quorumauth migration/zab discovery/feeds discovery

@@ -10,7 +10,6 @@ import (
 
 	"gopherwood/cmd/gopherwood/referencetest"
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/coord/zoocfg"
 )
 
 var writeReference = flag.Bool("reference.write", false, "write the generated pages of docs/reference")
@@ -61,18 +60,4 @@ func scrapeMetrics(t *testing.T) (server, replica string) {
 		return string(text)
 	}
 	return get("/metrics"), get("/replica/metrics")
-}
-
-func TestKeysNameExistingFlags(t *testing.T) {
-	serve, _, err := newRootCmd().Find([]string{"serve"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, s := range zoocfg.SupportedKeys() {
-		for _, d := range s.Keys {
-			if d.Flag != "" && serve.Flags().Lookup(d.Flag) == nil {
-				t.Errorf("%s: serve has no flag --%s", d.Keys, d.Flag)
-			}
-		}
-	}
 }

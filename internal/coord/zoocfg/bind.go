@@ -17,7 +17,7 @@ func (c *Config) ClientInterface(self uint64) string {
 		if l.ID != self || l.ClientHost == "" || member.Nowhere(net.JoinHostPort(l.ClientHost, "0")) {
 			continue
 		}
-		if l.ClientHost != l.Host || !isOwnDynamicFile(c.dynamicConfigFile) {
+		if l.ClientHost != l.Host || !isOwnDynamicFile(c.DynamicFile) {
 			return l.ClientHost
 		}
 	}

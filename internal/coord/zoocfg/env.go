@@ -28,9 +28,16 @@ const debianVariable = "JAVA_OPTS"
 // The shell files beside a zoo.cfg that start scripts read first, in their order.
 var shellFiles = []string{"environment", "zookeeper-env.sh", "java.env"}
 
-// takeEnvironment takes the system properties (-D) that Java would be started with: from the environment, and from the
-// shell files in dir, which may change it. Properties without a meaning here are in Properties.
-func (c *Config) takeEnvironment(getenv func(string) string, dir string) error {
+// JVM is what Java would be started with.
+type JVM struct {
+	System      map[string]string // all system properties
+	Properties  []Property        // those of the options, in order, except for the JDK's own
+	Unevaluated []Property        // without values: those that a condition or a command in a shell file may set
+	Warnings    []string
+}
+
+// ReadJVM finds the system properties (-D) in the environment, and in the shell files in dir, which may change it.
+func ReadJVM(getenv func(string) string, dir string) (*JVM, error) {
 	vars := newShell(getenv, dir)
 	for _, name := range shellFiles {
 		if dir != "" {
@@ -41,39 +48,31 @@ func (c *Config) takeEnvironment(getenv func(string) string, dir string) error {
 		}
 	}
 	if len(vars.unreadable) > 0 {
-		return vars.unreadable[0]
+		return nil, vars.unreadable[0]
 	}
-	c.Warnings = append(c.Warnings, vars.warnings...)
 	variables := FlagVariables()
 	if _, set := vars.vars[debianVariable]; set {
 		variables = slices.Insert(variables, 2, debianVariable)
 	}
-	var order []string
-	from := map[string]string{}
-	c.System = map[string]string{"user.home": getenv("HOME"), "user.name": getenv("USER"), "file.separator": "/"}
+	j := &JVM{Warnings: vars.warnings}
+	j.System = map[string]string{"user.home": getenv("HOME"), "user.name": getenv("USER"), "file.separator": "/"}
 	for _, variable := range variables {
 		options, err := javaOptions(variable, vars.get(variable))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, option := range options {
-			if property, ok := strings.CutPrefix(option, "-D"); ok {
-				name, value, _ := strings.Cut(property, "=")
-				c.System[name], from[name] = value, variable
-				order = append(slices.DeleteFunc(order, func(n string) bool { return n == name }), name)
-			} else {
-				c.warnOfOption(variable, option)
-			}
+			j.add(variable, option)
 		}
 	}
-	for _, name := range order {
-		if bad := c.takeProperty(name, c.System[name]); bad != "" {
-			if err := (&Error{File: from[name], Text: bad}); !c.Secure.deferMistake(strings.TrimPrefix(name, systemPrefix), err) {
-				return err
-			}
+	for _, line := range vars.skipped {
+		j.warn("%s:%d sets JVM flags with a condition or a command, which is not evaluated; use literal values",
+			line.file, line.number)
+		for _, match := range propertyName.FindAllStringSubmatch(line.text, -1) {
+			j.Unevaluated = append(j.Unevaluated, Property{File: line.file, Line: line.number, Key: match[1]})
 		}
 	}
-	return c.checkSkipped(vars.skipped)
+	return j, nil
 }
 
 // javaOptions splits a variable into options, and reads those of an @file.
@@ -112,30 +111,33 @@ func quotedFields(s string) []string {
 	return fields
 }
 
-// warnOfOption names the options of the JVM that somebody may rely on.
-func (c *Config) warnOfOption(variable, option string) {
-	switch agent, _, _ := strings.Cut(option, "="); {
+// add takes a system property, and warns of the other options that somebody may rely on.
+func (j *JVM) add(variable, option string) {
+	head, value, _ := strings.Cut(option, "=")
+	switch name, isProperty := strings.CutPrefix(head, "-D"); {
+	case isProperty:
+		_, repeated := j.System[name]
+		j.System[name] = value
+		if !isJDKSecurity(name) {
+			j.Properties = slices.DeleteFunc(j.Properties, func(p Property) bool { return p.Key == name })
+			j.Properties = append(j.Properties, Property{File: variable, Key: name, Value: value})
+		} else if !repeated {
+			j.warn("-D%s is ignored, because there is no JDK; configure TLS with the ssl.* and ssl.quorum.* keys", name)
+		}
 	case strings.HasPrefix(option, "-javaagent:"):
-		c.Warnings = append(c.Warnings, fmt.Sprintf("%s in %s is ignored, because there is no JVM; in place of a JMX exporter, "+
-			"scrape /metrics on the admin port, or set metricsProvider.httpPort to the exporter's port", agent, variable))
+		j.warn("%s in %s is ignored, because there is no JVM; in place of a JMX exporter, "+
+			"scrape /metrics on the admin port, or set metricsProvider.httpPort to the exporter's port", head, variable)
 	case strings.HasPrefix(option, unknowable):
-		c.Warnings = append(c.Warnings, fmt.Sprintf("%s has the output of a command, which is not run; use literal values", variable))
+		j.warn("%s has the output of a command, which is not run; use literal values", variable)
 	}
 }
 
-// checkSkipped refuses to run without a security setting that a shell file may make, and warns of other flags there.
-func (c *Config) checkSkipped(skipped []skippedLine) error {
-	for _, line := range skipped {
-		for _, match := range propertyName.FindAllStringSubmatch(line.text, -1) {
-			if key := strings.TrimPrefix(match[1], systemPrefix); protects(key) && !fileKeys[key] && !c.given[key] {
-				return &Error{File: line.file, Line: line.number, Text: fmt.Sprintf("-D%s is set under a condition or by a command, which is not "+
-					"evaluated, and the server would run without it; set it unconditionally, or remove it", match[1])}
-			}
-		}
-		c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d sets JVM flags with a condition or a command, which is not evaluated; use literal values", line.file, line.number))
-	}
-	return nil
+func (j *JVM) warn(format string, args ...any) {
+	j.Warnings = append(j.Warnings, fmt.Sprintf(format, args...))
 }
+
+// UsesCommand reports whether the value of a system property has the output of a command, which is not run.
+func UsesCommand(value string) bool { return strings.Contains(value, unknowable) }
 
 var propertyName = regexp.MustCompile(`-D([\w.-]+)=`)
 
@@ -144,41 +146,4 @@ func isJDKSecurity(name string) bool {
 	return name == "java.security.properties" || slices.ContainsFunc([]string{"jdk.tls.", "jdk.certpath.", "javax.net.ssl."}, func(prefix string) bool {
 		return strings.HasPrefix(name, prefix)
 	})
-}
-
-// takeProperty takes a system property, unless the file has that key: it wins, as in ZooKeeper.
-func (c *Config) takeProperty(name, value string) (bad string) {
-	if isJDKSecurity(name) {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("-D%s is ignored, because there is no JDK; configure TLS with the ssl.* and ssl.quorum.* keys", name))
-		return ""
-	}
-	key := name
-	if !bareProperties[name] {
-		var ok bool
-		if key, ok = strings.CutPrefix(name, systemPrefix); !ok || bareProperties[key] || fileKeys[key] {
-			if fileKeys[key] && protects(key) {
-				c.Warnings = append(c.Warnings, fmt.Sprintf("-D%s is ignored, as in ZooKeeper; write %s in the configuration file to apply it", name, key))
-				return ""
-			}
-			c.Properties = append(c.Properties, name)
-			return ""
-		}
-	}
-	_, honoured := keyOf(key)
-	switch {
-	case !honoured && !isFamily(key) && !pending[key]:
-		c.Properties = append(c.Properties, name)
-		return ""
-	case c.given[key] && !bareProperties[name] && key != historyExcludeKey:
-		return ""
-	}
-	if strings.Contains(value, unknowable) && protects(key) {
-		return fmt.Sprintf("-D%s uses the output of a command, which is not run; use a literal value", name)
-	}
-	if strings.Contains(value, unknowable) {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("-D%s is ignored because it uses command substitution; use a literal value", name))
-		return ""
-	}
-	c.Security.JAASFromJVM = c.Security.JAASFromJVM || key == "java.security.auth.login.config"
-	return c.take("-D"+name, key, value)
 }

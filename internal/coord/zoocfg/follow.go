@@ -32,10 +32,10 @@ type Follower struct {
 // Follower is for a configuration that was loaded from path, of the server self; nil: its files stay as they are, for
 // they name no dynamicConfigFile, and reconfigEnabled is off or there are no servers in them.
 func (c *Config) Follower(path string, self uint64) *Follower {
-	if len(c.Servers) == 0 || c.dynamicConfigFile == "" && !c.ReconfigEnabled {
+	if len(c.Servers) == 0 || c.DynamicFile == "" && !c.ReconfigEnabled {
 		return nil
 	}
-	f := &Follower{path: path, dynamic: c.dynamicConfigFile, self: self, now: make(member.Lines)}
+	f := &Follower{path: path, dynamic: c.DynamicFile, self: self, now: make(member.Lines)}
 	if c.ClientAddress == "" {
 		f.bound = c.ClientInterface(self)
 	}
@@ -104,7 +104,7 @@ func (f *Follower) point(name string, lines []byte, clientPort int) error {
 		return err
 	}
 	text := pointed(old, name, clientPort)
-	if f.bound != "" && !slices.ContainsFunc(properties(old), func(p property) bool { return p.key == "clientPortAddress" }) { // see isOwnDynamicFile
+	if f.bound != "" && !slices.ContainsFunc(properties(old), func(p Property) bool { return p.Key == "clientPortAddress" }) { // see isOwnDynamicFile
 		text += "clientPortAddress=" + f.bound + "\n"
 	}
 	if err := vfs.ReplaceConfigFile(f.path, []byte(text)); err != nil {
@@ -118,12 +118,12 @@ func (f *Follower) point(name string, lines []byte, clientPort int) error {
 func pointed(text, name string, clientPort int) string {
 	lines := strings.SplitAfter(text, "\n")
 	for _, p := range properties(text) {
-		key, first, last := p.key, p.line-1, p.line-1
+		key, first, last := p.Key, p.Line-1, p.Line-1
 		for last+1 < len(lines) && isContinued(strings.TrimSuffix(lines[last], "\n")) {
 			last++
 		}
 		switch {
-		case key == "clientPort" && clientPort != 0 && p.value != strconv.Itoa(clientPort):
+		case key == "clientPort" && clientPort != 0 && p.Value != strconv.Itoa(clientPort):
 			lines[first] = "clientPort=" + strconv.Itoa(clientPort) + "\n"
 			first++
 		case key == "dynamicConfigFile", key == "peerType", slices.ContainsFunc([]string{"server.", "group.", "weight."}, func(s string) bool { return strings.HasPrefix(key, s) }):

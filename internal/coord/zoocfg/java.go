@@ -1,15 +1,16 @@
 package zoocfg
 
 import (
-	"fmt"
-	"math"
 	"strconv"
 	"strings"
 )
 
-// systemPrefix is what ZooKeeper puts before a key that it does not know, to make a system property of it: skipACL in a
+// SystemPrefix is what ZooKeeper puts before a key that it does not know, to make a system property of it: skipACL in a
 // file is zookeeper.skipACL for Java.
-const systemPrefix = "zookeeper."
+const SystemPrefix = "zookeeper."
+
+// Loopback is what Java makes of an empty address.
+const Loopback = "127.0.0.1"
 
 // fileKeys are what ZooKeeper takes from the file itself (QuorumPeerConfig.parseProperties). A value that it can't read
 // ends it, and a system property of that name means nothing. All other keys become system properties, and what such a
@@ -30,9 +31,21 @@ var fileKeys = set(`dataDir dataLogDir clientPort clientPortAddress secureClient
 var bareProperties = set(`jute.maxbuffer readonlymode.enabled znode.container.checkIntervalMs znode.container.maxPerMinute
 	znode.container.maxNeverUsedIntervalMs java.security.auth.login.config java.security.krb5.conf java.security.krb5.realm java.security.krb5.kdc`)
 
-// endsZooKeeper says whether ZooKeeper ends if it can't read a key's value.
-func endsZooKeeper(key string) bool {
+// IsStrict reports whether ZooKeeper exits if it can't read a key's value.
+func IsStrict(key string) bool {
 	return fileKeys[key] && key != "metricsProvider.exportJvmInfo" // which its provider reads like a system property
+}
+
+// IsFileKey reports whether ZooKeeper reads a key only from the file.
+func IsFileKey(key string) bool { return fileKeys[key] }
+
+// KeyOfProperty returns the key that a system property names, and whether ZooKeeper would read it under that name.
+func KeyOfProperty(name string) (key string, isRead bool) {
+	if bareProperties[name] {
+		return name, true
+	}
+	key, prefixed := strings.CutPrefix(name, SystemPrefix)
+	return key, prefixed && !bareProperties[key] && !fileKeys[key]
 }
 
 func set(words string) map[string]bool {
@@ -43,10 +56,10 @@ func set(words string) map[string]bool {
 	return all
 }
 
-// integer reads a number as ZooKeeper reads the key at hand: plain decimal in the file's own keys (Integer.parseInt),
-// with 0x, # or 0 before it in system properties (Integer.decode).
-func (c *Config) integer(v string) (n int64, ok bool) {
-	if c.strict {
+// ParseInt reads a number as ZooKeeper does: plain decimal in a strict key (Integer.parseInt), and otherwise also with
+// 0x, # or 0 before it (Integer.decode).
+func ParseInt(v string, strict bool) (n int64, ok bool) {
+	if strict {
 		n, err := strconv.ParseInt(v, 10, 32)
 		return n, err == nil
 	}
@@ -68,80 +81,4 @@ func (c *Config) integer(v string) (n int64, ok bool) {
 		u = -u
 	}
 	return u, true
-}
-
-// tolerate takes a value all the same, as ZooKeeper does, and has it named in a warning; text goes on after "key=value".
-func (c *Config) tolerate(format string, args ...any) string {
-	c.remark = fmt.Sprintf(format, args...)
-	return ""
-}
-
-// number takes a number from low to high.
-func number(low, high int64, what string, take func(*Config, int64)) setter {
-	return func(c *Config, v string) string {
-		n, ok := c.integer(v)
-		switch {
-		case !ok && !c.strict && !c.whole:
-			return c.tolerate("is not a number %s, so the default applies, as in ZooKeeper", what)
-		case !ok && !c.strict:
-			return "is not a number " + what
-		case !ok || n < low || n > high:
-			return fmt.Sprintf("is not a number %s; give one from %d to %d", what, low, high)
-		}
-		take(c, n)
-		return ""
-	}
-}
-
-// within is number for keys where ZooKeeper puts up with any number; what lies outside counts as the nearest one inside.
-func within(low, high int64, what string, take func(*Config, int64)) setter {
-	exact := number(math.MinInt64, math.MaxInt64, what, take)
-	return func(c *Config, v string) string {
-		n, ok := c.integer(v)
-		if !ok || n >= low && n <= high {
-			return exact(c, v)
-		}
-		near := min(max(n, low), high)
-		take(c, near)
-		return c.tolerate("counts as %d; give a number %s from %d to %d", near, what, low, high)
-	}
-}
-
-// orDefault is number for keys where a number that lies outside counts as none for ZooKeeper.
-func orDefault(low, high int64, what string, take func(*Config, int64)) setter {
-	exact := number(math.MinInt64, math.MaxInt64, what, take)
-	return func(c *Config, v string) string {
-		if n, ok := c.integer(v); ok && (n < low || n > high) {
-			return c.tolerate("is not a number %s from %d to %d, so the default applies, as in ZooKeeper", what, low, high)
-		}
-		return exact(c, v)
-	}
-}
-
-// boolean takes true and false.
-func boolean(take func(*Config, bool)) setter {
-	return func(c *Config, v string) string {
-		on := strings.EqualFold(v, "true")
-		known := on || strings.EqualFold(v, "false")
-		if !known && (c.strict || c.whole) {
-			return "is neither true nor false; give one of them"
-		}
-		take(c, on)
-		if !known {
-			return c.tolerate("counts as false, as in ZooKeeper; give true or false")
-		}
-		return ""
-	}
-}
-
-// exactly is boolean for a key of which ZooKeeper knows one value only, letter by letter. What else is there counts as
-// other.
-func exactly(value, other string, take func(c *Config, is bool)) setter {
-	return func(c *Config, v string) string {
-		take(c, v == value)
-		if v != value && v != other {
-			return c.tolerate("counts as %s, as in ZooKeeper, which recognizes only %s; give one of them", other, value)
-		}
-		return ""
-	}
 }

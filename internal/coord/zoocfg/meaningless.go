@@ -1,6 +1,10 @@
 package zoocfg
 
-import "strings"
+import (
+	"maps"
+	"slices"
+	"strings"
+)
 
 // Ready-made reasons for keys of one family.
 const (
@@ -30,7 +34,7 @@ const (
 )
 
 // meaningless are ZooKeeper's keys that mean nothing here, and why, as the end of the sentence "KEY is ignored: …". A key
-// that gets a meaning moves to keys. One line per key, sorted.
+// that gets a meaning moves to package config. One line per key, sorted.
 var meaningless = map[string]string{
 	"admin.httpVersion":                          "the admin port is plain HTTP/1.1",
 	"audit.impl.class":                           whyUnsupported + "the audit log is always in the form of Slf4jAuditLogger",
@@ -164,15 +168,32 @@ var meaningless = map[string]string{
 }
 
 // pending are ZooKeeper's keys that should mean something here and do not yet. They are named in a warning. One line per key,
-// sorted; a key that gets a meaning moves to keys.
+// sorted; a key that gets a meaning moves to package config.
 var pending = map[string]bool{
 	"znode.container.maxNeverUsedIntervalMs": true,
 }
 
-// pendingPrefixes are families of keys that do not mean anything yet, or only where keys names them.
-var pendingPrefixes = []string{"authProvider.", "quorum.auth."}
+// IsMeaningless reports whether a key is one of ZooKeeper's that can have no effect here.
+func IsMeaningless(key string) bool { return meaningless[key] != "" }
 
-// Why says, as a sentence, why a key that is in Config.Ignored does nothing, and whether there is something that its owner
+// IsUnsupported reports whether a key is pending, or of a family of which only some keys have a setting.
+func IsUnsupported(key string) bool {
+	return pending[key] || strings.HasPrefix(key, "quorum.auth.") || strings.HasPrefix(key, "metricsProvider.")
+}
+
+// IgnoredKeys returns ZooKeeper's keys that have no effect, with the reason as the value.
+func IgnoredKeys() (all []Property) {
+	for _, key := range slices.Sorted(maps.Keys(meaningless)) {
+		all = append(all, Property{Key: key, Value: meaningless[key]})
+	}
+	all = append(all, Property{Key: "metricsProvider.*", Value: whyMetrics})
+	for _, key := range slices.Sorted(maps.Keys(pending)) {
+		all = append(all, Property{Key: key, Value: "not supported; logs a warning"})
+	}
+	return all
+}
+
+// Why says, as a sentence, why an ignored key does nothing, and whether there is something that its owner
 // should do about it.
 func Why(key string) (text string, remedy bool) {
 	why, ok := meaningless[key]

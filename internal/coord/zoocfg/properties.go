@@ -1,21 +1,28 @@
 package zoocfg
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 )
 
-// property is a line of a properties file.
-type property struct {
-	line       int // where it starts, from 1
-	key, value string
+// Property is a line of a properties file, or a system property.
+type Property struct {
+	Line       int // where it starts, from 1; 0 in a variable
+	Key, Value string
+	File       string // or the variable
+}
+
+// Errorf returns an *Error at the place of p.
+func (p Property) Errorf(format string, args ...any) error {
+	return &Error{File: p.File, Line: p.Line, Text: fmt.Sprintf(format, args...)}
 }
 
 // properties reads Java's properties format: "key=value", "key: value" or "key value"; # and ! start comments; a backslash at
 // the end continues a line and elsewhere escapes a character.
-func properties(text string) []property {
-	var all []property
+func properties(text string) []Property {
+	var all []Property
 	lines := strings.Split(strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n"), "\n")
 	for i := 0; i < len(lines); i++ {
 		start := i
@@ -31,7 +38,8 @@ func properties(text string) []property {
 			line += strings.TrimLeft(lines[i], " \t\f")
 		}
 		key, value := splitProperty(line)
-		all = append(all, property{start + 1, strings.TrimSpace(unescape(key)), strings.TrimSpace(unescape(value))})
+		key, value = strings.TrimSpace(unescape(key)), strings.TrimSpace(unescape(value))
+		all = append(all, Property{Line: start + 1, Key: key, Value: value})
 	}
 	return all
 }

@@ -20,34 +20,34 @@ type hierarchy struct {
 const maxHierarchy = 16
 
 // set reads a group or weight line.
-func (h *hierarchy) set(p property) (bad string) {
+func (h *hierarchy) set(p Property) error {
 	if !h.given {
 		*h = hierarchy{given: true, groupOf: map[uint64]string{}, weight: map[uint64]uint64{}}
 	}
-	kind, number, _ := strings.Cut(p.key, ".")
+	kind, number, _ := strings.Cut(p.Key, ".")
 	n, err := strconv.ParseUint(number, 10, 32)
 	if err != nil || kind != "group" && kind != "weight" {
-		return fmt.Sprintf("%s has no number after the dot; the forms are group.N=1:2:3 and weight.N=1", p.key)
+		return p.Errorf("%s has no number after the dot; the forms are group.N=1:2:3 and weight.N=1", p.Key)
 	}
 	if kind == "weight" {
-		w, err := strconv.ParseUint(p.value, 10, 32)
+		w, err := strconv.ParseUint(p.Value, 10, 32)
 		if err != nil {
-			return fmt.Sprintf("%s=%s is not a weight; give a number from 0 on", p.key, p.value)
+			return p.Errorf("%s=%s is not a weight; give a number from 0 on", p.Key, p.Value)
 		}
 		h.weight[n] = w
-		return ""
+		return nil
 	}
-	for part := range strings.SplitSeq(p.value, ":") {
+	for part := range strings.SplitSeq(p.Value, ":") {
 		id, err := strconv.ParseUint(part, 10, 32)
 		if err != nil {
-			return fmt.Sprintf("%s=%s is not a list of servers; the form is group.N=1:2:3", p.key, p.value)
+			return p.Errorf("%s=%s is not a list of servers; the form is group.N=1:2:3", p.Key, p.Value)
 		}
 		if _, twice := h.groupOf[id]; twice {
-			return fmt.Sprintf("%s=%s: server %d is in several groups; leave it in one", p.key, p.value, id)
+			return p.Errorf("%s=%s: server %d is in several groups; leave it in one", p.Key, p.Value, id)
 		}
 		h.groupOf[id] = number
 	}
-	return ""
+	return nil
 }
 
 // check says why the lines can't be followed; "" if they come to a plain majority.

@@ -15,6 +15,9 @@ import (
 	"gopherwood/internal/platform/textfile"
 )
 
+// maxSourceDepth bounds how shell files source each other, and how command substitutions nest.
+const maxSourceDepth = 4
+
 // shell does what a shell file does to variables:
 //
 //	export JVMFLAGS="$JVMFLAGS -Djute.maxbuffer=4000000"   # quotes, $NAME, ${NAME}, ${NAME:-default}

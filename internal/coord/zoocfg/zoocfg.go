@@ -16,97 +16,21 @@ import (
 // maxFileBytes bounds a configuration file.
 const maxFileBytes = 1 << 20
 
-// Config is what a file says. What it does not say is zero.
+// Config is what the files say about the data and the servers. What they do not say is zero.
 type Config struct {
-	DataDir           string
-	DataLogDir        string // "" is DataDir
-	ClientPort        int
-	ClientAddress     string // interface to listen on; "" all
-	TickMs            int64
-	InitLimit         int // in ticks; only for a migration
-	SyncLimit         int // in ticks
-	ElectionTimeoutMs int64
-	LeaderPriority    int
-	EnsembleName      string
-	MinSessionMs      int32
-	MaxSessionMs      int32
-	MaxClientCnxns    int // per address
-	MaxCnxns          int // of the server
-	MaxFrame          int // jute.maxbuffer, bytes
-	Whitelist         []string
-	SuperDigest       string
-	Security          Security
-	ReapMs            int64
-	AdminDisabled     bool
-	AdminPort         int
-	AdminAddress      string
-	MetricsPort       int // of ZooKeeper's Prometheus provider
-	MetricsAddress    string
-	BindRetries       int // of taking the port for the other servers, once a second; -1: no end
-	QuorumOnAllIPs    bool
-	AdminIdleMs       int64
-	AdminURL          string // path of the admin port's commands
-	AdminHosts        string // names under which it answers
-	AdminIntervalMs   int64  // shortest time between two snapshots over it
-	NoAdminSnapshot   bool
-	NoAdminRestore    bool
-	NoRuntimeMetrics  bool   // /metrics without the figures of the process and its runtime
-	ReapPerMinute     int    // container and TTL nodes
-	Text              string // of the file itself
-	Backlog           int    // of connections that wait to be accepted; 0: the system's
-	KeepAlive         bool   // TCP keep-alive on clients' connections
-	ReconfigEnabled   bool
-	StandaloneOff     bool // standaloneEnabled=false: a reconfig may leave one voter alone
-	LocalSessions     bool
-	LocalUpgrade      bool   // localSessionsUpgradingEnabled
-	ReadOnlyMode      bool   // readonlymode.enabled
-	Observer          bool   // peerType
-	DataDirMustExist  bool   // it is not made if it is missing
-	HandshakeMs       int64  // for a connection to get its session
-	Advertise         string // where clients are told to connect to, or "none"
-	Follow            string // where clients reach a ZooKeeper ensemble to follow
-	RetainSnapshots   int    // snapshot files to keep
-	SnapshotBytes     int64  // log that makes a new snapshot
-	Secure            Secure
-	PathDepth         int           // elements of a path that top talkers go by
-	ForwardedFor      bool          // the admin port believes X-Forwarded-For
-	EnsembleNames     []string      // that clients may ask for by the scheme ensemble
-	Servers           []member.Line // by id
-	MyID              uint64        // of the myid file
-	HasMyID           bool          // there is one
-	EnforceQuota      bool
-	KeeperExtensions  bool
-	MemorySystemError bool // memoryLimitError is SYSTEMERROR
-	Throttle          Throttle
-	History           History
-	dynamicConfigFile string
-	quorum            hierarchy
-	Prometheus        bool            // metricsProvider.className names ZooKeeper's class for Prometheus
-	given             map[string]bool // keys
+	Text            string // of zoo.cfg
+	DataDir         string
+	DataLogDir      string // "" is DataDir
+	DynamicFile     string // with the server lines; "": they are in zoo.cfg
+	ClientAddress   string // clientPortAddress, if it is not empty
+	ReconfigEnabled bool
+	Observer        bool          // peerType
+	Servers         []member.Line // by id
+	MyID            uint64
+	HasMyID         bool
+	Warnings        []string // about lines that are repeated, or have several addresses
 
-	// Of the key that is being read.
-	strict bool   // ZooKeeper ends if it can't read the value
-	whole  bool   // it restricts something, so a value that is not understood is refused
-	remark string // what to say of a value that is taken all the same
-
-	// System are all system properties, for the ${name} of a JAAS file.
-	System map[string]string
-	// Properties are system properties of the environment that mean nothing here.
-	Properties []string
-	// Warnings are sentences about lines that do something else than whoever wrote them may believe.
-	Warnings []string
-	// Ignored are keys of ZooKeeper that do nothing here (Why says why); Unknown are those that nobody knows.
-	Ignored, Unknown []string
-}
-
-// Throttle is how much clients may do at a time. Zero is the default of each.
-type Throttle struct {
-	Tokens, FillTimeMs, FillCount, FreezeMs   int
-	DropIncrease, DropDecrease, DecreaseRatio float64
-	Weighted                                  bool
-	NewWeight, RenewWeight, LocalWeight       int
-	GlobalOutstanding, MaxRequests, OpWaitMs  int
-	LargeThreshold, LargeMaxBytes             int
+	quorum hierarchy
 }
 
 // Error is a mistake in a configuration, as one sentence.
@@ -124,77 +48,136 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Text)
 }
 
-// Load reads a zoo.cfg, the file that its dynamicConfigFile names, and the myid file. The error is an *Error.
+// Load reads a zoo.cfg, its dynamicConfigFile and myid. It checks only the server list. The error is an *Error.
 func Load(path string) (*Config, error) {
-	return LoadWith(path, func(string) string { return "" })
+	c := &Config{}
+	if err := c.Read(path, "", func(Property) error { return nil }); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
-// LoadWith is Load with the system properties that ZooKeeper's scripts would start Java with: from the environment, and
-// from the shell files beside the zoo.cfg. Without a path there is the environment alone.
-func LoadWith(path string, getenv func(string) string) (*Config, error) {
-	c := &Config{}
-	if path == "" {
-		return c, c.takeEnvironment(getenv, "")
+// Read is Load that passes each line to set, except for the server list. Of a key that is set twice it passes only the
+// last line, unless that is the repeatable one.
+func (c *Config) Read(path, repeatable string, set func(Property) error) error {
+	if err := c.readFile(path, false, repeatable, set); err != nil {
+		return err
 	}
-	if err := c.read(path, false); err != nil {
-		return nil, err
-	}
-	if err := c.takeEnvironment(getenv, filepath.Dir(path)); err != nil {
-		return nil, err
-	}
-	if c.dynamicConfigFile != "" {
-		if err := c.read(c.dynamicConfigFile, true); err != nil {
-			return nil, err
+	if c.DynamicFile != "" {
+		if err := c.readFile(c.DynamicFile, true, repeatable, set); err != nil {
+			return err
 		}
 	}
-	c.chooseMetrics()
+	if c.DataDir == "" {
+		return &Error{File: path, Text: "dataDir is missing; add a line such as dataDir=/var/lib/gopherwood"}
+	}
+	if err := c.readMyID(); err != nil {
+		return err
+	}
 	slices.SortFunc(c.Servers, func(a, b member.Line) int { return cmp.Compare(a.ID, b.ID) })
-	if err := c.readMyID(path); err != nil {
+	if problem := cmp.Or(c.quorum.check(c.Servers), checkDistinct(c.Servers)); problem != "" {
+		return &Error{File: path, Text: problem}
+	}
+	return nil
+}
+
+// ReadValues returns the keys and values of a zoo.cfg as they are written, for looking at the file of another server.
+// Unlike Load it refuses no value, and reads no other file. The error is an *Error.
+func ReadValues(path string) (map[string]string, error) {
+	text, err := readText(path)
+	if err != nil {
 		return nil, err
 	}
-	return c, c.check(path)
-}
-
-// prometheusPort is where ZooKeeper's class for Prometheus serves, if it isn't told.
-const prometheusPort = 7000
-
-// chooseMetrics decides on the port for metrics once all keys are known.
-func (c *Config) chooseMetrics() {
-	switch {
-	case c.Prometheus && !c.Has("metricsProvider.httpPort"):
-		c.MetricsPort = prometheusPort
-	case c.Has("metricsProvider.className") && !c.Prometheus: // another class, which has no port
-		c.MetricsPort = 0
+	values := make(map[string]string)
+	for _, p := range properties(text) {
+		values[p.Key] = p.Value
 	}
+	return values, nil
 }
 
-func (c *Config) read(path string, dynamic bool) error {
+func readText(path string) (string, error) {
 	text, err := textfile.Read(path, maxFileBytes)
 	if err != nil {
-		return unreadable(path, "the configuration file", "give the path of a zoo.cfg", err)
+		return "", unreadable(path, "the configuration file", "give the path of a zoo.cfg", err)
+	}
+	return text, nil
+}
+
+func (c *Config) readFile(path string, dynamic bool, repeatable string, set func(Property) error) error {
+	text, err := readText(path)
+	if err != nil {
+		return err
 	}
 	if !dynamic {
 		c.Text = text
 	}
-	all := properties(text)
-	for i, p := range all {
-		repeated := slices.ContainsFunc(all[i+1:], func(later property) bool { return later.key == p.key })
-		if repeated && p.key != historyExcludeKey {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s is set twice; the last line applies", p.key))
+	all, last := properties(text), map[string]int{}
+	for _, p := range all {
+		last[p.Key] = p.Line
+	}
+	for _, p := range all {
+		p.File = path
+		if p.Line != last[p.Key] && (p.Key != repeatable || repeatable == "") {
+			c.Warnings = append(c.Warnings, p.Key+" is set twice; the last line applies")
 			continue
 		}
-		if base, ok := strings.CutSuffix(p.key, ".protocol"); ok && slices.ContainsFunc(all, func(o property) bool { return o.key == base+".enabledProtocols" }) {
+		if base, ok := strings.CutSuffix(p.Key, ".protocol"); ok && last[base+".enabledProtocols"] != 0 {
 			continue // ZooKeeper does not read it then
 		}
-		if err := textfile.Check(p.key + p.value); err != nil {
-			return &Error{File: path, Line: p.line, Text: err.Error()}
+		if err := textfile.Check(p.Key + p.Value); err != nil {
+			return p.Errorf("%v", err)
 		}
-		if bad := c.set(p, dynamic); bad != "" {
-			if err := (&Error{File: path, Line: p.line, Text: bad}); !c.Secure.deferMistake(p.key, err) {
-				return err
-			}
+		switch {
+		case strings.HasPrefix(p.Key, "server."):
+			err = c.addServer(p, dynamic)
+		case strings.HasPrefix(p.Key, "group") || strings.HasPrefix(p.Key, "weight"):
+			err = c.quorum.set(p)
+		default:
+			c.note(p)
+			err = set(p)
+		}
+		if err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// note keeps the value of a key that Config has a field for.
+func (c *Config) note(p Property) {
+	switch p.Key {
+	case "dataDir":
+		c.DataDir = p.Value
+	case "dataLogDir":
+		c.DataLogDir = p.Value
+	case "dynamicConfigFile":
+		c.DynamicFile = p.Value
+	case "clientPortAddress":
+		c.ClientAddress = cmp.Or(member.Host(p.Value), Loopback)
+	case "reconfigEnabled":
+		c.ReconfigEnabled = strings.EqualFold(p.Value, "true")
+	case "peerType":
+		c.Observer = strings.EqualFold(p.Value, "observer")
+	}
+}
+
+// addServer reads a server.N line.
+func (c *Config) addServer(p Property, dynamic bool) error {
+	if !dynamic && c.DynamicFile != "" {
+		return p.Errorf("%s must be in the file that dynamicConfigFile names; move it there", p.Key)
+	}
+	value := p.Value
+	if peers, _, _ := strings.Cut(value, ";"); strings.Contains(peers, "|") { // multiAddress.enabled
+		first, _, _ := strings.Cut(peers, "|")
+		value = first + value[len(peers):]
+		c.Warnings = append(c.Warnings,
+			p.Key+" has several addresses, of which the first is used; leave the one that all servers reach")
+	}
+	s, err := member.ParseLine(strings.TrimPrefix(p.Key, "server."), value)
+	if err != nil {
+		return p.Errorf("%s=%s %v; the form is server.N=host:2888:3888;2181", p.Key, p.Value, err)
+	}
+	c.Servers = append(c.Servers, s)
 	return nil
 }
 
@@ -207,10 +190,7 @@ func unreadable(file, what, remedy string, err error) *Error {
 }
 
 // readMyID reads dataDir/myid. A file that is not there is no mistake as long as the id comes from elsewhere.
-func (c *Config) readMyID(path string) error {
-	if c.DataDir == "" {
-		return nil
-	}
+func (c *Config) readMyID() error {
 	file := filepath.Join(c.DataDir, "myid")
 	text, err := textfile.Read(file, maxFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -228,26 +208,18 @@ func (c *Config) readMyID(path string) error {
 	return nil
 }
 
-// check looks at keys that depend on each other.
-func (c *Config) check(path string) error {
-	switch {
-	case c.DataDir == "":
-		return &Error{File: path, Text: "dataDir is missing; add a line such as dataDir=/var/lib/gopherwood"}
-	case c.Secure.Address != "" && c.Secure.Port == 0:
-		return &Error{File: path, Text: "secureClientPortAddress is set without secureClientPort; add the port, or remove the address"}
-	case c.MinSessionMs > 0 && c.MaxSessionMs > 0 && c.MinSessionMs > c.MaxSessionMs:
-		return &Error{File: path, Text: fmt.Sprintf("minSessionTimeout=%d is above maxSessionTimeout=%d; lower the first or raise the second", c.MinSessionMs, c.MaxSessionMs)}
-	}
-	if bad := cmp.Or(c.quorum.check(c.Servers), c.Security.Quorum.check()); bad != "" {
-		return &Error{File: path, Text: bad}
-	}
-	for i := 1; i < len(c.Servers); i++ {
-		if c.Servers[i].ID == c.Servers[i-1].ID {
-			return &Error{File: path, Text: fmt.Sprintf("server.%d is listed twice; keep one line per server", c.Servers[i].ID)}
+// checkDistinct finds servers with the same ID or address in a sorted list.
+func checkDistinct(servers []member.Line) (problem string) {
+	owners := map[string]uint64{}
+	for i, s := range servers {
+		if i > 0 && s.ID == servers[i-1].ID {
+			return fmt.Sprintf("server.%d is listed twice; keep one line per server", s.ID)
 		}
-		if k := slices.IndexFunc(c.Servers[:i], func(s member.Line) bool { return s.PeerAddr() == c.Servers[i].PeerAddr() }); k >= 0 {
-			return &Error{File: path, Text: fmt.Sprintf("server.%d and server.%d have the same address %s; every server has its own", c.Servers[k].ID, c.Servers[i].ID, c.Servers[i].PeerAddr())}
+		if other, taken := owners[s.PeerAddr()]; taken {
+			return fmt.Sprintf("server.%d and server.%d have the same address %s; every server has its own",
+				other, s.ID, s.PeerAddr())
 		}
+		owners[s.PeerAddr()] = s.ID
 	}
-	return nil
+	return ""
 }

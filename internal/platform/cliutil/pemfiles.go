@@ -5,8 +5,6 @@ import (
 	"os"
 
 	"github.com/spf13/pflag"
-
-	"gopherwood/internal/platform/certs"
 )
 
 // ArkFlags are those of TLS, where everybody shows a certificate.
@@ -41,20 +39,3 @@ func (p *PEMFiles) Check() error {
 
 // PEMFiles are flags for one kind of connection.
 type PEMFiles struct{ Cert, Key, CA string }
-
-// Material is the options of one kind of connections: the flags where there are some, and else the file's.
-func (p *PEMFiles) Material(file certs.Options, keys, flags string) certs.Options {
-	o := file
-	o.Key.Setting, o.Trust.Setting, o.ClientAuthSetting = keys+"keyStore.location", keys+"trustStore.location", keys+"clientAuth"
-	if p.Cert != "" {
-		o.Key = certs.Store{Setting: flags + "cert", File: p.Cert, KeyFile: p.Key}
-		o.ClientAuthSetting = flags + "client-auth"
-		if o.Trust.File == "" {
-			o.Trust.Setting = flags + "ca"
-		}
-	}
-	if p.CA != "" {
-		o.Trust = certs.Store{Setting: flags + "ca", File: p.CA}
-	}
-	return o
-}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/platform/textfile"
 )
@@ -129,12 +130,12 @@ func (c *call) bitnamiHealth() int {
 	if seconds, err := strconv.Atoi(c.getenv("ZOO_HC_TIMEOUT")); err == nil && seconds > 0 {
 		timeout = time.Duration(seconds) * time.Second
 	}
-	config, err := zoocfg.LoadWith(c.configFile(c.folder("ZOO_CONF_DIR", bitnamiConf), "zoo.cfg"), c.getenv)
+	cfg, err := config.LoadWith(c.configFile(c.folder("ZOO_CONF_DIR", bitnamiConf), "zoo.cfg"), c.getenv)
 	if err != nil {
 		return c.fail(exitFailed, err)
 	}
 	for _, word := range []string{"ruok", "srvr"} { // a list of allowed words may have only one of them
-		answer, err := c.ask(config, word, timeout)
+		answer, err := c.ask(cfg, word, timeout)
 		if err != nil {
 			return c.fail(exitFailed, fmt.Errorf("the server does not answer: %w", err))
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 	"gopherwood/zk"
 )
 
@@ -215,13 +215,13 @@ const (
 
 // closeTree gives a new tree to the users of ZOO_SERVER_USERS, as Bitnami's image does at its first start: the root and what is
 // below /zookeeper. Server 1 does it. What has an ACL that somebody has set stays as it is.
-func (c *call) closeTree(config string) {
+func (c *call) closeTree(cfg string) {
 	users, passwords := list(c.getenv("ZOO_SERVER_USERS")), list(c.getenv("ZOO_SERVER_PASSWORDS"))
 	if !c.is("ZOO_ENABLE_AUTH") {
 		return
 	}
-	loaded, err := zoocfg.LoadWith(config, c.getenv)
-	if err != nil || loaded.MyID != 1 || loaded.ClientPort == 0 {
+	loaded, err := config.LoadWith(cfg, c.getenv)
+	if err != nil || loaded.ZooCfg.MyID != 1 || loaded.Clients.Plain.Port == 0 {
 		return
 	}
 	var acl []zk.ACL
@@ -229,11 +229,11 @@ func (c *call) closeTree(config string) {
 		acl = append(acl, zk.ACL{Perms: zk.PermAll, ID: zk.ID{Scheme: "sasl", ID: user}})
 	}
 	options := client.Options{ConnectRounds: 1}
-	if enforced(loaded) != nil && len(users) > 0 && len(passwords) > 0 {
+	if loaded.Auth.Enforced() != nil && len(users) > 0 && len(passwords) > 0 {
 		options.SASL = &client.SASL{Mechanism: "DIGEST-MD5", User: users[0], Password: passwords[0]}
 	}
 	for range closeTreeTries {
-		err = setFirstACL(own(c.clientHost(loaded), loaded.ClientPort), options, acl)
+		err = setFirstACL(own(c.clientHost(loaded), loaded.Clients.Plain.Port), options, acl)
 		if err == nil {
 			return
 		}

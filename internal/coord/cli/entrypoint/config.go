@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/platform/member"
 )
@@ -62,12 +63,12 @@ func (c *call) writeConfig(file, id string, l lines, others []foreign) error {
 	if err := os.WriteFile(draft, []byte(l.text()), 0o640); err != nil {
 		return cannotWrite(filepath.Dir(file), "or mount a "+filepath.Base(file)+" at "+file, err)
 	}
-	config, err := l.load(draft)
+	cfg, err := l.load(draft)
 	if err == nil {
-		err = c.checkForeign(others, outcome{id, l, config})
+		err = c.checkForeign(others, outcome{id, l, cfg})
 	}
 	if err == nil {
-		err = l.checkListed(config, id)
+		err = l.checkListed(cfg, id)
 	}
 	if err != nil {
 		_ = os.Remove(draft)
@@ -77,21 +78,21 @@ func (c *call) writeConfig(file, id string, l lines, others []foreign) error {
 }
 
 // load reads the draft as the server will.
-func (l lines) load(draft string) (*zoocfg.Config, error) {
-	config, err := zoocfg.Load(draft)
+func (l lines) load(draft string) (*config.Config, error) {
+	cfg, err := config.Load(draft)
 	if wrong, ok := errors.AsType[*zoocfg.Error](err); ok && wrong.File == draft {
 		if wrong.Line > 0 {
 			return nil, fmt.Errorf("%s: %s", l[wrong.Line-1].variable, wrong.Text)
 		}
 		return nil, errors.New(wrong.Text)
 	}
-	return config, err
+	return cfg, err
 }
 
 // checkListed refuses a list of servers without this one.
-func (l lines) checkListed(config *zoocfg.Config, id string) error {
+func (l lines) checkListed(cfg *config.Config, id string) error {
 	var all []string
-	for _, s := range config.Servers {
+	for _, s := range cfg.ZooCfg.Servers {
 		all = append(all, strconv.FormatUint(s.ID, 10))
 	}
 	if len(all) == 0 || slices.Contains(all, id) {

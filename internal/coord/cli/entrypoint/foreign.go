@@ -7,14 +7,14 @@ import (
 	"strconv"
 	"strings"
 
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 )
 
 // outcome is what an image makes of its own variables.
 type outcome struct {
-	id     string
-	lines  lines
-	config *zoocfg.Config
+	id    string
+	lines lines
+	cfg   *config.Config
 }
 
 // foreign is a variable of another image. ZooKeeper's images ignore those, so compose files collect them. One that
@@ -77,20 +77,22 @@ func (c *call) checkForeign(all []foreign, o outcome) error {
 }
 
 // sameID also holds for a single server, whose ID makes no difference.
-func sameID(o outcome, value string) bool { return value == o.id || len(o.config.Servers) <= 1 }
+func sameID(o outcome, value string) bool { return value == o.id || len(o.cfg.ZooCfg.Servers) <= 1 }
 
 func samePort(o outcome, value string) bool {
-	return value == strconv.Itoa(cmp.Or(clientPort(o.config, o.id), defaultClientPort))
+	return value == strconv.Itoa(cmp.Or(clientPort(o.cfg, o.id), defaultClientPort))
 }
 
-func sameTick(o outcome, value string) bool { return value == strconv.FormatInt(o.config.TickMs, 10) }
+func sameTick(o outcome, value string) bool {
+	return value == strconv.FormatInt(o.cfg.Server.TickMs, 10)
+}
 
 func isOff(_ outcome, value string) bool { return !isYes(value) }
 
 // sameSize compares the number of servers, in a list of any image's format.
 func sameSize(o outcome, value string) bool {
 	servers := slices.DeleteFunc(list(value), func(word string) bool { return strings.Count(word, ":") < 2 }) // client ports
-	return len(servers) <= 1 || len(servers) == len(o.config.Servers)
+	return len(servers) <= 1 || len(servers) == len(o.cfg.ZooCfg.Servers)
 }
 
 // sameSettings takes key=value pairs.

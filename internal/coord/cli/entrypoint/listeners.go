@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 )
 
 // listenerSwitches are the variables of the official image and of Bitnami's for the admin port.
@@ -19,18 +19,18 @@ func (c *call) listenerSwitches() lines {
 	return l
 }
 
-// listenerFlags are the flags of gopherwood serve for the restrictions of a listener, and changes config as they do.
+// listenerFlags are the flags of gopherwood serve for the restrictions of a listener, and changes cfg as they do.
 // Flags win over a mounted zoo.cfg: a port must never be more open than a variable says.
-func listenerFlags(asked lines, config *zoocfg.Config) []string {
+func listenerFlags(asked lines, cfg *config.Config) []string {
 	var flags []string
 	if slices.ContainsFunc(asked, func(r line) bool { return r.key == adminKey && isNo(r.value) }) {
-		flags, config.AdminDisabled = append(flags, "--admin-port", "0"), true
+		flags, cfg.AdminDisabled = append(flags, "--admin-port", "0"), true
 	}
-	if host := narrowed(asked, adminAddressKey, config.AdminAddress); host != "" {
-		flags, config.AdminAddress = append(flags, "--admin-address", host), host
+	if host := narrowed(asked, adminAddressKey, cfg.Admin.HTTP.Host); host != "" {
+		flags, cfg.Admin.HTTP.Host = append(flags, "--admin-address", host), host
 	}
-	if host := narrowed(asked, clientAddressKey, config.ClientAddress); host != "" {
-		flags, config.ClientAddress = append(flags, "--client-address", host), host
+	if host := narrowed(asked, clientAddressKey, cfg.Clients.Plain.Host); host != "" {
+		flags, cfg.Clients.Plain.Host = append(flags, "--client-address", host), host
 	}
 	return flags
 }
@@ -48,12 +48,12 @@ func narrowed(asked lines, key, configured string) string {
 }
 
 // narrowWords gives a configuration without a list of four-letter words the first one that the default would exceed.
-func (c *call) narrowWords(asked lines, config *zoocfg.Config, file string) {
+func (c *call) narrowWords(asked lines, cfg *config.Config, file string) {
 	for _, r := range asked {
-		if r.key == wordsKey && config.Whitelist == nil && !allowsOnly(config, r.value) {
+		if r.key == wordsKey && cfg.Operator.FourLetterWords == nil && !allowsOnly(cfg, r.value) {
 			c.setenv("SERVER_JVMFLAGS", c.getenv("SERVER_JVMFLAGS")+" -Dzookeeper."+wordsKey+"="+strings.Join(list(r.value), ","))
-			if changed, err := zoocfg.LoadWith(file, c.getenv); err == nil { // java.env may replace the variable
-				config.Whitelist = changed.Whitelist
+			if changed, err := config.LoadWith(file, c.getenv); err == nil { // java.env may replace the variable
+				cfg.Operator.FourLetterWords = changed.Operator.FourLetterWords
 			}
 		}
 	}

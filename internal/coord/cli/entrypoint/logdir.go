@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 )
 
 // The Raft log is the only copy of the latest writes, so it goes to a log directory only if that outlives the container. An
@@ -20,9 +20,9 @@ func (c *call) wantsLogDir(dir string) bool {
 }
 
 // logDirFlags keeps the server from using a dataLogDir that nobody has mounted.
-func (c *call) logDirFlags(config *zoocfg.Config) []string {
-	if dir := config.DataLogDir; dir != "" && !c.isDurable(dir) && c.mountOf(dir).point != c.mountOf(config.DataDir).point {
-		c.say("dataLogDir=%s is not a mounted volume, so the Raft log stays in %s; mount a named volume or a directory there to use it", dir, config.DataDir)
+func (c *call) logDirFlags(cfg *config.Config) []string {
+	if dir := cfg.LogDir; dir != "" && !c.isDurable(dir) && c.mountOf(dir).point != c.mountOf(cfg.DataDir).point {
+		c.say("dataLogDir=%s is not a mounted volume, so the Raft log stays in %s; mount a named volume or a directory there to use it", dir, cfg.DataDir)
 		return []string{"--data-log-dir="}
 	}
 	return nil

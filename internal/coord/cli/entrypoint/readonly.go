@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 )
 
 // sharedMemory is writable in Docker, Podman and Kubernetes even if the root file system is not.
@@ -59,11 +59,11 @@ func (c *call) prepareConfig(dir, name string) (string, error) {
 
 // chooseTempDir sends the server's temporary files, such as an uploaded snapshot, to its data directory if the usual
 // directory is read-only.
-func (c *call) chooseTempDir(config string) {
+func (c *call) chooseTempDir(cfg string) {
 	if !c.readOnly(c.folder("TMPDIR", "/tmp")) {
 		return
 	}
-	if loaded, err := zoocfg.Load(config); err == nil { // the server reports a wrong file
+	if loaded, err := config.Load(cfg); err == nil { // the server reports a wrong file
 		c.setenv("TMPDIR", loaded.DataDir)
 	}
 }

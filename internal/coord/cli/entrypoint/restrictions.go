@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/zoocfg"
 )
 
@@ -26,17 +27,17 @@ func (c *call) restrict(file string, unread ...string) ([]string, error) {
 			c.setenv(name, "")
 		}
 	}
-	config, err := zoocfg.LoadWith(file, c.getenv)
+	cfg, err := config.LoadWith(file, c.getenv)
 	if err != nil { // the server reports it
-		return listenerFlags(asked, &zoocfg.Config{}), nil
+		return listenerFlags(asked, &config.Config{}), nil
 	}
-	flags := append(listenerFlags(asked, config), c.logDirFlags(config)...)
-	c.narrowWords(asked, config, file)
+	flags := append(listenerFlags(asked, cfg), c.logDirFlags(cfg)...)
+	c.narrowWords(asked, cfg, file)
 	for _, r := range asked {
-		if r.key == adminKey && !config.AdminDisabled && !isYes(r.value) && !isNo(r.value) {
+		if r.key == adminKey && !cfg.AdminDisabled && !isYes(r.value) && !isNo(r.value) {
 			return nil, fmt.Errorf("%s is %q, which would leave the admin port open; set it to true or false", r.variable, r.value)
 		}
-		if !rules[r.key](config, r.value) {
+		if !rules[r.key](cfg, r.value) {
 			return nil, notApplied(r, file)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 )
 
 // startImage does what an image does up to the server's start, and describes the access that the server would allow.
@@ -28,12 +28,12 @@ func (c *called) startImage(t *testing.T, image string) string {
 		log := strings.Split(strings.TrimSpace(c.errs.String()), "\n")
 		return "refused: " + strings.TrimPrefix(log[len(log)-1], "entry: ")
 	}
-	f, err := zoocfg.LoadWith(file, getenv)
+	f, err := config.LoadWith(file, getenv)
 	if err != nil {
 		return "refused: " + err.Error()
 	}
 	return fmt.Sprintf("flags=%v client=%s; admin=%s; words=%v login=%t fips=%t",
-		c.served[3:], f.ClientAddress, f.AdminAddress, f.Whitelist, f.Security.RequireSASL, f.Security.FIPS)
+		c.served[3:], f.Clients.Plain.Host, f.Admin.HTTP.Host, f.Operator.FourLetterWords, f.Auth.RequireSASL, f.Auth.FIPS)
 }
 
 // TestRestrictions: a variable that restricts access takes effect or stops the start, and a harmless one does neither.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/coord/admin/adminserver"
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/member"
 )
@@ -20,43 +20,43 @@ const (
 )
 
 // rule says whether a configuration is at least as strict as a value of the rule's key asks for.
-type rule func(c *zoocfg.Config, value string) bool
+type rule func(c *config.Config, value string) bool
 
 // rules has the keys that can restrict access.
 var rules = withTLSRules(map[string]rule{
-	clientAddressKey: func(c *zoocfg.Config, v string) bool { return isBound(c.ClientAddress, v) },
-	adminAddressKey:  func(c *zoocfg.Config, v string) bool { return c.AdminDisabled || isBound(c.AdminAddress, v) },
-	"secureClientPortAddress": func(c *zoocfg.Config, v string) bool {
-		return c.Secure.Port == 0 || isBound(c.Secure.Address, v)
+	clientAddressKey: func(c *config.Config, v string) bool { return isBound(c.Clients.Plain.Host, v) },
+	adminAddressKey:  func(c *config.Config, v string) bool { return c.AdminDisabled || isBound(c.Admin.HTTP.Host, v) },
+	"secureClientPortAddress": func(c *config.Config, v string) bool {
+		return c.Clients.Secure.Port == 0 || isBound(c.Clients.Secure.Host, v)
 	},
-	"metricsProvider.httpHost": func(c *zoocfg.Config, v string) bool {
-		return c.MetricsPort == 0 || isBound(c.MetricsAddress, v)
+	"metricsProvider.httpHost": func(c *config.Config, v string) bool {
+		return c.Admin.Metrics.Port == 0 || isBound(c.Admin.Metrics.Host, v)
 	},
 	wordsKey: allowsOnly,
 
-	adminKey:                 ifOff(func(c *zoocfg.Config) bool { return c.AdminDisabled }),
-	"admin.snapshot.enabled": ifOff(func(c *zoocfg.Config) bool { return c.AdminDisabled || c.NoAdminSnapshot }),
-	"admin.restore.enabled":  ifOff(func(c *zoocfg.Config) bool { return c.AdminDisabled || c.NoAdminRestore }),
-	"admin.forceHttps":       ifOn(func(c *zoocfg.Config) bool { return c.AdminDisabled || c.Secure.AdminTLS }),
-	"admin.needClientAuth":   ifOn(func(c *zoocfg.Config) bool { return c.AdminDisabled || c.Secure.AdminClientAuth }),
+	adminKey:                 ifOff(func(c *config.Config) bool { return c.AdminDisabled }),
+	"admin.snapshot.enabled": ifOff(func(c *config.Config) bool { return c.AdminDisabled || c.Operator.NoSnapshot }),
+	"admin.restore.enabled":  ifOff(func(c *config.Config) bool { return c.AdminDisabled || c.Operator.NoRestore }),
+	"admin.forceHttps":       ifOn(func(c *config.Config) bool { return c.AdminDisabled || c.TLS.AdminOnly }),
+	"admin.needClientAuth":   ifOn(func(c *config.Config) bool { return c.AdminDisabled || c.TLS.AdminClientAuth }),
 
-	"secureClientPort": func(c *zoocfg.Config, _ string) bool { return c.Secure.Port != 0 },
-	"ssl.clientAuth": func(c *zoocfg.Config, v string) bool {
-		return !hasClientTLS(c) || !strings.EqualFold(v, "need") || c.Secure.TLS.ClientAuth == certs.ClientAuthNeed
+	"secureClientPort": func(c *config.Config, _ string) bool { return c.Clients.Secure.Port != 0 },
+	"ssl.clientAuth": func(c *config.Config, v string) bool {
+		return !hasClientTLS(c) || !strings.EqualFold(v, "need") || c.TLS.Client.ClientAuth == certs.ClientAuthNeed
 	},
-	"sslQuorum":                      ifOn(func(c *zoocfg.Config) bool { return isAlone(c) || c.Secure.Quorum }),
-	"quorum.auth.enableSasl":         ifOn(func(c *zoocfg.Config) bool { return isAlone(c) || c.Security.Quorum.Enabled }),
-	"quorum.auth.learnerRequireSasl": ifOn(func(c *zoocfg.Config) bool { return isAlone(c) || c.Security.Quorum.LearnerRequires }),
-	"quorum.auth.serverRequireSasl":  ifOn(func(c *zoocfg.Config) bool { return isAlone(c) || c.Security.Quorum.ServerRequires }),
+	"sslQuorum":                      ifOn(func(c *config.Config) bool { return isAlone(c) || c.TLS.Quorum }),
+	"quorum.auth.enableSasl":         ifOn(func(c *config.Config) bool { return isAlone(c) || c.Auth.Quorum.Enabled }),
+	"quorum.auth.learnerRequireSasl": ifOn(func(c *config.Config) bool { return isAlone(c) || c.Auth.Quorum.LearnerRequires }),
+	"quorum.auth.serverRequireSasl":  ifOn(func(c *config.Config) bool { return isAlone(c) || c.Auth.Quorum.ServerRequires }),
 
-	jaasKey:                        func(c *zoocfg.Config, _ string) bool { return c.Security.JAASFile != "" },
-	"sessionRequireClientSASLAuth": ifOn(func(c *zoocfg.Config) bool { return slices.Equal(enforced(c), []string{"sasl"}) }),
-	"enforce.auth.enabled":         ifOn(func(c *zoocfg.Config) bool { return enforced(c) != nil }),
-	"enforce.auth.schemes":         func(c *zoocfg.Config, v string) bool { return isSubset(enforced(c), list(v)) },
-	"skipACL":                      ifOff(func(c *zoocfg.Config) bool { return !c.Security.SkipACL }),
-	"fips-mode":                    ifOn(func(c *zoocfg.Config) bool { return c.Security.FIPS || c.Security.JAASFile == "" }),
+	jaasKey:                        func(c *config.Config, _ string) bool { return c.Auth.JAASFile != "" },
+	"sessionRequireClientSASLAuth": ifOn(func(c *config.Config) bool { return slices.Equal(c.Auth.Enforced(), []string{"sasl"}) }),
+	"enforce.auth.enabled":         ifOn(func(c *config.Config) bool { return c.Auth.Enforced() != nil }),
+	"enforce.auth.schemes":         func(c *config.Config, v string) bool { return isSubset(c.Auth.Enforced(), list(v)) },
+	"skipACL":                      ifOff(func(c *config.Config) bool { return !c.Server.Security.SkipACL }),
+	"fips-mode":                    ifOn(func(c *config.Config) bool { return c.Auth.FIPS || c.Auth.JAASFile == "" }),
 
-	"DigestAuthenticationProvider.enabled": ifOff(func(c *zoocfg.Config) bool { return c.Security.NoDigest }),
+	"DigestAuthenticationProvider.enabled": ifOff(func(c *config.Config) bool { return c.Server.Security.NoDigest }),
 })
 
 // withTLSRules adds the keys that there are for clients and for servers. They restrict nothing while TLS is off.
@@ -75,40 +75,29 @@ func withTLSRules(all map[string]rule) map[string]rule {
 			return !suites.Given || o.Suites.Given && isSubset(o.Suites.IDs, suites.IDs)
 		},
 	} {
-		all["ssl."+key] = func(c *zoocfg.Config, v string) bool { return !hasClientTLS(c) || holds(&c.Secure.TLS, v) }
-		all["ssl.quorum."+key] = func(c *zoocfg.Config, v string) bool { return !c.Secure.Quorum || holds(&c.Secure.QuorumTLS, v) }
+		all["ssl."+key] = func(c *config.Config, v string) bool { return !hasClientTLS(c) || holds(&c.TLS.Client, v) }
+		all["ssl.quorum."+key] = func(c *config.Config, v string) bool { return !c.TLS.Quorum || holds(&c.TLS.Peer, v) }
 	}
 	return all
 }
 
 // ifOn is the rule of a key that restricts access when it is true.
-func ifOn(holds func(*zoocfg.Config) bool) rule {
-	return func(c *zoocfg.Config, v string) bool { return !isYes(v) || holds(c) }
+func ifOn(holds func(*config.Config) bool) rule {
+	return func(c *config.Config, v string) bool { return !isYes(v) || holds(c) }
 }
 
 // ifOff is the rule of a key that restricts access when it is false.
-func ifOff(holds func(*zoocfg.Config) bool) rule {
-	return func(c *zoocfg.Config, v string) bool { return !isNo(v) || holds(c) }
+func ifOff(holds func(*config.Config) bool) rule {
+	return func(c *config.Config, v string) bool { return !isNo(v) || holds(c) }
 }
 
-func isAlone(c *zoocfg.Config) bool { return len(c.Servers) <= 1 }
+func isAlone(c *config.Config) bool { return len(c.ZooCfg.Servers) <= 1 }
 
-func hasClientTLS(c *zoocfg.Config) bool { return c.Secure.Port != 0 || c.Secure.Unified }
-
-// enforced are the schemes of which a client must use one; nil if it may stay anonymous.
-func enforced(c *zoocfg.Config) []string {
-	switch {
-	case c.Security.RequireSASL:
-		return []string{"sasl"}
-	case c.Security.Enforce:
-		return c.Security.EnforceSchemes
-	}
-	return nil
-}
+func hasClientTLS(c *config.Config) bool { return c.Clients.Secure.Port != 0 || c.TLS.Unified }
 
 // allowsOnly says whether the server answers no four-letter word beyond a list. It always answers srvr.
-func allowsOnly(c *zoocfg.Config, words string) bool {
-	allowed, asked := c.Whitelist, append(list(words), "srvr")
+func allowsOnly(c *config.Config, words string) bool {
+	allowed, asked := c.Operator.FourLetterWords, append(list(words), "srvr")
 	if allowed == nil {
 		allowed = adminserver.DefaultFourLetterWords
 	}

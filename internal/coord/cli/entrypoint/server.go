@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/certs/keystore"
@@ -86,15 +87,15 @@ func (c *call) zkCli() int {
 }
 
 // prepareServe sets up the server's environment, and returns its arguments. unread is as for restrict.
-func (c *call) prepareServe(config string, unread ...string) ([]string, error) {
-	c.chooseTempDir(config)
+func (c *call) prepareServe(cfg string, unread ...string) ([]string, error) {
+	c.chooseTempDir(cfg)
 	jvmFlags, err := c.value("JVMFLAGS")
 	if err != nil {
 		return nil, err
 	}
 	c.setenv("JVMFLAGS", jvmFlags)
-	flags, err := c.restrict(config, unread...)
-	return slices.Concat([]string{"serve", "--config", config}, c.logLevel(), flags), err
+	flags, err := c.restrict(cfg, unread...)
+	return slices.Concat([]string{"serve", "--config", cfg}, c.logLevel(), flags), err
 }
 
 // logLevel is the flag for the level that the variables name, in the words of Java's loggers.
@@ -107,11 +108,11 @@ func (c *call) logLevel() []string {
 }
 
 // pidFile is where the number of a server in the background is.
-func (c *call) pidFile(config string) (string, error) {
+func (c *call) pidFile(cfg string) (string, error) {
 	if file := c.getenv("ZOOPIDFILE"); file != "" {
 		return file, nil
 	}
-	loaded, err := zoocfg.Load(config)
+	loaded, err := config.Load(cfg)
 	if err != nil {
 		return "", err
 	}
@@ -140,8 +141,8 @@ func running(pidFile string) *os.Process {
 }
 
 // start runs a server in the background, with its log in the folder for logs.
-func (c *call) start(config string, serve []string) int {
-	pidFile, err := c.pidFile(config)
+func (c *call) start(cfg string, serve []string) int {
+	pidFile, err := c.pidFile(cfg)
 	if err != nil {
 		return c.fail(exitUsage, err)
 	}
@@ -185,8 +186,8 @@ func (c *call) start(config string, serve []string) int {
 const stopTimeout = 15 * time.Second
 
 // stop ends a server that start has started.
-func (c *call) stop(config string) int {
-	pidFile, err := c.pidFile(config)
+func (c *call) stop(cfg string) int {
+	pidFile, err := c.pidFile(cfg)
 	if err != nil {
 		return c.fail(exitUsage, err)
 	}
@@ -214,8 +215,8 @@ func (c *call) stop(config string) int {
 const stopPoll = 50 * time.Millisecond
 
 // status prints the server's role.
-func (c *call) status(config string) int {
-	loaded, err := zoocfg.LoadWith(config, c.getenv)
+func (c *call) status(cfg string) int {
+	loaded, err := config.LoadWith(cfg, c.getenv)
 	if err != nil {
 		return c.fail(exitUsage, err)
 	}
@@ -233,18 +234,18 @@ func (c *call) status(config string) int {
 }
 
 // ask sends a four-letter word to the server that a configuration is for.
-func (c *call) ask(config *zoocfg.Config, word string, timeout time.Duration) (string, error) {
+func (c *call) ask(cfg *config.Config, word string, timeout time.Duration) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	host, port := c.clientHost(config), clientPort(config, strconv.FormatUint(config.MyID, 10))
-	if port == 0 && config.Secure.Port != 0 {
-		o := config.Secure.TLS
+	host, port := c.clientHost(cfg), clientPort(cfg, strconv.FormatUint(cfg.ZooCfg.MyID, 10))
+	if secure := cfg.Clients.Secure; port == 0 && secure.Port != 0 {
+		o := cfg.TLS.Client
 		o.DialOnly, o.AnyServerName, o.KeyStores = true, true, keystore.Reader{} // it is ourselves
 		source, err := certs.Open(o)
 		if err != nil {
 			return "", err
 		}
-		return client.FourLetterWordTLS(ctx, own(config.Secure.Address, config.Secure.Port), word, source.ClientConfig())
+		return client.FourLetterWordTLS(ctx, own(secure.Host, secure.Port), word, source.ClientConfig())
 	}
 	if port == 0 {
 		port = defaultClientPort
@@ -253,18 +254,19 @@ func (c *call) ask(config *zoocfg.Config, word string, timeout time.Duration) (s
 }
 
 // clientHost is the address on which the server listens for clients; "" for all.
-func (c *call) clientHost(config *zoocfg.Config) string {
-	return cmp.Or(narrowed(c.restrictions(), clientAddressKey, config.ClientAddress), config.ClientAddress, config.ClientInterface(config.MyID))
+func (c *call) clientHost(cfg *config.Config) string {
+	host := cfg.Clients.Plain.Host
+	return cmp.Or(narrowed(c.restrictions(), clientAddressKey, host), host, cfg.ZooCfg.ClientInterface(cfg.ZooCfg.MyID))
 }
 
 // clientPort is the plaintext port that a configuration gives the server with that ID; 0 if it names none.
-func clientPort(config *zoocfg.Config, id string) int {
-	for _, s := range config.Servers {
+func clientPort(cfg *config.Config, id string) int {
+	for _, s := range cfg.ZooCfg.Servers {
 		if strconv.FormatUint(s.ID, 10) == id {
-			return cmp.Or(config.ClientPort, s.ClientPort)
+			return cmp.Or(cfg.Clients.Plain.Port, s.ClientPort)
 		}
 	}
-	return config.ClientPort
+	return cfg.Clients.Plain.Port
 }
 
 // own is where this machine reaches a port of its own.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 )
 
 // imageCall is a call of an image's entry point. Variables are separated by "|".
@@ -153,11 +153,11 @@ func TestJavaOwnVariables(t *testing.T) {
 // systemProperties are those that the server finds in its environment.
 func (c *called) systemProperties(t *testing.T) map[string]string {
 	t.Helper()
-	config, err := zoocfg.LoadWith("", c.getenv)
+	cfg, err := config.LoadWith("", c.getenv)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return config.System
+	return cfg.System
 }
 
 // A file of variables that is shared with a broker must not open, or stop, the server of an image that ignores them.

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
@@ -76,12 +77,26 @@ Exit codes: 0 success, 1 other failure, 2 usage error.`,
 	return cmd
 }
 
+// checkZooCfg refuses a zoo.cfg that serve would refuse. The path may also be a data directory.
+func checkZooCfg(path string) error {
+	if info, err := os.Stat(path); err != nil || info.IsDir() {
+		return nil
+	}
+	if _, err := config.Load(path); err != nil {
+		return cliutil.UsageError{Err: err}
+	}
+	return nil
+}
+
 func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	if f.dir == "" && !f.dryRun {
 		return cliutil.Usagef("--data-dir is required: the directory to create; or use --dry-run to only verify the source")
 	}
 	var sources []*migrate.Source
 	for _, path := range args {
+		if err := checkZooCfg(path); err != nil {
+			return err
+		}
 		s, err := migrate.Open(path)
 		if err != nil {
 			return cliutil.UsageError{Err: err}

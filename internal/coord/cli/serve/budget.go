@@ -38,25 +38,25 @@ func (s *settings) newBudget(limit int) (b budget) {
 		return max(min(most, limit/fraction), 1)
 	}
 	ensemble := s.hasPeers()
-	b.admin = share(s.adminPort != 0, daemon.DefaultAdminConns, 16)
+	b.admin = share(s.Admin.HTTP.Port != 0, daemon.DefaultAdminConns, 16)
 	b.feeds = max(b.admin/2, 1)
-	b.metrics = share(s.file.MetricsPort != 0, daemon.DefaultMetricsConns, 64)
-	b.dns = share(s.names.Port != 0, 1000, 16)
+	b.metrics = share(s.Admin.Metrics.Port != 0, daemon.DefaultMetricsConns, 64)
+	b.dns = share(s.Names.DNS.Port != 0, 1000, 16)
 	b.election = share(ensemble, daemon.DefaultElectionConns, 32)
 	rest := limit - reservedFiles - b.admin - b.metrics - b.dns - b.election
-	if s.names.Port != 0 || s.names.Subtrees != "" {
+	if s.Names.DNS.Port != 0 || s.Names.Subtrees != "" {
 		rest -= 2 * hosts.MaxLookups
 	}
 	if ensemble {
-		rest -= peerFiles + oldServerFiles + memberFiles*len(s.members)
+		rest -= peerFiles + oldServerFiles + memberFiles*len(s.Server.Members)
 	}
-	b.clients = min(cmp.Or(s.file.MaxCnxns, server.DefaultMaxConns), max(rest, leastClients))
+	b.clients = min(cmp.Or(s.Server.MaxConns, server.DefaultMaxConns), max(rest, leastClients))
 	return b
 }
 
 // announce tells the operator if the limit of open files leaves room for fewer clients than are configured.
 func (b budget) announce(s *settings, limit int, log *slog.Logger) {
-	if b.clients < cmp.Or(s.file.MaxCnxns, server.DefaultMaxConns) {
+	if b.clients < cmp.Or(s.Server.MaxConns, server.DefaultMaxConns) {
 		log.Info("the open file limit caps client connections; raise it (LimitNOFILE, ulimit -n) to allow more", "files", limit, "connections", b.clients)
 	}
 }

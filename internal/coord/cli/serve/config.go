@@ -1,16 +1,16 @@
 package serve
 
 import (
-	"cmp"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"time"
+	"strings"
 
 	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/daemon"
-	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/sock"
 )
 
@@ -25,38 +25,45 @@ func (s *settings) load(log *slog.Logger) (c daemon.Config, err error) {
 	return c, err
 }
 
-// daemonConfig is the settings as package daemon wants them, except for what loadSecrets and namesConfig add.
+// daemonConfig adds what depends on several settings, except for what loadSecrets and namesConfig add.
 func (s *settings) daemonConfig(log *slog.Logger) daemon.Config {
-	f := s.file
-	c := daemon.Config{
-		Server: s.serverConfig(), Operator: s.operatorConfig(), Admin: s.adminConfig(),
-		DataDir: s.dataDir, LogDir: s.logDir, BufferedLog: s.buffered, SnapshotBytes: f.SnapshotBytes, RetainSnapshots: f.RetainSnapshots,
-		AuditLog: s.auditLog(), AuditBytes: cmp.Or(s.identities.auditBytes, f.Security.AuditBytes),
-		InitLimit: f.InitLimit, SyncLimit: f.SyncLimit, ElectionTimeout: s.election, Follow: s.follow,
-		EnsembleName: s.ensemble, LeaderPriority: s.priority,
-		Clients: daemon.ClientConfig{
-			Plain: daemon.Address{Host: s.listen, Port: s.clientPort}, NoPlain: !s.isPlain(), Unified: s.unified(),
-			Secure:    daemon.Address{Host: cmp.Or(s.tls.host, f.Secure.Address), Port: s.securePort()},
-			Advertise: s.advertise, HostInList: s.lineBinds, Backlog: f.Backlog, KeepAlive: f.KeepAlive,
-		},
-		Peers: daemon.PeerConfig{
-			Listen: s.peerListen, AllInterfaces: f.QuorumOnAllIPs, BindRetries: f.BindRetries,
-			MaxElectionConns: s.budget.election,
-		},
-		History: daemon.HistoryConfig{Disabled: !s.history.enabled(), MaxAge: s.history.MaxAge, MaxBytes: s.history.MaxBytes},
-		Explain: s.explain, Log: log,
-	}
-	if s.config != "" && !s.given("peers") && len(s.members) > 0 {
-		reload := func() (*zoocfg.Config, error) { return zoocfg.LoadWith(s.config, os.Getenv) }
-		c.File = &daemon.ConfigFile{Name: s.config, Loaded: f, Reload: reload}
+	c := s.Config.Config
+	c.Explain, c.Log, c.AuditLog = s.explain, log, s.auditLog()
+	c.Server.MinSessionTimeoutMs, c.Server.MaxSessionTimeoutMs = s.minSession(), s.maxSession()
+	c.Server.Unobserved = !s.Observe
+	c.Operator.DirBytes, c.Operator.Hosts = dirBytes, s.adminHosts()
+	c.Clients.NoPlain, c.Clients.Unified = !s.isPlain(), s.unified()
+	c.History.Disabled = c.History.MaxAge == 0 || c.History.MaxBytes == 0
+	c.Admin.AlsoPlain = s.adminMixed()
+	c.Admin.HTTP.Required = s.given("admin-port") // otherwise the server starts without it, as ZooKeeper does
+	c.Admin.Metrics.Required = s.Has("metricsProvider.httpPort")
+
+	b := s.budget
+	c.Server.MaxConns, c.Peers.MaxElectionConns = b.clients, b.election
+	c.Admin.HTTP.MaxConns, c.Admin.Metrics.MaxConns, c.Admin.MaxFeeds = b.admin, b.metrics, b.feeds
+	if s.Path != "" && !s.given("peers") && len(c.Server.Members) > 0 {
+		c.File = &daemon.ConfigFile{Name: s.Path, Loaded: &s.ZooCfg, Reload: s.rereadServers}
 	}
 	return c
 }
 
+// rereadServers reads the server list again, unless a restart would refuse the configuration.
+func (s *settings) rereadServers() (*zoocfg.Config, error) {
+	c, err := config.LoadWith(s.Path, os.Getenv)
+	if err != nil {
+		return nil, err
+	}
+	return &c.ZooCfg, nil
+}
+
 // loadSecrets reads passwords, keytabs and certificates into c. Call closeCertificates even if it fails.
 func (s *settings) loadSecrets(c *daemon.Config, log *slog.Logger) (err error) {
-	if c.Server.Security, err = s.security(log); err != nil {
-		return err
+	c.Server.Security.Enforce = s.Auth.Enforced()
+	if s.Auth.Enforce && len(c.Server.Security.Enforce) == 0 {
+		return cliutil.Usagef("enforce.auth.enabled=true needs enforce.auth.schemes, such as sasl,x509")
+	}
+	if s.Server.Security.SkipACL {
+		log.Warn("skipACL=yes: ACL checks are disabled")
 	}
 	if err = s.secrets.load(s, c, log); err != nil {
 		return err
@@ -71,7 +78,7 @@ func (s *settings) loadSecrets(c *daemon.Config, log *slog.Logger) (err error) {
 	if err != nil {
 		return err
 	}
-	if c.Door = *door; s.follow != "" && door.Err != nil {
+	if c.Door = *door; s.Follow != "" && door.Err != nil {
 		return door.Err
 	}
 	c.Admin.TLS, err = s.adminMaterial(log)
@@ -87,62 +94,22 @@ func closeCertificates(c *daemon.Config) {
 	}
 }
 
-// serverConfig is the settings as package server wants them.
-func (s *settings) serverConfig() server.Config {
-	f := s.file
-	return server.Config{
-		ID: s.id, Members: s.members, TickMs: s.tickMs, MinSessionTimeoutMs: s.minSession(), MaxSessionTimeoutMs: s.maxSession(),
-		MaxFrame: f.MaxFrame, MaxConns: s.budget.clients, MaxConnsPerIP: s.perIP, HandshakeTimeout: time.Duration(f.HandshakeMs) * time.Millisecond,
-		EnsembleNames: f.EnsembleNames, SuperDigest: f.SuperDigest, Unobserved: !s.observe, SlowRequest: s.slow, TopDepth: f.PathDepth,
-		ReapInterval: time.Duration(f.ReapMs) * time.Millisecond, MaxReap: f.ReapPerMinute,
-		Passwords: sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
-		Reconfig: s.reconfig, StandaloneOff: f.StandaloneOff,
-		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
-		MemorySystemError: f.MemorySystemError,
-
-		EnforceQuota: f.EnforceQuota, IgnoreQuotaMarks: f.Has("enforceQuota") && !f.EnforceQuota,
-		KeeperExtensions: s.keeper, Throttle: throttle(&f.Throttle), HistoryExclude: s.history.Exclude,
-	}
-}
-
-// operatorConfig is what people and monitors may ask, and are shown.
-func (s *settings) operatorConfig() adminserver.Config {
-	f := s.file
-	return adminserver.Config{
-		FourLetterWords: f.Whitelist, CommandURL: f.AdminURL, Interval: time.Duration(f.AdminIntervalMs) * time.Millisecond,
-		NoSnapshot: f.NoAdminSnapshot, NoRestore: f.NoAdminRestore, NoRuntimeStats: f.NoRuntimeMetrics, ForwardedFor: f.ForwardedFor,
-		Version: s.version, DirBytes: dirBytes,
-		Prometheus: f.Prometheus, ConfigText: f.Text,
-		Hosts: s.adminHosts(),
-	}
-}
-
-func throttle(t *zoocfg.Throttle) server.Throttle {
-	return server.Throttle{
-		Tokens: t.Tokens, FillTimeMs: t.FillTimeMs, FillCount: t.FillCount, FreezeMs: t.FreezeMs,
-		DropIncrease: t.DropIncrease, DropDecrease: t.DropDecrease, DecreaseRatio: t.DecreaseRatio,
-		Weighted: t.Weighted, NewWeight: t.NewWeight, RenewWeight: t.RenewWeight, LocalWeight: t.LocalWeight,
-		GlobalOutstanding: t.GlobalOutstanding, MaxRequests: t.MaxRequests, OpWait: time.Duration(t.OpWaitMs) * time.Millisecond,
-		LargeThreshold: t.LargeThreshold, LargeMaxBytes: t.LargeMaxBytes,
-	}
-}
-
 // minSession and maxSession are two and twenty ticks, unless one that was given lies beyond the other's default.
 func (s *settings) minSession() int32 {
-	if s.minMs > 0 {
-		return s.minMs
+	if s.Server.MinSessionTimeoutMs > 0 {
+		return s.Server.MinSessionTimeoutMs
 	}
-	if n := int32(2 * s.tickMs); s.maxMs == 0 || n <= s.maxMs {
+	if n := int32(2 * s.Server.TickMs); s.Server.MaxSessionTimeoutMs == 0 || n <= s.Server.MaxSessionTimeoutMs {
 		return n
 	}
-	return s.maxMs
+	return s.Server.MaxSessionTimeoutMs
 }
 
 func (s *settings) maxSession() int32 {
-	if s.maxMs > 0 {
-		return s.maxMs
+	if s.Server.MaxSessionTimeoutMs > 0 {
+		return s.Server.MaxSessionTimeoutMs
 	}
-	return max(int32(20*s.tickMs), s.minMs)
+	return max(int32(20*s.Server.TickMs), s.Server.MinSessionTimeoutMs)
 }
 
 // dirBytes is the size of the files below a directory; those that vanish meanwhile are left out.
@@ -157,4 +124,15 @@ func dirBytes(dir string) (n int64) {
 		return nil
 	})
 	return n
+}
+
+// adminHosts are the names under which the admin port answers.
+func (s *settings) adminHosts() (h adminserver.Hosts) {
+	own, _ := os.Hostname() // "": it has none
+	h.Own = []string{own, hostOf(s.Clients.Advertise), s.Admin.HTTP.Host, s.Clients.Plain.Host}
+	for _, m := range s.Server.Members {
+		h.Own = append(h.Own, hostOf(m.PeerAddr))
+	}
+	h.Listed = strings.FieldsFunc(s.AdminHosts, func(r rune) bool { return r == ',' || r == ' ' })
+	return h
 }

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
+	"os"
 	"syscall"
 
 	"gopherwood/internal/coord/daemon"
+	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/vfs"
 )
@@ -49,7 +52,7 @@ func explainPort(e *daemon.PortError) error {
 func (s *settings) explainSetup(e *daemon.SetupError) error {
 	switch e.Part {
 	case daemon.PartBacklog:
-		return cliutil.Usagef("clientPortListenBacklog=%d: %v; remove it", s.file.Backlog, e.Err)
+		return cliutil.Usagef("clientPortListenBacklog=%d: %v; remove it", s.Clients.Backlog, e.Err)
 	case daemon.PartAuditLog:
 		return cliutil.Usagef("the audit log (--audit-log, audit.enable): %w", e.Err)
 	case daemon.PartDNSZones:
@@ -66,32 +69,61 @@ func (s *settings) explainSetup(e *daemon.SetupError) error {
 func (s *settings) explainStart(err error) error {
 	if locked, ok := errors.AsType[*vfs.LockedError](err); ok {
 		return fmt.Errorf("the data directory %s is in use by another Gopherwood (%s); stop it, or give another directory with --data-dir (dataDir)",
-			s.dataDir, cmp.Or(locked.Owner, "owner unknown"))
+			s.DataDir, cmp.Or(locked.Owner, "owner unknown"))
 	}
 	if unknown, ok := errors.AsType[*net.DNSError](err); ok {
-		return fmt.Errorf("cannot resolve this server's host name %s; correct DNS, /etc/hosts or server.%d, or retry indefinitely with electionPortBindRetry=0", unknown.Name, s.id)
+		return fmt.Errorf("cannot resolve this server's host name %s; correct DNS, /etc/hosts or server.%d, or retry indefinitely with electionPortBindRetry=0", unknown.Name, s.Server.ID)
 	}
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("the peer port %s is in use by another process; stop it, or change this server's address on all servers", s.peerAddr())
 	case errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("the disk of the data directory %s is read-only; remount it read-write, or give another directory with --data-dir (dataDir): %w", s.dataDir, err)
+		return fmt.Errorf("the disk of the data directory %s is read-only; remount it read-write, or give another directory with --data-dir (dataDir): %w", s.DataDir, err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("this user may not write to the data directory %s; change its owner, or give another directory with --data-dir (dataDir): %w", s.dataDir, err)
+		return fmt.Errorf("this user may not write to the data directory %s; change its owner, or give another directory with --data-dir (dataDir): %w", s.DataDir, err)
 	case errors.Is(err, syscall.ENOSPC):
-		return fmt.Errorf("the disk of the data directory %s is full; free space, or give another directory with --data-dir (dataDir): %w", s.dataDir, err)
+		return fmt.Errorf("the disk of the data directory %s is full; free space, or give another directory with --data-dir (dataDir): %w", s.DataDir, err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return cliutil.Usagef("%s is not an address of this machine; correct --id or --peers (server.%d), or give --peer-listen", s.peerAddr(), s.id)
+		return cliutil.Usagef("%s is not an address of this machine; correct --id or --peers (server.%d), or give --peer-listen", s.peerAddr(), s.Server.ID)
 	}
 	return err
 }
 
 func (s *settings) peerAddr() string {
-	if s.peerListen != "" {
-		return s.peerListen
+	if s.Peers.Listen != "" {
+		return s.Peers.Listen
 	}
 	if self := s.self(); self != nil {
 		return self.PeerAddr
 	}
 	return ""
+}
+
+// explainKeys names the lines of the configuration file, and the system properties of the environment, that do nothing or
+// something else than they say. Only what somebody should change is a warning.
+func (s *settings) explainKeys(log *slog.Logger) {
+	cliutil.WarnOfVariables(os.Environ(), log)
+	f := s.Config
+	for _, text := range f.Warnings {
+		log.Warn(text)
+	}
+	for _, mistake := range []error{f.TLS.ClientError, f.TLS.PeerError} {
+		if mistake != nil {
+			log.Warn("invalid TLS setting, fatal if TLS is enabled: " + mistake.Error())
+		}
+	}
+	for _, key := range f.Unknown {
+		log.Warn(key+" is an unknown key and is ignored (ZooKeeper would set it as a system property); correct or remove it", "key", key)
+	}
+	for _, key := range f.Ignored {
+		why, remedy := zoocfg.Why(key)
+		if remedy {
+			log.Warn(why, "key", key)
+		} else {
+			log.Info(why, "key", key)
+		}
+	}
+	if len(f.Properties) > 0 {
+		log.Info("ignoring these system properties (-D) from the environment", "properties", f.Properties)
+	}
 }

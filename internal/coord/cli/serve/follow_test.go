@@ -44,7 +44,7 @@ func TestDoor(t *testing.T) {
 		if (d.Login != nil) != test.logs || d.Asks != test.asks || d.Asks && d.Users == nil || (d.Err != nil) != (test.why != "") {
 			t.Errorf("%s: logs in: %v, asks for it: %v, closed: %v", name, d.Login != nil, d.Asks, d.Err)
 		}
-		_, err = s.doorThere(nil, slog.New(slog.DiscardHandler))
+		err = d.Err
 		if (err != nil) != (test.why != "") || err != nil && !strings.Contains(err.Error(), test.why) {
 			t.Errorf("%s: %v, want %q", name, err, test.why)
 		}

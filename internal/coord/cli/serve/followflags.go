@@ -6,49 +6,54 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/daemon"
 	"gopherwood/internal/coord/sasl"
-	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/member"
 )
 
 // FollowFlags are the settings of a new server with which migrate check reaches a ZooKeeper ensemble.
-type FollowFlags struct{ s settings }
+type FollowFlags struct {
+	s    settings
+	from string
+}
 
 // Define adds the flags to a command.
 func (v *FollowFlags) Define(f *pflag.FlagSet) {
 	s := &v.s
-	s.given = f.Changed
-	f.StringVar(&s.follow, "from", "", "client addresses of the ZooKeeper servers, as host:port,host:port")
-	f.StringVar(&s.config, "config", "", "zoo.cfg of a new server")
-	f.StringVar(&s.identities.jaas, "jaas", "", "JAAS file with the section "+learnerSection)
-	f.BoolVar(&s.followTLS, "follow-tls", false, "ZooKeeper uses quorum TLS (default: as the new servers do)")
-	s.tls.memberFlags(f)
-	cliutil.GroupFlags(f, "Quorum security", "jaas", "follow-tls", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-tls-also-plain")
+	s.Config, s.given = config.New(), f.Changed
+	security := []string{"jaas", "follow-tls", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-tls-also-plain"}
+	for _, row := range s.Settings() {
+		if row.Flag == "config" || slices.Contains(security, row.Flag) {
+			defineFlag(f, row)
+		}
+	}
+	f.StringVar(&v.from, "from", "", "client addresses of the ZooKeeper servers, as host:port,host:port")
+	f.Lookup("config").Usage = "zoo.cfg of a new server"
+	f.Lookup("jaas").Usage = "JAAS file with the section " + learnerSection
+	f.Lookup("follow-tls").Usage = "ZooKeeper uses quorum TLS (default: as the new servers do)"
+	cliutil.GroupFlags(f, "Quorum security", security...)
 }
 
 // Resolve returns ZooKeeper's client addresses, and how to connect to its quorum ports.
 func (v *FollowFlags) Resolve() (from string, d *daemon.Door, err error) {
-	d, err = v.s.visited()
-	return v.s.follow, d, err
+	d, err = v.s.visited(v.from)
+	return v.s.Follow, d, err
 }
 
 // visited is how to visit the ensemble of --from.
-func (s *settings) visited() (*daemon.Door, error) {
-	var err error
-	if s.file, err = zoocfg.LoadWith(s.config, os.Getenv); err != nil {
+func (s *settings) visited(from string) (*daemon.Door, error) {
+	if err := s.Resolve(s.given, os.Getenv); err != nil {
 		return nil, cliutil.UsageError{Err: err}
 	}
-	if s.follow == "" {
-		s.follow = s.file.Follow
-	}
-	if s.follow == "" {
+	s.Follow = cmp.Or(from, s.Follow)
+	if s.Follow == "" {
 		return nil, cliutil.Usagef("--from is required: ZooKeeper's client addresses, such as zk1:2181,zk2:2181,zk3:2181")
 	}
 	if err := s.checkFollow(); err != nil {
@@ -59,39 +64,33 @@ func (s *settings) visited() (*daemon.Door, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.doorThere(members, log)
+	d, err := s.door(members, log)
+	if err != nil {
+		return nil, err
+	}
+	return d, d.Err
 }
 
 // checkFollow says what is wrong with --follow.
 func (s *settings) checkFollow() error {
-	if s.follow == "" {
+	if s.Follow == "" {
 		return nil
 	}
-	s.follow = cmp.Or(strings.Join(cliutil.SplitList(s.follow), ","), s.follow)
-	for addr := range strings.SplitSeq(s.follow, ",") {
-		host, port, err := net.SplitHostPort(addr)
-		if _, ok := member.ParsePort(port); err != nil || host == "" || !ok {
-			return cliutil.Usagef("invalid ZooKeeper address list %q (--follow, follow); use zk1:2181,zk2:2181,zk3:2181", s.follow)
+	s.Follow = cmp.Or(strings.Join(cliutil.SplitList(s.Follow), ","), s.Follow)
+	for addr := range strings.SplitSeq(s.Follow, ",") {
+		if host, port, err := net.SplitHostPort(addr); err != nil || host == "" || !isPort(port) {
+			return cliutil.Usagef("invalid ZooKeeper address list %q (--follow, follow); use zk1:2181,zk2:2181,zk3:2181", s.Follow)
 		}
 	}
 	return nil
 }
 
-// doorThere is door for a server that goes there.
-func (s *settings) doorThere(members *peer.TLS, log *slog.Logger) (*daemon.Door, error) {
-	d, err := s.door(members, log)
-	if err == nil {
-		err = d.Err
-	}
-	return d, err
-}
-
 // door finds out from what there is for members, and from the JAAS file.
 func (s *settings) door(members *peer.TLS, log *slog.Logger) (*daemon.Door, error) {
 	d := &daemon.Door{}
-	if members != nil && (s.followTLS || members.Dial && !s.given("follow-tls")) {
+	if members != nil && (s.FollowTLS || members.Dial && !s.given("follow-tls")) {
 		d.TLS = members.Source
-	} else if s.followTLS {
+	} else if s.FollowTLS {
 		return nil, cliutil.Usagef("--follow-tls needs certificates for connections between servers: give --peer-tls-cert and --peer-tls-ca, or sslQuorum=true and the keys that ZooKeeper's servers have")
 	}
 	if err := s.newLogins(log).readDoor(d); err != nil {

@@ -34,7 +34,8 @@ func TestHistorySettings(t *testing.T) {
 		s, err := resolveArgs(t, strings.Fields(args)...)
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprint(s.history.enabled(), s.history.History)
+			c := s.daemonConfig(nil)
+			got = fmt.Sprintf("%t {%v %d %v}", !c.History.Disabled, c.History.MaxAge, c.History.MaxBytes, c.Server.HistoryExclude)
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", args, got, want)

@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/coord/zoocfg"
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/platform/cliutil"
 )
 
 func TestWarnOfKeys(t *testing.T) {
 	var out bytes.Buffer
-	s := &settings{file: &zoocfg.Config{Ignored: []string{"preAllocSize"}, Unknown: []string{"no.such.key"}}}
+	s := &settings{Config: &config.Config{Ignored: []string{"preAllocSize"}, Unknown: []string{"no.such.key"}}}
 	s.explainKeys(slog.New(slog.NewTextHandler(&out, nil)))
 	for _, want := range []string{"preAllocSize is ignored: the Raft log", "no.such.key is an unknown key"} {
 		if !strings.Contains(out.String(), want) {

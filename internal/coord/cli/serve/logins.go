@@ -11,14 +11,13 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/sasl"
 	"gopherwood/internal/coord/sasl/krb5"
 	"gopherwood/internal/coord/sasl/peerauth"
 	"gopherwood/internal/platform/filewatch"
 	"gopherwood/internal/platform/textfile"
 )
-
-const jaasProperty = "java.security.auth.login.config"
 
 // The default sections of a JAAS file: for clients, for logging in to other servers, and for accepting them.
 const (
@@ -41,8 +40,8 @@ type logins struct {
 }
 
 func (s *settings) newLogins(log *slog.Logger) *logins {
-	file := strings.TrimPrefix(s.file.Security.JAASFile, "=") // Java's way to override its other files
-	return &logins{s: s, log: log, jaas: cmp.Or(s.identities.jaas, localPath(file))}
+	file := strings.TrimPrefix(s.Auth.JAASFile, "=") // Java's way to override its other files
+	return &logins{s: s, log: log, jaas: cmp.Or(s.Auth.JAASFlag, localPath(file))}
 }
 
 // localPath also takes a file: URL.
@@ -61,7 +60,7 @@ func (l *logins) read() error {
 	if err := l.readClients(); err != nil {
 		return err
 	}
-	if q := l.s.file.Security.Quorum; !q.Enabled || !l.s.hasPeers() {
+	if q := l.s.Auth.Quorum; !q.Enabled || !l.s.hasPeers() {
 		return nil
 	}
 	return l.readPeers()
@@ -82,7 +81,7 @@ func (l *logins) inJAAS(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("the JAAS file %s (--jaas, %s): %w", l.jaas, jaasProperty, err)
+	return fmt.Errorf("the JAAS file %s (--jaas, %s): %w", l.jaas, config.JAASKey, err)
 }
 
 // readSecret reads a file of passwords or verifiers.
@@ -98,7 +97,7 @@ func (l *logins) readSecret(name string) (string, error) {
 func (l *logins) section(name string) (modules []sasl.Login, err error) {
 	for _, module := range l.sections[name] {
 		module.Options = maps.Clone(module.Options)
-		if err := module.Expand(l.s.file.System); err != nil {
+		if err := module.Expand(l.s.System); err != nil {
 			return nil, l.inJAAS(fmt.Errorf("section %s: %w", name, err))
 		}
 		modules = append(modules, module)
@@ -121,7 +120,7 @@ func (l *logins) keysOf(module *sasl.Login, section string) (*krb5.Keys, error) 
 		return nil, l.inJAAS(fmt.Errorf("section %s: Krb5LoginModule needs keyTab and principal, such as zookeeper/host.example.com; a ticket cache is not used", section))
 	}
 	l.files.Add(keytab)
-	keys, err := krb5.LoadKeys(keytab, principal, l.s.file.Security.Realms)
+	keys, err := krb5.LoadKeys(keytab, principal, l.s.Auth.Realms)
 	if err != nil {
 		return nil, l.inJAAS(fmt.Errorf("section %s (keyTab, principal): %w", section, err))
 	}
@@ -144,12 +143,12 @@ func (l *logins) addUsers(users *sasl.Users, modules []sasl.Login, section strin
 
 // clientSection is the name of the section for clients.
 func (l *logins) clientSection() string {
-	return cmp.Or(l.s.file.Security.LoginSection, clientsSection)
+	return cmp.Or(l.s.Auth.LoginSection, clientsSection)
 }
 
 // readClients makes the SASL mechanisms that there is something for: users, a keytab.
 func (l *logins) readClients() error {
-	f := &l.s.file.Security
+	f := &l.s.Auth
 	name := l.clientSection()
 	modules, err := l.clientModules(name)
 	if err != nil {
@@ -183,15 +182,15 @@ func (l *logins) readClients() error {
 }
 
 func (l *logins) clientModules(name string) ([]sasl.Login, error) {
-	f := &l.s.file.Security
-	forOthers := f.JAASFromJVM && l.s.identities.jaas == "" || l.sections[cmp.Or(f.Quorum.LearnerSection, learnerSection)] != nil
+	f := &l.s.Auth
+	forOthers := f.JAASFromJVM && l.s.Auth.JAASFlag == "" || l.sections[cmp.Or(f.Quorum.LearnerSection, learnerSection)] != nil
 	switch {
 	case l.jaas == "" || l.sections[name] != nil:
 		return l.section(name)
 	case !forOthers:
 		return nil, l.inJAAS(fmt.Errorf("it has no section %s", name))
 	}
-	if l.s.file.Security.Quorum.Enabled {
+	if l.s.Auth.Quorum.Enabled {
 		l.log.Info("clients cannot log in with SASL: the JAAS file has no section for them", "file", l.jaas, "section", name)
 	} else {
 		l.log.Warn("SASL disabled: the JAAS file has no server section", "file", l.jaas, "section", name)
@@ -201,7 +200,7 @@ func (l *logins) clientModules(name string) ([]sasl.Login, error) {
 
 func (l *logins) clientUsers(modules []sasl.Login, section string) (*sasl.Users, error) {
 	users := sasl.NewUsers()
-	if file := l.s.identities.saslUsers; file != "" {
+	if file := l.s.Auth.UsersFile; file != "" {
 		text, err := l.readSecret(file)
 		if err == nil {
 			err = users.ReadFile(text)
@@ -211,7 +210,7 @@ func (l *logins) clientUsers(modules []sasl.Login, section string) (*sasl.Users,
 		}
 	}
 	l.addUsers(users, modules, section)
-	if password := l.s.file.Security.SuperPassword; password != "" {
+	if password := l.s.Auth.SuperPassword; password != "" {
 		before := users.Len()
 		if err := users.SetPassword("super", password); err != nil {
 			return nil, fmt.Errorf("SASLAuthenticationProvider.superPassword: %w", err)
@@ -225,19 +224,19 @@ func (l *logins) clientUsers(modules []sasl.Login, section string) (*sasl.Users,
 
 // addClientKeys adds Kerberos. The flags win over the module, which may be nil.
 func (l *logins) addClientKeys(module *sasl.Login, section string) (err error) {
-	i, f := &l.s.identities, &l.s.file.Security
-	names := sasl.Names{RemoveHost: f.RemoveHost, RemoveRealm: f.RemoveRealm, Rules: f.NameRules}
+	f := &l.s.Auth
+	names := f.Names
 	var keys *krb5.Keys
 	switch {
-	case (i.keytab == "") != (i.principal == ""):
+	case (f.Keytab == "") != (f.Principal == ""):
 		return errors.New("give both --krb5-keytab and --krb5-principal, or neither")
-	case i.keytab == "" && module == nil:
+	case f.Keytab == "" && module == nil:
 		return nil
 	case f.BadNameRules != nil:
 		return fmt.Errorf("security.auth_to_local cannot be applied: %w", f.BadNameRules)
-	case i.keytab != "":
-		l.files.Add(i.keytab)
-		if keys, err = krb5.LoadKeys(i.keytab, i.principal, f.Realms); err != nil {
+	case f.Keytab != "":
+		l.files.Add(f.Keytab)
+		if keys, err = krb5.LoadKeys(f.Keytab, f.Principal, f.Realms); err != nil {
 			return fmt.Errorf("--krb5-keytab, --krb5-principal (keyTab, principal): %w", err)
 		}
 	case module.Option("principal") == "*":
@@ -261,7 +260,7 @@ func (l *logins) addClientKeys(module *sasl.Login, section string) (err error) {
 
 // quorumSections are those for logging in to other servers, and for accepting them.
 func (l *logins) quorumSections() (learner, server string) {
-	q := &l.s.file.Security.Quorum
+	q := &l.s.Auth.Quorum
 	return cmp.Or(q.LearnerSection, learnerSection), cmp.Or(q.ServerSection, serverSection)
 }
 
@@ -269,15 +268,14 @@ func (l *logins) quorumSections() (learner, server string) {
 func (l *logins) readPeers() error {
 	learner, server := l.quorumSections()
 	if l.jaas == "" {
-		return fmt.Errorf("quorum.auth.enableSasl needs a JAAS file with the sections %s and %s; name it with -D%s in SERVER_JVMFLAGS, or with --jaas", learner, server, jaasProperty)
+		return fmt.Errorf("quorum.auth.enableSasl needs a JAAS file with the sections %s and %s; name it with -D%s in SERVER_JVMFLAGS, or with --jaas", learner, server, config.JAASKey)
 	}
-	l.peers = &peerauth.Secrets{ServicePrincipal: cmp.Or(l.s.file.Security.Quorum.ServicePrincipal, "zkquorum/localhost")}
-	if l.s.file.Security.CanonicalHosts {
+	l.peers = &peerauth.Secrets{ServicePrincipal: cmp.Or(l.s.Auth.Quorum.ServicePrincipal, "zkquorum/localhost")}
+	if l.s.Auth.CanonicalHosts {
 		l.peers.Resolver = net.DefaultResolver
 	}
-	for _, m := range l.s.members {
-		host, _, _ := net.SplitHostPort(m.PeerAddr) // it was checked
-		l.peers.Hosts = append(l.peers.Hosts, host)
+	for _, m := range l.s.Server.Members {
+		l.peers.Hosts = append(l.peers.Hosts, hostOf(m.PeerAddr))
 	}
 	for _, side := range []struct {
 		name string
@@ -301,7 +299,7 @@ func (l *logins) takeLearner(modules []sasl.Login, section string) error {
 	if module := kerberosIn(modules); module != nil {
 		keys, err := l.keysOf(module, section)
 		if err == nil {
-			l.peers.Initiator, err = krb5.NewInitiator(keys, l.s.file.Security.Realms)
+			l.peers.Initiator, err = krb5.NewInitiator(keys, l.s.Auth.Realms)
 		}
 		return err
 	}

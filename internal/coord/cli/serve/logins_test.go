@@ -60,6 +60,7 @@ func loadLogins(t *testing.T, cfg, jaas, prefix string) (l *loaded, err error) {
 	if l.settings, err = resolved(t, "--config", clitest.ZooCfg(t, cfg, "1")); err != nil {
 		t.Fatal(err)
 	}
+	l.config = l.daemonConfig(nil)
 	return l, l.loadSecrets(&l.config, slog.New(slog.NewTextHandler(&l.log, nil)))
 }
 

@@ -29,8 +29,8 @@ func TestPackagedExamples(t *testing.T) {
 		if err == nil {
 			_, err = s.logger()
 		}
-		if err != nil || len(s.members) != 3 {
-			t.Errorf("%s: %d members, %v", example[0], len(s.members), err)
+		if err != nil || len(s.Server.Members) != 3 {
+			t.Errorf("%s: %d members, %v", example[0], len(s.Server.Members), err)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (k *secrets) load(s *settings, c *daemon.Config, log *slog.Logger) error {
 	if l.peers == nil {
 		return nil
 	}
-	q := s.file.Security.Quorum
+	q := s.Auth.Quorum
 	k.peers.Set(l.peers)
 	c.Peers.Login = &peer.Login{Credentials: &k.peers, Dial: q.LearnerRequires, Required: q.ServerRequires}
 	if q.ServerRequires {

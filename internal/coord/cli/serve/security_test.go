@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/coord/daemon"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/textfile/texttest"
@@ -24,7 +23,7 @@ func secured(t *testing.T, args ...string) (server.Security, string, error) {
 		return server.Security{}, "", err
 	}
 	var log bytes.Buffer
-	var c daemon.Config
+	c := s.daemonConfig(nil)
 	err = s.loadSecrets(&c, slog.New(slog.NewTextHandler(&log, nil)))
 	return c.Server.Security, log.String(), err
 }

@@ -3,6 +3,8 @@ package serve
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -50,11 +52,11 @@ Exit codes: 0 stopped by a signal, 1 fatal error, 2 invalid configuration.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			logqueue.Protect()
-			s.version = cmd.Root().Version
+			s.Operator.Version = cmd.Root().Version
 			if err := s.resolve(); err != nil {
 				return err
 			}
-			if s.dry {
+			if s.DryRun {
 				return s.dryRun(cmd.OutOrStdout())
 			}
 			defer governor.StartGC(governor.MinHeadroom).Stop()
@@ -73,7 +75,7 @@ func (s *settings) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	log = log.With("server", s.id)
+	log = log.With("server", s.Server.ID)
 	ctx, stopSignals := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stopSignals()
 	hangups := service.CatchHangups()
@@ -117,4 +119,22 @@ func (s *settings) serve(ctx context.Context) error {
 	}
 	log.Info("stopped")
 	return nil
+}
+
+// dryRun reads what a start would read, except the data directory, and opens no port.
+func (s *settings) dryRun(out io.Writer) error {
+	log, err := s.logger()
+	if err != nil {
+		return err
+	}
+	config, err := s.load(log)
+	defer closeCertificates(&config)
+	if err != nil {
+		return err
+	}
+	if err := daemon.Check(config); err != nil {
+		return s.explain(err)
+	}
+	_, err = fmt.Fprintln(out, "the configuration is valid")
+	return err
 }

@@ -5,11 +5,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"gopherwood/internal/coord/config"
 )
 
 // TestExplainDisk: each reason why a server can't write has its own advice.
 func TestExplainDisk(t *testing.T) {
-	s := &settings{dataDir: "/data"}
+	s := &settings{Config: config.New()}
+	s.DataDir = "/data"
 	for err, want := range map[error]string{
 		syscall.EROFS:  "is read-only; remount it read-write",
 		syscall.EACCES: "this user may not write to the data directory /data; change its owner",

@@ -67,11 +67,11 @@ func TestSettings(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(tc.members, s.members); diff != "" {
+			if diff := cmp.Diff(tc.members, s.Server.Members); diff != "" {
 				t.Error(diff)
 			}
 			c := s.daemonConfig(nil)
-			got := []any{s.id, s.clientPort, s.adminPort, c.ClientAddr(s.clientPort), s.minSession(), s.maxSession(), s.perIP}
+			got := []any{s.Server.ID, s.Clients.Plain.Port, s.Admin.HTTP.Port, c.ClientAddr(s.Clients.Plain.Port), s.minSession(), s.maxSession(), s.Server.MaxConnsPerIP}
 			want := []any{tc.id, tc.client, tc.admin, tc.addr, tc.min, tc.max, tc.perIP}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Error(diff)
@@ -103,6 +103,10 @@ func TestWrongSettings(t *testing.T) {
 		{[]string{"--admin-port", "-1"}, "--admin-port -1 is not a port; use 1 to 65535, or 0 to disable it"},
 		{[]string{"--ensemble-name", "a\tb"}, `--ensemble-name (ensembleName) "a\tb" is not valid; use up to 128 bytes of printable text`},
 		{[]string{"--config", clitest.ZooCfg(t, "leaderPriority=1001", "")}, "leaderPriority=1001 is not valid; give a whole number from -1000 to 1000, such as 10"},
+		{[]string{"--leader-priority", "1001"}, "--leader-priority 1001 is out of range; use -1000 to 1000"},
+		{[]string{"--election-timeout", "199ms"}, "--election-timeout 199ms is out of range; use 200ms to 1m0s"},
+		{[]string{"--min-session-timeout-ms", "-1"}, "--min-session-timeout-ms -1 is out of range; use 0 or more"},
+		{[]string{"--max-session-timeout-ms", "-1"}, "--max-session-timeout-ms -1 is out of range; use 0 or more"},
 		{[]string{"--tick-ms", "0"}, "--tick-ms 0: give milliseconds, such as 2000"},
 		{[]string{"--min-session-timeout-ms", "9", "--max-session-timeout-ms", "8"}, "session timeouts from 9 to 8 ms: the minimum must not exceed the maximum"},
 		{[]string{"--advertise", "nonsense"}, `--advertise "nonsense" is not host:port`},
@@ -124,10 +128,10 @@ func TestWrongSettings(t *testing.T) {
 
 func TestNameAndPriority(t *testing.T) {
 	file := clitest.ZooCfg(t, "ensembleName=prod\nleaderPriority=-1", "")
-	if s, err := resolveArgs(t, "--config", file); err != nil || s.ensemble != "prod" || s.priority != -1 {
+	if s, err := resolveArgs(t, "--config", file); err != nil || s.EnsembleName != "prod" || s.LeaderPriority != -1 {
 		t.Errorf("from the file: %+v, %v", s, err)
 	}
-	if s, err := resolveArgs(t, "--config", file, "--ensemble-name", "", "--leader-priority", "0"); err != nil || s.ensemble != "" || s.priority != 0 {
+	if s, err := resolveArgs(t, "--config", file, "--ensemble-name", "", "--leader-priority", "0"); err != nil || s.EnsembleName != "" || s.LeaderPriority != 0 {
 		t.Errorf("with flags: %+v, %v", s, err)
 	}
 }
@@ -152,8 +156,8 @@ func TestSingleServerLine(t *testing.T) {
 		{line + "standaloneEnabled=false", "2", "server ID 2 is not among the servers 5"},
 	} {
 		s, err := resolveArgs(t, "--config", clitest.ZooCfg(t, tc.text, tc.myid))
-		if tc.err == "" && (err != nil || s.id != 5 || s.clientPort != 2182) || tc.err != "" && (err == nil || !strings.Contains(err.Error(), tc.err)) {
-			t.Errorf("%q with myid %q: server %d on port %d, %v", tc.text, tc.myid, s.id, s.clientPort, err)
+		if tc.err == "" && (err != nil || s.Server.ID != 5 || s.Clients.Plain.Port != 2182) || tc.err != "" && (err == nil || !strings.Contains(err.Error(), tc.err)) {
+			t.Errorf("%q with myid %q: server %d on port %d, %v", tc.text, tc.myid, s.Server.ID, s.Clients.Plain.Port, err)
 		}
 	}
 }
@@ -170,8 +174,8 @@ func TestWildcardClientPortAddress(t *testing.T) {
 		if tc.flag != "" {
 			args = append(args, "--client-address", tc.flag)
 		}
-		if s, err := resolveArgs(t, args...); err != nil || s.listen != tc.want {
-			t.Errorf("%+v: %q, %v", tc, s.listen, err)
+		if s, err := resolveArgs(t, args...); err != nil || s.Clients.Plain.Host != tc.want {
+			t.Errorf("%+v: %q, %v", tc, s.Clients.Plain.Host, err)
 		}
 	}
 }
@@ -181,7 +185,7 @@ func TestDataLogDir(t *testing.T) {
 	file := clitest.ZooCfg(t, "dataLogDir="+dir, "")
 	for want, flags := range map[string][]string{dir: nil, other: {"--data-log-dir", other}, "": {"--data-log-dir="}} {
 		if s, err := resolveArgs(t, append(flags, "--config", file)...); err != nil || s.daemonConfig(nil).LogDir != want {
-			t.Errorf("%q: %q, %v", flags, s.logDir, err)
+			t.Errorf("%q: %q, %v", flags, s.LogDir, err)
 		}
 	}
 }
@@ -189,17 +193,17 @@ func TestDataLogDir(t *testing.T) {
 func TestAuditLogLimit(t *testing.T) {
 	file := "--config " + clitest.ZooCfg(t, "audit.maxBytes=2GiB", "")
 	for args, want := range map[string]string{
-		"":                               "0 0",
-		file:                             "0 2147483648",
-		file + " --audit-log-bytes 1MiB": "1048576 2147483648",
+		"":                               "0",
+		file:                             "2147483648",
+		file + " --audit-log-bytes 1MiB": "1048576",
 		"--config " + clitest.ZooCfg(t, "audit.maxBytes=512", ""): "is not a size of at least 1MiB",
 	} {
 		s, err := resolveArgs(t, strings.Fields(args)...)
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprint(s.identities.auditBytes, s.file.Security.AuditBytes)
+			got = fmt.Sprint(s.daemonConfig(nil).AuditBytes)
 		}
-		if !strings.Contains(got, want) {
+		if got != want && (err == nil || !strings.Contains(got, want)) {
 			t.Errorf("%s: %s, want %s", args, got, want)
 		}
 	}

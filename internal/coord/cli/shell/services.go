@@ -21,7 +21,7 @@ import (
 // servicesFlags are those of services.
 type servicesFlags struct {
 	Shell
-	names flags.Names
+	names string
 	all   bool
 }
 
@@ -30,13 +30,13 @@ func newServicesCmd() *cobra.Command {
 	cmd := f.command("services [NAME]", "List registered services, or the instances of one",
 		`Reads the records of Apache Curator, Spring Cloud, Dubbo, serversets, nerve, Patroni, Kafka, HBase, Solr and
 leader elections, from Gopherwood or ZooKeeper. The names are the same as in DNS.`, cobra.MaximumNArgs(1), f.plan)
-	cmd.Flags().StringVar(&f.names.Subtrees, "names", catalog.DefaultSubtrees, "subtrees to search, as in serve --names")
+	cmd.Flags().StringVar(&f.names, "names", catalog.DefaultSubtrees, "subtrees to search, as in serve --names")
 	cmd.Flags().BoolVar(&f.all, "all", false, "also list znodes that cannot be parsed, with the reason")
 	return cmd
 }
 
 func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) {
-	roots, err := f.names.Roots()
+	roots, err := flags.ParseRoots(f.names)
 	if err != nil {
 		return nil, err
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"gopherwood/client"
+	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/sasl"
-	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/certs/keystore"
 	"gopherwood/internal/platform/cliutil"
@@ -50,12 +50,12 @@ func findZKLogin(getenv func(string) string, file string) (login zkLogin, err er
 		}
 		return ""
 	}
-	properties, err := zoocfg.LoadWith("", own)
+	properties, err := config.LoadWith("", own)
 	if err != nil {
 		return login, cliutil.UsageError{Err: err}
 	}
 	if strings.Contains(flags, "-Dzookeeper.client.secure=true") {
-		o := properties.Secure.TLS
+		o := properties.TLS.Client
 		o.DialOnly, o.KeyStores, o.Log = true, keystore.Reader{}, slog.New(slog.DiscardHandler)
 		o.Key.Setting, o.Trust.Setting = "zookeeper.ssl.keyStore.location", "zookeeper.ssl.trustStore.location"
 		source, err := certs.Open(o)
@@ -64,24 +64,24 @@ func findZKLogin(getenv func(string) string, file string) (login zkLogin, err er
 		}
 		login.tls = source.ClientConfig()
 	}
-	if properties.Security.JAASFile == "" {
+	if properties.Auth.JAASFile == "" {
 		properties = serversConfig(getenv)
 	}
-	if jaas := properties.Security.JAASFile; jaas != "" {
+	if jaas := properties.Auth.JAASFile; jaas != "" {
 		login.sasl, err = jaasClient(jaas, properties.System)
 	}
 	return login, err
 }
 
 // serversConfig is the configuration of this machine's server; it is empty if there is none.
-func serversConfig(getenv func(string) string) *zoocfg.Config {
+func serversConfig(getenv func(string) string) *config.Config {
 	dir := getenv("ZOOCFGDIR")
 	if dir == "" {
-		return &zoocfg.Config{}
+		return &config.Config{}
 	}
-	c, err := zoocfg.LoadWith(filepath.Join(dir, "zoo.cfg"), getenv)
+	c, err := config.LoadWith(filepath.Join(dir, "zoo.cfg"), getenv)
 	if err != nil { // it is the server's, and wrong: that is for the server to say
-		return &zoocfg.Config{}
+		return &config.Config{}
 	}
 	return c
 }

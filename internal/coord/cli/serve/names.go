@@ -6,50 +6,47 @@ import (
 	"net/netip"
 	"time"
 
+	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/coord/daemon"
+	"gopherwood/internal/coord/discovery/catalog"
 	"gopherwood/internal/platform/cliutil"
 )
 
-const (
-	maxDNSTTL = time.Hour
-	// minMaxStale outlasts an election.
-	minMaxStale = 2 * time.Second
-)
+// minMaxStale outlasts an election.
+const minMaxStale = 2 * time.Second
 
-// namesConfig checks the flags of service discovery.
+// namesConfig completes the settings of service discovery.
 func (s *settings) namesConfig(log *slog.Logger) (c daemon.NamesConfig, err error) {
-	f := &s.names
-	roots, err := f.Roots()
+	c = s.Names
+	subtrees := c.Subtrees
+	if subtrees == "" && c.DNS.Port != 0 {
+		subtrees = catalog.DefaultSubtrees
+	}
+	c.Roots, err = flags.ParseRoots(subtrees)
 	switch {
 	case err != nil:
 		return c, err
-	case f.Port < 0 || f.Port > 65535:
-		return c, cliutil.Usagef("--dns-port %d is out of range; use 1 to 65535, or 0 to disable DNS", f.Port)
-	case f.TTL < 0 || f.TTL > maxDNSTTL:
-		return c, cliutil.Usagef("--dns-ttl %v is out of range; use 0s to %v", f.TTL, maxDNSTTL)
-	case f.MaxStale != 0 && f.MaxStale < minMaxStale:
-		return c, cliutil.Usagef("--names-max-stale %v: give %v or more, or 0 for no limit", f.MaxStale, minMaxStale)
-	case len(roots) == 0:
-		return c, nil
+	case c.MaxStale != 0 && c.MaxStale < minMaxStale:
+		return c, cliutil.Usagef("--names-max-stale %v: give %v or more, or 0 for no limit", c.MaxStale, minMaxStale)
+	case len(c.Roots) == 0:
+		return daemon.NamesConfig{}, nil
 	}
-	if f.Port != 0 && (s.file.Security.Enforce || s.file.Security.RequireSASL) {
+	if c.DNS.Port != 0 && (s.Auth.Enforce || s.Auth.RequireSASL) {
 		log.Warn("clients must authenticate, but DNS is unauthenticated; restrict it with --dns-address or a firewall")
 	}
-	return daemon.NamesConfig{
-		Roots: roots, Subtrees: f.Subtrees, MaxStale: f.MaxStale, Self: s.ownAddrs(net.InterfaceAddrs, log),
-		DNS: daemon.Address{Host: f.Host, Port: f.Port}, Zones: f.Zones, TTL: f.TTL, MaxDNSConns: s.budget.dns,
-	}, nil
+	c.Self, c.MaxDNSConns = s.ownAddrs(net.InterfaceAddrs, log), s.budget.dns
+	return c, nil
 }
 
 // ownAddrs are those by which others know this server: the configured one, or else those of its interfaces.
 func (s *settings) ownAddrs(interfaces func() ([]net.Addr, error), log *slog.Logger) (addrs []netip.Addr) {
-	for _, text := range []string{s.names.Host, s.listen, hostOf(s.advertise)} {
+	for _, text := range []string{s.Names.DNS.Host, s.Clients.Plain.Host, hostOf(s.Clients.Advertise)} {
 		if a, err := netip.ParseAddr(text); err == nil && !a.IsUnspecified() {
 			return []netip.Addr{a.Unmap()}
 		}
 	}
 	all, err := interfaces()
-	if err != nil && s.names.Port != 0 {
+	if err != nil && s.Names.DNS.Port != 0 {
 		log.Error("cannot list this machine's addresses, so DNS gives 127.0.0.1 for the name server; set --dns-address, or allow AF_NETLINK sockets", "error", err)
 	}
 	for _, ifaddr := range all {

@@ -1,4 +1,4 @@
-package zoocfg
+package config
 
 import (
 	"errors"
@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/platform/textfile/texttest"
 )
 
@@ -32,13 +32,13 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		return c
 	}
 	want := load(t, func(text string) string { return text })
-	if want.ClientPort != 2281 || want.MyID != 3 || len(want.Servers) != 2 {
+	if want.Clients.Plain.Port != 2281 || want.ZooCfg.MyID != 3 || len(want.ZooCfg.Servers) != 2 {
 		t.Fatalf("the clean files give %+v", want)
 	}
 	for name := range texttest.Saved("") {
 		t.Run(name, func(t *testing.T) {
 			got := load(t, func(text string) string { return texttest.Saved(text)[name] })
-			if d := cmp.Diff(want, got, cmpopts.IgnoreFields(Config{}, "Text"), cmpopts.IgnoreUnexported(Config{})); d != "" {
+			if d := cmp.Diff(want, got, onlyValues); d != "" {
 				t.Error(d)
 			}
 		})
@@ -48,7 +48,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"a comment in a legacy code page": func(text string) string { return strings.ReplaceAll(text, "ö", "\xf6") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			if d := cmp.Diff(want, load(t, save), cmpopts.IgnoreFields(Config{}, "Text"), cmpopts.IgnoreUnexported(Config{})); d != "" {
+			if d := cmp.Diff(want, load(t, save), onlyValues); d != "" {
 				t.Error(d)
 			}
 		})
@@ -58,7 +58,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 func TestLegacyCodePage(t *testing.T) {
 	file := write(t, "clientPort=2181\ndataDir=/gr\xf6\xdfe\n")
 	_, err := Load(file)
-	var bad *Error
+	var bad *zoocfg.Error
 	if !errors.As(err, &bad) || bad.Line != 2 || !strings.Contains(bad.Text, "UTF-8") {
 		t.Errorf("%v; want an error that names line 2 and UTF-8", err)
 	}

@@ -1,4 +1,4 @@
-package zoocfg
+package config
 
 import (
 	"os"
@@ -32,7 +32,7 @@ func TestRestrictionsAreAppliedWholeOrRefused(t *testing.T) {
 func TestAllExclusionsApply(t *testing.T) {
 	env := map[string]string{"JVMFLAGS": "-Dzookeeper.history.exclude=/c"}
 	c, err := LoadWith(write(t, "history.exclude=/a\nhistory.exclude=/b"), func(name string) string { return env[name] })
-	if err != nil || !slices.Equal(c.History.Exclude, []string{"/a", "/b", "/c"}) {
+	if err != nil || !slices.Equal(c.Server.HistoryExclude, []string{"/a", "/b", "/c"}) {
 		t.Errorf("%+v, %v", c, err)
 	}
 }

@@ -1,4 +1,4 @@
-package zoocfg
+package config
 
 import (
 	"cmp"
@@ -40,7 +40,7 @@ func TestJavaVariables(t *testing.T) {
 	for i, name := range strings.Fields(`JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS SERVER_JVMFLAGS KAFKA_HEAP_OPTS KAFKA_JVM_PERFORMANCE_OPTS
 		KAFKA_GC_LOG_OPTS KAFKA_JMX_OPTS KAFKA_LOG4J_OPTS KAFKA_OPTS EXTRA_ARGS JVMFLAGS _JAVA_OPTIONS`) {
 		env[name] = fmt.Sprint("-Xmx1g -Dzookeeper.maxCnxns=", i+1)
-		if c, err := loadAmong(t, "", nil, env); err != nil || c.MaxCnxns != i+1 {
+		if c, err := loadAmong(t, "", nil, env); err != nil || c.Server.MaxConns != i+1 {
 			t.Errorf("%s: %+v, %v", name, c, err)
 		}
 	}
@@ -108,8 +108,8 @@ func TestWhereFlagsComeFrom(t *testing.T) {
 		if checkError(t, name, err, c.err); err != nil {
 			continue
 		}
-		if checkWarning(t, name, got, c.warn); got.Security.JAASFile != c.jaas {
-			t.Errorf("%s: the JAAS file is %q, want %q", name, got.Security.JAASFile, c.jaas)
+		if checkWarning(t, name, got, c.warn); got.Auth.JAASFile != c.jaas {
+			t.Errorf("%s: the JAAS file is %q, want %q", name, got.Auth.JAASFile, c.jaas)
 		}
 	}
 }
@@ -161,11 +161,11 @@ func TestProtocolsAndSuites(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := got.Secure.TLS
+		o := got.TLS.Client
 		if strings.HasPrefix(c.text, "ssl.quorum.") {
-			o = got.Secure.QuorumTLS
+			o = got.TLS.Peer
 		}
-		checkError(t, c.text, cmp.Or(got.Secure.Mistake, got.Secure.QuorumMistake), c.err)
+		checkError(t, c.text, cmp.Or(got.TLS.ClientError, got.TLS.PeerError), c.err)
 		if checkWarning(t, c.text, got, c.warn); o.Versions != (certs.Versions{Min: c.min, Max: c.max}) || len(o.Suites.IDs) != c.suites {
 			t.Errorf("%s: versions %x, suites %x", c.text, o.Versions, o.Suites.IDs)
 		}
@@ -181,8 +181,8 @@ func TestQuorumAuth(t *testing.T) {
 	} {
 		text := fmt.Sprintf("quorum.auth.enableSasl=%t\nquorum.auth.learnerRequireSasl=%t\nquorum.auth.serverRequireSasl=%t\n", on[0], on[1], on[2])
 		c, err := Load(write(t, text+"quorum.auth.learner.saslLoginContext=Out\nquorum.auth.server.saslLoginContext=In\nquorum.auth.kerberos.servicePrincipal=zk/_HOST"))
-		if checkError(t, text, err, want); err == nil && c.Security.Quorum != (QuorumAuth{on[0], on[1], on[2], "Out", "In", "zk/_HOST"}) {
-			t.Errorf("%s: %+v", text, c.Security.Quorum)
+		if checkError(t, text, err, want); err == nil && c.Auth.Quorum != (QuorumAuth{on[0], on[1], on[2], "Out", "In", "zk/_HOST"}) {
+			t.Errorf("%s: %+v", text, c.Auth.Quorum)
 		}
 	}
 }

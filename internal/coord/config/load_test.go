@@ -1,16 +1,22 @@
-package zoocfg
+package config
 
 import (
 	"crypto/tls"
 	"errors"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/daemon"
+	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/member"
 )
@@ -29,6 +35,13 @@ func write(t *testing.T, text string) string {
 	return file
 }
 
+// onlyValues leaves out the table and the text of the file.
+var onlyValues = cmp.Options{
+	cmpopts.IgnoreFields(Config{}, "Operator.ConfigText", "ZooCfg.Text"),
+	cmpopts.IgnoreUnexported(Config{}, zoocfg.Config{}, daemon.Door{}),
+	cmpopts.EquateComparable(netip.Addr{}),
+}
+
 func TestLoad(t *testing.T) {
 	for _, tc := range []struct {
 		name, text string
@@ -45,17 +58,21 @@ clientPort=2181
 autopurge.snapRetainCount=3
 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
 metricsProvider.httpPort=7000
-`, Config{TickMs: 2000, InitLimit: 10, SyncLimit: 5, ClientPort: 2181, MetricsPort: 7000, Prometheus: true,
-			RetainSnapshots: 3, Ignored: []string{"initLimit"}}},
+`, Config{Config: daemon.Config{
+			Server: server.Config{TickMs: 2000}, InitLimit: 10, SyncLimit: 5, RetainSnapshots: 3,
+			Clients:  daemon.ClientConfig{Plain: daemon.Address{Port: 2181}},
+			Admin:    daemon.AdminConfig{Metrics: daemon.HTTPPort{Address: daemon.Address{Port: 7000}}},
+			Operator: adminserver.Config{Prometheus: true},
+		}, Ignored: []string{"initLimit"}}},
 		{"an ensemble", `
 server.2=zoo2:2888:3888:participant;10.0.0.2:2182
 server.1=zoo1:2888:3888;2181
 server.3=[2001:db8::1]:2888:3888|10.0.0.3:2888:3888;2183
-`, Config{Servers: []member.Line{
+`, Config{ZooCfg: zoocfg.Config{Servers: []member.Line{
 			{ID: 1, Host: "zoo1", PeerPort: 2888, ElectPort: 3888, ClientPort: 2181},
 			{ID: 2, Host: "zoo2", PeerPort: 2888, ElectPort: 3888, ClientHost: "10.0.0.2", ClientPort: 2182},
 			{ID: 3, Host: "2001:db8::1", PeerPort: 2888, ElectPort: 3888, ClientPort: 2183},
-		}, Warnings: []string{"server.3 has several addresses, of which the first is used; leave the one that all servers reach"}}},
+		}}, Warnings: []string{"server.3 has several addresses, of which the first is used; leave the one that all servers reach"}}},
 		{"everything", `
 clientPortAddress = 127.0.0.1
 minSessionTimeout: 3000
@@ -87,11 +104,24 @@ nio.sessionlessCnxnTimeout=3000
 snapSizeLimitInKb=1024
 secret.knob=1
 peerType=participant
-`, Config{ClientAddress: "127.0.0.1", MinSessionMs: 3000, MaxSessionMs: 60000, MaxClientCnxns: 60, MaxCnxns: 1000, MaxFrame: 2 << 20,
-			Whitelist: []string{"stat", "ruok", "*"}, SuperDigest: "super:abc=", ReapMs: 1000, AdminDisabled: true, AdminPort: 9090,
-			AdminAddress: "localhost", QuorumOnAllIPs: true, AdminIdleMs: 1000, AdminURL: "/zk/commands", AdminIntervalMs: 5,
-			NoAdminRestore: true, NoAdminSnapshot: true, NoRuntimeMetrics: true, ReapPerMinute: 7, PathDepth: 3, EnsembleNames: []string{"a", "b"}, ForwardedFor: true, Backlog: 128, KeepAlive: true, DataDirMustExist: true, HandshakeMs: 3000,
-			SnapshotBytes: 1 << 20, Unknown: []string{"secret.knob"}}},
+`, Config{Config: daemon.Config{
+			Server: server.Config{
+				MinSessionTimeoutMs: 3000, MaxSessionTimeoutMs: 60000, MaxConnsPerIP: 60, MaxConns: 1000, MaxFrame: 2 << 20,
+				SuperDigest: "super:abc=", ReapInterval: time.Second, MaxReap: 7, TopDepth: 3,
+				EnsembleNames: []string{"a", "b"}, HandshakeTimeout: 3 * time.Second,
+			},
+			Operator: adminserver.Config{
+				FourLetterWords: []string{"stat", "ruok", "*"}, CommandURL: "/zk/commands", Interval: 5 * time.Millisecond,
+				NoRestore: true, NoSnapshot: true, NoRuntimeStats: true, ForwardedFor: true,
+			},
+			Clients: daemon.ClientConfig{Plain: daemon.Address{Host: "127.0.0.1"}, Backlog: 128, KeepAlive: true},
+			Peers:   daemon.PeerConfig{AllInterfaces: true},
+			Admin: daemon.AdminConfig{
+				HTTP: daemon.HTTPPort{Address: daemon.Address{Host: "localhost", Port: 9090}}, Idle: time.Second,
+			},
+			SnapshotBytes: 1 << 20,
+		}, ZooCfg: zoocfg.Config{ClientAddress: "127.0.0.1"}, AdminDisabled: true, DataDirMustExist: true,
+			Unknown: []string{"secret.knob"}}},
 		{"TLS", `
 secureClientPort=2281
 secureClientPortAddress=127.0.0.1
@@ -119,20 +149,23 @@ ssl.quorum.allowReverseDnsLookup=true
 admin.forceHttps=true
 admin.portUnification=true
 admin.needClientAuth=true
-`, Config{Secure: Secure{Port: 2281, Address: "127.0.0.1", Unified: true, SuperUser: "CN=root", MaxHandshakes: 250,
-			TLS: certs.Options{Key: certs.Store{File: "/k.p12", Password: "secret", Type: "PKCS12"}, Trust: certs.Store{File: "/t.pem", PasswordFile: "/pw"},
+`, Config{Config: daemon.Config{
+			Server:  server.Config{X509SuperUser: "CN=root", MaxTLSHandshakes: 250},
+			Clients: daemon.ClientConfig{Secure: daemon.Address{Host: "127.0.0.1", Port: 2281}},
+		}, TLS: TLS{Unified: true,
+			Client: certs.Options{Key: certs.Store{File: "/k.p12", Password: "secret", Type: "PKCS12"}, Trust: certs.Store{File: "/t.pem", PasswordFile: "/pw"},
 				ClientAuth: certs.ClientAuthWant, Versions: certs.Versions{Min: tls.VersionTLS13, Max: tls.VersionTLS13}, AnyServerName: true, CheckClientName: true,
 				Fixed: true},
-			Quorum: true, QuorumUnified: true, AnyMemberName: true, AdminTLS: true, AdminUnified: true, AdminClientAuth: true,
-			QuorumTLS: certs.Options{Key: certs.Store{File: "/q.pem"}, Trust: certs.Store{File: "/qt.pem"}, ReverseDNS: true}}}},
-		{"an empty whitelist, default timeouts", "4lw.commands.whitelist=\nminSessionTimeout=-1", Config{Whitelist: []string{}}},
+			Quorum: true, QuorumUnified: true, AnyPeerName: true, AdminOnly: true, AdminUnified: true, AdminClientAuth: true,
+			Peer: certs.Options{Key: certs.Store{File: "/q.pem"}, Trust: certs.Store{File: "/qt.pem"}, ReverseDNS: true}}}},
+		{"an empty whitelist, default timeouts", "4lw.commands.whitelist=\nminSessionTimeout=-1", Config{Config: daemon.Config{Operator: adminserver.Config{FourLetterWords: []string{}}}}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got, err := Load(write(t, tc.text))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(tc.want, *got, cmpopts.IgnoreFields(Config{}, "DataDir", "Text", "System", "dynamicConfigFile"), cmpopts.IgnoreUnexported(Config{})); diff != "" {
+			if diff := cmp.Diff(tc.want, *got, onlyValues, cmpopts.IgnoreFields(Config{}, "DataDir", "System", "ZooCfg.DataDir", "ZooCfg.Warnings")); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -174,11 +207,11 @@ func TestMistakes(t *testing.T) {
 		file := write(t, text)
 		c, err := Load(file)
 		if err == nil {
-			if err = c.Secure.Mistake; err == nil {
-				err = c.Secure.QuorumMistake
+			if err = c.TLS.ClientError; err == nil {
+				err = c.TLS.PeerError
 			}
 		}
-		var e *Error
+		var e *zoocfg.Error
 		if !errors.As(err, &e) || err.Error() != file+want {
 			t.Errorf("%q:\n got %v\nwant %s", text, err, file+want)
 		}
@@ -195,7 +228,7 @@ func TestMyID(t *testing.T) {
 		if err := os.WriteFile(myid, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if c, err := Load(file); err != nil || c.MyID != want || !c.HasMyID {
+		if c, err := Load(file); err != nil || c.ZooCfg.MyID != want || !c.ZooCfg.HasMyID {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
@@ -215,30 +248,11 @@ func TestDynamicFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	c, err := Load(write(t, "dynamicConfigFile="+dynamic))
-	if err != nil || len(c.Servers) != 1 || c.Servers[0].ClientPort != 3 {
+	if err != nil || len(c.ZooCfg.Servers) != 1 || c.ZooCfg.Servers[0].ClientPort != 3 {
 		t.Errorf("%+v, %v", c, err)
 	}
 	if _, err := Load(write(t, "dynamicConfigFile="+dynamic+"\nserver.2=h:1:2")); err == nil || !strings.Contains(err.Error(), "server.2 must be in the file that dynamicConfigFile names") {
 		t.Error(err)
-	}
-}
-
-func TestProperties(t *testing.T) {
-	for text, want := range map[string][]property{
-		"a=b":                {{1, "a", "b"}},
-		"a : b c \n\n#x\n!y": {{1, "a", "b c"}},
-		"a":                  {{1, "a", ""}},
-		"a\tb":               {{1, "a", "b"}},
-		`a\=b=c`:             {{1, "a=b", "c"}},
-		"a=b\\\n   c\nd=e":   {{1, "a", "bc"}, {3, "d", "e"}},
-		"a=b\\\\\nc=d":       {{1, "a", `b\`}, {2, "c", "d"}},
-		`a=\u0041\tx\q\u1`:   {{1, "a", "A\txqu1"}},
-		"a=b\r\nc=d\re=f":    {{1, "a", "b"}, {2, "c", "d"}, {3, "e", "f"}},
-		"a=b\\":              {{1, "a", "b"}},
-	} {
-		if diff := cmp.Diff(want, properties(text), cmp.AllowUnexported(property{})); diff != "" {
-			t.Errorf("%q: %s", text, diff)
-		}
 	}
 }
 
@@ -247,11 +261,12 @@ func FuzzLoad(f *testing.F) {
 	f.Add("server.1=[::1]:1:2:participant;[::]:3\\\n")
 	f.Add(`a\u00e9=\u12`)
 	f.Fuzz(func(t *testing.T, text string) {
-		c := &Config{}
-		for _, p := range properties(text) {
-			c.set(p, false)
+		if strings.Contains(text, "dynamicConfigFile") || strings.Contains(text, "dataDir") {
+			t.Skip("it would read other files")
 		}
-		for _, s := range c.Servers {
+		c := New()
+		_ = c.load(write(t, text), func(string) string { return "" }) // it must not panic
+		for _, s := range c.ZooCfg.Servers {
 			if s.ID == 0 || s.PeerPort == 0 || s.Host == "" {
 				t.Errorf("%+v", s)
 			}
