@@ -5,7 +5,7 @@ import os
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import TypeVar
+from typing import Protocol, TypeVar
 
 from . import _discovery, _limits
 from ._channel import Channel, Head
@@ -122,3 +122,9 @@ def request_once(channel: Channel, head: Head, names: Sequence[bytes], subject: 
         raise
     except LostError:
         raise unknown_outcome(head["op"], subject or names[0]) from None
+
+
+class HasClient(Protocol):
+    """What open files need of their file system, besides what fsspec does with it."""
+
+    _client: Client

@@ -26,7 +26,7 @@ from ._compression import wrap_codecs
 from ._entries import Info
 from ._errors import ABSENT, path_error
 from ._file import ArkFile
-from ._paths import Path, encode, encode_all, normalize
+from ._paths import Path, encode, encode_all, is_single, normalize
 from ._reader import Reader
 from ._writer import ArkTransaction, Writer
 
@@ -202,7 +202,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         start, end = kwargs.get("start"), kwargs.get("end")
         given = [normalize(p) for p in _listed(path)]
         paths = self._files_to_read(given, recursive, kwargs.get("maxdepth"))
-        if _is_single(path) and paths == given:
+        if is_single(path) and paths == given:
             return self.cat_file(paths[0], start, end)
         ranges = None if start is None and end is None else _batch.bounds(start, end, len(paths))
         results = _batch.read_each(self._client, encode_all(paths), ranges, strict=on_error == "raise")
@@ -361,7 +361,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         pairs = _transfer.plan(self, rpath, LocalFileSystem(), lpath, recursive, maxdepth)
         _transfer.get(self, pairs, callback, **kwargs)
         if not ignore_xattrs:
-            _transfer.check_xattrs(self, pairs)
+            _transfer.check_xattrs(self._client, pairs)
 
     def copy(
         self,
@@ -376,7 +376,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         pairs = _transfer.plan(self, path1, self, path2, recursive, maxdepth)
         _transfer.copy(self, pairs, missing_ok=recursive if on_error is None else on_error != "raise", **kwargs)
         if not ignore_xattrs:
-            _transfer.check_xattrs(self, pairs)
+            _transfer.check_xattrs(self._client, pairs)
 
     # Changing names
 
@@ -439,7 +439,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         sources = [normalize(p) for p in _listed(path1)]
         if not isinstance(path2, str | bytes | os.PathLike):
             moves = list(zip(sources, map(normalize, path2), strict=True))
-        elif _is_single(path1) and not self._is_pattern(sources[0]):
+        elif is_single(path1) and not self._is_pattern(sources[0]):
             moves = [(sources[0], self._destination(sources[0], path2))]
         else:
             moves = [move for source in sources for move in self._moves_into(source, normalize(path2), recursive)]
@@ -473,12 +473,8 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
             yield match, posixpath.join(directory, match.removeprefix(root))
 
 
-def _is_single(path: object) -> bool:
-    return isinstance(path, str | bytes | os.PathLike)
-
-
 def _listed(path: Any) -> list[Path]:
-    return [path] if _is_single(path) else list(path)
+    return [path] if is_single(path) else list(path)
 
 
 def _omit(error: OSError) -> None:

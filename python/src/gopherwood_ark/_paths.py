@@ -31,3 +31,7 @@ def encode_all(paths: Sequence[Any]) -> list[bytes]:
         if len(names) == len(paths):
             return names
     return [encode(path) for path in paths]
+
+
+def is_single(path: object) -> bool:
+    return isinstance(path, str | bytes | os.PathLike)

@@ -3,6 +3,7 @@
 import os
 from typing import TYPE_CHECKING, Any
 
+from ._client import HasClient
 from ._entries import describe
 from ._file import ArkFile
 from ._handles import ReadHandle
@@ -10,8 +11,6 @@ from ._limits import DIRECT_BYTES, MIN_READ_BYTES
 
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
-
-    from ._filesystem import ArkFileSystem
 
 
 class _ReadAhead:
@@ -43,7 +42,7 @@ class Reader(ArkFile):
 
     def __init__(
         self,
-        fs: "ArkFileSystem",
+        fs: HasClient,
         path: str,
         block_size: int,
         cache_type: str | None = None,

@@ -7,21 +7,32 @@ import stat
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from glob import has_magic
-from typing import TYPE_CHECKING, Any, BinaryIO
+from typing import Any, BinaryIO, Protocol
 
 from fsspec import AbstractFileSystem
 from fsspec.utils import other_paths
 
 from . import _batch, _bulk, _entries, _modes
+from ._client import Client, HasClient
 from ._errors import path_error
 from ._limits import BLOCK_BYTES, HOLE_BYTES, MAX_BUFFER_BYTES, MAX_ITEMS, SMALL_FILE_BYTES
 from ._modes import Original
-from ._paths import encode, encode_all, normalize
-
-if TYPE_CHECKING:
-    from ._filesystem import ArkFileSystem
+from ._paths import encode, encode_all, is_single, normalize
 
 Pairs = list[tuple[str, str]]  # sources and their targets
+
+
+class FileSystem(HasClient, Protocol):
+    """What is not batched goes through these methods, which a subclass may have overridden."""
+
+    auto_mkdir: bool
+    _intrans: bool
+
+    def exists(self, path: str) -> bool: ...
+    def pipe_file(self, path: str, value: Any, **options: Any) -> None: ...
+    def put_file(self, lpath: str, rpath: str, **options: Any) -> None: ...
+    def get_file(self, rpath: str, lpath: str, **options: Any) -> None: ...
+    def cp_file(self, path1: str, path2: str, **options: Any) -> None: ...
 
 
 def plan(
@@ -30,9 +41,9 @@ def plan(
     """Pair sources with targets by fsspec's rules, except that a path that exists is never a glob pattern."""
     if depth is not None and depth < 1:
         raise ValueError("maxdepth must be at least 1")
-    single = _is_single(source)
+    single = is_single(source)
     given = [origin._strip_protocol(os.fsdecode(path)) for path in ([source] if single else source)]
-    named = None if _is_single(target) else [destination._strip_protocol(os.fsdecode(path)) for path in target]
+    named = None if is_single(target) else [destination._strip_protocol(os.fsdecode(path)) for path in target]
     if named is not None and not single:
         return list(zip(given, named, strict=True))
     patterns = {path for path in given if has_magic(path) and not origin.lexists(path)}
@@ -84,11 +95,11 @@ def _walk(fs: Any, path: str, info: Any, depth: int | None, above: tuple[object,
             yield from _walk(fs, entry["name"], entry, depth and depth - 1, (*above, identity))
 
 
-def check_xattrs(fs: "ArkFileSystem | None", pairs: Pairs) -> None:
+def check_xattrs(client: Client | None, pairs: Pairs) -> None:
     """Raise if sources in Ark, or for None local ones, have extended attributes, which their copies lack."""
     sources = [source for source, _ in pairs]
-    if fs:
-        found = zip(sources, _entries.stat_all(fs._client, encode_all(sources)), strict=True)
+    if client:
+        found = zip(sources, _entries.stat_all(client, encode_all(sources)), strict=True)
         sources = [source for source, attrs in found if not isinstance(attrs, OSError) and attrs.get("xattrs")]
     else:
         sources = list(filter(_has_local_xattrs, sources))
@@ -117,16 +128,11 @@ def write_with_holes(source: BinaryIO, target: BinaryIO, progress: Any) -> None:
         target.truncate()
 
 
-def _is_single(path: object) -> bool:
-    return isinstance(path, str | bytes | os.PathLike)
-
-
 class Publisher:
     """Collects small files, and publishes them in batches. Whatever else it is given is done in turn."""
 
-    def __init__(self, fs: "ArkFileSystem", mode: str, *, makes_parents: bool) -> None:
-        self._fs, self._mode, self._makes_parents = fs, "x" if mode == "create" else "w", makes_parents
-        self.batches = not fs._intrans
+    def __init__(self, client: Client, mode: str, *, makes_parents: bool) -> None:
+        self._client, self._mode, self._makes_parents = client, "x" if mode == "create" else "w", makes_parents
         self._files: dict[bytes, bytes | memoryview] = {}
         self._bytes = 0
         self._parents: set[bytes] = set()
@@ -136,7 +142,7 @@ class Publisher:
     def mode_of_copy(self, original: Original, path: str) -> int:
         parent = posixpath.dirname(encode(path))
         if parent not in self._groups:
-            self._groups[parent] = _modes.new_group(self._fs._client, parent)
+            self._groups[parent] = _modes.new_group(self._client, parent)
         return original.mode_in(self._groups[parent])
 
     def add(self, path: str, data: bytes | memoryview, perm: int = 0o666) -> None:
@@ -152,12 +158,12 @@ class Publisher:
 
     def make_directory(self, name: bytes, mode: int = 0o777) -> None:
         if name not in self._parents:
-            _entries.ensure_directory(self._fs._client, name, mode)
+            _entries.ensure_directory(self._client, name, mode)
             self._parents.add(name)
 
     def flush(self) -> None:
         files, self._files, self._bytes = list(self._files.items()), {}, 0
-        _bulk.put_all(self._fs._client, files, self._mode, self._perm)
+        _bulk.put_all(self._client, files, self._mode, self._perm)
 
     def __enter__(self) -> "Publisher":
         return self
@@ -167,9 +173,9 @@ class Publisher:
             self.flush()
 
 
-def pipe(fs: "ArkFileSystem", files: Iterable[tuple[Any, Any]], **options: Any) -> None:
-    with Publisher(fs, options.get("mode", "overwrite"), makes_parents=fs.auto_mkdir) as publisher:
-        batches = publisher.batches and options.keys() <= {"mode"} and _is_inherited(fs, "pipe_file")
+def pipe(fs: FileSystem, files: Iterable[tuple[Any, Any]], **options: Any) -> None:
+    with Publisher(fs._client, options.get("mode", "overwrite"), makes_parents=fs.auto_mkdir) as publisher:
+        batches = not fs._intrans and options.keys() <= {"mode"} and _is_inherited(fs, "pipe_file")
         for path, value in files:
             if batches and isinstance(value, bytes) and len(value) <= SMALL_FILE_BYTES:
                 publisher.add(path, value)
@@ -178,9 +184,9 @@ def pipe(fs: "ArkFileSystem", files: Iterable[tuple[Any, Any]], **options: Any) 
                 fs.pipe_file(normalize(path), value, **options)
 
 
-def put(fs: "ArkFileSystem", pairs: Pairs, callback: Any, **options: Any) -> None:
-    with Publisher(fs, options.get("mode", "overwrite"), makes_parents=True) as publisher:
-        batches = publisher.batches and _is_inherited(fs, "put_file")
+def put(fs: FileSystem, pairs: Pairs, callback: Any, **options: Any) -> None:
+    with Publisher(fs._client, options.get("mode", "overwrite"), makes_parents=True) as publisher:
+        batches = not fs._intrans and _is_inherited(fs, "put_file")
         for source, target, progress in _with_progress(pairs, callback):
             status = os.stat(source)
             original = _modes.local_original(source, status)
@@ -202,8 +208,8 @@ def _read_small(path: str, status: os.stat_result) -> bytes | None:
     return data if len(data) <= status.st_size else None  # it is growing, or in /proc
 
 
-def get(fs: "ArkFileSystem", pairs: Pairs, callback: Any, **options: Any) -> None:
-    contents = _small_contents(fs, pairs if _is_inherited(fs, "get_file") and not options else [])
+def get(fs: FileSystem, pairs: Pairs, callback: Any, **options: Any) -> None:
+    contents = _small_contents(fs._client, pairs if _is_inherited(fs, "get_file") and not options else [])
     parents = set()
     for source, target, progress in _with_progress(pairs, callback):
         if (small := next(contents, None)) is None:
@@ -218,11 +224,11 @@ def get(fs: "ArkFileSystem", pairs: Pairs, callback: Any, **options: Any) -> Non
         _report(progress, data)
 
 
-def copy(fs: "ArkFileSystem", pairs: Pairs, *, missing_ok: bool, **options: Any) -> None:
-    with Publisher(fs, "overwrite", makes_parents=fs.auto_mkdir) as publisher:
+def copy(fs: FileSystem, pairs: Pairs, *, missing_ok: bool, **options: Any) -> None:
+    with Publisher(fs._client, "overwrite", makes_parents=fs.auto_mkdir) as publisher:
         independent = {source for source, _ in pairs}.isdisjoint(target for _, target in pairs)
-        batches = publisher.batches and independent and _is_inherited(fs, "cp_file")
-        contents = _small_contents(fs, pairs if batches else [])
+        batches = not fs._intrans and independent and _is_inherited(fs, "cp_file")
+        contents = _small_contents(fs._client, pairs if batches else [])
         for source, target in pairs:
             if (small := next(contents, None)) is not None:
                 data, original = small
@@ -236,23 +242,23 @@ def copy(fs: "ArkFileSystem", pairs: Pairs, *, missing_ok: bool, **options: Any)
                     raise
 
 
-def _small_contents(fs: "ArkFileSystem", pairs: Pairs) -> Iterator[tuple[bytes, Original] | None]:
+def _small_contents(client: Client, pairs: Pairs) -> Iterator[tuple[bytes, Original] | None]:
     """Yield the contents and permissions of each source, or None unless it is a small file that can be read."""
-    for names, originals in _sized_batches(fs, encode_all([source for source, _ in pairs])):
+    for names, originals in _sized_batches(client, encode_all([source for source, _ in pairs])):
         small = [name for name, original in zip(names, originals, strict=True) if original]
-        results = iter(_batch.read_each(fs._client, small))
+        results = iter(_batch.read_each(client, small))
         for original in originals:
             data = next(results) if original else None
             yield (data, original) if original and isinstance(data, bytes) else None
 
 
-def _sized_batches(fs: "ArkFileSystem", names: list[bytes]) -> Iterator[tuple[list[bytes], list[Original | None]]]:
+def _sized_batches(client: Client, names: list[bytes]) -> Iterator[tuple[list[bytes], list[Original | None]]]:
     """Group paths so that their small files fit into a buffer. Only those are described."""
     for start in range(0, len(names), MAX_ITEMS):
         batch: list[bytes] = []
         originals: list[Original | None] = []
         total, page = 0, names[start : start + MAX_ITEMS]
-        for name, attrs in zip(page, _entries.stat_all(fs._client, page), strict=True):
+        for name, attrs in zip(page, _entries.stat_all(client, page), strict=True):
             size, original = 0, None
             if not isinstance(attrs, OSError) and stat.S_ISREG(attrs["mode"]) and attrs["size"] <= SMALL_FILE_BYTES:
                 size, original = attrs["size"], Original(attrs["mode"], attrs["gid"])
@@ -277,7 +283,7 @@ def _report(progress: Any, data: bytes) -> None:
     progress.relative_update(len(data))
 
 
-def _is_inherited(fs: "ArkFileSystem", method: str) -> bool:
+def _is_inherited(fs: FileSystem, method: str) -> bool:
     """A batch would bypass a method that a subclass has overridden."""
     defined: Callable[..., object] = getattr(type(fs), method)
     return defined.__module__.startswith(("gopherwood_ark.", "fsspec."))
