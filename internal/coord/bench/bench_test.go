@@ -281,23 +281,10 @@ func TestNumbered(t *testing.T) {
 	}
 }
 
-func TestParseStat(t *testing.T) {
-	rest := " S 1 2 3 4 5 6 7 8 9 10 250 50 0 0 20 0 9 0 100 1000000 77 1844674"
-	for _, tt := range []struct {
-		in  string
-		cpu time.Duration
-		rss int64
-		bad bool
-	}{
-		{in: "12 (java)" + rest, cpu: 3 * time.Second, rss: 77},
-		{in: "12 (a) b (c)" + rest, cpu: 3 * time.Second, rss: 77},
-		{in: "12 (java) S 1 2", bad: true},
-		{in: "", bad: true},
-	} {
-		u, err := parseStat([]byte(tt.in))
-		if (err != nil) != tt.bad || u.cpu != tt.cpu || u.rss != tt.rss*int64(os.Getpagesize()) {
-			t.Errorf("%q: %+v, %v", tt.in, u, err)
-		}
+func TestProcessUsage(t *testing.T) {
+	u, err := processUsage(os.Getpid())
+	if runtime.GOOS == "linux" && (err != nil || u.rss <= 0 || u.cpu > ownCPU()+time.Second) {
+		t.Errorf("this process: %+v, %v", u, err)
 	}
 	if _, err := processUsage(1 << 30); err == nil {
 		t.Error("a process that is not there")

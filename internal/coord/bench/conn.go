@@ -189,17 +189,17 @@ func (c *conn) next() ([]byte, error) {
 }
 
 // reply is the next reply in the buffer: its code, or more = false if there is none. Events go to c.events and are passed over.
-func (c *conn) reply() (code zk.Code, body []byte, more bool, err error) {
+func (c *conn) reply() (code zk.Code, more bool, err error) {
 	for {
 		frame, err := c.next()
 		if err != nil || frame == nil {
-			return 0, nil, false, err
+			return 0, false, err
 		}
 		d := wire.NewDecoder(frame)
 		var h wire.ReplyHeader
 		h.Decode(&d)
 		if err := d.Err(); err != nil {
-			return 0, nil, false, err
+			return 0, false, err
 		}
 		switch h.Xid {
 		case zk.XidNotification:
@@ -213,42 +213,42 @@ func (c *conn) reply() (code zk.Code, body []byte, more bool, err error) {
 			continue
 		}
 		if h.Xid != c.expect {
-			return 0, nil, false, fmt.Errorf("bench: %s answered request %d, %d was next", c.server, h.Xid, c.expect)
+			return 0, false, fmt.Errorf("bench: %s answered request %d, %d was next", c.server, h.Xid, c.expect)
 		}
 		c.expect++
-		return h.Err, frame[d.Offset():], true, nil
+		return h.Err, true, nil
 	}
 }
 
 // call sends one request and waits for its answer. Answers that are still due to others before it are dropped.
-func (c *conn) call(op zk.OpCode, body interface{ Append([]byte) []byte }) (zk.Code, []byte, error) {
+func (c *conn) call(op zk.OpCode, body interface{ Append([]byte) []byte }) (zk.Code, error) {
 	c.frame(template(op, body))
 	if err := c.flush(c.end()); err != nil {
-		return 0, nil, err
+		return 0, err
 	}
 	if err := c.touch(time.Now()); err != nil {
-		return 0, nil, err
+		return 0, err
 	}
 	for {
-		code, answer, ok, err := c.reply()
+		code, ok, err := c.reply()
 		if err != nil {
-			return 0, nil, err
+			return 0, err
 		}
 		if ok && c.expect > c.xid {
-			return code, answer, nil
+			return code, nil
 		}
 		if ok {
 			continue
 		}
 		if err := c.read(); err != nil {
-			return 0, nil, err
+			return 0, err
 		}
 	}
 }
 
 // close ends the session, if the server still answers, and the connection. The reset spares the port its minute of waiting.
 func (c *conn) close() error {
-	_, _, err := c.call(zk.OpCloseSession, nil)
+	_, err := c.call(zk.OpCloseSession, nil)
 	c.abort()
 	return err
 }

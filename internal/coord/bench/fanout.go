@@ -76,7 +76,7 @@ func (w *worker) rounds(ctx context.Context, path string, data []byte, o *round,
 		o.waiting.Store(watchers)
 		at := st.now()
 		o.sentAt.Store(at)
-		code, _, err := w.c.call(zk.OpSetData, set)
+		code, err := w.c.call(zk.OpSetData, set)
 		if err != nil {
 			return err
 		}
@@ -133,7 +133,7 @@ func (w *worker) watch(request []byte, fired func(), o *round, st *steer) error 
 			return err
 		}
 		for {
-			code, _, ok, err := w.c.reply()
+			code, ok, err := w.c.reply()
 			if err != nil {
 				return err
 			}

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -181,25 +180,7 @@ func ServeEcho(in io.Reader, out io.Writer, dir string) error {
 	if err != nil {
 		return err
 	}
-	go func() {
-		_, _ = io.Copy(io.Discard, in)
-		_ = l.Close()
-	}()
-	if _, err := fmt.Fprintln(out, l.Addr()); err != nil {
-		return err
-	}
-	for {
-		nc, err := l.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if err := echoTo(nc, before); err != nil {
-			return err
-		}
-	}
+	return serveChild(l, in, out, func(nc net.Conn) error { return echoTo(nc, before) })
 }
 
 // echoTo serves one client until it hangs up. Its error is before's.
@@ -285,7 +266,7 @@ func startSetter(ctx context.Context, server string) (*setter, error) {
 	}
 	s := &setter{c: c, path: fmt.Sprintf("/gopherwood-bench-floor-%d", os.Getpid())}
 	s.req = wire.SetDataRequest{Path: s.path, Data: make([]byte, floorSet), Version: -1}
-	code, _, err := c.call(zk.OpCreate, &wire.CreateRequest{Path: s.path, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral})
+	code, err := c.call(zk.OpCreate, &wire.CreateRequest{Path: s.path, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral})
 	if err == nil {
 		err = code.Err()
 	}
@@ -297,7 +278,7 @@ func startSetter(ctx context.Context, server string) (*setter, error) {
 }
 
 func (s *setter) set() error {
-	code, _, err := s.c.call(zk.OpSetData, &s.req)
+	code, err := s.c.call(zk.OpSetData, &s.req)
 	if err == nil {
 		err = code.Err()
 	}

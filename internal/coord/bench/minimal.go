@@ -2,8 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -34,26 +32,15 @@ func ServeMinimal(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	defer l.Close()
-	go func() {
-		_, _ = io.Copy(io.Discard, in)
-		_ = l.Close()
-	}()
-	if _, err := fmt.Fprintln(out, l.Addr()); err != nil {
-		return err
-	}
 	var m minimal
-	for {
-		nc, err := l.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			m.handlers.Wait()
-			return nil
-		}
-		if err != nil {
-			return err
-		}
+	err = serveChild(l, in, out, func(nc net.Conn) error {
 		m.handlers.Go(func() { m.serve(sock.Wrap(nc)) })
+		return nil
+	})
+	if err == nil {
+		m.handlers.Wait()
 	}
+	return err
 }
 
 // serve answers one client until it closes its session or disconnects.

@@ -1,16 +1,12 @@
 package bench
 
 import (
-	"bytes"
 	"fmt"
-	"os"
-	"strconv"
 	"syscall"
 	"time"
-)
 
-// clockTick is the unit of times in /proc/PID/stat: USER_HZ, which is 100 on every Linux that Go runs on.
-const clockTick = time.Second / 100
+	"github.com/prometheus/procfs"
+)
 
 // usage is what a process has used so far.
 type usage struct {
@@ -18,39 +14,17 @@ type usage struct {
 	rss int64         // resident bytes, now
 }
 
-// processUsage reads /proc/PID/stat (proc(5): fields 14, 15 and 24).
 func processUsage(pid int) (usage, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	var stat procfs.ProcStat
+	p, err := procfs.NewProc(pid)
+	if err == nil {
+		stat, err = p.Stat()
+	}
 	if err != nil {
 		return usage{}, fmt.Errorf("bench: process %d: %w", pid, err)
 	}
-	return parseStat(b)
-}
-
-func parseStat(b []byte) (usage, error) {
-	const firstField = 3 // what follows the name, which may hold spaces and parentheses
-	_, rest, ok := cutLast(b, ')')
-	f := bytes.Fields(rest)
-	if !ok || len(f) < 24-firstField+1 {
-		return usage{}, fmt.Errorf("bench: a process's stat %q", b)
-	}
-	var v [3]int64
-	for i, field := range []int{14, 15, 24} {
-		n, err := strconv.ParseInt(string(f[field-firstField]), 10, 64)
-		if err != nil {
-			return usage{}, fmt.Errorf("bench: a process's stat: %w", err)
-		}
-		v[i] = n
-	}
-	return usage{cpu: time.Duration(v[0]+v[1]) * clockTick, rss: v[2] * int64(os.Getpagesize())}, nil
-}
-
-func cutLast(b []byte, sep byte) (before, after []byte, ok bool) {
-	i := bytes.LastIndexByte(b, sep)
-	if i < 0 {
-		return b, nil, false
-	}
-	return b[:i], b[i+1:], true
+	cpu := time.Duration(stat.CPUTime() * float64(time.Second)).Round(time.Millisecond)
+	return usage{cpu: cpu, rss: int64(stat.ResidentMemory())}, nil
 }
 
 // ownCPU is what this process has used, to the microsecond.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -179,10 +180,7 @@ func (r *Result) failures() string {
 	if len(r.Errors) == 0 {
 		return "no errors"
 	}
-	codes := make([]zk.Code, 0, len(r.Errors))
-	for c := range r.Errors {
-		codes = append(codes, c)
-	}
+	codes := slices.Collect(maps.Keys(r.Errors))
 	slices.SortFunc(codes, func(a, b zk.Code) int { return int(r.Errors[b]) - int(r.Errors[a]) })
 	parts := make([]string, len(codes))
 	for i, c := range codes {

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
@@ -78,14 +80,6 @@ func (r *run) do(ctx context.Context) (*Result, error) {
 	stopProgress := r.startProgress()
 	defer stopProgress()
 	defer r.disconnect()
-	res, err := r.all(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return res, nil
-}
-
-func (r *run) all(ctx context.Context) (*Result, error) {
 	if r.cfg.Op == OpConnect {
 		if err := r.workers[0].connect(ctx); err != nil { // or the first error would be all there is to see
 			return nil, err
@@ -121,26 +115,17 @@ func (r *run) all(ctx context.Context) (*Result, error) {
 // each runs f for all workers, many at a time, and returns the first error.
 func (r *run) each(f func(w *worker) error) error {
 	const atOnce = 128
-	var wg sync.WaitGroup
-	var once sync.Once
-	var first error
-	slots := make(chan struct{}, atOnce)
+	var g errgroup.Group
+	g.SetLimit(atOnce)
 	for _, w := range r.workers {
-		slots <- struct{}{}
-		wg.Go(func() {
-			if err := f(w); err != nil {
-				once.Do(func() { first = err })
-			}
-			<-slots
-		})
+		g.Go(func() error { return f(w) })
 	}
-	wg.Wait()
-	return first
+	return g.Wait()
 }
 
 // catchUp makes sure that the worker's server has what was prepared through another.
 func (w *worker) catchUp(path string) error {
-	code, _, err := w.c.call(zk.OpSync, &wire.SyncRequest{Path: path})
+	code, err := w.c.call(zk.OpSync, &wire.SyncRequest{Path: path})
 	if err == nil && code != zk.OK {
 		err = fmt.Errorf("bench: sync %s: %w", path, code)
 	}
@@ -199,7 +184,7 @@ func (w *worker) through(ctx context.Context, src func() source) error {
 }
 
 func (r *run) create(w *worker, path string) error {
-	code, _, err := w.c.call(zk.OpCreate, &wire.CreateRequest{Path: path, Data: r.data, ACL: zk.OpenACL()})
+	code, err := w.c.call(zk.OpCreate, &wire.CreateRequest{Path: path, Data: r.data, ACL: zk.OpenACL()})
 	if err == nil && code != zk.OK {
 		err = fmt.Errorf("bench: create %s: %w", path, code)
 	}
@@ -270,20 +255,16 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 
 // load runs until st says stop.
 func (r *run) load(ctx context.Context, st *steer) error {
-	switch r.cfg.Op {
-	case OpWatch, OpNotify:
+	if r.cfg.Op.fansOut() {
 		return r.fanOut(ctx, st)
-	case OpConnect:
-		var wg sync.WaitGroup
-		for _, w := range r.workers {
-			wg.Go(func() { w.sessions(ctx, st) })
-		}
-		wg.Wait()
-		return nil
 	}
 	var wg sync.WaitGroup
 	for _, w := range r.workers {
 		wg.Go(func() {
+			if r.cfg.Op == OpConnect {
+				w.sessions(ctx, st)
+				return
+			}
 			src := r.source(w)
 			_ = w.persist(ctx, src, st) // only ctx ends it early
 			if s, ok := src.(*counted); ok {
@@ -362,7 +343,7 @@ func (r *run) cleanUp(ctx context.Context) error {
 }
 
 func (r *run) remove(w *worker, path string) error {
-	code, _, err := w.c.call(zk.OpDelete, &wire.DeleteRequest{Path: path, Version: -1})
+	code, err := w.c.call(zk.OpDelete, &wire.DeleteRequest{Path: path, Version: -1})
 	if err == nil && code != zk.OK && code != zk.ErrNoNode {
 		err = code
 	}

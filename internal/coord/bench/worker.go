@@ -110,7 +110,7 @@ func (w *worker) pump(ctx context.Context, src source, depth int, st *steer) err
 func (w *worker) answers(now int64) error {
 	w.burst = w.burst[:0]
 	for {
-		code, _, ok, err := w.c.reply()
+		code, ok, err := w.c.reply()
 		if err != nil {
 			return err
 		}
