@@ -61,10 +61,6 @@ func manPage(cmd *cobra.Command) string {
 		b.WriteString(".SH OPTIONS\n")
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { b.WriteString(manFlag(f)) })
 	}
-	if cmd.HasAvailableInheritedFlags() {
-		b.WriteString(".SH INHERITED OPTIONS\n")
-		cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) { b.WriteString(manFlag(f)) })
-	}
 	var others []string
 	if cmd.HasParent() {
 		others = append(others, roff(manName(cmd.Parent()))+"(1)")

@@ -20,7 +20,6 @@ func checkUsage(root *cobra.Command) {
 	}
 	walk(root, func(cmd *cobra.Command) {
 		cmd.Flags().VisitAll(cliutil.RefuseRepeatedList)
-		cmd.PersistentFlags().VisitAll(cliutil.RefuseRepeatedList)
 		switch {
 		case !cmd.Runnable():
 			cmd.Args, cmd.RunE = noSubcommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }

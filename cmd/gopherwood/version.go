@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -44,7 +45,6 @@ func newVersionCmd() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 
@@ -79,10 +79,8 @@ var fetched = regexp.MustCompile(`[-.](\d{14})-([0-9a-f]{12})$`)
 // describe tells of a build by the linker's version, "" if it has none, by what git archive filled in, and by the build's
 // information, which may be nil.
 func describe(version, archived string, info *debug.BuildInfo) buildInfo {
-	b := buildInfo{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
-	if b.Version == "" {
-		b.Version = strings.TrimSpace(release)
-	}
+	b := buildInfo{Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	b.Version = cmp.Or(version, strings.TrimSpace(release))
 	if commit, seconds, ok := strings.Cut(archived, " "); ok && !strings.HasPrefix(commit, "$") {
 		if n, err := strconv.ParseInt(seconds, 10, 64); err == nil {
 			b.Commit, b.Day = commit, time.Unix(n, 0).UTC().Format(time.DateOnly)

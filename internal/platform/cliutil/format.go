@@ -1,6 +1,7 @@
 package cliutil
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 )
@@ -32,9 +33,4 @@ func EmitData(w io.Writer, asJSON bool, v any, text func(w io.Writer) error) err
 }
 
 // OrDash returns s, or "-" if it is empty.
-func OrDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}
+func OrDash(s string) string { return cmp.Or(s, "-") }

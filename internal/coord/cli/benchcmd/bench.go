@@ -12,23 +12,18 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/coord/bench"
+	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/platform/cliutil"
 )
 
 // benchFlags is the load that the command line asks for.
 type benchFlags struct {
-	server      string
-	connections int
-	depth       int
-	sizeBytes   int64
-	keys        int
-	readRatio   float64
-	duration    time.Duration
-	warmup      time.Duration
-	pids        []int
-	procs       int
-	floor       bool
-	json        bool
+	load      bench.Config
+	server    string
+	sizeBytes int64
+	procs     int
+	floor     bool
+	json      bool
 }
 
 // NewCommand returns the command bench.
@@ -59,16 +54,16 @@ Exit codes: 0 success, 1 some operations failed, 2 usage error, 8 cannot connect
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, bench.Op(args[0])) },
 	}
 	fs := cmd.Flags()
-	addBenchServer(cmd, &f.server)
-	fs.IntVar(&f.connections, "connections", 64, "number of connections")
-	fs.IntVar(&f.depth, "depth", 1, "requests in flight on each connection")
+	flags.ServerVar(cmd.Flags(), &f.server)
+	fs.IntVar(&f.load.Connections, "connections", 64, "number of connections")
+	fs.IntVar(&f.load.Depth, "depth", 1, "requests in flight on each connection")
 	f.sizeBytes = 100
 	fs.Var(cliutil.Size{Bytes: &f.sizeBytes, Max: 1 << 30}, "size", "bytes of data per znode")
-	fs.IntVar(&f.keys, "keys", 1000, "number of znodes for set, get and mixed")
-	fs.Float64Var(&f.readRatio, "read-ratio", 0.9, "fraction of reads in mixed")
-	cliutil.DurationVar(fs, &f.duration, "duration", 10*time.Second, "how long to measure")
-	cliutil.DurationVar(fs, &f.warmup, "warmup", 2*time.Second, "warm-up time before measuring")
-	fs.IntSliceVar(&f.pids, "pid", nil, "server process IDs, to report CPU time per operation and memory")
+	fs.IntVar(&f.load.Keys, "keys", 1000, "number of znodes for set, get and mixed")
+	fs.Float64Var(&f.load.ReadRatio, "read-ratio", 0.9, "fraction of reads in mixed")
+	cliutil.DurationVar(fs, &f.load.Duration, "duration", 10*time.Second, "how long to measure")
+	cliutil.DurationVar(fs, &f.load.Warmup, "warmup", 2*time.Second, "warm-up time before measuring")
+	fs.IntSliceVar(&f.load.Pids, "pid", nil, "server process IDs, to report CPU time per operation and memory")
 	fs.IntVar(&f.procs, "procs", 1, "CPUs for the load generator; 0 for all")
 	cliutil.AtLeast(fs, "connections", 1)
 	cliutil.AtLeast(fs, "depth", 1)
@@ -84,25 +79,13 @@ Exit codes: 0 success, 1 some operations failed, 2 usage error, 8 cannot connect
 	return cmd
 }
 
-func addBenchServer(cmd *cobra.Command, server *string) {
-	from := os.Getenv(cliutil.ServerVariable)
-	if from == "" {
-		from = cliutil.DefaultServer
-	}
-	cliutil.ServersVar(cmd.Flags(), server, "server", from,
-		"servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
-}
-
 func (f *benchFlags) run(cmd *cobra.Command, op bench.Op) error {
 	servers, root, err := client.ParseServers(f.server)
 	if err != nil {
 		return cliutil.UsageError{Err: err}
 	}
-	cfg := bench.Config{
-		Op: op, Servers: servers, Root: root, Connections: f.connections, Depth: f.depth, Keys: f.keys,
-		SizeBytes: int(f.sizeBytes), ReadRatio: f.readRatio, Duration: f.duration, Warmup: f.warmup, Pids: f.pids,
-	}
+	cfg := f.load
+	cfg.Op, cfg.Servers, cfg.Root, cfg.SizeBytes = op, servers, root, int(f.sizeBytes)
 	if f.floor {
 		self, err := os.Executable()
 		if err != nil {
@@ -188,7 +171,7 @@ set by a single client on the first server.`,
 			return res.WriteText(cmd.OutOrStdout())
 		},
 	}
-	addBenchServer(cmd, &server)
+	flags.ServerVar(cmd.Flags(), &server)
 	cmd.Flags().StringVar(&dir, "dir", ".", "directory to write in, on the servers' file system")
 	cliutil.DurationVar(cmd.Flags(), &duration, "duration", 3*time.Second, "duration of each measurement")
 	cliutil.AtLeast(cmd.Flags(), "duration", time.Millisecond)

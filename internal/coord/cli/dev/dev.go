@@ -1,20 +1,18 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"net"
-	"os"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"gopherwood/client"
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
@@ -56,7 +54,7 @@ func (f *devFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := cliutil.Until(cmd.Context())
 	defer stop()
 	e, err := f.NewGroup(ctx, cmd.OutOrStdout())
 	if err != nil {
@@ -87,10 +85,7 @@ type devPorts struct{ client, peer, admin, dns int }
 
 // ports are what was asked for, or the usual ones, or free ones.
 func (f *devFlags) ports() ([]devPorts, error) {
-	first := f.Port
-	if first == 0 {
-		first = cliutil.DefaultClientPort
-	}
+	first := cmp.Or(f.Port, cliutil.DefaultClientPort)
 	if last := cliutil.MaxPort - f.Servers + 1; first > last {
 		return nil, cliutil.Usagef("--client-port %d is out of range for %d servers; use 1 to %d", first, f.Servers, last)
 	}
@@ -156,21 +151,8 @@ func welcome(ctx context.Context, e *supervisor.Group, addrs []string, console s
 
 // serverMode asks a server for its role; "" if it does not say.
 func serverMode(ctx context.Context, addr string) string {
-	d := net.Dialer{Timeout: time.Second}
-	c, err := d.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return ""
-	}
-	defer c.Close()
-	if err := c.SetDeadline(time.Now().Add(time.Second)); err != nil {
-		return ""
-	}
-	if _, err := io.WriteString(c, "srvr"); err != nil {
-		return ""
-	}
-	text, err := io.ReadAll(io.LimitReader(c, 4096))
-	if err != nil {
-		return ""
-	}
-	return migrate.SrvrField(string(text), "Mode: ")
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	text, _ := client.FourLetterWord(ctx, addr, "srvr")
+	return migrate.SrvrField(text, "Mode: ")
 }

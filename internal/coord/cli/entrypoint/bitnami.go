@@ -1,6 +1,7 @@
 package entrypoint
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -156,27 +157,8 @@ func (c *call) bitnamiFiles(conf, data string) error {
 			return cannotWrite(filepath.Dir(dir), "", err)
 		}
 	}
-	id, isNew, err := c.identity(data, "ZOO_SERVER_ID", "1")
-	if err != nil {
-		return err
-	}
-	file, err := c.prepareConfig(conf, "zoo.cfg")
-	if err != nil {
-		return err
-	}
-	if !exists(file) {
-		l, err := c.bitnamiLines(filepath.Dir(file), data)
-		if err != nil {
-			return err
-		}
-		if err := c.writeConfig(file, id, l, foreignToBitnami); err != nil {
-			return err
-		}
-	}
-	if !isNew {
-		return nil
-	}
-	return writeIdentity(data, id)
+	generate := func(_, dir string) (lines, error) { return c.bitnamiLines(dir, data) }
+	return c.ensureFiles(conf, data, "ZOO_SERVER_ID", generate, foreignToBitnami)
 }
 
 // bitnamiLines are the zoo.cfg that the variables ask for.
@@ -257,8 +239,5 @@ func (c *call) bitnamiServers(l *lines) error {
 }
 
 func (c *call) port() string {
-	if port := c.getenv("ZOO_PORT_NUMBER"); port != "" {
-		return port
-	}
-	return strconv.Itoa(defaultClientPort)
+	return cmp.Or(c.getenv("ZOO_PORT_NUMBER"), strconv.Itoa(defaultClientPort))
 }

@@ -1,6 +1,7 @@
 package entrypoint
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -54,6 +55,34 @@ func (l lines) text() string {
 		fmt.Fprintf(&b, "%s=%s\n", s.key, value)
 	}
 	return b.String()
+}
+
+// generator returns the lines of a zoo.cfg that will be in dir.
+type generator func(id, dir string) (lines, error)
+
+// ensureFiles writes zoo.cfg and myid, unless they are there.
+func (c *call) ensureFiles(conf, data, idVariable string, generate generator, others []foreign) error {
+	id, isNew, err := c.identity(data, idVariable)
+	if err != nil {
+		return err
+	}
+	file, err := c.prepareConfig(conf, "zoo.cfg")
+	if err != nil {
+		return err
+	}
+	if !exists(file) {
+		l, err := generate(id, filepath.Dir(file))
+		if err != nil {
+			return err
+		}
+		if err := c.writeConfig(file, id, l, others); err != nil {
+			return err
+		}
+	}
+	if !isNew {
+		return nil
+	}
+	return writeIdentity(data, id)
 }
 
 // writeConfig makes the file for the server with the number id if all of it is right, and no variable of another image
@@ -135,8 +164,8 @@ func cannotWrite(dir, alternative string, err error) error {
 	return err
 }
 
-// identity is a server's number: that of the file myid if it is there, else what the variable says.
-func (c *call) identity(dataDir, variable, fallback string) (id string, isNew bool, err error) {
+// identity is a server's number: that of the file myid if it is there, else what the variable says, else 1.
+func (c *call) identity(dataDir, variable string) (id string, isNew bool, err error) {
 	told := c.getenv(variable)
 	if _, ok := member.ParseNumber(told); told != "" && !ok {
 		return "", false, fmt.Errorf("%s=%s is not a server ID; give one from 0 to %d", variable, told, member.MaxNumber)
@@ -145,10 +174,7 @@ func (c *call) identity(dataDir, variable, fallback string) (id string, isNew bo
 	text, err := os.ReadFile(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if told == "" {
-			told = fallback
-		}
-		return told, true, nil
+		return cmp.Or(told, "1"), true, nil
 	case err != nil:
 		return "", false, fmt.Errorf("%s can't be read: %w", file, err)
 	}

@@ -88,7 +88,7 @@ func (c *call) confluentServerStart() int {
 // confluentFiles writes myid unless it is there, and zookeeper.properties at every start, as Confluent's image does.
 func (c *call) confluentFiles() error {
 	data := c.root + confluentData
-	id, isNew, err := c.identity(data, "ZOOKEEPER_SERVER_ID", "1")
+	id, isNew, err := c.identity(data, "ZOOKEEPER_SERVER_ID")
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package entrypoint
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -32,11 +33,7 @@ func (c *call) netcat() int {
 	if err != nil {
 		return c.fail(exitUsage, err)
 	}
-	timeout := o.idle
-	if timeout == 0 {
-		timeout = netcatTimeout
-	}
-	conn, err := net.DialTimeout("tcp", o.where, timeout)
+	conn, err := net.DialTimeout("tcp", o.where, cmp.Or(o.idle, netcatTimeout))
 	if err != nil {
 		if o.scan && !o.tell {
 			return exitFailed

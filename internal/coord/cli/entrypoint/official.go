@@ -1,6 +1,7 @@
 package entrypoint
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -40,10 +41,7 @@ var officialVariables = []plainVariable{
 // add gives each variable its line.
 func (l *lines) add(c *call, variables []plainVariable) {
 	for _, v := range variables {
-		value := c.getenv(v.name)
-		if value == "" {
-			value = v.standard
-		}
+		value := cmp.Or(c.getenv(v.name), v.standard)
 		if !v.idle || value != v.standard {
 			l.set(v.name, v.key, value)
 		}
@@ -108,29 +106,9 @@ func (c *call) folder(variable, standard string) string {
 	return standard
 }
 
-// officialFiles writes zoo.cfg and myid, unless they are there.
 func (c *call) officialFiles(conf, data, dataLog string) error {
-	id, isNew, err := c.identity(data, "ZOO_MY_ID", "1")
-	if err != nil {
-		return err
-	}
-	file, err := c.prepareConfig(conf, "zoo.cfg")
-	if err != nil {
-		return err
-	}
-	if !exists(file) {
-		l, err := c.officialLines(id, data, dataLog)
-		if err != nil {
-			return err
-		}
-		if err := c.writeConfig(file, id, l, foreignToOfficial); err != nil {
-			return err
-		}
-	}
-	if !isNew {
-		return nil
-	}
-	return writeIdentity(data, id)
+	generate := func(id, _ string) (lines, error) { return c.officialLines(id, data, dataLog) }
+	return c.ensureFiles(conf, data, "ZOO_MY_ID", generate, foreignToOfficial)
 }
 
 // officialLines are the zoo.cfg that the variables ask for.

@@ -47,9 +47,7 @@ func (c *call) zkServer() int {
 	if len(args) == 2 {
 		file = args[1]
 	}
-	if file == "" {
-		file = "zoo.cfg"
-	}
+	file = cmp.Or(file, "zoo.cfg")
 	if filepath.Base(file) == file { // a bare name is one in that folder
 		file = c.configFile(dir, file)
 	}
@@ -247,10 +245,7 @@ func (c *call) ask(cfg *config.Config, word string, timeout time.Duration) (stri
 		}
 		return client.FourLetterWordTLS(ctx, own(secure.Host, secure.Port), word, source.ClientConfig())
 	}
-	if port == 0 {
-		port = defaultClientPort
-	}
-	return client.FourLetterWord(ctx, own(host, port), word)
+	return client.FourLetterWord(ctx, own(host, cmp.Or(port, defaultClientPort)), word)
 }
 
 // clientHost is the address on which the server listens for clients; "" for all.

@@ -1,7 +1,11 @@
 package flags
 
 import (
+	"cmp"
+	"os"
 	"strings"
+
+	"github.com/spf13/pflag"
 
 	"gopherwood/internal/coord/discovery/catalog"
 	"gopherwood/internal/platform/cliutil"
@@ -21,4 +25,10 @@ func ParseRoots(text string) (roots []catalog.Root, err error) {
 		roots = append(roots, catalog.Root{Path: path, Label: label})
 	}
 	return roots, nil
+}
+
+// ServerVar declares --server, whose default is in the environment.
+func ServerVar(f *pflag.FlagSet, p *string) {
+	cliutil.ServersVar(f, p, "server", cmp.Or(os.Getenv(cliutil.ServerVariable), cliutil.DefaultServer),
+		"servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
 }

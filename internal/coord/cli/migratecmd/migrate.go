@@ -73,7 +73,6 @@ Exit codes: 0 success, 1 other failure, 2 usage error.`,
 	fs.BoolVar(&f.json, "json", false, "print JSON")
 	fs.BoolVar(&f.anyDigest, "any-digest", false, "import even if the data does not match ZooKeeper's digests")
 	fs.BoolVar(&f.noLog, "no-log", false, "import a snapshot that has no transaction log")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 
@@ -216,7 +215,6 @@ Exit codes: 0 success, 1 other failure, 2 usage error.`,
 	fs.StringVar(&f.version, "for", "", "target ZooKeeper version, such as 3.9.5")
 	fs.BoolVar(&f.noDigest, "no-digest", false, "omit the digest, which ZooKeeper 3.9 with digest.enabled=false cannot read")
 	fs.BoolVar(&f.json, "json", false, "print JSON")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 

@@ -75,7 +75,6 @@ func newCheckCmd() *cobra.Command {
 	f.auth.define(fs, cliutil.AuthVariable)
 	fs.StringArrayVar(&f.configs, "zookeeper-config", nil, configUsage)
 	fs.BoolVar(&f.json, "json", false, "print JSON")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 

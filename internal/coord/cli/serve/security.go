@@ -52,6 +52,5 @@ them secret: the DIGEST-MD5 verifier is enough to log in, and the SCRAM-SHA-256 
 			return err
 		},
 	}
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -76,7 +73,7 @@ func (s *settings) serve(ctx context.Context) error {
 		return err
 	}
 	log = log.With("server", s.Server.ID)
-	ctx, stopSignals := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stopSignals := cliutil.Until(ctx)
 	defer stopSignals()
 	hangups := service.CatchHangups()
 	defer hangups.Release()

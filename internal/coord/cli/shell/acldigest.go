@@ -41,6 +41,5 @@ DigestAuthenticationProvider.superDigest.`,
 		},
 	}
 	cmd.Flags().StringVar(&algorithm, "algorithm", "SHA1", "hash algorithm; must match the servers' DigestAuthenticationProvider.digestAlg")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }

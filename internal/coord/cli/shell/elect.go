@@ -115,11 +115,7 @@ func (f *electFlags) follow(cmd *cobra.Command, path string) error {
 	defer cancel()
 	last := int64(-1)
 	for {
-		first, done := context.WithTimeout(ctx, f.timeout)
-		q := f.inquire(first)
-		c, err := f.connect(first, client.Options{})
-		err = q.explain(err)
-		done()
+		c, err := f.connectInTime(ctx, client.Options{})
 		if err != nil {
 			if ctx.Err() != nil {
 				return nil

@@ -37,8 +37,8 @@ func jsonStatOf(s zk.Stat) *jsonStat {
 
 func when(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// WriteStat prints a Stat with the names that ZooKeeper's shell uses.
-func WriteStat(w io.Writer, s zk.Stat) error {
+// WriteStat prints a Stat with the names that ZooKeeper's shell uses. when formats a time.
+func WriteStat(w io.Writer, s zk.Stat, when func(ms int64) string) error {
 	_, err := fmt.Fprintf(w, "cZxid = %s\nctime = %s\nmZxid = %s\nmtime = %s\npZxid = %s\ncversion = %d\ndataVersion = %d\naclVersion = %d\n"+
 		"ephemeralOwner = %s\ndataLength = %d\nnumChildren = %d\n",
 		cliutil.Hex(s.Czxid), when(s.Ctime), cliutil.Hex(s.Mzxid), when(s.Mtime), cliutil.Hex(s.Pzxid), s.Cversion, s.Version, s.Aversion, cliutil.Hex(s.EphemeralOwner),
@@ -57,11 +57,9 @@ func jsonDataOf(b []byte) jsonData {
 		return jsonData{}
 	}
 	if utf8.Valid(b) {
-		s := string(b)
-		return jsonData{Data: &s}
+		return jsonData{Data: new(string(b))}
 	}
-	s := base64.StdEncoding.EncodeToString(b)
-	return jsonData{DataBase64: &s}
+	return jsonData{DataBase64: new(base64.StdEncoding.EncodeToString(b))}
 }
 
 // permLetters is the permissions in the order in which ZooKeeper's shell prints them.

@@ -173,12 +173,9 @@ func (h *holder) acquire(ctx context.Context, hold contender) (*client.Client, *
 	if err != nil {
 		return nil, nil, err
 	}
-	first, cancel := context.WithTimeout(ctx, h.timeout)
-	defer cancel()
-	q := h.inquire(first)
-	c, err := h.connect(first, client.Options{SessionTimeout: h.session})
+	c, err := h.connectInTime(ctx, client.Options{SessionTimeout: h.session})
 	if err != nil {
-		return nil, nil, q.explain(err)
+		return nil, nil, err
 	}
 	held, err := h.wait.contend(ctx, func(ctx context.Context, patient bool) (*recipe.Held, error) { return hold(ctx, c, names, patient) })
 	return c, held, err

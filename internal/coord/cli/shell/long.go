@@ -11,11 +11,8 @@ import (
 // withoutDeadline is Shell.with for a command that takes as long as its subtree is large: the timeout applies to
 // connecting and to each request.
 func (s *Shell) withoutDeadline(cmd *cobra.Command, do action) error {
-	connecting, cancel := context.WithTimeout(cmd.Context(), s.timeout)
-	defer cancel()
-	q := s.inquire(connecting)
-	c, err := s.connect(connecting, client.Options{RequestTimeout: s.timeout, MaxReplyBytes: MaxListingBytes})
-	if err = q.explain(err); err != nil {
+	c, err := s.connectInTime(cmd.Context(), client.Options{RequestTimeout: s.timeout, MaxReplyBytes: MaxListingBytes})
+	if err != nil {
 		return err
 	}
 	s.progress = NewProgress(cmd.ErrOrStderr())

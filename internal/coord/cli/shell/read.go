@@ -70,7 +70,7 @@ func (s *Shell) printStat(out io.Writer, path string, stat zk.Stat) error {
 		Path string `json:"path"`
 		*jsonStat
 	}{path, jsonStatOf(stat)}
-	return s.emit(out, v, func(w io.Writer) error { return WriteStat(w, stat) })
+	return s.emit(out, v, func(w io.Writer) error { return WriteStat(w, stat, when) })
 }
 
 func newWhoAmICmd() *cobra.Command {

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -121,9 +122,7 @@ func (r *registration) parse(name, address string) error {
 		}
 		r.address = net.JoinHostPort(host, port)
 	}
-	if r.id == "" {
-		r.id = r.address
-	}
+	r.id = cmp.Or(r.id, r.address)
 	if strings.Contains(r.id, "/") {
 		return cliutil.Usagef("--id %q must not contain /", r.id)
 	}

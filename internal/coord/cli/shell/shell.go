@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/client"
+	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
 )
@@ -82,13 +83,8 @@ func onPath(do func(ctx context.Context, c *client.Client, path string, out io.W
 }
 
 func (s *Shell) flags(cmd *cobra.Command) {
-	server := os.Getenv(cliutil.ServerVariable)
-	if server == "" {
-		server = cliutil.DefaultServer
-	}
 	f := cmd.Flags()
-	cliutil.ServersVar(f, &s.Server, "server", server,
-		"servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
+	flags.ServerVar(f, &s.Server)
 	f.BoolVar(&s.json, "json", false, "print JSON")
 	cliutil.DurationVar(f, &s.timeout, "timeout", cliutil.DefaultTimeout,
 		"timeout for the whole command; for ls, du, deleteall and ephemerals, for each request")
@@ -98,7 +94,6 @@ func (s *Shell) flags(cmd *cobra.Command) {
 		"taken from "+cliutil.PasswordVariable)
 	cliutil.GroupFlags(f, "Connection", "server", "timeout", "auth", "sasl")
 	s.tls.Flags(f)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 }
 
 // with connects, does it and closes the session.
@@ -157,6 +152,15 @@ func (s *Shell) connect(ctx context.Context, o client.Options) (*client.Client, 
 	}
 	o.ConnectRounds = ConnectRounds
 	return client.Connect(ctx, s.Server, o)
+}
+
+// connectInTime connects within the timeout, and says why if that passes.
+func (s *Shell) connectInTime(ctx context.Context, o client.Options) (*client.Client, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	q := s.inquire(ctx)
+	c, err := s.connect(ctx, o)
+	return c, q.explain(err)
 }
 
 // complete adds what the flags say of a client.

@@ -289,8 +289,7 @@ func (e *overview) compare() {
 		}
 		// ZooKeeper's zxids count within an epoch, kept in the upper half; ours are one count.
 		if m.zxid>>32 == leader.zxid>>32 || strings.Contains(leader.Version, "gopherwood") {
-			lag := max(0, leader.zxid-m.zxid)
-			m.Lag = &lag
+			m.Lag = new(max(0, leader.zxid-m.zxid))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,10 +20,8 @@ import (
 	"gopherwood/internal/platform/cliutil"
 )
 
-const (
-	// maxTopBytes bounds what a server may answer.
-	maxTopBytes = 4 << 20
-)
+// maxTopBytes bounds what a server may answer.
+const maxTopBytes = 4 << 20
 
 // topFlags is what top was told.
 type topFlags struct {
@@ -51,10 +50,7 @@ Exit codes: 0 success, 1 other failure, 2 usage error, 8 cannot connect.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
-	admin := cliutil.DefaultAdmin
-	if v := os.Getenv(cliutil.AdminVariable); v != "" {
-		admin = v
-	}
+	admin := cmp.Or(os.Getenv(cliutil.AdminVariable), cliutil.DefaultAdmin)
 	fs := cmd.Flags()
 	fs.StringSliceVar(&f.admin, "admin", strings.Split(admin, ","), "admin addresses, as host:port,host:port or https://host:port; overrides "+cliutil.AdminVariable)
 	fs.StringVar(&f.auth, "auth", "", "credentials, as scheme:credentials (digest:user:password); overrides "+
@@ -64,14 +60,12 @@ Exit codes: 0 success, 1 other failure, 2 usage error, 8 cannot connect.`,
 	fs.BoolVar(&f.json, "json", false, "print JSON, one line for each server")
 	cliutil.DurationVar(fs, &f.timeout, "timeout", cliutil.DefaultTimeout, "request timeout")
 	f.tls.Flags(fs)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 
 // topAnswer is what a server says.
 type topAnswer struct {
 	Rate         float64   `json:"requests_per_second"`
-	OneOf        int64     `json:"looked_at_one_of"`
 	Clients      []topLine `json:"clients"`
 	Prefixes     []topLine `json:"path_prefixes"`
 	Operations   []topLine `json:"operations"`
@@ -171,14 +165,13 @@ func (f *topFlags) ask(ctx context.Context, client *http.Client, admin, authoriz
 		return nil, nil, err
 	}
 	var answer topAnswer
-	var compact json.RawMessage
-	if json.Unmarshal(b, &answer) != nil || json.Unmarshal(b, &compact) != nil {
+	if json.Unmarshal(b, &answer) != nil {
 		return nil, nil, fmt.Errorf("this is not the admin port of a Gopherwood server: status %s", resp.Status)
 	}
 	if answer.Error != "" {
 		return nil, nil, errors.New(answer.Error)
 	}
-	text, err := json.Marshal(compact)
+	text, err := json.Marshal(json.RawMessage(b))
 	return text, &answer, err
 }
 

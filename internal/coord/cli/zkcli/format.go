@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/coord/cli/shell"
 	"gopherwood/zk"
 )
 
@@ -13,10 +13,7 @@ import (
 const javaDate = "Mon Jan 02 15:04:05 MST 2006"
 
 func (z *zkCli) printStat(s zk.Stat) {
-	fmt.Fprintf(z.out, "cZxid = %s\nctime = %s\nmZxid = %s\nmtime = %s\npZxid = %s\ncversion = %d\ndataVersion = %d\naclVersion = %d\n"+
-		"ephemeralOwner = %s\ndataLength = %d\nnumChildren = %d\n",
-		cliutil.Hex(s.Czxid), time.UnixMilli(s.Ctime).Format(javaDate), cliutil.Hex(s.Mzxid), time.UnixMilli(s.Mtime).Format(javaDate), cliutil.Hex(s.Pzxid),
-		s.Cversion, s.Version, s.Aversion, cliutil.Hex(s.EphemeralOwner), s.DataLength, s.NumChildren)
+	_ = shell.WriteStat(z.out, s, func(ms int64) string { return time.UnixMilli(ms).Format(javaDate) })
 }
 
 // statIf prints a Stat if the option -s asks for it.
