@@ -3,6 +3,7 @@ package fusefs
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -71,9 +72,7 @@ func (fs *FS) Close(parent context.Context) error {
 	lost := m.cache.Shutdown(ctx)
 	m.stop.mu.Lock()
 	defer m.stop.mu.Unlock()
-	for id, err := range m.stop.lost {
-		lost[id] = err
-	}
+	maps.Copy(lost, m.stop.lost)
 	return m.cache.Explain(ctx, lost)
 }
 

@@ -45,7 +45,7 @@ func SetAside(fsys vfs.FS, dir string) (string, error) {
 	if _, err := fsys.List(aside); err == nil {
 		aside = dir + ".last" + AsideSuffix
 	}
-	if err := removeAll(fsys, aside); err != nil {
+	if err := Remove(fsys, aside); err != nil {
 		return "", err
 	}
 	if err := fsys.Rename(dir, aside); err != nil {
@@ -57,10 +57,11 @@ func SetAside(fsys vfs.FS, dir string) (string, error) {
 // AsideSuffix ends the name of a directory that was set aside.
 const AsideSuffix = ".corrupt"
 
-func removeAll(fsys vfs.FS, name string) error {
+// Remove deletes a closed database, if there is one.
+func Remove(fsys vfs.FS, name string) error {
 	children, _ := fsys.List(name) // a file has none
 	for _, child := range children {
-		if err := removeAll(fsys, path.Join(name, child)); err != nil {
+		if err := Remove(fsys, path.Join(name, child)); err != nil {
 			return err
 		}
 	}
@@ -76,9 +77,6 @@ func HasRecords(fsys vfs.FS, dir string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, tableSuffix) })
 }
 
-// Remove deletes a closed database, if there is one.
-func Remove(fsys vfs.FS, dir string) error { return removeAll(fsys, dir) }
-
 // Copy replaces the database in one directory by a durable copy of that in another, which is closed. If there is none, the
 // copy is empty.
 func Copy(fsys vfs.FS, from, to string) error {
@@ -86,7 +84,7 @@ func Copy(fsys vfs.FS, from, to string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := errors.Join(removeAll(fsys, to), fsys.MkdirAll(to)); err != nil {
+	if err := errors.Join(Remove(fsys, to), fsys.MkdirAll(to)); err != nil {
 		return err
 	}
 	for _, name := range names {

@@ -33,11 +33,8 @@ func (r *receiver) decode(f frame) ([][]byte, error) {
 	if r.scatter == nil {
 		return [][]byte{r.into[:f.data]}, nil
 	}
-	buffers, n := r.scatter(), 0
-	for _, b := range buffers {
-		n += len(b)
-	}
-	if n != f.data {
+	buffers := r.scatter()
+	if totalLen(buffers) != f.data {
 		return nil, errFrame
 	}
 	return buffers, nil

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/ark/common/recent"
 	"gopherwood/internal/ark/common/sum"
 )
 
@@ -13,8 +14,8 @@ type pageSums [sum.PartPages]uint32
 // pageSumCache caches the page checksums of recently written or read parts. The versions in a block share the entries
 // of the parts in which they do not differ.
 type pageSumCache struct {
-	mu       sync.Mutex
-	now, old map[pageKey]*stampedSums
+	mu    sync.Mutex
+	parts recent.Map[pageKey, *stampedSums]
 }
 
 type pageKey struct {
@@ -31,12 +32,7 @@ func (p *pageSumCache) of(i *item, part int64) *pageSums {
 	k := pageKey{i.image.block, part}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := p.now[k]
-	if s == nil {
-		if s = p.old[k]; s != nil {
-			p.keep(k, s)
-		}
-	}
+	s, _ := p.parts.Get(k)
 	if s == nil || s.stamp != i.image.stampOf(part) {
 		return nil
 	}
@@ -50,15 +46,8 @@ func (p *pageSumCache) note(i *item, part int64, pages []uint32) {
 	for ; len(pages) > 0; part++ {
 		s := &stampedSums{stamp: i.image.stampOf(part)}
 		pages = pages[copy(s.sums[:], pages):]
-		p.keep(pageKey{i.image.block, part}, s)
+		p.parts.Set(pageKey{i.image.block, part}, s)
 	}
-}
-
-func (p *pageSumCache) keep(k pageKey, s *stampedSums) {
-	if p.now == nil || len(p.now) >= maxPages {
-		p.old, p.now = p.now, make(map[pageKey]*stampedSums)
-	}
-	p.now[k] = s
 }
 
 // notePages records the checksums of consecutive pages that are being written, starting at the beginning of a part.

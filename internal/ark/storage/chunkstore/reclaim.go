@@ -198,9 +198,7 @@ func (b *blocks) measureStranded(c *class) {
 
 // releasingBytes is the size of the free blocks that punch has yet to get to.
 func (b *blocks) releasingBytes() (n uint64) {
-	select {
-	case <-b.allowed:
-	default:
+	if !concurrent.IsClosed(b.allowed) {
 		return 0
 	}
 	b.mu.Lock()

@@ -75,12 +75,10 @@ func (s *imageSet) nextSmallBatch() (items []*item) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.small.data) == 0 {
-		select {
-		case <-s.life.closed:
+		if s.life.isClosed() {
 			return nil
-		default:
-			s.small.more.Wait()
 		}
+		s.small.more.Wait()
 	}
 	items = make([]*item, 0, len(s.small.data))
 	for i := range s.small.data {
