@@ -167,11 +167,23 @@ func (l *lookup) follow(ctx context.Context, r *result) {
 	if len(l.Only) > 0 || r.server != 0 || !r.confirmed {
 		return
 	}
+	// Members advertise their plaintext ports. Those take TLS too only if the caller has reached this member on its own.
+	listsAdvertised := slices.ContainsFunc(r.status.Members, func(m admin.Member) bool {
+		return m.Server == r.status.Server && l.listsPort(l.clientAddr(m, r))
+	})
 	for _, m := range r.status.Members {
 		if m.Server != r.status.Server {
-			l.start(ctx, target{client: l.clientAddr(m, r), server: member.Number(m.Server), likelyPort: r.port})
+			addr := l.clientAddr(m, r)
+			plain := !listsAdvertised && !l.listsPort(addr)
+			l.start(ctx, target{client: addr, server: member.Number(m.Server), likelyPort: r.port, plain: plain})
 		}
 	}
+}
+
+// listsPort reports whether one of the caller's client addresses has the port of addr.
+func (l *lookup) listsPort(addr string) bool {
+	_, port, _ := net.SplitHostPort(addr) // "" matches none
+	return slices.ContainsFunc(l.Servers, func(s string) bool { return strings.HasSuffix(s, ":"+port) })
 }
 
 // clientAddr is where a member takes clients. If it does not say, the port is assumed to be that of its fellow.

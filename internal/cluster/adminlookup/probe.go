@@ -22,6 +22,7 @@ type target struct {
 	seed        int    // its place among the addresses that the caller gave, from 1; 0: a server has named it
 	server      uint64 // the member that it should be, if a server has named it
 	likelyPort  int    // the admin port of that server
+	plain       bool   // the client port takes no TLS, whatever the caller's do
 }
 
 // result is what a target has turned out to be.
@@ -63,7 +64,11 @@ func (o *Options) probe(ctx context.Context, t target) *result {
 	default:
 		r.port = t.likelyPort
 		if o.AskPort != nil {
-			r.port, r.err = o.AskPort(ctx, o, t.client, t.likelyPort)
+			asked := *o
+			if t.plain {
+				asked.TLS = nil
+			}
+			r.port, r.err = o.AskPort(ctx, &asked, t.client, t.likelyPort)
 		}
 		if r.err == nil {
 			host, _, _ := net.SplitHostPort(t.client) // it is well-formed

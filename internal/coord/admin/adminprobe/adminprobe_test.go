@@ -1,6 +1,7 @@
 package adminprobe
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,6 +58,10 @@ func clientPort(t *testing.T, mntr, srvr string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return answerWords(t, l, mntr, srvr)
+}
+
+func answerWords(t *testing.T, l net.Listener, mntr, srvr string) string {
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -122,6 +127,42 @@ func TestOneServer(t *testing.T) {
 		}
 		if err != nil && strings.Contains(err.Error(), "--admin") != errors.Is(err, adminlookup.ErrForeign) {
 			t.Errorf("%s: the remedy is wrong: %v", name, err)
+		}
+	}
+}
+
+// secureClientPort is clientPort with TLS. It returns its address, and a client's configuration.
+func secureClientPort(t *testing.T, mntr string) (string, *tls.Config) {
+	web := httptest.NewTLSServer(nil) // for its certificate
+	web.Close()
+	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: web.TLS.Certificates})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return answerWords(t, l, mntr, ourSrvr), web.Client().Transport.(*http.Transport).TLSClientConfig
+}
+
+// TestAdvertisedPortsGetTheirOwnProtocol starts at a secure port. The second member's admin port is found only if its
+// client port is asked in the right way.
+func TestAdvertisedPortsGetTheirOwnProtocol(t *testing.T) {
+	for _, advertisesSecure := range []bool{false, true} {
+		ports := []*adminPort{newAdminPort(t, "ours", 1), newAdminPort(t, "ours", 2)}
+		var o adminlookup.Options
+		var members []admin.Member
+		for i, p := range ports {
+			addr, config := secureClientPort(t, p.mntr())
+			if i == 0 {
+				o.Servers, o.TLS = []string{addr}, config
+			}
+			if !advertisesSecure {
+				addr = clientPort(t, p.mntr(), ourSrvr)
+			}
+			members = append(members, admin.Member{Server: uint16(i + 1), PeerAddr: "peer:1", ClientAddr: addr})
+		}
+		ports[0].status.Members, ports[1].status.Members = members, members
+		e, err := find(t, o)
+		if err != nil || !slices.Equal(e.URLs(), []string{ports[0].URL, ports[1].URL}) {
+			t.Errorf("secure ports advertised: %v; found %+v, %v", advertisesSecure, e, err)
 		}
 	}
 }
