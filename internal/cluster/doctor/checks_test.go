@@ -94,3 +94,26 @@ func TestCauseOf(t *testing.T) {
 		cancel()
 	}
 }
+
+// The leader counts an observer as active for an election timeout after its connection has closed.
+func TestObserverThatHasJustStopped(t *testing.T) {
+	s := leader()
+	s.Members = []admin.Member{s.Members[0], {Server: 2, Kind: "observer", Active: true, Match: 100}}
+	gone := Finding{"error", 2, "no connection to this observer", "start it"}
+	listed := []Member{{Status: s, At: now}, {Addr: "far"}}
+	expect(t, "listed", examine(listed), Finding{"error", 0, "far does not respond", ""}, gone)
+	in := Input{Members: listed[:1], Missing: map[uint16]string{2: "refused"}}
+	expect(t, "not listed", Examine(t.Context(), in), gone, Finding{"error", 2, "no server that was asked hears", ""})
+}
+
+func TestTimeLeftToWait(t *testing.T) {
+	for left, want := range map[float64]string{
+		0: "wait", 0.4: "wait", 1.2: "wait about 1 more second", 6: "wait about 6 more seconds",
+	} {
+		s := leader()
+		s.Phase, s.LeftSeconds = "replaying the log", left
+		if got := examine([]Member{{Status: s, At: now}}).Findings; len(got) != 1 || got[0].Do != want {
+			t.Errorf("%v s left: %+v, want %q", left, got, want)
+		}
+	}
+}

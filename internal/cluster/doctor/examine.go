@@ -3,10 +3,13 @@ package doctor
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/dustin/go-humanize/english"
 
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
@@ -158,11 +161,11 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 		r.Add("error", s.Server, "fix the cause: its Raft log grows until a snapshot succeeds", "its last snapshot failed: %s", s.SnapshotError)
 	}
 	if s.Role == "loading" { // it does not vote meanwhile
-		r.Add("error", s.Server, fmt.Sprintf("wait about %.0f more seconds", s.LeftSeconds), "it is loading its state, %d of %d", s.Done, s.Total)
+		r.Add("error", s.Server, waitRemedy(s), "it is loading its state, %d of %d", s.Done, s.Total)
 	} else if s.Phase == "forming" && s.Forming == "" && !r.loginsFail {
 		r.Add("warning", s.Server, "wait; if that lasts, look at its log and the leader's", "its data directory is new, and it is waiting for the leader's snapshot")
 	} else if s.Phase != "running" && s.Forming == "" && !r.loginsFail {
-		r.Add("warning", s.Server, fmt.Sprintf("wait about %.0f more seconds", s.LeftSeconds), "it is %s, %d of %d", s.Phase, s.Done, s.Total)
+		r.Add("warning", s.Server, waitRemedy(s), "it is %s, %d of %d", s.Phase, s.Done, s.Total)
 	}
 	for _, reason := range s.OtherServices {
 		r.Add("warning", s.Server, "correct the wrong server's ports or its name (ensembleName, --cluster-name or Config.Name); to change a name, start it without one first",
@@ -176,6 +179,15 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	}
 }
 
+// waitRemedy is for a server that is starting. It names no time if the server has no estimate, or is nearly done.
+func waitRemedy(s *admin.Status) string {
+	left := int(math.Round(s.LeftSeconds))
+	if left < 1 {
+		return "wait"
+	}
+	return "wait about " + english.Plural(left, "more second", "")
+}
+
 const linkRemedy = "check its log and its version, and the network, MTU, firewalls and proxies between the two"
 
 // ensemble looks at the members through the eyes of one of them.
@@ -183,7 +195,7 @@ func (r *Report) ensemble(s *admin.Status, all []Member) {
 	voters, there := 0, 0
 	var away, stopped []uint16
 	for _, m := range s.Members {
-		connected := connected(s, m) || isCurrentObserver(s, m)
+		connected := connected(s, m)
 		if m.Kind == "voter" {
 			voters++
 			if connected {

@@ -29,7 +29,7 @@ func (r *Report) unexamined(all []Member, server uint16, reason string) {
 	const do = "check that it is running, and add its admin port to --admin"
 	hears := func(o Member) bool {
 		return o.Status != nil && slices.ContainsFunc(o.Status.Members, func(m admin.Member) bool {
-			return m.Server == server && ((m.Connected && (m.Active || m.Measured)) || isCurrentObserver(o.Status, m))
+			return m.Server == server && m.Connected && (m.Active || m.Measured)
 		})
 	}
 	if reason = strings.Map(Printable, reason); slices.ContainsFunc(all, hears) {
@@ -53,9 +53,11 @@ func checkMissing(e *Exam) {
 	}
 }
 
-// isCurrentObserver reports whether s is the leader's status, and m an observer that keeps up with it.
+// isCurrentObserver reports whether s is the leader's status, and m an observer that keeps up with it. Active alone
+// lasts for an election timeout after the observer has stopped. One behind a firewall is connected, too.
 func isCurrentObserver(s *admin.Status, m admin.Member) bool {
-	return s.Leads && m.Kind == "observer" && m.Active && m.Match != 0 && m.Match+maxHealthyLag >= s.Last
+	return s.Leads && m.Kind == "observer" && m.Connected && m.Active &&
+		m.Match != 0 && m.Match+maxHealthyLag >= s.Last
 }
 
 // onlyObserversAreSilent reports whether working observers account for all addresses that did not answer. An observer
