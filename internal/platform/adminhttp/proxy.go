@@ -1,10 +1,12 @@
-// Package adminhttp has the rules that every client of an admin port follows.
+// Package adminhttp has what the clients and the handlers of admin ports share.
 package adminhttp
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 )
 
 // NoCredentials is the Authorization header of a client that has only its address.
@@ -17,4 +19,19 @@ func Proxy(r *http.Request) (*url.URL, error) {
 		return nil, nil
 	}
 	return http.ProxyFromEnvironment(r)
+}
+
+// BaseURL returns the URL of an admin address, which is host:port or a URL, without a final slash.
+func BaseURL(addr string) string {
+	if !strings.Contains(addr, "://") {
+		addr = "http://" + addr
+	}
+	return strings.TrimSuffix(addr, "/")
+}
+
+// WriteJSON sends a response.
+func WriteJSON(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has gone
 }

@@ -152,13 +152,8 @@ func (s *Source) IsAuthority(key string) bool {
 // VerifyIssued returns why a certificate, which any intermediate CAs follow, is accepted neither now nor later.
 func (s *Source) VerifyIssued(chain []*x509.Certificate) error {
 	o := x509.VerifyOptions{
-		Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
-	}
-	for _, c := range s.material.Load().trusted {
-		o.Roots.AddCert(c)
-	}
-	for _, c := range chain[1:] {
-		o.Intermediates.AddCert(c)
+		Roots: poolOf(s.material.Load().trusted), Intermediates: poolOf(chain[1:]),
+		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	}
 	if time.Now().Before(chain[0].NotBefore) {
 		o.CurrentTime = chain[0].NotBefore

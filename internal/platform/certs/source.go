@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -90,6 +91,7 @@ type material struct {
 	server   *tls.Config // nil for DialOnly
 	client   *tls.Config
 	expiries []Expiry
+	chain    []*x509.Certificate // its own
 	trusted  []*x509.Certificate
 }
 
@@ -98,16 +100,12 @@ func Open(o Options) (*Source, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
+	o.Log = cmp.Or(o.Log, slog.Default())
 	if o.KeyStores == nil {
 		o.KeyStores = onlyPEM{}
 	}
 	s := &Source{opts: o, log: o.Log, quit: make(chan struct{})}
-	s.files = append(o.Key.files(), o.Trust.files()...)
-	slices.Sort(s.files)
-	s.files = slices.Compact(s.files)
+	s.files = slices.Compact(slices.Sorted(slices.Values(append(o.Key.files(), o.Trust.files()...))))
 	s.stamps = s.look()
 	m, err := s.load(nil)
 	if err != nil {
@@ -221,12 +219,13 @@ func (s *Source) load(cas *material) (*material, error) {
 		roots, trusted = cas.client.RootCAs, cas.trusted
 	} else if o.Trust.given() {
 		var err error
-		if roots, trusted, err = o.Trust.authorities(o.KeyStores); err != nil {
+		if trusted, err = o.Trust.authorities(o.KeyStores); err != nil {
 			return nil, err
 		}
+		roots = poolOf(trusted)
 	}
 	m := &material{
-		client: &tls.Config{Certificates: own, RootCAs: roots}, trusted: trusted,
+		client: &tls.Config{Certificates: own, RootCAs: roots}, chain: chain, trusted: trusted,
 		expiries: expiriesOf(o, chain, trusted),
 	}
 	if err := o.Suites.apply(m.client, o.Versions); err != nil {
@@ -266,15 +265,21 @@ func verifyChain(roots *x509.CertPool, usage x509.ExtKeyUsage) func(tls.Connecti
 		if len(state.PeerCertificates) == 0 {
 			return errors.New("the server presented no certificate")
 		}
-		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
-		for _, c := range state.PeerCertificates[1:] {
-			o.Intermediates.AddCert(c)
-		}
+		intermediates := poolOf(state.PeerCertificates[1:])
+		o := x509.VerifyOptions{Roots: roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage}}
 		if _, err := state.PeerCertificates[0].Verify(o); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 		}
 		return nil
 	}
+}
+
+func poolOf(all []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, c := range all {
+		pool.AddCert(c)
+	}
+	return pool
 }
 
 func (s *Source) warnOfExpiries(m *material) {
@@ -294,15 +299,12 @@ func (s *Source) warnOfValidity(c *x509.Certificate) {
 
 // describe is the material in a log line.
 func (m *material) describe() []any {
-	if len(m.client.Certificates) == 0 {
+	leaf := m.leaf()
+	if leaf == nil {
 		return nil
 	}
-	leaf := m.client.Certificates[0].Leaf
 	return []any{"subject", Subject(leaf), "until", leaf.NotAfter.UTC().Format(time.RFC3339), "serial", leaf.SerialNumber.Text(16)}
 }
-
-// Describe is the present material as pairs for a log line.
-func (s *Source) Describe() []any { return s.material.Load().describe() }
 
 // Conn is a TLS connection whose Close closes what is beneath it at once. (tls.Conn's own would first send an alert,
 // and wait for a peer that does not read.) Its handshake is made by the first Read or Write, or by Handshake.

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
@@ -170,10 +171,10 @@ func (s *Store) pair(others KeyStores) (tls.Certificate, error) {
 }
 
 // authorities reads trusted certificates.
-func (s *Store) authorities(others KeyStores) (*x509.CertPool, []*x509.Certificate, error) {
+func (s *Store) authorities(others KeyStores) ([]*x509.Certificate, error) {
 	b, password, err := s.content()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	var all []*x509.Certificate
 	if isKeyStore(b) {
@@ -183,15 +184,11 @@ func (s *Store) authorities(others KeyStores) (*x509.CertPool, []*x509.Certifica
 	}
 	switch {
 	case err != nil:
-		return nil, nil, s.fail(s.File, "%w", err)
+		return nil, s.fail(s.File, "%w", err)
 	case len(all) == 0:
-		return nil, nil, s.fail(s.File, "it holds no trusted certificate; add the CA certificate with keytool -importcert, or provide it as PEM")
+		return nil, s.fail(s.File, "it holds no trusted certificate; add the CA certificate with keytool -importcert, or provide it as PEM")
 	}
-	pool := x509.NewCertPool()
-	for _, c := range all {
-		pool.AddCert(c)
-	}
-	return pool, all, nil
+	return all, nil
 }
 
 // indentation is what PEM that was copied out of YAML has in front of its lines.
@@ -217,10 +214,7 @@ func (s *Store) pemPair(b []byte, password string, others KeyStores) (chain []*x
 			return nil, nil, fmt.Errorf("%s: %w", s.KeyFile, err)
 		}
 	}
-	where := s.File
-	if s.KeyFile != "" {
-		where = s.KeyFile
-	}
+	where := cmp.Or(s.KeyFile, s.File)
 	switch {
 	case len(chain) == 0:
 		return nil, nil, errors.New("it holds no certificate in PEM (-----BEGIN CERTIFICATE-----), and is not a PKCS #12 or JKS key store either")

@@ -82,7 +82,7 @@ func TestStores(t *testing.T) {
 		{File: certtest.Write(t, in("trust.p12"), p12Trust), Password: secret},
 		{File: jks(t, in("trust.jks"), nil, ca), Password: secret},
 	} {
-		if _, n, err := s.authorities(keystore.Reader{}); err != nil || len(n) != 1 {
+		if n, err := s.authorities(keystore.Reader{}); err != nil || len(n) != 1 {
 			t.Errorf("%s: %d authorities, %v", s.File, len(n), err)
 		}
 	}
@@ -96,11 +96,11 @@ func TestMixedStore(t *testing.T) {
 	if err != nil || Subject(pair.Leaf) != "CN=zoo1" || len(pair.Certificate) != 2 {
 		t.Fatalf("%v, %d certificates, %v", pair.Leaf, len(pair.Certificate), err)
 	}
-	pool, n, err := mixed.authorities(keystore.Reader{})
+	n, err := mixed.authorities(keystore.Reader{})
 	if err != nil || len(n) != 1 {
 		t.Fatalf("%d authorities, %v", len(n), err)
 	}
-	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: pool, CurrentTime: pair.Leaf.NotBefore}); err != nil {
+	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: poolOf(n), CurrentTime: pair.Leaf.NotBefore}); err != nil {
 		t.Error(err)
 	}
 	ca := certtest.NewAuthority(t, "CA")
@@ -117,7 +117,7 @@ func TestMixedStore(t *testing.T) {
 		{Store{File: "testdata/mixed-old.p12", Password: "sesame"}, "convert it with keytool -importkeystore"},
 		{Store{File: certtest.Write(t, filepath.Join(t.TempDir(), "chain.p12"), chain), Password: secret}, "it holds no trusted certificate"},
 	} {
-		if _, _, err := tc.s.authorities(keystore.Reader{}); err == nil || !strings.Contains(err.Error(), tc.want) {
+		if _, err := tc.s.authorities(keystore.Reader{}); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: %v, want %s", tc.s.File, err, tc.want)
 		}
 	}
@@ -142,7 +142,7 @@ func TestPEMAsPeopleSaveIt(t *testing.T) {
 		if pair, err := s.pair(keystore.Reader{}); err != nil || !pair.Leaf.Equal(own.Cert) {
 			t.Errorf("%s: the pair: %v", name, err)
 		}
-		if _, n, err := s.authorities(keystore.Reader{}); err != nil || len(n) != 1 {
+		if n, err := s.authorities(keystore.Reader{}); err != nil || len(n) != 1 {
 			t.Errorf("%s: %d authorities, %v", name, len(n), err)
 		}
 	}
@@ -197,11 +197,11 @@ func TestStoresThatCannotBeRead(t *testing.T) {
 			t.Errorf("%s without a KeyStores: %v", s.File, err)
 		}
 	}
-	if _, _, err := (&Store{File: in("trust.jks"), Password: secret}).authorities(onlyPEM{}); !errors.Is(err, errOnlyPEM) {
+	if _, err := (&Store{File: in("trust.jks"), Password: secret}).authorities(onlyPEM{}); !errors.Is(err, errOnlyPEM) {
 		t.Errorf("authorities without a KeyStores: %v", err)
 	}
 	empty := Store{Setting: "ssl.trustStore.location", File: in("garbage")}
-	if _, _, err := empty.authorities(keystore.Reader{}); err == nil || !strings.Contains(err.Error(), "it holds no trusted certificate") {
+	if _, err := empty.authorities(keystore.Reader{}); err == nil || !strings.Contains(err.Error(), "it holds no trusted certificate") {
 		t.Errorf("no authority: %v", err)
 	}
 }
@@ -217,7 +217,7 @@ func FuzzStore(f *testing.F) {
 		if pair, err := s.pair(keystore.Reader{}); err == nil && pair.Leaf == nil {
 			t.Error("a pair without a certificate")
 		}
-		if _, n, err := s.authorities(keystore.Reader{}); err == nil && len(n) == 0 {
+		if n, err := s.authorities(keystore.Reader{}); err == nil && len(n) == 0 {
 			t.Error("no authorities and no error")
 		}
 	})

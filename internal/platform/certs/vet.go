@@ -41,14 +41,7 @@ func (s *Source) approve(m *material) error {
 
 // TrustsItself reports whether the source's own certificate comes from a CA that it trusts, and is not denied.
 func (s *Source) TrustsItself() bool {
-	var chain []*x509.Certificate
-	for _, own := range s.material.Load().client.Certificates {
-		for _, der := range own.Certificate {
-			if c, err := x509.ParseCertificate(der); err == nil {
-				chain = append(chain, c)
-			}
-		}
-	}
+	chain := s.material.Load().chain
 	return len(chain) > 0 && s.Trusts(chain) && !s.Denies(KeyID(chain[0]))
 }
 

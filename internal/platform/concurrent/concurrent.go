@@ -1,8 +1,9 @@
-// Package concurrent has the idioms of channels that goroutines use to pause and to wake each other.
+// Package concurrent has the idioms of channels that goroutines use to pause, to wake each other and to fan out.
 package concurrent
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -32,4 +33,15 @@ func IsClosed(c <-chan struct{}) bool {
 	default:
 		return false
 	}
+}
+
+// Map calls f for all items at the same time, and returns the results in the items' order.
+func Map[T, R any](items []T, f func(T) R) []R {
+	results := make([]R, len(items))
+	var wg sync.WaitGroup
+	for i, item := range items {
+		wg.Go(func() { results[i] = f(item) })
+	}
+	wg.Wait()
+	return results
 }

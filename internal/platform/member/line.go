@@ -165,11 +165,4 @@ func cutHost(s string) (host, rest string, ok bool) {
 	return Host(host), rest, ok && host != "" && rest != "" && !strings.ContainsAny(host, "[]")
 }
 
-func isDigits(s string) bool {
-	for _, r := range s {
-		if r < '0' || r > '9' {
-			return false
-		}
-	}
-	return s != ""
-}
+func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }

@@ -72,17 +72,11 @@ func (ls Lines) Voters() (all []Line) {
 
 // ReplacedBy says whether the voters of now are none of the servers here, as when one ensemble hands over to another.
 func (ls Lines) ReplacedBy(now Lines) bool {
-	voters := 0
-	for id, l := range now { // only counted
-		if l.Observer {
-			continue
-		}
-		if _, old := ls[id]; old {
-			return false
-		}
-		voters++
-	}
-	return voters > 0
+	voters := now.Voters()
+	return len(voters) > 0 && !slices.ContainsFunc(voters, func(l Line) bool {
+		_, old := ls[l.ID]
+		return old
+	})
 }
 
 // Remove takes out the servers of a list like "2,3", as a reconfig request has it. One that is not there is none the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"os/exec"
 	"runtime"
@@ -31,7 +32,7 @@ type Group struct {
 	Dir string // for the servers' data
 
 	ctx       context.Context
-	out       *prefixer
+	out       *log.Logger // keeps the lines of the processes apart
 	binary    string
 	removeDir func()
 	servers   sync.WaitGroup
@@ -49,7 +50,7 @@ func (f *Flags) NewGroup(ctx context.Context, out io.Writer) (*Group, error) {
 		return nil, err
 	}
 	runtime.LockOSThread()
-	return &Group{Dir: dir, ctx: ctx, out: &prefixer{w: logqueue.For(out)}, binary: binary, removeDir: remove}, nil
+	return &Group{Dir: dir, ctx: ctx, out: log.New(logqueue.For(out), "", 0), binary: binary, removeDir: remove}, nil
 }
 
 // Close removes a temporary Dir.
@@ -59,7 +60,7 @@ func (g *Group) Close() {
 }
 
 // Printf writes a message between the lines of the processes.
-func (g *Group) Printf(format string, args ...any) { g.out.printf(format, args...) }
+func (g *Group) Printf(format string, args ...any) { g.out.Printf(format, args...) }
 
 // Start starts a server, restarts it when it dies, and returns its first process ID.
 func (g *Group) Start(id int, args []string) (int, error) {

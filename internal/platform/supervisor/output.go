@@ -2,26 +2,14 @@ package supervisor
 
 import (
 	"bytes"
-	"fmt"
-	"io"
-	"sync"
+	"log"
+
+	"gopherwood/internal/platform/concurrent"
 )
-
-// prefixer writes whole lines of several processes to one place.
-type prefixer struct {
-	mu sync.Mutex
-	w  io.Writer
-}
-
-func (p *prefixer) printf(format string, args ...any) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	fmt.Fprintf(p.w, format, args...)
-}
 
 // lineWriter passes on whole lines of one process, with its name in front. Only one goroutine writes to it.
 type lineWriter struct {
-	out  *prefixer
+	out  *log.Logger
 	name string
 	part []byte // of a line that is not whole yet
 
@@ -32,12 +20,7 @@ type lineWriter struct {
 
 // isNews says whether a line is to be passed on.
 func (l *lineWriter) isNews(line []byte) bool {
-	select {
-	case <-l.stopping:
-		return !bytes.Contains(line, []byte(" level=WARN "))
-	default:
-		return true
-	}
+	return !concurrent.IsClosed(l.stopping) || !bytes.Contains(line, []byte(" level=WARN "))
 }
 
 // maxLine bounds what is kept of a line that does not end.
@@ -56,7 +39,7 @@ func (l *lineWriter) Write(b []byte) (int, error) {
 			end, next = len(l.part), len(l.part)
 		}
 		if l.isNews(l.part[:end]) {
-			l.out.printf("%s | %s\n", l.name, l.part[:end])
+			l.out.Printf("%s | %s\n", l.name, l.part[:end])
 		}
 		l.part = append(l.part[:0], l.part[next:]...)
 	}

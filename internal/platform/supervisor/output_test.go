@@ -3,13 +3,14 @@ package supervisor
 import (
 	"bytes"
 	"fmt"
+	"log"
 	"strings"
 	"testing"
 )
 
 func TestLineWriter(t *testing.T) {
 	var out bytes.Buffer
-	p := &prefixer{w: &out}
+	p := log.New(&out, "", 0)
 	one, two := &lineWriter{out: p, name: "1"}, &lineWriter{out: p, name: "2"}
 	for _, step := range []struct {
 		w    *lineWriter

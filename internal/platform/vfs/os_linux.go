@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -88,7 +87,7 @@ func (f *directFile) WriteAt(b []byte, off int64) (n int, err error) {
 
 // refused says whether an error means that the filesystem has no direct reads or writes, and does without them from now on.
 func (f *directFile) refused(err error, b []byte, off int64) bool {
-	if !isRefusal(err) || !isAligned(b, off) || f.cached.Load() {
+	if !isRefusal(err) || !aligned(b, off) || f.cached.Load() {
 		return false
 	}
 	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
@@ -100,11 +99,6 @@ func (f *directFile) refused(err error, b []byte, off int64) bool {
 	}
 	f.cached.Store(true)
 	return true
-}
-
-// isAligned says whether a read or write is as OpenLog asks for.
-func isAligned(b []byte, off int64) bool {
-	return len(b)%BlockSize == 0 && off%BlockSize == 0 && uintptr(unsafe.Pointer(unsafe.SliceData(b)))%BlockSize == 0
 }
 
 // lockByName locks a file where the filesystem has no locks, by a name that one process of this machine (of its network

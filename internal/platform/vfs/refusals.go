@@ -4,6 +4,7 @@ package vfs
 
 import (
 	"errors"
+	"slices"
 	"syscall"
 )
 
@@ -45,12 +46,6 @@ func (r refusals) ask(call string) error {
 // isRefusal says whether an error means that a call can't be had here, rather than that the disk failed it.
 func isRefusal(err error) bool {
 	var errno syscall.Errno
-	if !errors.As(err, &errno) {
-		return false
-	}
-	switch errno {
-	case syscall.EINVAL, syscall.ENOSYS, syscall.EPERM, syscall.EACCES, syscall.EOPNOTSUPP:
-		return true
-	}
-	return false
+	refused := []syscall.Errno{syscall.EINVAL, syscall.ENOSYS, syscall.EPERM, syscall.EACCES, syscall.EOPNOTSUPP}
+	return errors.As(err, &errno) && slices.Contains(refused, errno)
 }
