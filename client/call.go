@@ -78,14 +78,6 @@ func (k *call) setXid(xid int32) {
 	binary.BigEndian.PutUint32(k.frame[xidOffset:], uint32(xid))
 }
 
-// weight is what the call takes of the gate.
-func (k *call) weight() int {
-	if k.internal {
-		return 0
-	}
-	return len(k.frame) + callOverheadBytes
-}
-
 // submit puts the call into the queue. It waits at the bound of pending bytes. The error is complete (an *Error).
 func (c *Client) submit(ctx context.Context, k *call) error {
 	if err := ctx.Err(); err != nil {
@@ -94,10 +86,7 @@ func (c *Client) submit(ctx context.Context, k *call) error {
 	if len(k.frame)-wire.FrameHeaderSize > wire.MaxFrame {
 		return k.fail(wire.ErrFrameTooLong, false)
 	}
-	if err := c.gate.enter(ctx, c.ended, k.weight()); err != nil {
-		if err == ErrClosed {
-			err = c.Err()
-		}
+	if err := c.admit(ctx, k); err != nil {
 		return k.fail(err, false)
 	}
 	c.mu.Lock()
@@ -114,7 +103,7 @@ func (c *Client) submit(ctx context.Context, k *call) error {
 	}
 	c.mu.Unlock()
 	if err != nil {
-		c.gate.leave(k.weight())
+		c.pending.Release(c.weight(k))
 		return k.fail(err, false)
 	}
 	c.kick()
@@ -151,7 +140,7 @@ func (c *Client) await(ctx context.Context, k *call) ([]byte, error) {
 	}
 	c.mu.Unlock()
 	if queued {
-		c.gate.leave(k.weight())
+		c.pending.Release(c.weight(k))
 	}
 	return nil, k.fail(ctx.Err(), sent && !k.again)
 }
@@ -171,7 +160,7 @@ func (k *call) fail(cause error, unknown bool) error {
 
 // finish ends the call. The caller holds no lock; the call is in no queue any more.
 func (c *Client) finish(k *call, body []byte, err error, unknown bool) {
-	c.gate.leave(k.weight())
+	c.pending.Release(c.weight(k))
 	k.body, k.err, k.unknown = body, err, unknown
 	close(k.done)
 }

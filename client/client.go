@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"gopherwood/zk"
 )
 
@@ -25,10 +27,10 @@ type Client struct {
 	patient bool            // Options.ConnectTimeout was not set
 	life    context.Context // ends when nothing is to be sent any more
 	endLife context.CancelFunc
-	ended   chan struct{} // closed with the final state; endErr is set before
-	ready   chan struct{} // closed when the first session was granted and Options.Auth proved
-	wake    chan struct{} // the writer's bell, one slot
-	gate    gate
+	ended   chan struct{}       // closed with the final state; endErr is set before
+	ready   chan struct{}       // closed when the first session was granted and Options.Auth proved
+	wake    chan struct{}       // the writer's bell, one slot
+	pending *semaphore.Weighted // bytes of requests
 	states  stateHub
 	alive   alive
 	wg      sync.WaitGroup
@@ -75,7 +77,7 @@ func Connect(ctx context.Context, servers string, o Options) (*Client, error) {
 		ended:    make(chan struct{}),
 		ready:    make(chan struct{}),
 		wake:     make(chan struct{}, 1),
-		gate:     gate{max: o.MaxPendingBytes},
+		pending:  semaphore.NewWeighted(int64(o.MaxPendingBytes)),
 		rand:     rand.New(o.Rand),
 		failures: make([]error, len(list)),
 		auth:     append([]Auth(nil), o.Auth...),

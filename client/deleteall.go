@@ -156,9 +156,7 @@ func (d *deleter) settle(ctx context.Context, t deletion) error {
 		case err == nil:
 			d.deleted++
 		case isCode(err, zk.ErrNotEmpty):
-			if d.notEmpty == nil {
-				d.notEmpty = err
-			}
+			d.notEmpty = cmp.Or(d.notEmpty, err)
 		case !isCode(err, zk.ErrNoNode):
 			return err
 		}

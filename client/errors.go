@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"gopherwood/internal/platform/errclass"
 	"gopherwood/zk"
@@ -112,13 +113,7 @@ func (*ConnectError) Is(target error) bool { return target == errclass.Unavailab
 
 // Unwrap is every server's failure and the context's error.
 func (e *ConnectError) Unwrap() []error {
-	var errs []error
-	for _, err := range append(e.Errs[:len(e.Errs):len(e.Errs)], e.Cause) {
-		if err != nil {
-			errs = append(errs, err)
-		}
-	}
-	return errs
+	return slices.DeleteFunc(append(slices.Clone(e.Errs), e.Cause), func(err error) bool { return err == nil })
 }
 
 // reason shortens an error of the net package to what is not known already: the address was printed before it.

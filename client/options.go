@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -95,24 +96,14 @@ type Options struct {
 
 // validate puts defaults in place of zeros and says what cannot be.
 func (o *Options) validate(servers int) error {
-	if o.SessionTimeout == 0 {
-		o.SessionTimeout = defaultSessionTimeout
-	}
+	o.SessionTimeout = cmp.Or(o.SessionTimeout, defaultSessionTimeout)
 	if o.SessionTimeout < minSessionTimeout || o.SessionTimeout > maxSessionTimeout {
 		return fmt.Errorf("client: Options.SessionTimeout is %v, must be between %v and %v", o.SessionTimeout, minSessionTimeout, maxSessionTimeout)
 	}
-	if o.ConnectTimeout == 0 {
-		o.ConnectTimeout = max(o.SessionTimeout/time.Duration(servers), minConnectTimeout)
-	}
-	if o.MaxPendingBytes == 0 {
-		o.MaxPendingBytes = defaultMaxPendingBytes
-	}
-	if o.MaxReplyBytes == 0 {
-		o.MaxReplyBytes = defaultMaxReplyBytes
-	}
-	if o.WatchBuffer == 0 {
-		o.WatchBuffer = defaultWatchBuffer
-	}
+	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, max(o.SessionTimeout/time.Duration(servers), minConnectTimeout))
+	o.MaxPendingBytes = cmp.Or(o.MaxPendingBytes, defaultMaxPendingBytes)
+	o.MaxReplyBytes = cmp.Or(o.MaxReplyBytes, defaultMaxReplyBytes)
+	o.WatchBuffer = cmp.Or(o.WatchBuffer, defaultWatchBuffer)
 	if o.ConnectTimeout < 0 || o.RequestTimeout < 0 || o.ConnectRounds < 0 || o.MaxPendingBytes < 0 || o.MaxReplyBytes < 0 || o.WatchBuffer < 0 {
 		return errors.New("client: ConnectTimeout, RequestTimeout, ConnectRounds, MaxPendingBytes, MaxReplyBytes and WatchBuffer of Options must not be negative")
 	}
@@ -132,9 +123,7 @@ func (o *Options) validate(servers int) error {
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return nil
 }
 

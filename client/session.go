@@ -46,10 +46,7 @@ func (c *Client) run() {
 
 // backoff draws the pause before attempt n, counted from 0.
 func (c *Client) backoff(n int) time.Duration {
-	bound := retryMax
-	if n < 10 {
-		bound = min(retryBase<<n, retryMax)
-	}
+	bound := min(retryBase<<min(n, 10), retryMax)
 	return time.Duration(c.rand.Int64N(int64(bound)))
 }
 

@@ -22,17 +22,16 @@ func isFinal(s zk.KeeperState) bool {
 // stateHub hands state changes to subscribers. A subscriber that does not receive loses its oldest changes, never the
 // newest.
 type stateHub struct {
-	mu     sync.Mutex
-	last   StateChange
-	subs   map[chan StateChange]struct{}
-	closed bool
+	mu   sync.Mutex
+	last StateChange
+	subs map[chan StateChange]struct{}
 }
 
 // publish sends the change to all. After a final state every subscriber's channel is closed.
 func (h *stateHub) publish(s StateChange) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.closed {
+	if isFinal(h.last.State) {
 		return
 	}
 	h.last = s
@@ -40,7 +39,6 @@ func (h *stateHub) publish(s StateChange) {
 		offer(ch, s)
 	}
 	if isFinal(s.State) {
-		h.closed = true
 		for ch := range h.subs {
 			close(ch)
 		}
@@ -74,7 +72,7 @@ func (h *stateHub) subscribe() (<-chan StateChange, func()) {
 	defer h.mu.Unlock()
 	ch := make(chan StateChange, stateBuffer)
 	ch <- h.last
-	if h.closed {
+	if isFinal(h.last.State) {
 		close(ch)
 		return ch, func() {}
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 
 	"gopherwood/internal/coord/wire"
@@ -21,9 +22,7 @@ type TxnResult struct {
 }
 
 func (t *Txn) add(o wire.Op, err error) *Txn {
-	if err != nil && t.err == nil {
-		t.err = err
-	}
+	t.err = cmp.Or(t.err, err)
 	t.ops = append(t.ops, o)
 	return t
 }
@@ -148,9 +147,7 @@ func (r *Reads) Get(path string) *Reads { return r.add(zk.OpGetData, path) }
 func (r *Reads) Children(path string) *Reads { return r.add(zk.OpGetChildren, path) }
 
 func (r *Reads) add(code zk.OpCode, path string) *Reads {
-	if err := badPath(code, path); err != nil && r.err == nil {
-		r.err = err
-	}
+	r.err = cmp.Or(r.err, badPath(code, path))
 	r.ops = append(r.ops, wire.Op{Type: code, Path: path})
 	return r
 }
