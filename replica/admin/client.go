@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/errclass"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
@@ -49,11 +51,7 @@ type Client struct {
 }
 
 func (c *Client) do(ctx context.Context, method, path string, query url.Values, body io.Reader) (*http.Response, error) {
-	base := c.Addr
-	if !strings.Contains(base, "://") {
-		base = "http://" + base
-	}
-	u := strings.TrimSuffix(base, "/") + path
+	u := adminhttp.BaseURL(c.Addr) + path
 	if len(query) > 0 {
 		u += "?" + query.Encode()
 	}
@@ -65,11 +63,7 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	if c.Authorization != "" {
 		req.Header.Set("Authorization", c.Authorization)
 	}
-	h := c.HTTP
-	if h == nil {
-		h = http.DefaultClient
-	}
-	resp, err := h.Do(req)
+	resp, err := cmp.Or(c.HTTP, http.DefaultClient).Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("admin: %w", err)
 	}

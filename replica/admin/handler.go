@@ -1,8 +1,8 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
@@ -40,12 +41,8 @@ func Handler(r *replica.Replica, o Options) http.Handler {
 	if o.Authorize == nil {
 		o.Authorize = authorizeLocal
 	}
-	if o.Timeout == 0 {
-		o.Timeout = time.Minute
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Timeout = cmp.Or(o.Timeout, time.Minute)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	h := &handler{r, o}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+Prefix+"status", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, StatusOf(h.r)) })
@@ -82,10 +79,7 @@ func FromHere(req *http.Request) bool {
 	return err == nil && isLoopback(from) && (name == "localhost" || isLoopback(strings.Trim(name, "[]")))
 }
 
-func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback()
-}
+func isLoopback(host string) bool { return net.ParseIP(host).IsLoopback() }
 
 // authorizeLocal allows local requests from root and from this process's user.
 func authorizeLocal(req *http.Request) error {
@@ -145,7 +139,7 @@ func (h *handler) add(ctx context.Context, req *http.Request) error {
 	if err != nil {
 		return err
 	}
-	observer, err := strconv.ParseBool(orFalse(req.URL.Query().Get("observer")))
+	observer, err := strconv.ParseBool(cmp.Or(req.URL.Query().Get("observer"), "false"))
 	if err != nil {
 		return badf("observer must be true or false")
 	}
@@ -167,13 +161,6 @@ func (h *handler) changeMembers(ctx context.Context, change func([]replica.Membe
 // without removes the member with the given ID.
 func without(members []replica.Member, id uint16) []replica.Member {
 	return slices.DeleteFunc(members, func(m replica.Member) bool { return m.ServerID == id })
-}
-
-func orFalse(s string) string {
-	if s == "" {
-		return "false"
-	}
-	return s
 }
 
 func (h *handler) remove(ctx context.Context, req *http.Request) error {
@@ -214,7 +201,7 @@ func (h *handler) backup(w http.ResponseWriter, req *http.Request) {
 		h.o.Logger.Debug("failed to set the backup deadline", "error", err)
 	}
 	backup := h.r.Backup
-	if stale, err := strconv.ParseBool(orFalse(req.URL.Query().Get("stale"))); err != nil {
+	if stale, err := strconv.ParseBool(cmp.Or(req.URL.Query().Get("stale"), "false")); err != nil {
 		fail(w, badf("stale must be true or false"))
 		return
 	} else if stale {
@@ -226,7 +213,6 @@ func (h *handler) backup(w http.ResponseWriter, req *http.Request) {
 	h.o.Logger.Info("backup taken through the admin API", "client", req.RemoteAddr, "index", info.Index, "error", err)
 	switch {
 	case err != nil && !body.began:
-		w.Header().Set("Content-Type", "application/json")
 		fail(w, toHTTPError(err))
 	case err != nil:
 		panic(http.ErrAbortHandler) // so that the client cannot mistake a partial backup for a complete one
@@ -279,15 +265,8 @@ func toHTTPError(err error) *Error {
 	return e
 }
 
-func fail(w http.ResponseWriter, e *Error) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(e.Status)
-	_ = json.NewEncoder(w).Encode(e) // the client may have gone
-}
+func fail(w http.ResponseWriter, e *Error) { adminhttp.WriteJSON(w, e.Status, e) }
 
-func writeJSON(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // the client may have gone
-}
+func writeJSON(w http.ResponseWriter, v any) { adminhttp.WriteJSON(w, http.StatusOK, v) }
 
 func hex(v uint64) string { return strconv.FormatUint(v, 16) }

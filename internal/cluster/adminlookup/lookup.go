@@ -164,7 +164,7 @@ func (l *lookup) start(ctx context.Context, t target) {
 
 // follow tries the members that a server names.
 func (l *lookup) follow(ctx context.Context, r *result) {
-	if len(l.Only) > 0 || r.server != 0 || !r.confirmed {
+	if len(l.Only) > 0 || r.seed == 0 || !r.confirmed {
 		return
 	}
 	// Members advertise their plaintext ports. Those take TLS too only if the caller has reached this member on its own.
@@ -175,7 +175,7 @@ func (l *lookup) follow(ctx context.Context, r *result) {
 		if m.Server != r.status.Server {
 			addr := l.clientAddr(m, r)
 			plain := !listsAdvertised && !l.listsPort(addr)
-			l.start(ctx, target{client: addr, server: member.Number(m.Server), likelyPort: r.port, plain: plain})
+			l.start(ctx, target{client: addr, likelyPort: r.port, plain: plain})
 		}
 	}
 }

@@ -19,10 +19,9 @@ import (
 // target is an address to try: a client port or an admin port.
 type target struct {
 	client, url string
-	seed        int    // its place among the addresses that the caller gave, from 1; 0: a server has named it
-	server      uint64 // the member that it should be, if a server has named it
-	likelyPort  int    // the admin port of that server
-	plain       bool   // the client port takes no TLS, whatever the caller's do
+	seed        int  // its place among the addresses that the caller gave, from 1; 0: a server has named it
+	likelyPort  int  // the admin port of the server that has named it
+	plain       bool // the client port takes no TLS, whatever the caller's do
 }
 
 // result is what a target has turned out to be.

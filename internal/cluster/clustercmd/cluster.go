@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"text/tabwriter"
 	"time"
 
@@ -19,6 +19,7 @@ import (
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
 	numbers "gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
@@ -90,10 +91,7 @@ func (c *Client) Command(use, short, long string, args cobra.PositionalArgs, run
 			return run(ctx, cmd, args)
 		},
 	}
-	addr := os.Getenv(cliutil.AdminVariable)
-	if addr == "" {
-		addr = cliutil.DefaultAdmin
-	}
+	addr := cmp.Or(os.Getenv(cliutil.AdminVariable), cliutil.DefaultAdmin)
 	f := cmd.Flags()
 	f.StringVar(&c.addrs, "admin", addr, "admin addresses, as host:port,host:port or https://host:port; overrides "+cliutil.AdminVariable)
 	f.StringVar(&c.auth, "auth", "", "credentials, as scheme:credentials (digest:user:password); overrides "+cliutil.AuthVariable+"; not needed by root or the server's user on the server's host")
@@ -148,17 +146,13 @@ func (c *Client) askEach(ctx context.Context) ([]*Answer, error) {
 	defer cancel()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	all := make([]*Answer, len(clients))
-	var wg sync.WaitGroup
-	for i, cl := range clients {
-		wg.Go(func() {
-			if all[i] = askStatus(ctx, cl); all[i].err == nil {
-				time.AfterFunc(cliutil.WordTimeout, func() { giveUp(context.DeadlineExceeded) })
-			}
-		})
-	}
-	wg.Wait()
-	return all, nil
+	return concurrent.Map(clients, func(cl *admin.Client) *Answer {
+		a := askStatus(ctx, cl)
+		if a.err == nil {
+			time.AfterFunc(cliutil.WordTimeout, func() { giveUp(context.DeadlineExceeded) })
+		}
+		return a
+	}), nil
 }
 
 func askStatus(ctx context.Context, cl *admin.Client) *Answer {
@@ -224,9 +218,7 @@ func OnLeader[T any](ctx context.Context, c *Client, do func(ctx context.Context
 		case refusal.Leader != 0 && round > 0: // it may have begun to lead after it was asked
 			return nil, &admin.Error{Status: refusal.Status, Text: fmt.Sprintf("the leader, server %d, is not in --admin (%s); add its admin port", numbers.Number(refusal.Leader), c.addrs)}
 		}
-		select { // there is no leader at the moment
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, 100*time.Millisecond) { // there is no leader at the moment
 			return nil, refusal
 		}
 	}
@@ -369,9 +361,8 @@ func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, 
 		if time.Now().After(late) {
 			return fmt.Errorf("%w; on slow disks or links, raise --wait and --timeout", err)
 		}
-		select { // it may be about to catch up, or another change about to be over
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		// It may be about to catch up, or another change about to be over.
+		if !concurrent.Sleep(ctx, 100*time.Millisecond) {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/cluster/adminlookup"
 	"gopherwood/internal/cluster/doctor"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/cliutil"
 	numbers "gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
@@ -28,10 +29,7 @@ func (c *Client) askMembers(ctx context.Context) (all []*Answer, missing []admin
 		return all, nil, nil
 	}
 	from, _ := best(all)
-	url := from.Addr
-	if !strings.Contains(url, "://") {
-		url = "http://" + url
-	}
+	url := adminhttp.BaseURL(from.Addr)
 	lookup := adminlookup.Options{Hints: []string{url}, HTTP: from.Client.HTTP, Timeout: cliutil.WordTimeout}
 	for _, s := range c.services {
 		if s.PrepareLookup != nil {

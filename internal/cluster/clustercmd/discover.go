@@ -7,9 +7,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"sync"
+	"strings"
 	"time"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
@@ -30,25 +31,19 @@ func (c *Client) Discover(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, discoverTimeout)
 	defer cancel()
-	found := make([]string, len(known.Status.Members))
-	var wg sync.WaitGroup
-	for i, o := range known.Status.Members {
+	found := concurrent.Map(known.Status.Members, func(o admin.Member) string {
 		addr := adminAddrOf(o, known.Addr)
 		named := func(a *Answer) bool { return a.Addr == addr || a.Status != nil && a.Status.Server == o.Server }
 		if addr == "" || known.Status.Ensemble == "" || slices.ContainsFunc(all, named) {
-			continue
+			return ""
 		}
-		wg.Go(func() {
-			s, err := (&admin.Client{Addr: addr, HTTP: known.Client.HTTP}).Status(ctx)
-			if err == nil && s.Ensemble == known.Status.Ensemble && s.Server == o.Server {
-				found[i] = "," + addr
-			}
-		})
-	}
-	wg.Wait()
-	for _, addr := range found {
-		c.addrs += addr
-	}
+		s, err := (&admin.Client{Addr: addr, HTTP: known.Client.HTTP}).Status(ctx)
+		if err != nil || s.Ensemble != known.Status.Ensemble || s.Server != o.Server {
+			return ""
+		}
+		return "," + addr
+	})
+	c.addrs += strings.Join(found, "")
 	return nil
 }
 

@@ -30,13 +30,22 @@ type Member struct {
 func Best(all []Member) *Member {
 	var one *Member
 	for i := range all {
-		switch m := &all[i]; {
-		case m.Status == nil:
-		case one == nil || knowsMore(m.Status, one.Status):
+		m := &all[i]
+		if m.Status != nil && (one == nil || knowsMore(m.Status, one.Status)) {
 			one = m
 		}
 	}
 	return one
+}
+
+// statuses are those of the members that have answered.
+func statuses(all []Member) (answers []*admin.Status) {
+	for _, m := range all {
+		if m.Status != nil {
+			answers = append(answers, m.Status)
+		}
+	}
+	return answers
 }
 
 func knowsMore(a, b *admin.Status) bool {
@@ -73,11 +82,7 @@ func checkLineage(e *Exam) {
 	r, all := e.Report, e.Members
 	leaders := map[uint64][]uint16{} // by term
 	ensembles := map[string][]*admin.Status{}
-	for _, m := range all {
-		s := m.Status
-		if s == nil {
-			continue
-		}
+	for _, s := range statuses(all) {
 		if s.Leads {
 			leaders[s.Term] = append(leaders[s.Term], s.Server)
 		}
@@ -254,17 +259,11 @@ func rejoining(s *admin.Status, m admin.Member) bool {
 
 // ServerList names servers.
 func ServerList(servers []uint16) string {
-	var b strings.Builder
+	names := make([]string, len(servers))
 	for i, s := range servers {
-		switch {
-		case i > 0 && i == len(servers)-1:
-			b.WriteString(" and ")
-		case i > 0:
-			b.WriteString(", ")
-		}
-		fmt.Fprintf(&b, "server %d", member.Number(s))
+		names[i] = fmt.Sprintf("server %d", member.Number(s))
 	}
-	return b.String()
+	return english.WordSeries(names, "and")
 }
 
 // Printable keeps another server's text from controlling the terminal.

@@ -11,11 +11,8 @@ import (
 // leftBehind reports data that the ensemble lacks. It is an error if nobody has accepted its loss.
 func (r *Report) leftBehind(all []Member) (servers []uint64) {
 	var seen []admin.LeftBehind
-	for _, m := range all {
-		if m.Status == nil {
-			continue
-		}
-		for _, l := range m.Status.LeftBehind {
+	for _, s := range statuses(all) {
+		for _, l := range s.LeftBehind {
 			if slices.ContainsFunc(seen, func(o admin.LeftBehind) bool { return o.Server == l.Server && o.Dir == l.Dir }) {
 				continue
 			}

@@ -90,10 +90,8 @@ func groupDifferences(all []admin.Difference) (groups []listFinding) {
 // are reported already.
 func (r *Report) foreign(all []Member, reported []uint64) {
 	var servers []uint64
-	for _, m := range all {
-		if m.Status != nil {
-			servers = append(servers, m.Status.Foreign...)
-		}
+	for _, s := range statuses(all) {
+		servers = append(servers, s.Foreign...)
 	}
 	servers = slices.DeleteFunc(servers, func(server uint64) bool { return slices.Contains(reported, server) })
 	slices.Sort(servers)

@@ -16,11 +16,7 @@ func (r *Report) orRecover(do string) string {
 
 // hasQuorum reports whether a majority of the voters serves, or at least runs with its data.
 func hasQuorum(all []Member) bool {
-	return slices.ContainsFunc(all, func(m Member) bool {
-		s := m.Status
-		if s == nil {
-			return false
-		}
+	return slices.ContainsFunc(statuses(all), func(s *admin.Status) bool {
 		voters, running := 0, 0
 		for _, v := range s.Members {
 			if v.Kind != "voter" {
@@ -37,8 +33,7 @@ func hasQuorum(all []Member) bool {
 
 // hasAnswered reports whether a member runs with its data.
 func hasAnswered(all []Member, ensemble string, who admin.Member) bool {
-	return slices.ContainsFunc(all, func(m Member) bool {
-		s := m.Status
-		return s != nil && s.Ensemble == ensemble && s.Server == who.Server && s.RaftID == who.RaftID && s.Stopped == ""
+	return slices.ContainsFunc(statuses(all), func(s *admin.Status) bool {
+		return s.Ensemble == ensemble && s.Server == who.Server && s.RaftID == who.RaftID && s.Stopped == ""
 	})
 }

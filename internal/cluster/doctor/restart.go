@@ -48,10 +48,7 @@ func (p Restart) Await(
 		if service.CheckRestart != nil {
 			service.CheckRestart(ctx, p, all, last.Report)
 		}
-		if isConclusive(last.Report, all) {
-			return last, nil
-		}
-		if !concurrent.Sleep(ctx, restartPoll) {
+		if isConclusive(last.Report, all) || !concurrent.Sleep(ctx, restartPoll) {
 			return last, nil
 		}
 	}

@@ -17,12 +17,7 @@ const slowRemedy = "start any server that is down; check the disks and links of 
 // slowness names slow disks, slow links and wrong clocks. Every member knows them of all that it hears from, so one
 // answer is enough; a server's own is preferred.
 func (r *Report) slowness(all []Member) {
-	var views []*admin.Status
-	for _, m := range all {
-		if m.Status != nil {
-			views = append(views, m.Status)
-		}
-	}
+	views := statuses(all)
 	examined, pairs := map[uint16]bool{}, map[[2]uint16]bool{}
 	for _, own := range []bool{true, false} {
 		for _, s := range views {

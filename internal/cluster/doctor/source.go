@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
-	"sync"
 
+	"gopherwood/internal/platform/adminhttp"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/replica/admin"
 )
 
@@ -34,11 +36,7 @@ func (r Remote) Fetch(ctx context.Context, path string, answer any) error {
 	if !ok {
 		return r.Client.Ask(ctx, http.MethodGet, path, nil, answer)
 	}
-	base := strings.TrimSuffix(r.Client.Addr, "/")
-	if !strings.Contains(base, "://") {
-		base = "http://" + base
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+path, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, adminhttp.BaseURL(r.Client.Addr)+path, nil)
 	if err != nil {
 		return err
 	}
@@ -61,23 +59,13 @@ type Recording map[string]response
 
 // Record fetches the routes that the checks need from every server. It leaves out those that need credentials.
 func Record(ctx context.Context, from Source, service Service) Recording {
-	var mu sync.Mutex
-	var wg sync.WaitGroup
+	routes := slices.DeleteFunc(routesOf(checks([]Service{service})), func(r *Route) bool { return r.Shared })
 	all := Recording{}
-	for _, r := range routesOf(checks([]Service{service})) {
-		if r.Shared {
-			continue
+	for i, got := range concurrent.Map(routes, func(r *Route) response { return r.fetch(ctx, from) }) {
+		if CauseOf(got.err) != Denied {
+			all[routes[i].Path] = got
 		}
-		wg.Go(func() {
-			got := r.fetch(ctx, from)
-			mu.Lock()
-			defer mu.Unlock()
-			if CauseOf(got.err) != Denied {
-				all[r.Path] = got
-			}
-		})
 	}
-	wg.Wait()
 	return all
 }
 

@@ -63,12 +63,7 @@ func isCurrentObserver(s *admin.Status, m admin.Member) bool {
 // onlyObserversAreSilent reports whether working observers account for all addresses that did not answer. An observer
 // may be behind a firewall that lets it connect only outwards.
 func onlyObserversAreSilent(all []Member) bool {
-	unasked, silent := Unasked(all), 0
-	for _, m := range all {
-		if m.Status == nil {
-			silent++
-		}
-	}
+	unasked, silent := Unasked(all), len(all)-len(statuses(all))
 	best := Best(all)
 	return best != nil && silent <= len(unasked) && !slices.ContainsFunc(best.Status.Members, func(m admin.Member) bool {
 		return slices.Contains(unasked, m.Server) && !isCurrentObserver(best.Status, m)

@@ -3,6 +3,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -36,12 +37,7 @@ type Options struct {
 const myIDFile = "myid"
 
 // Disk is FS, or its default.
-func (o *Options) Disk() vfs.FS {
-	if o.FS == nil {
-		return vfs.OS()
-	}
-	return o.FS
-}
+func (o *Options) Disk() vfs.FS { return cmp.Or(o.FS, vfs.OS()) }
 
 // Config is what package replica needs. It lets the sources lie inside the target, which may be the mount point of the only volume.
 func (o *Options) Config(sources ...string) offline.RestoreConfig {
