@@ -6,6 +6,7 @@ import (
 	"os/user"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -155,10 +156,6 @@ func withoutSecrets(text string) string {
 }
 
 func isSecret(key string) bool {
-	for _, w := range []string{"password", "passwd", "secret", "superdigest", "superuser", "jaas"} {
-		if strings.Contains(key, w) {
-			return true
-		}
-	}
-	return false
+	words := []string{"password", "passwd", "secret", "superdigest", "superuser", "jaas"}
+	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(key, w) })
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -23,7 +24,6 @@ type call struct {
 
 	// stream, if not nil, sends the answer in place of the JSON; the headers are set.
 	stream func(w io.Writer) error
-	header http.Header
 }
 
 // fail gives the answer a status and an error. Status 0 is ZooKeeper's way: 200.
@@ -31,9 +31,6 @@ func (c *call) fail(status int, text string) { c.status, c.err = status, text }
 
 // answer sends what a command has to say.
 func (c *call) answer(o *Operator, w http.ResponseWriter, name string) {
-	for k, v := range c.header {
-		w.Header()[k] = v
-	}
 	if c.stream != nil {
 		w.Header().Set("Content-Type", "application/octet-stream")
 		// A snapshot takes as long as its reader takes.
@@ -63,35 +60,24 @@ func (c *call) answer(o *Operator, w http.ResponseWriter, name string) {
 }
 
 // object is a JSON object whose members keep their order.
-type object struct {
-	keys   []string
-	values []any
+type object []objectMember
+
+type objectMember struct {
+	key   string
+	value any
 }
 
-func (o *object) put(key string, value any) {
-	o.keys, o.values = append(o.keys, key), append(o.values, value)
-}
+func (o *object) put(key string, value any) { *o = append(*o, objectMember{key, value}) }
 
 // MarshalJSON implements json.Marshaler.
 func (o *object) MarshalJSON() ([]byte, error) {
-	var b bytes.Buffer
-	b.WriteByte('{')
-	for i, k := range o.keys {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		key, err := json.Marshal(k)
+	members := make([][]byte, len(*o))
+	for i, m := range *o {
+		one, err := json.Marshal(map[string]any{m.key: m.value})
 		if err != nil {
 			return nil, err
 		}
-		value, err := json.Marshal(o.values[i])
-		if err != nil {
-			return nil, err
-		}
-		b.Write(key)
-		b.WriteByte(':')
-		b.Write(value)
+		members[i] = one[1 : len(one)-1] // without the braces
 	}
-	b.WriteByte('}')
-	return b.Bytes(), nil
+	return fmt.Appendf(nil, "{%s}", bytes.Join(members, []byte(","))), nil
 }

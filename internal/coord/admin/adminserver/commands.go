@@ -46,7 +46,7 @@ var commands = []command{
 	{names: []string{"voting_view"}, serving: true, run: (*Operator).putVoters},
 	{names: []string{"watch_summary", "wchs"}, serving: true, run: (*Operator).putWatches},
 	{names: []string{"watches", "wchc"}, serving: true, run: func(o *Operator, c *call) {
-		c.put("session_id_to_watched_paths", byText(o.watched(o.Gate.Paths(c.request), &c.listed)))
+		c.put("session_id_to_watched_paths", o.watched(o.Gate.Paths(c.request), &c.listed))
 	}},
 	{names: []string{"watches_by_path", "wchp"}, serving: true, run: func(o *Operator, c *call) {
 		c.put("path_to_session_ids", byPath(o.watched(o.Gate.Paths(c.request), &c.listed)))

@@ -1,6 +1,7 @@
 package adminserver
 
 import (
+	"cmp"
 	"log/slog"
 	"net/netip"
 	"time"
@@ -67,18 +68,11 @@ func (c Config) withDefaults() Config {
 	if c.FourLetterWords == nil {
 		c.FourLetterWords = DefaultFourLetterWords
 	}
-	if c.CommandURL == "" {
-		c.CommandURL = "/commands"
-	}
-	if c.Interval == 0 {
-		c.Interval = DefaultInterval
-	}
-	if c.ListenBacklog == 0 {
-		c.ListenBacklog = -1
-	}
-	if c.Version == "" {
-		c.Version = "dev"
-	}
+	c.CommandURL = cmp.Or(c.CommandURL, "/commands")
+	c.Interval = cmp.Or(c.Interval, DefaultInterval)
+	c.ListenBacklog = cmp.Or(c.ListenBacklog, -1)
+	c.Version = cmp.Or(c.Version, "dev")
+	c.Log = cmp.Or(c.Log, slog.Default())
 	if c.DirBytes == nil {
 		c.DirBytes = func(string) int64 { return 0 }
 	}
@@ -87,9 +81,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.HistoryWaiting == nil {
 		c.HistoryWaiting = func() int { return 0 }
-	}
-	if c.Log == nil {
-		c.Log = slog.Default()
 	}
 	return c
 }

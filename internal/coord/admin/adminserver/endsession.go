@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/replica/admin"
 )
 
@@ -39,42 +40,40 @@ func ParseSessionID(text string) (int64, error) {
 	return 0, fmt.Errorf("%q is not a session ID; write it as stat prints an ephemeralOwner, such as 0x1000a2b3c4d0001", short(text))
 }
 
-type sessionEnder struct{ o *Operator }
-
-// ServeHTTP implements http.Handler.
-func (e sessionEnder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get(admin.Header) == "" { // a web page can't add it
-		answerJSON(w, http.StatusForbidden, admin.Error{Text: "the header " + admin.Header + " is missing"})
+func (o *Operator) serveEndSession(w http.ResponseWriter, r *http.Request) {
+	if !hasAdminHeader(w, r) {
 		return
 	}
 	id, err := ParseSessionID(r.URL.Query().Get("id"))
 	if err != nil {
-		answerJSON(w, http.StatusBadRequest, admin.Error{Text: err.Error()})
+		adminhttp.WriteJSON(w, http.StatusBadRequest, admin.Error{Text: err.Error()})
 		return
 	}
 	dryRun := r.URL.Path == EndSessionDryRunPath
 	if dryRun {
-		err = server.CanEndSession(e.o.srv, id)
+		err = server.CanEndSession(o.srv, id)
 	} else {
-		err = e.end(id, r.RemoteAddr)
+		err = o.endSession(id, r.RemoteAddr)
 	}
 	switch {
 	case err == nil:
-		answerJSON(w, http.StatusOK, EndedSession{hex(id), dryRun})
+		adminhttp.WriteJSON(w, http.StatusOK, EndedSession{hex(id), dryRun})
 	case errors.Is(err, server.ErrNoSession):
-		answerJSON(w, http.StatusGone, admin.Error{Text: "there is no session " + hex(id) + "; it may have ended already"})
+		text := "there is no session " + hex(id) + "; it may have ended already"
+		adminhttp.WriteJSON(w, http.StatusGone, admin.Error{Text: text})
 	case errors.Is(err, server.ErrNotOurState):
-		answerJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
+		adminhttp.WriteJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
 	case dryRun:
-		answerJSON(w, http.StatusServiceUnavailable, admin.Error{Text: err.Error()})
+		adminhttp.WriteJSON(w, http.StatusServiceUnavailable, admin.Error{Text: err.Error()})
 	default:
-		answerJSON(w, http.StatusServiceUnavailable, admin.Error{Text: err.Error() + "; the session may still end"})
+		text := err.Error() + "; the session may still end"
+		adminhttp.WriteJSON(w, http.StatusServiceUnavailable, admin.Error{Text: text})
 	}
 }
 
-func (e sessionEnder) end(id int64, client string) error {
-	err := server.EndSession(e.o.srv, id)
-	log := e.o.cfg.Log.With("session", hex(id), "client", client)
+func (o *Operator) endSession(id int64, client string) error {
+	err := server.EndSession(o.srv, id)
+	log := o.cfg.Log.With("session", hex(id), "client", client)
 	if err != nil {
 		log = log.With("error", err)
 	}

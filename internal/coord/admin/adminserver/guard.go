@@ -1,10 +1,12 @@
 package adminserver
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 
 	"gopherwood/internal/coord/admin/access"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/replica/admin"
 )
 
@@ -62,7 +64,7 @@ func (g *guard) export(w *guardedWriter, r *http.Request, caller *access.Caller)
 			defer func() { <-g.exports }()
 		default:
 			text := fmt.Sprintf("%d backups or log dumps are already in progress; try again later", maxExports)
-			answerJSON(w, http.StatusTooManyRequests, admin.Error{Text: text})
+			adminhttp.WriteJSON(w, http.StatusTooManyRequests, admin.Error{Text: text})
 			return
 		}
 	}
@@ -71,7 +73,16 @@ func (g *guard) export(w *guardedWriter, r *http.Request, caller *access.Caller)
 }
 
 func refuse(w http.ResponseWriter, err error) {
-	answerJSON(w, http.StatusForbidden, admin.Error{Text: err.Error()})
+	adminhttp.WriteJSON(w, http.StatusForbidden, admin.Error{Text: err.Error()})
+}
+
+// hasAdminHeader refuses a request without the header that a web page can't add.
+func hasAdminHeader(w http.ResponseWriter, r *http.Request) bool {
+	has := r.Header.Get(admin.Header) != ""
+	if !has {
+		refuse(w, errors.New("the header "+admin.Header+" is missing"))
+	}
+	return has
 }
 
 // guardedWriter notes the status of a response, and can replace a successful one with a refusal.

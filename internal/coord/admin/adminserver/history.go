@@ -21,10 +21,7 @@ func (o *Operator) history() []sample {
 }
 
 func historySamples(s journal.Stats, window time.Duration, waiting int) []sample {
-	var failing int64
-	if s.Problem != "" {
-		failing = 1
-	}
+	failing := boolean(s.Problem != "")
 	return []sample{
 		{"history_bytes", s.Bytes, gauge, "Size of the history on disk."},
 		{"history_max_bytes", s.MaxBytes, gauge, "--history-bytes; 0 if history is disabled."},

@@ -1,7 +1,6 @@
 package adminserver
 
 import (
-	"net/http"
 	"slices"
 
 	"gopherwood/internal/coord/admin/access"
@@ -20,10 +19,4 @@ func WideListingsOf(o *Operator, shown access.Paths) []tree.Width {
 		}
 	})
 	return all
-}
-
-func listingsHandler(o *Operator) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		answerJSON(w, http.StatusOK, WideListingsOf(o, o.Gate.Paths(r)))
-	}
 }

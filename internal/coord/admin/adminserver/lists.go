@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 
 	"gopherwood/internal/coord/admin/access"
 	"gopherwood/internal/coord/state/tree"
@@ -77,15 +76,6 @@ func byPath(watched map[int64][]string) map[string][]int64 {
 		for _, path := range watched[id] {
 			all[path] = append(all[path], id)
 		}
-	}
-	return all
-}
-
-// byText is a map with its keys as JSON has them.
-func byText(m map[int64][]string) map[string][]string {
-	all := make(map[string][]string, len(m))
-	for id, v := range m {
-		all[strconv.FormatInt(id, 10)] = v
 	}
 	return all
 }

@@ -1,11 +1,5 @@
 package adminserver
 
-import (
-	"net/http"
-
-	"gopherwood/internal/coord/server"
-)
-
 // LogTimePath is where the admin port answers with a LogTime.
 const LogTimePath = "/logtime"
 
@@ -15,20 +9,8 @@ type LogTime struct {
 }
 
 // LogTimeOf looks at a server.
-func LogTimeOf(o *Operator) LogTime { return LogTime{AheadMs: logTimeReport{o.srv}.aheadMs()} }
-
-// logTimeReport publishes a server's LogTime.
-type logTimeReport struct{ srv *server.Server }
-
-func (r logTimeReport) aheadMs() int64 { return r.srv.LogTime().Ahead().Milliseconds() }
-
-func (r logTimeReport) samples() []sample { return []sample{logTimeSample(r.aheadMs())} }
+func LogTimeOf(o *Operator) LogTime { return LogTime{AheadMs: o.srv.LogTime().Ahead().Milliseconds()} }
 
 func logTimeSample(aheadMs int64) sample {
 	return sample{"log_time_ahead_ms", aheadMs, gauge, "How far the time that new writes get is ahead of the clock, after a wrong clock. 0 once that is corrected."}
-}
-
-// ServeHTTP implements http.Handler.
-func (r logTimeReport) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	answerJSON(w, http.StatusOK, LogTime{AheadMs: r.aheadMs()})
 }

@@ -2,7 +2,6 @@ package adminserver
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
@@ -95,11 +95,6 @@ type Standby struct {
 	HeardMs int64  `json:"heardMs"` // how long ago it was heard
 }
 
-// migration answers /migration.
-func (o *Operator) migration(w http.ResponseWriter, _ *http.Request) {
-	answerJSON(w, http.StatusOK, o.Migration())
-}
-
 // Migration is how it goes now.
 func (o *Operator) Migration() *Migration {
 	a, state, on := o.srv.Migration().Following()
@@ -109,7 +104,7 @@ func (o *Operator) Migration() *Migration {
 	}
 	m.Number, m.Client, m.CanFollow = o.srv.Migration().NumberThere(), o.srv.Client(), o.srv.Migration().CanFollow()
 	m.KeeperExtensions = o.limits.KeeperExtensions
-	m.Revision, m.ID, m.Members = MigrationRevision, o.limits.ID, preflighter{o}.memberIDs()
+	m.Revision, m.ID, m.Members = MigrationRevision, o.limits.ID, o.memberIDs()
 	m.Blocked, m.Pending, m.Stale, m.Rivals = o.srv.Migration().Blocked(), state.Pending, a.Stale, o.Rivals()
 	_, source, _ := o.srv.Migration().Standby()
 	original, _ := member.ParseConfig(cmp.Or(state.Source, source))
@@ -190,8 +185,7 @@ func (o *Operator) addStandby(m *Migration, zxid int64) {
 
 // admitStep answers a POST below /migration that lacks the header, or else lets it take as long as its client waits.
 func (o *Operator) admitStep(w http.ResponseWriter, r *http.Request) bool {
-	if r.Header.Get(admin.Header) == "" {
-		answerJSON(w, http.StatusForbidden, admin.Error{Text: "the header " + admin.Header + " is missing"})
+	if !hasAdminHeader(w, r) {
 		return false
 	}
 	rc := http.NewResponseController(w)
@@ -206,13 +200,7 @@ func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc 
 		if !o.admitStep(w, r) {
 			return
 		}
-		rc := http.NewResponseController(w)
-		body := r.Body
-		r.Body = io.NopCloser(readerFunc(func(p []byte) (int, error) {
-			_ = rc.SetReadDeadline(time.Now().Add(restoreStall))
-			defer func() { _ = rc.SetReadDeadline(time.Time{}) }()
-			return body.Read(p)
-		}))
+		r.Body = io.NopCloser(upload{http.NewResponseController(w), r.Body})
 		err := server.ErrNotLeader // another server's state may be outdated, so it does not check the step either
 		if o.srv.IsLeading() {
 			err = do(r)
@@ -220,11 +208,11 @@ func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc 
 		o.cfg.Log.Info("admin request received", "what", r.URL.RequestURI(), "client", r.RemoteAddr, "error", err)
 		switch {
 		case errors.Is(err, server.ErrNotLeader):
-			answerJSON(w, http.StatusMisdirectedRequest, admin.Error{Text: err.Error(), Leader: o.leader()})
+			adminhttp.WriteJSON(w, http.StatusMisdirectedRequest, admin.Error{Text: err.Error(), Leader: o.leader()})
 		case err != nil:
-			answerJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
+			adminhttp.WriteJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
 		default:
-			o.migration(w, r)
+			adminhttp.WriteJSON(w, http.StatusOK, o.Migration())
 		}
 	}
 }
@@ -289,9 +277,3 @@ func (o *Operator) giveBack(r *http.Request) error {
 
 // maxSwitch is how long a switch may wait for ZooKeeper's servers to be stopped.
 const maxSwitch = time.Hour
-
-func answerJSON(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // the client may have gone
-}

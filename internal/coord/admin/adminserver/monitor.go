@@ -2,6 +2,7 @@ package adminserver
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -14,12 +15,9 @@ import (
 	"gopherwood/zk"
 )
 
-// monitor is the server's figures under ZooKeeper's names (ZooKeeperServer.registerMetrics, ServerMetrics).
-func (o *Operator) monitor() []sample { return o.samples(o.srv.Account()) }
-
 // eachFigure yields what mntr and the command monitor show.
 func (o *Operator) eachFigure(yield func(name string, value any)) {
-	for _, m := range o.monitor() {
+	for _, m := range o.samples(o.srv.Account()) {
 		if o.cfg.Prometheus && m.eachDecimal(yield) {
 			continue
 		}
@@ -34,15 +32,15 @@ func (o *Operator) Figures() map[string]string {
 	return all
 }
 
+// samples are the server's figures under ZooKeeper's names (ZooKeeperServer.registerMetrics, ServerMetrics).
 func (o *Operator) samples(a *server.Account) []sample {
 	all := []sample{{"version", o.version(), text, ""}, {"server_state", a.Mode, text, ""}, {"admin_port", strconv.Itoa(o.cfg.AdminPort), text, ""}}
-	for _, group := range [][]sample{
-		o.general(a), o.requests(a), clients(a), watches(a.Stats), o.files(a.Stats), proposals(a), roles(a.Stats), quotas(&a.Quotas), throttles(a), o.startup(), o.quorum(a), o.standby(a), o.more(),
-		sequenceReport{o.srv}.samples(), logTimeReport{o.srv}.samples(), limitsOf(o.srv).samples(), o.history(),
-	} {
-		all = append(all, group...)
-	}
-	return withNever(all)
+	return withNever(slices.Concat(
+		all, o.general(a), o.requests(a), clients(a), watches(a.Stats), o.files(a.Stats), proposals(a), roles(a.Stats),
+		quotas(&a.Quotas), throttles(a), o.startup(), o.quorum(a), o.standby(a), o.more(),
+		[]sample{sequenceSample(o.highestSequence()), logTimeSample(LogTimeOf(o).AheadMs)},
+		limitsOf(o.srv).samples(), o.history(),
+	))
 }
 
 // more are the figures of others in this process.
@@ -255,18 +253,19 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 	if a.Mode != "leader" {
 		return all
 	}
-	queues := metrics.ByKey[metrics.Summary]{}
+	sizes, times := metrics.ByKey[metrics.Summary]{}, metrics.ByKey[metrics.Summary]{}
 	for _, m := range st.Members {
 		if m.RaftID != st.RaftID {
-			queues[strconv.FormatUint(member.Number(m.ServerID), 10)] = metrics.Summary{}
+			key := strconv.FormatUint(member.Number(m.ServerID), 10)
+			sizes[key], times[key] = metrics.Summary{Basic: true}, metrics.Summary{}
 		}
 	}
 	known, synced := followers(&st)
 	lastSize, minSize, maxSize := a.Stats.Proposals.Get()
 	return append(all,
 		sample{"learners", known, gauge, "Connected followers and observers. Leader only."},
-		sample{"learner_handler_qp_size", basic(queues), gauge, neverQueues},
-		sample{"learner_handler_qp_time_ms", queues, gauge, neverQueues},
+		sample{"learner_handler_qp_size", sizes, gauge, neverQueues},
+		sample{"learner_handler_qp_time_ms", times, gauge, neverQueues},
 		sample{"synced_followers", synced, gauge, "Followers within 1,000 entries of the commit index. Leader only."},
 		sample{"synced_non_voting_followers", 0, gauge, "Always 0: non-voting followers count as observers. Leader only."},
 		sample{"last_proposal_size", lastSize, gauge, "Size of the last command, in bytes; -1 if there was none. Leader only."},
@@ -285,16 +284,6 @@ func boolean(b bool) int {
 }
 
 const neverQueues = "Always 0: there is no per-follower packet queue. Leader only."
-
-// basic is a set of summaries shown with their medians alone.
-func basic(all metrics.ByKey[metrics.Summary]) metrics.ByKey[metrics.Summary] {
-	some := make(metrics.ByKey[metrics.Summary], len(all))
-	for key, v := range all {
-		v.Basic = true
-		some[key] = v
-	}
-	return some
-}
 
 // peerState is the server's role and phase as ZooKeeper's QuorumPeer shows them.
 func peerState(mode string) string {

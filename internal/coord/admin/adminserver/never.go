@@ -34,11 +34,8 @@ const (
 	neverHelp = "Always 0: exported for compatibility with ZooKeeper."
 )
 
-// unowned are figures that other parts of the server will count: until they do, nothing of theirs happens.
-const (
-	unownedCounters = `tls_handshake_exceeded unsuccessful_handshake`
-	unownedGauges   = `non_mtls_local_conn_count non_mtls_remote_conn_count outstanding_tls_handshake`
-)
+// unownedGauges are figures that other parts of the server will count: until they do, nothing of theirs happens.
+const unownedGauges = `non_mtls_local_conn_count non_mtls_remote_conn_count`
 
 // withNever adds the figures that are always 0, but for those that all has already.
 func withNever(all []sample) []sample {
@@ -52,7 +49,7 @@ func withNever(all []sample) []sample {
 		kind  kind
 	}{
 		{neverCounters, int64(0), counter}, {neverSummaries, metrics.Summary{Basic: true}, gauge}, {neverAdvanced, metrics.Summary{}, gauge},
-		{unownedCounters, int64(0), counter}, {unownedGauges, int64(0), gauge},
+		{unownedGauges, int64(0), gauge},
 	} {
 		for name := range strings.FieldsSeq(g.names) {
 			if !known[name] {

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -72,18 +73,18 @@ func (o *Operator) Handler() http.Handler {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, "ok\n") })
 	mux.HandleFunc("GET /readyz", o.serveReady)
 	mux.Handle("GET /metrics", o.metricsHandler())
-	mux.Handle("GET "+SequencesPath, sequencesHandler(o))
-	mux.Handle("GET "+LogTimePath, logTimeReport{o.srv})
-	mux.Handle("GET "+ListingsPath, listingsHandler(o))
-	mux.HandleFunc("GET "+ExposurePath, func(w http.ResponseWriter, _ *http.Request) {
-		answerJSON(w, http.StatusOK, exposureOf(o.Gate.Policy()))
-	})
-	mux.HandleFunc("GET "+SettingsPath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, SettingsOf(o)) })
-	mux.Handle("GET "+ResourcesPath, resourcesHandler(o))
-	mux.Handle("POST "+EndSessionPath, sessionEnder{o})
-	mux.Handle("POST "+EndSessionDryRunPath, sessionEnder{o})
-	mux.HandleFunc("GET /migration", o.migration)
-	mux.Handle("POST /migration/preflight", preflighter{o})
+	mux.Handle("GET "+SequencesPath, jsonHandler(func(r *http.Request) any { return SequencesOf(o, o.Gate.Paths(r)) }))
+	mux.Handle("GET "+LogTimePath, jsonHandler(func(*http.Request) any { return LogTimeOf(o) }))
+	mux.Handle("GET "+ListingsPath, jsonHandler(func(r *http.Request) any {
+		return WideListingsOf(o, o.Gate.Paths(r))
+	}))
+	mux.Handle("GET "+ExposurePath, jsonHandler(func(*http.Request) any { return exposureOf(o.Gate.Policy()) }))
+	mux.Handle("GET "+SettingsPath, jsonHandler(func(*http.Request) any { return SettingsOf(o) }))
+	mux.Handle("GET "+ResourcesPath, jsonHandler(func(*http.Request) any { return ResourcesOf(o) }))
+	mux.Handle("GET /migration", jsonHandler(func(*http.Request) any { return o.Migration() }))
+	mux.HandleFunc("POST "+EndSessionPath, o.serveEndSession)
+	mux.HandleFunc("POST "+EndSessionDryRunPath, o.serveEndSession)
+	mux.HandleFunc("POST /migration/preflight", o.servePreflight)
 	mux.HandleFunc("POST /migration/switch", o.migrationStep(o.takeOver))
 	mux.HandleFunc("POST /migration/rest", o.migrationStep(o.takeOverRest))
 	mux.HandleFunc("POST /migration/back", o.migrationStep(o.giveBack))
@@ -157,3 +158,8 @@ func (o *Operator) isSilent() bool { return !o.srv.IsServing() && !o.srv.IsReadO
 
 // hex is a number as ZooKeeper prints zxids and session ids.
 func hex(n int64) string { return "0x" + strconv.FormatUint(uint64(n), 16) }
+
+// jsonHandler responds with what answer returns.
+func jsonHandler(answer func(*http.Request) any) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) { adminhttp.WriteJSON(w, http.StatusOK, answer(r)) }
+}

@@ -12,28 +12,26 @@ import (
 	"gopherwood/internal/coord/migration/preflight"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
 
-// preflighter answers POST /migration/preflight.
-type preflighter struct{ *Operator }
-
-// ServeHTTP implements http.Handler.
-func (p preflighter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !p.admitStep(w, r) {
+// servePreflight answers POST /migration/preflight.
+func (o *Operator) servePreflight(w http.ResponseWriter, r *http.Request) {
+	if !o.admitStep(w, r) {
 		return
 	}
-	check, err := p.newCheck(r)
+	check, err := o.newPreflight(r)
 	if err != nil {
-		answerJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
+		adminhttp.WriteJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
 		return
 	}
-	answerJSON(w, http.StatusOK, check.Run(r.Context()))
+	adminhttp.WriteJSON(w, http.StatusOK, check.Run(r.Context()))
 }
 
-func (p preflighter) newCheck(r *http.Request) (*preflight.Check, error) {
-	m := p.srv.Migration()
+func (o *Operator) newPreflight(r *http.Request) (*preflight.Check, error) {
+	m := o.srv.Migration()
 	_, state, _ := m.Following()
 	_, source, _ := m.Standby()
 	method := preflight.Method(r.URL.Query().Get("method"))
@@ -49,10 +47,12 @@ func (p preflighter) newCheck(r *http.Request) (*preflight.Check, error) {
 		source = state.Source
 	}
 	return &preflight.Check{
-		Method: method, ID: p.limits.ID, Leads: p.srv.IsLeading(), Settings: p.settings(), Gone: gone, Closed: p.limits.StandbyDoor.Closed,
-		Old: member.ParseContacts(source), Own: server.LinesAfter(source, p.srv.Configured())[m.NumberThere()],
-		Configured: p.srv.Configured(), Members: p.memberIDs(), Network: p.cfg.Network,
-		AskToCall: m.OldServers().AskToCall, CheckMembers: p.checkMembers, Walk: p.walk, HasSession: p.hasSession, CanAuthenticate: p.canProve,
+		Method: method, ID: o.limits.ID, Leads: o.srv.IsLeading(), Settings: o.preflightSettings(),
+		Gone: gone, Closed: o.limits.StandbyDoor.Closed,
+		Old: member.ParseContacts(source), Own: server.LinesAfter(source, o.srv.Configured())[m.NumberThere()],
+		Configured: o.srv.Configured(), Members: o.memberIDs(), Network: o.cfg.Network,
+		AskToCall: m.OldServers().AskToCall, CheckMembers: o.checkMembers, Walk: o.walk,
+		HasSession: o.hasSession, CanAuthenticate: o.canProve,
 	}, nil
 }
 
@@ -70,9 +70,9 @@ func goneIn(r *http.Request) (map[uint64]bool, error) {
 }
 
 // memberIDs are those of the voters and observers, in order.
-func (p preflighter) memberIDs() []uint64 {
+func (o *Operator) memberIDs() []uint64 {
 	ids := map[uint64]bool{}
-	if rep := p.srv.Replica(); rep != nil {
+	if rep := o.srv.Replica(); rep != nil {
 		for _, m := range rep.Status().Members {
 			if !m.Learner || m.Observer {
 				ids[member.Number(m.ServerID)] = true
@@ -82,45 +82,45 @@ func (p preflighter) memberIDs() []uint64 {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-func (p preflighter) settings() preflight.Settings {
-	c := &p.limits
+func (o *Operator) preflightSettings() preflight.Settings {
+	c := &o.limits
 	return preflight.Settings{
 		SkipACL: c.Security.SkipACL, MaxBuffer: c.MaxFrame, MinSessionMs: c.MinSessionTimeoutMs, MaxSessionMs: c.MaxSessionTimeoutMs,
-		MaxPerIP: c.MaxConnsPerIP, SuperUser: c.SuperDigest != "", SASL: len(c.Security.SASL) > 0, TLS: p.cfg.ClientTLS != nil,
+		MaxPerIP: c.MaxConnsPerIP, SuperUser: c.SuperDigest != "", SASL: len(c.Security.SASL) > 0, TLS: o.cfg.ClientTLS != nil,
 		EnforceQuota: c.EnforceQuota, InitMs: c.StandbyDoor.InitTimeout().Milliseconds(),
 	}
 }
 
-func (p preflighter) canProve(scheme string) bool {
+func (o *Operator) canProve(scheme string) bool {
 	switch scheme {
 	case "sasl":
-		return len(p.limits.Security.SASL) > 0
+		return len(o.limits.Security.SASL) > 0
 	case "x509":
-		return p.cfg.ClientTLS != nil
+		return o.cfg.ClientTLS != nil
 	case "digest":
-		return !p.limits.Security.NoDigest
+		return !o.limits.Security.NoDigest
 	}
 	return server.KnowsScheme(scheme)
 }
 
-func (p preflighter) checkMembers() error {
-	f, err := p.srv.Migration().Follower()
+func (o *Operator) checkMembers() error {
+	f, err := o.srv.Migration().Follower()
 	if err != nil {
 		return err
 	}
 	return f.CheckMembers()
 }
 
-func (p preflighter) walk(to tree.ForeignSink) error {
-	v, done := p.srv.Migration().View()
+func (o *Operator) walk(to tree.ForeignSink) error {
+	v, done := o.srv.Migration().View()
 	defer done()
 	return v.Foreign(to)
 }
 
-func (p preflighter) hasSession(id int64) (has bool, err error) {
-	if err := server.ReadBarrier(p.srv, preflightBarrier); err != nil {
+func (o *Operator) hasSession(id int64) (has bool, err error) {
+	if err := server.ReadBarrier(o.srv, preflightBarrier); err != nil {
 		return false, fmt.Errorf("catching up with ZooKeeper: %w", err)
 	}
-	p.srv.Read(func(t *tree.Tree) { _, has = t.Session(id) })
+	o.srv.Read(func(t *tree.Tree) { _, has = t.Session(id) })
 	return has, nil
 }

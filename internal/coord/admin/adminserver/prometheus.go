@@ -42,7 +42,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for _, m := range c.o.samples(a) {
 		collectSample(ch, &m)
 	}
-	sequenceReport{c.o.srv}.collect(ch, c.o.Gate.Policy())
+	c.o.collectSequences(ch)
 	if rep, ok := c.o.srv.Replica().(*replica.Replica); ok {
 		collectCertificates(ch, rep.Certificates())
 	}

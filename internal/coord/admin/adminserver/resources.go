@@ -1,8 +1,6 @@
 package adminserver
 
 import (
-	"net/http"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gopherwood/internal/coord/server"
@@ -31,10 +29,6 @@ func ResourcesOf(o *Operator) Resources {
 
 func limitsOf(s *server.Server) Resources {
 	return Resources{Memory: s.Memory().Status(), Connections: server.ConnectionLimitsOf(s)}
-}
-
-func resourcesHandler(o *Operator) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, ResourcesOf(o)) }
 }
 
 func (r Resources) samples() []sample {

@@ -83,26 +83,17 @@ func (o *Operator) restoreFrom(c *call) (zxid int64, err error) {
 	if o.srv.Memory().Admit(restoreMemoryFactor*size) != nil {
 		return 0, &restoreError{http.StatusRequestEntityTooLarge, "the snapshot does not fit into the servers' memory limit beside the present data; raise the limit, or use gopherwood cluster restore; nothing was changed"}
 	}
-	if err := trySnapshot(f); err != nil {
+	if err := trySnapshot(io.NewSectionReader(f, 0, size)); err != nil {
 		return 0, err
 	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return 0, err
-	}
-	return stageAndRestore(c.request.Context(), o.srv.Replica(), f, size)
+	return stageAndRestore(c.request.Context(), o.srv.Replica(), io.NewSectionReader(f, 0, size), size)
 }
 
 // trySnapshot says what is wrong with a snapshot, for whoever has sent it.
-func trySnapshot(f io.ReadSeeker) error {
+func trySnapshot(f *io.SectionReader) error {
 	magic := make([]byte, 4)
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	if _, err := io.ReadFull(f, magic); err == nil && string(magic) == "ZKSN" {
+	if _, err := f.ReadAt(magic, 0); err == nil && string(magic) == "ZKSN" {
 		return errors.New("this is a ZooKeeper snapshot, which a running server cannot restore: stop the ensemble, and pass ZooKeeper's dataDir to gopherwood migrate import; nothing was changed")
-	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return err
 	}
 	if _, err := tree.CheckSnapshot(server.TreeOptions, f); err != nil {
 		return fmt.Errorf("this is not a complete Gopherwood snapshot: %w; nothing was changed", err)
@@ -116,18 +107,21 @@ func (c *call) receive(w io.Writer) (size int64, err error) {
 	rc := http.NewResponseController(c.writer)
 	// Errors are those of a writer that has no deadlines, as in tests.
 	_ = rc.SetWriteDeadline(time.Time{})
-	defer func() { _ = rc.SetReadDeadline(time.Time{}) }()
-	return io.Copy(w, io.LimitReader(readerFunc(func(p []byte) (int, error) {
-		_ = rc.SetReadDeadline(time.Now().Add(restoreStall))
-		return c.request.Body.Read(p)
-	}), tree.MaxStagedBytes+1))
+	return io.Copy(w, io.LimitReader(upload{rc, c.request.Body}, tree.MaxStagedBytes+1))
 }
 
-// readerFunc is an io.Reader.
-type readerFunc func(p []byte) (int, error)
+// upload is a request's body, each read of which may wait for restoreStall.
+type upload struct {
+	rc   *http.ResponseController
+	body io.Reader
+}
 
 // Read implements io.Reader.
-func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+func (u upload) Read(p []byte) (int, error) {
+	_ = u.rc.SetReadDeadline(time.Now().Add(restoreStall))
+	defer func() { _ = u.rc.SetReadDeadline(time.Time{}) }()
+	return u.body.Read(p)
+}
 
 // stageAndRestore sends size bytes through the log and makes them the state.
 func stageAndRestore(ctx context.Context, rep server.Replicator, r io.Reader, size int64) (zxid int64, err error) {
@@ -229,8 +223,6 @@ var (
 
 // wait takes one outcome.
 func (st *stager) wait(ctx context.Context) error {
-	t := time.NewTimer(restoreStall)
-	defer t.Stop()
 	select {
 	case d := <-st.done:
 		st.inFlight--
@@ -244,7 +236,7 @@ func (st *stager) wait(ctx context.Context) error {
 			return fmt.Errorf("%w: another restore has started in the meantime", errStaging)
 		}
 		return nil
-	case <-t.C:
+	case <-time.After(restoreStall):
 		return errRestoreStalled
 	case <-ctx.Done():
 		return errRestoreLeft

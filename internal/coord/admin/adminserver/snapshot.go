@@ -75,14 +75,13 @@ func (o *Operator) snapshot(c *call) {
 		c.fail(http.StatusInternalServerError, err.Error())
 		return
 	}
-	c.header = http.Header{}
-	c.header.Set("last_zxid", hex(v.Zxid())) // names of headers have no case
-	c.header.Set("snapshot_size", strconv.FormatInt(size, 10))
+	c.writer.Header().Set("last_zxid", hex(v.Zxid())) // names of headers have no case
+	c.writer.Header().Set("snapshot_size", strconv.FormatInt(size, 10))
 	if q := c.request.URL.Query(); q.Has("streaming") && !strings.EqualFold(q.Get("streaming"), "true") {
 		done()
 		return
 	}
-	c.header.Set("Content-Length", strconv.FormatInt(size, 10))
+	c.writer.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	c.stream = func(w io.Writer) error {
 		defer done()
 		_, err := v.WriteTo(w)

@@ -25,12 +25,7 @@ func (o *Operator) standby(a *server.Account) []sample {
 		return all
 	}
 	lines, _ := member.ParseConfig(source) // it was written here
-	old, synced := 0, 0
-	for _, l := range lines {
-		if !l.Observer {
-			old++
-		}
-	}
+	old, synced := len(lines.Voters()), 0
 	follows, behind, silent := metrics.Keyed{}, metrics.Keyed{}, metrics.Keyed{}
 	for i := range followers {
 		f := &followers[i]

@@ -150,7 +150,7 @@ func (o *Operator) putDump(c *call) {
 		}
 	}
 	c.put("expiry_time_to_session_ids", due)
-	c.put("session_id_to_ephemeral_paths", byText(o.ephemerals(o.Gate.Paths(c.request), &c.listed)))
+	c.put("session_id_to_ephemeral_paths", o.ephemerals(o.Gate.Paths(c.request), &c.listed))
 }
 
 func (o *Operator) putHash(c *call) {

@@ -2,6 +2,7 @@ package adminserver
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -150,12 +151,7 @@ func writeConnection(b *wordAnswer, c *server.Connection, full bool) {
 	b.WriteString(")\n")
 }
 
-func lastOp(c *server.Connection) string {
-	if c.LastOp == "" {
-		return "NA"
-	}
-	return c.LastOp
-}
+func lastOp(c *server.Connection) string { return cmp.Or(c.LastOp, "NA") }
 
 func (o *Operator) writeConf(b *wordAnswer) {
 	for _, f := range o.configuration() {

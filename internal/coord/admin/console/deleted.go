@@ -11,6 +11,7 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/shellword"
 	"gopherwood/zk"
 )
 
@@ -208,18 +209,12 @@ func undoCommand(d history.Deletion) string {
 // shellWord quotes a path for a shell. Characters that would not show are spelled as bytes, so that what is copied is what
 // was seen.
 func shellWord(path string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+:@%,=", r)
-	}
-	switch {
-	case !strings.ContainsFunc(path, func(r rune) bool { return !plain(r) }):
-		return path
-	case !strings.ContainsFunc(path, func(r rune) bool { return !strconv.IsPrint(r) }):
-		return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	if !strings.ContainsFunc(path, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return shellword.Quote(path)
 	}
 	word := []byte("$'")
 	for _, b := range []byte(path) {
-		if plain(rune(b)) {
+		if shellword.IsPlain(rune(b)) {
 			word = append(word, b)
 		} else {
 			word = fmt.Appendf(word, `\%03o`, b)

@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/webui"
 	"gopherwood/zk"
 )
@@ -255,10 +256,7 @@ func (c *Console) prove(r *http.Request, scheme, name, password string) (ids []z
 	if err == nil || errors.Is(err, server.ErrNoPasswords) {
 		return ids, err
 	}
-	select {
-	case <-time.After(loginPause):
-	case <-r.Context().Done():
-	}
+	concurrent.Sleep(r.Context(), loginPause)
 	c.Log.Warn("console login failed", "user", webui.Visible(name), "scheme", scheme, "client", r.RemoteAddr)
 	return nil, errors.New("wrong username or password: " + err.Error())
 }
