@@ -43,19 +43,12 @@ type source struct {
 
 // NewBook is an empty one.
 func NewBook(roots []Root) *Book {
-	b := &Book{roots: roots}
-	b.Reset()
-	return b
+	return &Book{
+		roots: roots, nodes: map[string]string{}, records: map[string]map[string]Record{},
+		services: map[string]*Service{}, known: map[string]int{},
+		sources: map[string]map[string]source{}, places: map[string]map[string]int{},
+	}
 }
-
-// Reset forgets everything.
-func (b *Book) Reset() {
-	b.nodes, b.records, b.services, b.known = map[string]string{}, map[string]map[string]Record{}, map[string]*Service{}, map[string]int{}
-	b.places, b.sources = map[string]map[string]int{}, map[string]map[string]source{}
-}
-
-// Roots are its subtrees.
-func (b *Book) Roots() []Root { return b.roots }
 
 // root is the index of a node's subtree, the smallest of several; -1: it is in none.
 func (b *Book) root(path string) int {

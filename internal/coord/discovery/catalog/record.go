@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -68,14 +69,7 @@ func (i *Instance) Endpoint() string {
 }
 
 // HasTag says whether the instance has a tag.
-func (i *Instance) HasTag(tag string) bool {
-	for _, t := range i.Tags {
-		if t == tag {
-			return true
-		}
-	}
-	return false
-}
+func (i *Instance) HasTag(tag string) bool { return slices.Contains(i.Tags, tag) }
 
 func (i *Instance) tag(text string) {
 	if l := Label(text); l != "" && len(i.Tags) < maxTags && !i.HasTag(l) {

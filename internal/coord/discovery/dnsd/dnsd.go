@@ -66,10 +66,7 @@ type Server struct {
 
 // New checks the zones.
 func New(cfg Config) (*Server, error) {
-	s := &Server{cfg: cfg, log: cfg.Log}
-	if s.log == nil {
-		s.log = slog.Default()
-	}
+	s := &Server{cfg: cfg, log: cmp.Or(cfg.Log, slog.Default())}
 	if len(cfg.Zones) == 0 {
 		return nil, errors.New("no DNS zone is configured")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"gopherwood/internal/coord/discovery/catalog"
+	"gopherwood/internal/platform/adminhttp"
 )
 
 const (
@@ -51,7 +52,8 @@ func (f *feeds) envoy(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
-	answer(w, object{"version_info": version, "type_url": endpointsType, "resources": json.RawMessage(text)})
+	response := object{"version_info": version, "type_url": endpointsType, "resources": json.RawMessage(text)}
+	adminhttp.WriteJSON(w, http.StatusOK, response)
 }
 
 // distinctClusters drops repeated names, and refuses a request that would multiply its reply in another way.
@@ -78,14 +80,14 @@ func (f *feeds) assignments(clusters []string) []object {
 	instances := make([][]catalog.Instance, len(clusters))
 	var hosts []string
 	for i, name := range clusters {
-		if s := catalog.Select(f.d, name); s != nil {
+		if s := catalog.Select(f.Directory, name); s != nil {
 			instances[i] = s.Instances
 			for j := range s.Instances {
 				hosts = append(hosts, s.Instances[j].Host)
 			}
 		}
 	}
-	addrs := f.hosts.Resolve(hosts)
+	addrs := f.Hosts.Resolve(hosts)
 	health := map[catalog.State]string{catalog.Up: "HEALTHY", catalog.Draining: "DRAINING", catalog.Down: "UNHEALTHY"}
 	resources := []object{}
 	for i, name := range clusters {

@@ -9,7 +9,6 @@
 package feeds
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strconv"
@@ -19,6 +18,7 @@ import (
 	"gopherwood/internal/coord/discovery"
 	"gopherwood/internal/coord/discovery/catalog"
 	"gopherwood/internal/coord/discovery/hosts"
+	"gopherwood/internal/platform/adminhttp"
 )
 
 const (
@@ -33,15 +33,11 @@ type Config struct {
 	Stale     func() bool  // whether this server has been cut off from the quorum for too long
 }
 
-type feeds struct {
-	d     *discovery.Directory
-	hosts *hosts.Cache
-	stale func() bool
-}
+type feeds struct{ Config }
 
 // Handler answers.
 func Handler(cfg Config) http.Handler {
-	f := &feeds{cfg.Directory, cfg.Hosts, cfg.Stale}
+	f := &feeds{cfg}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /names", f.names)
 	mux.HandleFunc("GET /names/prometheus", f.prometheus)
@@ -50,18 +46,13 @@ func Handler(cfg Config) http.Handler {
 	return mux
 }
 
-func answer(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // the client may have gone
-}
-
 // ready says whether the services are known and current. An empty list would take everything away from whoever reads it.
 func (f *feeds) ready(w http.ResponseWriter) bool {
-	if !f.d.Loaded() {
+	if !f.Directory.Loaded() {
 		http.Error(w, "the service catalog is still loading; retry in a moment", http.StatusServiceUnavailable)
 		return false
 	}
-	if f.stale() {
+	if f.Stale() {
 		http.Error(w, "this server has lost contact with the quorum, and its services may be stale (--names-max-stale); query another server", http.StatusServiceUnavailable)
 		return false
 	}
@@ -94,23 +85,23 @@ func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if name := r.URL.Query().Get("service"); name != "" {
-		index, _ := f.d.Next() // before: news that come meanwhile are told again
-		s := catalog.Select(f.d, name)
+		index, _ := f.Directory.Next() // before: news that come meanwhile are told again
+		s := catalog.Select(f.Directory, name)
 		if s == nil {
 			http.Error(w, "no such service", http.StatusNotFound)
 			return
 		}
-		answer(w, One{index, s})
+		adminhttp.WriteJSON(w, http.StatusOK, One{index, s})
 		return
 	}
-	all, index := f.d.Names()
+	all, index := f.Directory.Names()
 	l := List{Index: index, Services: []Summary{}}
 	for _, name := range all {
-		if s := f.d.Service(name); s != nil {
+		if s := f.Directory.Service(name); s != nil {
 			l.Services = append(l.Services, summary(s))
 		}
 	}
-	answer(w, l)
+	adminhttp.WriteJSON(w, http.StatusOK, l)
 }
 
 func summary(s *catalog.Service) Summary {
@@ -134,7 +125,7 @@ func (f *feeds) wait(w http.ResponseWriter, r *http.Request) bool {
 	}
 	late := time.After(min(patience, maxWait))
 	for {
-		index, news := f.d.Next()
+		index, news := f.Directory.Next()
 		if index != seen { // a smaller one is that of another server
 			return true
 		}
@@ -150,14 +141,14 @@ func (f *feeds) wait(w http.ResponseWriter, r *http.Request) bool {
 
 // chosen are the services that a request is about.
 func (f *feeds) chosen(r *http.Request) []*catalog.Service {
-	all, _ := f.d.Names()
+	all, _ := f.Directory.Names()
 	if text := r.URL.Query().Get("service"); text != "" {
 		all = strings.Split(text, ",")
 	}
 	var services []*catalog.Service
 	listed := map[string]bool{}
 	for _, name := range all {
-		if s := catalog.Select(f.d, strings.TrimSpace(name)); s != nil && !listed[s.Name] {
+		if s := catalog.Select(f.Directory, strings.TrimSpace(name)); s != nil && !listed[s.Name] {
 			listed[s.Name] = true
 			services = append(services, s)
 		}
@@ -205,7 +196,7 @@ func (f *feeds) prometheus(w http.ResponseWriter, r *http.Request) {
 			targets = append(targets, target{[]string{in.Endpoint()}, labels})
 		}
 	}
-	answer(w, targets)
+	adminhttp.WriteJSON(w, http.StatusOK, targets)
 }
 
 type object = map[string]any
@@ -237,8 +228,8 @@ func (f *feeds) traefik(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if len(services) == 0 {
-		answer(w, object{})
+		adminhttp.WriteJSON(w, http.StatusOK, object{})
 		return
 	}
-	answer(w, object{"http": object{"services": services}})
+	adminhttp.WriteJSON(w, http.StatusOK, object{"http": object{"services": services}})
 }

@@ -4,6 +4,7 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -75,9 +76,7 @@ func New(cfg Config) *Cache {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		}
 	}
-	if cfg.Log == nil {
-		cfg.Log = slog.Default()
-	}
+	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	return &Cache{cfg: cfg, running: make(chan struct{}, MaxLookups), waiting: make(chan struct{}, maxWaiting), entries: map[string]*entry{}}
 }
 
