@@ -17,6 +17,7 @@ import (
 	"gopherwood/internal/coord/discovery"
 	"gopherwood/internal/coord/locks/lockstate"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 
@@ -97,12 +98,10 @@ func (l *Locks) refresh(src discovery.Source, paths []string, all bool) {
 		l.mu.Unlock()
 	}
 	for _, path := range paths {
-		select {
-		case <-l.notes.Done():
+		if concurrent.IsClosed(l.notes.Done()) {
 			return
-		default:
-			l.look(src, path)
 		}
+		l.look(src, path)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,10 +125,8 @@ func inUse(src discovery.Source) []string {
 		src.Read(func(t *tree.Tree) {
 			for _, id := range some {
 				t.Ephemerals(id, zk.Root, func(path string) bool {
-					if lockstate.IsPlace(zk.Base(path)) {
-						paths[zk.Parent(path)] = true
-					} else if _, ok := lockstate.Office(path); ok {
-						paths[path] = true
+					if at, matters := whose(path); matters {
+						paths[at] = true
 					}
 					return true
 				})

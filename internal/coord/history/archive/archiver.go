@@ -86,7 +86,8 @@ type Archiver struct {
 
 // Open locks the archive in o.Dir, or creates one if that is empty or missing.
 func Open(o Options) (*Archiver, error) {
-	o.Every, o.Keep, o.Log, o.FS = cmp.Or(o.Every, DefaultEvery), cmp.Or(o.Keep, DefaultKeep), cmp.Or(o.Log, slog.Default()), orOS(o.FS)
+	o.Every, o.Keep, o.Log = cmp.Or(o.Every, DefaultEvery), cmp.Or(o.Keep, DefaultKeep), cmp.Or(o.Log, slog.Default())
+	o.FS = cmp.Or(o.FS, vfs.OS())
 	s, damage, err := openStore(o.FS, o.Dir, time.Now)
 	if err != nil {
 		return nil, err

@@ -47,7 +47,7 @@ func (r run) holds(zxid int64) bool {
 var errNotArchive = errors.New(`is not an archive; "gopherwood cluster archive" creates one`)
 
 func readCatalog(fsys vfs.FS, dir string) (*catalog, error) {
-	c := &catalog{fs: vfs.ReadOnly(orOS(fsys)), dir: dir}
+	c := &catalog{fs: vfs.ReadOnly(cmp.Or(fsys, vfs.OS())), dir: dir}
 	for range maxRelistings {
 		if err := c.list(); err != nil {
 			return nil, err

@@ -75,10 +75,3 @@ func IsArchive(dir string) bool {
 	names, err := vfs.OS().List(dir)
 	return err == nil && slices.ContainsFunc(names, isArchiveFile)
 }
-
-func orOS(fsys vfs.FS) vfs.FS {
-	if fsys == nil {
-		return vfs.OS()
-	}
-	return fsys
-}

@@ -21,6 +21,7 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/internal/engine/offline"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
@@ -205,10 +206,7 @@ func (r *Remote) Salvage(ctx context.Context, from history.Cursor) (change.Page,
 func (r *Remote) export(ctx context.Context, m *admin.Client, q historywire.Query) (change.Page, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	base := strings.TrimSuffix(m.Addr, "/")
-	if !strings.Contains(base, "://") {
-		base = "http://" + base
-	}
+	base := adminhttp.BaseURL(m.Addr)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, base+historywire.PathExport+"?"+q.Values().Encode(), nil)
 	if err != nil {
 		return change.Page{}, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/replica/admin"
 )
 
@@ -15,7 +16,8 @@ import (
 func mockMember(t *testing.T, machine string, code historywire.Code) *admin.Client {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/replica/status", func(w http.ResponseWriter, _ *http.Request) {
-		historywire.WriteJSON(w, http.StatusOK, admin.Status{Server: 1, Ensemble: "abc1", Machine: machine, ClockMs: time.Now().Add(time.Hour).UnixMilli()})
+		status := admin.Status{Server: 1, Ensemble: "abc1", Machine: machine, ClockMs: time.Now().Add(time.Hour).UnixMilli()}
+		adminhttp.WriteJSON(w, http.StatusOK, status)
 	})
 	if code != historywire.CodeUnsupported {
 		mux.HandleFunc(historywire.PathExport, func(w http.ResponseWriter, _ *http.Request) {

@@ -5,19 +5,16 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"gopherwood/internal/platform/vfs"
 )
 
 // A clone that was made from the archive's end looks like a successor, except that it is somewhere else. So the archive notes
 // where its servers were.
 
-// readSources returns nil if no archiver has noted any.
+// readSources returns none if no archiver has noted any.
 func (s *store) readSources() []string {
-	f, err := s.fs.Open(s.path(sourcesFile))
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, maxSourcesBytes)) // what can't be read is not compared
+	text, _ := vfs.ReadFile(s.fs, s.path(sourcesFile), maxSourcesBytes) // what can't be read is not compared
 	return strings.Fields(string(text))
 }
 

@@ -26,6 +26,7 @@ import (
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/adminhttp"
 )
 
 // Config is what an API serves.
@@ -111,7 +112,7 @@ func (a *API) brief(answer func(http.ResponseWriter, *http.Request) (any, error)
 		defer a.others.release()
 		v, err := answer(w, r)
 		if err == nil {
-			historywire.WriteJSON(w, http.StatusOK, v)
+			adminhttp.WriteJSON(w, http.StatusOK, v)
 		}
 		return err
 	}

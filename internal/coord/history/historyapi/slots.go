@@ -24,12 +24,10 @@ func (s slots) take(ctx context.Context) bool {
 	if s.tryTake() {
 		return true
 	}
-	timeout := time.NewTimer(queueTimeout)
-	defer timeout.Stop()
 	select {
 	case s <- struct{}{}:
 		return true
-	case <-timeout.C:
+	case <-time.After(queueTimeout):
 	case <-ctx.Done():
 	}
 	return false

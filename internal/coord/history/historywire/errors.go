@@ -1,6 +1,7 @@
 package historywire
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/platform/adminhttp"
 )
 
 // Code is the kind of an Error, for programs.
@@ -84,12 +86,7 @@ func (e *Error) Unwrap() error {
 }
 
 // Status is the HTTP status that goes with the code.
-func (e *Error) Status() int {
-	if status, ok := statusOf[e.Code]; ok {
-		return status
-	}
-	return http.StatusInternalServerError
-}
+func (e *Error) Status() int { return cmp.Or(statusOf[e.Code], http.StatusInternalServerError) }
 
 // CodeOf returns the code of the *Error in err's chain, or "" if there is none, as for a network error.
 func CodeOf(err error) Code {
@@ -122,7 +119,7 @@ func WriteError(w http.ResponseWriter, err error) {
 	if e.Code == CodeBusy || e.Code == CodeUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
-	WriteJSON(w, e.Status(), e)
+	adminhttp.WriteJSON(w, e.Status(), e)
 }
 
 func readError(r *http.Response) *Error {

@@ -105,10 +105,3 @@ func readBody(r *http.Response, limit int64) ([]byte, error) {
 	}
 	return b.Bytes(), nil
 }
-
-// WriteJSON sends an answer.
-func WriteJSON(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", JSONType)
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has gone
-}

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/zk"
 )
 
@@ -140,7 +141,9 @@ func TestErrors(t *testing.T) {
 		CodeOff:         sent(Errorf(CodeOff, "off"), 410),
 		CodeUnsupported: received(func(w http.ResponseWriter) { http.NotFound(w, nil) }, 404),
 		CodeInternal:    sent(errors.New("disk"), 500),
-		CodeForbidden:   received(func(w http.ResponseWriter) { WriteJSON(w, 403, map[string]string{"error": "no"}) }, 403),
+		CodeForbidden: received(func(w http.ResponseWriter) {
+			adminhttp.WriteJSON(w, 403, map[string]string{"error": "no"})
+		}, 403),
 	} {
 		if _, isGap := errors.AsType[*change.GapError](err); CodeOf(err) != code || isGap != (code == CodeOff || code == CodeUnsupported) {
 			t.Errorf("%s: %v has code %q; a gap: %v", code, err, CodeOf(err), isGap)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/history/timeline"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Journal is one server's history. Its methods are safe for concurrent use, except that with Options.Manual only one of
@@ -73,10 +74,8 @@ func (j *Journal) run() {
 
 // do runs work as the writer. After the timeout it returns, but work that has begun goes on.
 func (j *Journal) do(timeout time.Duration, work func() error) error {
-	select {
-	case <-j.stop:
+	if concurrent.IsClosed(j.stop) {
 		return ErrClosed
-	default:
 	}
 	if j.opts.Manual {
 		return work()

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +15,7 @@ import (
 // reset, or a bound of its size, and the next Read continues or fails there. A cursor that the journal has not reached
 // gives an empty page. Missing history is a *change.GapError or a *change.ResetError.
 func (j *Journal) Read(ctx context.Context, after, until int64, f change.Filter) (change.Page, error) {
-	if until == 0 {
-		until = math.MaxInt64
-	}
+	until = cmp.Or(until, math.MaxInt64)
 	var s scan
 	err := j.inspect(func(v *view, r *blockReader) (*block, error) {
 		s = scan{opts: &j.opts, filter: f, until: until, page: change.Page{After: after, Through: after}}

@@ -3,7 +3,8 @@ package lockstate
 import (
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/dustin/go-humanize/english"
 
 	"gopherwood/internal/coord/locks/locknode"
 )
@@ -36,7 +37,7 @@ func mixture(lines []line) string {
 		firsts = append(firsts, fmt.Sprintf("%q", l.first.Name))
 	}
 	return fmt.Sprintf("%s may hold this at the same time: %s ignore each other's nodes. Use a separate path for each, or the same node names for all.",
-		list(firsts), list(whats))
+		english.WordSeries(firsts, "and"), english.WordSeries(whats, "and"))
 }
 
 // overflow is about numbers below zero. Curator and kazoo compare them as text, by which the newest is the first;
@@ -97,13 +98,4 @@ func twice(places []*place) string {
 		seen[w] = p.Name
 	}
 	return ""
-}
-
-// list is "a", "a and b", or "a, b and c".
-func list(all []string) string {
-	last := len(all) - 1
-	if last < 1 {
-		return strings.Join(all, "")
-	}
-	return strings.Join(all[:last], ", ") + " and " + all[last]
 }

@@ -24,10 +24,7 @@ type BackOptions struct {
 // A dry run returns no status.
 func (m *Migration) Back(ctx context.Context, o BackOptions) (*adminserver.Migration, error) {
 	s, err := (&rollback{m, o}).run(ctx)
-	if err != nil || o.DryRun {
-		return nil, m.conclude(ctx, err)
-	}
-	return s, nil
+	return result(ctx, m, o.DryRun, s, err)
 }
 
 // rollback is one call of Back.

@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -25,14 +26,9 @@ type FilesOptions struct {
 // BackByFiles has the ensemble stop serving, and writes the files from which stock ZooKeepers start. It returns none
 // after a dry run, or if ZooKeeper has already taken over from the files in the directory.
 func (m *Migration) BackByFiles(ctx context.Context, o FilesOptions) (*migrate.Exported, error) {
-	if o.FS == nil {
-		o.FS = vfs.OS()
-	}
+	o.FS = cmp.Or(o.FS, vfs.OS())
 	done, err := (&exporter{m, o, exportDir{o}}).run(ctx)
-	if err != nil || o.DryRun {
-		return nil, m.conclude(ctx, err)
-	}
-	return done, nil
+	return result(ctx, m, o.DryRun, done, err)
 }
 
 // exporter is one call of BackByFiles.

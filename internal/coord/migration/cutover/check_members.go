@@ -31,7 +31,7 @@ func (m *Migration) reachable(ctx context.Context) ([]newServer, error) {
 		return nil, err
 	}
 	var servers []newServer
-	for _, n := range askAll(members, func(from Member) newServer {
+	for _, n := range concurrent.Map(members, func(from Member) newServer {
 		if s, err := from.Status(ctx); err == nil {
 			return newServer{from, s}
 		}
@@ -97,7 +97,7 @@ func (m *Migration) askMembers(ctx context.Context, f *findings, r roster, metho
 	}
 	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
 	defer cancel()
-	answers := askAll(r.servers, func(n newServer) (a answer) {
+	answers := concurrent.Map(r.servers, func(n newServer) (a answer) {
 		a.report, a.err = n.Preflight(ctx, query)
 		return a
 	})

@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/migration/preflight"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
@@ -54,7 +55,7 @@ func (m *Migration) observe(ctx context.Context, servers oldServers, each bool) 
 			return x
 		})
 	}
-	o.inspections = askAll(asks, func(ask func() inspected) inspected { return ask() })
+	o.inspections = concurrent.Map(asks, func(ask func() inspected) inspected { return ask() })
 	o.minSession, o.maxSession = o.inspections[0].SessionTimeout, o.inspections[1].SessionTimeout
 	o.access, o.accessErr = m.ZooKeeper.Access(ctx, o.servers.clientAddrs())
 	return o

@@ -49,6 +49,14 @@ func outOfOrder(what string, s *adminserver.Migration, next string) error {
 	return &finalError{fmt.Sprintf("%s: %s. Next: %s", what, describe(s), next), []error{ErrRefused, ErrOutOfOrder}}
 }
 
+// result is what a command returns: nothing after a dry run, and an error as conclude words it.
+func result[T any](ctx context.Context, m *Migration, dryRun bool, v *T, err error) (*T, error) {
+	if err != nil || dryRun {
+		return nil, m.conclude(ctx, err)
+	}
+	return v, nil
+}
+
 // conclude adds the ensemble's state, and how to go on, to the error of a command that has failed halfway.
 func (m *Migration) conclude(ctx context.Context, err error) error {
 	_, final := errors.AsType[*finalError](err)

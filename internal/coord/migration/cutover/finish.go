@@ -16,10 +16,7 @@ type FinishOptions struct {
 // Finish releases the standby servers, and returns the ensemble's status then. A dry run returns no status.
 func (m *Migration) Finish(ctx context.Context, o FinishOptions) (*adminserver.Migration, error) {
 	s, err := m.finish(ctx, o)
-	if err != nil || o.DryRun {
-		return nil, m.conclude(ctx, err)
-	}
-	return s, nil
+	return result(ctx, m, o.DryRun, s, err)
 }
 
 func isFinished(s *adminserver.Migration) bool { return isLeading(s) && !s.MayFollow }

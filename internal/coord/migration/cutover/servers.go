@@ -30,7 +30,7 @@ type oldServers []oldServer
 // look asks all of ZooKeeper's servers how they are.
 func (m *Migration) look(ctx context.Context, s *adminserver.Migration, gone Gone) oldServers {
 	lines := oldLines(s)
-	return askAll(lines.IDs(), func(id uint64) oldServer {
+	return concurrent.Map(lines.IDs(), func(id uint64) oldServer {
 		z := oldServer{Line: lines[id]}
 		z.standby = slices.ContainsFunc(s.Standby, func(b adminserver.Standby) bool { return b.ID == id })
 		text := m.ZooKeeper.Srvr(ctx, z.Line)

@@ -24,10 +24,7 @@ type SwitchOptions struct {
 // A dry run returns no status.
 func (m *Migration) Switch(ctx context.Context, o SwitchOptions) (*adminserver.Migration, error) {
 	s, err := (&switcher{m, o}).run(ctx)
-	if err != nil || o.DryRun {
-		return nil, m.conclude(ctx, err)
-	}
-	return s, nil
+	return result(ctx, m, o.DryRun, s, err)
 }
 
 // switcher is one call of Switch.

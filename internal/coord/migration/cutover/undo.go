@@ -16,10 +16,7 @@ type UndoOptions struct {
 // run returns no status.
 func (m *Migration) Undo(ctx context.Context, o UndoOptions) (*adminserver.Migration, error) {
 	s, err := m.undo(ctx, o)
-	if err != nil || o.DryRun {
-		return nil, m.conclude(ctx, err)
-	}
-	return s, nil
+	return result(ctx, m, o.DryRun, s, err)
 }
 
 func (m *Migration) undo(ctx context.Context, o UndoOptions) (*adminserver.Migration, error) {

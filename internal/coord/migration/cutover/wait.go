@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/url"
-	"sync"
 	"time"
 
 	"gopherwood/internal/coord/admin/adminserver"
@@ -84,15 +83,4 @@ func (m *Migration) settle(ctx context.Context) (*adminserver.Migration, error) 
 // detach is a context for cleaning up, which outlives an interruption.
 func detach(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), d)
-}
-
-// askAll calls ask for all items at the same time, and returns the answers in the items' order.
-func askAll[T, A any](items []T, ask func(T) A) []A {
-	answers := make([]A, len(items))
-	var wg sync.WaitGroup
-	for i, item := range items {
-		wg.Go(func() { answers[i] = ask(item) })
-	}
-	wg.Wait()
-	return answers
 }

@@ -129,7 +129,7 @@ func (LiveZooKeeper) Srvr(ctx context.Context, server member.Line) string {
 }
 
 // IsDown implements ZooKeeper.
-func (LiveZooKeeper) IsDown(server member.Line) bool { return migrate.IsDown(server) }
+func (LiveZooKeeper) IsDown(server member.Line) bool { return migrate.Network{}.IsDown(server) }
 
 // OpenLog implements ZooKeeper.
 func (LiveZooKeeper) OpenLog(path string) (Log, error) {

@@ -13,9 +13,6 @@ import (
 
 // IsDown reports whether a ZooKeeper's process is certainly gone: its host refuses connections to the ports on which
 // every server listens. A silent host may be partitioned, with its ZooKeeper still running.
-func IsDown(l member.Line) bool { return Network{}.IsDown(l) }
-
-// IsDown is like the function IsDown, but uses this network.
 func (n Network) IsDown(l member.Line) bool {
 	ports := []string{net.JoinHostPort(l.Host, strconv.Itoa(l.ElectionPort()))}
 	if l.ClientPort != 0 {

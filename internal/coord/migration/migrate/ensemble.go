@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -155,64 +156,65 @@ func (m *members) confirmed(given int) int64 {
 }
 
 // votersIn returns how many voters /zookeeper/config lists; 0 before ZooKeeper 3.5.
-func votersIn(t *tree.Tree) (voters int) {
+func votersIn(t *tree.Tree) int {
 	data, _, _ := t.Get("/zookeeper/config", superuser)
 	lines, _ := member.ParseConfig(string(data))
-	for _, l := range lines {
-		if !l.Observer {
-			voters++
-		}
-	}
-	return voters
+	return len(lines.Voters())
 }
 
 // differences names nodes that differ.
 func differences(a, b *tree.Tree) string {
-	d := differ{}
-	d.other, d.compareShared = b, true
-	_ = a.Foreign(&d) // it has no errors
-	d.other, d.compareShared = a, false
-	_ = b.Foreign(&d)
-	if d.n == 0 {
+	var paths []string
+	n := 0
+	note := func(path string) {
+		n++
+		if len(paths) < maxDifferences {
+			paths = append(paths, strings.Clone(path))
+		}
+	}
+	eachNode(a, func(node *tree.Foreign) {
+		if !isSameIn(b, node) {
+			note(cmp.Or(node.Path, zk.Root))
+		}
+	})
+	eachNode(b, func(node *tree.Foreign) {
+		path := cmp.Or(node.Path, zk.Root)
+		if _, _, code := a.Get(path, superuser); code != zk.OK {
+			note(path)
+		}
+	})
+	if n == 0 {
 		return "its sessions"
 	}
-	text := fmt.Sprintf("%q", d.paths)
-	if d.n > len(d.paths) {
-		text += fmt.Sprintf(" and %d more znodes", d.n-len(d.paths))
+	text := fmt.Sprintf("%q", paths)
+	if n > len(paths) {
+		text += fmt.Sprintf(" and %d more znodes", n-len(paths))
 	}
 	return text
 }
 
-// differ is a tree.ForeignSink that compares.
-type differ struct {
-	other         *tree.Tree
-	compareShared bool // whether nodes that are in both trees are compared
-	paths         []string
-	n             int
+// isSameIn reports whether a tree has a node with the same data, ACL and Stat.
+func isSameIn(t *tree.Tree, n *tree.Foreign) bool {
+	path := cmp.Or(n.Path, zk.Root)
+	data, stat, code := t.Get(path, superuser)
+	acl, _, _ := t.ACL(path, superuser)
+	mine := n.Stat
+	mine.Cversion, mine.EphemeralOwner = stat.Cversion, stat.EphemeralOwner
+	sameData := bytes.Equal(n.Data, data) && (n.Data == nil) == (data == nil)
+	return code == zk.OK && mine == stat && sameData && slices.Equal(acl, n.ACL)
 }
 
+// eachNode calls see for each znode of a tree.
+func eachNode(t *tree.Tree, see func(*tree.Foreign)) { _ = t.Foreign(nodeSink(see)) } // it has no errors
+
+// nodeSink is the tree.ForeignSink of eachNode.
+type nodeSink func(*tree.Foreign)
+
 // Session implements tree.ForeignSink.
-func (d *differ) Session(int64, int32) error { return nil }
+func (nodeSink) Session(int64, int32) error { return nil }
 
 // Node implements tree.ForeignSink.
-func (d *differ) Node(n *tree.Foreign) error {
-	path := n.Path
-	if path == "" {
-		path = zk.Root
-	}
-	data, stat, code := d.other.Get(path, superuser)
-	same := code == zk.OK
-	if same && d.compareShared {
-		acl, _, _ := d.other.ACL(path, superuser)
-		mine := n.Stat
-		mine.Cversion, mine.EphemeralOwner = stat.Cversion, stat.EphemeralOwner
-		same = mine == stat && bytes.Equal(n.Data, data) && (n.Data == nil) == (data == nil) && slices.Equal(acl, n.ACL)
-	}
-	if same {
-		return nil
-	}
-	if d.n++; len(d.paths) < maxDifferences {
-		d.paths = append(d.paths, string([]byte(path)))
-	}
+func (see nodeSink) Node(n *tree.Foreign) error {
+	see(n)
 	return nil
 }

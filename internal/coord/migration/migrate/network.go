@@ -1,14 +1,15 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net"
 	"strings"
-	"sync"
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Network probes ZooKeeper's servers. The zero value uses the real network.
@@ -95,18 +96,12 @@ func (n Network) LeadingMode(ctx context.Context, addr string) (string, error) {
 
 // Leading returns one of servers, "host:port,host:port", at which a ZooKeeper can commit; "" if there is none.
 func (n Network) Leading(ctx context.Context, servers string) string {
-	addrs := strings.Split(servers, ",")
-	modes := make([]string, len(addrs))
-	var asking sync.WaitGroup
-	for i := range addrs {
-		addrs[i] = strings.TrimSpace(addrs[i])
-		asking.Go(func() { modes[i], _ = n.LeadingMode(ctx, addrs[i]) }) // a silent server is not known to lead
-	}
-	asking.Wait()
-	for i, mode := range modes {
-		if mode != "" {
-			return addrs[i]
+	leading := concurrent.Map(strings.Split(servers, ","), func(addr string) string {
+		addr = strings.TrimSpace(addr)
+		if mode, _ := n.LeadingMode(ctx, addr); mode == "" { // a silent server is not known to lead
+			return ""
 		}
-	}
-	return ""
+		return addr
+	})
+	return cmp.Or(leading...)
 }

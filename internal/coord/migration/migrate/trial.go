@@ -83,10 +83,8 @@ func Try(lines member.Lines, dial func(addr string) (net.Conn, error), stay time
 		}
 		s := summarize(&memberState{reading: &reading{src: &Source{Name: line.PeerAddr()}, tree: t.tree, im: t.im, last: t.tree.LastZxid(), txns: t.txns}}, nil)
 		s.LoadMs = t.load.Milliseconds()
-		if _, err := t.im.Settle(); err != nil {
-			return s, line, err
-		}
-		return s, line, nil
+		_, err = t.im.Settle()
+		return s, line, err
 	}
 	return nil, member.Line{}, errors.Join(why...)
 }

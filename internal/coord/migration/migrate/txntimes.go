@@ -25,21 +25,13 @@ func (all txnTimes) conflict(t *tree.Tree) (bad int64) {
 	return bad
 }
 
-// eachTime calls see for the creation and the last change of each znode.
-func eachTime(t *tree.Tree, see func(zxid, ms int64)) { _ = t.Foreign(timeSink(see)) } // it has no errors
-
-// timeSink is the tree.ForeignSink of eachTime.
-type timeSink func(zxid, ms int64)
-
-// Session implements tree.ForeignSink.
-func (timeSink) Session(int64, int32) error { return nil }
-
-// Node implements tree.ForeignSink. Nodes that no transaction created have zxid 0.
-func (see timeSink) Node(n *tree.Foreign) error {
-	for _, at := range [...]struct{ zxid, ms int64 }{{n.Stat.Czxid, n.Stat.Ctime}, {n.Stat.Mzxid, n.Stat.Mtime}} {
-		if at.zxid != 0 && n.Path != configPath && n.Path != zk.Root {
-			see(at.zxid, at.ms)
+// eachTime calls see for the creation and the last change of each znode. Nodes that no transaction created have zxid 0.
+func eachTime(t *tree.Tree, see func(zxid, ms int64)) {
+	eachNode(t, func(n *tree.Foreign) {
+		for _, at := range [...]struct{ zxid, ms int64 }{{n.Stat.Czxid, n.Stat.Ctime}, {n.Stat.Mzxid, n.Stat.Mtime}} {
+			if at.zxid != 0 && n.Path != configPath && n.Path != zk.Root {
+				see(at.zxid, at.ms)
+			}
 		}
-	}
-	return nil
+	})
 }

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -123,7 +124,7 @@ func (w *Watch) update(l member.Line, s *watched) {
 func (w *Watch) probe(l member.Line, s *watched) (up, refused bool) {
 	refused = len(s.answered) > 0
 	for _, ip := range s.ips {
-		for _, port := range slices.Compact([]int{l.ElectionPort(), secondPort(l)}) {
+		for _, port := range slices.Compact([]int{l.ElectionPort(), cmp.Or(l.ClientPort, l.ElectionPort())}) {
 			err := w.dial(net.JoinHostPort(ip, strconv.Itoa(port)))
 			if err == nil {
 				up, s.answered[port] = true, true
@@ -132,12 +133,4 @@ func (w *Watch) probe(l member.Line, s *watched) (up, refused bool) {
 		}
 	}
 	return up, refused && !up
-}
-
-// secondPort returns the client port, or the election port if that is unknown.
-func secondPort(l member.Line) int {
-	if l.ClientPort != 0 {
-		return l.ClientPort
-	}
-	return l.ElectionPort()
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -46,9 +45,7 @@ func (v Version) IsBefore(o Version) bool {
 const anyPatch = 1 << 30
 
 // since reports whether v is that version or a later one.
-func (v Version) since(minor, patch int) bool {
-	return v.minor > minor || v.minor == minor && v.patch >= patch
-}
+func (v Version) since(minor, patch int) bool { return !v.IsBefore(Version{minor, patch}) }
 
 // Exported is what Write has written.
 type Exported struct {
@@ -63,7 +60,7 @@ type Exported struct {
 func Write(fsys vfs.FS, t *tree.Tree, v Version, out string, noDigest bool) (*Exported, error) {
 	e := export{tree: t, version: v}
 	s := zkdata.Snapshot{Zxid: t.LastZxid(), HasDigest: v.since(6, 0) && !noDigest}
-	if err := e.scan(&s.Digest); err != nil {
+	if err := t.Foreign(&converter{export: &e, to: &counter{&e, &s.Digest}}); err != nil {
 		return nil, err
 	}
 	s.State = func(sink zkdata.Sink) error { return t.Foreign(&converter{export: &e, to: sink}) }
@@ -87,16 +84,12 @@ func Write(fsys vfs.FS, t *tree.Tree, v Version, out string, noDigest bool) (*Ex
 }
 
 // serversIn returns the IDs of the ZooKeepers that a state was migrated from, or else of those in /zookeeper/config.
-func serversIn(t *tree.Tree) (ids []uint64) {
+func serversIn(t *tree.Tree) []uint64 {
 	data, _, _ := t.Get(configPath, superuser)
 	source, _ := t.Standby()
 	following, _ := t.Following()
 	lines, _ := member.ParseConfig(cmp.Or(source, following.Source, string(data)))
-	for id := range lines {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	return ids
+	return lines.IDs()
 }
 
 const configPath = "/zookeeper/config"
@@ -111,12 +104,7 @@ type export struct {
 	lost               int // sessions whose clients can't reconnect
 }
 
-// scan counts nodes and sessions, and computes the digest.
-func (e *export) scan(digest *uint64) error {
-	return e.tree.Foreign(&converter{export: e, to: &counter{e, digest}})
-}
-
-// counter is the tree.ForeignSink of scan.
+// counter is a tree.ForeignSink that counts nodes and sessions, and computes the digest.
 type counter struct {
 	*export
 	digest *uint64

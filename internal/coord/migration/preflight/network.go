@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strconv"
-	"sync"
 	"syscall"
 	"time"
 
 	"gopherwood/internal/coord/migration/standby"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
 
@@ -17,24 +18,18 @@ import (
 const probeTimeout = 3 * time.Second
 
 // checkNetwork tests the connections with all old servers at once.
-func (c *Check) checkNetwork(ctx context.Context) (all findings) {
-	ids := c.Old.IDs()
-	each := make([]findings, len(ids))
-	var testing sync.WaitGroup
-	for i, id := range ids {
-		if old := c.Old[id]; !c.Gone[id] && !old.Unspecified() {
-			testing.Go(func() {
-				if each[i] = c.checkOutbound(ctx, old); c.Method == ByReconfig && len(each[i]) == 0 {
-					each[i] = c.checkInbound(old)
-				}
-			})
+func (c *Check) checkNetwork(ctx context.Context) findings {
+	return slices.Concat(concurrent.Map(c.Old.IDs(), func(id uint64) findings {
+		old := c.Old[id]
+		if c.Gone[id] || old.Unspecified() {
+			return nil
 		}
-	}
-	testing.Wait()
-	for _, f := range each {
-		all = append(all, f...)
-	}
-	return all
+		f := c.checkOutbound(ctx, old)
+		if c.Method == ByReconfig && len(f) == 0 {
+			return c.checkInbound(old)
+		}
+		return f
+	})...)
 }
 
 // checkOutbound tests this server's connections to an old one. A refusal proves the path: only ZooKeeper's leader listens
@@ -47,12 +42,7 @@ func (c *Check) checkOutbound(ctx context.Context, old member.Line) (f findings)
 	if !old.Observer {
 		addrs = append(addrs, old.PeerAddr())
 	}
-	errs := make([]error, len(addrs))
-	var probing sync.WaitGroup
-	for i, addr := range addrs {
-		probing.Go(func() { errs[i] = c.Network.Probe(ctx, addr, probeTimeout) })
-	}
-	probing.Wait()
+	errs := concurrent.Map(addrs, func(addr string) error { return c.Network.Probe(ctx, addr, probeTimeout) })
 	severity := Error
 	if c.Method == Back { // a majority is enough
 		severity = Warning

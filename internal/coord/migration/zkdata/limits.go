@@ -20,8 +20,6 @@ const (
 	maxSmallFile = 256
 )
 
-// The minimum sizes of vector elements. A count is trusted only if the record can hold that many.
-const (
-	minOp   = 4 + 4 + 4 // type, length, and the smallest body: an error's code
-	minPath = 4
-)
+// minOp is the least size of a multi's operation: its type, its length, and an error's code. A count is trusted only if
+// the record can hold that many.
+const minOp = 4 + 4 + 4

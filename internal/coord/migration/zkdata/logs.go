@@ -2,6 +2,7 @@ package zkdata
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -104,9 +105,7 @@ func (l *logReader) read(path string) error {
 			// A running server may have appended between the two reads.
 			in = inputAt(f, path, l.end.Offset)
 			if payload, err = in.record(f); payload == nil && err == nil {
-				if l.corruption == nil {
-					l.corruption = corruption
-				}
+				l.corruption = cmp.Or(l.corruption, corruption)
 				return nil
 			}
 		}
