@@ -24,14 +24,8 @@ type rule struct {
 	parts       int
 	format      string
 	match, from *regexp.Regexp // nil: anything; nothing to replace
-	to          []toPart
+	to          string         // a template of regexp.Expand
 	global      bool
-}
-
-// toPart is a piece of TO: text, or what a group has matched.
-type toPart struct {
-	text  string
-	group int // 0: text. Java's $0 is group 1 here, and so on
 }
 
 var ruleSyntax = regexp.MustCompile(`^\s*(?:(DEFAULT)|RULE:\[(\d*):([^\]]*)\](?:\(([^)]*)\))?(?:s/([^/]*)/([^/]*)/(g)?)?)`)
@@ -108,15 +102,14 @@ func (r *rule) checkFormat() error {
 }
 
 // parseReplacement reads TO as java.util.regex.Matcher does: $n is a group, as many digits as there is a group for, and \ makes what follows it plain.
-func parseReplacement(to string, groups int) (all []toPart, err error) {
-	text := func(s string) { all = append(all, toPart{text: s}) }
+func parseReplacement(to string, groups int) (template string, err error) {
 	for i := 0; i < len(to); i++ {
 		switch to[i] {
 		case '\\':
 			if i++; i == len(to) {
-				return nil, fmt.Errorf(`the replacement %q ends with \`, to)
+				return "", fmt.Errorf(`the replacement %q ends with \`, to)
 			}
-			text(to[i : i+1])
+			template += strings.ReplaceAll(to[i:i+1], "$", "$$")
 		case '$':
 			n, digits := 0, 0
 			for j := i + 1; j < len(to) && to[j] >= '0' && to[j] <= '9'; j++ {
@@ -127,15 +120,15 @@ func parseReplacement(to string, groups int) (all []toPart, err error) {
 				n, digits = next, digits+1
 			}
 			if digits == 0 || n > groups {
-				return nil, fmt.Errorf("the replacement %q refers to a group that does not exist; the pattern has %d", to, groups)
+				return "", fmt.Errorf("the replacement %q refers to a group that does not exist; the pattern has %d", to, groups)
 			}
-			all = append(all, toPart{group: n + 1})
+			template += fmt.Sprintf("${%d}", n)
 			i += digits
 		default:
-			text(to[i : i+1])
+			template += to[i : i+1]
 		}
 	}
-	return all, nil
+	return template, nil
 }
 
 // shorten is what the first rule that fits calls a principal. ok is false if none does, or if it gives a name with / or @.
@@ -175,25 +168,11 @@ func (r *rule) apply(params []string, realm string) (name string, ok bool) {
 }
 
 func (r *rule) replace(s string) string {
-	limit := 1
-	if r.global {
-		limit = -1
+	m := r.from.FindStringSubmatchIndex(s)
+	if r.global || m == nil {
+		return r.from.ReplaceAllString(s, r.to)
 	}
-	var b strings.Builder
-	end := 0
-	for _, m := range r.from.FindAllStringSubmatchIndex(s, limit) {
-		b.WriteString(s[end:m[0]])
-		for _, p := range r.to {
-			if p.group == 0 {
-				b.WriteString(p.text)
-			} else if g := p.group - 1; m[2*g] >= 0 {
-				b.WriteString(s[m[2*g]:m[2*g+1]])
-			}
-		}
-		end = m[1]
-	}
-	b.WriteString(s[end:])
-	return b.String()
+	return s[:m[0]] + string(r.from.ExpandString(nil, r.to, s, m)) + s[m[1]:]
 }
 
 // String is the rules as they were given.

@@ -186,7 +186,7 @@ func (l *Login) request() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return frame(idAPReq, b)
+	return frame(idAPReq, b), nil
 }
 
 // Done reports whether the server has proved to have the service's key.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jcmturner/gokrb5/v8/asn1tools"
+
 	"github.com/jcmturner/gokrb5/v8/gssapi"
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
@@ -251,7 +253,6 @@ func unframe(token []byte) (inner []byte, id [2]byte, ok bool) {
 	return b[2:], [2]byte(b), true
 }
 
-func frame(id [2]byte, inner []byte) ([]byte, error) {
-	body := append(append(append([]byte(nil), oid...), id[:]...), inner...)
-	return asn1.Marshal(asn1.RawValue{Class: asn1.ClassApplication, Tag: 0, IsCompound: true, Bytes: body})
+func frame(id [2]byte, inner []byte) []byte {
+	return asn1tools.AddASNAppTag(slices.Concat(oid, id[:], inner), 0)
 }

@@ -124,11 +124,7 @@ func (i *initiator) hello(t testing.TB) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, err := frame(idAPReq, b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return token
+	return frame(idAPReq, b)
 }
 
 func (i *initiator) contextKey() types.EncryptionKey {

@@ -1,8 +1,9 @@
 package krb5
 
 import (
-	"encoding/asn1"
 	"time"
+
+	"github.com/jcmturner/gokrb5/v8/asn1tools"
 
 	forked "github.com/jcmturner/gofork/encoding/asn1"
 	"github.com/jcmturner/gokrb5/v8/crypto"
@@ -26,9 +27,7 @@ func reply(req *messages.APReq, seq int64) ([]byte, error) {
 	if err != nil {
 		return nil, errToken
 	}
-	if part, err = application(asnAppTag.EncAPRepPart, part); err != nil {
-		return nil, errToken
-	}
+	part = asn1tools.AddASNAppTag(part, asnAppTag.EncAPRepPart)
 	sealed, err := crypto.GetEncryptedData(part, req.Ticket.DecryptedEncPart.Key, keyusage.AP_REP_ENCPART, 0)
 	if err != nil {
 		return nil, errToken
@@ -37,13 +36,5 @@ func reply(req *messages.APReq, seq int64) ([]byte, error) {
 	if err != nil {
 		return nil, errToken
 	}
-	if rep, err = application(asnAppTag.APREP, rep); err != nil {
-		return nil, errToken
-	}
-	return frame(idAPRep, rep)
-}
-
-// application puts an application tag around what is encoded.
-func application(tag int, b []byte) ([]byte, error) {
-	return asn1.Marshal(asn1.RawValue{Class: asn1.ClassApplication, Tag: tag, IsCompound: true, Bytes: b})
+	return frame(idAPRep, asn1tools.AddASNAppTag(rep, asnAppTag.APREP)), nil
 }
