@@ -24,6 +24,7 @@ internal/coord:    server/servertest state/tree/treetest cli/clitest fakezk cli/
 internal/coord:    cli/zkcli cli/entrypoint cli/shell cli/benchcmd cli/dev cli/historyview cli/flags admin/adminprobe
 internal/coord:    config daemon admin/console admin/health migration/cutover history/undoscope history/historyapi
 internal/coord:    admin/adminserver admin/access history/archive locks locks/lockstate admin/trend treerecovery server
+internal/coord:    migration history/historyserver admission state
 internal/coord:    history/journal server/audit server/metrics migration/preflight migration/migrate migration/follow
 internal/coord:    migration/standby migration/zkdata migration/quorumauth migration/zab discovery/feeds discovery
 internal/coord:    discovery/dnsd discovery/catalog discovery/hosts
@@ -48,7 +49,7 @@ internal/cluster:  clustercmd adminlookup service doctor recovery machine
 .:                 replica/admin replica
 internal/engine:   replica meter offline datadir fsm node peer membership raftlog background lineage
 internal/platform: certs/certtest doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
-internal/platform: governor watchdog adminport certs certs/keystore bytesize concurrent filewatch fstab idle member
+internal/platform: task governor watchdog adminport certs certs/keystore bytesize concurrent filewatch fstab idle member
 internal/platform: memlimit poll logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs
 internal/platform: virtualtime webui adminhttp errclass
 `
@@ -292,7 +293,7 @@ func TestPureStaysPure(t *testing.T) {
 func TestTypesStaySmall(t *testing.T) {
 	allowed := map[string]int{
 		"internal/engine/node.Node": 220, "internal/coord/state/tree.Tree": 174, "internal/engine/replica.Replica": 124,
-		"internal/coord/server.Server": 120, "internal/coord/server.conn": 113,
+		"internal/coord/server.Server": 117, "internal/coord/server.conn": 111,
 	}
 	found, _ := packages(t)
 	methods := make(map[string]int)

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/migration/migrate"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/vfs"
@@ -31,7 +31,7 @@ func TestMigrate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := migrate.Write(vfs.OS(), tree.New(server.TreeOptions), version, theirs, false); err != nil {
+	if _, err := migrate.Write(vfs.OS(), tree.New(state.TreeOptions), version, theirs, false); err != nil {
 		t.Fatal(err)
 	}
 

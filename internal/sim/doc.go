@@ -144,4 +144,7 @@
 // Package replica's goroutines and what it does before there is a node (forming an ensemble, identity files, the wait for a leader before a member rejoins); of the server TLS, SASL, descriptors (lines go the
 // way of TLS connections), four-letter words, the admin port, local sessions, read-only mode, ACLs other than open ones and reconfig by clients; errors of a
 // directory's sync, limits by bytes under overload. There is one version of every format so far, so none to mix.
+//
+// The package has over 6,000 lines because the faults, the clients and the checkers share one event queue and one
+// random source, whose order of use defines a seed.
 package sim

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/admission"
 )
 
 func TestThrottleKeys(t *testing.T) {
@@ -22,7 +22,7 @@ request_throttle_stall_time=5`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := server.Throttle{Tokens: 100, DropIncrease: 0.5, Weighted: true, GlobalOutstanding: 500, MaxRequests: 20, OpWait: 300 * time.Millisecond, LargeMaxBytes: 1_000_000}
+	want := admission.Throttle{Tokens: 100, DropIncrease: 0.5, Weighted: true, GlobalOutstanding: 500, MaxRequests: 20, OpWait: 300 * time.Millisecond, LargeMaxBytes: 1_000_000}
 	if !c.Server.EnforceQuota || c.Server.Throttle != want || len(c.Ignored) != 1 || len(c.Unknown) != 0 {
 		t.Errorf("%v, %+v, ignored %v, unknown %v", c.Server.EnforceQuota, c.Server.Throttle, c.Ignored, c.Unknown)
 	}

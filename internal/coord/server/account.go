@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
@@ -52,21 +53,21 @@ type Operation struct {
 // Account may take as long as a batch of the log, and as an answer of the replica.
 func (s *Server) Account() *Account {
 	a := &Account{
-		Mode: s.Mode(), Leader: s.leaderNumber(), LeadingFor: s.leadingFor(), Uptime: time.Duration(s.now()), ClientAddr: s.clientAddr(),
-		Quotas: s.quotaFigures(), Connections: s.connCount.Load(), Outstanding: s.outstanding.Load(), DropChance: s.tokens.dropChance(), Deficit: s.tokens.deficit.Summary(),
+		Mode: s.Mode(), Leader: s.leaderNumber(), LeadingFor: s.LeadingFor(), Uptime: time.Duration(s.Nanos()), ClientAddr: s.clientAddr(),
+		Quotas: s.quotaFigures(), Connections: s.connCount.Load(), Outstanding: s.outstanding.Load(), DropChance: s.tokens.DropChance(), Deficit: s.tokens.Deficit.Summary(),
 		Stats: &s.stats, SlowRequests: s.slow.Total(),
 	}
 	s.Read(func(t *tree.Tree) {
 		a.Zxid, a.DataBytes, a.Nodes, a.Ephemerals, a.Sessions = t.LastZxid(), t.ApproximateDataSize(), t.NodeCount(), t.EphemeralCount(), t.SessionCount()
-		data, _, _ := t.Get(leadership.ConfigPath, superAuth)
+		data, _, _ := t.Get(leadership.ConfigPath, state.SuperAuth)
 		a.Members, _ = member.ParseConfig(string(data))
 	})
 	if len(a.Members) == 0 {
 		a.Members = s.configured
 	}
-	s.watchMu.Lock()
-	a.Watches = s.watches.Counts()
-	s.watchMu.Unlock()
+	s.watches.mu.Lock()
+	a.Watches = s.watches.table.Counts()
+	s.watches.mu.Unlock()
 	a.Reads, a.Writes = s.latencies()
 	if s.observed.on {
 		a.Stages = &s.observed.stages
@@ -82,7 +83,7 @@ func (s *Server) Account() *Account {
 // Mode is what srvr calls the server's role: standalone, leader, follower, observer read-only or, without a leader,
 // looking.
 func (s *Server) Mode() string {
-	leader := member.ID(s.leader.Load())
+	leader := member.ID(s.LeaderID.Load())
 	switch {
 	case s.cfg.alone():
 		return "standalone"
@@ -99,7 +100,7 @@ func (s *Server) Mode() string {
 }
 
 func (s *Server) leaderNumber() int64 {
-	if id := member.ID(s.leader.Load()); id != 0 {
+	if id := member.ID(s.LeaderID.Load()); id != 0 {
 		return int64(id.Number())
 	}
 	return -1
@@ -110,7 +111,7 @@ func (s *Server) IsDraining() bool { return s.draining.Load() }
 
 // Replica is what Attach was given; nil before it.
 func (s *Server) Replica() Replicator {
-	if !s.ready.Load() {
+	if !s.Attached.Load() {
 		return nil
 	}
 	return s.rep
@@ -125,34 +126,12 @@ func (s *Server) Talkers() *metrics.Talkers { return s.top }
 // SlowRequests are the last requests that took long, the newest first.
 func (s *Server) SlowRequests() []metrics.LoggedRequest { return s.slow.Recent() }
 
-// Age is the time since the server was made, as the top talkers count it.
-func (s *Server) Age() time.Duration { return time.Duration(s.now()) }
-
-// Read lets f read the state, and keeps the loop waiting meanwhile. f changes nothing and keeps nothing.
-func (s *Server) Read(f func(*tree.Tree)) {
-	s.treeMu.RLock()
-	defer s.treeMu.RUnlock()
-	f(s.tree)
-}
-
 // OutOfTouch is for how long nothing has proven that this server knows what was acknowledged elsewhere; 0 for one that is alone.
 func (s *Server) OutOfTouch() time.Duration {
 	if s.cfg.alone() {
 		return 0
 	}
-	return s.contact.silence(time.Duration(s.now()), 0)
-}
-
-// TakeView is the state of one moment, which nobody has to wait for. Whoever has it calls done when it is read.
-func (s *Server) TakeView() (v *tree.View, done func()) {
-	s.treeMu.Lock()
-	defer s.treeMu.Unlock()
-	v = s.tree.View()
-	return v, func() {
-		s.treeMu.Lock()
-		defer s.treeMu.Unlock()
-		v.Close()
-	}
+	return s.contact.silence(time.Duration(s.Nanos()), 0)
 }
 
 // LastSnapshot is the last snapshot that was written or taken over: when, and of which zxid. The zero time: none.
@@ -166,7 +145,7 @@ func (s *Server) LastSnapshot() (zxid int64, at time.Time) {
 // Expiries are the sessions by when they are due, in ms since 1970; at most limit. ok is false on a server that does
 // not lead, or that gets no answer in time from the loop goroutine, which alone knows: then nobody here does.
 func (s *Server) Expiries(limit int) (due map[int64][]int64, ok bool) {
-	if !s.ready.Load() || s.leadingFor() == 0 {
+	if !s.Attached.Load() || s.LeadingFor() == 0 {
 		return nil, false
 	}
 	w := &expiryAsker{s: s, limit: limit, due: make(chan map[int64][]int64, 1)}
@@ -205,19 +184,19 @@ func (w *expiryAsker) Done(_ any, err error) {
 }
 
 // Watched are this server's watches: which session watches which paths, until more returns false for one.
-// Connections that have gone meanwhile are left out. more is called under watchMu.
+// Connections that have gone meanwhile are left out. more is called under watchGuard.mu.
 func (s *Server) Watched(more func(path string) bool) map[int64][]string {
 	type pair struct {
 		h    watch.Handle
 		path string
 	}
 	var pairs []pair
-	s.watchMu.Lock()
-	s.watches.Walk(func(h watch.Handle, path string, _ watch.Kind) bool {
+	s.watches.mu.Lock()
+	s.watches.table.Walk(func(h watch.Handle, path string, _ watch.Kind) bool {
 		pairs = append(pairs, pair{h, path})
 		return more(path)
 	})
-	s.watchMu.Unlock()
+	s.watches.mu.Unlock()
 	sessions := make(map[watch.Handle]int64)
 	for _, c := range s.conns() {
 		c.mu.Lock()
@@ -239,9 +218,9 @@ func (s *Server) WatchedBy(session int64, limit int) (paths []string) {
 	if c == nil {
 		return nil
 	}
-	s.watchMu.Lock()
-	defer s.watchMu.Unlock()
-	s.watches.WalkOf(c.handle, func(path string) bool {
+	s.watches.mu.Lock()
+	defer s.watches.mu.Unlock()
+	s.watches.table.WalkOf(c.handle, func(path string) bool {
 		paths = append(paths, path)
 		return len(paths) < limit
 	})
@@ -257,7 +236,7 @@ func (s *Server) ResetStats() {
 // EnsembleConfig is the data of /zookeeper/config.
 func (s *Server) EnsembleConfig() (data string) {
 	s.Read(func(t *tree.Tree) {
-		b, _, _ := t.Get(leadership.ConfigPath, superAuth)
+		b, _, _ := t.Get(leadership.ConfigPath, state.SuperAuth)
 		data = string(b)
 	})
 	return data
@@ -265,9 +244,9 @@ func (s *Server) EnsembleConfig() (data string) {
 
 // Listed is what /zookeeper/config says, or is about to.
 func (s *Server) Listed() string {
-	s.treeMu.RLock()
-	defer s.treeMu.RUnlock()
-	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
+	s.Mu.RLock()
+	defer s.Mu.RUnlock()
+	data, _, _ := s.Tree.Get(leadership.ConfigPath, state.SuperAuth)
 	if len(data) == 0 && !s.cfg.alone() {
 		return s.configured.String()
 	}

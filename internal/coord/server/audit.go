@@ -3,7 +3,9 @@ package server
 import (
 	"strings"
 
+	"gopherwood/history/change"
 	"gopherwood/internal/coord/server/audit"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
@@ -49,6 +51,9 @@ func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Resu
 
 // auditAsked is auditWrite for what a client of this server has asked for, and ZooKeeper has answered.
 func (s *Server) auditAsked(res *tree.Result) {
+	if s.cfg.Audit == nil || len(res.Command) == 0 {
+		return
+	}
 	var cmd tree.Command
 	if err := cmd.Decode(res.Command); err == nil && (cmd.Kind == tree.KindWrite || cmd.Kind == tree.KindMulti) {
 		s.auditWrite(replica.Command{Origin: member.ID(s.origin())}, &cmd, res)
@@ -58,8 +63,8 @@ func (s *Server) auditAsked(res *tree.Result) {
 // auditOp is the line of one write. made is the path of a node that was created, which may have got a number.
 func (s *Server) auditOp(e audit.Event, o *tree.Op, made string) {
 	e.Znode = o.Path
-	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
+	switch tree.EffectOf(o.Code) {
+	case tree.Creates:
 		e.Operation = audit.OpCreate
 		if o.Mode.IsValid() {
 			e.ZnodeType = strings.ToLower(o.Mode.String())
@@ -67,11 +72,11 @@ func (s *Server) auditOp(e audit.Event, o *tree.Op, made string) {
 		if made != "" && e.Result == audit.Success {
 			e.Znode = made
 		}
-	case zk.OpDelete, zk.OpRemoveRecursive:
+	case tree.Deletes:
 		e.Operation = audit.OpDelete
-	case zk.OpSetData:
+	case tree.SetsData:
 		e.Operation = audit.OpSetData
-	case zk.OpSetACL:
+	case tree.SetsACL:
 		e.Operation, e.ACL = audit.OpSetACL, auditACL(o.ACL)
 	default: // a check changes nothing
 		return
@@ -95,20 +100,11 @@ func AuditUsers(ids []zk.ID) string {
 		if id.Scheme == schemeAnySASL {
 			continue // says nothing about who it is
 		}
-		if user := userOf(id); strings.TrimSpace(user) != "" {
+		if user := state.UserOf(id); strings.TrimSpace(user) != "" {
 			all = append(all, user)
 		}
 	}
 	return strings.Join(all, ",")
-}
-
-// userOf is an identity's name (AuthenticationProvider.getUserName).
-func userOf(id zk.ID) string {
-	if id.Scheme == schemeDigest {
-		user, _, _ := strings.Cut(id.ID, ":")
-		return user
-	}
-	return id.ID
 }
 
 // auditACL is an ACL as text (ZKUtil.aclToString), with commas between its entries, and with no hash of a password in
@@ -120,8 +116,8 @@ func auditACL(acl []zk.ACL) string {
 			b.WriteByte(',')
 		}
 		name := a.ID.ID
-		if a.ID.Scheme == schemeDigest {
-			name = userOf(a.ID) + ":x"
+		if a.ID.Scheme == state.SchemeDigest {
+			name = state.UserOf(a.ID) + ":x"
 		}
 		b.WriteString(a.ID.Scheme + ":" + name + ":")
 		for k, perm := range [...]zk.Perms{zk.PermCreate, zk.PermDelete, zk.PermRead, zk.PermWrite, zk.PermAdmin} {
@@ -136,11 +132,24 @@ func auditACL(acl []zk.ACL) string {
 // auditEnded is the lines of the nodes that have gone with their sessions. A server that is still catching up says
 // nothing: it has told of them before, or others have.
 func (s *Server) auditEnded(res *tree.Result) {
-	if s.cfg.Audit == nil || !s.caughtUp.Load() {
+	if s.cfg.Audit == nil || !s.CaughtUp.Load() {
 		return
 	}
 	e := audit.Event{User: s.auditUser, Operation: audit.OpDeleteEphemeral, Result: audit.Success}
 	for e.Session, e.Znode = range res.Ephemerals {
 		s.cfg.Audit.Add(&e)
+	}
+}
+
+// revived tells Config.Changed and the audit log about a KindRevive.
+func revived(s *Server, c *replica.Command, cmd *tree.Command, res *tree.Result) {
+	for i := range res.Ops {
+		w, code := &cmd.Revivals[i], res.Ops[i].Code
+		if w.Action == change.ActionSetACL && code == zk.OK && s.cfg.Changed != nil {
+			s.cfg.Changed(w.Path, true)
+		}
+		if s.cfg.Audit != nil {
+			s.auditWrite(*c, &tree.Command{Kind: tree.KindWrite, Auth: cmd.Auth, Ops: []tree.Op{tree.RevivalOp(w)}}, &tree.Result{Code: code})
+		}
 	}
 }

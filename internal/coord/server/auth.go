@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
@@ -20,10 +21,8 @@ import (
 
 // The schemes with which a client can authenticate itself (ProviderRegistry).
 const (
-	schemeDigest = "digest"
-	schemeIP     = "ip"
-	schemeX509   = "x509"
-	schemeSuper  = tree.SchemeSuper
+	schemeIP    = "ip"
+	schemeSuper = tree.SchemeSuper
 
 	schemeEnsemble = "ensemble"
 )
@@ -41,14 +40,14 @@ func (s *Server) authenticate(c *conn, r *wire.AuthPacket) ([]zk.ID, error) {
 	switch r.Scheme {
 	case schemeIP: // nothing to prove: every connection has its address
 		return c.auth[:1], nil
-	case schemeX509: // proved in the TLS handshake
+	case state.SchemeX509: // proved in the TLS handshake
 		if len(c.x509) == 0 {
 			return nil, errNoCertificate
 		}
 		return c.x509, nil
 	case schemeEnsemble: // proves nothing about the client: it wants to know whether it is at the right ensemble
 		return nil, s.checkEnsemble(string(r.Auth))
-	case schemeDigest:
+	case state.SchemeDigest:
 		if s.cfg.Security.NoDigest {
 			return nil, errScheme
 		}
@@ -79,7 +78,7 @@ func (s *Server) checkEnsemble(name string) error {
 // digestIdentities is what "user:password" proves.
 func (c *Config) digestIdentities(userPassword string) []zk.ID {
 	id := c.digestID(userPassword)
-	ids := []zk.ID{{Scheme: schemeDigest, ID: id}}
+	ids := []zk.ID{{Scheme: state.SchemeDigest, ID: id}}
 	if c.SuperDigest != "" && id == c.SuperDigest {
 		ids = append([]zk.ID{{Scheme: schemeSuper}}, ids...)
 	}
@@ -143,17 +142,17 @@ func identityBytes(ids []zk.ID) (n int) {
 }
 
 // Identities is what somebody proves who comes by another way than a connection of the client protocol: by a secret of
-// a scheme, or by the certificate of state, which may be nil. ok is false if that is nothing.
-func (s *Server) Identities(scheme, secret string, state *tls.ConnectionState) (ids []zk.ID, ok bool) {
+// a scheme, or by the certificate of secured, which may be nil. ok is false if that is nothing.
+func (s *Server) Identities(scheme, secret string, secured *tls.ConnectionState) (ids []zk.ID, ok bool) {
 	switch scheme {
 	case schemeIP: // its address is known already
 		return nil, true
-	case schemeX509: // the certificate is the secret
-		if state != nil && len(state.PeerCertificates) > 0 {
-			ids = s.cfg.certificateIdentities(state)
+	case state.SchemeX509: // the certificate is the secret
+		if secured != nil && len(secured.PeerCertificates) > 0 {
+			ids = s.cfg.certificateIdentities(secured)
 			return ids, len(ids) > 0
 		}
-	case schemeDigest:
+	case state.SchemeDigest:
 		if strings.Contains(secret, ":") && !s.cfg.Security.NoDigest {
 			return s.cfg.digestIdentities(secret), true
 		}

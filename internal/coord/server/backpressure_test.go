@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/memlimit"
 	"gopherwood/internal/platform/poll"
@@ -58,22 +59,16 @@ func (c *rawClient) expectChildren(want int) {
 }
 
 // occupy fills a gate until the returned function is called.
-func occupy(g *gate) (free func()) {
-	n := gateWidth()
+func occupy(g *admission.Gate) (free func()) {
+	n := admission.GateWidth()
 	for range n {
-		g.enter(func() bool { return true })
+		g.Enter(func() bool { return true })
 	}
 	return func() {
 		for range n {
-			g.leave()
+			g.Leave()
 		}
 	}
-}
-
-func waitingAt(g *gate) int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return len(g.waiting)
 }
 
 func withAndWithoutTLS(t *testing.T, test func(*testing.T, *ensemble, *Server)) {
@@ -137,7 +132,7 @@ func TestHerdSharesValues(t *testing.T) {
 		writer.must(zk.OpDelete, &wire.DeleteRequest{Path: "/1", Version: -1})
 		expectTotal(2)
 		limit.live.Store(limit.Plan().Heap) // but only with the replies
-		for range 2 * memoryPatience / time.Second {
+		for range 2 * admission.MemoryPatience / time.Second {
 			e.measure()
 			time.Sleep(time.Second / 2)
 			s.Housekeep(s.Age())
@@ -217,19 +212,19 @@ func TestSlowReadersDelayOnlyThemselves(t *testing.T) {
 func TestSlowSendersDelayOnlyThemselves(t *testing.T) {
 	testenv.LinuxOnly(t, "sock.Queued")
 	withAndWithoutTLS(t, func(t *testing.T, e *ensemble, s *Server) {
-		prompt, line := e.client(0), &s.memory.requests
+		prompt, line := e.client(0), &s.memory.Requests
 		prompt.create("/a", "", 0)
 		request, begun := request1(1, zk.OpSetData, setReq("/a", largeValue(1))), readBufferBytes+1
 		var slow []*rawClient
-		for len(line.front) == 0 {
+		for !line.HasWaiters() {
 			slow = append(slow, e.client(0))
 			slow[len(slow)-1].write(request[:begun])
 			poll.Until(t, "the request has a buffer, or waits", func() bool {
-				return s.inTotal.Load() >= int64(len(slow)*len(request)) || len(line.front) > 0
+				return s.inTotal.Load() >= int64(len(slow)*len(request)) || line.HasWaiters()
 			})
 		}
 		prompt.must(zk.OpSetData, setReq("/a", largeValue(2)[:2*readBufferBytes-100]))
-		if len(line.front) == 0 {
+		if !line.HasWaiters() {
 			t.Error("the line has moved")
 		}
 		for _, c := range slow {
@@ -238,7 +233,7 @@ func TestSlowSendersDelayOnlyThemselves(t *testing.T) {
 				t.Errorf("a slow sender got %v", h.Err)
 			}
 		}
-		poll.Until(t, "the loan is returned", func() bool { return line.lent.Load() == 0 })
+		poll.Until(t, "the loan is returned", func() bool { return line.Lent.Load() == 0 })
 	})
 }
 
@@ -251,7 +246,7 @@ func TestSharedListing(t *testing.T) {
 		first, second := e.client(0), e.client(0)
 		first.createWide("/wide")
 		first.must(zk.OpGetChildren2, request)
-		free := occupy(&e.members[0].server.gates.work)
+		free := occupy(&e.members[0].server.gates.Work)
 		second.send(zk.OpGetChildren2, request)
 		second.expectChildren(costlySteps)
 		free()
@@ -305,7 +300,7 @@ func TestCostlyReadWaitsWithPings(t *testing.T) {
 		e := newEnsemble(t, 1, nil)
 		s, c, other := e.members[0].server, e.piped(0), e.piped(0)
 		c.createWide("/wide")
-		free := occupy(&s.gates.work)
+		free := occupy(&s.gates.Work)
 		e.hold()
 		c.write(slices.Concat(request1(1, zk.OpCreate, createReq("/wide/first", "", 0)),
 			request1(2, zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/wide"}),
@@ -320,7 +315,7 @@ func TestCostlyReadWaitsWithPings(t *testing.T) {
 			t.Error("the session of a waiting client is not kept alive")
 		}
 		s.sessionConn(c.session).heard.Store(false)
-		if time.Sleep(2 * waitPollEvery); s.sessionConn(c.session).heard.Load() {
+		if time.Sleep(2 * admission.WaitPollEvery); s.sessionConn(c.session).heard.Load() {
 			t.Error("the session of a silent client is kept alive")
 		}
 		other.create("/other", "", 0)
@@ -351,11 +346,11 @@ func TestPausedReader(t *testing.T) {
 // Output beyond a connection's share waits for its turn, even if the share is small. Short replies do not wait.
 func TestBulkOutputTakesTurns(t *testing.T) {
 	e := newEnsemble(t, 1, func(c *Config) { c.MaxOutTotal = outLow })
-	sends, c, value := &e.members[0].server.gates.sends, e.client(0), strings.Repeat("x", outLow)
+	sends, c, value := &e.members[0].server.gates.Sends, e.client(0), strings.Repeat("x", outLow)
 	c.create("/a", value, 0)
 	free := occupy(sends)
 	c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
-	poll.Until(t, "the reply waits", func() bool { return waitingAt(sends) == 1 })
+	poll.Until(t, "the reply waits", func() bool { return sends.Waiting() == 1 })
 	e.client(0).get("/", false)
 	free()
 	c.expectData(value)
@@ -403,14 +398,14 @@ func TestUnreadRepliesGiveWay(t *testing.T) {
 func TestHandshakesTakeTurns(t *testing.T) {
 	e := newEnsemble(t, 1, nil)
 	s, g := e.members[0].server, anonymousGuard(t)
-	free := occupy(&s.gates.work)
-	for range gateWidth() {
+	free := occupy(&s.gates.Work)
+	for range admission.GateWidth() {
 		newClient(t, e.through(g)).write([]byte("\x16\x03\x01\x02\x00")) // and nothing more
 	}
-	poll.Until(t, "the stalled handshakes wait", func() bool { return waitingAt(&s.gates.work) == gateWidth() })
+	poll.Until(t, "the stalled handshakes wait", func() bool { return s.gates.Work.Waiting() == admission.GateWidth() })
 	secure, done := g.source.Client(e.through(g), "localhost"), make(chan error, 1)
 	go func() { done <- secure.Handshake() }()
-	poll.Until(t, "the handshake waits", func() bool { return waitingAt(&s.gates.handshakes) == 1 })
+	poll.Until(t, "the handshake waits", func() bool { return s.gates.Handshakes.Waiting() == 1 })
 	s.Housekeep(s.Age() + 2*DefaultHandshakeTimeout)
 	free()
 	if err := <-done; err != nil {

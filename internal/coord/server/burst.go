@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
@@ -17,7 +18,7 @@ const stintBursts = 8
 // of the tree's lock, one write, however many requests the client has pipelined. want is the size of the frame that is
 // there in part, for fill.
 func (c *conn) burst() (want int, err error) {
-	r := run{c: c, startNs: c.srv.now()}
+	r := run{c: c, startNs: c.srv.Nanos()}
 	want, err = r.all()
 	r.release()
 	if r.received > 0 {
@@ -26,7 +27,7 @@ func (c *conn) burst() (want int, err error) {
 		} else {
 			c.flushWait()
 		}
-		if c.srv.rt == nil {
+		if c.srv.Runtime == nil {
 			c.srv.stint.Piece()
 		}
 	}
@@ -38,8 +39,8 @@ type run struct {
 	c        *conn
 	startNs  int64
 	held     bool
-	left     int // reads until the lock is let go
-	writing  int // bytes in Memory.writing of the write at hand
+	left     int              // reads until the lock is let go
+	ticket   admission.Ticket // of the request at hand, until that is queued
 	received int
 	reads    int
 	size     metrics.Span // bytes of the replies to reads
@@ -64,11 +65,16 @@ func (r *run) all() (want int, err error) {
 			return 0, err
 		}
 		if frame == nil {
-			return size, c.srv.large.expect(size)
+			return size, c.srv.large.Expect(size)
 		}
 		c.in.pos += size
 		r.received++
-		if err := r.request(frame); err != nil {
+		err = r.request(frame)
+		if !r.ticket.IsEmpty() { // the request was refused, or has failed
+			r.release()
+			r.ticket.Return(nil)
+		}
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -90,7 +96,7 @@ func (r *run) request(frame []byte) error {
 	}
 	body := frame[d.Offset():]
 	if slot := slotOf(h.Type); r.ops.count(slot) {
-		r.ops.settle(c.srv, time.Duration(c.srv.now()-r.startNs))
+		r.ops.settle(c.srv, time.Duration(c.srv.Nanos()-r.startNs))
 		r.ops.count(slot)
 	}
 	if c.untilSample--; c.untilSample < 0 {
@@ -119,7 +125,7 @@ func (r *run) request(frame []byte) error {
 				return err
 			}
 		}
-		if c.srv.cfg.LinearizableReads && !c.readOnly && looksAtTree(h.Type) {
+		if c.srv.cfg.LinearizableReads && !c.readOnly && showsTree.of(h.Type) {
 			return r.barrierRead(&h, body)
 		}
 		return r.read(&h, body)
@@ -142,7 +148,7 @@ func (r *run) request(frame []byte) error {
 
 // hold takes the tree's read lock and the connection's mu, in this order.
 func (r *run) hold() {
-	r.c.srv.treeMu.RLock()
+	r.c.srv.Mu.RLock()
 	r.c.mu.Lock()
 	r.held, r.left = true, maxReadRun
 }
@@ -154,14 +160,14 @@ func (r *run) release() {
 	}
 	r.c.settleLocked()
 	r.c.mu.Unlock()
-	r.c.srv.treeMu.RUnlock()
+	r.c.srv.Mu.RUnlock()
 	r.held = false
 }
 
 // account adds the burst to the counters, and returns the bytes of replies that wait for the client.
 func (r *run) account() (backlog int) {
 	s := r.c.srv
-	lat := time.Duration(s.now() - r.startNs)
+	lat := time.Duration(s.Nanos() - r.startNs)
 	s.stats.Received.Add(int64(r.received))
 	s.stats.Sent.Add(int64(r.reads))
 	r.ops.settle(s, lat)
@@ -190,24 +196,20 @@ func (r *run) account() (backlog int) {
 func (r *run) enqueue(h *wire.RequestHeader, q *request, size int) (taken bool, err error) {
 	c := r.c
 	r.release()
-	in, late := r.throttled(h)
-	switch {
-	case !in:
-		err = errEnded
-	case late:
+	late, err := r.awaitTurn(h)
+	if late {
 		r.decided(h, zk.ErrThrottledOp, moreReplies)
-	default:
-		if err = c.srv.large.take(q, size); err == nil {
+	} else if err == nil {
+		if err = c.srv.large.Take(&r.ticket, size); err == nil {
 			err = r.push(q, size)
 		}
-		if err == nil {
-			return true, nil
-		}
-		c.srv.large.give(q)
-		c.srv.turns.leave(1)
 	}
-	c.srv.freeRequest(q)
-	return false, err
+	if late || err != nil {
+		c.srv.freeRequest(q)
+		return false, err
+	}
+	q.ticket, r.ticket = r.ticket, admission.Ticket{}
+	return true, nil
 }
 
 func (r *run) push(q *request, size int) error {
@@ -234,10 +236,9 @@ func (r *run) push(q *request, size int) error {
 // write proposes a write.
 func (r *run) write(h *wire.RequestHeader, body []byte) error {
 	c := r.c
-	if !c.srv.memory.reserve(r, len(body)) {
+	if !c.srv.memory.Reserve(&r.ticket, (*admittee)(c), len(body), r.release) {
 		return errEnded
 	}
-	defer c.srv.memory.unreserve(&r.writing) // unless it was proposed
 	if r.enc == nil {
 		r.enc = c.srv.encoders.Get().(*encoder)
 	}
@@ -257,14 +258,9 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 	if err != nil {
 		return r.malformed(h, err)
 	}
-	if c.srv.quotas.refuse(r, h) {
+	if r.refuseEncoded(h) {
 		return nil
 	}
-	grant, refused := c.srv.memory.refuse(r, h)
-	if refused {
-		return nil
-	}
-	defer func() { c.srv.memory.locks.settle(grant, nil, nil) }() // unless it was proposed
 	if c.local && c.srv.cfg.LocalUpgrade && wantsEphemeral(&r.enc.cmd) {
 		if err := c.upgrade(); err != nil {
 			return err
@@ -281,16 +277,11 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 		c.stop, c.saidGoodbye = true, true
 		c.lease.closed.Store(true)
 	}
-	q.writing, r.writing = r.writing, 0
-	q.grant = grant
-	if err := do(data, q); err != nil {
-		c.srv.memory.unreserve(&q.writing)
-		c.srv.large.give(q)
-		c.srv.finished(1)
-		return err
+	if err = do(data, q); err != nil { // q gets no Done
+		r.ticket = q.ticket
+		c.srv.outstanding.Add(-1)
 	}
-	grant = nil
-	return nil
+	return err
 }
 
 // sync asks for a barrier. The reply waits for it and for the writes before it.
@@ -306,18 +297,8 @@ func (r *run) sync(h *wire.RequestHeader, body []byte) error {
 	if taken, err := r.enqueue(h, q, len(body)); !taken {
 		return err
 	}
-	r.c.srv.migration.reach(r.c.session, q)
+	r.c.srv.migration.Barrier(r.c.session, q)
 	return nil
-}
-
-// looksAtTree says whether a read shows what others have written.
-func looksAtTree(op zk.OpCode) bool {
-	switch op {
-	case zk.OpExists, zk.OpGetData, zk.OpGetACL, zk.OpGetChildren, zk.OpGetChildren2, zk.OpMultiRead, zk.OpGetEphemerals, zk.OpGetAllChildrenNumber,
-		zk.OpFilteredList, zk.OpCheckNotExists:
-		return true
-	}
-	return false
 }
 
 // auth adds an identity to the connection, at once: requests that were sent later have it, those before do not.

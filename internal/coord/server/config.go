@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/migration/follow"
 	"gopherwood/internal/coord/migration/standby"
@@ -15,6 +16,7 @@ import (
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/task"
 )
 
 // Member is a server of the ensemble as its configuration names it.
@@ -44,24 +46,24 @@ type Config struct {
 	MinSessionTimeoutMs int32 // 0: two ticks
 	MaxSessionTimeoutMs int32 // 0: twenty ticks
 
-	MaxFrame         int           // longest request (jute.maxbuffer); 0: wire.DefaultMaxFrame
-	MaxEntry         int           // a longer write goes through the log in pieces; 0: DefaultMaxEntry
-	PieceBytes       int           // of which each has so many bytes; 0: DefaultPieceBytes
-	MaxConns         int           // 0: DefaultMaxConns
-	MaxConnsPerIP    int           // maxClientCnxns; 0: no limit
-	MaxOutstanding   int           // 0: DefaultMaxOutstanding
-	MaxOutBytes      int           // 0: DefaultMaxOutBytes
-	Memory           MemoryLimit   // nil: none
-	MaxOutTotal      int64         // 0: DefaultMaxOutTotal
-	MaxInTotal       int64         // 0: DefaultMaxInTotal
-	MaxReplyBytes    int           // 0: DefaultMaxReplyBytes
-	Watches          watch.Options // bounds of the watch table
-	HandshakeTimeout time.Duration // 0: DefaultHandshakeTimeout
-	WriteTimeout     time.Duration // 0: DefaultWriteTimeout
-	ElectionGrace    time.Duration // 0: DefaultElectionGrace
-	ReapInterval     time.Duration // 0: DefaultReapInterval
-	MaxReap          int           // container and TTL nodes that one look deletes (znode.container.maxPerMinute); 0: DefaultMaxReap
-	ReconfigTimeout  time.Duration // 0: DefaultReconfigTimeout
+	MaxFrame         int                   // longest request (jute.maxbuffer); 0: wire.DefaultMaxFrame
+	MaxEntry         int                   // a longer write goes through the log in pieces; 0: DefaultMaxEntry
+	PieceBytes       int                   // of which each has so many bytes; 0: DefaultPieceBytes
+	MaxConns         int                   // 0: DefaultMaxConns
+	MaxConnsPerIP    int                   // maxClientCnxns; 0: no limit
+	MaxOutstanding   int                   // 0: DefaultMaxOutstanding
+	MaxOutBytes      int                   // 0: DefaultMaxOutBytes
+	Memory           admission.MemoryLimit // nil: none
+	MaxOutTotal      int64                 // 0: DefaultMaxOutTotal
+	MaxInTotal       int64                 // 0: DefaultMaxInTotal
+	MaxReplyBytes    int                   // 0: DefaultMaxReplyBytes
+	Watches          watch.Options         // bounds of the watch table
+	HandshakeTimeout time.Duration         // 0: DefaultHandshakeTimeout
+	WriteTimeout     time.Duration         // 0: DefaultWriteTimeout
+	ElectionGrace    time.Duration         // 0: DefaultElectionGrace
+	ReapInterval     time.Duration         // 0: DefaultReapInterval
+	MaxReap          int                   // container and TTL nodes that one look deletes (znode.container.maxPerMinute); 0: DefaultMaxReap
+	ReconfigTimeout  time.Duration         // 0: DefaultReconfigTimeout
 
 	ReadOnly          bool      // serve clients that are content with reading while there is no majority (readonlymode.enabled)
 	Passwords         Passwords // of new sessions
@@ -88,10 +90,10 @@ type Config struct {
 	// returns. Nil: nobody is.
 	Changed func(path string, deep bool)
 
-	MaxTLSHandshakes int        // handshakes at a time; more are turned away (netty.server.outstandingHandshake.limit). 0: no limit
-	Security         Security   // who clients are
-	Audit            *audit.Log // who has changed what; nil: nobody asks. The caller closes it after the server
-	Throttle         Throttle   // how much they may do at a time
+	MaxTLSHandshakes int                // handshakes at a time; more are turned away (netty.server.outstandingHandshake.limit). 0: no limit
+	Security         Security           // who clients are
+	Audit            *audit.Log         // who has changed what; nil: nobody asks. The caller closes it after the server
+	Throttle         admission.Throttle // how much they may do at a time
 
 	Journal        *journal.Journal // records the history; nil: none. The caller closes it after the server
 	HistoryExclude []string         // subtrees whose data it does not get
@@ -131,7 +133,7 @@ type Config struct {
 	StandbyDoor standby.Access
 
 	// Runtime is what the server has of goroutines and time; nil: Go's own. A simulation brings another.
-	Runtime Runtime
+	Runtime task.Runtime
 
 	// Manual leaves out the housekeeping goroutines, for tests that call Housekeep themselves. Sessions then expire by
 	// the times given to Tick alone.
@@ -159,7 +161,7 @@ func (c Config) withDefaults() Config {
 	def(&c.MaxReap, DefaultMaxReap)
 	def(&c.TopDepth, DefaultTopDepth)
 	def(&c.ReconfigTimeout, DefaultReconfigTimeout)
-	c.Throttle.withDefaults()
+	c.Throttle.WithDefaults()
 	if c.Log == nil {
 		c.Log = slog.Default()
 	}
@@ -206,5 +208,5 @@ func (c *Config) validate() error {
 	if c.Follow != nil && c.LocalSessions {
 		return fmt.Errorf("server: local sessions are not supported while following ZooKeeper (localSessionsEnabled)")
 	}
-	return errors.Join(c.Security.validate(), c.Throttle.validate())
+	return errors.Join(c.Security.validate(), c.Throttle.Validate())
 }

@@ -156,7 +156,7 @@ type connStats struct {
 }
 
 func (s *Server) newConn(nc net.Conn, g *guard) *conn {
-	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.now(), handshakeLimit: s.cfg.HandshakeTimeout}
+	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.Nanos(), handshakeLimit: s.cfg.HandshakeTimeout}
 	c.cond.L, c.sender.c = &c.mu, c
 	c.random = uint64(c.acceptNs)<<1 | 1
 	if s.top == nil {
@@ -374,7 +374,7 @@ func (c *conn) nothingUnread() bool {
 func (c *conn) linger() {
 	c.farewell()
 	half, ok := c.nc.(interface{ CloseWrite() error })
-	if !ok || half.CloseWrite() != nil || c.nc.SetReadDeadline(c.srv.clock().Add(lingerTimeout)) != nil {
+	if !ok || half.CloseWrite() != nil || c.nc.SetReadDeadline(c.srv.Now().Add(lingerTimeout)) != nil {
 		return
 	}
 	c.in.release(c.srv)
@@ -508,7 +508,7 @@ func (c *conn) note(op zk.OpCode, xid int32, nowNs int64, lat time.Duration) {
 	if xid >= 0 { // the client's own operations, not its pings
 		st.lastXid = xid
 	}
-	st.lastOp, st.lastZxid = op, c.srv.tree.LastZxid()
+	st.lastOp, st.lastZxid = op, c.srv.Tree.LastZxid()
 	st.lastNs = nowNs
 	st.lastLatNs = int64(lat)
 	st.sumLatNs += int64(lat)
@@ -516,4 +516,24 @@ func (c *conn) note(op zk.OpCode, xid int32, nowNs int64, lat time.Duration) {
 	if st.minLatNs == 0 || int64(lat) < st.minLatNs {
 		st.minLatNs = int64(lat)
 	}
+}
+
+// blockLocked is c.cond.Wait: the reader waits for wake. The caller holds mu and looks again at what it waits for.
+func (c *conn) blockLocked() {
+	if rt := c.srv.Runtime; rt != nil {
+		c.mu.Unlock()
+		rt.Park(c, 0)
+		c.mu.Lock()
+		return
+	}
+	c.cond.Wait()
+}
+
+// signal lets the reader look again.
+func (c *conn) signal() {
+	if rt := c.srv.Runtime; rt != nil {
+		rt.Wake(c)
+		return
+	}
+	c.cond.Signal()
 }

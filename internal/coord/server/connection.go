@@ -32,10 +32,10 @@ func (s *Server) Connections() []Connection {
 	for i, c := range conns {
 		all[i] = c.describe()
 	}
-	s.watchMu.Lock()
-	defer s.watchMu.Unlock()
+	s.watches.mu.Lock()
+	defer s.watches.mu.Unlock()
 	for i, c := range conns {
-		all[i].Watches = s.watches.Of(c.handle)
+		all[i].Watches = s.watches.table.Of(c.handle)
 	}
 	return all
 }
@@ -44,7 +44,7 @@ func (c *conn) describe() Connection {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	st := &c.stats
-	wall := func(ns int64) time.Time { return c.srv.start.Add(time.Duration(ns)) }
+	wall := func(ns int64) time.Time { return c.srv.Started.Add(time.Duration(ns)) }
 	return Connection{
 		Client: c.String(), Secure: c.guard != nil, Sending: c.writing || c.out != nil, Queued: c.queue.len, Received: st.received, Sent: st.sent,
 		Session: c.session, TimeoutMs: c.timeoutMs, Accepted: wall(c.acceptNs),

@@ -30,15 +30,15 @@ type contact struct {
 
 func (c *contact) init(s *Server) {
 	c.srv, c.renewals.srv = s, s
-	c.number = uint64(s.start.UnixNano()) ^ 1<<63 // distinct from those of an earlier start, and from those of outcomes
+	c.number = uint64(s.Started.UnixNano()) ^ 1<<63 // distinct from those of an earlier start, and from those of outcomes
 }
 
 // newProbe begins a probe.
 func (c *contact) newProbe(age time.Duration) *probe {
 	s := c.srv
 	return &probe{
-		contact: c, age: age, askedNs: s.now(), epoch: s.leaderChanges.Load(),
-		following: s.migration.following.on.Load(),
+		contact: c, age: age, askedNs: s.Nanos(), epoch: s.LeaderChanges.Load(),
+		following: s.migration.IsFollowing(),
 	}
 }
 
@@ -94,10 +94,10 @@ func (c *contact) flushHeld(conns []*conn) {
 			held = append(held, conn)
 		}
 	}
-	if len(held) > 0 && !c.srv.isClosed() {
+	if len(held) > 0 && !c.srv.Closed() {
 		f := c.srv.flushes.Get().(*flush)
 		f.conns, f.endNs = append(f.conns[:0], held...), 0
-		c.srv.spawn(f.run)
+		c.srv.Go(f.run)
 	}
 }
 
@@ -120,7 +120,7 @@ const reasonGivesWay = "this server's writes do not get through, and those of ot
 
 // givesWay is replica.Replica.GivesWay.
 func (c *contact) givesWay() bool {
-	if !c.srv.ready.Load() {
+	if !c.srv.Attached.Load() {
 		return false
 	}
 	r, ok := c.srv.rep.(interface{ GivesWay() bool })

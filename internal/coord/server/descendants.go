@@ -47,7 +47,7 @@ func (r *run) readCount(h *wire.RequestHeader, body []byte) (answered bool, err 
 // countBelow counts the nodes below path, whatever their ACLs. The caller holds no lock.
 func (c *conn) countBelow(path string, stay func() bool) (n int64) {
 	q := tree.PageRequest{Path: path, Auth: []zk.ID{{Scheme: schemeSuper}}, From: tree.FirstPage(), Steps: maxPageSteps, Usage: true}
-	for more := true; more && stay() && c.srv.gates.work.enter(stay); {
+	for more := true; more && stay() && c.srv.gates.Work.Enter(stay); {
 		var large []string
 		c.srv.Read(func(t *tree.Tree) {
 			page, _ := tree.ListingsOf(t).Page(q, func(child *tree.PageChild) bool { // a node that is gone has none
@@ -58,7 +58,7 @@ func (c *conn) countBelow(path string, stay func() bool) (n int64) {
 			})
 			more, q.From = page.More, page.Next
 		})
-		c.srv.gates.work.leave()
+		c.srv.gates.Work.Leave()
 		for _, name := range large {
 			n += c.countBelow(zk.Join(path, name), stay)
 		}
@@ -69,10 +69,10 @@ func (c *conn) countBelow(path string, stay func() bool) (n int64) {
 // descendants is the answer to a getAllChildrenNumber. The caller holds what execute needs.
 func (c *conn) descendants(path string, auth []zk.ID) (n int32, code zk.Code) {
 	if c.precounted != nil {
-		_, code = c.srv.tree.Exists(path, auth)
+		_, code = c.srv.Tree.Exists(path, auth)
 		return *c.precounted, code
 	}
-	n, code = c.srv.tree.AllChildrenNumber(path, auth)
+	n, code = c.srv.Tree.AllChildrenNumber(path, auth)
 	c.reading.steps += int(n)
 	return n, code
 }

@@ -5,7 +5,7 @@
 //	           (conn)  ──sync───▶ Replicator.ReadIndex ······················▶ request.Done ─┤
 //	             │                                                   │                    │
 //	             └──read──▶ execute                                fire: events           │
-//	                          │  under treeMu (read)                 │ under treeMu (write)│
+//	                          │  under Store.Mu (read)                 │ under Store.Mu (write)│
 //	                          ▼                                      ▼                    ▼
 //	client ◀═══ flush ◀──── out-buffer of the connection ◀───────────────────────────────────┘
 //
@@ -19,7 +19,7 @@
 //
 // # The order of events
 //
-// Replies and events are appended to a connection's out-buffer while treeMu is held: by readers for reading, by the
+// Replies and events are appended to a connection's out-buffer while Store.Mu is held: by readers for reading, by the
 // loop for writing. So an event is never before the reply that left its watch, and always before a reply that shows
 // what it tells of, also before the reply to the session's own write.
 //
@@ -33,10 +33,10 @@
 //	renewer       sends probes for connections whose output waits for a lease (lease.go); ends when there are none
 //	acceptors, housekeeper, chores
 //
-// Where any of them waits is in runtime.go (a condition, a time, an answer that somebody posts), in a net.Conn, or in
+// Where any of them waits is in package task (a condition, a time, an answer that somebody posts), in a net.Conn, or in
 // the Replicator: Config.Runtime lets a simulation run them as tasks, one at a time.
 //
-// Locks are taken in the order treeMu, conn.mu, watchMu, Server.mu. None is held across a system call that may wait.
+// Locks are taken in the order Store.Mu, conn.mu, watchGuard.mu, Server.mu. None is held across a system call that may wait.
 //
 // # Bounds
 //
@@ -46,6 +46,10 @@
 // # What it does not do
 //
 // It decides nothing about znodes (package tree), nothing about consensus (package replica), and nothing for the
-// ensemble: when sessions expire and who belongs to it is package leadership's, which leader.go carries out. What people and
-// monitors are told is package adminserver's, which reads Account.
+// ensemble: when sessions expire and who belongs to it is package leadership's, which leader.go carries out. Admission,
+// history and migration are packages of their own, which parts.go assembles. What people and monitors are told is
+// package adminserver's, which reads Account.
+//
+// What remains has over 6,000 lines, because it is one pipeline: the reader, the loop and the sender all work on a
+// connection's queue and out-buffer under its lock, and a package boundary would have to export those.
 package server

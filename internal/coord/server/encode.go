@@ -59,7 +59,7 @@ func (e *encoder) command(s *Server, who asker, op zk.OpCode, body []byte, unloc
 	if err := d.Err(); err != nil {
 		return nil, err
 	}
-	cmd.EnforceQuota = s.quotas.enforces(cmd.Ops, unlock)
+	cmd.EnforceQuota = s.quotas.Enforces(cmd.Ops, unlock)
 	e.buf = cmd.Append(e.buf[:0])
 	return e.buf, nil
 }
@@ -67,19 +67,19 @@ func (e *encoder) command(s *Server, who asker, op zk.OpCode, body []byte, unloc
 // one decodes a single write.
 func (e *encoder) one(d *wire.Decoder, op zk.OpCode) {
 	o := tree.Op{Code: op}
-	switch op {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
+	switch tree.EffectOf(op) {
+	case tree.Creates:
 		r := &e.create
 		r.Path, r.Data, r.ACL, r.Flags = d.String(), d.Buffer(), d.ACLs(r.ACL), zk.CreateMode(d.Int32())
 		if op == zk.OpCreateTTL {
 			o.TTL = d.Int64()
 		}
 		o.Path, o.Data, o.ACL, o.Mode = r.Path, r.Data, r.ACL, r.Flags
-	case zk.OpDelete, zk.OpRemoveRecursive:
+	case tree.Deletes:
 		o.Path, o.Version = d.String(), d.Int32()
-	case zk.OpSetData:
+	case tree.SetsData:
 		o.Path, o.Data, o.Version = d.String(), d.Buffer(), d.Int32()
-	case zk.OpSetACL:
+	case tree.SetsACL:
 		e.setACL.Decode(d)
 		o.Path, o.ACL, o.Version = e.setACL.Path, e.setACL.ACL, e.setACL.Version
 	}
@@ -151,14 +151,13 @@ func (c *conn) answerWrite(r *request, res *tree.Result) bool {
 
 // appendResult appends the record of a write that succeeded.
 func appendResult(b []byte, op zk.OpCode, res *tree.Result) []byte {
-	switch op {
-	case zk.OpCreate, zk.OpCreateIfNotExists:
-		return wire.AppendString(b, res.Path)
-	case zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL:
-		return wire.AppendStat(wire.AppendString(b, res.Path), &res.Stat)
-	case zk.OpSetData, zk.OpSetACL:
-		return wire.AppendStat(b, &res.Stat)
-	case zk.OpMulti:
+	if returnsPath.of(op) {
+		b = wire.AppendString(b, res.Path)
+	}
+	if returnsStat.of(op) {
+		b = wire.AppendStat(b, &res.Stat)
+	}
+	if op == zk.OpMulti {
 		for i := range res.Ops {
 			o := &res.Ops[i]
 			m := wire.MultiResult{Type: o.Type, Err: o.Code, Path: o.Path, Stat: o.Stat}

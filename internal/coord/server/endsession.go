@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/task"
 )
 
 // The refusals of EndSession.
@@ -19,8 +20,8 @@ func EndSession(s *Server, id int64) error {
 	if endLocal(s, id) {
 		return nil
 	}
-	for until, tried := s.now()+int64(endSessionTimeout), false; ; tried = true {
-		left := time.Duration(until - s.now())
+	for until, tried := s.Nanos()+int64(endSessionTimeout), false; ; tried = true {
+		left := time.Duration(until - s.Nanos())
 		if left <= 0 {
 			return errors.New("timed out waiting for a quorum")
 		}
@@ -34,7 +35,7 @@ func EndSession(s *Server, id int64) error {
 		if err := s.rep.TryPropose(expire.Append(nil), b); err != nil {
 			return err
 		}
-		receive(&s.runner, b.done, left)
+		task.Receive(&s.Runner, b.done, left)
 	}
 }
 

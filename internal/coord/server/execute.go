@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
@@ -26,7 +27,7 @@ func (c *conn) execute(op zk.OpCode, xid int64, body []byte, auth []zk.ID, mode 
 	if mode == readIfCheap && len(body) >= longReply {
 		return 0, false
 	}
-	out, zxid, code := c.outLocked(), c.srv.tree.LastZxid(), zk.OK
+	out, zxid, code := c.outLocked(), c.srv.Tree.LastZxid(), zk.OK
 	b, before, splices := out.b, out.size(), len(out.splices)
 	c.reading.mode, c.reading.steps = mode, 0
 	if isSetWatches(op) { // what was missed comes before the reply
@@ -76,7 +77,7 @@ func (c *conn) result(b []byte, op zk.OpCode, body []byte, auth []zk.ID) ([]byte
 			return b, c.malformedLocked(op, d.Err())
 		}
 		if op == zk.OpGetData {
-			if b, code, ok := c.srv.keeper.virtualNode(b, c.dialect, path); ok {
+			if b, code, ok := c.srv.keeper.virtualNode(c.srv.Tree, b, c.dialect, path); ok {
 				return b, code
 			}
 		}
@@ -100,7 +101,7 @@ func (c *conn) result(b []byte, op zk.OpCode, body []byte, auth []zk.ID) ([]byte
 
 // look executes the reads that can leave a watch.
 func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.ID) ([]byte, zk.Code) {
-	t := c.srv.tree
+	t := c.srv.Tree
 	if path == "" { // ZooKeeper's tree has the root under both names
 		path = zk.Root
 	}
@@ -113,7 +114,7 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 		data, stat, code = t.Get(path, auth)
 		if code == zk.ErrNoNode && path == wire.QuotaEnforcementPath {
 			_, following := t.Following()
-			return c.srv.quotas.appendEnforcement(b, following), zk.OK
+			return c.srv.quotas.AppendEnforcement(b, following), zk.OK
 		}
 		if code != zk.OK {
 			return b, code
@@ -151,7 +152,7 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 
 // ask executes the reads that have a path and nothing else.
 func (c *conn) ask(b []byte, op zk.OpCode, path string, auth []zk.ID) ([]byte, zk.Code) {
-	t := c.srv.tree
+	t := c.srv.Tree
 	switch op {
 	case zk.OpGetACL:
 		acl, stat, code := t.ACL(path, auth)
@@ -227,7 +228,7 @@ func appendWhoAmI(b []byte, auth []zk.ID) []byte {
 		if id.Scheme == schemeAnySASL {
 			continue // says nothing about who it is
 		}
-		r.ClientInfo = append(r.ClientInfo, wire.ClientInfo{AuthScheme: id.Scheme, User: userOf(id)})
+		r.ClientInfo = append(r.ClientInfo, wire.ClientInfo{AuthScheme: id.Scheme, User: state.UserOf(id)})
 	}
 	return r.Append(b)
 }

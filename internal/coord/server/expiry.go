@@ -42,7 +42,7 @@ func (all expiries) finish(s *Server) {
 		if e.Owner == s.origin() && e.client.addr != "" {
 			args = append(args, "client", e.client.addr, "user", e.client.user)
 		}
-		if e.Owner == s.origin() || s.caughtUp.Load() { // a replayed expiry was logged before
+		if e.Owner == s.origin() || s.CaughtUp.Load() { // a replayed expiry was logged before
 			s.log.Info("session expired", args...)
 		}
 	}

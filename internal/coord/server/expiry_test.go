@@ -45,8 +45,8 @@ func TestEveryExpiryIsLogged(t *testing.T) {
 		}
 		poll.Until(t, "half of the clients have left", func() bool { return owner.connCount.Load() == 15 })
 		if local {
-			owner.Housekeep(time.Duration(owner.now()))
-			owner.Housekeep(time.Duration(owner.now()) + 11*time.Second)
+			owner.Housekeep(time.Duration(owner.Nanos()))
+			owner.Housekeep(time.Duration(owner.Nanos()) + 11*time.Second)
 		}
 		for at := int64(50); at <= 14_000; at += 500 {
 			e.tick(at)

@@ -84,7 +84,7 @@ func newEnsemble(t testing.TB, n int, change func(*Config)) *ensemble {
 		m := &replicator{ensemble: e, id: cfg.ID, server: s}
 		e.members = append(e.members, m)
 		if n > 1 { // something stands in /zookeeper/config, so that they serve without the leader's Tick
-			s.tree.Apply(tree.Env{}, &tree.Command{Kind: tree.KindConfig, Ops: []tree.Op{{Code: zk.OpSetData, Data: []byte(noConfig)}}}, &s.loop.res)
+			s.Tree.Apply(tree.Env{}, &tree.Command{Kind: tree.KindConfig, Ops: []tree.Op{{Code: zk.OpSetData, Data: []byte(noConfig)}}}, &s.loop.res)
 		}
 		s.AnswerWords(map[string]func(Asker) []byte{"ruok": func(Asker) []byte { return []byte("imok") }})
 		s.Attach(m)

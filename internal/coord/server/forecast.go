@@ -1,6 +1,7 @@
 package server
 
 import (
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
@@ -10,15 +11,14 @@ import (
 // put off a queued read, since the session's next write may follow it. The connection's mu may be released meanwhile.
 func (r *run) forecastLocked(op zk.OpCode, body []byte) (expected int, fits bool) {
 	c, s := r.c, r.c.srv
-	switch op {
-	case zk.OpPing, zk.OpExists, zk.OpCheckNotExists, zk.OpAddWatch, zk.OpCheckWatches, zk.OpRemoveWatches:
+	if shortReply.of(op) {
 		return 0, true
 	}
-	if op != zk.OpGetData || c.longReads || c.queue.len >= maxUnsizedReads || s.memory.buffers.Load() != 0 {
+	if op != zk.OpGetData || c.longReads || c.queue.len >= maxUnsizedReads || s.memory.Buffers() != 0 {
 		c.mu.Unlock()
-		s.treeMu.RLock()
-		expected = forecast{c, s.tree}.read(op, body)
-		s.treeMu.RUnlock()
+		s.Mu.RLock()
+		expected = forecast{c, s.Tree}.read(op, body)
+		s.Mu.RUnlock()
 		c.mu.Lock()
 	}
 	expected = max(expected, min(c.queue.longestWrite, sharedBytes)) // it may read what the session is writing
@@ -96,7 +96,7 @@ func (f forecast) member(op zk.OpCode, path string) (size int) {
 		}
 		return size
 	case zk.OpGetACL:
-		list, _, _ := f.tree.ACL(path, superAuth)
+		list, _, _ := f.tree.ACL(path, state.SuperAuth)
 		for _, a := range list {
 			size += 3*lengthBytes + len(a.ID.Scheme) + len(a.ID.ID)
 		}

@@ -8,11 +8,13 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/coord/migration"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/sock"
+	"gopherwood/internal/platform/task"
 	"gopherwood/zk"
 )
 
@@ -36,14 +38,14 @@ func (c *conn) handshake() error {
 		return &badRequest{"its first frame is not a ConnectRequest", err}
 	}
 	c.srv.stats.Received.Add(1)
-	c.takesReadOnly, c.helloNs = req.ReadOnly, c.srv.now()
+	c.takesReadOnly, c.helloNs = req.ReadOnly, c.srv.Nanos()
 	if c.srv.cfg.KeeperExtensions && req.SessionID == 0 { // ClickHouse never resumes a session
 		c.dialect = dialectUndecided
 	}
 	if c.srv.IsReadOnly() {
 		return c.openReadOnly(&req)
 	}
-	if !c.srv.isServing(c.srv.cfg.ElectionGrace) {
+	if !c.srv.ServesWithin(c.srv.cfg.ElectionGrace) {
 		c.srv.stats.Rejected.Add(1)
 		return c.refuse("no leader is known, or this server has not caught up with it yet")
 	}
@@ -143,12 +145,12 @@ func (c *conn) catchUp(zxid int64) error {
 	if zxid <= c.srv.lastZxid() {
 		return nil
 	}
-	if c.srv.leader.Load() == 0 {
+	if c.srv.LeaderID.Load() == 0 {
 		return c.refuse("no leader is known, and it has seen a newer zxid than this server")
 	}
 	b := newBarrier(c.srv)
-	c.srv.migration.reach(0, b)
-	switch d, ok := receive(&c.srv.runner, b.done, c.handshakeLimit); {
+	c.srv.migration.Barrier(0, b)
+	switch d, ok := task.Receive(&c.srv.Runner, b.done, c.handshakeLimit); {
 	case !ok:
 		return c.refuse("the handshake timed out waiting for a quorum")
 	case d.err != nil:
@@ -177,14 +179,14 @@ type barrierDone struct {
 // Done implements replica.Waiter. The zxid that other goroutines see is that of the last batch, and this one is not
 // over.
 func (b *barrier) Done(result any, err error) {
-	if err == nil && b.s.migration.hold(b, result) {
+	if err == nil && b.s.migration.Hold(b, result) {
 		return
 	}
 	d := barrierDone{err: err}
 	if err == nil {
-		d.zxid = b.s.tree.LastZxid()
+		d.zxid = b.s.Tree.LastZxid()
 	}
-	post(&b.s.runner, b.done, d)
+	task.Post(&b.s.Runner, b.done, d)
 }
 
 // opening is the waiter of the command that creates or takes over a session.
@@ -233,7 +235,7 @@ func (c *conn) openSession(req *wire.ConnectRequest) error {
 		}
 	}
 	cmd.Session, cmd.Passwd = o.id, o.passwd
-	if !s.openings.enter(c) {
+	if !s.openings.Enter((*admittee)(c)) {
 		return errEnded
 	}
 	if c.hasGivenUp() { // it may be served by another server by now, and its session would be taken from there
@@ -268,7 +270,7 @@ func (c *conn) hasGivenUp() (gone bool) {
 		return true
 	}
 	sc, ok := c.nc.(syscall.Conn)
-	if !ok || c.srv.now()-c.acceptNs < int64(impatience) {
+	if !ok || c.srv.Nanos()-c.acceptNs < int64(impatience) {
 		return false
 	}
 	raw, err := sc.SyscallConn()
@@ -281,7 +283,7 @@ func (c *conn) hasGivenUp() (gone bool) {
 // Done implements replica.Waiter: the session's command was applied. The reader is woken and sends the answer.
 func (o *opening) Done(result any, err error) {
 	c, s := o.c, o.c.srv
-	if err == nil && s.migration.hold(o, result) {
+	if err == nil && s.migration.Hold(o, result) {
 		return
 	}
 	o.leave()
@@ -296,7 +298,7 @@ func (o *opening) Done(result any, err error) {
 	}
 	res := result.(*tree.Result)
 	if res.Code == zk.ErrSessionMoved { // it is well, and ZooKeeper is to have it: nobody may tell the client that it has ended
-		c.kill(reasonReturned)
+		c.kill(migration.ReasonReturned)
 		return
 	}
 	if res.Code == 0 && !o.takeOver(res) {
@@ -322,7 +324,7 @@ func (o *opening) finish(code zk.Code) {
 		o.releaseLocked(code)
 		c.wakeLocked()
 		return
-	case code == 0 && o.revalidated && time.Duration(s.now()-o.askedNs) > ms(o.timeoutMs):
+	case code == 0 && o.revalidated && time.Duration(s.Nanos()-o.askedNs) > ms(o.timeoutMs):
 		c.killLocked(reasonTakeoverLate)
 		return
 	case code != 0:
@@ -345,7 +347,7 @@ func (o *opening) beginLeaseLocked() {
 	switch {
 	case o.revalidated:
 		askedNs = o.askedNs
-	case o.attach && !s.migration.following.on.Load(): // its expiry may be in flight, so the response waits for a probe
+	case o.attach && !s.migration.IsFollowing(): // its expiry may be in flight, so the response waits for a probe
 		askedNs -= int64(ms(c.timeoutMs))
 	}
 	c.lease.provenNs.Store(askedNs)
@@ -398,7 +400,7 @@ func (s *Server) newSessionID() int64 {
 	const low = 1<<56 - 1
 	n := uint64(s.nextSession.Add(1)) & low
 	id := s.cfg.ID
-	if at := s.migration.following.number.Load(); at != 0 {
+	if at := s.migration.NumberThere(); at != 0 {
 		id = at
 	}
 	return int64(id<<56 | n ^ id>>8<<48)

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"testing"
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
@@ -26,11 +26,16 @@ type recorded struct {
 
 func startRecorded(t *testing.T, dir string, begin time.Time) *recorded {
 	t.Helper()
+	return startRecordedUnder(t, dir, begin, nil)
+}
+
+func startRecordedUnder(t *testing.T, dir string, begin time.Time, limit admission.MemoryLimit) *recorded {
+	t.Helper()
 	j, err := journal.Open(journal.Options{Dir: dir, Manual: true, MinFree: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := New(Config{Journal: j, Log: slog.New(slog.DiscardHandler)})
+	s, err := New(Config{Journal: j, Memory: limit, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +94,7 @@ func TestHistoryAcrossRestarts(t *testing.T) {
 		}, "1/a 2/b 3/x "},
 		"the log is shorter": {func(r *recorded) {
 			r.create(1, "a", "b")
-			r.history.recording.caughtUp()
+			r.history.Recording.CaughtUp()
 		}, "1/a 2/b "},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -98,7 +103,7 @@ func TestHistoryAcrossRestarts(t *testing.T) {
 			first.create(1, "a", "b", "c")
 			first.stop()
 			second := startRecorded(t, dir, begin)
-			if second.history.recording.isReadable() {
+			if second.history.Recording.IsReadable() {
 				t.Error("the journal can be read before the tree has the ACLs that protect it")
 			}
 			c.restart(second)
@@ -131,8 +136,7 @@ func TestSnapshotInstallLeavesAGap(t *testing.T) {
 
 // Recording a deletion copies the value, for which a server near its memory limit has no room.
 func TestLargeDeletionLeavesAGapUnderAMemoryLimit(t *testing.T) {
-	r, index := startRecorded(t, t.TempDir(), time.Now().Add(-time.Minute)), uint64(0)
-	r.cfg.Memory = new(smallLimit)
+	r, index := startRecordedUnder(t, t.TempDir(), time.Now().Add(-time.Minute), new(smallLimit)), uint64(0)
 	apply := func(ops ...tree.Op) {
 		index++
 		cmd := tree.Command{Kind: tree.KindMulti, Session: 1, Local: true, Ops: ops}
@@ -153,21 +157,4 @@ func TestLargeDeletionLeavesAGapUnderAMemoryLimit(t *testing.T) {
 	r.expect(values, "gap")
 	r.expect(values+1, "gap")
 	r.expect(values+2, fmt.Sprint(values+3, "/0 "))
-}
-
-func TestInterimACLsAdmitOnlyTheCaller(t *testing.T) {
-	address, alice := zk.ID{Scheme: "ip", ID: "10.0.0.7"}, zk.ID{Scheme: "digest", ID: "alice:HASH"}
-	readOnly := []zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}}
-	batch := []change.Revival{
-		{Action: change.ActionCreate, ACL: zk.OpenACL(), Sequence: 1},
-		{Action: change.ActionCreate, ACL: readOnly},
-		{Action: change.ActionCreate, ACL: readOnly, Sequence: 1},
-	}
-	for caller, ids := range map[zk.ID][]zk.ID{address: {address}, alice: {address, alice}} {
-		adjusted, interim := withInterimACLs(ids, batch)
-		want := []zk.ACL{readOnly[0], {Perms: zk.PermCreate | zk.PermAdmin, ID: caller}}
-		if !slices.Equal(interim, []int{2}) || !slices.Equal(adjusted[2].ACL, want) || len(batch[2].ACL) != 1 {
-			t.Errorf("%v: interim %v with %v", ids, interim, adjusted[2].ACL)
-		}
-	}
 }

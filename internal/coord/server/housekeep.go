@@ -7,36 +7,34 @@ import (
 
 // Housekeep does one round of the housekeeper and of the chores, with Config.Manual. age is the server's age.
 func (s *Server) Housekeep(age time.Duration) {
-	s.house.round(age)
-	s.chores.round(age)
+	s.house.round(s, age)
+	s.chores.round(s, age)
 }
 
 // house is the state of the housekeeper, which reports sessions and ends connections that are overdue.
 type house struct {
-	srv    *Server
 	conns  []*conn
 	locals []int64
 	last   time.Duration // age at the round before
 }
 
-func (h *house) run() {
-	for h.srv.pause(h.srv.reportEvery()) {
-		h.round(h.srv.Age())
+func (h *house) run(s *Server) {
+	for s.Sleep(s.reportEvery()) {
+		h.round(s, s.Age())
 	}
 }
 
 // round sends a probe with the sessions that were heard from, whether or not the previous one was answered, and ends
 // connections whose handshake takes too long or that have waited too long for the ensemble.
-func (h *house) round(age time.Duration) {
-	s := h.srv
+func (h *house) round(s *Server, age time.Duration) {
 	h.conns, h.locals = s.appendConns(h.conns[:0]), h.locals[:0]
 	slept := age-h.last > 2*s.reportEvery() // whoever slept has to ask before it judges
 	h.last = age
-	away, p := s.away(), s.contact.newProbe(age)
+	away, p := s.Downtime(), s.contact.newProbe(age)
 	for _, c := range h.conns {
 		s.inspect(c, age, away, h.collect(c, p), slept)
 	}
-	p.send(s.migration.housekeep(slices.Clip(p.sessions)))
+	p.send(s.migration.Housekeep(slices.Clip(p.sessions)))
 	s.contact.flushHeld(h.conns) // events that were held while the reader was busy
 	clear(h.conns)
 	if s.cfg.LocalSessions {
@@ -75,7 +73,7 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 	}
 	switch {
 	case c.dead && c.overdue:
-		s.spawn(c.hangUp) // Close waits until the reader has left the socket, and it may be about to
+		s.Go(c.hangUp) // Close waits until the reader has left the socket, and it may be about to
 	case c.dead:
 		c.overdue = true
 	case c.state != stateOpen && age-time.Duration(c.acceptNs) > c.handshakeLimit:
@@ -84,12 +82,12 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 	case c.state == stateHandshake && !c.closing && !slept && s.contact.stall.exceeds(c.stallLimit, age):
 		s.stats.Rejected.Add(1)
 		c.killLocked(reasonStalled)
-		s.spawn(c.hangUp) // its reader may be blocked in a barrier or in Propose, which a kill does not interrupt
+		s.Go(c.hangUp) // its reader may be blocked in a barrier or in Propose, which a kill does not interrupt
 	case c.state == stateOpen && c.readOnly:
 		c.inspectReadOnlyLocked(age, heard, away == 0)
 	case (c.state == stateOpen || c.stallLimit != 0) && !c.closing && away != 0 && s.contact.givesWay():
 		c.killLocked(reasonGivesWay)
-		s.spawn(c.hangUp) // its reader may be blocked in Propose
+		s.Go(c.hangUp) // its reader may be blocked in Propose
 	case c.state == stateOpen && c.takesReadOnly && s.IsReadOnly():
 		c.killLocked("there is no quorum; the client accepts a read-only server, and reconnects in read-only mode")
 	case c.state == stateOpen && c.movedNs.Load() != 0 && age-time.Duration(c.movedNs.Load()) > ms(c.timeoutMs):

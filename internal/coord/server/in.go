@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/sock"
 )
@@ -35,9 +36,9 @@ func (in *inbox) makeRoom(c *conn, want int) error {
 	s := c.srv
 	in.end = copy(in.buf, in.buf[in.pos:in.end])
 	in.pos = 0
-	room := s.memory.buffers.Load()
+	room := s.memory.Buffers()
 	scarce := room != 0 && room < s.cfg.MaxInTotal
-	if scarce && in.end == 0 && in.buf != nil && in.pooled == nil && s.inTotal.Load() > room/requestCopies/2 {
+	if scarce && in.end == 0 && in.buf != nil && in.pooled == nil && s.inTotal.Load() > room/admission.RequestCopies/2 {
 		in.release(s) // others may be waiting for it
 	}
 	if in.buf == nil || in.end < len(in.buf) {
@@ -47,15 +48,15 @@ func (in *inbox) makeRoom(c *conn, want int) error {
 	if scarce { // all at once, or connections would wait for each other with half a request each
 		switch n = max(n, want); {
 		case in.pooled == nil:
-		case s.memory.requests.borrow(c, int64(n)):
+		case s.memory.Requests.Borrow((*admittee)(c), int64(n), 2*readBufferBytes): // the inbox and TLS have taken some
 			lent = int64(n)
-		case !s.memory.requests.await(c, int64(n)):
+		case !s.memory.Requests.Await((*admittee)(c), int64(n)):
 			return errEnded
 		}
 	}
 	if s.inTotal.Add(int64(n)) > s.cfg.MaxInTotal {
 		s.inTotal.Add(-int64(n))
-		s.memory.requests.lent.Add(-lent)
+		s.memory.Requests.Lent.Add(-lent)
 		return errTooMuchInput
 	}
 	longer := make([]byte, n)
@@ -68,8 +69,8 @@ func (in *inbox) makeRoom(c *conn, want int) error {
 // mayReadAhead reports whether the inbox has room, or may grow, for more requests than the one that is being handled.
 func (in *inbox) mayReadAhead(s *Server) bool {
 	room := s.cfg.MaxInTotal
-	if buffers := s.memory.buffers.Load(); buffers != 0 {
-		room = min(room, buffers/requestCopies)
+	if buffers := s.memory.Buffers(); buffers != 0 {
+		room = min(room, buffers/admission.RequestCopies)
 	}
 	n := len(in.bytes())
 	return n < max(len(in.buf), readBufferBytes) || (n <= maxPending && s.inTotal.Load()+int64(2*n) <= room/2)
@@ -91,7 +92,7 @@ func (in *inbox) release(s *Server) {
 		s.inTotal.Add(-int64(len(in.buf)))
 	}
 	if in.lent != 0 {
-		s.memory.requests.lent.Add(-in.lent)
+		s.memory.Requests.Lent.Add(-in.lent)
 	}
 	in.buf, in.pooled, in.lent = nil, nil, 0
 }
@@ -114,7 +115,7 @@ func (c *conn) fill(want int) error {
 	}
 	if n > 0 {
 		in.end += n
-		if in.end >= readBufferBytes && !in.limited && c.srv.memory.buffers.Load() != 0 {
+		if in.end >= readBufferBytes && !in.limited && c.srv.memory.Buffers() != 0 {
 			c.limitReceiveBuffer()
 		}
 		c.srv.stats.RecvBytes.Add(int64(n))
@@ -173,7 +174,7 @@ func (c *conn) readReady(fd uintptr) bool {
 // describeOversized returns the operation and the path of the request that is too long, as pairs for the log.
 func (c *conn) describeOversized() []any {
 	const enough = 2 * maxLoggedPath
-	if c.srv.rt == nil && len(c.in.bytes()) < enough && c.nc.SetReadDeadline(time.Now().Add(oversizedPatience)) == nil {
+	if c.srv.Runtime == nil && len(c.in.bytes()) < enough && c.nc.SetReadDeadline(time.Now().Add(oversizedPatience)) == nil {
 		for len(c.in.bytes()) < enough && c.fill(0) == nil {
 		}
 	}

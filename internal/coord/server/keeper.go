@@ -1,6 +1,7 @@
 package server
 
 import (
+	"log/slog"
 	"sync/atomic"
 
 	"gopherwood/internal/coord/state/tree"
@@ -30,7 +31,8 @@ const (
 
 // keeper decides when ClickHouse Keeper's extensions are available (Config.KeeperExtensions).
 type keeper struct {
-	srv *Server // constant
+	enabled bool     // constant
+	noisy   *limiter // constant
 
 	active    atomic.Bool // the ensemble applies Keeper's writes
 	wasActive bool        // owned by the chores
@@ -38,17 +40,17 @@ type keeper struct {
 
 // update is called under the tree's write lock after it has changed.
 func (k *keeper) update(t *tree.Tree) {
-	if active := k.srv.cfg.KeeperExtensions && tree.AcceptsKeeperWrites(t); active != k.active.Load() {
+	if active := k.enabled && tree.AcceptsKeeperWrites(t); active != k.active.Load() {
 		k.active.Store(active)
 	}
 }
 
 // logActivation logs when the extensions have become available.
-func (k *keeper) logActivation() {
-	if active := k.active.Load(); active != k.wasActive && k.srv.caughtUp.Load() {
+func (k *keeper) logActivation(log *slog.Logger) {
+	if active := k.active.Load(); active != k.wasActive {
 		k.wasActive = active
 		if active {
-			k.srv.log.Info("Keeper's extensions are offered to new sessions")
+			log.Info("Keeper's extensions are offered to new sessions")
 		}
 	}
 }
@@ -63,7 +65,7 @@ func (k *keeper) greet(r *run, op zk.OpCode, body []byte) {
 		if path == keeperFlagsPath && k.active.Load() {
 			chosen = dialectKeeper
 		} else if path == keeperFlagsPath {
-			k.srv.noisy.warn("a client asked for Keeper's extensions and continues without them, because a ZooKeeper leads or stands by", "client", r.c)
+			k.noisy.warn("a client asked for Keeper's extensions and continues without them, because a ZooKeeper leads or stands by", "client", r.c)
 		}
 	}
 	r.c.dialect = chosen
@@ -71,27 +73,21 @@ func (k *keeper) greet(r *run, op zk.OpCode, body []byte) {
 
 // classOf is what to do with a request that ZooKeeper does not know.
 func (k *keeper) classOf(op zk.OpCode) class {
-	switch op {
-	case zk.OpFilteredList, zk.OpCheckNotExists:
-		if k.srv.cfg.KeeperExtensions {
-			return classRead
-		}
-	case zk.OpCreateIfNotExists, zk.OpRemoveRecursive:
-		if k.active.Load() {
-			return classWrite
-		}
+	class := opTable[slotOf(op)].class
+	if class == classRead && k.enabled || class == classWrite && k.active.Load() {
+		return class
 	}
 	return classUnknown
 }
 
 // virtualNode answers a getData of the paths above; ok is false if the tree has to. The caller holds the tree's lock.
-func (k *keeper) virtualNode(b []byte, d dialect, path string) (_ []byte, code zk.Code, ok bool) {
+func (k *keeper) virtualNode(t *tree.Tree, b []byte, d dialect, path string) (_ []byte, code zk.Code, ok bool) {
 	if path != keeperFlagsPath && path != keeperVersionPath {
 		return b, zk.OK, false
 	}
-	_, _, _, stored := k.srv.tree.WatchState(path)
+	_, _, _, stored := t.WatchState(path)
 	if stored {
-		k.srv.noisy.warn("a client read a stored znode that announces ClickHouse Keeper's extensions; if it was copied from Keeper, delete it: ClickHouse fails with it on ZooKeeper, and here without keeperExtensions", "path", path)
+		k.noisy.warn("a client read a stored znode that announces ClickHouse Keeper's extensions; if it was copied from Keeper, delete it: ClickHouse fails with it on ZooKeeper, and here without keeperExtensions", "path", path)
 	}
 	switch {
 	case d == dialectFallback: // a stored node would be a false promise

@@ -16,7 +16,7 @@ func (c *conn) keeperRead(b []byte, op zk.OpCode, d *wire.Decoder, auth []zk.ID)
 		if d.Err() != nil {
 			return b, c.malformedLocked(op, d.Err())
 		}
-		return b, tree.CheckNotExists(c.srv.tree, path, version, auth)
+		return b, tree.CheckNotExists(c.srv.Tree, path, version, auth)
 	}
 	var req wire.FilteredListRequest
 	if req.Decode(d); d.Err() != nil {

@@ -319,7 +319,7 @@ func TestKeeperExtensionsAndMigration(t *testing.T) {
 	}
 	apply(takeOver[:len(takeOver)-1]...)
 	s.Read(func(x *tree.Tree) {
-		if _, _, virtual := s.keeper.virtualNode(nil, dialectZooKeeper, keeperFlagsPath); virtual || s.keeper.active.Load() {
+		if _, _, virtual := s.keeper.virtualNode(s.Tree, nil, dialectZooKeeper, keeperFlagsPath); virtual || s.keeper.active.Load() {
 			t.Error("the extensions are offered while ZooKeeper leads")
 		}
 	})

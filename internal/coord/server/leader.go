@@ -20,15 +20,15 @@ import (
 // newLeader makes the part that decides.
 func (s *Server) newLeader() *leadership.Leader {
 	o := leadership.Options{
-		Configured: s.configured, StartedMs: s.start.UnixMilli(),
+		Configured: s.configured, StartedMs: s.Started.UnixMilli(),
 		TickMs: s.cfg.TickMs, PauseMs: leaderPause(&s.cfg).Milliseconds(), ReportMs: s.reportEvery().Milliseconds(),
-		Heard: s.migration.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), NoClientAddrs: s.cfg.NoClientAddr,
+		Heard: s.migration.Heard, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), NoClientAddrs: s.cfg.NoClientAddr,
 		Log: s.log, Often: s.noisy.info,
 	}
 	if !s.cfg.Manual {
 		o.MonotonicMs = func() int64 { return s.Age().Milliseconds() }
 	}
-	return leadership.New(o, (*leaderHost)(s), s.tree)
+	return leadership.New(o, (*leaderHost)(s), s.Tree)
 }
 
 // leaderPause is the gap between two ticks above which a leader concludes that it was paused.
@@ -118,18 +118,18 @@ func (s *Server) LeaderChanged(l replica.Leadership) {
 	was := s.lead.Leadership()
 	now := leadership.Leadership{Leader: l.Leader, Term: l.Term, Mine: l.Mine}
 	s.noteElection(was.Leader, now.Leader)
-	s.setLeader(now.Leader)
-	defer s.migration.standby.LeaderChanged()
+	s.SetLeader(now.Leader)
+	defer s.migration.LeaderChanged()
 	begins := now.Mine && (!was.Mine || was.Term != now.Term)
 	if begins {
-		s.log.Info("this server is the leader", "term", now.Term, "sessions", s.tree.SessionCount())
+		s.log.Info("this server is the leader", "term", now.Term, "sessions", s.Tree.SessionCount())
 	}
 	s.lead.LeaderChanged(now)
 	if begins || !now.Mine && was.Mine {
-		s.setLeading(now.Mine)
+		s.SetLeading(now.Mine)
 	}
-	if s.leadsIn.Store(0); now.Mine {
-		s.leadsIn.Store(now.Term)
+	if s.LeaderTerm.Store(0); now.Mine {
+		s.LeaderTerm.Store(now.Term)
 	}
 	if now.Leader != was.Leader && now.Leader.Number() != s.cfg.ID {
 		level, msg := slog.LevelInfo, "another server is the leader"
@@ -153,9 +153,9 @@ func (s *Server) noteElection(was, now member.ID) {
 	switch {
 	case now == 0 && was != 0:
 		s.stats.Looked.Add(1) // and once at the start, see New
-		s.loop.lostNs = s.now()
+		s.loop.lostNs = s.Nanos()
 	case now != 0 && was == 0 && s.isMember() && !s.observes.Load(): // others elect nobody
-		s.stats.Elections.Add(1, time.Duration(s.now()-s.loop.lostNs))
+		s.stats.Elections.Add(1, time.Duration(s.Nanos()-s.loop.lostNs))
 	}
 }
 
@@ -170,7 +170,7 @@ func (s *Server) MembersChanged(members []replica.Member, joint bool) {
 		}
 		known = append(known, leadership.Member{Server: member.Number(m.ServerID), PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr, Observer: m.Observer, Guest: m.Learner && !m.Observer})
 	}
-	s.memory.members = slices.Clone(members)
+	s.memory.Members = slices.Clone(members)
 	s.lead.MembersChanged(known, joint)
 	i := slices.IndexFunc(known, func(m leadership.Member) bool { return m.Server == s.cfg.ID && !m.Guest })
 	if i < 0 || known[i].ClientAddr == "" || known[i].ClientAddr == s.clientAddr() {
@@ -193,18 +193,18 @@ func (s *Server) clientAddr() string {
 // Tick implements replica.Ticker.
 func (s *Server) Tick(nowMs int64) {
 	s.lead.Clock(nowMs)
-	if s.ready.Load() {
+	if s.Attached.Load() {
 		s.lead.Tick()
 	}
 	s.logTime.tickMs.Store(nowMs)
-	s.memory.tick()
+	s.memory.Tick()
 }
 
 // Message implements replica.MessageHandler: a datagram has come.
 func (s *Server) Message(from member.ID, data []byte) {
 	s.outcomes.take(data)
 	s.contact.take(data)
-	s.memory.heard(from, data)
+	s.memory.Receive(from, data)
 	s.lead.Message(from, data)
 }
 
@@ -222,6 +222,3 @@ func (s *Server) report(heard []int64) {
 		s.rep.ToLeader(data)
 	}
 }
-
-// superAuth may read and write everything.
-var superAuth = []zk.ID{{Scheme: schemeSuper}}

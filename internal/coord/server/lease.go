@@ -65,7 +65,7 @@ func (c *conn) extendLease(askedNs int64) {
 // and such a client does not keep to the protocol's timing anyway. It gets them while its session is sure to live.
 func (c *conn) mayWrite() bool {
 	l := &c.lease
-	if l.covers(c.srv.now()) {
+	if l.covers(c.srv.Nanos()) {
 		return true
 	}
 	if c.hasUnread() || !l.listening.Load() { // in the order in which a request passes them, and conn.heard last
@@ -73,7 +73,7 @@ func (c *conn) mayWrite() bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.deservesRenewalLocked() && c.srv.now() <= l.provenNs.Load()+l.timeoutNs.Load()
+	return !c.deservesRenewalLocked() && c.srv.Nanos() <= l.provenNs.Load()+l.timeoutNs.Load()
 }
 
 // deservesRenewalLocked reports whether the client waits for a reply, or was active since the last proof.
@@ -100,7 +100,7 @@ func (c *conn) hasUnread() (unread bool) {
 // holdOutput sets o aside with the writer's role, so that no goroutine waits for the proof. The next flush tries again.
 func (c *conn) holdOutput(o *outBuffer) {
 	c.mu.Lock()
-	l, now := &c.lease, c.srv.now()
+	l, now := &c.lease, c.srv.Nanos()
 	l.held = o
 	l.holding.Store(true)
 	extended, renew := l.covers(now), c.deservesRenewalLocked()

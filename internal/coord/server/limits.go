@@ -218,8 +218,6 @@ const (
 	minReceiveBytes = 64 << 10
 	longLink        = 5 * time.Millisecond
 
-	// waitPollEvery is how often a goroutine that waits for a gate, a write or a full socket attends to its client.
-	waitPollEvery = 500 * time.Millisecond
 	// maxHandshakeWait is how long a TLS handshake may wait for its turn, in addition to its timeout.
 	maxHandshakeWait = time.Minute
 )
@@ -232,18 +230,6 @@ const (
 	// renewEvery is the least time between two probes on demand, and maxRenewals bounds those in flight.
 	renewEvery  = 5 * time.Millisecond
 	maxRenewals = 8
-)
-
-// Bounds of the history.
-const (
-	// historyBatchBytes is the size from which records are passed to the journal before the end of a batch.
-	historyBatchBytes = 128 << 10
-	// historyLookups is how many paths have their ACLs looked up under one read lock.
-	historyLookups = 128
-	// reviveTimeout bounds the wait for the outcome of a batch of an undo, and reviveRetry is how often a batch is
-	// offered to a busy replica.
-	reviveTimeout = 10 * time.Second
-	reviveRetry   = 50 * time.Millisecond
 )
 
 // A snapshot is taken when the multis since the last one have at least replayMinOps operations, and one for every
@@ -281,68 +267,8 @@ const (
 	surveyRest          = 50
 )
 
+// Bounds of the watchGuard.
 const (
-	// maxLogAheadMs is how far the log's time may be ahead of the clock before it counts as wrong. Less heals by itself.
-	maxLogAheadMs = 5000
-)
-
-// Bounds under a memory limit.
-const (
-	// memoryHighPercent is the share of the data's or the heap's limit at which warnings begin, and memoryWarnEvery
-	// how often the log repeats them.
-	memoryHighPercent = 80
-	memoryWarnEvery   = time.Hour
-
-	// memoryReportEvery is how often a server tells the others its limit, and memoryReportLasts how long they go by it, so
-	// that it also holds during a restart.
-	memoryReportEvery = time.Second
-	memoryReportLasts = 30 * time.Second
-
-	// memoryPatience is how long writes wait for a shortage to pass, and memoryRetry how often they look.
-	memoryPatience = 3 * time.Second
-	memoryRetry    = 10 * time.Millisecond
-
-	// viewPatience is how long the server waits for a snapshot that it has abandoned to end.
-	viewPatience = time.Minute
-
-	// bufferRetry is how often the first of the long requests that wait for a buffer looks.
-	bufferRetry = time.Millisecond
-	// A request passes those if promptBytes more of it arrive within promptSending.
-	promptBytes   = 32 << 10
-	promptSending = 100 * time.Millisecond
-
-	// Long replies get a memoryBufferShare-th of the heap that the data leaves, and at least minMemoryBuffers.
-	memoryBufferShare = 6
-	minMemoryBuffers  = 4 << 20
-	// Long requests, and long writes that are under way, get a fraction of that, because they are copied: into a command, and
-	// into the log, the peers' connections and the history.
-	requestCopies = 2
-	writeCopies   = 4
-
-	// smallValueBytes is the size up to which a value can be rewritten in a shortage.
-	smallValueBytes = 4 << 10
-
-	// The tree is compacted when it wastes half of its size plus idleSlack. Under a limit, that is lowered to a
-	// roomSlackShare-th of the room for more data, but not below minSlack plus a dataSlackShare-th of its size.
-	idleSlack      = 64 << 20
-	minSlack       = 2 << 20
-	roomSlackShare = 8
-	dataSlackShare = 64
-	// compactStepsPerTick is the number of compaction steps in a tick, besides the one after each batch.
-	compactStepsPerTick = 8
-
-	// Each pool of the lockReserve has a reservePoolShare-th of the data's limit, and at least minReservePool. One
-	// address and one session may use the given fractions of it.
-	reservePoolShare    = 512
-	minReservePool      = 1 << 20
-	reserveAddressShare = 2
-	reserveSessionShare = 16
-	// reserveEntryBytes is the memory in which the lockReserve records a charge.
-	reserveEntryBytes = 256
-	// maxCounterDigits and maxLockNoteBytes bound the persistent values that may use the lockReserve.
-	maxCounterDigits = 20
-	maxLockNoteBytes = 256
-
 	// watchDominance is the factor by which a connection has far more watches than another.
 	watchDominance = 4
 	// dataGrowthShare: writes are to blame once the data has outgrown the watches by this fraction of a shortage's
@@ -365,15 +291,6 @@ const (
 	limitNoticeLasts = time.Minute
 	// endSessionTimeout bounds the wait for a session's end.
 	endSessionTimeout = 10 * time.Second
-)
-
-const (
-	// maxPastACLs bounds the ended ACLs that the server remembers for redacting history, at about 100 bytes each. Beyond
-	// that, only superusers can read the older half. An ACL counts once more for each entriesPerPastACL entries.
-	maxPastACLs       = 1 << 20
-	entriesPerPastACL = 8
-	// maxRotations bounds the later passwords that are known for one password.
-	maxRotations = 256
 )
 
 // The bounds of what is kept for the log of expiries.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
@@ -18,7 +19,7 @@ const lengthBytes = 4
 // children appends the vector of a node's children. A large one is encoded once, and shared until the children change.
 // One that is too long ends the connection. The caller holds what execute needs.
 func (c *conn) children(b []byte, path string, filter wire.ListFilter, auth []zk.ID) ([]byte, zk.Stat, zk.Code) {
-	t, key, mark := c.srv.tree, segmentKey{path: path, listing: true, filter: filter}, len(b)
+	t, key, mark := c.srv.Tree, segmentKey{path: path, listing: true, filter: filter}, len(b)
 	stat, code := t.Exists(path, auth)
 	if code == zk.ErrBadArguments { // only exists validates its path
 		code = zk.ErrNoNode
@@ -46,7 +47,7 @@ func (c *conn) children(b []byte, path string, filter wire.ListFilter, auth []zk
 
 // sharedListing returns a reference to a listing, which it encodes if nobody else has.
 func (c *conn) sharedListing(key segmentKey, stat *zk.Stat) (*segment, zk.Code) {
-	t, limit, version := c.srv.tree, c.srv.cfg.MaxReplyBytes, listingVersionOf(stat)
+	t, limit, version := c.srv.Tree, c.srv.cfg.MaxReplyBytes, listingVersionOf(stat)
 	if s := c.srv.replies.listing(key, version); s != nil {
 		return s, zk.OK
 	}
@@ -58,7 +59,7 @@ func (c *conn) sharedListing(key segmentKey, stat *zk.Stat) (*segment, zk.Code) 
 		if c.srv.overflows.exceeds(t, key.path, *stat, limit) {
 			return nil, c.refuseListing(key.path, *stat)
 		}
-		size, _ = estimateListing(t, key.path, superAuth)
+		size, _ = estimateListing(t, key.path, state.SuperAuth)
 	}
 	data, fits := appendListing(make([]byte, 0, min(size, maxListingGuess)), t, key, limit)
 	if !fits {
@@ -82,9 +83,9 @@ func appendListing(b []byte, t *tree.Tree, key segmentKey, limit int) (_ []byte,
 		return len(b)-mark <= limit
 	}
 	if key.filter == wire.ListAll {
-		t.Children(key.path, superAuth, add)
+		t.Children(key.path, state.SuperAuth, add)
 	} else {
-		tree.ChildrenOfKind(t, key.path, key.filter == wire.ListEphemeral, superAuth, add)
+		tree.ChildrenOfKind(t, key.path, key.filter == wire.ListEphemeral, state.SuperAuth, add)
 	}
 	if len(b)-mark > limit {
 		return b[:mark], false
@@ -119,7 +120,7 @@ func (c *conn) page(b []byte, path string, leave bool, d *wire.Decoder, auth []z
 		q.Steps = maxAtomicSteps
 	}
 	var code zk.Code
-	switch costly := isCostlyPage(c.srv.tree, path, req.Flags); {
+	switch costly := isCostlyPage(c.srv.Tree, path, req.Flags); {
 	case costly && q.Steps == maxAtomicSteps:
 		b, code = c.sharedPage(b, q, limit)
 	case costly && c.reading.mode == readIfCheap:
@@ -141,7 +142,7 @@ func (c *conn) page(b []byte, path string, leave bool, d *wire.Decoder, auth []z
 
 // sharedPage appends a first page of names only, which is how this project's client lists any znode.
 func (c *conn) sharedPage(b []byte, q tree.PageRequest, limit int) ([]byte, zk.Code) {
-	stat, code := c.srv.tree.Exists(q.Path, q.Auth)
+	stat, code := c.srv.Tree.Exists(q.Path, q.Auth)
 	if code != zk.OK {
 		return b, code
 	}
@@ -166,7 +167,7 @@ func (c *conn) appendPage(b []byte, q tree.PageRequest, limit int, flags wire.Pa
 ) {
 	b, mark := wire.BeginVector(b)
 	n := 0
-	page, code := tree.ListingsOf(c.srv.tree).Page(q, func(child *tree.PageChild) bool {
+	page, code := tree.ListingsOf(c.srv.Tree).Page(q, func(child *tree.PageChild) bool {
 		b, n = wire.AppendStringBytes(b, child.Name), n+1
 		if flags&wire.PageStats != 0 {
 			detail := wire.PageDetail{Counted: child.Counted && child.Below.Nodes > 0, Nodes: child.Below.Nodes, Bytes: child.Below.Bytes}
@@ -192,7 +193,7 @@ func nameBytes(vector []byte) int { return len(vector) - lengthBytes*(1+nameCoun
 
 // isCostlyPage reports whether a page of a znode's listing takes long, or much memory.
 func isCostlyPage(t *tree.Tree, path string, flags wire.PageFlags) bool {
-	size, children := estimateListing(t, path, superAuth)
+	size, children := estimateListing(t, path, state.SuperAuth)
 	if flags&wire.PageStats != 0 {
 		size += children * statBytes
 	}

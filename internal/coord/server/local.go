@@ -26,7 +26,7 @@ type localSession struct {
 // openLocal makes a local session, or takes one over. done is false if the request is about another kind of session.
 func (c *conn) openLocal(req *wire.ConnectRequest) (done bool, err error) {
 	s := c.srv
-	l := &localSession{heardNs: s.now(), c: c, timeoutMs: min(max(req.TimeOut, s.cfg.MinSessionTimeoutMs), s.cfg.MaxSessionTimeoutMs)}
+	l := &localSession{heardNs: s.Nanos(), c: c, timeoutMs: min(max(req.TimeOut, s.cfg.MinSessionTimeoutMs), s.cfg.MaxSessionTimeoutMs)}
 	id := req.SessionID
 	if id == 0 {
 		id = s.newSessionID()
@@ -76,7 +76,7 @@ func (c *conn) takeLocal(id int64, given []byte) (*localSession, error) {
 		}
 		s.mu.Lock()
 		if s.locals[id] == was && was.c == old {
-			was.c, was.heardNs = c, s.now()
+			was.c, was.heardNs = c, s.Nanos()
 			s.mu.Unlock()
 			return was, nil
 		}
@@ -114,7 +114,7 @@ func (c *conn) upgrade() error {
 	}
 	c.mu.Lock()
 	c.local = false
-	c.lease.provenNs.Store(s.now())
+	c.lease.provenNs.Store(s.Nanos())
 	c.mu.Unlock()
 	return s.rep.Propose(cmd.Append(nil), (*upgraded)(c))
 }

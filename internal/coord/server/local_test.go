@@ -11,7 +11,7 @@ import (
 func (e *ensemble) sessions(i int) int {
 	e.quiet()
 	n := 0
-	e.do(func() { n = e.members[i].server.tree.SessionCount() })
+	e.do(func() { n = e.members[i].server.Tree.SessionCount() })
 	return n
 }
 
@@ -50,8 +50,8 @@ func TestLocalSessions(t *testing.T) {
 	}
 	again.must(zk.OpPing, nil)
 
-	s.Housekeep(time.Duration(s.now()))
-	s.Housekeep(time.Duration(s.now()) + 11*time.Second)
+	s.Housekeep(time.Duration(s.Nanos()))
+	s.Housekeep(time.Duration(s.Nanos()) + 11*time.Second)
 	again.ended()
 	if n := s.localCount(); n != 0 {
 		t.Errorf("%d local sessions after the timeout", n)
@@ -79,7 +79,7 @@ func TestLocalSessionIsUpgraded(t *testing.T) {
 	moved.must(zk.OpCloseSession, nil)
 	e.quiet()
 	e.do(func() {
-		if _, _, code := e.members[0].server.tree.Get("/e", nil); code != zk.ErrNoNode {
+		if _, _, code := e.members[0].server.Tree.Get("/e", nil); code != zk.ErrNoNode {
 			t.Errorf("the ephemeral node of the session that was closed: %v", code)
 		}
 	})

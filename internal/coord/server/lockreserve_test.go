@@ -2,10 +2,8 @@ package server
 
 import (
 	"fmt"
-	"net/netip"
 	"testing"
 
-	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
@@ -85,25 +83,6 @@ func TestMemoryReserveOfASession(t *testing.T) {
 	}
 }
 
-func TestMemoryReserveOfAnAddress(t *testing.T) {
-	e, _ := fullServer(t)
-	s := e.members[0].server
-	ops := []tree.Op{{Code: zk.OpCreate, Path: "/lock", Mode: zk.ModeEphemeral, Data: make([]byte, smallValueBytes)}}
-	var granted [3]int
-	s.Read(func(x *tree.Tree) {
-		for session := range 3000 {
-			host := session / 1000
-			c := &conn{session: int64(session), remote: netip.MustParseAddrPort(fmt.Sprintf("127.0.0.%d:1", host+1))}
-			if failed, _, _ := s.memory.locks.admit(x, c, ops, s.memory.verdict.Load()); failed < 0 {
-				granted[host] += smallValueBytes
-			}
-		}
-	})
-	if granted[0] == 0 || granted[1] != granted[0] || granted[0]+granted[1]+granted[2] > minReservePool {
-		t.Errorf("bytes granted, by address: %v", granted)
-	}
-}
-
 func TestMemoryFullRefusesGrowthBehindACreate(t *testing.T) {
 	e, c := fullServer(t)
 	e.hold()
@@ -111,26 +90,4 @@ func TestMemoryFullRefusesGrowthBehindACreate(t *testing.T) {
 	c.send(zk.OpSetData, setReq("/a", filler))
 	poll.Until(t, "the setData is refused", func() bool { return e.memoryOf(0).Refused == 1 })
 	e.release()
-}
-
-func TestGrowthOfSubtreesAndACLs(t *testing.T) {
-	e := newEnsemble(t, 1, nil)
-	e.client(0).multiCode(createOp("/a", "", 0), createOp("/a/b", "", 0), createOp("/a/b/c", filler, 0))
-	remove := tree.Op{Code: zk.OpRemoveRecursive, Path: "/a"}
-	create := func(path string) tree.Op { return tree.Op{Code: zk.OpCreate, Path: path, Data: []byte(filler)} }
-	acl := []zk.ACL{{Perms: zk.PermRead, ID: zk.ID{Scheme: "digest", ID: filler}}}
-	for name, c := range map[string]struct {
-		ops   []tree.Op
-		grows bool
-	}{
-		"a replaced subtree": {[]tree.Op{remove, create("/x")}, false},
-		"a doubled subtree":  {[]tree.Op{remove, create("/x"), create("/a/b/c")}, true},
-		"a large ACL":        {[]tree.Op{{Code: zk.OpSetACL, Path: "/a", ACL: acl}}, true},
-	} {
-		e.members[0].server.Read(func(x *tree.Tree) {
-			if g := growthOf(x, c.ops, false); (g.net > 0) != c.grows {
-				t.Errorf("%s: %+v", name, g)
-			}
-		})
-	}
 }

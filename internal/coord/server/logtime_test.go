@@ -33,7 +33,7 @@ func (dayAhead) TimeAhead() time.Duration { return 24 * time.Hour }
 func TestLogTimeIsAheadUntilTheLevel(t *testing.T) {
 	r := startRecorded(t, t.TempDir(), time.Now())
 	r.rep = dayAhead{r.rep}
-	defer r.ready.Store(r.ready.Swap(true))
+	defer r.Attached.Store(r.Attached.Swap(true))
 	if r.stamped(1, 0, createCommand("/a")); r.LogTime().Ahead() != 24*time.Hour {
 		t.Errorf("ahead by %v, want a day", r.LogTime().Ahead())
 	}

@@ -2,14 +2,17 @@ package server
 
 import (
 	"fmt"
+	"runtime"
 	"time"
 
 	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/task"
 	"gopherwood/zk"
 )
 
@@ -66,7 +69,7 @@ func (l *loopState) since(startNs int64) time.Duration {
 
 // BeginBatch implements replica.Batcher: readers are locked out until EndBatch.
 func (s *Server) BeginBatch() {
-	s.treeMu.Lock()
+	s.Mu.Lock()
 	s.loop.inBatch = true
 }
 
@@ -83,19 +86,17 @@ func (s *Server) EndBatch() {
 		}
 		c.mu.Unlock()
 	}
-	s.zxid.Store(s.tree.LastZxid())
-	s.sequences.update(s.tree)
-	s.quotas.update(s.tree)
-	s.keeper.update(s.tree)
-	s.level.update(s.tree)
-	s.memory.update(s.tree)
-	s.history.recording.flush()
+	s.zxid.Store(s.Tree.LastZxid())
+	s.sequences.update(s.Tree)
+	s.quotas.Update(s.Tree)
+	s.keeper.update(s.Tree)
+	s.level.update(s.Tree)
+	s.memory.Update(s.Tree)
+	s.history.Recording.Flush()
 	l.burstBytes = 0
 	l.inBatch = false
-	s.treeMu.Unlock()
-	if s.migration.standby.may {
-		s.migration.standby.Committed()
-	}
+	s.Mu.Unlock()
+	s.migration.BatchEnded()
 	if l.long {
 		l.cmd, l.res, l.long = tree.Command{}, tree.Result{}, false
 	}
@@ -107,7 +108,7 @@ func (s *Server) EndBatch() {
 		s.stats.Sent.Add(l.sent)
 	}
 	if l.answered > 0 {
-		s.finished(l.answered)
+		s.outstanding.Add(-l.answered)
 	}
 	if l.applied > 0 {
 		s.countCommands(l.applied)
@@ -141,14 +142,24 @@ func (s *Server) flushAll(dirty []*conn, endNs int64) {
 		s.observeFlush(len(dirty), endNs)
 		return
 	}
-	parts := min(s.flushers(), (len(dirty)+flushEach-1)/flushEach)
+	parts := min(flushers(s.Runtime), (len(dirty)+flushEach-1)/flushEach)
 	for i := range parts {
 		part := s.flushes.Get().(*flush)
 		part.endNs = endNs
 		part.conns = append(part.conns[:0], dirty[len(dirty)*i/parts:len(dirty)*(i+1)/parts]...)
-		s.spawn(part.run)
+		s.Go(part.run)
 	}
 }
+
+// flushers is on how many goroutines the replies of a batch are sent at most.
+func flushers(rt task.Runtime) int {
+	if rt != nil {
+		return simulatedFlushers // nothing may depend on the machine
+	}
+	return runtime.GOMAXPROCS(0)
+}
+
+const simulatedFlushers = 4
 
 // flush is the work of one flusher.
 type flush struct {
@@ -176,7 +187,7 @@ func (f *flush) send() {
 // observeFlush measures how long it took until n connections had been sent what they have.
 func (s *Server) observeFlush(n int, endNs int64) {
 	if endNs != 0 && n > 0 {
-		s.observed.stages[metrics.StageReply].Add(int64(n), time.Duration(s.now()-endNs))
+		s.observed.stages[metrics.StageReply].Add(int64(n), time.Duration(s.Nanos()-endNs))
 	}
 }
 
@@ -187,38 +198,23 @@ func (s *Server) Apply(c replica.Command) any {
 		panic(fmt.Sprintf("server: entry %d of term %d holds a command that this version cannot read: %v", c.Index, c.Term, err))
 	}
 	s.nextEntry(&c)
-	env := envOf(s.tree, &c)
-	s.history.recording.next(&c, env.TimeMs)
+	env := state.EnvOf(s.Tree, &c)
+	s.history.Recording.Next(&c, env.TimeMs)
 	s.loop.applied++
 	if cmd.Kind != tree.KindLevel { // which ZooKeeper's metric has no counterpart for
 		s.loop.proposal.Add(int64(len(c.Data)))
 	}
 	s.loop.long = s.loop.long || cmd.Kind == tree.KindPiece || cmd.Kind == tree.KindImportStaged
-	before := s.tree.LastZxid()
-	s.tree.Apply(env, cmd, res)
-	s.migration.keepTxns(before, &env, cmd, res)
-	if res.Asked != 0 { // ZooKeeper has to answer it
-		if f := s.migration.following.follower.Load(); f != nil && s.lead.Leadership().Mine {
-			f.Wake()
-		}
+	before := s.Tree.LastZxid()
+	s.Tree.Apply(env, cmd, res)
+	if s.migration.Defers(before, &env, cmd, res) {
 		return res
 	}
 	s.applied(&c, cmd, res)
 	if cmd.Kind == tree.KindCloseSession || cmd.Kind == tree.KindExpire {
 		s.auditEnded(res)
 	}
-	if res.Answers != 0 {
-		s.migration.answered(res)
-	}
-	switch {
-	case res.Leads:
-		if !s.migration.following.silent.Load() { // else nobody has written since it was elected, or gave everything back
-			s.migration.standby.continues(before, s.tree.LastZxid())
-		}
-		s.migration.carryOut(c)
-	case res.Elects:
-		s.migration.carryElected(c)
-	}
+	s.migration.Continue(before, &c, res)
 	return res
 }
 
@@ -259,22 +255,22 @@ func (s *Server) applied(c *replica.Command, cmd *tree.Command, res *tree.Result
 			s.replaced()
 		}
 	case tree.KindRevive:
-		s.history.revived(c, cmd, res)
+		revived(s, c, cmd, res)
 	case tree.KindReap:
 		s.stats.Reaped.Add(int64(len(res.Ops)))
 	case tree.KindImport:
-		s.migration.imported(cmd.Txn, res)
+		s.migration.Imported(cmd.Txn, res)
 	case tree.KindAnswer:
 		if res.Session.ID != 0 {
 			s.attached(&res.Session, res.Session.Owner)
 		}
 	case tree.KindReturn, tree.KindStandby, tree.KindJoin:
-		s.migration.followChanged(false)
+		s.migration.StateChanged(false)
 	case tree.KindFollow:
 		if res.Code == zk.OK && cmd.Stage != 0 {
 			s.replaced()
 		}
-		s.migration.followChanged(cmd.Stage != 0)
+		s.migration.StateChanged(cmd.Stage != 0)
 	}
 }
 
@@ -304,7 +300,7 @@ func (s *Server) tellChanged(cmd *tree.Command, res *tree.Result) {
 // the session back.
 func (s *Server) attached(info *tree.SessionInfo, origin uint64) {
 	s.lead.SessionOpened(info.ID, info.TimeoutMs)
-	s.returns.note(info.ID, s.now(), s.recentNs())
+	s.returns.note(info.ID, s.Nanos(), s.recentNs())
 	if origin == s.origin() {
 		return
 	}
@@ -312,7 +308,7 @@ func (s *Server) attached(info *tree.SessionInfo, origin uint64) {
 		s.stats.Revalidated.Add(1)
 	}
 	if c := s.sessionConn(info.ID); c != nil {
-		c.movedNs.CompareAndSwap(0, s.now())
+		c.movedNs.CompareAndSwap(0, s.Nanos())
 	}
 }
 
@@ -337,10 +333,10 @@ func (s *Server) configWritten() {
 	s.loop.hasConfig = true
 	if s.loop.lacksConfig {
 		s.loop.lacksConfig = false
-		s.setCaughtUp(true)
+		s.SetCaughtUp(true)
 	}
 	s.tellListed()
-	s.migration.tellMembers()
+	s.migration.TellMembers()
 	for _, o := range s.loop.early {
 		o.finish(zk.OK)
 	}
@@ -348,7 +344,7 @@ func (s *Server) configWritten() {
 }
 
 // Digest implements replica.Digester.
-func (s *Server) Digest() uint64 { return s.tree.Digest() }
+func (s *Server) Digest() uint64 { return s.Tree.Digest() }
 
 // MachineName is what data directories and backups call this state machine.
 func (*Server) MachineName() string { return machine.Coordination }

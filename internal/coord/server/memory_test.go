@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
@@ -67,7 +68,9 @@ func (e *ensemble) measure() {
 	e.quiet()
 }
 
-func (e *ensemble) memoryOf(i int) MemoryStatus { return e.members[i].server.Memory().Status() }
+func (e *ensemble) memoryOf(i int) admission.MemoryStatus {
+	return e.members[i].server.Memory().Status()
+}
 
 func deleteReq(path string) record { return &wire.DeleteRequest{Path: path, Version: -1} }
 
@@ -185,7 +188,7 @@ func TestMemoryLimitsOfOtherServers(t *testing.T) {
 			e.quiet()
 			e.do(func() {
 				for i, m := range e.members {
-					if m.server.tree.Digest() != e.members[0].server.tree.Digest() || e.memoryOf(i).Data != e.memoryOf(0).Data {
+					if m.server.Tree.Digest() != e.members[0].server.Tree.Digest() || e.memoryOf(i).Data != e.memoryOf(0).Data {
 						t.Errorf("server %d has another state", i+1)
 					}
 				}
@@ -212,10 +215,10 @@ func TestMemoryShortage(t *testing.T) {
 					go func() {
 						defer close(done)
 						for time.Since(began) < lasts {
-							time.Sleep(memoryReportEvery / 2)
+							time.Sleep(admission.MemoryReportEvery / 2)
 							e.measure()
 						}
-						if lasts < memoryPatience {
+						if lasts < admission.MemoryPatience {
 							memories[short].live.Store(0)
 							e.measure()
 						}
@@ -225,10 +228,10 @@ func TestMemoryShortage(t *testing.T) {
 					<-done
 					return h.Err, took
 				}
-				if code, took := create("/brief", time.Second); code != zk.OK || took < time.Second || took >= memoryPatience || e.memoryOf(0).Refused != 0 {
+				if code, took := create("/brief", time.Second); code != zk.OK || took < time.Second || took >= admission.MemoryPatience || e.memoryOf(0).Refused != 0 {
 					t.Errorf("a brief shortage: %v after %v", code, took)
 				}
-				if code, took := create("/lasting", memoryPatience+time.Second); code != zk.ErrQuotaExceeded || took != memoryPatience {
+				if code, took := create("/lasting", admission.MemoryPatience+time.Second); code != zk.ErrQuotaExceeded || took != admission.MemoryPatience {
 					t.Errorf("a lasting shortage: %v after %v", code, took)
 				}
 				if s := e.memoryOf(0); s.Short != uint16(short+1) || !s.IsFull() {
@@ -256,7 +259,7 @@ func TestMemoryFullRefusesUndo(t *testing.T) {
 		return err
 	}
 	err := undo()
-	if _, _, code := c.get("/back", false); !errors.Is(err, ErrMemoryFull) || code != zk.ErrNoNode {
+	if _, _, code := c.get("/back", false); !errors.Is(err, admission.ErrMemoryFull) || code != zk.ErrNoNode {
 		t.Errorf("when full: %v; /back: %v", err, code)
 	}
 	c.must(zk.OpDelete, deleteReq("/filler"))
@@ -287,8 +290,8 @@ func TestSnapshotIsAbandonedWhenItTakesTheMemory(t *testing.T) {
 	}{
 		{"there is room", 0, fakeHeap, false, nil},
 		{"short for other reasons", 2 * fakeHeap, 2 * fakeHeap, false, nil},
-		{"not begun", 0, 2 * fakeHeap, false, errViewAbandoned},
-		{"being written", 0, 2 * fakeHeap, true, errViewAbandoned},
+		{"not begun", 0, 2 * fakeHeap, false, admission.ErrViewAbandoned},
+		{"being written", 0, 2 * fakeHeap, true, admission.ErrViewAbandoned},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e, memories := withMemory(t, fakeHeap/2)
@@ -306,7 +309,7 @@ func TestSnapshotIsAbandonedWhenItTakesTheMemory(t *testing.T) {
 				<-w.began
 			}
 			go func() {
-				for c.begun && !view.(*notedView).abandoned.Load() {
+				for c.begun && !view.(*notedView).Abandoned.Load() {
 					time.Sleep(time.Millisecond)
 				}
 				close(w.release)
@@ -329,19 +332,19 @@ func TestBufferLine(t *testing.T) {
 		e, _ := withMemory(t, fakeHeap/2)
 		s := e.members[0].server
 		m, c := s.Memory(), s.sessionConn(e.piped(0).session)
-		room := m.buffers.Load() / writeCopies
-		if !m.writes.await(c, 2*room) {
+		room := m.Buffers() / admission.RequestCopies
+		if !m.Requests.Await((*admittee)(c), 2*room) {
 			t.Error("a single buffer does not fit")
 		}
-		m.writing.Store(room)
-		time.AfterFunc(time.Minute, func() { m.writing.Add(-1) })
+		s.inTotal.Store(room)
+		time.AfterFunc(time.Minute, func() { s.inTotal.Add(-1) })
 		c.heard.Store(false)
-		if !m.writes.await(c, 1) || !c.heard.Load() {
+		if !m.Requests.Await((*admittee)(c), 1) || !c.heard.Load() {
 			t.Error("a waiting client has lost its connection, or its session is not kept alive")
 		}
 		time.AfterFunc(2*time.Minute, func() { c.heard.Store(false) })
 		time.AfterFunc(3*time.Minute, func() { c.kill(reasonQuiet) })
-		if m.writes.await(c, room) || c.heard.Load() {
+		if m.Requests.Await((*admittee)(c), room) || c.heard.Load() {
 			t.Error("got more than there is, or the session is kept alive without end")
 		}
 	})

@@ -89,7 +89,7 @@ func (s *Server) nextEntry(c *replica.Command) {
 		l.way.stampMs = c.TimeMs
 	}
 	if s.observed.on && l.began.IsZero() {
-		l.began = s.clock()
+		l.began = s.Now()
 	}
 	l.way.commands++
 }
@@ -148,7 +148,7 @@ func (s *Server) measureEntry(e *entryStages) {
 		return // it was proposed more than once, or is older than what is kept
 	}
 	e.known = true
-	began := s.start.Add(time.Duration(s.loop.nowNs)) // of the batch, but for its first command: one look at the clock less
+	began := s.Started.Add(time.Duration(s.loop.nowNs)) // of the batch, but for its first command: one look at the clock less
 	e.times[metrics.StageForward] = t.Logged.Sub(t.Taken)
 	if t.Synced.IsZero() || t.Synced.After(began) {
 		e.times[metrics.StageCommit] = max(0, began.Sub(t.Logged)) // by the disks of others
@@ -161,7 +161,7 @@ func (s *Server) measureEntry(e *entryStages) {
 // observeBatch is called at the end of a batch, when the lock was let go.
 func (s *Server) observeBatch(writes int64) (endNs int64) {
 	s.settleEntry()
-	endNs = s.now()
+	endNs = s.Nanos()
 	s.measureBatch(writes, endNs)
 	if writes > 0 {
 		s.observed.stages[metrics.StageApply].Add(writes, time.Duration(endNs-s.loop.nowNs))
@@ -258,15 +258,15 @@ func (c *conn) sample(op zk.OpCode, body []byte) {
 	c.untilSample = c.passed
 	info := &opTable[slotOf(op)]
 	path, _ := requestPath(op, body)
-	t.Look(&metrics.Request{Client: c.remote.Addr(), Op: info.metric, Path: path, Bytes: len(body), Write: info.class == classWrite}, c.srv.now(), weight)
+	t.Look(&metrics.Request{Client: c.remote.Addr(), Op: info.metric, Path: path, Bytes: len(body), Write: info.class == classWrite}, c.srv.Nanos(), weight)
 }
 
 // requestPath is the path that a request's record starts with; that of a multi is its first member's.
 func requestPath(op zk.OpCode, body []byte) (path []byte, ok bool) {
-	switch op {
-	case zk.OpPing, zk.OpAuth, zk.OpSASL, zk.OpSetWatches, zk.OpSetWatches2, zk.OpWhoAmI, zk.OpCloseSession:
+	switch {
+	case hasNoPath.of(op):
 		return nil, false
-	case zk.OpMulti, zk.OpMultiRead:
+	case op == zk.OpMulti, op == zk.OpMultiRead:
 		const multiHeader = 9 // type, done, err
 		if len(body) < multiHeader {
 			return nil, false

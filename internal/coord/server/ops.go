@@ -14,52 +14,65 @@ const (
 	classReconfig              // answered when the leader has changed the ensemble
 )
 
-// opInfo is what the server knows of an operation: its class, its name in cons (FinalRequestProcessor's lastOp) and in
-// metrics.
+// opInfo is all that the server knows of an operation, apart from the code that executes it.
 type opInfo struct {
 	class  class
-	last   string
+	last   string // its name in cons (FinalRequestProcessor's lastOp)
 	metric string
+	traits traits
 }
+
+// traits are the properties of an operation that its class does not tell.
+type traits uint8
+
+const (
+	showsTree   traits = 1 << iota // a read that shows what others have written
+	shortReply                     // a read whose reply needs no forecast
+	hasNoPath                      // its record does not begin with a path
+	returnsPath                    // the reply to a write has the created path
+	returnsStat                    // and then the znode's Stat
+)
+
+func (t traits) of(op zk.OpCode) bool { return opTable[slotOf(op)].traits&t != 0 }
 
 // opSlots is the length of a table of all operations by slotOf.
 const opSlots = 128
 
 // opTable has the operations that clients may send, by slotOf. check alone is not among them.
 var opTable = [opSlots]opInfo{
-	zk.OpCreate:               {classWrite, "CREA", "create"},
-	zk.OpDelete:               {classWrite, "DELE", "delete"},
-	zk.OpExists:               {classRead, "EXIS", "exists"},
-	zk.OpGetData:              {classRead, "GETD", "get_data"},
-	zk.OpSetData:              {classWrite, "SETD", "set_data"},
-	zk.OpGetACL:               {classRead, "GETA", "get_acl"},
-	zk.OpSetACL:               {classWrite, "SETA", "set_acl"},
-	zk.OpGetChildren:          {classRead, "GETC", "get_children"},
-	zk.OpSync:                 {classSync, "SYNC", "sync"},
-	zk.OpReconfig:             {classReconfig, "RECO", "reconfig"},
-	zk.OpPing:                 {classRead, "PING", "ping"},
-	zk.OpGetChildren2:         {classRead, "GETC", "get_children2"},
-	zk.OpMulti:                {classWrite, "MULT", "multi"},
-	zk.OpCreate2:              {classWrite, "CREA", "create2"},
-	zk.OpCheckWatches:         {classRead, "CHKW", "check_watches"},
-	zk.OpRemoveWatches:        {classRead, "REMW", "remove_watches"},
-	zk.OpCreateContainer:      {classWrite, "CREA", "create_container"},
-	zk.OpCreateTTL:            {classWrite, "CREA", "create_ttl"},
-	zk.OpMultiRead:            {classRead, "MLTR", "multi_read"},
-	zk.OpAuth:                 {classAuth, "AUTH", "auth"},
-	zk.OpSASL:                 {classAuth, "SASL", "sasl"},
-	zk.OpSetWatches:           {classRead, "SETW", "set_watches"},
-	zk.OpGetEphemerals:        {classRead, "GETE", "get_ephemerals"},
-	zk.OpGetAllChildrenNumber: {classRead, "GETACN", "get_all_children_number"},
-	zk.OpSetWatches2:          {classRead, "STW2", "set_watches2"},
-	zk.OpAddWatch:             {classRead, "ADDW", "add_watch"},
-	zk.OpWhoAmI:               {classRead, "HOMI", "who_am_i"},
-	slotFilteredList:          {classRead, "FLST", "filtered_list"},
-	slotCheckNotExists:        {classRead, "CHNE", "check_not_exists"},
-	slotCreateIfNotExists:     {classWrite, "CINE", "create_if_not_exists"},
-	slotRemoveRecursive:       {classWrite, "RMRE", "remove_recursive"},
-	slotCloseSession:          {classWrite, "CLOS", "close_session"},
-	slotCreateSession:         {classUnknown, "SESS", "create_session"},
+	zk.OpCreate:               {classWrite, "CREA", "create", returnsPath},
+	zk.OpDelete:               {classWrite, "DELE", "delete", 0},
+	zk.OpExists:               {classRead, "EXIS", "exists", showsTree | shortReply},
+	zk.OpGetData:              {classRead, "GETD", "get_data", showsTree},
+	zk.OpSetData:              {classWrite, "SETD", "set_data", returnsStat},
+	zk.OpGetACL:               {classRead, "GETA", "get_acl", showsTree},
+	zk.OpSetACL:               {classWrite, "SETA", "set_acl", returnsStat},
+	zk.OpGetChildren:          {classRead, "GETC", "get_children", showsTree},
+	zk.OpSync:                 {classSync, "SYNC", "sync", 0},
+	zk.OpReconfig:             {classReconfig, "RECO", "reconfig", 0},
+	zk.OpPing:                 {classRead, "PING", "ping", shortReply | hasNoPath},
+	zk.OpGetChildren2:         {classRead, "GETC", "get_children2", showsTree},
+	zk.OpMulti:                {classWrite, "MULT", "multi", 0},
+	zk.OpCreate2:              {classWrite, "CREA", "create2", returnsPath | returnsStat},
+	zk.OpCheckWatches:         {classRead, "CHKW", "check_watches", shortReply},
+	zk.OpRemoveWatches:        {classRead, "REMW", "remove_watches", shortReply},
+	zk.OpCreateContainer:      {classWrite, "CREA", "create_container", returnsPath | returnsStat},
+	zk.OpCreateTTL:            {classWrite, "CREA", "create_ttl", returnsPath | returnsStat},
+	zk.OpMultiRead:            {classRead, "MLTR", "multi_read", showsTree},
+	zk.OpAuth:                 {classAuth, "AUTH", "auth", hasNoPath},
+	zk.OpSASL:                 {classAuth, "SASL", "sasl", hasNoPath},
+	zk.OpSetWatches:           {classRead, "SETW", "set_watches", hasNoPath},
+	zk.OpGetEphemerals:        {classRead, "GETE", "get_ephemerals", showsTree},
+	zk.OpGetAllChildrenNumber: {classRead, "GETACN", "get_all_children_number", showsTree},
+	zk.OpSetWatches2:          {classRead, "STW2", "set_watches2", hasNoPath},
+	zk.OpAddWatch:             {classRead, "ADDW", "add_watch", shortReply},
+	zk.OpWhoAmI:               {classRead, "HOMI", "who_am_i", hasNoPath},
+	slotFilteredList:          {classRead, "FLST", "filtered_list", showsTree},
+	slotCheckNotExists:        {classRead, "CHNE", "check_not_exists", showsTree | shortReply},
+	slotCreateIfNotExists:     {classWrite, "CINE", "create_if_not_exists", returnsPath},
+	slotRemoveRecursive:       {classWrite, "RMRE", "remove_recursive", 0},
+	slotCloseSession:          {classWrite, "CLOS", "close_session", hasNoPath},
+	slotCreateSession:         {classUnknown, "SESS", "create_session", 0},
 }
 
 // The session operations have negative codes: they are counted in slots that no operation has.

@@ -76,7 +76,7 @@ func (c *conn) take() *outBuffer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lease.held != nil && !c.dead {
-		return c.lease.takeHeldLocked(c.srv.now())
+		return c.lease.takeHeldLocked(c.srv.Nanos())
 	}
 	if c.writing || c.dead || c.out == nil {
 		return nil
@@ -124,7 +124,7 @@ func (c *conn) flushNow() {
 			return
 		}
 		if !c.sender.isDone(o) {
-			c.srv.spawn(func() { c.writeRest(o) })
+			c.srv.Go(func() { c.writeRest(o) })
 			return
 		}
 	}

@@ -33,7 +33,7 @@ func TestOversizedRequestIsLogged(t *testing.T) {
 				client := e.client(0)
 				_, _ = client.nc.Write(c.sent) // the server may hang up before all is sent
 				client.ended()
-				e.members[0].server.wg.Wait() // the reader logs after it has closed the connection
+				e.members[0].server.Goroutines.Wait() // the reader logs after it has closed the connection
 				if got := log.String(); !strings.Contains(got, "too long") || !strings.Contains(got, " limit=4096"+c.want+"\n") {
 					t.Errorf("the log lacks %q:\n%s", c.want, got)
 				}

@@ -22,11 +22,11 @@ const (
 // newPassword is the password of a new session.
 func (s *Server) newPassword(id int64) (passwd [16]byte, err error) {
 	rule := s.cfg.Passwords
-	s.treeMu.RLock()
-	if s.tree.Follows() || rule == PasswordsAuto && s.tree.FromZooKeeper() {
+	s.Mu.RLock()
+	if s.Tree.Follows() || rule == PasswordsAuto && s.Tree.FromZooKeeper() {
 		rule = PasswordsZooKeeper
 	}
-	s.treeMu.RUnlock()
+	s.Mu.RUnlock()
 	if rule == PasswordsZooKeeper {
 		return tree.ForeignPassword(id), nil
 	}

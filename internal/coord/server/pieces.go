@@ -17,10 +17,10 @@ import (
 func (r *run) writeLong(h *wire.RequestHeader, body []byte) error {
 	c, s := r.c, r.c.srv
 	r.release()
-	if !s.long.enter(c) {
+	if !s.long.Enter((*admittee)(c)) {
 		return errEnded
 	}
-	defer s.long.leave(1)
+	defer s.long.Leave(1)
 	defer func() { r.enc = nil }() // it is not kept for the next request, nor is the memory that it holds on to
 	return r.propose(h, body, r.proposePieces)
 }
@@ -49,9 +49,9 @@ func (r *run) proposePieces(data []byte, q replica.Waiter) error {
 		if err := c.srv.rep.Propose(buf, w); err != nil {
 			return err
 		}
-		if at < len(data) && time.Duration(c.srv.now()-polledNs) >= pingPollEvery {
+		if at < len(data) && time.Duration(c.srv.Nanos()-polledNs) >= pingPollEvery {
 			r.pollPing()
-			polledNs = c.srv.now()
+			polledNs = c.srv.Nanos()
 		}
 	}
 	return nil

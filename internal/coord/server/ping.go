@@ -30,7 +30,7 @@ func (c *conn) answerPingLocked(h *wire.RequestHeader) {
 func (r *run) pollPing() {
 	c := r.c
 	c.mu.Lock()
-	overdue := c.mayPingOvertakeLocked(c.srv.now())
+	overdue := c.mayPingOvertakeLocked(c.srv.Nanos())
 	c.mu.Unlock()
 	if overdue {
 		c.answerPings()
@@ -41,7 +41,7 @@ func (r *run) pollPing() {
 // It reports whether it could read all that the client has sent.
 func (c *conn) answerPings() (complete bool) {
 	in := &c.in
-	if c.srv.rt != nil { // a simulated read cannot time out
+	if c.srv.Runtime != nil { // a simulated read cannot time out
 		return false
 	}
 	if (c.raw == nil || c.hasUnread()) && c.setReadDeadline(time.Now().Add(pingPollWait)) {

@@ -22,12 +22,12 @@ func (r *prefaultingReader) Prefault(pieces [][]byte) {
 
 // loadTree replaces the tree by a snapshot. The caller holds the tree's lock.
 func (s *Server) loadTree(r io.Reader) error {
-	if s.rt != nil { // a simulation has no goroutines but its own
-		return s.tree.Restore(r)
+	if s.Runtime != nil { // a simulation has no goroutines but its own
+		return s.Tree.Restore(r)
 	}
 	p := &prefaultingReader{Reader: r}
 	defer p.mapping.Wait()
-	return s.tree.Restore(p)
+	return s.Tree.Restore(p)
 }
 
 var _ tree.Prefaulter = (*prefaultingReader)(nil)

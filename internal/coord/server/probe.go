@@ -46,7 +46,7 @@ func (p *probe) addLocked(c *conn) {
 func (p *probe) send(heard []int64) {
 	c, s := p.contact, p.contact.srv
 	c.stall.probed(p.age)
-	hasLeader := s.ready.Load() && s.leader.Load() != 0
+	hasLeader := s.Attached.Load() && s.LeaderID.Load() != 0
 	if hasLeader {
 		s.report(heard)
 	}
@@ -58,7 +58,7 @@ func (p *probe) send(heard []int64) {
 	if hasLeader && !p.following {
 		p.requestAcks()
 	}
-	s.migration.reach(0, p)
+	s.migration.Barrier(0, p)
 }
 
 // requestAcks asks the leader to acknowledge the sessions.
@@ -73,7 +73,7 @@ func (p *probe) requestAcks() {
 // hand the sessions to ZooKeeper.
 func (p *probe) Confirmed() {
 	c := p.contact
-	if m := &c.srv.migration; m.standby.theirs.Load() == nil && !m.following.on.Load() {
+	if !c.srv.migration.IsActive() {
 		c.confirmedNs.Store(max(c.confirmedNs.Load(), int64(p.age)))
 		p.update(func() { p.confirmed = true })
 	}
@@ -82,7 +82,7 @@ func (p *probe) Confirmed() {
 // Done implements replica.Waiter. Without an error it is called on the loop goroutine.
 func (p *probe) Done(result any, err error) {
 	c := p.contact
-	if err == nil && c.srv.migration.hold(p, result) {
+	if err == nil && c.srv.migration.Hold(p, result) {
 		return
 	}
 	c.open.Add(-1)
@@ -92,7 +92,7 @@ func (p *probe) Done(result any, err error) {
 		p.update(p.applied)
 	}
 	c.mu.Lock()
-	p.doneNs = c.srv.now() + 1
+	p.doneNs = c.srv.Nanos() + 1
 	c.mu.Unlock()
 	if p.onDemand {
 		c.renewals.inFlight.Add(-1)
@@ -117,10 +117,10 @@ func (p *probe) update(apply func()) {
 	c := p.contact
 	var proven []*conn
 	c.mu.Lock()
-	if c.srv.leaderChanges.Load() == p.epoch {
+	if c.srv.LeaderChanges.Load() == p.epoch {
 		if apply(); p.answered && p.confirmed {
 			proven, p.acked = p.acked, nil
-			c.provedNs.Store(c.srv.now())
+			c.provedNs.Store(c.srv.Nanos())
 		}
 	}
 	c.mu.Unlock()
@@ -129,3 +129,6 @@ func (p *probe) update(apply func()) {
 	}
 	c.flushHeld(proven)
 }
+
+// IsProbe implements migration.Probe.
+func (*probe) IsProbe() {}

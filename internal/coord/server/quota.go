@@ -79,9 +79,9 @@ type QuotaFigures struct {
 
 func (s *Server) quotaFigures() QuotaFigures {
 	f := QuotaFigures{CountLimits: metrics.Keyed{}, ByteLimits: metrics.Keyed{}, Counts: metrics.Keyed{}, Bytes: metrics.Keyed{}, Refused: s.quotaRefused.counts()}
-	s.treeMu.RLock()
-	defer s.treeMu.RUnlock()
-	s.tree.Quotas(func(q tree.Quota) bool {
+	s.Mu.RLock()
+	defer s.Mu.RUnlock()
+	s.Tree.Quotas(func(q tree.Quota) bool {
 		name := namespaceOf(q.Path)
 		if _, known := f.Counts[name]; !known && len(f.Counts) >= maxNamespaces {
 			name = otherNamespaces

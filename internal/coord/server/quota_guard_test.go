@@ -3,6 +3,7 @@ package server
 import (
 	"testing"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/migration/standby"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
@@ -13,11 +14,11 @@ import (
 func TestQuotaGuardOfForwardedWrites(t *testing.T) {
 	e := newEnsemble(t, 1, func(*Config) {})
 	s, c := e.members[0].server, e.client(0)
-	const dir, leaf = quotaRoot + "/app", quotaRoot + "/app/zookeeper_limits"
+	const dir, leaf = admission.QuotaRoot + "/app", admission.QuotaRoot + "/app/zookeeper_limits"
 	c.create(dir, "", zk.ModePersistent)
 	c.create(leaf, "", zk.ModePersistent)
 	readOnly := []zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}}
-	c.must(zk.OpSetACL, &wire.SetACLRequest{Path: quotaRoot, ACL: readOnly, Version: -1})
+	c.must(zk.OpSetACL, &wire.SetACLRequest{Path: admission.QuotaRoot, ACL: readOnly, Version: -1})
 	e.quiet()
 	for op, request := range map[zk.OpCode]record{
 		zk.OpCreate:  createReq(dir+"/x", "", zk.ModePersistentSequential),
@@ -25,7 +26,7 @@ func TestQuotaGuardOfForwardedWrites(t *testing.T) {
 		zk.OpSetACL:  &wire.SetACLRequest{Path: leaf, ACL: readOnly, Version: -1},
 		zk.OpDelete:  &wire.DeleteRequest{Path: leaf, Version: -1},
 	} {
-		data, err := (*led)(s).command(new(encoder), &standby.Request{Session: c.session, Op: op, Body: request.Append(nil)})
+		data, err := (*clientHost)(s).command(new(encoder), &standby.Request{Session: c.session, Op: op, Body: request.Append(nil)})
 		if err != nil {
 			t.Fatal(err)
 		}

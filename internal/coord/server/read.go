@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
@@ -49,7 +50,7 @@ func (r *run) readCostly(h *wire.RequestHeader, body []byte) error {
 	c, replies := r.c, &r.c.srv.replies
 	waits := !isSetWatches(h.Type) // those need little memory, and must not wait for other clients to read
 	if waits && replies.isFull() {
-		size, single := forecast{c, c.srv.tree}.single(h.Type, body)
+		size, single := forecast{c, c.srv.Tree}.single(h.Type, body)
 		if single && !replies.exceedsShare(c.backlogLocked()+size) {
 			waits = false
 		} else if single && replies.borrow(c.pace, size) {
@@ -122,7 +123,7 @@ func (r *run) barrierRead(h *wire.RequestHeader, body []byte) error {
 	if taken, err := r.enqueue(h, q, len(body)); !taken {
 		return err
 	}
-	c.srv.migration.reach(c.session, q)
+	c.srv.migration.Barrier(c.session, q)
 	if fits {
 		return nil
 	}
@@ -133,8 +134,8 @@ func (r *run) barrierRead(h *wire.RequestHeader, body []byte) error {
 // so pings are answered meanwhile.
 func (r *run) awaitQueueLocked() error {
 	c := r.c
-	if c.srv.rt == nil && c.queue.len > 0 {
-		timer := time.AfterFunc(waitPollEvery, func() {
+	if c.srv.Runtime == nil && c.queue.len > 0 {
+		timer := time.AfterFunc(admission.WaitPollEvery, func() {
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.pollDue = true
@@ -146,7 +147,7 @@ func (r *run) awaitQueueLocked() error {
 			c.mu.Unlock()
 			r.pollPing()
 			c.mu.Lock()
-			timer.Reset(waitPollEvery)
+			timer.Reset(admission.WaitPollEvery)
 		}
 	}
 	if !c.waitLocked(waitAlone) {
@@ -186,18 +187,18 @@ func (r *run) answerCostly(h *wire.RequestHeader, body []byte, waitsForMemory bo
 	body = r.detach(body)
 	stay := c.whileWaiting()
 	if waitsForMemory {
-		if !s.gates.reads.enter(stay) {
+		if !s.gates.Reads.Enter(stay) {
 			return false
 		}
-		defer s.gates.reads.leave()
+		defer s.gates.Reads.Leave()
 		if answered, alive := r.awaitMemory(h, body, stay); answered || !alive {
 			return alive
 		}
 	}
-	if !s.gates.work.enter(stay) {
+	if !s.gates.Work.Enter(stay) {
 		return false
 	}
-	defer s.gates.work.leave()
+	defer s.gates.Work.Leave()
 	r.hold()
 	r.answer(h, body, readAtAnyCost)
 	c.settleLocked() // before the next reader looks at the total
@@ -216,7 +217,7 @@ func (r *run) awaitMemory(h *wire.RequestHeader, body []byte, stay func() bool) 
 		}
 		r.release()
 		s.replies.dropCache()
-		if !s.pause(replyRetry) || !stay() {
+		if !s.Sleep(replyRetry) || !stay() {
 			return false, false
 		}
 	}
@@ -226,9 +227,9 @@ func (r *run) awaitMemory(h *wire.RequestHeader, body []byte, stay func() bool) 
 // whileWaiting returns what the reader calls now and then while it waits for the server's resources. That answers
 // pings, and reports whether the connection is still open. It keeps the session alive only while pings cannot be read.
 func (c *conn) whileWaiting() func() bool {
-	nextNs, listens := c.srv.now()+int64(minOverduePing), false
+	nextNs, listens := c.srv.Nanos()+int64(minOverduePing), false
 	return func() bool {
-		if now := c.srv.now(); now >= nextNs {
+		if now := c.srv.Nanos(); now >= nextNs {
 			nextNs, listens = now+int64(pingPollEvery), c.answerPings()
 		}
 		if listens {
@@ -252,14 +253,14 @@ func (r *run) detach(body []byte) []byte {
 
 // drain waits until the client has taken most of what is there for it.
 func (r *run) drain() error {
-	c, beganNs := r.c, r.c.srv.now()
+	c, beganNs := r.c, r.c.srv.Nanos()
 	c.flushWait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.waitLocked(waitSent) {
 		return errEnded
 	}
-	if c.pace = pacePrompt; time.Duration(c.srv.now()-beganNs) > slowReading {
+	if c.pace = pacePrompt; time.Duration(c.srv.Nanos()-beganNs) > slowReading {
 		c.pace = paceSlow
 	}
 	return nil

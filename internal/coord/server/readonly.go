@@ -15,7 +15,7 @@ import (
 
 // IsReadOnly says whether this server takes such clients now, and no others.
 func (s *Server) IsReadOnly() bool {
-	return s.cfg.ReadOnly && s.ready.Load() && s.away() > s.cfg.ElectionGrace && s.lastZxid() > 0 && s.held.Load() == nil
+	return s.cfg.ReadOnly && s.Attached.Load() && s.Downtime() > s.cfg.ElectionGrace && s.lastZxid() > 0 && s.Held.Load() == nil
 }
 
 // openReadOnly answers a handshake in read-only mode.
@@ -37,9 +37,9 @@ func (c *conn) openReadOnly(req *wire.ConnectRequest) error {
 			return err
 		}
 	} else {
-		s.treeMu.RLock()
-		o.timeoutMs, known = s.tree.SessionTimeout(o.id, o.passwd)
-		s.treeMu.RUnlock()
+		s.Mu.RLock()
+		o.timeoutMs, known = s.Tree.SessionTimeout(o.id, o.passwd)
+		s.Mu.RUnlock()
 	}
 	c.mu.Lock()
 	if req.SessionID != 0 && !known {

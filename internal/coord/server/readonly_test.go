@@ -14,7 +14,7 @@ func (e *ensemble) cutOff() *Server {
 	s := e.members[0].server
 	e.quiet()
 	e.lead(-1)
-	s.awaySinceNs.Store(s.now() - int64(time.Hour))
+	s.DownSinceNs.Store(s.Nanos() - int64(time.Hour))
 	return s
 }
 
@@ -25,7 +25,7 @@ func TestReadOnlyMode(t *testing.T) {
 	reader := newClient(t, e.dial(0)) // content with reading, and connected when the majority is lost
 	reader.handshake(&wire.ConnectRequest{TimeOut: 10_000, HasReadOnly: true, ReadOnly: true})
 	s := e.cutOff()
-	s.Housekeep(time.Duration(s.now()))
+	s.Housekeep(time.Duration(s.Nanos()))
 	reader.ended()
 	if !s.IsReadOnly() || s.Mode() != "read-only" {
 		t.Errorf("read-only %v, mode %s", s.IsReadOnly(), s.Mode())
@@ -49,10 +49,10 @@ func TestReadOnlyMode(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 
-	s.Housekeep(time.Duration(s.now()))
+	s.Housekeep(time.Duration(s.Nanos()))
 	r.must(zk.OpPing, nil)
 	e.lead(1)
-	s.Housekeep(time.Duration(s.now()))
+	s.Housekeep(time.Duration(s.Nanos()))
 	r.ended()
 	if s.Mode() != "follower" {
 		t.Errorf("mode %s when there is a leader again", s.Mode())
@@ -84,7 +84,7 @@ func TestReadOnlySessionEnds(t *testing.T) {
 	s := e.cutOff()
 	r := newClient(t, e.dial(0))
 	a := r.handshake(&wire.ConnectRequest{HasReadOnly: true, TimeOut: 10_000, ReadOnly: true})
-	now := time.Duration(s.now())
+	now := time.Duration(s.Nanos())
 	s.Housekeep(now)
 	s.Housekeep(now + ms(a.TimeOut) + time.Second)
 	r.ended()

@@ -67,7 +67,7 @@ func (o *opening) reclaim(cmd *tree.Command) error {
 	if err == nil {
 		err = o.refuseIfSuperseded()
 	}
-	if err != nil || o.revalidated || s.returns.isRecent(cmd.Session, s.now(), s.recentNs()) {
+	if err != nil || o.revalidated || s.returns.isRecent(cmd.Session, s.Nanos(), s.recentNs()) {
 		return err
 	}
 	b := newBarrier(s)
@@ -96,13 +96,13 @@ func (o *opening) refuseIfSuperseded() error {
 // partition heals, and take the session from the server that its client has found meanwhile.
 func (o *opening) revalidate() (again bool, err error) {
 	c, s := o.c, o.c.srv
-	s.treeMu.RLock()
-	timeoutMs, known := s.tree.SessionTimeout(o.id, o.passwd)
-	s.treeMu.RUnlock()
+	s.Mu.RLock()
+	timeoutMs, known := s.Tree.SessionTimeout(o.id, o.passwd)
+	s.Mu.RUnlock()
 	number, answer := s.outcomes.expect()
 	defer s.outcomes.forget(number)
-	changes := s.leaderChanges.Load()
-	o.askedNs = s.now()
+	changes := s.LeaderChanges.Load()
+	o.askedNs = s.Nanos()
 	if known && o.timeoutMs <= timeoutMs {
 		s.rep.ToLeader(leadership.RevalidateMessage(number, o.id))
 	}
@@ -111,7 +111,7 @@ func (o *opening) revalidate() (again bool, err error) {
 	if err := c.awaitStep(b); err != nil {
 		return false, err
 	}
-	took, changed := time.Duration(s.now()-o.askedNs), s.leaderChanges.Load() != changes
+	took, changed := time.Duration(s.Nanos()-o.askedNs), s.LeaderChanges.Load() != changes
 	o.revalidated = len(answer) > 0 && !changed
 	return changed || !o.revalidated && took > impatience || took > ms(o.timeoutMs)/4, nil
 }
@@ -122,7 +122,7 @@ func (o *opening) revalidate() (again bool, err error) {
 func (o *opening) begin() {
 	c := o.c
 	c.mu.Lock()
-	if c.opening, o.proposedNs = o, c.srv.now(); o.revalidated {
+	if c.opening, o.proposedNs = o, c.srv.Nanos(); o.revalidated {
 		c.session = o.id
 	}
 	c.mu.Unlock()
@@ -142,7 +142,7 @@ func (o *opening) inspectLocked(age time.Duration) {
 		return
 	}
 	if !o.left.Load() {
-		s.spawn(o.leave) // it locks the next connection
+		s.Go(o.leave) // it locks the next connection
 	}
 	switch since, timeout := age-time.Duration(o.askedNs), ms(o.timeoutMs); {
 	case !o.revalidated || c.dead:
@@ -185,6 +185,6 @@ func (o *opening) releaseLocked(code zk.Code) {
 // leave gives up the opening's place among those in flight, once.
 func (o *opening) leave() {
 	if !o.left.Swap(true) {
-		o.c.srv.openings.leave(1)
+		o.c.srv.openings.Leave(1)
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"slices"
 	"sync"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/task"
 	"gopherwood/zk"
 )
 
@@ -14,7 +16,7 @@ import (
 
 // outcomes are what the leader answers to the requests of this server's clients.
 type outcomes struct {
-	time *runner // constant
+	time *task.Runner // constant
 
 	mu sync.Mutex
 	// guarded by mu
@@ -28,7 +30,7 @@ func (o *outcomes) expect() (number uint64, outcome chan zk.Code) {
 	defer o.mu.Unlock()
 	if o.waiting == nil {
 		o.waiting = make(map[uint64]chan zk.Code)
-		o.last = uint64(o.time.start.UnixNano()) // no number of an earlier start
+		o.last = uint64(o.time.Started.UnixNano()) // no number of an earlier start
 	}
 	o.last++
 	outcome = make(chan zk.Code, 1)
@@ -51,7 +53,7 @@ func (o *outcomes) take(data []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if ch := o.waiting[number]; ch != nil && len(ch) == 0 { // else nobody waits, or an answer is there already
-		post(o.time, ch, code)
+		task.Post(o.time, ch, code)
 	}
 }
 
@@ -80,7 +82,7 @@ func (r *run) reconfig(h *wire.RequestHeader, body []byte) error {
 	}
 	get := wire.GetDataRequest{Path: leadership.ConfigPath}
 	r.hold()
-	c.execute(zk.OpGetData, c.xids.of(h), get.Append(nil), superAuth, readAtAnyCost)
+	c.execute(zk.OpGetData, c.xids.of(h), get.Append(nil), state.SuperAuth, readAtAnyCost)
 	c.note(h.Type, h.Xid, r.startNs, 0)
 	r.release()
 	return nil
@@ -92,17 +94,17 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 	case !s.cfg.Reconfig:
 		s.noisy.warn("a client requested reconfig, which is disabled; set reconfigEnabled=true (--reconfig) on every server to allow it", "client", c)
 		return zk.ErrReconfigDisabled
-	case s.migration.following.on.Load():
+	case s.migration.IsFollowing():
 		s.noisy.warn("a client requested reconfig while ZooKeeper is the source of truth; send it to a ZooKeeper server", "client", c)
 		return zk.ErrReconfigDisabled
 	case s.cfg.alone():
 		return zk.ErrUnimplemented
 	}
-	s.treeMu.RLock()
-	may := s.tree.Permits(leadership.ConfigPath, zk.PermWrite, c.auth)
-	config, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
+	s.Mu.RLock()
+	may := s.Tree.Permits(leadership.ConfigPath, zk.PermWrite, c.auth)
+	config, _, _ := s.Tree.Get(leadership.ConfigPath, state.SuperAuth)
 	config = slices.Clone(config)
-	s.treeMu.RUnlock()
+	s.Mu.RUnlock()
 	if !may {
 		if code := leadership.CheckReconfig(req, config, s.leastVotes()); code != zk.OK {
 			return code
@@ -111,21 +113,21 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 	}
 	number, outcome := s.outcomes.expect()
 	defer s.outcomes.forget(number)
-	late := s.now() + int64(s.cfg.ReconfigTimeout)
+	late := s.Nanos() + int64(s.cfg.ReconfigTimeout)
 	message := leadership.ReconfigMessage(number, body)
 	var code zk.Code
 	for {
 		s.rep.ToLeader(slices.Clone(message))
 		c.heard.Store(true) // its pings wait behind this
-		answer, ok := receive(&s.runner, outcome, reconfigRetry)
+		answer, ok := task.Receive(&s.Runner, outcome, reconfigRetry)
 		if ok && answer != leadership.AskAgain {
 			code = answer
 			break
 		}
 		switch {
-		case ok && !s.pause(reconfigRetry), s.isClosed(), c.isDead(): // its session's next connection waits for this one's end
+		case ok && !s.Sleep(reconfigRetry), s.Closed(), c.isDead(): // its session's next connection waits for this one's end
 			return zk.ErrConnectionLoss
-		case s.now() > late:
+		case s.Nanos() > late:
 			s.log.Warn("a reconfig timed out; it may still take effect", "client", c, "waited", s.cfg.ReconfigTimeout)
 			return zk.ErrOperationTimeout
 		}
@@ -135,11 +137,11 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 	}
 	b := &barrier{s: s, done: make(chan barrierDone, 1)}
 	s.rep.ReadIndex(b)
-	for s.now() < late {
-		if _, ok := receive(&s.runner, b.done, reconfigRetry); ok {
+	for s.Nanos() < late {
+		if _, ok := task.Receive(&s.Runner, b.done, reconfigRetry); ok {
 			return zk.OK
 		}
-		if s.isClosed() || c.isDead() {
+		if s.Closed() || c.isDead() {
 			return zk.ErrConnectionLoss
 		}
 	}

@@ -50,7 +50,7 @@ func ConnectionLimitsOf(s *Server) ConnectionLimits {
 	r := &s.registry
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l, recent := r.refusals, func(ns int64) bool { return ns != 0 && s.now()-ns < int64(limitNoticeLasts) }
+	l, recent := r.refusals, func(ns int64) bool { return ns != 0 && s.Nanos()-ns < int64(limitNoticeLasts) }
 	l.Open, l.Max, l.MaxPerIP, l.Full = r.connCount.Load(), r.maxConns, r.maxPerIP, recent(r.fullNs)
 	if !recent(r.crowdedNs) {
 		l.Crowded = ""

@@ -21,15 +21,15 @@ type renewals struct {
 func (r *renewals) request(c *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.queued = append(r.queued, c); !r.running && !r.srv.isClosed() {
+	if r.queued = append(r.queued, c); !r.running && !r.srv.Closed() {
 		r.running = true
-		r.srv.spawn(r.run)
+		r.srv.Go(r.run)
 	}
 }
 
 // run is the renewer.
 func (r *renewals) run() {
-	for more := true; more; more = r.srv.pause(renewEvery) {
+	for more := true; more; more = r.srv.Sleep(renewEvery) {
 		if r.inFlight.Load() >= maxRenewals {
 			continue
 		}

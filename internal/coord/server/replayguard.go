@@ -37,27 +37,27 @@ func (g *replayGuard) isDue(age time.Duration, nodes func() int) bool {
 }
 
 func (g *replayGuard) housekeep(s *Server, age time.Duration) {
-	if !s.ready.Load() {
+	if !s.Attached.Load() {
 		return
 	}
 	rep, ok := s.rep.(snapshotter)
 	nodes := func() int {
-		s.treeMu.RLock()
-		defer s.treeMu.RUnlock()
-		return s.tree.NodeCount()
+		s.Mu.RLock()
+		defer s.Mu.RUnlock()
+		return s.Tree.NodeCount()
 	}
 	if !ok || !s.IsServing() || !g.isDue(age, nodes) {
 		return
 	}
 	g.busy.Store(true)
 	g.covered.Store(g.seen) // also if it fails: the replica reports that, and tries again
-	s.spawn(func() {
+	s.Go(func() {
 		defer g.busy.Store(false)
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
 		go func() {
 			select {
-			case <-s.quit:
+			case <-s.Quit:
 				cancel()
 			case <-ctx.Done():
 			}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
@@ -46,7 +47,10 @@ func listingVersionOf(s *zk.Stat) listingVersion {
 // replyMemory shares large replies, and accounts for the memory of unsent output (docs/decisions/backpressure.md).
 // Its mutex is taken last.
 type replyMemory struct {
-	srv *Server // constant
+	// constant
+	cfg    *Config
+	memory *admission.Memory
+	conns  *atomic.Int64 // how many there are
 
 	// atomic
 	total    atomic.Int64 // bytes of charged segments, and of connections' own buffers from outLow on
@@ -65,10 +69,10 @@ type replyMemory struct {
 
 // budget is the total from which on reads that need much memory wait.
 func (m *replyMemory) budget() int64 {
-	if room := m.srv.memory.buffers.Load(); room != 0 {
-		return min(replyBuffers*room, m.srv.cfg.MaxOutTotal)
+	if room := m.memory.Buffers(); room != 0 {
+		return min(replyBuffers*room, m.cfg.MaxOutTotal)
 	}
-	return m.srv.cfg.MaxOutTotal
+	return m.cfg.MaxOutTotal
 }
 
 func (m *replyMemory) isFull() bool { return m.total.Load() > m.budget() }
@@ -77,8 +81,8 @@ func (m *replyMemory) isFull() bool { return m.total.Load() > m.budget() }
 func (m *replyMemory) isOverrun() bool { return m.total.Load() > overrunFactor*m.budget() }
 
 // shedEvents runs on the loop. It closes the connections with most of the batch's events until the rest fit the budget.
-func (m *replyMemory) shedEvents() {
-	for l := &m.srv.loop; l.burstBytes > 0 && int64(l.burstBytes) > m.budget(); {
+func (m *replyMemory) shedEvents(l *loopState) {
+	for l.burstBytes > 0 && int64(l.burstBytes) > m.budget() {
 		c := slices.MaxFunc(l.dirty, func(a, b *conn) int { return a.burstBytes - b.burstBytes })
 		l.burstBytes -= c.burstBytes
 		c.burstBytes = 0
@@ -97,7 +101,7 @@ func (m *replyMemory) isNeeded(stalled time.Duration) bool {
 
 // isScarce reports whether the process is running out of memory.
 func (m *replyMemory) isScarce() bool {
-	if limit := m.srv.cfg.Memory; limit != nil && limit.Plan().Limit != 0 {
+	if limit := m.cfg.Memory; limit != nil && limit.Plan().Limit != 0 {
 		return limit.Live() >= limit.Plan().Heap
 	}
 	return m.isOverrun()
@@ -132,16 +136,16 @@ func (m *replyMemory) borrow(pace readingPace, size int) bool {
 // exceedsShare reports whether a connection with such a backlog must stop executing reads. All shares together are
 // half of the budget, so that clients that do not read cannot use it up with ordinary replies.
 func (m *replyMemory) exceedsShare(backlog int) bool {
-	return backlog > outLow && (backlog > outHigh || int64(backlog)*int64(m.srv.connCount.Load()) > m.budget()/2)
+	return backlog > outLow && (backlog > outHigh || int64(backlog)*int64(m.conns.Load()) > m.budget()/2)
 }
 
 // socketShare is how many bytes the kernel may buffer for one connection. It is a power of two, so it rarely changes.
 func (m *replyMemory) socketShare() int {
 	all := int64(maxSocketTotal)
-	if limit := m.srv.cfg.Memory; limit != nil && limit.Plan().Limit != 0 {
+	if limit := m.cfg.Memory; limit != nil && limit.Plan().Limit != 0 {
 		all = min(all, limit.Plan().Sockets())
 	}
-	share := max(all/max(int64(m.srv.connCount.Load()), minSocketShares), minSocketBytes)
+	share := max(all/max(int64(m.conns.Load()), minSocketShares), minSocketBytes)
 	return 1 << (bits.Len64(uint64(share)) - 1)
 }
 

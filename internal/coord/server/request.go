@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
@@ -25,11 +26,9 @@ type request struct {
 
 	startNs int64
 	auth    []zk.ID // classRead, and classSync if it is a read that waits for a barrier: the connection's identities when it came
-	large   int     // bytes in Server.large
-	writing int     // bytes in Memory.writing
 	body    []byte  // classRead, classSync: the request's record; classUnknown: the reply's; the request owns it
 
-	grant *reserveGrant // of a write at the memory limit
+	ticket admission.Ticket // of a write or a barrier, until its Done
 
 	// of an answer that is decided already (class classUnknown)
 	code zk.Code
@@ -106,14 +105,12 @@ func (p *pools) freeRequest(r *request) {
 // tree's write lock; only an error may come from elsewhere. It answers the request and everything that waited for it.
 func (r *request) Done(result any, err error) {
 	c, s := r.c, r.c.srv
-	if err == nil && s.migration.hold(r, result) {
+	if err == nil && s.migration.Hold(r, result) {
 		return
 	}
-	s.large.give(r)
-	s.memory.unreserve(&r.writing)
-	s.memory.locks.settle(r.grant, s.tree, result)
+	r.ticket.Return(result)
 	if err != nil {
-		s.finished(1)
+		s.outstanding.Add(-1)
 		c.kill(whyUnanswered(err))
 		return
 	}
@@ -124,7 +121,7 @@ func (r *request) Done(result any, err error) {
 	case c.dead, c.closing: // nobody waits for it any more; what is in front of it was given up
 		s.freeRequest(r)
 		return
-	case s.migration.following.on.Load() && isRefused(result): // before what it has asked earlier was answered
+	case s.migration.IsFollowing() && isRefused(result): // before what it has asked earlier was answered
 		c.killLocked("its session has ended, or has moved to another server")
 		return
 	case r.class == classSync:
@@ -233,7 +230,7 @@ func (c *conn) answerSync(r *request) {
 	d := wire.NewDecoder(r.body)
 	req.Decode(&d)
 	out := c.outLocked()
-	b, mark := c.xids.beginReply(out.b, r.xid, c.srv.tree.LastZxid(), zk.OK)
+	b, mark := c.xids.beginReply(out.b, r.xid, c.srv.Tree.LastZxid(), zk.OK)
 	out.b = endFrame(wire.AppendString(b, req.Path), mark)
 }
 

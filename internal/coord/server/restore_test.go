@@ -68,7 +68,7 @@ func TestStateReplaced(t *testing.T) {
 		t.Errorf("zxid %d after %d: what clients have seen has to stay behind them", now, before)
 	}
 	for i, m := range e.members {
-		if m.server.tree.Digest() != e.members[0].server.tree.Digest() {
+		if m.server.Tree.Digest() != e.members[0].server.Tree.Digest() {
 			t.Errorf("server %d has another state", i+1)
 		}
 	}

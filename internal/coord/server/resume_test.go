@@ -36,7 +36,7 @@ func TestResumeNeedsNoDisk(t *testing.T) {
 		if r.Decode(&d); r.SessionID != req.SessionID {
 			t.Fatalf("answered %+v", r)
 		}
-		if inside := p.server.openings.inside; inside != 0 || len(p.pending) != 1 {
+		if inside, _ := p.server.openings.Load(); inside != 0 || len(p.pending) != 1 {
 			t.Errorf("%d handshakes hold up others, and %d commands wait", inside, len(p.pending))
 		}
 		read := c.send(zk.OpExists, &wire.GetDataRequest{Path: "/"})

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/coord/sasl"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
@@ -43,7 +44,7 @@ func (r *run) sasl(h *wire.RequestHeader, body []byte) error {
 
 // saslIdentities is what a SASL user has proved.
 func (c *Security) saslIdentities(user string) []zk.ID {
-	ids := []zk.ID{{Scheme: schemeSASL, ID: user}}
+	ids := []zk.ID{{Scheme: state.SchemeSASL, ID: user}}
 	if c.AnySASLUser != "" {
 		ids = append(ids, zk.ID{Scheme: schemeAnySASL, ID: c.AnySASLUser})
 	}
@@ -58,7 +59,7 @@ func (r *run) failSASL(h *wire.RequestHeader, err error) {
 	c := r.c
 	security := &c.srv.cfg.Security
 	c.srv.stats.AuthFails.Add(1)
-	required := slices.Contains(security.Enforce, schemeSASL)
+	required := slices.Contains(security.Enforce, state.SchemeSASL)
 	if security.KeepFailedSASL && !required {
 		c.srv.noisy.warn("client SASL authentication failed; keeping the connection open (allowSaslFailedClients)", "client", c, "error", err)
 		r.answerSASL(h, zk.OK, nil, moreReplies)

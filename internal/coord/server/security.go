@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/coord/sasl"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
@@ -45,7 +46,6 @@ type Security struct {
 }
 
 const (
-	schemeSASL = "sasl"
 	// schemeAnySASL is the scheme of what AnySASLUser gives a SASL user in commands: entries of sasl are matched by it,
 	// but "auth" does not stand for it.
 	schemeAnySASL = tree.SchemeAnySASL
@@ -71,11 +71,11 @@ func (c *Security) validate() error {
 // has says whether identities of the scheme can be had and can be in ACLs here.
 func (c *Security) has(scheme string) bool {
 	switch scheme {
-	case schemeIP, schemeX509:
+	case schemeIP, state.SchemeX509:
 		return true
-	case schemeDigest:
+	case state.SchemeDigest:
 		return !c.NoDigest
-	case schemeSASL:
+	case state.SchemeSASL:
 		return c.SASLInACLs || len(c.SASL) > 0
 	}
 	return false
@@ -85,7 +85,7 @@ func (c *Security) has(scheme string) bool {
 func (c *Security) admit(acl []zk.ACL) {
 	for i := range acl {
 		switch scheme := &acl[i].ID.Scheme; *scheme {
-		case schemeSASL, schemeDigest:
+		case state.SchemeSASL, state.SchemeDigest:
 			if !c.has(*scheme) {
 				*scheme = schemeOff
 			}

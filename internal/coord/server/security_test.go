@@ -372,7 +372,7 @@ func TestAnySASLUser(t *testing.T) {
 		}
 	}
 	e.quiet()
-	if e.members[0].server.tree.Digest() != e.members[1].server.tree.Digest() {
+	if e.members[0].server.Tree.Digest() != e.members[1].server.Tree.Digest() {
 		t.Error("the servers differ")
 	}
 }

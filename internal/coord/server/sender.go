@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/platform/sock"
 )
 
@@ -58,7 +59,7 @@ func (s *sender) sendAll(o *outBuffer) error {
 		sent, pending := o.sent, s.tls.pendingBytes()
 		if err = s.sendChunk(o); err != nil || o.sent > sent || s.tls.pendingBytes() < pending {
 			refused = 0
-		} else if refused += replyRetry; refused > s.c.srv.cfg.WriteTimeout || !s.c.srv.pause(replyRetry) {
+		} else if refused += replyRetry; refused > s.c.srv.cfg.WriteTimeout || !s.c.srv.Sleep(replyRetry) {
 			err = os.ErrDeadlineExceeded // the socket has room, but the kernel has had no memory
 		}
 	}
@@ -97,10 +98,10 @@ func (s *sender) updateShare() {
 func (s *sender) sendChunk(o *outBuffer) error {
 	c, srv := s.c, s.c.srv
 	if s.isBulk(o) {
-		if !srv.gates.sends.enter(c.keepWaiting) {
+		if !srv.gates.Sends.Enter(c.keepWaiting) {
 			return net.ErrClosed
 		}
-		defer srv.gates.sends.leave()
+		defer srv.gates.Sends.Leave()
 	}
 	scratch := srv.scratches.Get().(*scratchBuffer)
 	defer srv.scratches.Put(scratch)
@@ -177,8 +178,8 @@ func (s *sender) awaitRoom(o *outBuffer) error {
 	c.mu.Unlock()
 	c.blocked.Store(true)
 	defer c.blocked.Store(false)
-	for last, movedNs := s.flow(), srv.now(); ; {
-		if err := s.setDeadline(time.Now().Add(min(waitPollEvery, timeout/leaseDivisor))); err != nil {
+	for last, movedNs := s.flow(), srv.Nanos(); ; {
+		if err := s.setDeadline(time.Now().Add(min(admission.WaitPollEvery, timeout/leaseDivisor))); err != nil {
 			return err
 		}
 		if err := s.raw.Write(sock.IsWritable); err == nil {
@@ -189,13 +190,13 @@ func (s *sender) awaitRoom(o *outBuffer) error {
 		}
 		flow := s.flow()
 		if flow.Sent != last.Sent {
-			movedNs = srv.now()
+			movedNs = srv.Nanos()
 		}
 		if flow.Sent != last.Sent || flow.Received != last.Received {
 			c.heard.Store(true)
 		}
 		last = flow
-		switch stalled := time.Duration(srv.now() - movedNs); {
+		switch stalled := time.Duration(srv.Nanos() - movedNs); {
 		case stalled > max(timeout, srv.cfg.WriteTimeout):
 			return os.ErrDeadlineExceeded
 		case !flow.WindowOpen && srv.replies.isNeeded(stalled) && s.holdsMemory(o):
@@ -219,7 +220,7 @@ func (s *sender) holdsMemory(o *outBuffer) bool {
 // sendToStream is sendAll for a connection within the process, where a finished write shows that the client reads.
 func (s *sender) sendToStream(o *outBuffer) error {
 	for c := s.c; o.sent < o.size(); c.heard.Store(true) {
-		if err := s.setDeadline(c.srv.clock().Add(c.srv.cfg.WriteTimeout)); err != nil {
+		if err := s.setDeadline(c.srv.Now().Add(c.srv.cfg.WriteTimeout)); err != nil {
 			return err
 		}
 		if !c.mayWrite() {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
@@ -12,7 +13,6 @@ import (
 
 // sequenceMonitor warns of high sequence counters.
 type sequenceMonitor struct {
-	srv  *Server     // constant
 	high atomic.Bool // some counter is high
 
 	// owned by the chores
@@ -28,7 +28,7 @@ func (g *sequenceMonitor) update(t *tree.Tree) {
 }
 
 // warn logs a counter when it becomes high, when it is exhausted, and again every sequenceWarnInterval.
-func (g *sequenceMonitor) warn(log *slog.Logger, age time.Duration) {
+func (g *sequenceMonitor) warn(store *state.Store, log *slog.Logger, age time.Duration) {
 	if !g.high.Load() || age < g.checkAt {
 		return
 	}
@@ -37,7 +37,7 @@ func (g *sequenceMonitor) warn(log *slog.Logger, age time.Duration) {
 		g.warnAt, g.warned = age+sequenceWarnInterval, make(map[string]bool)
 	}
 	var highest []tree.Sequence
-	g.srv.Read(func(t *tree.Tree) { highest = tree.SequencesOf(t).Highest(MaxReportedSequences) })
+	store.Read(func(t *tree.Tree) { highest = tree.SequencesOf(t).Highest(MaxReportedSequences) })
 	for _, seq := range highest {
 		if exhausted, ok := g.warned[seq.Path]; !seq.IsHigh() || ok && exhausted == seq.IsExhausted() {
 			continue

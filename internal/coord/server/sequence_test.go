@@ -45,7 +45,7 @@ func TestSequenceWarnings(t *testing.T) {
 	expect := func(age time.Duration, want string) {
 		t.Helper()
 		var b strings.Builder
-		s.sequences.warn(slog.New(slog.NewTextHandler(&b, nil)), age)
+		s.sequences.warn(&s.Store, slog.New(slog.NewTextHandler(&b, nil)), age)
 		if got := b.String(); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("logged %q, want %q", got, want)
 		}

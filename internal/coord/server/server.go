@@ -6,14 +6,17 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"gopherwood/internal/coord/admission"
+	"gopherwood/internal/coord/history/historyserver"
+	"gopherwood/internal/coord/migration"
 	"gopherwood/internal/coord/sasl"
 	"gopherwood/internal/coord/server/audit"
 	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
@@ -22,6 +25,7 @@ import (
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/sock"
+	"gopherwood/internal/platform/task"
 )
 
 // Replicator is what the server needs of the replica that it is the state machine of. *replica.Replica is one.
@@ -52,22 +56,24 @@ var ErrServerClosed = errors.New("server: closed")
 // Server is the state machine of one replica and the server of its clients. Make it with New, start the replica with it
 // as the state machine, give it the replica with Attach, then Serve.
 type Server struct {
-	runner    // goroutines and time
-	standing  // whether it takes requests
+	task.Runner     // goroutines and time
+	state.Readiness // whether it takes requests
+	state.Store
 	contact   contact
-	migration Migration
-	history   History
+	migration migration.Migration
+	history   historyserver.History
 	keeper    keeper
 	level     featureLevel
 	logTime   LogTime
-	memory    Memory
+	memory    admission.Memory
 	replay    replayGuard
 	returns   returns
 	sequences sequenceMonitor
-	quotas    quotaGuard
+	quotas    admission.Quotas
 	overflows overflows
 	replies   replyMemory
-	gates     gates
+	gates     admission.Gates
+	watches   watchGuard
 	registry  // what is open
 	pools
 
@@ -81,13 +87,6 @@ type Server struct {
 	auditUser  string // who the server is in its audit log
 	slow       *metrics.SlowLog
 	top        *metrics.Talkers // nil: off
-
-	// guarded by treeMu: written by the loop between BeginBatch and EndBatch
-	treeMu sync.RWMutex
-	tree   *tree.Tree
-
-	watchMu sync.Mutex
-	watches *watch.Table // guarded by watchMu
 
 	// owned by the loop goroutine
 	loop loopState
@@ -106,11 +105,11 @@ type Server struct {
 	stats        Stats
 	observed     observing
 
-	tokens       *tokens
-	turns        turnstile // writes and syncs under way, if they are limited
-	openings     turnstile // sessions being opened
-	long         turnstile // writes being proposed in pieces
-	large        largeRequests
+	tokens       *admission.TokenBucket
+	turns        admission.Turnstile // writes and syncs under way, if they are limited
+	openings     admission.Turnstile // sessions being opened
+	long         admission.Turnstile // writes being proposed in pieces
+	large        admission.LargeRequests
 	quotaRefused quotaRefusals
 	outcomes     outcomes
 	stint        sock.Stint // not used under a Runtime: a simulation's processor is its own
@@ -126,23 +125,23 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		runner: runner{rt: cfg.Runtime, quit: make(chan struct{})}, cfg: cfg, log: cfg.Log, stint: sock.Stint{Pieces: stintBursts},
-		watches: watch.New(cfg.Watches),
+		cfg: cfg, log: cfg.Log, stint: sock.Stint{Pieces: stintBursts},
 	}
-	s.history.srv, s.house.srv, s.chores.srv = s, s, s
-	s.tree = tree.New(s.history.recording.init(s))
-	s.start = s.clock()
-	s.standing.time, s.outcomes.time = &s.runner, &s.runner
+	s.Runner.Init(cfg.Runtime)
+	s.outcomes.time = &s.Runner
 	s.registry.init(&s.cfg)
-	s.replies.srv, s.replies.current = s, make(map[segmentKey]*segment)
+	s.watches = watchGuard{
+		time: &s.Runner, conns: &s.registry, table: watch.New(cfg.Watches), capped: make(map[int64]watchCap),
+	}
+	s.replies.current = make(map[segmentKey]*segment)
 	s.replies.versions = make(map[string]int)
 	s.pools.init(s.newFlush)
-	s.noisy = newLimiter(s.log, s.now)
+	s.noisy = newLimiter(s.log, s.Nanos)
 	s.auditUser = audit.ServerUser()
-	s.tokens = newTokens(cfg.Throttle, cfg.LocalSessions)
-	s.large.threshold, s.large.max, s.large.refused = cfg.Throttle.LargeThreshold, cfg.Throttle.LargeMaxBytes, &s.stats.LargeRejected
-	s.turns.limit, s.openings.limit, s.long.limit = cfg.Throttle.MaxRequests, maxOpenings, 1
-	s.loop.clock = s.now
+	s.tokens = admission.NewTokenBucket(cfg.Throttle, cfg.LocalSessions)
+	s.large.Threshold, s.large.Max, s.large.Refused = cfg.Throttle.LargeThreshold, cfg.Throttle.LargeMaxBytes, &s.stats.LargeRejected
+	s.turns.Limit, s.openings.Limit, s.long.Limit = cfg.Throttle.MaxRequests, maxOpenings, 1
+	s.loop.clock = s.Nanos
 	s.observed.start(!cfg.Unobserved)
 	s.slow = metrics.NewSlowLog(0)
 	if !cfg.Unobserved {
@@ -156,19 +155,15 @@ func New(cfg Config) (*Server, error) {
 	if s.isMember() {
 		s.stats.Looked.Store(1)
 	}
-	s.standing.served = func(away, since time.Duration) {
+	s.Readiness.InitReadiness(&s.Runner, func(away, since time.Duration) {
 		s.contact.stall.reset()
-		s.contact.provedNs.Store(s.now())
+		s.contact.provedNs.Store(s.Nanos())
 		s.countAway(away, since)
-	}
+	})
 	s.contact.init(s)
-	s.migration.init(s)
-	s.sequences.srv, s.quotas.srv, s.keeper.srv, s.logTime.srv = s, s, s, s
-	s.memory.init(s)
-	s.keeper.update(s.tree)
-	s.lead = s.newLeader()
-	s.awaySinceNs.Store(1)
-	s.nextSession.Store(s.start.UnixMilli() << 16)
+	s.initParts()
+	s.keeper.update(s.Tree)
+	s.nextSession.Store(s.Started.UnixMilli() << 16)
 	return s, nil
 }
 
@@ -180,21 +175,21 @@ func (s *Server) Attach(rep Replicator) {
 	}); ok {
 		s.observed.timer = timer
 	}
-	s.ready.Store(true)
+	s.Attached.Store(true)
 	s.beginToCatchUp()
 	if !s.cfg.Manual {
-		s.spawn(s.house.run)
-		s.spawn(s.chores.run)
+		s.Go(func() { s.house.run(s) })
+		s.Go(func() { s.chores.run(s) })
 		if s.cfg.ReapInterval < replicaTick {
-			s.spawn((&sweeper{srv: s}).run)
+			s.Go((&sweeper{srv: s}).run)
 		}
 	}
-	s.migration.start()
+	s.migration.Start()
 }
 
 // origin is this server's incarnation; 0 before Attach, when it has no clients.
 func (s *Server) origin() uint64 {
-	if !s.ready.Load() {
+	if !s.Attached.Load() {
 		return 0
 	}
 	return s.rep.Origin()
@@ -211,7 +206,7 @@ func (s *Server) AnswerWords(words map[string]func(Asker) []byte) { s.words = wo
 // ZooKeeper's does (Learner.syncWithLeader). A client that came earlier would wait, or be sent away when a snapshot
 // arrives.
 func (s *Server) beginToCatchUp() {
-	s.setCaughtUp(false)
+	s.SetCaughtUp(false)
 	s.rep.ReadIndex((*catchingUp)(s))
 }
 
@@ -223,21 +218,19 @@ type catchingUp Server
 func (c *catchingUp) Done(_ any, err error) {
 	s := (*Server)(c)
 	if err == nil {
-		s.migration.guard.replayed.Store(true)
+		s.migration.Replayed()
 	}
 	switch {
-	case err == nil && tree.BelowBaseLevel(s.tree):
+	case err == nil && tree.BelowBaseLevel(s.Tree):
 		if err := s.raiseToBaseLevel(afterwards(func() { s.rep.ReadIndex(c) })); err != nil {
 			s.rep.ReadIndex(c)
 		}
-	case err == nil && s.migration.following.returned:
-	case err == nil && s.migration.awaitsZooKeeper():
-		s.migration.following.awaits = true
+	case err == nil && s.migration.DelaysServing():
 	case err == nil && s.lacksConfig():
 		s.loop.lacksConfig = true
 	case err == nil:
 		s.loop.hasConfig = !s.cfg.alone()
-		s.setCaughtUp(true)
+		s.SetCaughtUp(true)
 		s.tellListed()
 	case !errors.Is(err, replica.ErrClosed):
 		s.rep.ReadIndex(c)
@@ -246,10 +239,10 @@ func (c *catchingUp) Done(_ any, err error) {
 
 // tellListed passes on what /zookeeper/config says. Before this server has caught up that may be of the past.
 func (s *Server) tellListed() {
-	if s.cfg.Listed == nil || !s.caughtUp.Load() || s.tree.Follows() {
+	if s.cfg.Listed == nil || !s.CaughtUp.Load() || s.Tree.Follows() {
 		return
 	}
-	if data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth); len(data) > 0 {
+	if data, _, _ := s.Tree.Get(leadership.ConfigPath, state.SuperAuth); len(data) > 0 {
 		s.cfg.Listed(string(data))
 	}
 }
@@ -258,8 +251,8 @@ func (s *Server) tellListed() {
 // which clients would read an empty one, while ZooKeeper's always have it. The leader writes it in any case after
 // configWaitMs.
 func (s *Server) lacksConfig() bool {
-	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
-	return !s.cfg.alone() && len(data) == 0 && !s.tree.Follows()
+	data, _, _ := s.Tree.Get(leadership.ConfigPath, state.SuperAuth)
+	return !s.cfg.alone() && len(data) == 0 && !s.Tree.Follows()
 }
 
 // Serve accepts clients on l, which becomes the server's, until Close. It may be called for several listeners. The
@@ -273,19 +266,19 @@ func (s *Server) serve(l net.Listener, g *guard) error {
 		return errors.Join(ErrServerClosed, l.Close())
 	}
 	s.listeners[l] = struct{}{}
-	s.wg.Add(1)
+	s.Goroutines.Add(1)
 	s.mu.Unlock()
-	defer s.wg.Done()
+	defer s.Goroutines.Done()
 	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
 			s.serveConn(nc, g)
-		case s.isClosed() || s.draining.Load():
+		case s.Closed() || s.draining.Load():
 			return ErrServerClosed
 		case isTemporary(err): // out of descriptors, most likely
 			s.noisy.warn("failed to accept a client connection; check the open file limit", "error", err)
-			if !s.pause(acceptRetry) {
+			if !s.Sleep(acceptRetry) {
 				return ErrServerClosed
 			}
 		default:
@@ -323,7 +316,7 @@ func (s *Server) admitConn(c *conn) {
 		c.hangUp()
 		return
 	}
-	s.spawn(c.serve)
+	s.Go(c.serve)
 }
 
 // Drain stops accepting, reads no further request and waits until everything that was read is answered, or ctx ends.
@@ -365,15 +358,13 @@ func (s *Server) busy() (n int) {
 // before, so that none waits in it. It is idempotent.
 func (s *Server) Close() error {
 	s.mu.Lock()
-	if !s.closed {
-		s.closed = true
-		close(s.quit)
-	}
+	s.closed = true
+	s.Stop()
 	s.mu.Unlock()
 	s.stopAccepting(s.log)
 	s.killAll(reasonQuiet)
 	s.closeAll()
-	s.migration.standby.Close()
-	s.wg.Wait()
+	s.migration.Close()
+	s.Goroutines.Wait()
 	return nil
 }

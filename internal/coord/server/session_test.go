@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
@@ -155,12 +156,12 @@ func TestLeftBehind(t *testing.T) {
 		"read":  func(c *rawClient) { c.send(zk.OpExists, &wire.ExistsRequest{Path: "/"}) },
 		"write": func(c *rawClient) { c.send(zk.OpSetData, setReq("/", "x")) },
 		"close": func(c *rawClient) { c.send(zk.OpCloseSession, nil) },
-		"time":  func(*rawClient) { s.Housekeep(time.Duration(s.now()) + 11*time.Second) },
+		"time":  func(*rawClient) { s.Housekeep(time.Duration(s.Nanos()) + 11*time.Second) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			old, moved := move()
 			old.must(zk.OpPing, nil)
-			s.Housekeep(time.Duration(s.now()))
+			s.Housekeep(time.Duration(s.Nanos()))
 			old.must(zk.OpPing, nil)
 			ask(old)
 			old.ended()
@@ -183,7 +184,7 @@ func TestLeftBehindIsHeard(t *testing.T) {
 	e.quiet()
 	for ms := int64(0); ms < 60_000; ms += 3000 {
 		c.must(zk.OpPing, nil)
-		s.Housekeep(time.Duration(s.now()))
+		s.Housekeep(time.Duration(s.Nanos()))
 		e.quiet() // the leader has heard it before time goes on
 		e.tick(ms)
 	}
@@ -329,7 +330,7 @@ func TestServesOnceCaughtUp(t *testing.T) {
 func TestServesOnceConfigIsWritten(t *testing.T) {
 	e := newEnsemble(t, 2, func(c *Config) { c.ClientAddr = "host" + string(rune('0'+c.ID)) + ":2181" })
 	var fresh bytes.Buffer
-	if _, err := tree.New(TreeOptions).View().WriteTo(&fresh); err != nil {
+	if _, err := tree.New(state.TreeOptions).View().WriteTo(&fresh); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range e.members {
@@ -372,13 +373,13 @@ func TestNoLeader(t *testing.T) {
 	if r := fresh.connect(); r.SessionID == 0 {
 		t.Error("a client was turned away at the start of an election")
 	}
-	s.awaySinceNs.Store(s.now() - int64(time.Hour)) // some time later
+	s.DownSinceNs.Store(s.Nanos() - int64(time.Hour)) // some time later
 	late := newClient(t, e.dial(0))
 	b, mark := wire.BeginFrame(nil)
 	req := wire.ConnectRequest{TimeOut: 10_000}
 	late.write(endFrame(req.Append(b), mark))
 	late.ended()
-	later := time.Duration(s.now()) + time.Minute
+	later := time.Duration(s.Nanos()) + time.Minute
 	s.Housekeep(later) // it has slept for a minute, and asks first
 	old.must(zk.OpPing, nil)
 	s.Housekeep(later + time.Millisecond)
@@ -392,7 +393,7 @@ func TestNobodyAnswers(t *testing.T) {
 	s := e.members[0].server
 	c := e.client(0)
 	const timeoutMs int32 = 10_000
-	round, age := s.reportEvery(), time.Duration(s.now())
+	round, age := s.reportEvery(), time.Duration(s.Nanos())
 	keep := func(rounds int) {
 		for range rounds {
 			age += round

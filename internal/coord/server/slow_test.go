@@ -213,7 +213,7 @@ func TestGivenUp(t *testing.T) {
 	testenv.LinuxOnly(t, "sock.HasHungUp")
 	virtualtime.Test(t, func(t *testing.T) {
 		e := newEnsemble(t, 2, nil)
-		e.members[0].server.openings.limit = 1
+		e.members[0].server.openings.Limit = 1
 		c := e.piped(1)
 		e.quiet()
 		e.hold()
@@ -282,8 +282,8 @@ func TestReadsDuringRestore(t *testing.T) {
 		restored <- errors.Join(err, s.Restore(&snapshot))
 	})
 	first.ended()
-	if s.treeMu.TryRLock() {
-		s.treeMu.RUnlock()
+	if s.Mu.TryRLock() {
+		s.Mu.RUnlock()
 		t.Error("the new state can be read by a client that is not cut off")
 	}
 }

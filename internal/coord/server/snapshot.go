@@ -4,6 +4,7 @@ import (
 	"io"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
@@ -20,9 +21,9 @@ type snapshotTaken struct {
 // View implements replica.StateMachine.
 func (s *Server) View() (replica.View, error) {
 	defer s.lockViews()()
-	s.history.recording.flush()
-	v := s.memory.views.open(s.tree)
-	return &notedView{boundedView: v, s: s, taken: snapshotTaken{zxid: v.Zxid()}, ops: s.replay.ops.Load()}, nil
+	s.history.Recording.Flush()
+	v := s.memory.OpenView(s.Tree)
+	return &notedView{View: v, s: s, taken: snapshotTaken{zxid: v.Zxid()}, ops: s.replay.ops.Load()}, nil
 }
 
 // lockViews locks out others that take a View, for the loop.
@@ -30,15 +31,15 @@ func (s *Server) lockViews() (unlock func()) {
 	if s.loop.inBatch {
 		return func() {}
 	}
-	s.treeMu.Lock()
-	return s.treeMu.Unlock
+	s.Mu.Lock()
+	return s.Mu.Unlock
 }
 
 // Restore implements replica.StateMachine: the state jumps to that of a snapshot. Watches cannot tell what happened in
 // between, so the clients have to come back and arm them again.
 func (s *Server) Restore(r io.Reader) error {
 	clients, err := s.restore(r)
-	if s.ready.Load() {
+	if s.Attached.Load() {
 		s.beginToCatchUp()
 	}
 	if clients > 0 {
@@ -51,34 +52,34 @@ func (s *Server) Restore(r io.Reader) error {
 // off: a read that waits for the lock would show one the new state without the events of its watches, and the new zxid,
 // so that setWatches would not tell it of them either. In a server that starts they have seen nothing yet, and wait.
 func (s *Server) restore(r io.Reader) (clients int, err error) {
-	s.treeMu.Lock()
-	defer s.treeMu.Unlock()
-	s.memory.views.abandon() // or the old tree would stay beside the new one
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	s.memory.AbandonViews() // or the old tree would stay beside the new one
 	s.replies.reset()
 	err = s.loadTree(r)
 	if s.lastZxid() > 0 {
 		clients = s.killAll("this server was lagging and installed a snapshot")
 	}
-	s.zxid.Store(s.tree.LastZxid())
-	s.sequences.update(s.tree)
-	s.quotas.update(s.tree)
-	s.keeper.update(s.tree)
-	s.level.update(s.tree)
-	s.memory.locks.reset()
-	s.memory.update(s.tree)
-	s.history.recording.restored()
+	s.zxid.Store(s.Tree.LastZxid())
+	s.sequences.update(s.Tree)
+	s.quotas.Update(s.Tree)
+	s.keeper.update(s.Tree)
+	s.level.update(s.Tree)
+	s.memory.Locks.Reset()
+	s.memory.Update(s.Tree)
+	s.history.Recording.Restored()
 	s.replay.cover(s.replay.ops.Load())
-	s.migration.followChanged(true)
+	s.migration.StateChanged(true)
 	if s.cfg.Changed != nil {
 		s.cfg.Changed(zk.Root, true)
 	}
-	s.lastSnapshot.Store(&snapshotTaken{zxid: s.tree.LastZxid(), at: s.clock()})
+	s.lastSnapshot.Store(&snapshotTaken{zxid: s.Tree.LastZxid(), at: s.Now()})
 	return clients, err
 }
 
 // notedView is a View of the replica's that notes when it was written.
 type notedView struct {
-	*boundedView
+	*admission.View
 	s       *Server
 	taken   snapshotTaken
 	ops     int64 // see replayGuard
@@ -88,9 +89,9 @@ type notedView struct {
 // WriteTo implements replica.View.
 func (v *notedView) WriteTo(w io.Writer) (int64, error) {
 	began := time.Now()
-	n, err := v.boundedView.WriteTo(w)
+	n, err := v.View.WriteTo(w)
 	if v.written = err == nil; v.written {
-		v.s.history.recording.sync()
+		v.s.history.Recording.Sync()
 		v.s.stats.Snapshots.Add(1, time.Since(began))
 	}
 	return n, err
@@ -99,7 +100,7 @@ func (v *notedView) WriteTo(w io.Writer) (int64, error) {
 // Close implements replica.View.
 func (v *notedView) Close() {
 	unlock := v.s.lockViews()
-	v.s.memory.views.close(v.boundedView)
+	v.s.memory.CloseView(v.View)
 	unlock()
 	if v.written {
 		v.s.replay.cover(v.ops)
@@ -116,7 +117,7 @@ func (s *Server) replaced() {
 	s.mu.Lock()
 	clear(s.locals) // sessions of another history
 	s.mu.Unlock()
-	s.memory.locks.reset()
+	s.memory.Locks.Reset()
 	s.replies.reset()
 	s.lead.Restored()
 	if s.cfg.Changed != nil {

@@ -4,6 +4,8 @@ import (
 	"io"
 	"sync/atomic"
 	"time"
+
+	"gopherwood/internal/platform/task"
 )
 
 // reasonStalled ends a handshake so that its client can try another server.
@@ -58,7 +60,7 @@ func (c *conn) limitStall(timeoutMs int32) error {
 
 // awaitStep waits for a step of the handshake, and fails if the connection has ended meanwhile.
 func (c *conn) awaitStep(b *barrier) error {
-	switch d, ok := receive(&c.srv.runner, b.done, c.handshakeLimit); {
+	switch d, ok := task.Receive(&c.srv.Runner, b.done, c.handshakeLimit); {
 	case !ok:
 		return c.refuse("the handshake timed out waiting for a quorum")
 	case d.err != nil:

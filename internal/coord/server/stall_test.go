@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/virtualtime"
@@ -85,7 +86,7 @@ func TestStalledHandshakeIsClosed(t *testing.T) {
 		"catch up":  func(_ *partitioned, r *wire.ConnectRequest) { r.LastZxidSeen = 99 },
 		"leader":    func(p *partitioned, _ *wire.ConnectRequest) { p.lead(1) },
 		"no leader": func(p *partitioned, _ *wire.ConnectRequest) { p.lead(-1) },
-		"turnstile": func(p *partitioned, _ *wire.ConnectRequest) { p.server.openings.inside = maxOpenings },
+		"turnstile": func(p *partitioned, _ *wire.ConnectRequest) { fill(&p.server.openings) },
 		"old connection": func(p *partitioned, r *wire.ConnectRequest) {
 			p.server.setSessionConn(r.SessionID, &conn{dead: true}) // its reader never ends
 		},
@@ -125,14 +126,14 @@ func TestHandshakeSurvivesFastFailover(t *testing.T) {
 func TestHandshakeQueuesInSlowEnsemble(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		p, _, req := partition(t)
-		p.server.openings.inside = maxOpenings
+		fill(&p.server.openings)
 		c := p.hello(req)
 		for range 5 {
 			p.housekeep(time.Second)
 			p.deliver()
 		}
 		p.heal()
-		p.server.openings.leave(maxOpenings)
+		p.server.openings.Leave(maxOpenings)
 		c.frame()
 		c.create("/a", "", zk.ModeEphemeral)
 	})
@@ -172,4 +173,10 @@ func TestReadBarrier(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// fill takes all free places of a turnstile.
+func fill(t *admission.Turnstile) {
+	for t.TryEnter() {
+	}
 }

@@ -21,7 +21,7 @@ type ListingSurvey struct {
 func (v *ListingSurvey) Widest(s *Server) []tree.Width {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	start := s.now()
+	start := s.Nanos()
 	if start < v.staleNs {
 		return slices.Clone(v.found)
 	}
@@ -34,7 +34,7 @@ func (v *ListingSurvey) Widest(s *Server) []tree.Width {
 		found = found[:min(len(found), maxReportedListings)]
 	}
 	if v.found = found; steps > 1 {
-		v.staleNs = start + (s.now()-start)*surveyRest
+		v.staleNs = start + (s.Nanos()-start)*surveyRest
 	}
 	return slices.Clone(found)
 }

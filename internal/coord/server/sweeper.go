@@ -11,7 +11,7 @@ type sweeper struct {
 
 // run reaches the loop goroutine through a barrier, so a leader without a quorum does not queue deletions.
 func (w *sweeper) run() {
-	for s := w.srv; s.pause(s.cfg.ReapInterval); {
+	for s := w.srv; s.Sleep(s.cfg.ReapInterval); {
 		if s.IsLeading() && w.pending.CompareAndSwap(false, true) {
 			s.rep.ReadIndex(w)
 		}
@@ -22,7 +22,7 @@ func (w *sweeper) run() {
 func (w *sweeper) Done(_ any, err error) {
 	if s := w.srv; err == nil {
 		// This server's clock may be ahead of the majority's, which the ticks follow.
-		s.lead.Sweep(min(s.clock().UnixMilli(), s.logTime.NowMs()+replicaTick.Milliseconds()))
+		s.lead.Sweep(min(s.Now().UnixMilli(), s.logTime.NowMs()+replicaTick.Milliseconds()))
 	}
 	w.pending.Store(false)
 }

@@ -7,54 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/poll"
 	"gopherwood/zk"
 )
 
-func TestTokens(t *testing.T) {
-	b := newTokens(Throttle{Tokens: 3, FillTimeMs: 10, FillCount: 1}, false)
-	for i, want := range []struct {
-		ms   int64
-		take bool
-	}{{0, true}, {0, true}, {0, true}, {0, false}, {10, false}, {11, true}, {11, false}, {60, true}, {60, true}, {60, true}, {60, false}} {
-		if got := b.take(want.ms, false); got != want.take {
-			t.Errorf("%d: at %d ms: %v", i, want.ms, got)
-		}
-	}
-	if d := b.deficit.Summary(); d.Count != 7 || d.High != 3 {
-		t.Errorf("deficits %+v", d)
-	}
-	weighted := newTokens(Throttle{Tokens: 2, FillTimeMs: 1, FillCount: 1, Weighted: true, NewWeight: 3, RenewWeight: 2}, false)
-	for i, want := range []bool{true, true, false} { // 6 tokens: 2 for the renewed, 3 for the new one, 1 left
-		if got := weighted.take(0, i == 0); got != want {
-			t.Errorf("weighted %d: %v", i, got)
-		}
-	}
-}
-
-// TestTokensDropAtRandom: the share of dropped openings rises while the bucket is empty, and falls when it is full
-// again (BlueThrottle.checkBlue).
-func TestTokensDropAtRandom(t *testing.T) {
-	b := newTokens(Throttle{Tokens: 1, FillTimeMs: 1_000_000, FillCount: 1, FreezeMs: 10, DropIncrease: 0.5, DropDecrease: 0.25}, false)
-	b.random = func() float64 { return 0.4 }
-	b.take(1, false)
-	if b.take(12, false); b.dropChance() != 0.5 {
-		t.Errorf("share %v with an empty bucket", b.dropChance())
-	}
-	b.left = 1
-	if b.take(13, false) {
-		t.Error("not dropped at a share of 0.5 and a draw of 0.4")
-	}
-	if !b.take(30, false) || b.dropChance() != 0.25 {
-		t.Errorf("share %v with a full bucket", b.dropChance())
-	}
-}
-
 // TestTooManyOpenings: a connection without a token is closed, one that comes later gets its session.
 func TestTooManyOpenings(t *testing.T) {
-	e := newEnsemble(t, 1, func(c *Config) { c.Throttle = Throttle{Tokens: 1, FillTimeMs: 1 << 30} })
+	e := newEnsemble(t, 1, func(c *Config) { c.Throttle = admission.Throttle{Tokens: 1, FillTimeMs: 1 << 30} })
 	s := e.members[0].server
 	e.client(0).must(zk.OpPing, nil)
 	late := newClient(t, e.dial(0))
@@ -65,9 +27,7 @@ func TestTooManyOpenings(t *testing.T) {
 	if s.stats.Rejected.Load() != 1 {
 		t.Errorf("%d rejected", s.stats.Rejected.Load())
 	}
-	s.tokens.mu.Lock()
-	s.tokens.left = 1
-	s.tokens.mu.Unlock()
+	s.tokens = admission.NewTokenBucket(s.cfg.Throttle, false) // a full bucket
 	e.client(0).must(zk.OpPing, nil)
 }
 
@@ -78,9 +38,8 @@ func TestTurns(t *testing.T) {
 	first, second, gone, third := e.client(0), e.client(0), e.client(0), e.client(0)
 	e.hold()
 	waiting := func() int {
-		s.turns.mu.Lock()
-		defer s.turns.mu.Unlock()
-		return len(s.turns.waiting)
+		_, waiting := s.turns.Load()
+		return waiting
 	}
 	for i, c := range []*rawClient{first, second, gone, third} {
 		c.send(zk.OpCreate, createReq("/n-", "", zk.ModePersistentSequential))
@@ -98,8 +57,8 @@ func TestTurns(t *testing.T) {
 		}
 	}
 	e.quiet()
-	if s.turns.inside != 0 || s.outstanding.Load() != 0 {
-		t.Errorf("%d inside, %d outstanding", s.turns.inside, s.outstanding.Load())
+	if inside, _ := s.turns.Load(); inside != 0 || s.outstanding.Load() != 0 {
+		t.Errorf("%d inside, %d outstanding", inside, s.outstanding.Load())
 	}
 }
 
@@ -113,9 +72,8 @@ func TestWaitedTooLong(t *testing.T) {
 	second.send(zk.OpCreate, createReq("/b", "", zk.ModePersistent))
 	s := e.members[0].server
 	poll.Until(t, "one client waits", func() bool {
-		s.turns.mu.Lock()
-		defer s.turns.mu.Unlock()
-		return len(s.turns.waiting) == 1
+		_, waiting := s.turns.Load()
+		return waiting == 1
 	})
 	e.release()
 	if h, _ := second.reply(); h.Err != zk.ErrThrottledOp {
@@ -170,7 +128,7 @@ func TestLargeRequests(t *testing.T) {
 		t.Error(h.Err)
 	}
 	e.quiet()
-	if n := s.large.bytes.Load(); n != 0 || s.stats.LargeRejected.Load() != 1 {
+	if n := s.large.Bytes.Load(); n != 0 || s.stats.LargeRejected.Load() != 1 {
 		t.Errorf("%d bytes of large requests, %d rejected", n, s.stats.LargeRejected.Load())
 	}
 	a.must(zk.OpSetData, setReq("/a", strings.Repeat("y", 4000)))
@@ -188,13 +146,12 @@ func TestBusyServerKeepsSessions(t *testing.T) {
 	poll.Until(t, "one request is outstanding", func() bool { return s.outstanding.Load() == 1 })
 	waiting.send(zk.OpCreate, createReq("/b", "", zk.ModePersistent))
 	poll.Until(t, "one client waits", func() bool {
-		s.turns.mu.Lock()
-		defer s.turns.mu.Unlock()
-		return len(s.turns.waiting) == 1
+		_, waiting := s.turns.Load()
+		return waiting == 1
 	})
 	e.tick(50)
 	for at := int64(1000); at <= 30_000; at += 1000 { // the timeout is 10 s
-		s.Housekeep(time.Duration(s.now()))
+		s.Housekeep(time.Duration(s.Nanos()))
 		e.quiet()
 		e.tick(at)
 	}
@@ -269,7 +226,7 @@ func TestNamespacesAreBounded(t *testing.T) {
 }
 
 func TestThrottleValidate(t *testing.T) {
-	for _, bad := range []Throttle{{Tokens: -1}, {DropIncrease: 2}, {DecreaseRatio: math.NaN()}, {OpWait: -1}, {LargeMaxBytes: -1}} {
+	for _, bad := range []admission.Throttle{{Tokens: -1}, {DropIncrease: 2}, {DecreaseRatio: math.NaN()}, {OpWait: -1}, {LargeMaxBytes: -1}} {
 		if _, err := New(Config{Throttle: bad}); err == nil {
 			t.Errorf("%+v was taken", bad)
 		}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/sock"
@@ -19,17 +20,9 @@ import (
 // time for a handshake of ZooKeeper's (Config.HandshakeTimeout) covers that of TLS, too. From then on the
 // connection's replies are sent by writers of their own, never by a flusher.
 
-// aclSchemes are the schemes that ACLs may have on every server of an ensemble, whatever its configuration: what a
-// command does must not depend on which of the servers has a certificate. Security decides which of them are taken at a
-// server's edge.
-var aclSchemes = []string{schemeX509, schemeSASL}
-
-// TreeOptions are those of the state.
-var TreeOptions = tree.Options{Schemes: aclSchemes}
-
 // KnowsScheme says whether a client can prove an identity of a scheme here, if the server is configured for it.
 func KnowsScheme(scheme string) bool {
-	return slices.Contains([]string{"world", "digest", "ip", "auth", tree.SchemeSuper}, scheme) || slices.Contains(aclSchemes, scheme)
+	return slices.Contains([]string{"world", "digest", "ip", "auth", tree.SchemeSuper}, scheme) || slices.Contains(state.ACLSchemes, scheme)
 }
 
 // Mixed says whether a port with TLS takes connections without it as well.
@@ -96,42 +89,42 @@ func (c *conn) shakeHands() error {
 	if err != nil {
 		return err
 	}
-	state := t.ConnectionState()
+	secured := t.ConnectionState()
 	ctx, cancel := context.WithTimeout(context.Background(), c.srv.cfg.HandshakeTimeout)
 	defer cancel()
-	if err := c.guard.source.CheckClientName(ctx, state, c.nc.RemoteAddr()); err != nil {
+	if err := c.guard.source.CheckClientName(ctx, secured, c.nc.RemoteAddr()); err != nil {
 		return err
 	}
-	return c.identify(&state)
+	return c.identify(&secured)
 }
 
 // identify adds the identity of the client's certificate (X509AuthenticationProvider.handleAuthentication).
-func (c *conn) identify(state *tls.ConnectionState) error {
-	if len(state.PeerCertificates) == 0 {
+func (c *conn) identify(secured *tls.ConnectionState) error {
+	if len(secured.PeerCertificates) == 0 {
 		return nil
 	}
-	c.x509 = append(c.x509, c.srv.cfg.certificateIdentities(state)...)
+	c.x509 = append(c.x509, c.srv.cfg.certificateIdentities(secured)...)
 	if identityBytes(c.x509) > maxIdentityBytes {
 		return errTooManyIdentities
 	}
 	c.mu.Lock()
 	c.auth = append(c.auth[:1:1], c.x509...)
 	c.mu.Unlock()
-	c.srv.log.Debug("client presented a certificate", "client", c, "subject", certs.Subject(state.PeerCertificates[0]))
+	c.srv.log.Debug("client presented a certificate", "client", c, "subject", certs.Subject(secured.PeerCertificates[0]))
 	return nil
 }
 
 // certificateIdentities is what the certificate of a client proves, the super user first. A certificate without a
 // subject proves no identity, as it could not be told from others.
-func (c *Config) certificateIdentities(state *tls.ConnectionState) (ids []zk.ID) {
-	name := certs.Subject(state.PeerCertificates[0])
+func (c *Config) certificateIdentities(secured *tls.ConnectionState) (ids []zk.ID) {
+	name := certs.Subject(secured.PeerCertificates[0])
 	if name == "" {
 		return nil
 	}
 	if name == c.X509SuperUser {
 		ids = append(ids, zk.ID{Scheme: schemeSuper, ID: name})
 	}
-	return append(ids, zk.ID{Scheme: schemeX509, ID: name})
+	return append(ids, zk.ID{Scheme: state.SchemeX509, ID: name})
 }
 
 // beginning is an error that shows what a connection began with.

@@ -251,7 +251,7 @@ func TestTLSRefused(t *testing.T) {
 			if _, err := io.Copy(io.Discard, nc); err != nil && !isHangUp(err) {
 				t.Errorf("the end of the connection: %v", err)
 			}
-			e.members[0].server.wg.Wait() // the reader logs after it has closed the connection
+			e.members[0].server.Goroutines.Wait() // the reader logs after it has closed the connection
 			if !strings.Contains(log.String(), c.want) {
 				t.Errorf("the log does not say %q:\n%s", c.want, log.String())
 			}
@@ -286,7 +286,7 @@ func TestTLSSlow(t *testing.T) {
 	poll.Until(t, "the second handshake has ended", func() bool { return s.stats.TLSHandshakes.Load() <= 1 })
 	c := newClient(t, secureTest(e.through(g), g.source))
 	c.connect()
-	s.Housekeep(time.Duration(s.now()) + 2*time.Minute)
+	s.Housekeep(time.Duration(s.Nanos()) + 2*time.Minute)
 	for _, nc := range []net.Conn{silent, begun} {
 		if n, err := nc.Read(make([]byte, 1)); n != 0 || err == nil {
 			t.Errorf("a silent connection was not closed: %d, %v", n, err)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"gopherwood/internal/coord/admission"
 )
 
 // tlsSocket is the connection beneath TLS.
@@ -19,10 +21,10 @@ type tlsSocket struct {
 	c *conn
 
 	// owned by the reader
-	head        []byte  // what was read before TLS was recognized
-	held        []*gate // that it is in
-	answered    bool    // the server has written its first flight
-	established bool    // the handshake is over; constant from then on
+	head        []byte            // what was read before TLS was recognized
+	held        []*admission.Gate // that it is in
+	answered    bool              // the server has written its first flight
+	established bool              // the handshake is over; constant from then on
 
 	mu sync.Mutex // the reader writes too: alerts and key updates
 	// guarded by mu
@@ -66,15 +68,15 @@ func (t *tlsSocket) Read(b []byte) (n int, err error) {
 // goes before new ones, and one whose client has left costs nothing.
 func (t *tlsSocket) enterGates() bool {
 	c, s := t.c, t.c.srv
-	beganNs := s.now()
+	beganNs := s.Nanos()
 	t.extendTimeout(maxHandshakeWait)
-	defer func() { t.extendTimeout(time.Duration(s.now()-beganNs) - maxHandshakeWait) }()
-	route, stay := []*gate{&s.gates.handshakes, &s.gates.work}, func() bool { return !c.hasGivenUp() }
+	defer func() { t.extendTimeout(time.Duration(s.Nanos()-beganNs) - maxHandshakeWait) }()
+	route, stay := []*admission.Gate{&s.gates.Handshakes, &s.gates.Work}, func() bool { return !c.hasGivenUp() }
 	if t.answered { // its client may have sent a four-letter word, and closed its side
 		route, stay = route[1:], func() bool { return !c.isDead() }
 	}
 	for i, g := range route {
-		if !g.enter(stay) {
+		if !g.Enter(stay) {
 			return false
 		}
 		t.held = route[:i+1]
@@ -90,7 +92,7 @@ func (t *tlsSocket) extendTimeout(d time.Duration) {
 
 func (t *tlsSocket) leaveGates() {
 	for _, g := range t.held {
-		g.leave()
+		g.Leave()
 	}
 	t.held = nil
 }

@@ -11,12 +11,12 @@ import (
 // leave registers a watch. The caller holds the tree's lock and the connection's mu.
 func (c *conn) leave(path string, k watch.Kind) {
 	s := c.srv
-	s.watchMu.Lock()
-	err := s.memory.watches.admitLocked(c)
+	s.watches.mu.Lock()
+	err := s.watches.admitLocked(c)
 	if err == nil {
-		err = s.watches.Add(c.handle, path, k)
+		err = s.watches.table.Add(c.handle, path, k)
 	}
-	s.watchMu.Unlock()
+	s.watches.mu.Unlock()
 	if err != nil {
 		c.killLocked(err.Error())
 	}
@@ -25,11 +25,11 @@ func (c *conn) leave(path string, k watch.Kind) {
 // forgetWatches takes out all watches of a connection that has ended.
 func (s *Server) forgetWatches(c *conn) {
 	for more := true; more; {
-		s.watchMu.Lock()
-		if more = s.watches.Forget(c.handle, maxForget); more {
-			s.memory.watches.leavingNs = s.now() + int64(watchSettling)
+		s.watches.mu.Lock()
+		if more = s.watches.table.Forget(c.handle, maxForget); more {
+			s.watches.leavingNs = s.Nanos() + int64(watchSettling)
 		}
-		s.watchMu.Unlock()
+		s.watches.mu.Unlock()
 	}
 }
 
@@ -55,13 +55,13 @@ func (c *conn) watches(b []byte, op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code
 		return b, zk.ErrMarshalling // WatcherType.fromInt throws
 	}
 	s := c.srv
-	s.watchMu.Lock()
-	defer s.watchMu.Unlock()
+	s.watches.mu.Lock()
+	defer s.watches.mu.Unlock()
 	found := false
 	if op == zk.OpRemoveWatches {
-		found = s.watches.Remove(c.handle, path, sel)
+		found = s.watches.table.Remove(c.handle, path, sel)
 	} else {
-		found = s.watches.Has(c.handle, path, sel)
+		found = s.watches.table.Has(c.handle, path, sel)
 	}
 	if !found {
 		return b, zk.ErrNoWatcher
@@ -82,7 +82,7 @@ func (c *conn) setWatches(b []byte, op zk.OpCode, body []byte) ([]byte, zk.Code)
 	if d.Err() != nil {
 		return b, c.malformedLocked(op, d.Err())
 	}
-	t, since := c.srv.tree, req.RelativeZxid
+	t, since := c.srv.Tree, req.RelativeZxid
 	start := len(b)
 	var frame []byte
 	missed := func(ev zk.EventType, path string) {
@@ -136,7 +136,7 @@ const noZxid = -1
 func (s *Server) fire(events []tree.Event) {
 	for i := range events {
 		ev := &events[i]
-		s.memory.locks.observe(ev)
+		s.memory.Locks.Observe(ev)
 		told := s.told(ev)
 		if len(told) == 0 {
 			continue
@@ -145,17 +145,17 @@ func (s *Server) fire(events []tree.Event) {
 		s.loop.event = wire.AppendEventFrame(s.loop.event[:0], ev.Zxid, &wire.WatcherEvent{Type: ev.Type, State: zk.StateSyncConnected, Path: ev.Path})
 		for _, c := range told {
 			c.event(ev, s.loop.event)
-			s.replies.shedEvents()
+			s.replies.shedEvents(&s.loop)
 		}
 	}
 }
 
-// told is the connections that an event reaches; valid until the next call. As long as watchMu is held, no handle goes
+// told is the connections that an event reaches; valid until the next call. As long as watchGuard.mu is held, no handle goes
 // to another connection (removeConn).
 func (s *Server) told(ev *tree.Event) []*conn {
-	s.watchMu.Lock()
-	defer s.watchMu.Unlock()
-	s.loop.handles = s.watches.Trigger(s.loop.handles[:0], ev.Type, ev.Path)
+	s.watches.mu.Lock()
+	defer s.watches.mu.Unlock()
+	s.loop.handles = s.watches.table.Trigger(s.loop.handles[:0], ev.Type, ev.Path)
 	if len(s.loop.handles) == 0 {
 		return nil
 	}
@@ -175,7 +175,7 @@ func (s *Server) told(ev *tree.Event) []*conn {
 func (c *conn) event(ev *tree.Event, frame []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.dead || c.closing || !c.srv.tree.CanRead(ev.ACL, c.auth) {
+	if c.dead || c.closing || !c.srv.Tree.CanRead(ev.ACL, c.auth) {
 		return
 	}
 	out := c.outLocked()
@@ -185,7 +185,7 @@ func (c *conn) event(ev *tree.Event, frame []byte) {
 	c.srv.loop.touch(c)
 	c.srv.loop.sent++
 	c.srv.loop.eventBytes += int64(len(frame))
-	if c.newEventBytes > outLow && c.srv.memory.buffers.Load() != 0 {
+	if c.newEventBytes > outLow && c.srv.memory.Buffers() != 0 {
 		c.burstBytes += len(frame)
 		c.srv.loop.burstBytes += len(frame)
 	}

@@ -5,19 +5,26 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 
+	"gopherwood/internal/coord/admission"
+	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/platform/memlimit"
+	"gopherwood/internal/platform/task"
 )
 
 var errWatchMemory = errors.New("watches have used up this server's memory, and this client has the most; " +
 	"look for a leak in it, or raise the memory limit")
 
-// watchGuard ends a shortage of memory that watches cause, by closing the connections that have the most. Refusing
-// writes would not help, and would affect every client of the ensemble.
+// watchGuard has the server's watches. It ends a shortage of memory that they cause, by closing the connections that
+// have the most. Refusing writes would not help, and would affect every client of the ensemble.
 type watchGuard struct {
-	srv *Server // constant
+	// constant
+	time  *task.Runner
+	conns *registry
 
-	// guarded by watchMu
+	mu         sync.Mutex // guards the rest
+	table      *watch.Table
 	capped     map[int64]watchCap // by session
 	settledNs  int64              // until then the heap's measurement may include watches that are gone
 	leavingNs  int64              // until then a closed connection is still giving up its watches
@@ -33,32 +40,32 @@ type watchHolder struct {
 	bytes int64
 }
 
-// admitLocked returns an error if c may not add a watch. The caller holds c.mu and watchMu.
+// admitLocked returns an error if c may not add a watch. The caller holds c.mu and g.mu.
 func (g *watchGuard) admitLocked(c *conn) error {
 	limit, capped := g.capped[c.session]
-	if capped && g.srv.watches.BytesOf(c.handle) >= limit.bytes && g.srv.now() < limit.untilNs {
+	if capped && g.table.BytesOf(c.handle) >= limit.bytes && g.time.Nanos() < limit.untilNs {
 		return errWatchMemory
 	}
 	return nil
 }
 
-// heapNeeded is the heap that the watches need beside the data, including the copy that their table makes when it
+// HeapNeeded is the heap that the watches need beside the data, including the copy that their table makes when it
 // grows. Unlike the measured heap, it does not lag behind a fast leak.
-func (g *watchGuard) heapNeeded(data int64) int64 {
-	g.srv.watchMu.Lock()
-	defer g.srv.watchMu.Unlock()
-	used, spare := g.srv.watches.Bytes()
+func (g *watchGuard) HeapNeeded(data int64) int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	used, spare := g.table.Bytes()
 	return data + used + max(spare, used/watchCopyShare)
 }
 
-// relieve is called while the live heap is high. It reports whether watches are the cause of a shortage.
-func (g *watchGuard) relieve(plan memlimit.Plan, live, data int64) (isCause bool) {
+// Relieve is called while the live heap is high. It reports whether watches are the cause of a shortage.
+func (g *watchGuard) Relieve(plan memlimit.Plan, live, data int64) (isCause bool) {
 	victims, isCause := g.choose(plan, live, data)
 	for _, v := range victims {
 		v.c.mu.Lock()
-		g.srv.watchMu.Lock()
-		g.capped[v.c.session] = watchCap{v.bytes / 2, g.srv.now() + int64(watchCapLasts)}
-		g.srv.watchMu.Unlock()
+		g.mu.Lock()
+		g.capped[v.c.session] = watchCap{v.bytes / 2, g.time.Nanos() + int64(watchCapLasts)}
+		g.mu.Unlock()
 		v.c.killLocked(errWatchMemory.Error())
 		v.c.mu.Unlock()
 	}
@@ -67,17 +74,17 @@ func (g *watchGuard) relieve(plan memlimit.Plan, live, data int64) (isCause bool
 
 // choose returns the connections to close. It first tries to free the table's spare memory instead.
 func (g *watchGuard) choose(plan memlimit.Plan, live, data int64) (victims []watchHolder, isCause bool) {
-	s, now, margin := g.srv, g.srv.now(), plan.Buffer()
-	s.watchMu.Lock()
-	defer s.watchMu.Unlock()
+	now, margin := g.time.Nanos(), plan.Buffer()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	if now < g.settledNs {
 		return nil, true
 	}
-	used, spare := s.watches.Bytes()
+	used, spare := g.table.Bytes()
 	// Watches are to blame if they outweigh all else but the znodes, or if one client takes more than the znodes leave.
 	isCause = 2*(used+spare) >= live-data
 	if live >= plan.Heap {
-		if g.shortNs == 0 || now-g.shortNs > int64(memoryReportLasts) {
+		if g.shortNs == 0 || now-g.shortNs > int64(admission.MemoryReportLasts) {
 			g.data, g.used = data, used
 		}
 		g.shortNs = now + 1
@@ -85,10 +92,10 @@ func (g *watchGuard) choose(plan memlimit.Plan, live, data int64) (victims []wat
 	}
 	critical := isCause && live >= plan.Heap+margin // the process is about to be killed
 	// Compacting stalls the server, so it waits for watches that are about to go, and for a small table if it can.
-	switch small := s.watches.Counts().Records <= maxCompactedWatches; {
+	switch small := g.table.Counts().Records <= maxCompactedWatches; {
 	case spare < margin/2:
 	case now >= g.leavingNs && (small || (critical && spare > used)):
-		s.watches.Compact()
+		g.table.Compact()
 		g.settledNs = now + int64(watchSettling)
 		return nil, true
 	case now < g.leavingNs || spare > used: // the remaining clients are not to blame
@@ -118,8 +125,8 @@ func (g *watchGuard) choose(plan memlimit.Plan, live, data int64) (victims []wat
 
 // holdersLocked returns the connections with watches, those with the most first.
 func (g *watchGuard) holdersLocked() (holders []watchHolder, total int64) {
-	for _, c := range g.srv.conns() {
-		if n := g.srv.watches.BytesOf(c.handle); n > 0 {
+	for _, c := range g.conns.conns() {
+		if n := g.table.BytesOf(c.handle); n > 0 {
 			holders, total = append(holders, watchHolder{c, n}), total+n
 		}
 	}

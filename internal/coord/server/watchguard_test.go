@@ -49,10 +49,10 @@ func TestMemoryUsedUpByWatches(t *testing.T) {
 				memories[1].limit.Store(plan.Limit)
 				memories[1].live.Store(c.live)
 				e.measure()
-				high := e.members[0].server.memory.verdict.Load().high // before a closed client's watches are freed
-				e.measure()                                            // the heap has not been measured again yet
-				if v := e.members[0].server.memory.verdict.Load(); (v.short != 0) != c.short || high != 2 {
-					t.Errorf("the leader's verdict: %+v", v)
+				high := e.members[0].server.memory.Status().High // before a closed client's watches are freed
+				e.measure()                                      // the heap has not been measured again yet
+				if m := e.members[0].server.Memory(); m.IsShort() != c.short || high != 2 {
+					t.Errorf("the leader's verdict: %+v, short: %t", m.Status(), m.IsShort())
 				}
 				for k, client := range clients {
 					if k > 0 || !c.closed {
@@ -88,7 +88,7 @@ func TestWriterDoesNotGetWatchersDisconnected(t *testing.T) {
 				c.must(zk.OpSetWatches, halfMiBOfWatches(k, i))
 			}
 		}
-		g := &e.members[0].server.memory.watches
+		g := &e.members[0].server.watches
 		g.choose(plan, plan.Heap, 0)
 		if victims, isCause := g.choose(plan, plan.Heap+plan.Buffer(), plan.Buffer()); len(victims) > 0 || isCause {
 			t.Errorf("%d clients are closed; writes go on: %v", len(victims), isCause)

@@ -36,7 +36,7 @@ type entryWay struct {
 // measureWay adds an entry's times, once for all of its commands.
 func (s *Server) measureWay(index uint64, e *entryWay) {
 	n := e.commands
-	if e.commands = 0; n == 0 || !s.caughtUp.Load() {
+	if e.commands = 0; n == 0 || !s.CaughtUp.Load() {
 		return
 	}
 	w, began := &s.stats.Way, s.loop.began
@@ -74,10 +74,10 @@ func (s *Server) measureWay(index uint64, e *entryWay) {
 // measureBatch adds how long it took to apply a batch, which holds so many writes of this server's clients.
 func (s *Server) measureBatch(writes, endNs int64) {
 	l := &s.loop
-	if l.applied == 0 || !s.isMember() || !s.caughtUp.Load() {
+	if l.applied == 0 || !s.isMember() || !s.CaughtUp.Load() {
 		return
 	}
-	w, took := &s.stats.Way, s.start.Add(time.Duration(endNs)).Sub(l.began)
+	w, took := &s.stats.Way, s.Started.Add(time.Duration(endNs)).Sub(l.began)
 	w.Batches.Add(1, took)
 	w.Own.Add(writes, took)
 	w.Others.Add(max(0, l.applied-writes), took)
@@ -90,7 +90,7 @@ func (s *Server) countAway(away, caughtUp time.Duration) {
 	}
 	s.stats.Away.Add(1, away)
 	switch {
-	case member.ID(s.leader.Load()).Number() == s.cfg.ID:
+	case member.ID(s.LeaderID.Load()).Number() == s.cfg.ID:
 		s.stats.LeaderAway.Add(1, away)
 	case s.observes.Load():
 		s.stats.ObserverSyncs.Add(1, caughtUp)
@@ -105,7 +105,7 @@ func (s *Server) isMember() bool { return len(s.cfg.Members) > 1 }
 // countCommands counts a batch's commands for the role in which this server applied them.
 func (s *Server) countCommands(n int64) {
 	s.stats.Applied.Add(n)
-	if !s.caughtUp.Load() {
+	if !s.CaughtUp.Load() {
 		return
 	}
 	s.stats.Live.Add(n)
@@ -132,7 +132,7 @@ func (s *Server) countWritten(cmd *tree.Command, res *tree.Result) {
 			return
 		}
 		for i := range cmd.Ops {
-			if op := &cmd.Ops[i]; op.Code != zk.OpCheck && op.Code != zk.OpCheckNotExists && op.Code != zk.OpSetACL {
+			if op := &cmd.Ops[i]; tree.EffectOf(op.Code) != tree.Checks && op.Code != zk.OpSetACL {
 				l.written.AddString(to, op.Path, len(op.Data))
 			}
 		}
@@ -198,7 +198,7 @@ func (s *Server) Followed(server uint16, snapshot bool) {
 	if f.since == nil {
 		f.since = make(map[uint16]time.Time)
 	}
-	f.since[server] = s.clock()
+	f.since[server] = s.Now()
 }
 
 // Sending implements meter.FollowObserver.

@@ -49,4 +49,7 @@
 // # What it does not do
 //
 // It does not know what a command means. It never reads from a disk except through raftlog's Storage methods, and it never waits.
+//
+// The package has over 6,000 lines because its files are the event handlers of one deterministic object, Node, and must
+// see all of its state to order their effects.
 package node

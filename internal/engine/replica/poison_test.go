@@ -95,7 +95,7 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 			}
 			at, n, tag := first.Index, first.Number, first.Tag
 			for _, wrong := range []fsm.CommandID{
-				{at - 1, 1, 1, tag}, {at, 2, n, tag}, {at + 9, 1, 1, tag}, {at, 1, n, tag + 1},
+				{Index: at - 1, Server: 1, Number: 1, Tag: tag}, {Index: at, Server: 2, Number: n, Tag: tag}, {Index: at + 9, Server: 1, Number: 1, Tag: tag}, {Index: at, Server: 1, Number: n, Tag: tag + 1},
 			} {
 				if recoverWithout(true, wrong) == nil {
 					t.Errorf("%v was skipped", wrong)
@@ -125,7 +125,7 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 func TestDatabaseThatHasAppliedASkippedCommandIsRefused(t *testing.T) {
 	s := storeEnsemble(t, 1)[0].start()
 	s.add(1, 2, 4)
-	id := fsm.CommandID{s.lastIndex() - 1, 1, 2, fsm.TagOf(s.r.Status().Ensemble)}
+	id := fsm.CommandID{Index: s.lastIndex() - 1, Server: 1, Number: 2, Tag: fsm.TagOf(s.r.Status().Ensemble)}
 	s.r.Close()
 	c := offline.RestoreConfig{Dir: t.TempDir(), ServerID: 1, Skip: []fsm.CommandID{id}, AllowDataLoss: true, Logger: s.cfg.Logger}
 	if err := offline.Recover(s.cfg.Dir, c, s.db); err == nil || !strings.Contains(err.Error(), "has applied") {
@@ -163,7 +163,7 @@ func TestCommandThatHangsIsNamed(t *testing.T) {
 		s, log := storeEnsemble(t, 1)[0].inMemory(async), &logBuffer{}
 		s.cfg.ApplyTimeout, s.cfg.Logger = 40*time.Millisecond, slog.New(slog.NewTextHandler(log, nil))
 		s.start().add(1)
-		want := fsm.CommandID{s.lastIndex() + 1, 1, 2, fsm.TagOf(s.r.Status().Ensemble)}
+		want := fsm.CommandID{Index: s.lastIndex() + 1, Server: 1, Number: 2, Tag: fsm.TagOf(s.r.Status().Ensemble)}
 		s.db.applying.shut(t)
 		s.proposeTogether(number(2))
 		poll.Until(t, "the command is named", func() bool {

@@ -94,4 +94,7 @@
 // a mount, and the expiry of the quarantine. All servers share one clock. Only log appends, block I/O, the syncs of a
 // database and the reads of a chunk table take disk time, hang or fail. The namespace never outgrows its write-back
 // buffer between two checkpoints. A full disk only reports that it is.
+//
+// The package has over 6,000 lines because all workloads and faults update one model of the file system, which the
+// checker compares with the cluster.
 package arkfs

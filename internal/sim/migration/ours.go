@@ -337,21 +337,21 @@ func (h *host) Heard() iter.Seq2[int64, int32] { return func(func(int64, int32) 
 func (h *host) Go(f func()) { h.s.o.w.spawn(f) }
 
 // Wait implements follow.Ensemble.
-func (h *host) Wait(b *follow.Signal, d time.Duration) bool {
-	if len(b.C) == 0 {
+func (h *host) Wait(b follow.Signal, d time.Duration) bool {
+	if len(b) == 0 {
 		h.s.o.w.park(b, d)
 	}
 	select {
-	case <-b.C:
+	case <-b:
 	default:
 	}
 	return !h.isOver()
 }
 
 // Notify implements follow.Ensemble.
-func (h *host) Notify(b *follow.Signal) {
+func (h *host) Notify(b follow.Signal) {
 	select {
-	case b.C <- struct{}{}:
+	case b <- struct{}{}:
 		h.s.o.w.wake(b)
 	default:
 	}

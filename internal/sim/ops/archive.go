@@ -9,7 +9,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/history/archive"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/sim/bubble"
 )
@@ -75,7 +75,7 @@ func (op *operator) checkClaim(a *archiver) {
 // fromArchive is "gopherwood cluster restore" with the archive on the same disk. A nil point is the latest.
 func fromArchive(at *change.Moment) func(recovery.Options) error {
 	return func(o recovery.Options) error {
-		_, err := archive.Restore(context.Background(), archive.Target{Options: o, Tree: server.TreeOptions}, archiveDir, at)
+		_, err := archive.Restore(context.Background(), archive.Target{Options: o, Tree: state.TreeOptions}, archiveDir, at)
 		return err
 	}
 }
@@ -109,7 +109,7 @@ func restoreArchive(op *operator) {
 	op.replaceEnsemble(id, disk, required)
 	a.catchUp()
 	op.checkClaim(a)
-	report, err := archive.Verify(context.Background(), bubble.Clone(a.disk), archiveDir, server.TreeOptions)
+	report, err := archive.Verify(context.Background(), bubble.Clone(a.disk), archiveDir, state.TreeOptions)
 	if op.Must(err, "verify the archive"); len(report.Damage) > 0 {
 		op.Fatalf("the archive is damaged: %v", report.Damage)
 	}
@@ -137,7 +137,7 @@ func (op *operator) isInGap(disk *vfs.Mem, at *change.Moment) bool {
 	if op.faults.allowed < allFaults {
 		return false
 	}
-	report, err := archive.Verify(context.Background(), disk, archiveDir, server.TreeOptions)
+	report, err := archive.Verify(context.Background(), disk, archiveDir, state.TreeOptions)
 	op.Must(err, "verify the archive")
 	o := rebuildOptions(1, disk)
 	o.DryRun = true

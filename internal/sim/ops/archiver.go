@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/history/archive"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
@@ -45,7 +45,7 @@ func (a *archiver) start() {
 	sockets, files := w.Net.Endpoint(bubble.ClientHost, nil), vfstest.WithErrors(a.disk)
 	running, err := archive.Open(archive.Options{
 		Dir: archiveDir, Ensemble: archive.NewRemote(adminClients(sockets, a.servers), requestTimeout),
-		Every: archiveEvery, Keep: a.keep, Accept: a.accept, Tree: server.TreeOptions,
+		Every: archiveEvery, Keep: a.keep, Accept: a.accept, Tree: state.TreeOptions,
 		Log: w.Trace.Logger(bubble.ClientHost), FS: files,
 	})
 	w.Must(err, "open an archive")

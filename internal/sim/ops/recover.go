@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cluster/recovery"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
@@ -85,7 +85,7 @@ func (op *operator) recoverOn(id uint16, survivors []uint16) {
 }
 
 func rebuildOptions(id uint16, disk vfs.FS) recovery.Options {
-	return recovery.Options{FS: disk, Dir: dataDir, ServerID: id, Services: []recovery.Service{treerecovery.Service(server.TreeOptions)}}
+	return recovery.Options{FS: disk, Dir: dataDir, ServerID: id, Services: []recovery.Service{treerecovery.Service(state.TreeOptions)}}
 }
 
 // rebuild runs a restore or a recovery for a stopped server, with power cuts in between and one right after its

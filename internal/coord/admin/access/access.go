@@ -9,7 +9,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
@@ -92,7 +92,7 @@ func Decide(c *Caller, a Action, p *Policy) error {
 		return nil
 	case a == Evict:
 		return p.mayManage(c)
-	case a == Export && (p.SkipACL || !p.Protected && p.Builtin.HideNothing(&server.TreeOptions, c.IDs)):
+	case a == Export && (p.SkipACL || !p.Protected && p.Builtin.HideNothing(&state.TreeOptions, c.IDs)):
 		return nil
 	case a == Export:
 		return errProtected
@@ -169,5 +169,5 @@ func (p *Policy) isOperator(c *Caller) bool {
 }
 
 func (p *Policy) mayReconfigure(c *Caller, config []zk.ACL) bool {
-	return server.TreeOptions.GrantsAll(p.Builtin.Root, c.IDs) && server.TreeOptions.Grants(config, zk.PermWrite, c.IDs)
+	return state.TreeOptions.GrantsAll(p.Builtin.Root, c.IDs) && state.TreeOptions.Grants(config, zk.PermWrite, c.IDs)
 }

@@ -3,7 +3,7 @@ package access
 import (
 	"strings"
 
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
@@ -54,7 +54,7 @@ func (p Paths) closedAncestor(t *tree.Tree, path string) (ancestor string, found
 		if !exists {
 			return "", false
 		}
-		if p.IDs == nil || !server.TreeOptions.Grants(acl, zk.PermRead, p.IDs) {
+		if p.IDs == nil || !state.TreeOptions.Grants(acl, zk.PermRead, p.IDs) {
 			return ancestor, true
 		}
 		next := strings.IndexByte(path[min(len(ancestor)+1, len(path)):], '/')

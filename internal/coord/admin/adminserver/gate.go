@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/coord/admin/access"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/replica/admin"
 )
@@ -102,7 +103,7 @@ func (g *Gate) admitCommand(c *call, a access.Action) bool {
 	case err != nil && NeedsLogin(err):
 		g.authFails.Add(1)
 		c.fail(http.StatusUnauthorized, "Not authenticated: "+err.Error())
-	case (caller.Owner == "" || offersPassword) && !server.TreeOptions.GrantsAll(p.Builtin.Root, caller.IDs):
+	case (caller.Owner == "" || offersPassword) && !state.TreeOptions.GrantsAll(p.Builtin.Root, caller.IDs):
 		c.fail(http.StatusForbidden, "Not authorized")
 	case err != nil:
 		c.fail(http.StatusForbidden, "Not authorized: "+err.Error())

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"gopherwood/internal/coord/migration"
 	"gopherwood/internal/coord/migration/migrate"
-	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/member"
@@ -123,7 +123,7 @@ func (o *Operator) Migration() *Migration {
 	})
 	m.Zxid = hex(zxid)
 	if on && !state.Returned && !state.Elected {
-		m.Lines = server.LinesAfter(state.Source, o.srv.Configured()).String()
+		m.Lines = migration.LinesAfter(state.Source, o.srv.Configured()).String()
 	}
 	if state.Wrong != 0 {
 		m.Differs = hex(state.Wrong)
@@ -177,9 +177,9 @@ func (o *Operator) addStandby(m *Migration, zxid int64) {
 	}
 	switch ours, _ := member.ParseConfig(o.srv.Listed()); m.State {
 	case "leading", "returned":
-		m.Lines = server.LinesAfter(source, ours).String()
+		m.Lines = migration.LinesAfter(source, ours).String()
 	case "elected": // /zookeeper/config is ZooKeeper's
-		m.Lines = server.LinesAfter(source, o.srv.Configured()).String()
+		m.Lines = migration.LinesAfter(source, o.srv.Configured()).String()
 	}
 }
 
@@ -201,13 +201,13 @@ func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc 
 			return
 		}
 		r.Body = io.NopCloser(upload{http.NewResponseController(w), r.Body})
-		err := server.ErrNotLeader // another server's state may be outdated, so it does not check the step either
+		err := migration.ErrNotLeader // another server's state may be outdated, so it does not check the step either
 		if o.srv.IsLeading() {
 			err = do(r)
 		}
 		o.cfg.Log.Info("admin request received", "what", r.URL.RequestURI(), "client", r.RemoteAddr, "error", err)
 		switch {
-		case errors.Is(err, server.ErrNotLeader):
+		case errors.Is(err, migration.ErrNotLeader):
 			adminhttp.WriteJSON(w, http.StatusMisdirectedRequest, admin.Error{Text: err.Error(), Leader: o.leader()})
 		case err != nil:
 			adminhttp.WriteJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})

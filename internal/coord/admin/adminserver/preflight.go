@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gopherwood/internal/coord/migration"
 	"gopherwood/internal/coord/migration/preflight"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
@@ -49,7 +50,7 @@ func (o *Operator) newPreflight(r *http.Request) (*preflight.Check, error) {
 	return &preflight.Check{
 		Method: method, ID: o.limits.ID, Leads: o.srv.IsLeading(), Settings: o.preflightSettings(),
 		Gone: gone, Closed: o.limits.StandbyDoor.Closed,
-		Old: member.ParseContacts(source), Own: server.LinesAfter(source, o.srv.Configured())[m.NumberThere()],
+		Old: member.ParseContacts(source), Own: migration.LinesAfter(source, o.srv.Configured())[m.NumberThere()],
 		Configured: o.srv.Configured(), Members: o.memberIDs(), Network: o.cfg.Network,
 		AskToCall: m.OldServers().AskToCall, CheckMembers: o.checkMembers, Walk: o.walk,
 		HasSession: o.hasSession, CanAuthenticate: o.canProve,
@@ -112,7 +113,7 @@ func (o *Operator) checkMembers() error {
 }
 
 func (o *Operator) walk(to tree.ForeignSink) error {
-	v, done := o.srv.Migration().View()
+	v, done := o.srv.TakeView()
 	defer done()
 	return v.Foreign(to)
 }

@@ -3,6 +3,7 @@ package adminserver
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/vfs"
@@ -13,7 +14,7 @@ const ResourcesPath = "/resources"
 
 // Resources is how near a server is to its limits.
 type Resources struct {
-	Memory      server.MemoryStatus     `json:"memory"`
+	Memory      admission.MemoryStatus  `json:"memory"`
 	Connections server.ConnectionLimits `json:"connections"`
 	// UnusedLogDir is the configured log directory, if the Raft log has not been moved there from DataDir.
 	UnusedLogDir string `json:"unused_log_dir,omitempty"`

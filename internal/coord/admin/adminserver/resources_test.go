@@ -14,7 +14,7 @@ import (
 	"gopherwood/zk"
 )
 
-// dataLimit is a server.MemoryLimit with room for so many bytes of znodes.
+// dataLimit is a admission.MemoryLimit with room for so many bytes of znodes.
 type dataLimit int64
 
 func (dataLimit) Live() int64 { return 0 }

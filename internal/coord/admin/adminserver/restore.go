@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
@@ -95,7 +96,7 @@ func trySnapshot(f *io.SectionReader) error {
 	if _, err := f.ReadAt(magic, 0); err == nil && string(magic) == "ZKSN" {
 		return errors.New("this is a ZooKeeper snapshot, which a running server cannot restore: stop the ensemble, and pass ZooKeeper's dataDir to gopherwood migrate import; nothing was changed")
 	}
-	if _, err := tree.CheckSnapshot(server.TreeOptions, f); err != nil {
+	if _, err := tree.CheckSnapshot(state.TreeOptions, f); err != nil {
 		return fmt.Errorf("this is not a complete Gopherwood snapshot: %w; nothing was changed", err)
 	}
 	return nil

@@ -5,20 +5,21 @@ import (
 
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/server"
 )
 
 func TestMemory(t *testing.T) {
 	const mib = 1 << 20
 	for name, c := range map[string]struct {
-		status server.MemoryStatus
+		status admission.MemoryStatus
 		want   []finding
 	}{
-		"no limit": {server.MemoryStatus{Data: 500 * mib}, nil},
-		"ample":    {server.MemoryStatus{Data: 79 * mib, DataLimit: 100 * mib, Lowest: 3}, nil},
-		"high":     {server.MemoryStatus{Data: 80 * mib, DataLimit: 100 * mib, Lowest: 3}, []finding{{"warning", 0, "take 80 MiB; at 100 MiB, the memory limit of server 3", "gopherwood du"}}},
-		"full":     {server.MemoryStatus{Data: 100 * mib, DataLimit: 100 * mib, Lowest: 3}, []finding{{"error", 0, "server 3 allows 100 MiB, so writes that add data are refused", "delete znodes"}}},
-		"short":    {server.MemoryStatus{Data: 5 * mib, DataLimit: 100 * mib, Lowest: 3, Short: 2}, []finding{{"error", 0, "server 2 is near its memory limit with 5 MiB", "raise its memory limit"}}},
+		"no limit": {admission.MemoryStatus{Data: 500 * mib}, nil},
+		"ample":    {admission.MemoryStatus{Data: 79 * mib, DataLimit: 100 * mib, Lowest: 3}, nil},
+		"high":     {admission.MemoryStatus{Data: 80 * mib, DataLimit: 100 * mib, Lowest: 3}, []finding{{"warning", 0, "take 80 MiB; at 100 MiB, the memory limit of server 3", "gopherwood du"}}},
+		"full":     {admission.MemoryStatus{Data: 100 * mib, DataLimit: 100 * mib, Lowest: 3}, []finding{{"error", 0, "server 3 allows 100 MiB, so writes that add data are refused", "delete znodes"}}},
+		"short":    {admission.MemoryStatus{Data: 5 * mib, DataLimit: 100 * mib, Lowest: 3, Short: 2}, []finding{{"error", 0, "server 2 is near its memory limit with 5 MiB", "raise its memory limit"}}},
 	} {
 		r := &doctor.Report{Healthy: true}
 		for _, asked := range []uint16{1, 2} { // what two servers report is one finding

@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/internal/cluster/clustercmd"
 	"gopherwood/internal/coord/history/archive"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/logqueue"
 )
@@ -89,7 +89,7 @@ func verifyArchive(ctx context.Context, c *clustercmd.Client, cmd *cobra.Command
 	if _, err := os.ReadDir(dir); err != nil {
 		return cliutil.UsageError{Err: err}
 	}
-	report, err := archive.Verify(ctx, nil, dir, server.TreeOptions)
+	report, err := archive.Verify(ctx, nil, dir, state.TreeOptions)
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func runArchiver(ctx context.Context, c *clustercmd.Client, dir string, f *archi
 	defer remote.Close()
 	a, err := archive.Open(archive.Options{
 		Dir: dir, Ensemble: remote, Sources: archive.SourcesOf(members), Every: f.every, Keep: f.keep, Accept: f.accept,
-		Tree: server.TreeOptions, Log: log,
+		Tree: state.TreeOptions, Log: log,
 	})
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 	"gopherwood/internal/coord/admin/health"
 	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/coord/history/archive"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/platform/cliutil"
 )
@@ -30,7 +30,7 @@ func Service() clustercmd.Service {
 		Doctor: func(ctx context.Context) doctor.Service {
 			return health.Service(func(m *adminserver.Migration) { health.ProbeUnwatched(ctx, m) })
 		},
-		Recovery:      treerecovery.Service(server.TreeOptions),
+		Recovery:      treerecovery.Service(state.TreeOptions),
 		Commands:      []*cobra.Command{newEndSessionCmd(), newArchiveCmd()},
 		PrepareLookup: prepareLookup,
 		ExtendRestore: restoreArchives,
@@ -64,7 +64,7 @@ func restoreArchives(cmd *cobra.Command) clustercmd.Restorer {
 			return nil, "", cliutil.Usagef(
 				"--at now: an archive may lack the latest writes; omit --at to restore all that it has")
 		}
-		restored, err := archive.Restore(cmd.Context(), archive.Target{Options: o, Tree: server.TreeOptions}, source, at.Moment)
+		restored, err := archive.Restore(cmd.Context(), archive.Target{Options: o, Tree: state.TreeOptions}, source, at.Moment)
 		if err != nil {
 			return nil, "", err
 		}

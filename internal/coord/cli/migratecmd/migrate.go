@@ -16,7 +16,7 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/migration/migrate"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/cliutil"
@@ -110,7 +110,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	progress := newTicker(cmd.ErrOrStderr())
 	t, sum, err := migrate.Read(sources, migrate.Config{
-		Tree: server.TreeOptions, AnyDigest: f.anyDigest, NoLog: f.noLog, Progress: progress.read,
+		Tree: state.TreeOptions, AnyDigest: f.anyDigest, NoLog: f.noLog, Progress: progress.read,
 	})
 	if err != nil {
 		return err
@@ -254,12 +254,12 @@ func (f *exportFlags) run(cmd *cobra.Command, out string) error {
 // read is the state that is to be written.
 func (f *exportFlags) read() (*tree.Tree, error) {
 	if f.dir != "" {
-		return migrate.ReadData(f.dir, server.TreeOptions)
+		return migrate.ReadData(f.dir, state.TreeOptions)
 	}
 	b, err := os.Open(f.backup)
 	if err != nil {
 		return nil, cliutil.UsageError{Err: err}
 	}
 	defer b.Close()
-	return migrate.ReadBackup(b, server.TreeOptions)
+	return migrate.ReadBackup(b, state.TreeOptions)
 }

@@ -22,6 +22,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/admin/access"
 	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/history/historyserver"
 	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
@@ -41,7 +42,7 @@ type Config struct {
 // API is the history routes of one server.
 type API struct {
 	cfg     Config
-	history *server.History
+	history *historyserver.History
 	journal *journal.Journal // nil: history is disabled
 
 	closing context.Context // ends with Close

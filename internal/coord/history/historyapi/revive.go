@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/admission"
+	"gopherwood/internal/coord/history/historyserver"
 	"gopherwood/internal/coord/history/historywire"
-	"gopherwood/internal/coord/server"
 )
 
 // revive applies one batch of an undo, with the permissions of the request's identities.
@@ -52,9 +53,9 @@ func readBatch(w http.ResponseWriter, r *http.Request) ([]change.Revival, error)
 func reviveError(err error) error {
 	code := historywire.CodeOutcomeUnknown
 	switch {
-	case errors.Is(err, server.ErrMigrating):
+	case errors.Is(err, historyserver.ErrMigrating):
 		code = historywire.CodeMigrating
-	case errors.Is(err, server.ErrInvalidRevival), errors.Is(err, server.ErrMemoryFull):
+	case errors.Is(err, historyserver.ErrInvalidRevival), errors.Is(err, admission.ErrMemoryFull):
 		code = historywire.CodeBadRequest
 	}
 	return historywire.Errorf(code, "%v", err)

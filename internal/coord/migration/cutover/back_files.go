@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/migration/migrate"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/vfs"
 )
@@ -174,7 +174,7 @@ func readState(ctx context.Context, from Member, w io.Writer) (*tree.Tree, error
 		pw.CloseWithError(err)
 		fetched <- err
 	}()
-	t, err := migrate.ReadBackup(pr, server.TreeOptions)
+	t, err := migrate.ReadBackup(pr, state.TreeOptions)
 	if err == nil {
 		_, err = io.Copy(io.Discard, pr)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/migration/migrate"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
@@ -29,7 +29,7 @@ func backupAt(t *testing.T, zxid int64) []byte {
 	if b, ok := backupCache.Load(zxid); ok {
 		return b.([]byte)
 	}
-	state := tree.New(server.TreeOptions)
+	state := tree.New(state.TreeOptions)
 	apply := func(c tree.Command) {
 		var res tree.Result
 		if state.Apply(tree.Env{Index: 1, Term: 1, TimeMs: 5000, Origin: 1}, &c, &res); res.Code != zk.OK {

@@ -32,18 +32,18 @@ type Ensemble interface {
 	// Go runs f on a goroutine of its own.
 	Go(f func())
 	// Wait blocks until Notify is called for b, or d has passed. It returns false if the server is closed.
-	Wait(b *Signal, d time.Duration) bool
+	Wait(b Signal, d time.Duration) bool
 	// Notify ends the current or the next Wait for b.
-	Notify(b *Signal)
+	Notify(b Signal)
 	// Now returns the current time.
 	Now() time.Time
 }
 
 // Signal wakes one waiting goroutine.
-type Signal struct{ C chan struct{} }
+type Signal = chan struct{}
 
 // NewSignal returns a Signal.
-func NewSignal() *Signal { return &Signal{C: make(chan struct{}, 1)} }
+func NewSignal() Signal { return make(Signal, 1) }
 
 // Options configures a Follower.
 type Options struct {
@@ -67,9 +67,9 @@ var ErrUncertain = errors.New("ZooKeeper's quorum size cannot be determined")
 type Follower struct {
 	o      Options
 	e      Ensemble
-	signal *Signal
+	signal Signal
 
-	voteSignal *Signal // wakes Vote
+	voteSignal Signal // wakes Vote
 
 	switching atomic.Bool  // a cutover has begun, and its outcome is not known
 	ready     atomic.Bool  // ZooKeeper's servers may be stopped for it

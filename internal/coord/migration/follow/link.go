@@ -22,10 +22,10 @@ type link struct {
 	term   uint64 // in which this server leads
 	line   member.Line
 	lines  member.Lines // of ZooKeeper's servers, as far as they are known
-	signal *Signal      // wakes the sender
+	signal Signal       // wakes the sender
 	from   position     // the state when the link began
 
-	switching *Signal // wakes a cutover
+	switching Signal // wakes a cutover
 
 	// owned by the reader
 	learner *zab.Learner

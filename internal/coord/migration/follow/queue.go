@@ -19,7 +19,7 @@ type jobQueue struct {
 	closed bool
 	busy   bool // a job was taken and is not done
 
-	todo, room *Signal
+	todo, room Signal
 }
 
 type job struct {

@@ -25,7 +25,7 @@ type voter struct {
 	nc net.Conn
 
 	lines  member.Lines // ZooKeeper's voters before the reconfig
-	signal *Signal      // wakes the sender
+	signal Signal       // wakes the sender
 
 	// owned by the reader
 	dec            zkdata.TxnDecoder

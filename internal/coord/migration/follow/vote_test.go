@@ -15,9 +15,9 @@ type oneRound struct {
 	t *tree.Tree
 }
 
-func (e oneRound) Read(do func(*tree.Tree))       { do(e.t) }
-func (oneRound) Wait(*Signal, time.Duration) bool { return false }
-func (oneRound) Now() time.Time                   { return time.Time{} }
+func (e oneRound) Read(do func(*tree.Tree))      { do(e.t) }
+func (oneRound) Wait(Signal, time.Duration) bool { return false }
+func (oneRound) Now() time.Time                  { return time.Time{} }
 
 func (e oneRound) Propose(command []byte, _ func(zk.Code, error)) error {
 	var c tree.Command

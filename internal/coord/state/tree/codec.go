@@ -109,20 +109,20 @@ func (c *Command) appendOps(b []byte) []byte {
 func (o *Op) append(b []byte) []byte {
 	b = append(b, byte(o.Code))
 	b = appendString(b, o.Path)
-	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
+	switch EffectOf(o.Code) {
+	case Creates:
 		b = appendData(b, o.Data)
 		b = appendACL(b, o.ACL)
 		b = binary.AppendVarint(b, int64(o.Mode))
 		if o.Code == zk.OpCreateTTL {
 			b = binary.AppendVarint(b, o.TTL)
 		}
-	case zk.OpDelete, zk.OpCheck, zk.OpCheckNotExists, zk.OpRemoveRecursive:
+	case Deletes, Checks:
 		b = binary.AppendVarint(b, int64(o.Version))
-	case zk.OpSetData:
+	case SetsData:
 		b = appendData(b, o.Data)
 		b = binary.AppendVarint(b, int64(o.Version))
-	case zk.OpSetACL:
+	case SetsACL:
 		b = appendACL(b, o.ACL)
 		b = binary.AppendVarint(b, int64(o.Version))
 	}
@@ -240,25 +240,26 @@ func (c *Command) decodeOp(d *decoder, o *Op) {
 		o.Code += keeperOffset
 	}
 	o.Path = d.string()
-	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
+	switch EffectOf(o.Code) {
+	case Creates:
 		o.Data = d.data()
 		o.ACL = c.decodeACL(d)
 		o.Mode = zk.CreateMode(d.varint32())
 		if o.Code == zk.OpCreateTTL {
 			o.TTL = d.varint()
 		}
-	case zk.OpDelete, zk.OpCheck, zk.OpCheckNotExists, zk.OpRemoveRecursive:
+	case Deletes, Checks:
 		o.Version = d.varint32()
-	case zk.OpSetData:
+	case SetsData:
 		o.Data = d.data()
 		o.Version = d.varint32()
-	case zk.OpSetACL:
+	case SetsACL:
 		o.ACL = c.decodeACL(d)
 		o.Version = d.varint32()
-	case zk.OpDeleteContainer:
 	default:
-		d.fail("unknown operation")
+		if o.Code != zk.OpDeleteContainer {
+			d.fail("unknown operation")
+		}
 	}
 }
 

@@ -50,18 +50,7 @@ const (
 	KindRevive Kind = 27 // the writes of an undo: Auth, Revivals (revive.go)
 )
 
-// Op is one write. Which fields count depends on Code:
-//
-//	OpCreate, OpCreate2, OpCreateContainer   Path Data ACL Mode
-//	OpCreateTTL                              Path Data ACL Mode TTL
-//	OpDelete, OpCheck                        Path Version
-//	OpSetData                                Path Data Version
-//	OpSetACL                                 Path ACL Version
-//	OpDeleteContainer (KindReap only)        Path
-//	OpCreateIfNotExists                      Path Data ACL Mode
-//	OpCheckNotExists                         Path Version
-//	OpRemoveRecursive                        Path Version, which is the limit of nodes, unsigned
-//
+// Op is one write. Its Effect says which fields count. zk.OpDeleteContainer, which only KindReap has, uses Path alone.
 // Data nil and Data empty are two different things. Version -1 matches any.
 type Op struct {
 	Code    zk.OpCode

@@ -31,4 +31,7 @@
 // and no order of a map in it.
 //
 // It does not know watches (package watch), connections, or leases of sessions (package leadership).
+//
+// It has over 6,000 lines because every command of the log is applied here, also those of a migration. They all change
+// the packed records directly, together with the digest and the undo list, which only this package may see.
 package tree

@@ -1,20 +1,21 @@
-package server
+package admission
 
 import (
 	"cmp"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/memlimit"
-	"gopherwood/zk"
+	"gopherwood/internal/platform/task"
 )
 
 // MemoryLimit is what a server may use. *memlimit.Watcher is one.
@@ -27,12 +28,33 @@ type MemoryLimit interface {
 // ErrMemoryFull says that more data would not fit the memory limit of some server.
 var ErrMemoryFull = errors.New("a server is near its memory limit, so writes that add data are refused; delete znodes, or raise the limit")
 
+// MemoryConfig is what Memory needs of its server.
+type MemoryConfig struct {
+	Limit   MemoryLimit // nil: none
+	Server  uint16
+	Store   *state.Store
+	Runner  *task.Runner
+	Log     *slog.Logger
+	Input   *atomic.Int64 // the bytes of long requests and of waiting reads
+	Replies *atomic.Int64 // the bytes of unsent output
+	Watches Watches
+	Send    func(to member.ID, report []byte) // best effort
+}
+
+// Watches is the server's table of watches, as far as it takes memory. data is the size of the znodes.
+type Watches interface {
+	// HeapNeeded is the heap that the watches need together with the data.
+	HeapNeeded(data int64) int64
+	// Relieve is called while the live heap is high. It reports whether watches are the cause of a shortage.
+	Relieve(plan memlimit.Plan, live, data int64) (isCause bool)
+}
+
 // Memory keeps the ensemble's data within the memory limits of this server and of all voters.
 //
 // Writes are refused before they are proposed, by the server that receives them. So applying the log never depends on a limit,
 // and replicas with different limits agree. What is in flight may overshoot; the plan's reserve covers that.
 type Memory struct {
-	srv *Server // constant
+	cfg MemoryConfig // constant
 
 	// atomic
 	data    atomic.Int64                  // tree.Footprint
@@ -43,15 +65,16 @@ type Memory struct {
 
 	compacting atomic.Bool // the tree may need more compaction steps
 
-	requests, writes bufferLine
+	Requests, writes bufferLine
 
-	locks   lockReserve
-	watches watchGuard
+	Locks lockReserve
 
-	views openViews // guarded by treeMu
+	// guarded by the tree's lock
+	views    []*View // the replica's
+	viewHeap int64   // the live heap when the first was taken
 
 	// owned by the loop goroutine
-	members []replica.Member
+	Members []replica.Member
 	reports []memoryReport // the latest of each voter
 	own     memoryReport   // as it was last sent
 
@@ -106,38 +129,52 @@ func (s MemoryStatus) IsDataHigh() bool {
 	return s.DataLimit != 0 && s.Data >= s.DataLimit/100*memoryHighPercent
 }
 
-func (m *Memory) init(s *Server) {
-	m.srv, m.views.srv = s, s
-	m.watches = watchGuard{srv: s, capped: make(map[int64]watchCap)}
-	m.locks.used, m.locks.znodes = make(map[reserveAccount]int64), make(map[string]reserveCharge)
-	m.requests.init(s, &s.inTotal, requestCopies)
-	m.writes.init(s, &m.writing, writeCopies)
+// Init prepares the zero value.
+func (m *Memory) Init(cfg MemoryConfig) {
+	m.cfg = cfg
+	m.Locks.used, m.Locks.znodes = make(map[reserveAccount]int64), make(map[string]reserveCharge)
+	m.Requests.init(cfg.Runner, &m.buffers, cfg.Input, RequestCopies)
+	m.writes.init(cfg.Runner, &m.buffers, &m.writing, writeCopies)
 }
 
-// Memory returns the server's memory accounting.
-func (s *Server) Memory() *Memory { return &s.memory }
+// Buffers is the room for long requests, and again for replies, in bytes; 0 without a limit.
+func (m *Memory) Buffers() int64 { return m.buffers.Load() }
+
+// plan is the zero value without a limit.
+func (m *Memory) plan() memlimit.Plan {
+	if m.cfg.Limit == nil {
+		return memlimit.Plan{}
+	}
+	return m.cfg.Limit.Plan()
+}
 
 // Status may be called on any goroutine.
 func (m *Memory) Status() MemoryStatus {
-	s := MemoryStatus{Data: m.data.Load(), Refused: m.refused.Load()}
-	if limit := m.srv.cfg.Memory; limit != nil {
-		s.Limit = limit.Plan().Limit
-	}
+	s := MemoryStatus{Limit: m.plan().Limit, Data: m.data.Load(), Refused: m.refused.Load()}
 	if v := m.verdict.Load(); v != nil {
-		if s.DataLimit, s.Lowest, s.High = v.dataLimit, v.lowest, v.high; v.short != 0 && !m.isBrief(v) {
+		s.DataLimit, s.Lowest, s.High = v.dataLimit, v.lowest, v.high
+		if v.short != 0 && !m.isBrief(v) {
 			s.Short = v.short
 		}
 	}
 	return s
 }
 
-// isBrief reports whether a shortage may still pass, as it does after a snapshot or a burst.
-func (m *Memory) isBrief(v *memoryVerdict) bool { return m.srv.now()-v.shortNs < int64(memoryPatience) }
+// IsShort reports whether some server is short of memory, however briefly.
+func (m *Memory) IsShort() bool {
+	v := m.verdict.Load()
+	return v != nil && v.short != 0
+}
 
-// update is called under the tree's write lock after it has changed.
-func (m *Memory) update(t *tree.Tree) {
+// isBrief reports whether a shortage may still pass, as it does after a snapshot or a burst.
+func (m *Memory) isBrief(v *memoryVerdict) bool {
+	return m.cfg.Runner.Nanos()-v.shortNs < int64(MemoryPatience)
+}
+
+// Update is called under the tree's write lock after it has changed.
+func (m *Memory) Update(t *tree.Tree) {
 	m.data.Store(tree.Footprint(t))
-	m.views.check()
+	m.checkViews()
 	m.compact(t)
 }
 
@@ -154,57 +191,54 @@ func (m *Memory) compact(t *tree.Tree) {
 	m.compacting.Store(tree.Compact(t, slack))
 }
 
-// heard takes a datagram, on the loop goroutine.
-func (m *Memory) heard(from member.ID, data []byte) {
+// Receive takes a datagram, on the loop goroutine.
+func (m *Memory) Receive(from member.ID, data []byte) {
 	report, ok := leadership.ParseMemoryReport(data)
-	if !ok || !slices.ContainsFunc(m.members, func(o replica.Member) bool { return o.RaftID == from && !o.Learner }) {
+	if !ok || !slices.ContainsFunc(m.Members, func(o replica.Member) bool { return o.RaftID == from && !o.Learner }) {
 		return
 	}
-	server := member.ID(from).Server()
+	server := from.Server()
 	m.reports = slices.DeleteFunc(m.reports, func(r memoryReport) bool { return r.server == server })
-	m.reports = append(m.reports, memoryReport{report, server, m.srv.now()})
+	m.reports = append(m.reports, memoryReport{report, server, m.cfg.Runner.Nanos()})
 	m.judge()
 }
 
-// tick measures this server, and tells the others. It is called on the loop goroutine.
-func (m *Memory) tick() {
-	s := m.srv
+// Tick measures this server, and tells the others. It is called on the loop goroutine.
+func (m *Memory) Tick() {
+	store := m.cfg.Store
 	for i := 0; i < compactStepsPerTick && (m.compacting.Load() || (i == 0 && m.own.High)); i++ {
-		s.treeMu.Lock()
-		m.compact(s.tree)
-		s.treeMu.Unlock()
+		store.Mu.Lock()
+		m.compact(store.Tree)
+		store.Mu.Unlock()
 	}
 	if !m.isTight(m.verdict.Load()) {
-		m.locks.reset()
+		m.Locks.Reset()
 	}
-	var plan memlimit.Plan
-	if s.cfg.Memory != nil {
-		plan = s.cfg.Memory.Plan()
-	}
+	plan := m.plan()
 	if plan.Limit == 0 && m.verdict.Load() == nil {
 		return
 	}
 	report, room := leadership.MemoryReport{DataLimit: plan.Data}, int64(0)
 	if plan.Limit != 0 {
-		live := s.cfg.Memory.Live() - s.replies.total.Load() // replies slow readers, not writers
-		live = max(live, m.watches.heapNeeded(m.data.Load()))
+		live := m.cfg.Limit.Live() - m.cfg.Replies.Load() // replies slow readers, not writers
+		live = max(live, m.cfg.Watches.HeapNeeded(m.data.Load()))
 		if report.High = live >= plan.Heap/100*memoryHighPercent; report.High {
-			byWatches := m.watches.relieve(plan, live, m.data.Load())
+			byWatches := m.cfg.Watches.Relieve(plan, live, m.data.Load())
 			report.Short = live >= plan.Heap && !byWatches
 		}
 		room = max((plan.Heap-m.data.Load())/memoryBufferShare, minMemoryBuffers)
 	}
 	m.buffers.Store(room)
 	if report.Short {
-		s.treeMu.Lock()
-		tree.Trim(s.tree)
-		s.treeMu.Unlock()
+		store.Mu.Lock()
+		tree.Trim(store.Tree)
+		store.Mu.Unlock()
 	}
-	if now := s.now(); report != m.own.MemoryReport || now-m.own.atNs >= int64(memoryReportEvery) {
-		m.own = memoryReport{report, member.Inside(s.cfg.ID), now}
-		for _, other := range m.members {
-			if other.ServerID != m.own.server && plan.Limit != 0 && s.ready.Load() {
-				s.rep.ToMember(other.RaftID, report.Message())
+	if now := m.cfg.Runner.Nanos(); report != m.own.MemoryReport || now-m.own.atNs >= int64(MemoryReportEvery) {
+		m.own = memoryReport{report, m.cfg.Server, now}
+		for _, other := range m.Members {
+			if other.ServerID != m.own.server && plan.Limit != 0 {
+				m.cfg.Send(other.RaftID, report.Message())
 			}
 		}
 		m.judge()
@@ -213,15 +247,15 @@ func (m *Memory) tick() {
 
 // judge makes the verdict.
 func (m *Memory) judge() {
-	now := m.srv.now()
-	m.reports = slices.DeleteFunc(m.reports, func(r memoryReport) bool { return now-r.atNs > int64(memoryReportLasts) })
+	now := m.cfg.Runner.Nanos()
+	m.reports = slices.DeleteFunc(m.reports, func(r memoryReport) bool { return now-r.atNs > int64(MemoryReportLasts) })
 	var v memoryVerdict
 	for _, r := range append([]memoryReport{m.own}, m.reports...) {
 		if r.DataLimit != 0 && (v.dataLimit == 0 || r.DataLimit < v.dataLimit || r.DataLimit == v.dataLimit && r.server < v.lowest) {
 			v.dataLimit, v.lowest = r.DataLimit, r.server
 		}
 		switch {
-		case now-r.atNs >= int64(2*memoryReportEvery):
+		case now-r.atNs >= int64(2*MemoryReportEvery):
 		case r.Short:
 			v.short, v.shortNs, v.high = r.server, now, r.server
 		case r.High && v.high == 0:
@@ -238,26 +272,19 @@ func (m *Memory) judge() {
 	}
 }
 
-// reserve waits until a write of n bytes may be under way, and counts it in r.writing. false: the connection has ended.
-func (m *Memory) reserve(r *run, n int) bool {
-	if n <= smallValueBytes || m.buffers.Load() == 0 {
+// Reserve waits until a write of n bytes may be under way, and puts that on the ticket. It calls unlock before it
+// waits, and returns false if the connection ends first.
+func (m *Memory) Reserve(t *Ticket, c Client, n int, unlock func()) bool {
+	if n <= SmallValueBytes || m.buffers.Load() == 0 {
 		return true
 	}
-	r.release()
-	if !m.writes.await(r.c, int64(n)) {
+	unlock()
+	if !m.writes.Await(c, int64(n)) {
 		return false
 	}
-	r.writing = n
+	t.memory, t.writing = m, n
 	m.writing.Add(int64(n))
 	return true
-}
-
-// unreserve ends what reserve has begun.
-func (m *Memory) unreserve(bytes *int) {
-	if *bytes > 0 {
-		m.writing.Add(-int64(*bytes))
-		*bytes = 0
-	}
 }
 
 // isTight reports whether the data may not grow under a verdict, which may be nil.
@@ -265,55 +292,46 @@ func (m *Memory) isTight(v *memoryVerdict) bool {
 	return v != nil && (v.short != 0 || m.data.Load() >= v.dataLimit)
 }
 
-// refuse answers the write that r has just encoded if it must not be proposed, and reports whether it did. It first waits for
-// a brief shortage to pass. The caller settles the grant.
-func (m *Memory) refuse(r *run, h *wire.RequestHeader) (grant *reserveGrant, refused bool) {
-	ops, failed, usedUp := r.enc.cmd.Ops, -1, false
+// AdmitWrite returns the operation of a write that must be refused, or -1. usedUp says that it could have used the
+// reserve for locks. admitWrite first waits for a brief shortage to pass, and calls unlock before it reads the tree.
+func (m *Memory) AdmitWrite(ticket *Ticket, c Client, cmd *tree.Command, unlock func()) (failed int, usedUp bool) {
+	failed = -1
 	if v := m.verdict.Load(); v != nil {
-		failed = expandsBeyond(&r.enc.cmd, max(v.dataLimit-m.data.Load(), smallValueBytes))
+		failed = expandsBeyond(cmd, max(v.dataLimit-m.data.Load(), SmallValueBytes))
 	}
 	for v := m.verdict.Load(); failed < 0 && m.isTight(v); v = m.verdict.Load() {
-		r.release()
-		m.srv.Read(func(t *tree.Tree) {
+		unlock()
+		m.cfg.Store.Read(func(t *tree.Tree) {
 			if m.isTight(v) { // Read may have waited for a batch that freed memory
-				failed, grant, usedUp = m.locks.admit(t, r.c, ops, v)
+				ticket.memory = m
+				failed, ticket.grant, usedUp = m.Locks.admit(t, c, cmd.Ops, v)
 			}
 		})
-		if failed < 0 || v.short == 0 || !m.isBrief(v) || !m.srv.pause(memoryRetry) {
+		if failed < 0 || v.short == 0 || !m.isBrief(v) || !m.cfg.Runner.Sleep(memoryRetry) {
 			break
 		}
 		failed = -1
 	}
-	if failed < 0 {
-		return grant, false
+	if failed >= 0 {
+		m.Warn(m.cfg.Runner.Age()) // the chores may not have seen this level yet
+		m.refused.Add(1)
 	}
-	m.warn(m.srv.Age()) // the chores may not have seen this level yet
-	m.refused.Add(1)
-	code, name := zk.ErrQuotaExceeded, "QUOTAEXCEEDED"
-	if m.srv.cfg.MemorySystemError {
-		code, name = zk.ErrSystem, "SYSTEMERROR"
-	}
-	if usedUp {
-		name += ", because this client has no room left in the reserve for locks"
-	}
-	m.srv.noisy.warn("refused a write with "+name+": "+ErrMemoryFull.Error(),
-		"client", r.c, "path", truncatePath(ops[failed].Path))
-	r.refuseOp(h, failed, code)
-	return nil, true
+	return failed, usedUp
 }
 
 // Admit returns ErrMemoryFull unless there is room for that many more bytes.
 func (m *Memory) Admit(bytes int64) error {
 	s := m.Status()
-	if s.Data += bytes; s.IsFull() {
+	s.Data += bytes
+	if s.IsFull() {
 		m.refused.Add(1)
 		return ErrMemoryFull
 	}
 	return nil
 }
 
-// warn logs when the level changes, and repeats a warning now and then.
-func (m *Memory) warn(age time.Duration) {
+// Warn logs when the level changes, and repeats a warning now and then.
+func (m *Memory) Warn(age time.Duration) {
 	m.logMu.Lock()
 	defer m.logMu.Unlock()
 	s, level := m.Status(), memoryAmple
@@ -322,12 +340,12 @@ func (m *Memory) warn(age time.Duration) {
 	} else if s.IsHigh() {
 		level = memoryHigh
 	}
-	if since := age - m.loggedAt; level == m.logged && (level == memoryAmple || since < memoryWarnEvery) || level < m.logged && since < memoryReportLasts {
+	if since := age - m.loggedAt; level == m.logged && (level == memoryAmple || since < memoryWarnEvery) || level < m.logged && since < MemoryReportLasts {
 		return
 	}
 	was := m.logged
 	m.logged, m.loggedAt = level, age
-	log := m.srv.log.With("data_mib", s.Data>>20, "data_limit_mib", s.DataLimit>>20,
+	log := m.cfg.Log.With("data_mib", s.Data>>20, "data_limit_mib", s.DataLimit>>20,
 		"limited_by", member.Number(cmp.Or(s.Short, s.High, s.Lowest)))
 	switch {
 	case level == memoryAmple:

@@ -1,4 +1,4 @@
-package server
+package migration
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/coord/migration/follow"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/task"
 	"gopherwood/zk"
 )
 
@@ -22,7 +23,7 @@ var errNotFollowing = errors.New("this ensemble follows no ZooKeeper; start its 
 
 // TakeOver has this ensemble decide in ZooKeeper's place, once a majority of ZooKeeper's servers is down (package follow).
 func (m *Migration) TakeOver(ctx context.Context, patience time.Duration, p follow.Processes) error {
-	if m.srv.leadsIn.Load() == 0 {
+	if m.cfg.Readiness.LeaderTerm.Load() == 0 {
 		return ErrNotLeader
 	}
 	f, err := m.Follower()
@@ -37,7 +38,7 @@ func (m *Migration) TakeOver(ctx context.Context, patience time.Duration, p foll
 
 // TakeOverRest has this ensemble decide in the place of a ZooKeeper that was alone and is stopped, with what it had not sent.
 func (m *Migration) TakeOverRest(rest io.Reader, down func(member.Line) bool) error {
-	if m.srv.leadsIn.Load() == 0 {
+	if m.cfg.Readiness.LeaderTerm.Load() == 0 {
 		return ErrNotLeader
 	}
 	f, err := m.Follower()
@@ -59,7 +60,7 @@ func (m *Migration) Join(on bool) error {
 	if on {
 		c.Offset = 1
 	}
-	return m.decide(&c)
+	return m.proposeAsLeader(&c)
 }
 
 // Follower is this server's part in following, while ZooKeeper is the source of truth.
@@ -80,13 +81,13 @@ func (m *Migration) GiveBack(voters string, heir uint8) error {
 	if heir != 0 && !m.CanFollow() {
 		return errors.New("this server was started without --follow (follow), so it could not follow ZooKeeper again")
 	}
-	if m.srv.leadsIn.Load() == 0 {
+	if m.cfg.Readiness.LeaderTerm.Load() == 0 {
 		return ErrNotLeader
 	}
-	if err := m.srv.requireBaseLevel(); err != nil {
+	if err := m.cfg.Ensemble.RequireBaseLevel(); err != nil {
 		return err
 	}
-	return m.decide(&tree.Command{Kind: tree.KindReturn, Source: voters, Via: heir})
+	return m.proposeAsLeader(&tree.Command{Kind: tree.KindReturn, Source: voters, Via: heir})
 }
 
 // LeadAgain undoes GiveBack.
@@ -94,24 +95,24 @@ func (m *Migration) LeadAgain() error {
 	if _, state, on := m.Following(); !on || !state.Pending {
 		return errors.New("this ensemble has not been rolled back, so there is nothing to undo")
 	}
-	return m.decide(&tree.Command{Kind: tree.KindLead})
+	return m.proposeAsLeader(&tree.Command{Kind: tree.KindLead})
 }
 
-// decide proposes what only a leader may decide, and waits for what comes of it.
-func (m *Migration) decide(c *tree.Command) error {
+// proposeAsLeader proposes what only a leader may decide, and waits for what comes of it.
+func (m *Migration) proposeAsLeader(c *tree.Command) error {
 	type result struct {
 		code zk.Code
 		err  error
 	}
-	if c.Term = m.srv.leadsIn.Load(); c.Term == 0 {
+	if c.Term = m.cfg.Readiness.LeaderTerm.Load(); c.Term == 0 {
 		return ErrNotLeader
 	}
 	done := make(chan result, 1)
-	err := m.srv.rep.Propose(c.Append(nil), outcome(func(code zk.Code, err error) { post(&m.srv.runner, done, result{code, err}) }))
+	err := m.cfg.Ensemble.Propose(c.Append(nil), outcome(func(code zk.Code, err error) { task.Post(m.cfg.Runner, done, result{code, err}) }))
 	if err != nil {
 		return err
 	}
-	switch r, ok := receive(&m.srv.runner, done, m.srv.cfg.HandshakeTimeout); {
+	switch r, ok := task.Receive(m.cfg.Runner, done, m.cfg.HandshakeTimeout); {
 	case !ok:
 		return errors.New("timed out waiting for a quorum; check migrate status before retrying")
 	case r.err != nil:

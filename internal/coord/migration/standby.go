@@ -1,4 +1,4 @@
-package server
+package migration
 
 import (
 	"maps"
@@ -9,14 +9,15 @@ import (
 
 	"gopherwood/internal/coord/migration/follow"
 	"gopherwood/internal/coord/migration/standby"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/member"
 )
 
-// standingBy is what a server has for the ZooKeepers that follow it (package standby). For the state each of them is a server of
+// standbyState is what a server has for the ZooKeepers that follow it (package standby). For the state each of them is a server of
 // its own, and their clients' sessions are theirs.
-type standingBy struct {
+type standbyState struct {
 	*standby.Standby
 
 	// owned by the loop
@@ -25,7 +26,7 @@ type standingBy struct {
 	keep   func(*tree.Txn) // keeps the transaction; constant
 	before int64           // it
 
-	history standby.History // guarded by treeMu
+	history standby.History // guarded by Store.Mu
 
 	theirs atomic.Pointer[member.Lines] // where ZooKeeper's servers are, or were when they lost the say; nil: none comes here
 	// members is what ZooKeepers that follow get as their list of members; "" or nil: they have a good one
@@ -36,14 +37,8 @@ type standingBy struct {
 	heard map[int64]bool // sessions heard from since the last report; guarded by mu
 }
 
-func (b *standingBy) init(s *Server) {
-	handover := func() int64 {
-		if f := s.migration.following.follower.Load(); f != nil {
-			return f.HandoverEpoch()
-		}
-		return 0
-	}
-	b.Standby = standby.New(standby.Options{Access: s.cfg.StandbyDoor, HandoverEpoch: handover, Log: s.log}, (*led)(s))
+func (b *standbyState) init(o standby.Options, e standby.Ensemble) {
+	b.Standby = standby.New(o, e)
 	b.keep = func(x *tree.Txn) {
 		b.history.Add(b.before, x)
 		b.before = x.Zxid
@@ -52,7 +47,7 @@ func (b *standingBy) init(s *Server) {
 
 // continues says that ZooKeeper has had the say, and that its last transaction was zxid: its servers that have it lack nothing. What is
 // in the history from a time before that has a gap behind it.
-func (b *standingBy) continues(zxid, now int64) {
+func (b *standbyState) continues(zxid, now int64) {
 	b.history.Begin(zxid)
 	b.history.Reach(now)
 	b.may = true
@@ -62,21 +57,17 @@ func (b *standingBy) continues(zxid, now int64) {
 func (m *Migration) keepTxns(before int64, env *tree.Env, cmd *tree.Command, res *tree.Result) {
 	if m.standby.may && res.Asked == 0 {
 		m.standby.before = before
-		m.srv.tree.Txns(before, env, cmd, res, m.standby.keep)
+		m.cfg.Store.Tree.Txns(before, env, cmd, res, m.standby.keep)
 	}
 }
 
 // ServeZooKeeper serves a connection of a ZooKeeper that looks for its leader, or follows, until it ends.
 func (m *Migration) ServeZooKeeper(nc net.Conn) {
-	m.srv.mu.Lock()
-	if m.srv.closed {
-		m.srv.mu.Unlock()
+	if !m.cfg.Runner.Enter() {
 		_ = nc.Close() // nothing was said
 		return
 	}
-	m.srv.wg.Add(1)
-	m.srv.mu.Unlock()
-	defer m.srv.wg.Done()
+	defer m.cfg.Runner.Goroutines.Done()
 	m.standby.Serve(nc)
 }
 
@@ -95,20 +86,17 @@ func (m *Migration) ZooKeeperTimeout() time.Duration {
 	if m.standby.theirs.Load() == nil {
 		return 0
 	}
-	return m.srv.cfg.StandbyDoor.InitTimeout()
+	return m.cfg.StandbyDoor.InitTimeout()
 }
 
 // OldServers is this server's side of the standby.
 func (m *Migration) OldServers() *standby.Standby { return m.standby.Standby }
 
-// View is the state at this moment, until done is called.
-func (m *Migration) View() (v *tree.View, done func()) { return (*led)(m.srv).View() }
-
 // Standby are the ZooKeepers that follow over this server; where they were when they lost the say; and whether any may.
 func (m *Migration) Standby() (all []standby.Follower, source string, may bool) {
-	m.srv.treeMu.RLock()
-	source, may = m.srv.tree.Standby()
-	m.srv.treeMu.RUnlock()
+	m.cfg.Store.Mu.RLock()
+	source, may = m.cfg.Store.Tree.Standby()
+	m.cfg.Store.Mu.RUnlock()
 	return m.standby.Followers(), source, may
 }
 
@@ -131,22 +119,22 @@ func LinesAfter(source string, ours member.Lines) member.Lines {
 	return all
 }
 
-// tellMembers has ZooKeepers that follow by a change of their members join again when the members here have changed: they bring the list
+// TellMembers has ZooKeepers that follow by a change of their members join again when the members here have changed: they bring the list
 // up to date by which they find their leader. Those that were started with a list keep that.
-func (m *Migration) tellMembers() {
-	handed, _ := member.ParseConfig(m.srv.tree.Members())
-	data, _, _ := m.srv.tree.Get(leadership.ConfigPath, superAuth)
-	if len(handed) == 0 || len(data) == 0 || m.srv.tree.Follows() {
+func (m *Migration) TellMembers() {
+	handed, _ := member.ParseConfig(m.cfg.Store.Tree.Members())
+	data, _, _ := m.cfg.Store.Tree.Get(leadership.ConfigPath, state.SuperAuth)
+	if len(handed) == 0 || len(data) == 0 || m.cfg.Store.Tree.Follows() {
 		return
 	}
-	source, _ := m.srv.tree.Standby()
+	source, _ := m.cfg.Store.Tree.Standby()
 	ours, _ := member.ParseConfig(string(data))
 	now := LinesAfter(source, ours)
 	config := ""
 	if !maps.EqualFunc(now, handed, func(a, b member.Line) bool {
 		return a.PeerAddr() == b.PeerAddr() && a.ElectionPort() == b.ElectionPort() && a.Observer == b.Observer
 	}) {
-		config = now.Config(m.srv.tree.LastZxid())
+		config = now.Config(m.cfg.Store.Tree.LastZxid())
 	}
 	if was := m.standby.members.Swap(&config); was != nil && *was != config {
 		m.standby.Rejoin()
@@ -157,18 +145,20 @@ func (m *Migration) tellMembers() {
 func (m *Migration) NumberThere() uint64 { return m.following.number.Load() }
 
 // EndStandby has ZooKeepers follow no more, for good.
-func (m *Migration) EndStandby() error { return m.decide(&tree.Command{Kind: tree.KindStandby}) }
+func (m *Migration) EndStandby() error {
+	return m.proposeAsLeader(&tree.Command{Kind: tree.KindStandby})
+}
 
 // standbyChanged notes whether ZooKeepers may follow, behind a command or a snapshot that may have changed it.
 func (m *Migration) standbyChanged(whole bool) {
 	b := &m.standby
-	source, may := m.srv.tree.Standby()
-	state, _ := m.srv.tree.Following()
+	source, may := m.cfg.Store.Tree.Standby()
+	state, _ := m.cfg.Store.Tree.Following()
 	b.joins.Store(state.Joining)
 	if may && b.may && !whole {
-		b.history.Reach(m.srv.tree.LastZxid())
+		b.history.Reach(m.cfg.Store.Tree.LastZxid())
 	} else {
-		b.history.Begin(m.srv.tree.LastZxid())
+		b.history.Begin(m.cfg.Store.Tree.LastZxid())
 	}
 	switch {
 	case may:
@@ -185,14 +175,15 @@ func (m *Migration) standbyChanged(whole bool) {
 	}
 	b.may = may
 	if open := may || state.Joining; open != b.open {
-		if b.open = open; m.srv.cfg.Standby != nil {
-			m.srv.cfg.Standby(open)
+		b.open = open
+		if m.cfg.Standby != nil {
+			m.cfg.Standby(open)
 		}
 	}
 	b.LeaderChanged()
 }
 
-func (b *standingBy) appendHeard(to []int64) []int64 {
+func (b *standbyState) appendHeard(to []int64) []int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for id := range b.heard { // in any order: each counts by itself

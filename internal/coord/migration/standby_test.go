@@ -1,10 +1,10 @@
-package server
+package migration
 
 import "testing"
 
 // TestContinues: after ZooKeeper has had the say again the history begins anew. What came before that has a gap behind it.
 func TestContinues(t *testing.T) {
-	b := &standingBy{}
+	b := &standbyState{}
 	b.continues(5, 1<<32)
 	b.history.Reach(1<<32 + 1)
 	b.continues(1<<32+9, 2<<32)

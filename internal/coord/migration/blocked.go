@@ -1,4 +1,4 @@
-package server
+package migration
 
 import (
 	"fmt"
@@ -14,9 +14,9 @@ const blockedAfter = 3 * time.Second
 // Blocked says why the migration keeps this server's writes from succeeding; "" if it does not.
 func (m *Migration) Blocked() string {
 	a, state, on := m.Following()
-	held := m.srv.heldFor()
+	held := m.cfg.Readiness.HoldReason()
 	switch {
-	case held == reasonStarting && !m.guard.replayed.Load():
+	case held == reasonStarting && !m.replayed.Load():
 		return "" // it has no quorum yet
 	case held == reasonStarting && a.Problem != "":
 		return held + ": " + a.Problem
@@ -32,7 +32,7 @@ func (m *Migration) Blocked() string {
 		return "a rollback has disabled writes on this ensemble, and without follow (--follow) this server cannot see whether ZooKeeper has taken over"
 	case state.Pending:
 		return "a rollback has disabled writes on this ensemble, and ZooKeeper has no leader with all data yet"
-	case !m.srv.HasLeader() || !m.srv.contact.stall.exceeds(blockedAfter, m.srv.Age()):
+	case !m.cfg.Readiness.HasLeader() || !m.cfg.Ensemble.Stalled(blockedAfter):
 		return ""
 	case state.Change != 0:
 		return "a cutover's reconfig is in doubt, and ZooKeeper needs a quorum of both ensembles to decide it"

@@ -1,14 +1,17 @@
-package server
+package historyserver
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/task"
 	"gopherwood/zk"
 )
 
@@ -26,39 +29,38 @@ type ReviveResult struct {
 }
 
 // ReviveState says whether the ensemble accepts revivals, as far as this server knows.
-func (h *History) ReviveState() (state change.ReviveState) {
-	state = change.ReviveMigrating
-	h.srv.Read(func(t *tree.Tree) {
+func (h *History) ReviveState() (revival change.ReviveState) {
+	revival = change.ReviveMigrating
+	h.cfg.Store.Read(func(t *tree.Tree) {
 		if tree.AcceptsRevivals(t) {
-			state = change.ReviveReady
+			revival = change.ReviveReady
 		}
 	})
-	return state
+	return revival
 }
 
 // Revive applies a batch of an undo with the permissions of ids, whose first is an address. After an error other than
 // those above, the outcome is unknown.
 func (h *History) Revive(ctx context.Context, ids []zk.ID, batch []change.Revival) (ReviveResult, error) {
-	s := h.srv
 	if err := h.validate(ids, batch); err != nil {
 		return ReviveResult{}, err
 	}
 	if err := h.checkRevivable(); err != nil {
 		return ReviveResult{}, err
 	}
-	if err := s.requireBaseLevel(); err != nil {
+	if err := h.cfg.Ensemble.RequireBaseLevel(); err != nil {
 		return ReviveResult{}, err
 	}
 	if slices.ContainsFunc(batch, func(w change.Revival) bool { return w.Action == change.ActionCreate || len(w.Data) > 0 }) {
-		if err := s.memory.Admit(0); err != nil {
+		if err := h.cfg.Memory.Admit(0); err != nil {
 			return ReviveResult{}, err
 		}
 	}
 	batch, interim := withInterimACLs(ids, batch)
-	denied, enforce := h.guardQuotas(ids, batch)
+	denied, enforce := h.cfg.Quotas.GuardRevivals(ids, batch)
 	data := (&tree.Command{Kind: tree.KindRevive, Auth: ids, Revivals: batch, EnforceQuota: enforce}).Append(nil)
-	if len(data) > DefaultMaxEntry {
-		return ReviveResult{}, fmt.Errorf("%w: it has %d bytes with the caller's identities, and the limit is %d", ErrInvalidRevival, len(data), DefaultMaxEntry)
+	if len(data) > h.cfg.MaxEntry {
+		return ReviveResult{}, fmt.Errorf("%w: it has %d bytes with the caller's identities, and the limit is %d", ErrInvalidRevival, len(data), h.cfg.MaxEntry)
 	}
 	result, err := h.propose(ctx, data)
 	if err == nil {
@@ -68,20 +70,6 @@ func (h *History) Revive(ctx context.Context, ids []zk.ID, batch []change.Reviva
 		result.Interim = slices.DeleteFunc(interim, func(i int) bool { return result.Codes[i] != zk.OK })
 	}
 	return result, err
-}
-
-// guardQuotas asks the quotaGuard about a batch. Denied revivals get an invalid path, so that they fail and the others
-// keep their indexes.
-func (h *History) guardQuotas(ids []zk.ID, batch []change.Revival) (denied []int, enforce bool) {
-	g, ops := &h.srv.quotas, make([]tree.Op, len(batch))
-	for i := range batch {
-		ops[i] = tree.RevivalOp(&batch[i])
-		if g.firstDenied(ops[i:i+1], ids, holdsNoLock) >= 0 {
-			batch[i].Path += "/"
-			denied = append(denied, i)
-		}
-	}
-	return denied, g.enforces(ops, holdsNoLock)
 }
 
 func (h *History) validate(ids []zk.ID, batch []change.Revival) error {
@@ -102,8 +90,8 @@ func (h *History) validate(ids []zk.ID, batch []change.Revival) error {
 		return fmt.Errorf("%w: more than %d identities", ErrInvalidRevival, tree.MaxIdentities)
 	}
 	for i := range batch {
-		if w := &batch[i]; len(w.Data) > h.srv.cfg.MaxFrame {
-			return fmt.Errorf("%w: the data of %q exceeds jute.maxbuffer (%d bytes)", ErrInvalidRevival, truncatePath(w.Path), h.srv.cfg.MaxFrame)
+		if w := &batch[i]; len(w.Data) > h.cfg.MaxFrame {
+			return fmt.Errorf("%w: the data of %.256q exceeds jute.maxbuffer (%d bytes)", ErrInvalidRevival, w.Path, h.cfg.MaxFrame)
 		}
 	}
 	return nil
@@ -111,11 +99,10 @@ func (h *History) validate(ids []zk.ID, batch []change.Revival) error {
 
 // checkRevivable returns nil if the ensemble accepts revivals.
 func (h *History) checkRevivable() error {
-	s := h.srv
-	if h.ReviveState() == change.ReviveReady && s.isServing(s.cfg.ElectionGrace) {
+	if h.ReviveState() == change.ReviveReady && h.cfg.Ensemble.InService() {
 		return nil
 	}
-	if err := ReadBarrier(s, reviveTimeout); err != nil { // this server may not have seen the latest state
+	if err := h.cfg.Ensemble.ReadBarrier(reviveTimeout); err != nil { // this server may not have seen the latest state
 		return err
 	}
 	if h.ReviveState() != change.ReviveReady {
@@ -129,7 +116,7 @@ func (h *History) checkRevivable() error {
 func withInterimACLs(ids []zk.ID, batch []change.Revival) (adjusted []change.Revival, interim []int) {
 	var own []zk.ACL
 	for _, id := range ids {
-		if id.Scheme == schemeDigest || slices.Contains(TreeOptions.Schemes, id.Scheme) {
+		if id.Scheme == state.SchemeDigest || slices.Contains(state.TreeOptions.Schemes, id.Scheme) {
 			own = append(own, zk.ACL{Perms: zk.PermCreate | zk.PermAdmin, ID: id})
 		}
 	}
@@ -138,7 +125,7 @@ func withInterimACLs(ids []zk.ID, batch []change.Revival) (adjusted []change.Rev
 	}
 	adjusted = slices.Clone(batch)
 	for i := range adjusted {
-		if w := &adjusted[i]; w.Action == change.ActionCreate && w.Sequence != 0 && !TreeOptions.Grants(w.ACL, zk.PermCreate, ids) {
+		if w := &adjusted[i]; w.Action == change.ActionCreate && w.Sequence != 0 && !state.TreeOptions.Grants(w.ACL, zk.PermCreate, ids) {
 			w.ACL, interim = slices.Concat(w.ACL, own), append(interim, i)
 		}
 	}
@@ -147,28 +134,27 @@ func withInterimACLs(ids []zk.ID, batch []change.Revival) (adjusted []change.Rev
 
 // propose waits for the outcome of a KindRevive.
 func (h *History) propose(ctx context.Context, data []byte) (ReviveResult, error) {
-	s := h.srv
-	w := &reviveWaiter{runner: &s.runner, done: make(chan reviveOutcome, 1)}
+	w := &reviveWaiter{runner: h.cfg.Runner, done: make(chan reviveOutcome, 1)}
 	proposed := false
-	for until := s.now() + int64(reviveTimeout); s.now() < until && ctx.Err() == nil; {
+	for until := h.cfg.Runner.Nanos() + int64(reviveTimeout); h.cfg.Runner.Nanos() < until && ctx.Err() == nil; {
 		if !proposed {
-			err := s.rep.TryPropose(data, w)
+			err := h.cfg.Ensemble.TryPropose(data, w)
 			if proposed = err == nil; !proposed && !errors.Is(err, replica.ErrBusy) {
 				return ReviveResult{}, err
 			}
 		}
-		if outcome, ok := receive(&s.runner, w.done, reviveRetry); ok {
+		if outcome, ok := task.Receive(h.cfg.Runner, w.done, reviveRetry); ok {
 			return outcome.result, outcome.err
 		}
-		if s.isClosed() {
-			return ReviveResult{}, ErrServerClosed
+		if h.cfg.Runner.Closed() {
+			return ReviveResult{}, net.ErrClosed
 		}
 	}
 	return ReviveResult{}, errors.New("timed out waiting for a quorum; the writes may still be applied")
 }
 
 type reviveWaiter struct {
-	runner *runner
+	runner *task.Runner
 	done   chan reviveOutcome
 }
 
@@ -188,19 +174,5 @@ func (w *reviveWaiter) Done(result any, err error) {
 	} else if err == nil {
 		o.err = ErrMigrating
 	}
-	post(w.runner, w.done, o)
-}
-
-// revived tells Config.Changed and the audit log about a KindRevive.
-func (h *History) revived(c *replica.Command, cmd *tree.Command, res *tree.Result) {
-	s := h.srv
-	for i := range res.Ops {
-		w, code := &cmd.Revivals[i], res.Ops[i].Code
-		if w.Action == change.ActionSetACL && code == zk.OK && s.cfg.Changed != nil {
-			s.cfg.Changed(w.Path, true)
-		}
-		if s.cfg.Audit != nil {
-			s.auditWrite(*c, &tree.Command{Kind: tree.KindWrite, Auth: cmd.Auth, Ops: []tree.Op{tree.RevivalOp(w)}}, &tree.Result{Code: code})
-		}
-	}
+	task.Post(w.runner, w.done, o)
 }

@@ -1,4 +1,4 @@
-package server
+package admission
 
 import (
 	"bytes"
@@ -50,10 +50,11 @@ type reserveCharge struct {
 // reserveGrant is what a write in flight has taken.
 type reserveGrant struct{ charges []reserveCharge }
 
-func accountsOf(c *conn, pool reservePool) [3]reserveAccount {
+func accountsOf(c Client, pool reservePool) [3]reserveAccount {
+	session, address := c.Identity()
 	return [3]reserveAccount{
-		{pool: pool, share: reserveSessionShare, session: c.session},
-		{pool: pool, share: reserveAddressShare, address: c.remote.Addr()},
+		{pool: pool, share: reserveSessionShare, session: session},
+		{pool: pool, share: reserveAddressShare, address: address},
 		{pool: pool, share: 1},
 	}
 }
@@ -61,7 +62,7 @@ func accountsOf(c *conn, pool reservePool) [3]reserveAccount {
 // admit decides on a write of c at the limit. It returns the operation to refuse or -1, and what the write has taken,
 // if anything. usedUp says that the refused operation could have used the reserve. The caller holds the tree's lock.
 func (l *lockReserve) admit(
-	t *tree.Tree, c *conn, ops []tree.Op, v *memoryVerdict,
+	t *tree.Tree, c Client, ops []tree.Op, v *memoryVerdict,
 ) (failed int, _ *reserveGrant, usedUp bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,10 +98,10 @@ func (l *lockReserve) admit(
 }
 
 // poolLocked returns the pool that an operation may use, if any.
-func (l *lockReserve) poolLocked(c *conn, op *tree.Op, step growthStep) (_ reservePool, ok bool) {
+func (l *lockReserve) poolLocked(c Client, op *tree.Op, step growthStep) (_ reservePool, ok bool) {
 	switch {
 	case step.ends:
-		return poolLocks, len(op.Data) <= smallValueBytes
+		return poolLocks, len(op.Data) <= SmallValueBytes
 	case op.Code == zk.OpSetACL, op.Mode.IsSequential(): // the latter is an entry of a queue
 		return 0, false
 	case len(op.Data) <= maxCounterDigits && len(bytes.Trim(op.Data, "0123456789")) == 0:
@@ -120,7 +121,8 @@ func (l *lockReserve) fitsLocked(charge *reserveCharge, poolBytes int64) bool {
 
 func (l *lockReserve) bookLocked(charge *reserveCharge, sign int64) {
 	for _, a := range charge.accounts {
-		if l.used[a] += sign * charge.bytes; l.used[a] == 0 {
+		l.used[a] += sign * charge.bytes
+		if l.used[a] == 0 {
 			delete(l.used, a)
 		}
 	}
@@ -162,8 +164,8 @@ func createdPath(res *tree.Result, op int) string {
 	return res.Path
 }
 
-// observe refunds the charge of a znode that an event reports as deleted.
-func (l *lockReserve) observe(ev *tree.Event) {
+// Observe refunds the charge of a znode that an event reports as deleted.
+func (l *lockReserve) Observe(ev *tree.Event) {
 	if ev.Type == zk.EventNodeDeleted && l.inUse.Load() {
 		l.mu.Lock()
 		l.refundLocked(ev.Path)
@@ -171,8 +173,8 @@ func (l *lockReserve) observe(ev *tree.Event) {
 	}
 }
 
-// reset refunds the charges of all znodes.
-func (l *lockReserve) reset() {
+// Reset refunds the charges of all znodes.
+func (l *lockReserve) Reset() {
 	if !l.inUse.Swap(false) {
 		return
 	}

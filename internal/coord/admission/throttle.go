@@ -1,6 +1,7 @@
-package server
+package admission
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -10,8 +11,6 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/server/metrics"
-	"gopherwood/internal/coord/wire"
-	"gopherwood/zk"
 )
 
 // Throttle is what a server lets its clients do at a time. Zero fields mean what ZooKeeper does without the key: no
@@ -45,18 +44,18 @@ type Throttle struct {
 	LargeThreshold, LargeMaxBytes int
 }
 
-func (t *Throttle) withDefaults() {
-	def(&t.FillTimeMs, 1)
-	def(&t.FillCount, 1)
-	def(&t.DropIncrease, 0.02)
-	def(&t.DropDecrease, 0.002)
-	def(&t.NewWeight, 3)
-	def(&t.RenewWeight, 2)
-	def(&t.LocalWeight, 1)
-	def(&t.LargeMaxBytes, 100<<20)
+func (t *Throttle) WithDefaults() {
+	t.FillTimeMs = cmp.Or(t.FillTimeMs, 1)
+	t.FillCount = cmp.Or(t.FillCount, 1)
+	t.DropIncrease = cmp.Or(t.DropIncrease, 0.02)
+	t.DropDecrease = cmp.Or(t.DropDecrease, 0.002)
+	t.NewWeight = cmp.Or(t.NewWeight, 3)
+	t.RenewWeight = cmp.Or(t.RenewWeight, 2)
+	t.LocalWeight = cmp.Or(t.LocalWeight, 1)
+	t.LargeMaxBytes = cmp.Or(t.LargeMaxBytes, 100<<20)
 }
 
-func (t *Throttle) validate() error {
+func (t *Throttle) Validate() error {
 	for _, n := range []int{t.Tokens, t.FillTimeMs, t.FillCount, t.FreezeMs, t.NewWeight, t.RenewWeight, t.LocalWeight, t.GlobalOutstanding, t.MaxRequests, t.LargeThreshold, t.LargeMaxBytes} {
 		if n < 0 {
 			return fmt.Errorf("server: invalid throttle limit %d; it must not be negative", n)
@@ -73,8 +72,8 @@ func (t *Throttle) validate() error {
 	return nil
 }
 
-// tokens is the bucket (BlueThrottle). The zero time is the server's start.
-type tokens struct {
+// TokenBucket is the bucket (BlueThrottle). The zero time is the server's start.
+type TokenBucket struct {
 	cfg    Throttle
 	max    int64
 	local  bool // new sessions are local
@@ -86,11 +85,11 @@ type tokens struct {
 	filledMs int64
 	frozenMs int64
 	drop     float64
-	deficit  metrics.Spread
+	Deficit  metrics.Spread
 }
 
-func newTokens(cfg Throttle, local bool) *tokens {
-	b := &tokens{cfg: cfg, max: int64(cfg.Tokens), local: local, random: rand.Float64}
+func NewTokenBucket(cfg Throttle, local bool) *TokenBucket {
+	b := &TokenBucket{cfg: cfg, max: int64(cfg.Tokens), local: local, random: rand.Float64}
 	if cfg.Weighted {
 		b.max *= int64(cfg.NewWeight)
 	}
@@ -99,7 +98,7 @@ func newTokens(cfg Throttle, local bool) *tokens {
 }
 
 // weight is what opening a session takes.
-func (b *tokens) weight(renew bool) int64 {
+func (b *TokenBucket) weight(renew bool) int64 {
 	switch {
 	case !b.cfg.Weighted:
 		return 1
@@ -111,8 +110,8 @@ func (b *tokens) weight(renew bool) int64 {
 	return int64(b.cfg.NewWeight)
 }
 
-// take says whether a session may be opened, a new one or one that comes back.
-func (b *tokens) take(nowMs int64, renew bool) bool {
+// Take says whether a session may be opened, a new one or one that comes back.
+func (b *TokenBucket) Take(nowMs int64, renew bool) bool {
 	if b.max == 0 {
 		return true
 	}
@@ -131,12 +130,12 @@ func (b *tokens) take(nowMs int64, renew bool) bool {
 		return false
 	}
 	b.left -= need
-	b.deficit.Add(b.max - b.left)
+	b.Deficit.Add(b.max - b.left)
 	return true
 }
 
 // drops draws whether this opening is one that is dropped.
-func (b *tokens) drops(nowMs int64) bool {
+func (b *TokenBucket) drops(nowMs int64) bool {
 	if nowMs-b.frozenMs > int64(b.cfg.FreezeMs) {
 		gone := b.max - b.left
 		switch {
@@ -150,65 +149,76 @@ func (b *tokens) drops(nowMs int64) bool {
 	return b.random() < b.drop
 }
 
-// dropChance is the share that is dropped at random.
-func (b *tokens) dropChance() float64 {
+// DropChance is the share that is dropped at random.
+func (b *TokenBucket) DropChance() float64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.drop
 }
 
-// turnstile lets so many in at a time; the others wait, and who has waited longest is next. Waiting costs a place in a
+// Turnstile lets so many in at a time; the others wait, and who has waited longest is next. Waiting costs a place in a
 // list, of which there are at most as many as connections.
-type turnstile struct {
-	limit int // constant; 0: it is always open
+type Turnstile struct {
+	Limit int // constant; 0: it is always open
 
 	mu sync.Mutex
 	// guarded by mu
 	inside  int
-	waiting []*conn // oldest first
+	waiting []Client // oldest first
 }
 
-// enter waits until there is room for c. false: the connection ends, and is not in. Only c's reader calls it, with no
+// Enter waits until there is room for c. false: the connection ends, and is not in. Only c's reader calls it, with no
 // lock held.
-func (t *turnstile) enter(c *conn) bool {
-	return t.tryEnter() || t.await(c)
+func (t *Turnstile) Enter(c Client) bool {
+	return t.TryEnter() || t.Await(c)
 }
 
-// tryEnter is enter if nobody has to wait.
-func (t *turnstile) tryEnter() bool {
-	if t.limit == 0 {
+// Hold puts the place of a caller that has entered on its ticket.
+func (t *Turnstile) Hold(ticket *Ticket) {
+	if t.Limit != 0 {
+		ticket.turn = t
+	}
+}
+
+// Load returns how many are inside, and how many wait.
+func (t *Turnstile) Load() (inside, waiting int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.inside, len(t.waiting)
+}
+
+// TryEnter is enter if nobody has to wait.
+func (t *Turnstile) TryEnter() bool {
+	if t.Limit == 0 {
 		return true
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.inside >= t.limit || len(t.waiting) > 0 {
+	if t.inside >= t.Limit || len(t.waiting) > 0 {
 		return false
 	}
 	t.inside++
 	return true
 }
 
-func (t *turnstile) await(c *conn) bool {
+func (t *Turnstile) Await(c Client) bool {
 	t.mu.Lock()
-	if t.inside < t.limit && len(t.waiting) == 0 { // meanwhile
+	if t.inside < t.Limit && len(t.waiting) == 0 { // meanwhile
 		t.inside++
 		t.mu.Unlock()
 		return true
 	}
 	t.waiting = append(t.waiting, c)
 	t.mu.Unlock()
-	c.mu.Lock()
-	alive := c.waitLocked(waitTurn)
-	c.turn = false
-	c.mu.Unlock()
+	alive := c.AwaitTurn()
 	if !alive && !t.giveUp(c) { // it was let in meanwhile
-		t.leave(1)
+		t.Leave(1)
 	}
 	return alive
 }
 
 // giveUp takes c out of those who wait; false: it is not among them any more.
-func (t *turnstile) giveUp(c *conn) bool {
+func (t *Turnstile) giveUp(c Client) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, w := range t.waiting {
@@ -220,14 +230,14 @@ func (t *turnstile) giveUp(c *conn) bool {
 	return false
 }
 
-// leave says that n are out again, and lets in who is next. No lock may be held.
-func (t *turnstile) leave(n int) {
-	if t.limit == 0 || n == 0 {
+// Leave says that n are out again, and lets in who is next. No lock may be held.
+func (t *Turnstile) Leave(n int) {
+	if t.Limit == 0 || n == 0 {
 		return
 	}
 	t.mu.Lock()
 	t.inside -= n
-	free := max(0, min(t.limit-t.inside, len(t.waiting)))
+	free := max(0, min(t.Limit-t.inside, len(t.waiting)))
 	next := t.waiting[:free:free]
 	if t.waiting = t.waiting[free:]; len(t.waiting) == 0 {
 		t.waiting = nil
@@ -235,91 +245,43 @@ func (t *turnstile) leave(n int) {
 	t.inside += free
 	t.mu.Unlock()
 	for _, c := range next {
-		c.mu.Lock()
-		c.turn = true
-		c.wakeLocked()
-		c.mu.Unlock()
+		c.GrantTurn()
 	}
-}
-
-// throttled waits for a request's turn and says whether it waited too long to be carried out. Not in means that the
-// connection ends.
-func (r *run) throttled(h *wire.RequestHeader) (in, late bool) {
-	c, s := r.c, r.c.srv
-	if s.turns.tryEnter() {
-		return true, false
-	}
-	start := s.now()
-	if !s.turns.await(c) {
-		return false, false
-	}
-	waited := time.Duration(s.now() - start)
-	s.stats.Throttled.Add(1, waited)
-	if s.cfg.Throttle.OpWait > 0 && waited > s.cfg.Throttle.OpWait && h.Type != zk.OpCloseSession {
-		s.turns.leave(1)
-		s.stats.ThrottledOps.Add(1)
-		return true, true
-	}
-	return true, false
 }
 
 // errTooLarge is returned when large requests that are under way have too much memory together.
 var errTooLarge = errors.New("server: too many large requests are in flight across all clients (largeRequestMaxBytes)")
 
-// largeRequests bounds the memory of the large ones among the requests that are under way.
-type largeRequests struct {
-	threshold, max int           // constant: a request of more bytes than threshold is a large one, 0: none is; all together have max bytes
-	refused        *atomic.Int64 // constant
+// LargeRequests bounds the memory of the large ones among the requests that are under way.
+type LargeRequests struct {
+	Threshold, Max int           // constant: a request of more bytes than threshold is a large one, 0: none is; all together have max bytes
+	Refused        *atomic.Int64 // constant
 
-	bytes atomic.Int64
+	Bytes atomic.Int64
 }
 
-func (l *largeRequests) has(n int) bool { return l.threshold > 0 && n > l.threshold }
+func (l *LargeRequests) has(n int) bool { return l.Threshold > 0 && n > l.Threshold }
 
-// expect refuses a request of n bytes that is announced and would be one too many
+// Expect refuses a request of n bytes that is announced and would be one too many
 // (ZooKeeperServer.checkRequestSizeWhenReceivingMessage).
-func (l *largeRequests) expect(n int) error {
-	if !l.has(n) || l.bytes.Load()+int64(n) <= int64(l.max) {
+func (l *LargeRequests) Expect(n int) error {
+	if !l.has(n) || l.Bytes.Load()+int64(n) <= int64(l.Max) {
 		return nil
 	}
-	l.refused.Add(1)
+	l.Refused.Add(1)
 	return errTooLarge
 }
 
-// take counts a write or a sync of n bytes until it is answered.
-func (l *largeRequests) take(q *request, n int) error {
+// Take counts a write or a sync of n bytes until its ticket is returned.
+func (l *LargeRequests) Take(t *Ticket, n int) error {
 	if !l.has(n) {
 		return nil
 	}
-	if l.bytes.Add(int64(n)) > int64(l.max) {
-		l.bytes.Add(-int64(n))
-		l.refused.Add(1)
+	if l.Bytes.Add(int64(n)) > int64(l.Max) {
+		l.Bytes.Add(-int64(n))
+		l.Refused.Add(1)
 		return errTooLarge
 	}
-	q.large = n
+	t.large, t.largeBytes = l, n
 	return nil
-}
-
-func (l *largeRequests) give(q *request) {
-	if q.large > 0 {
-		l.bytes.Add(-int64(q.large))
-		q.large = 0
-	}
-}
-
-// finished says that n requests that were under way are so no more. No lock of a connection may be held.
-func (s *Server) finished(n int64) {
-	s.outstanding.Add(-n)
-	s.turns.leave(int(n))
-}
-
-// mayOpen says whether a connection gets its session now. Who is turned away is held up for a random moment first, so
-// that many who were do not come back as one (their libraries wait for different times, but some for none).
-func (c *conn) mayOpen(renew bool) bool {
-	if c.srv.tokens.take(c.srv.now()/1e6, renew) {
-		return true
-	}
-	c.srv.stats.Rejected.Add(1)
-	c.srv.pause(rand.N(turnAwayWithin))
-	return false
 }

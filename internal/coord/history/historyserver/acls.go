@@ -1,4 +1,4 @@
-package server
+package historyserver
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/changelog"
 	"gopherwood/internal/coord/history/journal"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
@@ -116,14 +117,14 @@ func (p *pastACLs) addRotations(before, after []zk.ACL) {
 		}
 	}
 	for _, next := range after {
-		if next.ID.Scheme != schemeDigest || slices.ContainsFunc(before, func(a zk.ACL) bool { return a.ID == next.ID }) {
+		if next.ID.Scheme != state.SchemeDigest || slices.ContainsFunc(before, func(a zk.ACL) bool { return a.ID == next.ID }) {
 			continue
 		}
-		user := userOf(next.ID) + ":"
+		user := state.UserOf(next.ID) + ":"
 		same := func(r rotation) bool { return r.next == next.ID && slices.Equal(r.admins, admins) }
 		for _, old := range before {
 			known := p.rotations[old.ID]
-			isUser := old.ID.Scheme == schemeDigest && strings.HasPrefix(old.ID.ID, user)
+			isUser := old.ID.Scheme == state.SchemeDigest && strings.HasPrefix(old.ID.ID, user)
 			if isUser && len(known) < maxRotations && !slices.ContainsFunc(known, same) {
 				p.rotations[old.ID] = append(known, rotation{next.ID, admins})
 				p.count++

@@ -1,17 +1,19 @@
-package server
+package historyserver
 
 import (
+	"fmt"
 	"sync/atomic"
 
 	"gopherwood/internal/coord/history/journal"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
 )
 
-// recording passes the tree's changes to the journal, in batches of whole log entries. After a restart it is paused while
+// Recording passes the tree's changes to the journal, in batches of whole log entries. After a restart it is paused while
 // the log repeats what the journal has. Its fields and methods are guarded by the tree's write lock, unless noted.
-type recording struct {
-	srv      *Server          // constant
+type Recording struct {
+	cfg      *Config          // constant
 	journal  *journal.Journal // constant; nil: history is disabled
 	held     journal.Position // the journal's end at the start; written only before started
 	started  atomic.Bool
@@ -25,17 +27,18 @@ type recording struct {
 }
 
 // init returns the options of the tree to be recorded.
-func (r *recording) init(s *Server) tree.Options {
-	o := TreeOptions
-	if r.srv, r.journal = s, s.cfg.Journal; r.journal != nil {
-		r.held, r.recorder = r.journal.Position(), tree.Recorder{Exclude: s.cfg.HistoryExclude, Paused: true}
+func (r *Recording) init(cfg *Config) tree.Options {
+	o := state.TreeOptions
+	r.cfg, r.journal = cfg, cfg.Journal
+	if r.journal != nil {
+		r.held, r.recorder = r.journal.Position(), tree.Recorder{Exclude: cfg.Exclude, Paused: true}
 		o.Recorder = &r.recorder
 	}
 	return o
 }
 
-// next is called before each command is applied, with the stamp that its changes get.
-func (r *recording) next(c *replica.Command, stampMs int64) {
+// Next is called before each command is applied, with the stamp that its changes get.
+func (r *Recording) Next(c *replica.Command, stampMs int64) {
 	if r.journal == nil || c.Index == r.index {
 		r.stampMs = stampMs // the stamp changes within the entry that raises the feature level
 		return
@@ -43,7 +46,7 @@ func (r *recording) next(c *replica.Command, stampMs int64) {
 	switch {
 	case !r.recorder.Paused:
 		if r.recorder.Len() >= historyBatchBytes || stampMs < r.stampMs {
-			r.flush()
+			r.Flush()
 		}
 	case c.Index > r.held.Index:
 		r.start(c.TimeMs, stampMs)
@@ -52,7 +55,7 @@ func (r *recording) next(c *replica.Command, stampMs int64) {
 		r.start(c.TimeMs, stampMs)
 	}
 	r.index, r.timeMs, r.stampMs = c.Index, c.TimeMs, stampMs
-	if limit := r.srv.cfg.Memory; limit != nil {
+	if limit := r.cfg.Limit; limit != nil {
 		// Records copy old values and ACLs, so a short multi could otherwise get every server killed, and again at each
 		// restart. The journal's queue has the same bound, and would drop more anyway.
 		r.recorder.Room = limit.Plan().Buffer()
@@ -61,19 +64,19 @@ func (r *recording) next(c *replica.Command, stampMs int64) {
 
 // wasRecorded reports whether an entry can be the one that the journal has at its index: it is not later than the journal's
 // end. While the log's time stands still, only the stamps tell.
-func (r *recording) wasRecorded(c *replica.Command, stampMs int64) bool {
+func (r *Recording) wasRecorded(c *replica.Command, stampMs int64) bool {
 	return c.TimeMs <= r.held.TimeMs && (stampMs >= c.TimeMs || stampMs <= r.held.StampMs+maxLogAheadMs)
 }
 
 // rewind drops what the journal has and the log has lost.
-func (r *recording) rewind(index uint64) {
-	r.srv.log.Warn("the history contains writes that the log has lost (forceSync=no, or an old copy of the log); discarding its newest part", "index", index)
+func (r *Recording) rewind(index uint64) {
+	r.cfg.Log.Warn("the history contains writes that the log has lost (forceSync=no, or an old copy of the log); discarding its newest part", "index", index)
 	r.journal.Rewind(index)
 	r.held = r.journal.Position()
 }
 
 // start ends the pause. The state is current at stampMs, when the log's time is at most timeMs.
-func (r *recording) start(timeMs, stampMs int64) {
+func (r *Recording) start(timeMs, stampMs int64) {
 	r.recorder.Paused = false
 	r.index, r.timeMs = max(r.index, r.held.Index), max(r.timeMs, r.held.TimeMs, timeMs)
 	r.jump(stampMs)
@@ -81,33 +84,34 @@ func (r *recording) start(timeMs, stampMs int64) {
 }
 
 // jump continues from the tree's state, which is current at timeMs. If the journal ends earlier, that is a gap.
-func (r *recording) jump(timeMs int64) {
-	if r.after, r.fromMs = r.srv.tree.LastZxid(), timeMs; r.after == 0 {
+func (r *Recording) jump(timeMs int64) {
+	r.after, r.fromMs = r.cfg.Store.Tree.LastZxid(), timeMs
+	if r.after == 0 {
 		r.fromMs = 0
 	}
 	r.journal.Append(journal.Batch{After: r.after, Through: r.after, Index: r.index, FromMs: r.fromMs, TimeMs: max(r.timeMs, timeMs), StampMs: timeMs})
 }
 
-// restored is called after a snapshot has replaced the state.
-func (r *recording) restored() {
+// Restored is called after a snapshot has replaced the state.
+func (r *Recording) Restored() {
 	if r.journal != nil && !r.recorder.Paused {
-		r.jump(r.srv.clock().UnixMilli())
+		r.jump(r.cfg.Runner.Now().UnixMilli())
 	}
 }
 
-// flush passes on what was recorded. It is called between entries.
-func (r *recording) flush() {
+// Flush passes on what was recorded. It is called between entries.
+func (r *Recording) Flush() {
 	if r.journal == nil || r.recorder.Paused {
 		return
 	}
 	taken := r.recorder.Take()
-	b := journal.Batch{After: r.after, Through: r.srv.tree.LastZxid(), Index: r.index, FromMs: r.fromMs, TimeMs: r.timeMs, StampMs: r.stampMs, Records: taken.Records}
+	b := journal.Batch{After: r.after, Through: r.cfg.Store.Tree.LastZxid(), Index: r.index, FromMs: r.fromMs, TimeMs: r.timeMs, StampMs: r.stampMs, Records: taken.Records}
 	if taken.Restart != 0 {
 		b.After, b.FromMs = taken.Restart-1, r.stampMs
 	}
 	if taken.Lost {
-		r.srv.log.Warn("a transaction changed too much data to be recorded, so the history has a gap",
-			"after", hex(b.After), "through", hex(b.Through), "room_under_memory_limit", r.recorder.Room)
+		r.cfg.Log.Warn("a transaction changed too much data to be recorded, so the history has a gap",
+			"after", fmt.Sprintf("%#x", b.After), "through", fmt.Sprintf("%#x", b.Through), "room_under_memory_limit", r.recorder.Room)
 	}
 	if taken.Lost || b.Through < b.After { // the latter: an empty tree was loaded from ZooKeeper
 		r.jump(r.stampMs)
@@ -117,35 +121,35 @@ func (r *recording) flush() {
 	}
 }
 
-// caughtUp ends the pause once the server has applied everything that was committed before it started. The caller holds no
+// CaughtUp ends the pause once the server has applied everything that was committed before it started. The caller holds no
 // lock.
-func (r *recording) caughtUp() {
+func (r *Recording) CaughtUp() {
 	if r.journal == nil || r.started.Load() {
 		return
 	}
-	r.srv.treeMu.Lock()
-	defer r.srv.treeMu.Unlock()
+	r.cfg.Store.Mu.Lock()
+	defer r.cfg.Store.Mu.Unlock()
 	if !r.recorder.Paused {
 		return
 	}
-	if r.srv.tree.LastZxid() < r.held.Zxid {
+	if r.cfg.Store.Tree.LastZxid() < r.held.Zxid {
 		r.rewind(min(r.index+1, r.held.Index))
 	}
-	nowMs := r.srv.clock().UnixMilli()
+	nowMs := r.cfg.Runner.Now().UnixMilli()
 	r.start(nowMs, nowMs)
 }
 
-// isReadable reports whether the tree, whose ACLs protect the journal, is not behind it. The caller holds no lock.
-func (r *recording) isReadable() (readable bool) {
+// IsReadable reports whether the tree, whose ACLs protect the journal, is not behind it. The caller holds no lock.
+func (r *Recording) IsReadable() (readable bool) {
 	if r.journal == nil || r.started.Load() {
 		return true
 	}
-	r.srv.Read(func(t *tree.Tree) { readable = t.LastZxid() >= r.held.Zxid && r.held.Zxid > 0 })
+	r.cfg.Store.Read(func(t *tree.Tree) { readable = t.LastZxid() >= r.held.Zxid && r.held.Zxid > 0 })
 	return readable
 }
 
-// sync makes the journal durable before a snapshot allows the log to be truncated. The caller holds no lock.
-func (r *recording) sync() {
+// Sync makes the journal durable before a snapshot allows the log to be truncated. The caller holds no lock.
+func (r *Recording) Sync() {
 	if r.journal != nil {
 		_ = r.journal.Sync() // it logs failures, which leave a gap at worst
 	}

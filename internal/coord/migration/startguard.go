@@ -1,21 +1,12 @@
-package server
+package migration
 
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
 )
-
-// startGuard keeps a server that is configured to follow a ZooKeeper from serving until its data agree with that.
-// Clients are told that they may use either side, so a tree that is not ZooKeeper's would be a second source of truth.
-type startGuard struct {
-	srv      *Server     // constant
-	failed   chan error  // constant; gets one error at most
-	replayed atomic.Bool // everything is applied that was committed at the start
-}
 
 // ErrOwnData is why a server that is to follow a ZooKeeper stops.
 var ErrOwnData = errors.New("follow (--follow) is set, but this ensemble has data of its own, and following would replace it. To follow " +
@@ -31,23 +22,24 @@ const (
 	reasonStarting = "waiting for the initial data from ZooKeeper (follow)"
 )
 
-// run returns when the server may serve, or has to stop.
-func (g *startGuard) run() {
-	s := g.srv
-	for wait := guardPoll; s.pause(wait); {
+// guardStart keeps a server that is configured to follow a ZooKeeper from serving until its data agree with that.
+// Clients are told that they may use either side, so a tree that is not ZooKeeper's would be a second source of truth.
+// It returns when the server may serve, or has to stop.
+func (m *Migration) guardStart() {
+	for wait := guardPoll; m.cfg.Runner.Sleep(wait); {
 		var follows, empty, own bool
-		s.Read(func(t *tree.Tree) {
+		m.cfg.Store.Read(func(t *tree.Tree) {
 			_, standby := t.Standby()
 			follows, empty = t.Follows(), t.LastZxid() == 0
 			own = !follows && !empty && !standby && !t.FromZooKeeper()
 		})
-		switch replayed := g.replayed.Load(); {
-		case own && (replayed || s.now() > int64(replayWait)):
-			g.failed <- ErrOwnData
+		switch replayed := m.replayed.Load(); {
+		case own && (replayed || m.cfg.Runner.Nanos() > int64(replayWait)):
+			m.failed <- ErrOwnData
 			return
 		case !replayed, empty && !follows:
-		case follows || !g.hasRival():
-			s.setHeld("")
+		case follows || !m.hasRival():
+			m.cfg.Readiness.Hold("")
 			return
 		default:
 			wait = rivalPoll
@@ -56,21 +48,20 @@ func (g *startGuard) run() {
 }
 
 // hasRival reports whether a ZooKeeper that is to be followed can commit, although this ensemble has taken over.
-func (g *startGuard) hasRival() bool {
-	s := g.srv
-	if s.cfg.Follow.Leading == nil {
+func (m *Migration) hasRival() bool {
+	if m.cfg.Follow.Leading == nil {
 		return false
 	}
-	addr := s.cfg.Follow.Leading()
+	addr := m.cfg.Follow.Leading()
 	if addr == "" {
 		return false
 	}
 	reason := fmt.Sprintf("this server's data is from a cutover or an import, but the ZooKeeper at %s in follow also accepts "+
 		"writes. If that is the source of truth, stop all new servers and empty their data directories (keep "+
 		"myid). If this ensemble is, stop that ZooKeeper; if it is unrelated, remove follow", addr)
-	if s.heldFor() != reason {
-		s.log.Error("not serving, to prevent split brain: " + reason)
+	if m.cfg.Readiness.HoldReason() != reason {
+		m.cfg.Log.Error("not serving, to prevent split brain: " + reason)
 	}
-	s.setHeld(reason)
+	m.cfg.Readiness.Hold(reason)
 	return true
 }

@@ -1,4 +1,4 @@
-package server
+package historyserver
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/journal"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
@@ -19,9 +20,9 @@ import (
 // or may list all znodes from the one that it has asked for down to the parent, both then and now.
 func (h *History) Redact(ctx context.Context, ids []zk.ID, f change.Filter, p *change.Page) error {
 	r := redactor{ids: ids, asked: f.Path, past: &h.past}
-	r.super = slices.ContainsFunc(ids, func(id zk.ID) bool { return id.Scheme == schemeSuper })
+	r.super = slices.ContainsFunc(ids, func(id zk.ID) bool { return id.Scheme == tree.SchemeSuper })
 	if !r.super && len(p.Transactions) > 0 {
-		r.lookUp(h.srv, p.Transactions) // first, so that the journal has all that has led to this state
+		r.lookUp(h.cfg.Store, p.Transactions) // first, so that the journal has all that has led to this state
 		h.past.mu.Lock()
 		defer h.past.mu.Unlock()
 		err := h.past.update(ctx, h.Journal(), p.Ensemble)
@@ -36,7 +37,8 @@ func (h *History) Redact(ctx context.Context, ids []zk.ID, f change.Filter, p *c
 	for _, t := range p.Transactions {
 		selected := len(t.Changes)
 		r.transaction(&t)
-		if p.Withheld += selected - len(t.Changes); len(t.Changes) > 0 || selected == 0 {
+		p.Withheld += selected - len(t.Changes)
+		if len(t.Changes) > 0 || selected == 0 {
 			kept = append(kept, t)
 		}
 	}
@@ -75,7 +77,7 @@ func incarnationOf(c *change.Change) incarnation {
 }
 
 // lookUp fills present. It holds the tree's lock for few lookups at a time.
-func (r *redactor) lookUp(s *Server, transactions []change.Transaction) {
+func (r *redactor) lookUp(s *state.Store, transactions []change.Transaction) {
 	r.present = map[string]presentZnode{}
 	var paths []string
 	for i := range transactions {
@@ -156,7 +158,8 @@ func (r *redactor) transaction(t *change.Transaction) {
 		}
 		kept, isAdmin = append(kept, c), isAdmin || administers
 	}
-	if t.Changes = kept; !isAdmin && t.Cause != change.CauseReset {
+	t.Changes = kept
+	if !isAdmin && t.Cause != change.CauseReset {
 		t.Author = change.Author{Withheld: true}
 	}
 }
@@ -204,7 +207,7 @@ func (r *redactor) may(perm zk.Perms, znode incarnation, zxid int64, then []zk.A
 	// A later znode at the path may be a restored copy, so its ACL counts too, but not against a user whom only the
 	// earlier one knows.
 	isAnothers := func(czxid int64, acl []zk.ACL) bool {
-		return znode.czxid != 0 && czxid != znode.czxid && !TreeOptions.Grants(then, perm, nil) && !r.isNamedIn(acl)
+		return znode.czxid != 0 && czxid != znode.czxid && !state.TreeOptions.Grants(then, perm, nil) && !r.isNamedIn(acl)
 	}
 	path := znode.path
 	for _, end := range r.past.since(path, zxid) {
@@ -217,7 +220,7 @@ func (r *redactor) may(perm zk.Perms, znode incarnation, zxid int64, then []zk.A
 		above = zk.Parent(above)
 	}
 	now := r.present[above]
-	if TreeOptions.Grants(now.acl, perm, r.ids) || above == path && isAnothers(now.czxid, now.acl) {
+	if state.TreeOptions.Grants(now.acl, perm, r.ids) || above == path && isAnothers(now.czxid, now.acl) {
 		return true
 	}
 	// A deleted znode is also closed to whoever has lost the permission for its nearest ancestor since.
@@ -229,12 +232,12 @@ func (r *redactor) may(perm zk.Perms, znode incarnation, zxid int64, then []zk.A
 // isNamedIn reports whether an ACL has one of the reader's users, with any password.
 func (r *redactor) isNamedIn(acl []zk.ACL) bool {
 	return slices.ContainsFunc(acl, func(a zk.ACL) bool {
-		return slices.ContainsFunc(r.ids, func(id zk.ID) bool { return id.Scheme == a.ID.Scheme && userOf(id) == userOf(a.ID) })
+		return slices.ContainsFunc(r.ids, func(id zk.ID) bool { return id.Scheme == a.ID.Scheme && state.UserOf(id) == state.UserOf(a.ID) })
 	})
 }
 
 // granted reports whether an earlier ACL gives the reader a permission, also through a password that it had before.
 func (r *redactor) granted(perm zk.Perms, acl []zk.ACL) bool {
-	return TreeOptions.Grants(acl, perm, r.ids) ||
-		len(r.past.rotations) > 0 && TreeOptions.Grants(r.past.withRotations(acl), perm, r.ids)
+	return state.TreeOptions.Grants(acl, perm, r.ids) ||
+		len(r.past.rotations) > 0 && state.TreeOptions.Grants(r.past.withRotations(acl), perm, r.ids)
 }

@@ -1,9 +1,10 @@
-package server
+package admission
 
 import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
@@ -31,18 +32,18 @@ func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
 	removed := ""                   // the prefix of a subtree that was deleted
 	for i := range ops {
 		op := &ops[i]
-		creates := isCreate(op.Code) || op.Code == zk.OpCreateTTL || op.Code == zk.OpCreateIfNotExists
-		deletes := op.Code == zk.OpDelete || op.Code == zk.OpRemoveRecursive
+		creates := tree.EffectOf(op.Code) == tree.Creates
+		deletes := tree.EffectOf(op.Code) == tree.Deletes
 		if op.Code == zk.OpSetACL {
-			old, _, _ := t.ACL(op.Path, superAuth)
-			if added := tree.ACLFootprint(op.ACL) - tree.ACLFootprint(old); added > smallValueBytes {
+			old, _, _ := t.ACL(op.Path, state.SuperAuth)
+			if added := tree.ACLFootprint(op.ACL) - tree.ACLFootprint(old); added > SmallValueBytes {
 				g.net, g.steps = g.net+added, append(g.steps, growthStep{op: i, bytes: added})
 			}
 		}
 		if !creates && !deletes && op.Code != zk.OpSetData {
 			continue
 		}
-		stat, code := t.Exists(op.Path, superAuth)
+		stat, code := t.Exists(op.Path, state.SuperAuth)
 		before, seen := sizes[op.Path]
 		if !seen && code == zk.OK && (removed == "" || !strings.HasPrefix(op.Path, removed)) {
 			before = tree.NodeFootprint(op.Path, int(stat.DataLength))
@@ -71,14 +72,14 @@ func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
 		default:
 			sizes[op.Path] = after
 		}
-		if acl := tree.ACLFootprint(op.ACL); acl > smallValueBytes { // ordinary ACLs are shared
+		if acl := tree.ACLFootprint(op.ACL); acl > SmallValueBytes { // ordinary ACLs are shared
 			after += acl
 		}
 		g.net, g.freed = g.net+after-before, g.freed+before
-		if len(op.Data) > smallValueBytes {
+		if len(op.Data) > SmallValueBytes {
 			g.large += int64(len(op.Data))
 		}
-		if after > before || len(op.Data) > smallValueBytes {
+		if after > before || len(op.Data) > SmallValueBytes {
 			g.steps = append(g.steps, growthStep{i, max(after-before, 0), ends})
 		}
 	}
@@ -102,7 +103,7 @@ func expandsBeyond(cmd *tree.Command, room int64) int {
 
 // dataBelow is the memory of a znode's descendants, as far as a bounded number of steps finds it.
 func dataBelow(t *tree.Tree, path string) (bytes int64) {
-	q := tree.PageRequest{Path: path, Auth: superAuth, From: tree.FirstPage(), Steps: maxPageSteps, Usage: true}
+	q := tree.PageRequest{Path: path, Auth: state.SuperAuth, From: tree.FirstPage(), Steps: maxSubtreeSteps, Usage: true}
 	tree.ListingsOf(t).Page(q, func(child *tree.PageChild) bool {
 		stat, _ := child.Stat()
 		bytes += int64(stat.DataLength) + child.Below.Bytes + (1+child.Below.Nodes)*tree.NodeFootprint("/x", 0)

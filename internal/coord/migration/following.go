@@ -1,15 +1,17 @@
-package server
+package migration
 
 import (
+	"fmt"
 	"iter"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/coord/migration/follow"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/task"
 	"gopherwood/zk"
 )
 
@@ -32,27 +34,39 @@ type following struct {
 	heard map[int64]bool // sessions heard from since the last ping; guarded by mu
 }
 
-// reasonReturned is why clients are let go.
-const reasonReturned = "rollback: this ensemble's data is being handed back to ZooKeeper"
+// ReasonReturned is why clients are let go.
+const ReasonReturned = "rollback: this ensemble's data is being handed back to ZooKeeper"
 
 // Following says how it goes with the ZooKeeper that is followed; false: none is.
 func (m *Migration) Following() (a follow.Status, state tree.Following, on bool) {
-	m.srv.treeMu.RLock()
-	state, on = m.srv.tree.Following()
-	m.srv.treeMu.RUnlock()
+	m.cfg.Store.Mu.RLock()
+	state, on = m.cfg.Store.Tree.Following()
+	m.cfg.Store.Mu.RUnlock()
 	if f := m.following.follower.Load(); f != nil {
 		a = f.Status()
 	}
 	return a, state, on
 }
 
-// awaitsZooKeeper says whether clients would find nothing here, and ZooKeeper's data a moment later.
-func (m *Migration) awaitsZooKeeper() bool {
-	return m.srv.cfg.Follow != nil && m.srv.tree.LastZxid() == 0 && !m.srv.tree.Follows()
+// IsFollowing reports whether ZooKeeper is the source of truth.
+func (m *Migration) IsFollowing() bool { return m.following.on.Load() }
+
+// IsActive reports whether ZooKeeper is the source of truth, or stands by.
+func (m *Migration) IsActive() bool { return m.IsFollowing() || m.standby.theirs.Load() != nil }
+
+// Probe is a waiter that only wants to know whether this server is in touch with the ensemble.
+type Probe interface {
+	replica.Waiter
+	IsProbe()
 }
 
-// hold keeps the waiter of a command that ZooKeeper has to answer. false: result is the answer.
-func (m *Migration) hold(w replica.Waiter, result any) bool {
+// awaitsZooKeeper says whether clients would find nothing here, and ZooKeeper's data a moment later.
+func (m *Migration) awaitsZooKeeper() bool {
+	return m.cfg.Follow != nil && m.cfg.Store.Tree.LastZxid() == 0 && !m.cfg.Store.Tree.Follows()
+}
+
+// Hold keeps the waiter of a command that ZooKeeper has to answer. false: result is the answer.
+func (m *Migration) Hold(w replica.Waiter, result any) bool {
 	r, _ := result.(*tree.Result)
 	if r == nil || r.Asked == 0 {
 		return false
@@ -68,22 +82,20 @@ func (m *Migration) hold(w replica.Waiter, result any) bool {
 func (m *Migration) answered(res *tree.Result) {
 	if w := m.following.asked[res.Answers]; w != nil {
 		delete(m.following.asked, res.Answers)
-		if m.srv.cfg.Audit != nil && len(res.Command) > 0 {
-			m.srv.auditAsked(res)
-		}
+		m.cfg.Clients.Answered(res)
 		w.Done(res, nil)
 	}
 }
 
-// followChanged notes who has the say, behind a command or a snapshot that may have changed it.
-func (m *Migration) followChanged(whole bool) {
+// StateChanged notes who has the say, behind a command or a snapshot that may have changed it.
+func (m *Migration) StateChanged(whole bool) {
 	f := &m.following
 	m.standbyChanged(whole)
-	state, on := m.srv.tree.Following()
+	state, on := m.cfg.Store.Tree.Following()
 	f.on.Store(on)
 	if silent := state.Elected || state.Returned; f.silent.Swap(silent) != silent && silent {
 		for n, w := range f.asked { // in any order: whether this server is in touch is for the ensemble to say from here on
-			if q, ok := w.(*probe); ok {
+			if q, ok := w.(Probe); ok {
 				delete(f.asked, n)
 				q.Done(nil, replica.ErrOutcomeUnknown)
 			}
@@ -91,10 +103,10 @@ func (m *Migration) followChanged(whole bool) {
 	}
 	f.number.Store(0)
 	if lines := m.standby.theirs.Load(); lines != nil { // their servers go on giving out ids, too
-		f.number.Store(follow.Number(m.srv.cfg.ID, *lines))
+		f.number.Store(follow.Number(m.cfg.ID, *lines))
 	} else if on {
 		lines, _ := member.ParseConfig(state.Source)
-		f.number.Store(follow.Number(m.srv.cfg.ID, lines))
+		f.number.Store(follow.Number(m.cfg.ID, lines))
 	}
 	if whole { // what was asked is void
 		for n, w := range f.asked { // in any order: their connections end
@@ -104,101 +116,102 @@ func (m *Migration) followChanged(whole bool) {
 	}
 	switch {
 	case on && state.Returned:
-		if f.returned = true; m.srv.caughtUp.Load() {
-			m.srv.setCaughtUp(false)
-			m.srv.killAll(reasonReturned)
+		f.returned = true
+		if m.cfg.Readiness.CaughtUp.Load() {
+			m.cfg.Readiness.SetCaughtUp(false)
+			m.cfg.Clients.DisconnectAll(ReasonReturned)
 		}
 	case f.awaits && on, f.returned:
 		f.awaits, f.returned = false, false
-		m.srv.setCaughtUp(true)
+		m.cfg.Readiness.SetCaughtUp(true)
 	}
 }
 
-// carryOut carries out what ZooKeeper has left unanswered when it lost the say.
-func (m *Migration) carryOut(c replica.Command) {
+// applyUnanswered carries out what ZooKeeper has left unanswered when it lost the say.
+func (m *Migration) applyUnanswered(c replica.Command) {
 	var cmd tree.Command
 	var res tree.Result
-	env := envOf(m.srv.tree, &c)
-	for before := m.srv.tree.LastZxid(); m.srv.tree.NextAsk(&env, &cmd, &res); before = m.srv.tree.LastZxid() {
+	env := state.EnvOf(m.cfg.Store.Tree, &c)
+	for before := m.cfg.Store.Tree.LastZxid(); m.cfg.Store.Tree.NextAsk(&env, &cmd, &res); before = m.cfg.Store.Tree.LastZxid() {
 		m.keepTxns(before, &env, &cmd, &res)
 		c.Origin = member.ID(env.Origin)
-		m.srv.applied(&c, &cmd, &res)
+		m.cfg.Clients.Applied(&c, &cmd, &res)
 		m.answered(&res)
 	}
-	m.followChanged(false)
-	m.srv.lead.Restored()
-	m.srv.log.Info("cutover complete: this ensemble is now the source of truth instead of ZooKeeper", "zxid", hex(m.srv.tree.LastZxid()))
+	m.StateChanged(false)
+	m.cfg.Leader.Restored()
+	m.cfg.Log.Info("cutover complete: this ensemble is now the source of truth instead of ZooKeeper", "zxid", fmt.Sprintf("%#x", m.cfg.Store.Tree.LastZxid()))
 }
 
-// carryElected carries out what ZooKeeper had proposed when its voters became this ensemble's servers.
-func (m *Migration) carryElected(c replica.Command) {
+// applyProposed carries out what ZooKeeper had proposed when its voters became this ensemble's servers.
+func (m *Migration) applyProposed(c replica.Command) {
 	var cmd tree.Command
 	var res tree.Result
-	env := envOf(m.srv.tree, &c)
-	last := m.srv.tree.LastZxid()
-	for ; m.srv.tree.NextProposed(env, &cmd, &res); last = m.srv.tree.LastZxid() {
-		m.srv.applied(&c, &cmd, &res)
+	env := state.EnvOf(m.cfg.Store.Tree, &c)
+	last := m.cfg.Store.Tree.LastZxid()
+	for ; m.cfg.Store.Tree.NextProposed(env, &cmd, &res); last = m.cfg.Store.Tree.LastZxid() {
+		m.cfg.Clients.Applied(&c, &cmd, &res)
 		m.answered(&res)
 	}
-	m.standby.continues(last, m.srv.tree.LastZxid())
-	m.followChanged(false)
-	m.srv.log.Info("ZooKeeper has handed over; this ensemble becomes the source of truth once a majority of the old voters has acknowledged", "zxid", hex(m.srv.tree.LastZxid()))
+	m.standby.continues(last, m.cfg.Store.Tree.LastZxid())
+	m.StateChanged(false)
+	m.cfg.Log.Info("ZooKeeper has handed over; this ensemble becomes the source of truth once a majority of the old voters has acknowledged", "zxid", fmt.Sprintf("%#x", m.cfg.Store.Tree.LastZxid()))
 }
 
-// imported tells of a transaction of ZooKeeper's what it means to sessions.
-func (m *Migration) imported(x *tree.Txn, res *tree.Result) {
+// Imported tells of a transaction of ZooKeeper's what it means to sessions.
+func (m *Migration) Imported(x *tree.Txn, res *tree.Result) {
 	if res.Code != zk.OK {
 		return
 	}
 	switch x.Type {
 	case zk.OpCreateSession:
-		m.srv.lead.SessionOpened(x.Session, x.Timeout)
+		m.cfg.Leader.SessionOpened(x.Session, x.Timeout)
 	case zk.OpCloseSession:
 		for _, e := range res.Closed {
-			m.srv.lead.SessionEnded(e.ID)
-			if c, _ := m.srv.forgetSession(e.ID); c != nil && m.following.asked[res.Answers] == nil {
-				c.kill("its session has ended at ZooKeeper")
+			m.cfg.Leader.SessionEnded(e.ID)
+			reason := "its session has ended at ZooKeeper"
+			if m.following.asked[res.Answers] != nil {
+				reason = "" // its client has asked for that, and waits for the answer
 			}
+			m.cfg.Clients.EndSession(e.ID, reason)
 		}
 	}
 }
 
-// reach tells w when this server has applied everything that was acknowledged to anybody before the call. session is whose
+// Barrier tells w when this server has applied everything that was acknowledged to anybody before the call. session is whose
 // question it is; 0: nobody's.
-func (m *Migration) reach(session int64, w replica.Waiter) {
+func (m *Migration) Barrier(session int64, w replica.Waiter) {
 	if !m.following.on.Load() || session == 0 && m.following.silent.Load() {
-		m.srv.rep.ReadIndex(w)
+		m.cfg.Ensemble.ReadIndex(w)
 		return
 	}
 	cmd := tree.Command{Kind: tree.KindSync, Session: session}
-	if err := m.srv.rep.TryPropose(cmd.Append(nil), w); err != nil {
+	if err := m.cfg.Ensemble.TryPropose(cmd.Append(nil), w); err != nil {
 		w.Done(nil, err)
 	}
 }
 
-// followed is the server as package follow sees it.
-type followed Server
+// followerHost is the server as package follow sees it.
+type followerHost struct {
+	*task.Runner
+	m *Migration
+}
 
 // Leads implements follow.Ensemble.
-func (h *followed) Leads() (term uint64, leads bool) {
-	s := (*Server)(h)
-	term = s.leadsIn.Load()
+func (h followerHost) Leads() (term uint64, leads bool) {
+	term = h.m.cfg.Readiness.LeaderTerm.Load()
 	return term, term != 0
 }
 
 // Read implements follow.Ensemble.
-func (h *followed) Read(do func(*tree.Tree)) {
-	h.treeMu.RLock()
-	defer h.treeMu.RUnlock()
-	do(h.tree)
-}
+func (h followerHost) Read(do func(*tree.Tree)) { h.m.cfg.Store.Read(do) }
 
 // Propose implements follow.Ensemble.
-func (h *followed) Propose(command []byte, done func(zk.Code, error)) error {
+func (h followerHost) Propose(command []byte, done func(zk.Code, error)) error {
 	if done == nil {
-		return h.rep.Propose(command, nil)
+		return h.m.cfg.Ensemble.Propose(command, nil)
 	}
-	return h.rep.Propose(command, outcome(done))
+	return h.m.cfg.Ensemble.Propose(command, outcome(done))
 }
 
 // outcome is a waiter that wants to know the code.
@@ -224,44 +237,19 @@ func (f *following) note(session int64) {
 }
 
 // Heard implements follow.Ensemble.
-func (h *followed) Heard() iter.Seq2[int64, int32] {
-	f := &h.migration.following
+func (h followerHost) Heard() iter.Seq2[int64, int32] {
+	f := &h.m.following
 	f.mu.Lock()
 	heard := f.heard
 	f.heard = nil
 	f.mu.Unlock()
 	return func(yield func(int64, int32) bool) {
-		h.treeMu.RLock()
-		defer h.treeMu.RUnlock()
+		h.m.cfg.Store.Mu.RLock()
+		defer h.m.cfg.Store.Mu.RUnlock()
 		for id := range heard { // ZooKeeper does not care for their order
-			if i, ok := h.tree.Session(id); ok && !yield(id, i.TimeoutMs) {
+			if i, ok := h.m.cfg.Store.Tree.Session(id); ok && !yield(id, i.TimeoutMs) {
 				return
 			}
 		}
 	}
 }
-
-// Go implements follow.Ensemble.
-func (h *followed) Go(f func()) { h.spawn(f) }
-
-// Wait implements follow.Ensemble.
-func (h *followed) Wait(b *follow.Signal, d time.Duration) bool {
-	receive(&h.runner, b.C, d)
-	return !h.isClosed()
-}
-
-// Notify implements follow.Ensemble.
-func (h *followed) Notify(b *follow.Signal) {
-	select {
-	case b.C <- struct{}{}:
-		if h.rt != nil {
-			h.rt.Wake(b.C)
-		}
-	default:
-	}
-}
-
-// Now implements follow.Ensemble.
-func (h *followed) Now() time.Time { return h.clock() }
-
-var _ follow.Ensemble = (*followed)(nil)

@@ -1,4 +1,4 @@
-package server
+package admission
 
 import (
 	"runtime"
@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// gates bound the goroutines that do expensive work for clients. Go's scheduler has no priorities, so the Raft loop
+// Gates bound the goroutines that do expensive work for clients. Go's scheduler has no priorities, so the Raft loop
 // and pings would otherwise queue behind hundreds of them.
 //
 //	costly reads ───▶ reads ──────┬─▶ work
@@ -16,24 +16,24 @@ import (
 //
 // Each kind queues at its own gate first, so that a herd of one kind does not get ahead of all work of another. Sends
 // bypass work because they free memory, and their turns are much shorter.
-type gates struct{ work, reads, handshakes, sends gate }
+type Gates struct{ Work, Reads, Handshakes, Sends Gate }
 
-// gate admits one goroutine fewer than there are processors, but at least one, in the order of arrival. Under a Runtime
+// Gate admits one goroutine fewer than there are processors, but at least one, in the order of arrival. Under a Runtime
 // nobody waits at it, since one task runs at a time.
-type gate struct {
+type Gate struct {
 	mu sync.Mutex
 	// guarded by mu
 	inside  int
 	waiting []chan struct{} // oldest first; at most one per connection
 }
 
-// gateWidth is read anew each time, because GOMAXPROCS follows the load.
-func gateWidth() int { return max(1, runtime.GOMAXPROCS(0)-1) }
+// GateWidth is read anew each time, because GOMAXPROCS follows the load.
+func GateWidth() int { return max(1, runtime.GOMAXPROCS(0)-1) }
 
-// enter waits for a turn. Meanwhile it calls stay every waitPollEvery, and gives up if that returns false.
-func (g *gate) enter(stay func() bool) bool {
+// Enter waits for a turn. Meanwhile it calls stay every waitPollEvery, and gives up if that returns false.
+func (g *Gate) Enter(stay func() bool) bool {
 	g.mu.Lock()
-	if len(g.waiting) == 0 && g.inside < gateWidth() {
+	if len(g.waiting) == 0 && g.inside < GateWidth() {
 		g.inside++
 		g.mu.Unlock()
 		runtime.Gosched() // the rest of a herd may be runnable, and has to find the gate taken
@@ -42,7 +42,7 @@ func (g *gate) enter(stay func() bool) bool {
 	turn := make(chan struct{})
 	g.waiting = append(g.waiting, turn)
 	g.mu.Unlock()
-	tick := time.NewTicker(waitPollEvery)
+	tick := time.NewTicker(WaitPollEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -58,7 +58,14 @@ func (g *gate) enter(stay func() bool) bool {
 	}
 }
 
-func (g *gate) giveUp(turn chan struct{}) {
+// Waiting is how many goroutines wait for a turn.
+func (g *Gate) Waiting() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.waiting)
+}
+
+func (g *Gate) giveUp(turn chan struct{}) {
 	g.mu.Lock()
 	i := slices.Index(g.waiting, turn)
 	if i >= 0 {
@@ -66,14 +73,15 @@ func (g *gate) giveUp(turn chan struct{}) {
 	}
 	g.mu.Unlock()
 	if i < 0 { // it was admitted meanwhile
-		g.leave()
+		g.Leave()
 	}
 }
 
-func (g *gate) leave() {
+// Leave ends a turn.
+func (g *Gate) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for g.inside--; len(g.waiting) > 0 && g.inside < gateWidth(); g.inside++ {
+	for g.inside--; len(g.waiting) > 0 && g.inside < GateWidth(); g.inside++ {
 		close(g.waiting[0])
 		g.waiting = g.waiting[1:]
 	}
