@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestTargetsInstallWhatTheyNeed compares the Debian packages in a dry run of each target with the programs it uses.

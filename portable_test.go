@@ -11,7 +11,7 @@ import (
 
 	gopackages "golang.org/x/tools/go/packages"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestPortable type-checks the module with its tests for macOS and FreeBSD, and the client packages for Windows.

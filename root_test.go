@@ -48,10 +48,10 @@ internal/ark:      common/workerpool
 internal/cluster:  clustercmd adminlookup service doctor recovery machine
 .:                 replica/admin replica
 internal/engine:   replica meter offline datadir fsm node peer membership raftlog background lineage
-internal/platform: certs/certtest doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
+internal/platform: certs/certtest test/doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
 internal/platform: task governor watchdog adminport certs certs/keystore bytesize concurrent filewatch fstab idle member
-internal/platform: memlimit poll logqueue shellword shutdown sock sockowner testenv textdiff textfile timetext vfs
-internal/platform: virtualtime webui adminhttp errclass
+internal/platform: memlimit test/poll logqueue shellword shutdown sock sockowner test/testenv textdiff textfile timetext vfs
+internal/platform: test/virtualtime webui adminhttp errclass
 `
 
 // programs are the directories that may import any package, and that no listed package may import.

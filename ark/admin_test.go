@@ -10,7 +10,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func awaitStatus(t testing.TB, c *ark.Client, what string, ok func(*ark.Status) bool) (s *ark.Status) {

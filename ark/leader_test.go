@@ -7,7 +7,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // A follower has to ask the leader for each lookup, so a client that only reads must find the leader too.

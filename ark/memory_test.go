@@ -18,9 +18,9 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 const (

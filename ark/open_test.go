@@ -15,7 +15,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func TestOpenFileFlags(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestRestart: a server is stopped and started again, and concurrent reads, writes and creates see only a

@@ -18,7 +18,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func TestFileUsesAllDisks(t *testing.T) {
@@ -93,7 +93,7 @@ func (m *memoryCluster) mounted() func(name string, data []byte) {
 
 func withRoomForInlineData(cfg *server.Config) {
 	cfg.Copies = 1
-	cfg.Env.FS("").(*vfs.Mem).SetCapacity(4 << 30)
+	cfg.Env.FS("").(*vfstest.Mem).SetCapacity(4 << 30)
 }
 
 func TestInlineSize(t *testing.T) {

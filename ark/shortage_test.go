@@ -12,7 +12,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/internal/platform/vfs"
 )
 

@@ -16,7 +16,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // dialInMemory starts a server on a network inside a synctest bubble, and connects to it with a timeout of 2 s.

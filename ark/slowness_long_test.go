@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 func TestSlowSyncsEverywhere(t *testing.T) {

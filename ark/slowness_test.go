@@ -23,9 +23,10 @@ import (
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs/certtest"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // slowDisk is a disk in memory whose syncs take time.
@@ -116,7 +117,7 @@ func withSlowCluster(t *testing.T, name string, dataDisks int, test func(*slowCl
 const slowChunk = 128 << 10
 
 func (c *slowCluster) addDisk(id uint16, name string) (dir string) {
-	dir, mem := fmt.Sprint("/", id, "/", name), vfs.NewMem(1)
+	dir, mem := fmt.Sprint("/", id, "/", name), vfstest.NewMem(1)
 	mem.SetCapacity(2 << 30) // with room for inline data
 	c.disks[dir] = &slowDisk{FS: mem}
 	return dir

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // awaitStatus asks with a client of its own, as one that outlives a rollback of the servers would notice that.

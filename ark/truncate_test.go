@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func resized(data []byte, n int) []byte {

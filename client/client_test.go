@@ -16,7 +16,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/coord/fakezk"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

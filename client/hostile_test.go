@@ -13,8 +13,8 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

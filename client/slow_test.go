@@ -12,7 +12,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/fakezk"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // A new session takes a write, which may be slower than a server's share of the session timeout.

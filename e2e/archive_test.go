@@ -20,8 +20,8 @@ import (
 
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 var (

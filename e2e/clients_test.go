@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // clients are the suites that every ensemble has to pass, each by a client that real users have.

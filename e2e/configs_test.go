@@ -14,9 +14,9 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // outcome is what somebody sees who starts a server on a configuration file: whether it serves, and what it then says and grants.

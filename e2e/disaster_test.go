@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestRunbook executes every code block of docs/operations/backup-restore.md while go-zookeeper clients write.

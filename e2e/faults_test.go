@@ -17,7 +17,7 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/load"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // The load of the fault tests.

@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/e2e/internal/cutproxy"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -20,7 +20,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/history/change"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // kdc is MIT's Kerberos for one test, with all its files in a folder.

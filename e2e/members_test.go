@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestFaultTwoOfFive kills the leader and a follower of five servers at once: the clients of the other three notice nothing.

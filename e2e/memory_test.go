@@ -16,7 +16,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/zk"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestOperations asks three servers as operators do: ZooKeeper's own client for four-letter words, HTTP for the admin port and Prometheus, the

@@ -5,7 +5,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestEditedListChangesPorts gives every member a new peer port: with a rolling restart, with another after all disks were

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // program returns the path of the gopherwood program.

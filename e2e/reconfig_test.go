@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // reconfigurable are the lines of zoo.cfg with which ZooKeeper's shell can change the ensemble, as the super user.

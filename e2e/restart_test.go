@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // folderNodes is how many of the restart test's nodes share a parent.

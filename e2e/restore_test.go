@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestRestore puts a snapshot back through the admin port of a follower: first in peace, then while the leader is killed. Whatever the answer is, all servers come to

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 const runbookPage = "../docs/operations/backup-restore.md"

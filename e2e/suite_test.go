@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // suiteLimit bounds one suite's run; the programs have limits for their single checks.

@@ -19,8 +19,8 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // keys are the files of one test: authorities and, signed by ours, certificates by name.

@@ -15,7 +15,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

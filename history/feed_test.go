@@ -17,7 +17,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -15,7 +15,7 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // shell runs a script in a folder, without a network, and returns what it prints. The go command has the module cache

@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/coord/fakezk"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

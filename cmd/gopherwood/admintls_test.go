@@ -16,7 +16,7 @@ import (
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/platform/certs/certtest"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // browser asks an admin port: with TLS it trusts ca, and shows show if there is one.

@@ -9,7 +9,7 @@ import (
 	arkserver "gopherwood/internal/ark/server"
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func TestArkUsageErrors(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // configuredServer is a member of an ensemble that was started from zoo.cfg files.

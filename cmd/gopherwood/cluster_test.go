@@ -11,7 +11,7 @@ import (
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )

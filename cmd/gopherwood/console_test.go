@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestConsole: the admin port's root leads browsers to the console, and gives everybody else the plain list of pages, which is all

@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/coord/fakezk"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // Each dry run fails as its command would, and otherwise leaves everything in place.

@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // historyServer is a standalone server on which a test runs commands.

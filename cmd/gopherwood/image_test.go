@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // imageNames are the names by which newContainer has the program.

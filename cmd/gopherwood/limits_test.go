@@ -20,7 +20,7 @@ import (
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/platform/certs/certtest"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // serveOnLoopback starts a server, and waits until its admin port says that it is ready. Unlike newHistoryServer, it

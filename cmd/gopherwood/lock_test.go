@@ -17,8 +17,8 @@ import (
 	"gopherwood/internal/coord/cli/shell"
 	"gopherwood/internal/coord/fakezk"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // promptly bounds the cleanup after a command, which must not wait for a process or a session to end by itself.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // fullPipe returns a pipe that blocks every write until it is read.

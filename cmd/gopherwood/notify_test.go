@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestServeNotifies starts a server as systemd does, with both kinds of sockets.

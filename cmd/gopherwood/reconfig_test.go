@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

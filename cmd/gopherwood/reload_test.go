@@ -14,7 +14,7 @@ import (
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // startService runs a server as systemd does, and waits until it is ready. hangUp returns the result that it logs.

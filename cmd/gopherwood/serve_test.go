@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/coord/cli/clitest"
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // running is a command at work in this process.

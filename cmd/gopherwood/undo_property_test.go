@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/zk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // timeAfterAll is a time that separates the writes so far from those to come.

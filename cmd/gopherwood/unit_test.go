@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 func TestAllUnitsAlwaysRestart(t *testing.T) {

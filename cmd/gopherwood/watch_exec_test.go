@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 const (

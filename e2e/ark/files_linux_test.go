@@ -19,7 +19,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestManyFiles measures a cluster for each of some numbers of files.

@@ -21,7 +21,7 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 const largeDir = "/large"

@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // need skips a test unless it was asked for.

@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 const (

@@ -23,7 +23,7 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/internal/ark/admin"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // operateUnderFaults injects one fault at a time, between the driver's operations, and returns their number. It takes

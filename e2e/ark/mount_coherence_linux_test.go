@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestMountCoherence checks that no mount acts on a stale name, length or page.

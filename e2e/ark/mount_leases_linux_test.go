@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestMountLeases renames directories whose names another mount has cached, while that does not respond.

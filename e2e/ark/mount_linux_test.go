@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // needFUSE skips a test unless end-to-end tests were asked for and can mount. `make ark-mount` fails instead.

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestMountPaths opens paths that another host has changed, and of which this host has just looked up every name.

@@ -19,7 +19,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestMountTraffic measures how much data a mount reads from the servers for the access patterns of a training job.

@@ -13,7 +13,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestScaling takes a cluster from three servers to six and then to four, under load.

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestDev is the tour of docs/ark/README.md: a file system on this machine, and everything that one does with files.

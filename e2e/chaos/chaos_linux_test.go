@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/internal/sim/history"
 )
 

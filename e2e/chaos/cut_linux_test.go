@@ -7,7 +7,7 @@ import (
 
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestLongCut: all links between the servers are cut for so long that the kernel sends again only now and then. When they are whole, the ensemble serves at

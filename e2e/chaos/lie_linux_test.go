@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/baddisk"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/internal/sim/history"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestPartial runs the cases that match GOPHERWOOD_CHAOS_CASES, or else one shortened case.

@@ -15,7 +15,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestGopherwoodKerberosRollout enables quorum.auth by ZooKeeper's three rolling restarts, renews the servers' key without a

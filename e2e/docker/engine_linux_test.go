@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lab"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/manual"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestFollowFullDisk fills the disks here: ZooKeeper goes on as if nothing had been, and is followed again when there is room.

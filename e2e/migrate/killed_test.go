@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/coord/admin/adminserver"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // victims are processes of each kind that may die while the say moves.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestStandby has ZooKeepers follow the ensemble that has taken over from them, with clients on both sides, while leaders die.

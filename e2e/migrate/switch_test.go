@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/coord/admin/adminserver"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // janitor stops and starts ZooKeepers for commands that only know their numbers.

@@ -21,8 +21,8 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // rig is a server that answers DNS, a service that has registered with Curator and kazoo, and what it is to be asked by.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/lan"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 const (

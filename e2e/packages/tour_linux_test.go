@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestTourWithNothingElse takes the quickstart on a file system that has the package's files and what the kernel

@@ -19,7 +19,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // holderVariable has the test program be a holder (clients/holder.py) in Go.

@@ -14,7 +14,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

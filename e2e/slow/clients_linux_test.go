@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // smallJVM lets dozens of JVMs share a small machine.

@@ -15,7 +15,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // noSandbox is why the tests cannot make networks and mounts; nil in the sandbox.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func must(t *testing.T, err error) {

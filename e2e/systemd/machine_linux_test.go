@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/lab"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // These variables name directories with packages.

@@ -13,7 +13,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/e2e/internal/soak"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // isolated is set in the copy of the test that runs in namespaces of its own.

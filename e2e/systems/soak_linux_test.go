@@ -16,7 +16,7 @@ import (
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/e2e/internal/soak"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // noSandbox is why the soak test can't have a network of its own.

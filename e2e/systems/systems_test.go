@@ -16,8 +16,8 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // stepLimit is how long a system may take to start, or to replace a server that died.

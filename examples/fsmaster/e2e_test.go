@@ -14,7 +14,7 @@ import (
 	"gopherwood/examples/fsmaster/core"
 	"gopherwood/examples/fsmaster/fsclient"
 	"gopherwood/examples/fsmaster/stage"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // newStage builds the binaries and starts a ZooKeeper of one server.

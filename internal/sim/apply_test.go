@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // applySeeds is how many seeds a plain run of the tests takes of each profile with an applier.

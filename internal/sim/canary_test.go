@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestCanary holds what everything here rests on: a seed is a simulation, down to the last byte on the network, in this process, again in

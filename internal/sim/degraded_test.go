@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestDegraded runs production's timeouts under slow disks, slow links and wrong clocks.

@@ -7,14 +7,15 @@ import (
 	"syscall"
 
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
-// disk is a server's disk: a vfs.Mem, and the simulator's own account of which log files have bytes that are not durable. The account
+// disk is a server's disk: a vfstest.Mem, and the simulator's own account of which log files have bytes that are not durable. The account
 // outlives processes: a process that is killed leaves its writes in the page cache.
 type disk struct {
 	vfs.FS
 	srv    *server
-	mem    *vfs.Mem
+	mem    *vfstest.Mem
 	armed  bool // the power will be cut in the middle of something
 	inodes map[string]*inode
 
@@ -48,7 +49,7 @@ const (
 var errDisk = syscall.EIO
 
 func newDisk(v *server) *disk {
-	m := vfs.NewMem(v.diskRand.Uint64())
+	m := vfstest.NewMem(v.diskRand.Uint64())
 	m.SetDirect(v.sim.p.direct)
 	m.SetCapacity(diskBytes)
 	d := &disk{FS: m, srv: v, mem: m, inodes: map[string]*inode{}}
@@ -87,7 +88,7 @@ func (d *disk) mayFail() error {
 }
 
 // losePower leaves what a loss of power leaves.
-func (d *disk) losePower(choose vfs.Chooser) {
+func (d *disk) losePower(choose vfstest.Chooser) {
 	d.mem = d.mem.Crash(choose)
 	d.FS, d.armed, d.inodes = d.mem, false, map[string]*inode{}
 	d.syncError, d.lie = false, writeTrue
@@ -113,7 +114,7 @@ func (d *disk) off() bool {
 		return false
 	}
 	_, err := d.mem.Stat("power")
-	return errors.Is(err, vfs.ErrPowerOff)
+	return errors.Is(err, vfstest.ErrPowerOff)
 }
 
 // clean says whether everything in the log is durable. A segment without a batch holds nothing yet: it may want a sync, as when there was no space to make it larger.

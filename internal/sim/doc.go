@@ -1,5 +1,5 @@
 // Package sim runs a whole ensemble in one goroutine, from one seed: several node.Node over the real raftlog on crashable disks
-// (vfs.Mem), with a simulated network, clocks, processes and clients, under one heap of events. Everything else is the code of
+// (vfstest.Mem), with a simulated network, clocks, processes and clients, under one heap of events. Everything else is the code of
 // production: the node, the log and its files, the snapshots, the encoding of the messages between members, the tree.
 //
 //	      seed ─▶ params: ensemble, weather            ghost: what no server knows
@@ -9,7 +9,7 @@
 //	│  process ◀─frames─▶  process ◀─frames─▶  process     ◀─ clients   │
 //	│   node + auditor      node + auditor      node + auditor          │
 //	│   raftlog             raftlog             raftlog                 │
-//	│  disk (vfs.Mem)      disk                disk        ◀─ faults    │
+//	│  disk (vfstest.Mem)      disk                disk        ◀─ faults    │
 //	└───────────────────────────────────────────────────────────────────┘
 //
 // Two runs of a seed are the same to the last byte on the network (TestCanary): a failure is a seed. Raft draws its election jitter from

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/history/journal"
-	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 )
 
@@ -41,7 +40,7 @@ func drawHistory(r random, o *Options) historyParams {
 type historyVolume struct {
 	disk *disk
 	rand random
-	mem  *vfs.Mem
+	mem  *vfstest.Mem
 	fs   *vfstest.Errors // around mem
 
 	journal   *journal.Journal // of the running process, or of the last one
@@ -57,12 +56,12 @@ const historyDir = "history"
 func newHistoryVolume(d *disk) *historyVolume {
 	v := d.srv
 	h := &historyVolume{disk: d, rand: newRandom(v.sim.script.seed, streamVolume, uint64(v.id)<<32|v.incarnations), snapshots: map[int64]bool{}}
-	h.mount(vfs.NewMem(h.rand.Uint64()))
+	h.mount(vfstest.NewMem(h.rand.Uint64()))
 	h.mem.SetCapacity(diskBytes)
 	return h
 }
 
-func (h *historyVolume) mount(mem *vfs.Mem) { h.mem, h.fs = mem, vfstest.WithErrors(mem) }
+func (h *historyVolume) mount(mem *vfstest.Mem) { h.mem, h.fs = mem, vfstest.WithErrors(mem) }
 
 // open opens the journal for a new process.
 func (h *historyVolume) open() *journal.Journal {

@@ -13,6 +13,7 @@ import (
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // host carries out the effects of a process's node.
@@ -135,7 +136,7 @@ func (p *process) ioDone(what string, err error) bool {
 	switch {
 	case err == nil:
 		return true
-	case errors.Is(err, vfs.ErrPowerOff), errors.Is(err, errCrashed):
+	case errors.Is(err, vfstest.ErrPowerOff), errors.Is(err, errCrashed):
 	case errors.Is(err, errDatabase), p.disk.troubled && errors.Is(err, errDisk), p.srv.rotten && errors.As(err, &corrupt):
 		p.crash(fmt.Sprintf("%s: %v", what, err))
 	default:
@@ -365,7 +366,7 @@ func (t *transfer) receive() {
 func (t *transfer) finish(rest []byte) {
 	q, s := t.dest, t.from.sim
 	if t.ended || s.cut(t.from.srv, q.srv) || t.from.dead || !s.calm && q.srv.netRand.chance(0.1) {
-		if err := t.w.Abort(); err != nil && !errors.Is(err, vfs.ErrPowerOff) {
+		if err := t.w.Abort(); err != nil && !errors.Is(err, vfstest.ErrPowerOff) {
 			s.fail("abort a received snapshot: %v", err)
 		}
 		t.end(false)
@@ -398,7 +399,7 @@ func (t *transfer) wrote(what string, err error) bool {
 	q.sim.stats.SnapshotFailures++
 	q.sim.log(q.srv.id, "cannot take the snapshot at %d", t.index, 0, 0)
 	if t.w != nil {
-		if err := t.w.Abort(); err != nil && !errors.Is(err, vfs.ErrPowerOff) {
+		if err := t.w.Abort(); err != nil && !errors.Is(err, vfstest.ErrPowerOff) {
 			q.sim.fail("server %d: abort a received snapshot: %v", q.srv.id, err)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"gopherwood/internal/coord/admin/adminserver"
 	front "gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 func init() {

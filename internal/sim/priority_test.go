@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 const prioritySeeds = 50

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestScripts runs the scripts of testdata, each of which showed a mistake once.

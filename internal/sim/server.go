@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // server is one machine: its disk and its clock stay when its processes come and go.
@@ -158,7 +158,7 @@ func (v *server) kill() { v.end(false) }
 func (v *server) losePower() {
 	v.end(true)
 	r := v.diskRand
-	var choose vfs.Chooser = r
+	var choose vfstest.Chooser = r
 	switch r.IntN(4) {
 	case 0:
 		choose = always(0)

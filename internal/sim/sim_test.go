@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // How many seeds a plain run of the tests takes: of any workload, and with the real server.

@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 const stallSeeds = 20

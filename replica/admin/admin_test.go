@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/replica"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/replica"
 )
 

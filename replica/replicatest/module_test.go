@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // somebodysTest is a test of somebody else's module. Its state machine has no mistake.

@@ -11,7 +11,7 @@
 NO_RACE := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/history ./internal/sim/migration \
 	./internal/sim/planted ./internal/ark/metadata/namespace ./internal/ark/metadata/placement ./internal/ark/metadata/rebalance \
 	./internal/ark/common/topology ./internal/engine/membership ./internal/engine/node ./internal/coord/state/... \
-	./internal/coord/migration/zkdata ./internal/coord/wire ./internal/coord/history/historywire ./history/change ./zk ./internal/platform/doccheck \
+	./internal/coord/migration/zkdata ./internal/coord/wire ./internal/coord/history/historywire ./history/change ./zk ./internal/platform/test/doccheck \
 	./scripts/... ./e2e/...
 # These simulators run goroutines, and take minutes under the race detector.
 RACE_SIMULATORS := $(addprefix ./internal/sim/,ops cutover arkfs arkscale)

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // checkout copies the module's files that git knows into a folder of their own and returns its name and what is in them.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gopherwood/internal/platform/shellword"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 var errTimeout = errors.New("timed out")

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 var (

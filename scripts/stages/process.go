@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // supervisor runs the script $1 with the niceness $2. It terminates its process group when descriptor 3 is closed,

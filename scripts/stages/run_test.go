@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 func must(t *testing.T, err error) {

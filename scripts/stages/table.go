@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func tiers() []tier {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/lan"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 var noSandbox error

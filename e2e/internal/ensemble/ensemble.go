@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // Options say what ensemble to run. The zero value is one Gopherwood server with a tick of 500 ms.

@@ -3,7 +3,7 @@ package ensemble
 import (
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 const (

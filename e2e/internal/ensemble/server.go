@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // Server is one process of an ensemble. Its methods are for one goroutine at a time.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"syscall"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // Target says which servers to run.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // A supervisor such as Patroni waits for a daemon that is not its child by polling the process ID, so it waits

@@ -17,7 +17,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // pageCluster is a healthy cluster whose disks of 1 TiB are a quarter full.

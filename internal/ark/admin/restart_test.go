@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // fiveServers is a healthy cluster whose first three servers keep the metadata.

@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/internal/ark/client/transfer"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestCopyDisplay(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestRestartsThatDoNotHelpBackOff(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // scripted answers each poll with the next word, and then repeats the last one. A word is the modes of the disks of

@@ -15,9 +15,10 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 const (
@@ -44,7 +45,7 @@ type Options struct {
 type Cluster struct {
 	Configs []server.Config  // a change takes effect at the server's next start
 	Servers []*server.Server // nil while stopped
-	Disks   []*vfs.Mem       // only with Options.Network
+	Disks   []*vfstest.Mem   // only with Options.Network
 
 	t            testing.TB
 	startTimeout time.Duration
@@ -70,7 +71,7 @@ func New(t testing.TB, o Options) *Cluster {
 		if o.Network == nil {
 			cfg = server.Config{Dir: t.TempDir(), Addr: FreeAddr(t), Logger: slog.New(slog.DiscardHandler)}
 		} else {
-			var disk *vfs.Mem
+			var disk *vfstest.Mem
 			cfg, disk = MemoryConfig(o.Network)
 			cfg.Addr, c.Disks = fmt.Sprint("127.0.0.1:", 7400+10*i), append(c.Disks, disk)
 		}
@@ -161,8 +162,8 @@ func (c *Cluster) StopAll() {
 
 // MemoryConfig returns the configuration and the disk of a single server at MemoryAddr. Examples, which have no
 // testing.TB, start it themselves.
-func MemoryConfig(network *socktest.SlowNetwork) (server.Config, *vfs.Mem) {
-	disk := vfs.NewMem(1)
+func MemoryConfig(network *socktest.SlowNetwork) (server.Config, *vfstest.Mem) {
+	disk := vfstest.NewMem(1)
 	disk.SetCapacity(DiskBytes)
 	return server.Config{
 		ID: 1, Dir: "/s", Masters: map[uint16]string{1: MemoryAddr}, Logger: slog.New(slog.DiscardHandler),

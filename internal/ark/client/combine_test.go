@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/workerpool"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // slowCombiner has batches of up to four requests, which take a second. They mark their requests when they end.

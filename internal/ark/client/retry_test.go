@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // A truncation backs off without retry.attempt, and without a chain.

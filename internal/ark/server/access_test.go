@@ -17,8 +17,9 @@ import (
 	"gopherwood/internal/ark/pki"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // lowestRoles lists every request and every command, by the lowest role that may send it.
@@ -57,7 +58,7 @@ func lowestRole(t *testing.T, name string) wire.Role {
 
 // secured starts a server with TLS, and returns a link for each role.
 func secured(t *testing.T) map[wire.Role]*wire.Link {
-	dir, log, network, disk := t.TempDir(), slog.New(slog.DiscardHandler), &socktest.SlowNetwork{}, vfs.NewMem(1)
+	dir, log, network, disk := t.TempDir(), slog.New(slog.DiscardHandler), &socktest.SlowNetwork{}, vfstest.NewMem(1)
 	subjects := []pki.Subject{{Name: "r", Role: wire.RoleReader}, {Name: "w", Role: wire.RoleWriter}, {Name: "a", Role: wire.RoleAdmin}, {Name: "127.0.0.1", Role: wire.RoleServer}}
 	files, err := pki.Ensure(dir, subjects)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/storage/chunkstore"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 var errUnmounted = errors.New("not mounted")

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestPacer(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // A registration that is applied twice numbers a new disk twice. The server has to insist on the number that it was told.
@@ -40,7 +41,7 @@ func TestJoinAppliedTwice(t *testing.T) {
 	if err := router.Refresh(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	fs := vfs.NewMem(1)
+	fs := vfstest.NewMem(1)
 	s := newServer(Config{Server: 1, Addr: addr, Dirs: []string{"/d"}, FS: func(string) vfs.FS { return fs }, Logger: log, Router: router})
 	if err := s.openDisks(t.Context()); err != nil {
 		t.Fatal(err)

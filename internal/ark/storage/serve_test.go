@@ -22,7 +22,7 @@ import (
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/ark/storage/heartbeat"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 )
@@ -49,7 +49,7 @@ var testTimeout = poll.Scale(promptly.Timeout)
 // startTestServer starts a testServer.
 func startTestServer(t testing.TB) *testServer {
 	t.Helper()
-	return startTestServerOn(t, vfs.NewMem(1), 0)
+	return startTestServerOn(t, vfstest.NewMem(1), 0)
 }
 
 func startTestServerOn(t testing.TB, base vfs.FS, cachedRows int) *testServer {

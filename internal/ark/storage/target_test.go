@@ -54,7 +54,7 @@ var coldChunk = wire.ChunkID(7, coldChunks/2)
 
 // startCold starts a server that has to read the row of coldChunk from its disk.
 func startCold(t *testing.T) (*testServer, *hangingFS) {
-	fs := &hangingFS{FS: vfs.NewMem(1), resume: make(chan struct{})}
+	fs := &hangingFS{FS: vfstest.NewMem(1), resume: make(chan struct{})}
 	a := startTestServerOn(t, fs, 0)
 	d := a.disks[0]
 	var wg sync.WaitGroup

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestStartedWithoutTheOthers sees that loading may take its time, and looking for the others not for ever.

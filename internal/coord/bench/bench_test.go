@@ -17,7 +17,7 @@ import (
 
 	"gopherwood/internal/coord/fakezk"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/zk"
 )
 

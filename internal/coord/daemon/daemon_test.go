@@ -7,7 +7,7 @@ import (
 
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/shutdown"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestCleanUpGoesOnAfterStepThatHangs(t *testing.T) {

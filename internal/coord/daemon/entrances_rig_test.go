@@ -19,7 +19,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/replica/admin"
 )
 

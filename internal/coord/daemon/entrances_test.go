@@ -14,7 +14,7 @@ import (
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

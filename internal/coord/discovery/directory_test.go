@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/internal/coord/discovery/catalog"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

@@ -13,9 +13,9 @@ import (
 	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/memlimit"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

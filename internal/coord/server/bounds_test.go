@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

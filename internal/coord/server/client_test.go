@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

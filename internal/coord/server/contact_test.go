@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

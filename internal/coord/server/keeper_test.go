@@ -13,7 +13,7 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/tree/treetest"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -11,8 +11,8 @@ import (
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/zk"
 )
 
@@ -139,7 +139,7 @@ func TestBlockedLog(t *testing.T) {
 		}
 		defer s.Close()
 		cfg := replica.Config{Dir: "/data", ServerID: 1, Logger: quietLog(t)}
-		cfg.FS = vfs.NewMem(1)
+		cfg.FS = vfstest.NewMem(1)
 		rep, err := replica.Start(cfg, s)
 		if err != nil {
 			t.Fatal(err)

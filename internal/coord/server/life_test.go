@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -16,8 +16,8 @@ import (
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/memlimit"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/meter"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/testenv"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

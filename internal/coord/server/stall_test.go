@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

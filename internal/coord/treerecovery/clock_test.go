@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/coord/server/servertest"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/treerecovery"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

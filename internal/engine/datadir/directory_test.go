@@ -46,14 +46,14 @@ func TestDirectoryPowerLoss(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			outcomes := map[bool]int{}
 			for steps := int64(0); ; steps++ {
-				disk := vfs.NewMem(uint64(steps))
+				disk := vfstest.NewMem(uint64(steps))
 				d := inMemory(disk)
 				if err := begin(d); err != nil {
 					t.Fatal(err)
 				}
 				disk.CutPower(steps)
 				err := enter(d)
-				if err != nil && !errors.Is(err, vfs.ErrPowerOff) {
+				if err != nil && !errors.Is(err, vfstest.ErrPowerOff) {
 					t.Fatalf("after %d steps: %v", steps, err)
 				}
 				again := inMemory(disk.Crash(nil))
@@ -91,7 +91,7 @@ func TestDirectoryPowerLoss(t *testing.T) {
 }
 
 func TestTornTailIsLogged(t *testing.T) {
-	disk := vfstest.WithErrors(vfs.NewMem(1))
+	disk := vfstest.WithErrors(vfstest.NewMem(1))
 	d, log := bootstrapped(t, disk), &strings.Builder{}
 	d.Logger = slog.New(slog.NewTextHandler(log, nil))
 	if err := d.openLog(); err != nil || log.Len() > 0 {

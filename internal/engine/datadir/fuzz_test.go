@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // FuzzIdentity: an identity file that is taken is one that can be written and read again; any other is refused with an error, never with a panic.
@@ -17,7 +17,7 @@ func FuzzIdentity(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x00"))
 	f.Add([]byte(``))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		fsys := vfs.NewMem(1)
+		fsys := vfstest.NewMem(1)
 		file, err := fsys.Create(filepath.Join("/", IdentityFile))
 		if err != nil {
 			t.Fatal(err)

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // bootstrapped returns the open directory of a member.
@@ -25,7 +26,7 @@ func bootstrapped(t *testing.T, disk vfs.FS) *Dir {
 
 func TestRejoinsThatDoNotHelpEnd(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		disk := vfs.NewMem(1)
+		disk := vfstest.NewMem(1)
 		d := bootstrapped(t, disk)
 		restart := func() error {
 			if err := errors.Join(d.CloseLog(), d.Unlock()); err != nil {

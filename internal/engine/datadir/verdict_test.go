@@ -4,11 +4,11 @@ import (
 	"errors"
 	"testing"
 
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func TestEveryRefusalIsExplained(t *testing.T) {
-	d, evidence := inMemory(vfs.NewMem(1)), errors.New("the evidence")
+	d, evidence := inMemory(vfstest.NewMem(1)), errors.New("the evidence")
 	for _, v := range Verdicts() {
 		stops := v.Action == Refuse || v.Action == Distrust
 		if stops && d.explain(v.Reason, &findings{log: evidence, PeerEvidence: evidence}) == nil {

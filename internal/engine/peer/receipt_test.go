@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // sidecar is a proxy that keeps taking the bytes of connections that lead nowhere any more.

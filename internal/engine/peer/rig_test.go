@@ -18,8 +18,8 @@ import (
 	"go.uber.org/goleak"
 
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // guard is how long a test waits for what must happen before it calls it a failure. Nothing is asserted about times.

@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // noDisk forgets what is written to open segments, so that only the CPU is measured.
@@ -121,7 +122,7 @@ func BenchmarkAppendSync(b *testing.B) {
 func BenchmarkAppendCPU(b *testing.B) {
 	for _, shape := range []struct{ n, size int }{{1, 200}, {64, 200}, {1, 12800}} {
 		b.Run(fmt.Sprintf("%dx%d", shape.n, shape.size), func(b *testing.B) {
-			a := newAppender(b, noDisk{vfs.NewMem(1)}, "x", Options{}, shape.n, shape.size)
+			a := newAppender(b, noDisk{vfstest.NewMem(1)}, "x", Options{}, shape.n, shape.size)
 			a.append()
 			b.ReportAllocs()
 			b.ResetTimer()
@@ -301,7 +302,7 @@ func BenchmarkSnapshot(b *testing.B) {
 }
 
 func TestWriteAllocatesNothing(t *testing.T) {
-	l, err := Open(noDisk{vfs.NewMem(1)}, dir, Options{})
+	l, err := Open(noDisk{vfstest.NewMem(1)}, dir, Options{})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)})
 	next := uint64(2)

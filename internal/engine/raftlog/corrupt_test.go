@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // damaged is a log of ten entries of one batch each, 2 to 11, of one block but for entry 6, which has three. The first segment has room for five
 // batches, so that 6 is the first of the second. All is durable; the watermark says so up to the entry marked, 0: for none.
 func damaged(t *testing.T, direct bool, marked uint64) *harness {
 	t.Helper()
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	mem.SetDirect(direct)
 	h := newHarness(t, mem, Options{FirstSegmentBytes: 6 * blockSize, SegmentBytes: 32 * blockSize, CacheBytes: 1})
 	h.bootstrap()
@@ -42,20 +43,20 @@ func (h *harness) where(index uint64) (name string, off int64) {
 var damages = []struct {
 	name     string
 	harmless bool
-	do       func(m *vfs.Mem, name string, off int64) error
+	do       func(m *vfstest.Mem, name string, off int64) error
 }{
-	{"bit in the magic", false, func(m *vfs.Mem, name string, off int64) error { return m.FlipBit(name, off, 3) }},
-	{"bit in the header's checksum", false, func(m *vfs.Mem, name string, off int64) error { return m.FlipBit(name, off+5, 0) }},
-	{"garbage length", false, func(m *vfs.Mem, name string, off int64) error {
+	{"bit in the magic", false, func(m *vfstest.Mem, name string, off int64) error { return m.FlipBit(name, off, 3) }},
+	{"bit in the header's checksum", false, func(m *vfstest.Mem, name string, off int64) error { return m.FlipBit(name, off+5, 0) }},
+	{"garbage length", false, func(m *vfstest.Mem, name string, off int64) error {
 		return m.Scribble(name, off+12, []byte{0xff, 0xff, 0xff, 0x7f})
 	}},
-	{"zero length", false, func(m *vfs.Mem, name string, off int64) error { return m.Zero(name, off+12, 4) }},
-	{"bit in the term", false, func(m *vfs.Mem, name string, off int64) error { return m.FlipBit(name, off+48, 1) }},
-	{"bit in the payload", false, func(m *vfs.Mem, name string, off int64) error { return m.FlipBit(name, off+batchHeaderSize+2, 7) }},
-	{"zero sector", false, func(m *vfs.Mem, name string, off int64) error { return m.Zero(name, off, vfs.SectorSize) }},
-	{"zero block", false, func(m *vfs.Mem, name string, off int64) error { return m.Zero(name, off, blockSize) }},
-	{"bit in the padding", true, func(m *vfs.Mem, name string, off int64) error { return m.FlipBit(name, off+blockSize-1, 1) }},
-	{"batch before in its place", false, func(m *vfs.Mem, name string, off int64) error {
+	{"zero length", false, func(m *vfstest.Mem, name string, off int64) error { return m.Zero(name, off+12, 4) }},
+	{"bit in the term", false, func(m *vfstest.Mem, name string, off int64) error { return m.FlipBit(name, off+48, 1) }},
+	{"bit in the payload", false, func(m *vfstest.Mem, name string, off int64) error { return m.FlipBit(name, off+batchHeaderSize+2, 7) }},
+	{"zero sector", false, func(m *vfstest.Mem, name string, off int64) error { return m.Zero(name, off, vfs.SectorSize) }},
+	{"zero block", false, func(m *vfstest.Mem, name string, off int64) error { return m.Zero(name, off, blockSize) }},
+	{"bit in the padding", true, func(m *vfstest.Mem, name string, off int64) error { return m.FlipBit(name, off+blockSize-1, 1) }},
+	{"batch before in its place", false, func(m *vfstest.Mem, name string, off int64) error {
 		f, err := m.Open(name)
 		if err != nil {
 			return err
@@ -110,7 +111,7 @@ func TestCorruption(t *testing.T) {
 }
 
 // image is the contents of all files.
-func image(t *testing.T, m *vfs.Mem) map[string]string {
+func image(t *testing.T, m *vfstest.Mem) map[string]string {
 	t.Helper()
 	files := map[string]string{}
 	names, err := m.List(dir)
@@ -194,7 +195,7 @@ func TestCorruptFiles(t *testing.T) {
 	}
 }
 
-func truncate(m *vfs.Mem, name string, size int64) error {
+func truncate(m *vfstest.Mem, name string, size int64) error {
 	f, err := m.Open(name)
 	if err != nil {
 		return err
@@ -204,7 +205,7 @@ func truncate(m *vfs.Mem, name string, size int64) error {
 
 // A segment that is recycled is full of batches with good checksums. None of them is ever the log's again, wherever the new ones end.
 func TestRecycledSegmentStaysDead(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	mem.SetDirect(true)
 	h := newHarness(t, mem, Options{FirstSegmentBytes: 8 * blockSize, SegmentBytes: 8 * blockSize, CacheBytes: 1})
 	h.bootstrap()
@@ -301,7 +302,7 @@ func (h *harness) forge(t *testing.T, index uint64, change func(b *batchHeader))
 
 // A segment whose header is gone is not written to, not even if nothing is lost yet.
 func TestCorruptEmptyLog(t *testing.T) {
-	m := vfs.NewMem(1)
+	m := vfstest.NewMem(1)
 	_, err := Open(m, dir, Options{})
 	must(t, err)
 	must(t, m.FlipBit(path.Join(dir, seqName(1, logSuffix)), 30, 1))
@@ -362,7 +363,7 @@ func TestCorruptionAfterClose(t *testing.T) {
 
 // A batch that was cut because the one before it was torn stays cut, also when that one is written again, bit by bit the same.
 func TestCutBatchStaysCut(t *testing.T) {
-	h := newHarness(t, vfs.NewMem(1), Options{})
+	h := newHarness(t, vfstest.NewMem(1), Options{})
 	h.bootstrap()
 	h.append(2, 1, 10)
 	torn, after := h.entries(3, 1, 10), h.entries(4, 1, 10)

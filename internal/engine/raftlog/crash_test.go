@@ -6,8 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/internal/platform/vfs/vfstest"
 )
 
@@ -152,7 +151,7 @@ func TestEveryCrash(t *testing.T) {
 				t.Parallel()
 				crashes, steps := 0, int64(0)
 				for cut := int64(0); ; cut += testenv.Size[int64](7, crashEvery) {
-					mem := vfs.NewMem(uint64(cut))
+					mem := vfstest.NewMem(uint64(cut))
 					mem.SetDirect(direct)
 					mem.CutPower(cut)
 					h := newHarness(t, mem, smallSegments)
@@ -212,4 +211,4 @@ func goOn(h *harness, inRecovery bool) {
 	h.crashed(nil).open()
 }
 
-func (h *harness) choose(seed int64) vfs.Chooser { return rand.New(rand.NewPCG(uint64(seed), 2)) }
+func (h *harness) choose(seed int64) vfstest.Chooser { return rand.New(rand.NewPCG(uint64(seed), 2)) }

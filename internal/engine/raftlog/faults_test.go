@@ -11,7 +11,6 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 )
 
@@ -36,7 +35,7 @@ func TestEveryError(t *testing.T) {
 // failNth runs a script whose n-th operation fails, and says whether there was an n-th.
 func failNth(t *testing.T, script func(h *harness), n int, direct bool) bool {
 	t.Helper()
-	mem := vfs.NewMem(uint64(n))
+	mem := vfstest.NewMem(uint64(n))
 	mem.SetDirect(direct)
 	fsys := vfstest.WithErrors(mem, &vfstest.Rule{Ops: vfstest.OpAny &^ vfstest.OpClose, Nth: n, Err: errInjected, Written: n % 2 * blockSize})
 	h := &harness{t: t, o: smallSegments, mem: mem, fs: fsys, states: []model{{}}, files: map[uint64]*pb.SnapshotMetadata{}, maybe: map[uint64]*pb.SnapshotMetadata{}}
@@ -77,7 +76,7 @@ func refuses(t *testing.T, w *Writer) {
 
 // A sync that failed must not be followed by one that succeeds.
 func TestSyncFailsForGood(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	fsys := vfstest.WithErrors(mem)
 	l, err := Open(fsys, dir, Options{})
 	must(t, err)
@@ -99,7 +98,7 @@ func TestSyncFailsForGood(t *testing.T) {
 // When the disk is full the writer uses up what it has, then says so before it writes anything, and the same records go through once there is
 // space.
 func TestNoSpace(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	mem.SetDirect(true)
 	h := newHarness(t, mem, Options{FirstSegmentBytes: 4 * blockSize, SegmentBytes: 4 * blockSize, CacheBytes: 1})
 	h.bootstrap()
@@ -148,7 +147,7 @@ func TestNoSpace(t *testing.T) {
 
 // A snapshot for which there is no space is nobody else's matter.
 func TestNoSpaceForSnapshot(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	h := newHarness(t, mem, Options{})
 	h.bootstrap()
 	free, err := mem.Free(dir)
@@ -189,7 +188,7 @@ func noise(n, seed int) []byte {
 
 // What an interrupted write left behind is gone after the next start.
 func TestPartialFilesAreRemoved(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	h := newHarness(t, mem, smallSegments)
 	h.bootstrap()
 	for _, name := range []string{"0000000000000009.1.tmp", "0000000000000002.tmp", "0000000000000007.log"} {
@@ -211,7 +210,7 @@ func TestPartialFilesAreRemoved(t *testing.T) {
 // A process whose sync failed dies. The next one can read what was not made durable, and no later sync makes it so: the kernel has dropped it with the
 // error. What the next process takes for durable has to survive a loss of power all the same.
 func TestSyncFailsAndTheNextProcessReadsOn(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	h := newHarness(t, mem, Options{})
 	h.bootstrap()
 	h.append(2, 3, 100)
@@ -252,7 +251,7 @@ func (first) IntN(int) int { return 0 }
 // any time keeps what was durable.
 func TestNoSpaceInPlace(t *testing.T) {
 	for seed := range uint64(40) {
-		mem := vfs.NewMem(seed)
+		mem := vfstest.NewMem(seed)
 		mem.SetDirect(seed%2 == 0)
 		fsys := vfstest.WithErrors(mem)
 		l, err := Open(fsys, dir, smallSegments)

@@ -8,13 +8,13 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // TestFormat pins the bytes that docs/format/log.md and snapshot-file.md draw. A log that an earlier version wrote must stay readable: when this
 // test has to change, so has a magic.
 func TestFormat(t *testing.T) {
-	m := vfs.NewMem(1)
+	m := vfstest.NewMem(1)
 	id := Identity{0x10, 0x11, 0x12, 15: 0x1f}
 	l, err := Open(m, dir, Options{Identity: id})
 	must(t, err)

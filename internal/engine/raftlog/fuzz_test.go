@@ -11,7 +11,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // rebuilder makes records of what it is told, so that they can be encoded again.
@@ -80,7 +80,7 @@ func FuzzBatchHeader(f *testing.F) {
 
 // FuzzSnapshot: reading a snapshot file never panics; a file that is accepted has a payload that makes a file which is accepted.
 func FuzzSnapshot(f *testing.F) {
-	m := vfs.NewMem(1)
+	m := vfstest.NewMem(1)
 	l, err := Open(m, dir, Options{})
 	if err != nil {
 		f.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // fataler is a *testing.T or a *rapid.T.
@@ -59,7 +60,7 @@ func (m model) with(r *Record) model {
 type harness struct {
 	t   fataler
 	o   Options
-	mem *vfs.Mem
+	mem *vfstest.Mem
 	fs  vfs.FS // mem, or around it
 	log *Log
 	off bool // the power went off, or an injected error came
@@ -76,7 +77,7 @@ type harness struct {
 	counter int
 }
 
-func newHarness(t fataler, mem *vfs.Mem, o Options) *harness {
+func newHarness(t fataler, mem *vfstest.Mem, o Options) *harness {
 	t.Helper()
 	h := &harness{t: t, o: o, mem: mem, fs: mem, states: []model{{}}, files: map[uint64]*pb.SnapshotMetadata{}, maybe: map[uint64]*pb.SnapshotMetadata{}}
 	h.open()
@@ -98,7 +99,9 @@ func (h *harness) try(err error) (ok bool) {
 	return err == nil
 }
 
-func failing(err error) bool { return errors.Is(err, vfs.ErrPowerOff) || errors.Is(err, errInjected) }
+func failing(err error) bool {
+	return errors.Is(err, vfstest.ErrPowerOff) || errors.Is(err, errInjected)
+}
 
 // open opens the log and compares it with what it may be.
 func (h *harness) open() {
@@ -423,7 +426,7 @@ func (h *harness) close() {
 }
 
 // crashed returns a harness on what a crash leaves, its log not yet opened.
-func (h *harness) crashed(choose vfs.Chooser) *harness {
+func (h *harness) crashed(choose vfstest.Chooser) *harness {
 	c := *h
 	c.mem, c.off, c.states = h.mem.Crash(choose), false, slices.Clone(h.states)
 	c.fs = c.mem

@@ -92,7 +92,7 @@ func hard(term, vote, commit uint64) *pb.HardState {
 }
 
 func TestDirectIsUsed(t *testing.T) {
-	m := vfs.NewMem(1)
+	m := vfstest.NewMem(1)
 	m.SetDirect(true)
 	for _, noDirect := range []bool{false, true} {
 		l, err := Open(m, fmt.Sprint(noDirect), Options{NoDirect: noDirect})
@@ -104,7 +104,7 @@ func TestDirectIsUsed(t *testing.T) {
 }
 
 func TestEmptyLog(t *testing.T) {
-	l, err := Open(vfs.NewMem(1), dir, Options{})
+	l, err := Open(vfstest.NewMem(1), dir, Options{})
 	must(t, err)
 	m := raft.NewMemoryStorage()
 	for _, s := range []raft.Storage{l, m} {
@@ -127,7 +127,7 @@ func TestEmptyLog(t *testing.T) {
 
 // TestAsMemoryStorage compares with raft's own storage over what raft may ask, where entries are cut off by size among them.
 func TestAsMemoryStorage(t *testing.T) {
-	l, err := Open(vfs.NewMem(1), dir, Options{CacheBytes: 5000, FirstSegmentBytes: 8 * blockSize})
+	l, err := Open(vfstest.NewMem(1), dir, Options{CacheBytes: 5000, FirstSegmentBytes: 8 * blockSize})
 	must(t, err)
 	m := raft.NewMemoryStorage()
 	must(t, m.ApplySnapshot(&pb.Snapshot{Metadata: meta(1, 1)}))
@@ -186,7 +186,7 @@ func TestEntrySize(t *testing.T) {
 
 // What Entries gave out stays as it was, whatever happens to the log.
 func TestEntriesAreNotOverwritten(t *testing.T) {
-	l, err := Open(vfs.NewMem(1), dir, Options{})
+	l, err := Open(vfstest.NewMem(1), dir, Options{})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)}, &Record{Entries: entries(1, 2, 8, 30)})
 	got, err := l.Entries(2, 10, math.MaxUint64)
@@ -201,7 +201,7 @@ func TestEntriesAreNotOverwritten(t *testing.T) {
 
 // Of a batch only those records count that the log was told of: a later one may replace what an earlier one says.
 func TestPartOfABatch(t *testing.T) {
-	l, err := Open(vfs.NewMem(1), dir, Options{CacheBytes: 1})
+	l, err := Open(vfstest.NewMem(1), dir, Options{CacheBytes: 1})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)})
 	recs := []*Record{{Entries: entries(1, 2, 3, 30)}, {Entries: entries(2, 3, 3, 30)}, {Entries: entries(3, 2, 1, 30)}}
@@ -223,7 +223,7 @@ func TestPartOfABatch(t *testing.T) {
 }
 
 func TestCacheIsBounded(t *testing.T) {
-	l, err := Open(vfs.NewMem(1), dir, Options{CacheBytes: 10_000})
+	l, err := Open(vfstest.NewMem(1), dir, Options{CacheBytes: 10_000})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)})
 	for i := uint64(2); i < 400; i++ {
@@ -245,7 +245,7 @@ func TestCacheIsBounded(t *testing.T) {
 // Large entries after many small ones: those that are dropped must become garbage, though the array that the small ones needed has room for hundreds more.
 func TestDroppedEntriesAreFreed(t *testing.T) {
 	const cacheBytes = 64 << 10
-	l, err := Open(vfs.NewMem(1), dir, Options{CacheBytes: cacheBytes})
+	l, err := Open(vfstest.NewMem(1), dir, Options{CacheBytes: cacheBytes})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)})
 	next := uint64(2)
@@ -273,7 +273,7 @@ func TestDroppedEntriesAreFreed(t *testing.T) {
 }
 
 func TestBytesSince(t *testing.T) {
-	l, err := Open(vfs.NewMem(1), dir, Options{FirstSegmentBytes: 4 * blockSize})
+	l, err := Open(vfstest.NewMem(1), dir, Options{FirstSegmentBytes: 4 * blockSize})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)})
 	for i := uint64(2); i < 12; i += 2 {
@@ -297,7 +297,7 @@ func TestBytesSince(t *testing.T) {
 
 // A record that only moves the commit index costs no write; a later record takes it along, and so does Close.
 func TestCommitIndexOnly(t *testing.T) {
-	fsys := vfstest.WithErrors(vfs.NewMem(1))
+	fsys := vfstest.WithErrors(vfstest.NewMem(1))
 	l, err := Open(fsys, dir, Options{})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 2, 1)}, &Record{Entries: entries(1, 2, 5, 30)})
@@ -328,7 +328,7 @@ func TestCommitIndexOnly(t *testing.T) {
 
 // Segments double in size, a batch that is larger than that gets a segment that is larger, and what Prepare made ready costs the writer nothing.
 func TestSegmentSizes(t *testing.T) {
-	fsys := vfstest.WithErrors(vfs.NewMem(1))
+	fsys := vfstest.WithErrors(vfstest.NewMem(1))
 	l, err := Open(fsys, dir, Options{FirstSegmentBytes: 4 * blockSize, SegmentBytes: 16 * blockSize})
 	must(t, err)
 	put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)})
@@ -358,11 +358,11 @@ func TestSegmentSizes(t *testing.T) {
 
 func TestOptions(t *testing.T) {
 	for _, o := range []Options{{SegmentBytes: 1}, {FirstSegmentBytes: -1}, {CacheBytes: -1}, {SegmentBytes: 1 << 20, FirstSegmentBytes: 2 << 20}} {
-		if _, err := Open(vfs.NewMem(1), dir, o); err == nil {
+		if _, err := Open(vfstest.NewMem(1), dir, o); err == nil {
 			t.Errorf("%+v was taken", o)
 		}
 	}
-	if _, err := Open(vfs.NewMem(1), dir, Options{SegmentBytes: 9000}); err != nil {
+	if _, err := Open(vfstest.NewMem(1), dir, Options{SegmentBytes: 9000}); err != nil {
 		t.Error(err)
 	}
 }
@@ -373,7 +373,7 @@ func TestBrokenInvariants(t *testing.T) {
 		"compact too far":    func(l *Log) { l.Compact(2) },
 		"snapshot backwards": func(l *Log) { l.SetSnapshot(meta(0, 1)) },
 	} {
-		l, err := Open(vfs.NewMem(1), dir, Options{})
+		l, err := Open(vfstest.NewMem(1), dir, Options{})
 		must(t, err)
 		put(t, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)}, &Record{Entries: entries(1, 2, 3, 30)})
 		func() {
@@ -459,7 +459,7 @@ func TestGoroutines(t *testing.T) {
 
 // Two logs in one process have nothing in common.
 func TestTwoLogs(t *testing.T) {
-	m := vfs.NewMem(1)
+	m := vfstest.NewMem(1)
 	a, err := Open(m, path.Join(dir, "a"), Options{Identity: Identity{1}})
 	must(t, err)
 	b, err := Open(m, path.Join(dir, "b"), Options{Identity: Identity{2}})

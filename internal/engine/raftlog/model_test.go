@@ -5,13 +5,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // TestModel does random things to a log, crashes among them, and compares it with a plain slice after each.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		mem := vfs.NewMem(rapid.Uint64().Draw(t, "seed"))
+		mem := vfstest.NewMem(rapid.Uint64().Draw(t, "seed"))
 		mem.SetDirect(rapid.Bool().Draw(t, "direct"))
 		first := rapid.SampledFrom([]int64{2, 3, 5, 8}).Draw(t, "first segment") * blockSize
 		h := newHarness(t, mem, Options{

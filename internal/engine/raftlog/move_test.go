@@ -20,7 +20,7 @@ func TestRepeatedMoveRemovesTheSourceDurably(t *testing.T) {
 		}
 	}
 	for step, killed := 1, true; killed; step++ {
-		disk := vfs.NewMem(1)
+		disk := vfstest.NewMem(1)
 		must(disk.MkdirAll(dir), vfs.WriteFile(disk, filepath.Join(dir, watermarkName), nil), Move(disk, dir, from))
 		dying := vfstest.WithErrors(disk, &vfstest.Rule{Ops: vfstest.OpChange, Nth: step, Last: -1, Err: errors.New("killed")})
 		killed = Move(dying, dir, to) != nil

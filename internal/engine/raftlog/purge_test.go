@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 const leaked = "leaked-secret"
@@ -70,7 +70,7 @@ func (h *harness) purge(busy bool) {
 	}
 }
 
-func filesWith(t *testing.T, m *vfs.Mem, text string) (names []string) {
+func filesWith(t *testing.T, m *vfstest.Mem, text string) (names []string) {
 	for name, content := range image(t, m) {
 		if strings.Contains(content, text) {
 			names = append(names, name)
@@ -83,7 +83,7 @@ func TestPurgeLeavesNoOldBytes(t *testing.T) {
 	for _, direct := range []bool{false, true} {
 		for leaks := 1; leaks <= 16; leaks++ {
 			t.Run(fmt.Sprintf("direct=%v/%d", direct, leaks), func(t *testing.T) {
-				mem := vfs.NewMem(1)
+				mem := vfstest.NewMem(1)
 				mem.SetDirect(direct)
 				h := newHarness(t, mem, smallSegments)
 				h.bootstrap()
@@ -92,7 +92,7 @@ func TestPurgeLeavesNoOldBytes(t *testing.T) {
 					t.Fatal("the search does not find the secret before the purge")
 				}
 				h.purge(leaks%3 == 0)
-				for when, m := range map[string]*vfs.Mem{"the purge": mem, "a crash": h.crashed(first{}).mem} {
+				for when, m := range map[string]*vfstest.Mem{"the purge": mem, "a crash": h.crashed(first{}).mem} {
 					if names := filesWith(t, m, leaked); names != nil {
 						t.Errorf("after %s the secret is in %v", when, names)
 					}
@@ -119,7 +119,7 @@ func TestPurgeLeavesNoOldBytes(t *testing.T) {
 }
 
 func TestPurgeWaitsForItsSnapshot(t *testing.T) {
-	h := newHarness(t, vfs.NewMem(1), smallSegments)
+	h := newHarness(t, vfstest.NewMem(1), smallSegments)
 	h.bootstrap()
 	h.leak(3) // the last entry is in no snapshot
 	segment, err := h.log.writer.Roll()
@@ -139,7 +139,7 @@ func TestEveryCrashDuringAPurge(t *testing.T) {
 		t.Run(fmt.Sprintf("direct=%v", direct), func(t *testing.T) {
 			t.Parallel()
 			for cut, off := int64(0), true; off; cut += testenv.Size[int64](7, crashEvery) {
-				mem := vfs.NewMem(uint64(cut))
+				mem := vfstest.NewMem(uint64(cut))
 				mem.SetDirect(direct)
 				h := newHarness(t, mem, smallSegments)
 				h.bootstrap()

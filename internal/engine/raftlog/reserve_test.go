@@ -9,11 +9,12 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // zeroCounter is a file system that counts the bytes of new segments that are zeroed.
 type zeroCounter struct {
-	*vfs.Mem
+	*vfstest.Mem
 	zeroed     int64
 	afterZeros func() // called after each such write; may be nil
 	sparse     bool   // Allocate takes no space
@@ -53,7 +54,7 @@ func (f *zeroCountingFile) Punch(int64, int64) error { return nil }
 const reserveSegmentBytes = 3 * fillSyncBytes
 
 func openZeroCounter(t *testing.T) (*Log, *zeroCounter) {
-	z := &zeroCounter{Mem: vfs.NewMem(1)}
+	z := &zeroCounter{Mem: vfstest.NewMem(1)}
 	z.SetDirect(true)
 	l, err := Open(z, dir, Options{FirstSegmentBytes: reserveSegmentBytes, SegmentBytes: reserveSegmentBytes})
 	must(t, err)

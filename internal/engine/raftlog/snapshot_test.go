@@ -17,9 +17,9 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/testing/protocmp"
 
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
-	"gopherwood/internal/platform/virtualtime"
 )
 
 // everywhere runs a test in memory and on the real filesystem, with direct writes and without.
@@ -28,7 +28,7 @@ func everywhere(t *testing.T, test func(t *testing.T, fsys vfs.FS, dir string, o
 		o := Options{NoDirect: noDirect, FirstSegmentBytes: 4 * blockSize, SegmentBytes: 16 * blockSize, CacheBytes: 1000}
 		t.Run(fmt.Sprintf("os/noDirect=%v", noDirect), func(t *testing.T) { test(t, vfs.OS(), path.Join(t.TempDir(), "a/b"), o) })
 		t.Run(fmt.Sprintf("mem/noDirect=%v", noDirect), func(t *testing.T) {
-			m := vfs.NewMem(1)
+			m := vfstest.NewMem(1)
 			m.SetDirect(true)
 			test(t, m, "a/b", o)
 		})
@@ -74,7 +74,7 @@ func readSnapshot(l *Log, index uint64) (*pb.SnapshotMetadata, []byte, error) {
 // A reader that is closed before its end leaves no goroutine.
 func TestPrefetchIsClosed(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	l, err := Open(vfs.NewMem(1), dir, Options{})
+	l, err := Open(vfstest.NewMem(1), dir, Options{})
 	must(t, err)
 	writeSnapshot(t, l, meta(3, 1), noise(8*snapChunkBytes, 1), 1)
 	for n := range 3 {
@@ -115,7 +115,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 }
 
 func TestAbortedSnapshot(t *testing.T) {
-	m := vfs.NewMem(1)
+	m := vfstest.NewMem(1)
 	l, err := Open(m, dir, Options{})
 	must(t, err)
 	w, err := l.CreateSnapshot(meta(5, 1))
@@ -190,7 +190,7 @@ func TestReceiveSnapshot(t *testing.T) {
 
 // The bytes of a snapshot file are all verified: whichever one changes, reading it ends in an error and never in a payload that is wrong and whole.
 func TestDamagedSnapshot(t *testing.T) {
-	m := vfs.NewMem(1)
+	m := vfstest.NewMem(1)
 	l, err := Open(m, dir, Options{})
 	must(t, err)
 	payload := bytes.Repeat([]byte("some state, "), 30)
@@ -221,7 +221,7 @@ func TestDamagedSnapshot(t *testing.T) {
 
 // with snapshots at 3 and 6, a log up to 8 that still has everything after the first, and 3 kept.
 func twoSnapshots(t *testing.T, compact uint64) *harness {
-	h := newHarness(t, vfs.NewMem(1), Options{FirstSegmentBytes: 2 * blockSize, SegmentBytes: 2 * blockSize})
+	h := newHarness(t, vfstest.NewMem(1), Options{FirstSegmentBytes: 2 * blockSize, SegmentBytes: 2 * blockSize})
 	h.bootstrap()
 	for i := uint64(2); i <= 8; i++ {
 		h.append(i, 1, 100)

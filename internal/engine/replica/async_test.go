@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/meter"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // inEachMode runs a test with a state machine on the loop, one beside it, and a Durable one.

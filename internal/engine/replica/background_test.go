@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/engine/background"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // flushInBackground has the member's database flushed by a background.Flusher, which passes the gate first.
@@ -31,7 +32,7 @@ func (s *storeServer) flushInBackground(flushing *gate) *background.Flusher {
 
 // stallingDisk holds up the appends to a log while its gate is shut.
 type stallingDisk struct {
-	*vfs.Mem
+	*vfstest.Mem
 	appending gate
 }
 
@@ -77,7 +78,7 @@ func TestBackgroundFlushDoesNotHoldUpCommands(t *testing.T) {
 
 func TestMemberAheadOfItsDiskResumesAfterAPowerCut(t *testing.T) {
 	t.Parallel()
-	servers, disk := storeEnsemble(t, 3), &stallingDisk{Mem: vfs.NewMem(1)}
+	servers, disk := storeEnsemble(t, 3), &stallingDisk{Mem: vfstest.NewMem(1)}
 	s := servers[2]
 	s.cfg.FS = disk
 	s.cfg.SnapshotBytes = 1 << 20

@@ -21,7 +21,7 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // faulty is a sum that goes wrong where it is told to.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/datadir"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // copyOf copies a stopped server's directory, for a server with another list.

@@ -16,7 +16,7 @@ import (
 
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 )

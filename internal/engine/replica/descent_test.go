@@ -14,7 +14,7 @@ import (
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func TestRebuiltServerIsFencedBesideNewerData(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 )

@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // follows is an Observer that is told how the others follow.

@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // unstarted returns n servers of one list, with empty directories.

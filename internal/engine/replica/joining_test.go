@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/meter"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func startInMemory(servers []*storeServer) []*storeServer {

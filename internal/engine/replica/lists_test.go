@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // roll restarts servers one at a time with a list.

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // newcomer starts one more server, which knows the others and itself; they do not know it.

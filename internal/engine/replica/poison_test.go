@@ -13,7 +13,7 @@ import (
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // poison makes a store panic: it is too short for a number.

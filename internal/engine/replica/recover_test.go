@@ -23,9 +23,10 @@ import (
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func (s *server) waitVoters(want ...uint16) {
@@ -227,7 +228,7 @@ func onMemory(t *testing.T, fsys vfs.FS, dir string, commands ...uint64) (uint64
 func TestInterruptedRecoveryCanBeRepeated(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	base, chance := vfs.NewMem(1), rand.New(rand.NewPCG(1, 2))
+	base, chance := vfstest.NewMem(1), rand.New(rand.NewPCG(1, 2))
 	if _, err := onMemory(t, base, "old", 1, 2, 4); err != nil {
 		t.Fatal(err)
 	}
@@ -253,7 +254,7 @@ func TestInterruptedRecoveryCanBeRepeated(t *testing.T) {
 }
 
 func TestCorruptSurvivorTakesConsent(t *testing.T) {
-	disk := vfs.NewMem(1)
+	disk := vfstest.NewMem(1)
 	const victim = 0x1122334455667788
 	if _, err := onMemory(t, disk, "old", 1, 2, victim, 8); err != nil {
 		t.Fatal(err)

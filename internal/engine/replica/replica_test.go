@@ -22,8 +22,8 @@ import (
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

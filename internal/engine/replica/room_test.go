@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // fill blocks Apply, and leaves room for small commands but for none of 3 MiB.

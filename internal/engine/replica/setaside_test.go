@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // setAside stops the server, and moves its data into a subdirectory, which it returns.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func TestShutdownLeavesNoUnknownOutcome(t *testing.T) {

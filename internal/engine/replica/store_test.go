@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // gate blocks callers while it is shut.

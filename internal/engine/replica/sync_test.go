@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // batchCounter counts the batches of a sum.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 )

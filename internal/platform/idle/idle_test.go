@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestOnlyPausesCount(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 type writerFunc func([]byte) (int, error)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // pair returns both ends of a loopback connection, wrapped.

@@ -169,7 +169,7 @@ func (a *aioFile) move(opcode uint16, b []byte, off int64, inPlain func([]byte, 
 		k, err = a.ask(b[n:], off+int64(n))
 		n += k
 	}
-	if a.broken == nil && (isRefusal(err) || errors.Is(err, unix.EAGAIN)) && aligned(b, off) {
+	if a.broken == nil && (isRefusal(err) || errors.Is(err, unix.EAGAIN)) && IsAligned(b, off) {
 		a.tearDown()
 		a.plain = true
 		return inPlain(b, off)

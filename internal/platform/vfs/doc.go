@@ -1,8 +1,8 @@
 // Package vfs is the small filesystem that the log and the snapshots stand on, as an interface, with these implementations:
 //
 //	OS()             the machine's own
-//	NewMem(seed)     in memory, and it can lose power: what was not synced survives by sectors, at random
 //	Watch(fs)        around any: detects a hung disk
+//	vfstest.NewMem   in memory, and it can lose power: what was not synced survives by sectors, at random
 //
 // The promises are the least that POSIX gives, so that nothing above relies on more: bytes are durable after File.Sync (or when the
 // write returns, for a direct file), names are durable after SyncDir. Creating a file and syncing it does not make its

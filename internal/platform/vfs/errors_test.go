@@ -22,7 +22,7 @@ func TestWithErrors(t *testing.T) {
 		{"from the third on", vfstest.Rule{Ops: vfstest.OpWrite, Nth: 3, Last: -1, Err: broken}, "..xxxxxxxx"},
 		{"third to fifth", vfstest.Rule{Ops: vfstest.OpChange &^ vfstest.OpCreate, Nth: 3, Last: 5, Err: broken}, "..xxx....."},
 	} {
-		e := vfstest.WithErrors(vfs.NewMem(1), &c.rule)
+		e := vfstest.WithErrors(vfstest.NewMem(1), &c.rule)
 		var files []vfs.File
 		for _, name := range []string{"a", "b"} {
 			f, err := e.Create(name)
@@ -49,7 +49,7 @@ func TestWithErrors(t *testing.T) {
 
 func TestPartialWrite(t *testing.T) {
 	broken := errors.New("broken")
-	e := vfstest.WithErrors(vfs.NewMem(1))
+	e := vfstest.WithErrors(vfstest.NewMem(1))
 	f, err := e.Create("a")
 	must(t, err)
 	e.Add(&vfstest.Rule{Ops: vfstest.OpWrite, Err: broken, Written: 3})

@@ -18,9 +18,9 @@ import (
 )
 
 // memWith returns a filesystem with one durable file "f" of that many sectors, filled with its number of versions so far: 'a'.
-func memWith(t *testing.T, sectors int) (*vfs.Mem, vfs.File) {
+func memWith(t *testing.T, sectors int) (*vfstest.Mem, vfs.File) {
 	t.Helper()
-	m := vfs.NewMem(7)
+	m := vfstest.NewMem(7)
 	f, err := m.Create("f")
 	must(t, err)
 	_, err = f.WriteAt(fill('a', sectors), 0)
@@ -33,7 +33,7 @@ func memWith(t *testing.T, sectors int) (*vfs.Mem, vfs.File) {
 func fill(c byte, sectors int) []byte { return bytes.Repeat([]byte{c}, sectors*vfs.SectorSize) }
 
 // picture is a file as one letter per sector; '?' for a mixed one, '0' for zeros, '-' for no file.
-func picture(t *testing.T, m *vfs.Mem, name string) string {
+func picture(t *testing.T, m *vfstest.Mem, name string) string {
 	t.Helper()
 	f, err := m.Open(name)
 	if err != nil {
@@ -55,7 +55,7 @@ func picture(t *testing.T, m *vfs.Mem, name string) string {
 }
 
 // outcomes returns what pictures of the files a crash may leave, sorted.
-func outcomes(t *testing.T, m *vfs.Mem, names ...string) []string {
+func outcomes(t *testing.T, m *vfstest.Mem, names ...string) []string {
 	t.Helper()
 	seen := map[string]bool{}
 	for o := vfstest.NewOutcomes(); o.Next(); {
@@ -72,32 +72,32 @@ func outcomes(t *testing.T, m *vfs.Mem, names ...string) []string {
 func TestCrash(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		do   func(t *testing.T, m *vfs.Mem, f vfs.File)
+		do   func(t *testing.T, m *vfstest.Mem, f vfs.File)
 		want string // of "f" and "g"
 	}{
-		{"nothing", func(*testing.T, *vfs.Mem, vfs.File) {}, "aaa -"},
-		{"overwrite", func(t *testing.T, m *vfs.Mem, f vfs.File) { write(t, f, 'b', 1, 2) }, "aaa -|aab -|aba -|abb -"},
-		{"overwrite twice", func(t *testing.T, m *vfs.Mem, f vfs.File) { write(t, f, 'b', 1, 1); write(t, f, 'c', 1, 1) }, "aaa -|aba -|aca -"},
-		{"overwrite, sync", func(t *testing.T, m *vfs.Mem, f vfs.File) { write(t, f, 'b', 1, 2); must(t, f.Sync()) }, "abb -"},
-		{"sync, overwrite", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, f.Sync()); write(t, f, 'b', 0, 1) }, "aaa -|baa -"},
-		{"append", func(t *testing.T, m *vfs.Mem, f vfs.File) { write(t, f, 'b', 3, 1) }, "aaa -|aaa0 -|aaab -"},
-		{"truncate", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, f.Truncate(2*vfs.SectorSize)) }, "aa -|aa0 -|aaa -"},
-		{"create", func(t *testing.T, m *vfs.Mem, f vfs.File) { made(t, m, "g", 'x') }, "aaa -|aaa x"},
-		{"create, sync the directory only", func(t *testing.T, m *vfs.Mem, f vfs.File) {
+		{"nothing", func(*testing.T, *vfstest.Mem, vfs.File) {}, "aaa -"},
+		{"overwrite", func(t *testing.T, m *vfstest.Mem, f vfs.File) { write(t, f, 'b', 1, 2) }, "aaa -|aab -|aba -|abb -"},
+		{"overwrite twice", func(t *testing.T, m *vfstest.Mem, f vfs.File) { write(t, f, 'b', 1, 1); write(t, f, 'c', 1, 1) }, "aaa -|aba -|aca -"},
+		{"overwrite, sync", func(t *testing.T, m *vfstest.Mem, f vfs.File) { write(t, f, 'b', 1, 2); must(t, f.Sync()) }, "abb -"},
+		{"sync, overwrite", func(t *testing.T, m *vfstest.Mem, f vfs.File) { must(t, f.Sync()); write(t, f, 'b', 0, 1) }, "aaa -|baa -"},
+		{"append", func(t *testing.T, m *vfstest.Mem, f vfs.File) { write(t, f, 'b', 3, 1) }, "aaa -|aaa0 -|aaab -"},
+		{"truncate", func(t *testing.T, m *vfstest.Mem, f vfs.File) { must(t, f.Truncate(2*vfs.SectorSize)) }, "aa -|aa0 -|aaa -"},
+		{"create", func(t *testing.T, m *vfstest.Mem, f vfs.File) { made(t, m, "g", 'x') }, "aaa -|aaa x"},
+		{"create, sync the directory only", func(t *testing.T, m *vfstest.Mem, f vfs.File) {
 			g, err := m.Create("g")
 			must(t, err)
 			write(t, g, 'x', 0, 1)
 			must(t, m.SyncDir("."))
 		}, "aaa |aaa 0|aaa x"},
-		{"rename", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, m.Rename("f", "g")) }, "- aaa|aaa -"},
-		{"rename, sync", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, m.Rename("f", "g")); must(t, m.SyncDir(".")) }, "- aaa"},
-		{"replace", func(t *testing.T, m *vfs.Mem, f vfs.File) {
+		{"rename", func(t *testing.T, m *vfstest.Mem, f vfs.File) { must(t, m.Rename("f", "g")) }, "- aaa|aaa -"},
+		{"rename, sync", func(t *testing.T, m *vfstest.Mem, f vfs.File) { must(t, m.Rename("f", "g")); must(t, m.SyncDir(".")) }, "- aaa"},
+		{"replace", func(t *testing.T, m *vfstest.Mem, f vfs.File) {
 			made(t, m, "g", 'x')
 			must(t, m.SyncDir("."))
 			must(t, m.Rename("g", "f"))
 		}, "aaa x|x -"},
-		{"remove", func(t *testing.T, m *vfs.Mem, f vfs.File) { must(t, m.Remove("f")) }, "- -|aaa -"},
-		{"in order", func(t *testing.T, m *vfs.Mem, f vfs.File) { made(t, m, "g", 'x'); must(t, m.Remove("f")) }, "- x|aaa -|aaa x"},
+		{"remove", func(t *testing.T, m *vfstest.Mem, f vfs.File) { must(t, m.Remove("f")) }, "- -|aaa -"},
+		{"in order", func(t *testing.T, m *vfstest.Mem, f vfs.File) { made(t, m, "g", 'x'); must(t, m.Remove("f")) }, "- x|aaa -|aaa x"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m, f := memWith(t, 3)
@@ -116,7 +116,7 @@ func write(t *testing.T, f vfs.File, c byte, sector int64, n int) {
 }
 
 // made makes a file of one sector and syncs it, not its name.
-func made(t *testing.T, m *vfs.Mem, name string, c byte) {
+func made(t *testing.T, m *vfstest.Mem, name string, c byte) {
 	t.Helper()
 	f, err := m.Create(name)
 	must(t, err)
@@ -139,14 +139,14 @@ func TestCutPower(t *testing.T) {
 		b := vfs.AlignedBuffer(vfs.BlockSize)
 		copy(b, fill('b', 8))
 		_, err = g.WriteAt(b, 0)
-		if off := cut < 9; off != errors.Is(err, vfs.ErrPowerOff) {
+		if off := cut < 9; off != errors.Is(err, vfstest.ErrPowerOff) {
 			t.Errorf("cut after %d: %v", cut, err)
 		}
 		if cut == 9 {
-			if err := g.Sync(); !errors.Is(err, vfs.ErrPowerOff) {
+			if err := g.Sync(); !errors.Is(err, vfstest.ErrPowerOff) {
 				t.Errorf("Sync without power: %v", err)
 			}
-			if _, err := m.List("."); !errors.Is(err, vfs.ErrPowerOff) {
+			if _, err := m.List("."); !errors.Is(err, vfstest.ErrPowerOff) {
 				t.Errorf("List without power: %v", err)
 			}
 		}
@@ -183,7 +183,7 @@ func TestCrashIsACopy(t *testing.T) {
 
 func TestSeeded(t *testing.T) {
 	run := func(seed uint64) string {
-		m := vfs.NewMem(seed)
+		m := vfstest.NewMem(seed)
 		f, err := m.Create("f")
 		must(t, err)
 		write(t, f, 'a', 0, 64)
@@ -249,7 +249,7 @@ func TestRot(t *testing.T) {
 // TestMemModel compares a file with a plain slice of bytes, and what survives with what may.
 func TestMemModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := vfs.NewMem(rapid.Uint64().Draw(t, "seed"))
+		m := vfstest.NewMem(rapid.Uint64().Draw(t, "seed"))
 		f, err := m.Create("f")
 		if err == nil {
 			err = m.SyncDir(".")

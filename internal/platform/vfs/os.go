@@ -179,7 +179,7 @@ func (l flocked) Close() error {
 	return l.f.Close()
 }
 
-func (l flocked) place() (string, error) {
+func (l flocked) Place() (string, error) {
 	var st unix.Stat_t
 	boot, noBoot := bootID()
 	host, noHost := os.Hostname()

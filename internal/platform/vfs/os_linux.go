@@ -87,7 +87,7 @@ func (f *directFile) WriteAt(b []byte, off int64) (n int, err error) {
 
 // refused says whether an error means that the filesystem has no direct reads or writes, and does without them from now on.
 func (f *directFile) refused(err error, b []byte, off int64) bool {
-	if !isRefusal(err) || !aligned(b, off) || f.cached.Load() {
+	if !isRefusal(err) || !IsAligned(b, off) || f.cached.Load() {
 		return false
 	}
 	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)

@@ -9,8 +9,8 @@ import (
 // machine until that reboots, and differs for any copy of the file or of its volume. Where that cannot be determined,
 // every call returns a new value.
 func PlaceOf(lock io.Closer) string {
-	if l, ok := lock.(interface{ place() (string, error) }); ok {
-		if place, err := l.place(); err == nil {
+	if l, ok := lock.(interface{ Place() (string, error) }); ok {
+		if place, err := l.Place(); err == nil {
 			return place
 		}
 	}

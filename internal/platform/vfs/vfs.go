@@ -91,7 +91,7 @@ func AlignedBuffer(n int) []byte {
 	return b[skip : skip+n : skip+n]
 }
 
-// aligned says whether a direct file would take this read or write.
-func aligned(b []byte, off int64) bool {
+// IsAligned says whether a direct file would take this read or write.
+func IsAligned(b []byte, off int64) bool {
 	return off%BlockSize == 0 && len(b)%BlockSize == 0 && uintptr(unsafe.Pointer(unsafe.SliceData(b)))%BlockSize == 0
 }

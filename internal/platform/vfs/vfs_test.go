@@ -17,8 +17,8 @@ import (
 // everywhere runs a test against the real filesystem, the one in memory and the wrapped one: they must not differ.
 func everywhere(t *testing.T, test func(t *testing.T, fsys vfs.FS, dir string)) {
 	t.Run("os", func(t *testing.T) { test(t, vfs.OS(), t.TempDir()) })
-	t.Run("mem", func(t *testing.T) { test(t, vfs.NewMem(1), "/") })
-	t.Run("errors", func(t *testing.T) { test(t, vfstest.WithErrors(vfs.NewMem(1)), "some/dir") })
+	t.Run("mem", func(t *testing.T) { test(t, vfstest.NewMem(1), "/") })
+	t.Run("errors", func(t *testing.T) { test(t, vfstest.WithErrors(vfstest.NewMem(1)), "some/dir") })
 }
 
 func must(t *testing.T, err error) {
@@ -141,7 +141,7 @@ func create(fsys vfs.FS, name string) error {
 
 func TestOpenLog(t *testing.T) {
 	everywhere(t, func(t *testing.T, fsys vfs.FS, dir string) {
-		if m, ok := fsys.(*vfs.Mem); ok {
+		if m, ok := fsys.(*vfstest.Mem); ok {
 			m.SetDirect(true)
 		}
 		name := path.Join(dir, "log")

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // slowFile takes as many seconds for a read or write as its offset says.
@@ -37,7 +37,7 @@ func TestStalled(t *testing.T) {
 		{"the write has ended", write, read, 21, 0},
 	} {
 		virtualtime.Test(t, func(t *testing.T) {
-			w := Watch(NewMem(1))
+			w := Watch(OS())
 			time.Sleep(time.Hour) // idle time is no stall
 			go c.hangs(w, 20)
 			for range c.after {
@@ -54,7 +54,7 @@ func TestStalled(t *testing.T) {
 
 func TestSyncTime(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := Watch(NewMem(1))
+		w := Watch(OS())
 		direct, cached := &watchedFile{w, slowFile{}, true}, &watchedFile{w, slowFile{}, false}
 		expect := func(when string, seconds time.Duration) {
 			if got := w.SyncTime(); got != seconds*time.Second {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // daemon starts a process that leaves its session and its parent and ignores SIGTERM, and prints its ID when it does.

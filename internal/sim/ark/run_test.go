@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // defaultSeeds is how many seeds a plain run of the tests takes.

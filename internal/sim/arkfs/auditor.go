@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // auditor verifies, while replicas are being retired, that the disks themselves have enough copies of settled files. It
@@ -55,7 +55,7 @@ func (a *auditor) step() {
 		return
 	}
 	a.last = time.Now()
-	all := takeImages(a.world.hosts, func(mem *vfs.Mem) *vfs.Mem { return mem.Crash(nil) })
+	all := takeImages(a.world.hosts, func(mem *vfstest.Mem) *vfstest.Mem { return mem.Crash(nil) })
 	chunks, copies := a.chunks, a.copies
 	a.world.Tasks.Go(func() {
 		defer all.close()

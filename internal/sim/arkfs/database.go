@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -74,28 +75,28 @@ func anyDamaged(disks []*disk) bool {
 type damage struct {
 	name      string
 	whileDown bool // otherwise the server may be running
-	do        func(op *operator, d *disk, old *vfs.Mem) (table string)
+	do        func(op *operator, d *disk, old *vfstest.Mem) (table string)
 }
 
 var damageTable = []damage{
-	{"bit flip in a table", false, func(op *operator, d *disk, _ *vfs.Mem) string {
+	{"bit flip in a table", false, func(op *operator, d *disk, _ *vfstest.Mem) string {
 		return op.flipIn(d, shuffled(op.Rand, d.databaseFiles(isTable)))
 	}},
-	{"bit flip in the manifest", false, func(op *operator, d *disk, _ *vfs.Mem) string {
+	{"bit flip in the manifest", false, func(op *operator, d *disk, _ *vfstest.Mem) string {
 		op.flipIn(d, d.databaseFiles(isManifest))
 		return ""
 	}},
-	{"deleted table", false, func(op *operator, d *disk, _ *vfs.Mem) string {
+	{"deleted table", false, func(op *operator, d *disk, _ *vfstest.Mem) string {
 		if tables := d.databaseFiles(isTable); len(tables) > 0 {
 			op.Must(removeAll(d.mem, bubble.Pick(op.Rand, tables)), "delete a table")
 		}
 		return ""
 	}},
-	{"deleted directory", false, func(op *operator, d *disk, _ *vfs.Mem) string {
+	{"deleted directory", false, func(op *operator, d *disk, _ *vfstest.Mem) string {
 		op.deleteDatabase(d)
 		return ""
 	}},
-	{"stale directory", true, func(op *operator, d *disk, old *vfs.Mem) string {
+	{"stale directory", true, func(op *operator, d *disk, old *vfstest.Mem) string {
 		op.deleteDatabase(d)
 		op.Must(d.mem.MkdirAll(d.databaseDir()), "create the database directory")
 		for _, name := range bubble.FilesIn(old, d.databaseDir(), "") {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -19,7 +19,7 @@ type disk struct {
 	capacity int64
 
 	// These belong to the operator's goroutine.
-	mem       *vfs.Mem
+	mem       *vfstest.Mem
 	mode      topology.Mode // that the operator has asked for
 	exchanged bool          // its contents were replaced while it was being removed
 	detached  bool          // it has been removed, and the server is started without it
@@ -40,9 +40,9 @@ type disk struct {
 func (d *disk) isBad() bool { return d.failed.Load() || d.hung.Load() }
 
 // image is an atomic copy of the disk.
-func (d *disk) image() *vfs.Mem { return clone(d.mem) }
+func (d *disk) image() *vfstest.Mem { return clone(d.mem) }
 
-func clone(mem *vfs.Mem) *vfs.Mem {
+func clone(mem *vfstest.Mem) *vfstest.Mem {
 	synctest.Wait() // images share pages
 	return bubble.Clone(mem)
 }
@@ -71,7 +71,7 @@ func (d *disk) flip(pattern []byte) (found bool) {
 }
 
 // removeAll durably removes a file or a directory tree.
-func removeAll(mem *vfs.Mem, name string) (err error) {
+func removeAll(mem *vfstest.Mem, name string) (err error) {
 	children, _ := mem.List(name) // a file has none
 	for _, child := range children {
 		err = errors.Join(err, removeAll(mem, path.Join(name, child)))

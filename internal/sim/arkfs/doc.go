@@ -2,7 +2,7 @@
 // (metadata, garbage collection, storage, chunk store) and the real client run in a testing/synctest bubble, in virtual
 // time, on a network and disks in memory.
 //
-//	seed ─▶ operator ── actions ──▶ hosts: server on vfs.Mem ◀── background faults
+//	seed ─▶ operator ── actions ──▶ hosts: server on vfstest.Mem ◀── background faults
 //	           │                        ▲ network
 //	           ▼ verifies               │
 //	         model ◀── operations ── clients: put, edit, rename, remove, read

@@ -7,7 +7,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -133,7 +133,7 @@ func (op *operator) awaitMoving() {
 func prepareStaleDisk(op *operator) (strike func()) {
 	defer op.faults.suspend()()
 	var disks []*disk
-	images := map[*disk]*vfs.Mem{}
+	images := map[*disk]*vfstest.Mem{}
 	for _, h := range op.present() {
 		for _, d := range h.mounted() {
 			disks, images[d] = append(disks, d), d.image()

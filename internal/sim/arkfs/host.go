@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -83,11 +83,11 @@ func (w *world) powerOff(h *host) {
 		w.CountSilently("timing: power cut in a flush or compaction")
 	}
 	w.Net.PowerOff(h.id)
-	w.end(h, func(mem *vfs.Mem) *vfs.Mem { return mem.Crash(nil) })
+	w.end(h, func(mem *vfstest.Mem) *vfstest.Mem { return mem.Crash(nil) })
 }
 
 // end gives the host what remains of its disks. The process shuts down on the originals, without any effect.
-func (w *world) end(h *host, remains func(*vfs.Mem) *vfs.Mem) {
+func (w *world) end(h *host, remains func(*vfstest.Mem) *vfstest.Mem) {
 	if h.process == nil {
 		return
 	}

@@ -9,14 +9,14 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/storage/chunkstore"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // image is a copy of a disk that is read without its server.
 type image struct {
 	slot  topology.Slot
 	dir   string
-	mem   *vfs.Mem
+	mem   *vfstest.Mem
 	store *chunkstore.Disk // nil: not opened yet
 }
 
@@ -24,7 +24,7 @@ type image struct {
 type images []*image
 
 // takeImages copies the disks of some hosts.
-func takeImages(hosts []*host, remains func(*vfs.Mem) *vfs.Mem) (all images) {
+func takeImages(hosts []*host, remains func(*vfstest.Mem) *vfstest.Mem) (all images) {
 	synctest.Wait()
 	for _, h := range hosts {
 		for _, d := range h.mounted() {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // crashServers crashes some or all servers, at once or one after the other.
@@ -49,7 +49,7 @@ func wipeDisk(op *operator) {
 // unmounted starts a server with an empty directory in place of a disk, which returns later.
 func unmounted(op *operator) {
 	h, d := op.anyDisk()
-	var original *vfs.Mem
+	var original *vfstest.Mem
 	op.whileDown(h, func() {
 		original = d.mem
 		op.exchange(d, op.emptyDisk(d), "unmounted disk")
@@ -70,7 +70,7 @@ func lostTable(op *operator) {
 func staleDisk(op *operator) {
 	h, d := op.anyDisk()
 	resume := op.faults.suspend()
-	var image *vfs.Mem
+	var image *vfstest.Mem
 	kind := "stale image of a running disk"
 	if op.OneIn(2) {
 		image = d.image()
@@ -130,7 +130,7 @@ func (op *operator) whileDown(h *host, tamper func()) {
 func (op *operator) wipe(d *disk) { op.exchange(d, op.emptyDisk(d), "wiped disk") }
 
 // exchange replaces the contents of a stopped server's disk.
-func (op *operator) exchange(d *disk, mem *vfs.Mem, fault string) {
+func (op *operator) exchange(d *disk, mem *vfstest.Mem, fault string) {
 	op.Count("fault: "+fault, d.dir)
 	d.mem = mem
 	op.auditor.excuse(1)

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -44,7 +44,7 @@ const rolledBack = "rolled-back metadata"
 
 // prepareRollBack makes the copies.
 func prepareRollBack(op *operator) (rollBack func()) {
-	var images []*vfs.Mem
+	var images []*vfstest.Mem
 	s := op.model.snapshot(len(op.topology().Tables), func() {
 		for _, h := range op.metadataHosts() {
 			images = append(images, h.state.image())

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -70,8 +70,8 @@ func newWorld(ctx context.Context, seed uint64, first *operation) *world {
 }
 
 // emptyDisk returns new contents for a disk.
-func (w *world) emptyDisk(d *disk) *vfs.Mem {
-	mem := vfs.NewMem(w.Rand.Uint64())
+func (w *world) emptyDisk(d *disk) *vfstest.Mem {
+	mem := vfstest.NewMem(w.Rand.Uint64())
 	mem.SetDirect(w.OneIn(2))
 	mem.SetCapacity(d.capacity)
 	return mem

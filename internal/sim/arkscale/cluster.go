@@ -13,7 +13,7 @@ import (
 	"gopherwood/internal/ark/common/routing"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -62,7 +62,7 @@ func newCluster(cfg Config) *cluster {
 // bootstrap starts all servers, and waits until the cluster is idle.
 func (c *cluster) bootstrap() error {
 	for id := uint16(1); id <= metadataServers; id++ {
-		m := &metadataServer{id: id, disk: vfs.NewMem(uint64(id))}
+		m := &metadataServer{id: id, disk: vfstest.NewMem(uint64(id))}
 		if err := m.start(c.network, c.Servers); err != nil {
 			return err
 		}

@@ -12,14 +12,14 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
 // metadataServer is a real one, on the host with its ID. Its disk and its counters outlast a restart.
 type metadataServer struct {
 	id   uint16
-	disk *vfs.Mem
+	disk *vfstest.Mem
 
 	cpu processor
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/storage/heartbeat"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // Run calls simulate in a new bubble. It replaces crypto/rand's source, so t must not be parallel.

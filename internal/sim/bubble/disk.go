@@ -6,16 +6,17 @@ import (
 	"strings"
 
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // keepAll is the crash in which nothing is lost.
 type keepAll struct{}
 
-// IntN implements vfs.Chooser.
+// IntN implements vfstest.Chooser.
 func (keepAll) IntN(n int) int { return n - 1 }
 
 // Clone is an atomic copy of a disk, like a snapshot of a volume.
-func Clone(disk *vfs.Mem) *vfs.Mem { return disk.Crash(keepAll{}) }
+func Clone(disk *vfstest.Mem) *vfstest.Mem { return disk.Crash(keepAll{}) }
 
 // FilesIn lists the files below dir whose names end in suffix, sorted.
 func FilesIn(disk vfs.FS, dir, suffix string) (files []string) {

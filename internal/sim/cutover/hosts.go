@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"gopherwood/internal/platform/shutdown"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/cutover/zkmodel"
 )
 
 // newHost is a machine with a Gopherwood server. Only the operator's goroutine changes it.
 type newHost struct {
 	id      uint16
-	disk    *vfs.Mem
+	disk    *vfstest.Mem
 	follow  bool                    // its configuration has follow=
 	process atomic.Pointer[process] // nil: not running
 

@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/internal/coord/migration/cutover"
 	"gopherwood/internal/coord/migration/migrate"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/zk"
 )
@@ -54,7 +54,7 @@ type invocation struct {
 	dryRun  bool
 	due     chan struct{} // the mishap is
 
-	files    *vfs.Mem // of the operator's machine
+	files    *vfstest.Mem // of the operator's machine
 	exported *migrate.Exported
 
 	mu     sync.Mutex
@@ -138,7 +138,7 @@ func (in *invocation) Write(b []byte) (int, error) {
 func (w *world) newInvocation(p plan, dryRun bool) *invocation {
 	return &invocation{
 		world: w, sockets: w.openSockets(bubble.ClientHost, nil), plan: p, dryRun: dryRun,
-		due: make(chan struct{}), files: vfs.NewMem(w.Rand.Uint64()), rng: w.NewRand(),
+		due: make(chan struct{}), files: vfstest.NewMem(w.Rand.Uint64()), rng: w.NewRand(),
 	}
 }
 

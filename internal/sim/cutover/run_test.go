@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/internal/sim/bubble"
 )
 

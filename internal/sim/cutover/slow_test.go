@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/internal/sim/bubble"
 )
 

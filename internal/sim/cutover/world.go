@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
 )
@@ -68,7 +68,7 @@ func newWorld(ctx context.Context, o Options) *world {
 	return w
 }
 
-func (w *world) newDisk() *vfs.Mem { return vfs.NewMem(w.Rand.Uint64()) }
+func (w *world) newDisk() *vfstest.Mem { return vfstest.NewMem(w.Rand.Uint64()) }
 
 // shutDown ends all processes.
 func (w *world) shutDown() {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // TestMove runs fixed seeds, or as many fresh ones as GOPHERWOOD_MOVE_SEEDS says, from GOPHERWOOD_MOVE_FIRST on.

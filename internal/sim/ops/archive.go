@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/coord/history/archive"
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -133,7 +134,7 @@ func (op *operator) drawPoint() (at *change.Moment, before, after func(receipt) 
 }
 
 // isInGap reports whether a restore refuses the point, and the archive has several chains. Only faults may cause that.
-func (op *operator) isInGap(disk *vfs.Mem, at *change.Moment) bool {
+func (op *operator) isInGap(disk *vfstest.Mem, at *change.Moment) bool {
 	if op.faults.allowed < allFaults {
 		return false
 	}

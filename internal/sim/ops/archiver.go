@@ -12,7 +12,6 @@ import (
 
 	"gopherwood/internal/coord/history/archive"
 	"gopherwood/internal/coord/state"
-	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
@@ -23,7 +22,7 @@ const archiveDir = "/archive"
 // archiver is a machine that runs "gopherwood cluster archive". It belongs to the operator's goroutine.
 type archiver struct {
 	world   *world
-	disk    *vfs.Mem
+	disk    *vfstest.Mem
 	servers []uint16 // --admin
 	keep    time.Duration
 	accept  string

@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -20,7 +20,7 @@ func (w *world) setAside(ids ...uint16) {
 	for _, id := range ids {
 		w.Count("set aside", id)
 		w.kill(w.hosts[id])
-		from, to := bubble.Clone(w.hosts[id].disk), w.newDisk() // vfs.Mem can't move files between directories
+		from, to := bubble.Clone(w.hosts[id].disk), w.newDisk() // vfstest.Mem can't move files between directories
 		earlier := dirsSetAside(from)
 		for i, dir := range earlier {
 			w.copyFiles(from, dir, to, fmt.Sprintf("%s-%d", asideDir, i))
@@ -31,7 +31,7 @@ func (w *world) setAside(ids ...uint16) {
 	}
 }
 
-func dirsSetAside(disk *vfs.Mem) (dirs []string) {
+func dirsSetAside(disk *vfstest.Mem) (dirs []string) {
 	names, _ := disk.List(dataDir) // a new disk has none
 	for _, name := range names {
 		if dir := path.Join(dataDir, name); strings.HasPrefix(dir, asideDir) {

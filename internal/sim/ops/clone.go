@@ -15,14 +15,14 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
 // These actions point a backup or an archiver at the wrong ensemble.
 
 // startClone starts a staging server, on a spare host, with a disk that was restored from production's data.
-func (op *operator) startClone(disk *vfs.Mem, restore func(recovery.Options) error) uint16 {
+func (op *operator) startClone(disk *vfstest.Mem, restore func(recovery.Options) error) uint16 {
 	h := op.hosts[op.spares(1)[0]]
 	op.Count("clone: started", h.id)
 	op.Must(restore(rebuildOptions(h.id, disk)), "restore a clone")

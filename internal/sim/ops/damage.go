@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -62,7 +62,7 @@ func corruptState(op *operator) {
 }
 
 // revert gives a stopped server an earlier copy of its disk.
-func (op *operator) revert(id uint16, old *vfs.Mem) {
+func (op *operator) revert(id uint16, old *vfstest.Mem) {
 	op.Trace.Printf("give server %d an old copy of its disk", id)
 	op.setDisk(id, old)
 	op.hosts[id].mayExit = isRolledBack

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -52,7 +53,7 @@ type logFile struct {
 // log. So the process is disconnected, and the power returns for this read.
 func (f logFile) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(b, off)
-	for errors.Is(err, vfs.ErrPowerOff) {
+	for errors.Is(err, vfstest.ErrPowerOff) {
 		f.p.disconnect()
 		f.p.disk.CutPower(1)
 		n, err = f.File.ReadAt(b, off)
@@ -61,15 +62,15 @@ func (f logFile) ReadAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
-func (w *world) newDisk() *vfs.Mem {
-	disk := vfs.NewMem(w.Rand.Uint64())
+func (w *world) newDisk() *vfstest.Mem {
+	disk := vfstest.NewMem(w.Rand.Uint64())
 	disk.SetDirect(w.Rand.IntN(2) == 0)
 	return disk
 }
 
-func powerIsOff(disk *vfs.Mem) bool {
+func powerIsOff(disk *vfstest.Mem) bool {
 	_, err := disk.List("/")
-	return errors.Is(err, vfs.ErrPowerOff)
+	return errors.Is(err, vfstest.ErrPowerOff)
 }
 
 func (w *world) readFile(disk vfs.FS, name string) []byte {
@@ -126,9 +127,9 @@ func (w *world) checksums(disk vfs.FS, dir string) map[string]uint32 {
 }
 
 // ensembleOn reads the ensemble's ID from the identity file (docs/format/identity.md); 0 if there is none.
-func ensembleOn(disk *vfs.Mem) uint64 { return ensembleIn(disk, dataDir) }
+func ensembleOn(disk *vfstest.Mem) uint64 { return ensembleIn(disk, dataDir) }
 
-func ensembleIn(disk *vfs.Mem, dir string) uint64 {
+func ensembleIn(disk *vfstest.Mem, dir string) uint64 {
 	var identity struct {
 		Ensemble uint64 `json:"cluster_id"`
 	}

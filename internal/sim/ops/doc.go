@@ -3,7 +3,7 @@
 // recovery and doctor run in a testing/synctest bubble, in virtual time, on a network and disks in memory. The servers
 // have the timeouts of production, and record history.
 //
-//	seed ─▶ operator ── actions ──▶ hosts: ops/daemon on vfs.Mem ◀── background faults
+//	seed ─▶ operator ── actions ──▶ hosts: ops/daemon on vfstest.Mem ◀── background faults
 //	           │                        ▲ network
 //	           ▼ verifies               │
 //	         ledger ◀── acknowledged ── clients: unique creates, a lock, a watch

@@ -10,13 +10,13 @@ import (
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // host is a machine with a supervisor that restarts its server. It belongs to the operator's goroutine.
 type host struct {
 	id      uint16
-	disk    *vfs.Mem
+	disk    *vfstest.Mem
 	list    serverList // in its configuration file
 	logDir  string     // likewise: dataLogDir
 	process *process   // nil: not running
@@ -115,7 +115,7 @@ func (w *world) startEmpty(list serverList, ids ...uint16) {
 }
 
 // setDisk stops a server, if it runs, and exchanges its disk.
-func (w *world) setDisk(id uint16, disk *vfs.Mem) {
+func (w *world) setDisk(id uint16, disk *vfstest.Mem) {
 	h := w.hosts[id]
 	w.kill(h)
 	h.disk, h.enabled, h.hidden, h.mayExit = disk, false, false, nil

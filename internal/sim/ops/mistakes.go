@@ -8,7 +8,7 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/offline"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -65,7 +65,7 @@ func restoreBesideSurvivor(op *operator) {
 }
 
 // startRefused starts a rebuilt server that has to fence itself, because another one holds newer data.
-func (op *operator) startRefused(id uint16, disk *vfs.Mem) {
+func (op *operator) startRefused(id uint16, disk *vfstest.Mem) {
 	op.setDisk(id, disk)
 	op.ledger.forbid(ensembleOn(disk), "a server that was rebuilt beside one with newer writes")
 	op.hosts[id].mayExit = isFenced

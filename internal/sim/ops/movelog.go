@@ -79,7 +79,7 @@ func (op *operator) moveLog(h *host, to string) {
 func runMoveLog(disk vfs.FS, to string) error { return datadir.MoveLog(disk, dataDir, to) }
 
 // cutEveryStep cuts the power before each file operation of a move, on copies of the disk.
-func (w *world) cutEveryStep(disk *vfs.Mem, to string, held []string) {
+func (w *world) cutEveryStep(disk *vfstest.Mem, to string, held []string) {
 	for step := 1; ; step++ {
 		clone := bubble.Clone(disk)
 		files := killedAt(clone, step)
@@ -94,12 +94,12 @@ func (w *world) cutEveryStep(disk *vfs.Mem, to string, held []string) {
 }
 
 // killedAt is the disk of a process that dies at its nth change.
-func killedAt(disk *vfs.Mem, n int) *vfstest.Errors {
+func killedAt(disk *vfstest.Mem, n int) *vfstest.Errors {
 	return vfstest.WithErrors(disk, &vfstest.Rule{Ops: vfstest.OpChange, Nth: n, Last: -1, Err: errKilled})
 }
 
 // checkMoved checks that the log has lost nothing, and that older versions refuse it unless it is in the data directory.
-func (w *world) checkMoved(disk *vfs.Mem, held []string) {
+func (w *world) checkMoved(disk *vfstest.Mem, held []string) {
 	log, _, err := raftlog.Inspect(disk, logDir)
 	if err == nil {
 		err = log.Recovered().Corrupt
@@ -117,7 +117,7 @@ func (w *world) checkMoved(disk *vfs.Mem, held []string) {
 }
 
 // checkOneCopy checks that a complete move leaves nothing behind.
-func (w *world) checkOneCopy(disk *vfs.Mem, want string) {
+func (w *world) checkOneCopy(disk *vfstest.Mem, want string) {
 	at, err := raftlog.Locate(disk, logDir)
 	w.Must(err, "locate the log")
 	if (want == "") != (at == logDir) || want != "" && path.Dir(at) != want {

@@ -14,7 +14,6 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	wrapper "gopherwood/internal/sim/ops/server"
@@ -30,7 +29,7 @@ type process struct {
 	replica  *replica.Replica
 	ledger   *ledger
 	sockets  *bubble.Endpoint
-	disk     *vfs.Mem
+	disk     *vfstest.Mem
 	files    *vfstest.Errors
 	slow     *bubble.SlowDisk
 	ensemble func() uint64   // may be called once the server has joined one

@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -90,7 +91,7 @@ func rebuildOptions(id uint16, disk vfs.FS) recovery.Options {
 
 // rebuild runs a restore or a recovery for a stopped server, with power cuts in between and one right after its
 // success. It returns the disk with the new data directory.
-func (w *world) rebuild(id uint16, disk *vfs.Mem, command func(recovery.Options) error) *vfs.Mem {
+func (w *world) rebuild(id uint16, disk *vfstest.Mem, command func(recovery.Options) error) *vfstest.Mem {
 	complete := false
 	for cuts := w.Rand.IntN(maxInterruptions + 1); cuts > 0 && !complete; cuts-- {
 		rehearsal := bubble.Clone(disk)
@@ -126,7 +127,7 @@ func (w *world) cutPoint(steps int64) int64 {
 
 // startsWithData reports whether a server accepts what an interrupted command has left. The operator then takes the
 // directory as complete, and it has to be.
-func (w *world) startsWithData(id uint16, disk *vfs.Mem) bool {
+func (w *world) startsWithData(id uint16, disk *vfstest.Mem) bool {
 	if ensembleOn(disk) == 0 && (len(bubble.FilesIn(disk, logDir, "")) == 0 || dirsSetAside(disk) != nil) {
 		return false // with data set aside, it would only wait to join
 	}
@@ -139,7 +140,7 @@ func (w *world) startsWithData(id uint16, disk *vfs.Mem) bool {
 }
 
 // adopt gives a server a rebuilt disk, whose ensemble is the current one from now on. All members have stopped.
-func (op *operator) adopt(id uint16, disk *vfs.Mem, required []string) {
+func (op *operator) adopt(id uint16, disk *vfstest.Mem, required []string) {
 	op.Wait(sessionTimeout) // lock holders that can't reach any server give up
 	op.ledger.forbid(op.ensemble, "an ensemble that was replaced")
 	op.ensemble = ensembleOn(disk)
@@ -149,7 +150,7 @@ func (op *operator) adopt(id uint16, disk *vfs.Mem, required []string) {
 
 // replaceEnsemble starts a rebuilt server after all members have stopped. Some of the others come back with their old
 // disks first, and have to be fenced.
-func (op *operator) replaceEnsemble(id uint16, disk *vfs.Mem, required []string) {
+func (op *operator) replaceEnsemble(id uint16, disk *vfstest.Mem, required []string) {
 	resume := op.faults.limit(noFaults)
 	op.adopt(id, disk, required)
 	others := op.shuffled(except(op.members.ids(), id))

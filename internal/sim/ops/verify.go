@@ -8,7 +8,7 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/zk"
 )
@@ -58,7 +58,7 @@ func holdsNone(t *tree.Tree, paths []string) error {
 }
 
 // checkRebuilt tests the state in a data directory that a restore has just made.
-func (w *world) checkRebuilt(disk *vfs.Mem, test func(*tree.Tree, []string) error, paths []string, what string) {
+func (w *world) checkRebuilt(disk *vfstest.Mem, test func(*tree.Tree, []string) error, paths []string, what string) {
 	names := bubble.FilesIn(disk, logDir, ".snap")
 	if len(names) != 1 {
 		w.Fatalf("a restore has left the snapshots %v", names)
@@ -84,10 +84,10 @@ func (w *world) testState(file []byte, test func(*tree.Tree, []string) error, pa
 
 // heldOn returns the acknowledged writes on a stopped server's disk. It shares no logic with a recovery: a write is
 // there if the log has an entry with the index and term at which some server applied it.
-func (w *world) heldOn(disk *vfs.Mem) []string { return w.heldIn(disk, dataDir) }
+func (w *world) heldOn(disk *vfstest.Mem) []string { return w.heldIn(disk, dataDir) }
 
 // heldIn is heldOn for any data directory on the disk.
-func (w *world) heldIn(disk *vfs.Mem, dir string) []string {
+func (w *world) heldIn(disk *vfstest.Mem, dir string) []string {
 	ensemble := ensembleIn(disk, dir)
 	if len(w.ledger.required(ensemble)) == 0 {
 		return nil

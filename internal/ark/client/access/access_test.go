@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/ark/client/access"
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 const (

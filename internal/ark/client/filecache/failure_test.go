@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // doomed are data that a corruptingConn never delivers intact.

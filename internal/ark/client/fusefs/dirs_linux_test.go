@@ -19,14 +19,15 @@ import (
 	"gopherwood/internal/ark/client/fusedev"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // inMemory returns a file system that is not mounted, of a server on a disk and a network in memory.
-func inMemory(t *testing.T, disk *vfs.Mem, log *slog.Logger) *FS {
+func inMemory(t *testing.T, disk *vfstest.Mem, log *slog.Logger) *FS {
 	network := &socktest.SlowNetwork{}
 	servers := arktest.Start(t, arktest.Options{Network: network, Config: func(cfg *server.Config) {
 		cfg.Env.FS = func(string) vfs.FS { return disk }
@@ -72,7 +73,7 @@ func fakeKernel(t *testing.T, fs *FS) *fusedev.Conn {
 // TestListing has a directory of just one full page, and then of a little more.
 func TestListing(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		fs, root := inMemory(t, vfs.NewMem(1), nil), fuse.InHeader{NodeId: uint64(namespace.Root)}
+		fs, root := inMemory(t, vfstest.NewMem(1), nil), fuse.InHeader{NodeId: uint64(namespace.Root)}
 		want := []string{".", ".."}
 		add := func(n int) {
 			var all sync.WaitGroup
@@ -149,7 +150,7 @@ func readDir(t *testing.T, fs *FS, in *fuse.ReadIn) (all []fuse.DirEntry) {
 // TestListingUnderALease: a listing has the same entries with a subtree lease, and then also fills the caches.
 func TestListingUnderALease(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		fs := inMemory(t, vfs.NewMem(1), nil)
+		fs := inMemory(t, vfstest.NewMem(1), nil)
 		var want []fuse.DirEntry
 		for i, name := range []string{"a", "b", "c"} {
 			var out fuse.EntryOut

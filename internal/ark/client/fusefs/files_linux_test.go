@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 var inRoot = fuse.InHeader{NodeId: uint64(namespace.Root)}
@@ -36,7 +36,7 @@ func created(t *testing.T, fs *FS, dir fuse.InHeader, name string, flags uint32)
 func TestFailedWriteBackLogsThePath(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		disk := vfs.NewMem(1)
+		disk := vfstest.NewMem(1)
 		disk.SetCapacity(1 << 30)
 		fs := inMemory(t, disk, slog.New(slog.NewTextHandler(&log, nil)))
 		var dir fuse.EntryOut
@@ -76,7 +76,7 @@ func TestPathsThatAreNotKnown(t *testing.T) {
 // of a descriptor whose O_APPEND was cleared.
 func TestSynchronousWrites(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		fs := inMemory(t, vfs.NewMem(1), nil)
+		fs := inMemory(t, vfstest.NewMem(1), nil)
 		for name, tt := range map[string]struct {
 			flags  uint32
 			stored int64
@@ -98,7 +98,7 @@ func TestSynchronousWrites(t *testing.T) {
 
 func TestFallocateNeedsFreeSpace(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		disk := vfs.NewMem(1)
+		disk := vfstest.NewMem(1)
 		disk.SetCapacity(64 << 30)
 		fs := inMemory(t, disk, nil)
 		w := created(t, fs, inRoot, "file", syscall.O_WRONLY)

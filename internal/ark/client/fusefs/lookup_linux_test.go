@@ -6,7 +6,7 @@ import (
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestOpenReusesOnlyTheLatestLookup(t *testing.T) {

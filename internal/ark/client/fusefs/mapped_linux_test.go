@@ -8,8 +8,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func TestWriteBackThatRevealsSharedMemory(t *testing.T) {
@@ -20,7 +20,7 @@ func TestWriteBackThatRevealsSharedMemory(t *testing.T) {
 	reader, flock := lock(1, syscall.F_RDLCK, page+128, page+128), lock(1, syscall.F_RDLCK, 0, math.MaxInt64)
 	flock.LkFlags = fuse.LK_FLOCK
 	virtualtime.Test(t, func(t *testing.T) {
-		fs := inMemory(t, vfs.NewMem(1), nil)
+		fs := inMemory(t, vfstest.NewMem(1), nil)
 		for name, tt := range map[string]struct {
 			locks []fuse.LkIn
 			want  bool

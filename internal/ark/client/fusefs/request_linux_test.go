@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // Hundreds of calls may wait out an outage, and each poll reads two files.

@@ -10,15 +10,15 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // The kernel would ignore the length in the reply, and pass the rest of the page to the program as zeros.
 func TestNoChangeOvertakesAShortRead(t *testing.T) {
 	const reader, writer = 7, 8
 	virtualtime.Test(t, func(t *testing.T) {
-		fs := inMemory(t, vfs.NewMem(1), slog.New(slog.DiscardHandler))
+		fs := inMemory(t, vfstest.NewMem(1), slog.New(slog.DiscardHandler))
 		file := created(t, fs, inRoot, "log", syscall.O_RDWR)
 		id, page := namespace.Inode(file.NodeId), os.Getpagesize()
 		from := func(thread, opcode uint32) fuse.InHeader {

@@ -24,9 +24,9 @@ import (
 	"gopherwood/internal/ark/client/access"
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 const (

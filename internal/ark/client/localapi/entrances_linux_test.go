@@ -26,6 +26,7 @@ import (
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // secret is in the data, an extended attribute and the names that only the owner may know.
@@ -160,7 +161,7 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, roles bool) *cluster {
-	c, disk := &cluster{T: t, clients: make(map[uint32]*ark.Client)}, vfs.NewMem(1)
+	c, disk := &cluster{T: t, clients: make(map[uint32]*ark.Client)}, vfstest.NewMem(1)
 	disk.SetCapacity(arktest.DiskBytes)
 	if roles {
 		subjects := []pki.Subject{

@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/client/access"
 	"gopherwood/internal/ark/client/unixmode"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // Operations returns the names of all requests.

@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/internal/ark/client/access"
 	"gopherwood/internal/ark/client/unixmode"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 const (

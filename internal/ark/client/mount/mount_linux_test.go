@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/ark/client/fusedev"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"

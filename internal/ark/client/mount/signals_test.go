@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestOnlyADeliberateSecondSignalGivesUp(t *testing.T) {

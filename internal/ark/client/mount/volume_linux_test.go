@@ -11,7 +11,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"golang.org/x/sys/unix"
 
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 func TestVolume(t *testing.T) {

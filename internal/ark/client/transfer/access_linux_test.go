@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // acl encodes an ACL with one named entry, in which the owner and the mask allow everything.

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"gopherwood/ark"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 )
 
 // tree maps paths to "/" for a directory, "->" and the target for a symbolic link, or the data of a file.

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestInterruptJustAfterEndOfInput(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/kv"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
-	"gopherwood/internal/platform/virtualtime"
 )
 
 const (
@@ -92,8 +92,8 @@ func stored(t *testing.T, fsys vfs.FS) (int, error) {
 }
 
 // filled returns a disk whose database has batch 2 in one table, and the name of that.
-func filled(t *testing.T) (disk *vfs.Mem, table string) {
-	disk = vfs.NewMem(1)
+func filled(t *testing.T) (disk *vfstest.Mem, table string) {
+	disk = vfstest.NewMem(1)
 	db := mustOpen(t, disk)
 	_, err := write(db, 2)
 	must(t, errors.Join(err, db.Close()))
@@ -124,7 +124,7 @@ func TestPowerCutLeavesSomeBatch(t *testing.T) {
 	skipUnderRace(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		for step, cut := int64(0), true; cut; step++ {
-			disk := vfs.NewMem(uint64(step))
+			disk := vfstest.NewMem(uint64(step))
 			disk.CutPower(step)
 			flushed, err := writeUntilFailure(disk)
 			cut = err != nil
@@ -139,7 +139,7 @@ func TestWriteErrorFailsTheDatabase(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
 			for nth := 1; ; nth++ {
-				disk := vfs.NewMem(1)
+				disk := vfstest.NewMem(1)
 				faulty := vfstest.WithErrors(disk, &vfstest.Rule{Ops: vfstest.OpChange, Nth: nth, Err: cause})
 				flushed, err := writeUntilFailure(faulty)
 				if faulty.Count(vfstest.OpChange) < nth {
@@ -177,7 +177,7 @@ func TestReadErrorIsNotCorruption(t *testing.T) {
 func TestFullDiskWaits(t *testing.T) {
 	for _, file := range []string{tableSuffix, "MANIFEST"} {
 		virtualtime.Test(t, func(t *testing.T) {
-			disk := vfs.NewMem(1)
+			disk := vfstest.NewMem(1)
 			faulty := vfstest.WithErrors(disk)
 			db := mustOpen(t, faulty)
 			db.WaitForSpace(true)
@@ -252,7 +252,7 @@ func TestCheckRoom(t *testing.T) {
 		"set aside":   {DirName + AsideSuffix + "/1.sst", 1, false},
 		"converted":   {DirName + "/1.sst", 1, false},
 	} {
-		disk, file := vfs.NewMem(1), path.Join("/replica", tt.file)
+		disk, file := vfstest.NewMem(1), path.Join("/replica", tt.file)
 		must(t, errors.Join(disk.MkdirAll(path.Dir(file)), vfs.WriteFile(disk, file, make([]byte, snapshot))))
 		disk.SetCapacity(snapshot + tt.free)
 		steps := disk.Steps()
@@ -263,7 +263,7 @@ func TestCheckRoom(t *testing.T) {
 }
 
 func TestSetAsideKeepsTheFirst(t *testing.T) {
-	disk := vfs.NewMem(1)
+	disk := vfstest.NewMem(1)
 	for _, content := range []string{"first", "second", "third"} {
 		must(t, errors.Join(disk.MkdirAll("/db"), vfs.WriteFile(disk, "/db/file", []byte(content))))
 		_, err := SetAside(disk, "/db")

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
 )
 
 func TestFlippedBitIsNeverServed(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestScanRestsOnlyWhileThereAreClients(t *testing.T) {

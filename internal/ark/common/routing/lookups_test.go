@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestLookupsSpreadUnderLoad(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // fakeMasters are the servers 1 to 3 of file system 5, at the addresses "1" to "3".

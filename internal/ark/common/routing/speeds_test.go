@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/detector"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // readFor reads from the cheapest of three servers, with four readers. It returns the reads of each, and the hedges.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // soon fails the test unless an event happens in time.

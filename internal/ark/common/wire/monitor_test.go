@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/platform/sock/socktest"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // overSlowLink runs a test with a link of 50 kB/s to a server that echoes, but never answers KindPurge.

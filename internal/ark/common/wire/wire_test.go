@@ -20,8 +20,8 @@ import (
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // note is a record for tests.

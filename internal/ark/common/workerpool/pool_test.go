@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestPool(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/metadata/masters/masterstest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // newCluster plays the servers of a cluster that has no chains yet. Server 1 is its metadata server.

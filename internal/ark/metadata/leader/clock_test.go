@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 const year = 365 * 24 * time.Hour

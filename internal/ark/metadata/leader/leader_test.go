@@ -13,7 +13,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // The defaults of package masters.
@@ -38,7 +38,7 @@ type history struct {
 
 // emptyHistory returns an empty state, which is closed when the test ends.
 func emptyHistory(t *testing.T) *history {
-	db := database.Config{FS: vfs.NewMem(1), Dir: "/metadata", Logger: slog.New(slog.DiscardHandler)}
+	db := database.Config{FS: vfstest.NewMem(1), Dir: "/metadata", Logger: slog.New(slog.DiscardHandler)}
 	h := &history{State: state.New(state.Config{Database: db}), t: t, now: 1_800_000_000_000}
 	t.Cleanup(func() { must(t, h.Close()) })
 	_, err := h.Open()

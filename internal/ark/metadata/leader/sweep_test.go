@@ -10,14 +10,14 @@ import (
 	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/metadata/masters/masterstest"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // TestSweeper uses FIFOs, which are collected like files but need no storage server.
 func TestSweeper(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		m, err := masterstest.StartOn(vfs.NewMem(1))
+		m, err := masterstest.StartOn(vfstest.NewMem(1))
 		must(t, err)
 		defer m.Close()
 		var session, seq uint64

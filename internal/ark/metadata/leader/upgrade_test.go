@@ -10,13 +10,13 @@ import (
 	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/metadata/masters/masterstest"
-	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func TestLevelWaitsForOldAndSilentServers(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		m, err := masterstest.StartOn(vfs.NewMem(1))
+		m, err := masterstest.StartOn(vfstest.NewMem(1))
 		must(t, err)
 		defer m.Close()
 		own, now := m.Replica().Status().Members[0].ServerID, time.Now()
@@ -40,7 +40,7 @@ func TestLevelWaitsForTheVersionThatAMemberAnnounces(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		cfg := masterstest.ReplicaConfig()
 		cfg.Version = uint64(topology.MinLevel)
-		m, err := masters.Start(masters.Config{Replica: cfg, FS: vfs.NewMem(1), Dialer: &wire.Dialer{}, Logger: cfg.Logger})
+		m, err := masters.Start(masters.Config{Replica: cfg, FS: vfstest.NewMem(1), Dialer: &wire.Dialer{}, Logger: cfg.Logger})
 		must(t, err)
 		defer m.Close()
 		must(t, m.Replica().Sync(t.Context()))

@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // TestRequests: invalid requests never reach the log, and a server that is stopping sends clients to another one.
@@ -166,7 +167,7 @@ func TestStoredMachineName(t *testing.T) {
 	if state.MachineName != name || machine.Ark != name {
 		t.Fatalf("the names are %q and %q", state.MachineName, machine.Ark)
 	}
-	disk := vfs.NewMem(1)
+	disk := vfstest.NewMem(1)
 	m, err := masterstest.StartOn(disk)
 	if err != nil {
 		t.Fatal(err)

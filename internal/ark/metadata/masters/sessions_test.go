@@ -12,13 +12,13 @@ import (
 	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func TestExpiryIsLoggedOnceWhenItTakesEffect(t *testing.T) {
 	var log strings.Builder
 	m := &Master{cfg: Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
-	db := database.Config{FS: vfs.NewMem(1), Dir: "/metadata", Logger: slog.New(slog.DiscardHandler)}
+	db := database.Config{FS: vfstest.NewMem(1), Dir: "/metadata", Logger: slog.New(slog.DiscardHandler)}
 	m.state = state.New(state.Config{Database: db, SessionExpired: m.logExpiry})
 	defer m.state.Close()
 	if _, err := m.state.Open(); err != nil {

@@ -12,9 +12,9 @@ import (
 	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/platform/vfs"
 )
 
 // Service describes Ark's metadata service.
@@ -43,13 +43,13 @@ func recoverWithDatabase(o *recovery.Options, best datadir.Survivor, c offline.R
 	if err != nil || survivor.Running { // its files change
 		return err
 	}
-	cfg := database.Config{FS: fsys, Dir: source, Logger: c.Logger, ReadOnly: true}
-	if !database.HasRecords(fsys, source) { // the log may be complete
-		cfg.FS, cfg.ReadOnly = vfs.NewMem(0), false
-	}
-	s := state.New(state.Config{Database: cfg})
+	s := state.New(state.Config{Database: database.Config{FS: fsys, Dir: source, Logger: c.Logger, ReadOnly: true}})
 	defer s.Close() // nothing was written to it
-	switch err := offline.Recover(from, check, s); {
+	var machine node.StateMachine = s
+	if !database.HasRecords(fsys, source) { // the log may be complete
+		machine = withoutDatabase{s}
+	}
+	switch err := offline.Recover(from, check, machine); {
 	case errors.Is(err, datadir.ErrDatabaseMismatch) && len(c.Skip) == 0:
 		c.Name = cmp.Or(c.Name, survivor.Name)
 		return seedFrom(s, from, c)
@@ -65,6 +65,11 @@ func recoverWithDatabase(o *recovery.Options, best datadir.Survivor, c offline.R
 	}
 	return nil
 }
+
+// withoutDatabase is the state of a survivor that has none to open.
+type withoutDatabase struct{ *state.State }
+
+func (withoutDatabase) Open() (mark []byte, err error) { return nil, nil }
 
 // databaseOf returns the database of a survivor, which is a data directory or a log directory in one.
 func databaseOf(o *recovery.Options, survivor string) string {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestQuarantineOutlastsAJumpOfTheClock(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/ark/common/kv"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // coldDB is a database whose snapshots wait for the disk at each read.

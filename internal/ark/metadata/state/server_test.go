@@ -15,9 +15,10 @@ import (
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // withoutDatabase is the state machine of a version that kept its state in snapshots.
@@ -39,8 +40,8 @@ func (m *withoutDatabase) Restore(r io.Reader) (err error) {
 }
 
 // oldDirectory returns the disk of a version without a database: a snapshot, and then commands in the log.
-func oldDirectory(t *testing.T, snapshot []byte, commands ...*wire.Command) *vfs.Mem {
-	disk, cfg := vfs.NewMem(1), masterstest.ReplicaConfig()
+func oldDirectory(t *testing.T, snapshot []byte, commands ...*wire.Command) *vfstest.Mem {
+	disk, cfg := vfstest.NewMem(1), masterstest.ReplicaConfig()
 	cfg.FS = disk
 	r, err := replica.Start(cfg, &withoutDatabase{snapshot})
 	must(t, err)

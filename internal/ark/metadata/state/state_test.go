@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	public "gopherwood/replica"
 	"gopherwood/replica/replicatest"
 )
@@ -95,9 +95,9 @@ func (s publicState) Apply(c public.Command) any {
 
 func TestConforms(t *testing.T) {
 	replicatest.Test(t, replicatest.Kit{
-		New:      func() public.StateMachine { return publicState{New(Config{Database: inMemory(vfs.NewMem(1))})} },
+		New:      func() public.StateMachine { return publicState{New(Config{Database: inMemory(vfstest.NewMem(1))})} },
 		Command:  func(r *rand.Rand) []byte { return codec.Append(nil, random(r)) },
-		NewDisk:  func() replicatest.Disk { return &memoryDisk{mem: vfs.NewMem(1)} },
+		NewDisk:  func() replicatest.Disk { return &memoryDisk{mem: vfstest.NewMem(1)} },
 		Commands: commands, Seed: firstSeed, Seeds: seeds,
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	public "gopherwood/replica"
 )
 
@@ -26,7 +27,7 @@ func inMemory(fsys vfs.FS) database.Config {
 }
 
 // newState returns an empty state, which is closed when the test ends.
-func newState(t *testing.T) *State { return openState(t, inMemory(vfs.NewMem(1))) }
+func newState(t *testing.T) *State { return openState(t, inMemory(vfstest.NewMem(1))) }
 
 func openState(t *testing.T, cfg database.Config) *State {
 	t.Helper()
@@ -46,7 +47,7 @@ func partBytes(t *testing.T, s *State) int64 {
 
 // memoryDisk implements replicatest.Disk.
 type memoryDisk struct {
-	mem   *vfs.Mem
+	mem   *vfstest.Mem
 	state *State
 }
 

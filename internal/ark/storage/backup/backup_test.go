@@ -7,6 +7,7 @@ import (
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -65,7 +66,7 @@ func TestLimitSparesTheNewestAndTheLastBeforeARestore(t *testing.T) {
 }
 
 func TestStoreTakesOnlyItsOwnIntactBackups(t *testing.T) {
-	mem, one := vfs.NewMem(1), wire.StoredBackup{Epoch: 2, Index: 3, TimeMs: start.UnixMilli(), Bytes: 1}
+	mem, one := vfstest.NewMem(1), wire.StoredBackup{Epoch: 2, Index: 3, TimeMs: start.UnixMilli(), Bytes: 1}
 	ours, theirs := On(mem, "/d", 1), On(mem, "/d", 2)
 	for _, name := range []string{ours.path(one), ours.path(one) + ".copy", ours.dir + "/mine.backup",
 		theirs.path(one)} {

@@ -13,9 +13,8 @@ import (
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs/vfstest"
-	"gopherwood/internal/platform/virtualtime"
 )
 
 // batchRange is a read of a batch, and whether it must be reported as lost.
@@ -71,7 +70,7 @@ func randomRange(r *rand.Rand, length int) (off, n int) {
 func TestReadBatchModel(t *testing.T) {
 	for seed := range uint64(2) {
 		virtualtime.Test(t, func(t *testing.T) {
-			r, mem := rand.New(rand.NewPCG(seed, 1)), vfs.NewMem(seed)
+			r, mem := rand.New(rand.NewPCG(seed, 1)), vfstest.NewMem(seed)
 			mem.SetDirect(seed == 0)
 			d := openPOSIX(t, mem)
 			defer func() { mustClose(t, d) }()
@@ -148,7 +147,7 @@ const (
 func withSumTest(t *testing.T, name string, test func(*sumTest)) {
 	t.Run(name, func(t *testing.T) {
 		virtualtime.Test(t, func(t *testing.T) {
-			s := &sumTest{T: t, fs: &meter{Mem: vfs.NewMem(1)}, contents: map[chain.ChunkID][]byte{}}
+			s := &sumTest{T: t, fs: &meter{Mem: vfstest.NewMem(1)}, contents: map[chain.ChunkID][]byte{}}
 			s.fs.SetDirect(true)
 			s.d = openPOSIX(t, s.fs)
 			defer func() { mustClose(t, s.d) }()
@@ -315,7 +314,7 @@ func TestBadSumFile(t *testing.T) {
 }
 
 func TestFailingSumFile(t *testing.T) {
-	fs := vfstest.WithErrors(vfs.NewMem(1), &vfstest.Rule{Ops: vfstest.OpRead | vfstest.OpWrite, Path: sumFileSuffix, Last: -1, Err: syscall.EIO})
+	fs := vfstest.WithErrors(vfstest.NewMem(1), &vfstest.Rule{Ops: vfstest.OpRead | vfstest.OpWrite, Path: sumFileSuffix, Last: -1, Err: syscall.EIO})
 	d, contents := openPOSIX(t, fs), map[chain.ChunkID][]byte{"a": testData(1, sumTestBytes)}
 	commitIt(t, d, "a", 1, chain.Change{Whole: true, Data: contents["a"]})
 	mustClose(t, d)
@@ -360,7 +359,7 @@ func TestCorruptionWithSumFile(t *testing.T) {
 
 // TestReadBatchRetries: a read that fails once is repeated, and its chunk stays intact.
 func TestReadBatchRetries(t *testing.T) {
-	fs := vfstest.WithErrors(vfs.NewMem(1))
+	fs := vfstest.WithErrors(vfstest.NewMem(1))
 	d, contents := openPOSIX(t, fs), map[chain.ChunkID][]byte{"a": testData(1, sumTestBytes)}
 	defer mustClose(t, d)
 	commitIt(t, d, "a", 1, chain.Change{Whole: true, Data: contents["a"]})

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"testing"
 
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // TestBlocks: a block in use is never allocated, and a freed one is reused before the file grows, also after a restart.
 func TestBlocks(t *testing.T) {
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		fs := vfs.NewMem(seed)
+		fs := vfstest.NewMem(seed)
 		b, err := openBlocks(fs, "/b", nil)
 		if err != nil {
 			t.Fatal(err)

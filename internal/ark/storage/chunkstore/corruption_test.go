@@ -10,7 +10,6 @@ import (
 
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
 )
 
@@ -31,7 +30,7 @@ func commitIt(t testing.TB, d *Disk, id chain.ChunkID, seq uint64, c chain.Chang
 
 // TestLostStays: a partial write to a lost chunk is accepted, but does not make the chunk intact.
 func TestLostStays(t *testing.T) {
-	d := mustOpen(t, vfs.NewMem(1))
+	d := mustOpen(t, vfstest.NewMem(1))
 	defer mustClose(t, d)
 	commitIt(t, d, "a", 1, chain.Change{Whole: true, Lost: true})
 	for seq, c := range []chain.Change{{Data: testData(1, 10)}, {Offset: 10, Data: testData(1, 10)}} {
@@ -50,7 +49,7 @@ func TestLostStays(t *testing.T) {
 
 // TestBadPage: a page that can't be read costs its chunk, not the disk.
 func TestBadPage(t *testing.T) {
-	fs := vfstest.WithErrors(vfs.NewMem(1))
+	fs := vfstest.WithErrors(vfstest.NewMem(1))
 	lost := make(chan topology.TargetID, 9)
 	d, err := Open(t.Context(), Config{Dir: "/d", FS: fs, Logger: slog.New(slog.DiscardHandler), Lost: func(t topology.TargetID, _ chain.ChunkID) { lost <- t }})
 	if err != nil {

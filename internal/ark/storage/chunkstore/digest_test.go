@@ -7,12 +7,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // Servers compare digests, whether their rows are in memory or only in the database.
 func TestDigestOfSavedRows(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := mustOpen(t, mem)
 	defer func() { mustClose(t, d) }()
 	var want chain.Digest

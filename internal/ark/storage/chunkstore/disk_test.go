@@ -17,8 +17,9 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 const target topology.TargetID = 7
@@ -95,7 +96,7 @@ func TestModel(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			mem := vfs.NewMem(seed)
+			mem := vfstest.NewMem(seed)
 			mem.SetDirect(seed%2 == 0)
 			d := mustOpen(t, mem)
 			want := map[chain.ChunkID][]byte{}
@@ -174,7 +175,7 @@ func overlay(old []byte, off int64, data []byte) []byte {
 
 // TestReads reads any range, large and small ones, twice each: the second time only pages may be read.
 func TestReads(t *testing.T) {
-	d := mustOpen(t, vfs.NewMem(1))
+	d := mustOpen(t, vfstest.NewMem(1))
 	defer mustClose(t, d)
 	data := testData(1, 300_001)
 	persistIt(d, "a", 1, chain.Change{Whole: true, Data: data})
@@ -197,7 +198,7 @@ func TestReads(t *testing.T) {
 // acknowledged versions survive.
 func TestPowerCuts(t *testing.T) {
 	skipUnderRace(t)
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	mem.SetDirect(true)
 	_, _, steps := runWorkload(t, mem)
 	times := 2
@@ -212,7 +213,7 @@ func TestPowerCuts(t *testing.T) {
 		}
 	}
 	for _, cut := range cuts {
-		mem := vfs.NewMem(uint64(cut))
+		mem := vfstest.NewMem(uint64(cut))
 		mem.SetDirect(cut%8 > 0)
 		mem.CutPower(cut)
 		durable, under, _ := runWorkload(t, mem)
@@ -231,7 +232,7 @@ func TestPowerCuts(t *testing.T) {
 
 // runWorkload makes some changes. It returns the durable contents, the contents in flight, and the disk's step count
 // before each change.
-func runWorkload(t *testing.T, mem *vfs.Mem) (durable, under map[chain.ChunkID][]byte, steps []int64) {
+func runWorkload(t *testing.T, mem *vfstest.Mem) (durable, under map[chain.ChunkID][]byte, steps []int64) {
 	durable, under, steps = map[chain.ChunkID][]byte{}, map[chain.ChunkID][]byte{}, []int64{0}
 	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout())
 	defer cancel()
@@ -271,7 +272,7 @@ func runWorkload(t *testing.T, mem *vfs.Mem) (durable, under map[chain.ChunkID][
 
 // TestCorruption: corrupt data are never returned; the chunk is reported, and stays marked after a restart.
 func TestCorruption(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	lost := make(chan topology.TargetID, 9)
 	d, err := Open(t.Context(), Config{Dir: "/d", FS: mem, Logger: slog.New(slog.DiscardHandler), Lost: func(t topology.TargetID, _ chain.ChunkID) { lost <- t }})
 	if err != nil {
@@ -329,7 +330,7 @@ func TestSpace(t *testing.T) {
 }
 
 func TestIdentity(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := mustOpen(t, mem)
 	want := Identity{FileSystem: 5, Disk: 3, Server: 2}
 	if err := d.SetIdentity(want); err != nil || d.Generation() != 1 {

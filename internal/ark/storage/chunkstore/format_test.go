@@ -18,6 +18,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // table1 has the changes of a table, one per line, and the resulting snapshot, in format 1.
@@ -58,12 +59,12 @@ func machineOf(t *testing.T) machine {
 
 // unopenedDisk is a disk that is about to replay its log, and its table.
 func unopenedDisk(t *testing.T) (*Disk, machine) {
-	b, err := openBlocks(vfs.NewMem(1), "/b", nil)
+	b, err := openBlocks(vfstest.NewMem(1), "/b", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	silent := slog.New(slog.DiscardHandler)
-	d := newDisk(Config{Dir: "/d", FS: vfs.NewMem(1), Logger: silent, Progress: silent, CachedRows: 1})
+	d := newDisk(Config{Dir: "/d", FS: vfstest.NewMem(1), Logger: silent, Progress: silent, CachedRows: 1})
 	m := machine{d.table}
 	if _, err := m.Open(); err != nil {
 		t.Fatal(err)

@@ -9,8 +9,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func TestHandlesStayWithinTheirBudget(t *testing.T) {
@@ -26,7 +27,7 @@ func TestHandlesStayWithinTheirBudget(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
-				mem, budget := vfs.NewMem(1), semaphore.NewWeighted(tt.budget)
+				mem, budget := vfstest.NewMem(1), semaphore.NewWeighted(tt.budget)
 				first, _ := mem.Create("/f")
 				var opened atomic.Int64
 				hs := newHandles(first, func() (vfs.File, error) {
@@ -64,7 +65,7 @@ func TestSpareHandlesReturnToTheBudget(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const burst = 8
 		budget := semaphore.NewWeighted(burst)
-		b, err := openBlocks(vfs.NewMem(1), "/b", budget)
+		b, err := openBlocks(vfstest.NewMem(1), "/b", budget)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ import (
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/codec/codectest"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func TestFormat2(t *testing.T) {
@@ -43,7 +43,7 @@ func TestFormat2(t *testing.T) {
 
 // TestMark: an old image does not catch up by being opened.
 func TestMark(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 10)})
 	image := mem.Crash(nil)
@@ -51,7 +51,7 @@ func TestMark(t *testing.T) {
 	mark := d.Summary().Mark
 	crashed := mem.Crash(nil)
 	mustClose(t, d)
-	for i, fs := range []*vfs.Mem{crashed, image, image, image} {
+	for i, fs := range []*vfstest.Mem{crashed, image, image, image} {
 		d := mustOpen(t, fs)
 		if got := d.Summary().Mark; (got < mark) != (fs == image) {
 			t.Errorf("start %d: mark %d, and %d was reported", i, got, mark)
@@ -61,7 +61,7 @@ func TestMark(t *testing.T) {
 }
 
 func TestRepair(t *testing.T) {
-	mem, want := vfs.NewMem(1), testData(1, 100_000)
+	mem, want := vfstest.NewMem(1), testData(1, 100_000)
 	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: want})
 	if err := mem.FlipBit("/d/blocks/128k.0", 70_000, 1); err != nil {
@@ -93,7 +93,7 @@ func TestRepair(t *testing.T) {
 // TestQuarantine: the data outlast their chunk, new writes and a restart.
 func TestQuarantine(t *testing.T) {
 	for _, size := range []int{100, 100_000} {
-		mem := vfs.NewMem(1)
+		mem := vfstest.NewMem(1)
 		d := mustOpen(t, mem)
 		commitIt(t, d, "a", 1, chain.Change{Data: testData(1, size)})
 		d.Quarantine(target).Add("a", time.UnixMicro(5))
@@ -123,7 +123,7 @@ func TestQuarantine(t *testing.T) {
 // TestBlockOfDroppedVersion: a block is not reused while the durable table has yet to see it come and go, which would
 // free it a second time.
 func TestBlockOfDroppedVersion(t *testing.T) {
-	d := mustOpen(t, vfs.NewMem(1))
+	d := mustOpen(t, vfstest.NewMem(1))
 	defer mustClose(t, d)
 	d.log.order.Lock() // nothing becomes durable
 	defer d.log.order.Unlock()
@@ -140,7 +140,7 @@ func TestBlockOfDroppedVersion(t *testing.T) {
 }
 
 func TestBlockFileLost(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
 	commitIt(t, d, "b", 2, chain.Change{Data: testData(1, 50_000)})

@@ -11,8 +11,8 @@ import (
 
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
-	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 var modelSeeds = flag.Uint64("seeds", 4, "how many seeds TestPatchModel runs")
@@ -25,7 +25,7 @@ func TestPatchModel(t *testing.T) {
 			t.Run(fmt.Sprintf("%d/rows=%d", seed, rows), func(t *testing.T) {
 				virtualtime.Test(t, func(t *testing.T) {
 					m := &model{T: t, rng: rand.New(rand.NewPCG(seed, 4+uint64(rows))), direct: seed%4 > 0, rows: rows, data: map[uint64][]byte{}}
-					m.open(vfs.NewMem(seed))
+					m.open(vfstest.NewMem(seed))
 					defer func() { _ = m.d.Close() }() // it may have lost power
 					for range 250 {
 						m.step()
@@ -43,7 +43,7 @@ type model struct {
 	rng    *rand.Rand
 	direct bool
 	rows   int // see Config.CachedRows
-	mem    *vfs.Mem
+	mem    *vfstest.Mem
 	d      *Disk
 
 	seq       uint64
@@ -57,7 +57,7 @@ type model struct {
 func modelChunk(n int) chain.ChunkID     { return chain.ChunkID(fmt.Sprint("c", n)) }
 func versionOf(seq uint64) chain.Version { return chain.Version{Chain: 1, Seq: seq} }
 
-func (m *model) open(mem *vfs.Mem) {
+func (m *model) open(mem *vfstest.Mem) {
 	mem.SetDirect(m.direct)
 	m.mem, m.d, m.readers = mem, mustOpenCaching(m, &meter{Mem: mem}, m.rows), nil
 	checkRecount(m, m.d)

@@ -14,8 +14,9 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/engine/offline"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 const (
@@ -39,8 +40,8 @@ func readFile(t testing.TB, fs vfs.FS, name string) []byte {
 
 // releasedDisk returns a disk of format 4, whose table is a snapshot, and its chunks. The chunk "a" has a patch, and shares
 // its block with a quarantined version.
-func releasedDisk(t *testing.T) (*vfs.Mem, map[chain.ChunkID][]byte) {
-	mem := vfs.NewMem(1)
+func releasedDisk(t *testing.T) (*vfstest.Mem, map[chain.ChunkID][]byte) {
+	mem := vfstest.NewMem(1)
 	d := openPOSIX(t, mem)
 	want := map[chain.ChunkID][]byte{"a": testData(1, 20_000), "b": testData(2, 30_000), "c": testData(3, 100)}
 	for _, id := range []chain.ChunkID{"a", "b", "c"} {
@@ -83,7 +84,7 @@ func TestConversion(t *testing.T) {
 	})
 }
 
-func checkConverted(t *testing.T, mem *vfs.Mem, want map[chain.ChunkID][]byte) {
+func checkConverted(t *testing.T, mem *vfstest.Mem, want map[chain.ChunkID][]byte) {
 	d := mustOpenCaching(t, mem, 1)
 	defer mustClose(t, d)
 	commitIt(t, d, "d", 3, chain.Change{Data: testData(5, 20_000)}) // it must get a free block
@@ -124,8 +125,8 @@ func TestConversionNeedsSpace(t *testing.T) {
 // TestTableSetAside: without its database a disk starts empty, and keeps its blocks.
 func TestTableSetAside(t *testing.T) {
 	skipUnderRace(t)
-	overwrite := func(part string) func(*testing.T, *vfs.Mem) {
-		return func(t *testing.T, mem *vfs.Mem) {
+	overwrite := func(part string) func(*testing.T, *vfstest.Mem) {
+		return func(t *testing.T, mem *vfstest.Mem) {
 			names, err := mem.List(testDatabase)
 			must(t, err)
 			for _, name := range names {
@@ -135,14 +136,14 @@ func TestTableSetAside(t *testing.T) {
 			}
 		}
 	}
-	for name, damage := range map[string]func(*testing.T, *vfs.Mem){
-		"missing":          func(t *testing.T, mem *vfs.Mem) { must(t, mem.Rename(testDatabase, testTable+"/moved")) },
+	for name, damage := range map[string]func(*testing.T, *vfstest.Mem){
+		"missing":          func(t *testing.T, mem *vfstest.Mem) { must(t, mem.Rename(testDatabase, testTable+"/moved")) },
 		"corrupt tables":   overwrite(".sst"),
 		"corrupt manifest": overwrite("/MANIFEST-"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
-				mem := vfs.NewMem(1)
+				mem := vfstest.NewMem(1)
 				d := openPOSIX(t, mem)
 				for n := range uint64(3) {
 					commitIt(t, d, chain.ChunkID(fmt.Sprint(n)), 1, chain.Change{Data: testData(n, 100_000)})

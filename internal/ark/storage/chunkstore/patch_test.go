@@ -18,14 +18,14 @@ import (
 	"gopherwood/internal/ark/common/codec/codectest"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
-	"gopherwood/internal/platform/virtualtime"
 )
 
 // meter is a file system in memory that counts the bytes of I/O, and in which a punch destroys data.
 type meter struct {
-	*vfs.Mem
+	*vfstest.Mem
 	read, written atomic.Int64
 	blockWrite    time.Duration // that a write to a block takes
 }
@@ -86,7 +86,7 @@ func patchCount(d *Disk) int {
 func TestOverwriteCost(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const page, times = sum.PageBytes, 64
-		fs, r, seq := &meter{Mem: vfs.NewMem(1)}, rand.New(rand.NewPCG(1, 1)), uint64(1)
+		fs, r, seq := &meter{Mem: vfstest.NewMem(1)}, rand.New(rand.NewPCG(1, 1)), uint64(1)
 		fs.SetDirect(true)
 		d := openPOSIX(t, fs)
 		defer mustClose(t, d)
@@ -137,7 +137,7 @@ func TestPatchesAreBounded(t *testing.T) {
 	for _, held := range []bool{false, true} {
 		virtualtime.Test(t, func(t *testing.T) {
 			const chunks, size, piece = 18, 1 << 20, 256 << 10
-			fs := &meter{Mem: vfs.NewMem(1), blockWrite: 10 * mergeInterval}
+			fs := &meter{Mem: vfstest.NewMem(1), blockWrite: 10 * mergeInterval}
 			d := openPOSIX(t, fs)
 			defer mustClose(t, d)
 			old, data, places := testData(1, size), testData(2, size), map[chain.ChunkID]place{}
@@ -180,7 +180,7 @@ func TestPatchesAreBounded(t *testing.T) {
 // TestPatchesOnFullDisk: truncations and patches need no space in blocks, and are merged when there is some.
 func TestPatchesOnFullDisk(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		fs := vfstest.WithErrors(vfs.NewMem(1))
+		fs := vfstest.WithErrors(vfstest.NewMem(1))
 		d := openPOSIX(t, fs)
 		defer mustClose(t, d)
 		commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
@@ -204,7 +204,7 @@ func TestPatchesOnFullDisk(t *testing.T) {
 
 // TestPatchBeyondFile: a file that ends before a patch is not taken for a truncated one.
 func TestPatchBeyondFile(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	fs := vfstest.WithErrors(mem, &vfstest.Rule{Ops: vfstest.OpTruncate, Path: "blocks", Err: syscall.ENOSPC}) // it gets only what it needs
 	d := openPOSIX(t, fs)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
@@ -220,7 +220,7 @@ func TestPatchBeyondFile(t *testing.T) {
 
 // TestPatchOfCorruptChunk: a patch does not hide corruption beside it, and the chunk can be repaired.
 func TestPatchOfCorruptChunk(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := openPOSIX(t, mem)
 	defer mustClose(t, d)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})

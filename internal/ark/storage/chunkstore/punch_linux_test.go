@@ -12,8 +12,9 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // punchFS is the real file system without direct I/O. It calls a function before each punch.
@@ -204,7 +205,7 @@ func TestReleasingLastsUntilThePunch(t *testing.T) {
 
 func TestFreeWithoutPunching(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := newSpaceTest(t, vfs.NewMem(1))
+		s := newSpaceTest(t, vfstest.NewMem(1))
 		s.add(longChunk, "a", "b", "c")
 		s.d.Reclaim()
 		time.Sleep(sumFlushInterval)

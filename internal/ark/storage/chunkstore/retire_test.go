@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/codec/codectest"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func TestFormat3(t *testing.T) {
@@ -31,7 +31,7 @@ func TestFormat3(t *testing.T) {
 
 // TestDelete: a deleted target leaves only its tombstone.
 func TestDelete(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
 	id := d.Targets()[0]

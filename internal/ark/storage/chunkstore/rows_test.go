@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // checkRecount compares the used blocks and the summaries of an idle disk with a recount of its rows.
@@ -60,7 +60,7 @@ func TestEntriesStayBounded(t *testing.T) {
 	skipUnderRace(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const chunks, page, cached, most = 30_000, 250, 100, 3000
-		mem := vfs.NewMem(1)
+		mem := vfstest.NewMem(1)
 		d := mustOpenCaching(t, mem, cached)
 		defer func() { mustClose(t, d) }()
 		name := func(n int) chain.ChunkID { return chain.ChunkID(fmt.Sprintf("%05d", n)) }
@@ -125,7 +125,7 @@ func TestEntriesStayBounded(t *testing.T) {
 
 // TestVerifiedEndsWithProcess: what a resync has verified is saved, but does not count after a restart.
 func TestVerifiedEndsWithProcess(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Whole: true})
 	d.NoteVerified(target, "a", 5)
@@ -139,7 +139,7 @@ func TestVerifiedEndsWithProcess(t *testing.T) {
 
 // TestLoadAfterClose: a request that races with Close is still answered, and can tell that the disk is unusable.
 func TestLoadAfterClose(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Whole: true})
 	mustClose(t, d)

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // awaitSmallFlushed waits until all small data are in their blocks.
@@ -22,7 +22,7 @@ func awaitSmallFlushed(t *testing.T, d *Disk) {
 
 // TestSmallReplay: replaying small data from the log does not overwrite what has been appended since.
 func TestSmallReplay(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := mustOpen(t, mem)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 10)})
 	awaitSmallFlushed(t, d)

@@ -6,6 +6,7 @@ import (
 
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 func openPOSIX(t testing.TB, fs vfs.FS) *Disk {
@@ -15,7 +16,7 @@ func openPOSIX(t testing.TB, fs vfs.FS) *Disk {
 }
 
 func TestTruncateAndPieces(t *testing.T) {
-	mem, data := vfs.NewMem(1), testData(1, 100_000)
+	mem, data := vfstest.NewMem(1), testData(1, 100_000)
 	d := openPOSIX(t, mem)
 	pieces := chain.Change{Data: data[:30], Pieces: []chain.Piece{{Offset: 5, Length: 10}, {Offset: 80_000, Length: 20}}}
 	scattered := func(old []byte) []byte { return overlay(overlay(old, 5, data[:10]), 80_000, data[10:30]) }
@@ -45,7 +46,7 @@ func TestTruncateAndPieces(t *testing.T) {
 }
 
 func TestTruncateCorrupt(t *testing.T) {
-	mem := vfs.NewMem(1)
+	mem := vfstest.NewMem(1)
 	d := openPOSIX(t, mem)
 	defer mustClose(t, d)
 	commitIt(t, d, "a", 1, chain.Change{Data: testData(1, 100_000)})
@@ -66,7 +67,7 @@ func TestTruncateCorrupt(t *testing.T) {
 
 // TestAppendAfterTruncation: the longer version keeps its data while it is being read.
 func TestAppendAfterTruncation(t *testing.T) {
-	d, data := openPOSIX(t, vfs.NewMem(1)), testData(1, 100_000)
+	d, data := openPOSIX(t, vfstest.NewMem(1)), testData(1, 100_000)
 	defer mustClose(t, d)
 	commitIt(t, d, "a", 1, chain.Change{Data: data})
 	old := d.Committed(target, "a")

@@ -12,7 +12,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/memlimit"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -13,7 +13,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/servertest"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

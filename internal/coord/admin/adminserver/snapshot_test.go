@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // The first request reaches a leader that has not noticed its loss, the second a server without a leader. Neither counts

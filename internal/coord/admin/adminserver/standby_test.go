@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/coord/migration/zkdata"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/tree/treetest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -9,7 +9,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/sasl"
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

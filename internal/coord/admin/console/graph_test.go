@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/internal/coord/admin/trend"
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 )

@@ -15,7 +15,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/testenv"
+	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/zk"
 )
 

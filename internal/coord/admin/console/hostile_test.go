@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/html"
 
 	"gopherwood/client"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/webui"
 	"gopherwood/zk"
 )

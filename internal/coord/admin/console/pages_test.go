@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/html"
 
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/poll"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/virtualtime"
 	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"

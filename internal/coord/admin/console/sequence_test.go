@@ -7,7 +7,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/tree/treetest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 )
 
 func TestSequenceFinding(t *testing.T) {

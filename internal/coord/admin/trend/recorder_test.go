@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 var start = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)

@@ -14,7 +14,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/servertest"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	public "gopherwood/replica"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"

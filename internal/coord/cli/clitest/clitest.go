@@ -9,8 +9,8 @@ import (
 
 	"gopherwood/internal/coord/fakezk"
 	"gopherwood/internal/platform/certs/certtest"
-	"gopherwood/internal/platform/poll"
 	"gopherwood/internal/platform/sock/socktest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // SecretFile writes a file that only its owner can read.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func TestCursorLines(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"gopherwood/history"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
-	"gopherwood/internal/platform/virtualtime"
 )
 
 func metric(t *testing.T, a *Archiver, name string) float64 {
@@ -163,7 +163,7 @@ func TestDirectoryIsOwn(t *testing.T) {
 	if _, err := Open(r.options(r.disk)); !errors.Is(err, vfs.ErrLocked) {
 		t.Error("a second archiver:", err)
 	}
-	disk := vfs.NewMem(1)
+	disk := vfstest.NewMem(1)
 	must(t, errors.Join(disk.MkdirAll(archiveDir), vfs.WriteFile(disk, archiveDir+"/notes.txt", nil)))
 	_, err := Open(r.options(disk))
 	if names, _ := disk.List(archiveDir); err == nil || !strings.Contains(err.Error(), "notes.txt") || len(names) != 1 {

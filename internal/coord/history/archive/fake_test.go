@@ -24,6 +24,7 @@ import (
 	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
+	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/zk"
 )
 
@@ -163,7 +164,7 @@ func (f *fake) Backup(_ context.Context, w io.Writer) (info offline.BackupInfo, 
 	if f.down != nil {
 		return info, f.down
 	}
-	disk, v := vfs.NewMem(1), f.tree.View()
+	disk, v := vfstest.NewMem(1), f.tree.View()
 	defer v.Close()
 	c := offline.RestoreConfig{Dir: "/d", ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
 	c.FS = disk
@@ -200,12 +201,12 @@ type rig struct {
 	sources []string
 	*fake
 	t    *testing.T
-	disk *vfs.Mem
+	disk *vfstest.Mem
 	a    *Archiver
 }
 
 func newRig(t *testing.T) *rig {
-	r := &rig{fake: newFake(), t: t, disk: vfs.NewMem(1)}
+	r := &rig{fake: newFake(), t: t, disk: vfstest.NewMem(1)}
 	r.open(r.disk)
 	return r
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // twoFiles returns an archive with a backup and two files of changes, of ten seconds each. It needs virtual time.

@@ -18,7 +18,7 @@ import (
 	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/servertest"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -28,14 +28,14 @@ type fixture struct {
 	*Journal
 	t     testing.TB
 	opts  Options
-	mem   *vfs.Mem
+	mem   *vfstest.Mem
 	fs    *vfstest.Errors
 	nowMs int64
 	zxid  int64 // of the last write, and also its index
 }
 
 func newFixture(t testing.TB, seed uint64, opts Options) *fixture {
-	f := &fixture{t: t, opts: opts, mem: vfs.NewMem(seed), nowMs: startMs}
+	f := &fixture{t: t, opts: opts, mem: vfstest.NewMem(seed), nowMs: startMs}
 	f.open()
 	return f
 }

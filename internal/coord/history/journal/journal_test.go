@@ -16,9 +16,9 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/changelog"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/internal/platform/vfs/vfstest"
-	"gopherwood/internal/platform/virtualtime"
 )
 
 // small gives blocks of 10 writes of the fixture, and segments of 3 or 4 blocks.
@@ -343,7 +343,7 @@ func (h hungFS) Create(name string) (vfs.File, error) {
 
 func TestHungDiskDelaysNothing(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		disk := hungFS{vfs.NewMem(1), make(chan struct{})}
+		disk := hungFS{vfstest.NewMem(1), make(chan struct{})}
 		j, _ := Open(Options{FS: disk, Dir: testDir, QueueBytes: 4000})
 		for zxid := int64(1); zxid <= 500; zxid++ {
 			j.Append(batchOf(zxid, time.Now().UnixMilli(), "/a", "x"))
@@ -394,7 +394,7 @@ func TestWait(t *testing.T) {
 // TestConcurrentReaders is mainly for the race detector: buffers are reused, and files deleted and rewritten, under readers.
 func TestConcurrentReaders(t *testing.T) {
 	const writes = 3000
-	j, _ := Open(Options{FS: vfs.NewMem(1), Dir: testDir, MaxBytes: 50_000, Now: func() time.Time { return time.UnixMilli(startMs + writes) }})
+	j, _ := Open(Options{FS: vfstest.NewMem(1), Dir: testDir, MaxBytes: 50_000, Now: func() time.Time { return time.UnixMilli(startMs + writes) }})
 	defer j.Close()
 	j.Append(Batch{})
 	var readers sync.WaitGroup

@@ -17,8 +17,8 @@ import (
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/offline"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs"
-	"gopherwood/internal/platform/virtualtime"
 	"gopherwood/zk"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/admin/adminserver"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // commands are the columns of the matrix.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/migration/preflight"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

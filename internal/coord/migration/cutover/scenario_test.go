@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/admin/adminserver"
-	"gopherwood/internal/platform/testenv"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // scenario is a command in a prepared world, and its outcome if nothing else goes wrong.

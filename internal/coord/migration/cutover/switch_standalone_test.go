@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 func withLog(o *SwitchOptions) { o.Log = "/var/lib/zookeeper" }

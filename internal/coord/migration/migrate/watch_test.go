@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/platform/member"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // TestWatch: a server that was seen to stop counts as down until it accepts a connection again.

@@ -16,7 +16,7 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/tree/treetest"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/virtualtime"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 

@@ -206,7 +206,7 @@ func TestWriteDirInterrupted(t *testing.T) {
 	want := b.String()
 	seen := map[string]int{}
 	for cut := int64(0); ; cut++ {
-		m := vfs.NewMem(uint64(cut))
+		m := vfstest.NewMem(uint64(cut))
 		m.CutPower(cut)
 		err := zkdata.WriteDir(m, "data", 12, s)
 		for range 20 {
@@ -223,7 +223,7 @@ func TestWriteDirInterrupted(t *testing.T) {
 		t.Errorf("seen only: %v", seen)
 	}
 	for nth := 1; ; nth++ {
-		m := vfs.NewMem(1)
+		m := vfstest.NewMem(1)
 		full := errors.New("no space")
 		err := zkdata.WriteDir(vfstest.WithErrors(m, &vfstest.Rule{Ops: vfstest.OpChange, Nth: nth, Err: full}), "data", 12, s)
 		if err == nil {

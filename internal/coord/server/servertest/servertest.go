@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/poll"
+	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
 

@@ -1,6 +1,6 @@
 package vfstest
 
-// Outcomes is a vfs.Chooser that goes through all outcomes of a crash, one Crash after the other:
+// Outcomes is a Chooser that goes through all outcomes of a crash, one Crash after the other:
 //
 //	for o := NewOutcomes(); o.Next(); {
 //		after := mem.Crash(o)
@@ -37,7 +37,7 @@ func (o *Outcomes) Next() bool {
 	return true
 }
 
-// IntN implements vfs.Chooser.
+// IntN implements Chooser.
 func (o *Outcomes) IntN(n int) int {
 	if o.at == len(o.path) {
 		o.path = append(o.path, choice{of: n})

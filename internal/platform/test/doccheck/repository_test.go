@@ -52,7 +52,7 @@ func (r *repository) read(t *testing.T, name string) []byte {
 	return content
 }
 
-var loadThis = sync.OnceValues(func() (*repository, error) { return load(os.DirFS("../../..")) })
+var loadThis = sync.OnceValues(func() (*repository, error) { return load(os.DirFS("../../../..")) })
 
 // check returns the problems that it finds in a repository.
 type check func(*testing.T, *repository) []string

@@ -1,4 +1,8 @@
-package vfs
+package vfstest
+
+import (
+	"gopherwood/internal/platform/vfs"
+)
 
 // What a disk may do to bytes long after they were synced, for tests. Each changes both what is read and what is durable.
 
@@ -30,10 +34,10 @@ func (m *Mem) rot(name string, off int64, n int, change func(b []byte)) error {
 		return pathError("rot", name, err)
 	}
 	change(b)
-	for k := off / SectorSize; k*SectorSize < off+int64(n); k++ {
+	for k := off / vfs.SectorSize; k*vfs.SectorSize < off+int64(n); k++ {
 		var s sector
 		copy(s[:], f.sectorAt(k))
-		start := k * SectorSize
+		start := k * vfs.SectorSize
 		copy(s[max(0, off-start):], b[max(0, start-off):])
 		f.setSector(k, s[:])
 		delete(f.dirty, k)

@@ -68,7 +68,7 @@ var (
 func brokenCitations(t *testing.T, r *repository) (problems []string) {
 	for _, name := range r.files {
 		built := name == "gopherwood" || strings.HasPrefix(name, "gopherwood-data/")
-		if built || !slices.Contains(citing, path.Ext(name)) || path.Dir(name) == "internal/platform/doccheck" {
+		if built || !slices.Contains(citing, path.Ext(name)) || path.Dir(name) == "internal/platform/test/doccheck" {
 			continue
 		}
 		for line := range strings.Lines(string(r.read(t, name))) {

@@ -50,12 +50,12 @@ func TestLimitEndsWithLastHolder(t *testing.T) {
 }
 
 func TestNoOtherPackageStartsABubble(t *testing.T) {
-	root, checked := os.DirFS("../../.."), 0
+	root, checked := os.DirFS("../../../.."), 0
 	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && name != "." && (strings.HasPrefix(d.Name(), ".") || name == "internal/platform/virtualtime"):
+		case d.IsDir() && name != "." && (strings.HasPrefix(d.Name(), ".") || name == "internal/platform/test/virtualtime"):
 			return fs.SkipDir
 		case d.IsDir() || !strings.HasSuffix(name, ".go"):
 			return nil

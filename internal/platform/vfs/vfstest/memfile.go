@@ -1,4 +1,4 @@
-package vfs
+package vfstest
 
 import (
 	"fmt"
@@ -7,14 +7,16 @@ import (
 	"maps"
 	"slices"
 	"syscall"
+
+	"gopherwood/internal/platform/vfs"
 )
 
-type sector [SectorSize]byte
+type sector [vfs.SectorSize]byte
 
 // page is BlockSize bytes of a file. Only its owner may write to it; without one (after a Crash both images have it) nobody may.
 type page struct {
 	owner *memFile
-	b     [BlockSize]byte
+	b     [vfs.BlockSize]byte
 }
 
 // memFile is an inode. A nil page is all zero. Sectors that were written since the last sync are in dirty, with what they held then and
@@ -27,13 +29,13 @@ type memFile struct {
 	stuck map[int64]bool // those of the dirty ones that no Sync makes durable (FailSync)
 }
 
-const sectorsPerPage = BlockSize / SectorSize
+const sectorsPerPage = vfs.BlockSize / vfs.SectorSize
 
 // sectorAt returns the bytes of a sector to read; nil if they are zero.
 func (f *memFile) sectorAt(n int64) []byte {
 	if p := f.page(n / sectorsPerPage); p != nil {
-		i := n % sectorsPerPage * SectorSize
-		return p.b[i : i+SectorSize]
+		i := n % sectorsPerPage * vfs.SectorSize
+		return p.b[i : i+vfs.SectorSize]
 	}
 	return nil
 }
@@ -63,7 +65,7 @@ func (f *memFile) setSector(n int64, b []byte) {
 		p = &page{owner: f, b: p.b}
 	}
 	f.pages[pn] = p
-	copy(p.b[n%sectorsPerPage*SectorSize:], b)
+	copy(p.b[n%sectorsPerPage*vfs.SectorSize:], b)
 }
 
 func (f *memFile) copySector(n int64) *sector {
@@ -126,13 +128,13 @@ func (f *memFile) truncate(m *Mem, size int64) error {
 
 // zeroFrom makes the bytes in [size, end) zero, so that a file that grows again doesn't have them.
 func (f *memFile) zeroFrom(size, end int64) {
-	for n := size / SectorSize; n*SectorSize < end; n++ {
+	for n := size / vfs.SectorSize; n*vfs.SectorSize < end; n++ {
 		if f.sectorAt(n) == nil && len(f.stuck) == 0 { // a hole
 			continue
 		}
 		var b sector
 		copy(b[:], f.sectorAt(n))
-		if keep := size - n*SectorSize; keep < SectorSize {
+		if keep := size - n*vfs.SectorSize; keep < vfs.SectorSize {
 			clear(b[max(0, keep):])
 		}
 		f.writeSector(n, b[:])
@@ -144,14 +146,14 @@ func (f *memFile) writeAt(m *Mem, b []byte, off int64, direct bool) error {
 	if err := f.resize(m, max(f.size, off+int64(len(b)))); err != nil {
 		return err
 	}
-	first, end := off/SectorSize, off+int64(len(b))
-	for n := first; n*SectorSize < end; n++ {
+	first, end := off/vfs.SectorSize, off+int64(len(b))
+	for n := first; n*vfs.SectorSize < end; n++ {
 		if err := m.step(); err != nil {
 			return err
 		}
-		start := n * SectorSize
-		if start >= off && start+SectorSize <= end {
-			f.writeSector(n, b[start-off:][:SectorSize])
+		start := n * vfs.SectorSize
+		if start >= off && start+vfs.SectorSize <= end {
+			f.writeSector(n, b[start-off:][:vfs.SectorSize])
 			continue
 		}
 		var s sector
@@ -165,7 +167,7 @@ func (f *memFile) writeAt(m *Mem, b []byte, off int64, direct bool) error {
 	if err := m.step(); err != nil {
 		return err
 	}
-	for n := first; n*SectorSize < end; n++ {
+	for n := first; n*vfs.SectorSize < end; n++ {
 		delete(f.dirty, n)
 		delete(f.stuck, n)
 	}
@@ -193,10 +195,10 @@ func (f *memFile) readAt(b []byte, off int64) (int, error) {
 	n := int(min(int64(len(b)), f.size-off))
 	for done := 0; done < n; {
 		at := off + int64(done)
-		in := int(at % BlockSize)
+		in := int(at % vfs.BlockSize)
 		part := b[done:n]
-		part = part[:min(len(part), BlockSize-in)]
-		if p := f.page(at / BlockSize); p != nil {
+		part = part[:min(len(part), vfs.BlockSize-in)]
+		if p := f.page(at / vfs.BlockSize); p != nil {
 			copy(part, p.b[in:])
 		} else {
 			clear(part)
@@ -250,13 +252,13 @@ func (h *memHandle) check(b []byte, off int64) error {
 		return fs.ErrClosed
 	case h.fs.off():
 		return ErrPowerOff
-	case h.direct && !aligned(b, off):
+	case h.direct && !vfs.IsAligned(b, off):
 		return fmt.Errorf("direct access of %d bytes at %d: %w", len(b), off, syscall.EINVAL)
 	}
 	return nil
 }
 
-// ReadAt implements File.
+// ReadAt implements vfs.File.
 func (h *memHandle) ReadAt(b []byte, off int64) (int, error) {
 	h.fs.mu.Lock()
 	defer h.fs.mu.Unlock()
@@ -266,7 +268,7 @@ func (h *memHandle) ReadAt(b []byte, off int64) (int, error) {
 	return h.f.readAt(b, off)
 }
 
-// WriteAt implements File.
+// WriteAt implements vfs.File.
 func (h *memHandle) WriteAt(b []byte, off int64) (int, error) {
 	h.fs.mu.Lock()
 	defer h.fs.mu.Unlock()
@@ -280,7 +282,7 @@ func (h *memHandle) WriteAt(b []byte, off int64) (int, error) {
 	return len(b), nil
 }
 
-// Read implements File.
+// Read implements vfs.File.
 func (h *memHandle) Read(b []byte) (int, error) {
 	n, err := h.ReadAt(b, h.pos)
 	h.pos += int64(n)
@@ -290,14 +292,14 @@ func (h *memHandle) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write implements File.
+// Write implements vfs.File.
 func (h *memHandle) Write(b []byte) (int, error) {
 	n, err := h.WriteAt(b, h.pos)
 	h.pos += int64(n)
 	return n, err
 }
 
-// Sync implements File.
+// Sync implements vfs.File.
 func (h *memHandle) Sync() error {
 	h.fs.mu.Lock()
 	defer h.fs.mu.Unlock()
@@ -312,14 +314,14 @@ func (h *memHandle) Sync() error {
 	return nil
 }
 
-// Size implements File.
+// Size implements vfs.File.
 func (h *memHandle) Size() (int64, error) {
 	h.fs.mu.Lock()
 	defer h.fs.mu.Unlock()
 	return h.f.size, h.check(nil, 0)
 }
 
-// Truncate implements File.
+// Truncate implements vfs.File.
 func (h *memHandle) Truncate(sizeBytes int64) error {
 	h.fs.mu.Lock()
 	defer h.fs.mu.Unlock()
@@ -336,7 +338,7 @@ func (h *memHandle) Truncate(sizeBytes int64) error {
 	return nil
 }
 
-// Close implements File.
+// Close implements vfs.File.
 func (h *memHandle) Close() error {
 	h.fs.mu.Lock()
 	defer h.fs.mu.Unlock()

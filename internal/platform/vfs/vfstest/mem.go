@@ -1,4 +1,4 @@
-package vfs
+package vfstest
 
 import (
 	"errors"
@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"gopherwood/internal/platform/vfs"
 )
 
 // ErrPowerOff is returned by every operation of a Mem whose power was cut.
@@ -37,7 +39,7 @@ type Mem struct {
 	steps    int64             // mutating steps so far
 	cutAt    int64             // the power goes off when steps gets here; -1: never
 	locks    map[string]string // lock file → owner
-	boot     string            // see PlaceOf; a Crash does not pass it on
+	boot     string            // see vfs.PlaceOf; a Crash does not pass it on
 }
 
 type memDir struct {
@@ -154,8 +156,6 @@ func (d *memDir) change(op dirOp) {
 	d.pending = append(d.pending, op)
 }
 
-func pathError(op, name string, err error) error { return &fs.PathError{Op: op, Path: name, Err: err} }
-
 // dir finds a directory, or fails.
 func (m *Mem) dir(op, name string) (*memDir, error) {
 	d := m.root
@@ -194,8 +194,8 @@ func (m *Mem) file(op, name string) (*memFile, error) {
 	return f, nil
 }
 
-// Create implements FS.
-func (m *Mem) Create(name string) (File, error) {
+// Create implements vfs.FS.
+func (m *Mem) Create(name string) (vfs.File, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	d, base, err := m.locate("create", name)
@@ -205,7 +205,7 @@ func (m *Mem) Create(name string) (File, error) {
 	return m.create(d, base, name)
 }
 
-func (m *Mem) create(d *memDir, base, name string) (File, error) {
+func (m *Mem) create(d *memDir, base, name string) (vfs.File, error) {
 	if err := m.step(); err != nil {
 		return nil, err
 	}
@@ -220,8 +220,8 @@ func (m *Mem) create(d *memDir, base, name string) (File, error) {
 	return &memHandle{fs: m, f: f, name: name}, nil
 }
 
-// Open implements FS.
-func (m *Mem) Open(name string) (File, error) {
+// Open implements vfs.FS.
+func (m *Mem) Open(name string) (vfs.File, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f, err := m.file("open", name)
@@ -231,8 +231,8 @@ func (m *Mem) Open(name string) (File, error) {
 	return &memHandle{fs: m, f: f, name: name}, nil
 }
 
-// OpenLog implements FS; see SetDirect.
-func (m *Mem) OpenLog(name string, create bool) (File, bool, error) {
+// OpenLog implements vfs.FS; see SetDirect.
+func (m *Mem) OpenLog(name string, create bool) (vfs.File, bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	d, base, err := m.locate("open", name)
@@ -253,7 +253,7 @@ func (m *Mem) OpenLog(name string, create bool) (File, bool, error) {
 	return h, m.direct, nil
 }
 
-// Remove implements FS.
+// Remove implements vfs.FS.
 func (m *Mem) Remove(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -278,7 +278,7 @@ func (m *Mem) Remove(name string) error {
 	return nil
 }
 
-// Rename implements FS.
+// Rename implements vfs.FS.
 func (m *Mem) Rename(from, to string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -310,7 +310,7 @@ func (m *Mem) Rename(from, to string) error {
 	return nil
 }
 
-// MkdirAll implements FS.
+// MkdirAll implements vfs.FS.
 func (m *Mem) MkdirAll(dir string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -336,7 +336,7 @@ func (m *Mem) MkdirAll(dir string) error {
 	return nil
 }
 
-// List implements FS.
+// List implements vfs.FS.
 func (m *Mem) List(dir string) ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -350,7 +350,7 @@ func (m *Mem) List(dir string) ([]string, error) {
 	return slices.Sorted(maps.Keys(d.live)), nil
 }
 
-// Stat implements FS.
+// Stat implements vfs.FS.
 func (m *Mem) Stat(name string) (int64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -361,7 +361,7 @@ func (m *Mem) Stat(name string) (int64, error) {
 	return f.size, nil
 }
 
-// SyncDir implements FS.
+// SyncDir implements vfs.FS.
 func (m *Mem) SyncDir(dir string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -376,7 +376,7 @@ func (m *Mem) SyncDir(dir string) error {
 	return nil
 }
 
-// Lock implements FS. There is no process to die: a Crash frees the lock.
+// Lock implements vfs.FS. There is no process to die: a Crash frees the lock.
 func (m *Mem) Lock(name, owner string) (io.Closer, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -384,7 +384,7 @@ func (m *Mem) Lock(name, owner string) (io.Closer, error) {
 		return nil, err
 	}
 	if holder, held := m.locks[name]; held {
-		return nil, &LockedError{Name: name, Owner: holder}
+		return nil, &vfs.LockedError{Name: name, Owner: holder}
 	}
 	m.locks[name] = owner
 	return &memLock{m: m, name: name}, nil
@@ -396,11 +396,11 @@ type memLock struct {
 	once sync.Once
 }
 
-func (l *memLock) place() (string, error) {
+func (l *memLock) Place() (string, error) {
 	l.m.mu.Lock()
 	defer l.m.mu.Unlock()
 	if l.m.boot == "" {
-		l.m.boot = PlaceOf(nil)
+		l.m.boot = vfs.PlaceOf(nil)
 	}
 	return l.m.boot + l.name, nil
 }
@@ -415,16 +415,20 @@ func (l *memLock) Close() error {
 	return nil
 }
 
-// Capacity implements FS.
+// Capacity implements vfs.FS.
 func (m *Mem) Capacity(string) (uint64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return uint64(m.capacity), nil
 }
 
-// Free implements FS.
+// Free implements vfs.FS.
 func (m *Mem) Free(string) (uint64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return uint64(max(0, m.capacity-m.used)), nil
 }
+
+// maxVersions bounds how many contents of one unsynced sector, and lengths of one unsynced file, a Mem keeps to choose from; the oldest and the
+// newest are always among them.
+const maxVersions = 6
