@@ -68,7 +68,7 @@
 //
 // # The workload "server"
 //
-// internal/coord/server runs as it is: its goroutines are coroutines that the event heap resumes, one at a time (task.go), behind server.Runtime, and its
+// internal/coord/server runs as it is: its goroutines are coroutines that the event heap resumes, one at a time (task.go), behind task.Runtime, and its
 // connections are lines (line.go): streams with a window that are late, stand still, break with or without notice, and hold a server's writes up when the client
 // does not read. service.go is between server and node what package replica is in production, back-pressure in Propose included; the bounds are drawn small.
 //

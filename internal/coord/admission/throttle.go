@@ -164,6 +164,7 @@ type Turnstile struct {
 	mu sync.Mutex
 	// guarded by mu
 	inside  int
+	pauses  int
 	waiting []Client // oldest first
 }
 
@@ -230,14 +231,36 @@ func (t *Turnstile) giveUp(c Client) bool {
 	return false
 }
 
-// Leave says that n are out again, and lets in who is next. No lock may be held.
+// Leave says that n are out again, and lets in who is next. No lock of a connection may be held.
 func (t *Turnstile) Leave(n int) {
-	if t.Limit == 0 || n == 0 {
-		return
+	if t.Limit != 0 {
+		t.admit(n, 0)
 	}
+}
+
+// Pause keeps those who wait from being let in until Resume, so that a batch of the log wakes them all at its end.
+func (t *Turnstile) Pause() {
+	if t.Limit != 0 {
+		t.admit(0, +1)
+	}
+}
+
+// Resume ends a Pause. No lock of a connection may be held.
+func (t *Turnstile) Resume() {
+	if t.Limit != 0 {
+		t.admit(0, -1)
+	}
+}
+
+// admit adjusts the counts, and gives the free places to those who wait.
+func (t *Turnstile) admit(left, pauses int) {
 	t.mu.Lock()
-	t.inside -= n
-	free := max(0, min(t.Limit-t.inside, len(t.waiting)))
+	t.inside -= left
+	t.pauses += pauses
+	free := 0
+	if t.pauses == 0 {
+		free = max(0, min(t.Limit-t.inside, len(t.waiting)))
+	}
 	next := t.waiting[:free:free]
 	if t.waiting = t.waiting[free:]; len(t.waiting) == 0 {
 		t.waiting = nil

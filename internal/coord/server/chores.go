@@ -8,9 +8,9 @@ type chores struct {
 	paced time.Duration // age at which the top talkers' pace was set
 }
 
-func (c *chores) run(s *Server) {
+func (s *Server) runChores() {
 	for s.Sleep(s.reportEvery()) {
-		c.round(s, s.Age())
+		s.chores.round(s, s.Age())
 	}
 }
 

@@ -18,9 +18,9 @@ type house struct {
 	last   time.Duration // age at the round before
 }
 
-func (h *house) run(s *Server) {
+func (s *Server) runHousekeeper() {
 	for s.Sleep(s.reportEvery()) {
-		h.round(s, s.Age())
+		s.house.round(s, s.Age())
 	}
 }
 

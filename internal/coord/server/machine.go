@@ -71,6 +71,7 @@ func (l *loopState) since(startNs int64) time.Duration {
 func (s *Server) BeginBatch() {
 	s.Mu.Lock()
 	s.loop.inBatch = true
+	s.turns.Pause()
 }
 
 // EndBatch implements replica.Batcher: readers may go on, and what the batch has to say is sent.
@@ -110,6 +111,7 @@ func (s *Server) EndBatch() {
 	if l.answered > 0 {
 		s.outstanding.Add(-l.answered)
 	}
+	s.turns.Resume()
 	if l.applied > 0 {
 		s.countCommands(l.applied)
 		l.written.Flush(&s.stats.Written)

@@ -178,8 +178,8 @@ func (s *Server) Attach(rep Replicator) {
 	s.Attached.Store(true)
 	s.beginToCatchUp()
 	if !s.cfg.Manual {
-		s.Go(func() { s.house.run(s) })
-		s.Go(func() { s.chores.run(s) })
+		s.Go(s.runHousekeeper)
+		s.Go(s.runChores)
 		if s.cfg.ReapInterval < replicaTick {
 			s.Go((&sweeper{srv: s}).run)
 		}
