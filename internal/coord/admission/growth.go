@@ -32,15 +32,15 @@ func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
 	removed := ""                   // the prefix of a subtree that was deleted
 	for i := range ops {
 		op := &ops[i]
-		creates := tree.EffectOf(op.Code) == tree.Creates
-		deletes := tree.EffectOf(op.Code) == tree.Deletes
-		if op.Code == zk.OpSetACL {
+		effect := tree.EffectOf(op.Code)
+		creates, deletes := effect == tree.Creates, effect == tree.Deletes
+		if effect == tree.SetsACL {
 			old, _, _ := t.ACL(op.Path, state.SuperAuth)
 			if added := tree.ACLFootprint(op.ACL) - tree.ACLFootprint(old); added > SmallValueBytes {
 				g.net, g.steps = g.net+added, append(g.steps, growthStep{op: i, bytes: added})
 			}
 		}
-		if !creates && !deletes && op.Code != zk.OpSetData {
+		if !creates && !deletes && effect != tree.SetsData {
 			continue
 		}
 		stat, code := t.Exists(op.Path, state.SuperAuth)

@@ -3,7 +3,7 @@ package tree
 import "gopherwood/zk"
 
 // Effect is what an operation of a write does to its znode. It selects the fields of its Op, and so its encoding, the
-// permission that it needs, its line in the audit log and its cost in memory.
+// permission that it needs, its line in the audit log, and its charge to quotas and memory.
 type Effect uint8
 
 // The effects, with the fields of their Ops.

@@ -2,8 +2,6 @@ package tree
 
 import (
 	"strings"
-
-	"gopherwood/zk"
 )
 
 // QuotaRules says which hard quotas are marked for enforcement. The server that receives a write uses them to set
@@ -60,8 +58,8 @@ func (r *QuotaRules) Binding(ops []Op) (all QuotaBinding) {
 
 // chargedPath is the path whose quota an operation may exceed; "" if it adds nothing.
 func chargedPath(op *Op) string {
-	switch op.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists, zk.OpSetData:
+	switch EffectOf(op.Code) {
+	case Creates, SetsData:
 		if op.Mode.IsSequential() {
 			parent, _, _ := split(op.Path)
 			return parent
@@ -81,7 +79,7 @@ func MayExceed(t *Tree, ops []Op) (all QuotaBinding) {
 			continue
 		}
 		sum := added[d]
-		if id := t.find(op.Path); id != 0 && op.Code == zk.OpSetData {
+		if id := t.find(op.Path); id != 0 && EffectOf(op.Code) == SetsData {
 			sum.bytes += max(0, dataGrowth(t.nodes.at(id), op.Data))
 		} else {
 			sum.count, sum.bytes = sum.count+1, sum.bytes+int64(len(op.Data))
