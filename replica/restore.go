@@ -157,7 +157,7 @@ func Survey(from string, c RestoreConfig) (Survivor, error) {
 	return Survivor(s), err
 }
 
-// SkipWarning is what the operator consents to with RestoreConfig.Skip.
+// SkipWarning is what one consents to with RestoreConfig.Skip: later commands may get other results than clients saw.
 const SkipWarning = offline.SkipWarning
 
 // Skipped describes a command that Recover leaves out.
