@@ -11,9 +11,9 @@ import (
 type bufferLine struct {
 	// constant
 	time  *task.Runner
-	room  *atomic.Int64 // Memory.buffers
+	room  *atomic.Int64 // Memory.Buffers
 	total *atomic.Int64 // the bytes in use
-	share int64         // total, apart from lent, is bounded by this fraction of Memory.buffers
+	share int64         // total, apart from Lent, is bounded by this fraction of Memory.Buffers
 	front chan struct{} // full while a connection is the first
 
 	Lent atomic.Int64 // the part of total that has passed the line
@@ -61,7 +61,7 @@ func (l *bufferLine) Await(c Client, n int64) bool {
 	return true
 }
 
-// Borrow lets a request of n bytes pass the line if it is arriving quickly, and adds it to lent. A buffer is held for
+// Borrow lets a request of n bytes pass the line if it is arriving quickly, and adds it to Lent. A buffer is held for
 // as long as its request takes to arrive, so slow senders would otherwise delay all others. Up to taken bytes of
 // it have left the kernel already.
 func (l *bufferLine) Borrow(c Client, n, taken int64) bool {

@@ -18,8 +18,8 @@ import (
 // bypass work because they free memory, and their turns are much shorter.
 type Gates struct{ Work, Reads, Handshakes, Sends Gate }
 
-// Gate admits one goroutine fewer than there are processors, but at least one, in the order of arrival. Under a Runtime
-// nobody waits at it, since one task runs at a time.
+// Gate admits one goroutine fewer than there are processors, but at least one, in the order of arrival. Under a
+// task.Runtime nobody waits at it, since one task runs at a time.
 type Gate struct {
 	mu sync.Mutex
 	// guarded by mu
@@ -30,7 +30,7 @@ type Gate struct {
 // GateWidth is read anew each time, because GOMAXPROCS follows the load.
 func GateWidth() int { return max(1, runtime.GOMAXPROCS(0)-1) }
 
-// Enter waits for a turn. Meanwhile it calls stay every waitPollEvery, and gives up if that returns false.
+// Enter waits for a turn. Meanwhile it calls stay every WaitPollEvery, and gives up if that returns false.
 func (g *Gate) Enter(stay func() bool) bool {
 	g.mu.Lock()
 	if len(g.waiting) == 0 && g.inside < GateWidth() {

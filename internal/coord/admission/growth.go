@@ -13,7 +13,7 @@ import (
 type growth struct {
 	net   int64 // bytes added, less those freed
 	freed int64
-	large int64 // bytes of new values over smallValueBytes
+	large int64 // bytes of new values over SmallValueBytes
 	steps []growthStep
 }
 

@@ -9,8 +9,8 @@ const (
 	memoryHighPercent = 80
 	memoryWarnEvery   = time.Hour
 
-	// MemoryReportEvery is how often a server tells the others its limit, and memoryReportLasts how long they go by it, so
-	// that it also holds during a restart.
+	// MemoryReportEvery is how often a server tells the others its limit, and MemoryReportLasts how long they go by
+	// it, so that it also holds during a restart.
 	MemoryReportEvery = time.Second
 	MemoryReportLasts = 30 * time.Second
 

@@ -293,7 +293,7 @@ func (m *Memory) isTight(v *memoryVerdict) bool {
 }
 
 // AdmitWrite returns the operation of a write that must be refused, or -1. usedUp says that it could have used the
-// reserve for locks. admitWrite first waits for a brief shortage to pass, and calls unlock before it reads the tree.
+// reserve for locks. It first waits for a brief shortage to pass, and calls unlock before it reads the tree.
 func (m *Memory) AdmitWrite(ticket *Ticket, c Client, cmd *tree.Command, unlock func()) (failed int, usedUp bool) {
 	failed = -1
 	if v := m.verdict.Load(); v != nil {

@@ -62,8 +62,8 @@ func (g *Quotas) AppendEnforcement(b []byte, following bool) []byte {
 	return wire.AppendStat(wire.AppendString(b, value), &zk.Stat{DataLength: int32(len(value))})
 }
 
-// FirstDenied returns the index of the first write below quotaRoot that the ACL of quotaRoot itself does not allow, or
-// -1. unlock is as for enforces.
+// FirstDenied returns the index of the first write below QuotaRoot that the ACL of QuotaRoot itself does not allow, or
+// -1. unlock is as for Enforces.
 func (g *Quotas) FirstDenied(ops []tree.Op, auth []zk.ID, unlock func()) int {
 	for i := range ops {
 		if !strings.HasPrefix(ops[i].Path, QuotaRoot+"/") {
@@ -95,7 +95,7 @@ func permissionFor(op zk.OpCode) zk.Perms {
 }
 
 // RefuseForwarded guards a write from a standby ZooKeeper, which needs a transaction even for a failure. It
-// replaces the operation by one that needs the same permission on quotaRoot and would fail even with it, and reports
+// replaces the operation by one that needs the same permission on QuotaRoot and would fail even with it, and reports
 // whether it changed cmd.
 func (g *Quotas) RefuseForwarded(cmd *tree.Command) bool {
 	denied := g.FirstDenied(cmd.Ops, cmd.Auth, HoldsNoLock)

@@ -188,7 +188,7 @@ func (t *Turnstile) Load() (inside, waiting int) {
 	return t.inside, len(t.waiting)
 }
 
-// TryEnter is enter if nobody has to wait.
+// TryEnter is Enter if nobody has to wait.
 func (t *Turnstile) TryEnter() bool {
 	if t.Limit == 0 {
 		return true
@@ -277,7 +277,7 @@ var errTooLarge = errors.New("server: too many large requests are in flight acro
 
 // LargeRequests bounds the memory of the large ones among the requests that are under way.
 type LargeRequests struct {
-	Threshold, Max int           // constant: a request of more bytes than threshold is a large one, 0: none is; all together have max bytes
+	Threshold, Max int           // constant: a request over Threshold bytes is large (0: none is); Max bounds their sum
 	Refused        *atomic.Int64 // constant
 
 	Bytes atomic.Int64

@@ -68,7 +68,7 @@ type conn struct {
 	// atomic
 	heard   atomic.Bool  // since the last report to the leader
 	blocked atomic.Bool  // the writer waits for room in the socket
-	movedNs atomic.Int64 // now() when another server took the session over; 0: none did
+	movedNs atomic.Int64 // Nanos() when another server took the session over; 0: none did
 
 	lease lease
 
@@ -147,7 +147,7 @@ type connStats struct {
 	lastOp         zk.OpCode
 	lastXid        int32
 	lastZxid       int64
-	lastNs         int64 // Server.now of the last reply
+	lastNs         int64 // Server.Nanos of the last reply
 	lastLatNs      int64
 	minLatNs       int64
 	maxLatNs       int64

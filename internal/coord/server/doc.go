@@ -5,7 +5,7 @@
 //	           (conn)  ──sync───▶ Replicator.ReadIndex ······················▶ request.Done ─┤
 //	             │                                                   │                    │
 //	             └──read──▶ execute                                fire: events           │
-//	                          │  under Store.Mu (read)                 │ under Store.Mu (write)│
+//	                          │  under Store.Mu (read)               │ under the lock     │
 //	                          ▼                                      ▼                    ▼
 //	client ◀═══ flush ◀──── out-buffer of the connection ◀───────────────────────────────────┘
 //

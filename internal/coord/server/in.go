@@ -21,7 +21,7 @@ type inbox struct {
 	buf      []byte      // nil while the connection is idle
 	pooled   *readBuffer // where buf comes from; nil if it was made for a long frame
 	pos, end int
-	lent     int64 // of buf, from Memory.requests
+	lent     int64 // of buf, from Memory.Requests
 	limited  bool  // limitReceiveBuffer was called
 }
 

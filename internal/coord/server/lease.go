@@ -22,14 +22,14 @@ type lease struct {
 	// atomic
 	timeoutNs atomic.Int64 // 0: no proof is needed, as for a local or read-only session
 	closed    atomic.Bool  // the client has asked to close its session, and so relies on nothing
-	provenNs  atomic.Int64 // a value of now()
+	provenNs  atomic.Int64 // a value of Nanos()
 	holding   atomic.Bool  // held is set, or is about to be
 	listening atomic.Bool  // the reader has handled all that it has read, and waits for more
 	requested atomic.Bool  // a renewal on demand is queued or in flight
 
 	// guarded by conn.mu
 	held        *outBuffer // has the writer's role until a goroutine takes both
-	starvedNs   int64      // now() plus one when held output began to wait for a renewal; 0: none does
+	starvedNs   int64      // Nanos() plus one when held output began to wait for a renewal; 0: none does
 	reportedNs  int64      // when the client's activity was last reported
 	coveredNs   int64      // when the latest successful probe began
 	reportAgain bool       // a renewal on demand has consumed conn.heard, which the next round needs too

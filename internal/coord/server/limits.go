@@ -177,7 +177,7 @@ const (
 	// maxPendingTLS bounds the encrypted bytes that wait for room in a socket.
 	maxPendingTLS = 2 * outLarge
 
-	// replyBuffers is the budget for output under a memory limit, as a multiple of Memory.buffers.
+	// replyBuffers is the budget for output under a memory limit, as a multiple of Memory.Buffers.
 	replyBuffers = 2
 	// Beyond the budget, a lendingShare-th of it is lent to clients that took their latest backlog within slowReading.
 	lendingShare = 4

@@ -32,13 +32,13 @@ type loopState struct {
 	entry  entryStages
 	way    entryWay
 	began  time.Time // of the batch's first command; only if that is observed
-	lostNs int64     // Server.now when there was no leader any more; 0: since the start
+	lostNs int64     // Server.Nanos when there was no leader any more; 0: since the start
 
 	lacksConfig bool       // this server serves once /zookeeper/config is written
 	hasConfig   bool       // it was seen to be written
 	early       []*opening // to be answered then: one for each connection at most
 
-	clock func() int64 // Server.now; constant
+	clock func() int64 // Server.Nanos; constant
 	nowNs int64        // it at the first Done of the batch; 0 before it
 
 	inBatch    bool // readers are locked out

@@ -19,8 +19,8 @@ type probe struct {
 	// constant once it is sent
 	contact   *contact
 	age       time.Duration // of the server, as the sender was told it
-	askedNs   int64         // now() before anything was sent
-	epoch     uint64        // standing.leaderChanges then
+	askedNs   int64         // Nanos() before anything was sent
+	epoch     uint64        // Readiness.LeaderChanges then
 	onDemand  bool
 	following bool // ZooKeeper owns the sessions
 	conns     []*conn
@@ -31,7 +31,7 @@ type probe struct {
 	acked     []*conn // whose leases are yet to be extended
 	answered  bool    // the leader has acknowledged the probe, or is not expected to
 	confirmed bool
-	doneNs    int64 // now() plus one when the barrier ended
+	doneNs    int64 // Nanos() plus one when the barrier ended
 }
 
 var _ replica.Waiter = (*probe)(nil)

@@ -21,7 +21,7 @@ import (
 // returns is when sessions were last taken over, as far as that is recent.
 type returns struct {
 	mu   sync.Mutex
-	atNs map[int64]int64 // by session: now() when a takeover was applied here
+	atNs map[int64]int64 // by session: Nanos() when a takeover was applied here
 	next int64           // when to look for old ones
 }
 

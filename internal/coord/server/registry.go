@@ -29,7 +29,7 @@ type registry struct {
 	locals    map[int64]*localSession
 	perIP     map[netip.Addr]int
 	refusals  ConnectionLimits // without Open and the limits
-	fullNs    int64            // Server.now at the last refusal for maxConns; 0: none
+	fullNs    int64            // Server.Nanos at the last refusal for maxConns; 0: none
 	crowdedNs int64            // likewise for maxPerIP
 }
 

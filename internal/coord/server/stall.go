@@ -14,7 +14,7 @@ const reasonStalled = "this server cannot reach a quorum, so the client should t
 // stallClock measures how long this server has waited for a quorum without any response. Unlike contact.silence it does
 // not grow with latency: a slow ensemble that keeps responding is not stalled, however long a handshake queues.
 type stallClock struct {
-	sinceNs atomic.Int64 // now() plus one at the first probe since the last response; 0: none
+	sinceNs atomic.Int64 // Nanos() plus one at the first probe since the last response; 0: none
 }
 
 // probed records that a request which needs a quorum is outstanding.

@@ -14,19 +14,19 @@ type Readiness struct {
 	clock  *task.Runner                    // constant
 	served func(away, since time.Duration) // constant
 
-	Attached     atomic.Bool   // Attach was called
+	Attached     atomic.Bool   // Server.Attach was called
 	LeaderID     atomic.Uint64 // raft id; 0: none
 	CaughtUp     atomic.Bool   // since the start, or since a snapshot was taken over, all was applied that was committed then
-	DownSinceNs  atomic.Int64  // now() plus one when this server stopped serving; 0: a leader is known, and caughtUp
+	DownSinceNs  atomic.Int64  // Nanos() plus one when this server stopped serving; 0: it serves
 	LeaderTerm   atomic.Uint64 // term in which this server leads; 0: it does not
-	leadingSince atomic.Int64  // now() when this server began to lead; 0: it does not
+	leadingSince atomic.Int64  // Nanos() when this server began to lead; 0: it does not
 
 	LeaderChanges atomic.Uint64 // of the leader or the term
 
 	Held atomic.Pointer[string] // why it must not serve in any case; nil: it may
 
 	awayMu sync.Mutex // writers of DownSinceNs
-	ledNs  int64      // now() when a leader was known again; guarded by awayMu
+	ledNs  int64      // Nanos() when a leader was known again; guarded by awayMu
 }
 
 // InitReadiness prepares the state of a server that does not serve yet. served is told when it takes requests again, after how

@@ -42,8 +42,8 @@ const (
 )
 
 // ACLSchemes are the schemes that ACLs may have on every server of an ensemble, whatever its configuration: what a
-// command does must not depend on which of the servers has a certificate. Security decides which of them are taken at a
-// server's edge.
+// command does must not depend on which of the servers has a certificate. server.Security decides which of them are
+// taken at a server's edge.
 var ACLSchemes = []string{SchemeX509, SchemeSASL}
 
 // TreeOptions are those of the state.

@@ -18,20 +18,20 @@ import (
 
 // Dir is a server's data directory, and what this process has of it open:
 //
-//	LOCK        from take to release, nobody else uses the directory
-//	identity    who the server is: id, as it was last saved
-//	local       what it remembers of its configuration: local
-//	log/        its log and its snapshots: log. The segments may be in Config.LogDir
+//	LOCK        from Lock to Unlock, nobody else uses the directory
+//	identity    who the server is: ID, as it was last saved
+//	local       what it remembers of its configuration: Local
+//	log/        its log and its snapshots: Log. The segments may be in Config.LogDir
 //
 // The identity decides what the rest is worth. A log counts only once the identity names an ensemble, so a new log is
 // written first and the identity after it; if the process dies in between, the next one removes that log. A log holds
-// all that the server has acknowledged as id.RaftID; a server whose log is gone or damaged goes on as another
-// incarnation (renew). So, after open and between any two calls:
+// all that the server has acknowledged as ID.RaftID; a server whose log is gone or damaged goes on as another
+// incarnation (renew). So, after Open and between any two calls:
 //
-//	id.formed() == (log != nil)
+//	ID.Formed() == (Log != nil)
 //
 // It belongs to whoever drives the replica: Start, and then the loop goroutine. Once there is a node, other goroutines
-// use log as far as a raftlog.Log allows, and read id.RaftID and id.ClusterID, which are constant by then.
+// use Log as far as a raftlog.Log allows, and read ID.RaftID and ID.ClusterID, which are constant by then.
 type Dir struct {
 	Config
 
@@ -58,7 +58,7 @@ type Config struct {
 	Machine    string // the state machine's name
 	Durable    bool   // the state machine has a database
 	Interfaces []string
-	DryRun     bool         // initialize writes nothing
+	DryRun     bool         // Initialize writes nothing
 	Logger     *slog.Logger // nil: none
 }
 
@@ -170,7 +170,7 @@ func (d *Dir) loadIdentity() error {
 // Save writes the identity down.
 func (d *Dir) Save() error {
 	d.Findings.Identity = d.ID.kind(d.Server)
-	if err := d.SaveLocal(); err != nil { // first: see localState.Origin
+	if err := d.SaveLocal(); err != nil { // first: see LocalState.Origin
 		return err
 	}
 	return d.ID.write(d.FS, d.Path)

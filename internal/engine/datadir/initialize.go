@@ -22,8 +22,8 @@ import (
 	"gopherwood/internal/platform/vfs"
 )
 
-// A directory comes to belong to an ensemble in one of three ways: found, join and begins. Each makes a log, and then
-// writes the identity that makes it count.
+// A directory comes to belong to an ensemble in one of three ways: Bootstrap, Join and Initialize. Each makes a log,
+// and then writes the identity that makes it count.
 
 // Bootstrap makes the server a first voter of the ensemble that those incarnations form.
 func (d *Dir) Bootstrap(ids []member.ID) error {
@@ -50,7 +50,7 @@ func (d *Dir) Join(cluster uint64) error {
 }
 
 // MustBeEmpty refuses a directory in which there is anything but the lock, what is to be kept or was set aside, and
-// what an interrupted begins has left: to make a new log is to remove what is in its place.
+// what an interrupted Initialize has left: to make a new log is to remove what is in its place.
 func (d *Dir) MustBeEmpty(keep []string) error {
 	names, err := d.FS.List(d.Path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -78,9 +78,9 @@ func (d *Dir) neverFormed() bool {
 
 // Contents is what the log of a new ensemble begins with.
 type Contents struct {
-	Source       func() lineage.Lineage                        // where the data are from, once state has run; nil: nowhere
+	Source       func() lineage.Lineage                        // the data's source, once State has run; nil: none
 	Index, Term  uint64                                        // of the snapshot
-	CurrentTerm  uint64                                        // of its hard state, if above term
+	CurrentTerm  uint64                                        // of its hard state, if above Term
 	Replicas     *node.State                                   // the replicas' part of it
 	State        func(io.Writer) error                         // writes the state machine's; nil: the empty state at node.BootstrapIndex
 	Entries      func(write func(*raftlog.Record) error) error // what follows it; nil: nothing
@@ -123,7 +123,7 @@ func (d *Dir) Initialize(b *Contents) error {
 	return d.unmark(incompleteFile)
 }
 
-// fill writes a beginning into an empty log.
+// fill writes the contents into an empty log.
 func (d *Dir) fill(b *Contents) (err error) {
 	first := &pb.SnapshotMetadata{Index: &b.Index, Term: &b.Term, ConfState: votersOf(d.ID.Bootstrap)}
 	if b.State == nil {

@@ -29,8 +29,8 @@ type LineageTracker struct {
 	aside     []asideLog
 	stray     string                     // see strayLog
 	left      []LeftBehind               // those of aside that the ensemble lacks
-	offered   map[uint16]lineage.Lineage // by the servers that were dialled; at most maxPeers
-	fenced    map[uint16]string          // lineages of servers that were fenced with newer data; at most maxPeers
+	offered   map[uint16]lineage.Lineage // by the servers that were dialled; at most MaxPeers
+	fenced    map[uint16]string          // lineages of servers that were fenced with newer data; at most MaxPeers
 }
 
 // asideMark begins the lineage that a server without data offers for what it has set aside.
@@ -42,7 +42,7 @@ func (s *LineageTracker) Open(d *Dir, peers map[uint16]string, changed func()) {
 	s.offered, s.fenced = map[uint16]lineage.Lineage{}, map[uint16]string{}
 	maps.Copy(s.fenced, d.Local.Fenced)
 	if !d.ID.Formed() {
-		s.aside = LogsSetAside(d.FS, d.Path) // otherwise watchSetAside reads them, without delaying the start
+		s.aside = LogsSetAside(d.FS, d.Path) // otherwise WatchSetAside reads them, without delaying the start
 		if len(s.aside) == 0 {
 			s.stray = d.strayLog()
 		}
@@ -86,7 +86,7 @@ func (s *LineageTracker) Own() lineage.Lineage {
 	return s.ancestors.Then(lineage.Stage{Ensemble: s.ensemble, End: s.end})
 }
 
-// WholeEnsemble is own with all that the ensemble has or will have: Raft sees to that part.
+// WholeEnsemble is Own with all that the ensemble has or will have: Raft sees to that part.
 func (s *LineageTracker) WholeEnsemble() lineage.Lineage {
 	l := s.Own()
 	if l != nil {
@@ -220,7 +220,7 @@ func (s *LineageTracker) compare(aside []asideLog, ours lineage.Lineage) {
 	s.aside, s.left = aside, all
 }
 
-// LeftBehind is Status.LeftBehind.
+// LeftBehind is replica.Status.LeftBehind.
 func (s *LineageTracker) LeftBehind() []LeftBehind {
 	ours := s.WholeEnsemble()
 	s.mu.Lock()

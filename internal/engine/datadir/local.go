@@ -27,9 +27,9 @@ type LocalState struct {
 	Durable    bool                  `json:"durable,omitempty"`    // it is Durable
 	Name       string                `json:"name,omitempty"`       // Config.Name
 	Interfaces []string              `json:"interfaces,omitempty"` // the other optional ones of the state machine
-	Checked    bool                  `json:"checked,omitempty"`    // see fencing.checkFirstStart
+	Checked    bool                  `json:"checked,omitempty"`    // see the runtime's checkFirstStart
 	Servers    membership.Tracker    `json:"servers"`
-	Ancestors  string                `json:"ancestors,omitempty"` // this and the next: see descent
+	Ancestors  string                `json:"ancestors,omitempty"` // this and the next: see LineageTracker
 	Fenced     map[uint16]string     `json:"fenced,omitempty"`
 	LastIPs    map[uint16]netip.Addr `json:"last_ips,omitempty"` // see peer.Config.LastIPs
 }
@@ -76,7 +76,7 @@ func (d *Dir) SaveLocal() error {
 	return d.FlushLocal()
 }
 
-// StageLocal encodes the state for flushLocal.
+// StageLocal encodes the state for FlushLocal.
 func (d *Dir) StageLocal() (changed bool) {
 	l := &d.Local
 	l.Format, l.Origin, l.Machine, l.Durable = localFormat, d.ID.Origin, d.Machine, d.Durable

@@ -55,7 +55,7 @@ func (d *Dir) mark(name, why string) error {
 	return vfs.WriteFile(d.FS, filepath.Join(d.Path, name), []byte(why+"\n"))
 }
 
-// MarkIncomplete keeps a server from starting until initialize has succeeded. what names the operation.
+// MarkIncomplete keeps a server from starting until Initialize has succeeded. what names the operation.
 func (d *Dir) MarkIncomplete(what string) error {
 	return d.mark(incompleteFile, "an interrupted "+what+" left it incomplete")
 }

@@ -53,7 +53,7 @@ type Source struct {
 	Predecessors []node.Predecessor
 }
 
-// LockSource keeps the survivor's server from starting until close.
+// LockSource keeps the survivor's server from starting until Close.
 func LockSource(fsys vfs.FS, from string, logDirs ...string) (*Source, error) {
 	return readSource(fsys, from, logDirs, func(d *Dir) error { return d.Lock("recover") })
 }
@@ -124,7 +124,7 @@ func noData(fsys vfs.FS, dir string, names []string) error {
 		"its files were set aside; for a single .snap file use \"gopherwood cluster restore\"", dir, errNoData)
 }
 
-// Lineage is the lineage of the log up to its last entry, and written up to its last command.
+// Lineage is the lineage of the log up to its last entry, and writtenLineage up to its last command.
 func (s *Source) Lineage() lineage.Lineage {
 	end := lineage.Point{Term: s.Term, Index: s.Index}
 	if !s.Time.IsZero() {

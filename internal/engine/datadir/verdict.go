@@ -39,7 +39,7 @@ type findings struct {
 // Decide returns the verdict on what has been found so far. If the server must stop, the error says why.
 func (d *Dir) Decide() (Verdict, error) { return d.enforce(&d.Findings) }
 
-// Check is decide between two steps of a start, when only a verdict that stops the server counts.
+// Check is Decide between two steps of a start, when only a verdict that stops the server counts.
 func (d *Dir) Check() error {
 	_, err := d.Decide()
 	return err
@@ -51,7 +51,7 @@ func (d *Dir) StopFor(fault Fault, witness error) error {
 	return err
 }
 
-// Faulted is stopFor for a node.Fault.
+// Faulted is StopFor for a node.Fault.
 func (d *Dir) Faulted(fault error) error {
 	if _, later := errors.AsType[*node.FormatError](fault); later { // the data is sound
 		return fmt.Errorf("replica: %w", fault)

@@ -46,7 +46,7 @@ func WriteChecked(w io.Writer, late func(), write func(io.Writer) (int64, error)
 	return write(c)
 }
 
-// WriteStateChecked is writeChecked for a function that counts no bytes.
+// WriteStateChecked is WriteChecked for a function that counts no bytes.
 func WriteStateChecked(w io.Writer, write func(io.Writer) error) error {
 	_, err := WriteChecked(w, nil, func(w io.Writer) (int64, error) { return 0, write(w) })
 	return err

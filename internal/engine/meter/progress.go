@@ -100,7 +100,7 @@ func (p *ProgressTracker) Progress() Progress {
 // Replaying reports whether the log is being replayed.
 func (p *ProgressTracker) Replaying() bool { return Phase(p.phase.Load()) == Replaying }
 
-// Advance notes the index that the replay has reached. If that completes it, advance returns true and its duration.
+// Advance notes the index that the replay has reached. If that completes it, it returns true and its duration.
 func (p *ProgressTracker) Advance(index uint64, commands func() uint64) (took time.Duration, complete bool) {
 	p.done.Store(int64(index))
 	if int64(index) < p.total.Load() {

@@ -121,7 +121,7 @@ func (r *reader) load(snapshot io.Reader) (*node.State, error) {
 	return state, err
 }
 
-// replay is node.Replay, in which a panic of Apply becomes a *MachineError.
+// replay is node.Replay, in which a panic of Apply becomes a *fsm.Error.
 func (r *reader) replay(log node.Log, state *node.State) (last uint64, err error) {
 	defer func() {
 		if c := r.applying; c.Number != 0 {

@@ -129,7 +129,7 @@ func (s *recovery) suits(sm *fsm.Machine) error {
 	return err
 }
 
-// replayTo begins d with a snapshot of the state at the end of the log.
+// replayTo initializes d with a snapshot of the state at the end of the log.
 func (s *recovery) replayTo(d *datadir.Dir, c *RestoreConfig, sm *fsm.Machine, from func() lineage.Lineage) error {
 	replicas, err := loadNewest(s.Log, newReader(sm))
 	if err == nil {
@@ -182,7 +182,7 @@ func changed(state func(io.Writer) error, change func(io.Reader, io.Writer) erro
 	}
 }
 
-// copyTo begins d with the newest snapshot and the entries after it.
+// copyTo initializes d with the newest snapshot and the entries after it.
 func (s *recovery) copyTo(d *datadir.Dir, c *RestoreConfig, from func() lineage.Lineage) error {
 	b := &datadir.Contents{Source: from, Index: s.Base.GetIndex(), Term: s.Base.GetTerm()}
 	b.CurrentTerm = c.termAfter(s.CurrentTerm, s.Time)

@@ -79,7 +79,7 @@ func (c *RestoreConfig) termAfter(term uint64, then time.Time) uint64 {
 }
 
 // take makes the directory that c names this process's own, sees that nothing is in it, and marks it as
-// incomplete until begins has succeeded. source is nil for data that is from no ensemble.
+// incomplete until Dir.Initialize has succeeded. source is nil for data that is from no ensemble.
 func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*datadir.Dir, error) {
 	if (c.Dir == "" || c.ServerID == 0) && !c.DryRun {
 		return nil, fmt.Errorf("replica: %s: Dir and ServerID are required", what)

@@ -22,7 +22,7 @@ type lists struct {
 	own     *membership.Tracker // in the directory's local state
 	members membership.List
 	changed uint64               // index at which members last changed
-	heard   map[uint16]heardList // from connected servers; at most maxPeers
+	heard   map[uint16]heardList // from connected servers; at most datadir.MaxPeers
 	next    map[uint16]string    // the addresses of the last NotePeers
 	round   int
 

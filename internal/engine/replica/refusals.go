@@ -42,7 +42,7 @@ func (r *refusals) strangers() []uint16 {
 	return slices.Sorted(maps.Keys(r.foreign.within(foreignMemory)))
 }
 
-// recentReasons has the last reason of each of up to maxPeers servers.
+// recentReasons has the last reason of each of up to datadir.MaxPeers servers.
 type recentReasons struct {
 	mu  sync.Mutex
 	all map[uint16]datedReason

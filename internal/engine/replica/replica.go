@@ -48,7 +48,7 @@ type Replica struct {
 	info      atomic.Pointer[peer.Probe] // what this member answers to a probe
 	status    atomic.Pointer[Status]     // before there is a node
 	called    atomic.Pointer[string]     // this member's address in the others' lists; nil: not heard
-	origin    atomic.Uint64              // dir.id.Origin, for everybody
+	origin    atomic.Uint64              // dir.ID.Origin, for everybody
 	published published
 	viewEpoch atomic.Uint64 // a view's writer gives up when it changes
 	progress  meter.ProgressTracker

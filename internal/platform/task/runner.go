@@ -99,7 +99,7 @@ func (r *Runner) Nanos() int64 {
 	return int64(time.Since(r.Started))
 }
 
-// Go runs f on a goroutine that Close waits for.
+// Go runs f on a goroutine that Goroutines counts.
 func (r *Runner) Go(f func()) {
 	if r.Runtime != nil {
 		r.Runtime.Go(f)
@@ -114,7 +114,7 @@ func (r *Runner) Sleep(d time.Duration) bool {
 	return !ok && !r.Closed()
 }
 
-// Post sends v to a channel that has room for it, and for which somebody may wait in receive.
+// Post sends v to a channel that has room for it, and for which somebody may wait in Receive.
 func Post[T any](r *Runner, ch chan T, v T) {
 	ch <- v
 	if r.Runtime != nil {
@@ -138,7 +138,7 @@ func Receive[T any](r *Runner, ch chan T, d time.Duration) (v T, ok bool) {
 	return v, false
 }
 
-// receiveParked is receive where tasks park.
+// receiveParked is Receive where tasks park.
 func receiveParked[T any](r *Runner, ch chan T, d time.Duration) (v T, ok bool) {
 	var key any = ch
 	if ch == nil {

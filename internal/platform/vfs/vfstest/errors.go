@@ -1,5 +1,5 @@
-// Package vfstest has a filesystem that fails on demand, and a walk through all outcomes of a crash, for tests and
-// simulators.
+// Package vfstest has a filesystem in memory, one that fails on demand, and a walk through all outcomes of a crash,
+// for tests and simulators.
 package vfstest
 
 import (
