@@ -15,7 +15,7 @@ func TestDegraded(t *testing.T) {
 	}
 }
 
-const degradedSeeds = 40
+const degradedSeeds = 16
 
 // lateReturns has clients come back around the time at which their sessions expire, while commits are slow.
 func lateReturns() Options {

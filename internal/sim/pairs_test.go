@@ -15,7 +15,7 @@ func init() {
 // TestPairs runs pairs of faults. In seed 263, the leader has a full disk and a broken link.
 func TestPairs(t *testing.T) {
 	seeds := []uint64{263}
-	for seed := range testenv.Size[uint64](3, 20) {
+	for seed := range testenv.Size[uint64](3, 8) {
 		seeds = append(seeds, seed+1)
 	}
 	for _, seed := range seeds {

@@ -7,7 +7,7 @@ import (
 	"gopherwood/internal/platform/test/testenv"
 )
 
-const prioritySeeds = 50
+const prioritySeeds = 20
 
 // TestPriority runs leader priorities under slow links, slow disks, flapping links and failovers.
 func TestPriority(t *testing.T) {

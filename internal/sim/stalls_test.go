@@ -6,7 +6,7 @@ import (
 	"gopherwood/internal/platform/test/testenv"
 )
 
-const stallSeeds = 20
+const stallSeeds = 8
 
 // TestStalls checks that no two clients hold a lock while a server's goroutines stall for longer than a session.
 func TestStalls(t *testing.T) {

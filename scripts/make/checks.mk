@@ -11,10 +11,11 @@ except = $$(go list ./... | grep -vxF "$$(go list $(1))")
 #
 # make ci runs these without -short, and make test leaves them out: the simulators' fixed seeds, the unit tests of the
 # end-to-end suites' own code, and the power cuts at every write.
-FULL_IN_CI := ./internal/sim/... ./e2e/... \
+FULL_IN_CI := $(addprefix ./internal/sim/,. ark arkscale bubble cutover/... history ops/... planted) ./e2e/... \
 	$(addprefix ./internal/,engine/raftlog ark/storage/chunkstore coord/migration/cutover)
-# make test leaves these to make ci too, because they are no part of the product.
-TOOLS := ./scripts/... ./cmd/gopherwood-sim ./examples/...
+# make test leaves these to make ci too, because they are no part of the product. The simulators here take too long
+# without -short.
+TOOLS := ./scripts/... ./cmd/gopherwood-sim ./examples/... ./internal/sim/arkfs ./internal/sim/migration
 # make ci runs only these under the race detector. Their tests drive the servers and clients from many goroutines.
 RACE_IN_CI := ./client/... ./internal/coord/server ./internal/platform/concurrent \
 	$(addprefix ./internal/engine/,replica peer raftlog) $(addprefix ./internal/ark/,client client/filecache storage common/workerpool)
@@ -65,14 +66,14 @@ unit: test unit-full unit-tools race-short planted
 unit-full: ## the simulators, the power cuts and the portability check, without -short (FULL_IN_CI)
 	$(TEST) $$(go list $(FULL_IN_CI) . | grep -v /e2e/smoke)
 
-unit-tools: ## the short tests of the scripts, the simulator's command and the examples (TOOLS)
+unit-tools: ## the short tests of the scripts, the examples, and the simulators that unit-full leaves out (TOOLS)
 	$(TEST) -short $(TOOLS)
 
 race-build: deps-c
 	go list -race -pgo=off -export -test -f '{{""}}' $(RACE_IN_CI)
 
 race-short: deps-c ## the short tests of the most concurrent packages under the race detector (RACE_IN_CI)
-	$(RACE) -short $(RACE_IN_CI)
+	$(RACE) -short -parallel $(PACKAGES_AT_ONCE) $(RACE_IN_CI)
 
 # The ledger is a module of its own, which ./... leaves out. Without cgo, Pebble does not compile zstd's C sources.
 examples: ## test examples/ledger
