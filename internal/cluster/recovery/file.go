@@ -66,7 +66,7 @@ func makeWay(name string, info offline.BackupInfo) (kept string, err error) {
 	return kept, os.Rename(name, kept)
 }
 
-// CheckReplacement returns a offline.ErrDataLoss unless the new backup has all that the old one has, which is in the file name.
+// CheckReplacement returns an offline.ErrDataLoss unless the new backup has all that the old one has, which is in the file name.
 func CheckReplacement(name string, old, new offline.BackupInfo) error {
 	v := lineage.Compare(LineageOf(new), LineageOf(old))
 	concurrent := old.Ensemble == new.Ensemble && new.Complete && old.Time.Sub(new.Time).Abs() < concurrentBackups

@@ -35,7 +35,7 @@ func (s *Summary) State() string {
 	return text
 }
 
-// noteLeftBehind is a offline.RestoreConfig.LeftBehind that collects sentences.
+// noteLeftBehind is an offline.RestoreConfig.LeftBehind that collects sentences.
 func noteLeftBehind(all *[]string) func(datadir.LeftBehind) {
 	*all = nil
 	return func(l datadir.LeftBehind) { *all = append(*all, fmt.Sprintf("%q holds %s", l.Dir, l.Amount)) }

@@ -49,11 +49,12 @@ func (m *mount) withHandle(cancel <-chan struct{}, in *fuse.InHeader, fh uint64,
 func (f files) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (result fuse.ReadResult, status fuse.Status) {
 	var refusal fuse.Status
 	status = f.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
+		start := f.m.beginRead(h.id)
 		v, err := f.read(ctx, h, in, buf[:min(len(buf), int(in.Size))])
 		if err != nil {
 			return err
 		}
-		refusal = f.m.acceptRead(ctx, h, in, (&readResult{v}).Size())
+		refusal = f.m.acceptRead(ctx, h, in, start, (&readResult{v}).Size())
 		if refusal.Ok() {
 			result = &readResult{v}
 		} else {
@@ -124,7 +125,7 @@ func (f files) write(ctx context.Context, h *handle, in *fuse.WriteIn, data []by
 		return err
 	}
 	h.wrote.Store(true)
-	f.m.noteExtension(h.id, int64(in.Offset)+int64(len(data)))
+	defer f.m.noteExtension(h.id, int64(in.Offset)+int64(len(data))) // only when reads find the data
 	if h.Access().Appends && in.Flags&syscall.O_APPEND != 0 {
 		return f.append(ctx, h, in, data)
 	}

@@ -2,6 +2,7 @@ package fusefs
 
 import (
 	"context"
+	"math"
 	"os"
 	"time"
 
@@ -25,16 +26,30 @@ type resizing struct {
 	shortRead time.Time // when a read last found a shorter one
 	reader    uint32    // the thread of that read
 	changes   int       // of the kernel's attributes, in progress
+	ended     uint64    // how many have ended
 	changed   bool      // one has ended since a read was last refused
 	changer   uint32    // the thread that made all of those, or anyThread
 	truncates int       // in progress on this host
 	truncated time.Time // when the last one ended
 }
 
-// anyThread stands for the mount itself, for several threads, and for one outside the mount's PID namespace.
-const anyThread = 0
+const (
+	anyThread   = 0              // several threads, or one outside the mount's PID namespace
+	mountThread = math.MaxUint32 // the mount itself
+)
 
 func sameThread(a, b uint32) bool { return a == b && a != anyThread }
+
+// readStart is what was true of a file when a read arrived.
+type readStart struct {
+	length  int64  // that the kernel knew
+	changes uint64 // resizing.ended
+}
+
+func (m *mount) beginRead(id namespace.Inode) (start readStart) {
+	m.inodes.with(id, func(i *inode) { start = readStart{i.shown.length, i.resizing.ended} })
+	return start
+}
 
 // noteLength records a length that the kernel is told, or finds by a short read.
 func (i *inode) noteLength(length int64) {
@@ -69,7 +84,7 @@ func (m *mount) noteExtension(id namespace.Inode, end int64) {
 //
 // Read-ahead does not block the program, whose next write would change the attributes. So it fails at a length that the
 // kernel does not know, and the kernel then reads the pages that it needs one by one.
-func (m *mount) acceptRead(ctx context.Context, h *handle, in *fuse.ReadIn, n int) (status fuse.Status) {
+func (m *mount) acceptRead(ctx context.Context, h *handle, in *fuse.ReadIn, start readStart, n int) (status fuse.Status) {
 	if n == int(in.Size) || in.ReadFlags&fuse.READ_LOCKOWNER != 0 { // only direct reads have an owner
 		return fuse.OK
 	}
@@ -77,20 +92,20 @@ func (m *mount) acceptRead(ctx context.Context, h *handle, in *fuse.ReadIn, n in
 	var overtaken bool
 	m.inodes.with(h.id, func(i *inode) {
 		r := &i.resizing
-		shortens := end < i.shown.length
+		shortens := end < min(i.shown.length, start.length) // what a local write has added since does not count
 		// A change can also have made the kernel ignore the shorter length in a recent reply.
 		doubtful := shortens || time.Since(r.shortened) < truncateGrace
-		overtaken = doubtful && (r.changes > 0 || r.changed && !sameThread(r.changer, in.Pid))
+		overtaken = doubtful && (r.changes > 0 || r.ended != start.changes || r.changed && !sameThread(r.changer, in.Pid))
 		if shortens || overtaken {
 			r.shortRead, r.reader = time.Now(), in.Pid
 		}
 		switch {
-		case int(in.Size) > page && (shortens || int(in.Size)-n >= page):
+		case int(in.Size) > page && (end < i.shown.length || int(in.Size)-n >= page):
 			status = fuse.EAGAIN
 		case overtaken:
 			status = fuse.EINTR
-		default:
-			i.noteLength(min(i.shown.length, end))
+		case shortens:
+			i.noteLength(end)
 		}
 	})
 	switch {
@@ -109,11 +124,13 @@ func (m *mount) beginChange(id namespace.Inode, thread uint32) {
 	for {
 		var wait time.Duration
 		m.inodes.with(id, func(i *inode) {
-			if r := &i.resizing; !r.shortRead.IsZero() && !sameThread(r.reader, thread) {
+			r := &i.resizing
+			joins := thread == mountThread && r.changes > 0 // it may be a part of that one, and no read is accepted now
+			if !r.shortRead.IsZero() && !joins && !sameThread(r.reader, thread) {
 				wait = shortReadGrace - time.Since(r.shortRead)
 			}
 			if wait <= 0 {
-				i.resizing.changes++
+				r.changes++
 			}
 		})
 		if wait <= 0 {
@@ -130,17 +147,22 @@ func (m *mount) endChange(id namespace.Inode, thread uint32) {
 			thread = anyThread
 		}
 		r.changes--
+		r.ended++
 		r.changed, r.changer = true, thread
 	})
 }
 
-// invalidateNow is fusedev.Conn.Invalidate for a caller that is not within a change yet.
+// invalidateNow is fusedev.Conn.Invalidate as a change.
 func (m *mount) invalidateNow(id namespace.Inode, off, n int64) {
 	m.inodes.pin(id)
 	defer m.inodes.unpin(id)
-	m.beginChange(id, anyThread)
-	defer m.endChange(id, anyThread)
+	m.beginChange(id, mountThread)
 	m.kernel.Invalidate(uint64(id), off, n)
+	if off == 0 && n == 0 { // it needed all pages, so the reads that it has overtaken were answered before its end
+		m.inodes.with(id, func(i *inode) { i.resizing.changes-- })
+	} else {
+		m.endChange(id, mountThread)
+	}
 }
 
 // awaitTruncation waits until the kernel has the length from a truncation that is in progress, if it may have missed a

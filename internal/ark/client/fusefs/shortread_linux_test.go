@@ -59,3 +59,43 @@ func TestNoChangeOvertakesAShortRead(t *testing.T) {
 		read(fuse.OK, "after a refusal")
 	})
 }
+
+// A follower such as tail -f reads the last page while the file grows.
+func TestLocalWriteIsNoTruncation(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		fs := inMemory(t, vfstest.NewMem(1), slog.New(slog.DiscardHandler))
+		file := created(t, fs, inRoot, "log", syscall.O_RDWR)
+		id, h := namespace.Inode(file.NodeId), fs.m.open.get(file.Fh)
+		read := &fuse.ReadIn{InHeader: file.InHeader, Fh: file.Fh, Size: uint32(os.Getpagesize())}
+		write := &fuse.WriteIn{InHeader: file.InHeader, Fh: file.Fh}
+		write.Opcode = opWrite
+		began := time.Now()
+		for write.Offset = range 3 {
+			start := fs.m.beginRead(id)
+			_, status := fs.Write(nil, write, []byte("x"))
+			succeeds(t, status)
+			succeeds(t, fs.m.acceptRead(t.Context(), h, read, start, int(write.Offset)))
+		}
+		if took := time.Since(began); took >= truncateGrace {
+			t.Errorf("the writer was held up for %v", took)
+		}
+	})
+}
+
+// A synced write invalidates the attributes. It must not wait for the reader, which waits for its end.
+func TestInvalidationWithinAWriteDoesNotWait(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		fs := inMemory(t, vfstest.NewMem(1), slog.New(slog.DiscardHandler))
+		file := created(t, fs, inRoot, "log", syscall.O_RDWR)
+		id := namespace.Inode(file.NodeId)
+		fs.m.noteExtension(id, 100_000)
+		fs.m.beginChange(id, 8)
+		in := &fuse.ReadIn{InHeader: file.InHeader, Fh: file.Fh, Size: uint32(os.Getpagesize())}
+		_, status := fs.Read(nil, in, make([]byte, in.Size))
+		began := time.Now()
+		fs.m.invalidateNow(id, -1, 0)
+		if took := time.Since(began); status != fuse.EINTR || took > 0 {
+			t.Errorf("the read got %v, and the invalidation waited %v", status, took)
+		}
+	})
+}

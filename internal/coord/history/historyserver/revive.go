@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 
 	"gopherwood/history/change"
@@ -147,7 +146,7 @@ func (h *History) propose(ctx context.Context, data []byte) (ReviveResult, error
 			return outcome.result, outcome.err
 		}
 		if h.cfg.Runner.Closed() {
-			return ReviveResult{}, net.ErrClosed
+			return ReviveResult{}, errors.New("the server is shutting down")
 		}
 	}
 	return ReviveResult{}, errors.New("timed out waiting for a quorum; the writes may still be applied")
