@@ -28,6 +28,8 @@ run: ## start one server on port 2181 (ARGS='--client-port 2182')
 	$(BUILD) -o $(RUN) ./cmd/gopherwood
 	exec $(RUN) serve $(ARGS)
 
+# The three slowest packages mostly wait, and would otherwise leave one slot to compile and test all others.
+test: WAITING_PACKAGES = 4
 test: fmt ## formatting, short Go tests and smoke tests; needs only Go
 	$(TEST) -short $(SLOWEST) ./e2e/smoke $(call except,$(FULL_IN_CI) $(TOOLS))
 

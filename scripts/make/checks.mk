@@ -1,7 +1,8 @@
 # The parts of make test and make ci.
 
 # Many tests wait for timeouts, so more packages are tested at once than there are CPUs.
-PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2) + 2)))
+WAITING_PACKAGES = 2
+PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2) + $(WAITING_PACKAGES))))
 # These take longest. Started last, one would run while the other CPUs are idle.
 SLOWEST := ./internal/engine/replica ./cmd/gopherwood ./ark
 # $(call except,PATTERNS) is a shell expression for all packages but those that the patterns match.
