@@ -70,7 +70,8 @@ func TestSettingsKeepEveryField(t *testing.T) {
 				name = "TLSFiles"
 			}
 			internal := reflect.ValueOf(pair[1]).FieldByName(name)
-			if public.IsZero() != internal.IsZero() || public.Kind() != reflect.Func && fmt.Sprint(public) != fmt.Sprint(internal) {
+			differs := public.Kind() != reflect.Func && fmt.Sprint(public) != fmt.Sprint(internal)
+			if differs || public.IsZero() != internal.IsZero() {
 				t.Errorf("%T.%s: %v becomes %v", pair[0], field.Name, public, internal)
 			}
 		}

@@ -84,7 +84,9 @@ func (m *mount) noteExtension(id namespace.Inode, end int64) {
 //
 // Read-ahead does not block the program, whose next write would change the attributes. So it fails at a length that the
 // kernel does not know, and the kernel then reads the pages that it needs one by one.
-func (m *mount) acceptRead(ctx context.Context, h *handle, in *fuse.ReadIn, start readStart, n int) (status fuse.Status) {
+func (m *mount) acceptRead(
+	ctx context.Context, h *handle, in *fuse.ReadIn, start readStart, n int,
+) (status fuse.Status) {
 	if n == int(in.Size) || in.ReadFlags&fuse.READ_LOCKOWNER != 0 { // only direct reads have an owner
 		return fuse.OK
 	}
@@ -95,7 +97,8 @@ func (m *mount) acceptRead(ctx context.Context, h *handle, in *fuse.ReadIn, star
 		shortens := end < min(i.shown.length, start.length) // what a local write has added since does not count
 		// A change can also have made the kernel ignore the shorter length in a recent reply.
 		doubtful := shortens || time.Since(r.shortened) < truncateGrace
-		overtaken = doubtful && (r.changes > 0 || r.ended != start.changes || r.changed && !sameThread(r.changer, in.Pid))
+		concurrent := r.changes > 0 || r.ended != start.changes
+		overtaken = doubtful && (concurrent || r.changed && !sameThread(r.changer, in.Pid))
 		if shortens || overtaken {
 			r.shortRead, r.reader = time.Now(), in.Pid
 		}
