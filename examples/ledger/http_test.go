@@ -13,7 +13,6 @@ import (
 
 	"example.org/ledger/client"
 
-	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
@@ -78,7 +77,7 @@ func TestExactlyOnceAcrossLostRepliesAndPowerLoss(t *testing.T) {
 }
 
 func TestAPI(t *testing.T) {
-	addr, stop := startServer(t, t.TempDir(), vfstest.NewMem())
+	addr, stop := startServer(t, t.TempDir(), vfs.NewMem())
 	defer stop()
 	if status, text := request(t, "GET", "http://"+addr+"/summary", "", nil); status != http.StatusOK {
 		t.Errorf("a new ledger cannot be read: %d %s", status, text)

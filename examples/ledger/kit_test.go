@@ -7,7 +7,6 @@ import (
 
 	"github.com/cockroachdb/pebble/vfs"
 
-	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/replica"
 	"gopherwood/replica/replicatest"
 )
@@ -15,7 +14,7 @@ import (
 func TestConforms(t *testing.T) {
 	replicatest.Test(t, replicatest.Kit{
 		New: func() replica.StateMachine {
-			s, err := openStore(vfstest.NewMem(), "db", current)
+			s, err := openStore(vfs.NewMem(), "db", current)
 			if err != nil {
 				panic(err)
 			}

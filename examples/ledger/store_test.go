@@ -12,7 +12,6 @@ import (
 
 	"github.com/cockroachdb/pebble/vfs"
 
-	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/replica"
 )
 
@@ -261,7 +260,7 @@ func (f brokenFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func TestReadErrorFailsCommit(t *testing.T) {
-	fs := &brokenFS{FS: vfstest.NewMem()}
+	fs := &brokenFS{FS: vfs.NewMem()}
 	s, err := openStore(fs, "db", current)
 	check(t, err)
 	defer func() { check(t, s.Close()) }()
