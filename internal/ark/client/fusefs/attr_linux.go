@@ -56,6 +56,9 @@ func modifiedOf(a *fuse.Attr) timestamp { return timestamp{a.Mtime, a.Mtimensec}
 
 // noteShown records the attributes in a reply.
 func (i *inode) noteShown(a *namespace.Attr, out *fuse.Attr) {
+	if a.Length < i.shown.length {
+		i.resizing.replied = time.Now()
+	}
 	i.noteLength(a.Length)
 	if i.shown != (shownAttr{}) && i.shown.access != accessRights(a) {
 		i.accessChanges++

@@ -33,10 +33,6 @@ func (m *mount) withHandle(cancel <-chan struct{}, in *fuse.InHeader, fh uint64,
 		return fuse.EBADF
 	}
 	return m.serve(cancel, in, func(ctx context.Context) error {
-		if in.Opcode == opWrite || in.Opcode == opFallocate {
-			m.beginChange(h.id, in.Pid)
-			defer m.endChange(h.id, in.Pid)
-		}
 		err := do(ctx, h)
 		h.interrupted.Store(err != nil && ctx.Err() != nil)
 		if err != nil && h.Access().Writes {
@@ -107,6 +103,8 @@ func (f files) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uin
 		if in.WriteFlags&fuse.WRITE_CACHE != 0 {
 			return f.writeBack(ctx, h, data, int64(in.Offset))
 		}
+		f.m.beginChange(h.id, in.Pid)
+		defer f.m.endChange(h.id, in.Pid)
 		return f.write(ctx, h, in, data)
 	})
 	if !status.Ok() {
@@ -267,6 +265,8 @@ func (f files) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Stat
 		return fuse.Status(syscall.EOPNOTSUPP)
 	}
 	return f.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
+		f.m.beginChange(h.id, in.Pid)
+		defer f.m.endChange(h.id, in.Pid)
 		if err := f.m.point.checkSpace(ctx, h.Attr(), int64(in.Offset), int64(in.Offset+in.Length)); err != nil {
 			return err
 		}

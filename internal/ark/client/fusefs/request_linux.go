@@ -61,10 +61,9 @@ func (m *mount) serveByPath(signaled <-chan struct{}, in *fuse.InHeader, do func
 
 // FUSE's operation codes.
 const (
-	opRead      = 15
-	opWrite     = 16
-	opFlush     = 25
-	opFallocate = 43
+	opRead  = 15
+	opWrite = 16
+	opFlush = 25
 )
 
 // watch returns when a slow request is over, or is to be interrupted: its caller is killed, has a signal to handle that is meant

@@ -13,22 +13,27 @@ import (
 
 // The kernel fills the rest of a short read with zeros, and takes the file's new length from it. But it ignores that
 // length, and keeps the zeros, if the attributes have changed since it sent the request, or if a program on this host
-// is truncating the file. Every write and every invalidation is such a change.
+// is truncating the file. Every write(2) and every invalidation is such a change.
 //
 // So when a read finds that another host has shortened a file, the mount holds back the changes of other threads for
 // shortReadGrace. If one of them may have overtaken the read already, the mount refuses it. The kernel then sends a new
 // one, or the program gets EINTR.
+//
+// The kernel does not repeat the read of a page that a local write has left incomplete. A program that has merely
+// written before it reads must get no error, so that read is refused only if the changes go on while it waits.
 
 // resizing is what the mount knows about the changes of a file's length.
 type resizing struct {
 	shown     time.Time // when the kernel was last told of another length
 	shortened time.Time // when that was a shorter one, other than by a truncation on this host
+	replied   time.Time // the same for a reply with attributes, which the kernel may have ignored
 	shortRead time.Time // when a read last found a shorter one
 	reader    uint32    // the thread of that read
 	changes   int       // of the kernel's attributes, in progress
 	ended     uint64    // how many have ended
 	changed   bool      // one has ended since a read was last refused
 	changer   uint32    // the thread that made all of those, or anyThread
+	written   int64     // the end of local writes since the kernel's pages were dropped
 	truncates int       // in progress on this host
 	truncated time.Time // when the last one ended
 }
@@ -44,10 +49,11 @@ func sameThread(a, b uint32) bool { return a == b && a != anyThread }
 type readStart struct {
 	length  int64  // that the kernel knew
 	changes uint64 // resizing.ended
+	waited  bool   // the changes before the read no longer count
 }
 
 func (m *mount) beginRead(id namespace.Inode) (start readStart) {
-	m.inodes.with(id, func(i *inode) { start = readStart{i.shown.length, i.resizing.ended} })
+	m.inodes.with(id, func(i *inode) { start = readStart{length: i.shown.length, changes: i.resizing.ended} })
 	return start
 }
 
@@ -77,7 +83,10 @@ func (m *mount) beginTruncate(id namespace.Inode, length int64) (end func()) {
 
 // noteExtension records that the kernel raises its length to the end of a write or an allocation.
 func (m *mount) noteExtension(id namespace.Inode, end int64) {
-	m.inodes.with(id, func(i *inode) { i.shown.length = max(i.shown.length, end) })
+	m.inodes.with(id, func(i *inode) {
+		i.shown.length = max(i.shown.length, end)
+		i.resizing.written = max(i.resizing.written, end)
+	})
 }
 
 // acceptRead returns OK if a read may be answered with n bytes, and waits until it may.
@@ -91,14 +100,19 @@ func (m *mount) acceptRead(
 		return fuse.OK
 	}
 	end, page := int64(in.Offset)+int64(n), os.Getpagesize()
-	var overtaken bool
+	var overtaken, waits bool
 	m.inodes.with(h.id, func(i *inode) {
 		r := &i.resizing
 		shortens := end < min(i.shown.length, start.length) // what a local write has added since does not count
 		// A change can also have made the kernel ignore the shorter length in a recent reply.
-		doubtful := shortens || time.Since(r.shortened) < truncateGrace
+		doubtful := shortens || time.Since(r.replied) < truncateGrace
 		concurrent := r.changes > 0 || r.ended != start.changes
-		overtaken = doubtful && (concurrent || r.changed && !sameThread(r.changer, in.Pid))
+		earlier := r.changed && !sameThread(r.changer, in.Pid) && !start.waited
+		overtaken = doubtful && (concurrent || earlier)
+		if overtaken && !concurrent && int(in.Size) <= page && r.written > int64(in.Offset) {
+			waits = true
+			return
+		}
 		if shortens || overtaken {
 			r.shortRead, r.reader = time.Now(), in.Pid
 		}
@@ -112,6 +126,10 @@ func (m *mount) acceptRead(
 		}
 	})
 	switch {
+	case waits:
+		time.Sleep(truncateGrace)
+		start.waited = true
+		return m.acceptRead(ctx, h, in, start, n)
 	case overtaken:
 		time.Sleep(truncateGrace) // for the changes in progress to end, and for the kernel to apply them
 		m.inodes.with(h.id, func(i *inode) { i.resizing.changed = false })
@@ -162,7 +180,7 @@ func (m *mount) invalidateNow(id namespace.Inode, off, n int64) {
 	m.beginChange(id, mountThread)
 	m.kernel.Invalidate(uint64(id), off, n)
 	if off == 0 && n == 0 { // it needed all pages, so the reads that it has overtaken were answered before its end
-		m.inodes.with(id, func(i *inode) { i.resizing.changes-- })
+		m.inodes.with(id, func(i *inode) { i.resizing.changes, i.resizing.written = i.resizing.changes-1, 0 })
 	} else {
 		m.endChange(id, mountThread)
 	}

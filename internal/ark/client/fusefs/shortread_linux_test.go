@@ -3,6 +3,7 @@ package fusefs
 import (
 	"log/slog"
 	"os"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -26,10 +27,11 @@ func TestNoChangeOvertakesAShortRead(t *testing.T) {
 			header.Pid, header.Opcode = thread, opcode
 			return header
 		}
+		offset := uint64(page)
 		read := func(want fuse.Status, when string) {
 			t.Helper()
-			fs.m.noteExtension(id, 100_000) // the length before another host's truncation
-			in := &fuse.ReadIn{InHeader: from(reader, opRead), Fh: file.Fh, Size: uint32(page)}
+			fs.m.inodes.with(id, func(i *inode) { i.shown.length = 100_000 }) // before another host's truncation
+			in := &fuse.ReadIn{InHeader: from(reader, opRead), Fh: file.Fh, Offset: offset, Size: uint32(page)}
 			if _, status := fs.Read(nil, in, make([]byte, page)); status != want {
 				t.Errorf("a read %s: %v, want %v", when, status, want)
 			}
@@ -57,6 +59,18 @@ func TestNoChangeOvertakesAShortRead(t *testing.T) {
 		}
 		read(fuse.EINTR, "that another thread's write may have overtaken")
 		read(fuse.OK, "after a refusal")
+
+		offset = 0 // the kernel would not repeat these reads
+		write(writer)
+		read(fuse.OK, "of the page that another thread has written once")
+		write(writer)
+		var writing sync.WaitGroup
+		writing.Go(func() {
+			time.Sleep(truncateGrace / 2)
+			write(writer)
+		})
+		read(fuse.EINTR, "of the page that another thread keeps writing")
+		writing.Wait()
 	})
 }
 
