@@ -23,8 +23,6 @@ import (
 
 	"golang.org/x/term"
 
-	"gopherwood/internal/coord/admin/adminserver"
-	"gopherwood/internal/coord/server"
 	"gopherwood/internal/sim"
 	"gopherwood/internal/sim/planted"
 )
@@ -37,9 +35,6 @@ const (
 
 func main() {
 	debug.SetGCPercent(400) // a simulation is garbage, mostly
-	sim.ReadinessOf = func(s *server.Server) func() (bool, string) {
-		return adminserver.New(adminserver.Config{}, s).Ready
-	}
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
@@ -76,6 +71,7 @@ func (f *seedFlag) Set(s string) error {
 
 func run(args []string, stdout, stderr io.Writer) int {
 	c := &command{args: args, stdout: stdout, stderr: stderr, progress: io.Discard}
+	c.o.NewWorkload = sim.NewWorkload
 	if f, ok := stderr.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		c.progress = f
 	}

@@ -14,7 +14,7 @@ func TestApplyProfiles(t *testing.T) {
 	testenv.Long(t)
 	var sum Stats
 	run := func(o Options) {
-		r := Run(o)
+		r := simulate(o)
 		if sum.Add(&r.Stats); r.Violation != "" {
 			t.Fatalf("profile %s, %s", o.Profile, r)
 		}
@@ -33,11 +33,14 @@ func TestApplyProfiles(t *testing.T) {
 }
 
 // flooded has a hung leader get more commands than it may queue.
-func flooded(p *params) { p.weights, p.faultPhase = [faultKinds]int{faultFlood: 1}, 2*second }
+func flooded(p *params) {
+	p.SetWeights(map[string]int{"flood": 1})
+	p.faultPhase = 2 * second
+}
 
 // lagging has members fall behind the log while their views are open, and crash while they install a snapshot.
 func lagging(p *params) {
-	p.weights = [faultKinds]int{faultPartition: 4, faultPower: 1}
+	p.SetWeights(map[string]int{"partition": 4, "power": 1})
 	p.faultPhase, p.faultUs = 4*second, 200*millisecond
 	p.keepBytes, p.snapshotBytes, p.slowViews, p.installCrash = 0, 1<<10, 0.3, 0.15
 }
@@ -48,7 +51,7 @@ func TestAScriptKeepsTheApplyModes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want, got := Run(o), Run(Options{Script: script}); got.Hash != want.Hash || got.Stats.Apply.Commits == 0 {
+	if want, got := simulate(o), simulate(Options{Script: script}); got.Hash != want.Hash || got.Stats.Apply.Commits == 0 {
 		t.Errorf("the seed gives %s\nand its script %s", want, got)
 	}
 }

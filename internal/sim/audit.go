@@ -9,30 +9,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/member"
 )
-
-// machine is a state machine under test. Its commands come without the auditor's header.
-type machine interface {
-	apply(c *node.Command, body []byte) outcome
-	digest() uint64
-	view() (machineView, error)
-	restore(r io.Reader) error
-	// expiry is a command that ends some session, decided in term; nil if there is nothing to end.
-	expiry(term uint64, r random) []byte
-}
-
-type machineView interface {
-	writeTo(w io.Writer) error
-	close()
-}
-
-// outcome is a command's result.
-type outcome struct {
-	hash    uint64 // of all that a client would see
-	result  any    // the machine's own, for its waiter; workload "server" only
-	expired bool   // the client's session is gone
-}
 
 // auditor is the node.StateMachine of every process: it compares everything that is applied with the ghost, and passes it to the machine
 // under test. It checks, too, that the node keeps to the interface: batches, restores, leadership.
@@ -41,6 +20,7 @@ type outcome struct {
 type auditor struct {
 	p     *process
 	inner machine
+	front Frontend // inner, if it is one
 
 	count     int    // commands applied
 	chain     uint64 // hash of them
@@ -51,18 +31,17 @@ type auditor struct {
 }
 
 func newAuditor(p *process) *auditor {
-	return &auditor{p: p, inner: newMachine(p)}
+	a := &auditor{p: p, inner: newMachine(p)}
+	a.front, _ = a.inner.(Frontend)
+	return a
 }
 
 func newMachine(p *process) machine {
-	if p.sim.o.Own != nil {
-		return newForeign(p.sim)
-	}
-	switch p.sim.p.workload {
-	case "tree":
-		return newForest(p.sim)
-	case "server":
-		return newService(p)
+	switch s := p.sim; {
+	case s.o.Own != nil:
+		return newForeign(s)
+	case s.workload != nil:
+		return s.workload.NewMachine(p)
 	}
 	return newLedger(p.sim)
 }
@@ -93,8 +72,8 @@ func (a *auditor) Apply(c node.Command) any {
 	k := a.count
 	s.ghost.apply(a.p.srv.id, k, &c, binary.LittleEndian.Uint64(c.Data), xxhash.Sum64(c.Data))
 	out := a.inner.apply(&c, c.Data[8:])
-	if first := !s.ghost.commands[k].hasResult; first && s.swarm != nil {
-		s.swarm.chronicle.apply(&c, c.Data[8:], out.hash)
+	if first := !s.ghost.commands[k].hasResult; first && s.service != nil {
+		s.service.Applied(&c, c.Data[8:], out.hash)
 	}
 	s.ghost.result(a.p.srv.id, k, out.hash)
 	a.count++
@@ -115,7 +94,7 @@ type auditView struct {
 	of     *auditor
 	closed bool
 	head   []byte
-	inner  machineView
+	inner  node.View
 }
 
 const auditHeader = 32
@@ -160,7 +139,7 @@ func (v *auditView) WriteTo(w io.Writer) (int64, error) {
 	}
 	n, err := w.Write(v.head)
 	if err == nil {
-		err = v.inner.writeTo(w)
+		_, err = v.inner.WriteTo(w)
 	}
 	return int64(n), err
 }
@@ -172,7 +151,7 @@ func (v *auditView) Close() {
 	}
 	v.closed = true
 	v.of.views--
-	v.inner.close()
+	v.inner.Close()
 }
 
 // Restore implements node.StateMachine.
@@ -214,8 +193,8 @@ func (a *auditor) BeginBatch() {
 		a.p.sim.fail("server %d: a batch within a batch", a.p.srv.id)
 	}
 	a.p.inBatch = true
-	if sv := a.service(); sv != nil {
-		sv.srv.BeginBatch()
+	if a.front != nil {
+		a.front.BeginBatch()
 	}
 }
 
@@ -228,8 +207,8 @@ func (a *auditor) EndBatch() {
 		a.p.sim.fail("server %d: a batch of commands ends without a Commit", a.p.srv.id)
 	}
 	a.p.inBatch = false
-	if sv := a.service(); sv != nil {
-		sv.srv.EndBatch()
+	if a.front != nil {
+		a.front.EndBatch()
 	}
 }
 
@@ -242,16 +221,23 @@ func (a *auditor) LeaderChanged(l node.Leadership) {
 	if a.lead = l; a.p.applier != nil {
 		a.p.applier.LeaderChanged(l)
 	}
-	if sv := a.service(); sv != nil {
-		sv.srv.LeaderChanged(l)
+	if a.front != nil {
+		a.front.LeaderChanged(l)
+	}
+}
+
+// MembersChanged implements node.MembersObserver.
+func (a *auditor) MembersChanged(members []peer.Member, joint bool) {
+	if a.front != nil {
+		a.front.MembersChanged(members, joint)
 	}
 }
 
 // Tick implements node.Ticker: the leader expires somebody now and then.
 func (a *auditor) Tick(nowMs int64) {
 	s := a.p.sim
-	if sv := a.service(); sv != nil {
-		sv.srv.Tick(nowMs)
+	if a.front != nil {
+		a.front.Tick(nowMs)
 		return
 	}
 	if !a.lead.Mine || a.p.restoring || s.calm || a.p.pending > maxPending || !s.clientRand.chance(s.p.expiryTick) {
@@ -265,8 +251,8 @@ func (a *auditor) Tick(nowMs int64) {
 
 // Message implements node.MessageHandler.
 func (a *auditor) Message(from member.ID, data []byte) {
-	if sv := a.service(); sv != nil {
-		sv.srv.Message(from, data)
+	if a.front != nil {
+		a.front.Message(from, data)
 		return
 	}
 	if !bytes.Equal(data, datagram(from)) {

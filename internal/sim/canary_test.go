@@ -39,7 +39,7 @@ func canary() string {
 		{Seed: 7, Workload: "ledger"}, {Seed: 8, Workload: "tree", Servers: 3}, {Seed: 9, Workload: "server"},
 		{Seed: 10, Workload: "server", Servers: 3}, {Seed: 11, Profile: Durable}, {Seed: 12, Profile: Pairs},
 	} {
-		r := Run(o)
+		r := simulate(o)
 		text += fmt.Sprintf(" %016x-%d", r.Hash, r.Events)
 	}
 	return text

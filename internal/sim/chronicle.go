@@ -15,7 +15,7 @@ import (
 // which is fed with each command as the first replica applies it, so it is ahead of, or as far as, everything that a client can have been told. The checks on
 // clients (zkcheck.go) compare with it.
 type chronicle struct {
-	sim      *simulation
+	sim      *world
 	tree     *tree.Tree
 	command  tree.Command
 	result   forest // for the hash of a result
@@ -63,7 +63,7 @@ type life struct {
 
 var superAuth = []zk.ID{{Scheme: "super"}}
 
-func newChronicle(s *simulation) *chronicle {
+func newChronicle(s *world) *chronicle {
 	h := &chronicle{sim: s, nodes: map[string][]version{}, children: map[string][]string{},
 		writes: map[int64]*written{}, sessions: map[int64]*life{}, sequence: map[string]int64{}}
 	h.tree = tree.New(tree.Options{Seed: 1, Schemes: []string{"x509", "sasl"}, Recorder: &h.history.recorder})
@@ -101,7 +101,7 @@ func (h *chronicle) apply(c *node.Command, body []byte, hash uint64) {
 	}
 	expected.compare(res.Zxid)
 	if cmd.Kind == tree.KindRevive {
-		h.sim.stats.Swarm.History.revived(res)
+		h.sim.swarmStats.History.revived(res)
 	}
 	for i := range res.Events {
 		e := &res.Events[i]

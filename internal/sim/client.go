@@ -49,14 +49,13 @@ func (p *process) clientStep() {
 func (s *simulation) step(next, do func()) {
 	n := s.steps
 	s.steps++
-	old, oldZK := s.clientRand, s.zkRand
+	old := s.clientRand
 	s.clientRand = newRandom(s.script.seed, streamStep, n)
-	s.zkRand = s.clientRand
 	next()
 	if s.script.steps.has(n) {
 		do()
 	}
-	s.clientRand, s.zkRand = old, oldZK
+	s.clientRand = old
 }
 
 func (p *process) clientsSubmit() {
@@ -68,35 +67,30 @@ func (p *process) clientsSubmit() {
 		if s.clientRand.chance(0.01) {
 			p.clients[i] = s.newClient()
 		}
-		commands = append(commands, s.command(p.clients[i]))
+		commands = append(commands, p.Machine().nextCommand(p.clients[i]))
 		owners = append(owners, p.clients[i])
 	}
 	p.submit(commands, owners)
 }
 
-// command is the client's next one.
-func (s *simulation) command(c *client) []byte {
-	if s.o.Own != nil {
-		return s.o.Own.Command(s.clientRand.Rand)
-	}
-	if s.p.workload == "tree" {
-		return forestCommand(s, c)
-	}
-	return ledgerCommand(s, c)
-}
-
 // submit gives commands to the node as one chunk; some have nobody who waits.
 func (p *process) submit(commands [][]byte, owners []*client) {
+	p.submitChunk(commands, func(i int, w *waiter) node.Waiter {
+		if owners != nil {
+			w.client, w.session = owners[i], owners[i].session
+		}
+		return w
+	})
+}
+
+// submitChunk numbers commands and gives them to the node. wrap turns the waiter that checks the i-th into the node's.
+func (p *process) submitChunk(commands [][]byte, wrap func(i int, w *waiter) node.Waiter) {
 	chunk := &node.Chunk{}
 	for i, body := range commands {
 		data := append(binary.LittleEndian.AppendUint64(nil, p.seq+1), body...)
 		p.seq = p.sim.ghost.submitted(p.origin, xxhash.Sum64(data))
 		chunk.Data = append(binary.AppendUvarint(chunk.Data, uint64(len(data))), data...)
-		w := &waiter{p: p, seq: p.seq}
-		if owners != nil {
-			w.client, w.session = owners[i], owners[i].session
-		}
-		chunk.Waiters = append(chunk.Waiters, w)
+		chunk.Waiters = append(chunk.Waiters, wrap(i, &waiter{p: p, seq: p.seq}))
 	}
 	p.pending += len(commands)
 	p.chunks++

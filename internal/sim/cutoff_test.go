@@ -18,11 +18,12 @@ func cutOffs(seeds uint64, timeoutMs int32) (seen []cutOff, violation string) {
 			quietly(p)
 			p.workload, p.faultPhase = "server", 3*second+rounds*round
 		}}
-		o.serve = func(p *serviceParams) {
+		o.NewWorkload = scenario{serve: func(p *serviceParams) {
 			p.clients, p.sessionMs, p.lockers = 10, timeoutMs, 0
 			p.config.TickMs, p.config.MinSessionTimeoutMs, p.config.MaxSessionTimeoutMs = 2000, 4000, 40_000
-		}
-		o.story = func(s *simulation) {
+		}}.newWorkload
+		o.story = func(sim *simulation) {
+			s := sim.workload.(*world)
 			for _, c := range s.swarm.clients {
 				c.idles = true // as one that holds a lock
 			}
@@ -31,9 +32,7 @@ func cutOffs(seeds uint64, timeoutMs int32) (seen []cutOff, violation string) {
 					leader := s.leader()
 					for _, v := range s.servers {
 						if v != leader {
-							side := make([]bool, len(s.servers)+1)
-							side[v.id] = true
-							s.block(s.between(side, true, true), 3*int64(timeoutMs)*millisecond)
+							s.isolate(v, 3*int64(timeoutMs)*millisecond)
 							for _, c := range s.swarm.clients {
 								if k := c.link; k != nil && k.established && k.server == v.id {
 									c.away = s.now + round*3/4
@@ -46,7 +45,7 @@ func cutOffs(seeds uint64, timeoutMs int32) (seen []cutOff, violation string) {
 				})
 			}
 		}
-		if r := Run(o); r.Violation != "" {
+		if r := simulate(o); r.Violation != "" {
 			return seen, r.Violation
 		}
 	}
@@ -54,7 +53,7 @@ func cutOffs(seeds uint64, timeoutMs int32) (seen []cutOff, violation string) {
 }
 
 // follow notes when a client loses its connection, and when its session ends.
-func (s *simulation) follow(c *zkClient, session int64, seen *[]cutOff) {
+func (s *world) follow(c *zkClient, session int64, seen *[]cutOff) {
 	from, k := s.now, c.link
 	var f cutOff
 	var look func()

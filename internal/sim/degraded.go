@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 
-	front "gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/node"
 )
 
@@ -65,6 +64,9 @@ func (e *episode) String() string {
 		[...]string{"all", "the leader", "a follower"}[e.scope], e.syncUs/millisecond, e.stallUs/second, e.roundTripUs/millisecond, e.rate, e.clockMs/hourMs, e.kill)
 }
 
+// EpisodeSessionMs returns the timeout of the clients' sessions in the profile Degraded.
+func (s *simulation) EpisodeSessionMs() int32 { return s.episode.sessionMs }
+
 // makeHealthy gives the ensemble production's settings, which it returns, and takes all faults away.
 func (p *params) makeHealthy() (defaults node.Config) {
 	defaults.SetDefaults()
@@ -96,13 +98,6 @@ func (p *params) degrade(r random, o *Options) {
 	}
 }
 
-// degrade gives the servers production's settings, and the clients a moderate load and no troubles of their own.
-func (p *serviceParams) degrade(sessionMs int32) {
-	p.config = front.Config{MinSessionTimeoutMs: 4000, MaxSessionTimeoutMs: 40_000, MaxOutstanding: front.DefaultMaxOutstanding, MaxOutBytes: front.DefaultMaxOutBytes}
-	p.sessionMs, p.trouble, p.clientTickUs, p.actUs = sessionMs, 0, 200*millisecond, second
-	p.burst, p.window, p.originWindow = min(p.burst, 4), 1<<20, node.MaxOriginBytes
-}
-
 // begin starts the fault, and the checks.
 func (e *episode) begin(s *simulation) {
 	leader := s.leader()
@@ -118,7 +113,10 @@ func (e *episode) begin(s *simulation) {
 			v.slow.rate, v.slow.rateUntil = e.rate, end
 		}
 	}
-	e.term, e.lost = leader.proc.lead.Term, s.stats.Swarm.Drops+s.stats.Swarm.HungUp
+	e.term = leader.proc.lead.Term
+	if s.service != nil {
+		e.lost, _ = s.service.Losses()
+	}
 	if p := victims[0].proc; e.rate > 0 && s.p.workload == "ledger" {
 		p.run(func() {
 			p.submit([][]byte{append(ledgerCommand(s, s.newClient()), make([]byte, floodCommandBytes)...)}, nil)
@@ -168,14 +166,17 @@ func (e *episode) check(s *simulation) {
 			e.checkServer(v.proc)
 		}
 	}
-	w := &s.stats.Swarm
+	if s.service == nil {
+		return
+	}
+	connections, sessions := s.service.Losses()
 	// A client leaves a server that has not answered for two thirds of its timeout, and a server lets go of its clients
 	// during a long election.
 	patient := !e.slowsQuorum(s) || 3*(4*e.syncUs+e.stallUs) < 2*int64(e.sessionMs)*millisecond
-	if w.Drops+w.HungUp > e.lost && !e.kill && patient {
+	if connections > e.lost && !e.kill && patient {
 		s.fail("a client has lost its connection")
 	}
-	if w.Expired > 0 {
+	if sessions > 0 {
 		s.fail("a client has lost its session")
 	}
 }

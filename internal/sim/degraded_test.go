@@ -9,7 +9,7 @@ import (
 // TestDegraded runs production's timeouts under slow disks, slow links and wrong clocks.
 func TestDegraded(t *testing.T) {
 	for seed := uint64(1); seed <= testenv.Size[uint64](4, degradedSeeds); seed++ {
-		if r := Run(Options{Seed: seed, Profile: Degraded}); r.Violation != "" {
+		if r := simulate(Options{Seed: seed, Profile: Degraded}); r.Violation != "" {
 			t.Fatalf("%s\nrun it again: go run ./cmd/gopherwood-sim -seed %d -profile %s", r, seed, Degraded)
 		}
 	}
@@ -19,16 +19,18 @@ const degradedSeeds = 16
 
 // lateReturns has clients come back around the time at which their sessions expire, while commits are slow.
 func lateReturns() Options {
-	return Options{Workload: "server", Profile: Calm, tune: func(p *params) { p.stall = 0.9 }, serve: func(p *serviceParams) {
+	o := Options{Workload: "server", Profile: Calm, tune: func(p *params) { p.stall = 0.9 }}
+	o.NewWorkload = scenario{serve: func(p *serviceParams) {
 		p.sessionMs, p.trouble, p.weights = 1500, 0.1, [troubles]int{troubleAway: 1}
-	}}
+	}}.newWorkload
+	return o
 }
 
 func TestLateReturns(t *testing.T) {
 	testenv.Long(t)
 	o := lateReturns()
 	for o.Seed = *start; o.Seed < *start+*seeds/4; o.Seed++ {
-		if r := Run(o); r.Violation != "" {
+		if r := simulate(o); r.Violation != "" {
 			t.Errorf("%s", r)
 		}
 	}

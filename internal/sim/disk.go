@@ -19,7 +19,7 @@ type disk struct {
 	armed  bool // the power will be cut in the middle of something
 	inodes map[string]*inode
 
-	history *historyVolume // only the workload "server" writes to it
+	volume Volume
 
 	full            bool
 	readErrorsUntil int64   // until then half of the reads fail
@@ -52,8 +52,10 @@ func newDisk(v *server) *disk {
 	m := vfstest.NewMem(v.diskRand.Uint64())
 	m.SetDirect(v.sim.p.direct)
 	m.SetCapacity(diskBytes)
-	d := &disk{FS: m, srv: v, mem: m, inodes: map[string]*inode{}}
-	d.history = newHistoryVolume(d)
+	d := &disk{FS: m, srv: v, mem: m, inodes: map[string]*inode{}, volume: noVolume{}}
+	if v.sim.service != nil {
+		d.volume = v.sim.service.NewVolume(v)
+	}
 	return d
 }
 
@@ -65,13 +67,13 @@ func (d *disk) fill(left int64) {
 		d.srv.sim.fail("server %d: free space of the disk: %v", d.srv.id, err)
 	}
 	d.mem.SetCapacity(diskBytes - int64(free) + left)
-	d.history.fill()
+	d.volume.Fill()
 }
 
 func (d *disk) makeSpace() {
 	d.full = false
 	d.mem.SetCapacity(diskBytes)
-	d.history.mem.SetCapacity(diskBytes)
+	d.volume.MakeSpace()
 }
 
 // failing says whether the disk gives errors now or next.
@@ -92,7 +94,7 @@ func (d *disk) losePower(choose vfstest.Chooser) {
 	d.mem = d.mem.Crash(choose)
 	d.FS, d.armed, d.inodes = d.mem, false, map[string]*inode{}
 	d.syncError, d.lie = false, writeTrue
-	d.history.losePower()
+	d.volume.LosePower()
 }
 
 // cutPower lets the power go off in the step after next so many, and disarm makes it stay on.

@@ -56,6 +56,13 @@ func (s *simulation) between(side []bool, out, in bool) []*link {
 	return links
 }
 
+// isolate cuts a server off from all others for a while.
+func (s *simulation) isolate(v *server, us int64) {
+	side := make([]bool, len(s.servers)+1)
+	side[v.id] = true
+	s.block(s.between(side, true, true), us)
+}
+
 // block lets nothing through some links for a while.
 func (s *simulation) block(links []*link, d int64) bool {
 	for _, l := range links {

@@ -24,6 +24,12 @@ type forest struct {
 	buf     []byte
 }
 
+// forests is the workload "tree".
+type forests struct{ sim *simulation }
+
+// NewMachine implements Workload.
+func (f forests) NewMachine(*process) machine { return newForest(f.sim) }
+
 func newForest(s *simulation) *forest {
 	// The hash keys differ between replicas and must not matter.
 	return &forest{sim: s, tree: tree.New(tree.Options{Seed: 1 + s.processes})}
@@ -157,6 +163,8 @@ func (f *forest) hash() uint64 {
 
 func (f *forest) digest() uint64 { return f.tree.Digest() }
 
+func (f *forest) nextCommand(c *client) []byte { return forestCommand(f.sim, c) }
+
 func (f *forest) expiry(term uint64, r random) []byte {
 	c := tree.Command{Kind: tree.KindExpire, Term: term}
 	if r.chance(0.3) {
@@ -182,16 +190,7 @@ func (f *forest) expiry(term uint64, r random) []byte {
 	return c.Append(nil)
 }
 
-type forestView struct{ *tree.View }
-
-func (f *forest) view() (machineView, error) { return forestView{f.tree.View()}, nil }
-
-func (v forestView) writeTo(w io.Writer) error {
-	_, err := v.WriteTo(w)
-	return err
-}
-
-func (v forestView) close() { v.Close() }
+func (f *forest) view() (node.View, error) { return f.tree.View(), nil }
 
 func (f *forest) restore(r io.Reader) error {
 	if err := f.tree.Restore(r); err != nil {

@@ -77,9 +77,8 @@ func (s *simulation) waitForPeace() {
 // end ends the simulation, with the clients' last word. The processes end, too: their servers' tasks would stay for ever, and with them all that there was.
 func (s *simulation) end() {
 	s.done = true
-	if s.swarm != nil {
-		s.swarm.judge()
-		s.auditHistory()
+	if s.service != nil {
+		s.service.End()
 	}
 	for _, v := range s.servers {
 		v.kill()

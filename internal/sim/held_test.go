@@ -19,25 +19,24 @@ func heldThrough(seeds uint64) (h held, violation string) {
 			quietly(p)
 			p.workload, p.faultPhase = "server", 3*second+rounds*round
 		}}
-		o.serve = func(p *serviceParams) {
+		o.NewWorkload = scenario{serve: func(p *serviceParams) {
 			p.clients, p.sessionMs, p.lockers, p.holdUs = 6, timeoutMs, 1, 10*timeout
 			p.config.TickMs, p.config.MinSessionTimeoutMs, p.config.MaxSessionTimeoutMs = 500, 1000, 40_000
-		}
-		o.story = func(s *simulation) {
+		}}.newWorkload
+		o.story = func(sim *simulation) {
+			s := sim.workload.(*world)
 			for _, c := range s.swarm.clients {
 				c.idles = true
 			}
 			for i := range int64(rounds) {
-				s.after(3*second+i*round+s.faults.between(0, timeout), func() {
+				s.after(3*second+i*round+s.FaultRand().between(0, timeout), func() {
 					for _, c := range s.swarm.clients {
 						if k := c.link; c.lock.has && k != nil && k.established {
 							c.away = s.now + round*3/4
 							if i%2 == 0 {
-								side := make([]bool, len(s.servers)+1)
-								side[k.server] = true
-								s.block(s.between(side, true, true), 3*timeout)
+								s.isolate(s.servers[k.server-1], 3*timeout)
 							} else {
-								k.line.down.still = s.now + s.faults.between(timeout/3, timeout*3/5)
+								k.line.down.still = s.now + s.FaultRand().between(timeout/3, timeout*3/5)
 								// after the next question
 								s.after(timeout/10, func() { k.line.up.still = s.now + 3*timeout })
 							}
@@ -47,11 +46,11 @@ func heldThrough(seeds uint64) (h held, violation string) {
 				})
 			}
 		}
-		r := Run(o)
+		r := simulate(o)
 		if r.Violation != "" {
 			return h, r.Violation
 		}
-		h.lost, h.taken = h.lost+r.Stats.Swarm.Expired, h.taken+r.Stats.Swarm.Locks
+		h.lost, h.taken = h.lost+swarmStatsOf(r).Expired, h.taken+swarmStatsOf(r).Locks
 	}
 	return h, ""
 }

@@ -17,8 +17,10 @@ type HistoryStats struct {
 
 func (s *HistoryStats) fields() []statField {
 	return []statField{
-		{"history pages", &s.Pages}, {"transactions read", &s.Transactions}, {"history gaps", &s.Gaps}, {"gaps bridged", &s.Bridged},
-		{"times resolved", &s.Resolved}, {"journal faults", &s.Faults}, {"revivals", &s.Revivals},
+		{name: "history pages", n: &s.Pages}, {name: "transactions read", n: &s.Transactions},
+		{name: "history gaps", n: &s.Gaps}, {name: "gaps bridged", n: &s.Bridged},
+		{name: "times resolved", n: &s.Resolved}, {name: "journal faults", n: &s.Faults},
+		{name: "revivals", n: &s.Revivals},
 	}
 }
 
@@ -36,9 +38,9 @@ func newFeeds(r random) []*feed {
 	return []*feed{{filter: wholeTree}, {filter: some}}
 }
 
-// historyTick is what happens to a server's history at a tick. It schedules no events, unless it starts an undo.
-func (sv *service) historyTick() {
-	s, h := sv.p.sim, sv.p.disk.history
+// Ticked is what happens to a server's history at a tick. It schedules no events, unless it starts an undo.
+func (sv *service) Ticked() {
+	s, h := sv.sim, sv.history
 	h.tick()
 	if !h.rand.chance(0.1) {
 		return
@@ -62,7 +64,7 @@ func (h *historyVolume) follow(f *feed) {
 	switch {
 	case !gap && through > f.cursor:
 		if f.refusals > 0 {
-			h.disk.srv.sim.stats.Swarm.History.Bridged++
+			h.sim.swarmStats.History.Bridged++
 		}
 	case gap && f.refusals < maxFeedRefusals:
 		f.refusals++
@@ -75,8 +77,8 @@ func (h *historyVolume) follow(f *feed) {
 
 // read checks one page, and returns the next cursor. At a gap, that is where the journal continues.
 func (h *historyVolume) read(after int64, f change.Filter) (through int64, atGap bool) {
-	s, id := h.disk.srv.sim, h.disk.srv.id
-	stats := &s.stats.Swarm.History
+	s, id := h.sim, h.srv.id
+	stats := &s.swarmStats.History
 	p, err := h.journal.Read(context.Background(), after, 0, f)
 	if gap, ok := errors.AsType[*change.GapError](err); ok {
 		if !h.mayLack(after) {
@@ -101,7 +103,7 @@ func (h *historyVolume) read(after int64, f change.Filter) (through int64, atGap
 
 // resolve checks the zxid of a time that the server has passed.
 func (h *historyVolume) resolve() {
-	s := h.disk.srv.sim
+	s := h.sim
 	r := &s.swarm.chronicle.history
 	known := r.txns[:r.first(h.journal.Position().Zxid)]
 	if len(known) == 0 {
@@ -115,35 +117,36 @@ func (h *historyVolume) resolve() {
 	if slices.ContainsFunc(h.journal.Intervals(), func(i change.Interval) bool { return i.After == zxid }) {
 		return // an interval that begins with a snapshot has its first time from the server's clock, which may be off
 	}
-	s.stats.Swarm.History.Resolved++
+	s.swarmStats.History.Resolved++
 	i := r.first(zxid)
 	// The zxid may have no changes, and be the first after the clock has stepped back. Its own stamp then counts.
 	stampMs, isStamped := r.stamps[zxid]
 	steppedBack := isStamped && stampMs <= timeMs
 	if i > 0 && r.txns[i-1].TimeMs > timeMs && !steppedBack || i < len(r.txns) && r.txns[i].TimeMs <= timeMs {
-		s.fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.disk.srv.id, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals())
+		s.fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.srv.id, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals())
 	}
 }
 
 // auditHistory reads every journal from end to end. It must have what its server has applied.
-func (s *simulation) auditHistory() {
+func (s *world) auditHistory() {
 	for _, v := range s.servers {
 		if v.proc == nil {
 			continue
 		}
-		if _, err := v.proc.audit.service().srv.History().Ensemble(); err != nil {
+		sv := serviceOf(v.proc)
+		if _, err := sv.srv.History().Ensemble(); err != nil {
 			continue
 		}
 		cursor := int64(0)
 		for {
-			through, _ := v.disk.history.read(cursor, wholeTree)
+			through, _ := sv.history.read(cursor, wholeTree)
 			if through == cursor {
 				break
 			}
 			cursor = through
 		}
 		// A server that has installed a snapshot while starting notes that only with its next write or housekeeping.
-		if applied := s.swarm.chronicle.history.zxids[v.proc.audit.count]; cursor < applied && applied > v.disk.history.complete {
+		if applied := s.swarm.chronicle.history.zxids[v.proc.Commands()]; cursor < applied && applied > sv.history.complete {
 			s.fail("history: server %d has applied zxid %x, but its journal ends at %x", v.id, applied, cursor)
 		}
 	}
@@ -151,7 +154,7 @@ func (s *simulation) auditHistory() {
 
 // revive undoes a few recent changes, as far as the tree still allows.
 func (sv *service) revive() {
-	s, r := sv.p.sim, sv.p.disk.history.rand
+	s, r := sv.sim, sv.history.rand
 	txns := s.swarm.chronicle.history.txns
 	var batch []change.Revival
 	for i := max(0, len(txns)-1-r.IntN(40)); i < len(txns) && len(batch) < 4; i++ {

@@ -16,7 +16,7 @@ import (
 // It does not trust the recorder. The records must match the tree's watch events, and replaying them on a map must give
 // what reads of the tree return.
 type reference struct {
-	sim      *simulation
+	sim      *world
 	recorder tree.Recorder
 	txns     []change.Transaction
 	zxids    []int64         // after each number of commands
@@ -32,7 +32,7 @@ var eventOps = map[zk.EventType]change.Op{
 }
 
 // begin notes the nodes of an empty tree.
-func (r *reference) begin(s *simulation, t *tree.Tree) {
+func (r *reference) begin(s *world, t *tree.Tree) {
 	r.sim, r.zxids, r.nodes = s, []int64{0}, map[string]change.Node{}
 	r.stamps = map[int64]int64{}
 	for _, path := range []string{"/", "/zookeeper", "/zookeeper/quota"} {

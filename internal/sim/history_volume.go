@@ -38,7 +38,9 @@ func drawHistory(r random, o *Options) historyParams {
 // filesystem of its own with its own source of chance, so that the journal's writes do not change what a seed does to
 // the log.
 type historyVolume struct {
-	disk *disk
+	sim  *world
+	srv  *server
+	full bool // as the server's disk is
 	rand random
 	mem  *vfstest.Mem
 	fs   *vfstest.Errors // around mem
@@ -53,9 +55,9 @@ type historyVolume struct {
 
 const historyDir = "history"
 
-func newHistoryVolume(d *disk) *historyVolume {
-	v := d.srv
-	h := &historyVolume{disk: d, rand: newRandom(v.sim.script.seed, streamVolume, uint64(v.id)<<32|v.incarnations), snapshots: map[int64]bool{}}
+func newHistoryVolume(s *world, v *server) *historyVolume {
+	r := s.NewRandom(streamVolume, uint64(v.id)<<32|v.incarnations)
+	h := &historyVolume{sim: s, srv: v, rand: r, snapshots: map[int64]bool{}}
 	h.mount(vfstest.NewMem(h.rand.Uint64()))
 	h.mem.SetCapacity(diskBytes)
 	return h
@@ -65,30 +67,30 @@ func (h *historyVolume) mount(mem *vfstest.Mem) { h.mem, h.fs = mem, vfstest.Wit
 
 // open opens the journal for a new process.
 func (h *historyVolume) open() *journal.Journal {
-	v := h.disk.srv
+	v := h.srv
 	if h.damaged || v.rotten { // a log that has lost its end makes the server rewind the journal
 		h.excuse()
 	}
 	h.damaged = h.damaged && h.failing
-	o := v.sim.sp.history.journal
+	o := h.sim.sp.history.journal
 	o.FS, o.Dir, o.Manual, o.Log = h.fs, historyDir, true, slog.New(slog.DiscardHandler)
 	o.Now = func() time.Time { return time.UnixMilli(v.clockMs()) }
-	o.Uptime = func() time.Duration { return time.Duration(v.sim.now) * time.Microsecond }
+	o.Uptime = func() time.Duration { return time.Duration(h.sim.now) * time.Microsecond }
 	var err error
 	if h.journal, err = journal.Open(o); err != nil {
-		v.sim.fail("server %d cannot open its journal: %v", v.id, err)
+		h.sim.fail("server %d cannot open its journal: %v", v.id, err)
 	}
 	return h.journal
 }
 
 // excuse allows gaps in all that has been applied so far.
 func (h *historyVolume) excuse() {
-	h.complete = max(h.complete, h.disk.srv.sim.swarm.chronicle.history.lastZxid())
+	h.complete = max(h.complete, h.sim.swarm.chronicle.history.lastZxid())
 }
 
 // mayLack reports whether something explains a gap after a zxid.
 func (h *historyVolume) mayLack(after int64) bool {
-	return after < h.complete || h.failing || h.damaged || h.disk.srv.sim.sp.history.bounded
+	return after < h.complete || h.failing || h.damaged || h.sim.sp.history.bounded
 }
 
 // restored notes the zxid of a snapshot that the server has loaded. If it came from the leader, it explains a gap.
@@ -100,12 +102,12 @@ func (h *historyVolume) restored(zxid int64) {
 
 // tick runs the journal's writer now and then, and draws its faults.
 func (h *historyVolume) tick() {
-	s := h.disk.srv.sim
-	if h.failing && !h.disk.full && s.now >= h.errsUntil {
+	s := h.sim
+	if h.failing && !h.full && s.now >= h.errsUntil {
 		h.fs.Clear()
 		_ = h.journal.Sync() // it reports earlier failures
 		if err := h.journal.Sync(); err != nil {
-			s.fail("server %d: the journal does not recover: %v", h.disk.srv.id, err)
+			s.fail("server %d: the journal does not recover: %v", h.srv.id, err)
 		}
 		h.excuse()
 		h.failing = false
@@ -114,16 +116,16 @@ func (h *historyVolume) tick() {
 		h.journal.Step()
 	}
 	if !s.calm && h.rand.chance(s.sp.history.trouble) {
-		s.stats.Swarm.History.Faults++
+		s.swarmStats.History.Faults++
 		h.fault()
 	}
 }
 
 func (h *historyVolume) fault() {
-	v, r := h.disk.srv, h.rand
+	v, r := h.srv, h.rand
 	switch names, _ := h.mem.List(historyDir); r.IntN(3) {
 	case 0:
-		h.failing, h.errsUntil = true, v.sim.now+r.between(10, 1000)*millisecond
+		h.failing, h.errsUntil = true, h.sim.now+r.between(10, 1000)*millisecond
 		h.fs.Add(&vfstest.Rule{Ops: vfstest.OpChange, Nth: 1 + r.IntN(10), Last: r.IntN(30) - 10, Err: syscall.EIO, Written: r.IntN(2000)})
 	case 1:
 		h.excuse()
@@ -138,15 +140,21 @@ func (h *historyVolume) fault() {
 	}
 }
 
-// fill leaves little space, which the journal may increase by deleting history.
-func (h *historyVolume) fill() {
+// Fill leaves little space, which the journal may increase by deleting history.
+func (h *historyVolume) Fill() {
 	free, _ := h.mem.Free(historyDir)
 	h.mem.SetCapacity(diskBytes - int64(free) + h.rand.between(0, 1<<h.rand.IntN(18)))
-	h.failing = true
+	h.full, h.failing = true, true
 }
 
-// losePower may interrupt the writer of a process that was running.
-func (h *historyVolume) losePower() {
+// MakeSpace implements Volume.
+func (h *historyVolume) MakeSpace() {
+	h.full = false
+	h.mem.SetCapacity(diskBytes)
+}
+
+// LosePower may interrupt the writer of a process that was running.
+func (h *historyVolume) LosePower() {
 	if h.journal != nil && h.rand.chance(0.5) {
 		h.mem.CutPower(h.rand.between(0, 1<<h.rand.IntN(7)))
 		_ = h.journal.Sync() // the power fails, or it does not

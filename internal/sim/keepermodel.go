@@ -27,7 +27,7 @@ func (h *chronicle) predictKeeper(cmd *tree.Command, res *tree.Result, before in
 	if res.Code == zk.ErrSessionExpired || res.Code == zk.ErrSessionMoved {
 		return nil
 	}
-	h.sim.stats.Swarm.KeeperWrites++
+	h.sim.swarmStats.KeeperWrites++
 	m := &keeperModel{h, map[string]version{"/": h.at("/", before)}}
 	h.walk("/", before, func(path string, v *version) { m.nodes[path] = *v })
 	unchanged := maps.Clone(m.nodes)
@@ -67,7 +67,7 @@ func (m *keeperModel) do(o *tree.Op, session int64) zk.Code {
 		if n -= len(m.nodes); n > int(o.Version) {
 			return zk.ErrNotEmpty
 		} else if n > 1 {
-			m.h.sim.stats.Swarm.Subtrees++
+			m.h.sim.swarmStats.Subtrees++
 		}
 	case o.Mode.IsSequential():
 		return zk.ErrBadArguments

@@ -161,6 +161,8 @@ func (l *ledger) end(id uint64) bool {
 
 func (l *ledger) digest() uint64 { return l.sum }
 
+func (l *ledger) nextCommand(c *client) []byte { return ledgerCommand(l.sim, c) }
+
 func (l *ledger) expiry(term uint64, r random) []byte {
 	if len(l.sessions) == 0 {
 		return nil
@@ -172,7 +174,7 @@ func (l *ledger) expiry(term uint64, r random) []byte {
 // ledgerView is a whole picture: the ledger is small.
 type ledgerView []byte
 
-func (l *ledger) view() (machineView, error) {
+func (l *ledger) view() (node.View, error) {
 	b := binary.LittleEndian.AppendUint64(nil, l.sum)
 	for _, v := range l.registers {
 		b = binary.LittleEndian.AppendUint64(b, v)
@@ -184,12 +186,12 @@ func (l *ledger) view() (machineView, error) {
 	return ledgerView(b), nil
 }
 
-func (v ledgerView) writeTo(w io.Writer) error {
-	_, err := w.Write(v)
-	return err
+func (v ledgerView) WriteTo(w io.Writer) (int64, error) {
+	n, err := w.Write(v)
+	return int64(n), err
 }
 
-func (v ledgerView) close() {}
+func (v ledgerView) Close() {}
 
 func (l *ledger) restore(r io.Reader) error {
 	b, err := io.ReadAll(r)

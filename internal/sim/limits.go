@@ -19,15 +19,6 @@ const (
 	// maxIncarnations bounds how often a run wipes disks.
 	maxIncarnations = 6
 
-	// maxTasks bounds the goroutines of one server, and maxLastParks how often they may want to wait after it was closed.
-	maxTasks     = 1000
-	maxLastParks = 10_000
-	// maxCalls is how many requests of one client are under way before it sends no more, and maxReply bounds a reply.
-	maxCalls = 200
-	// maxLines is more connections than a server of the simulation can have if it lets go of dead ones.
-	maxLines = 500
-	maxReply = 4 << 20
-
 	// What a node may have under way. These are not limits of the node but what it cannot exceed if its limits hold.
 	maxAppends       = 4096
 	maxUnackedChunks = 2 * maxPending
@@ -45,29 +36,19 @@ const (
 	// episodeStart is when the fault of the profile Degraded begins.
 	episodeStart = 5 * second
 
-	// The profile Stalls has stallTurns turns of stallTurnUs with one stall each, and sessions of stallSessionMs.
-	stallTurns     = roleCount + 3
-	stallTurnUs    = 7 * second
-	stallSessionMs = 3000
+	// The profile Stalls has stallTurns turns of stallTurnUs with one stall each: a turn for each kind of goroutine,
+	// and three for several kinds at once.
+	stallTurns  = 12
+	stallTurnUs = 7 * second
 
-	// In the profile Pairs a fault lasts for up to pairFaultUs, sessions have pairSessionMs, and some clients die at
-	// deathAt. A slow sync or round trip takes pairSlowUs.
+	// In the profile Pairs a fault lasts for up to pairFaultUs, and sessions have pairSessionMs. A slow sync or round
+	// trip takes pairSlowUs.
 	pairFaultUs   = 36 * second
 	pairSessionMs = 10_000
-	deathAt       = episodeStart - second
 	pairSlowUs    = 200 * millisecond
-	// pairCheckUs is how often that profile's checks run, and monitorWriteUs how often each server gets a write.
-	pairCheckUs    = 100 * millisecond
-	monitorWriteUs = 500 * millisecond
 	// recoverWithin is how long a server may complete no write although it could. A leader takes 5 s to tell a broken
 	// link from a dead follower, and then clients have to reconnect.
 	recoverWithin = 8 * second
-	// idleReadyUs is how long a server may be ready without completing a write. stalledReadyUs replaces it while disks
-	// are blocked, because /readyz fails only once writes have waited for 10 s.
-	idleReadyUs    = 6 * second
-	stalledReadyUs = 12 * second
-	// unreadyWithin is how long a server may complete writes steadily before it is ready.
-	unreadyWithin = 2 * second
 
 	// electionWrites is how many round trips and syncs a failover may take: for each of the pre-vote, two votes and the first
 	// entry, one that is in flight and its own.
@@ -124,6 +105,3 @@ const (
 	// beyondPatience is how long a run beyond the fault budget is watched after the last fault: it may have stopped for good.
 	beyondPatience = 15 * second
 )
-
-// maxFeedRefusals is how many gap errors a feed accepts for one cursor before it skips the gap.
-const maxFeedRefusals = 8

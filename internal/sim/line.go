@@ -14,7 +14,7 @@ import (
 // What may happen to it: it is slow, stands still for a while, ends at once (reset), or silently: each side then finds out by the other's silence. When the
 // server's process dies the client hears of it, when the power goes it does not. A close with bytes unread destroys what is on its way back, as TCP's does.
 type line struct {
-	sim    *simulation
+	sim    *world
 	client *zkClient // nil once it has let go
 	link   *zkLink   // what the client calls it
 	svc    *service  // nil once the process is over
@@ -51,7 +51,7 @@ type parcel struct {
 
 func (p *pipe) room() int { return p.window - p.flying - len(p.unread) }
 
-func newLine(s *simulation, c *zkClient, svc *service) *line {
+func newLine(s *world, c *zkClient, svc *service) *line {
 	l := &line{sim: s, client: c, svc: svc, delay: s.sp.delayUs}
 	l.up.window, l.down.window = s.sp.window, s.sp.window
 	return l
@@ -69,7 +69,7 @@ func (l *line) ship(p *pipe, data []byte, end bool, arrive func(parcel)) {
 }
 
 func (l *line) arriveAt(p *pipe, at int64, arrive func(parcel)) {
-	l.sim.heap.push(at, func() {
+	l.sim.after(at-l.sim.now, func() {
 		switch {
 		case l.cut || p.reset || len(p.queue) == 0:
 		case l.sim.now < p.still:
@@ -78,7 +78,7 @@ func (l *line) arriveAt(p *pipe, at int64, arrive func(parcel)) {
 			q := p.queue[0]
 			p.queue = p.queue[1:]
 			p.flying -= len(q.data)
-			l.sim.trace.mix(q.data)
+			l.sim.TraceBytes(q.data)
 			arrive(q)
 		}
 	})
@@ -245,7 +245,7 @@ func (e serverEnd) Write(b []byte) (n int, err error) {
 			n += k
 			continue
 		}
-		l.sim.stats.Swarm.Backpressure++
+		l.sim.swarmStats.Backpressure++
 		l.svc.tasks.Park(&l.down, left(l.writeBy, l.svc))
 	}
 	return n, nil

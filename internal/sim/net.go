@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -320,3 +321,6 @@ func (p *process) askToJoin() {
 		}
 	})
 }
+
+// memberAddr is the address of one of a server's ports.
+func memberAddr(id uint16, port int) string { return fmt.Sprintf("10.0.0.%d:%d", id, port) }

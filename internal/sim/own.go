@@ -52,18 +52,15 @@ func (f *foreign) digest() uint64 {
 	if err != nil {
 		f.sim.fail("View: %v", err)
 	}
-	defer v.close()
+	defer v.Close()
 	h := xxhash.New()
-	if err := v.writeTo(h); err != nil {
+	if _, err := v.WriteTo(h); err != nil {
 		f.sim.fail("View.WriteTo: %v", err)
 	}
 	return h.Sum64()
 }
 
-func (f *foreign) view() (machineView, error) {
-	v, err := f.sm.View()
-	return foreignView{v}, err
-}
+func (f *foreign) view() (node.View, error) { return f.sm.View() }
 
 func (f *foreign) restore(r io.Reader) error {
 	if err := f.sm.Restore(r); err != nil {
@@ -73,14 +70,7 @@ func (f *foreign) restore(r io.Reader) error {
 	return err
 }
 
+func (f *foreign) nextCommand(*client) []byte { return f.own.Command(f.sim.clientRand.Rand) }
+
 // expiry: what a leader decides is the matter of the ledger and the tree.
 func (f *foreign) expiry(uint64, random) []byte { return nil }
-
-type foreignView struct{ v node.View }
-
-func (v foreignView) writeTo(w io.Writer) error {
-	_, err := v.v.WriteTo(w)
-	return err
-}
-
-func (v foreignView) close() { v.v.Close() }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// faultPair is the two overlapping faults of a run of the profile Pairs. All timeouts are production's. pairs_check.go
-// has the checks.
+// faultPair is the two overlapping faults of a run of the profile Pairs. All timeouts are production's. A Service
+// schedules them, and has the checks.
 type faultPair [2]timedFault
 
 // timedFault lasts from start to end, or repeats during that time. The checks regard what it hits as unusable
@@ -108,6 +108,17 @@ func (p *params) pairFaults(r random, o *Options) {
 	p.faultPhase = drawFaultPair(o.Seed, p.servers).end() + recoverWithin + second
 }
 
+// NewFaultPair returns the faults of this run.
+func (s *simulation) NewFaultPair() *faultPair { return drawFaultPair(s.script.seed, s.p.servers) }
+
+// schedule lets each fault begin at its time. leader returns the server that leads then.
+func (p *faultPair) schedule(s *simulation, leader func() *server) {
+	for i := range p {
+		f := &p[i]
+		s.after(f.start-s.now, func() { f.begin(s, leader()) })
+	}
+}
+
 // begin chooses the victim, and starts the fault.
 func (f *timedFault) begin(s *simulation, leader *server) {
 	at := func(offset int) *server { return s.servers[(int(leader.id)-1+offset)%len(s.servers)] }
@@ -143,9 +154,7 @@ func (f *timedFault) inject(s *simulation, us int64) {
 			v.proc.pause(us)
 		}
 	case outageIsolation:
-		side := make([]bool, len(s.servers)+1)
-		side[v.id] = true
-		s.block(s.between(side, true, true), us)
+		s.isolate(v, us)
 	case outageStalledDisk:
 		v.slow.stallUntil = max(v.slow.stallUntil, until)
 	case outageFullDisk:

@@ -4,19 +4,15 @@ import (
 	"math"
 	"time"
 
-	front "gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/admin/adminserver"
 	expiry "gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
 
-// ReadinessOf returns the code behind a server's /readyz. A program that runs pairs of faults sets it: an import would
-// give all of the admin port's dependencies to the users of replicatest.
-var ReadinessOf func(*front.Server) func() (ready bool, reason string)
-
 // pairRun runs a faultPair, and compares the service that clients get with what the faults leave possible.
 type pairRun struct {
-	sim      *simulation
+	sim      *world
 	faults   *faultPair
 	voters   []*server
 	monitors []*monitor  // one for each server
@@ -45,14 +41,14 @@ type monitor struct {
 	unreadySince int64 // since when it has been unready although writes succeed steadily
 }
 
-func newPairRun(s *simulation) *pairRun {
-	return &pairRun{sim: s, faults: drawFaultPair(s.script.seed, s.p.servers), electedAt: map[uint64]int64{}}
+func newPairRun(s *world) *pairRun {
+	return &pairRun{sim: s, faults: s.NewFaultPair(), electedAt: map[uint64]int64{}}
 }
 
 // schedule adds the clients, and schedules the faults and the checks.
 func (r *pairRun) schedule() {
 	s := r.sim
-	r.voters = s.servers[:s.p.servers-s.p.observers]
+	r.voters = s.servers[:len(s.servers)-s.p.observers]
 	for _, v := range s.servers {
 		m := &monitor{server: v, client: s.swarm.addClientOf(v)}
 		m.client.lock.on = false
@@ -78,10 +74,7 @@ func (r *pairRun) begin() {
 	for _, m := range r.monitors {
 		m.link, m.sparedSince = m.client.link, r.stableSince
 	}
-	for i := range r.faults {
-		f := &r.faults[i]
-		s.after(f.start-s.now, func() { f.begin(s, r.leader) })
-	}
+	r.faults.schedule(s.simulation, func() *server { return r.leader })
 	r.check()
 }
 
@@ -249,9 +242,9 @@ func (m *monitor) pollReadiness() (ready bool, reason string) {
 	if p == nil || p.paused || p.node == nil {
 		return false, "it does not answer"
 	}
-	sv, status := p.audit.service(), p.node.Status()
+	sv, status := serviceOf(p), p.node.Status()
 	if m.process != p {
-		m.process, m.ready = p, ReadinessOf(sv.srv)
+		m.process, m.ready = p, adminserver.New(adminserver.Config{}, sv.srv).Ready
 	}
 	sv.status.Blocked, sv.status.Stalled, sv.status.DiskFull = status.Blocked, status.Stalled, p.noSpace
 	sv.status.CommitWait = time.Duration(status.CommitWaitMs) * time.Millisecond

@@ -3,14 +3,8 @@ package sim
 import (
 	"testing"
 
-	"gopherwood/internal/coord/admin/adminserver"
-	front "gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/test/testenv"
 )
-
-func init() {
-	ReadinessOf = func(s *front.Server) func() (bool, string) { return adminserver.New(adminserver.Config{}, s).Ready }
-}
 
 // TestPairs runs pairs of faults. In seed 263, the leader has a full disk and a broken link.
 func TestPairs(t *testing.T) {
@@ -19,7 +13,7 @@ func TestPairs(t *testing.T) {
 		seeds = append(seeds, seed+1)
 	}
 	for _, seed := range seeds {
-		if r := Run(Options{Seed: seed, Profile: Pairs}); r.Violation != "" {
+		if r := simulate(Options{Seed: seed, Profile: Pairs}); r.Violation != "" {
 			t.Fatalf("%s\nrun it again: go run ./cmd/gopherwood-sim -seed %d -profile %s", r, seed, Pairs)
 		}
 	}

@@ -86,7 +86,7 @@ type params struct {
 	weights    [faultKinds]int // of the faults; with faultUs they are drawn from and not part of a script
 
 	degraded bool // see episode
-	stalls   bool // see scheduleStalls
+	stalls   bool // a Service stalls its goroutines
 	pairs    bool // see faultPair
 
 	priorities string // of the servers, separated by spaces
@@ -182,6 +182,25 @@ func (p *params) narrow(o *Options) {
 	case Calm:
 		p.weights = [faultKinds]int{}
 		p.lossy, p.loss, p.dup, p.refuse, p.stall = false, 0, 0, 0, 0
+	}
+}
+
+// stallEach makes what was drawn a healthy ensemble with production's settings, for the profile Stalls.
+func (p *params) stallEach(r random, o *Options) {
+	if o.Servers == 0 {
+		p.servers = 1 + 2*r.pick([]int{1, 8, 1})
+	}
+	p.makeHealthy()
+	if p.servers == 5 {
+		p.observers = 1
+	}
+	p.stalls, p.workload, p.faultPhase = true, "server", episodeStart+stallTurns*stallTurnUs
+}
+
+// SetWeights says how likely each fault is, by its name in scripts. Those that are not named do not happen.
+func (p *params) SetWeights(weights map[string]int) {
+	for kind, f := range faultTable {
+		p.weights[kind] = weights[f.name]
 	}
 }
 

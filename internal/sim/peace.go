@@ -31,8 +31,8 @@ func (s *simulation) unrest() string {
 			return fmt.Sprintf("server %d is at index %d, and %d was applied somewhere", v.id, p.checked, s.ghost.maxIndex)
 		}
 	}
-	if s.swarm != nil {
-		if why := s.swarm.unrest(); why != "" {
+	if s.service != nil {
+		if why := s.service.Unrest(); why != "" {
 			return why
 		}
 	}

@@ -76,7 +76,7 @@ func TestPlantedStalls(t *testing.T) {
 		seed, violation := uint64(0), ""
 		for violation == "" && seed < stallSeeds {
 			seed++
-			violation = Run(Options{Seed: seed, Profile: Stalls}).Violation
+			violation = simulate(Options{Seed: seed, Profile: Stalls}).Violation
 		}
 		if !strings.Contains(violation, "holds itself connected") {
 			t.Errorf("%s is not found", bug)
@@ -117,7 +117,7 @@ func TestPlantedPairs(t *testing.T) {
 					}
 				}
 				tried++
-				if got := Run(o).Violation; strings.Contains(got, finding.want) {
+				if got := simulate(o).Violation; strings.Contains(got, finding.want) {
 					t.Logf("seed %d: %s", seed, got)
 					return
 				}
@@ -140,13 +140,14 @@ const pairBugSeeds = 100
 
 // serverSearch has no undos: no bug needs them, and they would change the course of the seeds that find the rare ones early.
 func serverSearch(seed uint64) Options {
-	return Options{Seed: seed, Workload: "server", serve: func(p *serviceParams) { p.history.revives = false }}
+	noUndos := scenario{serve: func(p *serviceParams) { p.history.revives = false }}
+	return Options{Seed: seed, Workload: "server", NewWorkload: noUndos.newWorkload}
 }
 
 // findServerBug returns after how many seeds something is broken, and what. One more than serverBugSeeds means never.
 func findServerBug(from uint64) (int, string) {
 	for n := 1; n <= serverBugSeeds; n++ {
-		if r := Run(serverSearch(from + uint64(n) - 1)); r.Violation != "" {
+		if r := simulate(serverSearch(from + uint64(n) - 1)); r.Violation != "" {
 			what, _, _ := strings.Cut(r.Violation, "\n")
 			return n, "seed " + strconv.FormatUint(r.Seed, 10) + ": " + what
 		}

@@ -51,7 +51,7 @@ func isFoundByKnownSeed(t *testing.T, name string, starts int, o Options) bool {
 	if o.Seed = knownSeeds[name]; o.Seed == 0 || starts > 1 {
 		return false
 	}
-	what, _, _ := strings.Cut(Run(o).Violation, "\n")
+	what, _, _ := strings.Cut(simulate(o).Violation, "\n")
 	if what == "" {
 		t.Logf("seed %d no longer finds it; update knownSeeds", o.Seed)
 		return false
@@ -149,7 +149,7 @@ func (s *search) find(from uint64) (int, string) {
 	o := s.o
 	for n := 1; n <= plantedSeeds; n++ {
 		o.Seed = from + uint64(n) - 1
-		if r := Run(o); r.Violation != "" {
+		if r := simulate(o); r.Violation != "" {
 			what, _, _ := strings.Cut(r.Violation, "\n")
 			return n, "seed " + strconv.FormatUint(o.Seed, 10) + ": " + what
 		}
@@ -164,7 +164,7 @@ func TestShrink(t *testing.T) {
 		s := search{bug: bug}
 		from := knownSeeds[bug]
 		n, what := s.find(from)
-		k := Shrinking{Options: Options{Seed: from + uint64(n) - 1}, Runs: 150}
+		k := Shrinking{Options: Options{Seed: from + uint64(n) - 1, NewWorkload: NewWorkload}, Runs: 150}
 		script, r, err := k.Shrink()
 		if err != nil {
 			t.Fatal(err)
@@ -177,11 +177,11 @@ func TestShrink(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := Run(Options{Script: again}); got.Violation != r.Violation || got.Hash != r.Hash {
+		if got := simulate(Options{Script: again}); got.Violation != r.Violation || got.Hash != r.Hash {
 			t.Errorf("%s: read from text, the script breaks %q (%x), not %q (%x)", bug, got.Violation, got.Hash, r.Violation, r.Hash)
 		}
 		planted.During(t, "")
-		if got := Run(Options{Script: again}); got.Violation != "" {
+		if got := simulate(Options{Script: again}); got.Violation != "" {
 			t.Errorf("without the bug: %s", got)
 		}
 	}

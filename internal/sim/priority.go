@@ -209,8 +209,8 @@ func (c *contest) begin() {
 
 // write submits one command, also in an idle ensemble.
 func (c *contest) write(v *server) {
-	if p := v.proc; p != nil && c.sim.p.workload != "server" {
-		p.run(func() { p.submit([][]byte{c.sim.command(c.sim.newClient())}, nil) })
+	if p := v.proc; p != nil && c.sim.service == nil {
+		p.run(func() { p.submit([][]byte{p.Machine().nextCommand(c.sim.newClient())}, nil) })
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"runtime/debug"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -25,7 +24,6 @@ type process struct {
 	paused bool
 	held   []func() // what happened meanwhile
 
-	stall       stall
 	loopStalled bool // like paused, but the server's other goroutines go on
 
 	log     *raftlog.Log
@@ -256,7 +254,7 @@ func (p *process) boot() error {
 	}
 	cfg := node.Config{
 		RaftID: p.srv.raftID, Origin: p.origin, TickUs: p.sim.p.tickUs, ElectionTicks: p.sim.p.electionTicks, HeartbeatTicks: p.sim.p.heartbeatTicks,
-		Inflight: p.sim.p.inflight, SnapshotBytes: p.sim.p.snapshotBytes, KeepBytes: max(1, p.sim.p.keepBytes), Logger: slog.New(logHandler{p}),
+		Inflight: p.sim.p.inflight, SnapshotBytes: p.sim.p.snapshotBytes, KeepBytes: max(1, p.sim.p.keepBytes), Logger: p.Logger(),
 		ApplyTimeoutTicks: p.sim.p.applyTimeoutTicks, Ensemble: ensembleID, Resume: mark, Priority: p.srv.priority,
 	}
 	if p.applier != nil {
@@ -278,8 +276,8 @@ func (p *process) boot() error {
 		}
 	}
 	p.tick()
-	if sv := p.audit.service(); sv != nil {
-		sv.booted()
+	if p.audit.front != nil {
+		p.audit.front.Booted()
 	} else {
 		p.startClients()
 	}
@@ -300,8 +298,8 @@ func (p *process) tick() {
 					p.applier.tick()
 				}
 				p.node.Tick()
-				if sv := p.audit.service(); sv != nil {
-					sv.historyTick()
+				if p.audit.front != nil {
+					p.audit.front.Ticked()
 				}
 			})
 		}
@@ -364,8 +362,8 @@ func (p *process) stop() {
 			p.sim.fail("server %d: close the log: %v", p.srv.id, err)
 		}
 	}
-	if p.audit.service() != nil {
-		_ = p.disk.history.journal.Close() // it fails with the disk
+	if p.audit.front != nil {
+		p.audit.front.Stopping()
 	}
 	p.srv.kill()
 	if closes { // the log says where it ends

@@ -117,8 +117,8 @@ func (v *server) start() {
 	case err == nil:
 		v.rotten, v.harms = v.rotten && v.disk.lie != writeTrue, 0 // what it found is what it goes on with
 		v.db.swapped = false
-		if sv := p.audit.service(); sv != nil {
-			sv.srv.Attach(sv)
+		if p.audit.front != nil {
+			p.audit.front.Started()
 		}
 		s.troubleAt = s.now
 		s.serverStarted(v)
@@ -195,8 +195,8 @@ func (v *server) end(silent bool) {
 	} else {
 		v.sim.log(v.id, lineDies, 0, 0, 0)
 	}
-	if sv := p.audit.service(); sv != nil {
-		sv.ended(silent)
+	if p.audit.front != nil {
+		p.audit.front.Ended(silent)
 	}
 	v.sim.serverEnded(v, silent)
 }

@@ -1,14 +1,9 @@
 package sim
 
 import (
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
-	"log/slog"
 	"time"
-
-	"github.com/cespare/xxhash/v2"
 
 	front "gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
@@ -27,11 +22,15 @@ import (
 //	    ▼
 //	chronicle: every state and event by zxid, from a tree of its own that is fed with what the first replica applies
 type service struct {
-	p     *process
-	tasks *tasks
-	srv   *front.Server
-	hash  *forest // lends its hash of a result
-	lines []*line // the open ones, oldest first
+	Observer // is srv, which gets those calls directly
+
+	sim     *world
+	history *historyVolume
+	p       *process
+	tasks   *tasks
+	srv     *front.Server
+	hash    *forest // lends its hash of a result
+	lines   []*line // the open ones, oldest first
 
 	// The origin stream's driver.
 	open    []proposal // waits for the loop
@@ -51,26 +50,39 @@ type proposal struct {
 	w    node.Waiter
 }
 
-func newService(p *process) *service {
-	sv := &service{p: p, tasks: newTasks(p), hash: newForest(p.sim), status: replica.Status{Ensemble: ensembleID}}
-	cfg := p.sim.sp.config
+var _ Frontend = (*service)(nil)
+
+func newService(s *world, p *process) *service {
+	sv := &service{
+		sim: s, history: s.volumes[p.srv], p: p, tasks: newTasks(s, p), hash: newForest(s.simulation),
+		status: replica.Status{Ensemble: ensembleID},
+	}
+	cfg := s.sp.config
 	cfg.ID, cfg.Runtime = uint64(p.srv.id), sv.tasks
-	cfg.Journal = p.disk.history.open()
-	cfg.Log = slog.New(logHandler{p})
-	for _, v := range p.sim.servers {
+	cfg.Journal = sv.history.open()
+	cfg.Log = p.Logger()
+	for _, v := range s.servers {
 		cfg.Members = append(cfg.Members, front.Member{ID: uint64(v.id), PeerAddr: memberAddr(v.id, 2888), ElectPort: "3888"})
 	}
 	cfg.ClientAddr = memberAddr(p.srv.id, 2181)
 	srv, err := front.New(cfg)
 	if err != nil {
-		p.sim.fail("server %d cannot make its server: %v", p.srv.id, err)
+		s.fail("server %d cannot make its server: %v", p.srv.id, err)
 	}
-	sv.srv = srv
+	sv.srv, sv.Observer = srv, srv
 	return sv
 }
 
-// booted says that the process has a node.
-func (sv *service) booted() {
+// Started implements Frontend.
+func (sv *service) Started() { sv.srv.Attach(sv) }
+
+// Stopping implements Frontend.
+func (sv *service) Stopping() {
+	_ = sv.history.journal.Close() // it fails with the disk
+}
+
+// Booted says that the process has a node.
+func (sv *service) Booted() {
 	for _, w := range sv.early {
 		sv.barrier(w)
 	}
@@ -82,12 +94,10 @@ func (sv *service) booted() {
 	}
 }
 
-// ended is the end of the process. Nothing of it is heard any more; the server is closed to see that every one of its goroutines ends.
-func (sv *service) ended(silent bool) {
+// Ended is the end of the process. Nothing of it is heard any more; the server is closed to see that every one of its goroutines ends.
+func (sv *service) Ended(silent bool) {
 	sv.over = true
-	if sv.p.inBatch { // it gave up in the midst of one
-		sv.p.audit.EndBatch()
-	}
+	sv.p.AbortBatch()
 	for _, l := range sv.lines {
 		l.serverGone(silent)
 	}
@@ -98,11 +108,11 @@ func (sv *service) ended(silent bool) {
 		}
 	}
 	if err := sv.srv.Close(); err != nil {
-		sv.p.sim.fail("server %d: close: %v", sv.p.srv.id, err)
+		sv.sim.fail("server %d: close: %v", sv.p.srv.id, err)
 	}
 	sv.tasks.close()
 	if !silent {
-		sv.p.disk.history.journal = nil // its writer is not at work when the power fails later
+		sv.history.journal = nil // its writer is not at work when the power fails later
 	}
 }
 
@@ -128,7 +138,7 @@ func (sv *service) apply(c *node.Command, body []byte) outcome {
 	cmd := replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: c.Origin, Data: body}
 	res, ok := sv.srv.Apply(cmd).(*tree.Result)
 	if !ok {
-		sv.p.sim.fail("the server's result is no *tree.Result")
+		sv.sim.fail("the server's result is no *tree.Result")
 	}
 	for _, e := range res.Closed {
 		sv.p.at(goneWithin, func() { sv.nobodyHas(e.ID) })
@@ -142,7 +152,7 @@ const goneWithin = 300 * millisecond
 
 // nobodyHas checks that a session that has ended has no connection left, but the one on which its client has asked for that.
 func (sv *service) nobodyHas(session int64) {
-	if st := sv.p.stall; st.roles&roleReader != 0 && sv.p.sim.now < st.until+goneWithin {
+	if st := sv.tasks.stall; st.roles&roleReader != 0 && sv.sim.now < st.until+goneWithin {
 		return // a stalled reader cannot close its connection
 	}
 	for _, l := range sv.lines {
@@ -160,26 +170,26 @@ type serviceView struct {
 	zxid    int64
 }
 
-func (sv *service) view() (machineView, error) {
+func (sv *service) view() (node.View, error) {
 	v, err := sv.srv.View()
-	return serviceView{v, sv.p.disk.history, sv.p.sim.swarm.chronicle.history.zxids[sv.p.audit.count]}, err
+	return serviceView{v, sv.history, sv.sim.swarm.chronicle.history.zxids[sv.p.Commands()]}, err
 }
 
-func (v serviceView) writeTo(w io.Writer) error {
-	_, err := v.WriteTo(w)
+func (v serviceView) WriteTo(w io.Writer) (int64, error) {
+	n, err := v.View.WriteTo(w)
 	if err == nil {
 		v.history.snapshots[v.zxid] = true
 	}
-	return err
+	return n, err
 }
-
-func (v serviceView) close() { v.Close() }
 
 func (sv *service) restore(r io.Reader) error {
 	err := sv.srv.Restore(r)
-	sv.srv.Read(func(t *tree.Tree) { sv.p.disk.history.restored(t.LastZxid()) })
+	sv.srv.Read(func(t *tree.Tree) { sv.history.restored(t.LastZxid()) })
 	return err
 }
+
+func (sv *service) nextCommand(*client) []byte { return nil } // the swarm sends requests instead
 
 func (sv *service) expiry(uint64, random) []byte { return nil } // the server decides that itself
 
@@ -187,11 +197,11 @@ func (sv *service) expiry(uint64, random) []byte { return nil } // the server de
 
 // Propose implements server.Replicator: as package replica's, it makes who proposes wait while too much is under way.
 func (sv *service) Propose(data []byte, w replica.Waiter) error {
-	sv.tasks.yieldNow(sv.p.sim.taskRand)
-	for sv.window > 0 && sv.window+len(data) > sv.p.sim.sp.originWindow && !sv.over {
+	sv.tasks.yieldNow(sv.sim.taskRand)
+	for sv.window > 0 && sv.window+len(data) > sv.sim.sp.originWindow && !sv.over {
 		key := new(int)
 		sv.waiting = append(sv.waiting, key)
-		sv.p.sim.stats.Swarm.Proposers++
+		sv.sim.swarmStats.Proposers++
 		sv.tasks.Park(key, 0)
 	}
 	return sv.propose(data, w)
@@ -202,7 +212,7 @@ func (sv *service) GivesWay() bool { return sv.p.node != nil && sv.p.node.GivesW
 
 // TryPropose implements server.Replicator.
 func (sv *service) TryPropose(data []byte, w replica.Waiter) error {
-	if sv.window > 0 && sv.window+len(data) > sv.p.sim.sp.originWindow {
+	if sv.window > 0 && sv.window+len(data) > sv.sim.sp.originWindow {
 		return node.ErrBusy
 	}
 	return sv.propose(data, w)
@@ -216,7 +226,7 @@ func (sv *service) propose(data []byte, w replica.Waiter) error {
 	sv.window += len(data)
 	if !sv.due && sv.p.node != nil {
 		sv.due = true
-		sv.p.at(sv.p.sim.taskRand.between(0, sv.p.sim.sp.loopUs), sv.submit)
+		sv.p.at(sv.sim.taskRand.between(0, sv.sim.sp.loopUs), sv.submit)
 	}
 	return nil
 }
@@ -224,43 +234,32 @@ func (sv *service) propose(data []byte, w replica.Waiter) error {
 // submit is the loop's part: what was proposed goes to the node as one chunk.
 func (sv *service) submit() {
 	sv.due = false
-	p := sv.p
 	if len(sv.open) == 0 {
 		return
 	}
-	chunk := &node.Chunk{}
+	var commands [][]byte
+	var waiters []node.Waiter
 	for _, o := range sv.open {
-		data := append(binary.LittleEndian.AppendUint64(nil, p.seq+1), o.data...)
-		p.seq = p.sim.ghost.submitted(p.origin, xxhash.Sum64(data))
-		chunk.Data = append(binary.AppendUvarint(chunk.Data, uint64(len(data))), data...)
-		chunk.Waiters = append(chunk.Waiters, &proposed{waiter{p: p, seq: p.seq}, o.w, len(o.data)})
+		commands = append(commands, o.data)
+		waiters = append(waiters, &proposed{sv, o.w, len(o.data)})
 	}
-	p.pending += len(sv.open)
-	p.chunks++
 	sv.open = nil
-	p.node.Submit(chunk)
+	sv.p.Propose(commands, waiters)
 }
 
-// proposed is the waiter of a proposal: the simulator's, then the server's.
+// proposed is the waiter of a proposal. It opens the window, and then tells the server's.
 type proposed struct {
-	waiter
+	sv    *service
 	inner node.Waiter
 	size  int
 }
 
 // Done implements node.Waiter.
 func (w *proposed) Done(result any, err error) {
-	w.waiter.Done(result, err)
-	sv := w.p.audit.inner.(*service)
-	sv.window -= w.size
-	sv.wakeProposers()
-	if w.inner == nil {
-		return
-	}
-	if err != nil {
-		w.inner.Done(nil, err)
-	} else {
-		w.inner.Done(result.(outcome).result, nil)
+	w.sv.window -= w.size
+	w.sv.wakeProposers()
+	if w.inner != nil {
+		w.inner.Done(result, err)
 	}
 }
 
@@ -277,7 +276,7 @@ func (sv *service) call(do func()) {
 	if sv.over {
 		return
 	}
-	s := sv.p.sim
+	s := sv.sim
 	sv.callAt = max(sv.callAt, s.now+s.taskRand.between(0, s.sp.loopUs))
 	sv.p.at(sv.callAt-s.now, do)
 }
@@ -291,12 +290,8 @@ func (sv *service) ReadIndex(w replica.Waiter) {
 		w.Done(nil, replica.ErrClosed)
 		return
 	}
-	sv.tasks.yieldNow(sv.p.sim.taskRand)
-	b := &serverBarrier{barrier{p: sv.p, index: sv.p.sim.ghost.maxIndex}, w}
-	if sv.p.questions == nil {
-		sv.p.questions = make(map[*serverBarrier]int64)
-	}
-	sv.p.questions[b] = sv.p.sim.now
+	sv.tasks.yieldNow(sv.sim.taskRand)
+	b := sv.p.CheckedBarrier(w)
 	sv.call(func() { sv.barrier(b) })
 }
 
@@ -308,28 +303,6 @@ func (sv *service) barrier(w replica.Waiter) {
 	if err := sv.p.node.Barrier(w); err != nil {
 		w.Done(nil, err)
 	}
-}
-
-// serverBarrier is a barrier that the server waits for.
-type serverBarrier struct {
-	barrier
-	inner node.Waiter
-}
-
-// Confirmed implements node.Confirmer.
-func (b *serverBarrier) Confirmed() {
-	if c, ok := b.inner.(node.Confirmer); ok {
-		c.Confirmed()
-	}
-}
-
-// Done implements node.Waiter.
-func (b *serverBarrier) Done(_ any, err error) {
-	delete(b.p.questions, b)
-	if !errors.Is(err, node.ErrBusy) {
-		b.judge(err)
-	}
-	b.inner.Done(nil, err)
 }
 
 // BeginReconfigure implements server.Replicator.
@@ -381,25 +354,13 @@ func (sv *service) Status() replica.Status { return sv.status }
 // yieldNow lets others run first, more often than not not.
 func (ts *tasks) yieldNow(r random) {
 	ts.stallPoint()
-	if ts.p.sim.running != nil && !ts.closing && r.chance(0.2) {
+	if ts.sim.running != nil && !ts.closing && r.chance(0.2) {
 		ts.Park(new(int), time.Duration(r.between(1, 200))*time.Microsecond)
 	}
 }
 
-// service is the real server, if that is what runs.
-func (a *auditor) service() *service {
-	sv, _ := a.inner.(*service)
-	return sv
-}
-
-// MembersChanged implements node.MembersObserver.
-func (a *auditor) MembersChanged(members []peer.Member, joint bool) {
-	if sv := a.service(); sv != nil {
-		sv.srv.MembersChanged(members, joint)
-	}
-}
-
-func memberAddr(id uint16, port int) string { return fmt.Sprintf("10.0.0.%d:%d", id, port) }
+// serviceOf returns the real server of a process.
+func serviceOf(p *process) *service { return p.Machine().(*service) }
 
 // underBounds checks that the server holds no more than it may for its clients.
 func (k *zkLink) underBounds() {

@@ -8,8 +8,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-
-	"gopherwood/internal/sim/history"
 )
 
 // Options say which simulation to run. The zero value, with a seed, works.
@@ -24,12 +22,13 @@ type Options struct {
 	Own      *Own      // a state machine from outside; nil: that of Workload
 	Trace    io.Writer // every event as it happens; nil: only the tail of a failure
 
-	tune   func(*params)                    // changes what was drawn, for a story
-	serve  func(*serviceParams)             // likewise, for the workload "server"
-	story  func(*simulation)                // schedules what happens in it
-	onAck  func(s *simulation, term uint64) // is told of every command answered, with its entry's term
-	watch  func(*traceLine)                 // is told of every event as it happens
-	tamper func(*history.History)           // changes what the clients have witnessed, before it is judged
+	// NewWorkload makes the workload that the simulation's parameters name. The ledger and Own need none.
+	NewWorkload func(*simulation) Workload
+
+	tune  func(*params)                    // changes what was drawn, for a story
+	story func(*simulation)                // schedules what happens in it
+	onAck func(s *simulation, term uint64) // is told of every command answered, with its entry's term
+	watch func(*traceLine)                 // is told of every event as it happens
 }
 
 // Workloads are the state machines under test.
@@ -73,6 +72,7 @@ type Result struct {
 	Steps     uint64 // that clients took
 	SimUs     int64  // simulated time, microseconds
 	Stats     Stats
+	Figures   any `json:",omitempty"` // what a Service has counted
 }
 
 // Stats count what happened, so that a test can see that the weather was bad enough.
@@ -87,7 +87,6 @@ type Stats struct {
 	Frames, Lost, Doubled, Overtaken                           int
 	Whole, Halted                                              int // runs that ended with everything done, and, beyond the fault budget, without
 	Faults                                                     [faultKinds]int
-	Swarm                                                      SwarmStats
 	Apply                                                      ApplyStats
 }
 
@@ -97,7 +96,6 @@ func (s *Stats) Add(o *Stats) {
 	for i := range a {
 		*a[i].n += *b[i].n
 	}
-	s.Swarm.Add(&o.Swarm)
 }
 
 type statField struct {
@@ -182,23 +180,17 @@ type simulation struct {
 	steadyTerm uint64 // see noteSteady; 0: none
 	leaderHung bool   // a leader's state machine has hung for its timeout
 
-	stalledRoles role // that have been stalled so far
-
 	episode *episode // nil but in the profile Degraded
 	contest *contest // nil but in the profile Priority
-	pairs   *pairRun // nil but in the profile Pairs
 
 	script     *Script
 	faults     random // of the fault that is happening
 	clientRand random
 	steps      uint64 // that clients have taken
 
-	// Of the workload "server".
-	sp                         serviceParams
-	swarm                      *swarm
-	running                    *task // that runs now; nil: the loop, or none
-	taskRand, lineRand, zkRand random
-	troubleAt                  int64 // when something changed last: a leader, a process
+	workload  Workload // nil for the ledger and for Own
+	service   Service  // the workload, if it is one
+	troubleAt int64    // when something changed last: a leader, a process
 
 	servers   []*server // server id i+1 at i
 	ghost     *ghost
@@ -231,17 +223,23 @@ func Run(o Options) *Result {
 		s.contest = newContest(s)
 		r.Params += "\n" + s.contest.String()
 	}
-	if s.p.pairs {
-		s.pairs = newPairRun(s)
-		r.Params += "\n" + s.pairs.faults.String()
+	if o.Own == nil && s.p.workload != "ledger" {
+		if o.NewWorkload == nil {
+			r.Violation = fmt.Sprintf("the workload %q needs Options.NewWorkload", s.p.workload)
+			return r
+		}
+		s.workload = o.NewWorkload(s)
+		s.service, _ = s.workload.(Service)
 	}
-	if s.p.workload == "server" {
-		s.drawService()
-		r.Params += "\n" + s.sp.String()
+	if s.service != nil {
+		r.Params += "\n" + s.service.String()
 	}
 	r.Violation = s.run(&r.Events)
 	if r.Violation != "" {
 		r.Trace = s.trace.tail()
+	}
+	if s.service != nil {
+		r.Figures = s.service.Figures()
 	}
 	r.Hash, r.SimUs, r.Stats, r.Steps = s.trace.sum.Sum64(), s.now, s.stats, s.steps
 	return r
@@ -284,21 +282,15 @@ func (s *simulation) build() {
 	for _, v := range s.servers {
 		s.after(v.timeRand.between(0, 100*millisecond), v.start)
 	}
-	if s.p.workload == "server" {
-		newSwarm(s)
+	if s.service != nil {
+		s.service.Begin()
 	}
 	s.scheduleFaults()
 	if s.episode != nil {
 		s.after(episodeStart, func() { s.episode.begin(s) })
 	}
-	if s.p.stalls {
-		s.scheduleStalls()
-	}
 	if s.contest != nil {
 		s.contest.schedule()
-	}
-	if s.pairs != nil {
-		s.pairs.schedule()
 	}
 	if s.o.story != nil {
 		s.o.story(s)

@@ -39,33 +39,48 @@ func envUint(name string, def uint64) uint64 {
 	return def
 }
 
+// simulate runs a simulation that may have any workload.
+func simulate(o Options) *Result {
+	if o.NewWorkload == nil {
+		o.NewWorkload = NewWorkload
+	}
+	return Run(o)
+}
+
+// swarmStatsOf returns zeros unless the workload was "server".
+func swarmStatsOf(r *Result) *SwarmStats {
+	stats, _ := r.Figures.(SwarmStats)
+	return &stats
+}
+
 // TestServerSeeds is TestSeeds with the real server and its clients.
 func TestServerSeeds(t *testing.T) {
 	testenv.Long(t)
 	if *workload != "" || *traceTo != "" || *seeds != defaultSeeds {
 		t.Skip("TestSeeds is meant")
 	}
-	var sum Stats
+	var swarm SwarmStats
 	for seed := range uint64(serverSeeds) {
-		r := Run(Options{Seed: seed + 1, Workload: "server"})
-		sum.Add(&r.Stats)
+		r := simulate(Options{Seed: seed + 1, Workload: "server"})
+		swarm.Add(swarmStatsOf(r))
 		if r.Violation != "" {
 			t.Fatalf("%s\nrun it again: go test ./internal/sim -run TestSeeds -sim.workload server -sim.start %d -sim.seeds 1 -sim.trace trace.txt", r, r.Seed)
 		}
 	}
-	for _, f := range sum.Swarm.fields() {
-		if *f.n == 0 && f.n != &sum.Swarm.Undecided {
+	for _, f := range swarm.fields() {
+		if *f.n == 0 && f.n != &swarm.Undecided {
 			t.Errorf("in %d seeds there are no %s", serverSeeds, f.name)
 		}
 	}
-	if s := &sum.Swarm; s.Undecided > s.Judged/10 {
-		t.Errorf("of %d nodes that clients have witnessed %d could not be judged", s.Judged, s.Undecided)
+	if swarm.Undecided > swarm.Judged/10 {
+		t.Errorf("of %d nodes that clients have witnessed %d could not be judged", swarm.Judged, swarm.Undecided)
 	}
-	t.Logf("clients: %s", &sum.Swarm)
+	t.Logf("clients: %s", &swarm)
 }
 
 func TestSeeds(t *testing.T) {
 	var sum Stats
+	var swarm SwarmStats
 	var events int
 	var simUs int64
 	began := time.Now()
@@ -81,11 +96,12 @@ func TestSeeds(t *testing.T) {
 	ran := 0
 	for seed := *start; seed < *start+testenv.Size(min(*seeds, 10), *seeds); seed++ {
 		o.Seed = seed
-		r := Run(o)
+		r := simulate(o)
 		ran++
 		events += r.Events
 		simUs += r.SimUs
 		sum.Add(&r.Stats)
+		swarm.Add(swarmStatsOf(r))
 		if r.Violation != "" {
 			t.Errorf("%s\nrun it again, and shorten it: go run ./cmd/gopherwood-sim -seed %d -mode %q -profile %q -workload %q -shrink", r, seed, r.Mode, *profile, *workload)
 			if !*keep {
@@ -99,15 +115,15 @@ func TestSeeds(t *testing.T) {
 	}
 	t.Logf("%d seeds in %.1f s (%.1f a second), %.0f simulated seconds (%.0f a second), %d events\n%s",
 		ran, took.Seconds(), float64(ran)/took.Seconds(), float64(simUs)/1e6, float64(simUs)/1e6/took.Seconds(), events, &sum)
-	if sum.Swarm.Requests > 0 {
-		t.Logf("clients: %s", &sum.Swarm)
+	if swarm.Requests > 0 {
+		t.Logf("clients: %s", &swarm)
 	}
 }
 
 // badWeather fails if something hardly happens any more in the seeds that everybody runs: then they prove less than they seem to.
 func badWeather(t *testing.T, sum *Stats) {
 	for _, f := range sum.fields() {
-		if *f.n == 0 && f.n != &sum.Halted && f.n != &sum.Faults[faultDisaster] { // those two are for the other mode
+		if *f.n == 0 && f.n != &sum.Halted && f.name != "fault disaster" { // those two are for the other mode
 			t.Errorf("in %d seeds there are no %s", *seeds, f.name)
 		}
 	}

@@ -45,18 +45,6 @@ type stall struct {
 	skip  int // stall points to pass first, so that a goroutine also stops in the middle of its work
 }
 
-// stallEach makes what was drawn a healthy ensemble with production's settings, for the profile Stalls.
-func (p *params) stallEach(r random, o *Options) {
-	if o.Servers == 0 {
-		p.servers = 1 + 2*r.pick([]int{1, 8, 1})
-	}
-	p.makeHealthy()
-	if p.servers == 5 {
-		p.observers = 1
-	}
-	p.stalls, p.workload, p.faultPhase = true, "server", episodeStart+stallTurns*stallTurnUs
-}
-
 // stallEach gives the clients long-held locks and no troubles of their own. Short ticks leave an expiry little slack.
 func (p *serviceParams) stallEach() {
 	p.config = front.Config{
@@ -69,8 +57,8 @@ func (p *serviceParams) stallEach() {
 
 // scheduleStalls stalls each role in turn, then all that report or close, and then random sets of them. The victim is
 // mostly the server of the lock's holder.
-func (s *simulation) scheduleStalls() {
-	r := newRandom(s.script.seed, streamSlowness, 4)
+func (s *world) scheduleStalls() {
+	r := s.NewRandom(streamSlowness, 4)
 	for _, c := range s.swarm.clients {
 		c.idles = r.chance(0.5)
 	}
@@ -89,33 +77,29 @@ func (s *simulation) scheduleStalls() {
 				}
 			}
 			us := r.between(stallSessionMs*millisecond*5/4, stallTurnUs-second)
-			victim.proc.beginStall(stall{roles: roles, until: s.now + us, skip: r.IntN(8)})
+			serviceOf(victim.proc).tasks.beginStall(stall{roles: roles, until: s.now + us, skip: r.IntN(8)})
 		})
 	}
 }
 
-func (p *process) beginStall(st stall) {
-	s := p.sim
+func (ts *tasks) beginStall(st stall) {
+	s, p := ts.sim, ts.p
 	s.log(p.srv.id, "has the goroutines %b stalled for %d ms",
 		uint64(st.roles), uint64((st.until-s.now)/millisecond), 0)
-	p.stall, s.troubleAt = st, st.until
+	ts.stall, s.troubleAt = st, st.until
 	s.stalledRoles |= st.roles & (roleLoop | roleLogWriter)
 	if st.roles&roleLogWriter != 0 {
-		p.stalled = st.until
+		p.StallLogWriter(st.until)
 	}
 	if st.roles&roleLoop != 0 {
-		p.loopStalled = true
-		s.after(st.until-s.now, func() {
-			p.loopStalled = false
-			p.runHeld()
-		})
+		p.StallLoop(st.until)
 	}
 }
 
 // stallPoint stops the running task if its role is stalled. Tasks pass one when they start, when they have waited, and
 // when they call the replica.
 func (ts *tasks) stallPoint() {
-	s, st := ts.p.sim, &ts.p.stall
+	s, st := ts.sim, &ts.stall
 	if s.running == nil || ts.closing || s.now >= st.until || s.running.role&st.roles == 0 {
 		return
 	}

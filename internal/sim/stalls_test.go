@@ -12,17 +12,17 @@ const stallSeeds = 8
 func TestStalls(t *testing.T) {
 	testenv.Long(t)
 	var stalled role
-	var sum Stats
+	var sum SwarmStats
 	for seed := uint64(1); seed <= stallSeeds; seed++ {
 		var sim *simulation
-		r := Run(Options{Seed: seed, Profile: Stalls, story: func(s *simulation) { sim = s }})
+		r := simulate(Options{Seed: seed, Profile: Stalls, story: func(s *simulation) { sim = s }})
 		if r.Violation != "" {
 			t.Fatalf("%s\nrun it again: go run ./cmd/gopherwood-sim -seed %d -profile %s", r, seed, Stalls)
 		}
-		stalled |= sim.stalledRoles
-		sum.Add(&r.Stats)
+		stalled |= sim.workload.(*world).stalledRoles
+		sum.Add(swarmStatsOf(r))
 	}
-	if w := &sum.Swarm; stalled != 1<<roleCount-1 || w.Expired == 0 || w.Locks < stallSeeds {
-		t.Errorf("too little happened: roles %b stalled, %d expiries, %d locks", stalled, w.Expired, w.Locks)
+	if stalled != 1<<roleCount-1 || sum.Expired == 0 || sum.Locks < stallSeeds {
+		t.Errorf("too little happened: roles %b stalled, %d expiries, %d locks", stalled, sum.Expired, sum.Locks)
 	}
 }

@@ -43,7 +43,7 @@ func gapsAfter(t *testing.T, happens func(*server)) []int64 {
 				})
 			}
 		}
-		if r := Run(o); r.Violation != "" {
+		if r := simulate(o); r.Violation != "" {
 			t.Fatal(r)
 		}
 	}

@@ -7,12 +7,13 @@ import (
 
 	front "gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/node"
 	"gopherwood/zk"
 )
 
 // swarm is all clients of the workload "server", and the chronicle that their checks go by.
 type swarm struct {
-	sim       *simulation
+	sim       *world
 	chronicle *chronicle
 	clients   []*zkClient
 	tags      map[string]*zkLink // by user
@@ -48,18 +49,17 @@ func (p *serviceParams) grantedMs() int32 {
 }
 
 // drawService draws them, and the sources of chance of what belongs to the workload.
-func (s *simulation) drawService() {
-	seed := s.script.seed
-	s.sp = newServiceParams(newRandom(seed, streamService, 0), &s.o)
-	s.sp.drawPieces(newRandom(seed, streamPieces, 0))
-	s.sp.history = drawHistory(newRandom(seed, streamHistory, 0), &s.o)
-	if s.o.serve != nil {
-		s.o.serve(&s.sp)
+func (s *world) drawService() {
+	s.sp = newServiceParams(s.NewRandom(streamService, 0), &s.o)
+	s.sp.drawPieces(s.NewRandom(streamPieces, 0))
+	s.sp.history = drawHistory(s.NewRandom(streamHistory, 0), &s.o)
+	if s.serve != nil {
+		s.serve(&s.sp)
 	} else { // by a source of its own, so that the other seeds run as they would without it
-		s.sp.config.KeeperExtensions = newRandom(seed, streamKeeper, 0).chance(0.3)
+		s.sp.config.KeeperExtensions = s.NewRandom(streamKeeper, 0).chance(0.3)
 	}
-	if s.episode != nil {
-		s.sp.degrade(s.episode.sessionMs)
+	if s.p.degraded {
+		s.sp.degrade(s.EpisodeSessionMs())
 	}
 	if s.pairs != nil {
 		s.sp.degrade(pairSessionMs)
@@ -68,7 +68,7 @@ func (s *simulation) drawService() {
 	if s.p.stalls {
 		s.sp.stallEach()
 	}
-	s.taskRand, s.lineRand, s.zkRand = newRandom(seed, streamTask, 0), newRandom(seed, streamLine, 0), newRandom(seed, streamSwarm, 0)
+	s.taskRand, s.lineRand, s.zkRand = s.NewRandom(streamTask, 0), s.NewRandom(streamLine, 0), s.NewRandom(streamSwarm, 0)
 }
 
 // drawPieces lets writes with much data go through the log in pieces, in some seeds. Its source of chance is its own.
@@ -131,14 +131,19 @@ type SwarmStats struct {
 
 func (s *SwarmStats) fields() []statField {
 	f := []statField{
-		{"requests", &s.Requests}, {"replies", &s.Replies}, {"writes", &s.Writes}, {"reads", &s.Reads}, {"syncs", &s.Syncs}, {"events", &s.Events}, {"sessions", &s.Sessions},
-		{"moves", &s.Moves}, {"expired", &s.Expired}, {"drops", &s.Drops}, {"hung up", &s.HungUp}, {"unknown outcomes", &s.Unknown}, {"rearmed", &s.Rearmed},
-		{"missed events", &s.Missed}, {"locks", &s.Locks}, {"connections refused", &s.Refused}, {"writes in pieces", &s.Long},
-		{"full lines", &s.Backpressure}, {"full origins", &s.Proposers}, {"witnessed", &s.Witnessed}, {"nodes judged", &s.Judged}, {"undecided", &s.Undecided},
-		{"Keeper's reads", &s.KeeperReads}, {"Keeper's writes", &s.KeeperWrites}, {"subtrees removed", &s.Subtrees},
+		{name: "requests", n: &s.Requests}, {name: "replies", n: &s.Replies}, {name: "writes", n: &s.Writes},
+		{name: "reads", n: &s.Reads}, {name: "syncs", n: &s.Syncs}, {name: "events", n: &s.Events},
+		{name: "sessions", n: &s.Sessions}, {name: "moves", n: &s.Moves}, {name: "expired", n: &s.Expired},
+		{name: "drops", n: &s.Drops}, {name: "hung up", n: &s.HungUp}, {name: "unknown outcomes", n: &s.Unknown},
+		{name: "rearmed", n: &s.Rearmed}, {name: "missed events", n: &s.Missed}, {name: "locks", n: &s.Locks},
+		{name: "connections refused", n: &s.Refused}, {name: "writes in pieces", n: &s.Long},
+		{name: "full lines", n: &s.Backpressure}, {name: "full origins", n: &s.Proposers},
+		{name: "witnessed", n: &s.Witnessed}, {name: "nodes judged", n: &s.Judged},
+		{name: "undecided", n: &s.Undecided}, {name: "Keeper's reads", n: &s.KeeperReads},
+		{name: "Keeper's writes", n: &s.KeeperWrites}, {name: "subtrees removed", n: &s.Subtrees},
 	}
 	for i := range s.Troubles {
-		f = append(f, statField{troubleNames[i], &s.Troubles[i]})
+		f = append(f, statField{name: troubleNames[i], n: &s.Troubles[i]})
 	}
 	return append(f, s.History.fields()...)
 }
@@ -163,10 +168,10 @@ func (s *SwarmStats) String() string {
 	return b.String()
 }
 
-func newSwarm(s *simulation) *swarm {
+func newSwarm(s *world) *swarm {
 	w := &swarm{sim: s, tags: map[string]*zkLink{}, sessions: map[int64]*zkSession{}}
 	s.swarm = w
-	w.chronicle, w.feeds = newChronicle(s), newFeeds(newRandom(s.script.seed, streamHistory, 1))
+	w.chronicle, w.feeds = newChronicle(s), newFeeds(s.NewRandom(streamHistory, 1))
 	for i := range s.sp.clients {
 		w.clients = append(w.clients, newZKClient(s, i+1))
 	}
@@ -296,4 +301,11 @@ func sortedPaths(m map[string]*armed) []string {
 	}
 	sort.Strings(paths)
 	return paths
+}
+
+// degrade gives the servers production's settings, and the clients a moderate load and no troubles of their own.
+func (p *serviceParams) degrade(sessionMs int32) {
+	p.config = front.Config{MinSessionTimeoutMs: 4000, MaxSessionTimeoutMs: 40_000, MaxOutstanding: front.DefaultMaxOutstanding, MaxOutBytes: front.DefaultMaxOutBytes}
+	p.sessionMs, p.trouble, p.clientTickUs, p.actUs = sessionMs, 0, 200*millisecond, second
+	p.burst, p.window, p.originWindow = min(p.burst, 4), 1<<20, node.MaxOriginBytes
 }

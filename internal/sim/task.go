@@ -15,6 +15,7 @@ import (
 //
 // tasks is the server.Runtime of its process.
 type tasks struct {
+	sim     *world
 	p       *process
 	base    time.Time // what Now says at since
 	since   int64
@@ -22,6 +23,7 @@ type tasks struct {
 	parked  map[any]*task // looked up only
 	closing bool          // the process is over: nobody is left waiting
 	parks   int           // since then
+	stall   stall
 }
 
 // task is one of them.
@@ -35,19 +37,19 @@ type task struct {
 	pending bool   // an event that resumes it is under way
 }
 
-func newTasks(p *process) *tasks {
-	return &tasks{p: p, base: time.UnixMilli(p.srv.clockMs()), since: p.sim.now, parked: map[any]*task{}}
+func newTasks(s *world, p *process) *tasks {
+	return &tasks{sim: s, p: p, base: time.UnixMilli(p.srv.clockMs()), since: s.now, parked: map[any]*task{}}
 }
 
 // Now implements server.Runtime. A clock that is set anew does not move it, as Go's monotonic readings are not.
 func (ts *tasks) Now() time.Time {
-	return ts.base.Add(time.Duration(ts.p.sim.now-ts.since) * time.Microsecond)
+	return ts.base.Add(time.Duration(ts.sim.now-ts.since) * time.Microsecond)
 }
 
 // Go implements server.Runtime.
 func (ts *tasks) Go(f func()) {
 	t := &task{of: ts}
-	if ts.p.sim.p.stalls {
+	if ts.sim.p.stalls {
 		t.role = roleOf(f)
 	}
 	t.next, _ = iter.Pull(func(yield func(struct{}) bool) {
@@ -57,23 +59,23 @@ func (ts *tasks) Go(f func()) {
 	})
 	ts.all = append(ts.all, t)
 	if len(ts.all) > maxTasks {
-		ts.p.sim.fail("server %d: %d goroutines", ts.p.srv.id, len(ts.all))
+		ts.sim.fail("server %d: %d goroutines", ts.p.srv.id, len(ts.all))
 	}
 	t.schedule()
 }
 
 // Park implements server.Runtime.
 func (ts *tasks) Park(key any, d time.Duration) {
-	t := ts.p.sim.running
+	t := ts.sim.running
 	if t == nil || t.of != ts {
-		ts.p.sim.fail("server %d: its loop would wait for %T", ts.p.srv.id, key)
+		ts.sim.fail("server %d: its loop would wait for %T", ts.p.srv.id, key)
 	}
 	if ts.parked[key] != nil {
-		ts.p.sim.fail("server %d: two goroutines wait at the same %T", ts.p.srv.id, key)
+		ts.sim.fail("server %d: two goroutines wait at the same %T", ts.p.srv.id, key)
 	}
 	if ts.closing {
 		if ts.parks++; ts.parks > maxLastParks {
-			ts.p.sim.fail("server %d: after Close a goroutine waits for %T and does not end", ts.p.srv.id, key)
+			ts.sim.fail("server %d: after Close a goroutine waits for %T and does not end", ts.p.srv.id, key)
 		}
 		return
 	}
@@ -81,7 +83,7 @@ func (ts *tasks) Park(key any, d time.Duration) {
 	t.key = key
 	ts.parked[key] = t
 	if number := t.number; d > 0 {
-		ts.p.sim.after(max(1, d.Microseconds()), func() {
+		ts.sim.after(max(1, d.Microseconds()), func() {
 			if t.key != nil && t.number == number {
 				ts.Wake(key)
 			}
@@ -102,7 +104,7 @@ func (ts *tasks) Wake(key any) {
 
 // schedule lets the task go on soon.
 func (t *task) schedule() {
-	s := t.of.p.sim
+	s := t.of.sim
 	if t.of.closing {
 		return // close resumes it
 	}
@@ -115,7 +117,7 @@ func (t *task) schedule() {
 }
 
 func (t *task) resume() {
-	s := t.of.p.sim
+	s := t.of.sim
 	t.pending = false
 	s.running = t
 	_, more := t.next()

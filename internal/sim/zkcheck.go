@@ -43,7 +43,7 @@ func (k *zkLink) reply(frame []byte) {
 	}
 	call := k.calls[0]
 	k.calls = k.calls[1:]
-	s.stats.Swarm.Replies++
+	s.swarmStats.Replies++
 	r := &zkReply{zxid: h.Zxid, code: h.Err}
 	if call.op == zk.OpAuth {
 		if h.Err != zk.OK {
@@ -132,7 +132,7 @@ func (k *zkLink) event(r *wire.ReplyHeader, d *wire.Decoder) {
 	if d.Err() != nil || d.Remaining() > 0 || ev.State != zk.StateSyncConnected || r.Err != zk.OK {
 		k.fail("gets an event that makes no sense: %v %+v %+v", d.Err(), ev, r)
 	}
-	s.stats.Swarm.Events++
+	s.swarmStats.Events++
 	if r.Zxid == -1 {
 		k.missed = append(k.missed, happening{-1, ev.Type, ev.Path})
 		return
@@ -259,7 +259,7 @@ func (k *zkLink) rearmedReply(call *zkCall, zxid int64) {
 		k.used(e.kind, e.path)
 		k.client.lock.event(e.path)
 	}
-	k.client.sim.stats.Swarm.Missed += len(k.missed)
+	k.client.sim.swarmStats.Missed += len(k.missed)
 	k.missed = nil
 	k.cursor = max(k.cursor, h.firstEvent(zxid)) // earlier ones concern none of these
 }
@@ -272,14 +272,14 @@ func (k *zkLink) outcome(call *zkCall, r *zkReply, d *wire.Decoder) {
 	}
 	switch {
 	case len(call.ops) > 0:
-		s.stats.Swarm.Writes++
+		s.swarmStats.Writes++
 		k.wrote(call, r, d)
 	case call.op == zk.OpCloseSession:
 		k.closed(r)
 	case call.path == keeperFlagsPath:
 		keeperLink{k}.flags(r, d)
 	case call.op == zk.OpSync:
-		s.stats.Swarm.Syncs++
+		s.swarmStats.Syncs++
 		if path := d.String(); path != call.path || r.code != zk.OK {
 			k.fail("gets %s and %v in reply to a sync of %s", path, r.code, call.path)
 		}
@@ -292,7 +292,7 @@ func (k *zkLink) outcome(call *zkCall, r *zkReply, d *wire.Decoder) {
 	case call.op == zk.OpRemoveWatches, call.op == zk.OpCheckWatches:
 		k.checkedWatches(call, r)
 	case call.op != zk.OpPing && call.op != zk.OpSetWatches && call.op != zk.OpSetWatches2:
-		s.stats.Swarm.Reads++
+		s.swarmStats.Reads++
 		if s.sp.config.LinearizableReads {
 			k.caughtUp(call, r)
 		}

@@ -15,7 +15,7 @@ import (
 // a server up that is silent for two thirds, goes to another with the same session and the last zxid that it has seen, arms its watches again there, and sends
 // nothing again: what was under way has an unknown outcome. When its session has expired it begins a new one.
 type zkClient struct {
-	sim     *simulation
+	sim     *world
 	id      int
 	number  int // of links so far
 	link    *zkLink
@@ -118,10 +118,10 @@ type zkReply struct {
 	stat     zk.Stat // of getData and setData
 }
 
-func newZKClient(s *simulation, id int) *zkClient {
+func newZKClient(s *world, id int) *zkClient {
 	c := &zkClient{sim: s, id: id, last: s.zkRand.IntN(len(s.servers))}
 	c.lock.client, c.witness.client = c, c
-	c.ppm = newRandom(s.script.seed, streamClock, uint64(id)).between(-clockPpm, clockPpm)
+	c.ppm = s.NewRandom(streamClock, uint64(id)).between(-clockPpm, clockPpm)
 	c.lock.on = s.zkRand.chance(s.sp.lockers)
 	s.after(s.zkRand.between(0, 300*millisecond), c.tick)
 	s.after(s.zkRand.between(0, 500*millisecond), c.act)
@@ -129,7 +129,7 @@ func newZKClient(s *simulation, id int) *zkClient {
 }
 
 func (c *zkClient) log(format string, a, b, d uint64) {
-	c.sim.trace.add(traceLine{at: c.sim.now, format: fmt.Sprintf("client %d ", c.id) + format, a: a, b: b, c: d})
+	c.sim.log(0, fmt.Sprintf("client %d ", c.id)+format, a, b, d)
 }
 
 // timeout is that of its session, or the one that it will ask for, microseconds.
@@ -180,7 +180,7 @@ func (c *zkClient) tick() {
 func (c *zkClient) drop(why string) {
 	k := c.link
 	c.log(why+" and leaves server %d", uint64(k.server), 0, 0)
-	c.sim.stats.Swarm.Drops++
+	c.sim.swarmStats.Drops++
 	c.lost()
 	k.line.hangUp()
 }
@@ -190,7 +190,7 @@ func (c *zkClient) lost() {
 	k := c.link
 	c.link, c.final = nil, false
 	k.over = true
-	c.sim.stats.Swarm.Unknown += len(k.calls)
+	c.sim.swarmStats.Unknown += len(k.calls)
 	k.calls = nil
 	c.lock.lostLink()
 }
@@ -205,10 +205,10 @@ func (c *zkClient) connect() {
 	v := cmp.Or(c.home, s.servers[c.last])
 	p := v.proc
 	if p == nil {
-		s.stats.Swarm.Refused++
+		s.swarmStats.Refused++
 		return // refused, or no answer: it tries another after a while
 	}
-	sv := p.audit.inner.(*service)
+	sv := serviceOf(p)
 	c.number++
 	k := &zkLink{client: c, session: c.session, server: v.id, number: c.number, tag: fmt.Sprintf("c%dl%d", c.id, c.number), openedAt: s.now, lastHeard: s.now, lastSent: s.now,
 		watches: map[string]watch.Kind{}, fresh: c.session == nil}
@@ -286,7 +286,7 @@ func (k *zkLink) rearm() {
 			persistent = true
 		}
 	}
-	k.client.sim.stats.Swarm.Rearmed += len(call.rearm)
+	k.client.sim.swarmStats.Rearmed += len(call.rearm)
 	if persistent {
 		k.request(call, req)
 		return
@@ -318,7 +318,7 @@ func (k *zkLink) request(call *zkCall, r wireRecord) {
 	call.floor, call.sentAt = s.swarm.chronicle.tree.LastZxid(), s.now
 	k.calls = append(k.calls, call)
 	k.lastSent = s.now
-	s.stats.Swarm.Requests++
+	s.swarmStats.Requests++
 	b, mark := wire.BeginFrame(nil)
 	h := wire.RequestHeader{Xid: call.xid, Type: call.op}
 	b = h.Append(b)
@@ -330,7 +330,7 @@ func (k *zkLink) request(call *zkCall, r wireRecord) {
 	}
 	if long := s.sp.config.MaxEntry; long > 0 && call.ops != nil && len(b)-wire.FrameHeaderSize-requestHeaderSize > long {
 		call.long = true
-		s.stats.Swarm.Long++
+		s.swarmStats.Long++
 	}
 	k.line.send(b)
 }
@@ -355,7 +355,7 @@ func (c *zkClient) readable(l *line) {
 	}
 	if c.link == k && l.down.ended {
 		c.log("is hung up on by server %d", uint64(k.server), 0, 0)
-		c.sim.stats.Swarm.HungUp++
+		c.sim.swarmStats.HungUp++
 		c.lost()
 		k.line.hangUp()
 	}
@@ -406,7 +406,7 @@ func (k *zkLink) connected(frame []byte) {
 			k.fail("is told that its session is over, and it is not")
 		}
 		c.log("learns that session %x is over", uint64(k.session.id), 0, 0)
-		s.stats.Swarm.Expired++
+		s.swarmStats.Expired++
 		c.witness.expired()
 		c.endSession()
 		c.lost()
@@ -421,12 +421,12 @@ func (k *zkLink) connected(frame []byte) {
 		k.session = &zkSession{id: r.SessionID, passwd: bytes.Clone(r.Passwd), client: c, armed: map[string]*armed{}}
 		s.swarm.sessions[r.SessionID] = k.session
 		c.session = k.session
-		s.stats.Swarm.Sessions++
+		s.swarmStats.Sessions++
 	} else {
 		if r.SessionID != k.session.id || !bytes.Equal(r.Passwd, k.session.passwd) {
 			k.fail("gets session %x instead of its own", r.SessionID)
 		}
-		s.stats.Swarm.Moves++
+		s.swarmStats.Moves++
 	}
 	if r.TimeOut != s.sp.grantedMs() {
 		k.fail("gets a timeout of %d ms", r.TimeOut)

@@ -75,7 +75,7 @@ func (k keeperLink) member() tree.Op {
 // read checks the reply to a read against what was there.
 func (k keeperLink) read(call *zkCall, r *zkReply, d *wire.Decoder) {
 	s := k.client.sim
-	s.stats.Swarm.KeeperReads++
+	s.swarmStats.KeeperReads++
 	switch call.op {
 	case zk.OpCheckNotExists:
 		if v := s.swarm.chronicle.at(call.path, r.zxid); r.code != checkNotExists(&v, call.kind) {

@@ -163,7 +163,7 @@ func (l *locker) seen(r *zkReply) {
 func (l *locker) taken(zxid int64) {
 	s := l.client.sim
 	l.has, l.waits, l.until = true, "", s.now+s.zkRand.about(s.sp.holdUs)
-	s.stats.Swarm.Locks++
+	s.swarmStats.Locks++
 	h := s.swarm.chronicle
 	earlier, later := s.swarm.holder, holder{l.node, h.at(l.node, zxid).stat.Czxid, zxid}
 	if later.zxid < earlier.zxid { // this client is slow, and its node is gone by now

@@ -25,7 +25,7 @@ func (c *zkClient) act() {
 		}
 		return
 	}
-	s.step(func() { s.after(s.zkRand.about(s.sp.actUs), c.act) }, c.burst)
+	s.clientStep(func() { s.after(s.zkRand.about(s.sp.actUs), c.act) }, c.burst)
 }
 
 // burst sends some requests, unless enough are under way.
@@ -34,7 +34,7 @@ func (c *zkClient) burst() {
 	if k == nil || !k.established || c.idles || k.session.closing == k || len(k.calls) > min(maxCalls, 4*s.sp.burst) {
 		return
 	}
-	if s.zkRand.chance(0.003) && s.episode == nil {
+	if s.zkRand.chance(0.003) && !s.p.degraded {
 		k.session.closing = k
 		c.lock.has = false // as a client's Close does, before the server gives the lock to others
 		k.request(&zkCall{op: zk.OpCloseSession, number: -1, then: c.witness.asks(history.Op{Kind: history.Close})}, nil)

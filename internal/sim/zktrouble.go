@@ -27,7 +27,7 @@ func (c *zkClient) misfortune() {
 	if s.sp.weights[kind] == 0 || !k.established {
 		return
 	}
-	s.stats.Swarm.Troubles[kind]++
+	s.swarmStats.Troubles[kind]++
 	long := s.lineRand.between(1, 1<<s.lineRand.IntN(13)) * millisecond
 	c.log("has trouble %d for %d ms", uint64(kind), uint64(long/millisecond), 0)
 	switch kind {
@@ -57,4 +57,4 @@ func (c *zkClient) misfortune() {
 }
 
 // peaceful says whether nothing goes wrong any more.
-func (s *simulation) peaceful() bool { return s.calm || s.o.Profile == Calm }
+func (s *world) peaceful() bool { return s.calm || s.o.Profile == Calm }

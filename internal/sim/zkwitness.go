@@ -94,11 +94,11 @@ func (w *swarm) judge() {
 	for _, c := range w.clients {
 		h.Clients = append(h.Clients, history.Client{Ops: c.witness.ops})
 	}
-	if w.sim.o.tamper != nil {
-		w.sim.o.tamper(h)
+	if w.sim.tamper != nil {
+		w.sim.tamper(h)
 	}
 	r := history.Check(h, witnessPatience)
-	s := &w.sim.stats.Swarm
+	s := &w.sim.swarmStats
 	s.Witnessed, s.Judged, s.Undecided = s.Witnessed+h.Ops(), s.Judged+r.Paths, s.Undecided+r.Undecided
 	if len(r.Violations) > 0 {
 		w.sim.fail("no correct ensemble tells its clients this: %v", r.Violations[0])

@@ -26,7 +26,7 @@ func TestWitness(t *testing.T) {
 		},
 	} {
 		told := false
-		r := Run(Options{Seed: 4, Profile: Calm, Servers: 3, Workload: "server", tamper: func(h *history.History) {
+		liar := scenario{tamper: func(h *history.History) {
 			for i := range h.Clients {
 				for j := range h.Clients[i].Ops {
 					o := h.Clients[i].Ops[j]
@@ -35,7 +35,8 @@ func TestWitness(t *testing.T) {
 					}
 				}
 			}
-		}})
+		}}
+		r := simulate(Options{Seed: 4, Profile: Calm, Servers: 3, Workload: "server", NewWorkload: liar.newWorkload})
 		if !told || !strings.Contains(r.Violation, "no correct ensemble") {
 			t.Errorf("%s: told %v, and found is %q", name, told, r.Violation)
 		}
