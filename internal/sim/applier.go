@@ -9,8 +9,8 @@ import (
 // applier is a process's node.Applier: what the applier goroutine of package replica is in production. A job waits, runs
 // in one event, and waits again before the node hears of it.
 type applier struct {
-	p    *process
-	rand random
+	p    *Process
+	rand Random
 
 	job        *node.Job // nil: idle
 	ran        bool      // job.Run has been called
@@ -31,19 +31,19 @@ type applier struct {
 
 type position struct{ index, term uint64 }
 
-func newApplier(p *process) *applier {
-	return &applier{p: p, rand: newRandom(p.sim.script.seed, streamApplier, uint64(p.origin))}
+func newApplier(p *Process) *applier {
+	return &applier{p: p, rand: newRandom(p.sim.script.seed, streamApplier, uint64(p.Origin))}
 }
 
 // Apply implements node.Applier.
 func (a *applier) Apply(j *node.Job) {
 	p := a.p
 	if a.job != nil || p.restoring {
-		p.sim.fail("server %d: a job begins during another job or a restore", p.srv.id)
+		p.sim.Fail("server %d: a job begins during another job or a restore", p.Server.ID)
 	}
-	p.sim.stats.Apply.Jobs++
+	p.sim.Stats.Apply.Jobs++
 	a.job, a.ran, a.idleTicks = j, false, 0
-	a.end.index, a.end.term = p.node.Applied()
+	a.end.index, a.end.term = p.Node.Applied()
 	a.work(func() {
 		if err := a.run(a.proceed); err != nil {
 			a.failed(err)
@@ -56,22 +56,22 @@ func (a *applier) Apply(j *node.Job) {
 // work lets half of a job's time pass, and any hang.
 func (a *applier) work(then func()) {
 	p := a.p
-	mean := p.sim.p.applyUs
-	if p.sim.now < a.slowUntil {
+	mean := p.sim.Params.applyUs
+	if p.sim.Now < a.slowUntil {
 		mean = a.slowUs
 	}
 	var wait func()
 	wait = func() {
 		if a.hung() {
-			p.background(pollUs, wait)
+			p.Background(pollUs, wait)
 			return
 		}
 		then()
 	}
-	p.background(a.rand.about(mean/2), wait)
+	p.Background(a.rand.About(mean/2), wait)
 }
 
-func (a *applier) hung() bool { return a.p.sim.now < a.hungUntil }
+func (a *applier) hung() bool { return a.p.sim.Now < a.hungUntil }
 
 func (a *applier) run(proceed func() bool) error {
 	a.ran, a.running, a.jobBytes = true, true, 0
@@ -82,7 +82,7 @@ func (a *applier) run(proceed func() bool) error {
 func (a *applier) report() {
 	j := a.job
 	a.job, a.done, a.idleTicks = nil, a.end, 0
-	a.p.node.ApplyDone(j)
+	a.p.Node.ApplyDone(j)
 }
 
 // proceed counts down to a stop in the middle of a job's commands.
@@ -104,15 +104,15 @@ func (a *applier) failed(err error) {
 func (a *applier) judge(err error) {
 	switch s := a.p.sim; {
 	case errors.Is(err, node.ErrClosed) && a.stopIn == 1:
-		s.stats.Apply.Interrupted++
+		s.Stats.Apply.Interrupted++
 	case err != nil && !errors.Is(err, errDatabase):
-		s.fail("server %d: a job fails: %v", a.p.srv.id, err)
+		s.Fail("server %d: a job fails: %v", a.p.Server.ID, err)
 	}
 }
 
 // interrupt is the applier's part of an orderly stop: a job that has not run yet applies some of its commands, or none.
 func (a *applier) interrupt() {
-	if a.job != nil && !a.ran && a.rand.chance(0.9) {
+	if a.job != nil && !a.ran && a.rand.Chance(0.9) {
 		a.stopIn = 1 + a.rand.IntN(8)
 		a.judge(a.run(a.proceed))
 	}
@@ -124,11 +124,11 @@ func (a *applier) applies(c *node.Command) {
 	a.jobBytes += len(c.Data)
 	switch {
 	case !a.running:
-		p.sim.fail("server %d: Apply outside of a job", p.srv.id)
+		p.sim.Fail("server %d: Apply outside of a job", p.Server.ID)
 	case c.Term < a.began:
-		p.sim.fail("server %d applies a command of term %d after its own term %d has begun", p.srv.id, c.Term, a.began)
+		p.sim.Fail("server %d applies a command of term %d after its own term %d has begun", p.Server.ID, c.Term, a.began)
 	case a.jobBytes > maxJobBytes:
-		p.sim.fail("server %d: more than %d bytes of commands were queued for the state machine", p.srv.id, maxJobBytes)
+		p.sim.Fail("server %d: more than %d bytes of commands were queued for the state machine", p.Server.ID, maxJobBytes)
 	}
 }
 
@@ -140,12 +140,12 @@ func (a *applier) LeaderChanged(l node.Leadership) {
 }
 
 // finished is the last entry that the node knows to be applied by the state machine.
-func (p *process) finished() position {
-	index, term := p.node.Applied()
-	if p.node.Finished() == index {
+func (p *Process) finished() position {
+	index, term := p.Node.Applied()
+	if p.Node.Finished() == index {
 		return position{index, term}
 	}
-	return position{p.node.Finished(), p.applier.done.term}
+	return position{p.Node.Finished(), p.applier.done.term}
 }
 
 // tick reports progress before the node's tick, and checks that a hung leader makes way.
@@ -153,41 +153,41 @@ func (a *applier) tick() {
 	p, s := a.p, a.p.sim
 	if a.job == nil || !a.hung() {
 		if a.idleTicks, a.extraTicks = 0, 0; a.job != nil {
-			p.node.ApplyProgressed()
+			p.Node.ApplyProgressed()
 		}
 		return
 	}
-	leads := p.lead.Leader == p.raftID
-	if a.idleTicks++; a.idleTicks == s.p.applyTimeoutTicks {
-		s.stats.Apply.Stalls++
+	leads := p.Lead.Leader == p.raftID
+	if a.idleTicks++; a.idleTicks == s.Params.applyTimeoutTicks {
+		s.Stats.Apply.Stalls++
 	}
-	if a.idleTicks+1 >= s.p.applyTimeoutTicks && leads { // the node also counts the tick of the last progress
+	if a.idleTicks+1 >= s.Params.applyTimeoutTicks && leads { // the node also counts the tick of the last progress
 		s.leaderHung = true
 	}
 	switch {
-	case a.idleTicks <= s.p.applyTimeoutTicks:
-	case p.lead.Mine:
-		s.fail("server %d: its state machine has hung for %d ticks, and its term goes on", p.srv.id, a.idleTicks)
-	case leads && s.p.steady && s.healthyVoterBesides(p.srv):
-		if a.extraTicks++; a.extraTicks > handoverElections*s.p.electionTicks {
-			s.fail("server %d: its state machine has hung for %d ticks, and it still leads healthy voters", p.srv.id, a.idleTicks)
+	case a.idleTicks <= s.Params.applyTimeoutTicks:
+	case p.Lead.Mine:
+		s.Fail("server %d: its state machine has hung for %d ticks, and its term goes on", p.Server.ID, a.idleTicks)
+	case leads && s.Params.steady && s.healthyVoterBesides(p.Server):
+		if a.extraTicks++; a.extraTicks > handoverElections*s.Params.ElectionTicks {
+			s.Fail("server %d: its state machine has hung for %d ticks, and it still leads healthy voters", p.Server.ID, a.idleTicks)
 		}
 	default:
 		if !leads && a.extraTicks > 0 {
-			s.stats.Apply.Handovers++
+			s.Stats.Apply.Handovers++
 		}
 		a.extraTicks = 0
 	}
 }
 
 // healthyVoterBesides reports whether another voter has applied everything, and is neither hung nor slow.
-func (s *simulation) healthyVoterBesides(v *server) bool {
-	for _, w := range s.servers {
-		p := w.proc
-		if w == v || w.observer || p == nil || p.node == nil || p.restoring || p.checked < v.proc.applier.end.index {
+func (s *Simulation) healthyVoterBesides(v *Server) bool {
+	for _, w := range s.Servers {
+		p := w.Process
+		if w == v || w.observer || p == nil || p.Node == nil || p.restoring || p.checked < v.Process.applier.end.index {
 			continue
 		}
-		if a := p.applier; a == nil || !a.hung() && s.now >= a.slowUntil {
+		if a := p.applier; a == nil || !a.hung() && s.Now >= a.slowUntil {
 			return true
 		}
 	}
@@ -195,23 +195,23 @@ func (s *simulation) healthyVoterBesides(v *server) bool {
 }
 
 // elected is called for each new leader. Where only state machines misbehave, only a hung leader may be replaced.
-func (s *simulation) elected(term uint64) {
+func (s *Simulation) elected(term uint64) {
 	if s.steadyTerm != 0 && term > s.steadyTerm && !s.leaderHung {
-		s.fail("term %d follows term %d, although the leader's state machine was at most slow", term, s.steadyTerm)
+		s.Fail("term %d follows term %d, although the leader's state machine was at most slow", term, s.steadyTerm)
 	}
 }
 
 // noteSteady begins that check if all servers agree on a leader.
-func (s *simulation) noteSteady() {
-	if !s.p.steady || s.steadyTerm != 0 {
+func (s *Simulation) noteSteady() {
+	if !s.Params.steady || s.steadyTerm != 0 {
 		return
 	}
 	var term uint64
-	for _, v := range s.servers {
-		if v.proc == nil || v.proc.lead.Leader == 0 || term != 0 && v.proc.lead.Term != term {
+	for _, v := range s.Servers {
+		if v.Process == nil || v.Process.Lead.Leader == 0 || term != 0 && v.Process.Lead.Term != term {
 			return
 		}
-		term = v.proc.lead.Term
+		term = v.Process.Lead.Term
 	}
 	s.steadyTerm = term
 }

@@ -23,31 +23,31 @@ func TestApplyProfiles(t *testing.T) {
 		run(Options{Seed: seed + 1, Profile: Durable})
 		run(Options{Seed: seed + 1, Profile: [...]Profile{Async, Slow}[seed%2]})
 	}
-	run(Options{Seed: 1, Profile: Async, Workload: "ledger", tune: flooded})
-	run(Options{Seed: 1, Profile: Durable, Servers: 3, tune: lagging})
-	for _, f := range sum.applyFields() {
-		if *f.n == 0 {
-			t.Errorf("in these seeds there are no %s", f.name)
+	run(Options{Seed: 1, Profile: Async, Workload: "ledger", Tune: flooded})
+	run(Options{Seed: 1, Profile: Durable, Servers: 3, Tune: lagging})
+	for _, f := range sum.ApplyFields() {
+		if *f.N == 0 {
+			t.Errorf("in these seeds there are no %s", f.Name)
 		}
 	}
 }
 
 // flooded has a hung leader get more commands than it may queue.
-func flooded(p *params) {
+func flooded(p *Params) {
 	p.SetWeights(map[string]int{"flood": 1})
-	p.faultPhase = 2 * second
+	p.FaultPhase = 2 * second
 }
 
 // lagging has members fall behind the log while their views are open, and crash while they install a snapshot.
-func lagging(p *params) {
+func lagging(p *Params) {
 	p.SetWeights(map[string]int{"partition": 4, "power": 1})
-	p.faultPhase, p.faultUs = 4*second, 200*millisecond
-	p.keepBytes, p.snapshotBytes, p.slowViews, p.installCrash = 0, 1<<10, 0.3, 0.15
+	p.FaultPhase, p.FaultUs = 4*second, 200*millisecond
+	p.KeepBytes, p.SnapshotBytes, p.SlowViews, p.InstallCrash = 0, 1<<10, 0.3, 0.15
 }
 
 func TestAScriptKeepsTheApplyModes(t *testing.T) {
 	o := Options{Seed: 3, Profile: Durable}
-	script, err := ReadScript(strings.NewReader(draw(&o).String()))
+	script, err := ReadScript(strings.NewReader(Draw(&o).String()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -80,19 +80,19 @@ func newChronicle(s *world) *chronicle {
 // apply takes in the next command. hash is that of the server's result, which has to be the tree's own.
 func (h *chronicle) apply(c *node.Command, body []byte, hash uint64) {
 	if err := h.command.Decode(body); err != nil {
-		h.sim.fail("the command of entry %d does not decode: %v", c.Index, err)
+		h.sim.Fail("the command of entry %d does not decode: %v", c.Index, err)
 	}
 	cmd, res := &h.command, &h.result.result
 	before := h.tree.LastZxid()
 	h.tree.Apply(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin)}, cmd, res)
 	if own := h.result.hash(); own != hash {
-		h.sim.fail("a server's result for a command of kind %d in entry %d is not that of the tree alone", cmd.Kind, c.Index)
+		h.sim.Fail("a server's result for a command of kind %d in entry %d is not that of the tree alone", cmd.Kind, c.Index)
 	}
 	if (cmd.Kind == tree.KindExpire || cmd.Kind == tree.KindReap) && cmd.Term != c.Term && h.tree.LastZxid() != before {
-		h.sim.expired(cmd.Term, c.Term)
+		h.sim.Expired(cmd.Term, c.Term)
 	}
 	if tree.BelowBaseLevel(h.tree) && h.tree.LastZxid() != before && cmd.Session != 0 {
-		h.sim.fail("a client's command of kind %d is applied at feature level %d", cmd.Kind, h.tree.Level())
+		h.sim.Fail("a client's command of kind %d is applied at feature level %d", cmd.Kind, h.tree.Level())
 	}
 	expected := h.predictKeeper(cmd, res, before)
 	h.history.take(h.tree, res, h.changes(cmd, res))
@@ -191,7 +191,7 @@ func (h *chronicle) owner(path string, all []version, now *version) {
 	if id := now.stat.EphemeralOwner; now.exists && id != 0 {
 		l := h.sessions[id]
 		if l == nil || l.closed != 0 {
-			h.sim.fail("at zxid %x the ephemeral node %s is created for session %x, which is not there", now.zxid, path, id)
+			h.sim.Fail("at zxid %x the ephemeral node %s is created for session %x, which is not there", now.zxid, path, id)
 		}
 		l.owned[path] = true
 	}
@@ -201,18 +201,18 @@ func (h *chronicle) owner(path string, all []version, now *version) {
 func (h *chronicle) lives(cmd *tree.Command, res *tree.Result) {
 	if cmd.Kind == tree.KindCreateSession && res.Code == zk.OK {
 		if h.sessions[cmd.Session] != nil {
-			h.sim.fail("at zxid %x session %x is opened a second time", res.Zxid, cmd.Session)
+			h.sim.Fail("at zxid %x session %x is opened a second time", res.Zxid, cmd.Session)
 		}
 		h.sessions[cmd.Session] = &life{opened: res.Zxid, owned: map[string]bool{}}
 	}
 	for _, e := range res.Closed {
 		l := h.sessions[e.ID]
 		if l == nil || l.closed != 0 {
-			h.sim.fail("at zxid %x session %x ends, which is not there", res.Zxid, e.ID)
+			h.sim.Fail("at zxid %x session %x ends, which is not there", res.Zxid, e.ID)
 		}
 		l.closed, l.expired = res.Zxid, cmd.Kind == tree.KindExpire
 		if len(l.owned) > 0 {
-			h.sim.fail("session %x ends and %d of its ephemeral nodes are left, %s among them", e.ID, len(l.owned), someKey(l.owned))
+			h.sim.Fail("session %x ends and %d of its ephemeral nodes are left, %s among them", e.ID, len(l.owned), someKey(l.owned))
 		}
 		if l.expired && h.sim.pairs != nil {
 			h.sim.pairs.checkExpiry(e.ID, cmd.Term)
@@ -245,7 +245,7 @@ func (h *chronicle) write(cmd *tree.Command, res *tree.Result) {
 		return // no transaction
 	}
 	if h.writes[res.Zxid] != nil {
-		h.sim.fail("two writes have the zxid %x", res.Zxid)
+		h.sim.Fail("two writes have the zxid %x", res.Zxid)
 	}
 	h.writes[res.Zxid] = w
 	if cmd.Kind == tree.KindWrite && res.Code == zk.OK {
@@ -268,13 +268,13 @@ func (h *chronicle) numbered(o *tree.Op, path string) {
 	}
 	var n int64
 	if _, err := fmt.Sscanf(path[len(path)-10:], "%d", &n); err != nil {
-		h.sim.fail("the sequential node %s has no number", path)
+		h.sim.Fail("the sequential node %s has no number", path)
 	}
 	parent := zk.Parent(path)
 	now := h.at(parent, h.tree.LastZxid())
 	key := fmt.Sprintf("%s %x", parent, now.stat.Czxid)
 	if last, ok := h.sequence[key]; ok && n <= last {
-		h.sim.fail("the sequential node %s comes after number %d of the same parent", path, last)
+		h.sim.Fail("the sequential node %s comes after number %d of the same parent", path, last)
 	}
 	h.sequence[key] = n
 }

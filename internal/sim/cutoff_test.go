@@ -14,28 +14,28 @@ func cutOffs(seeds uint64, timeoutMs int32) (seen []cutOff, violation string) {
 	const rounds = 5
 	round := 4 * int64(timeoutMs) * millisecond
 	for seed := range seeds {
-		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, Workload: "server", tune: func(p *params) {
+		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, Workload: "server", Tune: func(p *Params) {
 			quietly(p)
-			p.workload, p.faultPhase = "server", 3*second+rounds*round
+			p.Workload, p.FaultPhase = "server", 3*second+rounds*round
 		}}
 		o.NewWorkload = scenario{serve: func(p *serviceParams) {
 			p.clients, p.sessionMs, p.lockers = 10, timeoutMs, 0
 			p.config.TickMs, p.config.MinSessionTimeoutMs, p.config.MaxSessionTimeoutMs = 2000, 4000, 40_000
 		}}.newWorkload
-		o.story = func(sim *simulation) {
-			s := sim.workload.(*world)
+		o.Story = func(sim *Simulation) {
+			s := sim.Workload.(*world)
 			for _, c := range s.swarm.clients {
 				c.idles = true // as one that holds a lock
 			}
 			for i := range int64(rounds) {
-				s.after(3*second+i*round, func() {
-					leader := s.leader()
-					for _, v := range s.servers {
+				s.After(3*second+i*round, func() {
+					leader := s.Leader()
+					for _, v := range s.Servers {
 						if v != leader {
-							s.isolate(v, 3*int64(timeoutMs)*millisecond)
+							s.Isolate(v, 3*int64(timeoutMs)*millisecond)
 							for _, c := range s.swarm.clients {
-								if k := c.link; k != nil && k.established && k.server == v.id {
-									c.away = s.now + round*3/4
+								if k := c.link; k != nil && k.established && k.server == v.ID {
+									c.away = s.Now + round*3/4
 									s.follow(c, k.session.id, &seen)
 								}
 							}
@@ -54,19 +54,19 @@ func cutOffs(seeds uint64, timeoutMs int32) (seen []cutOff, violation string) {
 
 // follow notes when a client loses its connection, and when its session ends.
 func (s *world) follow(c *zkClient, session int64, seen *[]cutOff) {
-	from, k := s.now, c.link
+	from, k := s.Now, c.link
 	var f cutOff
 	var look func()
 	look = func() {
 		if c.link != k && f.letGo == 0 {
-			f.letGo = (s.now - from) / millisecond
+			f.letGo = (s.Now - from) / millisecond
 		}
 		if s.swarm.chronicle.sessions[session].closed != 0 {
-			f.ended = (s.now - from) / millisecond
+			f.ended = (s.Now - from) / millisecond
 			*seen = append(*seen, f)
 			return
 		}
-		s.after(5*millisecond, look)
+		s.After(5*millisecond, look)
 	}
 	look()
 }

@@ -19,7 +19,7 @@ const degradedSeeds = 16
 
 // lateReturns has clients come back around the time at which their sessions expire, while commits are slow.
 func lateReturns() Options {
-	o := Options{Workload: "server", Profile: Calm, tune: func(p *params) { p.stall = 0.9 }}
+	o := Options{Workload: "server", Profile: Calm, Tune: func(p *Params) { p.Stall = 0.9 }}
 	o.NewWorkload = scenario{serve: func(p *serviceParams) {
 		p.sessionMs, p.trouble, p.weights = 1500, 0.1, [troubles]int{troubleAway: 1}
 	}}.newWorkload

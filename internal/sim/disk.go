@@ -14,7 +14,7 @@ import (
 // outlives processes: a process that is killed leaves its writes in the page cache.
 type disk struct {
 	vfs.FS
-	srv    *server
+	srv    *Server
 	mem    *vfstest.Mem
 	armed  bool // the power will be cut in the middle of something
 	inodes map[string]*inode
@@ -48,10 +48,10 @@ const (
 // errDisk is what a disk says that cannot read or write.
 var errDisk = syscall.EIO
 
-func newDisk(v *server) *disk {
+func newDisk(v *Server) *disk {
 	m := vfstest.NewMem(v.diskRand.Uint64())
-	m.SetDirect(v.sim.p.direct)
-	m.SetCapacity(diskBytes)
+	m.SetDirect(v.sim.Params.direct)
+	m.SetCapacity(DiskBytes)
 	d := &disk{FS: m, srv: v, mem: m, inodes: map[string]*inode{}, volume: noVolume{}}
 	if v.sim.service != nil {
 		d.volume = v.sim.service.NewVolume(v)
@@ -64,32 +64,32 @@ func (d *disk) fill(left int64) {
 	d.full = true
 	free, err := d.mem.Free(dataDir)
 	if err != nil {
-		d.srv.sim.fail("server %d: free space of the disk: %v", d.srv.id, err)
+		d.srv.sim.Fail("server %d: free space of the disk: %v", d.srv.ID, err)
 	}
-	d.mem.SetCapacity(diskBytes - int64(free) + left)
+	d.mem.SetCapacity(DiskBytes - int64(free) + left)
 	d.volume.Fill()
 }
 
 func (d *disk) makeSpace() {
 	d.full = false
-	d.mem.SetCapacity(diskBytes)
+	d.mem.SetCapacity(DiskBytes)
 	d.volume.MakeSpace()
 }
 
 // failing says whether the disk gives errors now or next.
-func (d *disk) failing() bool { return d.syncError || d.srv.sim.now < d.readErrorsUntil }
+func (d *disk) failing() bool { return d.syncError || d.srv.sim.Now < d.readErrorsUntil }
 
 // mayFail is an error of a read, now and then.
 func (d *disk) mayFail() error {
-	if d.srv.sim.now >= d.readErrorsUntil || d.srv.diskRand.chance(0.5) {
+	if d.srv.sim.Now >= d.readErrorsUntil || d.srv.diskRand.Chance(0.5) {
 		return nil
 	}
 	d.troubled = true
-	d.srv.sim.stats.ReadErrors++
+	d.srv.sim.Stats.ReadErrors++
 	return errDisk
 }
 
-// losePower leaves what a loss of power leaves.
+// LosePower leaves what a loss of power leaves.
 func (d *disk) losePower(choose vfstest.Chooser) {
 	d.mem = d.mem.Crash(choose)
 	d.FS, d.armed, d.inodes = d.mem, false, map[string]*inode{}
@@ -233,12 +233,12 @@ func (f *watchedFile) WriteAt(b []byte, off int64) (int, error) {
 		return 0, d.failSync()
 	}
 	f.touched()
-	running := d.srv.proc != nil && d.srv.proc.log != nil // what recovery writes again is not the next batch
+	running := d.srv.Process != nil && d.srv.Process.log != nil // what recovery writes again is not the next batch
 	if lie := d.lie; batch && running && lie != writeTrue {
 		d.lie = writeTrue
-		d.srv.sim.stats.Lies++
+		d.srv.sim.Stats.Lies++
 		d.srv.harms++
-		d.srv.sim.log(d.srv.id, "has a disk that lies about %d bytes at %d", uint64(len(b)), uint64(off), 0)
+		d.srv.sim.Log(d.srv.ID, "has a disk that lies about %d bytes at %d", uint64(len(b)), uint64(off), 0)
 		if lie == writeLost {
 			return len(b), nil
 		}
@@ -272,6 +272,6 @@ func (f *watchedFile) Sync() error {
 // failSync is the error of a sync or of a durable write.
 func (d *disk) failSync() error {
 	d.syncError, d.troubled = false, true
-	d.srv.sim.stats.SyncErrors++
+	d.srv.sim.Stats.SyncErrors++
 	return errDisk
 }

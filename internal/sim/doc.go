@@ -123,7 +123,7 @@
 //
 //   - While some voter reaches a majority, a majority completes writes, and so does every server that no fault touches.
 //   - A leader that reaches a majority stays, and the servers that no fault touches keep their clients.
-//   - A server completes writes within recoverWithin of the end of its faults.
+//   - A server completes writes within RecoverWithin of the end of its faults.
 //   - The code behind /readyz fails for a server that completes no writes, and succeeds for one that completes them
 //     steadily, unless its disk is full.
 //   - A dead client's session ends within two timeouts under one leader, and each new leader grants a full timeout.

@@ -18,7 +18,7 @@ func TestOtherWorkloadsMustBeSupplied(t *testing.T) {
 }
 
 func TestReadScriptRefuses(t *testing.T) {
-	whole := draw(&Options{Seed: 1}).String()
+	whole := Draw(&Options{Seed: 1}).String()
 	for _, c := range []struct{ name, text string }{
 		{"nothing", ""},
 		{"an unknown word", whole + "weather fine\n"},
@@ -40,7 +40,7 @@ func TestReadScriptRefuses(t *testing.T) {
 
 // TestStepsLeftOut holds what shrinking rests on: a script without clients' steps does less, and without faults nothing goes wrong.
 func TestStepsLeftOut(t *testing.T) {
-	s := draw(&Options{Seed: 3, Workload: "ledger"})
+	s := Draw(&Options{Seed: 3, Workload: "ledger"})
 	all := Run(Options{Script: s})
 	less := s.clone()
 	less.steps = spans{{0, 9}}
@@ -49,7 +49,7 @@ func TestStepsLeftOut(t *testing.T) {
 		t.Errorf("ten steps answered %d commands, all of them %d; %s", few.Stats.Acked, all.Stats.Acked, few.Violation)
 	}
 	less = s.clone()
-	less.faults = nil
+	less.Faults = nil
 	if calm := Run(Options{Script: less}); calm.Violation != "" || calm.Stats.Faults != [faultKinds]int{} {
 		t.Errorf("without faults: %s", calm)
 	}

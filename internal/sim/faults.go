@@ -59,113 +59,113 @@ var diskLosing = [...]int{faultWipe, faultRot, faultRotLive, faultLostWrite, fau
 // may not be able to bear it now.
 type fault struct {
 	name string
-	do   func(s *simulation, v *server) bool
+	do   func(s *Simulation, v *Server) bool
 }
 
 var faultTable = [faultKinds]fault{
-	faultKill:        {"kill", (*simulation).faultKill},
-	faultPower:       {"power", (*simulation).faultPower},
-	faultPowerAll:    {"power-all", (*simulation).faultPowerAll},
-	faultTornWrite:   {"torn-write", (*simulation).faultTornWrite},
-	faultStop:        {"stop", (*simulation).faultStop},
-	faultPause:       {"pause", (*simulation).faultPause},
-	faultSlowLoop:    {"slow-loop", (*simulation).faultSlowLoop},
-	faultPartition:   {"partition", (*simulation).faultPartition},
-	faultOneWay:      {"one-way", (*simulation).faultOneWay},
-	faultFlap:        {"flap", (*simulation).faultFlap},
-	faultBreakLink:   {"break-link", (*simulation).faultBreakLink},
-	faultHalfOpen:    {"half-open", (*simulation).faultHalfOpen},
-	faultSlowLink:    {"slow-link", (*simulation).faultSlowLink},
-	faultBadNet:      {"bad-net", (*simulation).faultBadNet},
-	faultStallDisk:   {"stall-disk", (*simulation).faultStallDisk},
-	faultFullDisk:    {"full-disk", (*simulation).faultFullDisk},
-	faultReadErrors:  {"read-errors", (*simulation).faultReadErrors},
-	faultSyncError:   {"sync-error", (*simulation).faultSyncError},
-	faultWipe:        {"wipe", (*simulation).faultWipe},
-	faultRot:         {"rot", (*simulation).faultRot},
-	faultRotLive:     {"rot-live", (*simulation).faultRotLive},
-	faultLostWrite:   {"lost-write", (*simulation).faultLostWrite},
-	faultMisdirected: {"misdirected", (*simulation).faultMisdirected},
-	faultDisaster:    {"disaster", (*simulation).faultDisaster},
-	faultClock:       {"clock", (*simulation).faultClock},
-	faultDrift:       {"drift", (*simulation).faultDrift},
-	faultSnapshot:    {"snapshot", (*simulation).faultSnapshot},
-	faultTransfer:    {"transfer", (*simulation).faultTransfer},
-	faultReshape:     {"reshape", (*simulation).faultReshape},
+	faultKill:        {"kill", (*Simulation).faultKill},
+	faultPower:       {"power", (*Simulation).faultPower},
+	faultPowerAll:    {"power-all", (*Simulation).faultPowerAll},
+	faultTornWrite:   {"torn-write", (*Simulation).faultTornWrite},
+	faultStop:        {"stop", (*Simulation).faultStop},
+	faultPause:       {"pause", (*Simulation).faultPause},
+	faultSlowLoop:    {"slow-loop", (*Simulation).faultSlowLoop},
+	faultPartition:   {"partition", (*Simulation).faultPartition},
+	faultOneWay:      {"one-way", (*Simulation).faultOneWay},
+	faultFlap:        {"flap", (*Simulation).faultFlap},
+	faultBreakLink:   {"break-link", (*Simulation).faultBreakLink},
+	faultHalfOpen:    {"half-open", (*Simulation).faultHalfOpen},
+	faultSlowLink:    {"slow-link", (*Simulation).faultSlowLink},
+	faultBadNet:      {"bad-net", (*Simulation).faultBadNet},
+	faultStallDisk:   {"stall-disk", (*Simulation).faultStallDisk},
+	faultFullDisk:    {"full-disk", (*Simulation).faultFullDisk},
+	faultReadErrors:  {"read-errors", (*Simulation).faultReadErrors},
+	faultSyncError:   {"sync-error", (*Simulation).faultSyncError},
+	faultWipe:        {"wipe", (*Simulation).faultWipe},
+	faultRot:         {"rot", (*Simulation).faultRot},
+	faultRotLive:     {"rot-live", (*Simulation).faultRotLive},
+	faultLostWrite:   {"lost-write", (*Simulation).faultLostWrite},
+	faultMisdirected: {"misdirected", (*Simulation).faultMisdirected},
+	faultDisaster:    {"disaster", (*Simulation).faultDisaster},
+	faultClock:       {"clock", (*Simulation).faultClock},
+	faultDrift:       {"drift", (*Simulation).faultDrift},
+	faultSnapshot:    {"snapshot", (*Simulation).faultSnapshot},
+	faultTransfer:    {"transfer", (*Simulation).faultTransfer},
+	faultReshape:     {"reshape", (*Simulation).faultReshape},
 
-	faultSlowApply:        {"slow-apply", (*simulation).faultSlowApply},
-	faultHangApply:        {"hang-apply", (*simulation).faultHangApply},
-	faultStopInJob:        {"stop-in-job", (*simulation).faultStopInJob},
-	faultFlood:            {"flood", (*simulation).faultFlood},
-	faultApplyMode:        {"apply-mode", (*simulation).faultApplyMode},
-	faultExport:           {"export", (*simulation).faultExport},
-	faultDatabaseError:    {"database-error", (*simulation).faultDatabaseError},
-	faultDatabaseLost:     {"database-lost", (*simulation).faultDatabaseLost},
-	faultDatabaseReverted: {"database-reverted", (*simulation).faultDatabaseReverted},
-	faultDatabaseForeign:  {"database-foreign", (*simulation).faultDatabaseForeign},
+	faultSlowApply:        {"slow-apply", (*Simulation).faultSlowApply},
+	faultHangApply:        {"hang-apply", (*Simulation).faultHangApply},
+	faultStopInJob:        {"stop-in-job", (*Simulation).faultStopInJob},
+	faultFlood:            {"flood", (*Simulation).faultFlood},
+	faultApplyMode:        {"apply-mode", (*Simulation).faultApplyMode},
+	faultExport:           {"export", (*Simulation).faultExport},
+	faultDatabaseError:    {"database-error", (*Simulation).faultDatabaseError},
+	faultDatabaseLost:     {"database-lost", (*Simulation).faultDatabaseLost},
+	faultDatabaseReverted: {"database-reverted", (*Simulation).faultDatabaseReverted},
+	faultDatabaseForeign:  {"database-foreign", (*Simulation).faultDatabaseForeign},
 
-	faultSlowDisks:  {"slow-disks", (*simulation).faultSlowDisks},
-	faultSlowLinks:  {"slow-links", (*simulation).faultSlowLinks},
-	faultWrongClock: {"wrong-clock", (*simulation).faultWrongClock},
+	faultSlowDisks:  {"slow-disks", (*Simulation).faultSlowDisks},
+	faultSlowLinks:  {"slow-links", (*Simulation).faultSlowLinks},
+	faultWrongClock: {"wrong-clock", (*Simulation).faultWrongClock},
 }
 
 // scheduleFaults lets things go wrong until the fault phase ends, and then heals.
-func (s *simulation) scheduleFaults() {
-	s.after(s.p.faultPhase, s.heal)
-	for _, f := range s.script.faults {
-		s.after(f.at, func() { s.fault(f) })
+func (s *Simulation) scheduleFaults() {
+	s.After(s.Params.FaultPhase, s.heal)
+	for _, f := range s.script.Faults {
+		s.After(f.at, func() { s.fault(f) })
 	}
 }
 
-func (s *simulation) fault(f planned) {
-	if s.calm {
+func (s *Simulation) fault(f planned) {
+	if s.Calm {
 		return
 	}
 	s.faults = newRandom(s.script.seed, streamFault, f.rand)
-	v := s.servers[s.faults.IntN(len(s.servers))]
-	if s.faults.chance(0.3) { // the leader is the most interesting victim
-		for _, w := range s.servers {
-			if w.proc != nil && w.proc.lead.Mine {
+	v := s.Servers[s.faults.IntN(len(s.Servers))]
+	if s.faults.Chance(0.3) { // the leader is the most interesting victim
+		for _, w := range s.Servers {
+			if w.Process != nil && w.Process.Lead.Mine {
 				v = w
 			}
 		}
 	}
-	s.trace.add(traceLine{at: s.now, server: v.id, format: lineFault, note: faultTable[f.kind].name})
+	s.trace.add(traceLine{at: s.Now, server: v.ID, format: lineFault, note: faultTable[f.kind].name})
 	if faultTable[f.kind].do(s, v) {
-		s.stats.Faults[f.kind]++
+		s.Stats.Faults[f.kind]++
 	} else {
-		s.log(v.id, lineSpared, 0, 0, 0)
+		s.Log(v.ID, lineSpared, 0, 0, 0)
 	}
 }
 
 // downtime is how long a server is down.
-func (v *server) downtime() int64 {
-	if v.sim.calm {
+func (v *Server) downtime() int64 {
+	if v.sim.Calm {
 		return 10 * millisecond
 	}
-	return v.timeRand.about(v.sim.p.downUs)
+	return v.timeRand.About(v.sim.Params.downUs)
 }
 
-func (s *simulation) faultKill(v *server) bool {
-	was := v.proc != nil
+func (s *Simulation) faultKill(v *Server) bool {
+	was := v.Process != nil
 	if was {
-		v.kill()
+		v.Kill()
 	}
-	v.restartIn(v.downtime())
+	v.RestartIn(v.downtime())
 	return was
 }
 
-func (s *simulation) faultPower(v *server) bool {
-	v.losePower()
-	v.restartIn(v.downtime())
+func (s *Simulation) faultPower(v *Server) bool {
+	v.LosePower()
+	v.RestartIn(v.downtime())
 	return true
 }
 
 // faultPowerAll cuts the power of several servers at the same moment, of all more often than not.
-func (s *simulation) faultPowerAll(*server) bool {
-	all := s.faults.chance(0.6)
-	for _, v := range s.servers {
-		if all || s.faults.chance(0.6) {
+func (s *Simulation) faultPowerAll(*Server) bool {
+	all := s.faults.Chance(0.6)
+	for _, v := range s.Servers {
+		if all || s.faults.Chance(0.6) {
 			s.faultPower(v)
 		}
 	}
@@ -174,7 +174,7 @@ func (s *simulation) faultPowerAll(*server) bool {
 
 // faultTornWrite cuts the power in the middle of something that the server is about to write, be it the log, a segment, the
 // watermark or a snapshot.
-func (s *simulation) faultTornWrite(v *server) bool {
+func (s *Simulation) faultTornWrite(v *Server) bool {
 	if v.disk.armed {
 		return false
 	}
@@ -182,69 +182,69 @@ func (s *simulation) faultTornWrite(v *server) bool {
 	return true
 }
 
-func (s *simulation) faultStop(v *server) bool {
-	if v.proc == nil || v.proc.paused || v.disk.armed || v.disk.full || v.disk.failing() {
+func (s *Simulation) faultStop(v *Server) bool {
+	if v.Process == nil || v.Process.Paused || v.disk.armed || v.disk.full || v.disk.failing() {
 		return false
 	}
-	v.proc.stop()
-	v.restartIn(v.downtime())
+	v.Process.stop()
+	v.RestartIn(v.downtime())
 	return true
 }
 
-func (s *simulation) faultPause(v *server) bool {
-	if v.proc == nil || v.proc.paused {
+func (s *Simulation) faultPause(v *Server) bool {
+	if v.Process == nil || v.Process.Paused {
 		return false
 	}
-	v.proc.pause(s.faults.between(1, 1<<s.faults.IntN(13)) * millisecond)
+	v.Process.pause(s.faults.Between(1, 1<<s.faults.IntN(13)) * millisecond)
 	return true
 }
 
 // faultSlowLoop lets a process come to do something only now and then, as one does that has no processor to itself.
-func (s *simulation) faultSlowLoop(v *server) bool {
-	p := v.proc
-	if p == nil || p.paused {
+func (s *Simulation) faultSlowLoop(v *Server) bool {
+	p := v.Process
+	if p == nil || p.Paused {
 		return false
 	}
-	r, until := s.faults, s.now+s.faults.between(100, 4000)*millisecond
-	nap := s.faults.between(1, 100) * millisecond
-	s.log(v.id, "is slow for %d ms", uint64((until-s.now)/millisecond), 0, 0)
+	r, until := s.faults, s.Now+s.faults.Between(100, 4000)*millisecond
+	nap := s.faults.Between(1, 100) * millisecond
+	s.Log(v.ID, "is slow for %d ms", uint64((until-s.Now)/millisecond), 0, 0)
 	var again func()
 	again = func() {
-		if p.dead || s.calm || s.now > until {
+		if p.dead || s.Calm || s.Now > until {
 			return
 		}
-		if !p.paused {
-			p.pause(1 + r.about(nap))
+		if !p.Paused {
+			p.pause(1 + r.About(nap))
 		}
-		s.after(1+r.about(2*nap), again)
+		s.After(1+r.About(2*nap), again)
 	}
 	again()
 	return true
 }
 
-func (s *simulation) faultClock(v *server) bool {
-	v.offsetMs += s.faults.between(-5000, 5000)
-	s.log(v.id, "has its clock set to %d", uint64(v.clockMs()), 0, 0)
+func (s *Simulation) faultClock(v *Server) bool {
+	v.offsetMs += s.faults.Between(-5000, 5000)
+	s.Log(v.ID, "has its clock set to %d", uint64(v.ClockMs()), 0, 0)
 	return true
 }
 
 // faultDrift lets a clock run up to a tenth too fast or too slow: the one that gives the time, and the one that ticks.
-func (s *simulation) faultDrift(v *server) bool {
+func (s *Simulation) faultDrift(v *Server) bool {
 	before := v.monotonicMs()
-	v.driftPpm = s.faults.between(-100_000, 100_000)
+	v.driftPpm = s.faults.Between(-100_000, 100_000)
 	v.driftedMs += before - v.monotonicMs()
-	s.log(v.id, "has a clock that goes %d thousandths of its speed", uint64(1000+v.driftPpm/1000), 0, 0)
+	s.Log(v.ID, "has a clock that goes %d thousandths of its speed", uint64(1000+v.driftPpm/1000), 0, 0)
 	return true
 }
 
-func (s *simulation) faultSnapshot(v *server) bool {
-	p := v.proc
-	if p == nil || p.node == nil || p.paused {
+func (s *Simulation) faultSnapshot(v *Server) bool {
+	p := v.Process
+	if p == nil || p.Node == nil || p.Paused {
 		return false
 	}
 	p.run(func() {
-		if err := p.node.TakeSnapshot(); err != nil {
-			s.fail("server %d: take a snapshot: %v", v.id, err)
+		if err := p.Node.TakeSnapshot(); err != nil {
+			s.Fail("server %d: take a snapshot: %v", v.ID, err)
 		}
 	})
 	return true

@@ -2,14 +2,14 @@ package sim
 
 import "gopherwood/internal/engine/peer"
 
-func (s *simulation) faultTransfer(*server) bool {
+func (s *Simulation) faultTransfer(*Server) bool {
 	any := false
-	for _, v := range s.servers {
-		if p := v.proc; p != nil && p.node != nil {
+	for _, v := range s.Servers {
+		if p := v.Process; p != nil && p.Node != nil {
 			p.run(func() {
-				if p.node.Transfer() {
+				if p.Node.Transfer() {
 					any = true
-					s.log(v.id, "hands leadership over", 0, 0, 0)
+					s.Log(v.ID, "hands leadership over", 0, 0, 0)
 				}
 			})
 		}
@@ -18,31 +18,31 @@ func (s *simulation) faultTransfer(*server) bool {
 }
 
 // faultReshape makes some of the servers voters, others observers, and leaves some out. Who is left out goes on as a guest and may be back in the next.
-func (s *simulation) faultReshape(*server) bool {
+func (s *Simulation) faultReshape(*Server) bool {
 	leave := s.faults.Float64() * s.faults.Float64() * 0.5
 	observe := s.faults.Float64() * 0.5
-	keep := s.faults.IntN(len(s.servers))
+	keep := s.faults.IntN(len(s.Servers))
 	var target []peer.Member
-	for i, v := range s.servers {
+	for i, v := range s.Servers {
 		switch {
 		case i == keep:
-			target = append(target, peer.Member{ServerID: v.id})
-		case !s.faults.chance(leave):
-			target = append(target, peer.Member{ServerID: v.id, Observer: s.faults.chance(observe)})
+			target = append(target, peer.Member{ServerID: v.ID})
+		case !s.faults.Chance(leave):
+			target = append(target, peer.Member{ServerID: v.ID, Observer: s.faults.Chance(observe)})
 		}
 	}
 	return s.reshape(target)
 }
 
 // reshape has whoever leads change the ensemble. That it is refused is no mistake: a server may be down or behind.
-func (s *simulation) reshape(target []peer.Member) bool {
+func (s *Simulation) reshape(target []peer.Member) bool {
 	any := false
-	for _, v := range s.servers {
-		if p := v.proc; p != nil && p.node != nil && p.lead.Mine {
+	for _, v := range s.Servers {
+		if p := v.Process; p != nil && p.Node != nil && p.Lead.Mine {
 			p.run(func() {
-				if err := p.node.Reconfigure(target); err == nil {
+				if err := p.Node.Reconfigure(target); err == nil {
 					any = true
-					s.log(v.id, "changes the ensemble", 0, 0, 0)
+					s.Log(v.ID, "changes the ensemble", 0, 0, 0)
 				}
 			})
 		}
@@ -51,10 +51,10 @@ func (s *simulation) reshape(target []peer.Member) bool {
 }
 
 // everybodyInPlace brings the ensemble back to what it was at first.
-func (s *simulation) everybodyInPlace() {
+func (s *Simulation) everybodyInPlace() {
 	var target []peer.Member
-	for _, v := range s.servers {
-		target = append(target, peer.Member{ServerID: v.id, Observer: v.observer})
+	for _, v := range s.Servers {
+		target = append(target, peer.Member{ServerID: v.ID, Observer: v.observer})
 	}
 	s.reshape(target)
 }

@@ -15,7 +15,7 @@ import (
 // forest is the real tree as the machine under test. The checks compare every field of every result and the digest after every entry
 // among replicas; what the results have to be is internal/coord/state/tree's own tests' matter.
 type forest struct {
-	sim     *simulation
+	sim     *Simulation
 	tree    *tree.Tree
 	command tree.Command
 	result  tree.Result
@@ -25,32 +25,32 @@ type forest struct {
 }
 
 // forests is the workload "tree".
-type forests struct{ sim *simulation }
+type forests struct{ sim *Simulation }
 
 // NewMachine implements Workload.
-func (f forests) NewMachine(*process) machine { return newForest(f.sim) }
+func (f forests) NewMachine(*Process) Machine { return newForest(f.sim) }
 
-func newForest(s *simulation) *forest {
+func newForest(s *Simulation) *forest {
 	// The hash keys differ between replicas and must not matter.
-	return &forest{sim: s, tree: tree.New(tree.Options{Seed: 1 + s.processes})}
+	return &forest{sim: s, tree: tree.New(tree.Options{Seed: 1 + s.Processes})}
 }
 
 var forestNames = [...]string{"/a", "/b", "/c", "/a/a", "/a/b", "/b/a", "/b/b", "/b/c", "/a/a/a", "/a/a/b", "/c/x", "/c/y", "/c/z", "/c/x/x"}
 
 // forestCommand is a client's next command: a session first, then mostly writes.
-func forestCommand(s *simulation, c *client) []byte {
-	r := s.clientRand
-	t := tree.Command{Kind: tree.KindWrite, Session: int64(c.session)}
-	binary.LittleEndian.PutUint64(t.Passwd[:], c.session)
-	c.n++
+func forestCommand(s *Simulation, c *Client) []byte {
+	r := s.ClientRand
+	t := tree.Command{Kind: tree.KindWrite, Session: int64(c.Session)}
+	binary.LittleEndian.PutUint64(t.Passwd[:], c.Session)
+	c.N++
 	switch n := r.IntN(100); {
-	case c.n == 1 && r.chance(0.8):
+	case c.N == 1 && r.Chance(0.8):
 		t.Kind, t.Timeout = tree.KindCreateSession, 10_000
-	case c.n == 1: // somebody's session moves here
-		t.Kind, t.Session = tree.KindAttachSession, 1+r.Int64N(int64(s.clients))
-		c.session = uint64(t.Session)
-		binary.LittleEndian.PutUint64(t.Passwd[:], c.session)
-		if r.chance(0.1) {
+	case c.N == 1: // somebody's session moves here
+		t.Kind, t.Session = tree.KindAttachSession, 1+r.Int64N(int64(s.Clients))
+		c.Session = uint64(t.Session)
+		binary.LittleEndian.PutUint64(t.Passwd[:], c.Session)
+		if r.Chance(0.1) {
 			t.Passwd[9] = 1
 		}
 	case n < 2:
@@ -63,13 +63,13 @@ func forestCommand(s *simulation, c *client) []byte {
 	default:
 		t.Ops = []tree.Op{forestOp(s)}
 	}
-	t.EnforceQuota = r.chance(0.7) && (t.Kind == tree.KindWrite || t.Kind == tree.KindMulti)
+	t.EnforceQuota = r.Chance(0.7) && (t.Kind == tree.KindWrite || t.Kind == tree.KindMulti)
 	return t.Append(nil)
 }
 
 // forestQuota is what a shell does for a quota, in any order, or wrongly.
-func forestQuota(s *simulation) tree.Op {
-	r := s.clientRand
+func forestQuota(s *Simulation) tree.Op {
+	r := s.ClientRand
 	paths := [...]string{"/a", "/a", "/a/zookeeper_limits", "/a/zookeeper_limits", "/a/zookeeper_stats", "/a/zookeeper_stats", "/b", "/b/zookeeper_limits", "/b/zookeeper_stats"}
 	limits := [...]string{"countHardLimit=3", "countHardLimit=6", "byteHardLimit=90", "count=2,bytes=10", "nonsense", ""}
 	o := tree.Op{Code: zk.OpCreate, Path: "/zookeeper/quota" + paths[r.IntN(len(paths))], ACL: zk.OpenACL(), Version: -1}
@@ -83,21 +83,21 @@ func forestQuota(s *simulation) tree.Op {
 	return o
 }
 
-func forestOp(s *simulation) tree.Op {
-	r := s.clientRand
-	if r.chance(0.08) {
+func forestOp(s *Simulation) tree.Op {
+	r := s.ClientRand
+	if r.Chance(0.08) {
 		return forestQuota(s)
 	}
 	o := tree.Op{Path: forestNames[r.IntN(len(forestNames))], Version: -1}
 	switch n := r.IntN(20); {
 	case n < 8:
-		o.Code, o.Mode, o.ACL, o.Data = zk.OpCreate, zk.CreateMode(r.IntN(4)), zk.OpenACL(), s.filler()
+		o.Code, o.Mode, o.ACL, o.Data = zk.OpCreate, zk.CreateMode(r.IntN(4)), zk.OpenACL(), s.Filler()
 	case n < 9:
-		o.Code, o.Mode, o.ACL, o.Data = zk.OpCreateContainer, zk.ModeContainer, zk.OpenACL(), s.filler()
+		o.Code, o.Mode, o.ACL, o.Data = zk.OpCreateContainer, zk.ModeContainer, zk.OpenACL(), s.Filler()
 	case n < 10:
-		o.Code, o.Mode, o.ACL, o.Data, o.TTL = zk.OpCreateTTL, zk.ModeTTL, zk.OpenACL(), s.filler(), r.between(1, 5000)
+		o.Code, o.Mode, o.ACL, o.Data, o.TTL = zk.OpCreateTTL, zk.ModeTTL, zk.OpenACL(), s.Filler(), r.Between(1, 5000)
 	case n < 14:
-		o.Code, o.Data = zk.OpSetData, s.filler()
+		o.Code, o.Data = zk.OpSetData, s.Filler()
 	case n < 18:
 		o.Code = zk.OpDelete
 	default:
@@ -106,28 +106,28 @@ func forestOp(s *simulation) tree.Op {
 	return o
 }
 
-func (f *forest) apply(c *node.Command, body []byte) outcome {
+func (f *forest) Apply(c *node.Command, body []byte) Outcome {
 	if err := f.command.Decode(body); err != nil {
-		f.sim.fail("the tree cannot decode the command of entry %d: %v", c.Index, err)
+		f.sim.Fail("the tree cannot decode the command of entry %d: %v", c.Index, err)
 	}
 	leaders := f.command.Kind == tree.KindExpire || f.command.Kind == tree.KindReap
 	late := leaders && f.command.Term != c.Term
 	env := tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: uint64(c.Origin)}
 	if late {
-		f.sim.stats.LateExpiries++
+		f.sim.Stats.LateExpiries++
 	}
 	before := f.tree.Digest()
 	f.lastMs = c.TimeMs
 	f.tree.Apply(env, &f.command, &f.result)
 	if late && f.tree.Digest() != before {
-		f.sim.expired(f.command.Term, c.Term)
+		f.sim.Expired(f.command.Term, c.Term)
 	}
 	if f.result.Zxid < f.zxid {
-		f.sim.fail("the zxid goes back from %x to %x in entry %d", f.zxid, f.result.Zxid, c.Index)
+		f.sim.Fail("the zxid goes back from %x to %x in entry %d", f.zxid, f.result.Zxid, c.Index)
 	}
 	f.zxid = f.result.Zxid
 	code := f.result.Code
-	return outcome{hash: f.hash(), expired: code == zk.ErrSessionExpired || code == zk.ErrSessionMoved}
+	return Outcome{Hash: f.hash(), Expired: code == zk.ErrSessionExpired || code == zk.ErrSessionMoved}
 }
 
 // hash is of everything in the result that a client may come to see.
@@ -161,13 +161,13 @@ func (f *forest) hash() uint64 {
 	return xxhash.Sum64(b)
 }
 
-func (f *forest) digest() uint64 { return f.tree.Digest() }
+func (f *forest) Digest() uint64 { return f.tree.Digest() }
 
-func (f *forest) nextCommand(c *client) []byte { return forestCommand(f.sim, c) }
+func (f *forest) NextCommand(c *Client) []byte { return forestCommand(f.sim, c) }
 
-func (f *forest) expiry(term uint64, r random) []byte {
+func (f *forest) Expiry(term uint64, r Random) []byte {
 	c := tree.Command{Kind: tree.KindExpire, Term: term}
-	if r.chance(0.3) {
+	if r.Chance(0.3) {
 		c.Kind = tree.KindReap
 		for _, path := range f.tree.Reapable(f.lastMs, 4) {
 			c.Ops = append(c.Ops, tree.Op{Code: zk.OpDeleteContainer, Path: path})
@@ -190,9 +190,9 @@ func (f *forest) expiry(term uint64, r random) []byte {
 	return c.Append(nil)
 }
 
-func (f *forest) view() (node.View, error) { return f.tree.View(), nil }
+func (f *forest) View() (node.View, error) { return f.tree.View(), nil }
 
-func (f *forest) restore(r io.Reader) error {
+func (f *forest) Restore(r io.Reader) error {
 	if err := f.tree.Restore(r); err != nil {
 		return err
 	}

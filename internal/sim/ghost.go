@@ -13,7 +13,7 @@ import (
 // ghost is what the simulator knows and no server does: everything that was ever submitted and applied anywhere. The checks
 // compare what a server does with it.
 type ghost struct {
-	sim      *simulation
+	sim      *Simulation
 	commands []applied             // in the order in which every replica must apply them
 	chains   []uint64              // chains[k]: hash of the first k commands
 	streams  map[member.ID]*stream // by origin
@@ -55,7 +55,7 @@ type config struct {
 	conf  *pb.ConfState
 }
 
-func newGhost(s *simulation) *ghost {
+func newGhost(s *Simulation) *ghost {
 	return &ghost{
 		sim: s, chains: []uint64{0}, streams: map[member.ID]*stream{}, newest: map[uint16]member.ID{}, leaders: map[uint64]leadership{}, votes: map[vote]uint64{},
 		states: map[uint64]stateAt{}, mirrors: map[member.ID]*mirror{},
@@ -78,37 +78,37 @@ func (g *ghost) submitted(origin member.ID, hash uint64) uint64 {
 func (g *ghost) apply(server uint16, k int, c *node.Command, seq, hash uint64) {
 	now := applied{index: c.Index, term: c.Term, origin: c.Origin, seq: seq, data: hash, timeMs: c.TimeMs}
 	if k > len(g.commands) {
-		g.sim.fail("server %d applies command %d, and nobody has applied %d", server, k, len(g.commands))
+		g.sim.Fail("server %d applies command %d, and nobody has applied %d", server, k, len(g.commands))
 	}
 	if k < len(g.commands) {
 		was := g.commands[k]
 		was.result, was.hasResult = 0, false
 		if was != now {
-			g.sim.fail("server %d applies as command %d something else than the first replica did: %+v, then %+v", server, k, was, now)
+			g.sim.Fail("server %d applies as command %d something else than the first replica did: %+v, then %+v", server, k, was, now)
 		}
 		return
 	}
 	st := g.streams[c.Origin]
 	switch {
 	case st == nil || seq == 0 || seq > uint64(len(st.hashes)):
-		g.sim.fail("server %d applies command %d of origin %x, which was never submitted", server, seq, c.Origin)
+		g.sim.Fail("server %d applies command %d of origin %x, which was never submitted", server, seq, c.Origin)
 	case st.hashes[seq-1] != hash:
-		g.sim.fail("server %d applies command %d of origin %x with other bytes than were submitted", server, seq, c.Origin)
+		g.sim.Fail("server %d applies command %d of origin %x with other bytes than were submitted", server, seq, c.Origin)
 	case seq <= st.applied:
-		g.sim.fail("server %d applies command %d of origin %x a second time, in entry %d", server, seq, c.Origin, c.Index)
+		g.sim.Fail("server %d applies command %d of origin %x a second time, in entry %d", server, seq, c.Origin, c.Index)
 	case seq != st.applied+1:
-		g.sim.fail("server %d applies command %d of origin %x after %d, in entry %d", server, seq, c.Origin, st.applied, c.Index)
+		g.sim.Fail("server %d applies command %d of origin %x after %d, in entry %d", server, seq, c.Origin, st.applied, c.Index)
 	case g.newest[c.Origin.Server()] > c.Origin:
-		g.sim.fail("server %d applies a command of origin %x after one of its later start %x", server, c.Origin, g.newest[c.Origin.Server()])
+		g.sim.Fail("server %d applies a command of origin %x after one of its later start %x", server, c.Origin, g.newest[c.Origin.Server()])
 	}
 	if k > 0 && (c.TimeMs < g.commands[k-1].timeMs || c.Index < g.commands[k-1].index || c.Term < g.commands[k-1].term) {
-		g.sim.fail("server %d applies a command that goes back: %+v, then %+v", server, g.commands[k-1], now)
+		g.sim.Fail("server %d applies a command that goes back: %+v, then %+v", server, g.commands[k-1], now)
 	}
 	st.applied, st.places = seq, append(st.places, k)
 	g.newest[c.Origin.Server()] = c.Origin
 	g.commands = append(g.commands, now)
 	g.chains = append(g.chains, chain(g.chains[k], &now))
-	g.sim.stats.Commands++
+	g.sim.Stats.Commands++
 }
 
 // chain extends the hash of a sequence of commands.
@@ -133,7 +133,7 @@ func (g *ghost) result(server uint16, k int, result uint64) {
 	if !c.hasResult {
 		c.result, c.hasResult = result, true
 	} else if c.result != result {
-		g.sim.fail("command %d (origin %x number %d, entry %d) has another result on server %d than on the first replica", k, c.origin, c.seq, c.index, server)
+		g.sim.Fail("command %d (origin %x number %d, entry %d) has another result on server %d than on the first replica", k, c.origin, c.seq, c.index, server)
 	}
 }
 
@@ -145,33 +145,33 @@ func (g *ghost) state(server uint16, index uint64, now stateAt) {
 		return
 	}
 	if was != now {
-		g.sim.fail("the state of server %d at index %d is not that of the first replica: %+v, then %+v", server, index, was, now)
+		g.sim.Fail("the state of server %d at index %d is not that of the first replica: %+v, then %+v", server, index, was, now)
 	}
 }
 
 // leader checks that a term has one leader, and that one in one life only: after a restart it would number other entries alike.
-func (g *ghost) leader(p *process, l node.Leadership) {
+func (g *ghost) leader(p *Process, l node.Leadership) {
 	was, known := g.leaders[l.Term]
 	switch {
 	case !known:
 		g.leaders[l.Term] = leadership{raftID: l.Leader}
-		g.sim.stats.Leaders++
+		g.sim.Stats.Leaders++
 		g.sim.elected(l.Term)
 		if c := g.sim.contest; c != nil {
 			c.elected(g.sim.of(uint64(l.Leader)), l.Term)
 		}
-		g.sim.troubleAt = g.sim.now
+		g.sim.TroubleAt = g.sim.Now
 	case was.raftID != l.Leader:
-		g.sim.fail("term %d has two leaders: %x, and %x says server %d", l.Term, was.raftID, l.Leader, p.srv.id)
+		g.sim.Fail("term %d has two leaders: %x, and %x says server %d", l.Term, was.raftID, l.Leader, p.Server.ID)
 	}
 	if l.Leader != p.raftID {
 		return
 	}
 	now := g.leaders[l.Term]
-	if now.origin != 0 && now.origin != p.origin {
-		g.sim.fail("server %d leads term %d a second time, after a restart", p.srv.id, l.Term)
+	if now.origin != 0 && now.origin != p.Origin {
+		g.sim.Fail("server %d leads term %d a second time, after a restart", p.Server.ID, l.Term)
 	}
-	now.origin = p.origin
+	now.origin = p.Origin
 	g.leaders[l.Term] = now
 }
 
@@ -182,11 +182,11 @@ func (g *ghost) configuration(index uint64, conf *pb.ConfState) {
 	}
 	for _, id := range conf.GetVoters() {
 		if n := len(g.configs); n > 0 && !slices.Contains(g.configs[n-1].conf.GetVoters(), id) {
-			g.sim.stats.Promotions++
+			g.sim.Stats.Promotions++
 		}
 	}
 	g.configs = append(g.configs, config{index, conf})
-	g.sim.log(0, "configuration at %d: %d voters, %d learners"+confText(conf), index, uint64(len(conf.GetVoters())), uint64(len(conf.GetLearners())))
+	g.sim.Log(0, "configuration at %d: %d voters, %d learners"+confText(conf), index, uint64(len(conf.GetVoters())), uint64(len(conf.GetLearners())))
 }
 
 func confText(c *pb.ConfState) string {
@@ -212,7 +212,7 @@ func (g *ghost) conf() *pb.ConfState {
 // acknowledged checks that an entry whose command was just acknowledged is durable on a majority of the voters. The leader that
 // committed it may not yet have known the newest configuration before it, so the one before counts too.
 func (g *ghost) acknowledged(index, term uint64) {
-	if g.sim.o.Blind {
+	if g.sim.Options.Blind {
 		return
 	}
 	n := len(g.configs)
@@ -229,7 +229,7 @@ func (g *ghost) acknowledged(index, term uint64) {
 		text += fmt.Sprintf("; of the configuration at %d %d of %x and %d of %x", c.index, g.holders(c.conf.GetVoters(), index, term), c.conf.GetVoters(),
 			g.holders(c.conf.GetVotersOutgoing(), index, term), c.conf.GetVotersOutgoing())
 	}
-	g.sim.fail("entry %d of term %d was acknowledged and is durable on less than a majority%s", index, term, text)
+	g.sim.Fail("entry %d of term %d was acknowledged and is durable on less than a majority%s", index, term, text)
 }
 
 func (g *ghost) holders(voters []uint64, index, term uint64) int {

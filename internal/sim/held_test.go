@@ -15,30 +15,30 @@ func heldThrough(seeds uint64) (h held, violation string) {
 		round     = 4 * timeout
 	)
 	for seed := range seeds {
-		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, Workload: "server", tune: func(p *params) {
+		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, Workload: "server", Tune: func(p *Params) {
 			quietly(p)
-			p.workload, p.faultPhase = "server", 3*second+rounds*round
+			p.Workload, p.FaultPhase = "server", 3*second+rounds*round
 		}}
 		o.NewWorkload = scenario{serve: func(p *serviceParams) {
 			p.clients, p.sessionMs, p.lockers, p.holdUs = 6, timeoutMs, 1, 10*timeout
 			p.config.TickMs, p.config.MinSessionTimeoutMs, p.config.MaxSessionTimeoutMs = 500, 1000, 40_000
 		}}.newWorkload
-		o.story = func(sim *simulation) {
-			s := sim.workload.(*world)
+		o.Story = func(sim *Simulation) {
+			s := sim.Workload.(*world)
 			for _, c := range s.swarm.clients {
 				c.idles = true
 			}
 			for i := range int64(rounds) {
-				s.after(3*second+i*round+s.FaultRand().between(0, timeout), func() {
+				s.After(3*second+i*round+s.FaultRand().Between(0, timeout), func() {
 					for _, c := range s.swarm.clients {
 						if k := c.link; c.lock.has && k != nil && k.established {
-							c.away = s.now + round*3/4
+							c.away = s.Now + round*3/4
 							if i%2 == 0 {
-								s.isolate(s.servers[k.server-1], 3*timeout)
+								s.Isolate(s.Servers[k.server-1], 3*timeout)
 							} else {
-								k.line.down.still = s.now + s.FaultRand().between(timeout/3, timeout*3/5)
+								k.line.down.still = s.Now + s.FaultRand().Between(timeout/3, timeout*3/5)
 								// after the next question
-								s.after(timeout/10, func() { k.line.up.still = s.now + 3*timeout })
+								s.After(timeout/10, func() { k.line.up.still = s.Now + 3*timeout })
 							}
 							return
 						}

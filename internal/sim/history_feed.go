@@ -15,12 +15,12 @@ type HistoryStats struct {
 	Pages, Transactions, Gaps, Bridged, Resolved, Faults, Revivals int
 }
 
-func (s *HistoryStats) fields() []statField {
-	return []statField{
-		{name: "history pages", n: &s.Pages}, {name: "transactions read", n: &s.Transactions},
-		{name: "history gaps", n: &s.Gaps}, {name: "gaps bridged", n: &s.Bridged},
-		{name: "times resolved", n: &s.Resolved}, {name: "journal faults", n: &s.Faults},
-		{name: "revivals", n: &s.Revivals},
+func (s *HistoryStats) fields() []StatField {
+	return []StatField{
+		{Name: "history pages", N: &s.Pages}, {Name: "transactions read", N: &s.Transactions},
+		{Name: "history gaps", N: &s.Gaps}, {Name: "gaps bridged", N: &s.Bridged},
+		{Name: "times resolved", N: &s.Resolved}, {Name: "journal faults", N: &s.Faults},
+		{Name: "revivals", N: &s.Revivals},
 	}
 }
 
@@ -33,7 +33,7 @@ type feed struct {
 
 var wholeTree = change.Filter{Path: zk.Root, Scope: change.ScopeSubtree}
 
-func newFeeds(r random) []*feed {
+func newFeeds(r Random) []*feed {
 	some := change.Filter{Path: zkNames[r.IntN(len(zkNames))], Scope: change.Scope(r.IntN(3)), Op: change.Op(r.IntN(3))}
 	return []*feed{{filter: wholeTree}, {filter: some}}
 }
@@ -42,18 +42,18 @@ func newFeeds(r random) []*feed {
 func (sv *service) Ticked() {
 	s, h := sv.sim, sv.history
 	h.tick()
-	if !h.rand.chance(0.1) {
+	if !h.rand.Chance(0.1) {
 		return
 	}
 	if _, err := sv.srv.History().Ensemble(); err != nil {
 		return
 	}
 	h.follow(s.swarm.feeds[h.rand.IntN(len(s.swarm.feeds))])
-	if last := s.swarm.chronicle.history.lastZxid(); h.rand.chance(0.2) {
-		h.read(h.rand.between(0, last), wholeTree)
+	if last := s.swarm.chronicle.history.lastZxid(); h.rand.Chance(0.2) {
+		h.read(h.rand.Between(0, last), wholeTree)
 		h.resolve()
 	}
-	if s.sp.history.revives && !s.calm && !sv.reviving && h.rand.chance(0.5) {
+	if s.sp.history.revives && !s.Calm && !sv.reviving && h.rand.Chance(0.5) {
 		sv.revive()
 	}
 }
@@ -77,12 +77,12 @@ func (h *historyVolume) follow(f *feed) {
 
 // read checks one page, and returns the next cursor. At a gap, that is where the journal continues.
 func (h *historyVolume) read(after int64, f change.Filter) (through int64, atGap bool) {
-	s, id := h.sim, h.srv.id
+	s, id := h.sim, h.srv.ID
 	stats := &s.swarmStats.History
 	p, err := h.journal.Read(context.Background(), after, 0, f)
 	if gap, ok := errors.AsType[*change.GapError](err); ok {
 		if !h.mayLack(after) {
-			s.fail("history: server %d has a gap after zxid %x, and no snapshot or disk fault explains one after %x: %+v", id, after, h.complete, gap.Intervals)
+			s.Fail("history: server %d has a gap after zxid %x, and no snapshot or disk fault explains one after %x: %+v", id, after, h.complete, gap.Intervals)
 		}
 		stats.Gaps++
 		if i := slices.IndexFunc(gap.Intervals, func(i change.Interval) bool { return i.After > after }); i >= 0 {
@@ -94,7 +94,7 @@ func (h *historyVolume) read(after int64, f change.Filter) (through int64, atGap
 		err = s.swarm.chronicle.history.compare(&p, f)
 	}
 	if err != nil {
-		s.fail("history: server %d answers a read of %+v after zxid %x wrongly: %v", id, f, after, err)
+		s.Fail("history: server %d answers a read of %+v after zxid %x wrongly: %v", id, f, after, err)
 	}
 	stats.Pages++
 	stats.Transactions += len(p.Transactions)
@@ -109,7 +109,7 @@ func (h *historyVolume) resolve() {
 	if len(known) == 0 {
 		return
 	}
-	timeMs := known[h.rand.IntN(len(known))].TimeMs - h.rand.between(0, 1)
+	timeMs := known[h.rand.IntN(len(known))].TimeMs - h.rand.Between(0, 1)
 	zxid, err := h.journal.Resolve(timeMs)
 	if err != nil || timeMs >= known[len(known)-1].TimeMs {
 		return
@@ -123,17 +123,17 @@ func (h *historyVolume) resolve() {
 	stampMs, isStamped := r.stamps[zxid]
 	steppedBack := isStamped && stampMs <= timeMs
 	if i > 0 && r.txns[i-1].TimeMs > timeMs && !steppedBack || i < len(r.txns) && r.txns[i].TimeMs <= timeMs {
-		s.fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.srv.id, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals())
+		s.Fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.srv.ID, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals())
 	}
 }
 
 // auditHistory reads every journal from end to end. It must have what its server has applied.
 func (s *world) auditHistory() {
-	for _, v := range s.servers {
-		if v.proc == nil {
+	for _, v := range s.Servers {
+		if v.Process == nil {
 			continue
 		}
-		sv := serviceOf(v.proc)
+		sv := serviceOf(v.Process)
 		if _, err := sv.srv.History().Ensemble(); err != nil {
 			continue
 		}
@@ -146,8 +146,8 @@ func (s *world) auditHistory() {
 			cursor = through
 		}
 		// A server that has installed a snapshot while starting notes that only with its next write or housekeeping.
-		if applied := s.swarm.chronicle.history.zxids[v.proc.Commands()]; cursor < applied && applied > sv.history.complete {
-			s.fail("history: server %d has applied zxid %x, but its journal ends at %x", v.id, applied, cursor)
+		if applied := s.swarm.chronicle.history.zxids[v.Process.Commands()]; cursor < applied && applied > sv.history.complete {
+			s.Fail("history: server %d has applied zxid %x, but its journal ends at %x", v.ID, applied, cursor)
 		}
 	}
 }

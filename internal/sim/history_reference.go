@@ -58,7 +58,7 @@ func (r *reference) take(t *tree.Tree, res *tree.Result, touched []string) {
 			txn, err = record.Decode(nil)
 		}
 		if err != nil || txn.Zxid <= r.lastZxid() || txn.Zxid > t.LastZxid() {
-			r.sim.fail("history: the command after zxid %x is recorded with zxid %x: %v", r.lastZxid(), txn.Zxid, err)
+			r.sim.Fail("history: the command after zxid %x is recorded with zxid %x: %v", r.lastZxid(), txn.Zxid, err)
 		}
 		for i := range txn.Changes {
 			c := &txn.Changes[i]
@@ -75,12 +75,12 @@ func (r *reference) take(t *tree.Tree, res *tree.Result, touched []string) {
 		}
 	}
 	if !slices.Equal(recorded, fired) {
-		r.sim.fail("history: the changes %v are recorded, but the events are %v", recorded, fired)
+		r.sim.Fail("history: the changes %v are recorded, but the events are %v", recorded, fired)
 	}
 	for _, path := range touched {
 		data, stat, code := t.Get(path, superAuth)
 		if n, ok := r.nodes[path]; path != unrecorded && (ok != (code == zk.OK) || ok && !sameImage(&n, &change.Node{Data: data, Stat: stat})) {
-			r.sim.fail("history: at zxid %x the records make %s %+v, but it is %+v (%v)", t.LastZxid(), path, n.Stat, stat, code)
+			r.sim.Fail("history: at zxid %x the records make %s %+v, but it is %+v (%v)", t.LastZxid(), path, n.Stat, stat, code)
 		}
 	}
 	r.zxids = append(r.zxids, t.LastZxid())
@@ -88,7 +88,7 @@ func (r *reference) take(t *tree.Tree, res *tree.Result, touched []string) {
 
 func (r *reference) replay(zxid int64, c *change.Change) {
 	if n, ok := r.nodes[c.Path]; ok != (c.Before != nil) || ok && !sameImage(&n, c.Before) {
-		r.sim.fail("history: before zxid %x, %s is recorded as %+v, but it was %+v", zxid, c.Path, c.Before, n)
+		r.sim.Fail("history: before zxid %x, %s is recorded as %+v, but it was %+v", zxid, c.Path, c.Before, n)
 	}
 	if delete(r.nodes, c.Path); c.After != nil {
 		r.nodes[c.Path] = *c.After
@@ -98,7 +98,7 @@ func (r *reference) replay(zxid int64, c *change.Change) {
 	}
 	parent := r.nodes[zk.Parent(c.Path)]
 	if parent.Counters() != c.Parent.Before {
-		r.sim.fail("history: before zxid %x, the parent of %s is recorded with %+v, but it had %+v", zxid, c.Path, c.Parent.Before, parent.Counters())
+		r.sim.Fail("history: before zxid %x, the parent of %s is recorded with %+v, but it had %+v", zxid, c.Path, c.Parent.Before, parent.Counters())
 	}
 	parent.SetCounters(c.Parent.After)
 	r.nodes[zk.Parent(c.Path)] = parent

@@ -19,16 +19,16 @@ type historyParams struct {
 	revives bool    // undos are part of the workload
 }
 
-func drawHistory(r random, o *Options) historyParams {
-	p := historyParams{bounded: r.chance(0.15), step: r.Float64() * 0.3, revives: r.chance(0.25) && o.story == nil}
+func drawHistory(r Random, o *Options) historyParams {
+	p := historyParams{bounded: r.Chance(0.15), step: r.Float64() * 0.3, revives: r.Chance(0.25) && o.Story == nil}
 	j := &p.journal
 	j.BlockBytes = 512 << r.IntN(8)
 	j.SegmentBytes, j.PageBytes, j.ScanBytes = j.BlockBytes*4<<r.IntN(3), 512<<r.IntN(6), 4096<<r.IntN(6)
 	j.MinFree = 16 << 10
 	if p.bounded {
-		j.MaxBytes, j.QueueBytes, j.MaxAge = int64(4*j.SegmentBytes), 4*j.BlockBytes, time.Duration(r.between(1, 8))*time.Second
+		j.MaxBytes, j.QueueBytes, j.MaxAge = int64(4*j.SegmentBytes), 4*j.BlockBytes, time.Duration(r.Between(1, 8))*time.Second
 	}
-	if r.chance(0.3) && o.Profile != Calm {
+	if r.Chance(0.3) && o.Profile != Calm {
 		p.trouble = r.Float64() * 0.005
 	}
 	return p
@@ -39,9 +39,9 @@ func drawHistory(r random, o *Options) historyParams {
 // the log.
 type historyVolume struct {
 	sim  *world
-	srv  *server
+	srv  *Server
 	full bool // as the server's disk is
-	rand random
+	rand Random
 	mem  *vfstest.Mem
 	fs   *vfstest.Errors // around mem
 
@@ -55,11 +55,11 @@ type historyVolume struct {
 
 const historyDir = "history"
 
-func newHistoryVolume(s *world, v *server) *historyVolume {
-	r := s.NewRandom(streamVolume, uint64(v.id)<<32|v.incarnations)
+func newHistoryVolume(s *world, v *Server) *historyVolume {
+	r := s.NewRandom(StreamVolume, uint64(v.ID)<<32|v.Incarnations)
 	h := &historyVolume{sim: s, srv: v, rand: r, snapshots: map[int64]bool{}}
 	h.mount(vfstest.NewMem(h.rand.Uint64()))
-	h.mem.SetCapacity(diskBytes)
+	h.mem.SetCapacity(DiskBytes)
 	return h
 }
 
@@ -68,17 +68,17 @@ func (h *historyVolume) mount(mem *vfstest.Mem) { h.mem, h.fs = mem, vfstest.Wit
 // open opens the journal for a new process.
 func (h *historyVolume) open() *journal.Journal {
 	v := h.srv
-	if h.damaged || v.rotten { // a log that has lost its end makes the server rewind the journal
+	if h.damaged || v.Rotten { // a log that has lost its end makes the server rewind the journal
 		h.excuse()
 	}
 	h.damaged = h.damaged && h.failing
 	o := h.sim.sp.history.journal
 	o.FS, o.Dir, o.Manual, o.Log = h.fs, historyDir, true, slog.New(slog.DiscardHandler)
-	o.Now = func() time.Time { return time.UnixMilli(v.clockMs()) }
-	o.Uptime = func() time.Duration { return time.Duration(h.sim.now) * time.Microsecond }
+	o.Now = func() time.Time { return time.UnixMilli(v.ClockMs()) }
+	o.Uptime = func() time.Duration { return time.Duration(h.sim.Now) * time.Microsecond }
 	var err error
 	if h.journal, err = journal.Open(o); err != nil {
-		h.sim.fail("server %d cannot open its journal: %v", v.id, err)
+		h.sim.Fail("server %d cannot open its journal: %v", v.ID, err)
 	}
 	return h.journal
 }
@@ -103,19 +103,19 @@ func (h *historyVolume) restored(zxid int64) {
 // tick runs the journal's writer now and then, and draws its faults.
 func (h *historyVolume) tick() {
 	s := h.sim
-	if h.failing && !h.full && s.now >= h.errsUntil {
+	if h.failing && !h.full && s.Now >= h.errsUntil {
 		h.fs.Clear()
 		_ = h.journal.Sync() // it reports earlier failures
 		if err := h.journal.Sync(); err != nil {
-			s.fail("server %d: the journal does not recover: %v", h.srv.id, err)
+			s.Fail("server %d: the journal does not recover: %v", h.srv.ID, err)
 		}
 		h.excuse()
 		h.failing = false
 	}
-	if h.rand.chance(s.sp.history.step) {
+	if h.rand.Chance(s.sp.history.step) {
 		h.journal.Step()
 	}
-	if !s.calm && h.rand.chance(s.sp.history.trouble) {
+	if !s.Calm && h.rand.Chance(s.sp.history.trouble) {
 		s.swarmStats.History.Faults++
 		h.fault()
 	}
@@ -125,11 +125,11 @@ func (h *historyVolume) fault() {
 	v, r := h.srv, h.rand
 	switch names, _ := h.mem.List(historyDir); r.IntN(3) {
 	case 0:
-		h.failing, h.errsUntil = true, h.sim.now+r.between(10, 1000)*millisecond
+		h.failing, h.errsUntil = true, h.sim.Now+r.Between(10, 1000)*millisecond
 		h.fs.Add(&vfstest.Rule{Ops: vfstest.OpChange, Nth: 1 + r.IntN(10), Last: r.IntN(30) - 10, Err: syscall.EIO, Written: r.IntN(2000)})
 	case 1:
 		h.excuse()
-		_ = h.journal.Purge(v.clockMs() - r.between(0, 3000)) // it fails with the disk
+		_ = h.journal.Purge(v.ClockMs() - r.Between(0, 3000)) // it fails with the disk
 	case 2:
 		if i := r.IntN(len(names) + 1); i < len(names) && strings.HasSuffix(names[i], ".seg") {
 			name := historyDir + "/" + names[i]
@@ -143,20 +143,20 @@ func (h *historyVolume) fault() {
 // Fill leaves little space, which the journal may increase by deleting history.
 func (h *historyVolume) Fill() {
 	free, _ := h.mem.Free(historyDir)
-	h.mem.SetCapacity(diskBytes - int64(free) + h.rand.between(0, 1<<h.rand.IntN(18)))
+	h.mem.SetCapacity(DiskBytes - int64(free) + h.rand.Between(0, 1<<h.rand.IntN(18)))
 	h.full, h.failing = true, true
 }
 
 // MakeSpace implements Volume.
 func (h *historyVolume) MakeSpace() {
 	h.full = false
-	h.mem.SetCapacity(diskBytes)
+	h.mem.SetCapacity(DiskBytes)
 }
 
 // LosePower may interrupt the writer of a process that was running.
 func (h *historyVolume) LosePower() {
-	if h.journal != nil && h.rand.chance(0.5) {
-		h.mem.CutPower(h.rand.between(0, 1<<h.rand.IntN(7)))
+	if h.journal != nil && h.rand.Chance(0.5) {
+		h.mem.CutPower(h.rand.Between(0, 1<<h.rand.IntN(7)))
 		_ = h.journal.Sync() // the power fails, or it does not
 	}
 	h.journal = nil

@@ -17,7 +17,7 @@ import (
 )
 
 // host carries out the effects of a process's node.
-type host struct{ p *process }
+type host struct{ p *Process }
 
 func (h host) Send(m *peer.Message) bool { return h.p.send(m) }
 
@@ -29,31 +29,31 @@ func (h host) Append(r *raftlog.Record) {
 	p.wakeWriter()
 }
 
-func (p *process) wakeWriter() {
+func (p *Process) wakeWriter() {
 	if p.writing || len(p.queue) == 0 {
 		return
 	}
 	p.writing = true
-	p.background(p.srv.diskRand.between(1, 50), p.write)
+	p.Background(p.Server.diskRand.Between(1, 50), p.write)
 }
 
-// background schedules something that another goroutine of the process does: no Flush follows.
-func (p *process) background(us int64, do func()) {
-	p.sim.after(us, func() {
+// Background schedules something that another goroutine of the process does: no Flush follows.
+func (p *Process) Background(us int64, do func()) {
+	p.sim.After(us, func() {
 		switch {
 		case p.dead:
-		case p.paused:
-			p.held = append(p.held, func() { p.background(0, do) })
+		case p.Paused:
+			p.held = append(p.held, func() { p.Background(0, do) })
 		default:
 			p.guarded(do)
 			if !p.dead && p.disk.off() {
-				p.srv.powerWasCut()
+				p.Server.powerWasCut()
 			}
 		}
 	})
 }
 
-func (p *process) write() {
+func (p *Process) write() {
 	batch := p.queue
 	p.queue = nil
 	p.logWrite(batch)
@@ -61,11 +61,11 @@ func (p *process) write() {
 }
 
 // writeBatch tries until there is space, as the driver does.
-func (p *process) writeBatch(batch []*raftlog.Record) {
+func (p *Process) writeBatch(batch []*raftlog.Record) {
 	err := p.writer.Write(batch)
-	if p.noSpace = errors.Is(err, raftlog.ErrNoSpace) && p.disk.full; p.noSpace {
-		p.sim.stats.NoSpace++
-		p.background(noSpaceRetry, func() { p.writeBatch(batch) })
+	if p.NoSpace = errors.Is(err, raftlog.ErrNoSpace) && p.disk.full; p.NoSpace {
+		p.sim.Stats.NoSpace++
+		p.Background(noSpaceRetry, func() { p.writeBatch(batch) })
 		return
 	}
 	p.wrote(batch) // it may be there even if not, in whole or in part
@@ -73,15 +73,15 @@ func (p *process) writeBatch(batch []*raftlog.Record) {
 		return
 	}
 	p.noteDurable()
-	delay := p.srv.syncDelay()
-	if until := p.stalled - p.sim.now; until > delay {
+	delay := p.Server.syncDelay()
+	if until := p.stalled - p.sim.Now; until > delay {
 		delay = until
 	}
-	p.background(delay, func() { p.sync(batch) })
+	p.Background(delay, func() { p.sync(batch) })
 }
 
 // logWrite says in the trace what is about to be written.
-func (p *process) logWrite(batch []*raftlog.Record) {
+func (p *Process) logWrite(batch []*raftlog.Record) {
 	first, last := uint64(0), uint64(0)
 	for _, r := range batch {
 		if n := len(r.Entries); n > 0 {
@@ -91,10 +91,10 @@ func (p *process) logWrite(batch []*raftlog.Record) {
 			last = r.Entries[n-1].GetIndex()
 		}
 	}
-	p.sim.log(p.srv.id, "writes %d records, entries from %d to %d", uint64(len(batch)), first, last)
+	p.sim.Log(p.Server.ID, "writes %d records, entries from %d to %d", uint64(len(batch)), first, last)
 }
 
-func (p *process) sync(batch []*raftlog.Record) {
+func (p *Process) sync(batch []*raftlog.Record) {
 	if err := p.writer.Sync(); !p.ioDone("sync the log", err) {
 		return
 	}
@@ -105,48 +105,48 @@ func (p *process) sync(batch []*raftlog.Record) {
 }
 
 // report tells the node of what is durable.
-func (p *process) report(batch []*raftlog.Record) {
-	p.reportAt = max(p.reportAt, p.sim.now+p.srv.diskRand.between(1, 100)) // one report does not overtake another
-	p.at(p.reportAt-p.sim.now, func() {
+func (p *Process) report(batch []*raftlog.Record) {
+	p.reportAt = max(p.reportAt, p.sim.Now+p.Server.diskRand.Between(1, 100)) // one report does not overtake another
+	p.At(p.reportAt-p.sim.Now, func() {
 		for _, r := range batch {
 			p.appends--
-			p.node.Persisted(r)
+			p.Node.Persisted(r)
 		}
 	})
 }
 
 // wrote takes note of a batch that was written, or may have been.
-func (p *process) wrote(batch []*raftlog.Record) {
-	p.srv.mirror.batches = append(p.srv.mirror.batches, batch)
+func (p *Process) wrote(batch []*raftlog.Record) {
+	p.Server.mirror.batches = append(p.Server.mirror.batches, batch)
 	p.writes++
 }
 
 // noteDurable brings the mirror up to date: what was written is durable once no log file wants a sync.
-func (p *process) noteDurable() {
+func (p *Process) noteDurable() {
 	if p.disk.clean() {
-		p.srv.mirror.synced()
+		p.Server.mirror.synced()
 		p.durable = p.writes
 	}
 }
 
 // ioDone says whether a disk operation was carried out. A cut of the power ends the process after the event, and an error that the disk gave ends it
 // at once; anything else is a failure.
-func (p *process) ioDone(what string, err error) bool {
+func (p *Process) ioDone(what string, err error) bool {
 	var corrupt *raftlog.CorruptError
 	switch {
 	case err == nil:
 		return true
 	case errors.Is(err, vfstest.ErrPowerOff), errors.Is(err, errCrashed):
-	case errors.Is(err, errDatabase), p.disk.troubled && errors.Is(err, errDisk), p.srv.rotten && errors.As(err, &corrupt):
+	case errors.Is(err, errDatabase), p.disk.troubled && errors.Is(err, errDisk), p.Server.Rotten && errors.As(err, &corrupt):
 		p.crash(fmt.Sprintf("%s: %v", what, err))
 	default:
-		p.sim.fail("server %d: %s: %v", p.srv.id, what, err)
+		p.sim.Fail("server %d: %s: %v", p.Server.ID, what, err)
 	}
 	return false
 }
 
 // tidy is the log's background goroutine and its timer.
-func (p *process) tidy() {
+func (p *Process) tidy() {
 	if p.log.NeedsPrepare() {
 		if err := p.log.Prepare(); !p.wantsSpace(err) && !p.ioDone("prepare a segment", err) {
 			return
@@ -155,13 +155,13 @@ func (p *process) tidy() {
 	if !p.ioDone("write the watermark", p.log.Watermark()) {
 		return
 	}
-	p.background(p.srv.diskRand.between(50*millisecond, 150*millisecond), p.tidy)
+	p.Background(p.Server.diskRand.Between(50*millisecond, 150*millisecond), p.tidy)
 }
 
 // wantsSpace says whether something failed because the simulator has filled the disk.
-func (p *process) wantsSpace(err error) bool {
+func (p *Process) wantsSpace(err error) bool {
 	if p.disk.full && errors.Is(err, raftlog.ErrNoSpace) {
-		p.sim.stats.NoSpace++
+		p.sim.Stats.NoSpace++
 		return true
 	}
 	return false
@@ -170,7 +170,7 @@ func (p *process) wantsSpace(err error) bool {
 // TakeSnapshot writes the file in two steps, some time after the view was made.
 func (h host) TakeSnapshot(s *node.Snapshot) {
 	p := h.p
-	p.sim.log(p.srv.id, "takes a snapshot at %d", s.Meta.GetIndex(), 0, 0)
+	p.sim.Log(p.Server.ID, "takes a snapshot at %d", s.Meta.GetIndex(), 0, 0)
 	write := func() {
 		w, err := p.log.CreateSnapshot(s.Meta)
 		if err == nil {
@@ -183,14 +183,14 @@ func (h host) TakeSnapshot(s *node.Snapshot) {
 		if !p.ioDone("write a snapshot", err) {
 			return
 		}
-		p.background(p.srv.diskRand.about(30*millisecond), func() {
+		p.Background(p.Server.diskRand.About(30*millisecond), func() {
 			err := w.Commit()
 			if p.fileRefused(err) {
 				p.snapshotFailed(s, w, err)
 				return
 			}
 			if p.ioDone("commit a snapshot", err) {
-				p.at(10, func() { p.snapshotTaken(s, p.snapshotSize(s.Meta.GetIndex()), nil) })
+				p.At(10, func() { p.snapshotTaken(s, p.snapshotSize(s.Meta.GetIndex()), nil) })
 			}
 		})
 	}
@@ -198,33 +198,33 @@ func (h host) TakeSnapshot(s *node.Snapshot) {
 		p.applier.hold(s, write, func() { p.snapshotFailed(s, nil, errViewCanceled) })
 		return
 	}
-	p.background(p.srv.diskRand.about(20*millisecond), write)
+	p.Background(p.Server.diskRand.About(20*millisecond), write)
 }
 
 // snapshotFailed gives up a snapshot for which there is no space, or that cannot be read back.
-func (p *process) snapshotFailed(s *node.Snapshot, w *raftlog.SnapshotWriter, err error) {
-	p.sim.stats.SnapshotFailures++
+func (p *Process) snapshotFailed(s *node.Snapshot, w *raftlog.SnapshotWriter, err error) {
+	p.sim.Stats.SnapshotFailures++
 	if w == nil || p.ioDone("abort a snapshot", w.Abort()) {
-		p.at(0, func() { p.snapshotTaken(s, 0, err) })
+		p.At(0, func() { p.snapshotTaken(s, 0, err) })
 	}
 }
 
-func (p *process) snapshotTaken(s *node.Snapshot, size int64, err error) {
-	p.sim.stats.Snapshots++
+func (p *Process) snapshotTaken(s *node.Snapshot, size int64, err error) {
+	p.sim.Stats.Snapshots++
 	p.expectError = err != nil && !errors.Is(err, errViewCanceled)
-	p.node.SnapshotTaken(s, size, err)
+	p.Node.SnapshotTaken(s, size, err)
 	p.expectError = false
 }
 
-func (p *process) snapshotSize(index uint64) int64 {
+func (p *Process) snapshotSize(index uint64) int64 {
 	f, err := p.log.OpenSnapshotRaw(index)
 	if err != nil {
-		p.sim.fail("server %d: open snapshot %d: %v", p.srv.id, index, err)
+		p.sim.Fail("server %d: open snapshot %d: %v", p.Server.ID, index, err)
 	}
 	defer f.Close()
 	size, err := f.Size()
 	if err != nil {
-		p.sim.fail("server %d: size of snapshot %d: %v", p.srv.id, index, err)
+		p.sim.Fail("server %d: size of snapshot %d: %v", p.Server.ID, index, err)
 	}
 	return size
 }
@@ -233,20 +233,20 @@ func (p *process) snapshotSize(index uint64) int64 {
 func (h host) Restore(index uint64) {
 	p := h.p
 	if p.applier != nil && p.applier.job != nil {
-		p.sim.fail("server %d: a restore begins during a job", p.srv.id)
+		p.sim.Fail("server %d: a restore begins during a job", p.Server.ID)
 	}
-	p.sim.stats.Installs++
+	p.sim.Stats.Installs++
 	p.restoring = true
-	p.sim.log(p.srv.id, lineRestores, index, 0, 0)
-	p.background(p.srv.diskRand.about(20*millisecond), func() {
+	p.sim.Log(p.Server.ID, lineRestores, index, 0, 0)
+	p.Background(p.Server.diskRand.About(20*millisecond), func() {
 		state, err := p.load(index)
 		if !p.ioDone("load a snapshot", err) {
 			return
 		}
 		size := p.snapshotSize(index)
-		p.at(p.srv.diskRand.about(20*millisecond), func() {
+		p.At(p.Server.diskRand.About(20*millisecond), func() {
 			p.restoring = false
-			p.node.Restored(index, state, size)
+			p.Node.Restored(index, state, size)
 			if p.applier != nil {
 				p.applier.done = p.finished()
 			}
@@ -255,7 +255,7 @@ func (h host) Restore(index uint64) {
 }
 
 // load reads a snapshot file into the state machine.
-func (p *process) load(index uint64) (*node.State, error) {
+func (p *Process) load(index uint64) (*node.State, error) {
 	r, err := p.log.OpenSnapshot(index)
 	if err != nil {
 		return nil, err
@@ -280,33 +280,33 @@ func (h host) Acked(c *node.Chunk) {
 func (h host) MembersChanged(m []peer.Member) {
 	for i := 1; i < len(m); i++ {
 		if m[i-1].RaftID >= m[i].RaftID {
-			h.p.sim.fail("server %d: members are not in order: %v", h.p.srv.id, m)
+			h.p.sim.Fail("server %d: members are not in order: %v", h.p.Server.ID, m)
 		}
 	}
-	index, _ := h.p.node.Applied()
-	h.p.sim.ghost.configuration(index, h.p.node.ConfState())
+	index, _ := h.p.Node.Applied()
+	h.p.sim.ghost.configuration(index, h.p.Node.ConfState())
 }
 
 // Diverged is the node's own discovery of what the ghost must have seen before.
-func (h host) Diverged(err *node.DivergedError) { h.p.sim.fail("server %d: %v", h.p.srv.id, err) }
+func (h host) Diverged(err *node.DivergedError) { h.p.sim.Fail("server %d: %v", h.p.Server.ID, err) }
 
 // SendSnapshot streams a file in pieces; receiver and sender may die, and the answer may be lost.
 func (h host) SendSnapshot(m *pb.Message) {
 	h.p.sendSnapshot(m, func() (vfs.File, error) { return h.p.log.OpenSnapshotRaw(m.GetSnapshot().GetMetadata().GetIndex()) })
 }
 
-func (p *process) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
+func (p *Process) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 	index, to := m.GetSnapshot().GetMetadata().GetIndex(), member.ID(m.GetTo())
 	t := &transfer{from: p, open: open, to: to, index: index, term: m.GetSnapshot().GetMetadata().GetTerm()}
-	t.frame = peer.AppendMessage(nil, &peer.Message{Kind: peer.KindRaft, From: p.srv.raftID, To: to, Raft: m})
-	p.sim.log(p.srv.id, "sends the snapshot at %d to %x", index, uint64(to), 0)
-	p.background(p.srv.netDelay(), t.begin)
+	t.frame = peer.AppendMessage(nil, &peer.Message{Kind: peer.KindRaft, From: p.Server.raftID, To: to, Raft: m})
+	p.sim.Log(p.Server.ID, "sends the snapshot at %d to %x", index, uint64(to), 0)
+	p.Background(p.Server.netDelay(), t.begin)
 }
 
 // transfer is a snapshot on its way.
 type transfer struct {
-	from        *process
-	dest        *process
+	from        *Process
+	dest        *Process
 	open        func() (vfs.File, error)
 	to          member.ID
 	index, term uint64
@@ -324,7 +324,7 @@ func (t *transfer) begin() {
 		return
 	}
 	if err != nil {
-		p.sim.fail("server %d: open snapshot %d to send it: %v", p.srv.id, t.index, err)
+		p.sim.Fail("server %d: open snapshot %d to send it: %v", p.Server.ID, t.index, err)
 	}
 	defer f.Close()
 	size, err := f.Size()
@@ -337,16 +337,16 @@ func (t *transfer) begin() {
 		return
 	}
 	if err != nil {
-		p.sim.fail("server %d: read snapshot %d to send it: %v", p.srv.id, t.index, err)
+		p.sim.Fail("server %d: read snapshot %d to send it: %v", p.Server.ID, t.index, err)
 	}
-	v := p.sim.servers[t.to.Server()-1]
-	if v.proc == nil || v.raftID != t.to || v.proc.node == nil || p.sim.cut(p.srv, v) || p.sim.cut(v, p.srv) {
+	v := p.sim.Servers[t.to.Server()-1]
+	if v.Process == nil || v.raftID != t.to || v.Process.Node == nil || p.sim.cut(p.Server, v) || p.sim.cut(v, p.Server) {
 		t.end(false)
 		return
 	}
-	t.dest = v.proc
-	t.dest.background(p.srv.netDelay(), t.receive)
-	p.sim.after(5*second, func() { t.end(false) }) // of silence: the sender gives up
+	t.dest = v.Process
+	t.dest.Background(p.Server.netDelay(), t.receive)
+	p.sim.After(5*second, func() { t.end(false) }) // of silence: the sender gives up
 }
 
 // receive writes the file at its destination in two pieces.
@@ -356,18 +356,18 @@ func (t *transfer) receive() {
 	if t.w, err = q.log.ReceiveSnapshot(t.index, t.term); !t.wrote("receive a snapshot", err) {
 		return
 	}
-	half := int(q.srv.netRand.between(0, int64(len(t.data))))
+	half := int(q.Server.netRand.Between(0, int64(len(t.data))))
 	if _, err = t.w.Write(t.data[:half]); !t.wrote("write a received snapshot", err) {
 		return
 	}
-	q.background(q.srv.netDelay(), func() { t.finish(t.data[half:]) })
+	q.Background(q.Server.netDelay(), func() { t.finish(t.data[half:]) })
 }
 
 func (t *transfer) finish(rest []byte) {
 	q, s := t.dest, t.from.sim
-	if t.ended || s.cut(t.from.srv, q.srv) || t.from.dead || !s.calm && q.srv.netRand.chance(0.1) {
+	if t.ended || s.cut(t.from.Server, q.Server) || t.from.dead || !s.Calm && q.Server.netRand.Chance(0.1) {
 		if err := t.w.Abort(); err != nil && !errors.Is(err, vfstest.ErrPowerOff) {
-			s.fail("abort a received snapshot: %v", err)
+			s.Fail("abort a received snapshot: %v", err)
 		}
 		t.end(false)
 		return
@@ -379,28 +379,28 @@ func (t *transfer) finish(rest []byte) {
 	if !t.wrote("store a received snapshot", err) {
 		return
 	}
-	q.at(10, func() {
+	q.At(10, func() {
 		m, err := peer.DecodeMessage(bytes.Clone(t.frame))
 		if err != nil {
-			s.fail("the message of a snapshot does not decode: %v", err)
+			s.Fail("the message of a snapshot does not decode: %v", err)
 		}
-		q.node.SnapshotReceived(m.Raft)
+		q.Node.SnapshotReceived(m.Raft)
 	})
-	t.end(s.calm || !q.srv.netRand.chance(0.1)) // an answer that is lost counts as a failure
+	t.end(s.Calm || !q.Server.netRand.Chance(0.1)) // an answer that is lost counts as a failure
 }
 
 // wrote says whether a step of storing the file was carried out. Where there is no space for it, or it is not what its sender took it for, the transfer fails.
 func (t *transfer) wrote(what string, err error) bool {
 	q := t.dest
 	var corrupt *raftlog.CorruptError
-	if !q.wantsSpace(err) && !(errors.As(err, &corrupt) && t.from.srv.rotten) && !(q.disk.troubled && errors.Is(err, errDisk)) {
+	if !q.wantsSpace(err) && !(errors.As(err, &corrupt) && t.from.Server.Rotten) && !(q.disk.troubled && errors.Is(err, errDisk)) {
 		return q.ioDone(what, err)
 	}
-	q.sim.stats.SnapshotFailures++
-	q.sim.log(q.srv.id, "cannot take the snapshot at %d", t.index, 0, 0)
+	q.sim.Stats.SnapshotFailures++
+	q.sim.Log(q.Server.ID, "cannot take the snapshot at %d", t.index, 0, 0)
 	if t.w != nil {
 		if err := t.w.Abort(); err != nil && !errors.Is(err, vfstest.ErrPowerOff) {
-			q.sim.fail("server %d: abort a received snapshot: %v", q.srv.id, err)
+			q.sim.Fail("server %d: abort a received snapshot: %v", q.Server.ID, err)
 		}
 	}
 	t.end(false)
@@ -413,5 +413,5 @@ func (t *transfer) end(ok bool) {
 	}
 	t.ended = true
 	p := t.from
-	p.at(p.srv.netDelay(), func() { p.node.SnapshotSent(t.to, t.index, ok) })
+	p.At(p.Server.netDelay(), func() { p.Node.SnapshotSent(t.to, t.index, ok) })
 }

@@ -39,7 +39,7 @@ func (h *chronicle) predictKeeper(cmd *tree.Command, res *tree.Result, before in
 		if !isKeeperWrite(o.Code) {
 			m.follow(o, &got, cmd.Session, i)
 		} else if want := m.do(o, cmd.Session); got.Code != want {
-			h.sim.fail("at zxid %x member %d of %s gets %v instead of %v", res.Zxid, i, opsText(cmd.Ops), got.Code, want)
+			h.sim.Fail("at zxid %x member %d of %s gets %v instead of %v", res.Zxid, i, opsText(cmd.Ops), got.Code, want)
 		}
 		if got.Code != zk.OK {
 			m.nodes = unchanged
@@ -117,11 +117,11 @@ func (m *keeperModel) compare(zxid int64) {
 	m.h.walk("/", zxid, func(path string, got *version) {
 		want := m.nodes[path]
 		if !want.exists || !bytes.Equal(got.data, want.data) || got.stat.Version != want.stat.Version || got.stat.EphemeralOwner != want.stat.EphemeralOwner {
-			m.h.sim.fail("at zxid %x %s has %.40q and %+v, and the model has %+v", zxid, path, got.data, got.stat, want)
+			m.h.sim.Fail("at zxid %x %s has %.40q and %+v, and the model has %+v", zxid, path, got.data, got.stat, want)
 		}
 		delete(m.nodes, path)
 	})
 	if len(m.nodes) > 0 {
-		m.h.sim.fail("at zxid %x these nodes are missing: %v", zxid, slices.Sorted(maps.Keys(m.nodes)))
+		m.h.sim.Fail("at zxid %x these nodes are missing: %v", zxid, slices.Sorted(maps.Keys(m.nodes)))
 	}
 }

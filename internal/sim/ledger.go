@@ -20,7 +20,7 @@ import (
 //
 // Numbers are uvarints.
 type ledger struct {
-	sim       *simulation
+	sim       *Simulation
 	registers [32]uint64
 	sessions  []ledgerSession // ascending by id
 	sum       uint64          // digest
@@ -37,28 +37,28 @@ const (
 
 var errLedger = errors.New("sim: malformed ledger")
 
-func newLedger(s *simulation) *ledger { return &ledger{sim: s} }
+func newLedger(s *Simulation) *ledger { return &ledger{sim: s} }
 
 // ledgerCommand is a client's next command.
-func ledgerCommand(s *simulation, c *client) []byte {
-	r := s.clientRand
-	if c.n == 0 {
-		c.n++
-		return binary.AppendUvarint([]byte{ledgerOpen}, c.session)
+func ledgerCommand(s *Simulation, c *Client) []byte {
+	r := s.ClientRand
+	if c.N == 0 {
+		c.N++
+		return binary.AppendUvarint([]byte{ledgerOpen}, c.Session)
 	}
 	b := []byte{ledgerWrite}
-	if r.chance(0.01) {
+	if r.Chance(0.01) {
 		b[0] = ledgerClose
-		b = binary.AppendUvarint(b, c.session)
-		s.clients++
-		c.session, c.n = s.clients, 0
+		b = binary.AppendUvarint(b, c.Session)
+		s.Clients++
+		c.Session, c.N = s.Clients, 0
 		return b
 	}
-	for _, v := range [...]uint64{c.session, c.n, r.Uint64N(32), r.Uint64()} {
+	for _, v := range [...]uint64{c.Session, c.N, r.Uint64N(32), r.Uint64()} {
 		b = binary.AppendUvarint(b, v)
 	}
-	c.n++
-	return append(b, s.filler()...)
+	c.N++
+	return append(b, s.Filler()...)
 }
 
 func uvarints(b []byte, to ...*uint64) error {
@@ -76,7 +76,7 @@ func (l *ledger) find(id uint64) (int, bool) {
 	return slices.BinarySearchFunc(l.sessions, id, func(s ledgerSession, id uint64) int { return cmp.Compare(s.id, id) })
 }
 
-func (l *ledger) apply(c *node.Command, body []byte) outcome {
+func (l *ledger) Apply(c *node.Command, body []byte) Outcome {
 	var id, n, register, value uint64
 	switch body[0] {
 	case ledgerOpen:
@@ -95,31 +95,31 @@ func (l *ledger) apply(c *node.Command, body []byte) outcome {
 	case ledgerClose:
 		if uvarints(body[1:], &id) == nil {
 			l.end(id)
-			return outcome{hash: 4}
+			return Outcome{Hash: 4}
 		}
 	}
-	l.sim.fail("the ledger gets a command that it cannot read: %x", body)
-	return outcome{}
+	l.sim.Fail("the ledger gets a command that it cannot read: %x", body)
+	return Outcome{}
 }
 
-func (l *ledger) open(id uint64) outcome {
+func (l *ledger) open(id uint64) Outcome {
 	i, ok := l.find(id)
 	if ok {
-		l.sim.fail("the ledger opens session %d a second time", id)
+		l.sim.Fail("the ledger opens session %d a second time", id)
 	}
 	l.sessions = slices.Insert(l.sessions, i, ledgerSession{id: id})
 	l.sum += mix(id, 0)
-	return outcome{hash: 1}
+	return Outcome{Hash: 1}
 }
 
-func (l *ledger) write(id, n, register, value uint64) outcome {
+func (l *ledger) write(id, n, register, value uint64) Outcome {
 	i, ok := l.find(id)
 	if !ok {
-		return outcome{hash: 2, expired: true}
+		return Outcome{Hash: 2, Expired: true}
 	}
 	s := &l.sessions[i]
 	if n != s.n+1 {
-		l.sim.fail("the ledger gets command %d of session %d after %d", n, id, s.n)
+		l.sim.Fail("the ledger gets command %d of session %d after %d", n, id, s.n)
 	}
 	l.sum += mix(id, n) - mix(id, s.n)
 	s.n = n
@@ -127,26 +127,26 @@ func (l *ledger) write(id, n, register, value uint64) outcome {
 	l.sum += mix(^(register%32), value) - mix(^(register%32), *r)
 	old := *r
 	*r = value
-	return outcome{hash: mix(old, value)}
+	return Outcome{Hash: mix(old, value)}
 }
 
 // expire ends a session if its time was up in the present leader's eyes. In a later term another leader may have heard of it.
-func (l *ledger) expire(c *node.Command, term, id uint64) outcome {
+func (l *ledger) expire(c *node.Command, term, id uint64) Outcome {
 	if c.Term != term {
-		l.sim.stats.LateExpiries++
-		return outcome{hash: 5}
+		l.sim.Stats.LateExpiries++
+		return Outcome{Hash: 5}
 	}
 	if l.end(id) {
-		l.sim.expired(term, c.Term)
-		return outcome{hash: 6}
+		l.sim.Expired(term, c.Term)
+		return Outcome{Hash: 6}
 	}
-	return outcome{hash: 7}
+	return Outcome{Hash: 7}
 }
 
-// expired is called for every session that an expiry has ended.
-func (s *simulation) expired(decided, applied uint64) {
+// Expired is called for every session that an expiry has ended.
+func (s *Simulation) Expired(decided, applied uint64) {
 	if decided != applied {
-		s.fail("a session was expired in term %d by the leader of term %d", applied, decided)
+		s.Fail("a session was expired in term %d by the leader of term %d", applied, decided)
 	}
 }
 
@@ -159,11 +159,11 @@ func (l *ledger) end(id uint64) bool {
 	return ok
 }
 
-func (l *ledger) digest() uint64 { return l.sum }
+func (l *ledger) Digest() uint64 { return l.sum }
 
-func (l *ledger) nextCommand(c *client) []byte { return ledgerCommand(l.sim, c) }
+func (l *ledger) NextCommand(c *Client) []byte { return ledgerCommand(l.sim, c) }
 
-func (l *ledger) expiry(term uint64, r random) []byte {
+func (l *ledger) Expiry(term uint64, r Random) []byte {
 	if len(l.sessions) == 0 {
 		return nil
 	}
@@ -174,7 +174,7 @@ func (l *ledger) expiry(term uint64, r random) []byte {
 // ledgerView is a whole picture: the ledger is small.
 type ledgerView []byte
 
-func (l *ledger) view() (node.View, error) {
+func (l *ledger) View() (node.View, error) {
 	b := binary.LittleEndian.AppendUint64(nil, l.sum)
 	for _, v := range l.registers {
 		b = binary.LittleEndian.AppendUint64(b, v)
@@ -193,7 +193,7 @@ func (v ledgerView) WriteTo(w io.Writer) (int64, error) {
 
 func (v ledgerView) Close() {}
 
-func (l *ledger) restore(r io.Reader) error {
+func (l *ledger) Restore(r io.Reader) error {
 	b, err := io.ReadAll(r)
 	if err != nil {
 		return err

@@ -33,22 +33,22 @@ const (
 	// pollUs is how often a hung job and a slow view look whether they may go on.
 	pollUs = 20 * millisecond
 
-	// episodeStart is when the fault of the profile Degraded begins.
-	episodeStart = 5 * second
+	// EpisodeStart is when the fault of the profile Degraded begins.
+	EpisodeStart = 5 * second
 
-	// The profile Stalls has stallTurns turns of stallTurnUs with one stall each: a turn for each kind of goroutine,
+	// The profile Stalls has StallTurns turns of StallTurnUs with one stall each: a turn for each kind of goroutine,
 	// and three for several kinds at once.
-	stallTurns  = 12
-	stallTurnUs = 7 * second
+	StallTurns  = 12
+	StallTurnUs = 7 * second
 
-	// In the profile Pairs a fault lasts for up to pairFaultUs, and sessions have pairSessionMs. A slow sync or round
+	// In the profile Pairs a fault lasts for up to pairFaultUs, and sessions have PairSessionMs. A slow sync or round
 	// trip takes pairSlowUs.
 	pairFaultUs   = 36 * second
-	pairSessionMs = 10_000
+	PairSessionMs = 10_000
 	pairSlowUs    = 200 * millisecond
-	// recoverWithin is how long a server may complete no write although it could. A leader takes 5 s to tell a broken
+	// RecoverWithin is how long a server may complete no write although it could. A leader takes 5 s to tell a broken
 	// link from a dead follower, and then clients have to reconnect.
-	recoverWithin = 8 * second
+	RecoverWithin = 8 * second
 
 	// electionWrites is how many round trips and syncs a failover may take: for each of the pre-vote, two votes and the first
 	// entry, one that is in flight and its own.
@@ -90,8 +90,8 @@ const (
 	maxFaultPhase = 600 * second
 	maxClients    = 1000
 
-	// diskBytes is the size of a disk.
-	diskBytes = 1 << 40
+	// DiskBytes is the size of a disk.
+	DiskBytes = 1 << 40
 	// noSpaceRetry is how long a writer waits that found the disk full.
 	noSpaceRetry = 100 * millisecond
 

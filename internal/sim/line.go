@@ -64,15 +64,15 @@ func (l *line) ship(p *pipe, data []byte, end bool, arrive func(parcel)) {
 	}
 	p.queue = append(p.queue, parcel{data, end})
 	p.flying += len(data)
-	p.last = max(p.last, l.sim.now+20+l.sim.lineRand.about(l.delay))
+	p.last = max(p.last, l.sim.Now+20+l.sim.lineRand.About(l.delay))
 	l.arriveAt(p, p.last, arrive)
 }
 
 func (l *line) arriveAt(p *pipe, at int64, arrive func(parcel)) {
-	l.sim.after(at-l.sim.now, func() {
+	l.sim.After(at-l.sim.Now, func() {
 		switch {
 		case l.cut || p.reset || len(p.queue) == 0:
-		case l.sim.now < p.still:
+		case l.sim.Now < p.still:
 			l.arriveAt(p, p.still, arrive)
 		default:
 			q := p.queue[0]
@@ -145,7 +145,7 @@ func (l *line) take() []byte {
 	b := l.down.unread
 	l.down.unread = nil
 	if len(b) > 0 && l.svc != nil {
-		l.sim.after(20+l.sim.lineRand.about(l.delay), func() { // the window opens
+		l.sim.After(20+l.sim.lineRand.About(l.delay), func() { // the window opens
 			if l.svc != nil {
 				l.svc.tasks.Wake(&l.down)
 			}
@@ -160,7 +160,7 @@ func (l *line) resetClient() {
 		return
 	}
 	l.resetToClient = true
-	l.sim.after(20+l.sim.lineRand.about(l.delay), func() {
+	l.sim.After(20+l.sim.lineRand.About(l.delay), func() {
 		if l.cut {
 			return
 		}
@@ -174,7 +174,7 @@ func (l *line) resetClient() {
 // breakUp resets both ends.
 func (l *line) breakUp() {
 	l.resetClient()
-	l.sim.after(20+l.sim.lineRand.about(l.delay), func() {
+	l.sim.After(20+l.sim.lineRand.About(l.delay), func() {
 		if l.svc != nil && !l.cut {
 			l.up.reset = true
 			l.svc.tasks.Wake(&l.up)
@@ -211,12 +211,12 @@ func (e serverEnd) Read(b []byte) (int, error) {
 			return 0, syscall.ECONNRESET
 		case len(l.up.unread) > 0:
 			n := len(l.up.unread)
-			if l.sim.lineRand.chance(0.2) {
+			if l.sim.lineRand.Chance(0.2) {
 				n = 1 + l.sim.lineRand.IntN(n)
 			}
 			n = copy(b, l.up.unread[:n])
 			l.up.unread = l.up.unread[n:]
-			l.sim.after(20+l.sim.lineRand.about(l.delay), l.pump)
+			l.sim.After(20+l.sim.lineRand.About(l.delay), l.pump)
 			return n, nil
 		case l.up.ended:
 			return 0, io.EOF

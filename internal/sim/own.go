@@ -25,14 +25,16 @@ const workloadOwn = "own"
 
 // foreign is an Own at work.
 type foreign struct {
-	sim *simulation
+	sim *Simulation
 	own *Own
 	sm  node.StateMachine
 }
 
-func newForeign(s *simulation) *foreign { return &foreign{sim: s, own: s.o.Own, sm: s.o.Own.New()} }
+func newForeign(s *Simulation) *foreign {
+	return &foreign{sim: s, own: s.Options.Own, sm: s.Options.Own.New()}
+}
 
-func (f *foreign) apply(c *node.Command, body []byte) outcome {
+func (f *foreign) Apply(c *node.Command, body []byte) Outcome {
 	own := *c
 	own.Data = body
 	b, batches := f.sm.(node.Batcher)
@@ -40,29 +42,29 @@ func (f *foreign) apply(c *node.Command, body []byte) outcome {
 		b.BeginBatch()
 		defer b.EndBatch()
 	}
-	return outcome{hash: f.own.Result(f.sm.Apply(own))}
+	return Outcome{Hash: f.own.Result(f.sm.Apply(own))}
 }
 
-// digest is the machine's own, or a hash of its snapshot.
-func (f *foreign) digest() uint64 {
+// Digest is the machine's own, or a hash of its snapshot.
+func (f *foreign) Digest() uint64 {
 	if d, ok := f.sm.(node.Digester); ok {
 		return d.Digest()
 	}
-	v, err := f.view()
+	v, err := f.View()
 	if err != nil {
-		f.sim.fail("View: %v", err)
+		f.sim.Fail("View: %v", err)
 	}
 	defer v.Close()
 	h := xxhash.New()
 	if _, err := v.WriteTo(h); err != nil {
-		f.sim.fail("View.WriteTo: %v", err)
+		f.sim.Fail("View.WriteTo: %v", err)
 	}
 	return h.Sum64()
 }
 
-func (f *foreign) view() (node.View, error) { return f.sm.View() }
+func (f *foreign) View() (node.View, error) { return f.sm.View() }
 
-func (f *foreign) restore(r io.Reader) error {
+func (f *foreign) Restore(r io.Reader) error {
 	if err := f.sm.Restore(r); err != nil {
 		return err
 	}
@@ -70,7 +72,7 @@ func (f *foreign) restore(r io.Reader) error {
 	return err
 }
 
-func (f *foreign) nextCommand(*client) []byte { return f.own.Command(f.sim.clientRand.Rand) }
+func (f *foreign) NextCommand(*Client) []byte { return f.own.Command(f.sim.ClientRand.Rand) }
 
-// expiry: what a leader decides is the matter of the ledger and the tree.
-func (f *foreign) expiry(uint64, random) []byte { return nil }
+// Expiry: what a leader decides is the matter of the ledger and the tree.
+func (f *foreign) Expiry(uint64, Random) []byte { return nil }

@@ -10,15 +10,15 @@ import (
 	"gopherwood/zk"
 )
 
-// pairRun runs a faultPair, and compares the service that clients get with what the faults leave possible.
+// pairRun runs a FaultPair, and compares the service that clients get with what the faults leave possible.
 type pairRun struct {
 	sim      *world
-	faults   *faultPair
-	voters   []*server
+	faults   *FaultPair
+	voters   []*Server
 	monitors []*monitor  // one for each server
 	dead     []*zkClient // likewise; they die shortly before the first fault
 
-	leader    *server // of the highest term so far
+	leader    *Server // of the highest term so far
 	term      uint64
 	electedAt map[uint64]int64 // by term; looked up only
 
@@ -29,12 +29,12 @@ type pairRun struct {
 
 // monitor is a client that keeps writing through one server, and a load balancer that polls that server's /readyz.
 type monitor struct {
-	server  *server
+	server  *Server
 	client  *zkClient
 	link    *zkLink // the client's, at the last check
 	wroteAt int64   // when a write last succeeded
 	ready   func() (bool, string)
-	process *process // that ready belongs to
+	process *Process // that ready belongs to
 
 	sparedSince  int64 // since when no fault has touched the server or its links
 	readySince   int64 // since when it has been ready without interruption
@@ -48,53 +48,53 @@ func newPairRun(s *world) *pairRun {
 // schedule adds the clients, and schedules the faults and the checks.
 func (r *pairRun) schedule() {
 	s := r.sim
-	r.voters = s.servers[:len(s.servers)-s.p.observers]
-	for _, v := range s.servers {
+	r.voters = s.Servers[:len(s.Servers)-s.Params.Observers]
+	for _, v := range s.Servers {
 		m := &monitor{server: v, client: s.swarm.addClientOf(v)}
 		m.client.lock.on = false
 		r.monitors = append(r.monitors, m)
 		r.dead = append(r.dead, s.swarm.addClientOf(v))
-		s.after(s.zkRand.between(0, monitorWriteUs), m.write)
+		s.After(s.zkRand.Between(0, monitorWriteUs), m.write)
 	}
-	s.after(deathAt, func() {
+	s.After(deathAt, func() {
 		for _, c := range r.dead {
 			c.die()
 		}
 	})
-	s.after(episodeStart, r.begin)
+	s.After(EpisodeStart, r.begin)
 }
 
 func (r *pairRun) begin() {
 	s := r.sim
 	r.findLeader()
 	if r.leader == nil {
-		s.fail("a healthy ensemble has no leader")
+		s.Fail("a healthy ensemble has no leader")
 	}
-	r.stableSince = s.now - recoverWithin
+	r.stableSince = s.Now - RecoverWithin
 	for _, m := range r.monitors {
 		m.link, m.sparedSince = m.client.link, r.stableSince
 	}
-	r.faults.schedule(s.simulation, func() *server { return r.leader })
+	r.faults.Schedule(s.Simulation, func() *Server { return r.leader })
 	r.check()
 }
 
 func (r *pairRun) check() {
 	s := r.sim
-	if s.calm {
+	if s.Calm {
 		return
 	}
-	s.after(pairCheckUs, r.check)
-	active := r.faults.active(s.now)
-	if !active.leavesMajority(r.voters) {
-		r.majoritySince = s.now
+	s.After(pairCheckUs, r.check)
+	active := r.faults.Active(s.Now)
+	if !active.LeavesMajority(r.voters) {
+		r.majoritySince = s.Now
 	}
-	if active.blocksDisk() {
-		r.diskBlockedAt = s.now
+	if active.BlocksDisk() {
+		r.diskBlockedAt = s.Now
 	}
 	r.checkLeader(active)
 	for _, m := range r.monitors {
-		if !active.spares(m.server) {
-			m.sparedSince = s.now
+		if !active.Spares(m.server) {
+			m.sparedSince = s.Now
 		}
 		m.checkReadiness(r.diskBlockedAt)
 		r.checkConnection(m)
@@ -106,61 +106,61 @@ func (r *pairRun) check() {
 
 // findLeader notes a new leader.
 func (r *pairRun) findLeader() {
-	for _, v := range r.sim.servers {
-		if p := v.proc; p != nil && p.lead.Mine && p.lead.Term > r.term {
-			r.leader, r.term, r.stableSince = v, p.lead.Term, r.sim.now
-			r.electedAt[r.term] = r.sim.now
+	for _, v := range r.sim.Servers {
+		if p := v.Process; p != nil && p.Lead.Mine && p.Lead.Term > r.term {
+			r.leader, r.term, r.stableSince = v, p.Lead.Term, r.sim.Now
+			r.electedAt[r.term] = r.sim.Now
 		}
 	}
 }
 
 // checkLeader fails if a leader is deposed although the faults leave it a majority.
-func (r *pairRun) checkLeader(active activeFaults) {
-	s, p := r.sim, r.leader.proc
-	if !active.reachesMajority(r.leader, r.voters) {
-		r.stableSince = s.now
+func (r *pairRun) checkLeader(active ActiveFaults) {
+	s, p := r.sim, r.leader.Process
+	if !active.ReachesMajority(r.leader, r.voters) {
+		r.stableSince = s.Now
 	}
-	if p == nil || !p.lead.Mine || p.lead.Term != r.term {
-		if s.now-r.stableSince >= recoverWithin {
-			s.fail("server %d has stopped leading in term %d, although it reaches a majority", r.leader.id, r.term)
+	if p == nil || !p.Lead.Mine || p.Lead.Term != r.term {
+		if s.Now-r.stableSince >= RecoverWithin {
+			s.Fail("server %d has stopped leading in term %d, although it reaches a majority", r.leader.ID, r.term)
 		}
-		r.stableSince = s.now
+		r.stableSince = s.Now
 	}
 	r.findLeader()
 }
 
 // checkConnection fails if a fault elsewhere costs a client its connection, although the leader is stable.
 func (r *pairRun) checkConnection(m *monitor) {
-	if m.link != m.client.link && r.sim.now-max(r.stableSince, m.sparedSince) >= recoverWithin {
-		r.sim.fail("server %d has lost its client, although it reaches a stable leader", m.server.id)
+	if m.link != m.client.link && r.sim.Now-max(r.stableSince, m.sparedSince) >= RecoverWithin {
+		r.sim.Fail("server %d has lost its client, although it reaches a stable leader", m.server.ID)
 	}
 	m.link = m.client.link
 }
 
 // checkWrites fails if a server that no fault touches, or no longer, completes no writes although a majority works.
-func (r *pairRun) checkWrites(m *monitor, active activeFaults) {
+func (r *pairRun) checkWrites(m *monitor, active ActiveFaults) {
 	s := r.sim
-	if s.now-max(m.wroteAt, m.sparedSince, r.majoritySince) <= recoverWithin {
+	if s.Now-max(m.wroteAt, m.sparedSince, r.majoritySince) <= RecoverWithin {
 		return
 	}
 	if len(active) == 0 {
-		s.fail("server %d still completes no writes %d ms after the faults", m.server.id,
-			(s.now-r.faults.end())/millisecond)
+		s.Fail("server %d still completes no writes %d ms after the faults", m.server.ID,
+			(s.Now-r.faults.End())/millisecond)
 	}
-	s.fail("server %d has completed no write for %d ms, although it reaches a working majority", m.server.id,
-		(s.now-m.wroteAt)/millisecond)
+	s.Fail("server %d has completed no write for %d ms, although it reaches a working majority", m.server.ID,
+		(s.Now-m.wroteAt)/millisecond)
 }
 
 // checkMajority fails if fewer voters complete writes than could. It covers those that have a broken link.
 func (r *pairRun) checkMajority() {
 	serving := 0
 	for _, m := range r.monitors[:len(r.voters)] {
-		if r.sim.now-max(m.wroteAt, r.majoritySince) <= recoverWithin {
+		if r.sim.Now-max(m.wroteAt, r.majoritySince) <= RecoverWithin {
 			serving++
 		}
 	}
 	if serving <= len(r.voters)/2 {
-		r.sim.fail("only %d of %d voters complete writes, although a majority works", serving, len(r.voters))
+		r.sim.Fail("only %d of %d voters complete writes, although a majority works", serving, len(r.voters))
 	}
 }
 
@@ -168,11 +168,11 @@ func (r *pairRun) checkMajority() {
 // silence of its server. Each is rounded up to a tick.
 func (r *pairRun) checkDeadSessions() {
 	s := r.sim
-	const allowed = 2*(pairSessionMs+expiry.DefaultTickMs)*millisecond + second
+	const allowed = 2*(PairSessionMs+expiry.DefaultTickMs)*millisecond + second
 	for _, c := range r.dead {
-		if s.swarm.chronicle.sessions[c.session.id].closed == 0 && s.now-max(deathAt, r.stableSince) > allowed {
-			s.fail("session %x of server %d has outlived its client by %d ms", c.session.id, c.home.id,
-				(s.now-deathAt)/millisecond)
+		if s.swarm.chronicle.sessions[c.session.id].closed == 0 && s.Now-max(deathAt, r.stableSince) > allowed {
+			s.Fail("session %x of server %d has outlived its client by %d ms", c.session.id, c.home.ID,
+				(s.Now-deathAt)/millisecond)
 		}
 	}
 }
@@ -180,21 +180,21 @@ func (r *pairRun) checkDeadSessions() {
 // checkExpiry fails if the leader of a term expires a session without having granted it a full timeout.
 func (r *pairRun) checkExpiry(session int64, term uint64) {
 	at, known := r.electedAt[term]
-	if led := r.sim.now - at; known && at > episodeStart && led < pairSessionMs*millisecond-2*pairCheckUs {
-		r.sim.fail("session %x expires only %d ms after an election", session, led/millisecond)
+	if led := r.sim.Now - at; known && at > EpisodeStart && led < PairSessionMs*millisecond-2*pairCheckUs {
+		r.sim.Fail("session %x expires only %d ms after an election", session, led/millisecond)
 	}
 }
 
 // write sends the next write, unless one is under way.
 func (m *monitor) write() {
 	s, k := m.client.sim, m.client.link
-	if s.calm {
+	if s.Calm {
 		return
 	}
-	s.after(monitorWriteUs, m.write)
+	s.After(monitorWriteUs, m.write)
 	switch {
 	case k == nil:
-	case k.line.svc == nil && m.server.proc != nil: // a machine that has rebooted resets the connection
+	case k.line.svc == nil && m.server.Process != nil: // a machine that has rebooted resets the connection
 		m.client.drop("is reset")
 	case k.established && len(k.calls) == 0:
 		k.single(&tree.Op{Code: zk.OpSetData, Path: "/", Data: m.client.something(), Version: -1}, m.written)
@@ -202,7 +202,7 @@ func (m *monitor) write() {
 }
 
 func (m *monitor) written(reply *zkReply) {
-	now := m.client.sim.now
+	now := m.client.sim.Now
 	if reply.code != zk.OK {
 		return
 	}
@@ -214,45 +214,45 @@ func (m *monitor) written(reply *zkReply) {
 
 // checkReadiness fails if /readyz disagrees with what the client sees, for longer than it takes to notice a change.
 func (m *monitor) checkReadiness(diskBlockedAt int64) {
-	s, id := m.client.sim, m.server.id
+	s, id := m.client.sim, m.server.ID
 	ready, reason := m.pollReadiness()
-	if p := m.server.proc; p != nil && p.noSpace {
-		m.unreadySince = s.now // a full disk is reported at once, although the other disks store its writes for a while
+	if p := m.server.Process; p != nil && p.NoSpace {
+		m.unreadySince = s.Now // a full disk is reported at once, although the other disks store its writes for a while
 	}
 	if !ready {
-		m.readySince = s.now
+		m.readySince = s.Now
 		if m.wroteAt-m.unreadySince > unreadyWithin {
-			s.fail("server %d completes writes steadily, but is not ready: %s", id, reason)
+			s.Fail("server %d completes writes steadily, but is not ready: %s", id, reason)
 		}
 		return
 	}
-	m.unreadySince = s.now
+	m.unreadySince = s.Now
 	idleSince, allowed := max(m.readySince, m.wroteAt), idleReadyUs
 	if diskBlockedAt >= idleSince {
 		allowed = stalledReadyUs
 	}
-	if idle := s.now - idleSince; idle > allowed {
-		s.fail("server %d has been ready for %d ms without completing a write", id, idle/millisecond)
+	if idle := s.Now - idleSince; idle > allowed {
+		s.Fail("server %d has been ready for %d ms without completing a write", id, idle/millisecond)
 	}
 }
 
 // pollReadiness asks the code behind /readyz.
 func (m *monitor) pollReadiness() (ready bool, reason string) {
-	p := m.server.proc
-	if p == nil || p.paused || p.node == nil {
+	p := m.server.Process
+	if p == nil || p.Paused || p.Node == nil {
 		return false, "it does not answer"
 	}
-	sv, status := serviceOf(p), p.node.Status()
+	sv, status := serviceOf(p), p.Node.Status()
 	if m.process != p {
 		m.process, m.ready = p, adminserver.New(adminserver.Config{}, sv.srv).Ready
 	}
-	sv.status.Blocked, sv.status.Stalled, sv.status.DiskFull = status.Blocked, status.Stalled, p.noSpace
+	sv.status.Blocked, sv.status.Stalled, sv.status.DiskFull = status.Blocked, status.Stalled, p.NoSpace
 	sv.status.CommitWait = time.Duration(status.CommitWaitMs) * time.Millisecond
 	return m.ready()
 }
 
 // addClientOf adds a client that knows only one server, and sends no random requests.
-func (w *swarm) addClientOf(v *server) *zkClient {
+func (w *swarm) addClientOf(v *Server) *zkClient {
 	c := newZKClient(w.sim, len(w.clients)+1)
 	c.home, c.idles = v, true
 	w.clients = append(w.clients, c)
@@ -262,9 +262,9 @@ func (w *swarm) addClientOf(v *server) *zkClient {
 // die ends a client for good, without closing its session. Its server may or may not see the connection close.
 func (c *zkClient) die() {
 	if c.link == nil || !c.link.established {
-		c.sim.fail("client %d of a healthy ensemble has no connection", c.id)
+		c.sim.Fail("client %d of a healthy ensemble has no connection", c.id)
 	}
-	if l := c.link.line; c.sim.zkRand.chance(0.5) {
+	if l := c.link.line; c.sim.zkRand.Chance(0.5) {
 		l.cut = true
 		l.down.window = 0 // on a connection that is no socket, the server takes a finished write for a sign of life
 	}

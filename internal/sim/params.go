@@ -49,45 +49,45 @@ const (
 	Beyond Mode = "beyond"
 )
 
-// params are what a seed draws: the ensemble and the weather.
-type params struct {
+// Params are what a seed draws: the ensemble and the weather.
+type Params struct {
 	servers   int
-	observers int    // of the servers, the last ones
-	workload  string // one of Workloads
+	Observers int    // of the servers, the last ones
+	Workload  string // one of Workloads
 
-	tickUs         int64
-	electionTicks  int
-	heartbeatTicks int
+	TickUs         int64
+	ElectionTicks  int
+	HeartbeatTicks int
 	inflight       int // batches
-	snapshotBytes  int64
-	keepBytes      int64
-	segmentBytes   int64
+	SnapshotBytes  int64
+	KeepBytes      int64
+	SegmentBytes   int64
 	cacheBytes     int64
 	direct         bool  // the disks can write past the page cache
-	gatherUs       int64 // events of so long a time go into one Flush
+	GatherUs       int64 // events of so long a time go into one Flush
 
-	lossy     bool // messages are lost, doubled and overtaken; otherwise links are streams
+	Lossy     bool // messages are lost, doubled and overtaken; otherwise links are streams
 	loss, dup float64
 	refuse    float64 // a Send that finds a full queue
-	delayUs   int64   // mean
-	minUs     int64
-	syncUs    int64 // mean
-	stall     float64
+	DelayUs   int64   // mean
+	MinUs     int64
+	SyncUs    int64 // mean
+	Stall     float64
 
-	clients    int
-	submitUs   int64 // mean time between two chunks of one server
+	Clients    int
+	SubmitUs   int64 // mean time between two chunks of one server
 	barrierUs  int64
-	bulk       bool // now and then a command of many kilobytes
+	Bulk       bool // now and then a command of many kilobytes
 	expiryTick float64
 
-	faultPhase int64           // microseconds
+	FaultPhase int64           // microseconds
 	downUs     int64           // mean time that a server is down
-	faultUs    int64           // mean time between two faults
-	weights    [faultKinds]int // of the faults; with faultUs they are drawn from and not part of a script
+	FaultUs    int64           // mean time between two faults
+	weights    [faultKinds]int // of the faults; with FaultUs they are drawn from and not part of a script
 
-	degraded bool // see episode
-	stalls   bool // a Service stalls its goroutines
-	pairs    bool // see faultPair
+	Degraded bool // see episode
+	Stalls   bool // a Service stalls its goroutines
+	Pairs    bool // see FaultPair
 
 	priorities string // of the servers, separated by spaces
 	contest    bool   // see contest
@@ -95,40 +95,40 @@ type params struct {
 	applyParams
 }
 
-func drawParams(r random, o *Options) params {
-	p := params{
-		servers: 1 + r.pick([]int{2, 2, 10, 2, 5, 1, 2}),
-		tickUs:  r.between(5, 20) * millisecond, electionTicks: int(r.between(10, 50)),
+func drawParams(r Random, o *Options) Params {
+	p := Params{
+		servers: 1 + r.Pick([]int{2, 2, 10, 2, 5, 1, 2}),
+		TickUs:  r.Between(5, 20) * millisecond, ElectionTicks: int(r.Between(10, 50)),
 		inflight:      1 + r.IntN(4),
-		snapshotBytes: r.between(1, 8) << 10 << r.IntN(6), keepBytes: r.between(0, 64) << 10,
-		segmentBytes: 32 << 10 << r.IntN(4), cacheBytes: 1 << 10 << r.IntN(10), direct: r.chance(0.5),
-		gatherUs: r.between(0, 1) * r.between(0, 2000),
-		lossy:    r.chance(0.5), refuse: r.Float64() * 0.01,
-		minUs: r.between(20, 500), delayUs: r.between(50, 10_000), syncUs: r.between(50, 20_000), stall: r.Float64() * 0.02,
-		clients: int(r.between(1, 8)), submitUs: r.between(5, 60) * millisecond, barrierUs: r.between(20, 200) * millisecond,
-		bulk: r.chance(0.1), expiryTick: r.Float64() * 0.2,
-		faultPhase: r.between(2, 10) * second, faultUs: r.between(50, 1000) * millisecond, downUs: r.between(10, 1500) * millisecond,
+		SnapshotBytes: r.Between(1, 8) << 10 << r.IntN(6), KeepBytes: r.Between(0, 64) << 10,
+		SegmentBytes: 32 << 10 << r.IntN(4), cacheBytes: 1 << 10 << r.IntN(10), direct: r.Chance(0.5),
+		GatherUs: r.Between(0, 1) * r.Between(0, 2000),
+		Lossy:    r.Chance(0.5), refuse: r.Float64() * 0.01,
+		MinUs: r.Between(20, 500), DelayUs: r.Between(50, 10_000), SyncUs: r.Between(50, 20_000), Stall: r.Float64() * 0.02,
+		Clients: int(r.Between(1, 8)), SubmitUs: r.Between(5, 60) * millisecond, barrierUs: r.Between(20, 200) * millisecond,
+		Bulk: r.Chance(0.1), expiryTick: r.Float64() * 0.2,
+		FaultPhase: r.Between(2, 10) * second, FaultUs: r.Between(50, 1000) * millisecond, downUs: r.Between(10, 1500) * millisecond,
 	}
-	if p.servers > 1 && r.chance(0.2) {
-		p.observers = 1 + r.IntN(min(p.servers-1, 2))
+	if p.servers > 1 && r.Chance(0.2) {
+		p.Observers = 1 + r.IntN(min(p.servers-1, 2))
 	}
-	p.heartbeatTicks = max(1, p.electionTicks/int(r.between(5, 10)))
-	if p.lossy {
+	p.HeartbeatTicks = max(1, p.ElectionTicks/int(r.Between(5, 10)))
+	if p.Lossy {
 		p.loss, p.dup = r.Float64()*r.Float64()*0.2, r.Float64()*0.1
 	}
-	p.workload = Workloads()[r.IntN(len(Workloads()))]
+	p.Workload = Workloads()[r.IntN(len(Workloads()))]
 	for i := range baseFaults { // a swarm: each seed leaves out some kinds of fault
-		if r.chance(0.6) {
-			p.weights[i] = int(r.between(1, 10))
+		if r.Chance(0.6) {
+			p.weights[i] = int(r.Between(1, 10))
 		}
 	}
 	p.budget(r, o.Mode)
 	p.narrow(o)
 	if o.Profile == Degraded {
-		p.degrade(newRandom(o.Seed, streamSlowness, 3), o)
+		p.degrade(newRandom(o.Seed, StreamSlowness, 3), o)
 	}
 	if o.Profile == Stalls {
-		p.stallEach(newRandom(o.Seed, streamSlowness, 3), o)
+		p.stallEach(newRandom(o.Seed, StreamSlowness, 3), o)
 	}
 	if o.Profile == Pairs {
 		p.pairFaults(newRandom(o.Seed, streamPairs, 0), o)
@@ -144,17 +144,17 @@ func drawParams(r random, o *Options) params {
 }
 
 // budget takes faults out that would be more than what the mode allows.
-func (p *params) budget(r random, mode Mode) {
+func (p *Params) budget(r Random, mode Mode) {
 	if mode == Beyond {
 		for _, k := range diskLosing {
-			p.weights[k] += int(r.between(0, 5))
+			p.weights[k] += int(r.Between(0, 5))
 		}
-		p.weights[faultDisaster] = int(r.between(0, 2)) // after one there is not much left to go wrong
+		p.weights[faultDisaster] = int(r.Between(0, 2)) // after one there is not much left to go wrong
 		return
 	}
 	p.weights[faultDisaster] = 0
 	// How many disks may be lost depends on who votes, and a change of that under way can't be seen from outside: not both in one seed.
-	if r.chance(0.5) {
+	if r.Chance(0.5) {
 		p.weights[faultReshape] *= 3
 	} else {
 		p.weights[faultReshape] = 0
@@ -166,39 +166,39 @@ func (p *params) budget(r random, mode Mode) {
 }
 
 // narrow applies what the caller asked for.
-func (p *params) narrow(o *Options) {
+func (p *Params) narrow(o *Options) {
 	if o.Servers != 0 {
 		p.servers = min(o.Servers, maxServers)
-		p.observers = min(p.observers, p.servers-1)
+		p.Observers = min(p.Observers, p.servers-1)
 	}
 	if o.Workload != "" {
-		p.workload = o.Workload
+		p.Workload = o.Workload
 	}
 	switch o.Profile {
 	case PowerLoss:
 		p.weights = [faultKinds]int{faultKill: 2, faultPower: 6, faultPowerAll: 6, faultTornWrite: 8, faultStop: 1, faultSnapshot: 2, faultBreakLink: 1, faultRot: 1}
-		p.faultUs, p.downUs = min(p.faultUs, 400*millisecond), min(p.downUs, 300*millisecond)
-		p.faultPhase = min(p.faultPhase, 8*second)
+		p.FaultUs, p.downUs = min(p.FaultUs, 400*millisecond), min(p.downUs, 300*millisecond)
+		p.FaultPhase = min(p.FaultPhase, 8*second)
 	case Calm:
 		p.weights = [faultKinds]int{}
-		p.lossy, p.loss, p.dup, p.refuse, p.stall = false, 0, 0, 0, 0
+		p.Lossy, p.loss, p.dup, p.refuse, p.Stall = false, 0, 0, 0, 0
 	}
 }
 
 // stallEach makes what was drawn a healthy ensemble with production's settings, for the profile Stalls.
-func (p *params) stallEach(r random, o *Options) {
+func (p *Params) stallEach(r Random, o *Options) {
 	if o.Servers == 0 {
-		p.servers = 1 + 2*r.pick([]int{1, 8, 1})
+		p.servers = 1 + 2*r.Pick([]int{1, 8, 1})
 	}
 	p.makeHealthy()
 	if p.servers == 5 {
-		p.observers = 1
+		p.Observers = 1
 	}
-	p.stalls, p.workload, p.faultPhase = true, "server", episodeStart+stallTurns*stallTurnUs
+	p.Stalls, p.Workload, p.FaultPhase = true, "server", EpisodeStart+StallTurns*StallTurnUs
 }
 
 // SetWeights says how likely each fault is, by its name in scripts. Those that are not named do not happen.
-func (p *params) SetWeights(weights map[string]int) {
+func (p *Params) SetWeights(weights map[string]int) {
 	for kind, f := range faultTable {
 		p.weights[kind] = weights[f.name]
 	}
@@ -211,17 +211,17 @@ type paramField struct {
 }
 
 // fields are the parameters that a script spells out.
-func (p *params) fields() []paramField {
+func (p *Params) fields() []paramField {
 	return append([]paramField{
-		{"servers", &p.servers}, {"observers", &p.observers}, {"workload", &p.workload},
-		{"tick-us", &p.tickUs}, {"election-ticks", &p.electionTicks}, {"heartbeat-ticks", &p.heartbeatTicks}, {"inflight", &p.inflight},
-		{"snapshot-bytes", &p.snapshotBytes}, {"keep-bytes", &p.keepBytes}, {"segment-bytes", &p.segmentBytes}, {"cache-bytes", &p.cacheBytes},
-		{"direct", &p.direct}, {"gather-us", &p.gatherUs},
-		{"lossy", &p.lossy}, {"loss", &p.loss}, {"dup", &p.dup}, {"refuse", &p.refuse}, {"delay-us", &p.delayUs}, {"min-us", &p.minUs},
-		{"sync-us", &p.syncUs}, {"stall", &p.stall},
-		{"clients", &p.clients}, {"submit-us", &p.submitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.bulk}, {"expiry-tick", &p.expiryTick},
-		{"fault-phase", &p.faultPhase}, {"down-us", &p.downUs}, {"degraded", &p.degraded}, {"priorities", &p.priorities}, {"contest", &p.contest},
-		{"stalls", &p.stalls}, {"pairs", &p.pairs},
+		{"servers", &p.servers}, {"observers", &p.Observers}, {"workload", &p.Workload},
+		{"tick-us", &p.TickUs}, {"election-ticks", &p.ElectionTicks}, {"heartbeat-ticks", &p.HeartbeatTicks}, {"inflight", &p.inflight},
+		{"snapshot-bytes", &p.SnapshotBytes}, {"keep-bytes", &p.KeepBytes}, {"segment-bytes", &p.SegmentBytes}, {"cache-bytes", &p.cacheBytes},
+		{"direct", &p.direct}, {"gather-us", &p.GatherUs},
+		{"lossy", &p.Lossy}, {"loss", &p.loss}, {"dup", &p.dup}, {"refuse", &p.refuse}, {"delay-us", &p.DelayUs}, {"min-us", &p.MinUs},
+		{"sync-us", &p.SyncUs}, {"stall", &p.Stall},
+		{"clients", &p.Clients}, {"submit-us", &p.SubmitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.Bulk}, {"expiry-tick", &p.expiryTick},
+		{"fault-phase", &p.FaultPhase}, {"down-us", &p.downUs}, {"degraded", &p.Degraded}, {"priorities", &p.priorities}, {"contest", &p.contest},
+		{"stalls", &p.Stalls}, {"pairs", &p.Pairs},
 	}, p.applyParams.fields()...)
 }
 
@@ -245,32 +245,32 @@ func (f *paramField) parse(text string) (err error) {
 }
 
 // validate refuses what the simulation can't be built of.
-func (p *params) validate() error {
+func (p *Params) validate() error {
 	switch {
 	case p.servers < 1 || p.servers > maxServers:
 		return fmt.Errorf("sim: servers %d is not between 1 and %d", p.servers, maxServers)
-	case p.pairs && (p.servers < minPairServers || p.workload != "server"):
+	case p.Pairs && (p.servers < minPairServers || p.Workload != "server"):
 		return errPairsNeedEnsemble
-	case p.observers < 0 || p.observers >= p.servers:
-		return fmt.Errorf("sim: observers %d of %d servers: somebody has to vote", p.observers, p.servers)
-	case !slices.Contains(Workloads(), p.workload):
-		return fmt.Errorf("sim: workload %q; there are %s", p.workload, strings.Join(Workloads(), " and "))
-	case p.tickUs <= 0 || p.electionTicks < 2 || p.heartbeatTicks < 1 || p.heartbeatTicks >= p.electionTicks || p.inflight < 1:
-		return fmt.Errorf("sim: tick-us %d, election-ticks %d, heartbeat-ticks %d, inflight %d: no node can be made of these", p.tickUs, p.electionTicks, p.heartbeatTicks, p.inflight)
-	case p.segmentBytes < 32<<10 || p.submitUs <= 0 || p.barrierUs <= 0 || p.faultPhase < 0 || p.faultPhase > maxFaultPhase || p.clients < 1 || p.clients > maxClients:
+	case p.Observers < 0 || p.Observers >= p.servers:
+		return fmt.Errorf("sim: observers %d of %d servers: somebody has to vote", p.Observers, p.servers)
+	case !slices.Contains(Workloads(), p.Workload):
+		return fmt.Errorf("sim: workload %q; there are %s", p.Workload, strings.Join(Workloads(), " and "))
+	case p.TickUs <= 0 || p.ElectionTicks < 2 || p.HeartbeatTicks < 1 || p.HeartbeatTicks >= p.ElectionTicks || p.inflight < 1:
+		return fmt.Errorf("sim: tick-us %d, election-ticks %d, heartbeat-ticks %d, inflight %d: no node can be made of these", p.TickUs, p.ElectionTicks, p.HeartbeatTicks, p.inflight)
+	case p.SegmentBytes < 32<<10 || p.SubmitUs <= 0 || p.barrierUs <= 0 || p.FaultPhase < 0 || p.FaultPhase > maxFaultPhase || p.Clients < 1 || p.Clients > maxClients:
 		return fmt.Errorf("sim: segment-bytes %d (at least %d), submit-us %d, barrier-us %d, fault-phase %d (at most %d), clients %d (1 to %d)",
-			p.segmentBytes, 32<<10, p.submitUs, p.barrierUs, p.faultPhase, maxFaultPhase, p.clients, maxClients)
+			p.SegmentBytes, 32<<10, p.SubmitUs, p.barrierUs, p.FaultPhase, maxFaultPhase, p.Clients, maxClients)
 	}
 	if err := p.validatePriorities(); err != nil {
 		return err
 	}
-	return p.applyParams.validate(p.workload)
+	return p.applyParams.validate(p.Workload)
 }
 
 // String tells what was drawn, for the head of a report.
-func (p *params) String() string {
+func (p *Params) String() string {
 	return fmt.Sprintf("%d servers (%d observers), %s, tick %d ms, election %d ticks, heartbeat %d; %d batches in flight, snapshot %d B, keep %d B, segment %d B, cache %d B, direct %v; "+
 		"lossy %v (%.3f lost, %.3f doubled), delay %d µs, sync %d µs, gather %d µs; %d clients, a chunk each %d ms; faults for %d s",
-		p.servers, p.observers, p.workload, p.tickUs/millisecond, p.electionTicks, p.heartbeatTicks, p.inflight, p.snapshotBytes, p.keepBytes, p.segmentBytes, p.cacheBytes, p.direct,
-		p.lossy, p.loss, p.dup, p.delayUs, p.syncUs, p.gatherUs, p.clients, p.submitUs/millisecond, p.faultPhase/second) + p.describe() + p.describePriorities()
+		p.servers, p.Observers, p.Workload, p.TickUs/millisecond, p.ElectionTicks, p.HeartbeatTicks, p.inflight, p.SnapshotBytes, p.KeepBytes, p.SegmentBytes, p.cacheBytes, p.direct,
+		p.Lossy, p.loss, p.dup, p.DelayUs, p.SyncUs, p.GatherUs, p.Clients, p.SubmitUs/millisecond, p.FaultPhase/second) + p.describe() + p.describePriorities()
 }

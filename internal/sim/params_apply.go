@@ -20,8 +20,8 @@ type applyParams struct {
 	apply             string  // the applyMode of each server at its first start; servers beyond its end are synchronous
 	applyUs           int64   // mean duration of a job
 	applyTimeoutTicks int     // node.Config.ApplyTimeoutTicks
-	slowViews         float64 // share of the views that take seconds to write
-	installCrash      float64 // chance of a crash at each step of an install
+	SlowViews         float64 // share of the views that take seconds to write
+	InstallCrash      float64 // chance of a crash at each step of an install
 	steady            bool    // only state machines misbehave, so that every election has to be explained by them
 }
 
@@ -36,19 +36,19 @@ func (p *applyParams) modeOf(server uint16) applyMode {
 }
 
 // drawApply adapts what was drawn to a profile that applies asynchronously. The runs are short and small, with frequent faults.
-func (p *params) drawApply(r random, o *Options) {
+func (p *Params) drawApply(r Random, o *Options) {
 	if o.Servers == 0 {
-		p.servers = 1 + r.pick([]int{1, 1, 12, 1, 2})
-		p.observers = min(p.observers, p.servers-1)
+		p.servers = 1 + r.Pick([]int{1, 1, 12, 1, 2})
+		p.Observers = min(p.Observers, p.servers-1)
 	}
 	if o.Workload == "" {
-		p.workload = Workloads()[r.pick([]int{7, 1})]
+		p.Workload = Workloads()[r.Pick([]int{7, 1})]
 	}
-	p.faultPhase, p.faultUs, p.downUs = r.between(2, 4)*second, r.between(60, 300)*millisecond, min(p.downUs, 500*millisecond)
-	p.tickUs, p.submitUs = max(p.tickUs, 10*millisecond), max(p.submitUs, 25*millisecond)
-	p.snapshotBytes, p.keepBytes = min(p.snapshotBytes, 32<<10), p.keepBytes>>r.IntN(4)
-	p.applyUs, p.applyTimeoutTicks = 10<<r.IntN(12), int(r.between(10, 40))
-	p.slowViews, p.installCrash = r.Float64()*0.6, r.Float64()*0.2
+	p.FaultPhase, p.FaultUs, p.downUs = r.Between(2, 4)*second, r.Between(60, 300)*millisecond, min(p.downUs, 500*millisecond)
+	p.TickUs, p.SubmitUs = max(p.TickUs, 10*millisecond), max(p.SubmitUs, 25*millisecond)
+	p.SnapshotBytes, p.KeepBytes = min(p.SnapshotBytes, 32<<10), p.KeepBytes>>r.IntN(4)
+	p.applyUs, p.applyTimeoutTicks = 10<<r.IntN(12), int(r.Between(10, 40))
+	p.SlowViews, p.InstallCrash = r.Float64()*0.6, r.Float64()*0.2
 	p.drawModes(r, o.Profile)
 	if o.Profile == Slow {
 		p.makeSteady(r)
@@ -58,11 +58,11 @@ func (p *params) drawApply(r random, o *Options) {
 	p.weights[faultStop] += 3
 	p.weights[faultPower] += 6
 	for k := baseFaults; k < applyFaults; k++ {
-		if r.chance(0.7) {
-			p.weights[k] = int(r.between(3, 15))
+		if r.Chance(0.7) {
+			p.weights[k] = int(r.Between(3, 15))
 		}
 	}
-	if p.weights[faultFlood] = 0; r.chance(0.05) { // it costs as much as several runs
+	if p.weights[faultFlood] = 0; r.Chance(0.05) { // it costs as much as several runs
 		p.weights[faultFlood] = 10
 	}
 	if p.weights[faultReshape] > 0 && o.Mode != Beyond { // see budget
@@ -71,12 +71,12 @@ func (p *params) drawApply(r random, o *Options) {
 }
 
 // drawModes gives the profile's mode to all servers, or in a third of the runs to the first and any mode to the others.
-func (p *params) drawModes(r random, profile Profile) {
+func (p *Params) drawModes(r Random, profile Profile) {
 	main := applyAsync
-	if profile == Durable || profile == Slow && r.chance(0.5) {
+	if profile == Durable || profile == Slow && r.Chance(0.5) {
 		main = applyDurable
 	}
-	modes, mixed := []byte{byte(main)}, r.chance(1.0/3)
+	modes, mixed := []byte{byte(main)}, r.Chance(1.0/3)
 	for len(modes) < p.servers {
 		mode := main
 		if mixed {
@@ -88,18 +88,18 @@ func (p *params) drawModes(r random, profile Profile) {
 }
 
 // makeSteady leaves the network and the disks no reason to cause an election.
-func (p *params) makeSteady(r random) {
-	p.steady, p.installCrash = true, 0
-	p.lossy, p.loss, p.dup, p.refuse, p.stall = false, 0, 0, 0, 0
-	p.delayUs, p.syncUs = min(p.delayUs, millisecond), min(p.syncUs, millisecond)
-	p.electionTicks, p.heartbeatTicks, p.faultUs = 20, 3, 3*p.faultUs
+func (p *Params) makeSteady(r Random) {
+	p.steady, p.InstallCrash = true, 0
+	p.Lossy, p.loss, p.dup, p.refuse, p.Stall = false, 0, 0, 0, 0
+	p.DelayUs, p.SyncUs = min(p.DelayUs, millisecond), min(p.SyncUs, millisecond)
+	p.ElectionTicks, p.HeartbeatTicks, p.FaultUs = 20, 3, 3*p.FaultUs
 	p.weights = [faultKinds]int{faultSlowApply: 4, faultHangApply: 4 * r.IntN(3), faultSnapshot: 1, faultExport: 1}
 }
 
 func (p *applyParams) fields() []paramField {
 	return []paramField{
 		{"apply", &p.apply}, {"apply-us", &p.applyUs}, {"apply-timeout-ticks", &p.applyTimeoutTicks},
-		{"slow-views", &p.slowViews}, {"install-crash", &p.installCrash}, {"steady", &p.steady},
+		{"slow-views", &p.SlowViews}, {"install-crash", &p.InstallCrash}, {"steady", &p.steady},
 	}
 }
 
@@ -130,16 +130,16 @@ type ApplyStats struct {
 	Commits, LostCommits, Resumes, Rejoins, InstallCrashes, DatabaseErrors int
 }
 
-// applyFields are the figures that only the profiles Async, Durable and Slow raise.
-func (s *Stats) applyFields() []statField {
+// ApplyFields are the figures that only the profiles Async, Durable and Slow raise.
+func (s *Stats) ApplyFields() []StatField {
 	a := &s.Apply
-	fields := []statField{
+	fields := []StatField{
 		{"jobs", &a.Jobs}, {"interrupted jobs", &a.Interrupted}, {"stalls", &a.Stalls}, {"handovers by hung leaders", &a.Handovers},
 		{"canceled views", &a.CanceledViews}, {"exports", &a.Exports}, {"commits", &a.Commits}, {"lost commits", &a.LostCommits},
 		{"resumes", &a.Resumes}, {"rejoins", &a.Rejoins}, {"crashes in installs", &a.InstallCrashes}, {"database errors", &a.DatabaseErrors},
 	}
 	for k := baseFaults; k < applyFaults; k++ {
-		fields = append(fields, statField{"fault " + faultTable[k].name, &s.Faults[k]})
+		fields = append(fields, StatField{"fault " + faultTable[k].name, &s.Faults[k]})
 	}
 	return fields
 }

@@ -112,7 +112,7 @@ func TestPlantedPairs(t *testing.T) {
 				o := Options{Seed: seed, Profile: Pairs}
 				if bug == "lost-voter-counts-as-slow" { // its faults are too rare to run every seed
 					o.Servers = 3
-					if !stallsLeaderAndCutsItsLink(drawFaultPair(seed, o.Servers)) {
+					if !stallsLeaderAndCutsItsLink(DrawFaultPair(seed, o.Servers)) {
 						continue
 					}
 				}
@@ -127,10 +127,10 @@ func TestPlantedPairs(t *testing.T) {
 	}
 }
 
-func stallsLeaderAndCutsItsLink(p *faultPair) bool {
-	stalls := func(f timedFault) bool { return f.kind == outageStalledDisk && f.victimOffset == 0 && f.upUs == 0 }
-	cuts := func(f timedFault) bool {
-		return f.kind == outageLink && f.victimOffset*f.peerOffset == 0 && f.upUs == 0
+func stallsLeaderAndCutsItsLink(p *FaultPair) bool {
+	stalls := func(f TimedFault) bool { return f.Kind == OutageStalledDisk && f.VictimOffset == 0 && f.UpUs == 0 }
+	cuts := func(f TimedFault) bool {
+		return f.Kind == OutageLink && f.VictimOffset*f.PeerOffset == 0 && f.UpUs == 0
 	}
 	return slices.ContainsFunc(p[:], stalls) && slices.ContainsFunc(p[:], cuts)
 }

@@ -92,13 +92,13 @@ func applySearch(b string) Options {
 	case "barrier-before-apply", "term-before-apply", "snapshot-state-ahead":
 		return Options{Profile: Async}
 	case "raft-answered-early":
-		return Options{Profile: Async, Workload: "ledger", tune: flooded}
+		return Options{Profile: Async, Workload: "ledger", Tune: flooded}
 	case "hung-leader-stays":
 		return Options{Profile: Slow}
 	case "restore-during-view":
-		return Options{Profile: Async, Servers: 3, tune: lagging}
+		return Options{Profile: Async, Servers: 3, Tune: lagging}
 	case "snapshot-dropped-early":
-		return Options{Profile: Durable, Servers: 3, tune: lagging}
+		return Options{Profile: Durable, Servers: 3, Tune: lagging}
 	}
 	return Options{Profile: Durable}
 }
@@ -169,9 +169,9 @@ func TestShrink(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("%s: %s\nshortened from %s\n%s", bug, what, draw(&k.Options).Size(), script)
-		if before := draw(&k.Options); len(script.faults) > len(before.faults)/2 && len(before.faults) > 3 {
-			t.Errorf("%s: %d faults are left of %d", bug, len(script.faults), len(before.faults))
+		t.Logf("%s: %s\nshortened from %s\n%s", bug, what, Draw(&k.Options).Size(), script)
+		if before := Draw(&k.Options); len(script.Faults) > len(before.Faults)/2 && len(before.Faults) > 3 {
+			t.Errorf("%s: %d faults are left of %d", bug, len(script.Faults), len(before.Faults))
 		}
 		again, err := ReadScript(strings.NewReader(script.String()))
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // priorityOf is a server's node.Config.Priority; 0 beyond the end of the list.
-func (p *params) priorityOf(server uint16) int {
+func (p *Params) priorityOf(server uint16) int {
 	words := strings.Fields(p.priorities)
 	if int(server) > len(words) {
 		return 0
@@ -19,11 +19,11 @@ func (p *params) priorityOf(server uint16) int {
 	return priority
 }
 
-func (p *params) setPriorities(priorities []int) {
+func (p *Params) setPriorities(priorities []int) {
 	p.priorities = strings.Trim(fmt.Sprint(priorities), "[]")
 }
 
-func (p *params) validatePriorities() error {
+func (p *Params) validatePriorities() error {
 	for _, word := range strings.Fields(p.priorities) {
 		if n, err := strconv.Atoi(word); err != nil || max(n, -n) > node.MaxPriority {
 			return fmt.Errorf("sim: priorities %q: one number for each server, from %d to %d", p.priorities, -node.MaxPriority, node.MaxPriority)
@@ -33,7 +33,7 @@ func (p *params) validatePriorities() error {
 }
 
 // describePriorities continues params.String.
-func (p *params) describePriorities() string {
+func (p *Params) describePriorities() string {
 	if p.priorities == "" {
 		return ""
 	}
@@ -41,9 +41,9 @@ func (p *params) describePriorities() string {
 }
 
 // mixPriorities gives any priorities to a third of the seeds of Mixed and Async above lastPlainSeed.
-func (p *params) mixPriorities(o *Options) {
+func (p *Params) mixPriorities(o *Options) {
 	r := newRandom(o.Seed, streamPriority, 0)
-	if o.Profile != Mixed && o.Profile != Async || o.Seed <= lastPlainSeed || !r.chance(1.0/3) {
+	if o.Profile != Mixed && o.Profile != Async || o.Seed <= lastPlainSeed || !r.Chance(1.0/3) {
 		return
 	}
 	priorities := make([]int, p.servers)
@@ -54,9 +54,9 @@ func (p *params) mixPriorities(o *Options) {
 }
 
 // drawLayout draws priorities as an operator sets them.
-func drawLayout(r random, servers int) []int {
+func drawLayout(r Random, servers int) []int {
 	priorities := make([]int, servers)
-	layout, lowest := r.pick([]int{2, 4, 2, 1}), -r.IntN(3)
+	layout, lowest := r.Pick([]int{2, 4, 2, 1}), -r.IntN(3)
 	for i := range priorities {
 		switch {
 		case layout == 0 && i == 0: // one is preferred
@@ -76,21 +76,21 @@ func drawLayout(r random, servers int) []int {
 }
 
 // prioritize makes what was drawn a healthy ensemble with production's settings and with priorities.
-func (p *params) prioritize(r random, o *Options) {
+func (p *Params) prioritize(r Random, o *Options) {
 	if o.Servers == 0 {
-		p.servers = 3 + 2*r.pick([]int{3, 1})
+		p.servers = 3 + 2*r.Pick([]int{3, 1})
 	}
 	if o.Workload == "" {
-		p.workload = "ledger"
+		p.Workload = "ledger"
 	}
 	defaults := p.makeHealthy()
-	p.contest, p.faultPhase = true, contestEnd
+	p.contest, p.FaultPhase = true, contestEnd
 	p.setPriorities(drawLayout(r, p.servers))
-	p.submitUs, p.barrierUs = [...]int64{busyUs, 20 * second, idleUs}[r.pick([]int{4, 1, 2})], 2*second
-	if p.submitUs > busyUs {
-		p.barrierUs, p.expiryTick = p.submitUs, 0
+	p.SubmitUs, p.barrierUs = [...]int64{busyUs, 20 * second, idleUs}[r.Pick([]int{4, 1, 2})], 2*second
+	if p.SubmitUs > busyUs {
+		p.barrierUs, p.expiryTick = p.SubmitUs, 0
 	}
-	if r.chance(0.3) && p.workload != "server" {
+	if r.Chance(0.3) && p.Workload != "server" {
 		p.apply, p.applyUs, p.applyTimeoutTicks = strings.Repeat(string(applyAsync), p.servers), 10<<r.IntN(10), defaults.ApplyTimeoutTicks
 	}
 }
@@ -98,8 +98,8 @@ func (p *params) prioritize(r random, o *Options) {
 // contest is a run of the profile Priority: its one episode, which begins at contestStart, and the account that its checks
 // (priority_check.go) keep.
 type contest struct {
-	sim  *simulation
-	rand random
+	sim  *Simulation
+	rand Random
 
 	displace    bool  // an operator has transferred leadership to any server shortly before
 	roundTripUs int64 // of the links in scope, until the healing
@@ -108,14 +108,14 @@ type contest struct {
 	diskUs      int64 // of a slow sync or a stall
 	loneWrite   bool  // the lowest priority alone has the last write of the leader that fails
 
-	preferred   *server
-	victim      *server // of the trouble; nil: none yet
+	preferred   *Server
+	victim      *Server // of the trouble; nil: none yet
 	recoveredAt int64   // since when the victim is healthy again; 0: it is not
 	failedAt    int64   // when the leader was killed or frozen; 0: it was not, or has a successor
 	split       bool    // the votes for that successor were
 	repeated    bool    // see wasPreempted
 
-	leader    *server // of the latest term
+	leader    *Server // of the latest term
 	term      uint64
 	electedAt int64
 	changes   int             // of the leader since contestStart
@@ -135,21 +135,21 @@ const (
 	leaderFrozen
 )
 
-func newContest(s *simulation) *contest {
+func newContest(s *Simulation) *contest {
 	r := newRandom(s.script.seed, streamPriority, 2)
-	c := &contest{sim: s, rand: r, displace: r.chance(0.5), trouble: trouble(r.pick([]int{5, 2, 1, 2, 3, 3}))}
+	c := &contest{sim: s, rand: r, displace: r.Chance(0.5), trouble: trouble(r.Pick([]int{5, 2, 1, 2, 3, 3}))}
 	fails := c.trouble == leaderKilled || c.trouble == leaderFrozen
-	if c.trouble == noTrouble && r.chance(0.85) || fails && r.chance(0.3) {
+	if c.trouble == noTrouble && r.Chance(0.85) || fails && r.Chance(0.3) {
 		c.roundTripUs, c.scope = [...]int64{300, 1000}[r.IntN(2)]*millisecond, scope(r.IntN(3))
 	}
-	c.loneWrite = fails && r.chance(0.5)
+	c.loneWrite = fails && r.Chance(0.5)
 	switch c.trouble {
 	case slowDisk:
 		c.diskUs = [...]int64{500, 1500, 5000}[r.IntN(3)] * millisecond
 	case stalledDisk:
-		c.diskUs = r.between(3, 18) * second
+		c.diskUs = r.Between(3, 18) * second
 	}
-	if s.p.servers < 3 { // no majority would be left
+	if s.Params.servers < 3 { // no majority would be left
 		c.trouble = noTrouble
 	}
 	return c
@@ -162,90 +162,90 @@ func (c *contest) String() string {
 		[...]string{"no trouble", "slow disk", "stalled disk", "flapping links", "leader killed", "leader frozen"}[c.trouble], c.diskUs/millisecond, c.loneWrite)
 }
 
-func byPriority(a, b *server) int { return a.priority - b.priority }
+func byPriority(a, b *Server) int { return a.priority - b.priority }
 
 func (c *contest) schedule() {
 	s := c.sim
-	c.preferred = slices.MaxFunc(s.servers, byPriority)
+	c.preferred = slices.MaxFunc(s.Servers, byPriority)
 	if c.displace {
-		s.after(displaceAt, func() {
-			if v := s.leader(); v != nil {
-				v.proc.run(func() { v.proc.node.TransferTo(uint16(1 + c.rand.IntN(len(s.servers)))) })
+		s.After(displaceAt, func() {
+			if v := s.Leader(); v != nil {
+				v.Process.run(func() { v.Process.Node.TransferTo(uint16(1 + c.rand.IntN(len(s.Servers)))) })
 			}
 		})
 	}
-	s.after(contestStart, c.begin)
+	s.After(contestStart, c.begin)
 }
 
 // begin starts the episode, and the checks.
 func (c *contest) begin() {
 	s, v := c.sim, c.preferred
-	if s.calm {
+	if s.Calm {
 		return
 	}
 	if c.leader == nil {
-		s.fail("a healthy ensemble has no leader")
+		s.Fail("a healthy ensemble has no leader")
 	}
-	end := s.p.faultPhase
-	for _, w := range [...][]*server{s.servers, {v}, {s.servers[int(v.id)%len(s.servers)]}}[c.scope] {
+	end := s.Params.FaultPhase
+	for _, w := range [...][]*Server{s.Servers, {v}, {s.Servers[int(v.ID)%len(s.Servers)]}}[c.scope] {
 		w.slow.lagUs, w.slow.lagUntil = c.roundTripUs/2, end
 	}
 	switch c.trouble {
 	case slowDisk:
 		c.victim, v.slow.syncUs, v.slow.syncUntil = v, c.diskUs, end-c.diskUs
-		s.after(end-s.now, c.diskRecovered)
+		s.After(end-s.Now, c.diskRecovered)
 	case stalledDisk:
-		c.victim, v.slow.stallUntil = v, s.now+c.diskUs
-		s.after(c.diskUs, c.diskRecovered)
+		c.victim, v.slow.stallUntil = v, s.Now+c.diskUs
+		s.After(c.diskUs, c.diskRecovered)
 	case flappingLinks:
 		c.victim = v
-		c.flap(c.rand.chance(0.5))
-		s.after(end-s.now, func() { c.recoveredAt = s.now })
+		c.flap(c.rand.Chance(0.5))
+		s.After(end-s.Now, func() { c.recoveredAt = s.Now })
 	case leaderKilled, leaderFrozen:
-		s.after(c.rand.between(4*second, 6*second), c.failLeader)
+		s.After(c.rand.Between(4*second, 6*second), c.failLeader)
 	}
 	c.check()
 }
 
 // write submits one command, also in an idle ensemble.
-func (c *contest) write(v *server) {
-	if p := v.proc; p != nil && c.sim.service == nil {
-		p.run(func() { p.submit([][]byte{p.Machine().nextCommand(c.sim.newClient())}, nil) })
+func (c *contest) write(v *Server) {
+	if p := v.Process; p != nil && c.sim.service == nil {
+		p.run(func() { p.submit([][]byte{p.Machine().NextCommand(c.sim.newClient())}, nil) })
 	}
 }
 
 // diskRecovered writes, because only a write shows that a disk is fast again.
 func (c *contest) diskRecovered() {
-	c.recoveredAt = c.sim.now
-	c.sim.after(100*millisecond, func() { c.write(c.victim) })
+	c.recoveredAt = c.sim.Now
+	c.sim.After(100*millisecond, func() { c.write(c.victim) })
 }
 
 // flap cuts the victim off every few seconds. Its connections break, or else fall silent.
 func (c *contest) flap(breaks bool) {
 	s := c.sim
-	if s.calm {
+	if s.Calm {
 		return
 	}
-	side := make([]bool, len(s.servers)+1)
-	side[c.victim.id] = true
-	links, down := s.between(side, true, true), c.rand.between(1500*millisecond, 4*second)
+	side := make([]bool, len(s.Servers)+1)
+	side[c.victim.ID] = true
+	links, down := s.between(side, true, true), c.rand.Between(1500*millisecond, 4*second)
 	s.block(links, down)
 	if breaks {
 		for _, l := range links {
 			l.breakUp()
 		}
 	}
-	s.after(down+c.rand.between(2*second, 6*second), func() { c.flap(breaks) })
+	s.After(down+c.rand.Between(2*second, 6*second), func() { c.flap(breaks) })
 }
 
 // failLeader kills or freezes the leader, and brings it back later.
 func (c *contest) failLeader() {
 	s, v := c.sim, c.leader
-	if s.calm {
+	if s.Calm {
 		return
 	}
 	var cut []*link
-	if lowest := slices.MinFunc(s.servers, byPriority); c.loneWrite && lowest != v {
+	if lowest := slices.MinFunc(s.Servers, byPriority); c.loneWrite && lowest != v {
 		for _, l := range v.links {
 			if l != nil && l.to != lowest {
 				l.blocked++
@@ -254,18 +254,18 @@ func (c *contest) failLeader() {
 		}
 		c.write(v)
 	}
-	s.after(50*millisecond, func() {
-		down := c.rand.between(8*second, 13*second)
-		c.victim, c.failedAt = v, s.now
+	s.After(50*millisecond, func() {
+		down := c.rand.Between(8*second, 13*second)
+		c.victim, c.failedAt = v, s.Now
 		if c.trouble == leaderKilled {
-			v.kill()
+			v.Kill()
 		} else {
-			v.proc.pause(down)
+			v.Process.pause(down)
 		}
-		s.after(down, func() {
+		s.After(down, func() {
 			s.unblock(cut)
 			v.start()
-			c.recoveredAt = s.now
+			c.recoveredAt = s.Now
 		})
 	})
 }

@@ -24,7 +24,7 @@ func TestMixedPriorities(t *testing.T) {
 	for _, profile := range []Profile{Mixed, Async} {
 		o := Options{Seed: lastPlainSeed, Profile: profile, Workload: "ledger"}
 		for left := 2; left > 0; o.Seed++ {
-			drawn := draw(&o)
+			drawn := Draw(&o)
 			if drawn.params.priorities == "" {
 				continue
 			}

@@ -21,8 +21,8 @@ type Script struct {
 	Comment []string // lines of explanation
 	seed    uint64
 	mode    Mode
-	params  params
-	faults  []planned
+	params  Params
+	Faults  []planned
 	steps   spans // nil: all
 }
 
@@ -33,23 +33,23 @@ type planned struct {
 	rand uint64
 }
 
-// draw spells a seed out.
-func draw(o *Options) *Script {
+// Draw spells a seed out.
+func Draw(o *Options) *Script {
 	s := &Script{seed: o.Seed, mode: o.Mode}
 	if s.mode == "" {
 		s.mode = Safe
 	}
 	s.params = drawParams(newRandom(o.Seed, streamParams, 0), o)
-	if o.tune != nil {
-		o.tune(&s.params)
+	if o.Tune != nil {
+		o.Tune(&s.params)
 	}
 	r := newRandom(o.Seed, streamPlan, 0)
 	any := false
 	for _, w := range s.params.weights {
 		any = any || w > 0
 	}
-	for at := 500*millisecond + r.about(s.params.faultUs); any && at < s.params.faultPhase; at += 1 + r.about(s.params.faultUs) {
-		s.faults = append(s.faults, planned{at: at, kind: r.pick(s.params.weights[:]), rand: r.Uint64()})
+	for at := 500*millisecond + r.About(s.params.FaultUs); any && at < s.params.FaultPhase; at += 1 + r.About(s.params.FaultUs) {
+		s.Faults = append(s.Faults, planned{at: at, kind: r.Pick(s.params.weights[:]), rand: r.Uint64()})
 	}
 	s.planSlowness(o)
 	return s
@@ -57,7 +57,7 @@ func draw(o *Options) *Script {
 
 // Size says in short how much there is left to happen.
 func (s *Script) Size() string {
-	return fmt.Sprintf("%d servers, %d faults, client steps %s", s.params.servers, len(s.faults), short(s.steps.String(), 60))
+	return fmt.Sprintf("%d servers, %d faults, client steps %s", s.params.servers, len(s.Faults), short(s.steps.String(), 60))
 }
 
 // clone is a copy whose parts can be replaced, not changed in place.
@@ -96,7 +96,7 @@ func (s *Script) String() string {
 		}
 	}
 	fmt.Fprintf(&b, "steps %s\n", s.steps)
-	for _, f := range s.faults {
+	for _, f := range s.Faults {
 		fmt.Fprintf(&b, "fault %d %s %d\n", f.at, faultTable[f.kind].name, f.rand)
 	}
 	return b.String()
@@ -166,7 +166,7 @@ func (s *Script) faultLine(args []string) (err error) {
 	}
 	for f.kind = range faultTable {
 		if faultTable[f.kind].name == args[1] {
-			s.faults = append(s.faults, f)
+			s.Faults = append(s.Faults, f)
 			return nil
 		}
 	}

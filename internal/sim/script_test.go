@@ -38,7 +38,7 @@ func TestScriptIsTheSeed(t *testing.T) {
 	for _, mode := range []Mode{Safe, Beyond} {
 		for seed := uint64(1); seed <= 2; seed++ {
 			o := Options{Seed: seed, Mode: mode}
-			text := draw(&o).String()
+			text := Draw(&o).String()
 			s, err := ReadScript(strings.NewReader(text))
 			if err != nil {
 				t.Fatal(err)

@@ -26,7 +26,7 @@ type service struct {
 
 	sim     *world
 	history *historyVolume
-	p       *process
+	p       *Process
 	tasks   *tasks
 	srv     *front.Server
 	hash    *forest // lends its hash of a result
@@ -52,22 +52,22 @@ type proposal struct {
 
 var _ Frontend = (*service)(nil)
 
-func newService(s *world, p *process) *service {
+func newService(s *world, p *Process) *service {
 	sv := &service{
-		sim: s, history: s.volumes[p.srv], p: p, tasks: newTasks(s, p), hash: newForest(s.simulation),
-		status: replica.Status{Ensemble: ensembleID},
+		sim: s, history: s.volumes[p.Server], p: p, tasks: newTasks(s, p), hash: newForest(s.Simulation),
+		status: replica.Status{Ensemble: EnsembleID},
 	}
 	cfg := s.sp.config
-	cfg.ID, cfg.Runtime = uint64(p.srv.id), sv.tasks
+	cfg.ID, cfg.Runtime = uint64(p.Server.ID), sv.tasks
 	cfg.Journal = sv.history.open()
 	cfg.Log = p.Logger()
-	for _, v := range s.servers {
-		cfg.Members = append(cfg.Members, front.Member{ID: uint64(v.id), PeerAddr: memberAddr(v.id, 2888), ElectPort: "3888"})
+	for _, v := range s.Servers {
+		cfg.Members = append(cfg.Members, front.Member{ID: uint64(v.ID), PeerAddr: MemberAddr(v.ID, 2888), ElectPort: "3888"})
 	}
-	cfg.ClientAddr = memberAddr(p.srv.id, 2181)
+	cfg.ClientAddr = MemberAddr(p.Server.ID, 2181)
 	srv, err := front.New(cfg)
 	if err != nil {
-		s.fail("server %d cannot make its server: %v", p.srv.id, err)
+		s.Fail("server %d cannot make its server: %v", p.Server.ID, err)
 	}
 	sv.srv, sv.Observer = srv, srv
 	return sv
@@ -87,10 +87,10 @@ func (sv *service) Booted() {
 		sv.barrier(w)
 	}
 	sv.early = nil
-	sv.p.node.TellMembers()
+	sv.p.Node.TellMembers()
 	if len(sv.open) > 0 {
 		sv.due = true
-		sv.p.at(0, sv.submit)
+		sv.p.At(0, sv.submit)
 	}
 }
 
@@ -108,7 +108,7 @@ func (sv *service) Ended(silent bool) {
 		}
 	}
 	if err := sv.srv.Close(); err != nil {
-		sv.sim.fail("server %d: close: %v", sv.p.srv.id, err)
+		sv.sim.Fail("server %d: close: %v", sv.p.Server.ID, err)
 	}
 	sv.tasks.close()
 	if !silent {
@@ -134,17 +134,17 @@ func (sv *service) closedLine(l *line) {
 
 // The machine.
 
-func (sv *service) apply(c *node.Command, body []byte) outcome {
+func (sv *service) Apply(c *node.Command, body []byte) Outcome {
 	cmd := replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: c.Origin, Data: body}
 	res, ok := sv.srv.Apply(cmd).(*tree.Result)
 	if !ok {
-		sv.sim.fail("the server's result is no *tree.Result")
+		sv.sim.Fail("the server's result is no *tree.Result")
 	}
 	for _, e := range res.Closed {
-		sv.p.at(goneWithin, func() { sv.nobodyHas(e.ID) })
+		sv.p.At(goneWithin, func() { sv.nobodyHas(e.ID) })
 	}
 	sv.hash.result = *res
-	return outcome{hash: sv.hash.hash(), result: res}
+	return Outcome{Hash: sv.hash.hash(), Result: res}
 }
 
 // goneWithin is how long a connection may outlive its session here.
@@ -152,7 +152,7 @@ const goneWithin = 300 * millisecond
 
 // nobodyHas checks that a session that has ended has no connection left, but the one on which its client has asked for that.
 func (sv *service) nobodyHas(session int64) {
-	if st := sv.tasks.stall; st.roles&roleReader != 0 && sv.sim.now < st.until+goneWithin {
+	if st := sv.tasks.stall; st.roles&roleReader != 0 && sv.sim.Now < st.until+goneWithin {
 		return // a stalled reader cannot close its connection
 	}
 	for _, l := range sv.lines {
@@ -162,7 +162,7 @@ func (sv *service) nobodyHas(session int64) {
 	}
 }
 
-func (sv *service) digest() uint64 { return sv.srv.Digest() }
+func (sv *service) Digest() uint64 { return sv.srv.Digest() }
 
 type serviceView struct {
 	node.View
@@ -170,7 +170,7 @@ type serviceView struct {
 	zxid    int64
 }
 
-func (sv *service) view() (node.View, error) {
+func (sv *service) View() (node.View, error) {
 	v, err := sv.srv.View()
 	return serviceView{v, sv.history, sv.sim.swarm.chronicle.history.zxids[sv.p.Commands()]}, err
 }
@@ -183,15 +183,15 @@ func (v serviceView) WriteTo(w io.Writer) (int64, error) {
 	return n, err
 }
 
-func (sv *service) restore(r io.Reader) error {
+func (sv *service) Restore(r io.Reader) error {
 	err := sv.srv.Restore(r)
 	sv.srv.Read(func(t *tree.Tree) { sv.history.restored(t.LastZxid()) })
 	return err
 }
 
-func (sv *service) nextCommand(*client) []byte { return nil } // the swarm sends requests instead
+func (sv *service) NextCommand(*Client) []byte { return nil } // the swarm sends requests instead
 
-func (sv *service) expiry(uint64, random) []byte { return nil } // the server decides that itself
+func (sv *service) Expiry(uint64, Random) []byte { return nil } // the server decides that itself
 
 // The replicator.
 
@@ -208,7 +208,7 @@ func (sv *service) Propose(data []byte, w replica.Waiter) error {
 }
 
 // GivesWay is replica.Replica.GivesWay.
-func (sv *service) GivesWay() bool { return sv.p.node != nil && sv.p.node.GivesWay() }
+func (sv *service) GivesWay() bool { return sv.p.Node != nil && sv.p.Node.GivesWay() }
 
 // TryPropose implements server.Replicator.
 func (sv *service) TryPropose(data []byte, w replica.Waiter) error {
@@ -224,9 +224,9 @@ func (sv *service) propose(data []byte, w replica.Waiter) error {
 	}
 	sv.open = append(sv.open, proposal{append([]byte(nil), data...), w})
 	sv.window += len(data)
-	if !sv.due && sv.p.node != nil {
+	if !sv.due && sv.p.Node != nil {
 		sv.due = true
-		sv.p.at(sv.sim.taskRand.between(0, sv.sim.sp.loopUs), sv.submit)
+		sv.p.At(sv.sim.taskRand.Between(0, sv.sim.sp.loopUs), sv.submit)
 	}
 	return nil
 }
@@ -277,8 +277,8 @@ func (sv *service) call(do func()) {
 		return
 	}
 	s := sv.sim
-	sv.callAt = max(sv.callAt, s.now+s.taskRand.between(0, s.sp.loopUs))
-	sv.p.at(sv.callAt-s.now, do)
+	sv.callAt = max(sv.callAt, s.Now+s.taskRand.Between(0, s.sp.loopUs))
+	sv.p.At(sv.callAt-s.Now, do)
 }
 
 // TimeAhead implements server.Replicator. The simulated server corrects its stamps after the next command.
@@ -296,11 +296,11 @@ func (sv *service) ReadIndex(w replica.Waiter) {
 }
 
 func (sv *service) barrier(w replica.Waiter) {
-	if sv.p.node == nil {
+	if sv.p.Node == nil {
 		sv.early = append(sv.early, w)
 		return
 	}
-	if err := sv.p.node.Barrier(w); err != nil {
+	if err := sv.p.Node.Barrier(w); err != nil {
 		w.Done(nil, err)
 	}
 }
@@ -314,11 +314,11 @@ func (sv *service) BeginReconfigure(want []replica.Member, done func(error)) {
 		})
 	}
 	sv.call(func() {
-		if sv.p.node == nil {
+		if sv.p.Node == nil {
 			done(replica.ErrNotLeader)
 			return
 		}
-		err := sv.p.node.Reconfigure(target)
+		err := sv.p.Node.Reconfigure(target)
 		if absent, ok := errors.AsType[*node.NotSyncedError](err); ok { // as package replica says it
 			err = &replica.NotSyncedError{Servers: absent.Servers}
 		}
@@ -329,8 +329,8 @@ func (sv *service) BeginReconfigure(want []replica.Member, done func(error)) {
 // ToMember implements server.Replicator.
 func (sv *service) ToMember(to member.ID, data []byte) {
 	sv.call(func() {
-		if sv.p.node != nil {
-			sv.p.node.ToMember(to, data)
+		if sv.p.Node != nil {
+			sv.p.Node.ToMember(to, data)
 		}
 	})
 }
@@ -339,28 +339,28 @@ func (sv *service) ToMember(to member.ID, data []byte) {
 func (sv *service) ToLeader(data []byte) {
 	sv.tasks.stallPoint()
 	sv.call(func() {
-		if sv.p.node != nil {
-			sv.p.node.ToLeader(data)
+		if sv.p.Node != nil {
+			sv.p.Node.ToLeader(data)
 		}
 	})
 }
 
 // Origin implements server.Replicator.
-func (sv *service) Origin() uint64 { return uint64(sv.p.origin) }
+func (sv *service) Origin() uint64 { return uint64(sv.p.Origin) }
 
 // Status implements server.Replicator: only the history and readiness ask here.
 func (sv *service) Status() replica.Status { return sv.status }
 
 // yieldNow lets others run first, more often than not not.
-func (ts *tasks) yieldNow(r random) {
+func (ts *tasks) yieldNow(r Random) {
 	ts.stallPoint()
-	if ts.sim.running != nil && !ts.closing && r.chance(0.2) {
-		ts.Park(new(int), time.Duration(r.between(1, 200))*time.Microsecond)
+	if ts.sim.running != nil && !ts.closing && r.Chance(0.2) {
+		ts.Park(new(int), time.Duration(r.Between(1, 200))*time.Microsecond)
 	}
 }
 
 // serviceOf returns the real server of a process.
-func serviceOf(p *process) *service { return p.Machine().(*service) }
+func serviceOf(p *Process) *service { return p.Machine().(*service) }
 
 // underBounds checks that the server holds no more than it may for its clients.
 func (k *zkLink) underBounds() {

@@ -29,7 +29,7 @@ func (k *Shrinking) Shrink() (*Script, *Result, error) {
 		k.Runs = 400
 	}
 	if k.best = k.Options.Script; k.best == nil {
-		k.best = draw(&k.Options)
+		k.best = Draw(&k.Options)
 	}
 	r := k.run(k.best)
 	if r.Violation == "" {
@@ -60,7 +60,7 @@ func Kind(violation string) string {
 }
 
 func (k *Shrinking) size() int {
-	n := len(k.best.faults) + k.best.params.servers
+	n := len(k.best.Faults) + k.best.params.servers
 	for _, s := range k.best.steps {
 		n += int(s.to-s.from) + 1
 	}
@@ -93,10 +93,10 @@ func (k *Shrinking) try(s *Script) bool {
 // cut drops what would have come after the violation, which changes nothing, and names the steps that there are.
 func (k *Shrinking) cut() {
 	s := k.best.clone()
-	s.faults = nil
-	for _, f := range k.best.faults {
+	s.Faults = nil
+	for _, f := range k.best.Faults {
 		if f.at <= k.result.SimUs {
-			s.faults = append(s.faults, f)
+			s.Faults = append(s.Faults, f)
 		}
 	}
 	if s.steps == nil {
@@ -110,11 +110,11 @@ func (k *Shrinking) cut() {
 	}
 	for range 3 {
 		last := int64(0)
-		if n := len(k.best.faults); n > 0 {
-			last = k.best.faults[n-1].at
+		if n := len(k.best.Faults); n > 0 {
+			last = k.best.Faults[n-1].at
 		}
 		s := k.best.clone()
-		if s.params.faultPhase = last + (s.params.faultPhase-last)/2; !k.try(s) {
+		if s.params.FaultPhase = last + (s.params.FaultPhase-last)/2; !k.try(s) {
 			break
 		}
 	}
@@ -122,10 +122,10 @@ func (k *Shrinking) cut() {
 
 // fewerFaults leaves out faults: halves, then quarters, and so on to single ones.
 func (k *Shrinking) fewerFaults() {
-	for part := len(k.best.faults); part >= 1; part /= 2 {
-		for from := 0; from < len(k.best.faults); {
+	for part := len(k.best.Faults); part >= 1; part /= 2 {
+		for from := 0; from < len(k.best.Faults); {
 			s := k.best.clone()
-			s.faults = append(append([]planned(nil), k.best.faults[:from]...), k.best.faults[min(from+part, len(k.best.faults)):]...)
+			s.Faults = append(append([]planned(nil), k.best.Faults[:from]...), k.best.Faults[min(from+part, len(k.best.Faults)):]...)
 			if !k.try(s) {
 				from += part
 			}
@@ -150,25 +150,25 @@ func (k *Shrinking) fewerSteps() {
 
 // simpler tries a smaller ensemble and milder weather.
 func (k *Shrinking) simpler() {
-	changes := []func(p *params){
-		func(p *params) { p.servers = 3; p.observers = 0 },
-		func(p *params) { p.servers-- },
-		func(p *params) { p.servers-- },
-		func(p *params) { p.observers = 0 },
-		func(p *params) { p.clients = 1 },
-		func(p *params) { p.lossy, p.loss, p.dup = false, 0, 0 },
-		func(p *params) { p.loss = 0 },
-		func(p *params) { p.dup = 0 },
-		func(p *params) { p.refuse = 0 },
-		func(p *params) { p.stall = 0 },
-		func(p *params) { p.expiryTick = 0 },
-		func(p *params) { p.bulk = false },
-		func(p *params) { p.gatherUs = 0 },
-		func(p *params) { p.inflight = 1 },
-		func(p *params) { p.delayUs, p.minUs = 100, 100 },
-		func(p *params) { p.syncUs = 300 },
-		func(p *params) { p.snapshotBytes = 64 << 20 },
-		func(p *params) { p.barrierUs = 1 << 40 },
+	changes := []func(p *Params){
+		func(p *Params) { p.servers = 3; p.Observers = 0 },
+		func(p *Params) { p.servers-- },
+		func(p *Params) { p.servers-- },
+		func(p *Params) { p.Observers = 0 },
+		func(p *Params) { p.Clients = 1 },
+		func(p *Params) { p.Lossy, p.loss, p.dup = false, 0, 0 },
+		func(p *Params) { p.loss = 0 },
+		func(p *Params) { p.dup = 0 },
+		func(p *Params) { p.refuse = 0 },
+		func(p *Params) { p.Stall = 0 },
+		func(p *Params) { p.expiryTick = 0 },
+		func(p *Params) { p.Bulk = false },
+		func(p *Params) { p.GatherUs = 0 },
+		func(p *Params) { p.inflight = 1 },
+		func(p *Params) { p.DelayUs, p.MinUs = 100, 100 },
+		func(p *Params) { p.SyncUs = 300 },
+		func(p *Params) { p.SnapshotBytes = 64 << 20 },
+		func(p *Params) { p.barrierUs = 1 << 40 },
 	}
 	for _, change := range changes {
 		s := k.best.clone()
@@ -184,7 +184,7 @@ func (k *Shrinking) comment() []string {
 	what, _, _ := strings.Cut(k.result.Violation, "\n")
 	lines := []string{
 		what,
-		fmt.Sprintf("%d faults, %d servers, %.3f simulated seconds; shortened in %d runs", len(k.best.faults), k.best.params.servers, float64(k.result.SimUs)/1e6, k.ran),
+		fmt.Sprintf("%d faults, %d servers, %.3f simulated seconds; shortened in %d runs", len(k.best.Faults), k.best.params.servers, float64(k.result.SimUs)/1e6, k.ran),
 	}
 	return append(lines, k.best.Comment...)
 }

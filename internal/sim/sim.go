@@ -23,11 +23,11 @@ type Options struct {
 	Trace    io.Writer // every event as it happens; nil: only the tail of a failure
 
 	// NewWorkload makes the workload that the simulation's parameters name. The ledger and Own need none.
-	NewWorkload func(*simulation) Workload
+	NewWorkload func(*Simulation) Workload
 
-	tune  func(*params)                    // changes what was drawn, for a story
-	story func(*simulation)                // schedules what happens in it
-	onAck func(s *simulation, term uint64) // is told of every command answered, with its entry's term
+	Tune  func(*Params)                    // changes what was drawn, for a story
+	Story func(*Simulation)                // schedules what happens in it
+	OnAck func(s *Simulation, term uint64) // is told of every command answered, with its entry's term
 	watch func(*traceLine)                 // is told of every event as it happens
 }
 
@@ -92,19 +92,19 @@ type Stats struct {
 
 // Add adds up the figures of several runs.
 func (s *Stats) Add(o *Stats) {
-	a, b := append(s.fields(), s.applyFields()...), append(o.fields(), o.applyFields()...)
+	a, b := append(s.Fields(), s.ApplyFields()...), append(o.Fields(), o.ApplyFields()...)
 	for i := range a {
-		*a[i].n += *b[i].n
+		*a[i].N += *b[i].N
 	}
 }
 
-type statField struct {
-	name string
-	n    *int
+type StatField struct {
+	Name string
+	N    *int
 }
 
-func (s *Stats) fields() []statField {
-	fields := []statField{
+func (s *Stats) Fields() []StatField {
+	fields := []StatField{
 		{"commands", &s.Commands}, {"acked", &s.Acked}, {"unknown", &s.Unknown}, {"barriers", &s.Barriers}, {"expiries", &s.Expiries},
 		{"late expiries", &s.LateExpiries}, {"torn writes", &s.Torn}, {"stops", &s.Stops},
 		{"promotions", &s.Promotions}, {"pauses", &s.Pauses}, {"breaks", &s.Breaks},
@@ -116,7 +116,7 @@ func (s *Stats) fields() []statField {
 	}
 	for i := range faultKinds {
 		if i < baseFaults || i >= applyFaults {
-			fields = append(fields, statField{"fault " + faultTable[i].name, &s.Faults[i]})
+			fields = append(fields, StatField{"fault " + faultTable[i].name, &s.Faults[i]})
 		}
 	}
 	return fields
@@ -125,15 +125,15 @@ func (s *Stats) fields() []statField {
 // String lists the figures.
 func (s *Stats) String() string {
 	var b strings.Builder
-	fields := s.fields()
+	fields := s.Fields()
 	if s.Apply.Jobs > 0 {
-		fields = append(fields, s.applyFields()...)
+		fields = append(fields, s.ApplyFields()...)
 	}
 	for i, f := range fields {
 		if i > 0 {
 			b.WriteString(", ")
 		}
-		fmt.Fprintf(&b, "%d %s", *f.n, f.name)
+		fmt.Fprintf(&b, "%d %s", *f.N, f.Name)
 	}
 	return b.String()
 }
@@ -161,16 +161,16 @@ func (r *Result) String() string {
 // violation is what fail panics with.
 type violation string
 
-// simulation is one run. Everything in it happens in one goroutine.
-type simulation struct {
-	o     Options
-	p     params
-	now   int64 // microseconds
-	heap  eventHeap
-	trace *trace
-	stats Stats
-	done  bool
-	calm  bool // the faults are over
+// Simulation is one run. Everything in it happens in one goroutine.
+type Simulation struct {
+	Options Options
+	Params  Params
+	Now     int64 // microseconds
+	heap    eventHeap
+	trace   *trace
+	Stats   Stats
+	done    bool
+	Calm    bool // the faults are over
 
 	badUntil      int64 // the network is bad
 	quietSince    int64 // the clients have stopped
@@ -184,18 +184,18 @@ type simulation struct {
 	contest *contest // nil but in the profile Priority
 
 	script     *Script
-	faults     random // of the fault that is happening
-	clientRand random
+	faults     Random // of the fault that is happening
+	ClientRand Random
 	steps      uint64 // that clients have taken
 
-	workload  Workload // nil for the ledger and for Own
+	Workload  Workload // nil for the ledger and for Own
 	service   Service  // the workload, if it is one
-	troubleAt int64    // when something changed last: a leader, a process
+	TroubleAt int64    // when something changed last: a leader, a process
 
-	servers   []*server // server id i+1 at i
+	Servers   []*Server // server id i+1 at i
 	ghost     *ghost
-	processes uint64
-	clients   uint64
+	Processes uint64
+	Clients   uint64
 }
 
 // Run runs one simulation. Raft draws its election jitter from crypto/rand.Reader, which Run replaces while it runs: nothing
@@ -206,30 +206,30 @@ func Run(o Options) *Result {
 	if o.Own != nil {
 		o.Workload = workloadOwn
 	}
-	s := &simulation{o: o, trace: newTrace(o.Trace), script: o.Script}
+	s := &Simulation{Options: o, trace: newTrace(o.Trace), script: o.Script}
 	if s.script == nil {
-		s.script = draw(&o)
+		s.script = Draw(&o)
 	}
 	s.trace.watch = o.watch
-	s.p = s.script.params
-	s.faults, s.clientRand = newRandom(s.script.seed, streamFault, 0), newRandom(s.script.seed, streamClients, 0)
+	s.Params = s.script.params
+	s.faults, s.ClientRand = newRandom(s.script.seed, streamFault, 0), newRandom(s.script.seed, streamClients, 0)
 	s.ghost = newGhost(s)
-	r := &Result{Seed: s.script.seed, Mode: s.script.mode, Params: s.p.String()}
-	if s.p.degraded {
-		s.episode = drawEpisode(s.script.seed, s.p.servers)
+	r := &Result{Seed: s.script.seed, Mode: s.script.mode, Params: s.Params.String()}
+	if s.Params.Degraded {
+		s.episode = drawEpisode(s.script.seed, s.Params.servers)
 		r.Params += "\n" + s.episode.String()
 	}
-	if s.p.contest {
+	if s.Params.contest {
 		s.contest = newContest(s)
 		r.Params += "\n" + s.contest.String()
 	}
-	if o.Own == nil && s.p.workload != "ledger" {
+	if o.Own == nil && s.Params.Workload != "ledger" {
 		if o.NewWorkload == nil {
-			r.Violation = fmt.Sprintf("the workload %q needs Options.NewWorkload", s.p.workload)
+			r.Violation = fmt.Sprintf("the workload %q needs Options.NewWorkload", s.Params.Workload)
 			return r
 		}
-		s.workload = o.NewWorkload(s)
-		s.service, _ = s.workload.(Service)
+		s.Workload = o.NewWorkload(s)
+		s.service, _ = s.Workload.(Service)
 	}
 	if s.service != nil {
 		r.Params += "\n" + s.service.String()
@@ -241,12 +241,12 @@ func Run(o Options) *Result {
 	if s.service != nil {
 		r.Figures = s.service.Figures()
 	}
-	r.Hash, r.SimUs, r.Stats, r.Steps = s.trace.sum.Sum64(), s.now, s.stats, s.steps
+	r.Hash, r.SimUs, r.Stats, r.Steps = s.trace.sum.Sum64(), s.Now, s.Stats, s.steps
 	return r
 }
 
 // run returns the violation that ended the simulation, or nothing.
-func (s *simulation) run(events *int) (bad string) {
+func (s *Simulation) run(events *int) (bad string) {
 	defer func() {
 		switch v := recover().(type) {
 		case nil:
@@ -262,58 +262,58 @@ func (s *simulation) run(events *int) (bad string) {
 	for !s.done {
 		e, ok := s.heap.pop()
 		if !ok {
-			s.fail("nothing is left to happen")
+			s.Fail("nothing is left to happen")
 		}
-		s.now = e.at
+		s.Now = e.at
 		e.do()
 		if *events++; *events > maxEvents {
-			s.fail("the simulation does not end: %d events", maxEvents)
+			s.Fail("the simulation does not end: %d events", maxEvents)
 		}
 	}
 	return ""
 }
 
 // build founds the ensemble and schedules the faults and their end.
-func (s *simulation) build() {
-	for i := range s.p.servers {
-		s.servers = append(s.servers, newServer(s, uint16(i+1)))
+func (s *Simulation) build() {
+	for i := range s.Params.servers {
+		s.Servers = append(s.Servers, newServer(s, uint16(i+1)))
 	}
 	s.connectAll()
-	for _, v := range s.servers {
-		s.after(v.timeRand.between(0, 100*millisecond), v.start)
+	for _, v := range s.Servers {
+		s.After(v.timeRand.Between(0, 100*millisecond), v.start)
 	}
 	if s.service != nil {
 		s.service.Begin()
 	}
 	s.scheduleFaults()
 	if s.episode != nil {
-		s.after(episodeStart, func() { s.episode.begin(s) })
+		s.After(EpisodeStart, func() { s.episode.begin(s) })
 	}
 	if s.contest != nil {
 		s.contest.schedule()
 	}
-	if s.o.story != nil {
-		s.o.story(s)
+	if s.Options.Story != nil {
+		s.Options.Story(s)
 	}
 }
 
-// after schedules something that no process owns.
-func (s *simulation) after(us int64, do func()) { s.heap.push(s.now+us, do) }
+// After schedules something that no process owns.
+func (s *Simulation) After(us int64, do func()) { s.heap.push(s.Now+us, do) }
 
-// fail ends the simulation with a violation.
-func (s *simulation) fail(format string, args ...any) {
+// Fail ends the simulation with a violation.
+func (s *Simulation) Fail(format string, args ...any) {
 	panic(violation(fmt.Sprintf(format, args...)))
 }
 
-// log adds a line to the trace.
-func (s *simulation) log(server uint16, format string, a, b, c uint64) {
-	s.trace.add(traceLine{at: s.now, server: server, format: format, a: a, b: b, c: c})
+// Log adds a line to the trace.
+func (s *Simulation) Log(server uint16, format string, a, b, c uint64) {
+	s.trace.add(traceLine{at: s.Now, server: server, format: format, a: a, b: b, c: c})
 }
 
-// leader is the server that leads and may take commands, nil if there is none.
-func (s *simulation) leader() *server {
-	for _, v := range s.servers {
-		if v.proc != nil && v.proc.lead.Mine {
+// Leader is the server that leads and may take commands, nil if there is none.
+func (s *Simulation) Leader() *Server {
+	for _, v := range s.Servers {
+		if v.Process != nil && v.Process.Lead.Mine {
 			return v
 		}
 	}
@@ -321,9 +321,9 @@ func (s *simulation) leader() *server {
 }
 
 // founders are the raft ids of the first members.
-func (s *simulation) founders() []uint64 {
+func (s *Simulation) founders() []uint64 {
 	var ids []uint64
-	for _, v := range s.servers {
+	for _, v := range s.Servers {
 		if !v.observer {
 			ids = append(ids, uint64(v.founderID))
 		}

@@ -68,8 +68,8 @@ func TestServerSeeds(t *testing.T) {
 		}
 	}
 	for _, f := range swarm.fields() {
-		if *f.n == 0 && f.n != &swarm.Undecided {
-			t.Errorf("in %d seeds there are no %s", serverSeeds, f.name)
+		if *f.N == 0 && f.N != &swarm.Undecided {
+			t.Errorf("in %d seeds there are no %s", serverSeeds, f.Name)
 		}
 	}
 	if swarm.Undecided > swarm.Judged/10 {
@@ -122,9 +122,9 @@ func TestSeeds(t *testing.T) {
 
 // badWeather fails if something hardly happens any more in the seeds that everybody runs: then they prove less than they seem to.
 func badWeather(t *testing.T, sum *Stats) {
-	for _, f := range sum.fields() {
-		if *f.n == 0 && f.n != &sum.Halted && f.name != "fault disaster" { // those two are for the other mode
-			t.Errorf("in %d seeds there are no %s", *seeds, f.name)
+	for _, f := range sum.Fields() {
+		if *f.N == 0 && f.N != &sum.Halted && f.Name != "fault disaster" { // those two are for the other mode
+			t.Errorf("in %d seeds there are no %s", *seeds, f.Name)
 		}
 	}
 }

@@ -51,42 +51,42 @@ func (p *serviceParams) stallEach() {
 		TickMs: p.config.TickMs, MinSessionTimeoutMs: stallSessionMs, MaxSessionTimeoutMs: stallSessionMs,
 		MaxOutstanding: front.DefaultMaxOutstanding, MaxOutBytes: front.DefaultMaxOutBytes,
 	}
-	p.clients, p.sessionMs, p.lockers, p.holdUs = max(p.clients, 4), stallSessionMs, 0.7, stallTurnUs
+	p.clients, p.sessionMs, p.lockers, p.holdUs = max(p.clients, 4), stallSessionMs, 0.7, StallTurnUs
 	p.trouble, p.actUs, p.burst, p.window = 0, 2*second, min(p.burst, 2), 1<<20
 }
 
 // scheduleStalls stalls each role in turn, then all that report or close, and then random sets of them. The victim is
 // mostly the server of the lock's holder.
 func (s *world) scheduleStalls() {
-	r := s.NewRandom(streamSlowness, 4)
+	r := s.NewRandom(StreamSlowness, 4)
 	for _, c := range s.swarm.clients {
-		c.idles = r.chance(0.5)
+		c.idles = r.Chance(0.5)
 	}
-	for i, turn := range r.Perm(stallTurns) {
+	for i, turn := range r.Perm(StallTurns) {
 		roles := role(1) << turn
 		if turn == roleCount {
 			roles = roleHousekeeper | roleRenewer | roleOther
 		} else if turn > roleCount {
 			roles = role(r.IntN(1 << roleCount))
 		}
-		s.after(episodeStart+int64(i)*stallTurnUs+r.between(0, second), func() {
-			victim := s.servers[r.IntN(len(s.servers))]
+		s.After(EpisodeStart+int64(i)*StallTurnUs+r.Between(0, second), func() {
+			victim := s.Servers[r.IntN(len(s.Servers))]
 			for _, c := range s.swarm.clients {
-				if c.lock.holds() && r.chance(0.8) {
-					victim = s.servers[c.link.server-1]
+				if c.lock.holds() && r.Chance(0.8) {
+					victim = s.Servers[c.link.server-1]
 				}
 			}
-			us := r.between(stallSessionMs*millisecond*5/4, stallTurnUs-second)
-			serviceOf(victim.proc).tasks.beginStall(stall{roles: roles, until: s.now + us, skip: r.IntN(8)})
+			us := r.Between(stallSessionMs*millisecond*5/4, StallTurnUs-second)
+			serviceOf(victim.Process).tasks.beginStall(stall{roles: roles, until: s.Now + us, skip: r.IntN(8)})
 		})
 	}
 }
 
 func (ts *tasks) beginStall(st stall) {
 	s, p := ts.sim, ts.p
-	s.log(p.srv.id, "has the goroutines %b stalled for %d ms",
-		uint64(st.roles), uint64((st.until-s.now)/millisecond), 0)
-	ts.stall, s.troubleAt = st, st.until
+	s.Log(p.Server.ID, "has the goroutines %b stalled for %d ms",
+		uint64(st.roles), uint64((st.until-s.Now)/millisecond), 0)
+	ts.stall, s.TroubleAt = st, st.until
 	s.stalledRoles |= st.roles & (roleLoop | roleLogWriter)
 	if st.roles&roleLogWriter != 0 {
 		p.StallLogWriter(st.until)
@@ -100,17 +100,17 @@ func (ts *tasks) beginStall(st stall) {
 // when they call the replica.
 func (ts *tasks) stallPoint() {
 	s, st := ts.sim, &ts.stall
-	if s.running == nil || ts.closing || s.now >= st.until || s.running.role&st.roles == 0 {
+	if s.running == nil || ts.closing || s.Now >= st.until || s.running.role&st.roles == 0 {
 		return
 	}
 	if st.skip--; st.skip < 0 {
 		s.stalledRoles |= s.running.role
-		ts.Park(new(int), time.Duration(st.until-s.now)*time.Microsecond)
+		ts.Park(new(int), time.Duration(st.until-s.Now)*time.Microsecond)
 	}
 }
 
 // trustsConnection reports whether a client with an exact timer would still regard its session as connected.
 func (c *zkClient) trustsConnection() bool {
 	k := c.link
-	return k != nil && k.established && k.session.closing == nil && c.sim.now-k.lastHeard <= c.timeout()*2/3
+	return k != nil && k.established && k.session.closing == nil && c.sim.Now-k.lastHeard <= c.timeout()*2/3
 }

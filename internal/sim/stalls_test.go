@@ -14,12 +14,12 @@ func TestStalls(t *testing.T) {
 	var stalled role
 	var sum SwarmStats
 	for seed := uint64(1); seed <= stallSeeds; seed++ {
-		var sim *simulation
-		r := simulate(Options{Seed: seed, Profile: Stalls, story: func(s *simulation) { sim = s }})
+		var sim *Simulation
+		r := simulate(Options{Seed: seed, Profile: Stalls, Story: func(s *Simulation) { sim = s }})
 		if r.Violation != "" {
 			t.Fatalf("%s\nrun it again: go run ./cmd/gopherwood-sim -seed %d -profile %s", r, seed, Stalls)
 		}
-		stalled |= sim.workload.(*world).stalledRoles
+		stalled |= sim.Workload.(*world).stalledRoles
 		sum.Add(swarmStatsOf(r))
 	}
 	if stalled != 1<<roleCount-1 || sum.Expired == 0 || sum.Locks < stallSeeds {

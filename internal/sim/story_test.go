@@ -6,40 +6,40 @@ import (
 )
 
 // quietly is a small, healthy ensemble of three.
-func quietly(p *params) {
-	p.workload, p.observers = "ledger", 0
-	p.tickUs, p.electionTicks, p.heartbeatTicks = 10*millisecond, 50, 5
-	p.minUs, p.delayUs, p.syncUs, p.gatherUs = 100, 100, 300, 0
-	p.clients, p.submitUs, p.bulk = 4, 20*millisecond, false
-	p.snapshotBytes, p.segmentBytes = 256<<10, 256<<10
-	p.faultPhase = 12 * second
+func quietly(p *Params) {
+	p.Workload, p.Observers = "ledger", 0
+	p.TickUs, p.ElectionTicks, p.HeartbeatTicks = 10*millisecond, 50, 5
+	p.MinUs, p.DelayUs, p.SyncUs, p.GatherUs = 100, 100, 300, 0
+	p.Clients, p.SubmitUs, p.Bulk = 4, 20*millisecond, false
+	p.SnapshotBytes, p.SegmentBytes = 256<<10, 256<<10
+	p.FaultPhase = 12 * second
 }
 
 // gapsAfter runs healthy ensembles in which something happens to the leader again and again, and returns how long it took each
 // time, in simulated microseconds, until a command was answered in a later term. Ascending.
-func gapsAfter(t *testing.T, happens func(*server)) []int64 {
+func gapsAfter(t *testing.T, happens func(*Server)) []int64 {
 	t.Helper()
 	var gaps []int64
 	for seed := range uint64(4) {
 		var from int64
 		var term uint64
-		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, tune: quietly}
-		o.onAck = func(s *simulation, of uint64) {
+		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, Tune: quietly}
+		o.OnAck = func(s *Simulation, of uint64) {
 			if from > 0 && of > term {
-				gaps = append(gaps, s.now-from)
+				gaps = append(gaps, s.Now-from)
 				from = 0
 			}
 		}
-		o.story = func(s *simulation) {
+		o.Story = func(s *Simulation) {
 			for i := range int64(5) {
-				s.after((2*i+2)*second, func() {
-					v := s.leader()
+				s.After((2*i+2)*second, func() {
+					v := s.Leader()
 					if v == nil {
-						s.fail("nobody leads a healthy ensemble")
+						s.Fail("nobody leads a healthy ensemble")
 					}
-					from, term = s.now, v.proc.lead.Term
+					from, term = s.Now, v.Process.Lead.Term
 					happens(v)
-					v.restartIn(1000 * millisecond)
+					v.RestartIn(1000 * millisecond)
 				})
 			}
 		}
@@ -58,7 +58,7 @@ func gapsAfter(t *testing.T, happens func(*server)) []int64 {
 // TestLeaderDies holds that an ensemble goes on at once when its leader's process dies: the others see its connections close and do not
 // wait for an election timeout, which is 500 to 1,000 ms here.
 func TestLeaderDies(t *testing.T) {
-	gaps := gapsAfter(t, (*server).kill)
+	gaps := gapsAfter(t, (*Server).Kill)
 	if median, worst := gaps[len(gaps)/2], gaps[len(gaps)-1]; median > 100*millisecond || worst > 400*millisecond {
 		t.Errorf("median %d ms, worst %d ms", median/millisecond, worst/millisecond)
 	}
@@ -66,7 +66,7 @@ func TestLeaderDies(t *testing.T) {
 
 // TestLeaderLosesPower holds that an election timeout is enough where nobody says goodbye.
 func TestLeaderLosesPower(t *testing.T) {
-	gaps := gapsAfter(t, (*server).losePower)
+	gaps := gapsAfter(t, (*Server).LosePower)
 	if worst := gaps[len(gaps)-1]; worst > 2500*millisecond {
 		t.Errorf("worst %d ms", worst/millisecond)
 	}

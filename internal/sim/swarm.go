@@ -50,59 +50,59 @@ func (p *serviceParams) grantedMs() int32 {
 
 // drawService draws them, and the sources of chance of what belongs to the workload.
 func (s *world) drawService() {
-	s.sp = newServiceParams(s.NewRandom(streamService, 0), &s.o)
-	s.sp.drawPieces(s.NewRandom(streamPieces, 0))
-	s.sp.history = drawHistory(s.NewRandom(streamHistory, 0), &s.o)
+	s.sp = newServiceParams(s.NewRandom(StreamService, 0), &s.Options)
+	s.sp.drawPieces(s.NewRandom(StreamPieces, 0))
+	s.sp.history = drawHistory(s.NewRandom(StreamHistory, 0), &s.Options)
 	if s.serve != nil {
 		s.serve(&s.sp)
 	} else { // by a source of its own, so that the other seeds run as they would without it
-		s.sp.config.KeeperExtensions = s.NewRandom(streamKeeper, 0).chance(0.3)
+		s.sp.config.KeeperExtensions = s.NewRandom(StreamKeeper, 0).Chance(0.3)
 	}
-	if s.p.degraded {
+	if s.Params.Degraded {
 		s.sp.degrade(s.EpisodeSessionMs())
 	}
 	if s.pairs != nil {
-		s.sp.degrade(pairSessionMs)
+		s.sp.degrade(PairSessionMs)
 		s.sp.clients = min(s.sp.clients, 3) // each server gets two more
 	}
-	if s.p.stalls {
+	if s.Params.Stalls {
 		s.sp.stallEach()
 	}
-	s.taskRand, s.lineRand, s.zkRand = s.NewRandom(streamTask, 0), s.NewRandom(streamLine, 0), s.NewRandom(streamSwarm, 0)
+	s.taskRand, s.lineRand, s.zkRand = s.NewRandom(StreamTask, 0), s.NewRandom(StreamLine, 0), s.NewRandom(StreamSwarm, 0)
 }
 
 // drawPieces lets writes with much data go through the log in pieces, in some seeds. Its source of chance is its own.
-func (p *serviceParams) drawPieces(r random) {
-	if r.chance(0.4) {
-		p.config.MaxEntry, p.config.PieceBytes = int(r.between(1200, 2000)), int(r.between(50, 1000))
+func (p *serviceParams) drawPieces(r Random) {
+	if r.Chance(0.4) {
+		p.config.MaxEntry, p.config.PieceBytes = int(r.Between(1200, 2000)), int(r.Between(50, 1000))
 	}
 }
 
-func newServiceParams(r random, o *Options) serviceParams {
+func newServiceParams(r Random, o *Options) serviceParams {
 	p := serviceParams{
-		clients: int(r.between(2, 10)), sessionMs: int32(r.between(400, 4000)), clientTickUs: r.between(20, 80) * millisecond, holdUs: 300 * millisecond,
-		actUs: r.between(20, 300) * millisecond, burst: 1 << r.IntN(6), lockers: r.Float64() * 0.6, eager: r.chance(0.5),
-		delayUs: r.between(50, 5000), window: 256 << r.IntN(9), originWindow: 512 << r.IntN(12),
-		wakeUs: r.between(0, 200), loopUs: r.between(0, 300), trouble: r.Float64() * r.Float64() * 0.1,
+		clients: int(r.Between(2, 10)), sessionMs: int32(r.Between(400, 4000)), clientTickUs: r.Between(20, 80) * millisecond, holdUs: 300 * millisecond,
+		actUs: r.Between(20, 300) * millisecond, burst: 1 << r.IntN(6), lockers: r.Float64() * 0.6, eager: r.Chance(0.5),
+		delayUs: r.Between(50, 5000), window: 256 << r.IntN(9), originWindow: 512 << r.IntN(12),
+		wakeUs: r.Between(0, 200), loopUs: r.Between(0, 300), trouble: r.Float64() * r.Float64() * 0.1,
 	}
 	c := &p.config
-	c.TickMs = r.between(100, 500)
+	c.TickMs = r.Between(100, 500)
 	c.MinSessionTimeoutMs = int32(2 * c.TickMs)
 	c.MaxSessionTimeoutMs = 5000
 	c.MaxOutstanding = 1 << r.IntN(9)
 	c.MaxOutBytes = 4 << 20
-	c.Unobserved = r.chance(0.5)
-	c.LinearizableReads = r.chance(0.15)
-	if r.chance(0.3) {
+	c.Unobserved = r.Chance(0.5)
+	c.LinearizableReads = r.Chance(0.15)
+	if r.Chance(0.3) {
 		c.Throttle.MaxRequests = 1 << r.IntN(6)
 	}
-	if r.chance(0.2) {
+	if r.Chance(0.2) {
 		c.Throttle.GlobalOutstanding = 1 << r.IntN(8)
 	}
 	c.ReapInterval = 200e6
 	for i := range p.weights {
-		if r.chance(0.7) {
-			p.weights[i] = int(r.between(1, 10))
+		if r.Chance(0.7) {
+			p.weights[i] = int(r.Between(1, 10))
 		}
 	}
 	if o.Profile == Calm {
@@ -129,21 +129,21 @@ type SwarmStats struct {
 	KeeperReads, KeeperWrites, Subtrees int // Subtrees: recursive removals of more than one node
 }
 
-func (s *SwarmStats) fields() []statField {
-	f := []statField{
-		{name: "requests", n: &s.Requests}, {name: "replies", n: &s.Replies}, {name: "writes", n: &s.Writes},
-		{name: "reads", n: &s.Reads}, {name: "syncs", n: &s.Syncs}, {name: "events", n: &s.Events},
-		{name: "sessions", n: &s.Sessions}, {name: "moves", n: &s.Moves}, {name: "expired", n: &s.Expired},
-		{name: "drops", n: &s.Drops}, {name: "hung up", n: &s.HungUp}, {name: "unknown outcomes", n: &s.Unknown},
-		{name: "rearmed", n: &s.Rearmed}, {name: "missed events", n: &s.Missed}, {name: "locks", n: &s.Locks},
-		{name: "connections refused", n: &s.Refused}, {name: "writes in pieces", n: &s.Long},
-		{name: "full lines", n: &s.Backpressure}, {name: "full origins", n: &s.Proposers},
-		{name: "witnessed", n: &s.Witnessed}, {name: "nodes judged", n: &s.Judged},
-		{name: "undecided", n: &s.Undecided}, {name: "Keeper's reads", n: &s.KeeperReads},
-		{name: "Keeper's writes", n: &s.KeeperWrites}, {name: "subtrees removed", n: &s.Subtrees},
+func (s *SwarmStats) fields() []StatField {
+	f := []StatField{
+		{Name: "requests", N: &s.Requests}, {Name: "replies", N: &s.Replies}, {Name: "writes", N: &s.Writes},
+		{Name: "reads", N: &s.Reads}, {Name: "syncs", N: &s.Syncs}, {Name: "events", N: &s.Events},
+		{Name: "sessions", N: &s.Sessions}, {Name: "moves", N: &s.Moves}, {Name: "expired", N: &s.Expired},
+		{Name: "drops", N: &s.Drops}, {Name: "hung up", N: &s.HungUp}, {Name: "unknown outcomes", N: &s.Unknown},
+		{Name: "rearmed", N: &s.Rearmed}, {Name: "missed events", N: &s.Missed}, {Name: "locks", N: &s.Locks},
+		{Name: "connections refused", N: &s.Refused}, {Name: "writes in pieces", N: &s.Long},
+		{Name: "full lines", N: &s.Backpressure}, {Name: "full origins", N: &s.Proposers},
+		{Name: "witnessed", N: &s.Witnessed}, {Name: "nodes judged", N: &s.Judged},
+		{Name: "undecided", N: &s.Undecided}, {Name: "Keeper's reads", N: &s.KeeperReads},
+		{Name: "Keeper's writes", N: &s.KeeperWrites}, {Name: "subtrees removed", N: &s.Subtrees},
 	}
 	for i := range s.Troubles {
-		f = append(f, statField{name: troubleNames[i], n: &s.Troubles[i]})
+		f = append(f, StatField{Name: troubleNames[i], N: &s.Troubles[i]})
 	}
 	return append(f, s.History.fields()...)
 }
@@ -152,7 +152,7 @@ func (s *SwarmStats) fields() []statField {
 func (s *SwarmStats) Add(o *SwarmStats) {
 	a, b := s.fields(), o.fields()
 	for i := range a {
-		*a[i].n += *b[i].n
+		*a[i].N += *b[i].N
 	}
 }
 
@@ -163,7 +163,7 @@ func (s *SwarmStats) String() string {
 		if i > 0 {
 			b.WriteString(", ")
 		}
-		fmt.Fprintf(&b, "%d %s", *f.n, f.name)
+		fmt.Fprintf(&b, "%d %s", *f.N, f.Name)
 	}
 	return b.String()
 }
@@ -171,7 +171,7 @@ func (s *SwarmStats) String() string {
 func newSwarm(s *world) *swarm {
 	w := &swarm{sim: s, tags: map[string]*zkLink{}, sessions: map[int64]*zkSession{}}
 	s.swarm = w
-	w.chronicle, w.feeds = newChronicle(s), newFeeds(s.NewRandom(streamHistory, 1))
+	w.chronicle, w.feeds = newChronicle(s), newFeeds(s.NewRandom(StreamHistory, 1))
 	for i := range s.sp.clients {
 		w.clients = append(w.clients, newZKClient(s, i+1))
 	}
@@ -194,7 +194,7 @@ func (w *swarm) applied(cmd *tree.Command, done *written) {
 		}
 	}
 	if k == nil || k.session == nil || k.session.id != cmd.Session {
-		w.sim.fail("a write of session %x is applied that no client has sent: %v", cmd.Session, cmd.Ops)
+		w.sim.Fail("a write of session %x is applied that no client has sent: %v", cmd.Session, cmd.Ops)
 	}
 	if k.applied >= len(k.issued) {
 		k.fail("has sent %d writes, and another is applied: %s", len(k.issued), opsText(cmd.Ops))
@@ -239,10 +239,10 @@ func opsText(ops []tree.Op) string {
 // sessionEnded is called when a session's end is applied for the first time.
 func (w *swarm) sessionEnded(id int64, l *life) {
 	se := w.sessions[id]
-	w.sim.log(0, "session %x ends at zxid %x", uint64(id), uint64(l.closed), 0)
+	w.sim.Log(0, "session %x ends at zxid %x", uint64(id), uint64(l.closed), 0)
 	if !l.expired {
 		if se == nil || se.closing == nil {
-			w.sim.fail("session %x is closed, and its client has not asked for it", id)
+			w.sim.Fail("session %x is closed, and its client has not asked for it", id)
 		}
 		return
 	}
@@ -253,7 +253,7 @@ func (w *swarm) sessionEnded(id int64, l *life) {
 	if k == nil || k.session != se || !k.established {
 		return // it has stopped: it knows that it is not connected
 	}
-	if w.sim.p.stalls && !se.client.trustsConnection() {
+	if w.sim.Params.Stalls && !se.client.trustsConnection() {
 		return // it leaves at its next tick
 	}
 	w.overlaps(k)
@@ -261,8 +261,8 @@ func (w *swarm) sessionEnded(id int64, l *life) {
 		return
 	}
 	long := 2 * se.client.timeout()
-	well := max(k.madeAt, w.sim.troubleAt, se.client.stalled, k.line.up.still) // since then; a client that sleeps sends nothing
-	if now := w.sim.now; now-well > long && now-k.lastHeard < se.client.timeout()/2 {
+	well := max(k.madeAt, w.sim.TroubleAt, se.client.stalled, k.line.up.still) // since then; a client that sleeps sends nothing
+	if now := w.sim.Now; now-well > long && now-k.lastHeard < se.client.timeout()/2 {
 		k.fail("loses its session by expiry, while all is well and it is heard")
 	}
 }
@@ -270,14 +270,14 @@ func (w *swarm) sessionEnded(id int64, l *life) {
 // overlaps is called when a session expires whose client holds itself connected: it goes on with its locks while others
 // get them. That may happen to a client that sleeps, or that is heard by nobody and still told of events.
 func (w *swarm) overlaps(k *zkLink) {
-	if w.sim.p.lossy {
+	if w.sim.Params.Lossy {
 		return // no network loses single messages of a connection, and so one after the other of those that keep a session alive
 	}
 	c := k.client
-	if since := w.sim.now - 2*c.timeout(); max(c.stalled, k.line.up.still) > since {
+	if since := w.sim.Now - 2*c.timeout(); max(c.stalled, k.line.up.still) > since {
 		return
 	}
-	k.fail("holds itself connected, heard its server %d ms ago, and its session has expired", (w.sim.now-k.lastHeard)/millisecond)
+	k.fail("holds itself connected, heard its server %d ms ago, and its session has expired", (w.sim.Now-k.lastHeard)/millisecond)
 }
 
 // unrest says what is not yet as it has to be after the faults.

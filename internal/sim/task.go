@@ -16,7 +16,7 @@ import (
 // tasks is the server.Runtime of its process.
 type tasks struct {
 	sim     *world
-	p       *process
+	p       *Process
 	base    time.Time // what Now says at since
 	since   int64
 	all     []*task       // that have not ended, oldest first
@@ -37,19 +37,19 @@ type task struct {
 	pending bool   // an event that resumes it is under way
 }
 
-func newTasks(s *world, p *process) *tasks {
-	return &tasks{sim: s, p: p, base: time.UnixMilli(p.srv.clockMs()), since: s.now, parked: map[any]*task{}}
+func newTasks(s *world, p *Process) *tasks {
+	return &tasks{sim: s, p: p, base: time.UnixMilli(p.Server.ClockMs()), since: s.Now, parked: map[any]*task{}}
 }
 
 // Now implements server.Runtime. A clock that is set anew does not move it, as Go's monotonic readings are not.
 func (ts *tasks) Now() time.Time {
-	return ts.base.Add(time.Duration(ts.sim.now-ts.since) * time.Microsecond)
+	return ts.base.Add(time.Duration(ts.sim.Now-ts.since) * time.Microsecond)
 }
 
 // Go implements server.Runtime.
 func (ts *tasks) Go(f func()) {
 	t := &task{of: ts}
-	if ts.sim.p.stalls {
+	if ts.sim.Params.Stalls {
 		t.role = roleOf(f)
 	}
 	t.next, _ = iter.Pull(func(yield func(struct{}) bool) {
@@ -59,7 +59,7 @@ func (ts *tasks) Go(f func()) {
 	})
 	ts.all = append(ts.all, t)
 	if len(ts.all) > maxTasks {
-		ts.sim.fail("server %d: %d goroutines", ts.p.srv.id, len(ts.all))
+		ts.sim.Fail("server %d: %d goroutines", ts.p.Server.ID, len(ts.all))
 	}
 	t.schedule()
 }
@@ -68,14 +68,14 @@ func (ts *tasks) Go(f func()) {
 func (ts *tasks) Park(key any, d time.Duration) {
 	t := ts.sim.running
 	if t == nil || t.of != ts {
-		ts.sim.fail("server %d: its loop would wait for %T", ts.p.srv.id, key)
+		ts.sim.Fail("server %d: its loop would wait for %T", ts.p.Server.ID, key)
 	}
 	if ts.parked[key] != nil {
-		ts.sim.fail("server %d: two goroutines wait at the same %T", ts.p.srv.id, key)
+		ts.sim.Fail("server %d: two goroutines wait at the same %T", ts.p.Server.ID, key)
 	}
 	if ts.closing {
 		if ts.parks++; ts.parks > maxLastParks {
-			ts.sim.fail("server %d: after Close a goroutine waits for %T and does not end", ts.p.srv.id, key)
+			ts.sim.Fail("server %d: after Close a goroutine waits for %T and does not end", ts.p.Server.ID, key)
 		}
 		return
 	}
@@ -83,7 +83,7 @@ func (ts *tasks) Park(key any, d time.Duration) {
 	t.key = key
 	ts.parked[key] = t
 	if number := t.number; d > 0 {
-		ts.sim.after(max(1, d.Microseconds()), func() {
+		ts.sim.After(max(1, d.Microseconds()), func() {
 			if t.key != nil && t.number == number {
 				ts.Wake(key)
 			}
@@ -109,7 +109,7 @@ func (t *task) schedule() {
 		return // close resumes it
 	}
 	t.pending = true
-	t.of.p.background(s.taskRand.between(0, s.sp.wakeUs), func() {
+	t.of.p.Background(s.taskRand.Between(0, s.sp.wakeUs), func() {
 		if t.pending {
 			t.resume()
 		}

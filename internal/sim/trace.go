@@ -104,7 +104,7 @@ func (l *traceLine) String() string {
 // logHandler turns a node's log records into trace lines, and its errors into failures: in a simulation nothing happens that an
 // operator would have to look into, but for what the simulator itself broke.
 type logHandler struct {
-	p *process
+	p *Process
 }
 
 func (h logHandler) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelWarn }
@@ -119,7 +119,7 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	})
 	h.p.note("log: %s", text)
 	if r.Level >= slog.LevelError && !h.p.expectError && !h.p.diskToBlame() {
-		h.p.sim.fail("the node of server %d logs an error: %s", h.p.srv.id, text)
+		h.p.sim.Fail("the node of server %d logs an error: %s", h.p.Server.ID, text)
 	}
 	return nil
 }

@@ -20,24 +20,24 @@ func (a *applier) CancelViews() { a.viewEpoch++ }
 func (a *applier) hold(s *node.Snapshot, write, canceled func()) {
 	p := a.p
 	a.writing = append(a.writing, s)
-	epoch, until := a.viewEpoch, p.sim.now
-	if a.rand.chance(p.sim.p.slowViews) {
-		until += a.rand.about(second)
+	epoch, until := a.viewEpoch, p.sim.Now
+	if a.rand.Chance(p.sim.Params.SlowViews) {
+		until += a.rand.About(second)
 	}
 	var wait func()
 	wait = func() {
 		switch {
 		case a.viewEpoch != epoch:
-			p.sim.stats.Apply.CanceledViews++
+			p.sim.Stats.Apply.CanceledViews++
 			a.release(s)
 			canceled()
-		case p.sim.now < until && !p.sim.calm:
-			p.background(a.rand.about(5*pollUs), wait)
+		case p.sim.Now < until && !p.sim.Calm:
+			p.Background(a.rand.About(5*pollUs), wait)
 		default:
 			write()
 		}
 	}
-	p.background(a.rand.about(pollUs), wait)
+	p.Background(a.rand.About(pollUs), wait)
 }
 
 // release is the writer's last step. Without an applier the node closes the view.
@@ -54,15 +54,15 @@ func (a *applier) closeViews() {
 	for len(a.writing) > 0 {
 		a.release(a.writing[0])
 	}
-	if p.node.CloseViews(); p.audit.views != 0 {
-		p.sim.fail("server %d was stopped, and %d views are still open", p.srv.id, p.audit.views)
+	if p.Node.CloseViews(); p.audit.views != 0 {
+		p.sim.Fail("server %d was stopped, and %d views are still open", p.Server.ID, p.audit.views)
 	}
 }
 
 // Export implements node.Applier.
 func (a *applier) Export(s *node.Snapshot) {
 	p := a.p
-	p.sim.log(p.srv.id, "exports its state at %d for %d members", s.Meta.GetIndex(), uint64(len(s.Receivers)), 0)
+	p.sim.Log(p.Server.ID, "exports its state at %d for %d members", s.Meta.GetIndex(), uint64(len(s.Receivers)), 0)
 	a.hold(s, func() {
 		files, size, err := a.writeExport(s)
 		if err != nil && !p.fileRefused(err) && !p.ioDone("write an export", err) {
@@ -87,13 +87,13 @@ func (a *applier) writeExport(s *node.Snapshot) (files []vfs.File, size int64, e
 
 func (a *applier) exported(s *node.Snapshot, files []vfs.File, size int64, err error) {
 	p := a.p
-	p.at(10, func() {
+	p.At(10, func() {
 		p.expectError = err != nil && !errors.Is(err, errViewCanceled)
-		p.node.Exported(s, size, err)
+		p.Node.Exported(s, size, err)
 		if p.expectError = false; err != nil {
 			return
 		}
-		p.sim.stats.Apply.Exports++
+		p.sim.Stats.Apply.Exports++
 		for i, m := range s.Receivers {
 			p.sendSnapshot(m, func() (vfs.File, error) { return files[i], nil })
 		}
@@ -101,7 +101,7 @@ func (a *applier) exported(s *node.Snapshot, files []vfs.File, size int64, err e
 }
 
 // writeSnapshot writes a file that is still to be committed or detached.
-func (p *process) writeSnapshot(s *node.Snapshot) (*raftlog.SnapshotWriter, error) {
+func (p *Process) writeSnapshot(s *node.Snapshot) (*raftlog.SnapshotWriter, error) {
 	w, err := p.log.CreateSnapshot(s.Meta)
 	if err != nil {
 		return nil, err
@@ -113,6 +113,6 @@ func (p *process) writeSnapshot(s *node.Snapshot) (*raftlog.SnapshotWriter, erro
 }
 
 // fileRefused reports whether a snapshot file failed because of a fault that the process survives.
-func (p *process) fileRefused(err error) bool {
+func (p *Process) fileRefused(err error) bool {
 	return p.wantsSpace(err) || p.disk.troubled && errors.Is(err, errDisk)
 }

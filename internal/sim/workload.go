@@ -13,26 +13,26 @@ import (
 // clients submit its commands, unless it is a Service.
 type Workload interface {
 	// NewMachine makes the empty state machine of a process that starts.
-	NewMachine(p *process) machine
+	NewMachine(p *Process) Machine
 }
 
-// machine is a state machine under test. Its commands come without the auditor's header.
-type machine interface {
-	apply(c *node.Command, body []byte) outcome
-	digest() uint64
-	view() (node.View, error)
-	restore(r io.Reader) error
-	// nextCommand is a client's next command.
-	nextCommand(c *client) []byte
-	// expiry is a command that ends some session, decided in term; nil if there is nothing to end.
-	expiry(term uint64, r random) []byte
+// Machine is a state machine under test. Its commands come without the auditor's header.
+type Machine interface {
+	Apply(c *node.Command, body []byte) Outcome
+	Digest() uint64
+	View() (node.View, error)
+	Restore(r io.Reader) error
+	// NextCommand is a client's next command.
+	NextCommand(c *Client) []byte
+	// Expiry is a command that ends some session, decided in term; nil if there is nothing to end.
+	Expiry(term uint64, r Random) []byte
 }
 
-// outcome is a command's result.
-type outcome struct {
-	hash    uint64 // of all that a client would see
-	result  any    // the machine's own, for the waiter of a Frontend
-	expired bool   // the client's session is gone
+// Outcome is a command's result.
+type Outcome struct {
+	Hash    uint64 // of all that a client would see
+	Result  any    // the machine's own, for the waiter of a Frontend
+	Expired bool   // the client's session is gone
 }
 
 // Service is a Workload with clients and checks of its own. Each of its machines is a Frontend.
@@ -41,7 +41,7 @@ type Service interface {
 	// String tells what was drawn, for the head of a report.
 	fmt.Stringer
 	// NewVolume is called whenever a server gets an empty disk.
-	NewVolume(v *server) Volume
+	NewVolume(v *Server) Volume
 	// Begin schedules the clients. The servers exist, and none has started.
 	Begin()
 	// Applied is called for each command when the first replica has applied it. hash is that of its outcome.
@@ -59,7 +59,7 @@ type Service interface {
 // Frontend is a machine that serves clients. It submits their commands itself, and so is never asked for a command or
 // an expiry.
 type Frontend interface {
-	machine
+	Machine
 	Observer
 	// Started is called when the process has opened its log.
 	Started()
@@ -97,44 +97,44 @@ func (noVolume) MakeSpace() {}
 func (noVolume) LosePower() {}
 
 // NewRandom returns the n-th source of chance of a kind.
-func (s *simulation) NewRandom(kind, n uint64) random { return newRandom(s.script.seed, kind, n) }
+func (s *Simulation) NewRandom(kind, n uint64) Random { return newRandom(s.script.seed, kind, n) }
 
 // FaultRand returns the source of chance of the fault that is happening.
-func (s *simulation) FaultRand() random { return s.faults }
+func (s *Simulation) FaultRand() Random { return s.faults }
 
 // TraceBytes adds bytes to the hash of the trace.
-func (s *simulation) TraceBytes(b []byte) { s.trace.mix(b) }
+func (s *Simulation) TraceBytes(b []byte) { s.trace.mix(b) }
 
 // Machine returns the state machine under test.
-func (p *process) Machine() machine { return p.audit.inner }
+func (p *Process) Machine() Machine { return p.audit.inner }
 
 // Commands returns how many commands the machine's state holds.
-func (p *process) Commands() int { return p.audit.count }
+func (p *Process) Commands() int { return p.audit.count }
 
 // Logger returns a logger that writes to the trace, and fails the simulation on an error.
-func (p *process) Logger() *slog.Logger { return slog.New(logHandler{p}) }
+func (p *Process) Logger() *slog.Logger { return slog.New(logHandler{p}) }
 
 // AbortBatch ends the batch in which a process has given up, if there is one.
-func (p *process) AbortBatch() {
+func (p *Process) AbortBatch() {
 	if p.inBatch {
 		p.audit.EndBatch()
 	}
 }
 
 // StallLogWriter lets nothing become durable until a given time.
-func (p *process) StallLogWriter(until int64) { p.stalled = until }
+func (p *Process) StallLogWriter(until int64) { p.stalled = until }
 
 // StallLoop stops the node's loop until a given time, while the other goroutines go on.
-func (p *process) StallLoop(until int64) {
+func (p *Process) StallLoop(until int64) {
 	p.loopStalled = true
-	p.sim.after(until-p.sim.now, func() {
+	p.sim.After(until-p.sim.Now, func() {
 		p.loopStalled = false
 		p.runHeld()
 	})
 }
 
 // Propose submits commands as one chunk. Each has a waiter, which gets the machine's result after it has been checked.
-func (p *process) Propose(commands [][]byte, waiters []node.Waiter) {
+func (p *Process) Propose(commands [][]byte, waiters []node.Waiter) {
 	p.submitChunk(commands, func(i int, w *waiter) node.Waiter { return relay{w, waiters[i]} })
 }
 
@@ -150,18 +150,18 @@ func (r relay) Done(result any, err error) {
 	if err != nil {
 		r.next.Done(nil, err)
 	} else {
-		r.next.Done(result.(outcome).result, nil)
+		r.next.Done(result.(Outcome).Result, nil)
 	}
 }
 
 // CheckedBarrier notes that a barrier begins now. It returns the waiter for node.Barrier, which checks the answer and
 // passes it on to w.
-func (p *process) CheckedBarrier(w node.Waiter) node.Waiter {
+func (p *Process) CheckedBarrier(w node.Waiter) node.Waiter {
 	b := &serverBarrier{barrier{p: p, index: p.sim.ghost.maxIndex}, w}
 	if p.questions == nil {
 		p.questions = make(map[*serverBarrier]int64)
 	}
-	p.questions[b] = p.sim.now
+	p.questions[b] = p.sim.Now
 	return b
 }
 

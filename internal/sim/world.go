@@ -6,7 +6,7 @@ import (
 )
 
 // NewWorkload makes the workloads "tree" and "server". It is the value for Options.NewWorkload.
-func NewWorkload(s *simulation) Workload { return scenario{}.newWorkload(s) }
+func NewWorkload(s *Simulation) Workload { return scenario{}.newWorkload(s) }
 
 // scenario is what a test changes in the workload "server".
 type scenario struct {
@@ -14,12 +14,12 @@ type scenario struct {
 	tamper func(*history.History) // changes what the clients have witnessed, before it is judged
 }
 
-func (c scenario) newWorkload(sim *simulation) Workload {
-	if sim.p.workload == "tree" {
+func (c scenario) newWorkload(sim *Simulation) Workload {
+	if sim.Params.Workload == "tree" {
 		return forests{sim}
 	}
-	s := &world{simulation: sim, scenario: c, volumes: map[*server]*historyVolume{}}
-	if s.p.pairs {
+	s := &world{Simulation: sim, scenario: c, volumes: map[*Server]*historyVolume{}}
+	if s.Params.Pairs {
 		s.pairs = newPairRun(s)
 	}
 	s.drawService()
@@ -28,19 +28,19 @@ func (c scenario) newWorkload(sim *simulation) Workload {
 
 // world is the workload "server": a simulation, and what the real server and its clients add to it.
 type world struct {
-	*simulation
+	*Simulation
 	scenario
 
 	sp         serviceParams
 	swarm      *swarm
 	swarmStats SwarmStats
-	volumes    map[*server]*historyVolume // of each server's present disk; looked up only
+	volumes    map[*Server]*historyVolume // of each server's present disk; looked up only
 	pairs      *pairRun                   // nil but in the profile Pairs
 
 	running      *task // that runs now; nil: the loop, or none
 	stalledRoles role  // that have been stalled so far
 
-	taskRand, lineRand, zkRand random
+	taskRand, lineRand, zkRand Random
 }
 
 var _ Service = (*world)(nil)
@@ -54,10 +54,10 @@ func (s *world) String() string {
 }
 
 // NewMachine implements Workload.
-func (s *world) NewMachine(p *process) machine { return newService(s, p) }
+func (s *world) NewMachine(p *Process) Machine { return newService(s, p) }
 
 // NewVolume implements Service.
-func (s *world) NewVolume(v *server) Volume {
+func (s *world) NewVolume(v *Server) Volume {
 	s.volumes[v] = newHistoryVolume(s, v)
 	return s.volumes[v]
 }
@@ -65,7 +65,7 @@ func (s *world) NewVolume(v *server) Volume {
 // Begin implements Service.
 func (s *world) Begin() {
 	newSwarm(s)
-	if s.p.stalls {
+	if s.Params.Stalls {
 		s.scheduleStalls()
 	}
 	if s.pairs != nil {
@@ -98,8 +98,8 @@ func (s *world) Figures() any { return s.swarmStats }
 // clientStep is one of the clients' steps, during which they draw from that step's source of chance.
 func (s *world) clientStep(next, do func()) {
 	old := s.zkRand
-	s.step(func() {
-		s.zkRand = s.clientRand
+	s.Step(func() {
+		s.zkRand = s.ClientRand
 		next()
 	}, do)
 	s.zkRand = old

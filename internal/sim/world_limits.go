@@ -15,7 +15,7 @@ const (
 	stallSessionMs = 3000
 
 	// deathAt is when some clients die in the profile Pairs.
-	deathAt = episodeStart - second
+	deathAt = EpisodeStart - second
 	// pairCheckUs is how often that profile's checks run, and monitorWriteUs how often each server gets a write.
 	pairCheckUs    = 100 * millisecond
 	monitorWriteUs = 500 * millisecond

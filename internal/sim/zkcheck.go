@@ -81,7 +81,7 @@ func (k *zkLink) overtakingPing() bool {
 	if k.session.established == k && i > 0 {
 		since = k.calls[0].sentAt
 	}
-	if i < 0 || !k.overtaken && k.client.sim.now-since <= second {
+	if i < 0 || !k.overtaken && k.client.sim.Now-since <= second {
 		return false
 	}
 	k.overtaken = true

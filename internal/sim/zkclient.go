@@ -23,7 +23,7 @@ type zkClient struct {
 	last    int        // server
 	stalled int64      // it reads nothing until then
 	away    int64      // it connects to nobody until then
-	home    *server    // the only server that it knows; nil: it knows all
+	home    *Server    // the only server that it knows; nil: it knows all
 	idles   bool       // it only pings, until the faults are over
 	known   []string   // paths that it has heard of
 	ops     int
@@ -119,17 +119,17 @@ type zkReply struct {
 }
 
 func newZKClient(s *world, id int) *zkClient {
-	c := &zkClient{sim: s, id: id, last: s.zkRand.IntN(len(s.servers))}
+	c := &zkClient{sim: s, id: id, last: s.zkRand.IntN(len(s.Servers))}
 	c.lock.client, c.witness.client = c, c
-	c.ppm = s.NewRandom(streamClock, uint64(id)).between(-clockPpm, clockPpm)
-	c.lock.on = s.zkRand.chance(s.sp.lockers)
-	s.after(s.zkRand.between(0, 300*millisecond), c.tick)
-	s.after(s.zkRand.between(0, 500*millisecond), c.act)
+	c.ppm = s.NewRandom(StreamClock, uint64(id)).Between(-clockPpm, clockPpm)
+	c.lock.on = s.zkRand.Chance(s.sp.lockers)
+	s.After(s.zkRand.Between(0, 300*millisecond), c.tick)
+	s.After(s.zkRand.Between(0, 500*millisecond), c.act)
 	return c
 }
 
 func (c *zkClient) log(format string, a, b, d uint64) {
-	c.sim.log(0, fmt.Sprintf("client %d ", c.id)+format, a, b, d)
+	c.sim.Log(0, fmt.Sprintf("client %d ", c.id)+format, a, b, d)
 }
 
 // timeout is that of its session, or the one that it will ask for, microseconds.
@@ -144,29 +144,29 @@ func (c *zkClient) timeout() int64 {
 const clockPpm = 50_000
 
 // clock is what the client's own clock says.
-func (c *zkClient) clock() int64 { return c.sim.now + c.sim.now/1_000_000*c.ppm }
+func (c *zkClient) clock() int64 { return c.sim.Now + c.sim.Now/1_000_000*c.ppm }
 
 // tick is the library's timer.
 func (c *zkClient) tick() {
 	s := c.sim
-	s.after(s.zkRand.between(s.sp.clientTickUs/2, s.sp.clientTickUs), c.tick)
+	s.After(s.zkRand.Between(s.sp.clientTickUs/2, s.sp.clientTickUs), c.tick)
 	k := c.link
 	switch {
 	case k == nil:
-		if s.now >= c.away && s.zkRand.chance(0.5) {
+		if s.Now >= c.away && s.zkRand.Chance(0.5) {
 			c.connect()
 		}
 	case !k.established:
-		if s.now-k.openedAt > max(50*millisecond, c.timeout()/int64(len(s.servers))) {
+		if s.Now-k.openedAt > max(50*millisecond, c.timeout()/int64(len(s.Servers))) {
 			c.drop("has not got through")
 		}
-	case c.stalled > s.now:
-	case s.now-k.lastHeard > c.timeout()*2/3:
+	case c.stalled > s.Now:
+	case s.Now-k.lastHeard > c.timeout()*2/3:
 		c.drop("hears nothing")
-	case s.now-k.lastSent > c.timeout()/3 && k.session.closing != k:
+	case s.Now-k.lastSent > c.timeout()/3 && k.session.closing != k:
 		k.request(&zkCall{op: zk.OpPing}, nil)
 	}
-	if k := c.link; k != nil && k.established && s.now < s.p.faultPhase {
+	if k := c.link; k != nil && k.established && s.Now < s.Params.FaultPhase {
 		if k.session.closing != k {
 			c.lock.prove()
 			c.lock.step()
@@ -198,26 +198,26 @@ func (c *zkClient) lost() {
 // connect goes to a server, mostly not to the last one.
 func (c *zkClient) connect() {
 	s := c.sim
-	n := len(s.servers)
-	if n > 1 && s.zkRand.chance(0.9) {
+	n := len(s.Servers)
+	if n > 1 && s.zkRand.Chance(0.9) {
 		c.last = (c.last + 1 + s.zkRand.IntN(n-1)) % n
 	}
-	v := cmp.Or(c.home, s.servers[c.last])
-	p := v.proc
+	v := cmp.Or(c.home, s.Servers[c.last])
+	p := v.Process
 	if p == nil {
 		s.swarmStats.Refused++
 		return // refused, or no answer: it tries another after a while
 	}
 	sv := serviceOf(p)
 	c.number++
-	k := &zkLink{client: c, session: c.session, server: v.id, number: c.number, tag: fmt.Sprintf("c%dl%d", c.id, c.number), openedAt: s.now, lastHeard: s.now, lastSent: s.now,
+	k := &zkLink{client: c, session: c.session, server: v.ID, number: c.number, tag: fmt.Sprintf("c%dl%d", c.id, c.number), openedAt: s.Now, lastHeard: s.Now, lastSent: s.Now,
 		watches: map[string]watch.Kind{}, fresh: c.session == nil}
 	k.line = newLine(s, c, sv)
 	k.line.link = k
 	c.link = k
 	s.swarm.tags[k.tag] = k
 	sv.lines = append(sv.lines, k.line)
-	p.background(20+s.lineRand.about(k.line.delay), func() {
+	p.Background(20+s.lineRand.About(k.line.delay), func() {
 		if !k.line.closed {
 			sv.accept(k.line)
 		}
@@ -226,11 +226,11 @@ func (c *zkClient) connect() {
 	if c.session != nil {
 		req.SessionID, req.Passwd, req.LastZxidSeen = c.session.id, c.session.passwd, c.session.lastZxid
 	}
-	c.log("connects to server %d for session %x", uint64(v.id), uint64(req.SessionID), 0)
+	c.log("connects to server %d for session %x", uint64(v.ID), uint64(req.SessionID), 0)
 	b, mark := wire.BeginFrame(nil)
 	b = req.Append(b)
 	if err := wire.EndFrame(b, mark); err != nil {
-		s.fail("a connect request: %v", err)
+		s.Fail("a connect request: %v", err)
 	}
 	k.line.send(b)
 	if s.sp.eager {
@@ -315,9 +315,9 @@ func (k *zkLink) request(call *zkCall, r wireRecord) {
 		call.number = len(k.issued)
 		k.issued = append(k.issued, call)
 	}
-	call.floor, call.sentAt = s.swarm.chronicle.tree.LastZxid(), s.now
+	call.floor, call.sentAt = s.swarm.chronicle.tree.LastZxid(), s.Now
 	k.calls = append(k.calls, call)
-	k.lastSent = s.now
+	k.lastSent = s.Now
 	s.swarmStats.Requests++
 	b, mark := wire.BeginFrame(nil)
 	h := wire.RequestHeader{Xid: call.xid, Type: call.op}
@@ -326,7 +326,7 @@ func (k *zkLink) request(call *zkCall, r wireRecord) {
 		b = r.Append(b)
 	}
 	if err := wire.EndFrame(b, mark); err != nil {
-		s.fail("a request: %v", err)
+		s.Fail("a request: %v", err)
 	}
 	if long := s.sp.config.MaxEntry; long > 0 && call.ops != nil && len(b)-wire.FrameHeaderSize-requestHeaderSize > long {
 		call.long = true
@@ -344,13 +344,13 @@ func (c *zkClient) readable(l *line) {
 	if k == nil || k.line != l {
 		return
 	}
-	if c.stalled > c.sim.now {
-		c.sim.after(c.stalled-c.sim.now, func() { c.readable(l) })
+	if c.stalled > c.sim.Now {
+		c.sim.After(c.stalled-c.sim.Now, func() { c.readable(l) })
 		return
 	}
-	if !l.down.reset || c.sim.lineRand.chance(0.5) {
+	if !l.down.reset || c.sim.lineRand.Chance(0.5) {
 		k.in = append(k.in, l.take()...)
-		k.lastHeard = c.sim.now
+		k.lastHeard = c.sim.Now
 		k.frames()
 	}
 	if c.link == k && l.down.ended {
@@ -386,7 +386,7 @@ func (k *zkLink) fail(format string, args ...any) {
 	if k.session != nil {
 		id = k.session.id
 	}
-	k.client.sim.fail("client %d, session %x, connection %d to server %d: "+format, append([]any{k.client.id, id, k.number, k.server}, args...)...)
+	k.client.sim.Fail("client %d, session %x, connection %d to server %d: "+format, append([]any{k.client.id, id, k.number, k.server}, args...)...)
 }
 
 // connected takes the answer to the connect request.
@@ -433,7 +433,7 @@ func (k *zkLink) connected(frame []byte) {
 	}
 	c.log("has session %x at server %d", uint64(k.session.id), uint64(k.server), 0)
 	k.session.timeoutMs = r.TimeOut
-	k.established, k.madeAt = true, s.now
+	k.established, k.madeAt = true, s.Now
 	k.cursor = s.swarm.chronicle.firstEvent(k.session.lastZxid)
 	if !s.sp.eager {
 		k.prime()

@@ -42,13 +42,13 @@ func (k keeperLink) operation() {
 		k.single(&o, nil)
 	case n < 6:
 		c.multi(func() tree.Op {
-			if r.chance(0.3) {
+			if r.Chance(0.3) {
 				return c.op(true)
 			}
 			return k.member()
 		})
 	case n < 8 || !k.keeper:
-		req := &wire.FilteredListRequest{Path: o.Path, Watch: r.chance(0.4), Filter: wire.ListFilter(r.IntN(3))}
+		req := &wire.FilteredListRequest{Path: o.Path, Watch: r.Chance(0.4), Filter: wire.ListFilter(r.IntN(3))}
 		k.request(&zkCall{op: zk.OpFilteredList, path: req.Path, left: req.Watch, kind: int32(req.Filter)}, req)
 	default:
 		m, types := &wire.MultiRequest{}, [...]zk.OpCode{zk.OpGetData, zk.OpExists, zk.OpGetChildren, zk.OpGetChildren2, zk.OpFilteredList}
@@ -64,7 +64,7 @@ func (k keeperLink) member() tree.Op {
 	c, r := k.client, k.client.sim.zkRand
 	switch path, n := c.aPath(), r.IntN(10); {
 	case n < 6:
-		return tree.Op{Code: zk.OpCreateIfNotExists, Path: path, Data: c.something(), ACL: zk.OpenACL(), Mode: zk.CreateMode(r.pick([]int{16, 3, 1}))}
+		return tree.Op{Code: zk.OpCreateIfNotExists, Path: path, Data: c.something(), ACL: zk.OpenACL(), Mode: zk.CreateMode(r.Pick([]int{16, 3, 1}))}
 	case n < 8 && path != lockPath: // the holder of the lock relies on its node
 		return tree.Op{Code: zk.OpRemoveRecursive, Path: path, Version: [...]int32{1, 2, 4, 1000}[r.IntN(4)]}
 	default:

@@ -39,7 +39,7 @@ type holder struct {
 // prove asks for a proof now and then.
 func (l *locker) prove() {
 	c := l.client
-	if asked := c.clock(); l.node != "" && asked-l.asked >= lease.Every(c.timeout()) && !c.sim.p.stalls {
+	if asked := c.clock(); l.node != "" && asked-l.asked >= lease.Every(c.timeout()) && !c.sim.Params.Stalls {
 		l.asked = asked
 		proven := func(r *zkReply) {
 			if r.code == zk.OK {
@@ -54,7 +54,7 @@ func (l *locker) prove() {
 // holds says whether its program, which asks right now, thinks that it has the lock. In the profile Stalls it has no
 // lease of its own, and stops only at a lost connection.
 func (l *locker) holds() bool {
-	if l.client.sim.p.stalls {
+	if l.client.sim.Params.Stalls {
 		return l.has && l.client.trustsConnection()
 	}
 	return l.has && l.lease.Alive(l.client.clock())
@@ -88,7 +88,7 @@ func (l *locker) step() {
 		l.busy, l.lost = true, true
 		k.single(&tree.Op{Code: zk.OpCreate, Path: lockPath + "/l-", Mode: zk.ModeEphemeralSequential, ACL: zk.OpenACL(), Data: l.client.something()}, l.made)
 	case l.has:
-		if s.now >= l.until {
+		if s.Now >= l.until {
 			l.busy, l.has = true, false
 			k.single(&tree.Op{Code: zk.OpDelete, Path: l.node, Version: -1}, l.given)
 		}
@@ -162,7 +162,7 @@ func (l *locker) seen(r *zkReply) {
 // taken is having the lock as of zxid.
 func (l *locker) taken(zxid int64) {
 	s := l.client.sim
-	l.has, l.waits, l.until = true, "", s.now+s.zkRand.about(s.sp.holdUs)
+	l.has, l.waits, l.until = true, "", s.Now+s.zkRand.About(s.sp.holdUs)
 	s.swarmStats.Locks++
 	h := s.swarm.chronicle
 	earlier, later := s.swarm.holder, holder{l.node, h.at(l.node, zxid).stat.Czxid, zxid}

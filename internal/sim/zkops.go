@@ -18,14 +18,14 @@ var zkNames = [...]string{"/a", "/b", "/c", "/a/x", "/a/y", "/a/z", "/b/x", "/b/
 // act is the program: now and then it sends some requests, without waiting for the replies of those before.
 func (c *zkClient) act() {
 	s := c.sim
-	if s.quiet() {
-		s.after(s.zkRand.about(s.sp.actUs), c.act)
+	if s.Quiet() {
+		s.After(s.zkRand.About(s.sp.actUs), c.act)
 		if k := c.link; k != nil && k.established && k.session.closing != k {
 			c.finish()
 		}
 		return
 	}
-	s.clientStep(func() { s.after(s.zkRand.about(s.sp.actUs), c.act) }, c.burst)
+	s.clientStep(func() { s.After(s.zkRand.About(s.sp.actUs), c.act) }, c.burst)
 }
 
 // burst sends some requests, unless enough are under way.
@@ -34,7 +34,7 @@ func (c *zkClient) burst() {
 	if k == nil || !k.established || c.idles || k.session.closing == k || len(k.calls) > min(maxCalls, 4*s.sp.burst) {
 		return
 	}
-	if s.zkRand.chance(0.003) && !s.p.degraded {
+	if s.zkRand.Chance(0.003) && !s.Params.Degraded {
 		k.session.closing = k
 		c.lock.has = false // as a client's Close does, before the server gives the lock to others
 		k.request(&zkCall{op: zk.OpCloseSession, number: -1, then: c.witness.asks(history.Op{Kind: history.Close})}, nil)
@@ -66,7 +66,7 @@ func (c *zkClient) finish() {
 // aPath is one that there may be.
 func (c *zkClient) aPath() string {
 	r := c.sim.zkRand
-	if len(c.known) > 0 && r.chance(0.3) {
+	if len(c.known) > 0 && r.Chance(0.3) {
 		return c.known[r.IntN(len(c.known))]
 	}
 	return zkNames[r.IntN(len(zkNames))]
@@ -89,7 +89,7 @@ func (c *zkClient) something() []byte {
 	c.ops++
 	r := c.sim.zkRand
 	b := fmt.Appendf(nil, "%d.%d", c.id, c.ops)
-	if r.chance(0.05) {
+	if r.Chance(0.05) {
 		b = append(b, make([]byte, r.IntN(3000))...)
 	}
 	return b
@@ -98,7 +98,7 @@ func (c *zkClient) something() []byte {
 // operation sends one request.
 func (c *zkClient) operation() {
 	r := c.sim.zkRand
-	if c.link.session.keeper && r.chance(0.3) {
+	if c.link.session.keeper && r.Chance(0.3) {
 		keeperLink{c.link}.operation()
 		return
 	}
@@ -125,22 +125,22 @@ func (c *zkClient) op(member bool) tree.Op {
 	switch n := r.IntN(20); {
 	case n < 8:
 		o.Code, o.Mode = zk.OpCreate, zk.CreateMode(r.IntN(4))
-		if r.chance(0.5) {
+		if r.Chance(0.5) {
 			o.Code = zk.OpCreate2
 		}
 	case n < 9:
 		o.Code, o.Mode = zk.OpCreateContainer, zk.ModeContainer
 	case n < 10:
-		o.Code, o.Mode, o.TTL = zk.OpCreateTTL, zk.ModeTTL, r.between(100, 3000)
+		o.Code, o.Mode, o.TTL = zk.OpCreateTTL, zk.ModeTTL, r.Between(100, 3000)
 	case n < 14:
 		o.Code, o.Data = zk.OpSetData, c.something()
 		o.Version = c.aVersion()
 	case n < 18 || member:
 		o.Code = zk.OpDelete
-		if r.chance(0.2) {
+		if r.Chance(0.2) {
 			o.Version = c.aVersion()
 		}
-		if member && r.chance(0.3) {
+		if member && r.Chance(0.3) {
 			o.Code = zk.OpCheck
 		}
 	default:
@@ -156,7 +156,7 @@ func (c *zkClient) op(member bool) tree.Op {
 }
 
 func (c *zkClient) aVersion() int32 {
-	if c.sim.zkRand.chance(0.8) {
+	if c.sim.zkRand.Chance(0.8) {
 		return -1
 	}
 	return int32(c.sim.zkRand.IntN(4))
@@ -164,7 +164,7 @@ func (c *zkClient) aVersion() int32 {
 
 func (c *zkClient) write() {
 	r := c.sim.zkRand
-	if !r.chance(0.15) {
+	if !r.Chance(0.15) {
 		o := c.op(false)
 		c.link.single(&o, nil)
 		return
@@ -205,8 +205,8 @@ func (k *zkLink) single(o *tree.Op, then func(*zkReply)) {
 
 func (c *zkClient) read() {
 	r := c.sim.zkRand
-	call := &zkCall{path: c.aPath(), left: r.chance(0.4)}
-	if r.chance(0.1) {
+	call := &zkCall{path: c.aPath(), left: r.Chance(0.4)}
+	if r.Chance(0.1) {
 		call.path = "/"
 	}
 	var req wireRecord
@@ -231,7 +231,7 @@ func (c *zkClient) read() {
 		m := &wire.MultiRequest{}
 		for range 1 + r.IntN(3) {
 			o := wire.Op{Type: zk.OpGetData, Path: c.aPath()}
-			if r.chance(0.5) {
+			if r.Chance(0.5) {
 				o.Type = zk.OpGetChildren
 			}
 			m.Ops = append(m.Ops, o)
@@ -245,7 +245,7 @@ func (c *zkClient) read() {
 func (c *zkClient) watchOp() {
 	r := c.sim.zkRand
 	call := &zkCall{path: c.aPath()}
-	if k := c.link; len(k.session.armed) > 0 && r.chance(0.7) {
+	if k := c.link; len(k.session.armed) > 0 && r.Chance(0.7) {
 		paths := sortedPaths(k.session.armed)
 		call.path = paths[r.IntN(len(paths))]
 	}

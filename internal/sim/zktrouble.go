@@ -18,17 +18,17 @@ var troubleNames = [troubles]string{"resets", "cuts", "sleeps", "stops upwards",
 // misfortune lets something go wrong for a client now and then.
 func (c *zkClient) misfortune() {
 	s := c.sim
-	if !s.lineRand.chance(s.sp.trouble) {
+	if !s.lineRand.Chance(s.sp.trouble) {
 		return
 	}
 	k := c.link
 	l := k.line
-	kind := s.lineRand.pick(s.sp.weights[:])
+	kind := s.lineRand.Pick(s.sp.weights[:])
 	if s.sp.weights[kind] == 0 || !k.established {
 		return
 	}
 	s.swarmStats.Troubles[kind]++
-	long := s.lineRand.between(1, 1<<s.lineRand.IntN(13)) * millisecond
+	long := s.lineRand.Between(1, 1<<s.lineRand.IntN(13)) * millisecond
 	c.log("has trouble %d for %d ms", uint64(kind), uint64(long/millisecond), 0)
 	switch kind {
 	case troubleReset:
@@ -36,25 +36,25 @@ func (c *zkClient) misfortune() {
 	case troubleCut:
 		l.cut = true
 	case troubleSleep:
-		c.stalled = s.now + long
-		s.after(long, func() { c.readable(l) })
+		c.stalled = s.Now + long
+		s.After(long, func() { c.readable(l) })
 	case troubleSlowUp:
-		l.up.still = s.now + long
+		l.up.still = s.Now + long
 	case troubleSlowDown:
-		l.down.still = s.now + long
+		l.down.still = s.Now + long
 	case troubleLeave:
 		c.drop("changes its mind")
 	case troubleAway:
-		c.away = s.now + s.lineRand.between(0, 2*c.timeout())
-		if s.lineRand.chance(0.5) {
+		c.away = s.Now + s.lineRand.Between(0, 2*c.timeout())
+		if s.lineRand.Chance(0.5) {
 			l.cut = true
 		}
 		c.drop("goes away")
 	case troubleStray:
-		l.up.still = s.now + long
+		l.up.still = s.Now + long
 		c.drop("is led astray")
 	}
 }
 
 // peaceful says whether nothing goes wrong any more.
-func (s *world) peaceful() bool { return s.calm || s.o.Profile == Calm }
+func (s *world) peaceful() bool { return s.Calm || s.Options.Profile == Calm }

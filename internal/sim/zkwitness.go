@@ -70,21 +70,21 @@ func (w *witness) step() {
 // asks notes a request that is about to be sent, and returns who takes its reply. A reply that says nothing about the request is none.
 func (w *witness) asks(o history.Op) func(*zkReply) {
 	s := w.client.sim
-	o.Session, o.Call, o.Return = w.client.session.id, s.now, history.Never
+	o.Session, o.Call, o.Return = w.client.session.id, s.Now, history.Never
 	n := len(w.ops)
 	w.ops = append(w.ops, o)
 	return func(r *zkReply) {
 		switch r.code {
 		case zk.OK, zk.ErrNoNode, zk.ErrNodeExists, zk.ErrBadVersion:
 			o := &w.ops[n]
-			o.Return, o.Zxid, o.Code, o.Stat, o.ReadData, o.Made = s.now, r.zxid, r.code, r.stat, string(r.data), r.path
+			o.Return, o.Zxid, o.Code, o.Stat, o.ReadData, o.Made = s.Now, r.zxid, r.code, r.stat, string(r.data), r.path
 		}
 	}
 }
 
 // expired notes that the server says that the client's session is over.
 func (w *witness) expired() {
-	now := w.client.sim.now
+	now := w.client.sim.Now
 	w.ops = append(w.ops, history.Op{Session: w.client.session.id, Kind: history.Expired, Call: now, Return: now})
 }
 
@@ -101,6 +101,6 @@ func (w *swarm) judge() {
 	s := &w.sim.swarmStats
 	s.Witnessed, s.Judged, s.Undecided = s.Witnessed+h.Ops(), s.Judged+r.Paths, s.Undecided+r.Undecided
 	if len(r.Violations) > 0 {
-		w.sim.fail("no correct ensemble tells its clients this: %v", r.Violations[0])
+		w.sim.Fail("no correct ensemble tells its clients this: %v", r.Violations[0])
 	}
 }
