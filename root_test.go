@@ -19,7 +19,7 @@ import (
 // importOrder lists the packages: each may import only those after it. A line names a directory and packages in it.
 const importOrder = `
 .:                 replica/replicatest
-internal/sim:      planted cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
+internal/sim:      planted cutover ops arkfs . engine ops/server arkscale migration cutover/zkmodel ark bubble history
 internal/coord:    server/servertest state/tree/treetest cli/clitest fakezk cli/admincmd cli/migratecmd cli/serve
 internal/coord:    cli/zkcli cli/entrypoint cli/shell cli/benchcmd cli/dev cli/historyview cli/flags admin/adminprobe
 internal/coord:    config daemon admin/console admin/health migration/cutover history/undoscope history/historyapi
@@ -222,6 +222,17 @@ func TestProductsStayApart(t *testing.T) {
 			if found[dep] != nil && (crosses || client && topDir(dep) == "engine") {
 				t.Errorf("%s may not depend on %s (by %s)", dir, dep, importer)
 			}
+		}
+	}
+}
+
+// TestKitNeedsNoProduct: whoever tests a state machine of their own does not have to build either product.
+func TestKitNeedsNoProduct(t *testing.T) {
+	const kit = "replica/replicatest"
+	found, _ := packages(t)
+	for dep, importer := range dependencies(t, found, kit) {
+		if found[dep] != nil && (layerOf(dep) == "coord" || layerOf(dep) == "ark") {
+			t.Errorf("%s may not depend on %s (by %s)", kit, dep, importer)
 		}
 	}
 }

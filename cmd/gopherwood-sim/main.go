@@ -24,6 +24,7 @@ import (
 	"golang.org/x/term"
 
 	"gopherwood/internal/sim"
+	"gopherwood/internal/sim/engine"
 	"gopherwood/internal/sim/planted"
 )
 
@@ -40,7 +41,7 @@ func main() {
 
 // command is what was asked for.
 type command struct {
-	o                sim.Options
+	o                engine.Options
 	seed             seedFlag
 	seeds, first     uint64
 	stride, jobs     uint64
@@ -108,7 +109,7 @@ func (c *command) parse(args []string) error {
 		"degraded (slow disks, slow links and wrong clocks only, with production's timeouts), "+
 		"stalls (of a server's goroutines),\n"+
 		"priority (leader priorities, likewise), or pairs (two overlapping or repeated faults, likewise)")
-	f.StringVar(&c.o.Workload, "workload", "", strings.Join(sim.Workloads(), " or ")+"; drawn from the seed if empty")
+	f.StringVar(&c.o.Workload, "workload", "", strings.Join(engine.Workloads(), " or ")+"; drawn from the seed if empty")
 	f.IntVar(&c.o.Servers, "servers", 0, "number of servers; drawn from the seed if 0")
 	f.StringVar(&c.script, "script", "", "run this script `file` instead of a seed")
 	f.BoolVar(&c.shrink, "shrink", false, "minimize a failing seed or script")
@@ -121,7 +122,7 @@ func (c *command) parse(args []string) error {
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	c.o.Mode, c.o.Profile = sim.Mode(mode), sim.Profile(profile)
+	c.o.Mode, c.o.Profile = engine.Mode(mode), engine.Profile(profile)
 	switch {
 	case f.NArg() > 0:
 		return fmt.Errorf("unexpected argument %q; see -help", f.Arg(0))
@@ -152,7 +153,7 @@ func (c *command) do() (int, error) {
 			return 0, err
 		}
 		defer f.Close()
-		if c.o.Script, err = sim.ReadScript(f); err != nil {
+		if c.o.Script, err = engine.ReadScript(f); err != nil {
 			return 0, fmt.Errorf("%s: %w", c.script, err)
 		}
 	}
@@ -166,7 +167,7 @@ func (c *command) do() (int, error) {
 	if !c.quiet {
 		c.o.Trace = out
 	}
-	r := sim.Run(c.o)
+	r := engine.Run(c.o)
 	if r.Violation != "" && !c.quiet {
 		r.Trace = nil // it was printed as it happened
 	}
@@ -174,7 +175,7 @@ func (c *command) do() (int, error) {
 	return code(r), out.Flush()
 }
 
-func code(r *sim.Result) int {
+func code(r *engine.Result) int {
 	if r.Violation != "" {
 		return exitViolation
 	}
@@ -183,7 +184,7 @@ func code(r *sim.Result) int {
 
 // shorten shrinks a failing run and writes the script.
 func (c *command) shorten() (int, error) {
-	k := &sim.Shrinking{Options: c.o, Runs: c.runs, Progress: func(run int, s *sim.Script, r *sim.Result) {
+	k := &engine.Shrinking{Options: c.o, Runs: c.runs, Progress: func(run int, s *engine.Script, r *engine.Result) {
 		fmt.Fprintf(c.progress, "\rrun %d: %s, %.3f s \033[K", run, s.Size(), float64(r.SimUs)/1e6)
 	}}
 	s, r, err := k.Shrink()
@@ -208,7 +209,7 @@ func (c *command) draw() (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	r, err := sim.Picture(f, c.o, int64(c.from*1e6), int64(c.to*1e6))
+	r, err := engine.Picture(f, c.o, int64(c.from*1e6), int64(c.to*1e6))
 	if err = errors.Join(err, f.Close()); err != nil {
 		return 0, err
 	}

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/sim"
+	"gopherwood/internal/sim/engine"
 )
 
 const (
@@ -31,12 +31,12 @@ type tally struct {
 	broken uint64
 	simUs  int64
 	events int
-	stats  sim.Stats
+	stats  engine.Stats
 	began  time.Time
 	told   time.Time
 }
 
-// many runs a range of seeds: here, one after the other, or in processes of their own. Two simulations at a time in one process are impossible (sim.Run).
+// many runs a range of seeds: here, one after the other, or in processes of their own. Two simulations at a time in one process are impossible (engine.Run).
 func (c *command) many() (int, error) {
 	t := &tally{c: c, want: (c.seeds + c.stride - 1) / c.stride, began: time.Now()}
 	var err error
@@ -62,7 +62,7 @@ func (t *tally) inTurn() {
 	for n := uint64(0); n < c.seeds; n += c.stride {
 		o := c.o
 		o.Seed = c.first + n
-		r := sim.Run(o)
+		r := engine.Run(o)
 		if c.asJSON {
 			t.print(r)
 		}
@@ -73,7 +73,7 @@ func (t *tally) inTurn() {
 }
 
 // print writes a result as a line of JSON.
-func (t *tally) print(r *sim.Result) {
+func (t *tally) print(r *engine.Result) {
 	b, err := json.Marshal(r)
 	if err != nil {
 		panic(err) // numbers and strings
@@ -82,7 +82,7 @@ func (t *tally) print(r *sim.Result) {
 }
 
 // take counts a result, and says whether to go on.
-func (t *tally) take(r *sim.Result) bool {
+func (t *tally) take(r *engine.Result) bool {
 	t.ran++
 	t.simUs += r.SimUs
 	t.events += r.Events
@@ -128,7 +128,7 @@ func (t *tally) spread() error {
 	if _, ok := c.stderr.(*os.File); !ok { // the workers write to it side by side
 		c.stderr = &shared{to: c.stderr}
 	}
-	results, ended := make(chan *sim.Result), make(chan error)
+	results, ended := make(chan *engine.Result), make(chan error)
 	var workers []*exec.Cmd
 	for i := range c.jobs {
 		args := append(append([]string(nil), c.args...), "-json", "-j", "1",
@@ -183,11 +183,11 @@ func stop(workers []*exec.Cmd) {
 }
 
 // follow passes on a worker's results and returns when it has ended. That it ends with exitViolation was seen in them.
-func follow(w *exec.Cmd, out io.Reader, results chan<- *sim.Result) error {
+func follow(w *exec.Cmd, out io.Reader, results chan<- *engine.Result) error {
 	lines := bufio.NewScanner(out)
 	lines.Buffer(nil, maxLine)
 	for lines.Scan() {
-		r := &sim.Result{}
+		r := &engine.Result{}
 		if err := json.Unmarshal(lines.Bytes(), r); err != nil {
 			return errors.Join(fmt.Errorf("a worker says what cannot be read: %w", err), w.Wait())
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/sim/engine"
 )
 
 // TestCanary holds what everything here rests on: a seed is a simulation, down to the last byte on the network, in this process, again in
@@ -35,9 +36,9 @@ func TestCanary(t *testing.T) {
 
 func canary() string {
 	text := ""
-	for _, o := range []Options{
+	for _, o := range []engine.Options{
 		{Seed: 7, Workload: "ledger"}, {Seed: 8, Workload: "tree", Servers: 3}, {Seed: 9, Workload: "server"},
-		{Seed: 10, Workload: "server", Servers: 3}, {Seed: 11, Profile: Durable}, {Seed: 12, Profile: Pairs},
+		{Seed: 10, Workload: "server", Servers: 3}, {Seed: 11, Profile: engine.Durable}, {Seed: 12, Profile: engine.Pairs},
 	} {
 		r := simulate(o)
 		text += fmt.Sprintf(" %016x-%d", r.Hash, r.Events)

@@ -3,6 +3,8 @@ package sim
 import (
 	"slices"
 	"testing"
+
+	"gopherwood/internal/sim/engine"
 )
 
 // cutOff is what happened to one client of a server that was cut off from the others, in ms after that.
@@ -14,7 +16,7 @@ func cutOffs(seeds uint64, timeoutMs int32) (seen []cutOff, violation string) {
 	const rounds = 5
 	round := 4 * int64(timeoutMs) * millisecond
 	for seed := range seeds {
-		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, Workload: "server", Tune: func(p *Params) {
+		o := engine.Options{Seed: seed + 1, Profile: engine.Calm, Servers: 3, Workload: "server", Tune: func(p *engine.Params) {
 			quietly(p)
 			p.Workload, p.FaultPhase = "server", 3*second+rounds*round
 		}}
@@ -22,7 +24,7 @@ func cutOffs(seeds uint64, timeoutMs int32) (seen []cutOff, violation string) {
 			p.clients, p.sessionMs, p.lockers = 10, timeoutMs, 0
 			p.config.TickMs, p.config.MinSessionTimeoutMs, p.config.MaxSessionTimeoutMs = 2000, 4000, 40_000
 		}}.newWorkload
-		o.Story = func(sim *Simulation) {
+		o.Story = func(sim *engine.Simulation) {
 			s := sim.Workload.(*world)
 			for _, c := range s.swarm.clients {
 				c.idles = true // as one that holds a lock

@@ -9,13 +9,14 @@ import (
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/sim/engine"
 	"gopherwood/zk"
 )
 
 // forest is the real tree as the machine under test. The checks compare every field of every result and the digest after every entry
 // among replicas; what the results have to be is internal/coord/state/tree's own tests' matter.
 type forest struct {
-	sim     *Simulation
+	sim     *engine.Simulation
 	tree    *tree.Tree
 	command tree.Command
 	result  tree.Result
@@ -25,12 +26,12 @@ type forest struct {
 }
 
 // forests is the workload "tree".
-type forests struct{ sim *Simulation }
+type forests struct{ sim *engine.Simulation }
 
-// NewMachine implements Workload.
-func (f forests) NewMachine(*Process) Machine { return newForest(f.sim) }
+// NewMachine implements engine.Workload.
+func (f forests) NewMachine(*engine.Process) engine.Machine { return newForest(f.sim) }
 
-func newForest(s *Simulation) *forest {
+func newForest(s *engine.Simulation) *forest {
 	// The hash keys differ between replicas and must not matter.
 	return &forest{sim: s, tree: tree.New(tree.Options{Seed: 1 + s.Processes})}
 }
@@ -38,7 +39,7 @@ func newForest(s *Simulation) *forest {
 var forestNames = [...]string{"/a", "/b", "/c", "/a/a", "/a/b", "/b/a", "/b/b", "/b/c", "/a/a/a", "/a/a/b", "/c/x", "/c/y", "/c/z", "/c/x/x"}
 
 // forestCommand is a client's next command: a session first, then mostly writes.
-func forestCommand(s *Simulation, c *Client) []byte {
+func forestCommand(s *engine.Simulation, c *engine.Client) []byte {
 	r := s.ClientRand
 	t := tree.Command{Kind: tree.KindWrite, Session: int64(c.Session)}
 	binary.LittleEndian.PutUint64(t.Passwd[:], c.Session)
@@ -68,7 +69,7 @@ func forestCommand(s *Simulation, c *Client) []byte {
 }
 
 // forestQuota is what a shell does for a quota, in any order, or wrongly.
-func forestQuota(s *Simulation) tree.Op {
+func forestQuota(s *engine.Simulation) tree.Op {
 	r := s.ClientRand
 	paths := [...]string{"/a", "/a", "/a/zookeeper_limits", "/a/zookeeper_limits", "/a/zookeeper_stats", "/a/zookeeper_stats", "/b", "/b/zookeeper_limits", "/b/zookeeper_stats"}
 	limits := [...]string{"countHardLimit=3", "countHardLimit=6", "byteHardLimit=90", "count=2,bytes=10", "nonsense", ""}
@@ -83,7 +84,7 @@ func forestQuota(s *Simulation) tree.Op {
 	return o
 }
 
-func forestOp(s *Simulation) tree.Op {
+func forestOp(s *engine.Simulation) tree.Op {
 	r := s.ClientRand
 	if r.Chance(0.08) {
 		return forestQuota(s)
@@ -106,7 +107,7 @@ func forestOp(s *Simulation) tree.Op {
 	return o
 }
 
-func (f *forest) Apply(c *node.Command, body []byte) Outcome {
+func (f *forest) Apply(c *node.Command, body []byte) engine.Outcome {
 	if err := f.command.Decode(body); err != nil {
 		f.sim.Fail("the tree cannot decode the command of entry %d: %v", c.Index, err)
 	}
@@ -127,7 +128,7 @@ func (f *forest) Apply(c *node.Command, body []byte) Outcome {
 	}
 	f.zxid = f.result.Zxid
 	code := f.result.Code
-	return Outcome{Hash: f.hash(), Expired: code == zk.ErrSessionExpired || code == zk.ErrSessionMoved}
+	return engine.Outcome{Hash: f.hash(), Expired: code == zk.ErrSessionExpired || code == zk.ErrSessionMoved}
 }
 
 // hash is of everything in the result that a client may come to see.
@@ -163,9 +164,9 @@ func (f *forest) hash() uint64 {
 
 func (f *forest) Digest() uint64 { return f.tree.Digest() }
 
-func (f *forest) NextCommand(c *Client) []byte { return forestCommand(f.sim, c) }
+func (f *forest) NextCommand(c *engine.Client) []byte { return forestCommand(f.sim, c) }
 
-func (f *forest) Expiry(term uint64, r Random) []byte {
+func (f *forest) Expiry(term uint64, r engine.Random) []byte {
 	c := tree.Command{Kind: tree.KindExpire, Term: term}
 	if r.Chance(0.3) {
 		c.Kind = tree.KindReap

@@ -1,6 +1,10 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"gopherwood/internal/sim/engine"
+)
 
 // held is what happened to those who had the lock when something went wrong.
 type held struct{ lost, taken int } // sessions that ended, and locks that were taken
@@ -15,7 +19,7 @@ func heldThrough(seeds uint64) (h held, violation string) {
 		round     = 4 * timeout
 	)
 	for seed := range seeds {
-		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, Workload: "server", Tune: func(p *Params) {
+		o := engine.Options{Seed: seed + 1, Profile: engine.Calm, Servers: 3, Workload: "server", Tune: func(p *engine.Params) {
 			quietly(p)
 			p.Workload, p.FaultPhase = "server", 3*second+rounds*round
 		}}
@@ -23,7 +27,7 @@ func heldThrough(seeds uint64) (h held, violation string) {
 			p.clients, p.sessionMs, p.lockers, p.holdUs = 6, timeoutMs, 1, 10*timeout
 			p.config.TickMs, p.config.MinSessionTimeoutMs, p.config.MaxSessionTimeoutMs = 500, 1000, 40_000
 		}}.newWorkload
-		o.Story = func(sim *Simulation) {
+		o.Story = func(sim *engine.Simulation) {
 			s := sim.Workload.(*world)
 			for _, c := range s.swarm.clients {
 				c.idles = true

@@ -7,6 +7,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/sim/engine"
 	"gopherwood/zk"
 )
 
@@ -15,8 +16,8 @@ type HistoryStats struct {
 	Pages, Transactions, Gaps, Bridged, Resolved, Faults, Revivals int
 }
 
-func (s *HistoryStats) fields() []StatField {
-	return []StatField{
+func (s *HistoryStats) fields() []engine.StatField {
+	return []engine.StatField{
 		{Name: "history pages", N: &s.Pages}, {Name: "transactions read", N: &s.Transactions},
 		{Name: "history gaps", N: &s.Gaps}, {Name: "gaps bridged", N: &s.Bridged},
 		{Name: "times resolved", N: &s.Resolved}, {Name: "journal faults", N: &s.Faults},
@@ -33,7 +34,7 @@ type feed struct {
 
 var wholeTree = change.Filter{Path: zk.Root, Scope: change.ScopeSubtree}
 
-func newFeeds(r Random) []*feed {
+func newFeeds(r engine.Random) []*feed {
 	some := change.Filter{Path: zkNames[r.IntN(len(zkNames))], Scope: change.Scope(r.IntN(3)), Op: change.Op(r.IntN(3))}
 	return []*feed{{filter: wholeTree}, {filter: some}}
 }

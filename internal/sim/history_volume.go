@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/platform/vfs/vfstest"
+	"gopherwood/internal/sim/engine"
 )
 
 // historyParams are what a seed draws for the history.
@@ -19,7 +20,7 @@ type historyParams struct {
 	revives bool    // undos are part of the workload
 }
 
-func drawHistory(r Random, o *Options) historyParams {
+func drawHistory(r engine.Random, o *engine.Options) historyParams {
 	p := historyParams{bounded: r.Chance(0.15), step: r.Float64() * 0.3, revives: r.Chance(0.25) && o.Story == nil}
 	j := &p.journal
 	j.BlockBytes = 512 << r.IntN(8)
@@ -28,7 +29,7 @@ func drawHistory(r Random, o *Options) historyParams {
 	if p.bounded {
 		j.MaxBytes, j.QueueBytes, j.MaxAge = int64(4*j.SegmentBytes), 4*j.BlockBytes, time.Duration(r.Between(1, 8))*time.Second
 	}
-	if r.Chance(0.3) && o.Profile != Calm {
+	if r.Chance(0.3) && o.Profile != engine.Calm {
 		p.trouble = r.Float64() * 0.005
 	}
 	return p
@@ -39,9 +40,9 @@ func drawHistory(r Random, o *Options) historyParams {
 // the log.
 type historyVolume struct {
 	sim  *world
-	srv  *Server
+	srv  *engine.Server
 	full bool // as the server's disk is
-	rand Random
+	rand engine.Random
 	mem  *vfstest.Mem
 	fs   *vfstest.Errors // around mem
 
@@ -55,11 +56,11 @@ type historyVolume struct {
 
 const historyDir = "history"
 
-func newHistoryVolume(s *world, v *Server) *historyVolume {
-	r := s.NewRandom(StreamVolume, uint64(v.ID)<<32|v.Incarnations)
+func newHistoryVolume(s *world, v *engine.Server) *historyVolume {
+	r := s.NewRandom(engine.StreamVolume, uint64(v.ID)<<32|v.Incarnations)
 	h := &historyVolume{sim: s, srv: v, rand: r, snapshots: map[int64]bool{}}
 	h.mount(vfstest.NewMem(h.rand.Uint64()))
-	h.mem.SetCapacity(DiskBytes)
+	h.mem.SetCapacity(engine.DiskBytes)
 	return h
 }
 
@@ -143,14 +144,14 @@ func (h *historyVolume) fault() {
 // Fill leaves little space, which the journal may increase by deleting history.
 func (h *historyVolume) Fill() {
 	free, _ := h.mem.Free(historyDir)
-	h.mem.SetCapacity(DiskBytes - int64(free) + h.rand.Between(0, 1<<h.rand.IntN(18)))
+	h.mem.SetCapacity(engine.DiskBytes - int64(free) + h.rand.Between(0, 1<<h.rand.IntN(18)))
 	h.full, h.failing = true, true
 }
 
-// MakeSpace implements Volume.
+// MakeSpace implements engine.Volume.
 func (h *historyVolume) MakeSpace() {
 	h.full = false
-	h.mem.SetCapacity(DiskBytes)
+	h.mem.SetCapacity(engine.DiskBytes)
 }
 
 // LosePower may interrupt the writer of a process that was running.

@@ -7,18 +7,19 @@ import (
 	"gopherwood/internal/coord/admin/adminserver"
 	expiry "gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/sim/engine"
 	"gopherwood/zk"
 )
 
 // pairRun runs a FaultPair, and compares the service that clients get with what the faults leave possible.
 type pairRun struct {
 	sim      *world
-	faults   *FaultPair
-	voters   []*Server
+	faults   *engine.FaultPair
+	voters   []*engine.Server
 	monitors []*monitor  // one for each server
 	dead     []*zkClient // likewise; they die shortly before the first fault
 
-	leader    *Server // of the highest term so far
+	leader    *engine.Server // of the highest term so far
 	term      uint64
 	electedAt map[uint64]int64 // by term; looked up only
 
@@ -29,12 +30,12 @@ type pairRun struct {
 
 // monitor is a client that keeps writing through one server, and a load balancer that polls that server's /readyz.
 type monitor struct {
-	server  *Server
+	server  *engine.Server
 	client  *zkClient
 	link    *zkLink // the client's, at the last check
 	wroteAt int64   // when a write last succeeded
 	ready   func() (bool, string)
-	process *Process // that ready belongs to
+	process *engine.Process // that ready belongs to
 
 	sparedSince  int64 // since when no fault has touched the server or its links
 	readySince   int64 // since when it has been ready without interruption
@@ -61,7 +62,7 @@ func (r *pairRun) schedule() {
 			c.die()
 		}
 	})
-	s.After(EpisodeStart, r.begin)
+	s.After(engine.EpisodeStart, r.begin)
 }
 
 func (r *pairRun) begin() {
@@ -70,11 +71,11 @@ func (r *pairRun) begin() {
 	if r.leader == nil {
 		s.Fail("a healthy ensemble has no leader")
 	}
-	r.stableSince = s.Now - RecoverWithin
+	r.stableSince = s.Now - engine.RecoverWithin
 	for _, m := range r.monitors {
 		m.link, m.sparedSince = m.client.link, r.stableSince
 	}
-	r.faults.Schedule(s.Simulation, func() *Server { return r.leader })
+	r.faults.Schedule(s.Simulation, func() *engine.Server { return r.leader })
 	r.check()
 }
 
@@ -115,13 +116,13 @@ func (r *pairRun) findLeader() {
 }
 
 // checkLeader fails if a leader is deposed although the faults leave it a majority.
-func (r *pairRun) checkLeader(active ActiveFaults) {
+func (r *pairRun) checkLeader(active engine.ActiveFaults) {
 	s, p := r.sim, r.leader.Process
 	if !active.ReachesMajority(r.leader, r.voters) {
 		r.stableSince = s.Now
 	}
 	if p == nil || !p.Lead.Mine || p.Lead.Term != r.term {
-		if s.Now-r.stableSince >= RecoverWithin {
+		if s.Now-r.stableSince >= engine.RecoverWithin {
 			s.Fail("server %d has stopped leading in term %d, although it reaches a majority", r.leader.ID, r.term)
 		}
 		r.stableSince = s.Now
@@ -131,16 +132,16 @@ func (r *pairRun) checkLeader(active ActiveFaults) {
 
 // checkConnection fails if a fault elsewhere costs a client its connection, although the leader is stable.
 func (r *pairRun) checkConnection(m *monitor) {
-	if m.link != m.client.link && r.sim.Now-max(r.stableSince, m.sparedSince) >= RecoverWithin {
+	if m.link != m.client.link && r.sim.Now-max(r.stableSince, m.sparedSince) >= engine.RecoverWithin {
 		r.sim.Fail("server %d has lost its client, although it reaches a stable leader", m.server.ID)
 	}
 	m.link = m.client.link
 }
 
 // checkWrites fails if a server that no fault touches, or no longer, completes no writes although a majority works.
-func (r *pairRun) checkWrites(m *monitor, active ActiveFaults) {
+func (r *pairRun) checkWrites(m *monitor, active engine.ActiveFaults) {
 	s := r.sim
-	if s.Now-max(m.wroteAt, m.sparedSince, r.majoritySince) <= RecoverWithin {
+	if s.Now-max(m.wroteAt, m.sparedSince, r.majoritySince) <= engine.RecoverWithin {
 		return
 	}
 	if len(active) == 0 {
@@ -155,7 +156,7 @@ func (r *pairRun) checkWrites(m *monitor, active ActiveFaults) {
 func (r *pairRun) checkMajority() {
 	serving := 0
 	for _, m := range r.monitors[:len(r.voters)] {
-		if r.sim.Now-max(m.wroteAt, r.majoritySince) <= RecoverWithin {
+		if r.sim.Now-max(m.wroteAt, r.majoritySince) <= engine.RecoverWithin {
 			serving++
 		}
 	}
@@ -168,7 +169,7 @@ func (r *pairRun) checkMajority() {
 // silence of its server. Each is rounded up to a tick.
 func (r *pairRun) checkDeadSessions() {
 	s := r.sim
-	const allowed = 2*(PairSessionMs+expiry.DefaultTickMs)*millisecond + second
+	const allowed = 2*(engine.PairSessionMs+expiry.DefaultTickMs)*millisecond + second
 	for _, c := range r.dead {
 		if s.swarm.chronicle.sessions[c.session.id].closed == 0 && s.Now-max(deathAt, r.stableSince) > allowed {
 			s.Fail("session %x of server %d has outlived its client by %d ms", c.session.id, c.home.ID,
@@ -180,7 +181,7 @@ func (r *pairRun) checkDeadSessions() {
 // checkExpiry fails if the leader of a term expires a session without having granted it a full timeout.
 func (r *pairRun) checkExpiry(session int64, term uint64) {
 	at, known := r.electedAt[term]
-	if led := r.sim.Now - at; known && at > EpisodeStart && led < PairSessionMs*millisecond-2*pairCheckUs {
+	if led := r.sim.Now - at; known && at > engine.EpisodeStart && led < engine.PairSessionMs*millisecond-2*pairCheckUs {
 		r.sim.Fail("session %x expires only %d ms after an election", session, led/millisecond)
 	}
 }
@@ -252,7 +253,7 @@ func (m *monitor) pollReadiness() (ready bool, reason string) {
 }
 
 // addClientOf adds a client that knows only one server, and sends no random requests.
-func (w *swarm) addClientOf(v *Server) *zkClient {
+func (w *swarm) addClientOf(v *engine.Server) *zkClient {
 	c := newZKClient(w.sim, len(w.clients)+1)
 	c.home, c.idles = v, true
 	w.clients = append(w.clients, c)

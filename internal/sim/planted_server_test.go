@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/sim/engine"
 	"gopherwood/internal/sim/planted"
 )
 
@@ -76,7 +77,7 @@ func TestPlantedStalls(t *testing.T) {
 		seed, violation := uint64(0), ""
 		for violation == "" && seed < stallSeeds {
 			seed++
-			violation = simulate(Options{Seed: seed, Profile: Stalls}).Violation
+			violation = simulate(engine.Options{Seed: seed, Profile: engine.Stalls}).Violation
 		}
 		if !strings.Contains(violation, "holds itself connected") {
 			t.Errorf("%s is not found", bug)
@@ -109,10 +110,10 @@ func TestPlantedPairs(t *testing.T) {
 				t.Fatal("no finding is listed for this bug")
 			}
 			for seed, tried := finding.firstSeed, 0; tried < pairBugSeeds; seed++ {
-				o := Options{Seed: seed, Profile: Pairs}
+				o := engine.Options{Seed: seed, Profile: engine.Pairs}
 				if bug == "lost-voter-counts-as-slow" { // its faults are too rare to run every seed
 					o.Servers = 3
-					if !stallsLeaderAndCutsItsLink(DrawFaultPair(seed, o.Servers)) {
+					if !stallsLeaderAndCutsItsLink(engine.DrawFaultPair(seed, o.Servers)) {
 						continue
 					}
 				}
@@ -127,10 +128,12 @@ func TestPlantedPairs(t *testing.T) {
 	}
 }
 
-func stallsLeaderAndCutsItsLink(p *FaultPair) bool {
-	stalls := func(f TimedFault) bool { return f.Kind == OutageStalledDisk && f.VictimOffset == 0 && f.UpUs == 0 }
-	cuts := func(f TimedFault) bool {
-		return f.Kind == OutageLink && f.VictimOffset*f.PeerOffset == 0 && f.UpUs == 0
+func stallsLeaderAndCutsItsLink(p *engine.FaultPair) bool {
+	stalls := func(f engine.TimedFault) bool {
+		return f.Kind == engine.OutageStalledDisk && f.VictimOffset == 0 && f.UpUs == 0
+	}
+	cuts := func(f engine.TimedFault) bool {
+		return f.Kind == engine.OutageLink && f.VictimOffset*f.PeerOffset == 0 && f.UpUs == 0
 	}
 	return slices.ContainsFunc(p[:], stalls) && slices.ContainsFunc(p[:], cuts)
 }
@@ -139,9 +142,9 @@ func stallsLeaderAndCutsItsLink(p *FaultPair) bool {
 const pairBugSeeds = 100
 
 // serverSearch has no undos: no bug needs them, and they would change the course of the seeds that find the rare ones early.
-func serverSearch(seed uint64) Options {
+func serverSearch(seed uint64) engine.Options {
 	noUndos := scenario{serve: func(p *serviceParams) { p.history.revives = false }}
-	return Options{Seed: seed, Workload: "server", NewWorkload: noUndos.newWorkload}
+	return engine.Options{Seed: seed, Workload: "server", NewWorkload: noUndos.newWorkload}
 }
 
 // findServerBug returns after how many seeds something is broken, and what. One more than serverBugSeeds means never.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/sim/engine"
 	"gopherwood/internal/sim/planted"
 )
 
@@ -46,7 +47,7 @@ var knownSeeds = map[string]uint64{
 }
 
 // isFoundByKnownSeed tries the bug's entry in knownSeeds, unless several starts are to measure how hard it is to find.
-func isFoundByKnownSeed(t *testing.T, name string, starts int, o Options) bool {
+func isFoundByKnownSeed(t *testing.T, name string, starts int, o engine.Options) bool {
 	t.Helper()
 	if o.Seed = knownSeeds[name]; o.Seed == 0 || starts > 1 {
 		return false
@@ -64,7 +65,7 @@ func isFoundByKnownSeed(t *testing.T, name string, starts int, o Options) bool {
 type search struct {
 	bug  string
 	name string
-	o    Options
+	o    engine.Options
 }
 
 // searches are one for each bug, and another one for what is found in two ways.
@@ -80,38 +81,38 @@ func searches() []search {
 		all = append(all, search{bug: b, name: b, o: slownessSearch(b)})
 	}
 	for _, b := range planted.Names("priority") {
-		all = append(all, search{bug: b, name: b, o: Options{Profile: Priority}})
+		all = append(all, search{bug: b, name: b, o: engine.Options{Profile: engine.Priority}})
 	}
 	// A log that is not synced is found by counting durable copies. It has to be found, too, by what is lost.
-	return append(all, search{bug: "sync-left-out", name: "sync-left-out, by what is lost", o: Options{Blind: true}})
+	return append(all, search{bug: "sync-left-out", name: "sync-left-out, by what is lost", o: engine.Options{Blind: true}})
 }
 
 // applySearch is the profile in which a bug of the group apply shows within a few seeds.
-func applySearch(b string) Options {
+func applySearch(b string) engine.Options {
 	switch b {
 	case "barrier-before-apply", "term-before-apply", "snapshot-state-ahead":
-		return Options{Profile: Async}
+		return engine.Options{Profile: engine.Async}
 	case "raft-answered-early":
-		return Options{Profile: Async, Workload: "ledger", Tune: flooded}
+		return engine.Options{Profile: engine.Async, Workload: "ledger", Tune: flooded}
 	case "hung-leader-stays":
-		return Options{Profile: Slow}
+		return engine.Options{Profile: engine.Slow}
 	case "restore-during-view":
-		return Options{Profile: Async, Servers: 3, Tune: lagging}
+		return engine.Options{Profile: engine.Async, Servers: 3, Tune: lagging}
 	case "snapshot-dropped-early":
-		return Options{Profile: Durable, Servers: 3, Tune: lagging}
+		return engine.Options{Profile: engine.Durable, Servers: 3, Tune: lagging}
 	}
-	return Options{Profile: Durable}
+	return engine.Options{Profile: engine.Durable}
 }
 
 // slownessSearch is the profile in which a bug of the group slowness shows.
-func slownessSearch(b string) Options {
+func slownessSearch(b string) engine.Options {
 	switch b {
 	case "late-answer-confirms-all":
-		return Options{Workload: "ledger"}
+		return engine.Options{Workload: "ledger"}
 	case "expiring-revalidated":
 		return lateReturns()
 	}
-	return Options{Profile: Degraded}
+	return engine.Options{Profile: engine.Degraded}
 }
 
 // TestPlanted plants one bug after the other and wants each to be found: once, or with GOPHERWOOD_SIM_STARTS from so many starts. Of these the median counts.
@@ -164,24 +165,24 @@ func TestShrink(t *testing.T) {
 		s := search{bug: bug}
 		from := knownSeeds[bug]
 		n, what := s.find(from)
-		k := Shrinking{Options: Options{Seed: from + uint64(n) - 1, NewWorkload: NewWorkload}, Runs: 150}
+		k := engine.Shrinking{Options: engine.Options{Seed: from + uint64(n) - 1, NewWorkload: NewWorkload}, Runs: 150}
 		script, r, err := k.Shrink()
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("%s: %s\nshortened from %s\n%s", bug, what, Draw(&k.Options).Size(), script)
-		if before := Draw(&k.Options); len(script.Faults) > len(before.Faults)/2 && len(before.Faults) > 3 {
+		t.Logf("%s: %s\nshortened from %s\n%s", bug, what, engine.Draw(&k.Options).Size(), script)
+		if before := engine.Draw(&k.Options); len(script.Faults) > len(before.Faults)/2 && len(before.Faults) > 3 {
 			t.Errorf("%s: %d faults are left of %d", bug, len(script.Faults), len(before.Faults))
 		}
-		again, err := ReadScript(strings.NewReader(script.String()))
+		again, err := engine.ReadScript(strings.NewReader(script.String()))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := simulate(Options{Script: again}); got.Violation != r.Violation || got.Hash != r.Hash {
+		if got := simulate(engine.Options{Script: again}); got.Violation != r.Violation || got.Hash != r.Hash {
 			t.Errorf("%s: read from text, the script breaks %q (%x), not %q (%x)", bug, got.Violation, got.Hash, r.Violation, r.Hash)
 		}
 		planted.During(t, "")
-		if got := simulate(Options{Script: again}); got.Violation != "" {
+		if got := simulate(engine.Options{Script: again}); got.Violation != "" {
 			t.Errorf("without the bug: %s", got)
 		}
 	}

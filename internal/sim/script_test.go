@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/sim/engine"
 )
 
 // TestScripts runs the scripts of testdata, each of which showed a mistake once.
@@ -20,13 +21,13 @@ func TestScripts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := ReadScript(f)
+		s, err := engine.ReadScript(f)
 		f.Close()
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if r := simulate(Options{Script: s}); r.Violation != "" {
+		if r := simulate(engine.Options{Script: s}); r.Violation != "" {
 			t.Errorf("%s: %s", name, r)
 		}
 	}
@@ -35,18 +36,18 @@ func TestScripts(t *testing.T) {
 // TestScriptIsTheSeed holds that a seed and what it spells out are the same simulation, in each mode.
 func TestScriptIsTheSeed(t *testing.T) {
 	testenv.Long(t)
-	for _, mode := range []Mode{Safe, Beyond} {
+	for _, mode := range []engine.Mode{engine.Safe, engine.Beyond} {
 		for seed := uint64(1); seed <= 2; seed++ {
-			o := Options{Seed: seed, Mode: mode}
-			text := Draw(&o).String()
-			s, err := ReadScript(strings.NewReader(text))
+			o := engine.Options{Seed: seed, Mode: mode}
+			text := engine.Draw(&o).String()
+			s, err := engine.ReadScript(strings.NewReader(text))
 			if err != nil {
 				t.Fatal(err)
 			}
 			if again := s.String(); again != text {
 				t.Errorf("the script\n%s\nwas read and written as\n%s", text, again)
 			}
-			a, b := simulate(o), simulate(Options{Script: s})
+			a, b := simulate(o), simulate(engine.Options{Script: s})
 			if a.Hash != b.Hash || a.Events != b.Events {
 				t.Errorf("seed %d: %d events, hash %x; its script: %d, %x", seed, a.Events, a.Hash, b.Events, b.Hash)
 			}

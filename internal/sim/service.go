@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/sim/engine"
 )
 
 // service is the real server as the machine under test (workload "server"): the connections, the order of requests, sessions, watches and expiry of
@@ -22,11 +23,11 @@ import (
 //	    ▼
 //	chronicle: every state and event by zxid, from a tree of its own that is fed with what the first replica applies
 type service struct {
-	Observer // is srv, which gets those calls directly
+	engine.Observer // is srv, which gets those calls directly
 
 	sim     *world
 	history *historyVolume
-	p       *Process
+	p       *engine.Process
 	tasks   *tasks
 	srv     *front.Server
 	hash    *forest // lends its hash of a result
@@ -50,21 +51,21 @@ type proposal struct {
 	w    node.Waiter
 }
 
-var _ Frontend = (*service)(nil)
+var _ engine.Frontend = (*service)(nil)
 
-func newService(s *world, p *Process) *service {
+func newService(s *world, p *engine.Process) *service {
 	sv := &service{
 		sim: s, history: s.volumes[p.Server], p: p, tasks: newTasks(s, p), hash: newForest(s.Simulation),
-		status: replica.Status{Ensemble: EnsembleID},
+		status: replica.Status{Ensemble: engine.EnsembleID},
 	}
 	cfg := s.sp.config
 	cfg.ID, cfg.Runtime = uint64(p.Server.ID), sv.tasks
 	cfg.Journal = sv.history.open()
 	cfg.Log = p.Logger()
 	for _, v := range s.Servers {
-		cfg.Members = append(cfg.Members, front.Member{ID: uint64(v.ID), PeerAddr: MemberAddr(v.ID, 2888), ElectPort: "3888"})
+		cfg.Members = append(cfg.Members, front.Member{ID: uint64(v.ID), PeerAddr: engine.MemberAddr(v.ID, 2888), ElectPort: "3888"})
 	}
-	cfg.ClientAddr = MemberAddr(p.Server.ID, 2181)
+	cfg.ClientAddr = engine.MemberAddr(p.Server.ID, 2181)
 	srv, err := front.New(cfg)
 	if err != nil {
 		s.Fail("server %d cannot make its server: %v", p.Server.ID, err)
@@ -73,10 +74,10 @@ func newService(s *world, p *Process) *service {
 	return sv
 }
 
-// Started implements Frontend.
+// Started implements engine.Frontend.
 func (sv *service) Started() { sv.srv.Attach(sv) }
 
-// Stopping implements Frontend.
+// Stopping implements engine.Frontend.
 func (sv *service) Stopping() {
 	_ = sv.history.journal.Close() // it fails with the disk
 }
@@ -134,7 +135,7 @@ func (sv *service) closedLine(l *line) {
 
 // The machine.
 
-func (sv *service) Apply(c *node.Command, body []byte) Outcome {
+func (sv *service) Apply(c *node.Command, body []byte) engine.Outcome {
 	cmd := replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: c.Origin, Data: body}
 	res, ok := sv.srv.Apply(cmd).(*tree.Result)
 	if !ok {
@@ -144,7 +145,7 @@ func (sv *service) Apply(c *node.Command, body []byte) Outcome {
 		sv.p.At(goneWithin, func() { sv.nobodyHas(e.ID) })
 	}
 	sv.hash.result = *res
-	return Outcome{Hash: sv.hash.hash(), Result: res}
+	return engine.Outcome{Hash: sv.hash.hash(), Result: res}
 }
 
 // goneWithin is how long a connection may outlive its session here.
@@ -189,9 +190,9 @@ func (sv *service) Restore(r io.Reader) error {
 	return err
 }
 
-func (sv *service) NextCommand(*Client) []byte { return nil } // the swarm sends requests instead
+func (sv *service) NextCommand(*engine.Client) []byte { return nil } // the swarm sends requests instead
 
-func (sv *service) Expiry(uint64, Random) []byte { return nil } // the server decides that itself
+func (sv *service) Expiry(uint64, engine.Random) []byte { return nil } // the server decides that itself
 
 // The replicator.
 
@@ -352,7 +353,7 @@ func (sv *service) Origin() uint64 { return uint64(sv.p.Origin) }
 func (sv *service) Status() replica.Status { return sv.status }
 
 // yieldNow lets others run first, more often than not not.
-func (ts *tasks) yieldNow(r Random) {
+func (ts *tasks) yieldNow(r engine.Random) {
 	ts.stallPoint()
 	if ts.sim.running != nil && !ts.closing && r.Chance(0.2) {
 		ts.Park(new(int), time.Duration(r.Between(1, 200))*time.Microsecond)
@@ -360,7 +361,7 @@ func (ts *tasks) yieldNow(r Random) {
 }
 
 // serviceOf returns the real server of a process.
-func serviceOf(p *Process) *service { return p.Machine().(*service) }
+func serviceOf(p *engine.Process) *service { return p.Machine().(*service) }
 
 // underBounds checks that the server holds no more than it may for its clients.
 func (k *zkLink) underBounds() {

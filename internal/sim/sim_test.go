@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/sim/engine"
 )
 
 // How many seeds a plain run of the tests takes: of any workload, and with the real server.
@@ -40,15 +41,15 @@ func envUint(name string, def uint64) uint64 {
 }
 
 // simulate runs a simulation that may have any workload.
-func simulate(o Options) *Result {
+func simulate(o engine.Options) *engine.Result {
 	if o.NewWorkload == nil {
 		o.NewWorkload = NewWorkload
 	}
-	return Run(o)
+	return engine.Run(o)
 }
 
 // swarmStatsOf returns zeros unless the workload was "server".
-func swarmStatsOf(r *Result) *SwarmStats {
+func swarmStatsOf(r *engine.Result) *SwarmStats {
 	stats, _ := r.Figures.(SwarmStats)
 	return &stats
 }
@@ -61,7 +62,7 @@ func TestServerSeeds(t *testing.T) {
 	}
 	var swarm SwarmStats
 	for seed := range uint64(serverSeeds) {
-		r := simulate(Options{Seed: seed + 1, Workload: "server"})
+		r := simulate(engine.Options{Seed: seed + 1, Workload: "server"})
 		swarm.Add(swarmStatsOf(r))
 		if r.Violation != "" {
 			t.Fatalf("%s\nrun it again: go test ./internal/sim -run TestSeeds -sim.workload server -sim.start %d -sim.seeds 1 -sim.trace trace.txt", r, r.Seed)
@@ -79,12 +80,12 @@ func TestServerSeeds(t *testing.T) {
 }
 
 func TestSeeds(t *testing.T) {
-	var sum Stats
+	var sum engine.Stats
 	var swarm SwarmStats
 	var events int
 	var simUs int64
 	began := time.Now()
-	o := Options{Mode: Mode(*mode), Profile: Profile(*profile), Workload: *workload}
+	o := engine.Options{Mode: engine.Mode(*mode), Profile: engine.Profile(*profile), Workload: *workload}
 	if *traceTo != "" {
 		f, err := os.Create(*traceTo)
 		if err != nil {
@@ -121,7 +122,7 @@ func TestSeeds(t *testing.T) {
 }
 
 // badWeather fails if something hardly happens any more in the seeds that everybody runs: then they prove less than they seem to.
-func badWeather(t *testing.T, sum *Stats) {
+func badWeather(t *testing.T, sum *engine.Stats) {
 	for _, f := range sum.Fields() {
 		if *f.N == 0 && f.N != &sum.Halted && f.Name != "fault disaster" { // those two are for the other mode
 			t.Errorf("in %d seeds there are no %s", *seeds, f.Name)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	front "gopherwood/internal/coord/server"
+	"gopherwood/internal/sim/engine"
 )
 
 // role is a set of kinds of a server's goroutines.
@@ -51,32 +52,32 @@ func (p *serviceParams) stallEach() {
 		TickMs: p.config.TickMs, MinSessionTimeoutMs: stallSessionMs, MaxSessionTimeoutMs: stallSessionMs,
 		MaxOutstanding: front.DefaultMaxOutstanding, MaxOutBytes: front.DefaultMaxOutBytes,
 	}
-	p.clients, p.sessionMs, p.lockers, p.holdUs = max(p.clients, 4), stallSessionMs, 0.7, StallTurnUs
+	p.clients, p.sessionMs, p.lockers, p.holdUs = max(p.clients, 4), stallSessionMs, 0.7, engine.StallTurnUs
 	p.trouble, p.actUs, p.burst, p.window = 0, 2*second, min(p.burst, 2), 1<<20
 }
 
 // scheduleStalls stalls each role in turn, then all that report or close, and then random sets of them. The victim is
 // mostly the server of the lock's holder.
 func (s *world) scheduleStalls() {
-	r := s.NewRandom(StreamSlowness, 4)
+	r := s.NewRandom(engine.StreamSlowness, 4)
 	for _, c := range s.swarm.clients {
 		c.idles = r.Chance(0.5)
 	}
-	for i, turn := range r.Perm(StallTurns) {
+	for i, turn := range r.Perm(engine.StallTurns) {
 		roles := role(1) << turn
 		if turn == roleCount {
 			roles = roleHousekeeper | roleRenewer | roleOther
 		} else if turn > roleCount {
 			roles = role(r.IntN(1 << roleCount))
 		}
-		s.After(EpisodeStart+int64(i)*StallTurnUs+r.Between(0, second), func() {
+		s.After(engine.EpisodeStart+int64(i)*engine.StallTurnUs+r.Between(0, second), func() {
 			victim := s.Servers[r.IntN(len(s.Servers))]
 			for _, c := range s.swarm.clients {
 				if c.lock.holds() && r.Chance(0.8) {
 					victim = s.Servers[c.link.server-1]
 				}
 			}
-			us := r.Between(stallSessionMs*millisecond*5/4, StallTurnUs-second)
+			us := r.Between(stallSessionMs*millisecond*5/4, engine.StallTurnUs-second)
 			serviceOf(victim.Process).tasks.beginStall(stall{roles: roles, until: s.Now + us, skip: r.IntN(8)})
 		})
 	}

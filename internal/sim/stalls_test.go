@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/platform/test/testenv"
+	"gopherwood/internal/sim/engine"
 )
 
 const stallSeeds = 8
@@ -14,10 +15,10 @@ func TestStalls(t *testing.T) {
 	var stalled role
 	var sum SwarmStats
 	for seed := uint64(1); seed <= stallSeeds; seed++ {
-		var sim *Simulation
-		r := simulate(Options{Seed: seed, Profile: Stalls, Story: func(s *Simulation) { sim = s }})
+		var sim *engine.Simulation
+		r := simulate(engine.Options{Seed: seed, Profile: engine.Stalls, Story: func(s *engine.Simulation) { sim = s }})
 		if r.Violation != "" {
-			t.Fatalf("%s\nrun it again: go run ./cmd/gopherwood-sim -seed %d -profile %s", r, seed, Stalls)
+			t.Fatalf("%s\nrun it again: go run ./cmd/gopherwood-sim -seed %d -profile %s", r, seed, engine.Stalls)
 		}
 		stalled |= sim.Workload.(*world).stalledRoles
 		sum.Add(swarmStatsOf(r))

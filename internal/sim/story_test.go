@@ -3,10 +3,12 @@ package sim
 import (
 	"slices"
 	"testing"
+
+	"gopherwood/internal/sim/engine"
 )
 
 // quietly is a small, healthy ensemble of three.
-func quietly(p *Params) {
+func quietly(p *engine.Params) {
 	p.Workload, p.Observers = "ledger", 0
 	p.TickUs, p.ElectionTicks, p.HeartbeatTicks = 10*millisecond, 50, 5
 	p.MinUs, p.DelayUs, p.SyncUs, p.GatherUs = 100, 100, 300, 0
@@ -17,20 +19,20 @@ func quietly(p *Params) {
 
 // gapsAfter runs healthy ensembles in which something happens to the leader again and again, and returns how long it took each
 // time, in simulated microseconds, until a command was answered in a later term. Ascending.
-func gapsAfter(t *testing.T, happens func(*Server)) []int64 {
+func gapsAfter(t *testing.T, happens func(*engine.Server)) []int64 {
 	t.Helper()
 	var gaps []int64
 	for seed := range uint64(4) {
 		var from int64
 		var term uint64
-		o := Options{Seed: seed + 1, Profile: Calm, Servers: 3, Tune: quietly}
-		o.OnAck = func(s *Simulation, of uint64) {
+		o := engine.Options{Seed: seed + 1, Profile: engine.Calm, Servers: 3, Tune: quietly}
+		o.OnAck = func(s *engine.Simulation, of uint64) {
 			if from > 0 && of > term {
 				gaps = append(gaps, s.Now-from)
 				from = 0
 			}
 		}
-		o.Story = func(s *Simulation) {
+		o.Story = func(s *engine.Simulation) {
 			for i := range int64(5) {
 				s.After((2*i+2)*second, func() {
 					v := s.Leader()
@@ -58,7 +60,7 @@ func gapsAfter(t *testing.T, happens func(*Server)) []int64 {
 // TestLeaderDies holds that an ensemble goes on at once when its leader's process dies: the others see its connections close and do not
 // wait for an election timeout, which is 500 to 1,000 ms here.
 func TestLeaderDies(t *testing.T) {
-	gaps := gapsAfter(t, (*Server).Kill)
+	gaps := gapsAfter(t, (*engine.Server).Kill)
 	if median, worst := gaps[len(gaps)/2], gaps[len(gaps)-1]; median > 100*millisecond || worst > 400*millisecond {
 		t.Errorf("median %d ms, worst %d ms", median/millisecond, worst/millisecond)
 	}
@@ -66,7 +68,7 @@ func TestLeaderDies(t *testing.T) {
 
 // TestLeaderLosesPower holds that an election timeout is enough where nobody says goodbye.
 func TestLeaderLosesPower(t *testing.T) {
-	gaps := gapsAfter(t, (*Server).LosePower)
+	gaps := gapsAfter(t, (*engine.Server).LosePower)
 	if worst := gaps[len(gaps)-1]; worst > 2500*millisecond {
 		t.Errorf("worst %d ms", worst/millisecond)
 	}

@@ -8,6 +8,7 @@ import (
 	front "gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/sim/engine"
 	"gopherwood/zk"
 )
 
@@ -50,35 +51,35 @@ func (p *serviceParams) grantedMs() int32 {
 
 // drawService draws them, and the sources of chance of what belongs to the workload.
 func (s *world) drawService() {
-	s.sp = newServiceParams(s.NewRandom(StreamService, 0), &s.Options)
-	s.sp.drawPieces(s.NewRandom(StreamPieces, 0))
-	s.sp.history = drawHistory(s.NewRandom(StreamHistory, 0), &s.Options)
+	s.sp = newServiceParams(s.NewRandom(engine.StreamService, 0), &s.Options)
+	s.sp.drawPieces(s.NewRandom(engine.StreamPieces, 0))
+	s.sp.history = drawHistory(s.NewRandom(engine.StreamHistory, 0), &s.Options)
 	if s.serve != nil {
 		s.serve(&s.sp)
 	} else { // by a source of its own, so that the other seeds run as they would without it
-		s.sp.config.KeeperExtensions = s.NewRandom(StreamKeeper, 0).Chance(0.3)
+		s.sp.config.KeeperExtensions = s.NewRandom(engine.StreamKeeper, 0).Chance(0.3)
 	}
 	if s.Params.Degraded {
 		s.sp.degrade(s.EpisodeSessionMs())
 	}
 	if s.pairs != nil {
-		s.sp.degrade(PairSessionMs)
+		s.sp.degrade(engine.PairSessionMs)
 		s.sp.clients = min(s.sp.clients, 3) // each server gets two more
 	}
 	if s.Params.Stalls {
 		s.sp.stallEach()
 	}
-	s.taskRand, s.lineRand, s.zkRand = s.NewRandom(StreamTask, 0), s.NewRandom(StreamLine, 0), s.NewRandom(StreamSwarm, 0)
+	s.taskRand, s.lineRand, s.zkRand = s.NewRandom(engine.StreamTask, 0), s.NewRandom(engine.StreamLine, 0), s.NewRandom(engine.StreamSwarm, 0)
 }
 
 // drawPieces lets writes with much data go through the log in pieces, in some seeds. Its source of chance is its own.
-func (p *serviceParams) drawPieces(r Random) {
+func (p *serviceParams) drawPieces(r engine.Random) {
 	if r.Chance(0.4) {
 		p.config.MaxEntry, p.config.PieceBytes = int(r.Between(1200, 2000)), int(r.Between(50, 1000))
 	}
 }
 
-func newServiceParams(r Random, o *Options) serviceParams {
+func newServiceParams(r engine.Random, o *engine.Options) serviceParams {
 	p := serviceParams{
 		clients: int(r.Between(2, 10)), sessionMs: int32(r.Between(400, 4000)), clientTickUs: r.Between(20, 80) * millisecond, holdUs: 300 * millisecond,
 		actUs: r.Between(20, 300) * millisecond, burst: 1 << r.IntN(6), lockers: r.Float64() * 0.6, eager: r.Chance(0.5),
@@ -105,7 +106,7 @@ func newServiceParams(r Random, o *Options) serviceParams {
 			p.weights[i] = int(r.Between(1, 10))
 		}
 	}
-	if o.Profile == Calm {
+	if o.Profile == engine.Calm {
 		p.trouble = 0
 	}
 	return p
@@ -129,8 +130,8 @@ type SwarmStats struct {
 	KeeperReads, KeeperWrites, Subtrees int // Subtrees: recursive removals of more than one node
 }
 
-func (s *SwarmStats) fields() []StatField {
-	f := []StatField{
+func (s *SwarmStats) fields() []engine.StatField {
+	f := []engine.StatField{
 		{Name: "requests", N: &s.Requests}, {Name: "replies", N: &s.Replies}, {Name: "writes", N: &s.Writes},
 		{Name: "reads", N: &s.Reads}, {Name: "syncs", N: &s.Syncs}, {Name: "events", N: &s.Events},
 		{Name: "sessions", N: &s.Sessions}, {Name: "moves", N: &s.Moves}, {Name: "expired", N: &s.Expired},
@@ -143,7 +144,7 @@ func (s *SwarmStats) fields() []StatField {
 		{Name: "Keeper's writes", N: &s.KeeperWrites}, {Name: "subtrees removed", N: &s.Subtrees},
 	}
 	for i := range s.Troubles {
-		f = append(f, StatField{Name: troubleNames[i], N: &s.Troubles[i]})
+		f = append(f, engine.StatField{Name: troubleNames[i], N: &s.Troubles[i]})
 	}
 	return append(f, s.History.fields()...)
 }
@@ -171,7 +172,7 @@ func (s *SwarmStats) String() string {
 func newSwarm(s *world) *swarm {
 	w := &swarm{sim: s, tags: map[string]*zkLink{}, sessions: map[int64]*zkSession{}}
 	s.swarm = w
-	w.chronicle, w.feeds = newChronicle(s), newFeeds(s.NewRandom(StreamHistory, 1))
+	w.chronicle, w.feeds = newChronicle(s), newFeeds(s.NewRandom(engine.StreamHistory, 1))
 	for i := range s.sp.clients {
 		w.clients = append(w.clients, newZKClient(s, i+1))
 	}

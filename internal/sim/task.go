@@ -3,6 +3,8 @@ package sim
 import (
 	"iter"
 	"time"
+
+	"gopherwood/internal/sim/engine"
 )
 
 // tasks are the goroutines of one process's server: its connections' readers and writers, its flushers and its housekeeper. Each is a coroutine that the
@@ -16,7 +18,7 @@ import (
 // tasks is the server.Runtime of its process.
 type tasks struct {
 	sim     *world
-	p       *Process
+	p       *engine.Process
 	base    time.Time // what Now says at since
 	since   int64
 	all     []*task       // that have not ended, oldest first
@@ -37,7 +39,7 @@ type task struct {
 	pending bool   // an event that resumes it is under way
 }
 
-func newTasks(s *world, p *Process) *tasks {
+func newTasks(s *world, p *engine.Process) *tasks {
 	return &tasks{sim: s, p: p, base: time.UnixMilli(p.Server.ClockMs()), since: s.Now, parked: map[any]*task{}}
 }
 

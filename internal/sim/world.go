@@ -2,11 +2,12 @@ package sim
 
 import (
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/sim/engine"
 	"gopherwood/internal/sim/history"
 )
 
-// NewWorkload makes the workloads "tree" and "server". It is the value for Options.NewWorkload.
-func NewWorkload(s *Simulation) Workload { return scenario{}.newWorkload(s) }
+// NewWorkload makes the workloads "tree" and "server". It is the value for engine.Options.NewWorkload.
+func NewWorkload(s *engine.Simulation) engine.Workload { return scenario{}.newWorkload(s) }
 
 // scenario is what a test changes in the workload "server".
 type scenario struct {
@@ -14,11 +15,11 @@ type scenario struct {
 	tamper func(*history.History) // changes what the clients have witnessed, before it is judged
 }
 
-func (c scenario) newWorkload(sim *Simulation) Workload {
+func (c scenario) newWorkload(sim *engine.Simulation) engine.Workload {
 	if sim.Params.Workload == "tree" {
 		return forests{sim}
 	}
-	s := &world{Simulation: sim, scenario: c, volumes: map[*Server]*historyVolume{}}
+	s := &world{Simulation: sim, scenario: c, volumes: map[*engine.Server]*historyVolume{}}
 	if s.Params.Pairs {
 		s.pairs = newPairRun(s)
 	}
@@ -28,24 +29,24 @@ func (c scenario) newWorkload(sim *Simulation) Workload {
 
 // world is the workload "server": a simulation, and what the real server and its clients add to it.
 type world struct {
-	*Simulation
+	*engine.Simulation
 	scenario
 
 	sp         serviceParams
 	swarm      *swarm
 	swarmStats SwarmStats
-	volumes    map[*Server]*historyVolume // of each server's present disk; looked up only
-	pairs      *pairRun                   // nil but in the profile Pairs
+	volumes    map[*engine.Server]*historyVolume // of each server's present disk; looked up only
+	pairs      *pairRun                          // nil but in the profile Pairs
 
 	running      *task // that runs now; nil: the loop, or none
 	stalledRoles role  // that have been stalled so far
 
-	taskRand, lineRand, zkRand Random
+	taskRand, lineRand, zkRand engine.Random
 }
 
-var _ Service = (*world)(nil)
+var _ engine.Service = (*world)(nil)
 
-// String implements Service.
+// String implements engine.Service.
 func (s *world) String() string {
 	if s.pairs != nil {
 		return s.pairs.faults.String() + "\n" + s.sp.String()
@@ -53,16 +54,16 @@ func (s *world) String() string {
 	return s.sp.String()
 }
 
-// NewMachine implements Workload.
-func (s *world) NewMachine(p *Process) Machine { return newService(s, p) }
+// NewMachine implements engine.Workload.
+func (s *world) NewMachine(p *engine.Process) engine.Machine { return newService(s, p) }
 
-// NewVolume implements Service.
-func (s *world) NewVolume(v *Server) Volume {
+// NewVolume implements engine.Service.
+func (s *world) NewVolume(v *engine.Server) engine.Volume {
 	s.volumes[v] = newHistoryVolume(s, v)
 	return s.volumes[v]
 }
 
-// Begin implements Service.
+// Begin implements engine.Service.
 func (s *world) Begin() {
 	newSwarm(s)
 	if s.Params.Stalls {
@@ -73,20 +74,20 @@ func (s *world) Begin() {
 	}
 }
 
-// Applied implements Service.
+// Applied implements engine.Service.
 func (s *world) Applied(c *node.Command, body []byte, hash uint64) {
 	s.swarm.chronicle.apply(c, body, hash)
 }
 
-// Losses implements Service.
+// Losses implements engine.Service.
 func (s *world) Losses() (connections, sessions int) {
 	return s.swarmStats.Drops + s.swarmStats.HungUp, s.swarmStats.Expired
 }
 
-// Unrest implements Service.
+// Unrest implements engine.Service.
 func (s *world) Unrest() string { return s.swarm.unrest() }
 
-// End implements Service.
+// End implements engine.Service.
 func (s *world) End() {
 	s.swarm.judge()
 	s.auditHistory()

@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/sim/engine"
 	"gopherwood/zk"
 )
 
@@ -19,13 +20,13 @@ type zkClient struct {
 	id      int
 	number  int // of links so far
 	link    *zkLink
-	session *zkSession // nil: none yet
-	last    int        // server
-	stalled int64      // it reads nothing until then
-	away    int64      // it connects to nobody until then
-	home    *Server    // the only server that it knows; nil: it knows all
-	idles   bool       // it only pings, until the faults are over
-	known   []string   // paths that it has heard of
+	session *zkSession     // nil: none yet
+	last    int            // server
+	stalled int64          // it reads nothing until then
+	away    int64          // it connects to nobody until then
+	home    *engine.Server // the only server that it knows; nil: it knows all
+	idles   bool           // it only pings, until the faults are over
+	known   []string       // paths that it has heard of
 	ops     int
 	idle    bool // it has had a reply to its last sync after the faults
 	final   bool // the last sync is under way
@@ -121,7 +122,7 @@ type zkReply struct {
 func newZKClient(s *world, id int) *zkClient {
 	c := &zkClient{sim: s, id: id, last: s.zkRand.IntN(len(s.Servers))}
 	c.lock.client, c.witness.client = c, c
-	c.ppm = s.NewRandom(StreamClock, uint64(id)).Between(-clockPpm, clockPpm)
+	c.ppm = s.NewRandom(engine.StreamClock, uint64(id)).Between(-clockPpm, clockPpm)
 	c.lock.on = s.zkRand.Chance(s.sp.lockers)
 	s.After(s.zkRand.Between(0, 300*millisecond), c.tick)
 	s.After(s.zkRand.Between(0, 500*millisecond), c.act)

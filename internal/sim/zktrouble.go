@@ -1,5 +1,7 @@
 package sim
 
+import "gopherwood/internal/sim/engine"
+
 // What goes wrong between clients and servers, in the order of serviceParams.weights.
 const (
 	troubleReset    = iota // the connection breaks, and both sides hear of it
@@ -57,4 +59,4 @@ func (c *zkClient) misfortune() {
 }
 
 // peaceful says whether nothing goes wrong any more.
-func (s *world) peaceful() bool { return s.Calm || s.Options.Profile == Calm }
+func (s *world) peaceful() bool { return s.Calm || s.Options.Profile == engine.Calm }

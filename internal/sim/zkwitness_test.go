@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/sim/engine"
 	"gopherwood/internal/sim/history"
 	"gopherwood/zk"
 )
@@ -36,7 +37,7 @@ func TestWitness(t *testing.T) {
 				}
 			}
 		}}
-		r := simulate(Options{Seed: 4, Profile: Calm, Servers: 3, Workload: "server", NewWorkload: liar.newWorkload})
+		r := simulate(engine.Options{Seed: 4, Profile: engine.Calm, Servers: 3, Workload: "server", NewWorkload: liar.newWorkload})
 		if !told || !strings.Contains(r.Violation, "no correct ensemble") {
 			t.Errorf("%s: told %v, and found is %q", name, told, r.Violation)
 		}

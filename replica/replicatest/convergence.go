@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/sim"
+	"gopherwood/internal/sim/engine"
 	"gopherwood/replica"
 )
 
@@ -21,7 +21,7 @@ func convergence(t *testing.T, k *Kit) error {
 	defer oneSim.Unlock()
 	var instances []replica.StateMachine // of the present simulation
 	var term uint64                      // the highest that has been applied in it
-	own := &sim.Own{
+	own := &engine.Own{
 		New: func() node.StateMachine {
 			sm, err := k.fresh()
 			if err != nil {
@@ -33,9 +33,9 @@ func convergence(t *testing.T, k *Kit) error {
 		Command: func(r *rand.Rand) []byte { return k.command(r, term) },
 		Result:  func(result any) uint64 { return uint64(printOf(result)) },
 	}
-	var sum sim.Stats
+	var sum engine.Stats
 	for seed := k.Seed; seed < k.Seed+uint64(k.Seeds); seed++ {
-		r := sim.Run(sim.Options{Seed: seed, Own: own})
+		r := engine.Run(engine.Options{Seed: seed, Own: own})
 		for _, sm := range instances {
 			release(sm)
 		}

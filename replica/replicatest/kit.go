@@ -15,7 +15,7 @@
 //	snapshots      views written while applying goes on, read back into empty and into used instances, which then go on alike; writers and
 //	               readers that fail
 //	durability     of a replica.Durable machine: power losses after commits and flushes, within batches and during Restore
-//	convergence    an ensemble of one to five servers in a simulation (internal/sim), drawn from a seed: they crash, lose power and disks, are paused,
+//	convergence    an ensemble of one to five servers in a simulation (internal/sim/engine), drawn from a seed: they crash, lose power and disks, are paused,
 //	               cut off and restarted, get snapshots from each other, and must have the same results and states all along
 //
 // Results are compared command by command, deeply, through pointers and unexported fields. States are compared by

@@ -12,7 +12,7 @@ except = $$(go list ./... | grep -vxF "$$(go list $(1))")
 #
 # make ci runs these without -short, and make test leaves them out: the simulators' fixed seeds, the unit tests of the
 # end-to-end suites' own code, and the power cuts at every write.
-FULL_IN_CI := $(addprefix ./internal/sim/,. ark arkscale bubble cutover/... history ops/... planted) ./e2e/... \
+FULL_IN_CI := $(addprefix ./internal/sim/,. ark arkscale bubble cutover/... engine history ops/... planted) ./e2e/... \
 	$(addprefix ./internal/,engine/raftlog ark/storage/chunkstore coord/migration/cutover)
 # make test leaves these to make ci too, because they are no part of the product. The simulators here take too long
 # without -short.
