@@ -143,7 +143,7 @@ func fillLog(b *testing.B, dir string, o Options, clean bool) (sizeBytes int64) 
 		b.Fatal(err)
 	}
 	put(b, l, &Record{Snapshot: meta(1, 1), HardState: hard(1, 0, 1)})
-	for i := uint64(2); l.Size() < 100<<20; i += 64 {
+	for i := uint64(2); l.BytesSince(0) < 100<<20; i += 64 {
 		put(b, l, &Record{Entries: entries(1, i, 64, 200)})
 		if l.NeedsPrepare() {
 			if err := l.Prepare(); err != nil {
@@ -151,7 +151,7 @@ func fillLog(b *testing.B, dir string, o Options, clean bool) (sizeBytes int64) 
 			}
 		}
 	}
-	sizeBytes = l.Size()
+	sizeBytes = l.BytesSince(0)
 	if clean {
 		err = l.Close()
 	} else {

@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,14 +33,9 @@ type Options struct {
 }
 
 func (o Options) withDefaults() (Options, error) {
-	set := func(v *int64, def int64) {
-		if *v == 0 {
-			*v = def
-		}
-	}
-	set(&o.CacheBytes, defaultCacheBytes)
-	set(&o.SegmentBytes, defaultSegmentBytes)
-	set(&o.FirstSegmentBytes, min(defaultFirstSegmentBytes, o.SegmentBytes))
+	o.CacheBytes = cmp.Or(o.CacheBytes, defaultCacheBytes)
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, defaultSegmentBytes)
+	o.FirstSegmentBytes = cmp.Or(o.FirstSegmentBytes, min(defaultFirstSegmentBytes, o.SegmentBytes))
 	if o.CacheBytes < 0 || o.SegmentBytes < 2*blockSize || o.FirstSegmentBytes < 2*blockSize || o.FirstSegmentBytes > o.SegmentBytes {
 		return o, fmt.Errorf("raftlog: options: cache %d, segment %d, first segment %d bytes: want ≥ 0, ≥ %d, between them",
 			o.CacheBytes, o.SegmentBytes, o.FirstSegmentBytes, 2*blockSize)
@@ -100,11 +96,7 @@ type Recovery struct {
 }
 
 // fellBack notes the newest of them.
-func (r *Recovery) fellBack(name string) {
-	if r.FellBack == "" {
-		r.FellBack = name
-	}
-}
+func (r *Recovery) fellBack(name string) { r.FellBack = cmp.Or(r.FellBack, name) }
 
 // Open opens the log in dir, or makes one if there is none, and recovers it. What was durable when the last process ended is there again; of what was
 // written after that, an unbroken beginning. It returns a *CorruptError if something that was durable cannot be read.
@@ -137,6 +129,9 @@ func (l *Log) Writer() *Writer { return l.writer }
 
 // Recovered says what Open found.
 func (l *Log) Recovered() Recovery { return l.report }
+
+// SnapshotIndex is the index of the newest snapshot; 0 in an empty log.
+func (l *Log) SnapshotIndex() uint64 { return l.snapshot.GetIndex() }
 
 // Empty says whether nothing was ever written: a new server's log.
 func (l *Log) Empty() bool { return !l.haveHard && l.terms.last == 0 }
@@ -276,9 +271,6 @@ func (l *Log) BytesSince(index uint64) int64 {
 func (l *Log) extentOf(index uint64) int {
 	return sort.Search(len(l.extents), func(i int) bool { return l.extents[i].first > index }) - 1
 }
-
-// Size returns how many bytes the log's entries take.
-func (l *Log) Size() int64 { return l.BytesSince(0) }
 
 // Prepare makes the next segment ready if none is, and removes files that are no longer needed. It may take as long as writing a whole segment takes, and is
 // safe beside everything else. The writer takes what it prepared; call it again when NeedsPrepare says so. An error that matches ErrNoSpace leaves the log as it was, to be tried

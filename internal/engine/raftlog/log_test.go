@@ -120,7 +120,7 @@ func TestEmptyLog(t *testing.T) {
 			t.Errorf("%T: %d %d %d %v %v %v; %v %v %v %v %v %v %v", s, first, last, term, snap, h, cs, err1, err2, err3, err4, err5, err6, err7)
 		}
 	}
-	if l.Size() != 0 || l.BytesSince(0) != 0 {
+	if l.BytesSince(0) != 0 {
 		t.Error("an empty log has a size")
 	}
 }

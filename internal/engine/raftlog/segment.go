@@ -245,13 +245,13 @@ func (s *segments) reusable(size int64) (*segment, error) {
 			if err := errors.Join(g.file.Close(), removeDurably(s.fs, s.dir, g.name)); err != nil {
 				return nil, err
 			}
-			s.dropFree(1)
+			s.dropFree()
 			continue
 		}
 		if err := s.retire(g); err != nil {
 			return nil, err
 		}
-		s.dropFree(1)
+		s.dropFree()
 		return g, nil
 	}
 }
@@ -277,10 +277,10 @@ func (s *segments) retire(g *segment) error {
 	return nil
 }
 
-func (s *segments) dropFree(n int) {
+func (s *segments) dropFree() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.free = slices.Clone(s.free[n:])
+	s.free = slices.Clone(s.free[1:])
 }
 
 // recycle gives a spare segment another number. Its blocks are written already, which makes writing to them cheaper than to new ones; what they hold
@@ -390,7 +390,7 @@ func (s *segments) tidyDownTo(spare int, before uint64) error {
 		if err := errors.Join(g.file.Close(), removeDurably(s.fs, s.dir, g.name)); err != nil {
 			return err
 		}
-		s.dropFree(1)
+		s.dropFree()
 	}
 	for _, g := range stay {
 		if err := s.retire(g); err != nil {

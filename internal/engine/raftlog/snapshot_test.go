@@ -151,14 +151,14 @@ func TestReceiveSnapshot(t *testing.T) {
 		must(t, err)
 		must(t, f.Close())
 
-		receive := func(index, term uint64, b []byte) (*RawSnapshotWriter, error) {
+		receive := func(index, term uint64, b []byte) error {
 			w, err := to.ReceiveSnapshot(index, term)
 			must(t, err)
 			for part := range slices.Chunk(b, 100_000) {
 				_, err := w.Write(part)
 				must(t, err)
 			}
-			return w, w.Commit()
+			return w.Commit()
 		}
 		flipped := bytes.Clone(raw)
 		flipped[len(raw)/2] ^= 4
@@ -170,17 +170,16 @@ func TestReceiveSnapshot(t *testing.T) {
 			"index": {9, 3, raw}, "term": {8, 2, raw}, "nothing": {8, 3, nil},
 		} {
 			var corrupt *CorruptError
-			if _, err := receive(bad.index, bad.term, bad.b); !errors.As(err, &corrupt) {
+			if err := receive(bad.index, bad.term, bad.b); !errors.As(err, &corrupt) {
 				t.Errorf("%s: %v", what, err)
 			}
 			if _, err := to.OpenSnapshotRaw(bad.index); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("%s: there is a file: %v", what, err)
 			}
 		}
-		w, err := receive(8, 3, raw)
-		must(t, err)
+		must(t, receive(8, 3, raw))
 		m, b, err := readSnapshot(to, 8)
-		if diff := cmp.Diff(m, w.Meta(), protocmp.Transform()); err != nil || diff != "" || !bytes.Equal(b, payload) {
+		if diff := cmp.Diff(m, meta(8, 3), protocmp.Transform()); err != nil || diff != "" || !bytes.Equal(b, payload) {
 			t.Errorf("received: %v, %s", err, diff)
 		}
 		must(t, from.Close())

@@ -171,11 +171,7 @@ func (s *snapshots) verify(index uint64) (*pb.SnapshotMetadata, error) {
 
 func (s *snapshots) forget(index uint64) error {
 	s.drop(index)
-	err := s.fs.Remove(s.path(index))
-	if err == nil {
-		err = s.fs.SyncDir(s.dir)
-	}
-	if err != nil {
+	if err := removeDurably(s.fs, s.dir, seqName(index, snapSuffix)); err != nil {
 		return fmt.Errorf("raftlog: remove snapshot that was not installed: %w", err)
 	}
 	return nil

@@ -266,7 +266,6 @@ func (w *SnapshotWriter) Abort() error {
 type RawSnapshotWriter struct {
 	file *partFile
 	term uint64
-	meta *pb.SnapshotMetadata
 }
 
 // ReceiveSnapshot begins to take a snapshot file that is said to be at index and term. It is found only after Commit. Any goroutine.
@@ -303,18 +302,16 @@ func (w *RawSnapshotWriter) verify() error {
 		return fmt.Errorf("raftlog: open received snapshot: %w", err)
 	}
 	defer f.Close()
-	if w.meta, err = verifySnapshot(f, w.file.name); err != nil {
+	meta, err := verifySnapshot(f, w.file.name)
+	if err != nil {
 		return err
 	}
-	if w.meta.GetIndex() != w.file.index || w.meta.GetTerm() != w.term {
+	if meta.GetIndex() != w.file.index || meta.GetTerm() != w.term {
 		return &CorruptError{File: w.file.name, Reason: fmt.Sprintf("it is the snapshot at %d of term %d, not at %d of term %d",
-			w.meta.GetIndex(), w.meta.GetTerm(), w.file.index, w.term)}
+			meta.GetIndex(), meta.GetTerm(), w.file.index, w.term)}
 	}
 	return nil
 }
-
-// Meta returns the snapshot's index, term and configuration after Commit.
-func (w *RawSnapshotWriter) Meta() *pb.SnapshotMetadata { return w.meta }
 
 // Abort removes what was written. After Commit it does nothing.
 func (w *RawSnapshotWriter) Abort() error { return w.file.abort() }

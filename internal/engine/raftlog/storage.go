@@ -60,7 +60,7 @@ func (l *Log) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	inMemory := l.terms.last + 1 - uint64(len(l.tail))
 	if lo >= inMemory {
 		entries := l.tail[lo-inMemory : hi-inMemory]
-		n, _ := fit(entries, maxSize)
+		n := fit(entries, maxSize)
 		return entries[:n:n], nil
 	}
 	entries, left, err := l.readEntries(lo, min(hi, inMemory), maxSize)
@@ -71,24 +71,20 @@ func (l *Log) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	if size := entrySize(rest[0]); size > left {
 		return entries, nil
 	}
-	n, _ := fit(rest, left)
+	n := fit(rest, left)
 	return append(entries, rest[:n]...), nil
 }
 
-// fit returns how many entries make up at most maxSize bytes as raft counts them, but at least one, and what is left of maxSize.
-func fit(entries []*pb.Entry, maxSize uint64) (n int, left uint64) {
-	left = maxSize
+// fit returns how many entries make up at most maxSize bytes as raft counts them, but at least one.
+func fit(entries []*pb.Entry, maxSize uint64) int {
 	for i, e := range entries {
 		size := entrySize(e)
-		if size > left {
-			if i == 0 {
-				return 1, 0
-			}
-			return i, 0
+		if size > maxSize {
+			return max(i, 1)
 		}
-		left -= size
+		maxSize -= size
 	}
-	return len(entries), left
+	return len(entries)
 }
 
 // entrySize is proto.Size(e), which is what raft's size limits mean.

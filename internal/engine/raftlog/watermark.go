@@ -20,7 +20,6 @@ const (
 // watermark is the file that says up to which batch the log is known to be durable. Its two slots are written in turns, so that a torn write
 // leaves the one before.
 type watermark struct {
-	segs *segments
 	seed uint32
 
 	mu      sync.Mutex
@@ -61,7 +60,7 @@ func (m *watermark) parse(b []byte) (ok bool) {
 
 // openWatermark reads the file.
 func openWatermark(segs *segments, seed uint32) (*watermark, error) {
-	m := &watermark{segs: segs, seed: seed, buf: vfs.AlignedBuffer(2 * blockSize)}
+	m := &watermark{seed: seed, buf: vfs.AlignedBuffer(2 * blockSize)}
 	f, direct, err := segs.open(watermarkName, false)
 	if err != nil {
 		return nil, err
@@ -80,7 +79,7 @@ func openWatermark(segs *segments, seed uint32) (*watermark, error) {
 
 // makeWatermark makes the file of a new log.
 func makeWatermark(segs *segments, seed uint32) (*watermark, error) {
-	m := &watermark{segs: segs, seed: seed, buf: vfs.AlignedBuffer(2 * blockSize)}
+	m := &watermark{seed: seed, buf: vfs.AlignedBuffer(2 * blockSize)}
 	f, _, err := segs.open(watermarkName+tmpSuffix, true)
 	if err != nil {
 		return nil, err
