@@ -57,15 +57,11 @@ func (d *Dir) compareWithRestored(s *node.Stored) error {
 	if m == nil {
 		return err
 	}
-	snapshot, err := d.Log.Snapshot()
-	if err != nil {
-		return fmt.Errorf("replica: %w", err)
-	}
 	var reason string
 	switch {
 	case !lineage.Replaces(d.ID.ClusterID, m.Ensemble()):
 		reason = fmt.Sprintf("it belongs to ensemble %016x, which this directory does not replace", m.Ensemble())
-	case m.Index() > snapshot.GetMetadata().GetIndex():
+	case m.Index() > d.Log.SnapshotIndex():
 		reason = fmt.Sprintf("it is at index %d, and may hold writes that the restored state lacks", m.Index())
 	default:
 		return nil

@@ -156,9 +156,7 @@ func (d *Dir) loadIdentity() error {
 			d.Findings.Identity = IdentityMissing
 			return nil
 		}
-		if id, err = newIdentity(d.Server); err != nil {
-			return err
-		}
+		id = new(newIdentity(d.Server))
 	}
 	if len(id.Bootstrap) == 1 && d.Joinable {
 		id.Restored = true // it was alone, and now others may join it

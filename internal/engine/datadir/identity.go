@@ -33,12 +33,10 @@ const (
 )
 
 // newIdentity is a new incarnation of a server, which belongs to no ensemble yet.
-func newIdentity(server uint16) (*identity, error) {
+func newIdentity(server uint16) identity {
 	var b [8]byte
-	if _, err := rand.Read(b[:]); err != nil {
-		return nil, fmt.Errorf("replica: read random bytes for a new raft id: %w", err)
-	}
-	return &identity{RaftID: member.MakeID(server, binary.LittleEndian.Uint64(b[:])|1)}, nil
+	_, _ = rand.Read(b[:]) // crypto/rand never returns an error
+	return identity{RaftID: member.MakeID(server, binary.LittleEndian.Uint64(b[:])|1)}
 }
 
 // Formed says whether the server belongs to an ensemble.

@@ -96,19 +96,17 @@ func (d *Dir) Initialize(b *Contents) error {
 		}
 		return fsm.WriteStateChecked(io.Discard, b.State)
 	}
-	id, err := newIdentity(d.Server)
-	if err != nil {
-		return err
-	}
+	id := newIdentity(d.Server)
 	id.Bootstrap, id.ClusterID, id.Restored = []member.ID{id.RaftID}, clusterOf([]member.ID{id.RaftID}), true
 	if b.Source != nil {
 		id.ClusterID = lineage.Successor(b.Source().Last().Ensemble, time.Now().UnixMilli(), uint64(id.RaftID))
 	}
-	d.ID = *id
+	d.ID = id
 	if err := d.freshLog(); err != nil {
 		return err
 	}
-	if err = errors.Join(d.fill(b), d.CloseLog()); err == nil && len(b.Predecessors) > 0 {
+	err := errors.Join(d.fill(b), d.CloseLog())
+	if err == nil && len(b.Predecessors) > 0 {
 		err = d.savePredecessors(b.Predecessors)
 	}
 	if err == nil && b.Source != nil {
@@ -137,10 +135,7 @@ func (d *Dir) fill(b *Contents) (err error) {
 	if err != nil || b.CurrentTerm <= b.Term {
 		return err
 	}
-	last, err := d.Log.LastIndex()
-	if err != nil {
-		return err
-	}
+	last, _ := d.Log.LastIndex() // it never fails
 	return d.write(&raftlog.Record{HardState: &pb.HardState{Term: &b.CurrentTerm, Vote: new(uint64(0)), Commit: &last}})
 }
 

@@ -87,7 +87,7 @@ func (d *Dir) attachLog() error {
 
 // noteMissingLog records a missing disk as a finding, and returns any other error.
 func (d *Dir) noteMissingLog(err error) error {
-	if _, missing := errors.AsType[*raftlog.MissingError](err); !missing {
+	if !isMissing(err) {
 		return d.explainLogDir(err)
 	}
 	d.Findings.Log, d.Findings.log = LogDiskMissing, err
@@ -121,7 +121,7 @@ func (d *Dir) moveLog() error {
 		d.ID.setSplit(false)
 		moved = errors.Join(moved, d.FS.SyncDir(d.logPath()), d.ID.write(d.FS, d.Path))
 	}
-	if _, missing := errors.AsType[*raftlog.MissingError](moved); missing {
+	if isMissing(moved) {
 		return d.explainLogDir(moved)
 	}
 	if moved != nil {

@@ -65,11 +65,10 @@ func WritesAfter(log *raftlog.Log, fork lineage.Point) (writes int) {
 
 // newestState reads the replicas' part of the log's newest snapshot; nil if that has no file.
 func newestState(log *raftlog.Log) (*node.State, error) {
-	snap, err := log.Snapshot()
-	if err != nil || snap.GetMetadata().GetIndex() <= node.BootstrapIndex {
-		return nil, err
+	if log.SnapshotIndex() <= node.BootstrapIndex {
+		return nil, nil
 	}
-	f, err := log.OpenSnapshot(snap.GetMetadata().GetIndex())
+	f, err := log.OpenSnapshot(log.SnapshotIndex())
 	if err != nil {
 		return nil, err
 	}

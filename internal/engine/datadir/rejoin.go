@@ -88,12 +88,9 @@ func (d *Dir) moveLogAside(suffix string) (aside string, err error) {
 
 // renew gives the server a new incarnation in the same ensemble.
 func (d *Dir) renew() error {
-	id, err := newIdentity(d.Server)
-	if err != nil {
-		return err
-	}
+	id := newIdentity(d.Server)
 	id.ClusterID = d.ID.ClusterID
 	id.Origin = d.ID.Origin
-	d.ID = *id
+	d.ID = id
 	return d.Save()
 }

@@ -16,11 +16,12 @@ import (
 // asidePrefix begins the names of subdirectories in which an operator has set old data aside (docs/operations/backup-restore.md).
 const asidePrefix = "old"
 
-// LeftBehind is the public replica.LeftBehind.
+// LeftBehind is data that an ensemble lacks, or may lack.
 type LeftBehind struct {
-	ServerID   uint16
-	Dir        string
-	Amount     string
+	ServerID uint16 // that has it
+	Dir      string // where it was set aside there; "" for the data directory of a server that was fenced
+	Amount   string // whose data it is, and how much, for people
+	// Unexpected says that it is known to be newer than the ensemble's source, and that nobody has accepted its loss.
 	Unexpected bool
 }
 

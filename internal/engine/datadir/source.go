@@ -55,18 +55,15 @@ type Source struct {
 
 // LockSource keeps the survivor's server from starting until Close.
 func LockSource(fsys vfs.FS, from string, logDirs ...string) (*Source, error) {
-	return readSource(fsys, from, logDirs, func(d *Dir) error { return d.Lock("recover") })
+	return readSource(fsys, from, logDirs, true)
 }
 
 // PeekSource takes no lock.
 func PeekSource(fsys vfs.FS, from string, logDirs ...string) (*Source, error) {
-	return readSource(fsys, from, logDirs, func(d *Dir) error {
-		d.lock = io.NopCloser(nil)
-		return nil
-	})
+	return readSource(fsys, from, logDirs, false)
 }
 
-func readSource(fsys vfs.FS, from string, logDirs []string, lock func(*Dir) error) (*Source, error) {
+func readSource(fsys vfs.FS, from string, logDirs []string, lock bool) (*Source, error) {
 	d := New(Config{FS: vfs.ReadOnly(fsys), Path: from})
 	names, err := fsys.List(from)
 	if err != nil {
@@ -76,7 +73,9 @@ func readSource(fsys vfs.FS, from string, logDirs []string, lock func(*Dir) erro
 	if _, err := raftlog.Owner(fsys, from, logDirs...); err == nil || isMissing(err) {
 		d.Path, logPath = filepath.Join(from, ".."), from
 	}
-	if err := lock(d); err != nil {
+	if !lock {
+		d.lock = io.NopCloser(nil)
+	} else if err := d.Lock("recover"); err != nil {
 		return nil, err
 	}
 	log, owner, err := raftlog.Inspect(fsys, logPath, logDirs...)
@@ -158,18 +157,10 @@ func (s *Source) readDirectory(d *Dir, logPath string) error {
 }
 
 // readLog finds where the log ends, and when.
-func (s *Source) readLog() error {
-	hard, _, err := s.Log.InitialState()
-	if err != nil {
-		return err
-	}
-	snap, err := s.Log.Snapshot()
-	if err != nil {
-		return err
-	}
-	if s.Index, err = s.Log.LastIndex(); err != nil {
-		return err
-	}
+func (s *Source) readLog() (err error) {
+	hard, _, _ := s.Log.InitialState() // these never fail
+	snap, _ := s.Log.Snapshot()
+	s.Index, _ = s.Log.LastIndex()
 	if s.Term, err = s.Log.Term(s.Index); err != nil {
 		return err
 	}

@@ -142,12 +142,3 @@ func Decide(f Facts) Verdict {
 	}
 	return Verdict{Serve, Sound}
 }
-
-// Verdicts returns every verdict that Decide can reach.
-func Verdicts() []Verdict {
-	var all []Verdict
-	for _, row := range table {
-		all = append(all, Verdict{row.action, row.reason})
-	}
-	return append(all, Verdict{Serve, Sound})
-}

@@ -101,10 +101,18 @@ func TestEveryCombination(t *testing.T) {
 			t.Fatalf("the verdict on %+v depends on more than the fault: %+v", f, v)
 		}
 	}
-	for _, v := range Verdicts() {
+	for _, v := range verdicts() {
 		if !reached[v.Reason] {
 			t.Errorf("the row %q never decides, or shares its reason with another", v.Reason)
 		}
 		delete(reached, v.Reason)
 	}
+}
+
+// verdicts returns all that Decide may return, in the order of the table.
+func verdicts() (all []Verdict) {
+	for _, row := range table {
+		all = append(all, Verdict{row.action, row.reason})
+	}
+	return append(all, Verdict{Serve, Sound})
 }

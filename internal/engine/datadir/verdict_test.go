@@ -9,7 +9,7 @@ import (
 
 func TestEveryRefusalIsExplained(t *testing.T) {
 	d, evidence := inMemory(vfstest.NewMem(1)), errors.New("the evidence")
-	for _, v := range Verdicts() {
+	for _, v := range verdicts() {
 		stops := v.Action == Refuse || v.Action == Distrust
 		if stops && d.explain(v.Reason, &findings{log: evidence, PeerEvidence: evidence}) == nil {
 			t.Errorf("%s has no error", v.Reason)

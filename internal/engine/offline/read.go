@@ -39,11 +39,7 @@ func Read(dir string, sm node.StateMachine) (index uint64, err error) {
 
 // loadNewest brings sm to the log's newest snapshot.
 func loadNewest(log *raftlog.Log, sm *reader) (*node.State, error) {
-	first, err := log.Snapshot()
-	if err != nil {
-		return nil, fmt.Errorf("replica: %w", err)
-	}
-	at := first.GetMetadata().GetIndex()
+	at := log.SnapshotIndex()
 	if at <= node.BootstrapIndex {
 		return &node.State{}, nil
 	}

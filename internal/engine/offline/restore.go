@@ -34,16 +34,17 @@ type RestoreConfig struct {
 	Name          string
 	TermFloor     uint64
 	Skip          []fsm.CommandID
-	Skipping      func(Skipped)
 	Change        func(backup BackupInfo, state io.Reader, changed io.Writer) error
 	DryRun        bool
 	AllowDataLoss bool
-	LeftBehind    func(datadir.LeftBehind)
 
 	FS         vfs.FS               // of source and target; nil: the operating system's
 	AmendEnd   func(*lineage.Point) // if not nil, adds what only the service knows of where the source ends
 	NoteMember func(server uint16)  // if not nil, Restore calls it with each server of the backup's ensemble
 	RollsBack  bool                 // AllowDataLoss, except beside unrelated data
+	Skipping   func(Skipped)        // if not nil, is called for each of Skip, also in a dry run or without consent
+	// LeftBehind, if not nil, is called for each directory set aside in Dir that holds data that the source lacks.
+	LeftBehind func(datadir.LeftBehind)
 }
 
 func (c *RestoreConfig) disk() vfs.FS { return cmp.Or(c.FS, vfs.OS()) }

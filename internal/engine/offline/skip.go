@@ -18,11 +18,12 @@ import (
 const SkipWarning = "later commands may get other results than their clients were told, " +
 	"because they are applied without the skipped ones"
 
-// Skipped is the public replica.Skipped.
+// Skipped describes a command that Recover leaves out.
 type Skipped struct {
-	ID     fsm.CommandID   `json:"id"`
-	Bytes  int             `json:"bytes"`
-	Time   time.Time       `json:"time"`
+	ID    fsm.CommandID `json:"id"`
+	Bytes int           `json:"bytes"`
+	Time  time.Time     `json:"time"`
+	// Copies are the first later commands with the same data that are not skipped, such as a client's retries.
 	Copies []fsm.CommandID `json:"copies,omitempty"`
 }
 
