@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"maps"
+	"net"
 	"slices"
 )
 
@@ -94,4 +95,14 @@ func (t *Transport) agreement(d listDigest) int {
 		}
 	}
 	return balance
+}
+
+// hosts are those of the candidates.
+func (p *outbound) hosts() (all []string) {
+	for _, addr := range p.candidates() {
+		if host, _, _ := net.SplitHostPort(addr); host != "" {
+			all = append(all, host)
+		}
+	}
+	return all
 }

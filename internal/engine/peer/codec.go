@@ -135,7 +135,7 @@ func decodeProbe(d *decoder, p *Probe) {
 func appendJoin(b []byte, j *Join) []byte {
 	b = appendMember(b, &j.Member)
 	b = appendBool(b, j.OK)
-	b = appendString(b, j.Reason)
+	b = appendBytes(b, j.Reason)
 	return binary.LittleEndian.AppendUint64(b, j.ClusterID)
 }
 
@@ -152,8 +152,8 @@ const minMemberBytes = 2 + 8 + 1 + 1 + 1 + 1
 func appendMember(b []byte, m *Member) []byte {
 	b = binary.LittleEndian.AppendUint16(b, m.ServerID)
 	b = appendID(b, m.RaftID)
-	b = appendString(b, m.PeerAddr)
-	b = appendString(b, m.ClientAddr)
+	b = appendBytes(b, m.PeerAddr)
+	b = appendBytes(b, m.ClientAddr)
 	return appendBool(appendBool(b, m.Learner), m.Observer)
 }
 
@@ -168,12 +168,7 @@ func decodeMember(d *decoder, m *Member) {
 
 func appendID(b []byte, id member.ID) []byte { return binary.LittleEndian.AppendUint64(b, uint64(id)) }
 
-func appendBytes(b, v []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(v)))
-	return append(b, v...)
-}
-
-func appendString(b []byte, v string) []byte {
+func appendBytes[T []byte | string](b []byte, v T) []byte {
 	b = binary.AppendUvarint(b, uint64(len(v)))
 	return append(b, v...)
 }

@@ -183,32 +183,6 @@ func TestDecodeAllocatesWhatIsThere(t *testing.T) {
 	}
 }
 
-func TestCommands(t *testing.T) {
-	b := OriginBatch{First: 7}
-	for _, c := range []string{"a", "", strings.Repeat("x", 300)} {
-		b.Data = AppendCommand(b.Data, []byte(c))
-		b.Count++
-	}
-	var got []string
-	for number, c := range b.Commands() {
-		got = append(got, string(rune('0'+number))+string(c[:min(len(c), 2)]))
-	}
-	if s := strings.Join(got, " "); s != "7a 8 9xx" {
-		t.Errorf("commands %q", s)
-	}
-	for range b.Commands() {
-		break
-	}
-	b.Data = b.Data[:len(b.Data)-1]
-	n := 0
-	for range b.Commands() {
-		n++
-	}
-	if n != 2 {
-		t.Errorf("%d commands of cut data; want 2", n)
-	}
-}
-
 // What is encoded decodes to itself, through either decoder, and the shared one keeps nothing of the buffer.
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

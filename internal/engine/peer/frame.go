@@ -61,10 +61,7 @@ func readFrame(r io.Reader, buf []byte, maxBytes int) ([]byte, error) {
 // readBody completes a body of which the first have bytes are there.
 func readBody(r io.Reader, body []byte, have int, sum uint32) ([]byte, error) {
 	if _, err := io.ReadFull(r, body[have:]); err != nil {
-		if err == io.EOF {
-			err = io.ErrUnexpectedEOF
-		}
-		return nil, err
+		return nil, unexpectedEOF(err)
 	}
 	if crc32.Checksum(body, castagnoli) != sum {
 		return nil, errChecksum
@@ -111,10 +108,7 @@ func (f *frameReader) next() (*Message, error) {
 		return DecodeMessage(body)
 	}
 	if err := f.need(total); err != nil {
-		if err == io.EOF {
-			err = io.ErrUnexpectedEOF
-		}
-		return nil, err
+		return nil, unexpectedEOF(err)
 	}
 	body := f.buf[f.start+frameHeaderBytes : f.start+total]
 	f.start += total
@@ -144,4 +138,12 @@ func (f *frameReader) need(n int) error {
 		}
 	}
 	return nil
+}
+
+// unexpectedEOF is the error of a read that had to find more.
+func unexpectedEOF(err error) error {
+	if err == io.EOF {
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }

@@ -166,13 +166,13 @@ func appendHello(h hello) []byte {
 	if h.instance.ID == 0 {
 		return appendGreeting(greetingVersion, b)
 	}
-	b = appendBool(appendString(appendString(b, h.service.Program), h.service.Name), h.member)
-	b = appendString(b, h.lineage)
+	b = appendBool(appendBytes(appendBytes(b, h.service.Program), h.service.Name), h.member)
+	b = appendBytes(b, h.lineage)
 	for _, v := range []uint64{h.instance.ID, h.instance.Start, h.instance.Previous} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
 	b = appendBool(appendBool(b, h.instance.Moving), h.unlisted)
-	return appendGreeting(instanceVersion, appendString(b, string(h.list)))
+	return appendGreeting(instanceVersion, appendBytes(b, string(h.list)))
 }
 
 // readHello reads the dialling side's hello. A *RefusedError is one to answer with.
@@ -230,7 +230,7 @@ func (h hello) check(server uint16, own identity) *RefusedError {
 
 // appendAnswer is the accepting side's greeting, with refusal 0 if it accepts.
 func appendAnswer(refusal Refusal, reason string) []byte {
-	return appendGreeting(greetingVersion, appendString([]byte{uint8(refusal)}, reason))
+	return appendGreeting(greetingVersion, appendBytes([]byte{uint8(refusal)}, reason))
 }
 
 // readAnswer returns a *RefusedError if the other side does not accept.

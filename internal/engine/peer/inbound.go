@@ -140,8 +140,7 @@ func (t *Transport) serveInbound(conn net.Conn) {
 		return
 	}
 	t.logRefusal(conn, h, err)
-	var refused *RefusedError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*RefusedError](err); ok {
 		if refused.Refusal != RefusedLogin {
 			_, _ = conn.Write(t.answer(h, refused)) // who is refused may be gone
 		}

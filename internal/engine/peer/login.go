@@ -177,11 +177,7 @@ func (t *Transport) checkLogin(conn net.Conn) error {
 // memberHosts returns the hosts under which the other servers are listed.
 func (t *Transport) memberHosts() (hosts []string) {
 	for _, p := range *t.peers.Load() {
-		for _, addr := range p.candidates() {
-			if host, _, _ := net.SplitHostPort(addr); host != "" {
-				hosts = append(hosts, host)
-			}
-		}
+		hosts = append(hosts, p.hosts()...)
 	}
 	return hosts
 }

@@ -1,9 +1,7 @@
 package peer
 
 import (
-	"encoding/binary"
 	"fmt"
-	"iter"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -61,29 +59,7 @@ type OriginBatch struct {
 }
 
 // AppendCommand adds a command to the Data of an OriginBatch; the caller raises Count.
-func AppendCommand(data, command []byte) []byte {
-	data = binary.AppendUvarint(data, uint64(len(command)))
-	return append(data, command...)
-}
-
-// Commands yields each command with its number. The commands alias b.Data. It ends early where Data is not Count
-// commands long, which DecodeMessage has ruled out for a batch that it returned.
-func (b *OriginBatch) Commands() iter.Seq2[uint64, []byte] {
-	return func(yield func(uint64, []byte) bool) {
-		data := b.Data
-		for i := range uint64(b.Count) {
-			length, n := binary.Uvarint(data)
-			if n <= 0 || length > uint64(len(data)-n) {
-				return
-			}
-			end := n + int(length)
-			if !yield(b.First+i, data[n:end:end]) {
-				return
-			}
-			data = data[end:]
-		}
-	}
-}
+func AppendCommand(data, command []byte) []byte { return appendBytes(data, command) }
 
 // Probe is one server's view of the ensemble, exchanged before it is formed and by servers that lost touch.
 type Probe struct {

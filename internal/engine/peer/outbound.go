@@ -169,10 +169,8 @@ func (p *outbound) run() {
 // pause waits before the next attempt to connect, and not at all before the first. false means that p was stopped.
 func (p *outbound) pause() bool {
 	if p.attempts > 0 && p.ctx.Err() == nil {
-		timer := time.NewTimer(backoff(p.attempts))
-		defer timer.Stop()
 		select {
-		case <-timer.C:
+		case <-time.After(backoff(p.attempts)):
 		case <-p.retry:
 		case <-p.ctx.Done():
 		}
@@ -340,11 +338,10 @@ const refusalOther Refusal = 255
 const refusalTLS Refusal = 254
 
 func refusalOf(err error) Refusal {
-	var refused *RefusedError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*RefusedError](err); ok {
 		return refused.Refusal
 	}
-	if t := (*tlsError)(nil); errors.As(err, &t) {
+	if _, ok := errors.AsType[*tlsError](err); ok {
 		return refusalTLS
 	}
 	return refusalOther

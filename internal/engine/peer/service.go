@@ -68,7 +68,7 @@ func appendExtendedAnswer(refused *RefusedError, o offer) []byte {
 	if o.instance == 0 {
 		return appendAnswer(refusal, text)
 	}
-	body := appendString([]byte{uint8(refusal)}, text)
+	body := appendBytes([]byte{uint8(refusal)}, text)
 	return appendGreeting(instanceVersion, binary.LittleEndian.AppendUint64(body, o.instance))
 }
 

@@ -163,14 +163,12 @@ func (t *Transport) sendFile(ctx context.Context, conn net.Conn, h SnapshotHeade
 
 // wait passes d, or less if the verdict is there or ctx ends, and says whether to stop.
 func wait(ctx context.Context, done <-chan struct{}, d time.Duration) (stop bool, err error) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case <-done:
 		return true, nil
 	case <-ctx.Done():
 		return true, ctx.Err()
-	case <-timer.C:
+	case <-time.After(d):
 		return false, nil
 	}
 }
@@ -254,11 +252,8 @@ func (r *snapshotReader) fill() {
 	}
 	most := min(r.remaining, snapshotChunkBytes)
 	body, err := readFrame(r.conn, r.buf, int(most))
-	if err == io.EOF {
-		err = io.ErrUnexpectedEOF
-	}
 	if err != nil {
-		r.err = fmt.Errorf("peer: snapshot with %d bytes remaining: %w", r.remaining, err)
+		r.err = fmt.Errorf("peer: snapshot with %d bytes remaining: %w", r.remaining, unexpectedEOF(err))
 		return
 	}
 	r.unread = body
@@ -301,7 +296,7 @@ func appendVerdict(err error) []byte {
 	if err != nil {
 		reason = err.Error()
 	}
-	frame = appendString(frame, reason[:min(len(reason), maxReasonBytes)])
+	frame = appendBytes(frame, reason[:min(len(reason), maxReasonBytes)])
 	sealFrame(frame)
 	return frame
 }

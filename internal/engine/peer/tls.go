@@ -72,11 +72,7 @@ func (t *Transport) checkName(conn net.Conn, h hello) *RefusedError {
 	}
 	var hosts []string
 	if p := (*t.peers.Load())[h.from]; p != nil {
-		for _, addr := range p.candidates() {
-			if host, _, err := net.SplitHostPort(addr); err == nil {
-				hosts = append(hosts, host)
-			}
-		}
+		hosts = p.hosts()
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, t.cfg.HandshakeTimeout)
 	defer cancel()
