@@ -51,9 +51,6 @@ func (r *Replica) BackupStale(ctx context.Context, w io.Writer) (BackupInfo, err
 // machine is flushed instead, so that the log can be compacted.
 func (r *Replica) Snapshot(ctx context.Context) error { return exported(r.runtime().Snapshot(ctx)) }
 
-// PeekBackup says what a backup holds by its header. It verifies nothing.
-func PeekBackup(backup io.Reader) (BackupInfo, error) { return backupOf(offline.PeekBackup(backup)) }
-
 // VerifyBackup reads a backup to its end and says what it holds. Every byte of the state in it is verified.
 func VerifyBackup(backup io.Reader) (BackupInfo, error) {
 	return backupOf(offline.VerifyBackup(backup))

@@ -80,8 +80,6 @@ type Config struct {
 	ApplyTimeout time.Duration
 	// BufferedLog makes the log go through the page cache with an fdatasync per batch, rather than past it.
 	BufferedLog bool
-	// Observer, if not nil, is told how long the stages of commands take.
-	Observer Observer
 	// Logger takes what an operator should know. It is called synchronously, so a handler that blocks stalls this
 	// member. Default slog.Default().
 	Logger *slog.Logger
@@ -93,7 +91,7 @@ func (c *Config) internal() engine.Config {
 		ManualMembership: c.ManualMembership, Joinable: c.Joinable, Observers: c.Observers, Priority: c.Priority,
 		Listen: c.Listen, Listener: c.Listener, Dial: c.Dial, Tick: c.Tick, ElectionTimeout: c.ElectionTimeout,
 		SyncLimit: c.SyncLimit, SnapshotBytes: c.SnapshotBytes, RetainSnapshots: c.RetainSnapshots,
-		AsyncApply: c.AsyncApply, ApplyTimeout: c.ApplyTimeout, BufferedLog: c.BufferedLog, Observer: c.Observer,
+		AsyncApply: c.AsyncApply, ApplyTimeout: c.ApplyTimeout, BufferedLog: c.BufferedLog,
 		Logger: c.Logger, TLSFiles: (*engine.TLSFiles)(c.TLS),
 	}
 }
@@ -108,16 +106,6 @@ type TLS struct {
 	// ensemble changes over to TLS one member after the other: set both on all members, then only AlsoPlain on all,
 	// then neither.
 	AlsoPlain, DialPlain bool
-}
-
-// Observer is told how long the stages of a command take. It costs a look at the clock per batch, not per command. Its
-// methods must not block.
-type Observer interface {
-	// Taken says that count commands of this server were taken by the loop, the first of them after waiting for wait.
-	// The loop goroutine calls it.
-	Taken(count int, wait time.Duration)
-	// Synced says that a batch of the log was written and synced in d. The goroutine that writes the log calls it.
-	Synced(d time.Duration)
 }
 
 // The limits.

@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
+	"regexp"
 	"testing"
+	"time"
 
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/meter"
@@ -49,15 +52,50 @@ func fill(v reflect.Value, count *int) {
 	}
 }
 
-func TestResultsKeepEveryField(t *testing.T) {
-	status, log := filled[engine.Status](), filled[offline.Log]()
+func TestLogKeepsEveryField(t *testing.T) {
+	log := filled[offline.Log]()
 	publicLog, _ := logOf(log, nil)
-	for _, pair := range [][2]any{{status, statusOf(status)}, {log, publicLog}} {
-		internal, _ := json.Marshal(pair[0])
-		public, err := json.Marshal(pair[1])
-		if err != nil || !bytes.Equal(internal, public) {
-			t.Errorf("the runtime's\n%s\nbecomes\n%s (%v)", internal, public, err)
+	internal, _ := json.Marshal(log)
+	public, err := json.Marshal(publicLog)
+	if err != nil || !bytes.Equal(internal, public) {
+		t.Errorf("the runtime's\n%s\nbecomes\n%s (%v)", internal, public, err)
+	}
+}
+
+// flatten collects the fields of v, at any depth, by their paths. Embedded structs add nothing to a path.
+func flatten(v reflect.Value, path string, into map[string]string) {
+	switch d, isDuration := v.Interface().(time.Duration); {
+	case isDuration && (path == ".TimeAhead" || path == ".ApplyLag"):
+		into[path] = fmt.Sprint(int64(d))
+	case isDuration:
+		into[path+"Ms"] = fmt.Sprint(d.Milliseconds())
+	case v.Kind() == reflect.Struct:
+		for field, value := range v.Fields() {
+			if field.Anonymous || field.Name == "Application" {
+				flatten(value, path, into)
+			} else {
+				flatten(value, path+"."+field.Name, into)
+			}
 		}
+	case v.Kind() == reflect.Slice && v.Len() > 0:
+		flatten(v.Index(0), path, into)
+	case v.CanUint():
+		into[path] = fmt.Sprint(v.Uint())
+	default:
+		into[path] = fmt.Sprint(v)
+	}
+}
+
+func TestStatusKeepsEveryField(t *testing.T) {
+	status, internal, public := filled[engine.Status](), map[string]string{}, map[string]string{}
+	flatten(reflect.ValueOf(status), "", internal)
+	flatten(reflect.ValueOf(statusOf(status)), "", public)
+	internal[".QuorumConnected"] = internal[".QuorumPresent"]
+	notPublic := regexp.MustCompile(
+		`^\.(QuorumPresent|LagTicks|Lists|Foreign|OtherServices|FailedLogins|LeftBehind|Ancestors)\b`)
+	maps.DeleteFunc(internal, func(path, _ string) bool { return notPublic.MatchString(path) })
+	if !maps.Equal(internal, public) {
+		t.Errorf("the runtime's\n%v\nbecomes\n%v", internal, public)
 	}
 }
 

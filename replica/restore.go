@@ -31,8 +31,6 @@ type RestoreConfig struct {
 	// Skip are commands that Recover leaves out, because the state machine panics or hangs on them. That needs
 	// AllowDataLoss: later commands may get other results than their clients were told.
 	Skip []CommandID
-	// Skipping, if not nil, is called for each of them, also in a dry run and without consent.
-	Skipping func(Skipped)
 
 	// Change, if not nil, reads the state in the backup, as the state machine's View wrote it, and writes the state that
 	// takes its place: with what your clients have to find changed after a step back in time.
@@ -43,8 +41,6 @@ type RestoreConfig struct {
 	// accepts the loss of all that the source lacks: of newer or unrelated data that was set aside in Dir, or that other
 	// servers hold.
 	AllowDataLoss bool
-	// LeftBehind, if not nil, is called for each directory that was set aside in Dir and holds data that the source lacks.
-	LeftBehind func(LeftBehind)
 }
 
 func (c *RestoreConfig) internal() offline.RestoreConfig {
@@ -53,19 +49,10 @@ func (c *RestoreConfig) internal() offline.RestoreConfig {
 		TermFloor: c.TermFloor, DryRun: c.DryRun, AllowDataLoss: c.AllowDataLoss,
 		Skip: convert(c.Skip, func(id CommandID) fsm.CommandID { return fsm.CommandID(id) }),
 	}
-	if c.Skipping != nil {
-		to.Skipping = func(s offline.Skipped) {
-			copies := convert(s.Copies, func(id fsm.CommandID) CommandID { return CommandID(id) })
-			c.Skipping(Skipped{CommandID(s.ID), s.Bytes, s.Time, copies})
-		}
-	}
 	if c.Change != nil {
 		to.Change = func(info offline.BackupInfo, state io.Reader, changed io.Writer) error {
 			return c.Change(BackupInfo(info), state, changed)
 		}
-	}
-	if c.LeftBehind != nil {
-		to.LeftBehind = func(l datadir.LeftBehind) { c.LeftBehind(LeftBehind(l)) }
 	}
 	return to
 }
@@ -155,22 +142,4 @@ func (s Survivor) Compare(o Survivor) int { return datadir.Survivor(s).Compare(d
 func Survey(from string, c RestoreConfig) (Survivor, error) {
 	s, err := offline.Survey(from, c.internal())
 	return Survivor(s), err
-}
-
-// SkipWarning is what one consents to with RestoreConfig.Skip: later commands may get other results than clients saw.
-const SkipWarning = offline.SkipWarning
-
-// Skipped describes a command that Recover leaves out.
-type Skipped struct {
-	ID    CommandID `json:"id"`
-	Bytes int       `json:"bytes"`
-	Time  time.Time `json:"time"`
-	// Copies are the first later commands with the same data that are not skipped, such as a client's retries.
-	Copies []CommandID `json:"copies,omitempty"`
-}
-
-// String is a sentence without the command's data.
-func (s Skipped) String() string {
-	copies := convert(s.Copies, func(id CommandID) fsm.CommandID { return fsm.CommandID(id) })
-	return offline.Skipped{ID: fsm.CommandID(s.ID), Bytes: s.Bytes, Time: s.Time, Copies: copies}.String()
 }

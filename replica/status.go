@@ -3,13 +3,11 @@ package replica
 import (
 	"time"
 
-	"gopherwood/internal/engine/datadir"
 	engine "gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs"
-	"gopherwood/internal/platform/member"
 )
 
-// Status is a replica's account of itself.
+// Status is a replica's account of itself. Package admin has more diagnostics, in admin.StatusOf.
 type Status struct {
 	RaftID, Origin  uint64
 	Leadership      Leadership
@@ -58,19 +56,6 @@ type Status struct {
 	Blocked string
 	// ApplyLag is, with AsyncApply, at least how long the oldest committed command has been waiting for the state machine.
 	ApplyLag time.Duration
-	// Lists compares the members with Config.Peers of this server and of those connected to it.
-	Lists []ListStatus
-	// Foreign are servers of another ensemble that have tried to connect within the last minute.
-	Foreign []uint16
-	// OtherServices says, by server, why it and this one have refused each other in the last seconds: see Config.Name.
-	OtherServices map[uint16]string
-	// FailedLogins says, by server, why this one could not log in to it with SASL in the last seconds.
-	FailedLogins map[uint16]string
-	// LeftBehind is data that the ensemble lacks: what was set aside in this server's data directory, and what other servers held
-	// when this one fenced them.
-	LeftBehind []LeftBehind
-	// Ancestors are the ensembles that this one was rebuilt from, in the form of docs/format/lineage.md.
-	Ancestors string
 	// QuorumConnected says that this member hears from a majority of the voters, itself included. If there is no leader
 	// nevertheless, the election is slow, and no data is lost.
 	QuorumConnected bool
@@ -78,33 +63,6 @@ type Status struct {
 	WriteAge time.Duration
 	// CommitWait is how long commands have been waiting without any being committed, as far as this member knows.
 	CommitWait time.Duration
-}
-
-// ListStatus compares one server's configured list with the members.
-type ListStatus struct {
-	ServerID uint16 // whose list it is
-	// State is "edited" while an edit of its roles waits to be applied, "applied" if the members have matched the list at
-	// some time, and otherwise "unconfirmed".
-	State       string
-	Moving      bool // an edited address waits to be applied
-	Differences []ListDifference
-}
-
-// ListDifference is a server that a list describes otherwise than the ensemble does.
-type ListDifference struct {
-	ServerID               uint16
-	Listed, Actual         string // "voter", "observer", or "" for neither
-	ListedAddr, ActualAddr string
-}
-
-// OwnList is the entry of Lists for the server that was asked.
-func (s *Status) OwnList() ListStatus {
-	for _, l := range s.Lists {
-		if l.ServerID == member.ID(s.RaftID).Server() {
-			return l
-		}
-	}
-	return ListStatus{}
 }
 
 // MemberStatus is what is known of a member. Only the leader knows Match and Active.
@@ -130,47 +88,33 @@ type MemberStatus struct {
 	ClockOffset time.Duration // by which its clock is certainly ahead of the ensemble's time; negative: behind
 }
 
-// LeftBehind is data that an ensemble lacks, or may lack.
-type LeftBehind struct {
-	ServerID uint16 // that has it
-	Dir      string // where it was set aside there; "" for the data directory of a server that was fenced
-	Amount   string // whose data it is, and how much, for people
-	// Unexpected says that it is known to be newer than the ensemble's source, and that nobody has accepted its loss.
-	Unexpected bool
-}
-
 // Status is this member's account of itself and, on the leader, of the others. It is for people: it waits for the loop, a
 // second at most. While the state machine holds up the loop, it returns what was true just before.
 func (r *Replica) Status() Status { return statusOf(r.runtime().Status()) }
 
 func statusOf(s engine.Status) Status {
 	return Status{
-		RaftID: uint64(s.RaftID), Origin: s.Origin, Role: s.Role, Applied: s.Applied, Commit: s.Commit,
+		RaftID: uint64(s.RaftID), Origin: uint64(s.Origin), Role: s.Role, Applied: s.Applied, Commit: s.Commit,
 		LastIndex: s.LastIndex, SnapshotIndex: s.SnapshotIndex, LogBytes: s.LogBytes, TimeMs: s.TimeMs,
 		Commands: s.Commands, Pending: s.Pending, Joint: s.Joint, Ensemble: s.Ensemble, Rebuilt: s.Rebuilt,
 		Forming: s.Forming, Initializing: s.Initializing, SnapshotError: s.SnapshotError, DiskFull: s.DiskFull,
 		DeletedFiles: s.DeletedFiles, Durable: s.Durable, Restoring: s.Restoring, Stalled: s.Stalled,
-		TimeAhead: s.TimeAhead, Disputed: s.Disputed, Blocked: s.Blocked, ApplyLag: s.ApplyLag, Foreign: s.Foreign,
-		OtherServices: s.OtherServices, FailedLogins: s.FailedLogins, Ancestors: s.Ancestors,
-		QuorumConnected: s.QuorumConnected, WriteAge: s.WriteAge, CommitWait: s.CommitWait,
+		TimeAhead: s.TimeAhead, Disputed: s.Disputed, Blocked: s.Blocked, ApplyLag: s.ApplyLag,
+		QuorumConnected: s.QuorumPresent, WriteAge: duration(s.WriteAgeMs), CommitWait: duration(s.CommitWaitMs),
 		Leadership: leadershipOf(s.Leadership), StalledCommand: CommandID(s.StalledCommand),
-		Members: convert(s.Members, memberStatusOf), Lists: convert(s.Lists, listStatusOf),
-		LeftBehind: convert(s.LeftBehind, func(l datadir.LeftBehind) LeftBehind { return LeftBehind(l) }),
+		Members: convert(s.Members, memberStatusOf),
 	}
 }
 
 func memberStatusOf(m engine.MemberStatus) MemberStatus {
 	return MemberStatus{
-		Connected: m.Connected, Match: m.Match, Active: m.Active, Priority: m.Priority, Version: m.Version,
-		Name: m.Name, Announced: m.Announced, Measured: m.Measured, DiskLatency: m.DiskLatency,
-		RoundTrip: m.RoundTrip, ClockOffset: m.ClockOffset, Member: memberOf(m.Member),
+		Connected: m.Connected, Match: m.Match, Active: m.Active, Priority: m.Priority, Version: m.Application.Version,
+		Name: m.Application.Name, Announced: m.Announced, Measured: m.Measured, DiskLatency: duration(m.DiskLatencyMs),
+		RoundTrip: duration(m.RoundTripMs), ClockOffset: duration(m.ClockOffsetMs), Member: memberOf(m.Member),
 	}
 }
 
-func listStatusOf(l engine.ListStatus) ListStatus {
-	differences := convert(l.Differences, func(d engine.ListDifference) ListDifference { return ListDifference(d) })
-	return ListStatus{l.ServerID, l.State, l.Moving, differences}
-}
+func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
 
 // Certificate says when a certificate or a CA that a server uses expires.
 type Certificate struct {

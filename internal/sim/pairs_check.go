@@ -2,7 +2,6 @@ package sim
 
 import (
 	"math"
-	"time"
 
 	"gopherwood/internal/coord/admin/adminserver"
 	expiry "gopherwood/internal/coord/state/leadership"
@@ -248,7 +247,7 @@ func (m *monitor) pollReadiness() (ready bool, reason string) {
 		m.process, m.ready = p, adminserver.New(adminserver.Config{}, sv.srv).Ready
 	}
 	sv.status.Blocked, sv.status.Stalled, sv.status.DiskFull = status.Blocked, status.Stalled, p.NoSpace
-	sv.status.CommitWait = time.Duration(status.CommitWaitMs) * time.Millisecond
+	sv.status.CommitWaitMs = status.CommitWaitMs
 	return m.ready()
 }
 

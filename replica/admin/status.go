@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	engine "gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
@@ -67,43 +68,50 @@ type Status struct {
 	Differences []Difference `json:"list_differences,omitempty"`
 	// Foreign lists the IDs of servers from another ensemble that tried to connect within the last minute.
 	Foreign []uint64 `json:"foreign,omitempty"`
-	// OtherServices holds the sorted messages of [replica.Status.OtherServices]: why connections with servers of a
-	// different service were refused.
+	// OtherServices says, in sorted messages, why connections with servers of a different service were refused in the
+	// last seconds: see [replica.Config.Name].
 	OtherServices []string `json:"other_services,omitempty"`
-	// FailedLogins is [replica.Status.FailedLogins].
+	// FailedLogins says, by server, why this one could not log in to it with SASL in the last seconds.
 	FailedLogins map[uint16]string `json:"failed_logins,omitempty"`
 
-	Ancestors  string       `json:"ancestors,omitempty"` // for this and the next field, see replica.Status
+	// Ancestors are the ensembles that this one was rebuilt from, in the form of docs/format/lineage.md.
+	Ancestors  string       `json:"ancestors,omitempty"`
 	LeftBehind []LeftBehind `json:"left_behind,omitempty"`
 
 	Certificates []replica.Certificate `json:"certificates,omitempty"`
 }
 
-// LeftBehind describes data that the ensemble lacks, or may lack. It is a [replica.LeftBehind] with the server ID as
-// operators see it.
+// LeftBehind describes data that the ensemble lacks, or may lack. It was set aside in this server's data directory, or
+// another server held it when this one fenced it.
 type LeftBehind struct {
-	Server     uint64 `json:"server"`
-	Dir        string `json:"dir,omitempty"`
-	Amount     string `json:"amount"`
-	Unexpected bool   `json:"unexpected,omitempty"`
+	Server uint64 `json:"server"`        // that has it, as operators see its ID
+	Dir    string `json:"dir,omitempty"` // where it was set aside there; "" for the directory of a fenced server
+	Amount string `json:"amount"`        // whose data it is, and how much, for people
+	// Unexpected says that it is known to be newer than the ensemble's source, and that nobody has accepted its loss.
+	Unexpected bool `json:"unexpected,omitempty"`
 }
 
-// Difference describes a server whose entry in the configured list of server ListOf differs from the actual membership;
-// see [replica.ListDifference]. Server IDs are as operators see them.
+// Difference describes a server whose entry in the configured list of server ListOf differs from the actual membership.
+// Server IDs are as operators see them.
 type Difference struct {
-	ListOf     uint64 `json:"list_of"`
-	ListState  string `json:"list_state"` // replica.ListStatus.State
+	ListOf uint64 `json:"list_of"`
+	// ListState is "edited" while an edit of its roles waits to be applied, "applied" if the members have matched the
+	// list at some time, and otherwise "unconfirmed".
+	ListState  string `json:"list_state"`
 	Server     uint64 `json:"server"`
-	Listed     string `json:"listed"`
+	Listed     string `json:"listed"` // this and Actual are "voter", "observer", or "" for neither
 	Actual     string `json:"actual"`
 	ListedAddr string `json:"listed_addr,omitempty"`
 	ActualAddr string `json:"actual_addr,omitempty"`
 }
 
-func differencesOf(lists []replica.ListStatus) (all []Difference) {
+func differencesOf(lists []engine.ListStatus) (all []Difference) {
 	for _, l := range lists {
 		for _, d := range l.Differences {
-			all = append(all, Difference{member.Number(l.ServerID), l.State, member.Number(d.ServerID), d.Listed, d.Actual, d.ListedAddr, d.ActualAddr})
+			all = append(all, Difference{
+				member.Number(l.ServerID), string(l.State), member.Number(d.Server),
+				string(d.Listed.Role), string(d.Actual.Role), d.Listed.Addr, d.Actual.Addr,
+			})
 		}
 	}
 	return all
@@ -134,19 +142,19 @@ type Member struct {
 
 // StatusOf returns the status of a replica in this process.
 func StatusOf(r *replica.Replica) *Status {
-	s, p := r.Status(), r.Progress()
+	s, p := (*engine.Replica)(r).Status(), r.Progress()
 	out := &Status{
-		Server: r.ServerID(), RaftID: hex(s.RaftID), Role: s.Role, Leader: member.ID(s.Leadership.Leader).Server(), Leads: s.Leadership.Mine, Term: s.Leadership.Term,
+		Server: r.ServerID(), RaftID: hex(uint64(s.RaftID)), Role: s.Role, Leader: s.Leadership.Leader.Server(), Leads: s.Leadership.Mine, Term: s.Leadership.Term,
 		Applied: s.Applied, Commit: s.Commit, Last: s.LastIndex, Snapshot: s.SnapshotIndex, LogBytes: s.LogBytes, Commands: s.Commands,
 		Pending: s.Pending, Joint: s.Joint, Forming: s.Forming, Machine: r.Machine(), Phase: p.Phase.String(), Done: p.Done, Total: p.Total,
 		LeftSeconds: p.Left.Seconds(), DiskFull: s.DiskFull, SnapshotError: s.SnapshotError, ClockMs: time.Now().UnixMilli(), Go: runtime.Version(),
 	}
 	out.Durable, out.Restoring, out.Stalled, out.Disputed = s.Durable, s.Restoring, s.Stalled, s.Disputed
 	out.Name, out.LagSeconds, out.Initializing, out.Blocked = r.Name(), s.ApplyLag.Seconds(), s.Initializing, s.Blocked
-	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
+	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumPresent, seconds(s.WriteAgeMs), seconds(s.CommitWaitMs)
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	out.OtherServices, out.FailedLogins = slices.Sorted(maps.Values(s.OtherServices)), s.FailedLogins
-	out.StalledCommand, out.TimeAheadSeconds = s.StalledCommand, s.TimeAhead.Seconds()
+	out.StalledCommand, out.TimeAheadSeconds = replica.CommandID(s.StalledCommand), s.TimeAhead.Seconds()
 	out.Ancestors, out.Certificates, out.DeletedFiles = s.Ancestors, r.Certificates(), s.DeletedFiles
 	for _, l := range s.LeftBehind {
 		out.LeftBehind = append(out.LeftBehind, LeftBehind{member.Number(l.ServerID), l.Dir, l.Amount, l.Unexpected})
@@ -166,12 +174,14 @@ func StatusOf(r *replica.Replica) *Status {
 			kind = "guest"
 		}
 		out.Members = append(out.Members, Member{
-			Server: m.ServerID, RaftID: hex(m.RaftID), Kind: kind, PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr,
+			Server: m.ServerID, RaftID: hex(uint64(m.RaftID)), Kind: kind, PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr,
 			Connected: m.Connected, Active: m.Active, Match: m.Match, Priority: m.Priority,
-			Announced: m.Announced, Version: m.Version, Name: m.Name,
-			Measured: m.Measured, DiskSeconds: m.DiskLatency.Seconds(), RoundTripSeconds: m.RoundTrip.Seconds(), ClockOffsetSeconds: m.ClockOffset.Seconds(),
+			Announced: m.Announced, Version: m.Application.Version, Name: m.Application.Name,
+			Measured: m.Measured, DiskSeconds: seconds(m.DiskLatencyMs), RoundTripSeconds: seconds(m.RoundTripMs), ClockOffsetSeconds: seconds(m.ClockOffsetMs),
 		})
 	}
 	slices.SortStableFunc(out.Members, func(a, b Member) int { return cmp.Compare(member.Number(a.Server), member.Number(b.Server)) })
 	return out
 }
+
+func seconds(ms int64) float64 { return (time.Duration(ms) * time.Millisecond).Seconds() }

@@ -14,7 +14,6 @@ package admin
 import (
 	"context"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,6 +25,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/concurrent"
 	public "gopherwood/replica"
@@ -71,10 +71,8 @@ func New(s *server.Server) *Handler {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
 		if _, err := h.authorize(r, wire.RoleReader); err != nil {
-			w.Header().Set("Content-Type", "application/json")
 			w.Header().Set("Connection", "close") // the client may have a better certificate by its next attempt
-			w.WriteHeader(http.StatusForbidden)
-			_ = json.NewEncoder(w).Encode(replicaadmin.Error{Text: err.Error()}) // the client has gone
+			adminhttp.WriteJSON(w, http.StatusForbidden, replicaadmin.Error{Text: err.Error()})
 			return
 		}
 		if r.TLS != nil {
@@ -135,8 +133,7 @@ func (h *Handler) Close() {
 }
 
 func (h *Handler) health(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(h.examine(r.Context())) // the client has gone
+	adminhttp.WriteJSON(w, http.StatusOK, h.examine(r.Context()))
 }
 
 func (h *Handler) examine(ctx context.Context) Health {

@@ -62,7 +62,8 @@ func TestMetadataReadiness(t *testing.T) {
 		"is being promoted": {members: []replica.MemberStatus{voter, other}, joint: true, want: "in progress"},
 		"is cut off":        {members: []replica.MemberStatus{voter, other}, leaderless: true, want: "no leader"},
 	} {
-		s := replica.Status{RaftID: own, Members: c.members, Joint: c.joint}
+		var s replica.Status
+		s.RaftID, s.Members, s.Joint = own, c.members, c.joint
 		if !c.leaderless {
 			s.Leadership.Leader = 2
 		}

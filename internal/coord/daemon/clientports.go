@@ -43,7 +43,7 @@ func (p *clientPorts) requirements() (all []access.ClientPort) {
 	for _, l := range p.listeners() {
 		port := access.ClientPort{Addr: l.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()}
 		if l == p.secure {
-			port.NeedsTLS, port.NeedsCertificate = true, p.source.NeedsClients()
+			port.NeedsTLS, port.NeedsCertificate = true, p.source.ClientAuth() == certs.ClientAuthNeed
 		}
 		all = append(all, port)
 	}

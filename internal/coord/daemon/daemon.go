@@ -257,7 +257,7 @@ func (d *Daemon) transferLeadership(ctx context.Context) {
 func handoverTimeout(s replica.Status) time.Duration {
 	var step time.Duration
 	for _, m := range s.Members {
-		step = max(step, m.DiskLatency+m.RoundTrip)
+		step = max(step, time.Duration(m.DiskLatencyMs+m.RoundTripMs)*time.Millisecond)
 	}
 	return min(shutdown.HandoverTimeout+3*step, shutdown.DrainTimeout)
 }

@@ -24,7 +24,9 @@ func TestCleanUpGoesOnAfterStepThatHangs(t *testing.T) {
 
 func TestHandoverAllowsForSlowDisks(t *testing.T) {
 	for latency, want := range map[time.Duration]time.Duration{0: 2 * time.Second, time.Second: 5 * time.Second, time.Minute: 10 * time.Second} {
-		if got := handoverTimeout(replica.Status{Members: []replica.MemberStatus{{}, {DiskLatency: latency}}}); got != want {
+		var s replica.Status
+		s.Members = []replica.MemberStatus{{}, {DiskLatencyMs: latency.Milliseconds()}}
+		if got := handoverTimeout(s); got != want {
 			t.Errorf("syncs of %v: %v, want %v", latency, got, want)
 		}
 	}

@@ -93,12 +93,12 @@ func lacksContact(s *replica.Status) bool {
 // wouldLoseEdit reports whether the files hold a list that is still to be applied, and must not be overwritten.
 func (f *listFollower) wouldLoseEdit(config string, status *replica.Status) bool {
 	list := status.OwnList()
-	pending := slices.ContainsFunc(status.Lists, func(l replica.ListStatus) bool { return l.State == string(membership.Edited) })
+	pending := slices.ContainsFunc(status.Lists, func(l replica.ListStatus) bool { return l.State == membership.Edited })
 	lines, _ := member.ParseConfig(config)
-	if _, listed := lines[f.cfg.Server.ID]; !listed && list.State != string(membership.Applied) {
+	if _, listed := lines[f.cfg.Server.ID]; !listed && list.State != membership.Applied {
 		return true // this server is about to be added, and could not start from a list without it
 	}
-	if (pending && list.State != string(membership.Applied)) || isUnsettled(lines, f.known, status) {
+	if (pending && list.State != membership.Applied) || isUnsettled(lines, f.known, status) {
 		return true
 	}
 	file := f.reread()

@@ -24,7 +24,8 @@ func TestFilesGetNoAddressOfTheOriginal(t *testing.T) {
 	} {
 		m := replica.MemberStatus{Member: replica.Member{ServerID: 2, RaftID: 2, PeerAddr: c.addr}}
 		m.Connected = c.connected
-		s := &replica.Status{Members: []replica.MemberStatus{m}, Lists: []replica.ListStatus{{Moving: c.moving}}}
+		s := &replica.Status{Lists: []replica.ListStatus{{Moving: c.moving}}}
+		s.Members = []replica.MemberStatus{m}
 		var inFile []member.Line
 		if c.inFile {
 			inFile = append(inFile, lines[2])

@@ -200,7 +200,7 @@ func (s *Server) Tick(nowMs int64) {
 	s.memory.Tick()
 }
 
-// Message implements replica.MessageHandler: a datagram has come.
+// Message implements node.MessageHandler: a datagram has come.
 func (s *Server) Message(from member.ID, data []byte) {
 	s.outcomes.take(data)
 	s.contact.take(data)

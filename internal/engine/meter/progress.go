@@ -2,7 +2,6 @@ package meter
 
 import (
 	"fmt"
-	"io"
 	"sync/atomic"
 	"time"
 )
@@ -65,18 +64,8 @@ func (p *ProgressTracker) Begin(phase Phase, done, total int64) {
 	p.phase.Store(int32(phase))
 }
 
-// Read is a reader of a snapshot file's payload that notes how far the file is read.
-func (p *ProgressTracker) Read(r io.Reader, file func() int64) io.Reader {
-	return readerFunc(func(b []byte) (int, error) {
-		n, err := r.Read(b)
-		p.done.Store(file())
-		return n, err
-	})
-}
-
-type readerFunc func(b []byte) (int, error)
-
-func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
+// Loaded notes how far the snapshot file is read.
+func (p *ProgressTracker) Loaded(bytes int64) { p.done.Store(bytes) }
 
 // Progress says how far the start of this member has come. It may be called at any time, also while the loop is busy replaying.
 func (p *ProgressTracker) Progress() Progress {

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/member"
 )
@@ -68,9 +70,9 @@ func (r *Replica) instance() peer.Instance {
 }
 
 // lastIPs is peer.Config.LastIPs. The IP address of a name says nothing about another name.
-func (r *Replica) lastIPs() map[uint16]netip.Addr {
-	ips := maps.Clone(r.dir.Local.LastIPs)
-	maps.DeleteFunc(ips, func(server uint16, _ netip.Addr) bool { return slices.Contains(r.lists.own.Moved, server) })
+func lastIPs(d *datadir.Dir) map[uint16]netip.Addr {
+	ips := maps.Clone(d.Local.LastIPs)
+	maps.DeleteFunc(ips, func(server uint16, _ netip.Addr) bool { return slices.Contains(d.Local.Servers.Moved, server) })
 	return ips
 }
 
@@ -92,18 +94,22 @@ func (r *Replica) dialPeers() {
 // dialled is peer.Config.Dialled. What was sent to the server before the connection was open has been dropped.
 func (r *Replica) dialled(server uint16, err error) {
 	r.refusals.dialled(server, err)
-	r.fencing.dialled(server, err)
+	if r.fencing.dialled(server, err) {
+		r.call(func() {
+			if !r.stopping() {
+				r.fencing.stopAsReplaced(server)
+			}
+		}, nil)
+	}
 	if err != nil {
 		return
 	}
-	r.call(func() {
-		if r.node != nil {
-			r.node.PeerReachable(server)
-			r.lists.send()
-			r.dir.Local.LastIPs = r.transport.LastIPs()
-			r.lists.save()
-		}
-	}, nil)
+	r.callNode(func(n *node.Node) {
+		n.PeerReachable(server)
+		r.lists.send()
+		r.dir.Local.LastIPs = r.transport.LastIPs()
+		r.lists.save()
+	})
 }
 
 // followPort listens on the port that the ensemble has for this server, if a reconfiguration has changed it. Until that
@@ -134,9 +140,6 @@ func (r *Replica) followPort() {
 
 // portOf is the port of host:port; "" of anything else.
 func portOf(addr string) string {
-	_, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return ""
-	}
+	_, port, _ := net.SplitHostPort(addr)
 	return port
 }

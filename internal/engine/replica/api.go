@@ -15,6 +15,19 @@ import (
 // ErrTooLarge says that a command is over MaxCommandBytes.
 var ErrTooLarge = fmt.Errorf("replica: a command is larger than %d bytes", MaxCommandBytes)
 
+// The verb %.0w wraps an error without its text.
+var (
+	// errNotProposed is ErrBusy for a command whose context had ended before.
+	errNotProposed = fmt.Errorf("replica: the command was not proposed%.0w", ErrBusy)
+	// errWithdrawn is ErrBusy for a command that was taken back.
+	errWithdrawn = fmt.Errorf(
+		"replica: the command was withdrawn before it could be sent to a leader, and will not be applied%.0w", ErrBusy)
+	// errShuttingDown refuses a command from Shutdown on.
+	errShuttingDown = fmt.Errorf(
+		"replica: this server is shutting down, and the command was not proposed; use another one%.0w%.0w",
+		ErrBusy, ErrClosed)
+)
+
 // proposals is where Propose puts commands until the loop takes them: the chunk being filled and those that are full.
 type proposals struct {
 	mu      sync.Mutex
@@ -225,11 +238,7 @@ func (r *Replica) readIndex(w Waiter) {
 
 // ToLeader sends a datagram to the leader's MessageHandler, best effort; data becomes the replica's.
 func (r *Replica) ToLeader(data []byte) {
-	r.call(func() {
-		if r.node != nil { // else there is no leader either
-			r.node.ToLeader(data)
-		}
-	}, nil)
+	r.callNode(func(n *node.Node) { n.ToLeader(data) })
 }
 
 // waiter is a Waiter for a caller who blocks.
@@ -260,14 +269,10 @@ func (w *waiter) Withdrawn() bool { return w.state.Load() == commandWithdrawn }
 // giveUp is the outcome for a caller who waits no longer.
 func (w *waiter) giveUp(cause error) outcome {
 	if w.state.CompareAndSwap(commandQueued, commandWithdrawn) {
-		return outcome{err: fmt.Errorf("%w: %w", withdrawnError{}, cause)}
+		return outcome{err: fmt.Errorf("%w: %w", errWithdrawn, cause)}
 	}
-	select {
-	case o := <-w.ch:
-		return o
-	default:
-		return outcome{err: &unknownError{cause}}
-	}
+	return w.outcomeOr(fmt.Errorf(
+		"replica: stopped waiting for the result; the command may still be applied: %w%.0w", cause, ErrOutcomeUnknown))
 }
 
 type outcome struct {
@@ -284,59 +289,35 @@ func (w *waiter) Done(result any, err error) {
 	w.ch <- outcome{result, err}
 }
 
-// afterStop is the outcome when the replica has stopped, perhaps with its state machine still in a call.
-func (w *waiter) afterStop() outcome {
+// outcomeOr is the outcome if it has arrived, and otherwise err.
+func (w *waiter) outcomeOr(err error) outcome {
 	select {
 	case o := <-w.ch:
 		return o
 	default:
-		return outcome{err: ErrClosed}
+		return outcome{err: err}
 	}
 }
 
 // Do proposes a command and waits for its result, and for the end of its batch (Batcher).
 func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
 	if err := ctx.Err(); err != nil && len(data) <= MaxCommandBytes {
-		return nil, fmt.Errorf("%w: %w", notProposedError{}, err)
+		return nil, fmt.Errorf("%w: %w", errNotProposed, err)
 	}
 	w := newWaiter(r)
 	if err := r.enqueue(ctx, data, w); err != nil {
 		return nil, err
 	}
+	var o outcome
 	select {
-	case o := <-w.ch:
-		return o.result, o.err
+	case o = <-w.ch:
 	case <-ctx.Done():
-		o := w.giveUp(ctx.Err())
-		return o.result, o.err
-	case <-r.ctx.Done():
-		o := w.afterStop()
-		return o.result, o.err
+		o = w.giveUp(ctx.Err())
+	case <-r.ctx.Done(): // the state machine may still be in a call
+		o = w.outcomeOr(ErrClosed)
 	}
+	return o.result, o.err
 }
-
-// notProposedError is ErrBusy for a command whose context had ended before.
-type notProposedError struct{}
-
-func (notProposedError) Error() string        { return "replica: the command was not proposed" }
-func (notProposedError) Is(target error) bool { return target == ErrBusy }
-
-// withdrawnError is ErrBusy for a command that was taken back.
-type withdrawnError struct{}
-
-func (withdrawnError) Error() string {
-	return "replica: the command was withdrawn before it could be sent to a leader, and will not be applied"
-}
-func (withdrawnError) Is(target error) bool { return target == ErrBusy }
-
-// unknownError says that somebody did not wait for the outcome of a command.
-type unknownError struct{ cause error }
-
-func (e *unknownError) Error() string {
-	return "replica: stopped waiting for the result; the command may still be applied: " + e.cause.Error()
-}
-func (e *unknownError) Is(target error) bool { return target == ErrOutcomeUnknown }
-func (e *unknownError) Unwrap() error        { return e.cause }
 
 // Sync waits until everything that was committed anywhere before the call is applied here.
 func (r *Replica) Sync(ctx context.Context) error {
@@ -366,7 +347,7 @@ func (r *Replica) SyncProposals(ctx context.Context) error {
 	case o := <-w.ch:
 		return o.err
 	case <-r.ctx.Done():
-		return w.afterStop().err
+		return w.outcomeOr(ErrClosed).err
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -14,7 +14,7 @@ import (
 func (r *Replica) awaitRejoin() error {
 	f := &r.dir.Findings
 	why := f.Doubt() + "; it rejoins as a new member once the other servers have a leader"
-	r.status.Store(&Status{RaftID: r.dir.ID.RaftID, Role: "forming", Forming: why})
+	r.forming.note(why, false)
 	otherwise := datadir.DatabaseHint
 	if f.Marker == datadir.MarkerStale {
 		otherwise = "it keeps its log. If that finding came from a copy of the ensemble, stop the copy, remove " +

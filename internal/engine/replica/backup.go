@@ -44,7 +44,7 @@ func (r *Replica) syncOrGiveUp(ctx context.Context) error {
 		}
 		s := r.Status()
 		remedy, electing := "Start the other servers; "+datadir.RecoverHint, false
-		if s.QuorumConnected {
+		if s.QuorumPresent {
 			remedy, electing = `A majority of the voters is connected, so look for slow disks and links with "gopherwood cluster doctor"`, time.Since(began) < backupElections*r.cfg.SyncLimit
 		}
 		if r.files.gone.Load() && r.cfg.AsyncApply { // it applies nothing ahead of its log, so it can't catch up

@@ -59,7 +59,6 @@ type Config struct {
 	AsyncApply       bool
 	ApplyTimeout     time.Duration
 	BufferedLog      bool
-	Observer         meter.Observer
 	Logger           *slog.Logger
 
 	// Strangers, if not nil, is offered each connection to Listen that does not begin as another server's, with its
@@ -77,6 +76,7 @@ type Config struct {
 	Memory       memlimit.Plan       // bounds the buffers
 	Background   *background.Flusher // flushes a Durable state machine while commands are applied; may be nil
 	Evidence     *datadir.Evidence   // of an earlier ensemble, so that an empty directory only joins; may be nil
+	Observer     meter.Observer      // is told how long the stages of commands take; may be nil
 
 	ownPort bool // Listen has the port that the others know, and so follows a reconfiguration that changes it
 }

@@ -102,7 +102,7 @@ func TestWritesWaitWhileTheDirectoryIsGone(t *testing.T) {
 		_, err := s.r.Do(within(t), number(2))
 		done <- err
 	}()
-	poll.Until(t, "the write waits for the log", func() bool { return s.r.Status().WriteAge > 0 })
+	poll.Until(t, "the write waits for the log", func() bool { return s.r.Status().WriteAgeMs > 0 })
 	s.wantBackup(5, 1)
 	if err := os.Rename(s.dir+".moved", s.dir); err != nil {
 		t.Fatal(err)

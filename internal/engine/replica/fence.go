@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,10 +10,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/lineage"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
@@ -31,7 +32,15 @@ import (
 // Otherwise only an answer from an address that a server dials can fence it. So a restore drill elsewhere never stops production.
 // Any goroutine may use it.
 type fencing struct {
-	r        *Replica
+	// Constant.
+	cfg      *Config
+	dir      *datadir.Dir
+	lineage  *datadir.LineageTracker
+	refusals *refusals
+	info     *atomic.Pointer[peer.Probe]
+	forming  *forming
+	fatal    func(error)
+
 	standing atomic.Pointer[standing] // written by whoever drives the replica
 	stopOnce sync.Once
 
@@ -47,9 +56,9 @@ type standing struct {
 }
 
 // open sets the standing of a server that has no node yet.
-func (f *fencing) open(r *Replica) {
-	d := r.dir
-	f.r, f.answers = r, make(map[uint16]peer.Refusal)
+func (f *fencing) open() {
+	d := f.dir
+	f.answers = make(map[uint16]peer.Refusal)
 	s := standing{answer: peer.RefusedCluster, checking: d.Findings.Peers == datadir.PeersUnchecked}
 	s.founder = d.Joinable && (!d.ID.Formed() || d.ID.IsSoleFirst())
 	switch {
@@ -62,11 +71,11 @@ func (f *fencing) open(r *Replica) {
 	f.standing.Store(&s)
 }
 
-// tick keeps the standing up to date with the node. Loop goroutine.
-func (f *fencing) tick() {
-	n, was := f.r.node, f.standing.Load()
+// tick keeps the standing up to date with the node, which is empty if it knows no members. Loop goroutine.
+func (f *fencing) tick(n *node.Node, empty bool) {
+	was := f.standing.Load()
 	s := standing{answer: peer.RefusedCluster, founder: was.founder && n.SoleVoter()}
-	switch empty := len(f.r.lists.members) == 0; {
+	switch {
 	case n.Held():
 	case n.Leadership().Leader != 0 || (!empty && n.QuorumConnected()):
 		s.answer = peer.RefusedActive
@@ -80,14 +89,14 @@ func (f *fencing) tick() {
 
 // refuse is peer.Config.Foreign.
 func (f *fencing) refuse(c peer.Caller, e *peer.RefusedError) {
-	server, cluster, own := c.Server, c.Cluster, f.r.info.Load().ClusterID
+	server, cluster, own := c.Server, c.Cluster, f.info.Load().ClusterID
 	switch s := f.standing.Load(); {
 	case e.Refusal == peer.RefusedService: // its data says nothing about this ensemble
-		f.r.refusals.services.note(server, e.Reason)
+		f.refusals.services.note(server, e.Reason)
 		return
 	case !s.checking && lineage.Replaces(own, cluster):
 		e.Refusal = peer.RefusedReplaced
-		f.r.lineage.NoteFenced(server, c.Lineage)
+		f.lineage.NoteFenced(server, c.Lineage)
 		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; set the data of server %d aside, and start it with an empty data directory`,
 			cluster, own, member.Number(server))
 	case c.Member && s.founder:
@@ -96,69 +105,68 @@ func (f *fencing) refuse(c peer.Caller, e *peer.RefusedError) {
 	default:
 		e.Refusal = s.answer
 	}
-	f.r.refusals.foreign.note(server, e.Reason)
+	f.refusals.foreign.note(server, e.Reason)
 }
 
 func (f *fencing) stop(fault datadir.Fault, witness error) {
-	f.stopOnce.Do(func() { f.r.fatal(f.r.dir.StopFor(fault, witness)) })
+	f.stopOnce.Do(func() { f.fatal(f.dir.StopFor(fault, witness)) })
 }
 
-// dialled takes the outcome of an attempt to connect.
-func (f *fencing) dialled(server uint16, err error) {
+// dialled takes the outcome of an attempt to connect, and reports whether this server is to be fenced as replaced.
+func (f *fencing) dialled(server uint16, err error) (replaced bool) {
 	refusal := peer.Refusal(0)
 	if e, refused := errors.AsType[*peer.RefusedError](err); refused {
 		refusal = e.Refusal
 	}
-	if f.standing.Load().checking {
-		f.mu.Lock()
-		f.answers[server] = cmp.Or(refusal, f.answers[server])
-		f.mu.Unlock()
-	} else if r := f.r; refusal == peer.RefusedReplaced {
-		r.call(func() {
-			if r.ctx.Err() == nil {
-				f.stop(datadir.FaultReplaced, fmt.Errorf("its ensemble was replaced by a restore or a recovery, "+
-					"and server %d belongs to the new one%s", member.Number(server), f.surplus(server)))
-			}
-		}, nil)
+	if !f.standing.Load().checking {
+		return refusal == peer.RefusedReplaced
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.answers[server] = cmp.Or(refusal, f.answers[server])
+	return false
+}
+
+// stopAsReplaced fences this server at the word of another. Loop goroutine.
+func (f *fencing) stopAsReplaced(server uint16) {
+	f.stop(datadir.FaultReplaced, fmt.Errorf("its ensemble was replaced by a restore or a recovery, "+
+		"and server %d belongs to the new one%s", member.Number(server), f.surplus(server)))
 }
 
 // surplus says what this server holds that the ensemble of another lacks. Loop goroutine.
 func (f *fencing) surplus(server uint16) string {
-	theirs, _ := f.r.lineage.OfferedBy(server)
-	if theirs == nil || f.r.dir.Log == nil {
+	theirs, _ := f.lineage.OfferedBy(server)
+	if theirs == nil || f.dir.Log == nil {
 		return ""
 	}
-	f.r.lineage.Tick()
-	switch v := lineage.Compare(theirs, f.r.lineage.Own()); v.Relation {
+	f.lineage.Tick()
+	switch v := lineage.Compare(theirs, f.lineage.Own()); v.Relation {
 	case lineage.Contained:
 		return ", which has all of this server's writes"
 	case lineage.Newer:
-		return "; this server holds " + v.Amount(datadir.WritesAfter(f.r.dir.Log, v.Fork)) + ", which the new one lacks"
+		return "; this server holds " + v.Amount(datadir.WritesAfter(f.dir.Log, v.Fork)) + ", which the new one lacks"
 	}
 	return ""
 }
 
 // awaitFormerEnsemble gives the members of an ensemble that a new founder may have belonged to the time to reach it, before it
 // acknowledges anything. Loop goroutine, before there is a node.
-func (f *fencing) awaitFormerEnsemble() error {
-	r := f.r
-	r.status.Store(&Status{RaftID: r.dir.ID.RaftID, Role: "forming", Forming: "checking that no other ensemble knows this server as a member"})
-	select {
-	case <-time.After(founderTicks * r.cfg.Tick):
-		return nil
-	case <-r.ctx.Done():
+func (f *fencing) awaitFormerEnsemble(ctx context.Context) error {
+	f.forming.note("checking that no other ensemble knows this server as a member", false)
+	if !concurrent.Sleep(ctx, founderTicks*f.cfg.Tick) {
 		return ErrClosed
 	}
+	return nil
 }
 
 // checkFirstStart waits until every listed server was dialled once. Loop goroutine, before there is a node.
-func (f *fencing) checkFirstStart() error {
-	r, found := f.r, &f.r.dir.Findings
-	r.status.Store(&Status{RaftID: r.dir.ID.RaftID, Role: "forming", Forming: "checking that the other servers do not belong to a different ensemble"})
+func (f *fencing) checkFirstStart(ctx context.Context, t *peer.Transport) error {
+	found := &f.dir.Findings
+	f.forming.note("checking that the other servers do not belong to a different ensemble", false)
 	for tick := 0; ; tick++ {
-		found.Peers, found.PeerEvidence = f.survey(tick < absentTicks && lineage.IsRebuilt(r.dir.ID.ClusterID))
-		v, err := r.dir.Decide()
+		patient := tick < absentTicks && lineage.IsRebuilt(f.dir.ID.ClusterID)
+		found.Peers, found.PeerEvidence = f.survey(t, patient)
+		v, err := f.dir.Decide()
 		if v.Reason == datadir.OlderSource && !errors.Is(err, datadir.ErrUnmarked) {
 			return errors.Join(err, f.presumeConsent())
 		}
@@ -168,19 +176,19 @@ func (f *fencing) checkFirstStart() error {
 		if v.Reason != datadir.FirstStart {
 			break
 		}
-		if !concurrent.Sleep(r.ctx, r.cfg.Tick) {
+		if !concurrent.Sleep(ctx, f.cfg.Tick) {
 			return ErrClosed
 		}
 	}
-	r.status.Store(nil)
+	f.forming.status.Store(nil)
 	f.standing.Store(&standing{answer: f.standing.Load().answer})
-	r.dir.Local.Checked = true
-	return r.dir.SaveLocal()
+	f.dir.Local.Checked = true
+	return f.dir.SaveLocal()
 }
 
 // survey sums up the answers to the first start, and gives the evidence.
-func (f *fencing) survey(patient bool) (_ datadir.Peers, witness error) {
-	active, done := f.rivals(patient)
+func (f *fencing) survey(t *peer.Transport, patient bool) (_ datadir.Peers, witness error) {
+	active, done := f.rivals(t, patient)
 	if len(active) > 0 {
 		return datadir.PeersRival, fmt.Errorf("its data directory bootstraps a new ensemble, but another ensemble "+
 			"is running on servers %d", member.Numbers(active))
@@ -196,17 +204,16 @@ func (f *fencing) survey(patient bool) (_ datadir.Peers, witness error) {
 
 // newerData describes the data that other servers hold and this rebuilt one lacks, unless its loss was accepted.
 func (f *fencing) newerData() (holders []string) {
-	r := f.r
-	ours := r.lineage.WholeEnsemble()
+	ours := f.lineage.WholeEnsemble()
 	ancestors := ours.Ancestors()
 	if len(ancestors) == 0 || ancestors.Last().Consent {
 		return nil
 	}
-	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
+	for _, server := range slices.Sorted(maps.Keys(f.cfg.Peers)) {
 		f.mu.Lock()
 		answer := f.answers[server]
 		f.mu.Unlock()
-		theirs, offered := r.lineage.OfferedBy(server)
+		theirs, offered := f.lineage.OfferedBy(server)
 		if v := lineage.Compare(ours, theirs); v.Relation != lineage.Contained && !v.Consent {
 			holders = append(holders, fmt.Sprintf("server %d holds %s", member.Number(server), v.Amount(0)))
 		} else if !offered && answer == peer.RefusedCluster {
@@ -219,18 +226,18 @@ func (f *fencing) newerData() (holders []string) {
 // presumeConsent prepares the next start of a server that is fenced beside newer data: to remove the fence is to accept
 // the loss.
 func (f *fencing) presumeConsent() error {
-	ancestors := f.r.lineage.Own().Ancestors()
+	ancestors := f.lineage.Own().Ancestors()
 	ancestors[len(ancestors)-1].Consent = true
-	f.r.dir.Local.Ancestors = ancestors.String()
-	return f.r.dir.SaveLocal()
+	f.dir.Local.Ancestors = ancestors.String()
+	return f.dir.SaveLocal()
 }
 
 // rivals are the servers that run an ensemble with a quorum, or are a majority with another ensemble's data. While
 // patient, it is not done if servers that may be just starting could make such a majority.
-func (f *fencing) rivals(patient bool) (active []uint16, done bool) {
+func (f *fencing) rivals(t *peer.Transport, patient bool) (active []uint16, done bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	cfg := &f.r.cfg
+	cfg := f.cfg
 	var withData []uint16
 	absent := 0
 	done = true
@@ -243,11 +250,11 @@ func (f *fencing) rivals(patient bool) (active []uint16, done bool) {
 			active = append(active, server)
 		case answer == peer.RefusedCluster && !cfg.observes(server):
 			withData = append(withData, server)
-		case answer == 0 && patient && !cfg.observes(server) && !f.r.transport.Connected(server):
+		case answer == 0 && patient && !cfg.observes(server) && !t.Connected(server):
 			absent++
 		}
 	}
-	if f.r.dir.Findings.Imported { // it can't outvote them, and they may be as many different imports
+	if f.dir.Findings.Imported { // it can't outvote them, and they may be as many different imports
 		return active, done
 	}
 	if len(withData) > cfg.voters()/2 {

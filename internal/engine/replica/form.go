@@ -35,7 +35,7 @@ func (r *Replica) formAlone() error {
 	if err := r.admit(func() error { return r.dir.Bootstrap([]member.ID{r.dir.ID.RaftID}) }); err != nil {
 		return err
 	}
-	return r.fencing.awaitFormerEnsemble()
+	return r.fencing.awaitFormerEnsemble(r.ctx)
 }
 
 // form finds the ensemble.
@@ -107,7 +107,7 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 			why = "its database holds a state, but its data directory is empty, and no other server has a leader that could add it"
 			hint = "joining will overwrite the database, so copy it first if it may be the last copy; if all data directories are lost, pass its View to replica.Seed"
 		}
-		r.status.Store(&Status{RaftID: r.dir.ID.RaftID, Role: "forming", Forming: why})
+		r.forming.note(why, false)
 		r.log.Warn("this server is waiting: " + why + "; start the other voters with their data directories; " + hint)
 		return
 	}
@@ -129,9 +129,7 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 	if len(missing) == 0 {
 		return
 	}
-	s := Status{Forming: "waiting for server " + strings.Join(missing, ", ")}
-	s.RaftID, s.Role = r.dir.ID.RaftID, "forming"
-	r.status.Store(&s)
+	r.forming.note("waiting for server "+strings.Join(missing, ", "), false)
 	r.log.Info("waiting for other servers: a new ensemble bootstraps once all of its servers have responded; start the missing servers, or correct the server list", "missing", missing)
 }
 
@@ -199,8 +197,7 @@ func (r *Replica) survey(known map[uint16]peer.Probe, waited time.Duration) surv
 
 // admit stores that this server belongs to an ensemble, which takes several syncs, and then tells the others.
 func (r *Replica) admit(store func() error) error {
-	r.status.Store(&Status{RaftID: r.dir.ID.RaftID, Role: "forming",
-		Forming: "writing its first Raft log to disk", Initializing: true})
+	r.forming.note("writing its first Raft log to disk", true)
 	if err := store(); err != nil {
 		return err
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
 
@@ -19,8 +19,6 @@ func (r *Replica) TransferLeadership(ctx context.Context) error {
 
 // TransferLeadershipTo hands leadership to one server, which has to be a voter; 0 stands for any.
 func (r *Replica) TransferLeadershipTo(ctx context.Context, server uint16) error {
-	poll := time.NewTicker(r.cfg.Tick)
-	defer poll.Stop()
 	for round := 0; ; round++ {
 		h, err := ask(ctx, r, func() handOver { return r.handOver(server, round%transferTicks == 0) })
 		switch {
@@ -37,9 +35,7 @@ func (r *Replica) TransferLeadershipTo(ctx context.Context, server uint16) error
 		case !h.mine && h.known:
 			return nil
 		}
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, r.cfg.Tick) {
 			return ctx.Err()
 		}
 	}

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/membership"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/member"
 )
@@ -19,16 +21,18 @@ import (
 //
 // The node enforces it (node.Config.Hold); this type ends it, and says what it waits for. It belongs to the loop goroutine.
 type hold struct {
-	r        *Replica
-	logged   string // the last reason in the log
+	cfg      *Config
+	refusals *refusals
+	up       map[member.ID]bool // the loop's
+	logged   string             // the last reason in the log
 	loggedAt time.Time
 }
 
 // needed reports whether the server starts with a hold. One that was restored or recovered does not: it is meant to serve
 // when the others are lost, and fencing settles its rivalries. Nor does an ensemble of one whose list was edited to make
 // it grow. It is called once the lists are open.
-func (h *hold) needed() bool {
-	id, own := &h.r.dir.ID, h.r.lists.own
+func (h *hold) needed(d *datadir.Dir) bool {
+	id, own := &d.ID, &d.Local.Servers
 	grows := own.Base != nil && !h.othersVote(own.Base)
 	return id.IsSoleFirst() && !lineage.IsRebuilt(id.ClusterID) && h.othersVote(own.List) && !grows
 }
@@ -36,42 +40,41 @@ func (h *hold) needed() bool {
 // othersVote reports whether a list has a voter other than this server.
 func (h *hold) othersVote(list membership.List) bool {
 	return slices.ContainsFunc(list.IDs(), func(server uint16) bool {
-		return server != h.r.cfg.ServerID && list[server].Role == membership.Voter
+		return server != h.cfg.ServerID && list[server].Role == membership.Voter
 	})
 }
 
 // voters are the configured ones.
 func (h *hold) voters() (voters []peer.Member) {
-	cfg := &h.r.cfg
-	for _, server := range slices.Sorted(maps.Keys(cfg.Peers)) {
-		if !cfg.observes(server) {
-			voters = append(voters, peer.Member{ServerID: server, PeerAddr: cfg.Peers[server]})
+	for _, server := range slices.Sorted(maps.Keys(h.cfg.Peers)) {
+		if !h.cfg.observes(server) {
+			voters = append(voters, peer.Member{ServerID: server, PeerAddr: h.cfg.Peers[server]})
 		}
 	}
 	return voters
 }
 
 // step ends the hold if enough voters have joined, and otherwise logs why it lasts.
-func (h *hold) step() {
-	if h.r.node.Populate(h.voters()) == nil {
-		h.r.log.Info("a majority of the configured voters has joined this server; the ensemble is now serving")
+func (h *hold) step(n *node.Node) {
+	if n.Populate(h.voters()) == nil {
+		h.cfg.Logger.Info("a majority of the configured voters has joined this server; the ensemble is now serving")
 		return
 	}
-	if why := h.reason(); why != h.logged || time.Since(h.loggedAt) > formLogEvery {
+	if why := h.reason(n); why != h.logged || time.Since(h.loggedAt) > formLogEvery {
 		h.logged, h.loggedAt = why, time.Now()
-		h.r.log.Warn("this server is not serving yet: " + why)
+		h.cfg.Logger.Warn("this server is not serving yet: " + why)
 	}
 }
 
 // reason is the cause of the hold and its remedy, for Status.Forming.
-func (h *hold) reason() string {
-	voters, foreign := h.voters(), h.r.refusals.strangers()
+func (h *hold) reason(n *node.Node) string {
+	voters, foreign := h.voters(), h.refusals.strangers()
 	var rivals, absent []uint16
 	for _, v := range voters {
 		switch {
 		case slices.Contains(foreign, v.ServerID):
 			rivals = append(rivals, v.ServerID)
-		case !h.joined(v.ServerID):
+		case !h.joined(n, v.ServerID):
 			absent = append(absent, v.ServerID)
 		}
 	}
@@ -87,8 +90,8 @@ func (h *hold) reason() string {
 }
 
 // joined reports whether a server is this one, or a connected member.
-func (h *hold) joined(server uint16) bool {
-	return server == h.r.cfg.ServerID || slices.ContainsFunc(h.r.node.State().Members(), func(m peer.Member) bool {
-		return m.ServerID == server && h.r.up[m.RaftID]
+func (h *hold) joined(n *node.Node, server uint16) bool {
+	return server == h.cfg.ServerID || slices.ContainsFunc(n.State().Members(), func(m peer.Member) bool {
+		return m.ServerID == server && h.up[m.RaftID]
 	})
 }

@@ -129,6 +129,15 @@ func (r *Replica) wakeLoop() { r.inbox.signal() }
 // call runs f on the loop goroutine, or refused elsewhere when there is no loop any more.
 func (r *Replica) call(f, refused func()) { r.inbox.call(call{f, refused}) }
 
+// callNode runs f on the loop goroutine, unless there is no node yet or no loop any more.
+func (r *Replica) callNode(f func(*node.Node)) {
+	r.call(func() {
+		if r.node != nil {
+			f(r.node)
+		}
+	}, nil)
+}
+
 // host carries out the node's effects, on the loop goroutine.
 type host Replica
 
@@ -190,15 +199,6 @@ func (p *peerHandler) Deliver(m *peer.Message) {
 		}
 		r.inbox.deliver(m)
 	}
-}
-
-func (p *peerHandler) receiving(from member.ID) {
-	r := (*Replica)(p)
-	r.call(func() {
-		if r.node != nil {
-			r.node.Receiving(from)
-		}
-	}, nil)
 }
 
 func (p *peerHandler) PeerUp(server uint16, id member.ID) {

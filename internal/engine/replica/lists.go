@@ -83,10 +83,7 @@ func (l *lists) open(r *Replica) error {
 		l.own.State = membership.Applied
 	}
 	if l.own.Since == 0 && r.dir.Log != nil {
-		hard, _, err := r.dir.Log.InitialState()
-		if err != nil {
-			return fmt.Errorf("replica: %w", err)
-		}
+		hard, _, _ := r.dir.Log.InitialState() // it never fails
 		l.own.Since = hard.GetCommit()
 	}
 	return r.dir.SaveLocal()
@@ -272,13 +269,10 @@ func (l *lists) status() (all []ListStatus) {
 	reports := l.reports(0)
 	for _, server := range slices.Sorted(maps.Keys(reports)) {
 		report := reports[server]
-		s := ListStatus{ServerID: server, State: string(report.State), Moving: len(report.Moved) > 0}
-		for _, d := range l.differences(report.List) {
-			s.Differences = append(s.Differences, ListDifference{
-				ServerID: d.Server, Listed: string(d.Listed.Role), Actual: string(d.Actual.Role), ListedAddr: d.Listed.Addr, ActualAddr: d.Actual.Addr,
-			})
-		}
-		all = append(all, s)
+		all = append(all, ListStatus{
+			ServerID: server, State: report.State, Moving: len(report.Moved) > 0,
+			Differences: l.differences(report.List),
+		})
 	}
 	return all
 }

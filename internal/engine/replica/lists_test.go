@@ -66,7 +66,7 @@ func TestUneditedListsUndoNothing(t *testing.T) {
 		return len(status.Lists) == 4
 	})
 	for _, l := range status.Lists[:3] {
-		if l.State != "applied" || len(l.Differences) != 1 || l.Differences[0].ServerID != 4 {
+		if l.State != "applied" || len(l.Differences) != 1 || l.Differences[0].Server != 4 {
 			t.Errorf("%+v", l)
 		}
 	}

@@ -94,7 +94,6 @@ func (w *logWriter) take(last []*raftlog.Record, roll func() (uint64, error)) []
 
 // writeLog is the goroutine that owns the log's writing half.
 func (r *Replica) writeLog() {
-	defer r.tasks.Done()
 	w := r.dir.Log.Writer()
 	w.AwaitSpace = r.waitForSpace
 	roll := func() (uint64, error) {
@@ -108,7 +107,7 @@ func (r *Replica) writeLog() {
 	}
 	var records []*raftlog.Record
 	for {
-		if records = r.writer.take(records, roll); records == nil || !r.files.await() {
+		if records = r.writer.take(records, roll); records == nil || !r.files.await(r.ctx) {
 			return
 		}
 		began := time.Now()
@@ -121,7 +120,7 @@ func (r *Replica) writeLog() {
 		}
 		if err != nil {
 			r.files.check()
-			if r.files.await() { // an exit would lose the only copy of the state
+			if r.files.await(r.ctx) { // an exit would lose the only copy of the state
 				r.fatal(err)
 			}
 			return
@@ -161,7 +160,6 @@ func (r *Replica) waitForSpace() bool {
 
 // prepareLog is the goroutine that keeps a spare segment ready and the durable watermark fresh, and checks the files.
 func (r *Replica) prepareLog() {
-	defer r.tasks.Done()
 	timer, marked := time.NewTicker(watermarkEvery), time.Now()
 	defer timer.Stop()
 	files := time.NewTicker(fileCheckEvery)

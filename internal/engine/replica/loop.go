@@ -165,7 +165,7 @@ func (r *Replica) everyTick() {
 		r.reform()
 	}
 	l := r.node.Leadership()
-	r.fencing.tick()
+	r.fencing.tick(r.node, len(r.lists.members) == 0)
 	r.linkTests.tick(r)
 	applied, term := r.node.Applied()
 	r.info.Store(&peer.Probe{

@@ -12,6 +12,7 @@ type (
 	View         = node.View
 	Leadership   = node.Leadership
 	Member       = peer.Member
+	MemberStatus = node.MemberStatus
 	Waiter       = node.Waiter
 )
 

@@ -230,9 +230,5 @@ func (r *Replica) warnOfNoQuorum() {
 
 // ToMember sends a datagram to the MessageHandler of a member, by its raft id, best effort; data becomes the replica's.
 func (r *Replica) ToMember(to member.ID, data []byte) {
-	r.call(func() {
-		if r.node != nil {
-			r.node.ToMember(to, data)
-		}
-	}, nil)
+	r.callNode(func(n *node.Node) { n.ToMember(to, data) })
 }

@@ -63,16 +63,12 @@ func (r *Replica) attemptChange(change func([]Member) ([]Member, error)) (a atte
 
 // awaitChange waits until a change of members that has begun is complete.
 func (r *Replica) awaitChange(ctx context.Context, want membership.List) error {
-	poll := time.NewTicker(r.cfg.Tick)
-	defer poll.Stop()
 	for {
 		outcome, err := ask(ctx, r, func() error { return r.changeOutcome(want) })
 		if err != nil || outcome != ErrReconfigInProgress {
 			return cmp.Or(err, outcome)
 		}
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, r.cfg.Tick) {
 			return ctx.Err()
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // any other. A seeded server needs only a majority of them: see hold.
 func (r *Replica) reform() {
 	if r.node.Held() {
-		r.hold.step()
+		r.hold.step(r.node)
 		return
 	}
 	if len(r.node.ConfState().GetVoters()) > 1 {

@@ -46,9 +46,9 @@ type Replica struct {
 	files     vitalFiles
 	writer    logWriter
 	info      atomic.Pointer[peer.Probe] // what this member answers to a probe
-	status    atomic.Pointer[Status]     // before there is a node
 	called    atomic.Pointer[string]     // this member's address in the others' lists; nil: not heard
 	origin    atomic.Uint64              // dir.ID.Origin, for everybody
+	forming   forming
 	published published
 	viewEpoch atomic.Uint64 // a view's writer gives up when it changes
 	progress  meter.ProgressTracker
@@ -114,7 +114,12 @@ func Start(cfg Config, state StateMachine) (*Replica, error) {
 			NoDirect: cfg.BufferedLog, RetainSnapshots: cfg.RetainSnapshots, SegmentBytes: segmentBytesFor(cfg.SnapshotBytes),
 		},
 	})
-	r.hold.r, r.exporter.r, r.files.r = r, r, r
+	r.exporter.r, r.files.dir, r.forming.dir = r, r.dir, r.dir
+	r.hold = hold{cfg: &r.cfg, refusals: &r.refusals, up: r.up}
+	r.fencing = fencing{
+		cfg: &r.cfg, dir: r.dir, lineage: &r.lineage, refusals: &r.refusals, info: &r.info, forming: &r.forming,
+		fatal: r.fatal,
+	}
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.terms.ctx, r.published.base = r.ctx, time.Now()
@@ -132,8 +137,7 @@ func Start(cfg Config, state StateMachine) (*Replica, error) {
 	}
 	unread := r.dir.ID.Formed()
 	r.tasks.Go(func() { r.lineage.WatchSetAside(r.ctx, unread) })
-	r.tasks.Add(1)
-	go r.run()
+	r.tasks.Go(r.run)
 	r.tasks.Go(r.refuseAtStop)
 	r.tasks.Go(r.watchApply)
 	return r, nil
@@ -200,7 +204,7 @@ func (r *Replica) open() error {
 	})
 	found := &r.dir.Findings
 	found.SetAsidePath, found.Evidence = r.lineage.SetAside(), r.cfg.Evidence
-	found.SetAside, found.Imported = found.SetAsidePath != "" || found.Evidence != nil, r.hold.needed()
+	found.SetAside, found.Imported = found.SetAsidePath != "" || found.Evidence != nil, r.hold.needed(r.dir)
 	if r.dir.ID.IsSoleFirst() && found.Marker == 0 && len(r.cfg.Peers) > 1 && !r.dir.Local.Checked {
 		found.Peers = datadir.PeersUnchecked
 	}
@@ -215,7 +219,7 @@ func (r *Replica) open() error {
 	}
 	hadData := !r.dir.ID.Formed() && (found.SetAside || r.database.hasState()) // then it helps to form no empty ensemble
 	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.ID.ClusterID, RaftID: r.dir.ID.RaftID, Members: r.introduction()})
-	r.fencing.open(r)
+	r.fencing.open()
 	var protect *peer.TLS
 	if protect, r.certs, err = r.cfg.openTLS(); err != nil {
 		return err
@@ -224,9 +228,10 @@ func (r *Replica) open() error {
 		ServerID: r.cfg.ServerID, RaftID: r.dir.ID.RaftID, ClusterID: r.dir.ID.ClusterID, Service: r.cfg.service(),
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
 		TLS: protect, Login: r.cfg.Login, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
-		Lineage: r.lineage.Offer, Offered: r.lineage.NoteOffer, LastIPs: r.lastIPs(),
+		Lineage: r.lineage.Offer, Offered: r.lineage.NoteOffer, LastIPs: lastIPs(r.dir),
 		Instance: r.instance(), Listed: r.cfg.Peers, IsObserver: r.isObserver,
-		Receiving: (*peerHandler)(r).receiving, HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
+		Receiving:        func(from member.ID) { r.callNode(func(n *node.Node) { n.Receiving(from) }) },
+		HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
 	})
 	if err != nil {
 		return fmt.Errorf("replica: listen for members: %w", err)
@@ -238,7 +243,6 @@ func (r *Replica) open() error {
 
 // run is the loop goroutine: find the ensemble, then step the node until told to stop.
 func (r *Replica) run() {
-	defer r.tasks.Done()
 	r.machine.supervise(func() {
 		if err := r.work(); err != nil && r.ctx.Err() == nil {
 			r.fatal(err)
@@ -295,7 +299,7 @@ func (r *Replica) awaitAdmission() (datadir.Verdict, error) {
 		case v.Reason == datadir.NobodyToRejoin, v.Reason == datadir.UnconfirmedStale:
 			err = r.awaitRejoin()
 		case v.Reason == datadir.FirstStart:
-			err = r.fencing.checkFirstStart()
+			err = r.fencing.checkFirstStart(r.ctx, r.transport)
 		default:
 			return v, nil
 		}
@@ -345,9 +349,8 @@ func (r *Replica) start(v datadir.Verdict) error {
 	if r.applier != nil {
 		r.callers.Go(func() { r.machine.supervise(r.applier.run) })
 	}
-	r.tasks.Add(2)
-	go r.writeLog()
-	go r.prepareLog()
+	r.tasks.Go(r.writeLog)
+	r.tasks.Go(r.prepareLog)
 	r.wakeLoop() // there may be a log to apply
 	return nil
 }
@@ -371,12 +374,8 @@ func (r *Replica) nodeConfig() node.Config {
 
 // load brings the state machine to the state that the node begins with, and completes cfg.
 func (r *Replica) load(cfg *node.Config) (state *node.State, err error) {
-	snap, err := r.dir.Log.Snapshot()
-	if err != nil {
-		return nil, fmt.Errorf("replica: %w", err)
-	}
-	index := snap.GetMetadata().GetIndex()
-	s := Status{Role: "loading", Origin: uint64(r.dir.ID.Origin), SnapshotIndex: index}
+	index := r.dir.Log.SnapshotIndex()
+	s := Status{Status: node.Status{Role: "loading", Origin: r.dir.ID.Origin, SnapshotIndex: index}}
 	r.describeDirectory(&s)
 	r.published.store(s)
 	r.published.loading.Store(true)

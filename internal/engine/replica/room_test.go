@@ -78,7 +78,7 @@ func TestCallerThatGivesUpLeavesTheQueue(t *testing.T) {
 		return s.r.proposals.count == 4
 	})
 	last := []<-chan any{s.queueUp(t.Context(), padded(1, 3<<20)), s.queueUp(t.Context(), number(10))}
-	s.r.proposals.refuse(shutdownError{})
+	s.r.proposals.refuse(errShuttingDown)
 	for _, done := range last {
 		if err, _ := receive(t, done).(error); !errors.Is(err, ErrClosed) {
 			t.Errorf("at a shutdown, a waiting command got %v", err)

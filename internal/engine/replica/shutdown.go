@@ -10,7 +10,7 @@ import (
 
 // Shutdown stops the replica in order.
 func (r *Replica) Shutdown(ctx context.Context) error {
-	r.proposals.refuse(shutdownError{})
+	r.proposals.refuse(errShuttingDown)
 	if len(r.Status().Members) > 1 {
 		if err := r.TransferLeadership(ctx); err != nil && !errors.Is(err, ErrNotLeader) {
 			r.log.Warn("leadership transfer failed; the other servers will elect a leader", "error", err)
@@ -43,12 +43,3 @@ func (r *Replica) finishCommands(ctx context.Context) bool {
 	}
 	return false
 }
-
-// shutdownError refuses a command from Shutdown on.
-type shutdownError struct{}
-
-func (shutdownError) Error() string {
-	return "replica: this server is shutting down, and the command was not proposed; use another one"
-}
-
-func (shutdownError) Is(target error) bool { return target == ErrBusy || target == ErrClosed }

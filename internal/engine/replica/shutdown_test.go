@@ -92,7 +92,7 @@ func TestSupportedVersionFollowsARollingUpgrade(t *testing.T) {
 	wantVersion(2)
 	poll.Until(t, "the status shows the version and the name", func() bool {
 		m := asked.r.Status().Members[2]
-		return m.Version == 2 && m.Name == "jobs" && m.Announced
+		return m.Application.Version == 2 && m.Application.Name == "jobs" && m.Announced
 	})
 
 	servers[2].r.Close()

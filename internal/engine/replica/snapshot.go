@@ -15,14 +15,13 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/vfs"
 )
 
 // Snapshot makes a snapshot of the present state, or of a later one, and waits until it is written.
 func (r *Replica) Snapshot(ctx context.Context) error {
-	poll := time.NewTicker(r.cfg.Tick)
-	defer poll.Stop()
 	s := snapshotRequest{}
 	for {
 		var err error
@@ -33,9 +32,7 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 		if s.done || s.err != nil {
 			return s.err
 		}
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, r.cfg.Tick) {
 			return ctx.Err()
 		}
 	}
@@ -125,17 +122,13 @@ func (h *host) SendSnapshot(m *pb.Message) {
 func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 	to, index := member.ID(m.GetTo()), m.GetSnapshot().GetMetadata().GetIndex()
 	r.following.Snapshot(to, index)
-	r.tasks.Add(1)
-	go func() {
-		defer r.tasks.Done()
+	r.tasks.Go(func() {
 		err := r.streamSnapshot(m, open)
 		if err != nil && !errors.Is(err, peer.ErrSnapshotsBusy) { // then it only waits for its turn
 			r.log.Warn("failed to send a snapshot to a member; will retry", "member", to.Number(), "index", index, "error", err)
 			if r.database == nil { // otherwise the node postpones the next export itself
-				select { // Raft repeats the transfer at the member's next response
-				case <-time.After(snapshotResendTicks * r.cfg.Tick):
-				case <-r.ctx.Done():
-				}
+				// Raft repeats the transfer at the member's next response.
+				concurrent.Sleep(r.ctx, snapshotResendTicks*r.cfg.Tick)
 			}
 		}
 		r.call(func() {
@@ -145,7 +138,7 @@ func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 				r.node.ExportRefused(to, err)
 			}
 		}, nil)
-	}()
+	})
 }
 
 func (r *Replica) streamSnapshot(m *pb.Message, open func() (vfs.File, error)) error {
@@ -178,9 +171,7 @@ func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 // receiveSnapshot writes the file, and then lets raft know.
 func (p *peerHandler) receiveSnapshot(h peer.SnapshotHeader, src io.Reader) error {
 	r := (*Replica)(p)
-	ready := make(chan bool, 1)
-	r.call(func() { ready <- r.node != nil }, func() { ready <- false })
-	if !<-ready {
+	if ready, _ := ask(r.ctx, r, func() bool { return r.node != nil }); !ready {
 		return errors.New("this server is not ready for a snapshot")
 	}
 	if h.To != r.dir.ID.RaftID || h.Raft == nil || h.Raft.GetSnapshot().GetMetadata().GetIndex() != h.Index {
@@ -238,7 +229,7 @@ func (r *Replica) loadSnapshot(index uint64) (*node.State, int64, error) {
 	}
 	f.Prefetch()
 	r.progress.Begin(meter.Loading, 0, size)
-	c := &countingReader{r: r.progress.Read(f, f.Offset), stopping: r.stopping}
+	c := &countingReader{file: f, progress: &r.progress, stopping: r.stopping}
 	var state *node.State
 	if r.database != nil {
 		state, err = r.database.install(c, f.Meta())
@@ -254,9 +245,10 @@ func (r *Replica) loadSnapshot(index uint64) (*node.State, int64, error) {
 	return state, c.n, nil
 }
 
-// countingReader also ends a long Restore when the replica stops.
+// countingReader also reports the progress, and ends a long Restore when the replica stops.
 type countingReader struct {
-	r        io.Reader
+	file     *raftlog.SnapshotReader
+	progress *meter.ProgressTracker
 	stopping func() bool
 	n        int64
 }
@@ -265,7 +257,8 @@ func (c *countingReader) Read(b []byte) (int, error) {
 	if c.stopping() {
 		return 0, ErrClosed
 	}
-	n, err := c.r.Read(b)
+	n, err := c.file.Read(b)
+	c.progress.Loaded(c.file.Offset())
 	c.n += int64(n)
 	return n, err
 }

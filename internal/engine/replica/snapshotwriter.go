@@ -5,10 +5,12 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
@@ -19,7 +21,13 @@ import (
 // step for a multiple of the time that the step took, unless times are calm: a snapshot must not cost more than a part of a
 // core.
 type snapshotWriter struct {
-	r      *Replica
+	ctx     context.Context // the replica's
+	tick    time.Duration
+	calm    *atomic.Bool
+	current *atomic.Uint64 // Replica.viewEpoch
+	dir     *datadir.Dir
+	fail    func(error) // stops the replica for an error of the view
+
 	epoch  uint64 // Replica.viewEpoch when the view was taken
 	paced  bool
 	wanted func() bool // nil: always
@@ -40,7 +48,11 @@ var (
 )
 
 func (r *Replica) snapshotWriter() *snapshotWriter {
-	return &snapshotWriter{r: r, epoch: r.viewEpoch.Load(), paced: true}
+	return &snapshotWriter{
+		ctx: r.ctx, tick: r.cfg.Tick, calm: &r.calm, current: &r.viewEpoch, dir: r.dir,
+		fail:  func(err error) { r.fatal(r.machine.failed("View.WriteTo", err)) },
+		epoch: r.viewEpoch.Load(), paced: true,
+	}
 }
 
 // write returns a file with the snapshot's payload, for the caller to commit or detach. It closes the view if that is this
@@ -65,15 +77,10 @@ func (p *snapshotWriter) write(
 func (p *snapshotWriter) writeView(v View) (int64, error) {
 	before := p.written
 	n, err := fsm.WriteChecked(p, p.spoil, v.WriteTo)
-	if err != nil || p.written > before {
-		return n, err
+	if err == nil && p.written == before && !concurrent.Sleep(p.ctx, emptyViewTicks*p.tick) {
+		err = context.Cause(p.ctx)
 	}
-	select {
-	case <-time.After(emptyViewTicks * p.r.cfg.Tick):
-		return n, nil
-	case <-p.r.ctx.Done():
-		return n, context.Cause(p.r.ctx)
-	}
+	return n, err
 }
 
 // commit makes the file count, unless it is known to be incomplete.
@@ -93,24 +100,23 @@ func (p *snapshotWriter) commit(file *raftlog.SnapshotWriter, index uint64) erro
 // spoil stops the member, whose view has written after it had reported success. The file lacks that, so it is set aside before the
 // log that it replaces is reused, and no other member gets it from here.
 func (p *snapshotWriter) spoil() {
-	r := p.r
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.spoiled = true
-	r.fatal(r.machine.failed("View.WriteTo", fsm.ErrUsedAfterReturn))
+	p.fail(fsm.ErrUsedAfterReturn)
 	if p.committed == 0 {
 		return
 	}
-	if err := r.dir.Log.SetSnapshotAside(p.committed); err != nil {
-		r.log.Error("a snapshot is incomplete and could not be set aside; move its file out of the data directory before the next start", "index", p.committed, "error", err)
+	if err := p.dir.Log.SetSnapshotAside(p.committed); err != nil {
+		p.dir.Logger.Error("a snapshot is incomplete and could not be set aside; move its file out of the data directory before the next start", "index", p.committed, "error", err)
 	}
 }
 
 func (p *snapshotWriter) Write(b []byte) (int, error) {
 	switch {
-	case p.r.stopping():
+	case p.ctx.Err() != nil:
 		return 0, ErrClosed
-	case p.r.viewEpoch.Load() != p.epoch:
+	case p.current.Load() != p.epoch:
 		return 0, errViewReplaced
 	case p.wanted != nil && !p.wanted():
 		return 0, errViewUnwanted
@@ -123,10 +129,10 @@ func (p *snapshotWriter) Write(b []byte) (int, error) {
 	}
 	p.step = 0
 	rest := min(snapshotSleep*time.Since(p.began), 100*time.Millisecond)
-	if p.r.calm.Load() {
+	if p.calm.Load() {
 		rest = 0
 	}
-	if !concurrent.Sleep(p.r.ctx, rest) {
+	if !concurrent.Sleep(p.ctx, rest) {
 		return n, ErrClosed
 	}
 	p.began = time.Now()

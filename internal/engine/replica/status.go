@@ -2,69 +2,55 @@ package replica
 
 import (
 	"cmp"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/lineage"
+	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/platform/member"
 )
 
-// Status is the public replica.Status.
+// Status is the node's account with what the runtime adds. The public replica.Status documents the first group.
 type Status struct {
-	RaftID          member.ID
-	Origin          uint64
-	Leadership      Leadership
-	Role            string
-	Applied, Commit uint64
-	LastIndex       uint64
-	SnapshotIndex   uint64
-	LogBytes        int64
-	TimeMs          int64
-	Commands        uint64
-	Pending         int
-	Members         []MemberStatus
-	Joint           bool
-	Ensemble        uint64
-	Rebuilt         bool
-	Forming         string
-	Initializing    bool
-	SnapshotError   string
-	DiskFull        bool
-	DeletedFiles    []string
-	Durable         bool
-	Restoring       bool
-	Stalled         bool
-	StalledCommand  fsm.CommandID
-	TimeAhead       time.Duration
-	Disputed        bool
-	Blocked         string
-	ApplyLag        time.Duration
-	Lists           []ListStatus
-	Foreign         []uint16
-	OtherServices   map[uint16]string
-	FailedLogins    map[uint16]string
-	LeftBehind      []datadir.LeftBehind
-	Ancestors       string
-	QuorumConnected bool
-	WriteAge        time.Duration
-	CommitWait      time.Duration
+	node.Status
+	Ensemble       uint64
+	Rebuilt        bool
+	Forming        string
+	Initializing   bool
+	SnapshotError  string
+	DiskFull       bool
+	DeletedFiles   []string
+	Durable        bool
+	StalledCommand fsm.CommandID
+	TimeAhead      time.Duration
+	ApplyLag       time.Duration
+
+	// The public Status lacks the following, which package admin reports.
+
+	// Lists compares the members with Config.Peers of this server and of those connected to it.
+	Lists []ListStatus
+	// Foreign are servers of another ensemble that have tried to connect within the last minute.
+	Foreign []uint16
+	// OtherServices says, by server, why it and this one have refused each other in the last seconds: see Config.Name.
+	OtherServices map[uint16]string
+	// FailedLogins says, by server, why this one could not log in to it with SASL in the last seconds.
+	FailedLogins map[uint16]string
+	// LeftBehind is data that the ensemble lacks: what was set aside in this server's data directory, and what other
+	// servers held when this one fenced them.
+	LeftBehind []datadir.LeftBehind
+	// Ancestors are the ensembles that this one was rebuilt from, in the form of docs/format/lineage.md.
+	Ancestors string
 }
 
-// ListStatus is the public replica.ListStatus.
+// ListStatus compares one server's configured list with the members.
 type ListStatus struct {
-	ServerID    uint16
-	State       string
-	Moving      bool
-	Differences []ListDifference
-}
-
-// ListDifference is the public replica.ListDifference.
-type ListDifference struct {
-	ServerID               uint16
-	Listed, Actual         string
-	ListedAddr, ActualAddr string
+	ServerID    uint16 // whose list it is
+	State       membership.State
+	Moving      bool // an edited address waits to be applied
+	Differences []membership.Difference
 }
 
 // OwnList is the entry of Lists for the server that was asked.
@@ -77,22 +63,6 @@ func (s *Status) OwnList() ListStatus {
 	return ListStatus{}
 }
 
-// MemberStatus is the public replica.MemberStatus.
-type MemberStatus struct {
-	Member
-	Connected   bool
-	Match       uint64
-	Active      bool
-	Priority    int
-	Version     uint64
-	Name        string
-	Announced   bool
-	Measured    bool
-	DiskLatency time.Duration
-	RoundTrip   time.Duration
-	ClockOffset time.Duration
-}
-
 // Status is this member's account of itself and, on the leader, of the others.
 func (r *Replica) Status() Status {
 	s := r.currentStatus()
@@ -101,7 +71,7 @@ func (r *Replica) Status() Status {
 	s.TimeAhead, s.StalledCommand = r.TimeAhead(), r.machine.applying.stalledCommand()
 	s.Leadership.Mine = s.Leadership.Mine && !r.terms.isExpired()
 	if s.RaftID == 0 && r.ctx.Err() == nil {
-		if f := r.status.Load(); f != nil {
+		if f := r.forming.status.Load(); f != nil {
 			s = *f
 			s.Durable, s.OtherServices = r.database != nil, r.refusals.otherServices()
 			return s
@@ -156,19 +126,30 @@ func (r *Replica) loopStatus() Status {
 	if r.node == nil {
 		return Status{}
 	}
-	of := r.node.Status()
-	s := statusOf(&of)
+	s := statusOf(r.node.Status())
 	if _, _, err := r.node.SnapshotStatus(); cmp.Or(err, r.node.ExportError()) != nil {
 		s.SnapshotError = cmp.Or(err, r.node.ExportError()).Error()
 	}
 	r.describeDirectory(&s)
-	s.ApplyLag = time.Duration(of.LagTicks) * r.cfg.Tick
+	s.ApplyLag = time.Duration(s.LagTicks) * r.cfg.Tick
 	s.Lists, s.Foreign = r.lists.status(), r.refusals.strangers()
 	s.DiskFull, s.DeletedFiles = r.writer.noSpace.Load(), r.files.deleted.List()
 	if r.node.Held() {
-		s.Role, s.Forming, s.Leadership = "forming", r.hold.reason(), Leadership{Term: s.Leadership.Term}
+		s.Role, s.Forming, s.Leadership = "forming", r.hold.reason(r.node), Leadership{Term: s.Leadership.Term}
 	}
 	return s
+}
+
+// forming is the status of a server that has no node yet.
+type forming struct {
+	dir    *datadir.Dir
+	status atomic.Pointer[Status]
+}
+
+// note says what the server waits for. Loop goroutine.
+func (f *forming) note(why string, initializing bool) {
+	own := node.Status{RaftID: f.dir.ID.RaftID, Role: "forming"}
+	f.status.Store(&Status{Status: own, Forming: why, Initializing: initializing})
 }
 
 // describeDirectory fills in what is known without a node. Loop goroutine.
@@ -177,23 +158,9 @@ func (r *Replica) describeDirectory(s *Status) {
 	s.RaftID, s.Ensemble, s.Rebuilt, s.Durable = id.RaftID, id.ClusterID, lineage.IsRebuilt(id.ClusterID), r.database != nil
 }
 
-func statusOf(of *node.Status) Status {
-	s := Status{
-		RaftID: of.RaftID, Origin: uint64(of.Origin), Leadership: of.Leadership, Role: of.Role, Applied: of.Applied, Commit: of.Commit,
-		LastIndex:     max(of.LastIndex, of.Commit), // a quorum of other disks may be ahead of this one
-		SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
-		QuorumConnected: of.QuorumPresent, WriteAge: duration(of.WriteAgeMs), CommitWait: duration(of.CommitWaitMs),
-		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Disputed: of.Disputed,
-		Blocked: of.Blocked, Members: make([]MemberStatus, 0, len(of.Members)),
-	}
-	for _, m := range of.Members {
-		s.Members = append(s.Members, MemberStatus{
-			Member: m.Member, Connected: m.Connected, Match: m.Match, Active: m.Active, Priority: m.Priority,
-			Version: m.Application.Version, Name: m.Application.Name, Announced: m.Announced,
-			Measured: m.Measured, DiskLatency: duration(m.DiskLatencyMs), RoundTrip: duration(m.RoundTripMs), ClockOffset: duration(m.ClockOffsetMs),
-		})
-	}
-	return s
+func statusOf(s node.Status) Status {
+	s.LastIndex = max(s.LastIndex, s.Commit) // a quorum of other disks may be ahead of this one
+	return Status{Status: s}
 }
 
 func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

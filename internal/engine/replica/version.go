@@ -33,7 +33,7 @@ func (r *Replica) SupportedVersion(ctx context.Context) (uint64, error) {
 func lowestVersion(members []MemberStatus) (uint64, error) {
 	lowest, unknown := uint64(math.MaxUint64), []uint16(nil)
 	for _, m := range members {
-		lowest = min(lowest, m.Version)
+		lowest = min(lowest, m.Application.Version)
 		if !m.Announced {
 			unknown = append(unknown, m.ServerID)
 		}

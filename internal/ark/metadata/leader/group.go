@@ -65,7 +65,7 @@ func (g *group) survey(s replica.Status) (voters []wire.MetadataServer) {
 		}
 		voters = append(voters, wire.MetadataServer{
 			ID: m.ServerID, Silent: now.Sub(p.heard) > raftSilence, Behind: now.Sub(p.caughtUp) > raftLag,
-			DiskMs: m.DiskLatency.Milliseconds(),
+			DiskMs: m.DiskLatencyMs,
 		})
 	}
 	return voters

@@ -74,7 +74,7 @@ func (l *Leader) upgradable(f *topology.Cluster, level uint16) bool {
 		delete(needed, m.ServerID)
 	}
 	for _, m := range members { // a server may be listed twice while it is replaced
-		if !m.Announced || m.Version < uint64(level) {
+		if !m.Announced || m.Application.Version < uint64(level) {
 			needed[m.ServerID] = true
 		}
 	}

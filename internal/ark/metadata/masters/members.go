@@ -45,7 +45,7 @@ func (m *members) poll(ctx context.Context) {
 			}
 			ids = append(ids, one.ServerID)
 			if one.Measured && one.ServerID != m.r.ServerID() {
-				trips[one.ServerID] = one.RoundTrip.Milliseconds()
+				trips[one.ServerID] = one.RoundTripMs
 			}
 		}
 		if len(ids) > 0 {

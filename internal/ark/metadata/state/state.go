@@ -94,7 +94,7 @@ func (s *State) MachineName() string { return MachineName }
 // LeaderID returns the leader's server ID; 0 if it is unknown.
 func (s *State) LeaderID() uint16 { return uint16(s.leader.Load()) }
 
-// Message implements replica.MessageHandler. The datagram is a wire.Observation.
+// Message implements node.MessageHandler. The datagram is a wire.Observation.
 func (s *State) Message(_ member.ID, data []byte) {
 	select {
 	case s.observations <- data:

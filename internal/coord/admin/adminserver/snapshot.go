@@ -15,7 +15,7 @@ import (
 // quorumRemedy is what to do when a snapshot fails for lack of a quorum. rep may be nil.
 func quorumRemedy(rep server.Replicator) string {
 	cause := "If the quorum is lost for good, run `gopherwood cluster recover`"
-	if rep != nil && rep.Status().QuorumConnected {
+	if rep != nil && rep.Status().QuorumPresent {
 		cause = "A majority is connected, so look for slow disks and links with `gopherwood cluster doctor`"
 	}
 	return "retry when the ensemble has a quorum. " + cause + "; for a possibly stale copy, run `gopherwood cluster backup --allow-stale`"
