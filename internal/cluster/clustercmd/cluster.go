@@ -99,7 +99,6 @@ func (c *Client) Command(use, short, long string, args cobra.PositionalArgs, run
 	cliutil.DurationVar(f, &c.Timeout, "timeout", clusterTimeout, "timeout for the whole command")
 	cliutil.GroupFlags(f, "Connection", "admin", "auth", "timeout")
 	c.tls.Flags(f)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 

@@ -63,7 +63,7 @@ func (c *Client) logDump() *cobra.Command {
 	cmd.Flags().Uint64Var(&from, "from", 0, "index of the first entry (default: show the end of the log)")
 	cmd.Flags().IntVarP(&count, "count", "n", 20, "number of entries")
 	cmd.Flags().StringVar(&dir, "data-dir", "", "read this data directory instead of asking a member")
-	cmd.Flags().Var(commandIDs{&ids}, "command", "print only the command with this ID")
+	cmd.Flags().Var(commandIDs(&ids), "command", "print only the command with this ID")
 	return cmd
 }
 

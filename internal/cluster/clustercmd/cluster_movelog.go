@@ -43,6 +43,5 @@ func newMoveLogCmd() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "the server's data directory (dataDir)")
 	cmd.Flags().StringVar(&to, "to", "", "the log directory (dataLogDir), or the data directory to move the log back")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/fsm"
@@ -59,20 +60,17 @@ func newRecoverCmd(described services) *cobra.Command {
 	cmd.Flags().StringArrayVar(&f.LogDirs, "data-log-dir", nil, "a survivor's dataLogDir, if it is no longer at the path that the server used; repeatable")
 	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false,
 		"use a survivor that is corrupt, fenced or an old copy, leave newer data behind, and skip commands")
-	cmd.Flags().Var(commandIDs{&f.Skip}, "skip-command",
+	cmd.Flags().Var(commandIDs(&f.Skip), "skip-command",
 		"leave out the command with this ID; repeatable; needs --allow-data-loss")
 	return cmd
 }
 
 // commandIDs is a repeatable flag.
-type commandIDs struct{ all *[]fsm.CommandID }
-
-func (commandIDs) Type() string   { return "id" }
-func (commandIDs) String() string { return "" }
-
-func (f commandIDs) Set(text string) error {
-	var id fsm.CommandID
-	err := id.UnmarshalText([]byte(text))
-	*f.all = append(*f.all, id)
-	return err
+func commandIDs(all *[]fsm.CommandID) pflag.Value {
+	return cliutil.Func("id", func(text string) error {
+		var id fsm.CommandID
+		err := id.UnmarshalText([]byte(text))
+		*all = append(*all, id)
+		return err
+	})
 }

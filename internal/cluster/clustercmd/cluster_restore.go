@@ -54,7 +54,6 @@ func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
 		"the name of the service that will use it, if that differs from the source's")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "verify and describe the source, and write nothing")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 }
 
 func (f *rebuildFlags) options(cmd *cobra.Command) recovery.Options {

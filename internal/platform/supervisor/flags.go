@@ -33,7 +33,6 @@ func (f *Flags) Declare(cmd *cobra.Command, port, portUsage string) {
 	cliutil.Range(fs, port, 0, cliutil.MaxPort)
 	fs.StringVar(&f.dataDir, "data-dir", "", "directory for persistent data (default: a temporary one)")
 	fs.StringVar(&f.LogLevel, "log-level", "warn", "log level of the servers: debug, info, warn or error")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 }
 
 // Check validates the flags.
