@@ -343,9 +343,6 @@ func (s *Source) Client(nc net.Conn, host string) *Conn {
 	return &Conn{tls.Client(nc, config), nc, s, true}
 }
 
-// NeedsClients says whether whoever connects has to show a certificate.
-func (s *Source) NeedsClients() bool { return s.opts.ClientAuth == ClientAuthNeed }
-
 // ServerConfig is a configuration for those who accept by themselves. It follows the files.
 func (s *Source) ServerConfig() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.material.Load().server, nil }}

@@ -3,6 +3,7 @@ package governor
 import (
 	"os"
 	"runtime"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -67,14 +68,12 @@ func StartProcs() (stop func()) {
 	if os.Getenv("GOMAXPROCS") != "" || runtime.GOMAXPROCS(0) == 1 {
 		return func() {}
 	}
-	quit, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		govern(quit)
-	}()
+	quit := make(chan struct{})
+	var task sync.WaitGroup
+	task.Go(func() { govern(quit) })
 	return func() {
 		close(quit)
-		<-ended
+		task.Wait()
 	}
 }
 
@@ -91,11 +90,11 @@ func govern(quit <-chan struct{}) {
 			return
 		}
 		now, total := time.Now(), processorTime()
-		if !g.look(float64(total-used) / float64(max(1, now.Sub(at)))) {
-			at, used = now, total
+		load := float64(total-used) / float64(max(1, now.Sub(at)))
+		at, used = now, total
+		if !g.look(load) {
 			continue
 		}
-		at, used = now, total
 		if g.narrow {
 			runtime.GOMAXPROCS(1)
 		} else {
