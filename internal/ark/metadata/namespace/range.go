@@ -41,15 +41,6 @@ func (w Written) from(id Inode, n written, offset int64) iter.Seq[Range] {
 	}
 }
 
-// first returns a file's first range that ends at or after an offset.
-func (w Written) first(id Inode, offset int64) (Range, bool) {
-	n, _ := w.t.get(id)
-	for r := range w.from(id, n.written, offset) {
-		return r, true
-	}
-	return Range{}, false
-}
-
 // replace replaces a run of a file's ranges by what merge returns for it, which may be empty. The run is those that end at
 // or after from, and start at or before to.
 func (w Written) replace(id Inode, from, to int64, merge func(run []Range) Range) {
@@ -110,14 +101,8 @@ func (w Written) Truncate(id Inode, length int64) {
 
 // Has reports whether a file has any range on record.
 func (w Written) Has(id Inode) bool {
-	_, ok := w.first(id, 0)
-	return ok
-}
-
-// Covers reports whether all of a range is on record.
-func (w Written) Covers(id Inode, r Range) bool {
-	s, ok := w.first(id, r.End)
-	return ok && s.Start <= r.Start
+	n, _ := w.t.get(id)
+	return n.writtenTo > 0 || n.ranges > 0
 }
 
 // StoredFile is a file as it was read from a tree, which must not change while it is in use.

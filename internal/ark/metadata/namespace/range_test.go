@@ -37,7 +37,8 @@ func TestWritten(t *testing.T) {
 				end = i + 1
 			}
 		}
-		if w.File(id).WrittenEnd(r) != end || w.Covers(id, r) == slices.Contains(model[id][r.Start:r.End], false) ||
+		covered := slices.Contains(slices.Collect(w.File(id).Within(r)), r)
+		if w.File(id).WrittenEnd(r) != end || covered == slices.Contains(model[id][r.Start:r.End], false) ||
 			w.Has(id) != slices.Contains(model[id][:], true) {
 			t.Fatalf("step %d, file %d, %v: the record has %v, want %v", step, id, r,
 				slices.Collect(w.File(id).Within(r)), model[id][r.Start:r.End])
@@ -49,7 +50,7 @@ func TestCutAtTheLargestLength(t *testing.T) {
 	w := newWritten(t)
 	w.Add(firstFile, Range{End: 5})
 	w.Truncate(firstFile, math.MaxInt64)
-	if !w.Covers(firstFile, Range{End: 5}) || w.File(firstFile).WrittenEnd(Range{End: math.MaxInt64}) != 5 {
+	if !slices.Equal(slices.Collect(w.File(firstFile).Within(Range{End: math.MaxInt64})), []Range{{End: 5}}) {
 		t.Error("the range has changed")
 	}
 }

@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -76,7 +77,9 @@ func TestFormat2(t *testing.T) {
 	}
 	fmt.Fprintf(&b, "%x\n", snapshotOfLevel(t, h.State))
 	codectest.Lines(t, "testdata/state-2", b.String())
-	if o := h.fork(0); !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) || !o.written().Covers(50, namespace.Range{End: 7}) || o.lineage.Marks[1] != 40 {
+	if o := h.fork(0); !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) ||
+		!slices.Contains(slices.Collect(o.written().File(50).Within(namespace.Range{End: 7})), namespace.Range{End: 7}) ||
+		o.lineage.Marks[1] != 40 {
 		t.Error("the restored state differs")
 	}
 }
