@@ -77,7 +77,7 @@ func TestArkDryRuns(t *testing.T) {
 		{"rm /dir --dry-run", cliutil.ExitNotEmpty, "not empty"},
 		{"rm /none --dry-run", cliutil.ExitNoNode, "/none"},
 		{"rm -r /dir --dry-run", 0, "would remove /dir: 4 files and directories, 16 B\n" + cliutil.DryRunNote},
-		{"rm /dir/sub/file /dir/sub --dry-run", 0, "would remove /dir/sub: 1 files"},
+		{"rm /dir/sub/file /dir/sub --dry-run", 0, "would remove /dir/sub: 1 file or directory,"},
 		{"rm -r /dir /dir/sub --dry-run", cliutil.ExitNoNode, "/dir/sub"},
 		{"rm -r /dir", 0, ""},
 		{"trash empty / --removal=", cliutil.ExitUsage, "it is empty"},

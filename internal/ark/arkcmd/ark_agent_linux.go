@@ -31,11 +31,7 @@ func (h *hostFlags) runAgent(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if signals.GiveUp.Err() == nil { // it waits for the servers too
-			closeSession(c)
-		}
-	}()
+	defer closeSession(signals.GiveUp, c)
 	contact, stop := context.WithTimeout(signals.Stop, cmp.Or(h.timeout, client.DialTime))
 	defer stop()
 	if err := c.Connect(contact); err != nil {
@@ -75,7 +71,11 @@ func (h *hostFlags) newClient(purpose string, inherited routing.Identity, log *s
 }
 
 // closeSession ends the session, which would otherwise expire.
-func closeSession(c *client.Client) { _ = shutdown.CloseWithin(shutdown.CloseTimeout, c.Close) }
+func closeSession(giveUp context.Context, c *client.Client) {
+	if giveUp.Err() == nil { // it waits for the servers too
+		_ = shutdown.CloseWithin(shutdown.CloseTimeout, c.Close)
+	}
+}
 
 func explainConnect(err error) error {
 	return fmt.Errorf("%w; check --servers and the TLS flags, and that the servers are running", err)

@@ -54,7 +54,6 @@ func newArkCertsCmd() *cobra.Command {
 	f.StringSliceVar(&c.names[wire.RoleWriter], "writer", nil, "names of clients that may change files")
 	f.StringSliceVar(&c.names[wire.RoleReader], "reader", nil, "names of clients that may only read")
 	f.BoolVar(&c.json, "json", false, "print JSON")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 

@@ -59,8 +59,7 @@ func previewRemovals(ctx context.Context, w io.Writer, c *ark.Client, names []st
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(w, "would remove %s: %d files and directories, %s\n",
-			cliutil.Printable(r.Path), r.Files, bytesOf(r.Bytes))
+		fmt.Fprintf(w, "would remove %s: %s, %s\n", cliutil.Printable(r.Path), filesOf(r.Files, false), bytesOf(r.Bytes))
 	}
 	return nil
 }

@@ -29,11 +29,10 @@ func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster
 		return nil, err
 	}
 	settings := fusefs.Config{
-		Memory: m.memory, CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Logger: log,
+		Memory: m.memory, CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Subdir: m.subdir, Logger: log,
 	}
-	settings.Subdir = m.subdir
 	if c.fs, err = fusefs.New(c.client, settings); err != nil {
-		closeSession(c.client)
+		closeSession(context.Background(), c.client)
 	}
 	return c, err
 }

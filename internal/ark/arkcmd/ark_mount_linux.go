@@ -51,11 +51,7 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if signals.GiveUp.Err() == nil { // it waits for the servers too
-			closeSession(cluster.client)
-		}
-	}()
+	defer closeSession(signals.GiveUp, cluster.client)
 	defer m.followKernelCache(cluster.fs)()
 	stopMetrics, err := m.serveMetrics(cluster.fs, log)
 	if err != nil {

@@ -9,9 +9,11 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"gopherwood/ark"
 	"gopherwood/internal/platform/bytesize"
+	"gopherwood/internal/platform/cliutil"
 )
 
 const arkQuotaHelp = `Without DIR it lists all quotas, and with DIR those that apply to it. --bytes and --files set DIR's limits, and
@@ -35,9 +37,9 @@ func newArkQuotaCmd() *cobra.Command {
 			}
 			return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeQuotas(w, all) })
 		})
-	cmd.Flags().Var(limitFlag{&limits.Bytes, "size", bytesize.Parse}, "bytes",
+	cmd.Flags().Var(limitFlag(&limits.Bytes, "size", bytesize.Parse), "bytes",
 		`limit for the lengths of the files, such as 500GiB, or "none"`)
-	cmd.Flags().Var(limitFlag{&limits.Files, "count", parseCount}, "files", `limit for the number of files and directories, or "none"`)
+	cmd.Flags().Var(limitFlag(&limits.Files, "count", parseCount), "files", `limit for the number of files and directories, or "none"`)
 	return cmd
 }
 
@@ -78,10 +80,19 @@ func writeQuotas(w io.Writer, all []ark.Quota) error {
 }
 
 // limitFlag is a limit of a quota. It refuses 0, which could mean nothing as well as no limit.
-type limitFlag struct {
-	limit **int64
-	kind  string
-	parse func(string) (int64, error)
+func limitFlag(limit **int64, kind string, parse func(string) (int64, error)) pflag.Value {
+	return cliutil.Func(kind, func(text string) error {
+		if text == "none" {
+			*limit = new(int64)
+			return nil
+		}
+		n, err := parse(text)
+		if err == nil && (n < 1 || n >= math.MaxInt64/2) {
+			err = errors.New(`it is out of range; use at least 1, or "none" for no limit`)
+		}
+		*limit = &n
+		return err
+	})
 }
 
 func parseCount(text string) (int64, error) {
@@ -91,23 +102,3 @@ func parseCount(text string) (int64, error) {
 	}
 	return n, nil
 }
-
-// Set implements pflag.Value.
-func (f limitFlag) Set(text string) error {
-	if text == "none" {
-		*f.limit = new(int64)
-		return nil
-	}
-	n, err := f.parse(text)
-	if err == nil && (n < 1 || n >= math.MaxInt64/2) {
-		err = errors.New(`it is out of range; use at least 1, or "none" for no limit`)
-	}
-	*f.limit = &n
-	return err
-}
-
-// String implements pflag.Value.
-func (limitFlag) String() string { return "" }
-
-// Type implements pflag.Value.
-func (f limitFlag) Type() string { return f.kind }

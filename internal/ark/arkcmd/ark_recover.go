@@ -60,7 +60,6 @@ func newArkRecoverCmd() *cobra.Command {
 		"accept a copy that is known to lack changes, such as a backup")
 	f.BoolVar(&json, "json", false, "print JSON")
 	cliutil.Range(f, "id", 0, math.MaxUint16)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 

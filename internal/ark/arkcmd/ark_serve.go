@@ -32,18 +32,10 @@ import (
 
 // arkServeFlags is what a server of the file system was told.
 type arkServeFlags struct {
+	given     server.Config // the settings that need no parsing
 	id        int
-	dataDir   string
-	disks     []string
 	masters   string
 	address   string
-	listen    string
-	rack      string
-	cluster   string
-	servers   int
-	copies    int
-	cache     int64
-	integrity arkIntegrityFlags
 	tls       cliutil.PEMFiles
 	admin     string
 	adminPort int
@@ -81,7 +73,7 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("metadata-cache") {
-				s.cache = 0 // the default depends on the memory limit
+				s.given.CacheBytes = 0 // the default depends on the memory limit
 			}
 			if s.dryRun {
 				return s.check(cmd.OutOrStdout())
@@ -95,24 +87,24 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	}
 	f := cmd.Flags()
 	f.IntVar(&s.id, "id", 1, "server ID, 1 to 65535")
-	f.StringVar(&s.dataDir, "data-dir", "ark-data", "directory for metadata, and for file data without --disk")
-	f.StringArrayVar(&s.disks, "disk", nil, "directory for file data; repeat for each disk")
+	f.StringVar(&s.given.Dir, "data-dir", "ark-data", "directory for metadata, and for file data without --disk")
+	f.StringArrayVar(&s.given.Disks, "disk", nil, "directory for file data; repeat for each disk")
 	f.StringVar(&s.masters, "masters", "", "all metadata servers, as 1=host:port,2=host:port; the port defaults to 7400 (default: only this server)")
 	f.StringVar(&s.address, "address", "", "host:port advertised to clients and other servers (default: from --masters)")
-	f.StringVar(&s.listen, "listen", "", "host:port to listen on (default: as --address)")
-	f.IntVar(&s.servers, "wait-for", 0, "servers to wait for before bootstrap (default: the number of metadata servers)")
-	f.IntVar(&s.copies, "copies", 0, "replication factor at bootstrap; \"gopherwood ark config\" changes it later (default: 3, or --wait-for if lower)")
-	f.StringVar(&s.cluster, "cluster-name", "", "name of this file system; metadata servers with different names refuse each other (default: none, which joins any)")
-	f.StringVar(&s.rack, "rack", "", "failure domain; replicas are spread over racks (default: a rack of its own)")
+	f.StringVar(&s.given.Listen, "listen", "", "host:port to listen on (default: as --address)")
+	f.IntVar(&s.given.Servers, "wait-for", 0, "servers to wait for before bootstrap (default: the number of metadata servers)")
+	f.IntVar(&s.given.Copies, "copies", 0, "replication factor at bootstrap; \"gopherwood ark config\" changes it later (default: 3, or --wait-for if lower)")
+	f.StringVar(&s.given.ClusterName, "cluster-name", "", "name of this file system; metadata servers with different names refuse each other (default: none, which joins any)")
+	f.StringVar(&s.given.Rack, "rack", "", "failure domain; replicas are spread over racks (default: a rack of its own)")
 	f.StringVar(&s.admin, "admin-address", "", "address to bind the admin port to (default: all interfaces)")
 	f.IntVar(&s.adminPort, "admin-port", cliutil.ArkPort+2, `HTTP port for the status page, "gopherwood cluster", /healthz, /readyz and /metrics; 0 disables it`)
 	f.StringVar(&s.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
 	f.BoolVar(&s.dryRun, "dry-run", false, "check the flags and the certificates, and exit")
-	s.cache = database.DefaultCacheBytes
-	f.Var(cliutil.Size{Bytes: &s.cache, Min: database.MinCacheBytes, Max: database.MaxCacheBytes}, "metadata-cache",
+	s.given.CacheBytes = database.DefaultCacheBytes
+	f.Var(cliutil.Size{Bytes: &s.given.CacheBytes, Min: database.MinCacheBytes, Max: database.MaxCacheBytes}, "metadata-cache",
 		"memory for caching the namespace and the chunk tables, which are on disk; at least 8MiB")
-	s.integrity.define(f)
+	defineIntegrityFlags(f, &s.given)
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Cluster", "id", "masters", "cluster-name", "address", "listen", "rack", "wait-for", "copies", "min-copies")
 	cliutil.GroupFlags(f, "Storage", "data-dir", "disk", "metadata-cache", "scrub-rate", "quarantine")
@@ -121,7 +113,6 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	cliutil.Range(f, "admin-port", 0, cliutil.MaxPort)
 	cliutil.Range(f, "wait-for", 0, math.MaxUint16) // there are no more server IDs
 	cliutil.AtLeast(f, "copies", 0)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
 
@@ -167,22 +158,26 @@ func withDefaultPorts(masters string) string {
 
 // config is what the server is told.
 func (s *arkServeFlags) config() (c server.Config, err error) {
+	c = s.given
+	if c.Logger, err = cliutil.NewLogger(s.logLevel, s.logFormat); err != nil {
+		return c, err
+	}
 	if s.id < 1 || s.id > 65535 {
 		return c, cliutil.Usagef("--id %d is out of range; use 1 to 65535", s.id)
 	}
 	if err := s.tls.Check(); err != nil {
 		return c, err
 	}
-	if _, err := server.NextPort(s.listen); s.listen != "" && err != nil {
-		return c, cliutil.Usagef("--listen %q is invalid; use host:port with a port from 1 to %d", s.listen, cliutil.MaxPort-1)
+	if _, err := server.NextPort(s.given.Listen); s.given.Listen != "" && err != nil {
+		return c, cliutil.Usagef("--listen %q is invalid; use host:port with a port from 1 to %d", s.given.Listen, cliutil.MaxPort-1)
 	}
-	if err := topology.CheckRack(s.rack); err != nil {
-		return c, cliutil.Usagef("--rack %q is invalid: %w", s.rack, err)
+	if err := topology.CheckRack(s.given.Rack); err != nil {
+		return c, cliutil.Usagef("--rack %q is invalid: %w", s.given.Rack, err)
 	}
-	if err := peer.CheckName(s.cluster); err != nil {
+	if err := peer.CheckName(s.given.ClusterName); err != nil {
 		return c, cliutil.Usagef("--cluster-name %w", err)
 	}
-	c = server.Config{ID: uint16(s.id), Dir: s.dataDir, Disks: s.disks, Listen: s.listen, Servers: s.servers, Copies: s.copies, Rack: s.rack, ClusterName: s.cluster}
+	c.ID = uint16(s.id)
 	if s.address != "" {
 		if c.Addr, err = arkAddr(s.address); err != nil {
 			return c, err
@@ -202,28 +197,21 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if c.Masters[c.ID] == "" && c.Addr == "" {
 		return c, cliutil.Usagef("server %d is not in --masters, so it needs --address: the host:port that it advertises", s.id)
 	}
-	if s.copies > max(s.servers, len(c.Masters)) {
-		return c, cliutil.Usagef("--copies %d exceeds the number of servers; use --wait-for %d, or fewer copies", s.copies, s.copies)
+	if s.given.Copies > max(s.given.Servers, len(c.Masters)) {
+		return c, cliutil.Usagef("--copies %d exceeds the number of servers; use --wait-for %d, or fewer copies", s.given.Copies, s.given.Copies)
 	}
 	if s.tls.Cert != "" {
 		c.TLS = &replica.TLSFiles{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
 	}
-	c.CacheBytes = s.cache
-	err = s.integrity.apply(&c)
-	return c, err
+	return c, checkIntegrityFlags(&c)
 }
 
 // check is --dry-run. It opens no directory and no port.
 func (s *arkServeFlags) check(out io.Writer) error {
-	log, err := cliutil.NewLogger(s.logLevel, s.logFormat)
-	if err != nil {
-		return err
-	}
 	c, err := s.config()
 	if err != nil {
 		return err
 	}
-	c.Logger = log
 	if err := server.CheckCertificate(c); err != nil {
 		return cliutil.Usagef("--tls-cert: %w", err)
 	}
@@ -234,7 +222,7 @@ func (s *arkServeFlags) check(out io.Writer) error {
 // explain turns what the packages say into a sentence for whoever starts a server.
 func (s *arkServeFlags) explain(err error) error {
 	if locked, ok := errors.AsType[*vfs.LockedError](err); ok {
-		return fmt.Errorf("the data directory %s is in use by another server (%s); stop it, or give another directory with --data-dir", s.dataDir, cmp.Or(locked.Owner, "owner unknown"))
+		return fmt.Errorf("the data directory %s is in use by another server (%s); stop it, or give another directory with --data-dir", s.given.Dir, cmp.Or(locked.Owner, "owner unknown"))
 	}
 	if errors.Is(err, syscall.EADDRINUSE) { // its text only: the exit code is not that of an error of the network
 		return fmt.Errorf("a port of this server is in use by another process; stop it, or give other addresses with --masters and --address: %s", err)

@@ -23,15 +23,11 @@ import (
 // run serves until a signal or a fatal error.
 func (s *arkServeFlags) run(ctx context.Context, version string) error {
 	logqueue.Protect()
-	log, err := cliutil.NewLogger(s.logLevel, s.logFormat)
-	if err != nil {
-		return err
-	}
 	c, err := s.config()
 	if err != nil {
 		return err
 	}
-	c.Logger, c.MemoryLimit = log.With("server", s.id), s.memory.Plan().Limit
+	c.Logger, c.MemoryLimit = c.Logger.With("server", s.id), s.memory.Plan().Limit
 	ctx, stop := cliutil.Until(ctx)
 	defer stop()
 	hangups := service.CatchHangups()
@@ -84,7 +80,7 @@ func (s *arkServeFlags) runServer(ctx context.Context, c server.Config, version 
 	stopAdmin := s.serveAdmin(srv, c.Logger)
 	joinErr := srv.Join(ctx)
 	if joinErr == nil {
-		c.Logger.Info("serving", "version", version, "address", cmp.Or(c.Addr, c.Masters[c.ID]), "data", s.dataDir)
+		c.Logger.Info("serving", "version", version, "address", cmp.Or(c.Addr, c.Masters[c.ID]), "data", c.Dir)
 		// Serve until ctx ends, the server fails, a database is corrupt, or a disk that was absent arrives.
 		for ctx.Err() == nil && srv.Err() == nil && srv.Corrupt() == nil && srv.Storage().Arrived() == "" {
 			concurrent.Sleep(ctx, time.Second)

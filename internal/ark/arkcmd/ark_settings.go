@@ -176,7 +176,7 @@ func (r settingsResult) writeConsequences(w io.Writer) error {
 		return nil
 	}
 	if r.Expiring > 0 {
-		fmt.Fprintf(w, "would delete %d files and directories from the trash for good\n", r.Expiring)
+		fmt.Fprintf(w, "would delete %s from the trash for good\n", filesOf(r.Expiring, false))
 	}
 	err := writeEstimate(w, r.Estimate)
 	if err == nil && r.DryRun {

@@ -64,7 +64,7 @@ func (s arkStatus) write(w io.Writer) error {
 	if s.TrashFiles > 0 {
 		removed += fmt.Sprintf("; the trash has %d, with %s", s.TrashFiles, bytesOf(s.TrashBytes))
 	}
-	fmt.Fprintf(w, "metadata leader: server %d; %d files and directories%s\n", s.Leader, s.Files, removed)
+	fmt.Fprintf(w, "metadata leader: server %d; %s%s\n", s.Leader, filesOf(int64(s.Files), false), removed)
 	switch c := s.Chains; {
 	case s.Waits != "":
 		fmt.Fprintf(w, "not bootstrapped yet: %s\n", cliutil.Printable(s.Waits))

@@ -35,3 +35,20 @@ SERVER  ADDRESS  DISK  STATE   FREE  WHOLE  BEHIND  USED  CAPACITY  MODE     RAC
 		t.Errorf("with enough servers to heal: %v; got\n%s", err, &out)
 	}
 }
+
+func TestFilesOfIsSingularForExactlyOne(t *testing.T) {
+	for _, c := range []struct {
+		files    int64
+		counting bool
+		want     string
+	}{
+		{0, false, "0 files and directories"},
+		{1, false, "1 file or directory"},
+		{1, true, "1+ files and directories"},
+		{2000, false, "2000 files and directories"},
+	} {
+		if got := filesOf(c.files, c.counting); got != c.want {
+			t.Errorf("filesOf(%d, %v) = %q, want %q", c.files, c.counting, got, c.want)
+		}
+	}
+}

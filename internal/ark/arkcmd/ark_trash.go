@@ -113,7 +113,7 @@ func newTrashEmptyCmd() *cobra.Command {
 			return err
 		}
 		return s.emit(w, map[string]int64{"files": files, "hidden": hidden}, func(w io.Writer) error {
-			fmt.Fprintf(w, "deleted %d files and directories\n", files)
+			fmt.Fprintf(w, "deleted %s\n", filesOf(files, false))
 			return writeHidden(w, hidden)
 		})
 	}
@@ -142,7 +142,7 @@ func (s *arkShell) previewEmpty(ctx context.Context, w io.Writer, t ark.Trash, f
 	}
 	return s.emit(w, result, func(w io.Writer) error {
 		err := result.write(w)
-		fmt.Fprintf(w, "would delete %d files and directories%s\n", result.Files, bound)
+		fmt.Fprintf(w, "would delete %s%s\n", filesOf(result.Files, false), bound)
 		return err
 	})
 }

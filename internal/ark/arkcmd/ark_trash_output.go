@@ -56,6 +56,14 @@ func countOf(files int64, counting bool) string {
 	return fmt.Sprint(files)
 }
 
+// filesOf is countOf with the noun.
+func filesOf(files int64, counting bool) string {
+	if files == 1 && !counting {
+		return "1 file or directory"
+	}
+	return countOf(files, counting) + " files and directories"
+}
+
 func writeHidden(w io.Writer, hidden int64) (err error) {
 	if hidden > 0 {
 		_, err = fmt.Fprintf(w, "note: %d entries of other users are left out; root or an administrator can see them\n", hidden)
@@ -142,7 +150,7 @@ func writeRestore(w io.Writer, r *ark.RestoreReport, failure error) error {
 		fmt.Fprintf(w, "%s: %s\n", conflictTexts[c.Reason], cliutil.Printable(c.Path))
 	}
 	if failure == nil || r.Files > 0 {
-		fmt.Fprintf(w, "restored %s files and directories, %s\n", countOf(r.Files, r.Counting), bytesOf(r.Bytes))
+		fmt.Fprintf(w, "restored %s, %s\n", filesOf(r.Files, r.Counting), bytesOf(r.Bytes))
 	}
 	if n := len(r.Others); n > 0 {
 		fmt.Fprintf(w, "note: other removals there stay in the trash (%d); --removal or --all restores them. The latest:\n", n)
