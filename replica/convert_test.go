@@ -55,8 +55,20 @@ func fill(v reflect.Value, count *int) {
 func TestLogKeepsEveryField(t *testing.T) {
 	log := filled[offline.Log]()
 	publicLog, _ := logOf(log, nil)
+	entry := log.Entries[0]
+	if got, want := publicLog.Entries[0].Commands[0].ID, log.IDOf(entry.Index, entry.Commands[0]); got != CommandID(want) {
+		t.Errorf("the first command has ID %v, want %v", got, want)
+	}
+	for _, e := range publicLog.Entries {
+		for i := range e.Commands {
+			e.Commands[i].ID = CommandID{}
+		}
+	}
 	internal, _ := json.Marshal(log)
-	public, err := json.Marshal(publicLog)
+	public, err := json.Marshal(struct {
+		Ensemble uint64
+		Log
+	}{log.Ensemble, publicLog})
 	if err != nil || !bytes.Equal(internal, public) {
 		t.Errorf("the runtime's\n%s\nbecomes\n%s (%v)", internal, public, err)
 	}

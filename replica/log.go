@@ -67,13 +67,16 @@ func ReadLog(dir string, index uint64, limit int) (Log, error) {
 }
 
 func logOf(l offline.Log, err error) (Log, error) {
-	entries := convert(l.Entries, func(e offline.LogEntry) LogEntry {
-		commands := convert(e.Commands, func(c offline.LogCommand) LogCommand {
-			return LogCommand{c.Origin, c.Number, c.Data, CommandID(c.ID)}
-		})
-		return LogEntry{e.Index, e.Term, e.Kind, e.TimeMs, e.Bytes, e.Members, commands}
-	})
-	return Log{l.First, l.Last, entries}, err
+	log := Log{First: l.First, Last: l.Last}
+	for _, e := range l.Entries {
+		var commands []LogCommand
+		for _, c := range e.Commands {
+			commands = append(commands, LogCommand{uint64(c.Origin), c.Number, c.Data, CommandID(l.IDOf(e.Index, c))})
+		}
+		entry := LogEntry{e.Index, e.Term, string(e.Kind), e.TimeMs, e.Bytes, e.Members, commands}
+		log.Entries = append(log.Entries, entry)
+	}
+	return log, err
 }
 
 // PurgeLog removes from this member's log and snapshots all that was overwritten or deleted before the call, as for a leaked

@@ -206,7 +206,7 @@ func idOf(t *testing.T, dir string, data []byte) []fsm.CommandID {
 	for _, e := range log.Entries {
 		for _, c := range e.Commands {
 			if slices.Equal(c.Data, data) {
-				return []fsm.CommandID{c.ID}
+				return []fsm.CommandID{log.IDOf(e.Index, c)}
 			}
 		}
 	}

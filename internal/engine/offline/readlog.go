@@ -9,28 +9,16 @@ import (
 	"gopherwood/internal/platform/vfs"
 )
 
-// LogEntry is the public replica.LogEntry.
-type LogEntry struct {
-	Index, Term uint64
-	Kind        string
-	TimeMs      int64
-	Bytes       int
-	Members     string
-	Commands    []LogCommand
-}
-
-// LogCommand is the public replica.LogCommand.
-type LogCommand struct {
-	Origin uint64
-	Number uint64
-	Data   []byte
-	ID     fsm.CommandID `json:",omitzero"`
-}
-
-// Log is the public replica.Log.
+// Log is a part of an ensemble's log.
 type Log struct {
-	First, Last uint64
-	Entries     []LogEntry
+	Ensemble    uint64
+	First, Last uint64 // indexes of what the member's log holds
+	Entries     []node.Entry
+}
+
+// IDOf names a command of the entry at an index.
+func (l *Log) IDOf(index uint64, c node.EntryCommand) fsm.CommandID {
+	return fsm.IDOf(&node.Command{Index: index, Origin: c.Origin, Number: c.Number}, l.Ensemble)
 }
 
 // ReadLog is Replica.Log for a data directory. Its server need not run, and nothing is changed.
@@ -41,18 +29,5 @@ func ReadLog(dir string, index uint64, limit int) (_ Log, err error) {
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	entries, first, last, err := node.ReadLog(s.Log, index, max(1, min(limit, MaxLogEntries)))
-	return Log{first, last, EntriesOf(entries, s.Cluster)}, err
-}
-
-func EntriesOf(entries []node.Entry, ensemble uint64) (all []LogEntry) {
-	for _, e := range entries {
-		x := LogEntry{Index: e.Index, Term: e.Term, Kind: string(e.Kind), TimeMs: e.TimeMs}
-		x.Bytes, x.Members = e.Bytes, e.Members
-		for _, c := range e.Commands {
-			id := fsm.IDOf(&node.Command{Index: e.Index, Origin: c.Origin, Number: c.Number}, ensemble)
-			x.Commands = append(x.Commands, LogCommand{uint64(c.Origin), c.Number, c.Data, id})
-		}
-		all = append(all, x)
-	}
-	return all
+	return Log{s.Cluster, first, last, entries}, err
 }

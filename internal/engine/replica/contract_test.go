@@ -531,9 +531,9 @@ func TestLogIsReadForPeople(t *testing.T) {
 	}
 	var kinds []string
 	for _, e := range log.Entries {
-		kinds = append(kinds, e.Kind)
+		kinds = append(kinds, string(e.Kind))
 		for _, c := range e.Commands {
-			if !bytes.Equal(c.Data, number(3)) || c.Number != 1 || c.Origin != r.Origin() || e.TimeMs == 0 {
+			if !bytes.Equal(c.Data, number(3)) || c.Number != 1 || uint64(c.Origin) != r.Origin() || e.TimeMs == 0 {
 				t.Errorf("entry %+v", e)
 			}
 		}

@@ -18,8 +18,8 @@ func (r *Replica) Log(ctx context.Context, index uint64, limit int) (offline.Log
 			a.err = errNotFormed
 			return a
 		}
-		entries, first, last, err := r.node.Log(index, limit)
-		a.log, a.err = offline.Log{First: first, Last: last, Entries: offline.EntriesOf(entries, r.dir.ID.ClusterID)}, err
+		a.log.Ensemble = r.dir.ID.ClusterID
+		a.log.Entries, a.log.First, a.log.Last, a.err = r.node.Log(index, limit)
 		return a
 	})
 	if err != nil {

@@ -76,7 +76,7 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 				t.Fatal(err)
 			}
 			entry := log.Entries[0]
-			if entry.Commands[1].ID != first || string(entry.Commands[1].Data) != poison {
+			if log.IDOf(entry.Index, entry.Commands[1]) != first || string(entry.Commands[1].Data) != poison {
 				t.Errorf("%v is not the second command of %+v", first, entry)
 			}
 
