@@ -12,7 +12,6 @@ import (
 // contact tracks the probes by which this server proves that it reaches a quorum, and that its clients' sessions are
 // alive. Knowing a leader proves less: the leader may not hear this server, or may have been deposed during a pause.
 type contact struct {
-	srv      *Server // constant
 	renewals renewals
 	stall    stallClock
 
@@ -28,25 +27,19 @@ type contact struct {
 	number uint64   // of the next probe
 }
 
-func (c *contact) init(s *Server) {
-	c.srv, c.renewals.srv = s, s
-	c.number = uint64(s.Started.UnixNano()) ^ 1<<63 // distinct from those of an earlier start, and from those of outcomes
-}
-
 // newProbe begins a probe.
-func (c *contact) newProbe(age time.Duration) *probe {
-	s := c.srv
+func (s *Server) newProbe(age time.Duration) *probe {
 	return &probe{
-		contact: c, age: age, askedNs: s.Nanos(), epoch: s.LeaderChanges.Load(),
+		s: s, age: age, askedNs: s.Nanos(), epoch: s.LeaderChanges.Load(),
 		following: s.migration.IsFollowing(),
 	}
 }
 
 // register numbers p. A probe is kept for a round after its barrier, which may overtake the acknowledgments.
-func (c *contact) register(p *probe) {
+func (c *contact) register(p *probe, round time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	oldest := p.askedNs - int64(c.srv.reportEvery())
+	oldest := p.askedNs - int64(round)
 	c.probes = slices.DeleteFunc(c.probes, func(o *probe) bool { return o.doneNs != 0 && o.doneNs < oldest })
 	c.probes = append(c.probes, p)
 	p.number = c.number
@@ -87,17 +80,17 @@ func (c *contact) find(number uint64) *probe {
 }
 
 // flushHeld has a flusher retry the output that any of conns holds.
-func (c *contact) flushHeld(conns []*conn) {
+func (s *Server) flushHeld(conns []*conn) {
 	var held []*conn
 	for _, conn := range conns {
 		if conn.lease.holding.Load() {
 			held = append(held, conn)
 		}
 	}
-	if len(held) > 0 && !c.srv.Closed() {
-		f := c.srv.flushes.Get().(*flush)
+	if len(held) > 0 && !s.Closed() {
+		f := s.flushes.Get().(*flush)
 		f.conns, f.endNs = append(f.conns[:0], held...), 0
-		c.srv.Go(f.run)
+		s.Go(f.run)
 	}
 }
 
@@ -119,10 +112,10 @@ const reasonGivesWay = "this server's writes do not get through, and those of ot
 	"the client should use another server"
 
 // givesWay is replica.Replica.GivesWay.
-func (c *contact) givesWay() bool {
-	if !c.srv.Attached.Load() {
+func (s *Server) givesWay() bool {
+	if !s.Attached.Load() {
 		return false
 	}
-	r, ok := c.srv.rep.(interface{ GivesWay() bool })
+	r, ok := s.rep.(interface{ GivesWay() bool })
 	return ok && r.GivesWay()
 }

@@ -30,12 +30,12 @@ func (h *house) round(s *Server, age time.Duration) {
 	h.conns, h.locals = s.appendConns(h.conns[:0]), h.locals[:0]
 	slept := age-h.last > 2*s.reportEvery() // whoever slept has to ask before it judges
 	h.last = age
-	away, p := s.Downtime(), s.contact.newProbe(age)
+	away, p := s.Downtime(), s.newProbe(age)
 	for _, c := range h.conns {
 		s.inspect(c, age, away, h.collect(c, p), slept)
 	}
 	p.send(s.migration.Housekeep(slices.Clip(p.sessions)))
-	s.contact.flushHeld(h.conns) // events that were held while the reader was busy
+	s.flushHeld(h.conns) // events that were held while the reader was busy
 	clear(h.conns)
 	if s.cfg.LocalSessions {
 		s.keepLocals(age, h.locals)
@@ -85,7 +85,7 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 		s.Go(c.hangUp) // its reader may be blocked in a barrier or in Propose, which a kill does not interrupt
 	case c.state == stateOpen && c.readOnly:
 		c.inspectReadOnlyLocked(age, heard, away == 0)
-	case (c.state == stateOpen || c.stallLimit != 0) && !c.closing && away != 0 && s.contact.givesWay():
+	case (c.state == stateOpen || c.stallLimit != 0) && !c.closing && away != 0 && s.givesWay():
 		c.killLocked(reasonGivesWay)
 		s.Go(c.hangUp) // its reader may be blocked in Propose
 	case c.state == stateOpen && c.takesReadOnly && s.IsReadOnly():

@@ -165,25 +165,22 @@ const simulatedFlushers = 4
 
 // flush is the work of one flusher.
 type flush struct {
-	s     *Server
 	conns []*conn
 	endNs int64 // see flushAll
 	run   func()
 }
 
 func (s *Server) newFlush() any {
-	f := &flush{s: s}
-	f.run = f.send
-	return f
-}
-
-func (f *flush) send() {
-	for _, c := range f.conns {
-		c.flushNow()
+	f := new(flush)
+	f.run = func() {
+		for _, c := range f.conns {
+			c.flushNow()
+		}
+		s.observeFlush(len(f.conns), f.endNs)
+		clear(f.conns)
+		s.flushes.Put(f)
 	}
-	f.s.observeFlush(len(f.conns), f.endNs)
-	clear(f.conns)
-	f.s.flushes.Put(f)
+	return f
 }
 
 // observeFlush measures how long it took until n connections had been sent what they have.

@@ -17,7 +17,7 @@ import (
 // Neither needs a disk.
 type probe struct {
 	// constant once it is sent
-	contact   *contact
+	s         *Server
 	age       time.Duration // of the server, as the sender was told it
 	askedNs   int64         // Nanos() before anything was sent
 	epoch     uint64        // Readiness.LeaderChanges then
@@ -44,7 +44,7 @@ func (p *probe) addLocked(c *conn) {
 
 // send reports the sessions in heard, which begins with the probe's own, and requests the proof.
 func (p *probe) send(heard []int64) {
-	c, s := p.contact, p.contact.srv
+	s, c := p.s, &p.s.contact
 	c.stall.probed(p.age)
 	hasLeader := s.Attached.Load() && s.LeaderID.Load() != 0
 	if hasLeader {
@@ -54,7 +54,7 @@ func (p *probe) send(heard []int64) {
 		return
 	}
 	c.open.Add(1)
-	c.register(p)
+	c.register(p, s.reportEvery())
 	if hasLeader && !p.following {
 		p.requestAcks()
 	}
@@ -63,7 +63,7 @@ func (p *probe) send(heard []int64) {
 
 // requestAcks asks the leader to acknowledge the sessions.
 func (p *probe) requestAcks() {
-	rep, count := p.contact.srv.rep, len(p.sessions)
+	rep, count := p.s.rep, len(p.sessions)
 	for i := 0; i == 0 || i < count; i += leadership.MaxRenewIDs {
 		rep.ToLeader(leadership.RenewMessage(p.number+uint64(i), p.sessions[i:min(count, i+leadership.MaxRenewIDs)]))
 	}
@@ -72,8 +72,8 @@ func (p *probe) requestAcks() {
 // Confirmed implements node.Confirmer. It does not count during a migration: the entries that this server lacks may
 // hand the sessions to ZooKeeper.
 func (p *probe) Confirmed() {
-	c := p.contact
-	if !c.srv.migration.IsActive() {
+	s, c := p.s, &p.s.contact
+	if !s.migration.IsActive() {
 		c.confirmedNs.Store(max(c.confirmedNs.Load(), int64(p.age)))
 		p.update(func() { p.confirmed = true })
 	}
@@ -81,8 +81,8 @@ func (p *probe) Confirmed() {
 
 // Done implements replica.Waiter. Without an error it is called on the loop goroutine.
 func (p *probe) Done(result any, err error) {
-	c := p.contact
-	if err == nil && c.srv.migration.Hold(p, result) {
+	s, c := p.s, &p.s.contact
+	if err == nil && s.migration.Hold(p, result) {
 		return
 	}
 	c.open.Add(-1)
@@ -92,14 +92,14 @@ func (p *probe) Done(result any, err error) {
 		p.update(p.applied)
 	}
 	c.mu.Lock()
-	p.doneNs = c.srv.Nanos() + 1
+	p.doneNs = s.Nanos() + 1
 	c.mu.Unlock()
 	if p.onDemand {
 		c.renewals.inFlight.Add(-1)
 		for _, conn := range p.conns {
 			conn.lease.requested.Store(false)
 		}
-		c.flushHeld(p.conns) // those that still lack proof request it again
+		s.flushHeld(p.conns) // those that still lack proof request it again
 	}
 }
 
@@ -114,20 +114,20 @@ func (p *probe) applied() {
 
 // update applies a response under contact.mu, unless the leader has changed, and extends the leases that are proven.
 func (p *probe) update(apply func()) {
-	c := p.contact
+	s, c := p.s, &p.s.contact
 	var proven []*conn
 	c.mu.Lock()
-	if c.srv.LeaderChanges.Load() == p.epoch {
+	if s.LeaderChanges.Load() == p.epoch {
 		if apply(); p.answered && p.confirmed {
 			proven, p.acked = p.acked, nil
-			c.provedNs.Store(c.srv.Nanos())
+			c.provedNs.Store(s.Nanos())
 		}
 	}
 	c.mu.Unlock()
 	for _, conn := range proven {
 		conn.extendLease(p.askedNs)
 	}
-	c.flushHeld(proven)
+	s.flushHeld(proven)
 }
 
 // IsProbe implements migration.Probe.

@@ -8,7 +8,6 @@ import (
 // renewals batches the connections whose output waits for a lease, so that they need not wait for the housekeeper. Its
 // goroutine, the renewer, exists only while there are any.
 type renewals struct {
-	srv      *Server      // constant
 	inFlight atomic.Int32 // probes
 
 	mu sync.Mutex
@@ -17,19 +16,22 @@ type renewals struct {
 	running bool
 }
 
-// request has c's lease renewed soon.
-func (r *renewals) request(c *conn) {
+// requestRenewal has c's lease renewed soon.
+func (s *Server) requestRenewal(c *conn) {
+	r := &s.contact.renewals
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.queued = append(r.queued, c); !r.running && !r.srv.Closed() {
+	r.queued = append(r.queued, c)
+	if !r.running && !s.Closed() {
 		r.running = true
-		r.srv.Go(r.run)
+		s.Go(s.runRenewer)
 	}
 }
 
-// run is the renewer.
-func (r *renewals) run() {
-	for more := true; more; more = r.srv.Sleep(renewEvery) {
+// runRenewer is the renewer.
+func (s *Server) runRenewer() {
+	r := &s.contact.renewals
+	for more := true; more; more = s.Sleep(renewEvery) {
 		if r.inFlight.Load() >= maxRenewals {
 			continue
 		}
@@ -37,7 +39,7 @@ func (r *renewals) run() {
 		if conns == nil {
 			return
 		}
-		r.renew(conns)
+		s.renew(conns)
 	}
 }
 
@@ -51,8 +53,8 @@ func (r *renewals) take() []*conn {
 }
 
 // renew sends one probe for the connections that still need it.
-func (r *renewals) renew(conns []*conn) {
-	p := r.srv.contact.newProbe(r.srv.Age())
+func (s *Server) renew(conns []*conn) {
+	p := s.newProbe(s.Age())
 	p.onDemand = true
 	for _, c := range conns {
 		c.mu.Lock()
@@ -65,7 +67,7 @@ func (r *renewals) renew(conns []*conn) {
 		c.mu.Unlock()
 	}
 	if len(p.conns) > 0 {
-		r.inFlight.Add(1)
+		s.contact.renewals.inFlight.Add(1)
 		p.send(p.sessions)
 	}
 }

@@ -160,7 +160,8 @@ func New(cfg Config) (*Server, error) {
 		s.contact.provedNs.Store(s.Nanos())
 		s.countAway(away, since)
 	})
-	s.contact.init(s)
+	// The numbers are distinct from those of an earlier start, and from those of outcomes.
+	s.contact.number = uint64(s.Started.UnixNano()) ^ 1<<63
 	s.initParts()
 	s.keeper.update(s.Tree)
 	s.nextSession.Store(s.Started.UnixMilli() << 16)
@@ -181,7 +182,7 @@ func (s *Server) Attach(rep Replicator) {
 		s.Go(s.runHousekeeper)
 		s.Go(s.runChores)
 		if s.cfg.ReapInterval < replicaTick {
-			s.Go((&sweeper{srv: s}).run)
+			s.Go(s.runSweeper)
 		}
 	}
 	s.migration.Start()

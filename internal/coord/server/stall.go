@@ -47,7 +47,7 @@ func (c *conn) limitStall(timeoutMs int32) error {
 		s.stats.Rejected.Add(1)
 		return c.refuse(reasonStalled)
 	}
-	if s.contact.givesWay() {
+	if s.givesWay() {
 		s.stats.Rejected.Add(1)
 		return c.refuse(reasonGivesWay)
 	}
