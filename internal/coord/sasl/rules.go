@@ -19,7 +19,6 @@ import (
 type Rules []rule
 
 type rule struct {
-	text        string
 	isDefault   bool
 	parts       int
 	format      string
@@ -60,7 +59,6 @@ func parseRule(s string, at []int) (r rule, err error) {
 		}
 		return s[at[2*i]:at[2*i+1]], true
 	}
-	r.text = strings.TrimSpace(s[:at[1]])
 	if _, r.isDefault = group(1); r.isDefault {
 		return r, nil
 	}
@@ -173,13 +171,4 @@ func (r *rule) replace(s string) string {
 		return r.from.ReplaceAllString(s, r.to)
 	}
 	return s[:m[0]] + string(r.from.ExpandString(nil, r.to, s, m)) + s[m[1]:]
-}
-
-// String is the rules as they were given.
-func (all Rules) String() string {
-	var texts []string
-	for i := range all {
-		texts = append(texts, all[i].text)
-	}
-	return strings.Join(texts, " ")
 }

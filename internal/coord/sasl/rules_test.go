@@ -56,9 +56,6 @@ func TestRules(t *testing.T) {
 	if got := (Names{Realm: "R", Rules: rules}).Of("hbase/host@R"); got != "hb/host@R" { // ZooKeeper puts back what is not to be removed
 		t.Errorf("got %s", got)
 	}
-	if got := rules.String(); got != "RULE:[2:$1](hbase)s/hbase/hb/ DEFAULT" {
-		t.Errorf("got %s", got)
-	}
 }
 
 func TestRuleMistakes(t *testing.T) {
@@ -89,9 +86,6 @@ func FuzzRules(f *testing.F) {
 		rules, err := ParseRules(text)
 		if err != nil {
 			return
-		}
-		if _, err := ParseRules(rules.String()); err != nil {
-			t.Fatalf("%q became %q: %v", text, rules, err)
 		}
 		Names{Realm: "R", Rules: rules}.Of(principal)
 	})
