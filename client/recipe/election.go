@@ -82,17 +82,7 @@ func (e *Election) Observe(ctx context.Context) iter.Seq2[Leader, error] {
 func (e *Election) watchLeader(ctx context.Context) (Leader, *client.Watch, error) {
 	c := e.Client
 	for {
-		children, w, err := watchChildren(ctx, c, e.Path)
-		if err == nil && w == nil { // there has never been a candidate
-			_, there, w, err := c.ExistsW(ctx, e.Path)
-			if connectionLost(c, err) || there {
-				if w != nil {
-					w.Stop()
-				}
-				continue
-			}
-			return Leader{}, w, err
-		}
+		children, w, err := watchDirectory(ctx, c, e.Path)
 		if err != nil {
 			return Leader{}, nil, err
 		}

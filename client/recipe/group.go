@@ -150,16 +150,7 @@ func (g *Group[T]) read(ctx context.Context, names []string) (map[string]Entry[T
 func (g *Group[T]) Watch(ctx context.Context) iter.Seq2[map[string]Entry[T], error] {
 	return func(yield func(map[string]Entry[T], error) bool) {
 		for {
-			names, w, err := watchChildren(ctx, g.Client, g.Path)
-			if err == nil && w == nil {
-				var there bool
-				if _, there, w, err = g.Client.ExistsW(ctx, g.Path); err == nil && there || connectionLost(g.Client, err) {
-					if w != nil {
-						w.Stop()
-					}
-					continue
-				}
-			}
+			names, w, err := watchDirectory(ctx, g.Client, g.Path)
 			var members map[string]Entry[T]
 			if err == nil {
 				members, err = g.read(ctx, names)

@@ -85,3 +85,19 @@ func watchChildren(ctx context.Context, c *client.Client, dir string) ([]string,
 		}
 	}
 }
+
+// watchDirectory is watchChildren, except that for a missing node it returns a watch on its creation.
+func watchDirectory(ctx context.Context, c *client.Client, dir string) ([]string, *client.Watch, error) {
+	for {
+		children, w, err := watchChildren(ctx, c, dir)
+		if err != nil || w != nil {
+			return children, w, err
+		}
+		switch _, there, w, err := c.ExistsW(ctx, dir); {
+		case there: // it was created meanwhile
+			w.Stop()
+		case !connectionLost(c, err):
+			return nil, w, err
+		}
+	}
+}
