@@ -309,8 +309,8 @@ func (h *holdings) dropSpares() {
 }
 
 // report publishes the state of the disk.
-func (h *holdings) report(sizeBytes int64, segments int, problem string) {
+func (h *holdings) report(sizeBytes int64, problem string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.stats.Bytes, h.stats.Segments, h.stats.Problem = sizeBytes, segments, problem
+	h.stats.Bytes, h.stats.Problem = sizeBytes, problem
 }

@@ -46,7 +46,7 @@ func Open(opts Options) (*Journal, error) {
 	h.stored, h.ensemble = w.load(), w.ensemble
 	h.resumeLocked()
 	w.expiry = expiry{seenMs: cmp.Or(j.Position().StampMs, opts.Now().UnixMilli()), seenAt: opts.Uptime()}
-	h.report(w.sizeBytes(), len(w.segments), "")
+	h.report(w.sizeBytes(), "")
 	if !opts.Manual {
 		go j.run()
 	}

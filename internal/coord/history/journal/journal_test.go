@@ -491,7 +491,7 @@ func TestRealFiles(t *testing.T) {
 			t.Errorf("%s of %q: %v, %v", name, files, info, err)
 		}
 	}
-	if err := errors.Join(Remove(nil, dir), Remove(nil, dir)); err != nil {
+	if err := errors.Join(Remove(vfs.OS(), dir), Remove(vfs.OS(), dir)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {

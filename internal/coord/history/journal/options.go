@@ -76,7 +76,6 @@ type Position struct {
 type Stats struct {
 	Bytes       int64 // on disk
 	QueuedBytes int64 // not yet written
-	Segments    int
 	OldestMs    int64 // where the newest interval begins: from then on, history has no gap; 0 if nothing is held
 	MaxBytes    int64
 	MaxAge      time.Duration

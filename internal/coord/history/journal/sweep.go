@@ -159,11 +159,8 @@ func removeFiles(fsys vfs.FS, dir string, keep map[string]bool) error {
 	return fsys.SyncDir(dir)
 }
 
-// Remove deletes the journal in dir, which must not be open. A missing directory is not an error. fsys may be nil.
+// Remove deletes the journal in dir, which must not be open. A missing directory is not an error.
 func Remove(fsys vfs.FS, dir string) error {
-	if fsys == nil {
-		fsys = vfs.OS()
-	}
 	if err := removeFiles(fsys, dir, nil); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("journal: remove: %w", err)
 	}

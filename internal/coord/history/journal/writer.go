@@ -187,7 +187,7 @@ func (w *writer) conclude(err error) error {
 		w.opts.Log.Info("writing the history again", "dir", w.opts.Dir)
 	}
 	w.problem = problem
-	w.held.report(w.sizeBytes(), len(w.segments), problem)
+	w.held.report(w.sizeBytes(), problem)
 	return err
 }
 
