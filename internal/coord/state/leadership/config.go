@@ -1,6 +1,7 @@
 package leadership
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -160,9 +161,7 @@ func (l *Leader) expected(old *config) member.Lines {
 func (l *Leader) present(old *config) (lines member.Lines, missing int) {
 	lines = make(member.Lines)
 	if len(l.members) == 0 { // not told yet
-		for id, line := range l.opts.Configured {
-			lines[id] = line
-		}
+		maps.Copy(lines, l.opts.Configured)
 	}
 	for _, m := range l.members {
 		lines[m.Server] = member.Line{ID: m.Server, Observer: m.Observer}

@@ -99,7 +99,7 @@ type Leader struct {
 func New(o Options, host Host, state State) *Leader {
 	return &Leader{
 		opts: o, host: host, state: state, addrs: make(map[uint64]string), outdated: make(map[uint64]int64),
-		live: newLiveness(livenessOptions{TickMs: o.TickMs, PauseMs: o.PauseMs, MonotonicMs: o.MonotonicMs}),
+		live: newLiveness(o),
 	}
 }
 

@@ -1,17 +1,10 @@
 package leadership
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 )
-
-// livenessOptions are a liveness's units of time.
-type livenessOptions struct {
-	TickMs  int64 // length of a bucket (tickTime); 0: DefaultTickMs
-	PauseMs int64 // a longer gap between Ticks is a pause of the leader itself; 0: half a tick
-
-	MonotonicMs func() int64 // see Options
-}
 
 // none ends a list; index 0 of sessions is not used.
 const none = 0
@@ -33,7 +26,7 @@ type entry struct {
 //
 // Invariants: a session is in the bucket of its dueMs; dueMs is a multiple of the tick and >= nextMs.
 type liveness struct {
-	opts livenessOptions
+	opts Options
 
 	leading bool
 	nowMs   int64
@@ -46,13 +39,9 @@ type liveness struct {
 }
 
 // New is a liveness that does not lead.
-func newLiveness(o livenessOptions) *liveness {
-	if o.TickMs == 0 {
-		o.TickMs = DefaultTickMs
-	}
-	if o.PauseMs == 0 {
-		o.PauseMs = o.TickMs / 2
-	}
+func newLiveness(o Options) *liveness {
+	o.TickMs = cmp.Or(o.TickMs, DefaultTickMs)
+	o.PauseMs = cmp.Or(o.PauseMs, o.TickMs/2)
 	return &liveness{opts: o}
 }
 

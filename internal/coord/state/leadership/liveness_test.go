@@ -33,7 +33,7 @@ func TestScripts(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out strings.Builder
-			l := newLiveness(livenessOptions{})
+			l := newLiveness(Options{})
 			for line := range strings.Lines(string(raw)) {
 				command := strings.TrimSpace(strings.SplitN(line, "→", 2)[0])
 				if command == "" || command[0] == '#' {
@@ -95,7 +95,7 @@ func run(t *testing.T, l *liveness, f []string) string {
 
 // model keeps each session's due time in a map, without buckets.
 type model struct {
-	opts     livenessOptions
+	opts     Options
 	now      int64
 	due      map[int64]int64
 	timeouts map[int64]int64
@@ -142,7 +142,7 @@ func (m *model) tick(now int64) (due []int64) {
 
 func TestAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		opts := livenessOptions{TickMs: rapid.Int64Range(1, 50).Draw(t, "tick"), PauseMs: rapid.Int64Range(1, 200).Draw(t, "pause")}
+		opts := Options{TickMs: rapid.Int64Range(1, 50).Draw(t, "tick"), PauseMs: rapid.Int64Range(1, 200).Draw(t, "pause")}
 		l := newLiveness(opts)
 		m := &model{opts: opts, due: map[int64]int64{}, timeouts: map[int64]int64{}, heard: map[int64]int64{}, paused: map[int64]int64{}}
 		m.now, m.expiring = 1000, map[int64]bool{}
@@ -221,7 +221,7 @@ func check(t *rapid.T, l *liveness, m *model) {
 
 // TestPausesDoNotKeepTheDeadAlive has a leader that stands still once in every timeout.
 func TestPausesDoNotKeepTheDeadAlive(t *testing.T) {
-	l := newLiveness(livenessOptions{TickMs: 2000, PauseMs: 1000})
+	l := newLiveness(Options{TickMs: 2000, PauseMs: 1000})
 	l.Lead(0, maps.All(map[int64]int32{1: 10_000}))
 	for now, ticks := int64(0), 0; now < 600_000; ticks++ {
 		if now += 20; ticks%450 == 449 {
@@ -238,7 +238,7 @@ func TestPausesDoNotKeepTheDeadAlive(t *testing.T) {
 }
 
 func TestFollowerKnowsNothing(t *testing.T) {
-	l := newLiveness(livenessOptions{})
+	l := newLiveness(Options{})
 	l.Add(1, 4000)
 	l.Touch(1)
 	if got := l.Tick(1<<40, nil); got != nil || len(l.byID) != 0 || l.leading {
@@ -247,7 +247,7 @@ func TestFollowerKnowsNothing(t *testing.T) {
 }
 
 func TestTouchAllocatesNothing(t *testing.T) {
-	l := newLiveness(livenessOptions{})
+	l := newLiveness(Options{})
 	l.Lead(0, none2)
 	for id := range int64(100) {
 		l.Add(id, 4000)
@@ -269,7 +269,7 @@ func TestTouchAllocatesNothing(t *testing.T) {
 func TestPromiseIsKept(t *testing.T) {
 	for name, c := range map[string]struct{ staleMs, wallStepMs int64 }{"stall": {900, 10}, "steps": {0, 500}} {
 		monoMs := int64(0)
-		l := newLiveness(livenessOptions{TickMs: 100, PauseMs: 1000, MonotonicMs: func() int64 { return monoMs }})
+		l := newLiveness(Options{TickMs: 100, PauseMs: 1000, MonotonicMs: func() int64 { return monoMs }})
 		l.Lead(0, none2)
 		l.Add(1, 4000)
 		monoMs = c.staleMs

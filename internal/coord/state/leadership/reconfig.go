@@ -113,20 +113,10 @@ func (l *Leader) without(counted member.Lines, absent []uint64) member.Lines {
 		line, stays := fewer[m.Server]
 		return !m.Observer && (!stays || line.Observer)
 	})
-	if there := voters(fewer); there == 0 || leaves && there <= voters(l.asked)/2 {
+	if there := len(fewer.Voters()); there == 0 || leaves && there <= len(l.asked.Voters())/2 {
 		return nil
 	}
 	return fewer
-}
-
-func voters(lines member.Lines) int {
-	n := 0
-	for _, line := range lines {
-		if !line.Observer {
-			n++
-		}
-	}
-	return n
 }
 
 // admit has the replica count a server that was expected and is there now. lines is what /zookeeper/config says. One at
@@ -218,7 +208,7 @@ func apply(req *wire.ReconfigRequest, now member.Lines, version int64, leastVote
 	if err != nil {
 		return nil, zk.ErrBadArguments, err
 	}
-	if n := voters(next); n < leastVotes {
+	if n := len(next.Voters()); n < leastVotes {
 		return nil, zk.ErrBadArguments, fmt.Errorf("it would leave %d voters, and at least %d are required", n, leastVotes)
 	}
 	return next, zk.OK, nil

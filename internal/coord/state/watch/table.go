@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -90,12 +91,8 @@ type Table struct {
 
 // New is an empty table.
 func New(o Options) *Table {
-	if o.PerWatcher == 0 {
-		o.PerWatcher = DefaultPerWatcher
-	}
-	if o.Total == 0 {
-		o.Total = DefaultTotal
-	}
+	o.PerWatcher = cmp.Or(o.PerWatcher, DefaultPerWatcher)
+	o.Total = cmp.Or(o.Total, DefaultTotal)
 	t := &Table{opts: o}
 	t.clear()
 	return t
