@@ -67,11 +67,3 @@ func (m *migrationClient) AskShortly(ctx context.Context, cl *admin.Client) (*ad
 	defer cancel()
 	return m.ask(ctx, cl, http.MethodGet, "", nil)
 }
-
-// OnLeader has the member that leads take a step.
-func (m *migrationClient) OnLeader(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error) {
-	s, err := clustercmd.OnLeader(ctx, &m.Client, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
-		return m.ask(ctx, cl, http.MethodPost, step, query)
-	})
-	return s, clustercmd.PlainError(ctx, err)
-}

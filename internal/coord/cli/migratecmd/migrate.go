@@ -108,9 +108,8 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 			f.id = uint16(id)
 		}
 	}
-	progress := newTicker(cmd.ErrOrStderr())
 	t, sum, err := migrate.Read(sources, migrate.Config{
-		Tree: state.TreeOptions, AnyDigest: f.anyDigest, NoLog: f.noLog, Progress: progress.read,
+		Tree: state.TreeOptions, AnyDigest: f.anyDigest, NoLog: f.noLog, Progress: newProgress(cmd.ErrOrStderr()),
 	})
 	if err != nil {
 		return err
@@ -167,18 +166,14 @@ func printSummary(w io.Writer, s *migrate.Summary) {
 	}
 }
 
-// ticker tells whoever waits how far it is, once a second.
-type ticker struct {
-	w    io.Writer
-	next time.Time
-}
-
-func newTicker(w io.Writer) *ticker { return &ticker{w: w, next: time.Now().Add(time.Second)} }
-
-func (p *ticker) read(file string, znodes, transactions int) {
-	if now := time.Now(); now.After(p.next) {
-		p.next = now.Add(time.Second)
-		fmt.Fprintf(p.w, "%s: %d znodes, and %d transactions of the log\n", file, znodes, transactions)
+// newProgress returns a function that tells whoever waits how far the import is, once a second.
+func newProgress(w io.Writer) func(file string, znodes, transactions int) {
+	next := time.Now().Add(time.Second)
+	return func(file string, znodes, transactions int) {
+		if now := time.Now(); now.After(next) {
+			next = now.Add(time.Second)
+			fmt.Fprintf(w, "%s: %d znodes, and %d transactions of the log\n", file, znodes, transactions)
+		}
 	}
 }
 

@@ -16,9 +16,12 @@ import (
 // ensemble implements cutover.Ensemble over the admin ports.
 type ensemble struct{ *migrationClient }
 
-// Step implements cutover.Ensemble.
+// Step implements cutover.Ensemble: it has the member that leads take the step.
 func (e ensemble) Step(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error) {
-	return e.OnLeader(ctx, step, query)
+	s, err := clustercmd.OnLeader(ctx, &e.Client, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
+		return e.ask(ctx, cl, http.MethodPost, step, query)
+	})
+	return s, clustercmd.PlainError(ctx, err)
 }
 
 // SendRest implements cutover.Ensemble.
