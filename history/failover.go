@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // final wraps an error after which no other server is to be asked.
@@ -147,12 +148,10 @@ func (r *retrier) wait(ctx context.Context, err error) error {
 		r.c.options.OnRetry(err)
 	}
 	r.pause = min(max(2*r.pause, minPause), maxPause)
-	select {
-	case <-ctx.Done():
+	if !concurrent.Sleep(ctx, r.pause/2+rand.N(r.pause/2)) {
 		return fmt.Errorf("%w (while retrying after: %v)", ctx.Err(), err)
-	case <-time.After(r.pause/2 + rand.N(r.pause/2)):
-		return nil
 	}
+	return nil
 }
 
 // do repeats try until it succeeds or wait gives up.

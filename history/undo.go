@@ -114,12 +114,7 @@ var explanations = map[Reason]string{
 }
 
 // Explain describes the reason and its remedy, if there is one, in the terms of the undo command.
-func (r Reason) Explain() string {
-	if text, ok := explanations[r]; ok {
-		return text
-	}
-	return string(r)
-}
+func (r Reason) Explain() string { return cmp.Or(explanations[r], string(r)) }
 
 // PlanUndo works out how to return a subtree to an earlier state. It changes nothing, and needs the history from o.To
 // until now without a gap or a reset.

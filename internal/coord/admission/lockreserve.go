@@ -3,6 +3,7 @@ package admission
 import (
 	"bytes"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -111,12 +112,8 @@ func (l *lockReserve) poolLocked(c Client, op *tree.Op, step growthStep) (_ rese
 }
 
 func (l *lockReserve) fitsLocked(charge *reserveCharge, poolBytes int64) bool {
-	for _, a := range charge.accounts {
-		if l.used[a]+charge.bytes > poolBytes/a.share {
-			return false
-		}
-	}
-	return true
+	overflows := func(a reserveAccount) bool { return l.used[a]+charge.bytes > poolBytes/a.share }
+	return !slices.ContainsFunc(charge.accounts[:], overflows)
 }
 
 func (l *lockReserve) bookLocked(charge *reserveCharge, sign int64) {

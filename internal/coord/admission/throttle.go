@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -222,13 +223,11 @@ func (t *Turnstile) Await(c Client) bool {
 func (t *Turnstile) giveUp(c Client) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for i, w := range t.waiting {
-		if w == c {
-			t.waiting = append(t.waiting[:i], t.waiting[i+1:]...)
-			return true
-		}
+	i := slices.Index(t.waiting, c)
+	if i >= 0 {
+		t.waiting = slices.Delete(t.waiting, i, i+1)
 	}
-	return false
+	return i >= 0
 }
 
 // Leave says that n are out again, and lets in who is next. No lock of a connection may be held.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -298,10 +299,8 @@ func size(field *int64, low int64, problem string) Value {
 // only sets no field, and refuses all but the harmless values, in any case.
 func only(problem string, harmless ...string) Value {
 	return Value{parse: func(in *input) string {
-		for _, value := range harmless {
-			if strings.EqualFold(in.text, value) {
-				return ""
-			}
+		if slices.ContainsFunc(harmless, func(value string) bool { return strings.EqualFold(in.text, value) }) {
+			return ""
 		}
 		return problem
 	}}

@@ -80,14 +80,8 @@ func unescape(s string) string {
 		}
 		i++
 		switch s[i] {
-		case 't':
-			b.WriteByte('\t')
-		case 'n':
-			b.WriteByte('\n')
-		case 'r':
-			b.WriteByte('\r')
-		case 'f':
-			b.WriteByte('\f')
+		case 't', 'n', 'r', 'f':
+			b.WriteByte("\t\n\r\f"[strings.IndexByte("tnrf", s[i])])
 		case 'u':
 			n, err := strconv.ParseUint(s[i+1:min(i+5, len(s))], 16, 16)
 			if err != nil || i+5 > len(s) {

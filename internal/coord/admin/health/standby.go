@@ -4,12 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
 
@@ -42,12 +42,10 @@ func checkMigration(e *doctor.Exam, probe Probe) {
 
 // ProbeUnwatched asks, from this machine, the old servers that the leader can't reach, and adds those that lead to s.Rivals.
 func ProbeUnwatched(ctx context.Context, s *adminserver.Migration) {
-	asked := slices.Clone(s.Unwatched)
-	var wg sync.WaitGroup
-	for i := range asked {
-		wg.Go(func() { asked[i].Mode, _ = migrate.Network{}.LeadingMode(ctx, asked[i].Addr) }) // it stays unwatched
-	}
-	wg.Wait()
+	asked := concurrent.Map(s.Unwatched, func(z adminserver.Rival) adminserver.Rival {
+		z.Mode, _ = migrate.Network{}.LeadingMode(ctx, z.Addr) // it stays unwatched
+		return z
+	})
 	s.Rivals = append(s.Rivals, slices.DeleteFunc(asked, func(z adminserver.Rival) bool { return z.Mode == "" })...)
 }
 

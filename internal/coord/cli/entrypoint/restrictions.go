@@ -45,9 +45,7 @@ func (c *call) restrict(file string, unread ...string) ([]string, error) {
 }
 
 func notApplied(r line, file string) error {
-	if file == "" {
-		file = "a zoo.cfg"
-	}
+	file = cmp.Or(file, "a zoo.cfg")
 	remedy := fmt.Sprintf("set %s=%s in %s or with this image's own variable", r.key, r.value, file)
 	switch {
 	case strings.HasPrefix(r.key, "quorum.auth."):

@@ -1,6 +1,7 @@
 package historyview
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,10 +19,7 @@ const scratchRemedy = `restore an archive or a backup into a scratch directory (
 // beginsWithRebuild reports whether a gap lies before the ensemble was rebuilt. Zxids follow the clock then.
 func (v *View) beginsWithRebuild(gap *change.GapError) bool {
 	id, _ := strconv.ParseUint(v.ensemble.ID, 16, 64) // a server has written it
-	timeMs := gap.TimeMs
-	if timeMs == 0 {
-		timeMs = gap.After / lineage.ZxidsPerMs
-	}
+	timeMs := cmp.Or(gap.TimeMs, gap.After/lineage.ZxidsPerMs)
 	return lineage.IsRebuilt(id) && timeMs < lineage.RebuiltAtMs(id)
 }
 

@@ -88,11 +88,9 @@ func childArgs(n int) cobra.PositionalArgs {
 		if dash := cmd.ArgsLenAtDash(); dash != n || len(args) == n {
 			return ownError(cliutil.Usagef("usage: %s", cmd.UseLine()))
 		}
-		return checkOwnPath(args[0])
+		return ownError(checkPath(args[0]))
 	}
 }
-
-func checkOwnPath(path string) error { return ownError(checkPath(path)) }
 
 // run waits for what hold waits for, and runs the command behind the path while it lasts.
 func (h *holder) run(cmd *cobra.Command, args []string, what string, hold contender) error {

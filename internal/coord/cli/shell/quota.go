@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,9 +54,7 @@ func readQuota(text string) (QuotaFigures, error) {
 	for pair := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ';' }) {
 		name, value, _ := strings.Cut(pair, "=")
 		value, _, _ = strings.Cut(value, "=")
-		if value == "" {
-			value = "-1"
-		}
+		value = cmp.Or(value, "-1")
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("%q is not a quota as ZooKeeper writes it", text)

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -19,6 +18,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // errTwoLeaders is the outcome of status when the servers do not belong together.
@@ -130,13 +130,7 @@ func inspect(ctx context.Context, servers []string, secure *tls.Config) *overvie
 }
 
 func askAll(ctx context.Context, servers []string, secure *tls.Config) []*member {
-	members := make([]*member, len(servers))
-	var wg sync.WaitGroup
-	for i, s := range servers {
-		wg.Go(func() { members[i] = ask(ctx, s, secure) })
-	}
-	wg.Wait()
-	return members
+	return concurrent.Map(servers, func(server string) *member { return ask(ctx, server, secure) })
 }
 
 // ask asks one server, with TLS unless secure is nil.
@@ -145,10 +139,7 @@ func ask(ctx context.Context, server string, secure *tls.Config) *member {
 	word := func(w string) (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
 		defer cancel()
-		if secure != nil {
-			return client.FourLetterWordTLS(ctx, server, w, secure)
-		}
-		return client.FourLetterWord(ctx, server, w)
+		return client.FourLetterWordTLS(ctx, server, w, secure)
 	}
 	srvr, err := word("srvr")
 	why, isFull := wire.ParseLimitNotice([]byte(srvr))

@@ -98,14 +98,10 @@ func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
 	l := List{Index: index, Services: []Summary{}}
 	for _, name := range all {
 		if s := f.Directory.Service(name); s != nil {
-			l.Services = append(l.Services, summary(s))
+			l.Services = append(l.Services, Summary{s.Name, s.Up(), len(s.Instances), s.Formats, len(s.Problems)})
 		}
 	}
 	adminhttp.WriteJSON(w, http.StatusOK, l)
-}
-
-func summary(s *catalog.Service) Summary {
-	return Summary{s.Name, s.Up(), len(s.Instances), s.Formats, len(s.Problems)}
 }
 
 // wait waits for news, if somebody asks for that. false: it has answered.
