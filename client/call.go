@@ -11,11 +11,6 @@ import (
 	"gopherwood/zk"
 )
 
-// record is a request's body.
-type record interface {
-	Append(b []byte) []byte
-}
-
 type callState uint8
 
 const (
@@ -34,6 +29,7 @@ type call struct {
 	fullPath string // with the chroot
 	frame    []byte // length, header with the xid patched in when sent, body
 	again    bool   // may be sent twice: it changes nothing, or nothing that doing twice would change
+	invalid  error  // the *Error with which submit refuses it, or nil
 	pipe     *Pipeline
 	watch    *Watch         // to register when the answer comes, or nil
 	remove   zk.WatcherType // watches to forget when the answer comes, or 0
@@ -61,15 +57,9 @@ const (
 )
 
 // newCall builds the request's frame. body may be nil. sizeHint is about how long it is.
-func newCall(op zk.OpCode, path string, body record, sizeHint int) *call {
+func newCall(op zk.OpCode, path string, body wire.Record, sizeHint int) *call {
 	b := make([]byte, 0, frameHeaderBytes+sizeHint+len(path)+32)
-	b, mark := wire.BeginFrame(b)
-	h := wire.RequestHeader{Type: op}
-	b = h.Append(b)
-	if body != nil {
-		b = body.Append(b)
-	}
-	_ = wire.EndFrame(b, mark) // submit refuses what is too long
+	b = wire.AppendRequest(b, 0, op, body) // submit refuses what is too long
 	return &call{op: op, path: path, frame: b, done: make(chan struct{})}
 }
 
@@ -80,6 +70,9 @@ func (k *call) setXid(xid int32) {
 
 // submit puts the call into the queue. It waits at the bound of pending bytes. The error is complete (an *Error).
 func (c *Client) submit(ctx context.Context, k *call) error {
+	if k.invalid != nil {
+		return k.invalid
+	}
 	if err := ctx.Err(); err != nil {
 		return k.fail(err, false)
 	}

@@ -63,19 +63,11 @@ func (c *Client) writeLoop(cn *conn) error {
 		select {
 		case <-c.wake:
 		case <-idle.C:
-			buf = appendPing(buf)
+			buf = wire.AppendRequest(buf, zk.XidPing, zk.OpPing, nil)
 		case <-cn.gone:
 			return nil
 		}
 	}
-}
-
-func appendPing(b []byte) []byte {
-	b, mark := wire.BeginFrame(b)
-	h := wire.RequestHeader{Xid: zk.XidPing, Type: zk.OpPing}
-	b = h.Append(b)
-	_ = wire.EndFrame(b, mark) // eight bytes fit
-	return b
 }
 
 // takeBatch moves requests from the queue to those that wait for an answer, and appends their frames to b. One that the

@@ -120,7 +120,7 @@ func (d *deleter) add(ctx context.Context, e *Entry) error {
 // send sends the batch, and waits until at most so many transactions are in flight.
 func (d *deleter) send(ctx context.Context, inFlight int) error {
 	if len(d.batch) > 0 {
-		d.sent = append(d.sent, deletion{d.batch, start(ctx, d.pipe, d.c.multiOp(zk.OpMulti, d.batch), nil)})
+		d.sent = append(d.sent, deletion{d.batch, start(ctx, d.pipe, d.c.multiOp(zk.OpMulti, d.batch))})
 		d.batch, d.bytes, d.data = make([]wire.Op, 0, len(d.batch)), 0, 0
 	}
 	for len(d.sent) > inFlight {

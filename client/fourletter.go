@@ -13,15 +13,11 @@ import (
 // connection of its own and returns all of the answer. An empty answer means that the server does not have the word on
 // its white list, or is shutting down.
 func FourLetterWord(ctx context.Context, server, word string) (string, error) {
-	return fourLetterWord(ctx, server, word, nil)
+	return FourLetterWordTLS(ctx, server, word, nil)
 }
 
 // FourLetterWordTLS is FourLetterWord over TLS; config is used as Options.TLS is.
 func FourLetterWordTLS(ctx context.Context, server, word string, config *tls.Config) (string, error) {
-	return fourLetterWord(ctx, server, word, config)
-}
-
-func fourLetterWord(ctx context.Context, server, word string, config *tls.Config) (string, error) {
 	if len(word) != 4 {
 		return "", fmt.Errorf("client: %q is not a four-letter word", word)
 	}

@@ -85,10 +85,7 @@ func (l *listing) next(ctx context.Context) (page, error) {
 // fetch sends one request, and advances the cursor if the reply is a page.
 func (l *listing) fetch(ctx context.Context) (page, error) {
 	c := l.c
-	if err := badPath(zk.OpGetChildren2, l.path); err != nil {
-		return page{}, err
-	}
-	body := pagedRequest{wire.GetChildren2Request{Path: c.full(l.path), Watch: l.watch != nil}, l.req}
+	body := pagedRequest{wire.ReadRequest{Path: c.full(l.path), Watch: l.watch != nil}, l.req}
 	body.page.MaxBytes = int32(min(int(body.page.MaxBytes), c.opts.MaxReplyBytes/2))
 	k := c.request(zk.OpGetChildren2, l.path, &body, len(c.chroot)+len(l.req.From.Hint)+32)
 	k.again, k.watch = true, l.watch
@@ -103,7 +100,7 @@ func (l *listing) fetch(ctx context.Context) (page, error) {
 }
 
 type pagedRequest struct {
-	plain wire.GetChildren2Request
+	plain wire.ReadRequest
 	page  wire.PageRequest
 }
 
@@ -130,7 +127,9 @@ func (l *listing) describe(ctx context.Context, names []string) (p page, err err
 	p.stat = l.stat
 	stats := make([]*Pending[zk.Stat], len(names))
 	for i, name := range names {
-		stats[i] = begin(ctx, l.c, l.c.existsOp(zk.Join(l.path, name), nil), nil)
+		exists := l.c.existsOp(zk.Join(l.path, name), nil)
+		exists.call.invalid = nil // the server has listed this name
+		stats[i] = begin(ctx, l.c, exists)
 	}
 	for i, name := range names {
 		stat, err := stats[i].Wait(ctx)

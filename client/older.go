@@ -40,7 +40,7 @@ func isNew(op zk.OpCode) bool {
 // askAgeLocked is the request that tells the server's age.
 func (c *Client) askAgeLocked() *call {
 	c.age = ageAsked
-	k := newCall(zk.OpExists, "", &wire.ExistsRequest{Path: newNode}, len(newNode))
+	k := newCall(zk.OpExists, "", &wire.ReadRequest{Path: newNode}, len(newNode))
 	k.internal, k.abandoned, k.asksAge = true, true, true
 	return k
 }

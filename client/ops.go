@@ -44,10 +44,10 @@ func (o op[T]) read(body []byte) (T, error) {
 	return v, nil
 }
 
-// request builds the call of an operation on a path.
-func (c *Client) request(code zk.OpCode, path string, body record, sizeHint int) *call {
+// request builds the call of an operation on a path. It is invalid if no node can have that path.
+func (c *Client) request(code zk.OpCode, path string, body wire.Record, sizeHint int) *call {
 	k := newCall(code, path, body, sizeHint)
-	k.fullPath = c.full(path)
+	k.fullPath, k.invalid = c.full(path), badPath(code, path)
 	return k
 }
 
@@ -61,12 +61,6 @@ func badPath(code zk.OpCode, path string) error {
 
 func nothing(*wire.Decoder) struct{} { return struct{}{} }
 
-// withStat is an answer of a value and a Stat.
-type withStat[T any] struct {
-	value T
-	stat  zk.Stat
-}
-
 // Get is a node's data and Stat. Data that was never set is nil, not empty.
 func (c *Client) Get(ctx context.Context, path string) ([]byte, zk.Stat, error) {
 	data, stat, _, err := c.get(ctx, path, nil)
@@ -79,24 +73,23 @@ func (c *Client) GetW(ctx context.Context, path string) ([]byte, zk.Stat, *Watch
 }
 
 func (c *Client) get(ctx context.Context, path string, w *Watch) ([]byte, zk.Stat, *Watch, error) {
-	if err := badPath(zk.OpGetData, path); err != nil {
-		return nil, zk.Stat{}, nil, err
-	}
 	r, err := run(ctx, c, c.getOp(path, w))
 	if err != nil {
 		return nil, zk.Stat{}, nil, err
 	}
-	return r.value, r.stat, w, nil
+	return r.Data, r.Stat, w, nil
 }
 
-func (c *Client) getOp(path string, w *Watch) op[withStat[[]byte]] {
-	k := c.request(zk.OpGetData, path, &wire.GetDataRequest{Path: c.full(path), Watch: w != nil}, len(c.chroot))
+func (c *Client) getOp(path string, w *Watch) op[Node] {
+	k := c.request(zk.OpGetData, path, &wire.ReadRequest{Path: c.full(path), Watch: w != nil}, len(c.chroot))
 	k.again, k.watch = true, w
-	return op[withStat[[]byte]]{k, func(d *wire.Decoder) withStat[[]byte] {
-		var r wire.GetDataResponse
-		r.Decode(d)
-		return withStat[[]byte]{r.Data, r.Stat}
-	}}
+	return op[Node]{k, dataAndStat}
+}
+
+func dataAndStat(d *wire.Decoder) Node {
+	var r wire.GetDataResponse
+	r.Decode(d)
+	return Node(r)
 }
 
 // Exists is a node's Stat, and whether there is one; a node that is missing is no error.
@@ -112,9 +105,6 @@ func (c *Client) ExistsW(ctx context.Context, path string) (zk.Stat, bool, *Watc
 }
 
 func (c *Client) exists(ctx context.Context, path string, w *Watch) (zk.Stat, bool, *Watch, error) {
-	if err := badPath(zk.OpExists, path); err != nil {
-		return zk.Stat{}, false, nil, err
-	}
 	stat, err := run(ctx, c, c.existsOp(path, w))
 	if isCode(err, zk.ErrNoNode) {
 		return zk.Stat{}, false, w, nil
@@ -126,7 +116,7 @@ func (c *Client) exists(ctx context.Context, path string, w *Watch) (zk.Stat, bo
 }
 
 func (c *Client) existsOp(path string, w *Watch) op[zk.Stat] {
-	k := c.request(zk.OpExists, path, &wire.ExistsRequest{Path: c.full(path), Watch: w != nil}, len(c.chroot))
+	k := c.request(zk.OpExists, path, &wire.ReadRequest{Path: c.full(path), Watch: w != nil}, len(c.chroot))
 	k.again, k.watch = true, w
 	return op[zk.Stat]{k, statOnly}
 }
@@ -173,20 +163,14 @@ func (c *Client) children(ctx context.Context, path string, w *Watch) ([]string,
 
 // ChildrenNumber is how many nodes are below a node, at any depth.
 func (c *Client) ChildrenNumber(ctx context.Context, path string) (int, error) {
-	if err := badPath(zk.OpGetAllChildrenNumber, path); err != nil {
-		return 0, err
-	}
-	k := c.request(zk.OpGetAllChildrenNumber, path, &wire.GetAllChildrenNumberRequest{Path: c.full(path)}, len(c.chroot))
+	k := c.request(zk.OpGetAllChildrenNumber, path, &wire.PathRequest{Path: c.full(path)}, len(c.chroot))
 	k.again = true
 	return run(ctx, c, op[int]{k, func(d *wire.Decoder) int { return int(d.Int32()) }})
 }
 
 // Ephemerals is the paths of this session's ephemeral nodes that start with prefix, in no order. "/" means all.
 func (c *Client) Ephemerals(ctx context.Context, prefix string) ([]string, error) {
-	if err := badPath(zk.OpGetEphemerals, prefix); err != nil {
-		return nil, err
-	}
-	k := c.request(zk.OpGetEphemerals, prefix, &wire.GetEphemeralsRequest{PrefixPath: c.full(prefix)}, len(c.chroot))
+	k := c.request(zk.OpGetEphemerals, prefix, &wire.PathRequest{Path: c.full(prefix)}, len(c.chroot))
 	k.again = true
 	paths, err := run(ctx, c, op[[]string]{k, func(d *wire.Decoder) []string { return d.Strings(nil) }})
 	for i, p := range paths {
@@ -198,15 +182,12 @@ func (c *Client) Ephemerals(ctx context.Context, prefix string) ([]string, error
 // Sync waits until the server has caught up with everything committed before the call; a read after it sees all of
 // that. The path matters to nobody but ZooKeeper's metrics.
 func (c *Client) Sync(ctx context.Context, path string) error {
-	if err := badPath(zk.OpSync, path); err != nil {
-		return err
-	}
 	_, err := run(ctx, c, c.syncOp(path))
 	return err
 }
 
 func (c *Client) syncOp(path string) op[struct{}] {
-	k := c.request(zk.OpSync, path, &wire.SyncRequest{Path: c.full(path)}, len(c.chroot))
+	k := c.request(zk.OpSync, path, &wire.PathRequest{Path: c.full(path)}, len(c.chroot))
 	k.again = true
 	return op[struct{}]{k, nothing}
 }

@@ -29,9 +29,6 @@ func (c *Client) Reconfig(ctx context.Context, m Members) (config string, s zk.S
 	}
 	body := &wire.ReconfigRequest{JoiningServers: given(m.Joining), LeavingServers: given(m.Leaving), NewMembers: given(m.All), CurConfigID: cmp.Or(m.FromVersion, -1)}
 	k := newCall(zk.OpReconfig, "/zookeeper/config", body, len(m.Joining)+len(m.Leaving)+len(m.All))
-	got, err := run(ctx, c, op[wire.GetDataResponse]{k, func(d *wire.Decoder) (r wire.GetDataResponse) {
-		r.Decode(d)
-		return r
-	}})
+	got, err := run(ctx, c, op[Node]{k, dataAndStat})
 	return string(got.Data), got.Stat, err
 }

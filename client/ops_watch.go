@@ -11,9 +11,6 @@ import (
 // node's creation, data, deletion and list of children; zk.AddWatchPersistentRecursive creation, data and deletion of
 // the node and of all nodes below it. Needs a server of 3.6 or later. There is a Watch only without an error.
 func (c *Client) AddWatch(ctx context.Context, path string, mode zk.AddWatchMode) (*Watch, error) {
-	if err := badPath(zk.OpAddWatch, path); err != nil {
-		return nil, err
-	}
 	w := c.newWatch(path, false)
 	w.kind = kindPersistent
 	if mode == zk.AddWatchPersistentRecursive {
@@ -31,10 +28,7 @@ func (c *Client) AddWatch(ctx context.Context, path string, mode zk.AddWatchMode
 // closed and Watch.Err is ErrWatchRemoved. It fails with zk.ErrNoWatcher if there is none. Not every server before 3.9
 // knows zk.WatcherPersistent and zk.WatcherPersistentRecursive.
 func (c *Client) RemoveWatches(ctx context.Context, path string, t zk.WatcherType) error {
-	if err := badPath(zk.OpRemoveWatches, path); err != nil {
-		return err
-	}
-	k := c.request(zk.OpRemoveWatches, path, &wire.RemoveWatchesRequest{Path: c.full(path), Type: t}, len(c.chroot))
+	k := c.request(zk.OpRemoveWatches, path, &wire.WatchesRequest{Path: c.full(path), Type: t}, len(c.chroot))
 	k.remove = t
 	_, err := run(ctx, c, op[struct{}]{k, nothing})
 	return err
@@ -43,10 +37,7 @@ func (c *Client) RemoveWatches(ctx context.Context, path string, t zk.WatcherTyp
 // CheckWatches asks the server whether this session has a watch of one type on a path; if not it fails with
 // zk.ErrNoWatcher.
 func (c *Client) CheckWatches(ctx context.Context, path string, t zk.WatcherType) error {
-	if err := badPath(zk.OpCheckWatches, path); err != nil {
-		return err
-	}
-	k := c.request(zk.OpCheckWatches, path, &wire.CheckWatchesRequest{Path: c.full(path), Type: t}, len(c.chroot))
+	k := c.request(zk.OpCheckWatches, path, &wire.WatchesRequest{Path: c.full(path), Type: t}, len(c.chroot))
 	k.again = true
 	_, err := run(ctx, c, op[struct{}]{k, nothing})
 	return err

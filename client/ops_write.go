@@ -40,20 +40,14 @@ func (o *CreateOptions) check(path string) error {
 
 // Create makes a node and returns its path, which for sequential ones is longer than the one given.
 func (c *Client) Create(ctx context.Context, path string, data []byte, o CreateOptions) (string, error) {
-	if err := o.check(path); err != nil {
-		return "", err
-	}
 	r, err := run(ctx, c, c.createOp(zk.OpCreate, path, data, &o))
-	return r.value, err
+	return r.Path, err
 }
 
 // Create2 is Create that also returns the new node's Stat.
 func (c *Client) Create2(ctx context.Context, path string, data []byte, o CreateOptions) (string, zk.Stat, error) {
-	if err := o.check(path); err != nil {
-		return "", zk.Stat{}, err
-	}
 	r, err := run(ctx, c, c.createOp(zk.OpCreate2, path, data, &o))
-	return r.value, r.stat, err
+	return r.Path, r.Stat, err
 }
 
 // createCode is the operation for a mode; code is the one for ordinary nodes.
@@ -67,18 +61,19 @@ func createCode(code zk.OpCode, mode zk.CreateMode) zk.OpCode {
 	return code
 }
 
-func (c *Client) createOp(code zk.OpCode, path string, data []byte, o *CreateOptions) op[withStat[string]] {
+func (c *Client) createOp(code zk.OpCode, path string, data []byte, o *CreateOptions) op[Created] {
 	code = createCode(code, o.Mode)
-	full := c.full(path)
-	var body record = &wire.CreateRequest{Path: full, Data: data, ACL: o.acl(), Flags: o.Mode}
+	create := &wire.CreateRequest{Path: c.full(path), Data: data, ACL: o.acl(), Flags: o.Mode}
+	var body wire.Record = create
 	if code == zk.OpCreateTTL {
-		body = &wire.CreateTTLRequest{Path: full, Data: data, ACL: o.acl(), Flags: o.Mode, TTL: o.TTL.Milliseconds()}
+		body = &wire.CreateTTLRequest{CreateRequest: *create, TTL: o.TTL.Milliseconds()}
 	}
-	k := c.request(code, path, body, len(c.chroot)+len(data)+64)
-	return op[withStat[string]]{k, func(d *wire.Decoder) (r withStat[string]) {
-		r.value = c.local(d.String())
+	k := newCall(code, path, body, len(c.chroot)+len(data)+64)
+	k.invalid = o.check(path)
+	return op[Created]{k, func(d *wire.Decoder) (r Created) {
+		r.Path = c.local(d.String())
 		if code != zk.OpCreate {
-			d.Stat(&r.stat)
+			d.Stat(&r.Stat)
 		}
 		return r
 	}}
@@ -86,9 +81,6 @@ func (c *Client) createOp(code zk.OpCode, path string, data []byte, o *CreateOpt
 
 // Set replaces a node's data if its version is the given one, or AnyVersion, and returns the new Stat.
 func (c *Client) Set(ctx context.Context, path string, data []byte, version int32) (zk.Stat, error) {
-	if err := badPath(zk.OpSetData, path); err != nil {
-		return zk.Stat{}, err
-	}
 	return run(ctx, c, c.setOp(path, data, version))
 }
 
@@ -99,9 +91,6 @@ func (c *Client) setOp(path string, data []byte, version int32) op[zk.Stat] {
 
 // Delete removes a node without children if its version is the given one, or AnyVersion.
 func (c *Client) Delete(ctx context.Context, path string, version int32) error {
-	if err := badPath(zk.OpDelete, path); err != nil {
-		return err
-	}
 	_, err := run(ctx, c, c.deleteOp(path, version))
 	return err
 }
@@ -113,10 +102,7 @@ func (c *Client) deleteOp(path string, version int32) op[struct{}] {
 
 // ACL is a node's access control list and Stat. Passwords in it are masked for those who may not change it.
 func (c *Client) ACL(ctx context.Context, path string) ([]zk.ACL, zk.Stat, error) {
-	if err := badPath(zk.OpGetACL, path); err != nil {
-		return nil, zk.Stat{}, err
-	}
-	k := c.request(zk.OpGetACL, path, &wire.GetACLRequest{Path: c.full(path)}, len(c.chroot))
+	k := c.request(zk.OpGetACL, path, &wire.PathRequest{Path: c.full(path)}, len(c.chroot))
 	k.again = true
 	r, err := run(ctx, c, op[wire.GetACLResponse]{k, func(d *wire.Decoder) (r wire.GetACLResponse) {
 		r.Decode(d)
@@ -127,9 +113,6 @@ func (c *Client) ACL(ctx context.Context, path string) ([]zk.ACL, zk.Stat, error
 
 // SetACL replaces a node's ACL if its Aversion is the given one, or AnyVersion, and returns the new Stat.
 func (c *Client) SetACL(ctx context.Context, path string, acl []zk.ACL, version int32) (zk.Stat, error) {
-	if err := badPath(zk.OpSetACL, path); err != nil {
-		return zk.Stat{}, err
-	}
 	body := &wire.SetACLRequest{Path: c.full(path), ACL: acl, Version: version}
 	k := c.request(zk.OpSetACL, path, body, len(c.chroot)+48*len(acl))
 	return run(ctx, c, op[zk.Stat]{k, statOnly})

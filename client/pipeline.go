@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 
@@ -63,25 +62,20 @@ func (p *Pending[T]) Wait(ctx context.Context) (T, error) {
 	return p.op.read(body)
 }
 
-// start submits an operation of a pipeline, unless err is set already.
-func start[T any](ctx context.Context, p *Pipeline, o op[T], err error) *Pending[T] {
-	if err == nil {
-		o.call.pipe = p
-	}
-	return begin(ctx, p.c, o, err)
+// start submits an operation of a pipeline.
+func start[T any](ctx context.Context, p *Pipeline, o op[T]) *Pending[T] {
+	o.call.pipe = p
+	return begin(ctx, p.c, o)
 }
 
-// begin submits an operation without waiting for its answer, unless err is set already.
-func begin[T any](ctx context.Context, c *Client, o op[T], err error) *Pending[T] {
+// begin submits an operation without waiting for its answer.
+func begin[T any](ctx context.Context, c *Client, o op[T]) *Pending[T] {
 	if limit := c.opts.RequestTimeout; limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	if err == nil {
-		err = c.submit(ctx, o.call)
-	}
-	if err != nil {
+	if err := c.submit(ctx, o.call); err != nil {
 		done := make(chan struct{})
 		close(done)
 		return &Pending[T]{op: o, err: err, done: done}
@@ -91,37 +85,27 @@ func begin[T any](ctx context.Context, c *Client, o op[T], err error) *Pending[T
 
 // Create is Client.Create2 without waiting.
 func (p *Pipeline) Create(ctx context.Context, path string, data []byte, o CreateOptions) *Pending[Created] {
-	in := p.c.createOp(zk.OpCreate2, path, data, &o)
-	out := op[Created]{in.call, func(d *wire.Decoder) Created {
-		r := in.decode(d)
-		return Created{Path: r.value, Stat: r.stat}
-	}}
-	return start(ctx, p, out, o.check(path))
+	return start(ctx, p, p.c.createOp(zk.OpCreate2, path, data, &o))
 }
 
 // Set is Client.Set without waiting.
 func (p *Pipeline) Set(ctx context.Context, path string, data []byte, version int32) *Pending[zk.Stat] {
-	return start(ctx, p, p.c.setOp(path, data, version), badPath(zk.OpSetData, path))
+	return start(ctx, p, p.c.setOp(path, data, version))
 }
 
 // Delete is Client.Delete without waiting.
 func (p *Pipeline) Delete(ctx context.Context, path string, version int32) *Pending[struct{}] {
-	return start(ctx, p, p.c.deleteOp(path, version), badPath(zk.OpDelete, path))
+	return start(ctx, p, p.c.deleteOp(path, version))
 }
 
 // Get is Client.Get without waiting. It sees the writes before it in the pipeline.
 func (p *Pipeline) Get(ctx context.Context, path string) *Pending[Node] {
-	in := p.c.getOp(path, nil)
-	out := op[Node]{in.call, func(d *wire.Decoder) Node {
-		r := in.decode(d)
-		return Node{Data: r.value, Stat: r.stat}
-	}}
-	return start(ctx, p, out, badPath(zk.OpGetData, path))
+	return start(ctx, p, p.c.getOp(path, nil))
 }
 
 // Sync is Client.Sync without waiting: reads after it in the pipeline are linearizable.
 func (p *Pipeline) Sync(ctx context.Context, path string) *Pending[struct{}] {
-	return start(ctx, p, p.c.syncOp(path), badPath(zk.OpSync, path))
+	return start(ctx, p, p.c.syncOp(path))
 }
 
 // Created is a node just made.

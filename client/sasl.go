@@ -1,14 +1,11 @@
 package client
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"net"
 
 	"gopherwood/internal/coord/sasl"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/sock"
 	"gopherwood/zk"
 )
 
@@ -55,30 +52,20 @@ func (c *Client) proveSASL(nc net.Conn) error {
 func (c *Client) exchangeToken(nc net.Conn, token []byte) ([]byte, error) {
 	c.mu.Lock()
 	c.xid = nextXid(c.xid)
-	h := wire.RequestHeader{Xid: c.xid, Type: zk.OpSASL}
+	xid := c.xid
 	c.mu.Unlock()
-	b, mark := wire.BeginFrame(nil)
-	b = (&wire.GetSASLRequest{Token: token}).Append(h.Append(b))
-	if err := wire.EndFrame(b, mark); err != nil {
-		return nil, err
-	}
-	if _, err := nc.Write(b); err != nil {
-		return nil, fmt.Errorf("%w: %w", err, ErrNotServing)
-	}
-	frame, err := readFrame(nc, sasl.MaxTokenBytes)
-	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || sock.IsReset(err) {
-		return nil, ErrNotServing
-	}
+	request := wire.AppendRequest(nil, xid, zk.OpSASL, &wire.SASLToken{Token: token})
+	frame, err := exchange(nc, request, sasl.MaxTokenBytes)
 	if err != nil {
 		return nil, err
 	}
 	d := wire.NewDecoder(frame)
 	var reply wire.ReplyHeader
-	var r wire.SetSASLResponse
+	var r wire.SASLToken
 	reply.Decode(&d)
 	switch {
-	case d.Err() == nil && reply.Xid != h.Xid:
-		return nil, fmt.Errorf("the server sent a reply with xid %d, not %d", reply.Xid, h.Xid)
+	case d.Err() == nil && reply.Xid != xid:
+		return nil, fmt.Errorf("the server sent a reply with xid %d, not %d", reply.Xid, xid)
 	case d.Err() == nil && reply.Err == zk.ErrSessionClosedRequireSASL:
 		return nil, zk.ErrAuthFailed
 	case d.Err() == nil && reply.Err != zk.OK:

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -103,11 +104,8 @@ func (c *Client) establish() (*conn, error) {
 // spread evenly.
 func (c *Client) order() []int {
 	order := c.rand.Perm(len(c.servers))
-	for at, i := range order {
-		if c.servers[i] == c.lost {
-			order = append(append(order[:at:at], order[at+1:]...), i)
-			break
-		}
+	if at := slices.IndexFunc(order, func(i int) bool { return c.servers[i] == c.lost }); at >= 0 {
+		return slices.Concat(order[:at], order[at+1:], order[at:at+1])
 	}
 	return order
 }
@@ -208,17 +206,7 @@ func (c *Client) handshake(nc net.Conn, resp *wire.ConnectResponse) error {
 	if err := wire.EndFrame(b, mark); err != nil {
 		return err
 	}
-	if _, err := nc.Write(b); err != nil {
-		return fmt.Errorf("%w: %w", err, ErrNotServing)
-	}
-	var received bytes.Buffer
-	frame, err := readFrame(io.TeeReader(nc, &received), connectResponseBytes)
-	if why, full := wire.ParseLimitNotice(received.Bytes()); full {
-		return limitError(why)
-	}
-	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || sock.IsReset(err) {
-		return ErrNotServing
-	}
+	frame, err := exchange(nc, b, connectResponseBytes)
 	if err != nil {
 		return err
 	}
@@ -233,6 +221,22 @@ func (c *Client) handshake(nc net.Conn, resp *wire.ConnectResponse) error {
 		return ErrNotServing
 	}
 	return nil
+}
+
+// exchange sends a frame on a connection that is being set up, and reads the answer of at most limit bytes.
+func exchange(nc net.Conn, request []byte, limit int) ([]byte, error) {
+	if _, err := nc.Write(request); err != nil {
+		return nil, fmt.Errorf("%w: %w", err, ErrNotServing)
+	}
+	var received bytes.Buffer
+	frame, err := readFrame(io.TeeReader(nc, &received), limit)
+	if why, full := wire.ParseLimitNotice(received.Bytes()); full {
+		return nil, limitError(why)
+	}
+	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || sock.IsReset(err) {
+		return nil, ErrNotServing
+	}
+	return frame, err
 }
 
 // keep notes the session, so that the next attempt takes it up again.
@@ -280,7 +284,7 @@ func (c *Client) dropped(cn *conn, err error) {
 	c.lost = cn.server
 	c.mu.Lock()
 	var failed []*call
-	var back []*call
+	queued := c.queue.take() // they go back behind those that were sent
 	for _, k := range append(c.auths.take(), c.sent.take()...) {
 		switch {
 		case k.prologue:
@@ -292,19 +296,15 @@ func (c *Client) dropped(cn *conn, err error) {
 				k.pipe.broken = true
 			}
 		default:
-			back = append(back, k)
-			k.state = callQueued
+			c.enqueueLocked(k)
 		}
 	}
-	for _, k := range c.queue.take() {
+	for _, k := range queued {
 		if k.pipe != nil && k.pipe.broken {
 			failed = append(failed, k)
 			k.state = callFinished
 			continue
 		}
-		back = append(back, k)
-	}
-	for _, k := range back {
 		c.queue.push(k)
 	}
 	id := c.session.ID

@@ -61,13 +61,18 @@ func offer(ch chan StateChange, s StateChange) {
 	ch <- s
 }
 
-func (h *stateHub) current() StateChange {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.last
+// State is the present state.
+func (c *Client) State() StateChange {
+	c.states.mu.Lock()
+	defer c.states.mu.Unlock()
+	return c.states.last
 }
 
-func (h *stateHub) subscribe() (<-chan StateChange, func()) {
+// States returns a channel that gets the present state and every change from now on, and is closed after a final state
+// or by stop, which may be called more than once. A receiver that falls behind by more than a few changes loses older
+// ones, never the newest.
+func (c *Client) States() (changes <-chan StateChange, stop func()) {
+	h := &c.states
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	ch := make(chan StateChange, stateBuffer)
@@ -89,11 +94,3 @@ func (h *stateHub) subscribe() (<-chan StateChange, func()) {
 		}
 	}
 }
-
-// State is the present state.
-func (c *Client) State() StateChange { return c.states.current() }
-
-// States returns a channel that gets the present state and every change from now on, and is closed after a final state
-// or by stop, which may be called more than once. A receiver that falls behind by more than a few changes loses older
-// ones, never the newest.
-func (c *Client) States() (changes <-chan StateChange, stop func()) { return c.states.subscribe() }

@@ -127,7 +127,7 @@ func (c *Client) forgetRemoteLocked(fullPath string) {
 			}
 		}
 	}
-	k := newCall(zk.OpRemoveWatches, "", &wire.RemoveWatchesRequest{Path: fullPath, Type: zk.WatcherAny}, len(fullPath))
+	k := newCall(zk.OpRemoveWatches, "", &wire.WatchesRequest{Path: fullPath, Type: zk.WatcherAny}, len(fullPath))
 	k.internal = true
 	k.abandoned = true
 	c.enqueueLocked(k)

@@ -214,18 +214,8 @@ func appendSetWatches(b []byte, zxid int64, batch *[watchKinds][]string) []byte 
 		PersistentWatches:          batch[kindPersistent],
 		PersistentRecursiveWatches: batch[kindRecursive],
 	}
-	h := wire.RequestHeader{Xid: zk.XidSetWatches, Type: zk.OpSetWatches}
-	persistent := len(req.PersistentWatches)+len(req.PersistentRecursiveWatches) > 0
-	if persistent {
-		h.Type = zk.OpSetWatches2
+	if len(req.PersistentWatches)+len(req.PersistentRecursiveWatches) > 0 {
+		return wire.AppendRequest(b, zk.XidSetWatches, zk.OpSetWatches2, &req)
 	}
-	b, mark := wire.BeginFrame(b)
-	b = h.Append(b)
-	if persistent {
-		b = req.Append(b)
-	} else {
-		b = req.SetWatches.Append(b)
-	}
-	_ = wire.EndFrame(b, mark) // setWatchesBytes and one path fit
-	return b
+	return wire.AppendRequest(b, zk.XidSetWatches, zk.OpSetWatches, &req.SetWatches)
 }

@@ -193,7 +193,7 @@ func (p *pupil) Joins(sid, _ int64) (epoch int64, err error) {
 // AckEpoch implements zab.Leader.
 func (p *pupil) AckEpoch(int64) error {
 	p.h.Snap(p.k.tree.LastZxid())
-	if err := zkdata.WriteState(p.out, func(s zkdata.Sink) error { return p.k.tree.Foreign(s) }); err != nil {
+	if err := zkdata.WriteState(p.out, func(s tree.ForeignSink) error { return p.k.tree.Foreign(s) }); err != nil {
 		return err
 	}
 	if _, err := p.out.Write(zab.AppendEndOfState(nil)); err != nil {

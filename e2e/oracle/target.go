@@ -120,12 +120,11 @@ func (h *helper) tree(root string) ([]string, error) {
 			return nil, fmt.Errorf("oracle: children of %s: %w", all[i], code)
 		}
 		d := wire.NewDecoder(body)
-		var r wire.GetChildrenResponse
-		r.Decode(&d)
+		names := d.Strings(nil)
 		if d.Err() != nil {
 			return nil, d.Err()
 		}
-		for _, name := range slices.Sorted(slices.Values(r.Children)) {
+		for _, name := range slices.Sorted(slices.Values(names)) {
 			all = append(all, zk.Join(all[i], name))
 		}
 	}

@@ -246,7 +246,7 @@ func (k *zkLink) prime() {
 		k.rearm()
 	}
 	if k.fresh && k.client.sim.sp.config.KeeperExtensions && k.client.id%4 != 0 { // the others are ZooKeeper's clients
-		k.request(&zkCall{op: zk.OpGetData, path: keeperFlagsPath}, &wire.GetDataRequest{Path: keeperFlagsPath})
+		k.request(&zkCall{op: zk.OpGetData, path: keeperFlagsPath}, &wire.ReadRequest{Path: keeperFlagsPath})
 	}
 }
 

@@ -47,7 +47,7 @@ func (l *locker) prove() {
 				l.alone()
 			}
 		}
-		c.link.request(&zkCall{op: zk.OpSync, path: lockPath, then: proven}, &wire.SyncRequest{Path: lockPath})
+		c.link.request(&zkCall{op: zk.OpSync, path: lockPath, then: proven}, &wire.PathRequest{Path: lockPath})
 	}
 }
 
@@ -82,8 +82,8 @@ func (l *locker) step() {
 	switch {
 	case l.lost:
 		l.busy = true
-		k.request(&zkCall{op: zk.OpSync, path: "/"}, &wire.SyncRequest{Path: "/"}) // its server may not know yet what the one before has done
-		k.request(&zkCall{op: zk.OpGetEphemerals, path: "/", then: l.found}, &wire.GetEphemeralsRequest{PrefixPath: "/"})
+		k.request(&zkCall{op: zk.OpSync, path: "/"}, &wire.PathRequest{Path: "/"}) // its server may not know yet what the one before has done
+		k.request(&zkCall{op: zk.OpGetEphemerals, path: "/", then: l.found}, &wire.PathRequest{Path: "/"})
 	case l.node == "":
 		l.busy, l.lost = true, true
 		k.single(&tree.Op{Code: zk.OpCreate, Path: lockPath + "/l-", Mode: zk.ModeEphemeralSequential, ACL: zk.OpenACL(), Data: l.client.something()}, l.made)
@@ -100,7 +100,7 @@ func (l *locker) step() {
 // look asks who is in front.
 func (l *locker) look() {
 	l.busy = true
-	l.client.link.request(&zkCall{op: zk.OpGetChildren, path: lockPath, then: l.seen}, &wire.GetChildrenRequest{Path: lockPath})
+	l.client.link.request(&zkCall{op: zk.OpGetChildren, path: lockPath, then: l.seen}, &wire.ReadRequest{Path: lockPath})
 }
 
 // made takes the outcome of creating its node. The parent may be missing: somebody makes it some time.
@@ -155,7 +155,7 @@ func (l *locker) seen(r *zkReply) {
 			if r.code != zk.OK {
 				l.waits = ""
 			}
-		}}, &wire.ExistsRequest{Path: l.waits, Watch: true})
+		}}, &wire.ReadRequest{Path: l.waits, Watch: true})
 	}
 }
 

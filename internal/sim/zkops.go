@@ -59,8 +59,8 @@ func (c *zkClient) finish() {
 		k.single(&tree.Op{Code: zk.OpSetData, Path: "/a", Data: c.something(), Version: -1}, nil)
 	}
 	c.finals++
-	k.request(&zkCall{op: zk.OpSync, path: "/"}, &wire.SyncRequest{Path: "/"})
-	k.request(&zkCall{op: zk.OpGetChildren, path: "/", last: true}, &wire.GetChildrenRequest{Path: "/"})
+	k.request(&zkCall{op: zk.OpSync, path: "/"}, &wire.PathRequest{Path: "/"})
+	k.request(&zkCall{op: zk.OpGetChildren, path: "/", last: true}, &wire.ReadRequest{Path: "/"})
 }
 
 // aPath is one that there may be.
@@ -114,7 +114,7 @@ func (c *zkClient) operation() {
 			c.link.request(&zkCall{op: zk.OpAuth}, &wire.AuthPacket{Scheme: "digest", Auth: []byte(c.link.tag + ":x")})
 		}
 	default:
-		c.link.request(&zkCall{op: zk.OpSync, path: "/a"}, &wire.SyncRequest{Path: "/a"})
+		c.link.request(&zkCall{op: zk.OpSync, path: "/a"}, &wire.PathRequest{Path: "/a"})
 	}
 }
 
@@ -192,7 +192,10 @@ func (k *zkLink) single(o *tree.Op, then func(*zkReply)) {
 	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateIfNotExists:
 		req = &wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
 	case zk.OpCreateTTL:
-		req = &wire.CreateTTLRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode, TTL: o.TTL}
+		req = &wire.CreateTTLRequest{
+			CreateRequest: wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode},
+			TTL:           o.TTL,
+		}
 	case zk.OpDelete, zk.OpRemoveRecursive:
 		req = &wire.DeleteRequest{Path: o.Path, Version: o.Version}
 	case zk.OpSetData:
@@ -212,20 +215,20 @@ func (c *zkClient) read() {
 	var req wireRecord
 	switch n := r.IntN(20); {
 	case n < 6:
-		call.op, req = zk.OpGetData, &wire.GetDataRequest{Path: call.path, Watch: call.left}
+		call.op, req = zk.OpGetData, &wire.ReadRequest{Path: call.path, Watch: call.left}
 	case n < 10:
-		call.op, req = zk.OpExists, &wire.ExistsRequest{Path: call.path, Watch: call.left}
+		call.op, req = zk.OpExists, &wire.ReadRequest{Path: call.path, Watch: call.left}
 	case n < 13:
-		call.op, req = zk.OpGetChildren, &wire.GetChildrenRequest{Path: call.path, Watch: call.left}
+		call.op, req = zk.OpGetChildren, &wire.ReadRequest{Path: call.path, Watch: call.left}
 	case n < 16:
-		call.op, req = zk.OpGetChildren2, &wire.GetChildren2Request{Path: call.path, Watch: call.left}
+		call.op, req = zk.OpGetChildren2, &wire.ReadRequest{Path: call.path, Watch: call.left}
 	case n < 17:
-		call.op, call.left, req = zk.OpGetACL, false, &wire.GetACLRequest{Path: call.path}
+		call.op, call.left, req = zk.OpGetACL, false, &wire.PathRequest{Path: call.path}
 	case n < 18:
-		call.op, call.left, req = zk.OpGetAllChildrenNumber, false, &wire.GetAllChildrenNumberRequest{Path: call.path}
+		call.op, call.left, req = zk.OpGetAllChildrenNumber, false, &wire.PathRequest{Path: call.path}
 	case n < 19:
 		call.op, call.left, call.path = zk.OpGetEphemerals, false, "/"
-		req = &wire.GetEphemeralsRequest{PrefixPath: "/"}
+		req = &wire.PathRequest{Path: "/"}
 	default:
 		call.op, call.left = zk.OpMultiRead, false
 		m := &wire.MultiRequest{}
@@ -256,10 +259,10 @@ func (c *zkClient) watchOp() {
 		req = &wire.AddWatchRequest{Path: call.path, Mode: zk.AddWatchMode(call.kind)}
 	case n < 7:
 		call.op, call.kind = zk.OpRemoveWatches, int32(1+r.IntN(5))
-		req = &wire.RemoveWatchesRequest{Path: call.path, Type: zk.WatcherType(call.kind)}
+		req = &wire.WatchesRequest{Path: call.path, Type: zk.WatcherType(call.kind)}
 	default:
 		call.op, call.kind = zk.OpCheckWatches, int32(1+r.IntN(5))
-		req = &wire.CheckWatchesRequest{Path: call.path, Type: zk.WatcherType(call.kind)}
+		req = &wire.WatchesRequest{Path: call.path, Type: zk.WatcherType(call.kind)}
 	}
 	c.link.request(call, req)
 }

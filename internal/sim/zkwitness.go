@@ -52,9 +52,9 @@ func (w *witness) step() {
 		o.Kind, o.Synced = history.Read, n < 9
 		answer := w.asks(o)
 		if o.Synced {
-			k.request(&zkCall{op: zk.OpSync, path: o.Path}, &wire.SyncRequest{Path: o.Path})
+			k.request(&zkCall{op: zk.OpSync, path: o.Path}, &wire.PathRequest{Path: o.Path})
 		}
-		k.request(&zkCall{op: zk.OpGetData, path: o.Path, then: answer}, &wire.GetDataRequest{Path: o.Path})
+		k.request(&zkCall{op: zk.OpGetData, path: o.Path, then: answer}, &wire.ReadRequest{Path: o.Path})
 		return
 	}
 	if o.Kind != history.Delete {

@@ -23,7 +23,6 @@ type conn struct {
 	nc       net.Conn
 	raw      syscall.RawConn
 	server   string
-	session  int64
 	in       []byte
 	r, w     int
 	out      []byte
@@ -96,7 +95,6 @@ func (c *conn) handshake() error {
 		if resp.SessionID == 0 {
 			return zk.ErrSessionExpired
 		}
-		c.session = resp.SessionID
 		return nil
 	}
 }
@@ -221,8 +219,8 @@ func (c *conn) reply() (code zk.Code, more bool, err error) {
 }
 
 // call sends one request and waits for its answer. Answers that are still due to others before it are dropped.
-func (c *conn) call(op zk.OpCode, body interface{ Append([]byte) []byte }) (zk.Code, error) {
-	c.frame(template(op, body))
+func (c *conn) call(op zk.OpCode, body wire.Record) (zk.Code, error) {
+	c.frame(wire.AppendRequest(nil, 0, op, body))
 	if err := c.flush(c.end()); err != nil {
 		return 0, err
 	}
@@ -259,18 +257,4 @@ func (c *conn) abort() {
 		_ = tc.SetLinger(0)
 	}
 	_ = c.nc.Close()
-}
-
-// template is a request's frame with xid 0.
-func template(op zk.OpCode, body interface{ Append([]byte) []byte }) []byte {
-	b, mark := wire.BeginFrame(nil)
-	h := wire.RequestHeader{Type: op}
-	b = h.Append(b)
-	if body != nil {
-		b = body.Append(b)
-	}
-	if err := wire.EndFrame(b, mark); err != nil {
-		panic(err) // maxSizeBytes
-	}
-	return b
 }

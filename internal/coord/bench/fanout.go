@@ -32,7 +32,7 @@ func (r *run) fanOut(ctx context.Context, st *steer) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watchers, setter := r.workers[:len(r.workers)-1], r.workers[len(r.workers)-1]
-	path := r.key() + fmt.Sprintf("%0*d", nameDigits, 0)
+	path := firstOf(r.key())
 	o := &round{all: make(chan struct{}, 1)}
 	o.waiting.Store(int64(len(watchers)))
 	watch := (*worker).watchOnce
@@ -90,15 +90,14 @@ func (w *worker) rounds(ctx context.Context, path string, data []byte, o *round,
 
 // watchOnce reads the node with a watch, and again at every event.
 func (w *worker) watchOnce(path string, o *round, st *steer) error {
-	get := template(zk.OpGetData, &wire.GetDataRequest{Path: path, Watch: true})
+	get := wire.AppendRequest(nil, 0, zk.OpGetData, &wire.ReadRequest{Path: path, Watch: true})
 	return w.watch(get, func() { w.c.frame(get) }, o, st)
 }
 
 // watchAlways adds a persistent watch, and sends only pings from then on.
 func (w *worker) watchAlways(path string, o *round, st *steer) error {
-	add := template(zk.OpAddWatch, &wire.AddWatchRequest{Path: path, Mode: zk.AddWatchPersistent})
-	header := (&wire.RequestHeader{Xid: zk.XidPing, Type: zk.OpPing}).Append(nil)
-	ping := append(wire.AppendInt32(nil, int32(len(header))), header...)
+	add := wire.AppendRequest(nil, 0, zk.OpAddWatch, &wire.AddWatchRequest{Path: path, Mode: zk.AddWatchPersistent})
+	ping := wire.AppendRequest(nil, zk.XidPing, zk.OpPing, nil)
 	pinged := o.sentAt.Load()
 	return w.watch(add, func() {
 		if now := o.sentAt.Load(); now-pinged > int64(pingInterval) { // events do not keep a session alive

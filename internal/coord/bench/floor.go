@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -61,9 +62,7 @@ func (r *FloorResult) SumRatio() float64 { return float64(r.Write.P50) / float64
 
 // Floor measures what the machine itself takes for a round trip and for a durable write, and one client's writes at a server.
 func Floor(ctx context.Context, cfg FloorConfig) (*FloorResult, error) {
-	if cfg.Duration == 0 {
-		cfg.Duration = 3 * time.Second
-	}
+	cfg.Duration = cmp.Or(cfg.Duration, 3*time.Second)
 	a, err := openAppender(cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -312,18 +311,17 @@ func (r *FloorResult) WriteText(w io.Writer) error {
 // MarshalJSON puts units into the names.
 func (r *FloorResult) MarshalJSON() ([]byte, error) {
 	out := struct {
-		Echo   jsonLatency  `json:"echoMicros"`
-		Append jsonLatency  `json:"appendMicros"`
-		Direct bool         `json:"direct"`
-		Sum    float64      `json:"sumMicros"`
-		Both   jsonLatency  `json:"bothMicros"`
-		Write  *jsonLatency `json:"writeMicros,omitempty"`
-		Ratio  float64      `json:"timesBoth,omitempty"`
-		OfSum  float64      `json:"timesSum,omitempty"`
-	}{Echo: jsonLatencyOf(r.Echo), Append: jsonLatencyOf(r.Append), Direct: r.Direct, Sum: float64(r.Sum().Nanoseconds()) / 1e3, Both: jsonLatencyOf(r.Both)}
+		Echo   Latency  `json:"echoMicros"`
+		Append Latency  `json:"appendMicros"`
+		Direct bool     `json:"direct"`
+		Sum    float64  `json:"sumMicros"`
+		Both   Latency  `json:"bothMicros"`
+		Write  *Latency `json:"writeMicros,omitempty"`
+		Ratio  float64  `json:"timesBoth,omitempty"`
+		OfSum  float64  `json:"timesSum,omitempty"`
+	}{Echo: r.Echo, Append: r.Append, Direct: r.Direct, Sum: float64(r.Sum().Nanoseconds()) / 1e3, Both: r.Both}
 	if len(r.Servers) > 0 {
-		l := jsonLatencyOf(r.Write)
-		out.Write, out.Ratio, out.OfSum = &l, r.Ratio(), r.SumRatio()
+		out.Write, out.Ratio, out.OfSum = &r.Write, r.Ratio(), r.SumRatio()
 	}
 	return json.Marshal(out)
 }

@@ -36,9 +36,9 @@ type Result struct {
 
 // Kind is what was measured of one kind of request.
 type Kind struct {
-	Name       string
-	Operations uint64
-	Latency    Latency
+	Name       string  `json:"name"`
+	Operations uint64  `json:"operations"`
+	Latency    Latency `json:"latencyMicros"`
 }
 
 // Latency is a distribution.
@@ -180,8 +180,9 @@ func (r *Result) failures() string {
 	if len(r.Errors) == 0 {
 		return "no errors"
 	}
-	codes := slices.Collect(maps.Keys(r.Errors))
-	slices.SortFunc(codes, func(a, b zk.Code) int { return int(r.Errors[b]) - int(r.Errors[a]) })
+	codes := slices.SortedFunc(maps.Keys(r.Errors), func(a, b zk.Code) int {
+		return int(r.Errors[b]) - int(r.Errors[a])
+	})
 	parts := make([]string, len(codes))
 	for i, c := range codes {
 		parts[i] = grouped(r.Errors[c]) + " " + c.String()
@@ -223,7 +224,7 @@ func (r *Result) MarshalJSON() ([]byte, error) {
 		PerSecond         float64           `json:"perSecond"`
 		Failed            uint64            `json:"failed"`
 		Errors            map[string]uint64 `json:"errors"`
-		Kinds             []jsonKind        `json:"kinds"`
+		Kinds             []Kind            `json:"kinds"`
 		Processes         []jsonProcess     `json:"processes,omitempty"`
 		ServerCPUMicrosOp float64           `json:"serverCpuMicrosPerOp,omitempty"`
 		BenchCPUMicrosOp  float64           `json:"benchCpuMicrosPerOp"`
@@ -234,22 +235,14 @@ func (r *Result) MarshalJSON() ([]byte, error) {
 		TimesFloor        float64           `json:"timesFloor,omitempty"`
 	}{
 		r.Op, r.Servers, r.Connections, r.Depth, r.SizeBytes, r.Keys, r.ReadRatio, r.Duration.Seconds(), r.Operations(), r.PerSecond(),
-		r.Failed(), errs, nil, nil, r.perOp(r.ServerCPU()), r.perOp(r.BenchCPU), r.ServerCPU().Seconds(), r.Interrupted, r.Leftover,
+		r.Failed(), errs, r.Kinds, nil, r.perOp(r.ServerCPU()), r.perOp(r.BenchCPU), r.ServerCPU().Seconds(),
+		r.Interrupted, r.Leftover,
 		r.Floor, r.TimesFloor(),
-	}
-	for _, k := range r.Kinds {
-		out.Kinds = append(out.Kinds, jsonKind{k.Name, k.Operations, jsonLatencyOf(k.Latency)})
 	}
 	for _, p := range r.Processes {
 		out.Processes = append(out.Processes, jsonProcess{p.Pid, p.CPU.Seconds(), r.perOp(p.CPU), p.RSSBytes, p.RSSBytesBefore, p.Err})
 	}
 	return json.Marshal(out)
-}
-
-type jsonKind struct {
-	Name       string      `json:"name"`
-	Operations uint64      `json:"operations"`
-	Latency    jsonLatency `json:"latencyMicros"`
 }
 
 type jsonProcess struct {
@@ -272,7 +265,10 @@ type jsonLatency struct {
 	Max  float64 `json:"max"`
 }
 
-func jsonLatencyOf(l Latency) jsonLatency {
+// MarshalJSON gives the times in microseconds.
+func (l Latency) MarshalJSON() ([]byte, error) {
 	us := func(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1e3 }
-	return jsonLatency{us(l.Min), us(l.Mean), us(l.P50), us(l.P90), us(l.P95), us(l.P99), us(l.P999), us(l.Max)}
+	return json.Marshal(jsonLatency{
+		us(l.Min), us(l.Mean), us(l.P50), us(l.P90), us(l.P95), us(l.P99), us(l.P999), us(l.Max),
+	})
 }

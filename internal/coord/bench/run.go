@@ -125,7 +125,7 @@ func (r *run) each(f func(w *worker) error) error {
 
 // catchUp makes sure that the worker's server has what was prepared through another.
 func (w *worker) catchUp(path string) error {
-	code, err := w.c.call(zk.OpSync, &wire.SyncRequest{Path: path})
+	code, err := w.c.call(zk.OpSync, &wire.PathRequest{Path: path})
 	if err == nil && code != zk.OK {
 		err = fmt.Errorf("bench: sync %s: %w", path, code)
 	}
@@ -141,7 +141,7 @@ func (r *run) prepare(ctx context.Context) error {
 	case OpCreate:
 		return r.each(func(w *worker) error { return r.create(w, r.own(w)) })
 	case OpWatch, OpNotify:
-		return r.create(r.workers[0], r.key()+fmt.Sprintf("%0*d", nameDigits, 0))
+		return r.create(r.workers[0], firstOf(r.key()))
 	}
 	return r.forAll(ctx, r.cfg.Keys, func() numbered { return createOf(r.key(), r.data) })
 }

@@ -2,8 +2,8 @@ package bench
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
@@ -24,11 +24,13 @@ type numbered struct {
 	at    int // of the number
 }
 
-// newNumbered prepares a request on path followed by a number.
-func newNumbered(op zk.OpCode, path string, build func(path string) interface{ Append([]byte) []byte }) numbered {
-	full := fmt.Sprintf("%s%0*d", path, nameDigits, 0)
+// firstOf is path followed by the number 0.
+func firstOf(path string) string { return path + strings.Repeat("0", nameDigits) }
+
+// newNumbered prepares a request on path followed by a number. The path in body is firstOf(path).
+func newNumbered(op zk.OpCode, path string, body wire.Record) numbered {
 	at := wire.FrameHeaderSize + 8 + 4 + len(path) // length; xid, type; length of the string
-	return numbered{frame: template(op, build(full)), at: at}
+	return numbered{frame: wire.AppendRequest(nil, 0, op, body), at: at}
 }
 
 // put appends the frame with number n, and returns it.
@@ -42,27 +44,19 @@ func (t *numbered) put(c *conn, n int) []byte {
 }
 
 func setOf(path string, data []byte) numbered {
-	return newNumbered(zk.OpSetData, path, func(p string) interface{ Append([]byte) []byte } {
-		return &wire.SetDataRequest{Path: p, Data: data, Version: -1}
-	})
+	return newNumbered(zk.OpSetData, path, &wire.SetDataRequest{Path: firstOf(path), Data: data, Version: -1})
 }
 
 func getOf(path string) numbered {
-	return newNumbered(zk.OpGetData, path, func(p string) interface{ Append([]byte) []byte } {
-		return &wire.GetDataRequest{Path: p}
-	})
+	return newNumbered(zk.OpGetData, path, &wire.ReadRequest{Path: firstOf(path)})
 }
 
 func createOf(path string, data []byte) numbered {
-	return newNumbered(zk.OpCreate, path, func(p string) interface{ Append([]byte) []byte } {
-		return &wire.CreateRequest{Path: p, Data: data, ACL: zk.OpenACL()}
-	})
+	return newNumbered(zk.OpCreate, path, &wire.CreateRequest{Path: firstOf(path), Data: data, ACL: zk.OpenACL()})
 }
 
 func deleteOf(path string) numbered {
-	return newNumbered(zk.OpDelete, path, func(p string) interface{ Append([]byte) []byte } {
-		return &wire.DeleteRequest{Path: p, Version: -1}
-	})
+	return newNumbered(zk.OpDelete, path, &wire.DeleteRequest{Path: firstOf(path), Version: -1})
 }
 
 // The recorders of a run.

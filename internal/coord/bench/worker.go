@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -52,9 +53,7 @@ func (w *worker) connect(ctx context.Context) error {
 			w.c = c
 			return nil
 		}
-		if first == nil {
-			first = err
-		}
+		first = cmp.Or(first, err)
 	}
 	return first
 }

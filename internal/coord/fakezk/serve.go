@@ -137,7 +137,7 @@ func (c *conn) readOp(op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code) {
 	case zk.OpGetChildren:
 		return wire.AppendStrings(nil, c.s.tree.children(path)), zk.OK
 	case zk.OpGetChildren2:
-		return (&wire.GetChildren2Response{Children: c.s.tree.children(path), Stat: n.stat}).Append(nil), zk.OK
+		return wire.AppendStat(wire.AppendStrings(nil, c.s.tree.children(path)), &n.stat), zk.OK
 	case zk.OpGetACL:
 		return (&wire.GetACLResponse{ACL: n.acl, Stat: n.stat}).Append(nil), zk.OK
 	}

@@ -22,6 +22,7 @@ import (
 	"sync"
 
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 
@@ -63,7 +64,6 @@ type Server struct {
 	hook     func(Request) Verdict
 	words    map[string]string
 	log      []Request
-	timeout  int32
 	mute     bool
 	forget   bool
 	lists    []net.Listener
@@ -96,7 +96,7 @@ func (s *Server) Dial(ctx context.Context, _, address string) (net.Conn, error) 
 		err = errors.New("connection refused")
 	}
 	s.mu.Unlock()
-	if err != nil {
+	if err != nil && err != io.EOF {
 		return nil, err
 	}
 	near, far := net.Pipe()
@@ -146,12 +146,6 @@ func (s *Server) Refuse(address string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused[address] = err
-	if err == io.EOF {
-		delete(s.refused, address)
-		s.refused["eof "+address] = err
-	} else {
-		delete(s.refused, "eof "+address)
-	}
 }
 
 // Hook has f decide on every request but pings. It is called in order, under the server's lock.
@@ -169,13 +163,6 @@ func (s *Server) Word(word, answer string) {
 		s.words = make(map[string]string)
 	}
 	s.words[word] = answer
-}
-
-// Timeout sets what session timeout is granted, in milliseconds; 0 grants what is asked for.
-func (s *Server) Timeout(ms int32) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.timeout = ms
 }
 
 // Mute lets the servers take everything and answer nothing, pings neither, but for handshakes.
@@ -331,10 +318,7 @@ func (c *conn) write(gone chan struct{}) {
 // send queues bytes. Server.mu is held.
 func (c *conn) send(b []byte) {
 	c.out = append(c.out, b...)
-	select {
-	case c.bell <- struct{}{}:
-	default:
-	}
+	concurrent.Notify(c.bell)
 }
 
 func (c *conn) read() {
@@ -378,13 +362,10 @@ func (c *conn) connect(frame []byte) bool {
 	d := wire.NewDecoder(frame)
 	var req wire.ConnectRequest
 	req.Decode(&d)
-	if d.Err() != nil || s.refused["eof "+c.address] != nil || req.LastZxidSeen > s.zxid {
+	if d.Err() != nil || s.refused[c.address] == io.EOF || req.LastZxidSeen > s.zxid {
 		return false
 	}
 	resp := wire.ConnectResponse{TimeOut: req.TimeOut, HasReadOnly: req.HasReadOnly}
-	if s.timeout != 0 {
-		resp.TimeOut = s.timeout
-	}
 	ss := s.sessions[req.SessionID]
 	switch {
 	case req.SessionID == 0:

@@ -30,8 +30,7 @@ type following struct {
 	awaits   bool                      // this server serves once there is something of ZooKeeper's
 	returned bool                      // it serves nobody: what is here goes back to ZooKeeper
 
-	mu    sync.Mutex
-	heard map[int64]bool // sessions heard from since the last ping; guarded by mu
+	heard sessionSet // sessions heard from since the last ping
 }
 
 // ReasonReturned is why clients are let go.
@@ -226,23 +225,33 @@ func (f outcome) Done(result any, err error) {
 	f(code, err)
 }
 
-// note remembers for the next ping that a session was heard from.
-func (f *following) note(session int64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.heard == nil {
-		f.heard = make(map[int64]bool)
+// sessionSet collects sessions from several goroutines.
+type sessionSet struct {
+	mu  sync.Mutex
+	ids map[int64]bool
+}
+
+func (s *sessionSet) add(id int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ids == nil {
+		s.ids = make(map[int64]bool)
 	}
-	f.heard[session] = true
+	s.ids[id] = true
+}
+
+// take empties the set, and returns what it had.
+func (s *sessionSet) take() map[int64]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ids := s.ids
+	s.ids = nil
+	return ids
 }
 
 // Heard implements follow.Ensemble.
 func (h followerHost) Heard() iter.Seq2[int64, int32] {
-	f := &h.m.following
-	f.mu.Lock()
-	heard := f.heard
-	f.heard = nil
-	f.mu.Unlock()
+	heard := h.m.following.heard.take()
 	return func(yield func(int64, int32) bool) {
 		h.m.cfg.Store.Mu.RLock()
 		defer h.m.cfg.Store.Mu.RUnlock()

@@ -47,7 +47,7 @@ func (m *Migration) BatchEnded() {
 func (m *Migration) LeaderChanged() { m.standby.LeaderChanged() }
 
 // Heard remembers for the next ping to ZooKeeper that a session is active.
-func (m *Migration) Heard(session int64) { m.following.note(session) }
+func (m *Migration) Heard(session int64) { m.following.heard.add(session) }
 
 // Replayed says that the server has applied all that was committed at its start.
 func (m *Migration) Replayed() { m.replayed.Store(true) }

@@ -2,6 +2,8 @@ package migration
 
 import (
 	"log/slog"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -124,7 +126,8 @@ func (m *Migration) Housekeep(heard []int64) []int64 {
 	if cfg.Rejoin != nil && m.following.follower.Load() == nil {
 		m.startFollower(*cfg.Rejoin)
 	}
-	return m.appendHeld(m.standby.appendHeard(heard))
+	// The standby's sessions come in any order: each counts by itself.
+	return m.appendHeld(slices.AppendSeq(heard, maps.Keys(m.standby.heard.take())))
 }
 
 // Warn logs once that the configuration no longer says what the server does.

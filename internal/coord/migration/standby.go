@@ -3,7 +3,6 @@ package migration
 import (
 	"maps"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,8 +32,7 @@ type standbyState struct {
 	members atomic.Pointer[string]
 	joins   atomic.Bool // the servers here are about to be its voters
 
-	mu    sync.Mutex
-	heard map[int64]bool // sessions heard from since the last report; guarded by mu
+	heard sessionSet // sessions heard from since the last report
 }
 
 func (b *standbyState) init(o standby.Options, e standby.Ensemble) {
@@ -181,14 +179,4 @@ func (m *Migration) standbyChanged(whole bool) {
 		}
 	}
 	b.LeaderChanged()
-}
-
-func (b *standbyState) appendHeard(to []int64) []int64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for id := range b.heard { // in any order: each counts by itself
-		to = append(to, id)
-	}
-	clear(b.heard)
-	return to
 }

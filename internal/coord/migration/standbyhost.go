@@ -105,27 +105,14 @@ func (h standbyHost) Members(config string) error {
 
 // Promised implements standby.Ensemble.
 func (h standbyHost) Promised(number uint8) error {
-	elected := false
-	h.Read(func(t *tree.Tree, _ *standby.History) {
-		f, _ := t.Following()
-		elected = f.Elected
-	})
-	if !elected {
+	if _, state, _ := h.m.Following(); !state.Elected {
 		return nil // it has been in the log for long
 	}
 	return h.m.cfg.Ensemble.Propose((&tree.Command{Kind: tree.KindPromise, Via: number}).Append(nil), nil)
 }
 
 // Heard implements standby.Ensemble.
-func (h standbyHost) Heard(session int64) {
-	b := &h.m.standby
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.heard == nil {
-		b.heard = make(map[int64]bool)
-	}
-	b.heard[session] = true
-}
+func (h standbyHost) Heard(session int64) { h.m.standby.heard.add(session) }
 
 // Number implements standby.Ensemble.
 func (h standbyHost) Number() int64 { return h.numberOf(h.m.cfg.ID) }

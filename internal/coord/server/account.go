@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 )
 
@@ -59,8 +60,7 @@ func (s *Server) Account() *Account {
 	}
 	s.Read(func(t *tree.Tree) {
 		a.Zxid, a.DataBytes, a.Nodes, a.Ephemerals, a.Sessions = t.LastZxid(), t.ApproximateDataSize(), t.NodeCount(), t.EphemeralCount(), t.SessionCount()
-		data, _, _ := t.Get(leadership.ConfigPath, state.SuperAuth)
-		a.Members, _ = member.ParseConfig(string(data))
+		a.Members, _ = member.ParseConfig(string(configOf(t)))
 	})
 	if len(a.Members) == 0 {
 		a.Members = s.configured
@@ -148,39 +148,26 @@ func (s *Server) Expiries(limit int) (due map[int64][]int64, ok bool) {
 	if !s.Attached.Load() || s.LeadingFor() == 0 {
 		return nil, false
 	}
-	w := &expiryAsker{s: s, limit: limit, due: make(chan map[int64][]int64, 1)}
-	s.rep.ReadIndex(w)
-	timer := time.NewTimer(askLoopTimeout)
-	defer timer.Stop()
+	answer := make(chan map[int64][]int64, 1)
+	s.rep.ReadIndex(replica.WaiterFunc(func(_ any, err error) { // on the loop goroutine, unless it has failed
+		if err != nil || !s.lead.Leadership().Mine {
+			answer <- nil
+			return
+		}
+		due, n := make(map[int64][]int64), 0
+		s.lead.Expiries(func(id, dueMs int64) bool {
+			due[dueMs] = append(due[dueMs], id)
+			n++
+			return n < limit
+		})
+		answer <- due
+	}))
 	select {
-	case due = <-w.due:
+	case due = <-answer:
 		return due, due != nil
-	case <-timer.C:
+	case <-time.After(askLoopTimeout):
 		return nil, false
 	}
-}
-
-// expiryAsker is the waiter of a barrier that reads what only the loop goroutine may.
-type expiryAsker struct {
-	s     *Server
-	limit int
-	due   chan map[int64][]int64 // has room for the one answer
-}
-
-// Done implements replica.Waiter.
-func (w *expiryAsker) Done(_ any, err error) {
-	if err != nil || !w.s.lead.Leadership().Mine {
-		w.due <- nil
-		return
-	}
-	due := make(map[int64][]int64)
-	n := 0
-	w.s.lead.Expiries(func(id, dueMs int64) bool {
-		due[dueMs] = append(due[dueMs], id)
-		n++
-		return n < w.limit
-	})
-	w.due <- due
 }
 
 // Watched are this server's watches: which session watches which paths, until more returns false for one.
@@ -235,22 +222,23 @@ func (s *Server) ResetStats() {
 
 // EnsembleConfig is the data of /zookeeper/config.
 func (s *Server) EnsembleConfig() (data string) {
-	s.Read(func(t *tree.Tree) {
-		b, _, _ := t.Get(leadership.ConfigPath, state.SuperAuth)
-		data = string(b)
-	})
+	s.Read(func(t *tree.Tree) { data = string(configOf(t)) })
+	return data
+}
+
+// configOf is the data of /zookeeper/config.
+func configOf(t *tree.Tree) []byte {
+	data, _, _ := t.Get(leadership.ConfigPath, state.SuperAuth)
 	return data
 }
 
 // Listed is what /zookeeper/config says, or is about to.
 func (s *Server) Listed() string {
-	s.Mu.RLock()
-	defer s.Mu.RUnlock()
-	data, _, _ := s.Tree.Get(leadership.ConfigPath, state.SuperAuth)
-	if len(data) == 0 && !s.cfg.alone() {
+	data := s.EnsembleConfig()
+	if data == "" && !s.cfg.alone() {
 		return s.configured.String()
 	}
-	return string(data)
+	return data
 }
 
 // Configured are the members as this server's configuration names them.

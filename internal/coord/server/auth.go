@@ -77,7 +77,7 @@ func (s *Server) checkEnsemble(name string) error {
 
 // digestIdentities is what "user:password" proves.
 func (c *Config) digestIdentities(userPassword string) []zk.ID {
-	id := c.digestID(userPassword)
+	id, _ := DigestID(userPassword, c.Security.DigestAlgorithm) // validate has checked the algorithm
 	ids := []zk.ID{{Scheme: state.SchemeDigest, ID: id}}
 	if c.SuperDigest != "" && id == c.SuperDigest {
 		ids = append([]zk.ID{{Scheme: schemeSuper}}, ids...)
@@ -85,15 +85,8 @@ func (c *Config) digestIdentities(userPassword string) []zk.ID {
 	return ids
 }
 
-// digestID is the identity of "user:password": the user and a hash of the whole
-// (DigestAuthenticationProvider.generateDigest).
-func (c *Config) digestID(userPassword string) string {
-	id, _ := DigestID(userPassword, c.Security.DigestAlgorithm)
-	return id
-}
-
 // DigestID is the id that an ACL of the scheme digest has for "user:password"; ok is false if the algorithm is unknown
-// ("" is SHA1).
+// ("" is SHA1). It is ZooKeeper's DigestAuthenticationProvider.generateDigest.
 func DigestID(userPassword, algorithm string) (id string, ok bool) {
 	newHash, ok := digestAlgorithm(algorithm)
 	if !ok {

@@ -51,10 +51,9 @@ func (c *rawClient) expectData(want string) {
 
 func (c *rawClient) expectChildren(want int) {
 	c.t.Helper()
-	var r wire.GetChildrenResponse
 	h, d := c.reply()
-	if r.Decode(d); len(r.Children) != want {
-		c.t.Fatalf("listed %d children (%v), want %d", len(r.Children), h.Err, want)
+	if names := d.Strings(nil); len(names) != want {
+		c.t.Fatalf("listed %d children (%v), want %d", len(names), h.Err, want)
 	}
 }
 
@@ -119,7 +118,7 @@ func TestHerdSharesValues(t *testing.T) {
 				writer.create(fmt.Sprint("/", i), largeValue(i), 0)
 			}
 			herd[i] = e.piped(0)
-			herd[i].send(zk.OpGetData, &wire.GetDataRequest{Path: fmt.Sprint("/", i%znodes)})
+			herd[i].send(zk.OpGetData, &wire.ReadRequest{Path: fmt.Sprint("/", i%znodes)})
 		}
 		expectTotal := func(values int64) {
 			t.Helper()
@@ -139,7 +138,7 @@ func TestHerdSharesValues(t *testing.T) {
 		}
 		e.measure()
 		writer.create("/not-refused", largeValue(9), 0)
-		writer.send(zk.OpGetData, &wire.GetDataRequest{Path: "/0"})
+		writer.send(zk.OpGetData, &wire.ReadRequest{Path: "/0"})
 		writer.expectData(largeValue(9))
 		for i, c := range herd {
 			if i < 2*znodes {
@@ -158,7 +157,7 @@ func TestOutdatedValuesDoNotDelayReadsOfOtherZnodes(t *testing.T) {
 		c.create("/hot", value, 0)
 		c.create("/cold", value, 0)
 		for !s.replies.isFull() {
-			e.piped(0).send(zk.OpGetData, &wire.GetDataRequest{Path: "/hot"})
+			e.piped(0).send(zk.OpGetData, &wire.ReadRequest{Path: "/hot"})
 			synctest.Wait()
 			c.must(zk.OpSetData, setReq("/hot", value))
 		}
@@ -173,7 +172,7 @@ func TestSlowReadersDelayOnlyThemselves(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e, s, _ := underSmallLimit(t)
 		prompt, slow, value := e.piped(0), e.piped(0), largeValue(1)
-		hot := &wire.GetDataRequest{Path: "/hot"}
+		hot := &wire.ReadRequest{Path: "/hot"}
 		prompt.create("/hot", value, 0)
 		prompt.get("/hot", false)
 		slow.send(zk.OpGetData, hot)
@@ -239,7 +238,7 @@ func TestSlowSendersDelayOnlyThemselves(t *testing.T) {
 
 // A cached listing needs no turn at the gate, but each client has its own ACL check and watch.
 func TestSharedListing(t *testing.T) {
-	plain := (&wire.GetChildren2Request{Path: "/wide", Watch: true}).Append(nil)
+	plain := (&wire.ReadRequest{Path: "/wide", Watch: true}).Append(nil)
 	page := wire.PageRequest{MaxBytes: maxPageBytes, From: wire.PageCursor{Czxid: wire.FirstPageCzxid}}
 	for _, request := range []rawRecord{rawRecord(plain), rawRecord(page.Append(slices.Clone(plain)))} {
 		e := newEnsemble(t, 1, nil)
@@ -275,7 +274,7 @@ func TestLargeReadsBetweenWrites(t *testing.T) {
 			c.create("/a", "", 0)
 			e.hold()
 			c.send(zk.OpSetData, setReq("/a", value))
-			reads := bytes.Repeat(request1(7, zk.OpGetData, &wire.GetDataRequest{Path: "/a"}), tc.reads)
+			reads := bytes.Repeat(request1(7, zk.OpGetData, &wire.ReadRequest{Path: "/a"}), tc.reads)
 			c.write(append(reads, request1(8, zk.OpSetData, setReq("/a", "later"))...))
 			synctest.Wait()
 			e.release()
@@ -303,7 +302,7 @@ func TestCostlyReadWaitsWithPings(t *testing.T) {
 		free := occupy(&s.gates.Work)
 		e.hold()
 		c.write(slices.Concat(request1(1, zk.OpCreate, createReq("/wide/first", "", 0)),
-			request1(2, zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/wide"}),
+			request1(2, zk.OpGetChildren, &wire.ReadRequest{Path: "/wide"}),
 			request1(3, zk.OpCreate, createReq("/wide/second", largeValue(1)[:5*readBufferBytes], 0))))
 		c.must(zk.OpPing, nil)
 		e.release()
@@ -319,7 +318,7 @@ func TestCostlyReadWaitsWithPings(t *testing.T) {
 			t.Error("the session of a silent client is kept alive")
 		}
 		other.create("/other", "", 0)
-		other.must(zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/"})
+		other.must(zk.OpGetChildren, &wire.ReadRequest{Path: "/"})
 		free()
 		c.expectChildren(costlySteps + 1)
 		if h, _ := c.reply(); h.Xid != 3 || h.Err != zk.OK {
@@ -334,7 +333,7 @@ func TestPausedReader(t *testing.T) {
 	withAndWithoutTLS(t, func(t *testing.T, e *ensemble, s *Server) {
 		c := e.client(0)
 		c.create("/a", largeValue(1), 0)
-		c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
+		c.send(zk.OpGetData, &wire.ReadRequest{Path: "/a"})
 		far := s.sessionConn(c.session)
 		poll.Until(t, "the socket is full", far.blocked.Load)
 		far.heard.Store(false)
@@ -349,7 +348,7 @@ func TestBulkOutputTakesTurns(t *testing.T) {
 	sends, c, value := &e.members[0].server.gates.Sends, e.client(0), strings.Repeat("x", outLow)
 	c.create("/a", value, 0)
 	free := occupy(sends)
-	c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
+	c.send(zk.OpGetData, &wire.ReadRequest{Path: "/a"})
 	poll.Until(t, "the reply waits", func() bool { return sends.Waiting() == 1 })
 	e.client(0).get("/", false)
 	free()
@@ -379,12 +378,12 @@ func TestUnreadRepliesGiveWay(t *testing.T) {
 	c.create("/large", largeValue(1), 0)
 	c.create("/a", strings.Repeat("x", sharedBytes), 0)
 	c.createWide("/wide")
-	paused.send(zk.OpGetData, &wire.GetDataRequest{Path: "/large"})
+	paused.send(zk.OpGetData, &wire.ReadRequest{Path: "/large"})
 	members := slices.Repeat([]wire.Op{{Type: zk.OpGetData, Path: "/a"}}, int(s.replies.budget()/sharedBytes)+1)
 	hog.send(zk.OpMultiRead, &wire.MultiRequest{Ops: members})
 	poll.Until(t, "the budget is used up", s.replies.isFull)
 	c.create("/b", largeValue(2), 0)
-	c.send(zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/wide"})
+	c.send(zk.OpGetChildren, &wire.ReadRequest{Path: "/wide"})
 	c.expectChildren(costlySteps)
 	if c.get("/b", false); !s.replies.isFull() {
 		t.Fatal("a client was closed although nobody needed its memory")

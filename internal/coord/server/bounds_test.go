@@ -23,7 +23,7 @@ func TestHostileFrames(t *testing.T) {
 	frame := func(length int32, body []byte) []byte {
 		return append(binary.BigEndian.AppendUint32(nil, uint32(length)), body...)
 	}
-	get := &wire.GetDataRequest{Path: "/zookeeper"}
+	get := &wire.ReadRequest{Path: "/zookeeper"}
 	for _, tc := range []struct {
 		name string
 		b    []byte
@@ -90,9 +90,9 @@ func TestHostilePipeline(t *testing.T) {
 		e.hold()
 		var b []byte
 		for _, frame := range [][]byte{
-			request1(1, zk.OpSetData, setReq("/a", "1")), request1(2, zk.OpGetData, &wire.GetDataRequest{Path: "/a"}), bad,
-			request1(4, zk.OpGetData, &wire.GetDataRequest{Path: "/a"}), request1(5, zk.OpSetData, setReq("/a", "2")),
-			request1(6, zk.OpSync, &wire.SyncRequest{Path: "/a"}), request1(7, zk.OpPing, nil),
+			request1(1, zk.OpSetData, setReq("/a", "1")), request1(2, zk.OpGetData, &wire.ReadRequest{Path: "/a"}), bad,
+			request1(4, zk.OpGetData, &wire.ReadRequest{Path: "/a"}), request1(5, zk.OpSetData, setReq("/a", "2")),
+			request1(6, zk.OpSync, &wire.PathRequest{Path: "/a"}), request1(7, zk.OpPing, nil),
 		} {
 			b = append(b, frame...)
 		}
@@ -267,7 +267,7 @@ func TestReaderThatReadsSlowly(t *testing.T) {
 	go func() {
 		var frames []byte
 		for i := range int32(100) {
-			frames = append(frames, request1(i, zk.OpGetData, &wire.GetDataRequest{Path: "/big"})...)
+			frames = append(frames, request1(i, zk.OpGetData, &wire.ReadRequest{Path: "/big"})...)
 		}
 		c.nc.Write(frames)
 	}()
@@ -293,13 +293,13 @@ func TestReplyBound(t *testing.T) {
 		multi.Ops = append(multi.Ops, wire.Op{Type: zk.OpGetData, Path: fmt.Sprintf("/%040d", 1)})
 	}
 	for op, r := range map[zk.OpCode]record{
-		zk.OpGetChildren: &wire.GetChildrenRequest{Path: "/"}, zk.OpGetChildren2: &wire.GetChildren2Request{Path: "/"}, zk.OpMultiRead: multi,
+		zk.OpGetChildren: &wire.ReadRequest{Path: "/"}, zk.OpGetChildren2: &wire.ReadRequest{Path: "/"}, zk.OpMultiRead: multi,
 	} {
 		c := e.client(0)
 		c.send(op, r)
 		c.ended()
 	}
-	c.must(zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/zookeeper"})
+	c.must(zk.OpGetChildren, &wire.ReadRequest{Path: "/zookeeper"})
 }
 
 // TestOutstanding: a client with many writes under way is read no further, and goes on when they are answered.
@@ -312,7 +312,7 @@ func TestOutstanding(t *testing.T) {
 		var frames []byte
 		for i := range int32(40) {
 			frames = append(frames, request1(100+2*i, zk.OpSetData, setReq("/a", fmt.Sprint(i)))...)
-			frames = append(frames, request1(101+2*i, zk.OpGetData, &wire.GetDataRequest{Path: "/a"})...)
+			frames = append(frames, request1(101+2*i, zk.OpGetData, &wire.ReadRequest{Path: "/a"})...)
 		}
 		c.nc.Write(frames)
 	}()
@@ -345,10 +345,10 @@ func TestWatchBound(t *testing.T) {
 	e := newEnsemble(t, 1, func(c *Config) { c.Watches = watch.Options{PerWatcher: 3} })
 	c := e.client(0)
 	for i := range 3 {
-		c.call(zk.OpExists, &wire.ExistsRequest{Path: fmt.Sprint("/", i), Watch: true})
+		c.call(zk.OpExists, &wire.ReadRequest{Path: fmt.Sprint("/", i), Watch: true})
 	}
-	c.call(zk.OpExists, &wire.ExistsRequest{Path: "/1", Watch: true})
-	c.send(zk.OpExists, &wire.ExistsRequest{Path: "/4", Watch: true})
+	c.call(zk.OpExists, &wire.ReadRequest{Path: "/1", Watch: true})
+	c.send(zk.OpExists, &wire.ReadRequest{Path: "/4", Watch: true})
 	c.ended()
 	s := e.members[0].server
 	for s.Account().Watches.Records > 0 { // they go with the connection
@@ -391,10 +391,10 @@ func TestTooManyIdentities(t *testing.T) {
 
 // FuzzConnection sends bytes as a first frame and as requests of a session. The server must neither panic nor hang.
 func FuzzConnection(f *testing.F) {
-	f.Add(request1(1, zk.OpGetData, &wire.GetDataRequest{Path: "/", Watch: true}))
+	f.Add(request1(1, zk.OpGetData, &wire.ReadRequest{Path: "/", Watch: true}))
 	f.Add(request1(1, zk.OpMulti, &wire.MultiRequest{Ops: []wire.Op{{Type: zk.OpCheck, Path: "/"}, {Type: zk.OpDelete, Path: "/x"}}}))
 	f.Add(request1(-8, zk.OpSetWatches2, &wire.SetWatches2{SetWatches: wire.SetWatches{DataWatches: []string{"/", "/x"}}, PersistentWatches: []string{"/"}}))
-	f.Add(append(request1(2, zk.OpCreate, createReq("/x", "y", zk.ModeEphemeralSequential)), request1(3, zk.OpGetChildren2, &wire.GetChildren2Request{Path: "/"})...))
+	f.Add(append(request1(2, zk.OpCreate, createReq("/x", "y", zk.ModeEphemeralSequential)), request1(3, zk.OpGetChildren2, &wire.ReadRequest{Path: "/"})...))
 	f.Add([]byte("ruokmntr"))
 	f.Add([]byte{0, 0, 0, 8, 0, 0, 0, 1, 0, 0, 0, 9})
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -419,11 +419,11 @@ func TestRandomBytes(t *testing.T) {
 	good := e.client(0)
 	good.create("/a", "", 0)
 	valid := [][]byte{
-		request1(1, zk.OpSetData, setReq("/a", "xyz")), request1(2, zk.OpGetData, &wire.GetDataRequest{Path: "/a", Watch: true}),
-		request1(3, zk.OpSync, &wire.SyncRequest{Path: "/a"}), request1(-2, zk.OpPing, nil),
+		request1(1, zk.OpSetData, setReq("/a", "xyz")), request1(2, zk.OpGetData, &wire.ReadRequest{Path: "/a", Watch: true}),
+		request1(3, zk.OpSync, &wire.PathRequest{Path: "/a"}), request1(-2, zk.OpPing, nil),
 		request1(4, zk.OpMulti, &wire.MultiRequest{Ops: []wire.Op{{Type: zk.OpCheck, Path: "/a", Version: -1}, {Type: zk.OpSetData, Path: "/a"}}}),
 		request1(-4, zk.OpAuth, &wire.AuthPacket{Scheme: "digest", Auth: []byte("a:b")}),
-		request1(5, zk.OpCreate, createReq("/e", "", zk.ModeEphemeralSequential)), request1(6, zk.OpGetChildren2, &wire.GetChildren2Request{Path: "/", Watch: true}),
+		request1(5, zk.OpCreate, createReq("/e", "", zk.ModeEphemeralSequential)), request1(6, zk.OpGetChildren2, &wire.ReadRequest{Path: "/", Watch: true}),
 		request1(-8, zk.OpSetWatches2, &wire.SetWatches2{SetWatches: wire.SetWatches{DataWatches: []string{"/a", "/b"}}, PersistentRecursiveWatches: []string{"/"}}),
 		request1(7, zk.OpGetData, rawRecord("\x7f\xff\xff\xff")), request1(8, zk.OpCloseSession, nil), request1(9, 99, nil),
 	}

@@ -286,7 +286,7 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 
 // sync asks for a barrier. The reply waits for it and for the writes before it.
 func (r *run) sync(h *wire.RequestHeader, body []byte) error {
-	var req wire.SyncRequest
+	var req wire.PathRequest
 	d := wire.NewDecoder(body)
 	req.Decode(&d)
 	if err := d.Err(); err != nil {

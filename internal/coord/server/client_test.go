@@ -183,7 +183,7 @@ func setReq(path, data string) *wire.SetDataRequest {
 
 func (c *rawClient) get(path string, watch bool) (string, zk.Stat, zk.Code) {
 	c.t.Helper()
-	h, d := c.call(zk.OpGetData, &wire.GetDataRequest{Path: path, Watch: watch})
+	h, d := c.call(zk.OpGetData, &wire.ReadRequest{Path: path, Watch: watch})
 	return getReply(h, d)
 }
 

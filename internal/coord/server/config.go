@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strconv"
 	"time"
 
@@ -28,8 +30,8 @@ type Member struct {
 	Observer   bool
 }
 
-// line is the member as a server.N line.
-func (m *Member) line() member.Line {
+// Line is the member as a server.N line.
+func (m *Member) Line() member.Line {
 	l := member.Line{ID: m.ID, Observer: m.Observer}
 	l.SetPeerAddr(m.PeerAddr)
 	l.ElectPort, _ = strconv.Atoi(m.ElectPort) // "": none
@@ -162,17 +164,12 @@ func (c Config) withDefaults() Config {
 	def(&c.TopDepth, DefaultTopDepth)
 	def(&c.ReconfigTimeout, DefaultReconfigTimeout)
 	c.Throttle.WithDefaults()
-	if c.Log == nil {
-		c.Log = slog.Default()
-	}
+	def(&c.Log, slog.Default())
 	return c
 }
 
 func def[T comparable](v *T, value T) {
-	var zero T
-	if *v == zero {
-		*v = value
-	}
+	*v = cmp.Or(*v, value)
 }
 
 // grant is the session timeout of a client that asks for that one.
@@ -209,4 +206,13 @@ func (c *Config) validate() error {
 		return fmt.Errorf("server: local sessions are not supported while following ZooKeeper (localSessionsEnabled)")
 	}
 	return errors.Join(c.Security.validate(), c.Throttle.Validate())
+}
+
+// Self is this server's entry in Members, or nil.
+func (c *Config) Self() *Member {
+	i := slices.IndexFunc(c.Members, func(m Member) bool { return m.ID == c.ID })
+	if i < 0 {
+		return nil
+	}
+	return &c.Members[i]
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -408,9 +409,7 @@ func (c *conn) teardown() {
 	c.in.release(c.srv)
 	c.srv.forgetWatches(c)
 	c.srv.removeConn(c)
-	if err := c.nc.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-		c.srv.log.Debug("closing a connection", "error", err)
-	}
+	c.hangUp()
 }
 
 // follow ends the older connection of the session that c is about to take over, and waits until its reader has ended.
@@ -469,12 +468,8 @@ func (c *conn) explain(err error) (log func()) {
 // isHangUp says whether an error is what reading or writing says when the other side has gone, or when this one has let
 // go.
 func isHangUp(err error) bool {
-	for _, e := range []error{io.EOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed, io.ErrClosedPipe, os.ErrDeadlineExceeded} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
+	ends := []error{io.EOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed, io.ErrClosedPipe, os.ErrDeadlineExceeded}
+	return slices.ContainsFunc(ends, func(e error) bool { return errors.Is(err, e) })
 }
 
 // reasonQuiet kills a connection without a line in the log: the end was asked for, or announced elsewhere.

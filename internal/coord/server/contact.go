@@ -7,11 +7,16 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/leadership"
+	"gopherwood/internal/platform/task"
 )
 
 // contact tracks the probes by which this server proves that it reaches a quorum, and that its clients' sessions are
 // alive. Knowing a leader proves less: the leader may not hear this server, or may have been deposed during a pause.
 type contact struct {
+	// constant
+	runner  *task.Runner
+	flushes *sync.Pool // of *flush
+
 	renewals renewals
 	stall    stallClock
 
@@ -27,8 +32,15 @@ type contact struct {
 	number uint64   // of the next probe
 }
 
+func (c *contact) init(runner *task.Runner, flushes *sync.Pool, newProbe func() *probe) {
+	c.runner, c.flushes = runner, flushes
+	c.renewals.runner, c.renewals.newProbe = runner, newProbe
+	// The numbers are distinct from those of an earlier start, and from those of outcomes.
+	c.number = uint64(runner.Started.UnixNano()) ^ 1<<63
+}
+
 // newProbe begins a probe.
-func (s *Server) newProbe(age time.Duration) *probe {
+func newProbe(s *Server, age time.Duration) *probe {
 	return &probe{
 		s: s, age: age, askedNs: s.Nanos(), epoch: s.LeaderChanges.Load(),
 		following: s.migration.IsFollowing(),
@@ -80,17 +92,17 @@ func (c *contact) find(number uint64) *probe {
 }
 
 // flushHeld has a flusher retry the output that any of conns holds.
-func (s *Server) flushHeld(conns []*conn) {
+func (c *contact) flushHeld(conns []*conn) {
 	var held []*conn
 	for _, conn := range conns {
 		if conn.lease.holding.Load() {
 			held = append(held, conn)
 		}
 	}
-	if len(held) > 0 && !s.Closed() {
-		f := s.flushes.Get().(*flush)
+	if len(held) > 0 && !c.runner.Closed() {
+		f := c.flushes.Get().(*flush)
 		f.conns, f.endNs = append(f.conns[:0], held...), 0
-		s.Go(f.run)
+		c.runner.Go(f.run)
 	}
 }
 

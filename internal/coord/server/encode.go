@@ -12,7 +12,7 @@ import (
 type encoder struct {
 	cmd    tree.Command
 	buf    []byte
-	create wire.CreateTTLRequest
+	create wire.CreateRequest
 	setACL wire.SetACLRequest
 	multi  wire.MultiRequest
 }
@@ -70,7 +70,7 @@ func (e *encoder) one(d *wire.Decoder, op zk.OpCode) {
 	switch tree.EffectOf(op) {
 	case tree.Creates:
 		r := &e.create
-		r.Path, r.Data, r.ACL, r.Flags = d.String(), d.Buffer(), d.ACLs(r.ACL), zk.CreateMode(d.Int32())
+		r.Decode(d)
 		if op == zk.OpCreateTTL {
 			o.TTL = d.Int64()
 		}
@@ -88,7 +88,7 @@ func (e *encoder) one(d *wire.Decoder, op zk.OpCode) {
 
 // members decodes a multi.
 func (e *encoder) members(d *wire.Decoder, keeper bool) error {
-	decodeMulti(&e.multi, d, keeper)
+	e.multi.DecodeWith(d, keeper)
 	if len(e.multi.Ops) > tree.MaxOps {
 		return errTooManyOps
 	}
@@ -104,15 +104,6 @@ func (e *encoder) members(d *wire.Decoder, keeper bool) error {
 		e.cmd.Ops = append(e.cmd.Ops, o)
 	}
 	return nil
-}
-
-// decodeMulti reads a multi or multiRead, with or without Keeper's operations.
-func decodeMulti(r *wire.MultiRequest, d *wire.Decoder, keeper bool) {
-	if keeper {
-		r.DecodeKeeper(d)
-	} else {
-		r.Decode(d)
-	}
 }
 
 // unreadable is a mode that there is not. A member that ZooKeeper cannot read makes it answer a multi with

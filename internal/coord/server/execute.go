@@ -188,7 +188,7 @@ func (c *conn) ask(b []byte, op zk.OpCode, path string, auth []zk.ID) ([]byte, z
 func (c *conn) multiRead(b []byte, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Code) {
 	r := c.srv.multiReads.Get().(*wire.MultiRequest)
 	defer c.srv.multiReads.Put(r)
-	decodeMulti(r, d, c.srv.cfg.KeeperExtensions)
+	r.DecodeWith(d, c.srv.cfg.KeeperExtensions)
 	if d.Err() != nil {
 		return b, c.malformedLocked(zk.OpMultiRead, d.Err())
 	}

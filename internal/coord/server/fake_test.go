@@ -341,7 +341,7 @@ func (e *ensemble) dial(i int) net.Conn {
 	s := e.members[i].server
 	near, far := sockets(e.t)
 	if g := e.guard; g != nil {
-		s.serveConn(far, g)
+		s.admitConn(s.newConn(far, g))
 		return secureTest(near, g.source)
 	}
 	s.ServeConn(far)

@@ -120,7 +120,7 @@ func TestConfigChangeIsNotMissed(t *testing.T) {
 	}
 	config("one")
 	c := e.client(0)
-	h, _ := c.call(zk.OpGetData, &wire.GetDataRequest{Path: leadership.ConfigPath, Watch: true})
+	h, _ := c.call(zk.OpGetData, &wire.ReadRequest{Path: leadership.ConfigPath, Watch: true})
 	c.nc.Close()
 	config("two")
 	again := newClient(t, e.dial(0))

@@ -77,7 +77,7 @@ func (f forecast) multiRead(d *wire.Decoder) (size int) {
 	s := f.c.srv
 	req := s.multiReads.Get().(*wire.MultiRequest)
 	defer s.multiReads.Put(req)
-	decodeMulti(req, d, s.cfg.KeeperExtensions)
+	req.DecodeWith(d, s.cfg.KeeperExtensions)
 	for i := 0; i < len(req.Ops) && size < costlyForecast && d.Err() == nil; i++ {
 		size += statBytes + f.member(req.Ops[i].Type, req.Ops[i].Path)
 	}

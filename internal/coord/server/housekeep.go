@@ -30,12 +30,12 @@ func (h *house) round(s *Server, age time.Duration) {
 	h.conns, h.locals = s.appendConns(h.conns[:0]), h.locals[:0]
 	slept := age-h.last > 2*s.reportEvery() // whoever slept has to ask before it judges
 	h.last = age
-	away, p := s.Downtime(), s.newProbe(age)
+	away, p := s.Downtime(), newProbe(s, age)
 	for _, c := range h.conns {
 		s.inspect(c, age, away, h.collect(c, p), slept)
 	}
 	p.send(s.migration.Housekeep(slices.Clip(p.sessions)))
-	s.flushHeld(h.conns) // events that were held while the reader was busy
+	s.contact.flushHeld(h.conns) // events that were held while the reader was busy
 	clear(h.conns)
 	if s.cfg.LocalSessions {
 		s.keepLocals(age, h.locals)

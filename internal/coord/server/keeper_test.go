@@ -61,10 +61,12 @@ func (c *rawClient) wantCode(want zk.Code, op zk.OpCode, r record) {
 
 func (c *rawClient) wantList(want, path string, filter wire.ListFilter) {
 	c.t.Helper()
-	var r wire.GetChildren2Response
-	r.Decode(c.must(zk.OpFilteredList, &wire.FilteredListRequest{Path: path, Filter: filter}))
-	slices.Sort(r.Children)
-	if got := fmt.Sprintf("%v of %d", r.Children, r.Stat.NumChildren); got != want {
+	d := c.must(zk.OpFilteredList, &wire.FilteredListRequest{Path: path, Filter: filter})
+	names := d.Strings(nil)
+	var stat zk.Stat
+	d.Stat(&stat)
+	slices.Sort(names)
+	if got := fmt.Sprintf("%v of %d", names, stat.NumChildren); got != want {
 		c.t.Errorf("%s with filter %d: %s, want %s", path, filter, got, want)
 	}
 }
@@ -132,7 +134,7 @@ func TestKeeperMultiRead(t *testing.T) {
 	}
 	var want []byte // each member is its header, and what the request alone is answered with
 	for _, o := range ops {
-		var alone record = &wire.GetDataRequest{Path: o.Path}
+		var alone record = &wire.ReadRequest{Path: o.Path}
 		if o.Type == zk.OpFilteredList {
 			alone = &wire.FilteredListRequest{Path: o.Path, Filter: o.Filter}
 		}
@@ -184,7 +186,7 @@ func TestKeeperWatches(t *testing.T) {
 	e := withKeeper(t, 2, nil)
 	c, lister, recursive := e.greeted(0, advertised), e.greeted(1, advertised), e.client(1)
 	c.must(zk.OpMulti, multiOf(ensureOp("/a"), ensureOp("/a/b")))
-	lister.must(zk.OpSync, &wire.SyncRequest{Path: "/"})
+	lister.must(zk.OpSync, &wire.PathRequest{Path: "/"})
 	lister.create("/a/b/e", "", zk.ModeEphemeral)
 	lister.get("/a/b/e", true)
 	lister.must(zk.OpFilteredList, &wire.FilteredListRequest{Path: "/a", Watch: true, Filter: wire.ListEphemeral})
@@ -240,11 +242,11 @@ func TestKeeperFlagsAreNotInTheTree(t *testing.T) {
 	}
 	c := on.greeted(0, advertised)
 	c.wantList("[zookeeper] of 1", "/", wire.ListAll)
-	if n := c.must(zk.OpGetAllChildrenNumber, &wire.GetAllChildrenNumberRequest{Path: "/"}).Int32(); n != 3 {
+	if n := c.must(zk.OpGetAllChildrenNumber, &wire.PathRequest{Path: "/"}).Int32(); n != 3 {
 		t.Errorf("%d nodes below the root", n)
 	}
 	for _, path := range []string{"/keeper", keeperFlagsPath, keeperVersionPath} {
-		c.wantCode(zk.ErrNoNode, zk.OpExists, &wire.ExistsRequest{Path: path})
+		c.wantCode(zk.ErrNoNode, zk.OpExists, &wire.ReadRequest{Path: path})
 	}
 	view, err := s.View()
 	if err != nil {
@@ -329,7 +331,7 @@ func TestKeeperExtensionsAndMigration(t *testing.T) {
 	before.create("/keeper", "", zk.ModePersistent)
 	before.create(keeperFlagsPath, advertised, zk.ModePersistent)
 	before.create(keeperVersionPath, "3", zk.ModePersistent)
-	e.greeted(0, "").wantCode(zk.ErrNoNode, zk.OpGetData, &wire.GetDataRequest{Path: keeperVersionPath})
+	e.greeted(0, "").wantCode(zk.ErrNoNode, zk.OpGetData, &wire.ReadRequest{Path: keeperVersionPath})
 
 	apply(tree.Command{Kind: tree.KindStandby, Term: testTerm}) // migrate finish
 	if before.failsAsKeeper() {

@@ -22,7 +22,7 @@ func (s *Server) newLeader() *leadership.Leader {
 	o := leadership.Options{
 		Configured: s.configured, StartedMs: s.Started.UnixMilli(),
 		TickMs: s.cfg.TickMs, PauseMs: leaderPause(&s.cfg).Milliseconds(), ReportMs: s.reportEvery().Milliseconds(),
-		Heard: s.migration.Heard, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), NoClientAddrs: s.cfg.NoClientAddr,
+		Heard: s.migration.Heard, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.cfg.leastVotes(), NoClientAddrs: s.cfg.NoClientAddr,
 		Log: s.log, Often: s.noisy.info,
 	}
 	if !s.cfg.Manual {
@@ -35,8 +35,8 @@ func (s *Server) newLeader() *leadership.Leader {
 func leaderPause(cfg *Config) time.Duration { return ms(cfg.MinSessionTimeoutMs) / 4 }
 
 // leastVotes is how many voters a reconfig has to leave.
-func (s *Server) leastVotes() int {
-	if s.cfg.StandaloneOff {
+func (c *Config) leastVotes() int {
+	if c.StandaloneOff {
 		return 1
 	}
 	return 2

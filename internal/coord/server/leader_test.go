@@ -55,10 +55,13 @@ func TestReaping(t *testing.T) {
 	c.must(zk.OpCreateContainer, container)
 	c.create("/c/x", "", 0)
 	c.must(zk.OpDelete, &wire.DeleteRequest{Path: "/c/x", Version: -1})
-	c.must(zk.OpCreateTTL, &wire.CreateTTLRequest{Path: "/t", ACL: zk.OpenACL(), Flags: zk.ModeTTL, TTL: 1000})
+	c.must(zk.OpCreateTTL, &wire.CreateTTLRequest{
+		CreateRequest: wire.CreateRequest{Path: "/t", ACL: zk.OpenACL(), Flags: zk.ModeTTL},
+		TTL:           1000,
+	})
 	there := func(path string) bool {
 		e.quiet()
-		h, _ := c.call(zk.OpExists, &wire.ExistsRequest{Path: path})
+		h, _ := c.call(zk.OpExists, &wire.ReadRequest{Path: path})
 		return h.Err == zk.OK
 	}
 	for at := int64(2000); at <= 58_000; at += 2000 { // the session must not expire meanwhile

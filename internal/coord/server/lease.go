@@ -112,7 +112,7 @@ func (c *conn) holdOutput(o *outBuffer) {
 	case extended: // since the writer checked
 		c.flushNow()
 	case renew && !l.requested.Swap(true):
-		c.srv.requestRenewal(c)
+		c.srv.contact.renewals.request(c)
 	}
 }
 

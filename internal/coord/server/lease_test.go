@@ -150,13 +150,13 @@ func TestBlockedLog(t *testing.T) {
 		e := &ensemble{t: t, members: []*replicator{{server: s}}}
 		holder, silent := e.piped(0), e.piped(0)
 		holder.create("/lock", "", zk.ModeEphemeral)
-		holder.send(zk.OpSync, &wire.SyncRequest{Path: "/"})
-		holder.send(zk.OpExists, &wire.ExistsRequest{Path: "/"}) // the chores log it as a slow request
+		holder.send(zk.OpSync, &wire.PathRequest{Path: "/"})
+		holder.send(zk.OpExists, &wire.ReadRequest{Path: "/"}) // the chores log it as a slow request
 		holder.reply()
 		holder.reply()
 		for range 6 {
 			time.Sleep(leaseTestTimeout / 4)
-			holder.must(zk.OpExists, &wire.ExistsRequest{Path: "/lock"})
+			holder.must(zk.OpExists, &wire.ReadRequest{Path: "/lock"})
 		}
 		silent.ended() // its reader logs the expiry
 		if n := blocked.Load(); n != 2 || IsOutOfTouch(s) {

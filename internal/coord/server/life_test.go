@@ -69,7 +69,7 @@ func TestDrainGivesUp(t *testing.T) {
 	e := newEnsemble(t, 1, nil)
 	c := e.client(0)
 	e.hold()
-	c.send(zk.OpSync, &wire.SyncRequest{Path: "/"})
+	c.send(zk.OpSync, &wire.PathRequest{Path: "/"})
 	e.await(1)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -87,7 +87,7 @@ func TestOutcomes(t *testing.T) {
 			c, other := e.client(0), e.client(0)
 			e.hold()
 			c.send(zk.OpSetData, setReq("/", "x"))
-			c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/"})
+			c.send(zk.OpGetData, &wire.ReadRequest{Path: "/"})
 			e.await(1)
 			e.mu.Lock()
 			w := e.log[0].w
@@ -173,9 +173,9 @@ func TestEarlyClientWaits(t *testing.T) {
 func TestComeAndGo(t *testing.T) {
 	e := newEnsemble(t, 1, nil)
 	s := e.members[0].server
-	frames := append(request1(1, zk.OpExists, &wire.ExistsRequest{Path: "/w", Watch: true}), request1(2, zk.OpCreate, createReq("/e", "", zk.ModeEphemeralSequential))...)
-	frames = append(frames, request1(3, zk.OpSync, &wire.SyncRequest{Path: "/"})...)
-	frames = append(frames, request1(4, zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/", Watch: true})...)
+	frames := append(request1(1, zk.OpExists, &wire.ReadRequest{Path: "/w", Watch: true}), request1(2, zk.OpCreate, createReq("/e", "", zk.ModeEphemeralSequential))...)
+	frames = append(frames, request1(3, zk.OpSync, &wire.PathRequest{Path: "/"})...)
+	frames = append(frames, request1(4, zk.OpGetChildren, &wire.ReadRequest{Path: "/", Watch: true})...)
 	var wg sync.WaitGroup
 	for i := range 8 {
 		wg.Go(func() {
@@ -223,9 +223,9 @@ func TestReadAllocatesNothing(t *testing.T) {
 	c.state, c.writing = stateOpen, true // nobody sends
 	var frames []byte
 	for i := range int32(16) {
-		frames = append(frames, request1(i, zk.OpGetData, &wire.GetDataRequest{Path: "/a"})...)
-		frames = append(frames, request1(i, zk.OpExists, &wire.ExistsRequest{Path: "/a"})...)
-		frames = append(frames, request1(i, zk.OpGetChildren2, &wire.GetChildren2Request{Path: "/"})...)
+		frames = append(frames, request1(i, zk.OpGetData, &wire.ReadRequest{Path: "/a"})...)
+		frames = append(frames, request1(i, zk.OpExists, &wire.ReadRequest{Path: "/a"})...)
+		frames = append(frames, request1(i, zk.OpGetChildren2, &wire.ReadRequest{Path: "/"})...)
 		frames = append(frames, request1(-2, zk.OpPing, nil)...)
 	}
 	if n := testing.AllocsPerRun(100, func() {
@@ -249,7 +249,7 @@ func BenchmarkGet(b *testing.B) {
 			c.create("/a", string(make([]byte, 100)), 0)
 			var frames []byte
 			for i := range depth {
-				frames = append(frames, request1(int32(i), zk.OpGetData, &wire.GetDataRequest{Path: "/a"})...)
+				frames = append(frames, request1(int32(i), zk.OpGetData, &wire.ReadRequest{Path: "/a"})...)
 			}
 			replies := make([]byte, depth*(4+16+4+100+68))
 			b.ReportAllocs()

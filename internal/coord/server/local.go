@@ -26,7 +26,7 @@ type localSession struct {
 // openLocal makes a local session, or takes one over. done is false if the request is about another kind of session.
 func (c *conn) openLocal(req *wire.ConnectRequest) (done bool, err error) {
 	s := c.srv
-	l := &localSession{heardNs: s.Nanos(), c: c, timeoutMs: min(max(req.TimeOut, s.cfg.MinSessionTimeoutMs), s.cfg.MaxSessionTimeoutMs)}
+	l := &localSession{heardNs: s.Nanos(), c: c, timeoutMs: s.cfg.grant(req.TimeOut)}
 	id := req.SessionID
 	if id == 0 {
 		id = s.newSessionID()

@@ -16,12 +16,12 @@ func TestOversizedEphemeralsReplyIsNotBuilt(t *testing.T) {
 	c := e.client(0)
 	c.createLongEphemerals("/few", 10)
 	c.createLongEphemerals("/many", limit/longPathBytes)
-	c.send(zk.OpGetEphemerals, &wire.GetEphemeralsRequest{PrefixPath: "/few"})
+	c.send(zk.OpGetEphemerals, &wire.PathRequest{Path: "/few"})
 	c.expectChildren(10)
 
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	c.send(zk.OpGetEphemerals, &wire.GetEphemeralsRequest{PrefixPath: "/"})
+	c.send(zk.OpGetEphemerals, &wire.PathRequest{Path: "/"})
 	c.ended()
 	runtime.ReadMemStats(&after)
 	// Measuring makes a short-lived copy of each path.

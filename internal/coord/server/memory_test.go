@@ -94,7 +94,7 @@ func TestMemoryFullRefusesOnlyGrowth(t *testing.T) {
 	}{
 		{zk.OpSetData, setReq("/a", "same"), zk.OK, nil},
 		{zk.OpCreate, createReq("/new", "x", zk.ModePersistent), refused, nil},
-		{zk.OpGetData, &wire.GetDataRequest{Path: "/a"}, zk.OK, nil},
+		{zk.OpGetData, &wire.ReadRequest{Path: "/a"}, zk.OK, nil},
 		{zk.OpSetData, setReq("/a", "longer"), refused, nil},
 		{zk.OpSetACL, &wire.SetACLRequest{Path: "/a", ACL: zk.OpenACL(), Version: -1}, zk.OK, nil},
 		{zk.OpCreate2, createReq("/new", filler, zk.ModeEphemeral), refused, nil},

@@ -51,7 +51,7 @@ func TestSlowLog(t *testing.T) {
 		s.observed.timer = &timed{taken: 300 * time.Second, logged: 200 * time.Second, synced: 150 * time.Second}
 	})
 	c.create("/a", "topsecret", zk.ModePersistent)
-	c.must(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
+	c.must(zk.OpGetData, &wire.ReadRequest{Path: "/a"})
 	e.quiet()
 	poll.NoError(t, "the read is logged", func() error {
 		s.Housekeep(0)
@@ -96,7 +96,7 @@ func TestUnobserved(t *testing.T) {
 	e, log := slowEnsemble(t, func(c *Config) { c.Unobserved = true })
 	c := e.client(0)
 	c.create("/a", "", zk.ModePersistent)
-	c.must(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
+	c.must(zk.OpGetData, &wire.ReadRequest{Path: "/a"})
 	e.quiet()
 	s := e.members[0].server
 	poll.Until(t, "the read is counted", func() bool { return s.Account().Reads.Count() > 0 })
@@ -119,8 +119,8 @@ func TestOpCounts(t *testing.T) {
 		op zk.OpCode
 		r  record
 	}{
-		{zk.OpGetData, &wire.GetDataRequest{Path: "/a"}}, {zk.OpExists, &wire.ExistsRequest{Path: "/a"}}, {zk.OpGetACL, &wire.GetACLRequest{Path: "/a"}},
-		{zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/a"}}, {zk.OpGetChildren2, &wire.GetChildrenRequest{Path: "/a"}}, {zk.OpPing, nil},
+		{zk.OpGetData, &wire.ReadRequest{Path: "/a"}}, {zk.OpExists, &wire.ReadRequest{Path: "/a"}}, {zk.OpGetACL, &wire.PathRequest{Path: "/a"}},
+		{zk.OpGetChildren, &wire.ReadRequest{Path: "/a"}}, {zk.OpGetChildren2, &wire.ReadRequest{Path: "/a"}}, {zk.OpPing, nil},
 	}
 	var burst []byte
 	for range 5 {
@@ -143,7 +143,7 @@ func TestOpCounts(t *testing.T) {
 }
 
 func FuzzRequestPath(f *testing.F) {
-	f.Add(int32(zk.OpGetData), (&wire.GetDataRequest{Path: "/a"}).Append(nil))
+	f.Add(int32(zk.OpGetData), (&wire.ReadRequest{Path: "/a"}).Append(nil))
 	f.Add(int32(zk.OpMulti), []byte{0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 2, '/', 'a'})
 	f.Add(int32(zk.OpCreate), []byte{0xff, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, op int32, body []byte) {

@@ -43,14 +43,14 @@ func TestPipeline(t *testing.T) {
 			c.create("/a", "0", zk.ModePersistent) // xid 1, zxid 2
 			e.hold()
 			gets := map[int32]bool{}
-			get := func(watch bool) { gets[c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a", Watch: watch})] = true }
+			get := func(watch bool) { gets[c.send(zk.OpGetData, &wire.ReadRequest{Path: "/a", Watch: watch})] = true }
 			get(true) // 2: at once
 			c.send(zk.OpSetData, setReq("/a", "1"))
 			get(true)
 			c.send(zk.OpPing, nil)
 			c.send(zk.OpSetData, setReq("/a", "2"))
 			get(false)
-			c.send(zk.OpExists, &wire.ExistsRequest{Path: "/none"})
+			c.send(zk.OpExists, &wire.ReadRequest{Path: "/none"})
 			c.send(zk.OpSetData, setReq("/a", "3"))
 			get(false)
 
@@ -82,8 +82,8 @@ func TestSync(t *testing.T) {
 	e.mu.Unlock()
 	gets := map[int32]bool{}
 	c.send(zk.OpSetData, setReq("/a", "1")) // 2
-	c.send(zk.OpSync, &wire.SyncRequest{Path: "/a"})
-	gets[c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})] = true
+	c.send(zk.OpSync, &wire.PathRequest{Path: "/a"})
+	gets[c.send(zk.OpGetData, &wire.ReadRequest{Path: "/a"})] = true
 	c.send(zk.OpSetData, setReq("/a", "2")) // 5: waits
 
 	e.await(1)
@@ -112,17 +112,17 @@ func TestSync(t *testing.T) {
 func TestAuthInPipeline(t *testing.T) {
 	e := newEnsemble(t, 1, nil)
 	admin := e.client(0)
-	id := zk.ID{Scheme: "digest", ID: e.members[0].server.cfg.digestID("joe:secret")}
+	id := e.members[0].server.cfg.digestIdentities("joe:secret")[0]
 	admin.must(zk.OpCreate, &wire.CreateRequest{Path: "/s", Data: []byte("x"), ACL: []zk.ACL{{Perms: zk.PermAll, ID: id}}})
 	admin.create("/other", "", zk.ModePersistent)
 
 	c := e.client(0)
 	e.hold()
 	c.send(zk.OpSetData, setReq("/other", "1")) // 1
-	c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/s"})
+	c.send(zk.OpGetData, &wire.ReadRequest{Path: "/s"})
 	c.send(zk.OpSetData, setReq("/s", "no"))
 	c.send(zk.OpAuth, &wire.AuthPacket{Scheme: "digest", Auth: []byte("joe:secret")})
-	c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/s"}) // 5
+	c.send(zk.OpGetData, &wire.ReadRequest{Path: "/s"}) // 5
 	c.send(zk.OpSetData, setReq("/s", "yes"))
 	e.await(3)
 	e.release()
@@ -155,7 +155,7 @@ func TestManyClients(t *testing.T) {
 						frames = append(frames, request1(c.xid, zk.OpSetData, setReq(path, strconv.Itoa(value)))...)
 						wants = append(wants, "")
 					} else {
-						frames = append(frames, request1(c.xid, zk.OpGetData, &wire.GetDataRequest{Path: path, Watch: true})...)
+						frames = append(frames, request1(c.xid, zk.OpGetData, &wire.ReadRequest{Path: path, Watch: true})...)
 						wants = append(wants, strconv.Itoa(value))
 					}
 				}

@@ -31,7 +31,7 @@ func TestLongWrite(t *testing.T) {
 	c.send(zk.OpSetData, setReq("/a", "before"))
 	e.await(1)
 	c.send(zk.OpSetData, setReq("/a", long))
-	c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
+	c.send(zk.OpGetData, &wire.ReadRequest{Path: "/a"})
 	c.send(zk.OpSetData, setReq("/a", "after"))
 	e.await(1 + maxPieces)
 	other.send(zk.OpCreate, createReq("/b", "", 0))
@@ -119,7 +119,7 @@ func TestPingOvertakesLongWrite(t *testing.T) {
 			c.replyIsTo(c.send(zk.OpPing, nil))
 		}
 		time.AfterFunc(syncTime, e.release)
-		c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
+		c.send(zk.OpGetData, &wire.ReadRequest{Path: "/a"})
 		c.replyIsTo(write)
 		if data, _, code := getReply(c.reply()); code != zk.OK || data != long {
 			t.Errorf("the read behind it: %d bytes, %v", len(data), code)

@@ -99,7 +99,7 @@ func (p *probe) Done(result any, err error) {
 		for _, conn := range p.conns {
 			conn.lease.requested.Store(false)
 		}
-		s.flushHeld(p.conns) // those that still lack proof request it again
+		c.flushHeld(p.conns) // those that still lack proof request it again
 	}
 }
 
@@ -127,7 +127,7 @@ func (p *probe) update(apply func()) {
 	for _, conn := range proven {
 		conn.extendLease(p.askedNs)
 	}
-	s.flushHeld(proven)
+	c.flushHeld(proven)
 }
 
 // IsProbe implements migration.Probe.

@@ -41,9 +41,9 @@ func TestReadOnlyMode(t *testing.T) {
 	if a := r.handshake(&wire.ConnectRequest{HasReadOnly: true, TimeOut: 10_000, ReadOnly: true}); a.SessionID == 0 || !a.ReadOnly {
 		t.Fatalf("answer %+v", a)
 	}
-	gets := map[int32]bool{r.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"}): true}
+	gets := map[int32]bool{r.send(zk.OpGetData, &wire.ReadRequest{Path: "/a"}): true}
 	r.send(zk.OpSetData, setReq("/a", "no"))
-	r.send(zk.OpSync, &wire.SyncRequest{Path: "/a"})
+	r.send(zk.OpSync, &wire.PathRequest{Path: "/a"})
 	r.send(zk.OpPing, nil)
 	if got := strings.Join(r.replies(4, gets), "|"); strings.Count(got, zk.ErrNotReadOnly.Error()) != 2 || !strings.Contains(got, "1=seen") {
 		t.Errorf("got %s", got)
@@ -98,9 +98,9 @@ func TestLinearizableReads(t *testing.T) {
 	e.mu.Lock()
 	e.noSync = true
 	e.mu.Unlock()
-	gets := map[int32]bool{c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"}): true} // 2
-	c.send(zk.OpPing, nil)                                                               // behind it
-	c.send(zk.OpSetData, setReq("/a", "1"))                                              // 4: not proposed before the read is answered
+	gets := map[int32]bool{c.send(zk.OpGetData, &wire.ReadRequest{Path: "/a"}): true} // 2
+	c.send(zk.OpPing, nil)                                                            // behind it
+	c.send(zk.OpSetData, setReq("/a", "1"))                                           // 4: not proposed before the read is answered
 	for done := false; !done; {
 		e.mu.Lock()
 		if done = len(e.syncs) == 1; !done {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -34,11 +35,7 @@ func (r *returns) note(id, nowNs, recentNs int64) {
 	}
 	if nowNs > r.next {
 		r.next = nowNs + recentNs
-		for id, at := range r.atNs { // any order
-			if nowNs-at > recentNs {
-				delete(r.atNs, id)
-			}
-		}
+		maps.DeleteFunc(r.atNs, func(_, at int64) bool { return nowNs-at > recentNs })
 	}
 	r.atNs[id] = nowNs
 }

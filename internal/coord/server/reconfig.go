@@ -80,7 +80,7 @@ func (r *run) reconfig(h *wire.RequestHeader, body []byte) error {
 		r.decided(h, code, moreReplies)
 		return nil
 	}
-	get := wire.GetDataRequest{Path: leadership.ConfigPath}
+	get := wire.ReadRequest{Path: leadership.ConfigPath}
 	r.hold()
 	c.execute(zk.OpGetData, c.xids.of(h), get.Append(nil), state.SuperAuth, readAtAnyCost)
 	c.note(h.Type, h.Xid, r.startNs, 0)
@@ -102,11 +102,10 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 	}
 	s.Mu.RLock()
 	may := s.Tree.Permits(leadership.ConfigPath, zk.PermWrite, c.auth)
-	config, _, _ := s.Tree.Get(leadership.ConfigPath, state.SuperAuth)
-	config = slices.Clone(config)
+	config := slices.Clone(configOf(s.Tree))
 	s.Mu.RUnlock()
 	if !may {
-		if code := leadership.CheckReconfig(req, config, s.leastVotes()); code != zk.OK {
+		if code := leadership.CheckReconfig(req, config, s.cfg.leastVotes()); code != zk.OK {
 			return code
 		}
 		return zk.ErrNoAuth
@@ -135,7 +134,7 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 	if code != zk.OK {
 		return code
 	}
-	b := &barrier{s: s, done: make(chan barrierDone, 1)}
+	b := newBarrier(s)
 	s.rep.ReadIndex(b)
 	for s.Nanos() < late {
 		if _, ok := task.Receive(&s.Runner, b.done, reconfigRetry); ok {

@@ -3,11 +3,17 @@ package server
 import (
 	"sync"
 	"sync/atomic"
+
+	"gopherwood/internal/platform/task"
 )
 
 // renewals batches the connections whose output waits for a lease, so that they need not wait for the housekeeper. Its
 // goroutine, the renewer, exists only while there are any.
 type renewals struct {
+	// constant
+	runner   *task.Runner
+	newProbe func() *probe
+
 	inFlight atomic.Int32 // probes
 
 	mu sync.Mutex
@@ -16,22 +22,20 @@ type renewals struct {
 	running bool
 }
 
-// requestRenewal has c's lease renewed soon.
-func (s *Server) requestRenewal(c *conn) {
-	r := &s.contact.renewals
+// request has c's lease renewed soon.
+func (r *renewals) request(c *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.queued = append(r.queued, c)
-	if !r.running && !s.Closed() {
+	if !r.running && !r.runner.Closed() {
 		r.running = true
-		s.Go(s.runRenewer)
+		r.runner.Go(r.run)
 	}
 }
 
-// runRenewer is the renewer.
-func (s *Server) runRenewer() {
-	r := &s.contact.renewals
-	for more := true; more; more = s.Sleep(renewEvery) {
+// run is the renewer.
+func (r *renewals) run() {
+	for more := true; more; more = r.runner.Sleep(renewEvery) {
 		if r.inFlight.Load() >= maxRenewals {
 			continue
 		}
@@ -39,7 +43,7 @@ func (s *Server) runRenewer() {
 		if conns == nil {
 			return
 		}
-		s.renew(conns)
+		r.renew(conns)
 	}
 }
 
@@ -53,8 +57,8 @@ func (r *renewals) take() []*conn {
 }
 
 // renew sends one probe for the connections that still need it.
-func (s *Server) renew(conns []*conn) {
-	p := s.newProbe(s.Age())
+func (r *renewals) renew(conns []*conn) {
+	p := r.newProbe()
 	p.onDemand = true
 	for _, c := range conns {
 		c.mu.Lock()
@@ -67,7 +71,7 @@ func (s *Server) renew(conns []*conn) {
 		c.mu.Unlock()
 	}
 	if len(p.conns) > 0 {
-		s.contact.renewals.inFlight.Add(1)
+		r.inFlight.Add(1)
 		p.send(p.sessions)
 	}
 }

@@ -226,7 +226,7 @@ func (c *conn) answerRead(r *request) {
 
 // answerSync replies to a sync whose barrier was reached, with the path that was asked about.
 func (c *conn) answerSync(r *request) {
-	var req wire.SyncRequest
+	var req wire.PathRequest
 	d := wire.NewDecoder(r.body)
 	req.Decode(&d)
 	out := c.outLocked()

@@ -39,7 +39,7 @@ func TestResumeNeedsNoDisk(t *testing.T) {
 		if inside, _ := p.server.openings.Load(); inside != 0 || len(p.pending) != 1 {
 			t.Errorf("%d handshakes hold up others, and %d commands wait", inside, len(p.pending))
 		}
-		read := c.send(zk.OpExists, &wire.GetDataRequest{Path: "/"})
+		read := c.send(zk.OpExists, &wire.ReadRequest{Path: "/"})
 		p.housekeep(2 * time.Second)
 		c.replyIsTo(c.send(zk.OpPing, nil))
 		p.heal()
@@ -119,7 +119,7 @@ func TestPingWaitsForTakeoverWithoutContact(t *testing.T) {
 		p.housekeep(time.Second)
 		c.frame()
 		p.server.rep = p
-		read := c.send(zk.OpExists, &wire.GetDataRequest{Path: "/"})
+		read := c.send(zk.OpExists, &wire.ReadRequest{Path: "/"})
 		time.Sleep(ms(req.TimeOut)/3 + time.Millisecond)
 		ping := c.send(zk.OpPing, nil)
 		synctest.Wait()

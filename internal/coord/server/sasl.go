@@ -12,7 +12,7 @@ import (
 // sasl takes a client's token and answers it (ZooKeeperServer.processSasl). Like an auth request it acts at once:
 // requests that are sent behind the last token have the identity, those before do not.
 func (r *run) sasl(h *wire.RequestHeader, body []byte) error {
-	var req wire.GetSASLRequest
+	var req wire.SASLToken
 	d := wire.NewDecoder(body)
 	req.Decode(&d)
 	if err := d.Err(); err != nil {
@@ -75,6 +75,6 @@ func (r *run) failSASL(h *wire.RequestHeader, err error) {
 
 // answerSASL sends a token in its turn. There is one behind an error too: none.
 func (r *run) answerSASL(h *wire.RequestHeader, code zk.Code, token []byte, f finality) {
-	resp := wire.SetSASLResponse{Token: token}
+	resp := wire.SASLToken{Token: token}
 	r.decidedWith(h, code, resp.Append(nil), f)
 }

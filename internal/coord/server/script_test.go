@@ -53,7 +53,7 @@ func TestScripts(t *testing.T) {
 
 // runScript is the script with what its clients see, who connect through g.
 func runScript(t *testing.T, text string, g *guard) string {
-	s := &script{t: t, e: newEnsemble(t, 2, func(c *Config) { c.SuperDigest = (&Config{}).digestID("super:duper") }), clients: map[string]*rawClient{}}
+	s := &script{t: t, e: newEnsemble(t, 2, func(c *Config) { c.SuperDigest = (&Config{}).digestIdentities("super:duper")[0].ID }), clients: map[string]*rawClient{}}
 	s.e.guard = g
 	var out strings.Builder
 	for line := range strings.Lines(text) {
@@ -170,29 +170,32 @@ func (s *script) request(name string, f []string) (zk.OpCode, record, func(*wire
 		create.Flags = zk.ModeContainer
 		return zk.OpCreateContainer, &create, showPathStat
 	case "createttl":
-		return zk.OpCreateTTL, &wire.CreateTTLRequest{Path: path, Data: create.Data, ACL: acl, Flags: zk.ModeTTL, TTL: num(opts["ttl"], 1000)}, showPathStat
+		return zk.OpCreateTTL, &wire.CreateTTLRequest{
+			CreateRequest: wire.CreateRequest{Path: path, Data: create.Data, ACL: acl, Flags: zk.ModeTTL},
+			TTL:           num(opts["ttl"], 1000),
+		}, showPathStat
 	case "delete":
 		return zk.OpDelete, &wire.DeleteRequest{Path: path, Version: int32(num(word(1), -1))}, nil
 	case "set":
 		return zk.OpSetData, &wire.SetDataRequest{Path: path, Data: []byte(word(1)), Version: int32(num(word(2), -1))}, showStat
 	case "get":
-		return zk.OpGetData, &wire.GetDataRequest{Path: path, Watch: watch}, func(d *wire.Decoder) string { return fmt.Sprintf("%q ", d.Buffer()) + showStat(d) }
+		return zk.OpGetData, &wire.ReadRequest{Path: path, Watch: watch}, func(d *wire.Decoder) string { return fmt.Sprintf("%q ", d.Buffer()) + showStat(d) }
 	case "exists":
-		return zk.OpExists, &wire.ExistsRequest{Path: path, Watch: watch}, showStat
+		return zk.OpExists, &wire.ReadRequest{Path: path, Watch: watch}, showStat
 	case "ls":
-		return zk.OpGetChildren, &wire.GetChildrenRequest{Path: path, Watch: watch}, showNames
+		return zk.OpGetChildren, &wire.ReadRequest{Path: path, Watch: watch}, showNames
 	case "ls2":
-		return zk.OpGetChildren2, &wire.GetChildren2Request{Path: path, Watch: watch}, func(d *wire.Decoder) string { return showNames(d) + " " + showStat(d) }
+		return zk.OpGetChildren2, &wire.ReadRequest{Path: path, Watch: watch}, func(d *wire.Decoder) string { return showNames(d) + " " + showStat(d) }
 	case "getacl":
-		return zk.OpGetACL, &wire.GetACLRequest{Path: path}, func(d *wire.Decoder) string { return fmt.Sprint(d.ACLs(nil), " ") + showStat(d) }
+		return zk.OpGetACL, &wire.PathRequest{Path: path}, func(d *wire.Decoder) string { return fmt.Sprint(d.ACLs(nil), " ") + showStat(d) }
 	case "setacl":
 		return zk.OpSetACL, &wire.SetACLRequest{Path: path, ACL: acl, Version: int32(num(word(1), -1))}, showStat
 	case "count":
-		return zk.OpGetAllChildrenNumber, &wire.GetAllChildrenNumberRequest{Path: path}, func(d *wire.Decoder) string { return fmt.Sprint(d.Int32()) }
+		return zk.OpGetAllChildrenNumber, &wire.PathRequest{Path: path}, func(d *wire.Decoder) string { return fmt.Sprint(d.Int32()) }
 	case "ephemerals":
-		return zk.OpGetEphemerals, &wire.GetEphemeralsRequest{PrefixPath: path}, showNames
+		return zk.OpGetEphemerals, &wire.PathRequest{Path: path}, showNames
 	case "sync":
-		return zk.OpSync, &wire.SyncRequest{Path: path}, func(d *wire.Decoder) string { return d.String() }
+		return zk.OpSync, &wire.PathRequest{Path: path}, func(d *wire.Decoder) string { return d.String() }
 	case "multi", "multiread":
 		return s.multi(name, words)
 	case "auth":
@@ -216,9 +219,9 @@ func (s *script) request(name string, f []string) (zk.OpCode, record, func(*wire
 	case "addwatch":
 		return zk.OpAddWatch, &wire.AddWatchRequest{Path: path, Mode: zk.AddWatchMode(num(word(1), 0))}, func(d *wire.Decoder) string { return fmt.Sprint("ok ", d.Int32()) }
 	case "check":
-		return zk.OpCheckWatches, &wire.CheckWatchesRequest{Path: path, Type: zk.WatcherType(num(word(1), 3))}, nil
+		return zk.OpCheckWatches, &wire.WatchesRequest{Path: path, Type: zk.WatcherType(num(word(1), 3))}, nil
 	case "remove":
-		return zk.OpRemoveWatches, &wire.RemoveWatchesRequest{Path: path, Type: zk.WatcherType(num(word(1), 3))}, nil
+		return zk.OpRemoveWatches, &wire.WatchesRequest{Path: path, Type: zk.WatcherType(num(word(1), 3))}, nil
 	case "op":
 		return zk.OpCode(num(path, 0)), &create, nil
 	}

@@ -35,8 +35,8 @@ func secured(t *testing.T, n int, change func(*Config)) *ensemble {
 // token sends one token and returns the answer.
 func (c *rawClient) token(token []byte) ([]byte, zk.Code) {
 	c.t.Helper()
-	h, d := c.call(zk.OpSASL, &wire.GetSASLRequest{Token: token})
-	var r wire.SetSASLResponse
+	h, d := c.call(zk.OpSASL, &wire.SASLToken{Token: token})
+	var r wire.SASLToken
 	if r.Decode(d); d.Err() != nil {
 		c.t.Fatal(d.Err())
 	}
@@ -116,7 +116,7 @@ func TestSASL(t *testing.T) {
 		t.Fatal(code)
 	}
 	var acl wire.GetACLResponse
-	acl.Decode(bob.must(zk.OpGetACL, &wire.GetACLRequest{Path: "/auth"}))
+	acl.Decode(bob.must(zk.OpGetACL, &wire.PathRequest{Path: "/auth"}))
 	if !slices.Equal(acl.ACL, []zk.ACL{saslACL("bob")}) {
 		t.Errorf("auth became %v", acl.ACL)
 	}
@@ -124,7 +124,7 @@ func TestSASL(t *testing.T) {
 		c    *rawClient
 		want zk.Code
 	}{"bob": {bob, zk.OK}, "alice": {alice, zk.ErrNoAuth}, "super, whom sasl ACLs let in": {super, zk.OK}, "root, a super user": {root, zk.OK}, "nobody": {e.client(1), zk.ErrNoAuth}} {
-		c.c.must(zk.OpSync, &wire.SyncRequest{Path: "/"})
+		c.c.must(zk.OpSync, &wire.PathRequest{Path: "/"})
 		if _, _, code := c.c.get("/bob", false); code != c.want {
 			t.Errorf("%s reads /bob: %v, want %v", name, code, c.want)
 		}
@@ -186,7 +186,7 @@ func TestSASLInTurn(t *testing.T) {
 	c := e.client(0)
 	e.hold()
 	write := c.send(zk.OpCreate, createReq("/a", "", zk.ModePersistent))
-	token := c.send(zk.OpSASL, &wire.GetSASLRequest{})
+	token := c.send(zk.OpSASL, &wire.SASLToken{})
 	e.await(1)
 	e.release()
 	for _, want := range []int32{write, token} {
@@ -228,7 +228,7 @@ func TestEnforceDigest(t *testing.T) {
 	c.must(zk.OpAuth, &wire.AuthPacket{Scheme: "digest", Auth: []byte("bob:" + bobSecret)})
 	c.create("/a", "", zk.ModePersistent)
 	stranger := e.client(0)
-	if h, _ := stranger.call(zk.OpGetData, &wire.GetDataRequest{Path: "/a"}); h.Err != zk.ErrSessionClosedRequireSASL {
+	if h, _ := stranger.call(zk.OpGetData, &wire.ReadRequest{Path: "/a"}); h.Err != zk.ErrSessionClosedRequireSASL {
 		t.Error(h.Err)
 	}
 }
@@ -279,7 +279,7 @@ func TestDigestAlgorithm(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := s.cfg.digestID("bob:secret"); got != want {
+		if got := s.cfg.digestIdentities("bob:secret")[0].ID; got != want {
 			t.Errorf("%q: %s, want %s", algorithm, got, want)
 		}
 	}
@@ -364,7 +364,7 @@ func TestAnySASLUser(t *testing.T) {
 		{"alice elsewhere", elsewhere, zk.ErrNoAuth, zk.ErrNoAuth, zk.ErrNoAuth, zk.ErrNoAuth, zk.ErrNoAuth},
 		{"nobody", nobody, zk.ErrNoAuth, zk.ErrNoAuth, zk.ErrNoAuth, zk.ErrNoAuth, zk.ErrNoAuth},
 	} {
-		tc.c.must(zk.OpSync, &wire.SyncRequest{Path: "/"})
+		tc.c.must(zk.OpSync, &wire.PathRequest{Path: "/"})
 		get := func(path string) zk.Code { _, _, code := tc.c.get(path, false); return code }
 		set := func(path string) zk.Code { h, _ := tc.c.call(zk.OpSetData, setReq(path, "x")); return h.Err }
 		if r, w, ra, wa, a := get("/read"), set("/read"), get("/all"), set("/all"), get("/auth"); r != tc.read || w != tc.write || ra != tc.readAll || wa != tc.writeAll || a != tc.auth {

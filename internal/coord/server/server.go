@@ -150,7 +150,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.configured = make(member.Lines)
 	for i := range cfg.Members {
-		s.configured[cfg.Members[i].ID] = cfg.Members[i].line()
+		s.configured[cfg.Members[i].ID] = cfg.Members[i].Line()
 	}
 	if s.isMember() {
 		s.stats.Looked.Store(1)
@@ -160,8 +160,7 @@ func New(cfg Config) (*Server, error) {
 		s.contact.provedNs.Store(s.Nanos())
 		s.countAway(away, since)
 	})
-	// The numbers are distinct from those of an earlier start, and from those of outcomes.
-	s.contact.number = uint64(s.Started.UnixNano()) ^ 1<<63
+	s.contact.init(&s.Runner, &s.flushes, func() *probe { return newProbe(s, s.Age()) })
 	s.initParts()
 	s.keeper.update(s.Tree)
 	s.nextSession.Store(s.Started.UnixMilli() << 16)
@@ -243,7 +242,7 @@ func (s *Server) tellListed() {
 	if s.cfg.Listed == nil || !s.CaughtUp.Load() || s.Tree.Follows() {
 		return
 	}
-	if data, _, _ := s.Tree.Get(leadership.ConfigPath, state.SuperAuth); len(data) > 0 {
+	if data := configOf(s.Tree); len(data) > 0 {
 		s.cfg.Listed(string(data))
 	}
 }
@@ -252,8 +251,7 @@ func (s *Server) tellListed() {
 // which clients would read an empty one, while ZooKeeper's always have it. The leader writes it in any case after
 // configWaitMs.
 func (s *Server) lacksConfig() bool {
-	data, _, _ := s.Tree.Get(leadership.ConfigPath, state.SuperAuth)
-	return !s.cfg.alone() && len(data) == 0 && !s.Tree.Follows()
+	return !s.cfg.alone() && len(configOf(s.Tree)) == 0 && !s.Tree.Follows()
 }
 
 // Serve accepts clients on l, which becomes the server's, until Close. It may be called for several listeners. The
@@ -274,7 +272,7 @@ func (s *Server) serve(l net.Listener, g *guard) error {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
-			s.serveConn(nc, g)
+			s.admitConn(s.newConn(nc, g))
 		case s.Closed() || s.draining.Load():
 			return ErrServerClosed
 		case isTemporary(err): // out of descriptors, most likely
@@ -302,9 +300,7 @@ func isTemporary(err error) bool {
 }
 
 // ServeConn serves one connection on a goroutine of its own.
-func (s *Server) ServeConn(nc net.Conn) { s.serveConn(nc, nil) }
-
-func (s *Server) serveConn(nc net.Conn, g *guard) { s.admitConn(s.newConn(nc, g)) }
+func (s *Server) ServeConn(nc net.Conn) { s.admitConn(s.newConn(nc, nil)) }
 
 // admitConn serves a connection if there is room for it.
 func (s *Server) admitConn(c *conn) {

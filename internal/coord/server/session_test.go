@@ -153,7 +153,7 @@ func TestLeftBehind(t *testing.T) {
 		return old, moved
 	}
 	for name, ask := range map[string]func(c *rawClient){
-		"read":  func(c *rawClient) { c.send(zk.OpExists, &wire.ExistsRequest{Path: "/"}) },
+		"read":  func(c *rawClient) { c.send(zk.OpExists, &wire.ReadRequest{Path: "/"}) },
 		"write": func(c *rawClient) { c.send(zk.OpSetData, setReq("/", "x")) },
 		"close": func(c *rawClient) { c.send(zk.OpCloseSession, nil) },
 		"time":  func(*rawClient) { s.Housekeep(time.Duration(s.Nanos()) + 11*time.Second) },
@@ -199,7 +199,7 @@ func TestCloseSession(t *testing.T) {
 	c, other := e.client(0), e.client(1)
 	c.create("/e", "", zk.ModeEphemeral)
 	e.quiet()
-	other.must(zk.OpExists, &wire.ExistsRequest{Path: "/e", Watch: true})
+	other.must(zk.OpExists, &wire.ReadRequest{Path: "/e", Watch: true})
 	if h, _ := c.call(zk.OpCloseSession, nil); h.Err != zk.OK || h.Zxid == 0 {
 		t.Errorf("closeSession: %+v", h)
 	}

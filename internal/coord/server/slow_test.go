@@ -42,7 +42,7 @@ func TestSlowOnce(t *testing.T) {
 	e.members[0].server.ServeConn(&limitedConn{far, limits})
 	c := newClient(t, near)
 	c.connect()
-	c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/big"})
+	c.send(zk.OpGetData, &wire.ReadRequest{Path: "/big"})
 	last := <-limits // the server waits for its client
 	c.reply()
 	c.must(zk.OpPing, nil)
@@ -77,7 +77,7 @@ func TestReaderBehindEvents(t *testing.T) {
 		synctest.Wait() // its reader waits for requests, so it does not send the next event itself
 
 		other.must(zk.OpSetData, setReq("/x", "")) // nobody reads this event, so a writer of its own is at work
-		c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/big"})
+		c.send(zk.OpGetData, &wire.ReadRequest{Path: "/big"})
 		pinged := make(chan error, 1)
 		go func() {
 			_, err := c.nc.Write(request1(zk.XidPing, zk.OpPing, nil))
@@ -105,7 +105,7 @@ func TestAnswerIsNotHeldBack(t *testing.T) {
 	e.mu.Lock()
 	e.noSync = true
 	e.mu.Unlock()
-	b := append(request1(1, zk.OpGetData, &wire.GetDataRequest{Path: "/"}), request1(2, zk.OpSync, &wire.SyncRequest{Path: "/"})...)
+	b := append(request1(1, zk.OpGetData, &wire.ReadRequest{Path: "/"}), request1(2, zk.OpSync, &wire.PathRequest{Path: "/"})...)
 	c.write(append(b, request1(3, zk.OpSetData, setReq("/", "1"))...))
 	if h, _ := c.reply(); h.Xid != 1 {
 		t.Errorf("reply to %d", h.Xid)
@@ -145,7 +145,7 @@ func TestLongReadsBehindWrites(t *testing.T) {
 		b := request1(1, zk.OpSetData, setReq("/", "1"))
 		const reads = 20
 		for i := range int32(reads) {
-			b = append(b, request1(2+i, zk.OpGetData, &wire.GetDataRequest{Path: "/big"})...)
+			b = append(b, request1(2+i, zk.OpGetData, &wire.ReadRequest{Path: "/big"})...)
 		}
 		c.write(b)
 		synctest.Wait()
@@ -177,7 +177,7 @@ func TestTotalBoundInOneBatch(t *testing.T) {
 		for _, c := range all {
 			b := request1(1, zk.OpSetData, setReq("/", "1"))
 			for i := range int32(reads) {
-				b = append(b, request1(2+i, zk.OpGetData, &wire.GetDataRequest{Path: "/big"})...)
+				b = append(b, request1(2+i, zk.OpGetData, &wire.ReadRequest{Path: "/big"})...)
 			}
 			c.write(b)
 		}

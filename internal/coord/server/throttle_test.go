@@ -142,7 +142,7 @@ func TestBusyServerKeepsSessions(t *testing.T) {
 	e.mu.Lock()
 	e.noSync = true
 	e.mu.Unlock()
-	working.send(zk.OpSync, &wire.SyncRequest{Path: "/"}) // takes the only turn
+	working.send(zk.OpSync, &wire.PathRequest{Path: "/"}) // takes the only turn
 	poll.Until(t, "one request is outstanding", func() bool { return s.outstanding.Load() == 1 })
 	waiting.send(zk.OpCreate, createReq("/b", "", zk.ModePersistent))
 	poll.Until(t, "one client waits", func() bool {

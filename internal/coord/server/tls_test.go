@@ -48,7 +48,8 @@ func anonymousGuard(t testing.TB) *guard {
 // through is a connection to members[0] that comes through g, without TLS yet.
 func (e *ensemble) through(g *guard) net.Conn {
 	e.t.Helper()
-	near := e.dial2(func(far net.Conn) { e.members[0].server.serveConn(far, g) })
+	s := e.members[0].server
+	near := e.dial2(func(far net.Conn) { s.admitConn(s.newConn(far, g)) })
 	if err := near.SetDeadline(time.Now().Add(testDeadline)); err != nil {
 		e.t.Fatal(err)
 	}
@@ -119,7 +120,7 @@ func TestTLSPorts(t *testing.T) {
 			zc.connect()
 			zc.create("/a", strings.Repeat("x", 900_000), zk.ModePersistent)
 			for range 8 { // more than fits into the socket's buffers
-				zc.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a", Watch: true})
+				zc.send(zk.OpGetData, &wire.ReadRequest{Path: "/a", Watch: true})
 			}
 			for range 8 {
 				h, d := zc.reply()
@@ -304,7 +305,7 @@ func TestTLSDeaf(t *testing.T) {
 	deaf := newClient(t, secureTest(e.through(g), g.source))
 	deaf.connect()
 	for range 40 {
-		deaf.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a", Watch: true})
+		deaf.send(zk.OpGetData, &wire.ReadRequest{Path: "/a", Watch: true})
 		deaf.send(zk.OpSetData, setReq("/zookeeper", "y"))
 	}
 	other := newClient(t, secureTest(e.through(g), g.source))

@@ -77,9 +77,9 @@ func TestXid64(t *testing.T) {
 		// The lower halves of most of these are the xids of events, pings, auth and setWatches.
 		for _, xid := range []int64{1, math.MaxInt32, 1<<32 - 1, 1<<32 - 2, 1<<32 - 4, 1<<33 - 8, 1 << 32, math.MaxInt64 - 5} {
 			c.post(xid, zk.OpCreate, createReq("/a", "data", zk.ModePersistent))
-			c.post(xid+1, zk.OpGetData, &wire.GetDataRequest{Path: "/a", Watch: true})
+			c.post(xid+1, zk.OpGetData, &wire.ReadRequest{Path: "/a", Watch: true})
 			c.post(-2, zk.OpPing, nil)
-			c.post(xid+2, zk.OpSync, &wire.SyncRequest{Path: "/"})
+			c.post(xid+2, zk.OpSync, &wire.PathRequest{Path: "/"})
 			c.expect(xid, zk.OK)
 			if data := c.expect(xid+1, zk.OK).Buffer(); string(data) != "data" {
 				t.Errorf("read %q", data)
@@ -93,7 +93,7 @@ func TestXid64(t *testing.T) {
 			if got := other.seen(); !strings.HasPrefix(got, "NodeDeleted /a @") {
 				t.Errorf("the other client got %q", got)
 			}
-			c.post(xid+3, zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
+			c.post(xid+3, zk.OpGetData, &wire.ReadRequest{Path: "/a"})
 			c.post(xid+4, zk.OpSetData, setReq("/a", ""))
 			c.expect(xid+3, zk.ErrNoNode)
 			c.expect(xid+4, zk.ErrNoNode)
@@ -111,7 +111,7 @@ func TestXid64HandshakeInParts(t *testing.T) {
 	e := withKeeper(t, 1, nil)
 	for split := 1; split < len(wideHello(false)); split++ {
 		c := openWide(t, e.pipe(0), split) // a pipe does not join writes
-		c.post(1<<40, zk.OpGetData, &wire.GetDataRequest{Path: keeperFlagsPath})
+		c.post(1<<40, zk.OpGetData, &wire.ReadRequest{Path: keeperFlagsPath})
 		if flags := c.expect(1<<40, zk.OK).Buffer(); string(flags) != advertised {
 			t.Errorf("flags %q", flags)
 		}

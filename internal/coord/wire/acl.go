@@ -2,17 +2,6 @@ package wire
 
 import "gopherwood/zk"
 
-// GetACLRequest asks for getACL.
-type GetACLRequest struct {
-	Path string
-}
-
-// Append appends the record to b.
-func (r *GetACLRequest) Append(b []byte) []byte { return AppendString(b, r.Path) }
-
-// Decode reads the record.
-func (r *GetACLRequest) Decode(d *Decoder) { r.Path = d.String() }
-
 // GetACLResponse answers getACL.
 type GetACLResponse struct {
 	ACL  []zk.ACL

@@ -12,11 +12,11 @@ import (
 type conn struct {
 	d        wire.Decoder
 	header   wire.RequestHeader
-	get      wire.GetDataRequest
+	get      wire.ReadRequest
 	set      wire.SetDataRequest
 	create   wire.CreateRequest
-	exists   wire.ExistsRequest
-	children wire.GetChildren2Request
+	exists   wire.ReadRequest
+	children wire.ReadRequest
 	multi    wire.MultiRequest
 	out      []byte
 }
@@ -49,11 +49,11 @@ var hot = []struct {
 	op   zk.OpCode
 	r    record
 }{
-	{"getData", zk.OpGetData, &wire.GetDataRequest{Path: "/app/members/m0000000042", Watch: true}},
+	{"getData", zk.OpGetData, &wire.ReadRequest{Path: "/app/members/m0000000042", Watch: true}},
 	{"setData", zk.OpSetData, &wire.SetDataRequest{Path: "/app/members/m0000000042", Data: value, Version: -1}},
 	{"create", zk.OpCreate, &wire.CreateRequest{Path: "/app/members/m", Data: value, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral}},
-	{"exists", zk.OpExists, &wire.ExistsRequest{Path: "/app/members/m0000000042", Watch: true}},
-	{"getChildren2", zk.OpGetChildren2, &wire.GetChildren2Request{Path: "/app/members"}},
+	{"exists", zk.OpExists, &wire.ReadRequest{Path: "/app/members/m0000000042", Watch: true}},
+	{"getChildren2", zk.OpGetChildren2, &wire.ReadRequest{Path: "/app/members"}},
 	{"multi", zk.OpMulti, &wire.MultiRequest{Ops: []wire.Op{
 		{Type: zk.OpCheck, Path: "/app", Version: 3},
 		{Type: zk.OpSetData, Path: "/app/a", Data: value, Version: -1},

@@ -40,8 +40,7 @@ func AppendBuffer(b, p []byte) []byte {
 	if p == nil {
 		return AppendInt32(b, -1)
 	}
-	b = AppendInt32(b, int32(len(p)))
-	return append(b, p...)
+	return AppendStringBytes(b, p)
 }
 
 // AppendStrings appends a vector of strings, nil as null.

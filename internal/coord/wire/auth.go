@@ -58,24 +58,13 @@ func (r *WhoAmIResponse) Decode(d *Decoder) {
 	}
 }
 
-// GetSASLRequest carries a client's step of a SASL exchange (operation sasl).
-type GetSASLRequest struct {
+// SASLToken carries one step of a SASL exchange (operation sasl): the client's, or the server's in the reply.
+type SASLToken struct {
 	Token []byte
 }
 
 // Append appends the record to b.
-func (r *GetSASLRequest) Append(b []byte) []byte { return AppendBuffer(b, r.Token) }
+func (r *SASLToken) Append(b []byte) []byte { return AppendBuffer(b, r.Token) }
 
 // Decode reads the record.
-func (r *GetSASLRequest) Decode(d *Decoder) { r.Token = d.Buffer() }
-
-// SetSASLResponse carries the server's step.
-type SetSASLResponse struct {
-	Token []byte
-}
-
-// Append appends the record to b.
-func (r *SetSASLResponse) Append(b []byte) []byte { return AppendBuffer(b, r.Token) }
-
-// Decode reads the record.
-func (r *SetSASLResponse) Decode(d *Decoder) { r.Token = d.Buffer() }
+func (r *SASLToken) Decode(d *Decoder) { r.Token = d.Buffer() }

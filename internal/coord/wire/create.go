@@ -28,27 +28,17 @@ func (r *CreateRequest) Decode(d *Decoder) {
 
 // CreateTTLRequest asks for createTTL.
 type CreateTTLRequest struct {
-	Path  string
-	Data  []byte
-	ACL   []zk.ACL
-	Flags zk.CreateMode
-	TTL   int64 // ms
+	CreateRequest
+	TTL int64 // ms
 }
 
 // Append appends the record to b.
 func (r *CreateTTLRequest) Append(b []byte) []byte {
-	b = AppendString(b, r.Path)
-	b = AppendBuffer(b, r.Data)
-	b = AppendACLs(b, r.ACL)
-	b = AppendInt32(b, int32(r.Flags))
-	return AppendInt64(b, r.TTL)
+	return AppendInt64(r.CreateRequest.Append(b), r.TTL)
 }
 
 // Decode reads the record; ACL's space is used again.
 func (r *CreateTTLRequest) Decode(d *Decoder) {
-	r.Path = d.String()
-	r.Data = d.Buffer()
-	r.ACL = d.ACLs(r.ACL)
-	r.Flags = zk.CreateMode(d.Int32())
+	r.CreateRequest.Decode(d)
 	r.TTL = d.Int64()
 }

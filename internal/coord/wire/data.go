@@ -2,24 +2,6 @@ package wire
 
 import "gopherwood/zk"
 
-// GetDataRequest asks for getData.
-type GetDataRequest struct {
-	Path  string
-	Watch bool
-}
-
-// Append appends the record to b.
-func (r *GetDataRequest) Append(b []byte) []byte {
-	b = AppendString(b, r.Path)
-	return AppendBool(b, r.Watch)
-}
-
-// Decode reads the record.
-func (r *GetDataRequest) Decode(d *Decoder) {
-	r.Path = d.String()
-	r.Watch = d.Bool()
-}
-
 // GetDataResponse answers getData and reconfig. Data that was never set is nil, not empty.
 type GetDataResponse struct {
 	Data []byte

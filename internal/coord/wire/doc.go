@@ -1,7 +1,8 @@
 // Package wire is the bytes of ZooKeeper's client protocol, version 3.9: jute's primitives, the records that a client
-// and a server send each other, and the frames around them. Records and fields have ZooKeeper's names (zookeeper.jute).
-// All of them go both ways: the server decodes requests and appends replies, the client does the reverse. The simplest
-// replies have no type, and are written and read as primitives.
+// and a server send each other, and the frames around them. Records and fields have ZooKeeper's names (zookeeper.jute),
+// except that records with the same fields share a type. All of them go both ways: the server decodes requests and
+// appends replies, the client does the reverse. The simplest replies have no type, and are written and read as
+// primitives.
 //
 // # Frames
 //
@@ -29,22 +30,23 @@
 //	create2, createContainer        CreateRequest                 path, Stat
 //	createTTL                       CreateTTLRequest              path, Stat
 //	delete                          DeleteRequest                 -
-//	exists                          ExistsRequest                 Stat
-//	getData                         GetDataRequest                GetDataResponse
+//	exists                          ReadRequest                   Stat
+//	getData                         ReadRequest                   GetDataResponse
 //	setData                         SetDataRequest                Stat
-//	getACL, setACL                  GetACLRequest, SetACLRequest  GetACLResponse, Stat
-//	getChildren                     GetChildrenRequest            GetChildrenResponse
-//	getChildren2                    GetChildren2Request           GetChildren2Response
-//	getAllChildrenNumber            GetAllChildrenNumberRequest   int: the nodes below, at any depth
-//	getEphemerals                   GetEphemeralsRequest          vector of full paths, in no order
-//	sync                            SyncRequest                   the request's path
+//	getACL                          PathRequest                   GetACLResponse
+//	setACL                          SetACLRequest                 Stat
+//	getChildren                     ReadRequest                   vector of names, in no order
+//	getChildren2                    ReadRequest                   vector of names, Stat
+//	getAllChildrenNumber            PathRequest                   int: the nodes below, at any depth
+//	getEphemerals                   PathRequest                   vector of full paths, in no order
+//	sync                            PathRequest                   the request's path
 //	check (only inside multi)       as DeleteRequest              -
 //	multi, multiRead                MultiRequest                  MultiResponse
 //	setWatches, setWatches2         SetWatches, SetWatches2       -
 //	addWatch                        AddWatchRequest               the error code 0
-//	checkWatches, removeWatches     CheckWatchesRequest, RemoveWatchesRequest  -
+//	checkWatches, removeWatches     WatchesRequest                -
 //	auth                            AuthPacket                    -
-//	sasl                            GetSASLRequest                SetSASLResponse
+//	sasl                            SASLToken                     SASLToken
 //	reconfig                        ReconfigRequest               GetDataResponse
 //	whoAmI                          -                             WhoAmIResponse
 //	ping, closeSession              -                             -

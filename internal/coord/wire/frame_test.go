@@ -75,8 +75,7 @@ func TestVector(t *testing.T) {
 			b = wire.AppendStringBytes(b, []byte(name))
 		}
 		wire.EndVector(b, mark, len(names))
-		r := wire.GetChildrenResponse{Children: names}
-		if want := r.Append([]byte("before")); !bytes.Equal(b, want) {
+		if want := wire.AppendStrings([]byte("before"), names); !bytes.Equal(b, want) {
 			t.Errorf("%q\n got %x\nwant %x", names, b, want)
 		}
 	}

@@ -2,7 +2,6 @@ package wire_test
 
 import (
 	"bytes"
-	"reflect"
 	"testing"
 
 	"gopherwood/internal/coord/wire"
@@ -10,40 +9,34 @@ import (
 
 // fuzz runs checkBytes on one kind of record, from its golden bytes on.
 func fuzz[T any](f *testing.F) {
-	name := reflect.TypeFor[T]().Name()
+	var name string
 	for _, g := range readGolden(f) {
-		if g.kind == name {
+		if _, ok := any(newRecord[g.kind]()).(*T); ok {
+			name = g.kind
 			f.Add(g.bytes)
 		}
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) { checkBytes(t, newRecord[name], frame) })
 }
 
-func FuzzConnectRequest(f *testing.F)              { fuzz[wire.ConnectRequest](f) }
-func FuzzRequestHeader(f *testing.F)               { fuzz[wire.RequestHeader](f) }
-func FuzzCreateRequest(f *testing.F)               { fuzz[wire.CreateRequest](f) }
-func FuzzCreateTTLRequest(f *testing.F)            { fuzz[wire.CreateTTLRequest](f) }
-func FuzzDeleteRequest(f *testing.F)               { fuzz[wire.DeleteRequest](f) }
-func FuzzExistsRequest(f *testing.F)               { fuzz[wire.ExistsRequest](f) }
-func FuzzGetDataRequest(f *testing.F)              { fuzz[wire.GetDataRequest](f) }
-func FuzzSetDataRequest(f *testing.F)              { fuzz[wire.SetDataRequest](f) }
-func FuzzGetACLRequest(f *testing.F)               { fuzz[wire.GetACLRequest](f) }
-func FuzzSetACLRequest(f *testing.F)               { fuzz[wire.SetACLRequest](f) }
-func FuzzGetChildrenRequest(f *testing.F)          { fuzz[wire.GetChildrenRequest](f) }
-func FuzzGetChildren2Request(f *testing.F)         { fuzz[wire.GetChildren2Request](f) }
-func FuzzGetAllChildrenNumberRequest(f *testing.F) { fuzz[wire.GetAllChildrenNumberRequest](f) }
-func FuzzGetEphemeralsRequest(f *testing.F)        { fuzz[wire.GetEphemeralsRequest](f) }
-func FuzzSyncRequest(f *testing.F)                 { fuzz[wire.SyncRequest](f) }
-func FuzzReconfigRequest(f *testing.F)             { fuzz[wire.ReconfigRequest](f) }
-func FuzzSetWatches(f *testing.F)                  { fuzz[wire.SetWatches](f) }
-func FuzzSetWatches2(f *testing.F)                 { fuzz[wire.SetWatches2](f) }
-func FuzzAddWatchRequest(f *testing.F)             { fuzz[wire.AddWatchRequest](f) }
-func FuzzCheckWatchesRequest(f *testing.F)         { fuzz[wire.CheckWatchesRequest](f) }
-func FuzzRemoveWatchesRequest(f *testing.F)        { fuzz[wire.RemoveWatchesRequest](f) }
-func FuzzAuthPacket(f *testing.F)                  { fuzz[wire.AuthPacket](f) }
-func FuzzGetSASLRequest(f *testing.F)              { fuzz[wire.GetSASLRequest](f) }
-func FuzzMultiRequest(f *testing.F)                { fuzz[wire.MultiRequest](f) }
-func FuzzMultiResponse(f *testing.F)               { fuzz[wire.MultiResponse](f) }
+func FuzzConnectRequest(f *testing.F)   { fuzz[wire.ConnectRequest](f) }
+func FuzzRequestHeader(f *testing.F)    { fuzz[wire.RequestHeader](f) }
+func FuzzCreateRequest(f *testing.F)    { fuzz[wire.CreateRequest](f) }
+func FuzzCreateTTLRequest(f *testing.F) { fuzz[wire.CreateTTLRequest](f) }
+func FuzzDeleteRequest(f *testing.F)    { fuzz[wire.DeleteRequest](f) }
+func FuzzReadRequest(f *testing.F)      { fuzz[wire.ReadRequest](f) }
+func FuzzSetDataRequest(f *testing.F)   { fuzz[wire.SetDataRequest](f) }
+func FuzzSetACLRequest(f *testing.F)    { fuzz[wire.SetACLRequest](f) }
+func FuzzPathRequest(f *testing.F)      { fuzz[wire.PathRequest](f) }
+func FuzzReconfigRequest(f *testing.F)  { fuzz[wire.ReconfigRequest](f) }
+func FuzzSetWatches(f *testing.F)       { fuzz[wire.SetWatches](f) }
+func FuzzSetWatches2(f *testing.F)      { fuzz[wire.SetWatches2](f) }
+func FuzzAddWatchRequest(f *testing.F)  { fuzz[wire.AddWatchRequest](f) }
+func FuzzWatchesRequest(f *testing.F)   { fuzz[wire.WatchesRequest](f) }
+func FuzzAuthPacket(f *testing.F)       { fuzz[wire.AuthPacket](f) }
+func FuzzSASLToken(f *testing.F)        { fuzz[wire.SASLToken](f) }
+func FuzzMultiRequest(f *testing.F)     { fuzz[wire.MultiRequest](f) }
+func FuzzMultiResponse(f *testing.F)    { fuzz[wire.MultiResponse](f) }
 
 // FuzzReply tries one frame on every record: those of replies have no target of their own.
 func FuzzReply(f *testing.F) {

@@ -44,3 +44,21 @@ func (r *ReplyHeader) Decode(d *Decoder) {
 	r.Zxid = d.Int64()
 	r.Err = zk.Code(d.Int32())
 }
+
+// Record is a request or a reply that can be appended to a frame.
+type Record interface {
+	Append(b []byte) []byte
+}
+
+// AppendRequest appends the whole frame of a request to b. body may be nil. The length of a frame beyond MaxFrame is
+// left zero, so a caller whose request may be that long has to check it.
+func AppendRequest(b []byte, xid int32, op zk.OpCode, body Record) []byte {
+	b, mark := BeginFrame(b)
+	h := RequestHeader{Xid: xid, Type: op}
+	b = h.Append(b)
+	if body != nil {
+		b = body.Append(b)
+	}
+	_ = EndFrame(b, mark)
+	return b
+}

@@ -52,8 +52,8 @@ var hostile = []struct {
 	{"negative watches", "SetWatches", i32(0, 0, math.MinInt32), 8, "a count of -2147483648"},
 	{"most persistent watches", "SetWatches2", i32(0, 0, 0, 0, 0, math.MaxInt32), 20, "a count of 2147483647"},
 	{"watch in a believable vector", "SetWatches", i32(0, 0, 2, 9) + path, 12, "a length of 9 with 6 bytes left"},
-	{"most children", "GetChildrenResponse", i32(math.MaxInt32) + path, 0, "a count of 2147483647"},
-	{"more children than fit", "GetChildrenResponse", i32(2) + strings.Repeat("\x00", 7), 0, "a count of 2 elements with 7 bytes left"},
+	{"most paths", "SetWatches", i32(0, 0, math.MaxInt32) + path, 8, "a count of 2147483647"},
+	{"more paths than fit", "SetWatches", i32(0, 0, 2) + strings.Repeat("\x00", 7), 8, "a count of 2 elements with 7 bytes left"},
 	{"more identities than fit", "WhoAmIResponse", i32(2) + strings.Repeat("\x00", 15), 0, "a count of 2 elements with 15 bytes left"},
 	{"most identities", "WhoAmIResponse", i32(math.MaxInt32) + path, 0, "a count of 2147483647"},
 	{"multi without an end", "MultiRequest", i32(13) + "\x00" + i32(-1) + path + i32(-1), 19, "4 bytes wanted, 0 left"},
@@ -126,7 +126,6 @@ func TestAllocationIsBounded(t *testing.T) {
 		{"SetWatches", []byte(i32(0, 0) + zeros(size/4-8, 4) + i32(0, 0))},
 		{"SetACLRequest", []byte(i32(0) + zeros(size/12-2, 12) + i32(0))},
 		{"CreateRequest", []byte(i32(0, -1) + zeros(size/12-2, 12) + i32(0))},
-		{"GetChildrenResponse", []byte(zeros(size/4-1, 4))},
 		{"WhoAmIResponse", []byte(zeros(size/8-1, 8))},
 		{"MultiResponse", []byte(strings.Repeat(i32(int32(zk.OpDelete))+"\x00"+i32(0), 1<<14+1) + end)}, // just after the slice grew
 	} {

@@ -34,7 +34,7 @@ func (d *Decoder) ListFilter() ListFilter {
 	return f
 }
 
-// FilteredListRequest is the request of filteredList; its reply is a GetChildren2Response.
+// FilteredListRequest is the request of filteredList; its reply is that of getChildren2.
 type FilteredListRequest struct {
 	Path   string
 	Watch  bool
@@ -68,9 +68,6 @@ func AppendWideEvent(b, frame []byte) []byte {
 	b = AppendInt32(AppendInt32(b, int32(len(frame))), zk.XidNotification)
 	return append(b, frame[FrameHeaderSize:]...)
 }
-
-// DecodeKeeper is Decode that also accepts the members that Keeper adds.
-func (r *MultiRequest) DecodeKeeper(d *Decoder) { r.decode(d, true) }
 
 // decodeKeeper is decode for the members that only Keeper has, and reports whether t is one.
 func (o *Op) decodeKeeper(d *Decoder, t zk.OpCode) bool {

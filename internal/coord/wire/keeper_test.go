@@ -41,7 +41,7 @@ func TestKeeperMembers(t *testing.T) {
 		}
 		var got wire.MultiRequest
 		d := wire.NewDecoder(b)
-		if got.DecodeKeeper(&d); d.Err() != nil || !cmp.Equal(want, got, cmpopts.EquateEmpty()) {
+		if got.DecodeWith(&d, true); d.Err() != nil || !cmp.Equal(want, got, cmpopts.EquateEmpty()) {
 			t.Errorf("%v is decoded as %+v, %v", c.op.Type, got, d.Err())
 		}
 		d = wire.NewDecoder(b)
@@ -50,7 +50,7 @@ func TestKeeperMembers(t *testing.T) {
 		}
 		for n := range len(b) {
 			d = wire.NewDecoder(b[:n])
-			if got.DecodeKeeper(&d); d.Err() == nil {
+			if got.DecodeWith(&d, true); d.Err() == nil {
 				t.Errorf("%v: the first %d bytes decode", c.op.Type, n)
 			}
 		}
@@ -65,7 +65,7 @@ func TestKeeperMultiRejects(t *testing.T) {
 	} {
 		r := wire.MultiRequest{Ops: ops}
 		d := wire.NewDecoder(r.Append(nil))
-		if r.DecodeKeeper(&d); d.Err() == nil {
+		if r.DecodeWith(&d, true); d.Err() == nil {
 			t.Errorf("%s is accepted", name)
 		}
 	}

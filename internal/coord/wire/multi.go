@@ -139,9 +139,10 @@ func (r *MultiRequest) Append(b []byte) []byte {
 }
 
 // Decode reads the record; Ops and their ACLs use their space again. Reads and writes in one multi are an error.
-func (r *MultiRequest) Decode(d *Decoder) { r.decode(d, false) }
+func (r *MultiRequest) Decode(d *Decoder) { r.DecodeWith(d, false) }
 
-func (r *MultiRequest) decode(d *Decoder, keeper bool) {
+// DecodeWith is Decode that, if keeper is set, also accepts the members that Keeper adds.
+func (r *MultiRequest) DecodeWith(d *Decoder, keeper bool) {
 	r.Ops = r.Ops[:0]
 	var h MultiHeader
 	for {

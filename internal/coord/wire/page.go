@@ -29,7 +29,7 @@ type PageCursor struct {
 	Hint  string
 }
 
-// PageRequest follows a GetChildren2Request.
+// PageRequest follows the ReadRequest of getChildren2.
 type PageRequest struct {
 	Flags    PageFlags
 	MaxBytes int32 // the page ends soon after this size
@@ -52,7 +52,7 @@ func (r *PageRequest) Decode(d *Decoder) {
 // HasPage reports whether a PageRequest or PageResponse follows. It reads nothing.
 func HasPage(d Decoder) bool { return d.Remaining() >= 4 && d.Int32() == pageMagic }
 
-// PageResponse follows a GetChildren2Response. With PageStats, a PageDetail for each child follows it in turn.
+// PageResponse follows the reply to getChildren2. With PageStats, a PageDetail for each child follows it in turn.
 type PageResponse struct {
 	More bool
 	Next PageCursor

@@ -23,11 +23,17 @@ type record interface {
 // newRecord makes an empty record of each kind, by its name in the golden file.
 var newRecord = map[string]func() record{}
 
+// register adds T under its own name, or under those of ZooKeeper's records that it stands for.
 func register[T any, P interface {
 	*T
 	record
-}]() {
-	newRecord[reflect.TypeFor[T]().Name()] = func() record { return P(new(T)) }
+}](names ...string) {
+	if len(names) == 0 {
+		names = []string{reflect.TypeFor[T]().Name()}
+	}
+	for _, name := range names {
+		newRecord[name] = func() record { return P(new(T)) }
+	}
 }
 
 func init() {
@@ -38,31 +44,21 @@ func init() {
 	register[wire.CreateRequest]()
 	register[wire.CreateTTLRequest]()
 	register[wire.DeleteRequest]()
-	register[wire.ExistsRequest]()
-	register[wire.GetDataRequest]()
+	register[wire.ReadRequest]("GetDataRequest", "ExistsRequest", "GetChildrenRequest", "GetChildren2Request")
 	register[wire.GetDataResponse]()
 	register[wire.SetDataRequest]()
-	register[wire.GetACLRequest]()
 	register[wire.GetACLResponse]()
 	register[wire.SetACLRequest]()
-	register[wire.GetChildrenRequest]()
-	register[wire.GetChildrenResponse]()
-	register[wire.GetChildren2Request]()
-	register[wire.GetChildren2Response]()
-	register[wire.GetAllChildrenNumberRequest]()
-	register[wire.GetEphemeralsRequest]()
-	register[wire.SyncRequest]()
+	register[wire.PathRequest]("SyncRequest", "GetACLRequest", "GetAllChildrenNumberRequest", "GetEphemeralsRequest")
 	register[wire.ReconfigRequest]()
 	register[wire.SetWatches]()
 	register[wire.SetWatches2]()
 	register[wire.AddWatchRequest]()
-	register[wire.CheckWatchesRequest]()
-	register[wire.RemoveWatchesRequest]()
+	register[wire.WatchesRequest]("CheckWatchesRequest", "RemoveWatchesRequest")
 	register[wire.WatcherEvent]()
 	register[wire.AuthPacket]()
 	register[wire.WhoAmIResponse]()
-	register[wire.GetSASLRequest]()
-	register[wire.SetSASLResponse]()
+	register[wire.SASLToken]("GetSASLRequest", "SetSASLResponse")
 	register[wire.MultiHeader]()
 	register[wire.MultiRequest]()
 	register[wire.MultiResponse]()
@@ -335,7 +331,7 @@ func differs(raw, enc []byte) int {
 }
 
 func ExampleDecoder() {
-	request := wire.GetDataRequest{Path: "/app/config", Watch: true}
+	request := wire.ReadRequest{Path: "/app/config", Watch: true}
 	header := wire.RequestHeader{Xid: 7, Type: zk.OpGetData}
 	b, mark := wire.BeginFrame(nil)
 	b = request.Append(header.Append(b))
@@ -349,7 +345,7 @@ func ExampleDecoder() {
 	}
 	var (
 		h wire.RequestHeader
-		r wire.GetDataRequest
+		r wire.ReadRequest
 	)
 	d := wire.NewDecoder(frame)
 	h.Decode(&d)

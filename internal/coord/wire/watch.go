@@ -66,38 +66,20 @@ func (r *AddWatchRequest) Decode(d *Decoder) {
 	r.Mode = zk.AddWatchMode(d.Int32())
 }
 
-// CheckWatchesRequest asks for checkWatches.
-type CheckWatchesRequest struct {
+// WatchesRequest asks for checkWatches and removeWatches.
+type WatchesRequest struct {
 	Path string
 	Type zk.WatcherType
 }
 
 // Append appends the record to b.
-func (r *CheckWatchesRequest) Append(b []byte) []byte {
+func (r *WatchesRequest) Append(b []byte) []byte {
 	b = AppendString(b, r.Path)
 	return AppendInt32(b, int32(r.Type))
 }
 
 // Decode reads the record.
-func (r *CheckWatchesRequest) Decode(d *Decoder) {
-	r.Path = d.String()
-	r.Type = zk.WatcherType(d.Int32())
-}
-
-// RemoveWatchesRequest asks for removeWatches.
-type RemoveWatchesRequest struct {
-	Path string
-	Type zk.WatcherType
-}
-
-// Append appends the record to b.
-func (r *RemoveWatchesRequest) Append(b []byte) []byte {
-	b = AppendString(b, r.Path)
-	return AppendInt32(b, int32(r.Type))
-}
-
-// Decode reads the record.
-func (r *RemoveWatchesRequest) Decode(d *Decoder) {
+func (r *WatchesRequest) Decode(d *Decoder) {
 	r.Path = d.String()
 	r.Type = zk.WatcherType(d.Int32())
 }

@@ -191,7 +191,7 @@ func (h *handler) snapshot(done []*zkTxn, from int) {
 	fuzzy := &fuzz{after: lastZxid(done[:from]), top: top, salt: h.z.w.Uint64()}
 	h.send(&zab.Packet{Kind: zab.KindSnap, Zxid: lastZxid(done[:from])})
 	var b bytes.Buffer
-	if err := zkdata.WriteState(&b, func(s zkdata.Sink) error { fuzzy.to = s; return shown.Foreign(fuzzy) }); err != nil {
+	if err := zkdata.WriteState(&b, func(s tree.ForeignSink) error { fuzzy.to = s; return shown.Foreign(fuzzy) }); err != nil {
 		panic(err)
 	}
 	if h.line.handler == h {

@@ -2,6 +2,7 @@ package cutover
 
 import (
 	"context"
+	"slices"
 
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/migration/preflight"
@@ -50,12 +51,9 @@ func checkFinish(f *findings, s *adminserver.Migration, servers oldServers, forc
 	if force {
 		severity, orForce = preflight.Warning, ""
 	}
-	var rivals Gone
-	for _, r := range s.Rivals {
-		rivals = rivals.with(r.ID)
-	}
 	for _, z := range servers {
-		if rivals.has(z.ID) || z.votes() && !z.standby {
+		isRival := slices.ContainsFunc(s.Rivals, func(r adminserver.Rival) bool { return r.ID == z.ID })
+		if isRival || z.votes() && !z.standby {
 			f.add(severity, "stop it first"+orForce, "old server %v is part of a second ensemble, which finish would no longer fence", z)
 		}
 		switch n := s.Clients[z.ID]; {

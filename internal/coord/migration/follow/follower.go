@@ -94,9 +94,7 @@ type Follower struct {
 // Status reports a Follower's state to operators.
 type Status struct {
 	Leader    string    // "host:port" of ZooKeeper's leader; "": there is no link
-	Since     time.Time // of the link
 	Follows   bool      // UPTODATE has arrived, and the state is complete
-	Zxid      int64     // of the last transaction received
 	Proposed  int64     // of the leader's last proposal, as of its last ping
 	HeardAt   time.Time // when the leader was last heard from
 	NextPing  time.Time // when its next ping is expected; zero before the second one
@@ -114,9 +112,7 @@ type Status struct {
 
 // New returns the Follower of a server.
 func New(o Options, e Ensemble) *Follower {
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
+	o.Log = cmp.Or(o.Log, slog.Default())
 	return &Follower{o: o, e: e, signal: NewSignal(), voteSignal: NewSignal()}
 }
 
@@ -292,7 +288,7 @@ func (f *Follower) follow(term uint64, s position) error {
 		if err = s.explain(l.run()); errors.Is(err, ErrStale) && f.isOutdated(s) {
 			err = errOutdated
 		}
-		f.updateStatus(func(a *Status) { a.Leader, a.Follows, a.Since = "", false, time.Time{} })
+		f.updateStatus(func(a *Status) { a.Leader, a.Follows = "", false })
 		if errors.Is(err, ErrStale) {
 			f.resyncErr = nil // another leader may have a DIFF
 			return err
@@ -334,7 +330,7 @@ func (f *Follower) linked(l *link) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.link = l
-	f.status.Leader, f.status.Since, f.status.Links = l.line.PeerAddr(), f.e.Now(), f.status.Links+1
+	f.status.Leader, f.status.Links = l.line.PeerAddr(), f.status.Links+1
 }
 
 func (f *Follower) unlink(l *link) {

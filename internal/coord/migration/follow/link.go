@@ -199,7 +199,7 @@ func (l *link) Txn(zxid int64, data []byte) error {
 	l.zxid, l.receivedAt = zxid, l.e.Now()
 	l.mu.Unlock()
 	l.f.updateStatus(func(a *Status) {
-		a.Zxid, a.HeardAt, a.Txns = zxid, l.e.Now(), a.Txns+1
+		a.HeardAt, a.Txns = l.e.Now(), a.Txns+1
 		if l.txn.HasDigest {
 			a.Digests++
 		}

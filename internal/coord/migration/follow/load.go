@@ -28,7 +28,7 @@ func (l *link) load(r *zab.Reader, zxid int64) error {
 	if err := l.checkSnapshot(); err != nil {
 		return err
 	}
-	l.f.updateStatus(func(a *Status) { a.Zxid, a.Snapshots = zxid, a.Snapshots+1 })
+	l.f.updateStatus(func(a *Status) { a.Snapshots++ })
 	t := tree.New(tree.Options{})
 	l.loading = &loading{tree: t, im: t.Import(zxid), from: zxid}
 	l.timeout = maxReadTimeout
@@ -46,13 +46,11 @@ func (s *loading) apply(x *tree.Txn) error {
 }
 
 // checkSnapshot returns why the tree would refuse a snapshot now, or nil.
-func (l *link) checkSnapshot() (err error) {
-	l.e.Read(func(t *tree.Tree) {
-		if f, _ := t.Following(); f.Change != 0 {
-			err = errInDoubt
-		}
-	})
-	return err
+func (l *link) checkSnapshot() error {
+	if s, _ := l.f.state(); s.Change != 0 {
+		return errInDoubt
+	}
+	return nil
 }
 
 // stage sends the state through the log and begins to follow with it.

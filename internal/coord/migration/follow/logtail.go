@@ -47,28 +47,20 @@ func (f *Follower) Finish(rest io.Reader, down func(member.Line) bool) error {
 	if err := l.proposeAndWait((&tree.Command{Kind: tree.KindAnswer, Term: term}).Append(nil)); err != nil { // a barrier after all of them
 		return fmt.Errorf("%w: %w", ErrRetryable, err)
 	}
-	here, epoch := int64(0), int64(0)
-	f.e.Read(func(t *tree.Tree) {
-		following, _ := t.Following()
-		here, epoch = t.LastZxid(), following.Epoch
-	})
+	following, here := f.state()
 	if here != last {
 		return fmt.Errorf("%w: its log ends with transaction 0x%x, but this ensemble's last transaction is 0x%x: is it the log of the ZooKeeper that was followed?", ErrRetryable, last, here)
 	}
 	if err := f.checkStopped(down); err != nil {
 		return err
 	}
-	return l.proposeAndWait((&tree.Command{Kind: tree.KindLead, Term: term, Epoch: epoch}).Append(nil))
+	return l.proposeAndWait((&tree.Command{Kind: tree.KindLead, Term: term, Epoch: following.Epoch}).Append(nil))
 }
 
 // checkStopped returns nil if ZooKeeper has exactly one voter, and it is down.
 func (f *Follower) checkStopped(down func(member.Line) bool) error {
-	var source string
-	f.e.Read(func(t *tree.Tree) {
-		following, _ := t.Following()
-		source = following.Source
-	})
-	lines := member.ParseContacts(source)
+	following, _ := f.state()
+	lines := member.ParseContacts(following.Source)
 	voters := 0
 	for _, id := range lines.IDs() {
 		if lines[id].Observer {
@@ -108,8 +100,7 @@ func (l *link) importLogTail(rest io.Reader) (last int64, err error) {
 			return 0, errors.Join(errors.New("not a ZooKeeper transaction"), err)
 		}
 		last = c.Txn.Zxid
-		var here int64
-		l.e.Read(func(t *tree.Tree) { here = t.LastZxid() })
+		_, here := l.f.state()
 		switch {
 		case last <= here:
 		case len(b) > stageBytes:

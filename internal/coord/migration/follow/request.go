@@ -47,7 +47,8 @@ func write(o *tree.Op) (op zk.OpCode, body []byte, err error) {
 		r := wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
 		return o.Code, r.Append(nil), nil
 	case zk.OpCreateTTL:
-		r := wire.CreateTTLRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode, TTL: o.TTL}
+		create := wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
+		r := wire.CreateTTLRequest{CreateRequest: create, TTL: o.TTL}
 		return o.Code, r.Append(nil), nil
 	case zk.OpDelete, zk.OpCheck: // their records have the same fields
 		r := wire.DeleteRequest{Path: o.Path, Version: o.Version}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"syscall"
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
 
@@ -124,13 +126,7 @@ func (l *link) checkMembership(ctx context.Context) error {
 			return fmt.Errorf("%w: its set of voters must be known: %w", ErrRetryable, err)
 		}
 	}
-	for id, line := range lines {
-		if was, ok := l.lines[id]; !ok || was.Observer != line.Observer {
-			l.fail(errMembers)
-			return fmt.Errorf("%w: its membership has changed; wait until this ensemble is following, and retry", ErrRetryable)
-		}
-	}
-	if len(lines) != len(l.lines) {
+	if !maps.EqualFunc(lines, l.lines, func(now, was member.Line) bool { return now.Observer == was.Observer }) {
 		l.fail(errMembers)
 		return fmt.Errorf("%w: its membership has changed; wait until this ensemble is following, and retry", ErrRetryable)
 	}
@@ -161,13 +157,8 @@ func (l *link) drain(ctx context.Context, until time.Time, p Processes) error {
 	defer l.fwd.pause(false)
 	idle := l.fwd.probe(l)
 	for {
-		select {
-		case <-idle:
-			return nil
-		default:
-		}
 		switch {
-		case l.isClosed() && l.steppedDown(p):
+		case concurrent.IsClosed(idle), l.isClosed() && l.steppedDown(p):
 			return nil
 		case l.isClosed():
 			return errLeaderGone
@@ -213,9 +204,7 @@ func (l *link) complete() error {
 	if err := l.proposeAndWait((&tree.Command{Kind: tree.KindAnswer, Term: l.term}).Append(nil)); err != nil { // a barrier after all of them
 		return fmt.Errorf("%w: %w", ErrRetryable, err)
 	}
-	here := int64(0)
-	l.e.Read(func(t *tree.Tree) { here = t.LastZxid() })
-	if here != l.lastZxid() {
+	if _, here := l.f.state(); here != l.lastZxid() {
 		return errLeaderGone
 	}
 	return l.proposeAndWait(l.leadCommand())

@@ -63,7 +63,7 @@ func Write(fsys vfs.FS, t *tree.Tree, v Version, out string, noDigest bool) (*Ex
 	if err := t.Foreign(&converter{export: &e, to: &counter{&e, &s.Digest}}); err != nil {
 		return nil, err
 	}
-	s.State = func(sink zkdata.Sink) error { return t.Foreign(&converter{export: &e, to: sink}) }
+	s.State = func(sink tree.ForeignSink) error { return t.Foreign(&converter{export: &e, to: sink}) }
 	done := &Exported{Zxid: s.Zxid, Nodes: e.nodes, Notes: e.notes()}
 	servers := serversIn(t)
 	if len(servers) < 2 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 
 	"gopherwood/internal/coord/migration/zab"
@@ -73,20 +74,11 @@ func (s *Standby) AskToCall(old, own member.Line, election bool) (net.Addr, erro
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.callbacks[sid] = without(s.callbacks[sid], call)
+	s.callbacks[sid] = slices.DeleteFunc(s.callbacks[sid], func(c *callback) bool { return c == call })
 	if err == nil && call.from == nil {
 		err = fmt.Errorf("%w within %v", ErrNoCall, callTimeout)
 	}
 	return call.from, err
-}
-
-func without(all []*callback, one *callback) (rest []*callback) {
-	for _, a := range all {
-		if a != one {
-			rest = append(rest, a)
-		}
-	}
-	return rest
 }
 
 // completeCallback reports whether an old server's greeting is a requested callback, and wakes those waiting for it.

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"slices"
 
 	"gopherwood/internal/coord/migration/zkdata"
@@ -72,13 +73,5 @@ func (h *History) after(zxid int64) (txns []txn) {
 }
 
 func (h *History) find(zxid int64) (int, bool) {
-	return slices.BinarySearchFunc(h.txns, zxid, func(t txn, zxid int64) int {
-		switch {
-		case t.zxid < zxid:
-			return -1
-		case t.zxid > zxid:
-			return +1
-		}
-		return 0
-	})
+	return slices.BinarySearchFunc(h.txns, zxid, func(t txn, zxid int64) int { return cmp.Compare(t.zxid, zxid) })
 }

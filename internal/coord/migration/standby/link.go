@@ -242,7 +242,7 @@ func (l *link) snapshot() error {
 		return err
 	}
 	w := (*deadlineWriter)(l)
-	if err := zkdata.WriteState(w, func(to zkdata.Sink) error { return v.Foreign(to) }); err != nil {
+	if err := zkdata.WriteState(w, v.Foreign); err != nil {
 		return err
 	}
 	l.sentZxid = v.Zxid()

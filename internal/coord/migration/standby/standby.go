@@ -2,6 +2,7 @@ package standby
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -125,9 +126,7 @@ type Standby struct {
 
 // New returns the Standby of a server.
 func New(o Options, e Ensemble) *Standby {
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
+	o.Log = cmp.Or(o.Log, slog.Default())
 	return &Standby{
 		o: o, e: e, conns: map[net.Conn]bool{}, links: map[uint8]*link{}, voters: map[chan struct{}]bool{},
 		elections: map[uint64]int{}, callbacks: map[int64][]*callback{}, refused: map[uint8]refusal{}, returning: map[uint8]time.Time{},
@@ -149,10 +148,7 @@ type Follower struct {
 // Followers returns the learners that are connected to this server.
 func (s *Standby) Followers() (all []Follower) {
 	s.mu.Lock()
-	links := make([]*link, 0, len(s.links))
-	for _, l := range s.links {
-		links = append(links, l)
-	}
+	links := slices.Collect(maps.Values(s.links))
 	s.mu.Unlock()
 	for _, l := range links {
 		l.mu.Lock()

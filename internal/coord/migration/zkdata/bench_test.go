@@ -24,7 +24,7 @@ func million() *zkdata.Snapshot {
 	for i := range lists {
 		lists[i] = []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "digest", ID: "user" + strconv.Itoa(i)}}}
 	}
-	return &zkdata.Snapshot{Zxid: 1, State: func(s zkdata.Sink) error {
+	return &zkdata.Snapshot{Zxid: 1, State: func(s tree.ForeignSink) error {
 		for id := range int64(10_000) {
 			if err := s.Session(id, 30_000); err != nil {
 				return err

@@ -2,7 +2,7 @@
 // on disk. docs/format/zookeeper-files.md describes the formats.
 //
 //	Find           lists the files in a directory
-//	ReadSnapshot   reads a snapshot file, compressed or not, into a Sink
+//	ReadSnapshot   reads a snapshot file, compressed or not, into a sink
 //	ReadLogs       reads the transactions after a zxid from all log files
 //	WriteSnapshot  writes a snapshot file
 //	WriteDir       writes a data directory for a server to start from
@@ -16,6 +16,6 @@
 // Nothing is written into the directories that are read. Everything that has a checksum is checked. Memory is bounded
 // by the largest record, and grows only with bytes that are really there.
 //
-// The package applies no transactions, and builds no tree. The Sink must check that a node's parent precedes it, that
+// The package applies no transactions, and builds no tree. The sink must check that a node's parent precedes it, that
 // paths are valid, and that the digests match.
 package zkdata

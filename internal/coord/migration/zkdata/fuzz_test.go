@@ -22,7 +22,7 @@ func FuzzState(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var first, second transcript
-		state := func(s zkdata.Sink) error { return zkdata.ReadState(bufio.NewReader(bytes.NewReader(b)), s) }
+		state := func(s tree.ForeignSink) error { return zkdata.ReadState(bufio.NewReader(bytes.NewReader(b)), s) }
 		var corrupt *zkdata.CorruptError
 		if err := state(&first); err != nil {
 			if !errors.As(err, &corrupt) || corrupt.Offset > int64(len(b)) {

@@ -22,7 +22,7 @@ func filled(size int) []byte { return bytes.Repeat([]byte{byte(size/100 + 1)}, s
 
 func TestLargeNodes(t *testing.T) {
 	var b bytes.Buffer
-	err := zkdata.WriteSnapshot(&b, &zkdata.Snapshot{Zxid: 1, State: func(s zkdata.Sink) error {
+	err := zkdata.WriteSnapshot(&b, &zkdata.Snapshot{Zxid: 1, State: func(s tree.ForeignSink) error {
 		for _, size := range sizes {
 			if err := s.Node(&tree.Foreign{Path: "/x", Data: filled(size), ACL: zk.OpenACL()}); err != nil {
 				return err

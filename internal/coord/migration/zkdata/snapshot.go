@@ -33,17 +33,6 @@ const openACLKey = -1
 // digestVersion is the version of the digest that 3.6 to 3.9 compute.
 const digestVersion = 2
 
-// A Sink receives the state in a snapshot: all sessions, then all nodes. An error from it ends the reading.
-type Sink interface {
-	// Session is called for each session that is not local.
-	Session(id int64, timeoutMs int32) error
-	// Node is called for each znode, a parent before its children, the root first with the path "". The Foreign, its
-	// path and its data are valid only during the call. Its ACL stays valid and must not be changed: nodes with equal
-	// lists share one. A nil ACL means that the node got its list while the snapshot was being written: the log has
-	// the transaction that brings it.
-	Node(n *tree.Foreign) error
-}
-
 // SnapshotEnd is the trailer that ZooKeeper writes after the state, depending on its version.
 type SnapshotEnd struct {
 	HasDigest bool // from 3.6 on
@@ -56,7 +45,7 @@ type SnapshotEnd struct {
 
 // ReadSnapshot reads a snapshot file, compressed or not, into s. The name is for errors, which are *CorruptErrors if
 // the file is at fault. After an error, discard what s has received: the checksum comes last.
-func ReadSnapshot(r io.Reader, name string, s Sink) (SnapshotEnd, error) {
+func ReadSnapshot(r io.Reader, name string, s tree.ForeignSink) (SnapshotEnd, error) {
 	var end SnapshotEnd
 	plain, err := decompressed(bufio.NewReaderSize(r, bufferBytes))
 	if err != nil {
@@ -77,7 +66,7 @@ func ReadSnapshot(r io.Reader, name string, s Sink) (SnapshotEnd, error) {
 
 // ReadState reads sessions, ACL lists and nodes up to the closing "/" into s: the part of a snapshot between its header
 // and its first seal, which is also what a leader sends after SNAP. What follows can then be read from r.
-func ReadState(r *bufio.Reader, s Sink) error {
+func ReadState(r *bufio.Reader, s tree.ForeignSink) error {
 	in := newInput(r, "", false)
 	err := in.state(s)
 	in.consume()
@@ -100,7 +89,7 @@ func (in *input) header(magic uint32, kind string) error {
 }
 
 // state reads what ReadState does.
-func (in *input) state(s Sink) error {
+func (in *input) state(s tree.ForeignSink) error {
 	if err := in.sessions(s); err != nil {
 		return err
 	}
@@ -119,7 +108,7 @@ func (in *input) state(s Sink) error {
 	}
 }
 
-func (in *input) sessions(s Sink) error {
+func (in *input) sessions(s tree.ForeignSink) error {
 	const what = "the sessions"
 	count, err := in.int32()
 	if err != nil {

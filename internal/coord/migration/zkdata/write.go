@@ -16,12 +16,12 @@ import (
 type Snapshot struct {
 	Zxid int64 // of the last transaction in it
 
-	// State feeds s as ReadSnapshot feeds a Sink, in the same order. It is called twice, and must produce the same both
+	// State feeds s as ReadSnapshot feeds a sink, in the same order. It is called twice, and must produce the same both
 	// times: the number of sessions and all ACL lists precede the first znode. A nil ACL is an error.
 	//
 	// No znode may belong to a session that is missing: a leader deletes it when it starts, and its followers don't.
 	// docs/format/zookeeper-files.md says for which servers znodes with a TTL and containers are such.
-	State func(s Sink) error
+	State func(s tree.ForeignSink) error
 
 	// HasDigest is set if Digest is the state's, as in tree.Txn. ZooKeeper 3.6 and later compare the tree with it, and
 	// log a mismatch; earlier versions ignore it. All read a snapshot without one. A 3.9 that was started with
@@ -51,7 +51,7 @@ func WriteSnapshot(w io.Writer, s *Snapshot) error {
 }
 
 // WriteState writes what ReadState reads. state has the contract of Snapshot.State.
-func WriteState(w io.Writer, state func(Sink) error) error {
+func WriteState(w io.Writer, state func(tree.ForeignSink) error) error {
 	out := output{w: w}
 	if err := out.state(state); err != nil {
 		return err
@@ -98,7 +98,7 @@ func (o *output) seal() {
 }
 
 // state writes what WriteState does.
-func (o *output) state(state func(Sink) error) error {
+func (o *output) state(state func(tree.ForeignSink) error) error {
 	var c census
 	if err := state(&c); err != nil {
 		return err
@@ -115,7 +115,7 @@ func (o *output) state(state func(Sink) error) error {
 	return o.err
 }
 
-// census is the Sink of the first pass: it counts sessions and collects ACL lists.
+// census is the sink of the first pass: it counts sessions and collects ACL lists.
 type census struct {
 	sessions int
 	lists    []string         // each encoded; the key of lists[i] is i+1
@@ -168,7 +168,7 @@ func (c *census) key(n *tree.Foreign) (int64, error) {
 // errChanged means that the caller's two passes differed.
 var errChanged = errors.New("zkdata: the state changed while it was being written")
 
-// stateWriter is the Sink of the second pass.
+// stateWriter is the sink of the second pass.
 type stateWriter struct {
 	census // of the first pass; sessions counts those still to come
 	out    *output

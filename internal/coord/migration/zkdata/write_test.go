@@ -22,7 +22,7 @@ import (
 func rewritten(tb testing.TB, name string) *zkdata.Snapshot {
 	tb.Helper()
 	b := read(tb, name)
-	s := &zkdata.Snapshot{Zxid: 0x100000004, State: func(s zkdata.Sink) error {
+	s := &zkdata.Snapshot{Zxid: 0x100000004, State: func(s tree.ForeignSink) error {
 		_, err := zkdata.ReadSnapshot(bytes.NewReader(b), name, s)
 		return err
 	}}
@@ -62,7 +62,7 @@ func (s sink) Node(n *tree.Foreign) error              { return s.node(n) }
 func TestWriteState(t *testing.T) {
 	list := []zk.ACL{{Perms: zk.PermRead, ID: zk.ID{Scheme: "digest", ID: "ann:x"}}}
 	var b bytes.Buffer
-	err := zkdata.WriteState(&b, func(s zkdata.Sink) error {
+	err := zkdata.WriteState(&b, func(s tree.ForeignSink) error {
 		n := tree.Foreign{Path: "/", ACL: zk.OpenACL()}
 		err := s.Node(&n)
 		for _, c := range "abacabad" {
@@ -90,20 +90,20 @@ func TestWriteState(t *testing.T) {
 		t.Errorf("%v, %q behind\n got %s\nwant %s", err, rest, s, want)
 	}
 
-	for name, round := range map[string]func(s zkdata.Sink, round int) error{
-		"no ACL":         func(s zkdata.Sink, _ int) error { return s.Node(&tree.Foreign{Path: "/x"}) },
-		"more sessions":  func(s zkdata.Sink, n int) error { return sessions(s, n) },
-		"fewer sessions": func(s zkdata.Sink, n int) error { return sessions(s, 3-n) },
-		"late session": func(s zkdata.Sink, n int) error {
+	for name, round := range map[string]func(s tree.ForeignSink, round int) error{
+		"no ACL":         func(s tree.ForeignSink, _ int) error { return s.Node(&tree.Foreign{Path: "/x"}) },
+		"more sessions":  func(s tree.ForeignSink, n int) error { return sessions(s, n) },
+		"fewer sessions": func(s tree.ForeignSink, n int) error { return sessions(s, 3-n) },
+		"late session": func(s tree.ForeignSink, n int) error {
 			return errors.Join(s.Node(&tree.Foreign{ACL: zk.OpenACL()}), sessions(s, 1))
 		},
-		"another ACL": func(s zkdata.Sink, n int) error {
+		"another ACL": func(s tree.ForeignSink, n int) error {
 			list[0].Perms = zk.Perms(n)
 			return s.Node(&tree.Foreign{ACL: list})
 		},
 	} {
 		rounds := 0
-		err := zkdata.WriteState(io.Discard, func(s zkdata.Sink) error {
+		err := zkdata.WriteState(io.Discard, func(s tree.ForeignSink) error {
 			rounds++
 			return round(s, rounds)
 		})
@@ -113,7 +113,7 @@ func TestWriteState(t *testing.T) {
 	}
 }
 
-func sessions(s zkdata.Sink, n int) error {
+func sessions(s tree.ForeignSink, n int) error {
 	var err error
 	for range n {
 		err = errors.Join(err, s.Session(1, 1))
@@ -137,7 +137,7 @@ func TestStopped(t *testing.T) {
 	if err := zkdata.WriteSnapshot(w, s); err != full {
 		t.Errorf("writer: %v", err)
 	}
-	if err := zkdata.WriteState(io.Discard, func(zkdata.Sink) error { return full }); err != full {
+	if err := zkdata.WriteState(io.Discard, func(tree.ForeignSink) error { return full }); err != full {
 		t.Errorf("state: %v", err)
 	}
 }

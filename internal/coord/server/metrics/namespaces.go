@@ -59,9 +59,6 @@ func (n *Namespaces) Summaries() ByKey[Summary] {
 	return all
 }
 
-// Reset forgets everything.
-func (n *Namespaces) Reset() { n.known.Store(nil) }
-
 // NamespaceSpan gathers requests on one goroutine, to be handed to Namespaces when another namespace follows and by
 // Flush.
 type NamespaceSpan struct {

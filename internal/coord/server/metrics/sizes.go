@@ -66,9 +66,6 @@ func (p *Spread) addSpan(count, sum, low, high int64) {
 	p.values.addSpan(count, sum*one, low*one, high*one)
 }
 
-// Reset forgets everything.
-func (p *Spread) Reset() { p.values.Reset() }
-
 // Summary is what is shown of it, with its median alone.
 func (p *Spread) Summary() Summary {
 	const one = float64(time.Microsecond)

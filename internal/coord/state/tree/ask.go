@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -133,12 +134,7 @@ func (t *Tree) Asks(n uint64, do func(Ask) bool) {
 		return
 	}
 	all := t.follows.asks
-	i, _ := slices.BinarySearchFunc(all, n, func(a *ask, n uint64) int {
-		if a.n < n {
-			return -1
-		}
-		return +1
-	})
+	i, _ := slices.BinarySearchFunc(all, n, func(a *ask, n uint64) int { return cmp.Compare(a.n, n) })
 	for _, a := range all[i:] {
 		if !do(Ask{N: a.n, Kind: a.kind, Session: a.session, Command: a.command}) {
 			return

@@ -48,7 +48,7 @@ func (c *Command) Append(b []byte) []byte {
 		b = binary.LittleEndian.AppendUint64(b, uint64(c.Session))
 		b = binary.AppendVarint(b, int64(c.Timeout))
 		b = append(b, c.Passwd[:]...)
-	case KindCloseSession:
+	case KindCloseSession, KindSync:
 		b = binary.LittleEndian.AppendUint64(b, uint64(c.Session))
 	case KindExpire:
 		b = binary.AppendUvarint(b, c.Term)
@@ -69,7 +69,8 @@ func (c *Command) Append(b []byte) []byte {
 		b = append(b, c.Data...)
 	case KindLevel:
 		b = binary.AppendUvarint(b, uint64(c.Level))
-	case KindFollow, KindImport, KindAnswer, KindLead, KindSync, KindReturn, KindThrough, KindStandby, KindJoin, KindPropose, KindElect, KindPromise:
+	case KindFollow, KindImport, KindAnswer, KindLead, KindReturn, KindThrough, KindStandby,
+		KindJoin, KindPropose, KindElect, KindPromise:
 		b = c.appendFollow(b)
 	case KindPiece:
 		b = binary.LittleEndian.AppendUint64(b, uint64(c.Session))
@@ -179,7 +180,7 @@ func (c *Command) Decode(b []byte) error {
 		c.Session = d.int64()
 		c.Timeout = d.varint32()
 		copy(c.Passwd[:], d.take(len(c.Passwd)))
-	case KindCloseSession:
+	case KindCloseSession, KindSync:
 		c.Session = d.int64()
 	case KindExpire:
 		c.Term = d.uvarint()
@@ -205,7 +206,8 @@ func (c *Command) Decode(b []byte) error {
 			return fmt.Errorf("tree: %w: level %d, this version supports %d: %w", ErrMalformed, level, MaxLevel, ErrTooNew)
 		}
 		c.Level = int(level)
-	case KindFollow, KindImport, KindAnswer, KindLead, KindSync, KindReturn, KindThrough, KindStandby, KindJoin, KindPropose, KindElect, KindPromise:
+	case KindFollow, KindImport, KindAnswer, KindLead, KindReturn, KindThrough, KindStandby,
+		KindJoin, KindPropose, KindElect, KindPromise:
 		c.decodeFollow(&d)
 	case KindPiece:
 		c.Session = d.int64()

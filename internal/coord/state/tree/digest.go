@@ -58,10 +58,7 @@ func sessionDigest(s *session) uint64 {
 
 // pathDigest is the hash that a node's terms start from. The root is "/".
 func pathDigest(path string) uint64 {
-	if path == "" {
-		path = "/"
-	}
-	return xxhash.Sum64String(path)
+	return xxhash.Sum64String(orRoot(path))
 }
 
 func (t *Tree) nodeBody(path uint64, r *record) uint64 {

@@ -25,19 +25,14 @@ func (c *Command) appendFollow(b []byte) []byte {
 		b = binary.AppendUvarint(b, c.Term)
 		b = binary.AppendUvarint(b, c.Offset)
 		b = binary.AppendVarint(b, int64(c.Code))
-	case KindLead:
+	case KindLead, KindStandby:
 		b = binary.AppendUvarint(b, c.Term)
 		b = binary.AppendUvarint(b, uint64(c.Epoch))
 	case KindReturn:
 		b = append(appendString(binary.AppendUvarint(b, c.Term), c.Source), c.Via)
-	case KindSync:
-		b = binary.LittleEndian.AppendUint64(b, uint64(c.Session))
 	case KindThrough:
 		b = binary.AppendVarint(append(b, c.Via), int64(c.Cxid))
 		b = append(b, c.Data...)
-	case KindStandby:
-		b = binary.AppendUvarint(b, c.Term)
-		b = binary.AppendUvarint(b, uint64(c.Epoch))
 	case KindJoin:
 		b = binary.AppendUvarint(binary.AppendUvarint(b, c.Term), c.Offset)
 	case KindPropose:
@@ -66,19 +61,14 @@ func (c *Command) decodeFollow(d *decoder) {
 		c.Term = d.uvarint()
 		c.Offset = d.uvarint()
 		c.Code = zk.Code(d.varint32())
-	case KindLead:
+	case KindLead, KindStandby:
 		c.Term = d.uvarint()
 		c.Epoch = int64(d.uvarint())
 	case KindReturn:
 		c.Term, c.Source, c.Via = d.uvarint(), d.string(), d.byte()
-	case KindSync:
-		c.Session = d.int64()
 	case KindThrough:
 		c.Via, c.Cxid = d.byte(), d.varint32()
 		c.Data = d.take(len(d.b))
-	case KindStandby:
-		c.Term = d.uvarint()
-		c.Epoch = int64(d.uvarint())
 	case KindJoin:
 		c.Term, c.Offset = d.uvarint(), d.uvarint()
 	case KindPropose:

@@ -25,7 +25,11 @@ type Foreign struct {
 // A ForeignSink takes a whole state as ZooKeeper's snapshots have it: all sessions, then all nodes, a parent before its
 // children. What it gets is valid only during the call. An error of its ends the giving.
 type ForeignSink interface {
+	// Session is called for each session that is not local.
 	Session(id int64, timeoutMs int32) error
+	// Node is called for each znode, the root first with the path "". The ACL stays valid after the call and must not
+	// be changed: nodes with equal lists share one. A nil ACL means that the node got its list while ZooKeeper was
+	// writing its snapshot: the log has the transaction that brings it.
 	Node(n *Foreign) error
 }
 

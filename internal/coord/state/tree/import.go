@@ -184,12 +184,8 @@ func (im *Importer) count(path string, id uint32, sign int64) {
 
 // digest is a node's part in ZooKeeper's digest.
 func (im *Importer) digest(path string, id uint32) uint64 {
-	r := im.t.nodes.at(id)
-	n := Foreign{Path: path, Data: im.t.data(r)}
-	n.Stat = zk.Stat{
-		Czxid: r.czxid, Mzxid: r.mzxid, Ctime: r.ctime, Mtime: r.mtime, Version: r.version, Cversion: r.cversion, Aversion: r.aversion,
-		Pzxid: r.pzxid, EphemeralOwner: im.t.foreignOwner(r),
-	}
+	var n Foreign
+	im.t.fillForeign(&n, id, path)
 	if odd := im.odd[id]; odd != 0 {
 		n.Stat.EphemeralOwner = odd
 	}

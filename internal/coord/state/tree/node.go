@@ -1,6 +1,10 @@
 package tree
 
-import "gopherwood/zk"
+import (
+	"slices"
+
+	"gopherwood/zk"
+)
 
 // kind of a znode.
 type kind uint8
@@ -239,12 +243,7 @@ func (t *Tree) releaseBlob(id uint32, p place) {
 
 // isShown reports whether record id has its blob at p in any of the views.
 func isShown(views []*View, id uint32, p place) bool {
-	for _, v := range views {
-		if v.shows(id, p) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(views, func(v *View) bool { return v.shows(id, p) })
 }
 
 // keptBlob is the blob that record id had when a View was taken.

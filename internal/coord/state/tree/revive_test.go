@@ -31,7 +31,7 @@ func (r *replicas) revive(want []zk.Code, batch ...change.Revival) {
 }
 
 func (r *replicas) nextSequence(parent string) int64 {
-	return tree.SequencesOf(r.trees[0]).OfParent(parent + "/").Used
+	return counterOf(r.trees[0], parent).Used
 }
 
 func TestReviveKeepsVersionsAndCounters(t *testing.T) {

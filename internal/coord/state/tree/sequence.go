@@ -3,7 +3,6 @@ package tree
 import (
 	"math"
 	"slices"
-	"strings"
 )
 
 // A znode's sequence counter (record.cversion) counts the children ever created in it, sequential or not, and is the
@@ -112,16 +111,6 @@ func SequencesOf(t *Tree) Sequences { return Sequences{t} }
 
 // AnyHigh reports, in constant time, whether some counter has reached SequenceHigh.
 func (s Sequences) AnyHigh() bool { return s.t.counters.high > 0 }
-
-// OfParent is the counter that a create of path would use; zero if the parent does not exist.
-func (s Sequences) OfParent(path string) Sequence {
-	parent, _, ok := split(path)
-	id := s.t.find(parent)
-	if !ok || id == 0 {
-		return Sequence{}
-	}
-	return Sequence{Path: strings.Clone(orRoot(parent)), Used: s.used(id)}
-}
 
 // Highest returns the n highest counters above 0, highest first. n is expected to be small.
 func (s Sequences) Highest(n int) []Sequence {

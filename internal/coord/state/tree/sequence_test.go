@@ -146,7 +146,7 @@ func TestOverflowDuringMigration(t *testing.T) {
 	x := r.trees[0]
 	create := tree.TxnOp{Type: zk.OpCreate, Path: "/a/x", ACL: zk.OpenACL(), ParentCversion: math.MinInt32}
 	r.apply(1, tree.Command{Kind: tree.KindImport, Txn: &tree.Txn{Zxid: x.LastZxid() + 1, Type: zk.OpCreate, Ops: []tree.TxnOp{create}, HasDigest: true, Digest: 1}})
-	if _, stat, _ := x.Get("/a", nil); stat.NumChildren != 1 || stat.Pzxid != 0 || tree.SequencesOf(x).OfParent("/a/x").IsExhausted() {
+	if _, stat, _ := x.Get("/a", nil); stat.NumChildren != 1 || stat.Pzxid != 0 || counterOf(x, "/a").IsExhausted() {
 		t.Errorf("the parent differs from ZooKeeper's: %+v", stat)
 	}
 	if res := r.apply(1, tree.Command{Kind: tree.KindLead}); res.Code != zk.OK {
@@ -159,4 +159,14 @@ func TestOverflowDuringMigration(t *testing.T) {
 	if !slices.Equal(digests, []bool{true, false}) {
 		t.Errorf("digest before and after exhaustion: %v", digests)
 	}
+}
+
+// counterOf is the sequence counter of parent, or zero if it has none.
+func counterOf(x *tree.Tree, parent string) tree.Sequence {
+	for _, s := range tree.SequencesOf(x).Highest(x.NodeCount()) {
+		if s.Path == parent {
+			return s
+		}
+	}
+	return tree.Sequence{}
 }

@@ -2,9 +2,9 @@ package tree
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -213,16 +213,7 @@ func (t *Tree) settleSessions(x *txn, old *Tree) {
 }
 
 // ids is all sessions in order.
-func (st *sessionTable) ids() []int64 {
-	ids := make([]int64, 0, len(st.byID))
-	for slot := uint32(1); slot < st.next; slot++ {
-		if id := st.at(slot).id; id != 0 {
-			ids = append(ids, id)
-		}
-	}
-	slices.SortFunc(ids, cmp.Compare[int64])
-	return ids
-}
+func (st *sessionTable) ids() []int64 { return slices.Sorted(maps.Keys(st.byID)) }
 
 // sameEphemerals says whether a session's ephemeral nodes are those that it has in old: of the same paths, made by the same transactions.
 func (t *Tree) sameEphemerals(s *session, old *Tree, was *session) bool {

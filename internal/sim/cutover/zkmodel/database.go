@@ -142,13 +142,13 @@ func (db *database) delete(name string, zxid int64) {
 	db.update(path.Dir(name), func(n *tree.Foreign) { n.Stat.Pzxid = zxid })
 }
 
-// Session implements zkdata.Sink.
+// Session implements tree.ForeignSink.
 func (db *database) Session(id int64, timeoutMs int32) error {
 	db.sessions[id] = timeoutMs
 	return nil
 }
 
-// Node implements zkdata.Sink.
+// Node implements tree.ForeignSink.
 func (db *database) Node(n *tree.Foreign) error {
 	name := zk.Root + strings.TrimPrefix(n.Path, zk.Root) // a copy; the root's path may be empty
 	db.put(tree.Foreign{Path: name, Data: bytes.Clone(n.Data), ACL: n.ACL, Stat: n.Stat})
@@ -156,7 +156,7 @@ func (db *database) Node(n *tree.Foreign) error {
 }
 
 // export feeds a snapshot.
-func (db *database) export(to zkdata.Sink) error {
+func (db *database) export(to tree.ForeignSink) error {
 	for _, id := range slices.Sorted(maps.Keys(db.sessions)) {
 		if err := to.Session(id, db.sessions[id]); err != nil {
 			return err

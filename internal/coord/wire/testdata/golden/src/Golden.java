@@ -85,10 +85,7 @@ public class Golden {
         put("GetACLResponse", new GetACLResponse(ACLS, STAT));
         put("SetACLRequest", new SetACLRequest("/a/b", ACLS, 2));
         put("GetChildrenRequest", new GetChildrenRequest("/a", false));
-        put("GetChildrenResponse", new GetChildrenResponse(Arrays.asList("b", "", "\u00e4\u6f22")));
-        put("GetChildrenResponse/empty", new GetChildrenResponse(Collections.emptyList()));
         put("GetChildren2Request", new GetChildren2Request("/a", true));
-        put("GetChildren2Response", new GetChildren2Response(Arrays.asList("b", "c"), STAT));
         put("GetAllChildrenNumberRequest", new GetAllChildrenNumberRequest("/a"));
         put("GetEphemeralsRequest", new GetEphemeralsRequest("/a"));
         put("SyncRequest", new SyncRequest("/a"));
