@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"slices"
 	"strconv"
 	"time"
 
@@ -170,21 +169,10 @@ func (c *Config) setDefaults() {
 	c.Admin.Metrics.MaxConns = cmp.Or(c.Admin.Metrics.MaxConns, DefaultMetricsConns)
 	c.Admin.Idle = cmp.Or(c.Admin.Idle, adminIdle)
 	c.Door.network = c.Env.network()
-	if c.Env.FS == nil {
-		c.Env.FS = vfs.OS()
-	}
+	c.Env.FS = cmp.Or(c.Env.FS, vfs.OS())
 	if c.Explain == nil {
 		c.Explain = func(err error) error { return err }
 	}
-}
-
-// self is this server's entry in the member list, or nil.
-func (c *Config) self() *server.Member {
-	i := slices.IndexFunc(c.Server.Members, func(m server.Member) bool { return m.ID == c.Server.ID })
-	if i < 0 {
-		return nil
-	}
-	return &c.Server.Members[i]
 }
 
 // Certificates are the sources in c. Some may be nil.
@@ -208,7 +196,7 @@ func (c *Config) ticks(n int) time.Duration {
 
 // ClientAddr is the address that is published to clients, given the plaintext client port (0: none is open).
 func (c *Config) ClientAddr(port int) string {
-	self, bound := c.self(), c.Clients.Plain.Host
+	self, bound := c.Server.Self(), c.Clients.Plain.Host
 	switch {
 	case c.Clients.Advertise == AdvertiseNone:
 		return ""

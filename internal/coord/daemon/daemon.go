@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +21,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/shutdown"
+	"gopherwood/internal/platform/vfs"
 	public "gopherwood/replica"
 	replicaadmin "gopherwood/replica/admin"
 )
@@ -284,10 +284,7 @@ func (d *Daemon) cleanUp(timeout time.Duration) {
 // announce logs the version, the data directory and the addresses.
 func (d *Daemon) announce() {
 	c := &d.cfg
-	dir, err := filepath.Abs(c.DataDir)
-	if err != nil {
-		dir = c.DataDir
-	}
+	dir := vfs.Absolute(c.DataDir)
 	args := append([]any{"version", c.Operator.Version, "data", dir}, d.clients.describe()...)
 	if c.LogDir != "" {
 		args = append(args, "log_dir", c.LogDir)
@@ -295,7 +292,7 @@ func (d *Daemon) announce() {
 	for _, l := range d.admin.listeners {
 		args = append(args, "admin", l.Scheme+"://"+reachable(l.Addr()))
 	}
-	if self := c.self(); self != nil {
+	if self := c.Server.Self(); self != nil {
 		args = append(args, "members", MemberIDs(c.Server.Members), "peer", self.PeerAddr)
 	}
 	d.log.Info("serving", args...)

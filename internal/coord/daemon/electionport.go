@@ -5,11 +5,9 @@ import (
 	"log/slog"
 	"net"
 	"strconv"
-	"sync"
 	"time"
 
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/member"
 )
 
 // electionPort is the second port of this server's server.N line. It is open while ZooKeepers may follow this ensemble: there they
@@ -19,22 +17,11 @@ type electionPort struct {
 	log *slog.Logger
 	srv *server.Server
 
-	wants chan bool // whether the port is to be open
-	quit  chan struct{}
-	wg    sync.WaitGroup
+	worker[bool] // is told whether ZooKeepers may follow, so that the port is to be open
 }
 
 func newElectionPort(c *Config) *electionPort {
-	return &electionPort{cfg: c, log: c.Log, wants: make(chan bool, 1), quit: make(chan struct{})}
-}
-
-// tell notes whether ZooKeepers may follow. One goroutine calls it.
-func (p *electionPort) tell(may bool) {
-	select {
-	case <-p.wants: // superseded
-	default:
-	}
-	p.wants <- may
+	return &electionPort{cfg: c, log: c.Log, worker: newWorker[bool]()}
 }
 
 // start opens and closes the port as it is told, until close.
@@ -45,20 +32,13 @@ func (p *electionPort) start(srv *server.Server) {
 	}
 }
 
-func (p *electionPort) close() {
-	close(p.quit)
-	p.wg.Wait()
-}
-
 // addr is where the port is to be, beside the one for the other servers; "" if this server has none.
 func (p *electionPort) addr() string {
-	self := p.cfg.self()
+	self := p.cfg.Server.Self()
 	if self == nil || !p.cfg.isEnsemble() {
 		return ""
 	}
-	var line member.Line
-	line.SetPeerAddr(self.PeerAddr)
-	line.ElectPort, _ = strconv.Atoi(self.ElectPort) // "": none
+	line := self.Line()
 	host := line.Host
 	if listen := p.cfg.Peers.Listen; listen != "" {
 		host, _, _ = net.SplitHostPort(listen) // it is open already
@@ -80,7 +60,7 @@ func (p *electionPort) run(addr string) {
 	want, told := false, false
 	for {
 		select {
-		case want = <-p.wants:
+		case want = <-p.news:
 		case <-retry.C:
 		case <-p.quit:
 			return

@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"gopherwood/internal/coord/server"
@@ -26,9 +25,7 @@ type listFollower struct {
 	files *zoocfg.Follower // nil: there are none to be changed
 	log   *slog.Logger
 
-	news chan string // what /zookeeper/config said last
-	quit chan struct{}
-	wg   sync.WaitGroup
+	worker[string] // is told what /zookeeper/config says
 
 	// Owned by the goroutine.
 	known  []member.Line // the lines at the start, or as last written
@@ -36,7 +33,7 @@ type listFollower struct {
 }
 
 func newListFollower(c *Config) *listFollower {
-	f := &listFollower{cfg: c, log: c.Log, news: make(chan string, 1), quit: make(chan struct{})}
+	f := &listFollower{cfg: c, log: c.Log, worker: newWorker[string]()}
 	if c.File != nil {
 		f.files, f.known = c.File.Loaded.Follower(c.File.Name, c.Server.ID), c.File.Loaded.Servers
 	}
@@ -45,14 +42,9 @@ func newListFollower(c *Config) *listFollower {
 
 // tell notes what /zookeeper/config says. One goroutine calls it.
 func (f *listFollower) tell(config string) {
-	if f.files == nil {
-		return
+	if f.files != nil {
+		f.worker.tell(config)
 	}
-	select {
-	case <-f.news: // superseded
-	default:
-	}
-	f.news <- config
 }
 
 // start begins to work, until close.
@@ -151,11 +143,6 @@ func (f *listFollower) reread() *zoocfg.Config {
 		return nil
 	}
 	return file
-}
-
-func (f *listFollower) close() {
-	close(f.quit)
-	f.wg.Wait()
 }
 
 // MembersInFile are the servers that a configuration lists, for the server self.

@@ -6,7 +6,6 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"gopherwood/internal/coord/server"
@@ -23,33 +22,17 @@ type portMover struct {
 
 	host string // the interface of the open port; owned by the goroutine
 
-	moves chan string // the last address that a reconfig has given
-	quit  chan struct{}
-	wg    sync.WaitGroup
+	worker[string] // is told the addresses that reconfigs give
 }
 
 func newPortMover(c *Config, ports *clientPorts) *portMover {
-	return &portMover{cfg: c, ports: ports, log: c.Log, host: c.Clients.Plain.Host, moves: make(chan string, 1), quit: make(chan struct{})}
-}
-
-// tell notes an address. One goroutine calls it.
-func (m *portMover) tell(addr string) {
-	select {
-	case <-m.moves: // superseded
-	default:
-	}
-	m.moves <- addr
+	return &portMover{cfg: c, ports: ports, log: c.Log, host: c.Clients.Plain.Host, worker: newWorker[string]()}
 }
 
 // start begins to follow what it is told, until close.
 func (m *portMover) start(srv *server.Server, failed chan<- error) {
 	m.srv = srv
 	m.wg.Go(func() { m.run(failed) })
-}
-
-func (m *portMover) close() {
-	close(m.quit)
-	m.wg.Wait()
 }
 
 func (m *portMover) run(failed chan<- error) {
@@ -59,7 +42,7 @@ func (m *portMover) run(failed chan<- error) {
 	told := false
 	for {
 		select {
-		case want = <-m.moves:
+		case want = <-m.news:
 			told = false
 		case <-retry.C:
 		case <-m.quit:
@@ -86,7 +69,7 @@ func (m *portMover) move(addr string, failed chan<- error) error {
 	if err != nil {
 		return err
 	}
-	switch self := m.cfg.self(); {
+	switch self := m.cfg.Server.Self(); {
 	case !m.cfg.Clients.HostInList:
 		host = m.cfg.Clients.Plain.Host
 	case member.Nowhere(addr):

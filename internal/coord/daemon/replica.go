@@ -94,7 +94,7 @@ func (c *Config) memoryPlan() memlimit.Plan {
 
 // PeerAddr is the configured address of the peer port; "" if there is none.
 func (c *Config) PeerAddr() string {
-	if self := c.self(); self != nil && c.Peers.Listen == "" {
+	if self := c.Server.Self(); self != nil && c.Peers.Listen == "" {
 		return self.PeerAddr
 	}
 	return c.Peers.Listen

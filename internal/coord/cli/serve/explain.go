@@ -76,7 +76,7 @@ func (s *settings) explainStart(err error) error {
 	}
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("the peer port %s is in use by another process; stop it, or change this server's address on all servers", s.peerAddr())
+		return fmt.Errorf("the peer port %s is in use by another process; stop it, or change this server's address on all servers", s.PeerAddr())
 	case errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("the disk of the data directory %s is read-only; remount it read-write, or give another directory with --data-dir (dataDir): %w", s.DataDir, err)
 	case errors.Is(err, fs.ErrPermission):
@@ -84,19 +84,9 @@ func (s *settings) explainStart(err error) error {
 	case errors.Is(err, syscall.ENOSPC):
 		return fmt.Errorf("the disk of the data directory %s is full; free space, or give another directory with --data-dir (dataDir): %w", s.DataDir, err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return cliutil.Usagef("%s is not an address of this machine; correct --id or --peers (server.%d), or give --peer-listen", s.peerAddr(), s.Server.ID)
+		return cliutil.Usagef("%s is not an address of this machine; correct --id or --peers (server.%d), or give --peer-listen", s.PeerAddr(), s.Server.ID)
 	}
 	return err
-}
-
-func (s *settings) peerAddr() string {
-	if s.Peers.Listen != "" {
-		return s.Peers.Listen
-	}
-	if self := s.self(); self != nil {
-		return self.PeerAddr
-	}
-	return ""
 }
 
 // explainKeys names the lines of the configuration file, and the system properties of the environment, that do nothing or

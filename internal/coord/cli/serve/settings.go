@@ -140,7 +140,7 @@ func (s *settings) resolveMembers() error {
 		return cliutil.Usagef("%s is missing; write this server's ID into it, one of %s, or give --id", filepath.Join(s.DataDir, "myid"), s.numbers())
 	case !slices.ContainsFunc(s.Server.Members, func(m server.Member) bool { return !m.Observer }):
 		return cliutil.Usagef("all of the servers %s are observers; at least one must be a voter", s.numbers())
-	case s.self() == nil:
+	case s.Server.Self() == nil:
 		return cliutil.Usagef("server ID %d is not among the servers %s; correct --id (or myid), or add the server", s.Server.ID, s.numbers())
 	}
 	return nil
@@ -150,15 +150,6 @@ func (s *settings) resolveMembers() error {
 func (s *settings) hasPeers() bool { return len(s.Server.Members) > 1 || s.Server.StandaloneOff }
 
 func (s *settings) numbers() string { return daemon.MemberIDs(s.Server.Members) }
-
-// self is this server's line, or nil.
-func (s *settings) self() *server.Member {
-	i := slices.IndexFunc(s.Server.Members, func(m server.Member) bool { return m.ID == s.Server.ID })
-	if i < 0 {
-		return nil
-	}
-	return &s.Server.Members[i]
-}
 
 // parsePeers reads "1=host:port,2=host:port;clientPort,3=host:port:observer".
 func parsePeers(text string) ([]server.Member, error) {
