@@ -111,7 +111,7 @@ func (h *historyVolume) resolve() {
 		return
 	}
 	timeMs := known[h.rand.IntN(len(known))].TimeMs - h.rand.Between(0, 1)
-	zxid, err := h.journal.Resolve(timeMs)
+	zxid, err := h.journal.ResolveAt(timeMs, h.srv.ClockMs())
 	if err != nil || timeMs >= known[len(known)-1].TimeMs {
 		return
 	}

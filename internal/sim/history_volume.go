@@ -130,7 +130,7 @@ func (h *historyVolume) fault() {
 		h.fs.Add(&vfstest.Rule{Ops: vfstest.OpChange, Nth: 1 + r.IntN(10), Last: r.IntN(30) - 10, Err: syscall.EIO, Written: r.IntN(2000)})
 	case 1:
 		h.excuse()
-		_ = h.journal.Purge(v.ClockMs() - r.Between(0, 3000)) // it fails with the disk
+		_ = h.journal.PurgeAt(v.ClockMs()-r.Between(0, 3000), v.ClockMs()) // it fails with the disk
 	case 2:
 		if i := r.IntN(len(names) + 1); i < len(names) && strings.HasSuffix(names[i], ".seg") {
 			name := historyDir + "/" + names[i]

@@ -43,7 +43,8 @@ func TestLogTimeAheadIsCorrected(t *testing.T) {
 			if off := time.Since(time.UnixMilli(stat.Mtime)); err != nil || off.Abs() > time.Minute {
 				t.Errorf("mtime is off by %v (%v)", off, err)
 			}
-			if zxid, err := last.Server.History().Journal().Resolve(stat.Mtime); zxid != stat.Czxid {
+			zxid, err := last.Server.History().Journal().ResolveAt(stat.Mtime, time.Now().UnixMilli())
+			if zxid != stat.Czxid {
 				t.Errorf("its time is zxid %#x (%v), want %#x", zxid, err, stat.Czxid)
 			}
 			if _, _, err := c.Get(t.Context(), "/keeper/feature_flags"); !errors.Is(err, zk.ErrNoNode) {

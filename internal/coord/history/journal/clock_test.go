@@ -39,24 +39,24 @@ func TestResolveAndPurgeAcrossAWrongClock(t *testing.T) {
 		beforeMs, duringMs, afterMs := f.writeSlowly(3, 0), f.writeSlowly(3, errorMs), f.writeSlowly(3, 0)
 		for range 2 {
 			for timeMs, want := range map[int64]int64{beforeMs: 1, afterMs: 7, afterMs + 15_000: 8, f.nowMs: 9} {
-				if got, err := f.Resolve(timeMs); got != want || err != nil {
+				if got, err := f.ResolveAt(timeMs, f.nowMs); got != want || err != nil {
 					t.Errorf("error %d: got zxid %d, %v; want %d", errorMs, got, err, want)
 				}
 			}
-			_, err := f.Resolve(duringMs)
+			_, err := f.ResolveAt(duringMs, f.nowMs)
 			if e, ok := errors.AsType[*change.ClockError](err); !ok || e.After != 3 || e.Through != 6 {
 				t.Errorf("error %d: got %v, want a refusal that names 3 and 6", errorMs, err)
 			}
 			f.must(f.Close())
 			f.open()
 		}
-		if err := f.Purge(duringMs); !errors.As(err, new(*change.ClockError)) {
+		if err := f.PurgeAt(duringMs, f.nowMs); !errors.As(err, new(*change.ClockError)) {
 			t.Errorf("error %d: purge: %v", errorMs, err)
 		}
 		f.wantHeld("0-9")
-		f.must(f.Purge(beforeMs + 1))
+		f.must(f.PurgeAt(beforeMs+1, f.nowMs))
 		f.wantHeld("1-9")
-		f.must(f.Purge(afterMs + 1))
+		f.must(f.PurgeAt(afterMs+1, f.nowMs))
 		f.wantHeld("7-9")
 	}
 }

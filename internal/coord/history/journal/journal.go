@@ -12,7 +12,7 @@ import (
 )
 
 // Journal is one server's history. Its methods are safe for concurrent use, except that with Options.Manual only one of
-// Step, Sync, Purge and Close may run at a time.
+// Step, Sync, PurgeAt and Close may run at a time.
 type Journal struct {
 	opts    Options
 	held    holdings
@@ -28,7 +28,7 @@ type Journal struct {
 	finishErr error // of the goroutine, once stopped is closed
 }
 
-// ErrClosed is the error of Sync and Purge after Close.
+// ErrClosed is the error of Sync and PurgeAt after Close.
 var ErrClosed = errors.New("journal: closed")
 
 // Open loads the journal in opts.Dir. It fails only for invalid options: trouble with the disk is logged and leaves a gap.
@@ -126,9 +126,6 @@ func (j *Journal) Identify(ensemble string) {
 
 // Sync makes all batches durable. It returns within a bounded time; after an error, a crash may turn them into a gap.
 func (j *Journal) Sync() error { return j.do(syncTimeout, j.writer.sync) }
-
-// Purge is PurgeAt with the journal's own clock.
-func (j *Journal) Purge(beforeMs int64) error { return j.PurgeAt(beforeMs, j.opts.Now().UnixMilli()) }
 
 // PurgeAt removes every record from before a time, from disk and from memory. nowMs is as for ResolveAt. With a
 // *change.ClockError it has removed nothing. After another error, some may remain, or return when the Raft log is replayed.

@@ -67,7 +67,7 @@ func TestGapsAndResets(t *testing.T) {
 			}
 		}
 		for ms, want := range map[int64]int64{-1: -1, 0: 0, 2: 2, 3: -1, 99: -1, 100: 10, 119: 11, 120: 20, 135: 21, 1e9: 22} {
-			got, err := f.Resolve(startMs + ms)
+			got, err := f.ResolveAt(startMs+ms, f.nowMs)
 			if _, gap := errors.AsType[*change.GapError](err); gap != (want < 0) || !gap && got != want {
 				t.Errorf("Resolve(+%d ms) = %d, %v; want %d", ms, got, err, want)
 			}
@@ -85,10 +85,10 @@ func TestClockAhead(t *testing.T) {
 	f.zxid = 5
 	f.write(30)
 	f.Append(Batch{After: 90, Through: 90, Index: 90, FromMs: startMs + 900, TimeMs: startMs + 900})
-	if zxid, err := f.Resolve(startMs + 25); zxid != 30 || err != nil {
+	if zxid, err := f.ResolveAt(startMs+25, f.nowMs); zxid != 30 || err != nil {
 		t.Errorf("a recorded time is zxid %d, %v", zxid, err)
 	}
-	if zxid, err := f.Resolve(startMs + 100); err == nil {
+	if zxid, err := f.ResolveAt(startMs+100, f.nowMs); err == nil {
 		t.Errorf("a time in the gap is zxid %d", zxid)
 	}
 }
@@ -174,7 +174,7 @@ func TestIdleJournalFlushesAndExpires(t *testing.T) {
 	f.mem = f.mem.Crash(nil)
 	f.open()
 	f.wantHeld("")
-	if zxid, err := f.Resolve(f.nowMs); f.Position().Index != 2 || zxid != 2 || err != nil {
+	if zxid, err := f.ResolveAt(f.nowMs, f.nowMs); f.Position().Index != 2 || zxid != 2 || err != nil {
 		t.Errorf("position %+v, and now is zxid %d, %v", f.Position(), zxid, err)
 	}
 }
@@ -271,7 +271,7 @@ func TestPurge(t *testing.T) {
 	for _, last := range []int64{0, 1, 37, 99, 100} { // of the purged writes
 		f := newFixture(t, 1, small)
 		f.write(100)
-		f.must(f.Purge(startMs + last + 1))
+		f.must(f.PurgeAt(startMs+last+1, f.nowMs))
 		for range 2 {
 			if want := fmt.Sprintf("%d-100", last); last < 100 {
 				f.wantHeld(want)
@@ -296,7 +296,7 @@ func TestPurgeErasesTheFiles(t *testing.T) {
 	if !f.onDisk("secret-57.") {
 		t.Fatal("the test cannot see the records")
 	}
-	f.must(f.Purge(startMs + 1))
+	f.must(f.PurgeAt(startMs+1, f.nowMs))
 	if f.mem = f.mem.Crash(nil); f.onDisk("secret") || !f.onDisk("public-58.") {
 		t.Error("the wrong records are on disk")
 	}
@@ -421,7 +421,7 @@ func TestConcurrentReaders(t *testing.T) {
 	}
 	for zxid := int64(1); zxid <= writes; zxid++ {
 		if j.Append(batchOf(zxid, startMs+zxid, "/a", fmt.Sprint(zxid))); zxid%700 == 0 {
-			if err := j.Purge(startMs + zxid - 100); err != nil {
+			if err := j.PurgeAt(startMs+zxid-100, startMs+writes); err != nil {
 				t.Error(err)
 			}
 		}

@@ -158,7 +158,7 @@ func (m *model) purge() {
 			m.complete = max(m.complete, e.zxid)
 		}
 	}
-	if m.Purge(beforeMs) == nil && !m.faults {
+	if m.PurgeAt(beforeMs, m.nowMs) == nil && !m.faults {
 		m.purgedMs = max(m.purgedMs, beforeMs)
 	}
 }
@@ -235,7 +235,7 @@ func (m *model) checkRead(after int64, f change.Filter) {
 }
 
 func (m *model) checkResolve(at entry) {
-	zxid, err := m.Resolve(at.timeMs)
+	zxid, err := m.ResolveAt(at.timeMs, m.nowMs)
 	if err != nil {
 		// The end of what was purged or skipped has the latest time that may be missing.
 		i := slices.IndexFunc(m.log, func(e entry) bool { return e.zxid > m.complete })

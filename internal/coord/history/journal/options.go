@@ -19,7 +19,7 @@ type Options struct {
 	Log      *slog.Logger  // nil: no log
 	Now      func() time.Time
 	Uptime   func() time.Duration // a monotonic clock; nil: what has passed by Now, whose times may have one
-	Manual   bool                 // start no goroutine: the caller runs Step, and Sync, Purge and Close do their own I/O
+	Manual   bool                 // start no goroutine: the caller runs Step, and Sync, PurgeAt and Close do their own I/O
 
 	// Smaller bounds, for tests and under a memory limit; 0: those of limits.go.
 	BlockBytes, SegmentBytes, QueueBytes, PageBytes, ScanBytes int

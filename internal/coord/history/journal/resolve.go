@@ -8,11 +8,6 @@ import (
 	"gopherwood/internal/coord/history/timeline"
 )
 
-// Resolve is ResolveAt with the journal's own clock.
-func (j *Journal) Resolve(timeMs int64) (zxid int64, err error) {
-	return j.ResolveAt(timeMs, j.opts.Now().UnixMilli())
-}
-
 // ResolveAt returns the last zxid at or before a time, a *change.GapError, or a *change.ClockError. nowMs is the clock that
 // stamps new writes. Zxids that changed no znode have no timestamp in the journal, so the result may be an earlier one with
 // the same tree.

@@ -44,7 +44,7 @@ func TestErrorAtTheStartDeletesNothing(t *testing.T) {
 			log := f.openOn(fsys)
 			f.Identify("a")
 			f.write(5)
-			if f.Purge(f.nowMs) == nil || f.Stats().Problem == "" || !strings.Contains(log.String(), "is kept") {
+			if f.PurgeAt(f.nowMs, f.nowMs) == nil || f.Stats().Problem == "" || !strings.Contains(log.String(), "is kept") {
 				t.Errorf("the problem is not reported: %+v, %s", f.Stats(), log)
 			}
 			if rule == nil {
@@ -128,10 +128,10 @@ func TestFailedReadOfAPurgeDeletesNothingElse(t *testing.T) {
 			f.write(100)
 			f.must(f.Sync())
 			f.fs.Add(rule)
-			if err := f.Purge(startMs + 2); !errors.Is(err, rule.Err) {
+			if err := f.PurgeAt(startMs+2, f.nowMs); !errors.Is(err, rule.Err) {
 				t.Errorf("the purge returns %v", err)
 			}
-			f.must(f.Purge(startMs + 2))
+			f.must(f.PurgeAt(startMs+2, f.nowMs))
 			if f.wantHeld("1-100"); f.onDisk("value-1.") {
 				t.Error("the purged record is still stored")
 			}
@@ -145,11 +145,11 @@ func TestUnreadableSegmentIsNotCopiedRepeatedly(t *testing.T) {
 	f.must(f.Sync())
 	file := f.segmentFiles()[0]
 	f.fs.Add(&vfstest.Rule{Ops: vfstest.OpRead, Path: file, Nth: 3, Last: -1, Err: syscall.EIO})
-	_ = f.Purge(startMs + 2)
+	_ = f.PurgeAt(startMs+2, f.nowMs)
 	before := f.fs.Count(vfstest.OpCreate)
 	if f.Step(); f.fs.Count(vfstest.OpCreate) != before || !strings.Contains(f.Stats().Problem, "remove "+file) {
 		t.Fatalf("%d more copies, with %+v", f.fs.Count(vfstest.OpCreate)-before, f.Stats())
 	}
 	f.must(f.mem.Remove(file)) // as the message says
-	f.must(f.Purge(startMs + 2))
+	f.must(f.PurgeAt(startMs+2, f.nowMs))
 }
