@@ -90,15 +90,6 @@ func (h hint) writeCaveats(w io.Writer) {
 	}
 }
 
-// hintFor widens a deletion to the whole deleteall that it was part of, which the listing may not show.
-func (v *View) hintFor(ctx context.Context, d history.Run, window change.Interval) (hint, error) {
-	g, err := v.search(window).Find(ctx, d)
-	if err != nil {
-		return hint{}, err
-	}
-	return v.hintOf(ctx, d, g), nil
-}
-
 func (v *View) search(window change.Interval) undoscope.Search {
 	return undoscope.Search{Source: v.history, Root: v.whole(zk.Root), Window: window}
 }

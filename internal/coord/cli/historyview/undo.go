@@ -113,13 +113,14 @@ func (v *View) checkTime(ctx context.Context, u Undo, plan *history.Plan) error 
 	}
 	fmt.Fprintln(v.cfg.Err, "To finish an interrupted undo, use the command that it printed.")
 	if d != nil {
-		h, err := v.hintFor(ctx, history.Run{Deletion: *d}, window)
+		// The deletion may be part of a whole deleteall.
+		g, err := v.search(window).Find(ctx, history.Run{Deletion: *d})
 		if err != nil {
 			return err
 		}
 		u.Apply = false // the earlier undo may have had another point
 		fmt.Fprintln(v.cfg.Err, "Or plan again from the start of the deletion:")
-		v.suggest(v.cfg.Err, v.undoCommand(u, int64(h.To)))
+		v.suggest(v.cfg.Err, v.undoCommand(u, g.UndoTo))
 	}
 	return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: fmt.Errorf(
 		"%s is after a deletion that has been undone, perhaps in part; nothing was changed. If you mean that point, use --to %#x",
