@@ -62,12 +62,7 @@ func (s *watchSet) remove(w *Watch) {
 
 // has says whether any watch is on exactly this path.
 func (s *watchSet) has(fullPath string) bool {
-	for _, m := range s.byKind {
-		if len(m[fullPath]) > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.byKind[:], func(m map[string][]*Watch) bool { return len(m[fullPath]) > 0 })
 }
 
 // take empties one path of one kind.

@@ -116,11 +116,8 @@ func describe(version, archived string, info *debug.BuildInfo) buildInfo {
 func sourceModule(info *debug.BuildInfo) (m debug.Module, isMain bool) {
 	path := strings.TrimSuffix(info.Path, "/cmd/gopherwood")
 	for _, d := range info.Deps {
-		if d.Path == path && d.Replace != nil {
-			return *d.Replace, false
-		}
 		if d.Path == path {
-			return *d, false
+			return *cmp.Or(d.Replace, d), false
 		}
 	}
 	return info.Main, true

@@ -13,6 +13,7 @@ import (
 	"gopherwood/internal/coord/admin/access"
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/webui"
@@ -62,11 +63,7 @@ func nameOf(id zk.ID) string {
 	if id.ID == "" {
 		return id.Scheme
 	}
-	if id.Scheme == "digest" { // its hash says nothing to people
-		user, _, _ := strings.Cut(id.ID, ":")
-		return user
-	}
-	return id.ID
+	return state.UserOf(id) // the hash of a digest says nothing to people
 }
 
 // here is this page's address as a link in another page has it: where to go after a log-in or a log-out.

@@ -39,15 +39,11 @@ func Service(probe Probe) doctor.Service {
 	s.Checks = []doctor.Check{
 		{Name: "settings", Needs: []*doctor.Route{settingsRoute, historyRoute}, Run: checkSettings},
 		{Name: "migration", Needs: []*doctor.Route{migrationRoute}, Run: func(e *doctor.Exam) { checkMigration(e, probe) }},
-		doctor.EachAnswer(sequencesRoute, func(r *doctor.Report, _ *doctor.Member, all []tree.Sequence) {
-			checkSequences(r, all)
-		}),
+		doctor.EachAnswer(sequencesRoute, checkSequences),
 		doctor.EachAnswer(logTimeRoute, func(r *doctor.Report, _ *doctor.Member, t adminserver.LogTime) {
 			checkLogTime(r, time.Duration(t.AheadMs)*time.Millisecond)
 		}),
-		doctor.EachAnswer(listingsRoute, func(r *doctor.Report, _ *doctor.Member, all []tree.Width) {
-			checkListings(r, all)
-		}),
+		doctor.EachAnswer(listingsRoute, checkListings),
 		doctor.EachAnswer(resourcesRoute, func(r *doctor.Report, m *doctor.Member, res adminserver.Resources) {
 			checkResources(r, res, m.Status.Server)
 		}),

@@ -13,7 +13,7 @@ const shrinkListing = "delete the children that are no longer needed, or spread 
 
 // checkListings reports the znodes whose lists of children approach or exceed a limit. An empty path is one that the reader
 // may not see.
-func checkListings(r *doctor.Report, all []tree.Width) {
+func checkListings(r *doctor.Report, _ *doctor.Member, all []tree.Width) {
 	for _, w := range all {
 		node := "a znode that you are not authorized to see"
 		if w.Path != "" {

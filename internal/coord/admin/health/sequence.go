@@ -12,7 +12,7 @@ const resetSequence = "move the application to a new parent znode, or stop it an
 	"the counter at 0; deleting only the children does not"
 
 // checkSequences reports the counters that are high or exhausted. An empty path is one that the reader may not see.
-func checkSequences(r *doctor.Report, all []tree.Sequence) {
+func checkSequences(r *doctor.Report, _ *doctor.Member, all []tree.Sequence) {
 	for _, seq := range all {
 		node := "a znode that you are not authorized to see"
 		if seq.Path != "" {

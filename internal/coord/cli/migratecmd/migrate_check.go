@@ -148,8 +148,6 @@ func checkZooKeeper(ctx context.Context, from string, door *daemon.Door) *checkR
 				c.Problems = append(c.Problems, fmt.Sprintf("%d znodes have ACLs of the scheme %q, which the new servers do not support: clients that rely on it would lose access", n, scheme))
 			}
 		}
-	}
-	if found != nil {
 		c.ToKnow = append(c.ToKnow, fmt.Sprintf("the snapshot loaded in %v; an old server that becomes a standby loads one too, more slowly: initLimit × tickTime has to be at least %v on each (initLimit=%d with tickTime=2000)",
 			(time.Duration(found.LoadMs)*time.Millisecond).Round(10*time.Millisecond), leastInit(found.LoadMs)*usualTick, leastInit(found.LoadMs)))
 	}

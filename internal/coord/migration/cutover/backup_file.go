@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -90,10 +91,8 @@ func (b *BackupFile) finalName(dir string) (string, error) {
 	if b.Saved != "" {
 		return b.Saved, nil
 	}
-	wanted := b.Path
-	if wanted == "" {
-		wanted = filepath.Join(dir, "gopherwood-rollback-"+time.Now().UTC().Format("20060102T150405Z")+".backup")
-	}
+	stamp := time.Now().UTC().Format("20060102T150405Z")
+	wanted := cmp.Or(b.Path, filepath.Join(dir, "gopherwood-rollback-"+stamp+".backup"))
 	for n, name := 2, wanted; ; n, name = n+1, fmt.Sprintf("%s.%d", wanted, n) {
 		switch _, err := os.Lstat(name); {
 		case errors.Is(err, fs.ErrNotExist):

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -100,12 +101,7 @@ func Start(t testing.TB, o Options) *Ensemble {
 		t.Cleanup(m.Close)
 	}
 	poll.Until(e.t, "all serve", func() bool {
-		for _, m := range e.Members {
-			if !m.Server.IsServing() {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(e.Members, func(m *Member) bool { return !m.Server.IsServing() })
 	})
 	return e
 }
