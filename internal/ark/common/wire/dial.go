@@ -65,11 +65,12 @@ func (d *Dialer) handshake(c net.Conn, addr string) (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		secure := d.TLS.Client(c, host)
+		under := newRecords(c)
+		secure := d.TLS.Client(under, host)
 		if err := secure.Handshake(); err != nil {
 			return nil, fmt.Errorf("%s: %s: %w", addr, certs.Explain(err), err)
 		}
-		c = secure
+		c = secured{secure, under}
 	}
 	_, err := io.WriteString(c, preamble)
 	return c, err

@@ -44,6 +44,9 @@ const (
 	writeBytes  = 16 << 10 // write size where the kernel does not report progress
 	stepBytes   = 4 << 10  // least data that must arrive within stallTimeout
 
+	recordBytes      = 16 << 10  // most data of a TLS record
+	recordBatchBytes = 256 << 10 // of TLS records, for one system call
+
 	largePingBytes = 9000 // the MTU of jumbo frames
 
 	sampleEvery   = 100 * time.Millisecond  // the progress of requests in flight

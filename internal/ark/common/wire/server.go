@@ -176,12 +176,13 @@ func (s *Server) handleConn(c net.Conn) error {
 	}
 	peer := NewPeer(c.RemoteAddr().String(), nil)
 	if s.TLS != nil {
-		secure := s.TLS.Server(c)
+		under := newRecords(c)
+		secure := s.TLS.Server(under)
 		if err := secure.Handshake(); err != nil {
 			s.Logger.Warn("refused a connection: "+certs.Explain(err), "from", c.RemoteAddr(), "err", err)
 			return nil
 		}
-		c, peer = secure, NewPeer(c.RemoteAddr().String(), secure.ConnectionState().PeerCertificates)
+		c, peer = secured{secure, under}, NewPeer(c.RemoteAddr().String(), secure.ConnectionState().PeerCertificates)
 	} else {
 		c = sock.Wrap(c)
 	}
