@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/platform/sock/socktest"
 	"gopherwood/internal/platform/test/poll"
@@ -27,6 +28,8 @@ const (
 	// DiskBytes is the initial capacity of a disk in memory.
 	DiskBytes = 1 << 30
 )
+
+func init() { buffer.Poison = true }
 
 // Options describe a cluster. The zero value is one server on a loopback port, which logs nothing.
 type Options struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/topology"
@@ -73,17 +74,46 @@ func (h host) Persist(ticket uint64, id chain.ChunkID, r *chain.Record, c chain.
 	if h.is(topology.Syncing) && (c.Lost || h.disk.Describe(h.id, id).Version.Compare(r.Version) > 0) {
 		h.disk.Quarantine(h.id).Add(id, time.Now()) // what is here may be better than what replaces it
 	}
+	delete(h.received, id)
+	if wire.IsBulk(len(c.Data)) { // the disk and the links may keep smaller data
+		h.received[id] = c.Data
+	}
 	h.disk.counters.written.Add(int64(len(c.Data)))
 	h.disk.Persist(h.id, id, r, c, h.callback(func(now int64) { h.core.Persisted(now, ticket, id) }))
 }
 
-func (h host) Commit(id chain.ChunkID, v chain.Version) { h.disk.Commit(h.id, id, v) }
-func (h host) Drop(id chain.ChunkID)                    { h.disk.Drop(h.id, id) }
+func (h host) Commit(id chain.ChunkID, v chain.Version) {
+	h.disk.Commit(h.id, id, v)
+	h.recycle(id)
+}
+
+// recycle returns the data of a committed version to the pool. The disk has written them, and the chain has dropped
+// them, so only a transfer may still use them. In that case, and for a version that is never committed, they are left
+// to the garbage collector.
+func (h host) recycle(id chain.ChunkID) {
+	data, ok := h.received[id]
+	if !ok {
+		return
+	}
+	delete(h.received, id)
+	for k := range h.sending {
+		if k.chunk == id {
+			return
+		}
+	}
+	buffer.Put(data)
+}
+
+func (h host) Drop(id chain.ChunkID) {
+	delete(h.received, id)
+	h.disk.Drop(h.id, id)
+}
 
 // Remove is called for an expired tombstone, and for a chunk that the source of a resync does not have. Only the
 // namespace can tell whether that chunk was deleted or lost, so it is quarantined.
 func (h host) Remove(id chain.ChunkID) {
 	h.disk.Quarantine(h.id).Add(id, time.Now())
+	delete(h.received, id)
 	h.disk.Remove(h.id, id)
 }
 

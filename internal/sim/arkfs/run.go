@@ -11,10 +11,13 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/sim/bubble"
 )
+
+func init() { buffer.Poison = true }
 
 // Options select a run. What they leave open is drawn from the seed.
 type Options struct {

@@ -16,6 +16,9 @@ const smallest = 12 // log2 of the smallest size
 
 var pools [24 - smallest + 1]sync.Pool // by size, each a power of two
 
+// Poison makes Put overwrite the start of each page, which exposes a use after it. Tests set it before they start.
+var Poison bool
+
 // Get returns n bytes with arbitrary contents. Their capacity is at least n rounded up to whole pages, and a power of
 // two up to MaxBytes.
 func Get(n int) []byte {
@@ -33,6 +36,9 @@ func Get(n int) []byte {
 // garbage collector instead.
 func Put(b []byte) {
 	n := cap(b)
+	for at := 0; Poison && at < n; at += vfs.BlockSize {
+		copy(b[at:n], "poisoned")
+	}
 	if huge.put(b) || n < 1<<smallest || n > MaxBytes || n&(n-1) != 0 {
 		return
 	}
