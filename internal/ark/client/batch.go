@@ -142,7 +142,8 @@ func (c *Client) askServer(parent context.Context, pieces []*piece) (delivered i
 	ctx, cancel := c.opContext(parent)
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
-	q, bytes := &wire.ReadsRequest{FileSystem: c.fileSystem(), Pieces: make([]wire.Piece, len(pieces))}, 0
+	q := &wire.ReadsRequest{FileSystem: c.fileSystem(), Pieces: make([]wire.Piece, len(pieces)), Unverified: true}
+	bytes := 0
 	for i, p := range pieces {
 		q.Pieces[i] = wire.Piece{Chain: p.chain.ID, Version: p.chain.Version, Inode: p.file.id, Index: p.index, Offset: p.off, Bytes: len(p.data)}
 		p.asked, p.status, bytes = true, wire.PiecePostponed, bytes+len(p.data)
@@ -180,6 +181,11 @@ func (c *Client) askServer(parent context.Context, pieces []*piece) (delivered i
 		p := pieces[r.Piece]
 		if p.status, p.done = r.Status, r.Status == wire.PieceRead && sum.Of(p.data) == r.Sum; p.done {
 			delivered += len(p.data)
+		} else if r.Status == wire.PieceRead {
+			c.reportMismatch(ctx, p.target, wire.ReadRequest{
+				Chain: p.chain.ID, Version: p.chain.Version, Chunk: wire.ChunkID(p.file.id, p.index),
+				Offset: p.off, Bytes: len(p.data), FileSystem: q.FileSystem,
+			}, p.data)
 		}
 	}
 	c.identity.read.Add(int64(delivered))

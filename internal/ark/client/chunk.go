@@ -185,7 +185,9 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 	ctx, cancel := c.opContext(parent)
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
-	q := &wire.ReadRequest{Chunk: wire.ChunkID(f.id, index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem()}
+	q := &wire.ReadRequest{
+		Chunk: wire.ChunkID(f.id, index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem(), Unverified: true,
+	}
 	r, idleLimit := retry{c: c}, c.readAttemptTime()
 	var avoid, damaged []topology.TargetID
 	for {
@@ -236,6 +238,7 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 				return 0, false, err
 			}
 		case sum.Of(p[:n]) != answer.Sum:
+			c.reportMismatch(ctx, t, *q, p)
 			r.last, avoid = errChecksum, append(avoid, t)
 		default:
 			c.identity.read.Add(int64(n))
@@ -265,6 +268,15 @@ func (c *Client) readReplica(
 		return 0, err
 	}
 	return n, nil
+}
+
+// reportMismatch has a replica verify a range whose data did not match their checksum, so that it repairs them if its
+// disk is the cause. It overwrites p.
+func (c *Client) reportMismatch(parent context.Context, t topology.TargetID, q wire.ReadRequest, p []byte) {
+	ctx := wire.WithIdleTimeout(parent, c.readAttemptTime())
+	defer ctx.Cancel()
+	q.Unverified = false
+	_, _ = c.callTarget(ctx, t, wire.KindRead, &q, nil, nil, p) // on failure, the next read or the scrub finds it
 }
 
 // readAttemptTime is how long a read waits for one replica. A short Config.Timeout must leave time for another.

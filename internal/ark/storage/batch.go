@@ -16,9 +16,10 @@ import (
 // batchRead serves a wire.ReadsRequest. Each disk reads its pieces in waves. The response is sent when all are done, or
 // after batchTime, so a slow or hung disk does not hold up the pieces on other disks.
 type batchRead struct {
-	s      *Server
-	r      *wire.Request
-	pieces []wire.Piece
+	s          *Server
+	r          *wire.Request
+	pieces     []wire.Piece
+	unverified bool
 
 	mu       sync.Mutex // guards the fields below
 	sent     bool
@@ -53,7 +54,7 @@ func (s *Server) serveReads(r *wire.Request, q *wire.ReadsRequest) error {
 	if s.foreign(q.FileSystem) {
 		return wire.ErrForeign
 	}
-	s.startRead((&batchRead{s: s, r: r, pieces: q.Pieces}).run)
+	s.startRead((&batchRead{s: s, r: r, pieces: q.Pieces, unverified: q.Unverified}).run)
 	return nil
 }
 
@@ -160,6 +161,7 @@ func (b *batchRead) committed(t *target, p *wire.Piece) (*chunkstore.Chunk, piec
 	}
 	overwritten := b.s.overwritten(c)
 	if !overwritten && c.Length() >= p.Offset+int64(p.Bytes) {
+		c.Unverified = b.unverified
 		return c, pieceAnswer{wire.PieceRead, a.Time}
 	}
 	defer c.Release()

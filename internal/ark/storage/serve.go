@@ -155,6 +155,7 @@ func (d *disk) serveRead(r *wire.Request, q *wire.ReadRequest, a chain.Answer, c
 		r.Reply(&wire.ReadResponse{Answer: moved}, nil, nil)
 		return
 	}
+	c.Unverified = q.Unverified
 	data, err := c.ReadBorrowed(q.Offset, q.Bytes)
 	if err != nil {
 		d.reads.Release(n)

@@ -20,6 +20,7 @@ type LookupsResponse struct {
 type ReadsRequest struct {
 	Pieces     []Piece `cbor:"1,keyasint"`
 	FileSystem uint64  `cbor:"2,keyasint,omitempty"` // expected ID; 0: any
+	Unverified bool    `cbor:"3,keyasint,omitempty"` // see ReadRequest
 }
 
 // Piece is a range of a chunk. It is not empty.

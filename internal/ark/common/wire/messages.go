@@ -131,6 +131,9 @@ type ReadRequest struct {
 	Bytes   int           `cbor:"5,keyasint"`
 
 	FileSystem uint64 `cbor:"6,keyasint,omitempty"` // expected ID; 0: any
+	// Unverified lets the server send stored checksums without comparing them with the data. A client that finds a
+	// mismatch repeats the request without it, so that the replica is repaired.
+	Unverified bool `cbor:"7,keyasint,omitempty"`
 }
 
 // ReadResponse is the response to a [ReadRequest]. The read is short at the end of the chunk.

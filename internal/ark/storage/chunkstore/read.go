@@ -17,6 +17,9 @@ type Chunk struct {
 	d    *Disk
 	key  key
 	item *item
+
+	// Unverified makes reads of whole parts return the stored checksum without comparing it with the data.
+	Unverified bool
 }
 
 // Committed returns a chunk's committed version, or nil if there is no chunk.
@@ -29,7 +32,7 @@ func (d *Disk) Committed(t topology.TargetID, id chain.ChunkID) *Chunk {
 		return nil
 	}
 	d.images.use(i, 1)
-	return &Chunk{d, k, i}
+	return &Chunk{d: d, key: k, item: i}
 }
 
 // Version returns a given version of a chunk, committed or pending. It returns nil if that version is absent or still
@@ -45,7 +48,7 @@ func (d *Disk) Version(t topology.TargetID, id chain.ChunkID, v chain.Version) *
 	for _, i := range []*item{r.Pending, r.Committed} {
 		if i != nil && i.Record.Version == v {
 			d.images.use(i, 1)
-			return &Chunk{d, k, i}
+			return &Chunk{d: d, key: k, item: i}
 		}
 	}
 	return nil
@@ -82,7 +85,7 @@ func (c *Chunk) Lost() bool { return c.item.Lost }
 // WrittenAt returns the cluster time of the version's write.
 func (c *Chunk) WrittenAt() int64 { return c.item.Record.At }
 
-// Data are verified bytes with their checksum. The memory comes from package buffer.
+// Data are bytes with their checksum. The memory comes from package buffer.
 type Data struct {
 	Bytes []byte
 	Sum   uint32

@@ -48,6 +48,19 @@ func (s *span) bytes() int { return int(roundUp(s.to-s.from, sum.PageBytes)) }
 // wanted returns the range within the span's buffer.
 func (s *span) wanted(b []byte) []byte { return b[s.off-s.from : s.end-s.from] }
 
+// isWholeParts reports whether the range consists of whole parts of an item.
+func (s *span) isWholeParts(i *item) bool {
+	return s.off%sum.PartBytes == 0 && (s.end%sum.PartBytes == 0 || s.end == i.Length)
+}
+
+// storedSum returns the checksum that a range of whole parts should have.
+func (s *span) storedSum(i *item) (all uint32) {
+	for at := s.off; at < s.end; at += sum.PartBytes {
+		all = sum.Join(all, i.Sums[at/sum.PartBytes], int(min(sum.PartBytes, s.end-at)))
+	}
+	return all
+}
+
 // matches reports whether the checksums of the span's pages are those of an item.
 func (s *span) matches(i *item, pages []uint32) bool {
 	for at := s.from; len(pages) > 0; at = roundUp(at+1, sum.PartBytes) {
@@ -70,6 +83,9 @@ func (s *span) matches(i *item, pages []uint32) bool {
 // verify checks the buffer of a span, and returns the checksum of its range. If more was read than the range needs, it
 // records the page checksums for the next time.
 func (c *Chunk) verify(s *span, b []byte) (checksum uint32, ok bool) {
+	if c.Unverified && !c.item.Lost && s.isWholeParts(c.item) {
+		return s.storedSum(c.item), true
+	}
 	pages := sum.Pages(s.from, b[:s.to-s.from])
 	if !s.matches(c.item, pages) {
 		return 0, false

@@ -28,7 +28,7 @@ func (w *write) truncate(n int64) {
 	sums, from := slices.Clone(base.Sums[:last+1]), last*sum.PartBytes
 	var pages []uint32
 	if n < base.image.partEnd(last) {
-		data, err := (&Chunk{d, w.key, base}).Read(from, int(n-from))
+		data, err := (&Chunk{d: d, key: w.key, item: base}).Read(from, int(n-from))
 		if err != nil {
 			i.Lost = true
 			return

@@ -89,7 +89,7 @@ func (d *Disk) dropTorn() {
 		if r.Pending == nil || r.Pending.Place == 0 || r.Pending.Lost {
 			continue
 		}
-		if c := (&Chunk{d, r.key(), r.Pending}); !c.intact() {
+		if c := (&Chunk{d: d, key: r.key(), item: r.Pending}); !c.intact() {
 			d.torn[r.Target] = true
 			d.forget(drop, c.key)
 		}
@@ -138,7 +138,7 @@ func (c *Chunk) Repair(data []byte) error {
 	d := c.d
 	w := &write{d: d, key: c.key, item: &item{Record: c.item.Record}}
 	w.useNewBlock(data, nil)
-	defer (&Chunk{d, c.key, w.item}).Release()
+	defer (&Chunk{d: d, key: c.key, item: w.item}).Release()
 	if c.item.Place != 0 && !slices.Equal(w.item.Sums, c.item.Sums) {
 		return errors.New("the other replicas have different data under the same version")
 	}

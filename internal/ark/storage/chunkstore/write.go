@@ -35,8 +35,8 @@ type write struct {
 }
 
 // Persist makes a pending version of a chunk durable, beside the committed one and replacing any other pending one, and
-// then calls done; see chain.Host. The caller must not modify the data afterward. If a later call for the chunk
-// supersedes this one, done may never be called.
+// then calls done; see chain.Host. The caller must not modify the data until then, and never if they have up to
+// smallBytes. If a later call for the chunk supersedes this one, done may never be called.
 func (d *Disk) Persist(t topology.TargetID, id chain.ChunkID, r *chain.Record, c chain.Change, done func()) {
 	w := &write{d: d, key: key{t, id}, record: *r, change: c, done: done, finished: make(chan struct{})}
 	w.begin()
@@ -211,7 +211,7 @@ func (w *write) replace() {
 func (w *write) rewrite(have, length int64) {
 	all := buffer.Get(int(length))
 	if w.base != nil {
-		data, err := (&Chunk{w.d, w.key, w.base}).Read(0, int(have))
+		data, err := (&Chunk{d: w.d, key: w.key, item: w.base}).Read(0, int(have))
 		if err != nil { // it is lost
 			buffer.Put(all)
 			w.item.Lost, w.item.Length = true, have
@@ -231,7 +231,7 @@ func (w *write) rewrite(have, length int64) {
 // markLost handles an append whose first page can't be read: the chunk is marked as corrupt, and the disk stays in
 // service.
 func (w *write) markLost() {
-	(&Chunk{w.d, w.key, w.base}).reportCorrupt()
+	(&Chunk{d: w.d, key: w.key, item: w.base}).reportCorrupt()
 	w.d.mu.Lock()
 	defer w.d.mu.Unlock()
 	w.d.images.use(w.item, -1)
