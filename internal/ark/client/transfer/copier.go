@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 )
 
 // destination is the file system that is written. Its methods are called concurrently, for different entries.
@@ -34,7 +34,8 @@ type copier struct {
 	options     Options
 	report      *report
 	progress    *Progress
-	workers     errgroup.Group
+	workers     sync.WaitGroup
+	slots       *semaphore.Weighted // a small file takes one
 
 	// Owned by the goroutine that calls run.
 	firstNames map[fileID]*entry // of files with several
@@ -47,7 +48,7 @@ type copier struct {
 // newCopier returns a copier that still needs its destination.
 func newCopier(s source, o Options, r *report) *copier {
 	c := &copier{source: s, options: o, report: r, progress: cmp.Or(o.Progress, &Progress{}), firstNames: make(map[fileID]*entry)}
-	c.workers.SetLimit(filesAtOnce)
+	c.slots = semaphore.NewWeighted(smallFilesAtOnce)
 	return c
 }
 
@@ -139,12 +140,12 @@ func (c *copier) enter(ctx context.Context, e *entry) error {
 
 // finish completes everything that has been visited.
 func (c *copier) finish(ctx context.Context) {
-	_ = c.workers.Wait() // workers report their errors
+	c.workers.Wait()
 	for _, e := range c.links {
 		first := c.firstNames[e.id]
 		c.start(ctx, e, func() error { return c.link(ctx, first, e) })
 	}
-	_ = c.workers.Wait()
+	c.workers.Wait()
 	for _, e := range slices.Backward(c.dirs) {
 		if ctx.Err() == nil {
 			c.report.fail(ctx, e.from, c.destination.setAttributes(ctx, e))
@@ -156,14 +157,21 @@ func (c *copier) finish(ctx context.Context) {
 
 // start waits for a free worker, and has it copy e.
 func (c *copier) start(ctx context.Context, e *entry, work func() error) {
-	c.workers.Go(func() error {
-		if ctx.Err() == nil {
-			err := work()
-			e.copied = err == nil
-			c.progress.Files.Add(1)
-			c.report.fail(ctx, e.from, err)
-		}
-		return nil
+	slots := int64(1)
+	if e.size > smallBytes || e.stream {
+		slots = smallFilesAtOnce / filesAtOnce
+	}
+	if c.slots.Acquire(ctx, slots) != nil {
+		return
+	}
+	c.report.running.Add(1)
+	c.workers.Go(func() {
+		defer c.slots.Release(slots)
+		defer c.report.running.Add(-1)
+		err := work()
+		e.copied = err == nil
+		c.progress.Files.Add(1)
+		c.report.fail(ctx, e.from, err)
 	})
 }
 

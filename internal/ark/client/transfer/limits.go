@@ -3,10 +3,14 @@ package transfer
 import "time"
 
 const (
-	filesAtOnce = 8
+	// Files up to smallBytes cost round trips rather than bandwidth or memory, so more of them are copied at once.
+	filesAtOnce      = 8
+	smallFilesAtOnce = 64
+	smallBytes       = 256 << 10
 
 	// After a timeout the copy stops, unless a metadata server responds within probeTimeout. It also stops after
-	// maxTimeouts with no data copied in between: then more than a few chains are unavailable.
+	// maxTimeouts, and two for each file in progress, with no data copied in between: then more than a few chains are
+	// unavailable.
 	probeTimeout = 2 * time.Second
 	maxTimeouts  = 2 * filesAtOnce
 

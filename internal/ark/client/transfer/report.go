@@ -17,11 +17,13 @@ type report struct {
 	probe   func(context.Context) error // makes a request to the metadata servers
 	stop    context.CancelFunc
 
-	lostGroup atomic.Bool // see loseGroup
+	lostGroup atomic.Bool  // see loseGroup
+	running   atomic.Int32 // files in progress
 
 	mu       sync.Mutex // guards what follows, and the callbacks in options
 	outcome  IncompleteError
 	timeouts int // since data were last copied
+	busiest  int // the most files in progress at one of those
 }
 
 // newReport also returns the context of the copy, which ends with stop.
@@ -53,7 +55,9 @@ func (r *report) fail(ctx context.Context, name string, err error) {
 	if !timedOut(err) {
 		return
 	}
-	if r.timeouts++; unreachable || r.timeouts >= maxTimeouts {
+	r.timeouts++
+	r.busiest = max(r.busiest, int(r.running.Load()))
+	if unreachable || r.timeouts >= max(maxTimeouts, 2*r.busiest) {
 		r.outcome.Stopped, r.outcome.Cause = true, err
 		r.stop()
 	}
@@ -76,7 +80,7 @@ func (r *report) plan(action, name string) {
 func (r *report) dataCopied() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.timeouts = 0
+	r.timeouts, r.busiest = 0, 0
 }
 
 // result is the error of the whole copy, once all workers have ended.

@@ -53,18 +53,22 @@ func TestInterruptRemovesTemporaryFile(t *testing.T) {
 }
 
 func TestTimeoutsStopTheCopy(t *testing.T) {
-	const files = 100
+	const files = 200
 	for name, c := range map[string]struct {
 		probe         error
 		othersSucceed bool
+		running       int32
 		want          int
 	}{
+		"no chain, with small files": {running: smallFilesAtOnce, want: 2 * smallFilesAtOnce},
+
 		"no metadata server": {probe: ark.ErrUnknown, want: 1},
 		"no chain":           {want: maxTimeouts},
 		"some chains":        {othersSucceed: true, want: files},
 	} {
 		ctx, stop := context.WithCancel(t.Context())
 		r := &report{stop: stop, probe: func(context.Context) error { return c.probe }}
+		r.running.Store(c.running)
 		for range files {
 			if r.fail(ctx, "file", ark.ErrUnknown); c.othersSucceed {
 				r.dataCopied()
