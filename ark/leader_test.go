@@ -26,7 +26,7 @@ func TestBusyReaderFindsTheLeader(t *testing.T) {
 
 		var tp tap
 		c := m.tapped(&tp)
-		const lookups = 100
+		const lookups = 20 // which make a client busy
 		for _, want := range []string{m.Addrs()[0], m.Addrs()[leader-1]} {
 			for range lookups {
 				_, err := c.Stat(m.ctx, "/")
@@ -35,7 +35,22 @@ func TestBusyReaderFindsTheLeader(t *testing.T) {
 			if got := tp.take()[wire.KindQuery]; got[want] != lookups {
 				t.Errorf("the lookups went to %v, want %s", got, want)
 			}
-			time.Sleep(10 * time.Second)
+			time.Sleep(100 * time.Millisecond)
+		}
+
+		// A lookup that is in flight during the search must not lead the client back to the follower.
+		slow := tap{before: func(k wire.Kind) {
+			if k == wire.KindQuery {
+				time.Sleep(time.Millisecond)
+			}
+		}}
+		c = m.tapped(&slow)
+		for range 5 * lookups {
+			_, err := c.Stat(m.ctx, "/")
+			m.must(err)
+		}
+		if got := slow.take()[wire.KindQuery]; got[m.Addrs()[leader-1]] < 3*lookups {
+			t.Errorf("the lookups without a pause went to %v", got)
 		}
 	})
 }

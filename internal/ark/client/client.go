@@ -72,7 +72,6 @@ type Client struct {
 	started sync.Once
 	files   atomic.Uint64 // the number of files opened so far
 
-	requests   atomic.Int64 // to the metadata servers, since the last search for their leader
 	commitTime atomic.Int64 // latency of the last completed command, in nanoseconds
 	resolving  atomic.Int32 // timed-out commands that resolveLater is resolving
 
@@ -265,7 +264,7 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 	defer cancel()
 	a := &wire.QueryResult{}
 	q.POSIX, q.FileSystem = true, c.fileSystem()
-	c.requests.Add(1)
+	c.holds.noteRequest()
 	if err := c.router.Lookup(ctx, wire.KindQuery, q, a); err != nil {
 		return nil, mapRefusal(err)
 	}

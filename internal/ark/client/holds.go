@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/common/wire"
@@ -16,7 +17,10 @@ type holds struct {
 	c       *Client
 	wake    chan struct{} // a close is queued
 	opened  chan struct{} // a file may need a pin, or no longer
+	busy    chan struct{} // requests has reached busyRequests
 	sending chan struct{} // semaphore, held while a batch is in flight
+
+	requests atomic.Int64 // to the metadata servers, since the last report
 
 	mu      sync.Mutex // guards the fields below
 	readers map[namespace.Inode]int
@@ -34,7 +38,7 @@ type closing struct {
 
 func (h *holds) init(c *Client) {
 	h.c, h.wake, h.sending = c, make(chan struct{}, 1), make(chan struct{}, 1)
-	h.opened = make(chan struct{}, 1)
+	h.opened, h.busy = make(chan struct{}, 1), make(chan struct{}, 1)
 	h.readers, h.pinned, h.wanted = make(map[namespace.Inode]int), make(map[namespace.Inode]bool), make(map[namespace.Inode]int)
 }
 
@@ -99,8 +103,10 @@ func (h *holds) run() {
 		select {
 		case <-clock.C:
 			h.flush(ctx, withPins, ticks%int(aliveEvery/reportEvery) == 0 || h.c.identity.hasNews())
-			h.findLeader(ctx)
+			h.requests.Store(0)
 			ticks++
+		case <-h.busy:
+			h.findLeader(ctx)
 		case <-h.opened:
 			if look == nil {
 				look = time.After(pinEvery)
@@ -123,13 +129,18 @@ func (h *holds) run() {
 	}
 }
 
+// noteRequest counts a request to the metadata servers.
+func (h *holds) noteRequest() {
+	if h.requests.Add(1) == busyRequests {
+		concurrent.Notify(h.busy)
+	}
+}
+
 // findLeader directs the requests of a busy client to the leader.
 func (h *holds) findLeader(ctx context.Context) {
-	if h.c.requests.Swap(0) >= busyRequests {
-		ctx, cancel := context.WithTimeout(ctx, findTime)
-		defer cancel()
-		_, _ = h.c.Space(ctx, 0) // on failure, requests keep being forwarded
-	}
+	ctx, cancel := context.WithTimeout(ctx, findTime)
+	defer cancel()
+	_, _ = h.c.Space(ctx, 0) // on failure, requests keep being forwarded
 }
 
 // drain sends the queued closes. Files that are still open when a session ends need length recovery.

@@ -42,7 +42,7 @@ func (c *Client) askBatch(ctx context.Context, batch []*Lookup) error {
 	for i, l := range batch {
 		l.Query.POSIX, q.Queries[i] = true, &l.Query
 	}
-	c.requests.Add(1)
+	c.holds.noteRequest()
 	err := c.identity.check()
 	if err == nil {
 		err = c.router.Lookup(ctx, wire.KindLookups, q, answer)

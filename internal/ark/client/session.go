@@ -124,7 +124,7 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 		return nil, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 	}
 	ch.seq++
-	c.requests.Add(1)
+	c.holds.noteRequest()
 	cmd.Session, cmd.Channel, cmd.Seq = s.id, ch.number, ch.seq
 	d, endChange := &wire.Result{}, c.names.beginChange(cmd)
 	finish := func() {

@@ -129,7 +129,7 @@ func (s search) unlisted(refusal *wire.Refusal) string {
 
 // ask sends a hedged request to addr, which is server i or the leader that it named.
 func (s search) ask(ctx context.Context, i uint32, addr string, timeout time.Duration, answer any) error {
-	link := s.router.Link(addr)
+	link, preferred := s.router.Link(addr), s.preferred.Load()
 	one := wire.WithIdleTimeout(ctx, timeout+link.Delay())
 	var other any
 	won := make(chan bool, 1)
@@ -144,7 +144,8 @@ func (s search) ask(ctx context.Context, i uint32, addr string, timeout time.Dur
 	hedgeWon := !timer.Stop() && <-won
 	switch {
 	case err == nil:
-		if s.preferred.Store(i); s.forLeader && s.router.Leader() != addr {
+		s.preferred.CompareAndSwap(preferred, i) // unless a better one has been found meanwhile
+		if s.forLeader && s.router.Leader() != addr {
 			s.router.leaderAddr.Store(&addr)
 		}
 	case !hedgeWon:
