@@ -22,6 +22,7 @@ type handle struct {
 	id          namespace.Inode
 	file        *openFile
 	uncached    bool        // it bypasses the page cache
+	synchronous bool        // it was opened with O_SYNC or O_DSYNC
 	wrote       atomic.Bool // since the last sync
 	interrupted atomic.Bool // the caller of its last request has given up waiting
 }

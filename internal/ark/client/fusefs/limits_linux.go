@@ -9,10 +9,11 @@ const (
 	aheadShare      = 5
 	inodeCacheShare = 16 << 10 // bytes for each inode of one generation of the attribute cache
 
-	requestBytes  = 1 << 20 // of a read or write, at most
-	requestShare  = 512     // and at most this share of Config.Memory: each caller has a buffer
-	maxBackground = 64      // requests of the kernel's read-ahead and asynchronous I/O
-	listNames     = 1024    // of a directory, at a time
+	requestBytes  = 1 << 20  // of a read or write, at most
+	requestShare  = 512      // and at most this share of Config.Memory: each caller has a buffer
+	copyBytes     = 64 << 20 // that one copy_file_range(2) copies, at most
+	maxBackground = 64       // requests of the kernel's read-ahead and asynchronous I/O
+	listNames     = 1024     // of a directory, at a time
 
 	maxLoggedDepth = 64 // names in a path; those that the mount remembers can form a cycle after another host's renames
 

@@ -75,6 +75,7 @@ func (f files) register(
 	m, a, how := f.m, opened.Attr(), opened.Access()
 	// The kernel does not know where appended data will go, and would end a direct read at its cached length.
 	h := &handle{Handle: opened, id: a.ID, uncached: how.Appends || flags&syscall.O_DIRECT != 0}
+	h.synchronous = flags&syscall.O_DSYNC != 0
 	m.files.add(h, m.inodes.get(h.id).dir, requested)
 	if err := cmp.Or(m.stop.check(how.Writes), m.revalidate(ctx, h)); err != nil {
 		m.files.remove(h)
