@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -99,9 +100,11 @@ func (f *File) leaveInline(ctx context.Context) error {
 
 // WriteInline is Write to the first chunk and [File.Sync] in one command, with set applied. It returns false if the file's data
 // have to be in chunks. After an error the caller must call Discard before it writes again.
-func (b Buffered) WriteInline(ctx context.Context, change chain.Change, set *namespace.Update) (done bool, err error) {
+func (b Buffered) WriteInline(
+	ctx context.Context, change chain.Change, set *namespace.Update, flags wire.Flags,
+) (done bool, err error) {
 	f := b.f
-	if !f.fitsInline(&change) {
+	if !f.fitsInline(&change) || flags&wire.AtEnd != 0 && f.c.Level() < topology.LevelLeases {
 		return false, nil
 	}
 	if err := f.gate.Acquire(ctx, exclusiveWeight); err != nil { // no chunk is being written
@@ -119,7 +122,7 @@ func (b Buffered) WriteInline(ctx context.Context, change chain.Change, set *nam
 		return false, ErrSession
 	}
 	f.mu.Lock()
-	cmd := &wire.Command{Op: wire.OpWriteInline, Inode: f.id, Truncations: f.truncations, Set: set}
+	cmd := &wire.Command{Op: wire.OpWriteInline, Inode: f.id, Truncations: f.truncations, Set: set, Flags: flags}
 	f.mu.Unlock()
 	cmd.Written, cmd.Data = rangesOf(&change), change.Data
 	d, err := f.c.doInSession(ctx, s, cmd)

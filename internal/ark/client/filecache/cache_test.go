@@ -217,10 +217,12 @@ func TestWriteFailsAfterASmallFileOnAFullDisk(t *testing.T) {
 		c.must(errors.Join(write(small, []byte("inline"))))
 		written, _ := write(last, large)
 		c.fails(written, client.ErrNoSpace)
-	}, func(cfg *server.Config) {
-		disk := roomyMetadata{cfg.Env.FS(cfg.Dir)}
-		cfg.Env.FS = func(string) vfs.FS { return disk }
-	})
+	}, withRoomyMetadata)
+}
+
+func withRoomyMetadata(cfg *server.Config) {
+	disk := roomyMetadata{cfg.Env.FS(cfg.Dir)}
+	cfg.Env.FS = func(string) vfs.FS { return disk }
 }
 
 // roomyMetadata is a disk on which the metadata always has room for inline data.

@@ -33,6 +33,7 @@ type file struct {
 	dirty    writeBack
 	tail     []byte    // appended data that has no range yet
 	placing  int64     // appended bytes whose range is being reserved
+	guessed  int64     // where those would end, while they are being written without a reservation; or 0
 	modified time.Time // of the last write, until it is reported
 	since    time.Time // of the first unreported write
 	failures uint64    // of write-back
@@ -94,7 +95,11 @@ func (f *file) attr() namespace.Attr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	a := f.core.Attr()
-	a.Length = f.endLocked() + f.placing + int64(len(f.tail))
+	a.Length = f.endLocked() + f.placing
+	if f.guessed != 0 { // the length may have them already
+		a.Length = max(f.endLocked(), f.guessed)
+	}
+	a.Length += int64(len(f.tail))
 	if !f.modified.IsZero() {
 		a.Modified, a.ModifiedNs = unixmode.SplitTime(f.modified)
 		a.Changed, a.Holes = max(a.Changed, f.modified.UnixMilli()), 0
@@ -166,7 +171,8 @@ func (f *file) syncExclusive(ctx context.Context, set *namespace.Update) (applie
 		ms, ns := unixmode.SplitTime(modified)
 		all.Modified, all.ModifiedNs = &ms, ns
 	}
-	if err := f.placeTail(ctx); err != nil {
+	reported, err := f.commitTail(ctx, &all)
+	if err != nil {
 		return false, err
 	}
 	only := f.dirty.attach(&all)
@@ -176,7 +182,8 @@ func (f *file) syncExclusive(ctx context.Context, set *namespace.Update) (applie
 	if f.timeouts.Load() != timeouts {
 		return false, client.ErrUnknown
 	}
-	if only == nil || !only.reported || f.core.Unreported() {
+	reported = reported || only != nil && only.reported
+	if !reported || f.core.Unreported() {
 		if err := f.core.Sync(ctx, &all); err != nil {
 			return false, err
 		}
@@ -219,58 +226,4 @@ func (f *file) truncate(ctx context.Context, h *Handle, length int64, set *names
 	defer f.edits.Add(1)
 	f.order.reset()
 	return f.core.Truncate(ctx, length, set)
-}
-
-// placeTail reserves a range for the data from Handle.Append, and starts writing them there. Without such data it does
-// nothing.
-func (f *file) placeTail(ctx context.Context) error {
-	f.mu.Lock()
-	none := len(f.tail) == 0 && f.placing == 0
-	f.mu.Unlock()
-	if none {
-		return nil
-	}
-	if err := f.appending.acquire(ctx); err != nil {
-		return err
-	}
-	f.mu.Lock()
-	tail, end, failures := f.tail, f.dirty.end, f.failures
-	f.tail, f.placing = nil, int64(len(tail))
-	f.mu.Unlock()
-	if len(tail) == 0 {
-		f.appending.release()
-		return nil
-	}
-	placed := make(chan struct{})
-	go func() { // a range that has been reserved must be filled, even if the caller is interrupted
-		defer close(placed)
-		defer f.appending.release()
-		at, err := f.core.Buffered().Reserve(f.c.ctx, end, int64(len(tail)), func() error { return f.yield(failures) })
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		if f.placing = 0; err != nil {
-			f.failLocked(err, f.endLocked())
-		} else if f.failures == failures {
-			f.dirty.putLocked(tail, at)
-			f.dirty.sendAllLocked() // a truncation would void the range
-			f.edits.Add(1)
-		}
-		f.c.dirty.Add(-int64(len(tail)))
-		f.c.written.signal()
-	}()
-	return await(ctx, placed)
-}
-
-// yield reports the ranges reserved so far, so that another appender can proceed.
-func (f *file) yield(failures uint64) error {
-	err := f.flushAndComplete(f.c.ctx)
-	f.mu.Lock()
-	if f.failures != failures {
-		err = f.failure
-	}
-	f.mu.Unlock()
-	if err != nil || !f.core.Unreported() {
-		return err
-	}
-	return f.core.Sync(f.c.ctx, nil)
 }

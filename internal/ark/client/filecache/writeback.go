@@ -165,7 +165,7 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	if !dropped {
 		change := b.change(f.core.ChunkBytes())
 		if small {
-			b.reported, err = f.core.Buffered().WriteInline(f.ctx, change, b.set)
+			b.reported, err = f.core.Buffered().WriteInline(f.ctx, change, b.set, 0)
 		}
 		if !b.reported && err == nil {
 			err = f.core.Buffered().Write(f.ctx, index, change)

@@ -90,6 +90,9 @@ const (
 	InheritsGroup
 	// KeepsAccess, with OpLinkTemp, takes the permissions and the owner of a regular file that it replaces.
 	KeepsAccess
+
+	// AtEnd, with OpWriteInline, refuses data that do not begin where the next append would.
+	AtEnd
 )
 
 // Operations of servers and of the metadata leader.
@@ -218,7 +221,7 @@ type Command struct {
 // NeededLevel returns the lowest feature level, from topology.MinLevel on, at which every server knows the command.
 func (c *Command) NeededLevel() uint16 {
 	switch {
-	case c.Op == OpUpdateLeases, c.Op == OpClaimMapped, c.Op == OpRevokeLeases, c.Leases != nil,
+	case c.Op == OpUpdateLeases, c.Op == OpClaimMapped, c.Op == OpRevokeLeases, c.Leases != nil, c.Flags&AtEnd != 0,
 		c.Edit != nil && c.Edit.Access != nil, c.Client != nil && c.Client.Prompt:
 		return topology.LevelLeases
 	}

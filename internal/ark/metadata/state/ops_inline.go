@@ -15,6 +15,8 @@ func (t txn) writeInline(c *wire.Command) *wire.Result {
 	case err != nil:
 	case t.cluster.NoInline, slices.ContainsFunc(c.Written, beyondLimit):
 		err = namespace.NotInline
+	case c.Flags&wire.AtEnd != 0 && (c.Written[0].Start != before.Length || before.Reserved > before.Length):
+		err = namespace.NotInline
 	default:
 		err = t.contents().Inline().Write(sessionOf(c), c.Inode, c.Truncations, c.Written, c.Data)
 	}
