@@ -108,7 +108,8 @@ func (c *command) parse(args []string) error {
 		"async or durable (all, with that kind of state machine), slow (slow and hung state machines only),\n"+
 		"degraded (slow disks, slow links and wrong clocks only, with production's timeouts), "+
 		"stalls (of a server's goroutines),\n"+
-		"priority (leader priorities, likewise), or pairs (two overlapping or repeated faults, likewise)")
+		"priority (leader priorities, likewise), pairs (two overlapping or repeated faults, likewise),\n"+
+		"or leases (all, with reads under the leader's lease)")
 	f.StringVar(&c.o.Workload, "workload", "", strings.Join(engine.Workloads(), " or ")+"; drawn from the seed if empty")
 	f.IntVar(&c.o.Servers, "servers", 0, "number of servers; drawn from the seed if 0")
 	f.StringVar(&c.script, "script", "", "run this script `file` instead of a seed")

@@ -83,6 +83,9 @@ func searches() []search {
 	for _, b := range planted.Names("priority") {
 		all = append(all, search{bug: b, name: b, o: engine.Options{Profile: engine.Priority}})
 	}
+	for _, b := range planted.Names("readlease") {
+		all = append(all, search{bug: b, name: b, o: engine.Options{Profile: engine.Leases}})
+	}
 	// A log that is not synced is found by counting durable copies. It has to be found, too, by what is lost.
 	return append(all, search{bug: "sync-left-out", name: "sync-left-out, by what is lost", o: engine.Options{Blind: true}})
 }

@@ -107,6 +107,7 @@ func simulations() []stage {
 	return slices.Concat(
 		[]stage{
 			sim("sim-priority", 2000, 3),
+			sim("sim-leases", 700, 3),
 			sim("sim-apply", 1000, 3),
 			sim("sim-faults", 1000, 4),
 			sim("sim-pairs", 1000, 5),

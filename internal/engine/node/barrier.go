@@ -49,8 +49,24 @@ func (n *Node) Barrier(w Waiter) error {
 	if held := n.barriers.held; held >= maxBarrierWaiters || n.queue != nil && held+n.queue.barriers >= maxBarrierWaiters {
 		return ErrBusy
 	}
-	n.barriers.held++
-	n.barriers.waiting = append(n.barriers.waiting, w)
+	b := &n.barriers
+	b.held++
+	leased, mayUseLease := w.(Leased)
+	if mayUseLease {
+		w = leased.Waiter
+	}
+	left := n.lease.untilMs - n.clock.monoMs
+	if !mayUseLease || left <= 0 || !n.intake.ready || n.held {
+		b.waiting = append(b.waiting, w)
+		return nil
+	}
+	b.confirmed = append(b.confirmed, barrierGroup{at: n.hard.GetCommit(), waiters: []Waiter{w}})
+	n.beginBatch()
+	n.releaseBarriers()
+	n.endBatch()
+	if left <= readLeaseMs/2 && len(b.inflight) == 0 {
+		n.freshness.wanted = true // the answer extends the lease before a read has to wait for it
+	}
 	return nil
 }
 
@@ -155,6 +171,9 @@ func (n *Node) confirmBarriers(states []raft.ReadState) {
 		count := 0
 		for ; count < len(b.inflight) && b.inflight[count].at <= number; count++ {
 			g := b.inflight[count]
+			if n.intake.ready {
+				n.lease.extend(g.sentMs)
+			}
 			n.freshness.confirmed(readPoint{rs.Index, g.sentMs, g.ticket})
 			if len(g.waiters) > 0 {
 				b.confirmed = append(b.confirmed, barrierGroup{at: rs.Index, waiters: g.waiters})

@@ -167,6 +167,8 @@ type cluster struct {
 	drop       func(*peer.Message) bool
 	async      bool // members have a testApplier
 	background bool // and Config.Background
+	leases     bool // members have Config.ReadLeases
+	batches    bool // and Config.BatchAppends
 }
 
 func newCluster(t *testing.T, n int) *cluster { return (&cluster{}).form(t, n) }
@@ -198,6 +200,7 @@ func (c *cluster) start(id member.ID, origin uint64, conf *pb.ConfState) *replic
 		})
 	}
 	cfg := Config{RaftID: id, Origin: member.MakeID(id.Server(), origin), SnapshotBytes: 1000, KeepBytes: 1}
+	cfg.ReadLeases, cfg.BatchAppends = c.leases, c.batches
 	if c.async {
 		m.applier = &testApplier{}
 		cfg.Applier, cfg.KeepBytes = m.applier, asyncKeepEntries*100

@@ -42,6 +42,10 @@ type Config struct {
 	Application Application
 	// Hold keeps the node from taking commands and barriers for as long as no other member has voted; see Populate.
 	Hold bool
+	// ReadLeases makes this member wait out earlier leaders' leases when it is elected; see Leased.
+	ReadLeases bool
+	// BatchAppends lets this member, as the leader, delay the appends that no commit waits for; see delayer.
+	BatchAppends bool
 	// Applier, if not nil, runs the state machine beside the node.
 	Applier Applier
 	// ApplyTimeoutTicks is how long the Applier may make no progress before a leader steps down. Default 250.

@@ -162,6 +162,9 @@ func (n *Node) proposeBatch() bool {
 func (n *Node) settle(term uint64) {
 	if in := &n.intake; in.ready && term == n.term && in.inflight > 0 {
 		in.inflight--
+		if in.inflight == 0 {
+			n.lease.extend(in.sentMs)
+		}
 	}
 }
 

@@ -36,6 +36,8 @@ func (n *Node) leaderMayHaveChanged() {
 	n.heardLeader = n.ticks
 	n.leadTick, n.active, n.leading.votersTick = n.ticks, make(map[member.ID]uint64), n.ticks
 	n.intake.reset()
+	n.lease.reset(n.clock.monoMs, n.cfg.ReadLeases && n.lead == n.cfg.RaftID)
+	n.delayer.reset()
 	n.changePending, n.makingWay = false, false
 	n.origin.rewind(n.origin.acked, n.ticks)
 	n.origin.patience = 0

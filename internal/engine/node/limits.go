@@ -27,6 +27,13 @@ const (
 	retransmitTicks = 25
 	// maxPatience is how often that time doubles.
 	maxPatience = 4
+	// readLeaseMs is the length of a leader's lease. A new leader waits for twice as long.
+	readLeaseMs = 10
+	// appendDelayMs is how long an append that no commit waits for is delayed, unless delayedBytes of entries gather. A
+	// follower's appends are not delayed for servingMs after a request of its own.
+	appendDelayMs = 5
+	delayedBytes  = 64 << 10
+	servingMs     = 20
 	// maxBarrierRequests bounds the ReadIndex requests in flight.
 	maxBarrierRequests = 256
 	// maxBarrierWaiters bounds the barriers that wait: for a request, for its answer, or for their index to be applied.

@@ -245,6 +245,7 @@ func (n *Node) caughtUp(id member.ID) bool {
 
 // membersChanged brings the replicated list of members up to an applied change.
 func (n *Node) membersChanged(cc *pb.ConfChangeV2) {
+	n.delayer.reset() // while a server that is removed can still be told
 	told, err := decodeMembers(cc.GetContext())
 	if err != nil {
 		n.log.Error("membership change applied, but its address list cannot be decoded", "error", err)

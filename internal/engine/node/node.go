@@ -93,6 +93,8 @@ type Node struct {
 	intake        intake
 	barriers      barriers
 	freshness     freshness
+	lease         readLease
+	delayer       delayer
 	preference    preference
 	eager         eager
 	ballot        ballot
@@ -144,6 +146,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		blockage: blockage{log: cfg.Logger, passages: make(map[member.ID]passage)},
 		reports:  reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
 	}
+	n.delayer.send = n.send
 	n.forks = forks{own: lastAnchor(log), peers: make(map[member.ID]comparison)}
 	n.snap.index, n.snap.bytes = n.applied.index, cfg.LoadedBytes
 	if m := cfg.Resume; m != nil {
@@ -212,6 +215,7 @@ func bootstrapState(conf *pb.ConfState) *State {
 // Now sets the time of the events that follow: the wall clock in milliseconds since the Unix epoch, and a monotonic
 // clock in milliseconds since any start.
 func (n *Node) Now(wallMs, monoMs int64) {
+	n.lease.noteClock(&n.clock, wallMs, monoMs)
 	if n.clock.set(wallMs, monoMs) {
 		n.reviewClock()
 		n.reports.due = true
@@ -241,6 +245,7 @@ func (n *Node) Tick() {
 	n.tickCalm()
 	if n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && n.lead == n.cfg.RaftID {
 		n.noteActive()
+		n.delayer.compete()
 		n.promoteLearners()
 		n.forgetGuests()
 		n.tickPreference()
@@ -284,6 +289,7 @@ func (n *Node) Deliver(m *peer.Message) {
 	case peer.KindRaft:
 		n.receiveRaft(m)
 	case peer.KindOrigin:
+		n.delayer.noteClient(uint64(m.From), n.clock.monoMs)
 		n.receiveOrigin(m)
 	case peer.KindApp:
 		n.tellMessage(m.From, m.App)
@@ -319,6 +325,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 			n.refuse(m, "it carries no request")
 			return
 		}
+		n.delayer.noteClient(uint64(m.From), n.clock.monoMs)
 		if n.lead == n.cfg.RaftID && (n.held || !n.intake.ready && n.roster().onlyVoter()) {
 			return // as in askBarrier; the asker tries again. Otherwise raft itself waits
 		}
@@ -389,6 +396,9 @@ func (n *Node) refuse(m *peer.Message, why string) {
 }
 
 func (n *Node) step(m *pb.Message) {
+	if n.lease.holds(m) {
+		return
+	}
 	err := n.raw.Step(m)
 	if err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) && !errors.Is(err, raft.ErrProposalDropped) {
 		n.log.Warn("rejected a peer message", "type", m.GetType().String(), "from", m.GetFrom(), "error", err)
@@ -419,9 +429,13 @@ func (n *Node) TellMembers() {
 	}
 }
 
-// Flush drains raft: it emits every effect that the events since the last Flush have.
-func (n *Node) Flush() {
+// Flush drains raft: it emits every effect that the events since the last Flush have. It returns the time on the
+// monotonic clock at which it should be called again without an event, or 0.
+func (n *Node) Flush() (dueMs int64) {
 	n.ballot.granting = false
+	for _, m := range n.lease.release(n.clock.monoMs) {
+		n.step(m)
+	}
 	if n.commitRaised { // a leader may be waiting to hear that a membership change is on this disk as committed
 		n.commitRaised = false
 		n.rememberCommitted()
@@ -430,8 +444,9 @@ func (n *Node) Flush() {
 		n.drain()
 	}
 	if n.interrupted {
-		return
+		return 0
 	}
+	dueMs = n.delayer.sendDue(n.clock.monoMs)
 	if n.reports.due {
 		n.sendReports()
 	}
@@ -439,6 +454,7 @@ func (n *Node) Flush() {
 	if n.queue != nil {
 		n.startJob()
 	}
+	return cmp.Or(dueMs, n.lease.waitEndsMs)
 }
 
 // drain carries out what Raft has ready, until it has nothing more.
@@ -449,6 +465,9 @@ func (n *Node) drain() {
 		if rd.SoftState != nil || !raft.IsEmptyHardState(rd.HardState) || n.lead == 0 {
 			// SoftState is nil too when a leader was forgotten and heard of again since the last Ready.
 			n.leaderMayHaveChanged()
+		}
+		if commit := rd.HardState.GetCommit(); commit > n.hard.GetCommit() {
+			n.delayer.noteCommit(n.raw, commit)
 		}
 		if len(rd.ReadStates) > 0 {
 			n.confirmBarriers(rd.ReadStates)
@@ -489,7 +508,9 @@ func (n *Node) dispatch(m *pb.Message) {
 	case m.GetType() == pb.MsgVote:
 		n.candidacy = append(n.candidacy, m)
 	case m.GetType() == pb.MsgPreVote && n.standsBack():
-	case !n.repeatsProbe(m):
+	case n.repeatsProbe(m):
+	case n.cfg.BatchAppends && n.delayer.takes(m, n.clock.monoMs):
+	default:
 		n.send(m)
 	}
 }

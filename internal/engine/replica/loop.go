@@ -16,6 +16,7 @@ func (r *Replica) loop() {
 	ticker := time.NewTicker(r.cfg.Tick)
 	defer ticker.Stop()
 	defer r.echo.disarm()
+	var alarm alarm
 	var work batchOfEvents
 	var chunks []*node.Chunk
 	var passes []pass
@@ -25,6 +26,8 @@ func (r *Replica) loop() {
 		case <-r.inbox.wake:
 		case <-ticker.C:
 			ticked = true
+		case <-alarm.rings:
+			alarm.atMs = 0
 		case <-r.ctx.Done():
 			return
 		}
@@ -75,7 +78,7 @@ func (r *Replica) loop() {
 		}
 		interval := r.freshness.interval(&r.cfg, r.timing.Now.Sub(r.published.base))
 		r.node.Refresh(interval.Milliseconds(), r.freshness.tickets.Load())
-		r.node.Flush()
+		alarm.set(r.node.Flush(), r.published.base)
 		if r.stopsOnFault() {
 			return
 		}
@@ -86,6 +89,20 @@ func (r *Replica) loop() {
 		}
 		r.echo.arm(&work, r.node.Leadership)
 	}
+}
+
+// alarm wakes the loop between two ticks.
+type alarm struct {
+	rings <-chan time.Time
+	atMs  int64 // 0: it is not set
+}
+
+// set makes the alarm ring no later than atMs after base, unless atMs is 0.
+func (a *alarm) set(atMs int64, base time.Time) {
+	if atMs == 0 || a.atMs != 0 && a.atMs <= atMs {
+		return
+	}
+	a.atMs, a.rings = atMs, time.After(time.Until(base.Add(duration(atMs))))
 }
 
 // stopsOnFault stops the replica if the node has found a fault, and reports whether it has.

@@ -38,7 +38,7 @@ func (p *Process) clientStep() {
 	s.Step(func() {
 		p.At(s.ClientRand.About(s.Params.SubmitUs), p.clientStep)
 	}, func() {
-		if p.pending < maxPending {
+		if p.serves() && p.pending < maxPending {
 			p.clientsSubmit()
 		}
 	})
@@ -160,14 +160,18 @@ func (p *Process) barrierStep() {
 	}
 	p.At(s.ClientRand.About(s.Params.barrierUs), p.barrierStep)
 	p.Node.ToLeader(datagram(p.Server.raftID))
-	if p.barriers < maxBarriers {
+	if p.serves() && p.barriers < maxBarriers {
 		p.barrier()
 	}
 }
 
 func (p *Process) barrier() {
 	p.barriers++
-	if err := p.Node.Barrier(&barrier{p: p, index: p.sim.ghost.maxIndex, commands: len(p.sim.ghost.commands)}); err != nil {
+	var w node.Waiter = &barrier{p: p, index: p.sim.ghost.maxIndex, commands: len(p.sim.ghost.commands)}
+	if p.sim.Params.leases {
+		w = node.Leased{Waiter: w}
+	}
+	if err := p.Node.Barrier(w); err != nil {
 		p.sim.Fail("server %d: barrier: %v", p.Server.ID, err)
 	}
 }

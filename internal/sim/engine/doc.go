@@ -105,6 +105,11 @@
 //   - A negative priority is not elected while a healthy higher one has as long a log.
 //   - A failover keeps to the same bound as with equal priorities, also if the lowest one alone has the last write.
 //
+// # Read leases
+//
+// The profile Leases serves every read under the leader's lease, if it has one. Links and disks are so fast that an
+// election takes less than a lease, and a leader that hands over hears nothing for a while (leases.go).
+//
 // # What is not simulated yet
 //
 // Package replica's goroutines and what it does before there is a node (forming an ensemble, identity files, the wait

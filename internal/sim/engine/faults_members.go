@@ -10,6 +10,9 @@ func (s *Simulation) faultTransfer(*Server) bool {
 				if p.Node.Transfer() {
 					any = true
 					s.Log(v.ID, "hands leadership over", 0, 0, 0)
+					if s.Params.leases {
+						s.deafen(v)
+					}
 				}
 			})
 		}

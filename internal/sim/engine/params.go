@@ -35,6 +35,8 @@ const (
 	// Pairs has production's timeouts, and two overlapping faults that last or repeat. Whatever majority they leave has
 	// to serve, and readiness has to agree with what clients see.
 	Pairs Profile = "pairs"
+	// Leases has the faults of Mixed, frequent reads under the leader's lease, and elections that take less than one.
+	Leases Profile = "leases"
 )
 
 // Mode says how much may go wrong at a time.
@@ -89,6 +91,9 @@ type Params struct {
 	Stalls   bool // a Service stalls its goroutines
 	Pairs    bool // see FaultPair
 
+	leases     bool // see leaseReads
+	leaderOnly bool // clients use only a server that leads, as far as it knows
+
 	priorities string // of the servers, separated by spaces
 	contest    bool   // see contest
 
@@ -135,6 +140,9 @@ func drawParams(r Random, o *Options) Params {
 	}
 	if o.Profile == Priority {
 		p.prioritize(newRandom(o.Seed, streamPriority, 1), o)
+	}
+	if o.Profile == Leases {
+		p.leaseReads(newRandom(o.Seed, streamLeases, 0), o)
 	}
 	if o.Profile.appliesAsync() {
 		p.drawApply(newRandom(o.Seed, streamApply, 0), o)
@@ -221,7 +229,7 @@ func (p *Params) fields() []paramField {
 		{"sync-us", &p.SyncUs}, {"stall", &p.Stall},
 		{"clients", &p.Clients}, {"submit-us", &p.SubmitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.Bulk}, {"expiry-tick", &p.expiryTick},
 		{"fault-phase", &p.FaultPhase}, {"down-us", &p.downUs}, {"degraded", &p.Degraded}, {"priorities", &p.priorities}, {"contest", &p.contest},
-		{"stalls", &p.Stalls}, {"pairs", &p.Pairs},
+		{"stalls", &p.Stalls}, {"pairs", &p.Pairs}, {"leases", &p.leases}, {"leader-only", &p.leaderOnly},
 	}, p.applyParams.fields()...)
 }
 

@@ -59,7 +59,8 @@ type Process struct {
 	decided     uint64 // the node's applied index then, which is ahead of that with an applier
 	Lead        node.Leadership
 	restoring   bool
-	expectError bool // the simulator broke something on purpose
+	alarmMs     int64 // when the node last wanted its next Flush
+	expectError bool  // the simulator broke something on purpose
 }
 
 // At schedules something that happens to the process; it waits while the process is paused and is gone when it dies.
@@ -156,7 +157,7 @@ func (p *Process) scheduleFlush() {
 		}
 		p.guarded(func() {
 			p.setClocks()
-			p.Node.Flush()
+			p.setAlarm(p.Node.Flush())
 			p.check()
 		})
 	})
@@ -256,6 +257,7 @@ func (p *Process) boot() error {
 		RaftID: p.Server.raftID, Origin: p.Origin, TickUs: p.sim.Params.TickUs, ElectionTicks: p.sim.Params.ElectionTicks, HeartbeatTicks: p.sim.Params.HeartbeatTicks,
 		Inflight: p.sim.Params.inflight, SnapshotBytes: p.sim.Params.SnapshotBytes, KeepBytes: max(1, p.sim.Params.KeepBytes), Logger: p.Logger(),
 		ApplyTimeoutTicks: p.sim.Params.applyTimeoutTicks, Ensemble: EnsembleID, Resume: mark, Priority: p.Server.priority,
+		ReadLeases: p.sim.Params.leases, BatchAppends: p.sim.Params.leases,
 	}
 	if p.applier != nil {
 		cfg.Applier = p.applier

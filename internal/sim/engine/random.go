@@ -36,6 +36,7 @@ const (
 	StreamSlowness
 	streamPriority
 	streamPairs
+	streamLeases
 )
 
 func newRandom(seed, kind, n uint64) Random {

@@ -9,8 +9,8 @@ const (
 	// versions has a lower one, until a leader raises it as its first act.
 	MinLevel uint16 = 10
 	// LevelLeases adds leases on names, the claim of a file that a client uses as shared memory, access settings on the
-	// disks, the verification of a certificate that is to be denied, a root in which every user may create entries, and
-	// the refusal to read chunks that were overwritten after a restored backup.
+	// disks, the verification of a certificate that is to be denied, a root in which every user may create entries, the
+	// refusal to read chunks that were overwritten after a restored backup, and the leader's lease for lookups.
 	LevelLeases uint16 = 11
 
 	// MaxLevel is the highest level that this version supports.

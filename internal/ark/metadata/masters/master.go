@@ -73,6 +73,7 @@ type Master struct {
 	r            *replica.Replica
 	state        *state.State
 	activeLeader atomic.Pointer[leader.Leader] // nil unless this server is the leader
+	readLeases   atomic.Bool                   // the cluster is known to have topology.LevelLeases
 	done         sync.WaitGroup
 	ctx          context.Context
 	cancel       context.CancelFunc
@@ -139,7 +140,7 @@ func (m *Master) startReplica(databaseDir string) (*replica.Replica, error) {
 		cfg.Logger = slog.New(runbookHandler{cfg.Logger.Handler()})
 	}
 	cfg.Version = cmp.Or(cfg.Version, uint64(topology.MaxLevel))
-	cfg.FS = m.cfg.FS
+	cfg.FS, cfg.ReadLeases, cfg.BatchAppends = m.cfg.FS, true, true
 	cfg.Background = m.state.Flusher()
 	r, err := replica.Start(cfg, m.state)
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/detector"
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/leader"
 	"gopherwood/internal/ark/metadata/namespace"
@@ -76,13 +77,7 @@ func (m *Master) serveQuery(r *wire.Request, q *wire.Query) error {
 			return err
 		}
 	}
-	m.afterReadIndex(r, func() {
-		if err := m.requireOwn(q.FileSystem); err != nil {
-			r.Refuse(err)
-			return
-		}
-		m.answerQuery(r, q)
-	})
+	m.lookUp(r, q.FileSystem, func() { m.answerQuery(r, q) })
 	return nil
 }
 
@@ -105,13 +100,7 @@ func (m *Master) serveLookups(r *wire.Request, batch *wire.LookupsRequest) error
 	if len(batch.Queries) > wire.MaxBatch {
 		return wire.Refused(wire.Invalid, "a batch has up to %d lookups, not %d", wire.MaxBatch, len(batch.Queries))
 	}
-	m.afterReadIndex(r, func() {
-		if err := m.requireOwn(batch.FileSystem); err != nil {
-			r.Refuse(err)
-			return
-		}
-		m.answerLookups(r, batch.Queries)
-	})
+	m.lookUp(r, batch.FileSystem, func() { m.answerLookups(r, batch.Queries) })
 	return nil
 }
 
@@ -184,14 +173,36 @@ func checkReads(s *state.State) error {
 }
 
 // afterReadIndex calls do once this server has applied everything that was committed before the call. It refuses r on failure.
-func (m *Master) afterReadIndex(r *wire.Request, do func()) {
-	m.r.ReadIndex(node.Reader(func(err error) {
+func (m *Master) afterReadIndex(r *wire.Request, do func()) { m.r.ReadIndex(m.reader(r, do)) }
+
+// lookUp is afterReadIndex for a lookup in a file system. The leader answers under its lease, once all servers would
+// wait for that to end.
+func (m *Master) lookUp(r *wire.Request, fileSystem uint64, answer func()) {
+	var w replica.Waiter = m.reader(r, func() {
+		if !m.readLeases.Load() && m.state.Cluster().Level >= topology.LevelLeases {
+			m.readLeases.Store(true)
+		}
+		if err := m.requireOwn(fileSystem); err != nil {
+			r.Refuse(err)
+			return
+		}
+		answer()
+	})
+	if m.readLeases.Load() {
+		w = node.Leased{Waiter: w}
+	}
+	m.r.ReadIndex(w)
+}
+
+// reader returns the waiter of a linearizable read.
+func (m *Master) reader(r *wire.Request, do func()) node.Reader {
+	return func(err error) {
 		if err = cmp.Or(err, m.state.Err()); err != nil {
 			r.Refuse(wire.Refused(wire.NotReady, "the metadata servers have no quorum: %v", err))
 			return
 		}
 		m.pool.Do(do) // the state may be locked here
-	}))
+	}
 }
 
 // replyAfterReadIndex is like afterReadIndex, and replies with what answer returns. It never refuses at once.
