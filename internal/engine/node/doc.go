@@ -41,6 +41,11 @@
 // (priority.go). They take an instant, which is the time and what Raft says (instant.go), and the Node acts on what
 // they return.
 //
+// # Fewer messages
+//
+// Two options trade a little time for messages: the leader's lease for reads (lease.go), and the delay of appends that
+// no commit waits for (batching.go).
+//
 // # Asynchronous apply
 //
 // With Config.Applier the node queues its calls of the state machine in a Job, which runs elsewhere (queue.go). With

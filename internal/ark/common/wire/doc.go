@@ -14,5 +14,7 @@
 // No call has a fixed deadline: a link fails when its server neither moves data nor answers pings, and an [IdleContext]
 // limits a caller's time without progress.
 //
+// With TLS, one system call reads or writes many records (records.go).
+//
 // A [Server] calls one function for each request, which may respond asynchronously.
 package wire
