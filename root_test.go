@@ -36,7 +36,7 @@ internal/coord:    wire locks/locknode
 .:                 zk
 internal/coord:    sasl/peerauth sasl/krb5 locks/lease sasl
 internal/ark:      arktest common/database/databasetest common/codec/codectest common/wire/wiretest arkcmd
-internal/ark:      metadata/masters/masterstest metadata/metarecovery admin client/transfer client/mount pki
+internal/ark:      metadata/masters/masterstest metadata/metarecovery admin client/transfer client/mount pki bench
 .:                 ark
 internal/ark:      client/trash client/localapi client/access client/fusefs server client/filecache storage storage/chunkstore
 internal/ark:      storage/backup client metadata/masters metadata/leader metadata/state

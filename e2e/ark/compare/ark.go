@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -66,39 +65,10 @@ func (g *gopherwood) whole(ctx context.Context) error {
 	}
 }
 
-// Close implements system.
+// Close closes the client.
 func (g *gopherwood) Close() error {
 	if !g.stop() {
 		return nil
 	}
 	return g.c.Close()
-}
-
-func (g *gopherwood) write(ctx context.Context, name string, data io.Reader, _ int64) error {
-	_, err := g.c.Put(ctx, name, data)
-	return err
-}
-
-func (g *gopherwood) create(ctx context.Context, name string, data []byte) error {
-	return g.c.WriteFile(ctx, name, data)
-}
-
-func (g *gopherwood) read(ctx context.Context, name string, to io.Writer) error {
-	f, err := g.c.Open(ctx, name)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(to, f)
-	return errors.Join(err, f.Close())
-}
-
-func (g *gopherwood) open(ctx context.Context, name string) (func([]byte, int64) error, error) {
-	f, err := g.c.Open(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	return func(p []byte, off int64) error {
-		_, err := f.ReadAt(p, off)
-		return err
-	}, nil
 }

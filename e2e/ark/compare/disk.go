@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	arkbench "gopherwood/internal/ark/bench"
 	"gopherwood/internal/ark/common/buffer"
 )
 
@@ -74,7 +75,7 @@ func (d *disk) blocks(flags, times int, do func(*os.File) error) func(context.Co
 // write writes the next block.
 func (d *disk) write(f *os.File) error {
 	i := d.turns.Add(1)
-	_, err := f.WriteAt(pool[i%(poolPages-blockBytes/pageBytes)*pageBytes:][:blockBytes], i*blockBytes%diskBytes)
+	_, err := f.WriteAt(arkbench.Expected(int(i), 0, blockBytes), i*blockBytes%diskBytes)
 	return err
 }
 
@@ -92,7 +93,7 @@ func (d *disk) pages(ctx context.Context) (float64, error) {
 		return 0, err
 	}
 	defer f.Close()
-	return many(ctx, readers, func(context.Context, int, int) error {
+	return arkbench.Repeat(ctx, readers, span, func(context.Context, int, int) error {
 		b := buffer.Get(pageBytes)
 		defer buffer.Put(b)
 		_, err := f.ReadAt(b, rand.Int64N(diskBytes/pageBytes)*pageBytes)

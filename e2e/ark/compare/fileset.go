@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	arkbench "gopherwood/internal/ark/bench"
 )
 
 // fileSet is numbered files of one size, spread evenly over directories.
@@ -70,7 +72,7 @@ func (s fileSet) writeFile(root string, i int, sync bool) error {
 		return err
 	}
 	for off := int64(0); off < s.bytes && err == nil; off += blockBytes {
-		_, err = f.Write(expected(i, off, int(min(blockBytes, s.bytes-off))))
+		_, err = f.Write(arkbench.Expected(i, off, int(min(blockBytes, s.bytes-off))))
 	}
 	if err == nil && sync {
 		err = f.Sync()
@@ -92,7 +94,7 @@ func (s fileSet) readFile(root string, i int, off int64, buffer []byte) error {
 	for err == nil {
 		var n int
 		n, err = f.Read(buffer)
-		err = cmp.Or(verify(i, off, buffer[:n]), err)
+		err = cmp.Or(arkbench.Verify(i, off, buffer[:n]), err)
 		off += int64(n)
 	}
 	if err != io.EOF {

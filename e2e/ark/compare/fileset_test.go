@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	arkbench "gopherwood/internal/ark/bench"
 )
 
 func TestFileSetVerifies(t *testing.T) {
@@ -16,7 +18,7 @@ func TestFileSetVerifies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.readFile(root, 1, 0, buffer); !errors.Is(err, errOther) {
+	if err := s.readFile(root, 1, 0, buffer); !errors.Is(err, arkbench.ErrMismatch) {
 		t.Errorf("another file's data: got %v", err)
 	}
 	if err := os.Truncate(root+s.path(0), blockBytes); err != nil {
@@ -35,7 +37,7 @@ func TestParallel(t *testing.T) {
 	if n, err := parallel(t.Context(), 8, math.MaxInt, time.Nanosecond, nothing); n < 8 || err != nil {
 		t.Errorf("with a limit: got %d, %v, want a call on each thread", n, err)
 	}
-	if _, err := parallel(t.Context(), 8, math.MaxInt, 0, func(int, int) error { return errOther }); err != errOther {
+	if _, err := parallel(t.Context(), 8, math.MaxInt, 0, func(int, int) error { return arkbench.ErrMismatch }); err != arkbench.ErrMismatch {
 		t.Errorf("with a failure: got %v", err)
 	}
 }

@@ -1,15 +1,18 @@
 package main
 
-import "time"
+import (
+	"time"
+
+	arkbench "gopherwood/internal/ark/bench"
+)
 
 const (
 	copies = 3 // of all data, each on a server of its own
 
 	files     = 4 // that are written, and then read, at once
 	fileBytes = 256 << 20
-	pageBytes = 4 << 10 // of a small file, and of a read here or there
-	readers   = 32      // of pages, at once
-	creators  = 8       // of small files, at once
+	pageBytes = arkbench.PageBytes // of a small file, and of a read here or there
+	readers   = arkbench.Readers   // of pages, at once
 	span      = 5 * time.Second
 
 	// Defaults of -mount.
@@ -29,11 +32,8 @@ const (
 	noisyCPUs    = 0.3 // used by everything else, above which a result is marked
 
 	diskBytes  = files * fileBytes
-	blockBytes = 1 << 20
+	blockBytes = arkbench.BlockBytes
 	diskAtOnce = 8 // blocks
-
-	poolPages = 2011 // of the data that files are made of: a prime, so that no two chunks of a file are equal
-	compared  = 64   // bytes of each piece of a whole file that was read
 
 	roundTime = 4 * time.Minute
 	startTime = time.Minute      // for the servers and mounts of a system

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	arkbench "gopherwood/internal/ark/bench"
 )
 
 // Chunk servers refuse a master in 127.0.0.0/8, so the sandbox's loopback interface also gets a documentation address.
@@ -84,7 +86,7 @@ func startMooseServer(s *stage, name string, command []string, settings ...strin
 
 // checkMooseCopies fails until a new file gets all its copies: MooseFS also accepts writes with fewer chunk servers.
 func checkMooseCopies(ctx context.Context, s *stage, path string) error {
-	if err := os.WriteFile(path, page(0, 0), 0o644); err != nil {
+	if err := os.WriteFile(path, arkbench.Expected(0, 0, pageBytes), 0o644); err != nil {
 		return err
 	}
 	out, err := s.run(ctx, nil, "mfsfileinfo", path)

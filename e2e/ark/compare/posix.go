@@ -9,6 +9,8 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	arkbench "gopherwood/internal/ark/bench"
 )
 
 func (b *bench) makeDirs(_ context.Context, w *workload) error {
@@ -84,13 +86,13 @@ func (b *bench) readRandom(ctx context.Context, w *workload) (int, error) {
 		if _, err := f.ReadAt(p, off); err != nil {
 			return err
 		}
-		return verify(i, off, p)
+		return arkbench.Verify(i, off, p)
 	})
 }
 
 func (b *bench) overwrite(ctx context.Context, w *workload) (int, error) {
 	return w.random(ctx, b.writer, os.O_WRONLY, func(f *os.File, _, i int, off int64) error {
-		if _, err := f.WriteAt(expected(i, off, w.block), off); err != nil || !w.sync {
+		if _, err := f.WriteAt(arkbench.Expected(i, off, w.block), off); err != nil || !w.sync {
 			return err
 		}
 		return f.Sync()

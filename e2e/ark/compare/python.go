@@ -12,6 +12,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+
+	arkbench "gopherwood/internal/ark/bench"
 )
 
 //go:embed worker.py
@@ -63,10 +65,10 @@ func findPython(ctx context.Context, cache string) (string, error) {
 func (b *bench) startPython(ctx context.Context, w *workload) error {
 	script := filepath.Join(b.Dir, "worker.py")
 	task := pythonTask{
-		Mount: b.reader, Socket: b.socket, Probe: probe.path(0), Ring: filepath.Join(b.Dir, "ring"), Period: len(pool),
+		Mount: b.reader, Socket: b.socket, Probe: probe.path(0), Ring: filepath.Join(b.Dir, "ring"), Period: arkbench.Period,
 		FileBytes: w.files.bytes, Block: w.block, Ranges: rangeBatch, Seconds: w.limit.Seconds(),
 	}
-	if err := errors.Join(os.WriteFile(script, workerScript, 0o644), os.WriteFile(task.Ring, ring, 0o644)); err != nil {
+	if err := errors.Join(os.WriteFile(script, workerScript, 0o644), os.WriteFile(task.Ring, arkbench.Ring(), 0o644)); err != nil {
 		return err
 	}
 	for i := range w.files.count {

@@ -8,6 +8,7 @@ import (
 	"runtime"
 
 	"gopherwood/ark"
+	arkbench "gopherwood/internal/ark/bench"
 )
 
 // readRanges reads batches of random ranges with Ark's Go package.
@@ -31,7 +32,7 @@ func (b *bench) readRanges(ctx context.Context, w *workload) (int, error) {
 			if r.N != len(r.Data) {
 				return cmp.Or(r.Err, io.ErrUnexpectedEOF)
 			}
-			if err := verify(0, r.Offset, r.Data); err != nil {
+			if err := arkbench.Verify(0, r.Offset, r.Data); err != nil {
 				return err
 			}
 		}

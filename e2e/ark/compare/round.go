@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	arkbench "gopherwood/internal/ark/bench"
 )
 
 var errSlow = fmt.Errorf("the rest of a round was left out after %v; does something else use the machine?", roundTime)
@@ -74,7 +76,7 @@ func (r *round) ark(ctx context.Context, s *stage) error {
 	if err != nil {
 		return err
 	}
-	err = r.measure(ctx, s, "Gopherwood", loads(g, "a"))
+	err = r.measure(ctx, s, "Gopherwood", loads(arkbench.Client{Ark: g.c}, "a"))
 	return errors.Join(err, g.Close())
 }
 
@@ -85,7 +87,7 @@ func (r *round) seaweed(ctx context.Context, s *stage) error {
 	}
 	err = r.measure(ctx, s, "SeaweedFS, fsync", loads(w, "a"))
 	if err == nil {
-		err = r.measure(ctx, s, "SeaweedFS, no fsync", []load{creating(&seaweed{c: w.c}, "b")})
+		err = r.measure(ctx, s, "SeaweedFS, no fsync", smallFiles(&seaweed{c: w.c}, "b"))
 	}
 	return errors.Join(err, w.Close())
 }

@@ -74,7 +74,7 @@ func (w *seaweed) ready(ctx context.Context) error {
 	err := retry(ctx, func() error {
 		try, cancel := context.WithTimeout(ctx, tryTime)
 		defer cancel()
-		return w.create(try, "first", []byte("here"))
+		return w.Create(try, "first", []byte("here"))
 	})
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// Close implements system.
+// Close closes the connections.
 func (w *seaweed) Close() error {
 	w.c.CloseIdleConnections()
 	return nil
@@ -138,31 +138,36 @@ func drain(r io.Reader) error {
 	return err
 }
 
-func (w *seaweed) write(ctx context.Context, name string, data io.Reader, size int64) error {
+func (w *seaweed) Write(ctx context.Context, name string, data io.Reader, size int64) error {
 	return w.do(ctx, http.MethodPut, name+w.query, func(r *http.Request) {
 		r.Body, r.ContentLength = io.NopCloser(data), size
 		r.Header.Set("Content-Type", "application/octet-stream")
 	}, drain)
 }
 
-func (w *seaweed) create(ctx context.Context, name string, data []byte) error {
-	return w.write(ctx, name, bytes.NewReader(data), int64(len(data)))
+func (w *seaweed) Create(ctx context.Context, name string, data []byte) error {
+	return w.Write(ctx, name, bytes.NewReader(data), int64(len(data)))
 }
 
-func (w *seaweed) read(ctx context.Context, name string, to io.Writer) error {
+func (w *seaweed) Read(ctx context.Context, name string, to io.Writer) error {
 	return w.do(ctx, http.MethodGet, name, nil, func(r io.Reader) error {
 		_, err := io.Copy(to, r)
 		return err
 	})
 }
 
-func (w *seaweed) open(ctx context.Context, name string) (func([]byte, int64) error, error) {
-	return func(p []byte, off int64) error {
-		return w.do(ctx, http.MethodGet, name, func(r *http.Request) {
+func (w *seaweed) Open(ctx context.Context, name string) (io.ReaderAt, error) {
+	return readerAt(func(p []byte, off int64) (n int, err error) {
+		err = w.do(ctx, http.MethodGet, name, func(r *http.Request) {
 			r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", off, off+int64(len(p))-1))
-		}, func(r io.Reader) error {
-			_, err := io.ReadFull(r, p)
+		}, func(r io.Reader) (err error) {
+			n, err = io.ReadFull(r, p)
 			return err
 		})
-	}, nil
+		return n, err
+	}), nil
 }
+
+type readerAt func(p []byte, off int64) (int, error)
+
+func (f readerAt) ReadAt(p []byte, off int64) (int, error) { return f(p, off) }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	arkbench "gopherwood/internal/ark/bench"
 )
 
 func TestStage(t *testing.T) {
@@ -69,7 +71,7 @@ func TestForget(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if _, err := f.Write(pool); err != nil {
+	if _, err := f.Write(arkbench.Ring()); err != nil {
 		t.Fatal(err)
 	}
 	if err := f.Sync(); err != nil {

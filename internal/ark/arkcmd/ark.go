@@ -49,7 +49,7 @@ clients read and write it directly on the storage servers.
 		newArkRecoverCmd())
 	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
 	cmd.AddCommand(newArkTrashCmd(), newArkQuotaCmd(), newArkClientsCmd(), newArkEvictCmd(), newArkDenyCmd(),
-		newArkCertsCmd())
+		newArkCertsCmd(), newArkBenchCmd())
 	mountCmd, _ := newArkMountCmd()
 	cmd.AddCommand(mountCmd, newArkAgentCmd())
 	cmd.AddCommand(arkFileCommands()...)

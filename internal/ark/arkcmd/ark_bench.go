@@ -1,0 +1,63 @@
+package arkcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/bench"
+	"gopherwood/internal/platform/bytesize"
+	"gopherwood/internal/platform/cliutil"
+)
+
+const arkBenchHelp = `It writes large files as a checkpoint does, reads them in sequence and at random, and creates and
+reads small files. Every byte that it reads is verified. All files are in DIR/` + bench.DirName + `, which it removes;
+their data do not go to the trash. The load slows down other clients.
+
+To measure from several hosts, start the same command on each, as the same user and with --hosts. They wait for each
+other before each workload, and all print the total rates.`
+
+func newArkBenchCmd() *cobra.Command {
+	s, hosts, o := &arkShell{}, 1, bench.Options{FileBytes: 256 << 20}
+	validate := func(cmd *cobra.Command, args []string) error {
+		if hosts < 1 || hosts > bench.MaxHosts || o.Files < 1 || o.Files > bench.MaxFiles {
+			return fmt.Errorf("--hosts must be from 1 to %d, and --files from 1 to %d", bench.MaxHosts, bench.MaxFiles)
+		}
+		if o.FileBytes < bench.PageBytes || o.Duration <= 0 {
+			return fmt.Errorf("--size must be at least %s, and --duration positive", bytesOf(int64(bench.PageBytes)))
+		}
+		return cobra.ExactArgs(1)(cmd, args)
+	}
+	cmd := s.adminCommand("bench DIR", "Measure the cluster's speed", arkBenchHelp, validate,
+		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+			if hosts > 1 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "the run begins when %d hosts have started it\n", hosts)
+			}
+			results, err := bench.Run(ctx, c, args[0], hosts, o)
+			if err != nil {
+				return err
+			}
+			return s.emit(cmd.OutOrStdout(), results, func(w io.Writer) error { return writeBench(w, results) })
+		})
+	f := cmd.Flags()
+	f.IntVar(&hosts, "hosts", hosts, "number of hosts that run this command together")
+	f.IntVar(&o.Files, "files", 4, "number of large files for each host")
+	f.Var(cliutil.Func("size", func(text string) (err error) {
+		o.FileBytes, err = bytesize.Parse(text)
+		return err
+	}), "size", "size of each large file (default: 256MiB)")
+	cliutil.DurationVar(f, &o.Duration, "duration", 5*time.Second, "of each workload with random reads or small files")
+	return cmd
+}
+
+func writeBench(w io.Writer, results []bench.Result) error {
+	t := newTable(w, "WORKLOAD", "RATE", "SECONDS")
+	for _, r := range results {
+		t.row(r.Workload, fmt.Sprintf("%.0f %s/s", r.PerSecond, r.Unit), fmt.Sprintf("%.1f", r.Seconds))
+	}
+	return t.flush()
+}
