@@ -40,33 +40,39 @@ func (c *Client) asCaller(ctx context.Context, cmd *wire.Command, perm fs.FileMo
 	return nil
 }
 
-// placement is the command that publishes an unnamed file.
-type placement struct {
-	cmd     *wire.Command
-	checked time.Time
-}
-
-// placement checks that the caller may publish a file. Unless set has a mode or an owner, the file will keep those of
-// one that it replaces.
-func (c *Client) placement(ctx context.Context, name string, set *namespace.Update) (placement, error) {
+// publish has write fill an unnamed file and return its length, and then gives the file its name, if the caller may.
+// Unless set has a mode or an owner, the file keeps those of one that it replaces. For restart, see writeTemp.
+func (c *Client) publish(
+	ctx context.Context, name string, set *namespace.Update, restart func() bool,
+	write func(context.Context, *client.File) (int64, error),
+) error {
 	cmd := &wire.Command{Op: wire.OpLinkTemp, Path: clean(name), Set: set}
 	if err := c.asCaller(ctx, cmd, filePerm); err != nil {
-		return placement{}, err
+		return err
 	}
 	if !set.ChangesAccess() {
 		cmd.Flags |= wire.KeepsAccess
 	}
-	err := c.user().Permit(ctx, cmd)
-	return placement{cmd, time.Now()}, err
-}
-
-// place publishes an unnamed file.
-func (c *Client) place(ctx context.Context, temp *client.File, p placement, length int64) error {
-	if time.Since(p.checked) > recheckAfter {
-		if err := c.user().Permit(ctx, p.cmd); err != nil {
-			return err
-		}
+	if err := c.user().Permit(ctx, cmd); err != nil {
+		return err
 	}
-	p.cmd.Length = length
-	return temp.Place(ctx, p.cmd)
+	checked := time.Now()
+	temp, err := c.core.CreateTemp(ctx)
+	if err != nil {
+		return err
+	}
+	defer temp.Release()
+	var length int64
+	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) (err error) {
+		length, err = write(ctx, temp)
+		return err
+	})
+	if err == nil && time.Since(checked) > recheckAfter {
+		err = c.user().Permit(ctx, cmd)
+	}
+	if err != nil {
+		return err
+	}
+	cmd.Length = length
+	return temp.Place(ctx, cmd)
 }

@@ -17,11 +17,7 @@ import (
 
 // Open opens a file for reading. It stays readable until it is closed, even if it is removed or replaced.
 func (c *Client) Open(ctx context.Context, name string) (*File, error) {
-	core, err := c.reader(ctx, name, unixmode.Read)
-	if err != nil {
-		return nil, pathError("open", name, err)
-	}
-	return c.file(name, core, readOnly), nil
+	return c.OpenFile(ctx, name, os.O_RDONLY, 0)
 }
 
 func (c *Client) reader(ctx context.Context, name string, need uint32) (*client.File, error) {
@@ -54,11 +50,7 @@ func (c *Client) Create(ctx context.Context, name string, mode fs.FileMode) (*Fi
 
 // Edit opens an existing file for reading and writing.
 func (c *Client) Edit(ctx context.Context, name string) (*File, error) {
-	core, err := c.writer(ctx, name, readWrite)
-	if err != nil {
-		return nil, pathError("open", name, err)
-	}
-	return c.file(name, core, readWrite), nil
+	return c.OpenFile(ctx, name, os.O_RDWR, 0)
 }
 
 // writer opens an existing file for writing.

@@ -24,24 +24,13 @@ func (c *Client) WriteFile(ctx context.Context, name string, data []byte) error 
 func lastAttempt() bool { return false }
 
 func (c *Client) writeFile(ctx context.Context, name string, data []byte, restart func() bool) error {
-	p, err := c.placement(ctx, name, nil)
-	if err != nil {
-		return pathError("write", name, err)
-	}
-	temp, err := c.core.CreateTemp(ctx, client.TempMode)
-	if err != nil {
-		return pathError("write", name, err)
-	}
-	defer temp.Release()
-	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) error {
+	err := c.publish(ctx, name, nil, restart, func(ctx context.Context, temp *client.File) (int64, error) {
+		length := int64(len(data))
 		if size := int(temp.ChunkBytes()); len(data) == 0 || len(data) > size {
-			return c.file(name, temp, readWrite).WriteRanges(ctx, wholeChunks(data, size))
+			return length, c.file(name, temp, readWrite).WriteRanges(ctx, wholeChunks(data, size))
 		}
-		return temp.Write(ctx, 0, chain.Change{Whole: true, Data: data})
+		return length, temp.Write(ctx, 0, chain.Change{Whole: true, Data: data})
 	})
-	if err == nil {
-		err = c.place(ctx, temp, p, int64(len(data)))
-	}
 	return pathError("write", name, err)
 }
 
@@ -77,27 +66,15 @@ func (c *Client) PutSparse(ctx context.Context, name string, r io.Reader, s *Spa
 func (c *Client) put(
 	ctx context.Context, name string, r io.Reader, s *Sparse, attrs Attributes, restart func() bool,
 ) (n int64, err error) {
-	p, err := c.placement(ctx, name, attrs.update())
-	if err != nil {
-		return 0, pathError("write", name, err)
-	}
-	temp, err := c.core.CreateTemp(ctx, client.TempMode)
-	if err != nil {
-		return 0, pathError("write", name, err)
-	}
-	defer temp.Release()
-	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) (err error) {
+	err = c.publish(ctx, name, attrs.update(), restart, func(ctx context.Context, temp *client.File) (int64, error) {
 		f := c.file(name, temp, readWrite)
 		f.SetContext(ctx)
-		if s != nil { // n stays 0, because placing a file records that many bytes as written
-			return cmp.Or(f.fill(r, s), f.buffer.Flush())
+		if s != nil { // the length is 0, because placing a file records that many bytes as written
+			return 0, cmp.Or(f.fill(r, s), f.buffer.Flush())
 		}
 		n, err = f.ReadFrom(r)
-		return cmp.Or(err, f.buffer.Flush())
+		return n, cmp.Or(err, f.buffer.Flush())
 	})
-	if err == nil {
-		err = c.place(ctx, temp, p, n)
-	}
 	if err == nil && s != nil {
 		n = s.Size
 	}

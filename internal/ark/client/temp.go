@@ -9,18 +9,11 @@ import (
 	"gopherwood/internal/ark/common/wire"
 )
 
-// TempMode is the mode of preallocated unnamed files.
-const TempMode = 0o644
+// tempMode is the mode of preallocated unnamed files.
+const tempMode = 0o644
 
 // CreateTemp returns an unnamed file, which the caller must place or release. They are preallocated in growing batches.
-func (c *Client) CreateTemp(ctx context.Context, mode uint32) (*File, error) {
-	if mode != TempMode {
-		d, s, err := c.doInAnySession(ctx, &wire.Command{Op: wire.OpCreateTemp, Count: 1, Mode: mode})
-		if err != nil {
-			return nil, err
-		}
-		return c.file(d.Files[0], s, true), nil
-	}
+func (c *Client) CreateTemp(ctx context.Context) (*File, error) {
 	for fresh := false; ; {
 		f, n := c.takeTemp()
 		if f != nil && (fresh || !f.HasBetterChains()) {
@@ -30,7 +23,7 @@ func (c *Client) CreateTemp(ctx context.Context, mode uint32) (*File, error) {
 			f.Release() // one of its chains has become less suitable since it was allocated
 			continue
 		}
-		d, s, err := c.doInAnySession(ctx, &wire.Command{Op: wire.OpCreateTemp, Count: n, Mode: mode})
+		d, s, err := c.doInAnySession(ctx, &wire.Command{Op: wire.OpCreateTemp, Count: n, Mode: tempMode})
 		if err != nil {
 			return nil, err
 		}
