@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
 
@@ -46,8 +47,8 @@ var operations = map[string]operation{
 	"write":  {0, true, serveWrite},
 	"close":  {0, false, serveClose},
 	"mkdir":  {1, true, serveMkdir},
-	"unlink": {1, true, serveUnlink},
-	"rmdir":  {1, true, serveRmdir},
+	"unlink": {1, true, serveRemove(0)},
+	"rmdir":  {1, true, serveRemove(wire.IsDir)},
 	"rename": {2, true, serveRename},
 
 	"put":         {anyNames, true, servePut},
@@ -146,10 +147,7 @@ func (c *conn) watch(ctx context.Context, cancel func()) {
 			n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd)}}, 0) // it always reports POLLHUP
 			gone = n > 0
 		})
-		if gone {
-			return
-		}
-		if !concurrent.Sleep(ctx, watchEvery) {
+		if gone || !concurrent.Sleep(ctx, watchEvery) {
 			return
 		}
 	}
@@ -176,4 +174,12 @@ func clean(p string) string {
 		p = "/" + p
 	}
 	return path.Clean(p)
+}
+
+func cleanAll(names []string) []string {
+	paths := make([]string, len(names))
+	for i, name := range names {
+		paths[i] = clean(name)
+	}
+	return paths
 }

@@ -22,11 +22,8 @@ func findEntry(ctx context.Context, c *conn, p string) (*entry, error) {
 }
 
 func findEntries(ctx context.Context, c *conn, names []string) ([]*entry, []error) {
-	paths, entries := make([]string, len(names)), make([]*entry, len(names))
-	for i, p := range names {
-		paths[i] = clean(p)
-	}
-	found, errs := c.caller.Entries(ctx, paths)
+	found, errs := c.caller.Entries(ctx, cleanAll(names))
+	entries := make([]*entry, len(names))
 	for i, e := range found {
 		entries[i] = &entry{e, c}
 	}
@@ -50,20 +47,15 @@ func serveMkdir(ctx context.Context, c *conn, q *request, _ *response) error {
 	return err
 }
 
-func serveUnlink(ctx context.Context, c *conn, q *request, _ *response) error {
-	return remove(ctx, c, q.names[0], 0)
-}
-
-func serveRmdir(ctx context.Context, c *conn, q *request, _ *response) error {
-	return remove(ctx, c, q.names[0], wire.IsDir)
-}
-
-func remove(ctx context.Context, c *conn, p string, flags wire.Flags) error {
-	e, err := findEntry(ctx, c, p)
-	if err != nil {
-		return err
+// serveRemove serves unlink, and with wire.IsDir rmdir.
+func serveRemove(flags wire.Flags) func(context.Context, *conn, *request, *response) error {
+	return func(ctx context.Context, c *conn, q *request, _ *response) error {
+		e, err := findEntry(ctx, c, q.names[0])
+		if err != nil {
+			return err
+		}
+		return e.remove(ctx, flags)
 	}
-	return e.remove(ctx, flags)
 }
 
 func (e *entry) remove(ctx context.Context, flags wire.Flags) error {

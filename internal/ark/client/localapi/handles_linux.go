@@ -3,7 +3,6 @@ package localapi
 import (
 	"context"
 	"crypto/rand"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -130,7 +129,7 @@ func (all *handles) closeAll() {
 	open := all.open
 	all.open = nil
 	all.mu.Unlock()
-	for h := range maps.Values(open) {
+	for _, h := range open {
 		all.release(h)
 	}
 }
@@ -164,7 +163,7 @@ func serveOpen(ctx context.Context, c *conn, q *request, r *response) error {
 func open(ctx context.Context, c *conn, q *request) (handle, error) {
 	switch {
 	case q.Mode == "r":
-		files, _ := c.openReaders(ctx, q.names) // closing the handle releases the file
+		files, _ := c.caller.Readers(ctx, cleanAll(q.names)) // closing the handle releases the file
 		if files[0].Err != nil {
 			return nil, files[0].Err
 		}

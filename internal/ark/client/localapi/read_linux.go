@@ -62,21 +62,12 @@ func kindsOf(list *wire.QueryResult) string {
 	return string(digits)
 }
 
-// openReaders is client.Client.Readers for the caller.
-func (c *conn) openReaders(ctx context.Context, names []string) ([]client.Opened, func()) {
-	paths := make([]string, len(names))
-	for i, name := range names {
-		paths[i] = clean(name)
-	}
-	return c.caller.Readers(ctx, paths)
-}
-
 func serveRead(ctx context.Context, c *conn, q *request, r *response) error {
 	if err := q.completeRanges(); err != nil {
 		return err
 	}
 	if q.Handle == 0 {
-		files, release := c.openReaders(ctx, q.names)
+		files, release := c.caller.Readers(ctx, cleanAll(q.names))
 		defer release()
 		c.readRanges(ctx, c.s.client.ReadRanges, files, q, r)
 		return nil

@@ -78,10 +78,13 @@ func openAppender(ctx context.Context, c *conn, q *request) (handle, error) {
 	w, how := newWriter(nil), filecache.Access{Writes: true, Appends: true}
 	for try := 1; ; try++ {
 		found, err := c.lookup(ctx, wire.Query{Path: q.names[0]}, unixmode.Write)
-		if err == nil {
-			w.file, err = appendTo(ctx, c, &found.Attr, how)
+		switch {
+		case err == nil && found.Attr.Kind == namespace.Dir:
+			return nil, syscall.EISDIR
+		case err == nil:
+			w.file, err = c.s.cache.OpenWithAttr(ctx, found.Attr, how)
 			return w, err
-		} else if !errors.Is(err, fs.ErrNotExist) {
+		case !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		}
 		e, err := findEntry(ctx, c, q.names[0])
@@ -100,13 +103,6 @@ func openAppender(ctx context.Context, c *conn, q *request) (handle, error) {
 			return w, err
 		}
 	}
-}
-
-func appendTo(ctx context.Context, c *conn, a *namespace.Attr, how filecache.Access) (*filecache.Handle, error) {
-	if a.Kind == namespace.Dir {
-		return nil, syscall.EISDIR
-	}
-	return c.s.cache.OpenWithAttr(ctx, *a, how)
 }
 
 func serveWrite(ctx context.Context, c *conn, q *request, _ *response) error {

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"iter"
 	"path"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -131,11 +130,8 @@ func (r *resolver) directory(ctx context.Context, name string) (string, error) {
 
 // throughLastDotDot returns a path up to and including its last ".." component, or "" if it has none.
 func throughLastDotDot(name string) string {
-	parts := strings.Split(name, "/")
-	for i, part := range slices.Backward(parts) {
-		if part == ".." {
-			return strings.Join(parts[:i+1], "/")
-		}
+	if i := strings.LastIndex("/"+name+"/", "/../"); i >= 0 {
+		return name[:i+len("..")]
 	}
 	return ""
 }
