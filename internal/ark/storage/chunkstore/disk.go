@@ -61,9 +61,6 @@ func (d *Disk) Generation() uint64 {
 	return d.table.live.Lives
 }
 
-// Failed is closed when the disk can't be used any more; Err says why.
-func (d *Disk) Failed() <-chan struct{} { return d.life.broken }
-
 // Err returns why the disk has failed, or nil.
 func (d *Disk) Err() error { return d.table.err() }
 

@@ -105,20 +105,11 @@ func (s *identityStore) read() error {
 		return fmt.Errorf("open a disk: %w", err)
 	}
 	name := path.Join(s.dir, identityName)
-	f, err := s.fs.Open(name)
+	b, err := vfs.ReadFile(s.fs, name, maxIdentityBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s.checkEmpty()
 	}
 	if err != nil {
-		return fmt.Errorf("open a disk: %w", err)
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
-	b := make([]byte, min(size, maxIdentityBytes))
-	if _, err := f.ReadAt(b, 0); err != nil && size > 0 {
 		return fmt.Errorf("open a disk: %w", err)
 	}
 	if err := json.Unmarshal(b, &s.file); err != nil {

@@ -2,21 +2,23 @@ package chunkstore
 
 import (
 	"cmp"
+	"context"
 	"sync/atomic"
 
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/concurrent"
 )
 
 // lifetime tells the parts of a disk that it has failed or is being closed.
 type lifetime struct {
-	closed chan struct{} // closed when writes are to give up
+	ctx    context.Context // ends when writes are to give up
+	close  context.CancelFunc
 	failed atomic.Pointer[error]
 	broken chan struct{} // closed when failed is set
 }
 
 func newLifetime() *lifetime {
-	return &lifetime{closed: make(chan struct{}), broken: make(chan struct{})}
+	ctx, cancel := context.WithCancel(context.Background())
+	return &lifetime{ctx: ctx, close: cancel, broken: make(chan struct{})}
 }
 
 func (l *lifetime) fail(err error) {
@@ -25,4 +27,4 @@ func (l *lifetime) fail(err error) {
 	}
 }
 
-func (l *lifetime) isClosed() bool { return concurrent.IsClosed(l.closed) }
+func (l *lifetime) isClosed() bool { return l.ctx.Err() != nil }

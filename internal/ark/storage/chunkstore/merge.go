@@ -8,12 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // patchBudget bounds the patches of a disk. Guarded by Disk.mu.
@@ -83,12 +83,7 @@ type merger struct{ *imageSet }
 // run merges until the disk is closed. The pause between rounds lets versions be committed and patches be replaced.
 func (m merger) run() {
 	for hurry := false; m.await(); hurry = m.round() {
-		if hurry {
-			continue
-		}
-		select {
-		case <-time.After(mergeInterval):
-		case <-m.life.closed:
+		if !hurry && !concurrent.Sleep(m.life.ctx, mergeInterval) {
 			return
 		}
 	}

@@ -121,7 +121,7 @@ func (d *Disk) start(ctx context.Context) error {
 	d.tasks.Go(d.blocks.punch)
 	d.tasks.Go(d.images.flushSmall)
 	d.tasks.Go(merger{d.images}.run)
-	d.tasks.Go(func() { d.sums.run(d.life.closed) })
+	d.tasks.Go(func() { d.sums.run(d.life.ctx.Done()) })
 	d.tasks.Go(func() { d.findSlack(slack) })
 	opened := make(chan struct{})
 	d.log.order.Lock()
@@ -147,7 +147,7 @@ func (d *Disk) Close() error {
 	if d.Err() == nil && d.log.sync(ctx) == nil { // an error leaves the disk as a crash would, which is safe
 		_ = d.table.checkpoint(ctx)
 	}
-	close(d.life.closed)
+	d.life.close()
 	d.images.wake()
 	err := d.log.r.Close()
 	d.callbacks.stop() // a callback may start more writes

@@ -157,7 +157,7 @@ func (t *chunkTable) keepSaving() {
 		select {
 		case <-t.saveDue:
 			_ = t.save(context.Background()) // the database keeps the error
-		case <-t.life.closed:
+		case <-t.life.ctx.Done():
 			return
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // small holds the data of items that are in the table's log, or its database, but not yet in their blocks. Guarded by
@@ -28,9 +28,7 @@ func (s *small) take(i *item, data []byte) {
 	}
 	s.data[i], i.image.small = data, true
 	s.bytes += len(data)
-	if s.more.L != nil {
-		s.more.Signal()
-	}
+	s.more.Signal()
 }
 
 func (s *small) forget(i *item) {
@@ -61,9 +59,7 @@ func (s *imageSet) flushSmall() {
 			s.flushSmallRun(items[:n])
 			items = items[n:]
 		}
-		select {
-		case <-time.After(smallFlushInterval):
-		case <-s.life.closed:
+		if !concurrent.Sleep(s.life.ctx, smallFlushInterval) {
 			return
 		}
 	}
@@ -96,9 +92,7 @@ func (s *imageSet) nextSmallBatch() (items []*item) {
 // flushSmallRun writes the data of items whose blocks are adjacent.
 func (s *imageSet) flushSmallRun(items []*item) {
 	size := smallestBlock << items[0].Place.class()
-	for len(items) > 0 {
-		some := items[:min(len(items), smallFlushBytes/size)]
-		items = items[len(some):]
+	for some := range slices.Chunk(items, smallFlushBytes/size) {
 		pages := buffer.Get(len(some) * size)
 		for n, i := range some {
 			block := pages[n*size : (n+1)*size]

@@ -2,7 +2,8 @@ package chunkstore
 
 import (
 	"slices"
-	"time"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 // recoverBlocks tells the allocator which blocks are in use, after the log has been replayed; see blocks.claim.
@@ -28,10 +29,7 @@ func (d *Disk) findSlack(in [classes]bool) {
 			}
 		}
 		for d.blocks.slackBlocks() >= maxSlack && !d.life.isClosed() {
-			select {
-			case <-time.After(reclaimEvery):
-			case <-d.life.closed:
-			}
+			concurrent.Sleep(d.life.ctx, reclaimEvery)
 		}
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"sync/atomic"
 	"syscall"
-	"time"
 	"unsafe"
 
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -94,12 +94,7 @@ func (w *write) writeBlock() {
 	err := d.blocks.write(w.item.Place, w.pages, w.from)
 	for errors.Is(err, syscall.ENOSPC) {
 		d.blocks.reclaimNow()
-		select {
-		case <-time.After(fullPause):
-		case <-d.life.closed:
-			return
-		}
-		if !w.isLatest() {
+		if !concurrent.Sleep(d.life.ctx, fullPause) || !w.isLatest() {
 			return
 		}
 		err = d.blocks.write(w.item.Place, w.pages, w.from)
