@@ -43,7 +43,7 @@ type disk struct {
 	urgent   *semaphore.Weighted // chunks being forwarded whole for a client's write, which must not wait for copies
 	checks   *semaphore.Weighted // inventories that read the data
 	digests  *semaphore.Weighted // a resync has dozens of chains, whose scans together would keep all CPUs from requests
-	corrupt  chan struct{}       // wakes the repairer
+	corrupt  chan struct{}       // wakes keepRepairing
 	discards chan struct{}       // wakes the reconciler
 
 	failed    atomic.Pointer[error] // permanently
@@ -172,12 +172,7 @@ func (d *disk) syncTime() time.Duration { return min(d.fs.SyncTime(), maxSyncTim
 func (d *disk) hangLimit() time.Duration { return max(hungAfter, hungSyncs*d.syncTime()) }
 
 // Err returns why the disk has failed permanently, or nil.
-func (d *disk) Err() error {
-	if err := d.failed.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
+func (d *disk) Err() error { return valueOf(&d.failed) }
 
 // unavailable returns why the disk can't be used now, or nil.
 func (d *disk) unavailable() error {

@@ -25,7 +25,6 @@ type heartbeater struct {
 
 func (h *heartbeater) init(s *Server) {
 	h.s, h.process = s, rand.Uint64()|1
-	h.unready.Store(new(""))
 	h.Loop = heartbeat.NewLoop(heartbeat.Config{
 		Router: s.cfg.Router, Now: s.now, Collect: h.collect,
 		Introduce: func(p *wire.Heartbeat) { p.Access = s.cfg.Access.report() },

@@ -7,24 +7,18 @@ import (
 
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 )
 
-// inspector serves the requests of fsck and of repairs, which address one replica and not its chain.
-type inspector struct{ s *Server }
-
-// serve decodes a request into q, and runs do on another goroutine. id points to the target field of q.
-func (in inspector) serve(r *wire.Request, q any, id *topology.TargetID, do func(*target)) error {
-	if err := r.Decode(codec.Exact{V: q}); err != nil {
-		return err
-	}
-	t := in.s.targets.usable(*id)
+// inspect runs do on another goroutine. It serves the requests of fsck and of repairs, which address one replica and
+// not its chain.
+func (s *Server) inspect(id topology.TargetID, do func(*target)) error {
+	t := s.targets.usable(id)
 	if t == nil {
-		return errNoReplica(*id)
+		return errNoReplica(id)
 	}
-	in.s.tasks.Go(func() { do(t) })
+	s.tasks.Go(func() { do(t) })
 	return nil
 }
 
@@ -32,9 +26,8 @@ func errNoReplica(id topology.TargetID) error {
 	return wire.Refused(wire.NotReady, "this server has no working replica of chain %d", id.Chain())
 }
 
-func (in inspector) list(r *wire.Request) error {
-	q := &wire.ListRequest{}
-	return in.serve(r, q, &q.Target, func(t *target) {
+func (s *Server) serveList(r *wire.Request, q *wire.ListRequest) error {
+	return s.inspect(q.Target, func(t *target) {
 		limit := listChunks
 		if q.Verify {
 			limit = verifyChunks
@@ -45,7 +38,7 @@ func (in inspector) list(r *wire.Request) error {
 		a.Current = a.Current && t.knownChain().Version == version // otherwise a resync may have removed some
 		more := len(a.Chunks) == limit
 		if q.Verify {
-			n := in.verify(t, a)
+			n := t.verifyInventory(a)
 			a.Chunks, more = a.Chunks[:n], more || n < len(a.Chunks)
 		}
 		if more {
@@ -67,9 +60,9 @@ func (in inspector) list(r *wire.Request) error {
 // after returns a key that sorts after a chunk and its quarantined versions, and before the next chunk.
 func after(id chain.ChunkID) chain.ChunkID { return id + "\xff" }
 
-// verify reads and repairs the first chunks of an inventory, for about verifyTime. It returns how many.
-func (in inspector) verify(t *target, a *wire.Inventory) int {
-	if t.disk.checks.Acquire(in.s.ctx, 1) != nil {
+// verifyInventory reads and repairs the first chunks of an inventory, for about verifyTime. It returns how many.
+func (t *target) verifyInventory(a *wire.Inventory) int {
+	if t.disk.checks.Acquire(t.s.ctx, 1) != nil {
 		a.Current = false
 		return len(a.Chunks)
 	}
@@ -91,9 +84,8 @@ func (in inspector) verify(t *target, a *wire.Inventory) int {
 	return len(a.Chunks)
 }
 
-func (in inspector) fetch(r *wire.Request) error {
-	q := &wire.FetchRequest{}
-	return in.serve(r, q, &q.Target, func(t *target) {
+func (s *Server) serveFetch(r *wire.Request, q *wire.FetchRequest) error {
+	return s.inspect(q.Target, func(t *target) {
 		if err := check(q.Chunk, q.Offset, max(q.Bytes, 0)); err != nil {
 			r.Refuse(err)
 			return
@@ -125,9 +117,8 @@ func (t *target) fetch(q *wire.FetchRequest) (a wire.FetchResponse, data []byte)
 	return a, data
 }
 
-func (in inspector) release(r *wire.Request) error {
-	q := &wire.ReleaseRequest{}
-	return in.serve(r, q, &q.Target, func(t *target) {
+func (s *Server) serveRelease(r *wire.Request, q *wire.ReleaseRequest) error {
+	return s.inspect(q.Target, func(t *target) {
 		for _, l := range q.Chunks {
 			t.disk.Quarantine(t.id).Delete(l)
 		}

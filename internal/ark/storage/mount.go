@@ -58,9 +58,4 @@ func (d *disk) awaitArrival() {
 
 // Arrived returns the directory of a disk that was absent at startup and has been mounted since, or "". Only a new
 // Server can use it.
-func (s *Server) Arrived() string {
-	if dir := s.arrived.Load(); dir != nil {
-		return *dir
-	}
-	return ""
-}
+func (s *Server) Arrived() string { return valueOf(&s.arrived) }

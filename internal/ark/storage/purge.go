@@ -2,7 +2,6 @@ package storage
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/wire"
@@ -18,7 +17,7 @@ func (s *Server) purge(r *wire.Request, p *wire.PurgeRequest) error {
 		return wire.Refused(wire.NotReady, "chain %d is not on this server", p.Chain)
 	}
 	s.tasks.Go(func() {
-		var failed atomic.Bool
+		failed := false // guarded by t.mu
 		var wg sync.WaitGroup
 		free := make(chan struct{}, purgesAtOnce)
 		prefixes := make([]chain.ChunkID, len(p.Inodes))
@@ -28,16 +27,14 @@ func (s *Server) purge(r *wire.Request, p *wire.PurgeRequest) error {
 		for _, chunk := range t.disk.Chunks(t.id, prefixes...) {
 			free <- struct{}{}
 			wg.Add(1)
-			t.remove(s, chunk, func(ok bool) {
-				if !ok {
-					failed.Store(true)
-				}
+			t.remove(chunk, func(a chain.Answer) {
+				failed = failed || a.Outcome != chain.OK
 				<-free
 				wg.Done()
 			})
 		}
 		wg.Wait()
-		if failed.Load() || t.broken() {
+		if failed || t.broken() {
 			r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", p.Chain))
 			return
 		}
@@ -47,11 +44,11 @@ func (s *Server) purge(r *wire.Request, p *wire.PurgeRequest) error {
 }
 
 // remove removes a chunk from all replicas, by a write through its chain.
-func (t *target) remove(s *Server, chunk chain.ChunkID, done func(ok bool)) {
-	t.request(chunk, func(a chain.Answer) { done(a.Outcome == chain.OK) }, func(core *chain.Target, now int64, from any) {
+func (t *target) remove(chunk chain.ChunkID, answer func(chain.Answer)) {
+	t.request(chunk, answer, func(core *chain.Target, now int64, from any) {
 		core.Write(now, chain.Write{
-			Request: chain.Request{Client: 1<<63 | t.disk.number, Seq: s.seq.Add(1), IssuedAt: t.clusterTime}, Chain: t.chain.Version, Chunk: chunk,
-			Change: chain.Change{Remove: true}, From: from,
+			Request: chain.Request{Client: 1<<63 | t.disk.number, Seq: t.s.seq.Add(1), IssuedAt: t.clusterTime},
+			Chain:   t.chain.Version, Chunk: chunk, Change: chain.Change{Remove: true}, From: from,
 		})
 	})
 }

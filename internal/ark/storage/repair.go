@@ -14,11 +14,8 @@ import (
 
 var errNoIntactReplica = errors.New("no reachable replica has the chunk intact")
 
-// repairer repairs the corrupt chunks of a disk, and retries until it succeeds.
-type repairer struct{ d *disk }
-
-func (r *repairer) run() {
-	d := r.d
+// keepRepairing repairs the corrupt chunks of the disk, and retries until it succeeds.
+func (d *disk) keepRepairing() {
 	var rev uint64
 	var due time.Time
 	known := 0
@@ -35,20 +32,20 @@ func (r *repairer) run() {
 		if n == 0 || d.unavailable() != nil || n == known && f.Rev == rev && began.Before(due) {
 			continue
 		}
-		rev, known = f.Rev, r.pass()
+		rev, known = f.Rev, d.repairAll()
 		due = time.Now().Add(max(retryRepair, scrubDuty*time.Since(began)))
 	}
 }
 
-// pass tries each corrupt chunk, and returns how many are left.
-func (r *repairer) pass() (left int) {
-	for target, id := range r.d.Corrupt {
-		t := r.d.s.targets.usable(target)
-		if t == nil || r.d.s.ctx.Err() != nil {
+// repairAll tries each corrupt chunk, and returns how many are left.
+func (d *disk) repairAll() (left int) {
+	for target, id := range d.Corrupt {
+		t := d.s.targets.usable(target)
+		if t == nil || d.s.ctx.Err() != nil {
 			continue
 		}
 		err := (&repair{t: t, id: id}).run()
-		for try := 0; errors.Is(err, chunkstore.ErrChanged) && try < repairTries && r.d.s.sleep(tick); try++ {
+		for try := 0; errors.Is(err, chunkstore.ErrChanged) && try < repairTries && d.s.sleep(tick); try++ {
 			err = (&repair{t: t, id: id, pause: true}).run()
 		}
 		if err != nil {

@@ -39,13 +39,13 @@ func (s *Server) Serve(r *wire.Request) {
 	case wire.KindPurge:
 		err = wire.HandleExact(r, s.purge)
 	case wire.KindTrim:
-		err = wire.HandleExact(r, trimmer{s}.serve)
+		err = wire.HandleExact(r, s.serveTrim)
 	case wire.KindList:
-		err = inspector{s}.list(r)
+		err = wire.HandleExact(r, s.serveList)
 	case wire.KindFetch:
-		err = inspector{s}.fetch(r)
+		err = wire.HandleExact(r, s.serveFetch)
 	case wire.KindRelease:
-		err = inspector{s}.release(r)
+		err = wire.HandleExact(r, s.serveRelease)
 	case wire.KindBackup:
 		err = s.backups.serve(r)
 	case wire.KindIdentify:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -135,7 +136,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		}
 		s.tasks.Go(newReconciler(d).run)
 		s.tasks.Go(d.measure)
-		s.tasks.Go((&repairer{d: d}).run)
+		s.tasks.Go(d.keepRepairing)
 		s.tasks.Go((&scrubber{d: d}).run)
 		s.tasks.Go(d.expire)
 		s.tasks.Go(d.backups.run)
@@ -205,11 +206,14 @@ func (s *Server) Corrupt() error {
 }
 
 // Replaced returns an error if another process has joined with this server's ID.
-func (s *Server) Replaced() error {
-	if err := s.replaced.Load(); err != nil {
-		return *err
+func (s *Server) Replaced() error { return valueOf(&s.replaced) }
+
+// valueOf returns what p points to, or the zero value if it is nil.
+func valueOf[T any](p *atomic.Pointer[T]) (zero T) {
+	if v := p.Load(); v != nil {
+		return *v
 	}
-	return nil
+	return zero
 }
 
 // Close stops the server. The caller must have stopped passing requests to it.
@@ -227,15 +231,8 @@ func (s *Server) Close() error {
 func (s *Server) closeDisks() error {
 	s.cancel()
 	defer s.pool.Close()
-	errs := make([]error, len(s.disks))
-	var wg sync.WaitGroup
-	for i, d := range s.disks {
-		if d.Disk != nil {
-			wg.Go(func() { errs[i] = d.Close() })
-		}
-	}
-	wg.Wait()
-	return errors.Join(errs...)
+	opened := slices.DeleteFunc(slices.Clone(s.disks), func(d *disk) bool { return d.Disk == nil })
+	return errors.Join(concurrent.Map(opened, (*disk).Close)...)
 }
 
 // tickLoop monitors the disks, and ticks the targets.

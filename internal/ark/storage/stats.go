@@ -41,7 +41,7 @@ type DiskStats struct {
 
 // Stats returns the current statistics. It never waits for a disk.
 func (s *Server) Stats() Stats {
-	all := Stats{HeartbeatAge: s.heartbeater.Age(), Unready: *s.heartbeater.unready.Load()}
+	all := Stats{HeartbeatAge: s.heartbeater.Age(), Unready: valueOf(&s.heartbeater.unready)}
 	f, _ := s.cfg.Router.Cluster()
 	for _, d := range s.disks {
 		c := &d.counters

@@ -9,22 +9,20 @@ import (
 	"gopherwood/internal/ark/storage/chunkstore"
 )
 
-// trimmer truncates or measures the chunks of a file, as the head of their chain.
-type trimmer struct{ s *Server }
-
-func (tr trimmer) serve(r *wire.Request, q *wire.TrimRequest) error {
+// serveTrim truncates or measures the chunks of a file, as the head of their chain.
+func (s *Server) serveTrim(r *wire.Request, q *wire.TrimRequest) error {
 	if q.Length < 0 || q.ChunkBytes <= 0 || q.ChunkBytes > chunkstore.MaxChunkBytes {
 		return wire.Refused(wire.Invalid, "length %d or chunk size %d is out of range", q.Length, q.ChunkBytes)
 	}
-	if tr.s.foreign(q.FileSystem) {
+	if s.foreign(q.FileSystem) {
 		return wire.ErrForeign
 	}
-	t := tr.s.targets.forClients(q.Chain)
+	t := s.targets.forClients(q.Chain)
 	if t == nil || !t.isHead() {
 		return wire.Refused(wire.NotReady, "this server is not the head of chain %d", q.Chain)
 	}
-	tr.s.tasks.Go(func() {
-		if m, ok := tr.run(t, q); ok {
+	s.tasks.Go(func() {
+		if m, ok := t.trim(q); ok {
 			r.Reply(m, nil, nil)
 		} else {
 			r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", q.Chain))
@@ -41,7 +39,7 @@ func (t *target) isHead() bool {
 	return t.core.Current(t.s.now()) && t.chain.Head() == t.id && !me.Fenced
 }
 
-func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok bool) {
+func (t *target) trim(q *wire.TrimRequest) (m *wire.TrimResponse, ok bool) {
 	m, ok = &wire.TrimResponse{}, true // guarded by t.mu
 	var all sync.WaitGroup
 	free := make(chan struct{}, purgesAtOnce)
@@ -58,7 +56,7 @@ func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok 
 		} else if max(c.Length, c.Pending) <= keep {
 			continue
 		}
-		if keep > 0 && c.Pending == 0 && tr.s.cfg.Router.Restores().Overwritten(c.At, c.Version.Chain) {
+		if keep > 0 && c.Pending == 0 && t.s.cfg.Router.Restores().Overwritten(c.At, c.Version.Chain) {
 			continue // a new version would hide that it is overwritten
 		}
 		free <- struct{}{}

@@ -26,13 +26,7 @@ type twins struct {
 	identified atomic.Uint64 // how often this process has said who it is
 }
 
-// answersAt reports whether another process answers at addr as this server.
-func (t *twins) answersAt(ctx context.Context, addr string) bool {
-	answers, _ := t.identify(ctx, addr)
-	return answers
-}
-
-// identify is answersAt. It also reports whether a process has the port, and is stalled.
+// identify reports whether another process answers at addr as this server, or has the port and is stalled.
 func (t *twins) identify(ctx context.Context, addr string) (answers, stalled bool) {
 	ctx, cancel := context.WithTimeout(ctx, goneAfter)
 	defer cancel()
@@ -54,7 +48,7 @@ func (t *twins) check(ctx context.Context, f *topology.Cluster) error {
 			return errCopy(d)
 		}
 	}
-	if t.answersAt(ctx, cfg.Addr) {
+	if answers, _ := t.identify(ctx, cfg.Addr); answers {
 		return t.refuse(f, cfg.Addr)
 	}
 	for until := time.Now().Add(goneAfter); t.hasMoved(f); {
@@ -74,7 +68,7 @@ func (t *twins) check(ctx context.Context, f *topology.Cluster) error {
 // watch stops a server whose address leads to another process, as when a clone was started before its original.
 func (t *twins) watch() {
 	for s := t.s; s.sleep(twinCheckEvery); {
-		if t.answersAt(s.ctx, s.cfg.Addr) {
+		if answers, _ := t.identify(s.ctx, s.cfg.Addr); answers {
 			f, _ := s.cfg.Router.Cluster()
 			s.replaced.Store(new(t.refuse(&f, s.cfg.Addr)))
 			return
