@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ark/common/detector"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Router is a process's view of the cluster. It is safe for concurrent use.
@@ -54,6 +55,7 @@ func New(masters []string, d *wire.Dialer) *Router {
 		serving: make(map[topology.TargetID]servingContext), hedges: make(chan struct{}, maxHedges),
 	}
 	c.masters.Store(&addresses{masters, masters})
+	c.leaderAddr.Store(new(""))
 	return c
 }
 
@@ -90,11 +92,8 @@ func (c *Router) follow(ctx context.Context, at int) {
 			continue
 		}
 		at += 2
-		select {
-		case <-time.After(wait):
-			wait = min(2*wait, maxBackoff)
-		case <-ctx.Done():
-		}
+		concurrent.Sleep(ctx, wait)
+		wait = min(2*wait, maxBackoff)
 	}
 }
 
@@ -225,9 +224,4 @@ func (c *Router) CallLeader(ctx context.Context, k wire.Kind, v, answer any) err
 }
 
 // Leader returns the address that has last answered CallLeader; empty if there is none.
-func (c *Router) Leader() string {
-	if addr := c.leaderAddr.Load(); addr != nil {
-		return *addr
-	}
-	return ""
-}
+func (c *Router) Leader() string { return *c.leaderAddr.Load() }

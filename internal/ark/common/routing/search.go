@@ -77,14 +77,12 @@ func (s search) run(ctx context.Context, first uint32, answer any) error {
 		if last != nil && len(s.waiting) == 0 {
 			s.router.NoteWait("the metadata servers", time.Since(began), last)
 		}
-		select {
-		case <-time.After(wait):
-			known = s.router.masters.Load()
-			masters, count, foreign, wait = known.all, uint32(len(known.all)), nil, min(2*wait, longest)
-		case <-ctx.Done():
+		if !concurrent.Sleep(ctx, wait) {
 			f, _ := s.router.Cluster()
 			return &noResponseError{last: last, ended: ctx.Err(), first: f.Rev == 0}
 		}
+		known = s.router.masters.Load()
+		masters, count, foreign, wait = known.all, uint32(len(known.all)), nil, min(2*wait, longest)
 	}
 }
 
