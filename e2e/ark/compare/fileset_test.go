@@ -37,7 +37,8 @@ func TestParallel(t *testing.T) {
 	if n, err := parallel(t.Context(), 8, math.MaxInt, time.Nanosecond, nothing); n < 8 || err != nil {
 		t.Errorf("with a limit: got %d, %v, want a call on each thread", n, err)
 	}
-	if _, err := parallel(t.Context(), 8, math.MaxInt, 0, func(int, int) error { return arkbench.ErrMismatch }); err != arkbench.ErrMismatch {
+	fail := func(int, int) error { return arkbench.ErrMismatch }
+	if _, err := parallel(t.Context(), 8, math.MaxInt, 0, fail); err != arkbench.ErrMismatch {
 		t.Errorf("with a failure: got %v", err)
 	}
 }

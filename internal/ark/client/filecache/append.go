@@ -44,7 +44,8 @@ func (f *file) commitTail(ctx context.Context, set *namespace.Update) (bool, err
 		var err error
 		committed, err = f.appendInline(tail, set)
 		if !committed && err == nil {
-			at, err = f.core.Buffered().Reserve(f.c.ctx, end, int64(len(tail)), func() error { return f.yield(failures) })
+			yield := func() error { return f.yield(failures) }
+			at, err = f.core.Buffered().Reserve(f.c.ctx, end, int64(len(tail)), yield)
 		}
 		f.mu.Lock()
 		defer f.mu.Unlock()

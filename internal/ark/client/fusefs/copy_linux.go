@@ -24,10 +24,11 @@ func (f files) CopyFileRange(cancel <-chan struct{}, in *fuse.CopyFileRangeIn) (
 		f.m.beginChange(to.id, in.Pid)
 		defer f.m.endChange(to.id, in.Pid)
 		for total := uint32(min(in.Len, copyBytes)); copied < total; {
-			n, err := copyPart(ctx, from, to, int64(in.OffIn)+int64(copied), int64(in.OffOut)+int64(copied), total-copied)
+			at := int64(in.OffOut) + int64(copied)
+			n, err := copyPart(ctx, from, to, int64(in.OffIn)+int64(copied), at, total-copied)
 			copied += n
 			if n > 0 {
-				f.m.noteExtension(to.id, int64(in.OffOut)+int64(copied))
+				f.m.noteExtension(to.id, at+int64(n))
 			}
 			if n == 0 || err != nil {
 				return err

@@ -22,7 +22,8 @@ func TestCopyFileRange(t *testing.T) {
 		succeeds(t, status)
 		copyTo := func(to *fuse.WriteIn, off uint64) (uint32, fuse.Status) {
 			return fs.CopyFileRange(nil, &fuse.CopyFileRangeIn{
-				InHeader: from.InHeader, FhIn: from.Fh, OffIn: off, NodeIdOut: to.NodeId, FhOut: to.Fh, OffOut: 10, Len: 1 << 40,
+				InHeader: from.InHeader, FhIn: from.Fh, OffIn: off, NodeIdOut: to.NodeId, FhOut: to.Fh,
+				OffOut: 10, Len: 1 << 40,
 			})
 		}
 		if n, status := copyTo(to, 3); int(n) != len(data)-3 || !status.Ok() {

@@ -44,7 +44,8 @@ func (w *write) patch(length int64) bool {
 	if !w.canPatch(length) {
 		return false
 	}
-	o := &overwrite{old: &Chunk{d: d, key: w.key, item: base}, length: length, extents: w.extents(), pages: make(map[int64]*pageSums)}
+	old := &Chunk{d: d, key: w.key, item: base}
+	o := &overwrite{old: old, length: length, extents: w.extents(), pages: make(map[int64]*pageSums)}
 	o.choosePages()
 	if len(base.unmerged().with(o.patches, length)) > chunkPatches || !d.images.patches.reserve(d.life, len(o.patches)) {
 		return false
