@@ -234,6 +234,9 @@ gopherwood ark trash empty /scratch`,
 gopherwood ark quota
 gopherwood ark quota /projects/a --bytes 2TiB --files 1000000
 gopherwood ark quota /projects/a --bytes none`,
+	"gopherwood ark bench": `
+gopherwood ark bench /scratch
+gopherwood ark bench /scratch --hosts 8 --size 4GiB`,
 	"gopherwood ark certs": `
 gopherwood ark certs certs --server a,b,c
 gopherwood ark certs certs --writer alice`,

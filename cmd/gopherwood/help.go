@@ -37,7 +37,7 @@ var sections = map[string][]struct{ title, commands string }{
 	"gopherwood ark": {
 		{"Servers", "serve dev"},
 		{"Files", "mount agent put get cat ls stat cp mv rm mkdir chmod chown"},
-		{"Operations", "status fsck promote recover"},
+		{"Operations", "status fsck bench promote recover"},
 		{"Scaling and data movement", "drain remove rebalance maintenance config"},
 		{"Sharing", "trash quota certs clients evict deny"},
 	},
