@@ -10,7 +10,6 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/bench"
-	"gopherwood/internal/platform/bytesize"
 	"gopherwood/internal/platform/cliutil"
 )
 
@@ -24,11 +23,9 @@ other before each workload, and all print the total rates.`
 func newArkBenchCmd() *cobra.Command {
 	s, hosts, o := &arkShell{}, 1, bench.Options{FileBytes: 256 << 20}
 	validate := func(cmd *cobra.Command, args []string) error {
-		if hosts < 1 || hosts > bench.MaxHosts || o.Files < 1 || o.Files > bench.MaxFiles {
-			return fmt.Errorf("--hosts must be from 1 to %d, and --files from 1 to %d", bench.MaxHosts, bench.MaxFiles)
-		}
-		if o.FileBytes < bench.PageBytes || o.Duration <= 0 {
-			return fmt.Errorf("--size must be at least %s, and --duration positive", bytesOf(int64(bench.PageBytes)))
+		if hosts < 1 || hosts > bench.MaxHosts || o.Files < 1 || o.Files > bench.MaxFiles || o.Duration <= 0 {
+			return fmt.Errorf("--hosts must be 1 to %d, --files 1 to %d, and --duration positive",
+				bench.MaxHosts, bench.MaxFiles)
 		}
 		return cobra.ExactArgs(1)(cmd, args)
 	}
@@ -46,11 +43,8 @@ func newArkBenchCmd() *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&hosts, "hosts", hosts, "number of hosts that run this command together")
 	f.IntVar(&o.Files, "files", 4, "number of large files for each host")
-	f.Var(cliutil.Func("size", func(text string) (err error) {
-		o.FileBytes, err = bytesize.Parse(text)
-		return err
-	}), "size", "size of each large file (default: 256MiB)")
-	cliutil.DurationVar(f, &o.Duration, "duration", 5*time.Second, "of each workload with random reads or small files")
+	f.Var(cliutil.Size{Bytes: &o.FileBytes, Min: bench.PageBytes, Max: bench.MaxFileBytes}, "size", "size of large files")
+	cliutil.DurationVar(f, &o.Duration, "duration", 5*time.Second, "duration of the random and small workloads")
 	return cmd
 }
 

@@ -11,8 +11,8 @@ const (
 	Period = 2011 * PageBytes
 	// Readers is how many random reads are in flight.
 	Readers = 32
-	// MaxFiles bounds Options.Files, and MaxHosts the hosts of a run.
-	MaxFiles, MaxHosts = 1024, 1024
+	// MaxFiles and MaxFileBytes bound the Options, and MaxHosts the hosts of a run.
+	MaxFiles, MaxFileBytes, MaxHosts = 1024, 1 << 40, 1024
 
 	creators    = 8                     // of small files, at once
 	pollEvery   = 50 * time.Millisecond // for the other hosts
