@@ -81,7 +81,7 @@ func TestDestructiveCommandsHaveDryRun(t *testing.T) {
 		"cluster members,cluster move-log,cluster promote,cluster transfer,"+
 		"ark agent,ark cat,ark certs,ark clients,ark cp,ark dev,ark ls,ark maintenance,ark mkdir,ark mount,ark mv,"+
 		"ark quota,ark rebalance,ark stat,ark status,ark trash list,ark trash restore,ark trash off,"+
-		"ark trash on", ",")
+		"ark trash on,ark bench", ",")
 	walk(newRootCmd(), func(cmd *cobra.Command) {
 		name := strings.TrimPrefix(cmd.CommandPath(), "gopherwood ")
 		if cmd.HasSubCommands() || strings.HasPrefix(name, "completion") {

@@ -22,14 +22,7 @@ other before each workload, and all print the total rates.`
 
 func newArkBenchCmd() *cobra.Command {
 	s, hosts, o := &arkShell{}, 1, bench.Options{FileBytes: 256 << 20}
-	validate := func(cmd *cobra.Command, args []string) error {
-		if hosts < 1 || hosts > bench.MaxHosts || o.Files < 1 || o.Files > bench.MaxFiles || o.Duration <= 0 {
-			return fmt.Errorf("--hosts must be 1 to %d, --files 1 to %d, and --duration positive",
-				bench.MaxHosts, bench.MaxFiles)
-		}
-		return cobra.ExactArgs(1)(cmd, args)
-	}
-	cmd := s.adminCommand("bench DIR", "Measure the cluster's speed", arkBenchHelp, validate,
+	cmd := s.adminCommand("bench DIR", "Measure the cluster's speed", arkBenchHelp, cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
 			if hosts > 1 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "the run begins when %d hosts have started it\n", hosts)
@@ -45,6 +38,9 @@ func newArkBenchCmd() *cobra.Command {
 	f.IntVar(&o.Files, "files", 4, "number of large files for each host")
 	f.Var(cliutil.Size{Bytes: &o.FileBytes, Min: bench.PageBytes, Max: bench.MaxFileBytes}, "size", "size of large files")
 	cliutil.DurationVar(f, &o.Duration, "duration", 5*time.Second, "duration of the random and small workloads")
+	cliutil.Range(f, "hosts", 1, bench.MaxHosts)
+	cliutil.Range(f, "files", 1, bench.MaxFiles)
+	cliutil.AtLeast(f, "duration", time.Millisecond)
 	return cmd
 }
 

@@ -40,6 +40,8 @@ var withoutFiles = []string{
 	"Client.Close", "Client.StatFS", "Client.Status", "Sessions.Evict", "ark status",
 	"ark recover", "ark drain", "ark remove", "ark rebalance", "ark maintenance", "ark config", "ark certs", "ark evict",
 	"ark deny",
+	// It uses only files that it has created, through the Go client.
+	"ark bench",
 }
 
 var rows = []row{
