@@ -7,8 +7,8 @@
 // Integers are little-endian, and records are encoded by package codec.
 //
 // A [Link] connects to one server. Small requests are multiplexed on a shared connection, and their responses arrive in
-// any order. A bulk request takes a dedicated connection (a lane) from a small pool, so a small request never waits
-// behind a large one. A receiver without buffer space stops reading: TCP back-pressure is the only flow control.
+// any order. Bulk requests are pipelined on a few other connections (lanes), so a small request never waits behind a
+// large one. A receiver without buffer space stops reading: TCP back-pressure is the only flow control.
 //
 // Small reads, small writes and calls without data share one connection each, so that none queues behind another kind.
 // No call has a fixed deadline: a link fails when its server neither moves data nor answers pings, and an [IdleContext]

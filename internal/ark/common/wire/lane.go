@@ -2,6 +2,8 @@ package wire
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -11,19 +13,44 @@ import (
 	"gopherwood/internal/platform/sock"
 )
 
-// lane is a dedicated connection for one bulk request at a time.
+// errDisplaced ends the calls that shared a lane with one that was canceled.
+var errDisplaced = errors.New("the connection was closed to cancel another request")
+
+// lane is a connection for bulk requests. It has no goroutines: callers take turns to send, and to receive straight
+// into their buffers. Responses arrive in any order.
 type lane struct {
-	conn conn
-	in   *reader
-	head []byte
-	last uint64
+	conn  conn
+	ended context.Context // its cause is why the connection was closed
+	end   context.CancelCauseFunc
 
 	kernelCounts  bool          // sock.Traffic works
 	writes, reads atomic.Uint64 // that showed progress
+
+	// Owned by the caller that is sending.
+	head     []byte
+	uploaded uint64 // the kernel's count of bytes at which the server has the last upload
+
+	in      *reader
+	reading chan struct{} // semaphore, held by the caller that reads from in
+
+	// Guarded by Link.mu.
+	calls     []laneCall // oldest first
+	last      uint64
+	sending   bool
+	uploading bool // its calls send data
+	depth     int  // how many calls it takes at once
+}
+
+// laneCall is a request on a lane.
+type laneCall struct {
+	number uint64
+	start  time.Time
+	answer chan frame // gets the head of its response, and with it lane.reading
 }
 
 func newLane(nc conn, m *monitor) *lane {
-	c := &lane{conn: nc}
+	c := &lane{conn: nc, reading: make(chan struct{}, 1), depth: 1}
+	c.ended, c.end = context.WithCancelCause(context.Background())
 	_, _, c.kernelCounts = sock.Traffic(nc.raw)
 	c.conn.Conn = sock.Wrap(nc.Conn)
 	c.in = newBulkReader(meter{c.conn.Conn, func() {
@@ -61,40 +88,76 @@ func (c *lane) send(k Kind, number uint64, v any, data []byte) error {
 	return nil
 }
 
-func (c *lane) call(ctx context.Context, t *transfer, k Kind, v any, data []byte, to receiver) (n int, err error) {
-	stop := context.AfterFunc(ctx, c.abort)
+// callBulk makes a call on a lane. Canceling it closes the connection, which is the only way to stop its data.
+func (l *Link) callBulk(ctx context.Context, t *transfer, k Kind, v any, data []byte, to receiver) (n int, err error) {
+	c, call, err := l.takeLane(ctx, t)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %w", ErrNotSent, t.explain(err))
+	}
+	stop := context.AfterFunc(ctx, func() { c.abort(errDisplaced) })
 	defer func() {
 		if !stop() {
 			err = ctx.Err()
+		} else if !isResponse(err) {
+			c.abort(err)
+			err = context.Cause(c.ended)
 		}
+		l.releaseLane(c, call, isResponse(err))
+		err = t.explain(err)
 	}()
-	c.last++
 	if t.upload && c.kernelCounts {
 		sent, _, _ := sock.Traffic(c.conn.raw)
-		t.sentAt.Store(sent + uint64(len(data)))
+		c.uploaded = max(c.uploaded, sent) + uint64(len(data))
+		t.sentAt.Store(c.uploaded)
 	}
-	if err := c.send(k, c.last, v, data); err != nil {
+	if err := c.send(k, call.number, v, data); err != nil {
 		return 0, err
 	}
-	f, err := c.in.next()
+	l.markSent(c)
+	f, err := l.awaitHead(c, call)
 	if err != nil {
 		return 0, err
 	}
 	t.answered.Store(true)
 	buffers, err := to.decode(f)
-	if err != nil {
+	for i := 0; i < len(buffers) && err == nil; i++ {
+		_, err = io.ReadFull(c.in, buffers[i])
+	}
+	if !isResponse(err) {
 		return 0, err
 	}
-	for _, b := range buffers {
-		if _, err := io.ReadFull(c.in, b); err != nil {
-			return 0, err
+	<-c.reading
+	return f.data, err
+}
+
+// awaitHead returns the head of a call's response. The caller then holds c.reading.
+func (l *Link) awaitHead(c *lane, call laneCall) (frame, error) {
+	for {
+		select {
+		case f := <-call.answer:
+			return f, nil
+		case <-c.ended.Done():
+			return frame{}, net.ErrClosed
+		case c.reading <- struct{}{}:
 		}
+		f, err := c.in.next()
+		if err != nil || f.number == call.number {
+			return f, err
+		}
+		l.mu.Lock()
+		calls := slices.Clone(c.calls)
+		l.mu.Unlock()
+		i := slices.IndexFunc(calls, func(other laneCall) bool { return other.number == f.number })
+		if i < 0 {
+			return f, errFrame
+		}
+		calls[i].answer <- f
 	}
-	return f.data, nil
 }
 
 // abort closes the connection and discards unsent data, which would compete with the next attempt.
-func (c *lane) abort() {
+func (c *lane) abort(cause error) {
+	c.end(cause)
 	if tcp, ok := c.conn.raw.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0) // it may be closed already
 	}

@@ -38,6 +38,7 @@ const (
 	headBytes   = 512      // that are allocated for a frame without its data
 	minLanes    = 4        // connections per link for bulk requests
 	maxLanes    = 32
+	maxDepth    = 8        // requests in flight on each
 	maxInFlight = 512      // unanswered requests per connection
 	queueBytes  = 32 << 20 // of unsent responses, above which a connection's requests are not read
 	readBytes   = 64 << 10 // read buffer size
@@ -57,6 +58,7 @@ const (
 	suspectTime   = 30 * time.Second        // for which a silent server is remembered
 	maxQueueDelay = 15 * time.Second        // the most congestion that timeouts allow for
 	reorderTime   = time.Second             // by which a healthy server may answer out of order
+	pipelineTime  = 100 * time.Millisecond  // a lane with a slower request takes one at a time
 	blockedWrite  = 100 * time.Microsecond  // a faster write may only have filled a local buffer
 
 	dialTimeout      = 30 * time.Second       // to a server that is alive on other connections

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,19 +19,20 @@ var (
 	ErrNotSent = errors.New("cannot connect")
 )
 
-// IsBulk reports whether a request or response with n bytes of data gets a dedicated connection.
+// IsBulk reports whether a request or response with n bytes of data goes over a lane.
 func IsBulk(n int) bool { return n > SmallBytes }
 
 // Link is a client of one server. It connects on demand, and is safe for concurrent use.
 type Link struct {
 	addr    string
 	dialer  *Dialer
-	lanes   chan *lane   // idle lanes; a nil element is not connected
-	width   atomic.Int32 // all lanes
-	control sharedSlot   // for calls without data, which must not queue behind data
-	writes  sharedSlot   // for calls that send small data, and all small posts
-	reads   sharedSlot   // for calls that receive small data, which must not queue behind writes
+	control sharedSlot // for calls without data, which must not queue behind data
+	writes  sharedSlot // for calls that send small data, and all small posts
+	reads   sharedSlot // for calls that receive small data, which must not queue behind writes
 	monitor monitor
+
+	laneTurn  chan struct{} // has a token for the caller that gets the next lane, so that they wait in order
+	laneFreed chan struct{} // wakes that caller
 
 	roundTrip atomic.Int64 // nanoseconds; 0 until a request has waited long enough for a ping
 
@@ -42,38 +41,28 @@ type Link struct {
 	dialErrAt time.Time // when it failed
 	silentAt  time.Time // when the server was last found silent
 	closed    bool
-	busy      map[*lane]struct{} // lanes in use
+	lanes     []*lane
+	dialing   int // further lanes
+	width     int // bounds both together
 }
 
 // sharedSlot holds a shared connection.
 type sharedSlot struct {
 	conn    atomic.Pointer[shared]
-	dialing chan struct{} // semaphore, held while conn is dialed
+	dialing chan struct{} // has a token unless conn is being dialed
 }
 
 // NewLink returns a link to an address.
 func NewLink(addr string, d *Dialer) *Link {
-	l := &Link{addr: addr, dialer: d, lanes: make(chan *lane, maxLanes), busy: make(map[*lane]struct{})}
+	l := &Link{addr: addr, dialer: d, width: minLanes, laneTurn: make(chan struct{}, 1), laneFreed: make(chan struct{}, 1)}
+	l.laneTurn <- struct{}{}
 	for _, slot := range []*sharedSlot{&l.control, &l.writes, &l.reads} {
 		slot.dialing = make(chan struct{}, 1)
+		slot.dialing <- struct{}{}
 	}
 	l.monitor.link, l.monitor.transfers = l, make(map[*transfer]struct{})
 	l.monitor.epoch, l.monitor.endEpoch = context.WithCancelCause(context.Background())
-	l.Widen(minLanes)
 	return l
-}
-
-// Widen lets the link have at least n bulk requests in flight, up to maxLanes.
-func (l *Link) Widen(n int) {
-	for n = min(n, maxLanes); ; {
-		have := l.width.Load()
-		if int(have) >= n {
-			return
-		}
-		if l.width.CompareAndSwap(have, have+1) {
-			l.lanes <- nil
-		}
-	}
 }
 
 // Call sends a request and waits for the response, whose record goes to answer and whose data to into. After an error
@@ -95,13 +84,12 @@ func (l *Link) call(ctx context.Context, k Kind, v any, data []byte, to receiver
 	t := l.monitor.begin(ctx, len(data), to.room)
 	defer l.monitor.end(t)
 	if t.bulk {
-		c, err := l.lane(ctx, t)
-		if err != nil {
-			return 0, fmt.Errorf("%w: %w", ErrNotSent, t.explain(err))
+		n, err := l.callBulk(ctx, t, k, v, data, to)
+		if errors.Is(err, errDisplaced) && (k == KindRead || k == KindReads || k == KindForward) {
+			l.monitor.end(t)
+			return l.call(ctx, k, v, data, to) // these are idempotent; a writer has to count its attempts
 		}
-		n, err := c.call(ctx, t, k, v, data, to)
-		l.releaseLane(c, isResponse(err))
-		return n, t.explain(err)
+		return n, err
 	}
 	slot := &l.control
 	if len(data) > 0 {
@@ -243,12 +231,12 @@ func (l *Link) interrupt(cause error) {
 		l.silentAt = time.Now()
 	}
 	conns := []*shared{l.control.conn.Swap(nil), l.writes.conn.Swap(nil), l.reads.conn.Swap(nil)}
-	busy := slices.Collect(maps.Keys(l.busy))
+	lanes := l.lanes
+	l.lanes = nil
 	l.mu.Unlock()
-	l.closeIdle()
 	l.monitor.interrupt(cause)
-	for _, c := range busy {
-		c.abort()
+	for _, c := range lanes {
+		c.abort(cause)
 	}
 	for _, s := range conns {
 		if s != nil {
@@ -296,17 +284,13 @@ func (l *Link) shared(ctx context.Context, slot *sharedSlot) (*shared, error) {
 	}
 	t := l.monitor.begin(ctx, 0, 0)
 	defer l.monitor.end(t)
-	select {
-	case slot.dialing <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-t.epoch.Done():
-		return nil, context.Cause(t.epoch)
+	if err := t.await(ctx, slot.dialing); err != nil {
+		return nil, err
 	}
 	var s *shared
 	done := make(chan error, 1)
 	go func() {
-		defer func() { <-slot.dialing }()
+		defer func() { slot.dialing <- struct{}{} }()
 		var err error
 		s, err = l.connectShared(slot)
 		done <- err
@@ -346,65 +330,6 @@ func (l *Link) connectShared(slot *sharedSlot) (*shared, error) {
 		}
 	}()
 	return s, nil
-}
-
-func (l *Link) closeIdle() {
-	for range l.width.Load() {
-		select {
-		case c := <-l.lanes:
-			if c != nil {
-				c.conn.raw.Close()
-			}
-			l.lanes <- nil // the next caller dials again
-		default:
-			return
-		}
-	}
-}
-
-// lane returns a connection for one bulk request. The caller must call releaseLane.
-func (l *Link) lane(ctx context.Context, t *transfer) (*lane, error) {
-	var c *lane
-	select {
-	case c = <-l.lanes:
-	case <-t.epoch.Done():
-		return nil, context.Cause(t.epoch)
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	if c == nil {
-		nc, err := l.connect(ctx, t)
-		if err != nil {
-			l.lanes <- nil
-			return nil, err
-		}
-		c = newLane(nc, &l.monitor)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed {
-		c.conn.raw.Close()
-		l.lanes <- nil
-		return nil, net.ErrClosed
-	}
-	l.busy[c] = struct{}{}
-	t.lane.Store(c)
-	return c, nil
-}
-
-// releaseLane returns a lane to the pool, and closes it if it can't be reused.
-func (l *Link) releaseLane(c *lane, good bool) {
-	l.mu.Lock()
-	delete(l.busy, c)
-	good = good && !l.closed
-	l.mu.Unlock()
-	if good {
-		l.monitor.lanesDone.Store(true)
-	} else {
-		c.conn.raw.Close()
-		c = nil
-	}
-	l.lanes <- c
 }
 
 // isResponse reports whether a call that returned err got a response from the server.

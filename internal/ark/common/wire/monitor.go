@@ -185,6 +185,18 @@ func (t *transfer) hasArrived() bool {
 	return sent >= at && t.sentAt.Swap(0) != 0
 }
 
+// await receives from a channel, unless ctx ends or the link is interrupted.
+func (t *transfer) await(ctx context.Context, c <-chan struct{}) error {
+	select {
+	case <-c:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-t.epoch.Done():
+		return context.Cause(t.epoch)
+	}
+}
+
 // explain replaces the error of an interrupted transfer with the reason for the interrupt.
 func (t *transfer) explain(err error) error {
 	if isResponse(err) || t.epoch.Err() == nil {
