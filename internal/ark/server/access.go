@@ -39,6 +39,7 @@ var roles = map[wire.Kind]wire.Role{
 	wire.KindIdentify:  wire.RoleServer,
 	wire.KindBackup:    wire.RoleServer,
 	wire.KindCopy:      wire.RoleServer,
+	wire.KindRelay:     wire.RoleServer,
 }
 
 func (s *Server) authorizeRequest(r *wire.Request) error {

@@ -32,7 +32,7 @@ var lowestRoles = map[wire.Role]string{
 		OpRenameAt OpSync OpReserveAppend OpTruncate OpFinishTruncate OpRecoverLength OpSetXattr OpRemoveXattr OpDiscardUnsynced OpWriteInline
 		OpBatch OpRestore OpClaimMapped`,
 	wire.RoleAdmin: `KindCheck KindManage OpSetQuota OpDropTrash OpEvict`,
-	wire.RoleServer: `KindHeartbeat KindCopy KindForward KindPurge KindList KindFetch KindRelease KindIdentify
+	wire.RoleServer: `KindHeartbeat KindRelay KindCopy KindForward KindPurge KindList KindFetch KindRelease KindIdentify
 		KindBackup
 		OpRegisterServer`,
 	nobody: `OpDeferredCreate OpDeferredUnlink OpRelease

@@ -183,7 +183,8 @@ func (s *Server) start(isMaster bool) (err error) {
 	s.router = routing.New(all, dialer)
 	s.router.Enforce = s.access.Note
 	s.wire = &wire.Server{
-		Serve: s.serve, Admit: s.admit, TLS: s.source, Logger: s.cfg.Logger, MaxConns: s.budget.connections,
+		Serve: s.serve, Admit: s.admit, Stream: s.stream,
+		TLS: s.source, Logger: s.cfg.Logger, MaxConns: s.budget.connections,
 	}
 	s.tasks.Go(func() { _ = s.wire.Listen(s.listen) }) // it ends when the listener is closed
 	following, end := context.WithCancel(context.Background())
@@ -355,6 +356,12 @@ func (s *Server) admit(ctx context.Context, k wire.Kind, n int) (func(), error) 
 		return disks.Admit(ctx, k, n)
 	}
 	return func() {}, nil
+}
+
+func (s *Server) stream(r *wire.Request, n int) {
+	if disks := s.storage.Load(); disks != nil && s.authorizeRequest(r) == nil {
+		disks.Stream(r, n)
+	}
 }
 
 // Master returns the local metadata server, or nil.

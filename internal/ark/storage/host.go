@@ -76,7 +76,7 @@ func (h host) Persist(ticket uint64, id chain.ChunkID, r *chain.Record, c chain.
 	}
 	delete(h.received, id)
 	if wire.IsBulk(len(c.Data)) { // the disk and the links may keep smaller data
-		h.received[id] = c.Data
+		h.received[id] = c
 	}
 	h.disk.counters.written.Add(int64(len(c.Data)))
 	h.disk.Persist(h.id, id, r, c, h.callback(func(now int64) { h.core.Persisted(now, ticket, id) }))
@@ -91,17 +91,18 @@ func (h host) Commit(id chain.ChunkID, v chain.Version) {
 // them, so only a transfer may still use them. In that case, and for a version that is never committed, they are left
 // to the garbage collector.
 func (h host) recycle(id chain.ChunkID) {
-	data, ok := h.received[id]
-	if !ok {
+	c, ok := h.received[id]
+	delete(h.received, id)
+	u, _ := c.Upload.(*upload)
+	if _, relaying := u.stop(0); !ok || relaying {
 		return
 	}
-	delete(h.received, id)
 	for k := range h.sending {
 		if k.chunk == id {
 			return
 		}
 	}
-	buffer.Put(data)
+	buffer.Put(c.Data)
 }
 
 func (h host) Drop(id chain.ChunkID) {
@@ -141,14 +142,30 @@ func (h host) Send(m *chain.Message) {
 	p := &wire.ForwardRequest{Message: *m, Sum: sum.All(m.Change.Offset, len(m.Change.Data), m.Change.Sums)}
 	switch {
 	case m.Change.Whole && !m.Change.Remove && m.Change.Data == nil && (m.Kind == chain.Copy || m.Kind == chain.Update):
-		h.transfer(m, func(ctx context.Context) { h.sendStored(ctx, link, &p.Message) })
+		h.transfer(m, nil, func(ctx context.Context) { h.sendStored(ctx, link, &p.Message) })
 	case wire.IsBulk(len(m.Change.Data)):
-		h.transfer(m, func(ctx context.Context) {
-			measured := h.s.cfg.Router.Uploads.Begin(m.To.Slot().Server(), len(m.Change.Data))
-			_, err := link.Call(ctx, wire.KindForward, p, m.Change.Data, nil, nil)
-			measured.End(err == nil)
+		u, _ := m.Change.Upload.(*upload)
+		relaying, _ := u.stop(m.To)
+		h.transfer(m, relaying, func(ctx context.Context) {
+			if relaying != nil {
+				u.sending.Wait()
+				p.Relayed = u.relayed
+			}
+			h.forward(ctx, link, p)
 		})
 	default:
 		link.Post(wire.KindForward, p, m.Change.Data)
+	}
+}
+
+// forward sends a message with the data that have not been relayed, and with all if the successor has dropped those.
+func (h host) forward(ctx context.Context, link *wire.Link, p *wire.ForwardRequest) {
+	data := p.Message.Change.Data[p.Relayed.Bytes:]
+	measured := h.s.cfg.Router.Uploads.Begin(p.Message.To.Slot().Server(), len(data))
+	_, err := link.Call(ctx, wire.KindForward, p, data, nil, nil)
+	measured.End(err == nil)
+	if err != nil && p.Relayed.Bytes > 0 {
+		p.Relayed = wire.Prefix{}
+		h.forward(ctx, link, p)
 	}
 }

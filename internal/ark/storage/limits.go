@@ -48,6 +48,11 @@ const (
 	// servers have admitted and forward to it, which are twice as many.
 	writeShare, readShare = 16, 8
 
+	relayBytes     = 256 << 10 // the smallest piece of a write that is relayed while the rest arrives
+	restBytes      = 128 << 10 // that are left for the chain's message, so that it is a bulk request too
+	maxPrefixes    = 4         // writes whose pieces a server holds
+	prefixLifetime = 10 * time.Second
+
 	batchTime = time.Second   // after which a batch of reads is answered with the pieces that are ready
 	waveTime  = batchTime / 5 // a longer wave may miss the response
 	firstWave = 8             // reads

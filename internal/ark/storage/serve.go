@@ -13,13 +13,22 @@ import (
 
 // Admit waits until n bytes of a client's data fit into the write budget; see wire.Server.
 func (s *Server) Admit(ctx context.Context, k wire.Kind, n int) (func(), error) {
-	if k != wire.KindWrite {
-		return func() {}, nil // the head of its chain has admitted it
+	var budget int64
+	var active int32
+	if k == wire.KindWrite { // the head of its chain has admitted any other
+		budget = int64(n)
+		if err := s.writeBudget.Acquire(ctx, budget); err != nil {
+			return nil, err
+		}
 	}
-	if err := s.writeBudget.Acquire(ctx, int64(n)); err != nil {
-		return nil, err
+	if wire.IsBulk(n) {
+		active = 1
 	}
-	return func() { s.writeBudget.Release(int64(n)) }, nil
+	s.uploads.active.Add(active)
+	return func() {
+		s.uploads.active.Add(-active)
+		s.writeBudget.Release(budget)
+	}, nil
 }
 
 // Serve handles a storage request.
@@ -34,6 +43,8 @@ func (s *Server) Serve(r *wire.Request) {
 		err = wire.Handle(r, s.serveReads)
 	case wire.KindForward:
 		err = wire.HandleExact(r, s.receive)
+	case wire.KindRelay:
+		err = wire.HandleExact(r, s.serveRelay)
 	case wire.KindCopy:
 		err = wire.HandleExact(r, s.serveCopy)
 	case wire.KindPurge:
@@ -63,14 +74,14 @@ var moved = chain.Answer{Outcome: chain.Moved}
 
 // write validates a client's write, and passes it to this server's target in the chain, which replies later.
 func (s *Server) write(r *wire.Request, w *wire.WriteRequest) error {
-	if err := check(w.Chunk, w.Change.Offset, len(r.Data)); err != nil {
+	attach(&w.Change, r)
+	if err := check(w.Chunk, w.Change.Offset, len(w.Change.Data)); err != nil {
 		return err
 	}
-	w.Change.Data, w.Change.Sums = r.Data, sum.Pages(w.Change.Offset, r.Data)
 	if w.Change.Truncate || !w.Change.Valid(chunkstore.MaxChunkBytes) {
 		return wire.Refused(wire.Invalid, "a write has up to %d ranges, in order, which add up to its data", chain.MaxPieces)
 	}
-	if sum.All(w.Change.Offset, len(r.Data), w.Change.Sums) != w.Sum {
+	if !verify(&w.Change, w.Sum) {
 		return wire.Refused(wire.NotReady, "the data was corrupted in transit")
 	}
 	if s.foreign(w.FileSystem) {
@@ -82,6 +93,20 @@ func (s *Server) write(r *wire.Request, w *wire.WriteRequest) error {
 		r.Reply(&wire.WriteResponse{Answer: moved}, nil, nil)
 	}
 	return nil
+}
+
+// attach gives a change the data of its request.
+func attach(c *chain.Change, r *wire.Request) {
+	c.Data = r.Data
+	if u, ok := r.Sink.(*upload); ok {
+		c.Data, c.Upload = u.data, u
+	}
+}
+
+// verify computes the checksums of a change's pages, and compares them with the sender's checksum.
+func verify(c *chain.Change, sent uint32) bool {
+	c.Sums = sum.Pages(c.Offset, c.Data)
+	return sum.All(c.Offset, len(c.Data), c.Sums) == sent
 }
 
 // foreign reports whether a request is meant for another file system.
@@ -173,17 +198,20 @@ func (d *disk) serveRead(r *wire.Request, q *wire.ReadRequest, a chain.Answer, c
 // request of its own.
 func (s *Server) receive(r *wire.Request, p *wire.ForwardRequest) error {
 	m := &p.Message
+	if p.Relayed.Bytes != 0 && r.Sink == nil {
+		return errNoPrefix
+	}
+	attach(&m.Change, r)
 	if m.NamesChunk() {
-		if err := check(m.Chunk, m.Change.Offset, len(r.Data)); err != nil {
+		if err := check(m.Chunk, m.Change.Offset, len(m.Change.Data)); err != nil {
 			return err
 		}
 	}
-	m.Change.Data, m.Change.Sums = r.Data, sum.Pages(m.Change.Offset, r.Data)
 	if !m.Change.Valid(chunkstore.MaxChunkBytes) {
 		return wire.Refused(wire.Invalid, "the ranges of a change do not fit its data")
 	}
 	t := s.targets.usable(m.To)
-	if t == nil || sum.All(m.Change.Offset, len(r.Data), m.Change.Sums) != p.Sum { // it will be resent
+	if t == nil || !verify(&m.Change, p.Sum) { // it will be resent
 		r.Reply(nil, nil, nil)
 		return nil
 	}

@@ -66,7 +66,7 @@ func startTestServerOn(t testing.TB, base vfs.FS, cachedRows int) *testServer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &wire.Server{Serve: s.Serve, Admit: s.Admit, Logger: log}
+	w := &wire.Server{Serve: s.Serve, Admit: s.Admit, Stream: s.Stream, Logger: log}
 	go func() { _ = w.Listen(l) }()
 	a := &testServer{TB: t, Server: s, disk: fs, Link: wire.NewLink(l.Addr().String(), &wire.Dialer{})}
 	a.chain.Store(&topology.Chain{Version: 1, Members: []topology.Member{{Target: id}}})

@@ -82,6 +82,7 @@ type Server struct {
 	pool        *workerpool.Pool    // for reads
 	seq         atomic.Uint64       // of its own requests
 	targets     targetSet
+	uploads     uploads
 	heartbeater heartbeater
 	metadata    metadataSpace
 	shares      shares
@@ -107,6 +108,7 @@ func newServer(cfg Config) *Server {
 	s := &Server{
 		cfg: cfg, clock: leaseclock.New(), pool: workerpool.New(),
 		writeBudget: semaphore.NewWeighted(cfg.budget(writeBytes, writeShare)),
+		uploads:     uploads{prefixes: make(map[wire.Prefix]keptPrefix)},
 		delegated:   semaphore.NewWeighted(maxDelegated),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

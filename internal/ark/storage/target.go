@@ -33,7 +33,7 @@ type target struct {
 	parked      []*clientWrite
 	held        []func() // release the rows of the messages that core has buffered
 	sending     map[transfer]*wire.IdleContext
-	received    map[chain.ChunkID][]byte        // the large data of pending versions; see recycle
+	received    map[chain.ChunkID]chain.Change  // pending versions with large data; see recycle
 	noted       int64                           // when core was last told of those transfers
 	lastTransit int64                           // when data were last known to be in transit down the chain
 	paused      map[chain.ChunkID]time.Time     // chunks that take no writes until then; see wire.FetchRequest
@@ -51,7 +51,7 @@ func newTarget(s *Server, id topology.TargetID) *target {
 	t := &target{
 		s: s, id: id, disk: s.disks[id.Slot().Disk()], pace: newPacer(), sources: newSources(),
 		calls: make(map[*call]struct{}), sending: make(map[transfer]*wire.IdleContext), paused: make(map[chain.ChunkID]time.Time),
-		irreparable: make(map[chain.ChunkID]chain.Version), received: make(map[chain.ChunkID][]byte),
+		irreparable: make(map[chain.ChunkID]chain.Version), received: make(map[chain.ChunkID]chain.Change),
 	}
 	stored, since := t.disk.Stored(id)
 	t.core = chain.New(id, times, host{t}, stored, since)

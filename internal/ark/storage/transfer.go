@@ -20,13 +20,16 @@ type transfer struct {
 }
 
 // transfer runs send in the background, unless the same version is already in flight. send returns when the message has
-// arrived or the link has failed; the chain resends what is lost. t.mu is held.
-func (t *target) transfer(m *chain.Message, send func(context.Context)) {
+// arrived or the link has failed; the chain resends what is lost. ctx is that of the data's first pieces, or nil.
+// t.mu is held.
+func (t *target) transfer(m *chain.Message, ctx *wire.IdleContext, send func(context.Context)) {
 	k := transfer{m.Chain, m.Chunk, m.Record.Version, false}
 	if _, ok := t.sending[k]; ok || t.s.ctx.Err() != nil {
 		return
 	}
-	ctx := wire.WithIdleTimeout(t.s.ctx, callTimeout)
+	if ctx == nil {
+		ctx = wire.WithIdleTimeout(t.s.ctx, callTimeout)
+	}
 	t.sending[k] = ctx
 	t.s.tasks.Go(func() {
 		defer ctx.Cancel()

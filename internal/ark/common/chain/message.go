@@ -10,6 +10,7 @@ type Change struct {
 	Lost   bool     `cbor:"4,keyasint,omitempty"` // with Whole, in a resync: the sender's replica is corrupt, so there is no Data
 	Data   []byte   `cbor:"-"`
 	Sums   []uint32 `cbor:"-"` // checksums of Data's pages; used only by the host
+	Upload any      `cbor:"-"` // how Data arrived; likewise
 
 	// Truncate shortens the chunk to Offset bytes, if it is longer. Data is empty. A chunk of length 0 still exists.
 	Truncate bool `cbor:"5,keyasint,omitempty"`

@@ -10,7 +10,6 @@ import (
 	"net"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/platform/errclass"
 )
@@ -90,13 +89,10 @@ func (r *reader) readN(b []byte, n int) ([]byte, error) {
 	return b, nil
 }
 
-// data reads a frame's data into a buffer. It fails if the peer stalls, as other requests may be waiting for the
-// memory.
-func (r *reader) data(c net.Conn, n int) (b []byte, err error) {
-	if n == 0 {
-		return nil, nil
-	}
-	b = buffer.Get(n)
+// data reads a frame's data into b, and passes the size of each part to arrived. It fails if the peer stalls, as other
+// requests may be waiting for the memory.
+func (r *reader) data(c net.Conn, b []byte, arrived func(int)) (err error) {
+	n := len(b)
 	waits := n > r.Buffered()
 	for at := 0; at < n && err == nil; {
 		if waits {
@@ -106,16 +102,13 @@ func (r *reader) data(c net.Conn, n int) (b []byte, err error) {
 			var k int
 			k, err = io.ReadAtLeast(r, b[at:], min(stepBytes, n-at))
 			at += k
+			arrived(k)
 		}
 	}
 	if waits && err == nil {
 		err = c.SetReadDeadline(time.Time{})
 	}
-	if err != nil {
-		buffer.Put(b)
-		return nil, err
-	}
-	return b, nil
+	return err
 }
 
 // Refusal is an error response.

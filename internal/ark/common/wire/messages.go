@@ -60,6 +60,7 @@ const (
 	KindReads    Kind = 41 // ReadsRequest → ReadsResponse, with data
 	KindBackup   Kind = 42 // BackupPiece, with data → nothing
 	KindCopy     Kind = 43 // CopyRequest → nothing
+	KindRelay    Kind = 44 // RelayRequest, with data → nothing
 )
 
 // Identity identifies the server at an address.
@@ -149,6 +150,20 @@ type ReadResponse struct {
 type ForwardRequest struct {
 	Message chain.Message `cbor:"1,keyasint"`
 	Sum     uint32        `cbor:"2,keyasint,omitempty"` // of the data
+	Relayed Prefix        `cbor:"3,keyasint,omitzero"`  // the request has only the rest of the data
+}
+
+// Prefix is the beginning of a write's data, which a server has sent to its successor while the rest was arriving.
+type Prefix struct {
+	ID    uint64 `cbor:"1,keyasint"` // random
+	Bytes int    `cbor:"2,keyasint"`
+}
+
+// RelayRequest extends a [Prefix], which may be empty. The data have no effect until a [ForwardRequest] names them.
+type RelayRequest struct {
+	To    topology.TargetID `cbor:"1,keyasint"`
+	After Prefix            `cbor:"2,keyasint"`
+	Total int               `cbor:"3,keyasint"` // bytes of the write
 }
 
 // CopyRequest asks a replica to send a chain.Copy on behalf of another, with the data of its own.

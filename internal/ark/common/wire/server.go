@@ -24,7 +24,9 @@ type Server struct {
 	Serve func(*Request)
 	// Admit, if not nil, waits for memory for a request's data, and returns a function that releases it after the
 	// response. The connection is not read meanwhile.
-	Admit  func(ctx context.Context, k Kind, data int) (func(), error)
+	Admit func(ctx context.Context, k Kind, data int) (func(), error)
+	// Stream, if not nil, is called before the n bytes of a bulk request's data are read. It may set Request.Sink.
+	Stream func(r *Request, n int)
 	TLS    *certs.Source // nil: plaintext
 	Logger *slog.Logger
 	// MaxConns bounds the connections; further ones are closed when accepted. 0: no limit.
@@ -39,19 +41,28 @@ type Server struct {
 	cancel context.CancelFunc
 }
 
+// Sink receives a request's data, and can use them while they arrive.
+type Sink interface {
+	// Room returns the memory for the data.
+	Room() []byte
+	// Arrived reports that n more bytes are there. It must not block.
+	Arrived(n int)
+}
+
 // Request is a received request.
 type Request struct {
 	Kind Kind
 	Data []byte // from package buffer; the handler owns it
+	Sink Sink   // if not nil, it has the data instead
 	Peer *Peer  // shared by the requests of a connection
 
-	record []byte // valid during Serve
+	record []byte // valid during Stream and Serve
 	number uint64
 	out    *outbox
 	done   func()
 }
 
-// Decode decodes the record. It may be called only during Serve.
+// Decode decodes the record. It may be called only during Stream and Serve.
 func (r *Request) Decode(v any) error {
 	if err := codec.Decode(r.record, v); err != nil {
 		return Refused(Unknown, "the request can't be read: %v", err)
@@ -237,20 +248,34 @@ func (s *Server) readRequests(in *reader, out *outbox, peer *Peer) error {
 				return err
 			}
 		}
-		data, err := in.data(out.conn, f.data)
-		if err != nil {
+		r := &Request{Kind: f.kind, Peer: peer, record: f.record, number: f.number, out: out}
+		if err := s.readData(in, r, f.data); err != nil {
 			room()
 			return err
 		}
 		free <- struct{}{}
 		var once sync.Once
-		s.Serve(&Request{Kind: f.kind, Data: data, Peer: peer, record: f.record, number: f.number, out: out, done: func() {
+		r.done = func() {
 			once.Do(func() {
 				room()
 				<-free
 			})
-		}})
+		}
+		s.Serve(r)
 	}
+}
+
+func (s *Server) readData(in *reader, r *Request, n int) error {
+	if s.Stream != nil && IsBulk(n) {
+		s.Stream(r, n)
+	}
+	if r.Sink != nil {
+		return in.data(r.out.conn, r.Sink.Room(), r.Sink.Arrived)
+	}
+	if n > 0 {
+		r.Data = buffer.Get(n)
+	}
+	return in.data(r.out.conn, r.Data, func(int) {})
 }
 
 // Close closes all connections, and waits for their goroutines.
