@@ -8,6 +8,8 @@
 //		})
 //	}
 //
+// [NewCluster] runs a real ensemble instead, for tests of a whole service. It can stop, isolate and restart members.
+//
 // # What it does
 //
 //	determinism    the same commands to two instances, one of them in a world whose clock stands in the year 2000
