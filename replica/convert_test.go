@@ -54,6 +54,10 @@ func fill(v reflect.Value, count *int) {
 
 func TestLogKeepsEveryField(t *testing.T) {
 	log := filled[offline.Log]()
+	if behind, _ := logOf(log, nil); !behind.Entries[0].Uncommitted {
+		t.Errorf("entry %d is not marked, with the commit index %d", log.Entries[0].Index, log.Commit)
+	}
+	log.Commit = log.Entries[0].Index
 	publicLog, _ := logOf(log, nil)
 	entry := log.Entries[0]
 	if got, want := publicLog.Entries[0].Commands[0].ID, log.IDOf(entry.Index, entry.Commands[0]); got != CommandID(want) {
@@ -66,9 +70,9 @@ func TestLogKeepsEveryField(t *testing.T) {
 	}
 	internal, _ := json.Marshal(log)
 	public, err := json.Marshal(struct {
-		Ensemble uint64
+		Ensemble, Commit uint64
 		Log
-	}{log.Ensemble, publicLog})
+	}{log.Ensemble, log.Commit, publicLog})
 	if err != nil || !bytes.Equal(internal, public) {
 		t.Errorf("the runtime's\n%s\nbecomes\n%s (%v)", internal, public, err)
 	}

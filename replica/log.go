@@ -26,6 +26,8 @@ type LogEntry struct {
 	// Members is what a change of members changes.
 	Members  string
 	Commands []LogCommand
+	// Uncommitted says that this member does not know the entry to be committed. Another may then take its index.
+	Uncommitted bool `json:",omitempty"`
 }
 
 // LogCommand is a command as it was proposed. Whether it was applied, or is a repeat that was ignored, depends on what
@@ -56,7 +58,8 @@ func (id *CommandID) UnmarshalText(text []byte) error {
 	return (*fsm.CommandID)(id).UnmarshalText(text)
 }
 
-// Log reads up to MaxLogEntries entries of this member's log from index on, or from the first one that there is.
+// Log reads up to MaxLogEntries entries of this member's log from index on, or from the first one that there is. It
+// is for diagnosis, and includes uncommitted and repeated commands. Package service has a feed of committed changes.
 func (r *Replica) Log(ctx context.Context, index uint64, limit int) (Log, error) {
 	return logOf(r.runtime().Log(ctx, index, limit))
 }
@@ -73,7 +76,7 @@ func logOf(l offline.Log, err error) (Log, error) {
 		for _, c := range e.Commands {
 			commands = append(commands, LogCommand{uint64(c.Origin), c.Number, c.Data, CommandID(l.IDOf(e.Index, c))})
 		}
-		entry := LogEntry{e.Index, e.Term, string(e.Kind), e.TimeMs, e.Bytes, e.Members, commands}
+		entry := LogEntry{e.Index, e.Term, string(e.Kind), e.TimeMs, e.Bytes, e.Members, commands, e.Index > l.Commit}
 		log.Entries = append(log.Entries, entry)
 	}
 	return log, err

@@ -110,6 +110,9 @@ func writeLog(w io.Writer, part *replica.Log, maxBytes int) error {
 		if e.TimeMs != 0 {
 			what = time.UnixMilli(e.TimeMs).UTC().Format("2006-01-02 15:04:05.000")
 		}
+		if e.Uncommitted {
+			what += "  (not known to be committed)"
+		}
 		if _, err := fmt.Fprintf(w, "%d  term %d  %s  %d bytes  %s\n", e.Index, e.Term, e.Kind, e.Bytes, what); err != nil {
 			return err
 		}

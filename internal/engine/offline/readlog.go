@@ -12,6 +12,7 @@ import (
 // Log is a part of an ensemble's log.
 type Log struct {
 	Ensemble    uint64
+	Commit      uint64 // the index up to which entries are known to be committed
 	First, Last uint64 // indexes of what the member's log holds
 	Entries     []node.Entry
 }
@@ -28,6 +29,10 @@ func ReadLog(dir string, index uint64, limit int) (_ Log, err error) {
 		return Log{}, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+	hard, _, err := s.Log.InitialState()
+	if err != nil {
+		return Log{}, err
+	}
 	entries, first, last, err := node.ReadLog(s.Log, index, max(1, min(limit, MaxLogEntries)))
-	return Log{s.Cluster, first, last, entries}, err
+	return Log{s.Cluster, hard.GetCommit(), first, last, entries}, err
 }

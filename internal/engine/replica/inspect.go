@@ -18,7 +18,7 @@ func (r *Replica) Log(ctx context.Context, index uint64, limit int) (offline.Log
 			a.err = errNotFormed
 			return a
 		}
-		a.log.Ensemble = r.dir.ID.ClusterID
+		a.log.Ensemble, a.log.Commit = r.dir.ID.ClusterID, min(r.node.Status().Commit, r.node.Logged())
 		a.log.Entries, a.log.First, a.log.Last, a.err = r.node.Log(index, limit)
 		return a
 	})
