@@ -78,6 +78,11 @@ type Config struct {
 	// leader ends its Term and transfers leadership to a member that is further ahead. Time during which a Durable
 	// state machine's View is being written for another member does not count. Default 5 s.
 	ApplyTimeout time.Duration
+	// ReadLease lets Sync on the leader return without a message, for 10 ms after a quorum has confirmed it. A new
+	// leader then waits 20 ms before it commits. Sync stays linearizable only if no member's clock runs twice as fast as
+	// another's, or stands still, as in a paused virtual machine. It takes effect while all members are connected and
+	// have it set. Unset it on all members before you go back to a release without it.
+	ReadLease bool
 	// BufferedLog makes the log go through the page cache with an fdatasync per batch, rather than past it.
 	BufferedLog bool
 	// Logger takes what an operator should know. It is called synchronously, so a handler that blocks stalls this
@@ -92,7 +97,7 @@ func (c *Config) internal() engine.Config {
 		Listen: c.Listen, Listener: c.Listener, Dial: c.Dial, Tick: c.Tick, ElectionTimeout: c.ElectionTimeout,
 		SyncLimit: c.SyncLimit, SnapshotBytes: c.SnapshotBytes, RetainSnapshots: c.RetainSnapshots,
 		AsyncApply: c.AsyncApply, ApplyTimeout: c.ApplyTimeout, BufferedLog: c.BufferedLog,
-		Logger: c.Logger, TLSFiles: (*engine.TLSFiles)(c.TLS),
+		ReadLease: c.ReadLease, Logger: c.Logger, TLSFiles: (*engine.TLSFiles)(c.TLS),
 	}
 }
 

@@ -109,7 +109,7 @@ func (c *command) parse(args []string) error {
 		"degraded (slow disks, slow links and wrong clocks only, with production's timeouts), "+
 		"stalls (of a server's goroutines),\n"+
 		"priority (leader priorities, likewise), pairs (two overlapping or repeated faults, likewise),\n"+
-		"or leases (all, with reads under the leader's lease)")
+		"leases (all, with reads under the leader's lease), or loading (all, with slow starts)")
 	f.StringVar(&c.o.Workload, "workload", "", strings.Join(engine.Workloads(), " or ")+"; drawn from the seed if empty")
 	f.IntVar(&c.o.Servers, "servers", 0, "number of servers; drawn from the seed if 0")
 	f.StringVar(&c.script, "script", "", "run this script `file` instead of a seed")

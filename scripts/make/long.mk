@@ -4,7 +4,7 @@
 	sim-ark-elastic sim-ark-pairs planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
 	ark-coherence soak churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build \
-	sim-leases unit-long race race-slowest race-others sim-race examples-lint
+	sim-leases sim-loading unit-long race race-slowest race-others sim-race examples-lint
 
 # The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test
 # other processes.
@@ -52,6 +52,9 @@ sim-stalls: ## stall each kind of a server's goroutines, and check that no lock 
 
 sim-priority: ## simulate leader priorities under slowness and failovers (three minutes); SEEDS, START
 	$(call simulate,sim,-sim.profile priority)
+
+sim-loading: ## simulate servers that vote and accept entries while they load their state (three minutes); SEEDS, START
+	$(call simulate,sim,-sim.profile loading,700)
 
 sim-leases: ## simulate reads under the leader's lease, with fast elections (three minutes); SEEDS, START
 	$(call simulate,sim,-sim.profile leases,700)

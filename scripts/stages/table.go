@@ -108,6 +108,7 @@ func simulations() []stage {
 		[]stage{
 			sim("sim-priority", 2000, 3),
 			sim("sim-leases", 700, 3),
+			sim("sim-loading", 700, 3),
 			sim("sim-apply", 1000, 3),
 			sim("sim-faults", 1000, 4),
 			sim("sim-pairs", 1000, 5),

@@ -69,10 +69,10 @@ func (n *Node) Persisted(r *raftlog.Record) {
 	n.confirmVoters()
 }
 
-// finishAppends delivers, in order, the responses of all that is durable. While a snapshot is being loaded they wait:
-// to raft it is appended only when it is applied.
+// finishAppends delivers, in order, the responses of all that is durable. While a snapshot from the leader is being
+// loaded they wait: to raft it is appended only when it is applied.
 func (n *Node) finishAppends() {
-	for len(n.appending) > 0 && n.appending[0].done && !n.restoring {
+	for len(n.appending) > 0 && n.appending[0].done && (!n.restoring || n.startup.loading) {
 		responses := n.appending[0].responses
 		if n.appending[0].grants {
 			n.ballot.grantSent(n.ticks)

@@ -9,6 +9,18 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
+// applyMessage carries out a MsgStorageApply.
+func (n *Node) applyMessage(m *pb.Message) {
+	n.applyStored(m.GetEntries())
+	if n.queue != nil {
+		n.queue.next.responses = append(n.queue.next.responses, m.GetResponses()...)
+		return
+	}
+	for _, r := range m.GetResponses() {
+		n.step(r)
+	}
+}
+
 // apply applies committed entries in order, inside one batch of the state machine.
 func (n *Node) apply(entries []*pb.Entry) {
 	n.beginBatch()

@@ -64,7 +64,7 @@ func (n *Node) Barrier(w Waiter) error {
 	n.beginBatch()
 	n.releaseBarriers()
 	n.endBatch()
-	if left <= readLeaseMs/2 && len(b.inflight) == 0 {
+	if left <= ReadLeaseMs/2 && len(b.inflight) == 0 {
 		n.freshness.wanted = true // the answer extends the lease before a read has to wait for it
 	}
 	return nil

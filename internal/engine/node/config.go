@@ -31,8 +31,8 @@ type Config struct {
 	// SnapshotBytes is how much log there is before a new snapshot is written, or the size of the last snapshot if that
 	// is larger. After a burst of commands a sixteenth of it is enough. Default 64 MiB.
 	SnapshotBytes int64
-	// LoadedBytes is the size of the snapshot that the state was loaded from; 0 if there is none, or nobody knows.
-	LoadedBytes int64
+	// Loading says that the state machine is yet to load the newest snapshot; see Node.Loaded. Not with Durable.
+	Loading bool
 	// KeepBytes is how much log behind a snapshot is kept for a member that lags or is away. Default 256 MiB,
 	// which is some seconds of the heaviest load.
 	KeepBytes int64

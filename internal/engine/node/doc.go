@@ -46,6 +46,10 @@
 // Two options trade a little time for messages: the leader's lease for reads (lease.go), and the delay of appends that
 // no commit waits for (batching.go).
 //
+// # Startup
+//
+// A member takes part in Raft while its state machine loads and replays (startup.go).
+//
 // # Asynchronous apply
 //
 // With Config.Applier the node queues its calls of the state machine in a Job, which runs elsewhere (queue.go). With

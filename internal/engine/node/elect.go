@@ -82,10 +82,6 @@ func (n *Node) tryEager() {
 		return
 	}
 	e.at = n.ticks + (4+n.electionRank())<<e.tries
-	n.campaign()
-}
-
-func (n *Node) campaign() {
 	if err := n.raw.Campaign(); err != nil {
 		n.log.Debug("campaign", "error", err)
 	}

@@ -36,7 +36,8 @@ func (n *Node) leaderMayHaveChanged() {
 	n.heardLeader = n.ticks
 	n.leadTick, n.active, n.leading.votersTick = n.ticks, make(map[member.ID]uint64), n.ticks
 	n.intake.reset()
-	n.lease.reset(n.clock.monoMs, n.cfg.ReadLeases && n.lead == n.cfg.RaftID)
+	othersLease, _ := n.reports.readLeases(n.cfg.RaftID, n.state.members) // as while the option is being removed
+	n.lease.reset(n.clock.monoMs, (n.cfg.ReadLeases || othersLease) && n.lead == n.cfg.RaftID)
 	n.delayer.reset()
 	n.changePending, n.makingWay = false, false
 	n.origin.rewind(n.origin.acked, n.ticks)
@@ -62,7 +63,7 @@ func (n *Node) leadershipChanged() {
 	if n.held {
 		l = Leadership{Term: n.term}
 	}
-	if l == n.told {
+	if l == n.told || n.startup.loading {
 		return
 	}
 	n.told = l

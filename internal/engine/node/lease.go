@@ -18,7 +18,7 @@ type readLease struct {
 // extend notes that a majority has answered something that this leader sent at sentMs.
 func (l *readLease) extend(sentMs int64) {
 	if sentMs > l.resumedMs {
-		l.untilMs = max(l.untilMs, sentMs+readLeaseMs)
+		l.untilMs = max(l.untilMs, sentMs+ReadLeaseMs)
 	}
 }
 
@@ -33,7 +33,7 @@ func (l *readLease) noteClock(before *clock, wallMs, monoMs int64) {
 func (l *readLease) reset(monoMs int64, waits bool) {
 	*l = readLease{resumedMs: l.resumedMs}
 	if waits {
-		l.waitEndsMs = monoMs + 2*readLeaseMs + 1 // the clock is rounded down
+		l.waitEndsMs = monoMs + 2*ReadLeaseMs + 1 // the clock is rounded down
 	}
 }
 
@@ -57,3 +57,16 @@ func (l *readLease) release(monoMs int64) (held []*pb.Message) {
 // Leased marks a barrier's Waiter that needs no message while this member leads and has a lease. All members must have
 // Config.ReadLeases, and the read must have been requested before the clocks of the last Node.Now were read.
 type Leased struct{ Waiter }
+
+// LeaseLeftMs returns for how long this leader's lease lasts. It has none unless all members have announced
+// Config.ReadLeases.
+func (n *Node) LeaseLeftMs() int64 {
+	left := n.lease.untilMs - n.clock.monoMs
+	if !n.cfg.ReadLeases || left <= 0 || !n.intake.ready || n.held {
+		return 0
+	}
+	if _, all := n.reports.readLeases(n.cfg.RaftID, n.state.members); !all {
+		return 0
+	}
+	return left
+}

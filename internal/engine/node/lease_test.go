@@ -67,7 +67,7 @@ func TestLeaseFollowsAQuorumRound(t *testing.T) {
 				t.Error("a follower has a lease")
 			}
 			c.drop = func(*peer.Message) bool { return true }
-			c.pass(readLeaseMs - 1)
+			c.pass(ReadLeaseMs - 1)
 			if !c.read(c.leader()) {
 				t.Error("the leader has no lease")
 			}
@@ -84,7 +84,7 @@ func TestLeaseIsExtendedWhileItIsUsed(t *testing.T) {
 	if c.read(c.leader()) {
 		t.Fatal("an idle leader has a lease")
 	}
-	for ms := range 5 * readLeaseMs {
+	for ms := range 5 * ReadLeaseMs {
 		c.pass(1)
 		if !c.read(c.leader()) {
 			t.Fatalf("a read waits after %d ms", ms)
@@ -99,7 +99,7 @@ func TestLeaseCountsFromTheRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.node.Flush()
-	c.pass(readLeaseMs) // and only then do the heartbeats arrive
+	c.pass(ReadLeaseMs) // and only then do the heartbeats arrive
 	if c.read(l) {
 		t.Error("late answers have given the leader a lease")
 	}
@@ -140,7 +140,7 @@ func TestNewLeaderWaitsOutTheLease(t *testing.T) {
 		t.Fatal("no new leader was elected")
 	}
 	leased := 0
-	for ms := int64(0); ms <= 2*readLeaseMs+1; ms++ {
+	for ms := int64(0); ms <= 2*ReadLeaseMs+1; ms++ {
 		old.node.Now(leaseWallMs+c.nowMs+ms/2, c.nowMs+ms/2)
 		for _, f := range followers {
 			f.node.Now(leaseWallMs+c.nowMs+ms, c.nowMs+ms)
@@ -174,5 +174,36 @@ func TestLeasedReadWaitsForTheStateMachine(t *testing.T) {
 	c.settle()
 	if write.times != 1 || saw != 1 {
 		t.Errorf("the write has ended %d times, and the read saw %d commands", write.times, saw)
+	}
+}
+
+// refresh reports whether a ticket is served without a message.
+func (c *leaseTest) refresh(m *replica, ticket uint64) bool {
+	m.node.Refresh(1000, ticket)
+	_, served, _ := m.node.FreshAsOf()
+	c.settle()
+	return served >= ticket
+}
+
+func TestTicketsUseTheLeaseOnceAllMembersHaveIt(t *testing.T) {
+	c := newLeaseTest(t, 3)
+	leader := c.leader()
+	if c.refresh(leader, 1) || !c.refresh(leader, 2) {
+		t.Fatal("the first ticket has to ask a quorum, and the second to use the lease")
+	}
+	if c.pass(ReadLeaseMs); c.refresh(leader, 3) {
+		t.Fatal("a ticket is served after the lease has ended")
+	}
+	for id, r := range leader.node.reports.from {
+		without := r
+		without.readLeases = false
+		if leader.node.reports.from[id] = without; c.refresh(leader, leader.node.freshness.ticket+1) {
+			t.Errorf("the lease is used although member %v does not support it", id)
+		}
+		leader.node.reports.from[id] = r
+		if leader.node.reports.disconnected(id); c.refresh(leader, leader.node.freshness.ticket+1) {
+			t.Errorf("the lease is used although member %v may have restarted", id)
+		}
+		leader.node.reports.from[id] = r
 	}
 }

@@ -27,8 +27,8 @@ const (
 	retransmitTicks = 25
 	// maxPatience is how often that time doubles.
 	maxPatience = 4
-	// readLeaseMs is the length of a leader's lease. A new leader waits for twice as long.
-	readLeaseMs = 10
+	// ReadLeaseMs is the length of a leader's lease. A new leader waits for twice as long.
+	ReadLeaseMs = 10
 	// appendDelayMs is how long an append that no commit waits for is delayed, unless delayedBytes of entries gather. A
 	// follower's appends are not delayed for servingMs after a request of its own.
 	appendDelayMs = 5

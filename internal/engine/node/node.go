@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -108,7 +109,8 @@ type Node struct {
 	appending     []appendJob
 	asked         asked
 	candidacy     []*pb.Message // MsgVotes, until the MsgStorageAppend of the same Ready that has the new term and the own vote
-	restoring     bool
+	startup       startup
+	restoring     bool // also during startup.loading
 	held          bool // see Config.Hold
 	batchDepth    int
 	active        map[member.ID]uint64 // leader: tick at which a member was last known to answer
@@ -148,7 +150,8 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 	}
 	n.delayer.send = n.send
 	n.forks = forks{own: lastAnchor(log), peers: make(map[member.ID]comparison)}
-	n.snap.index, n.snap.bytes = n.applied.index, cfg.LoadedBytes
+	n.snap.index = n.applied.index
+	n.startup, n.restoring = startup{active: cfg.Loading, loading: cfg.Loading}, cfg.Loading
 	if m := cfg.Resume; m != nil {
 		log = resumedLog{log, m}
 		if n.hard, n.confState, err = log.InitialState(); err != nil {
@@ -242,13 +245,18 @@ func (n *Node) Tick() {
 	n.tickBlockage()
 	n.leadershipChanged() // isMute is a matter of time
 	n.tryEager()
-	n.tickCalm()
+	if n.ticks%calmTicks == 0 {
+		n.snap.calm = calm{is: n.isCalm(), commands: n.commands, index: n.applied.index}
+	}
 	if n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && n.lead == n.cfg.RaftID {
 		n.noteActive()
 		n.delayer.compete()
 		n.promoteLearners()
 		n.forgetGuests()
 		n.tickPreference()
+		if n.startup.active {
+			n.transferAmong(func(id member.ID) bool { return n.reports.from[id].current })
+		}
 	}
 	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
 		n.leaveJoint()
@@ -258,6 +266,7 @@ func (n *Node) Tick() {
 	n.confirmVoters()
 	n.tickDigests()
 	switch {
+	case n.startup.loading:
 	case n.queue != nil:
 		if n.tickQueue(); n.ticker != nil {
 			n.queue.next.tickMs = n.clock.nowMs()
@@ -363,7 +372,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	if r.GetType() == pb.MsgPreVoteResp && !r.GetReject() && n.ballot.deferring {
 		return
 	}
-	if r.GetType() == pb.MsgApp && len(r.GetEntries()) > 0 && (n.restoring || n.backlogged()) {
+	if r.GetType() == pb.MsgApp && len(r.GetEntries()) > 0 && !n.startup.loading && (n.restoring || n.backlogged()) {
 		// The leader sends them again. During a restore it repeats its probe with each heartbeat, and every response would wait
 		// for the end, and keep the message that it answers in memory.
 		return
@@ -424,8 +433,12 @@ func (n *Node) ToMember(to member.ID, data []byte) {
 // TellMembers says who the members are, which otherwise happens when they change.
 func (n *Node) TellMembers() {
 	n.host.MembersChanged(n.state.members)
-	if n.watcher != nil {
-		n.tellMembers()
+	switch {
+	case n.watcher == nil || n.startup.loading:
+	case n.queue == nil:
+		n.watcher.MembersChanged(n.state.members, n.joint())
+	default:
+		n.queue.add(step{kind: stepMembers, value: membership{slices.Clone(n.state.members), n.joint()}})
 	}
 }
 
@@ -435,6 +448,11 @@ func (n *Node) Flush() (dueMs int64) {
 	n.ballot.granting = false
 	for _, m := range n.lease.release(n.clock.monoMs) {
 		n.step(m)
+	}
+	for _, m := range n.startup.take() {
+		if n.applyMessage(m); n.interrupted {
+			return 0
+		}
 	}
 	if n.commitRaised { // a leader may be waiting to hear that a membership change is on this disk as committed
 		n.commitRaised = false
@@ -447,6 +465,11 @@ func (n *Node) Flush() (dueMs int64) {
 		return 0
 	}
 	dueMs = n.delayer.sendDue(n.clock.monoMs)
+	if was := n.startup.active; n.startup.continues() {
+		dueMs = max(n.clock.monoMs, 1)
+	} else if was != n.startup.active {
+		n.reports.due = true
+	}
 	if n.reports.due {
 		n.sendReports()
 	}
@@ -493,13 +516,8 @@ func (n *Node) dispatch(m *pb.Message) {
 	case m.GetTo() == raft.LocalAppendThread:
 		n.storageAppend(m)
 	case m.GetTo() == raft.LocalApplyThread:
-		n.applyStored(m.GetEntries())
-		if n.queue != nil {
-			n.queue.next.responses = append(n.queue.next.responses, m.GetResponses()...)
-			return
-		}
-		for _, r := range m.GetResponses() {
-			n.step(r)
+		if !n.startup.defers(m) {
+			n.applyMessage(m)
 		}
 	case m.GetTo() == n.own:
 		n.step(m)

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"slices"
-
 	"go.etcd.io/raft/v3"
 
 	"gopherwood/internal/platform/member"
@@ -235,8 +233,10 @@ func (n *Node) yieldToFaster() {
 	})
 }
 
-// busy reports whether the state machine is being restored, or hangs.
-func (n *Node) busy() bool { return n.restoring || n.queue != nil && n.queue.stalled }
+// busy reports whether the state machine is starting up or being restored, or hangs.
+func (n *Node) busy() bool {
+	return n.restoring || n.startup.active || n.queue != nil && n.queue.stalled
+}
 
 // backlogged reports whether so much of the committed log waits for the state machine that no more entries are accepted.
 // Otherwise a slow follower's log would fill its disk.
@@ -244,19 +244,10 @@ func (n *Node) backlogged() bool {
 	return n.queue != nil && n.storage.BytesSince(n.queue.finished.index)-n.storage.BytesSince(n.hard.GetCommit()) > n.cfg.KeepBytes
 }
 
-// tellMembers passes the membership to the state machine.
-func (n *Node) tellMembers() {
-	if n.queue == nil {
-		n.watcher.MembersChanged(n.state.members, n.joint())
-		return
-	}
-	n.queue.add(step{kind: stepMembers, value: membership{slices.Clone(n.state.members), n.joint()}})
-}
-
 // tellMessage passes a datagram to the state machine.
 func (n *Node) tellMessage(from member.ID, data []byte) {
 	switch {
-	case n.handler == nil:
+	case n.handler == nil || n.startup.loading:
 	case n.queue == nil:
 		n.handler.Message(from, data)
 	default:

@@ -30,6 +30,7 @@ type report struct {
 	lastWriteMs int64       // of its last log write, however long ago
 	unreached   []member.ID // voters that it could not lead
 
+	readLeases  bool // Config.ReadLeases
 	application Application
 	current     bool // the report came over the present connection, so the sender cannot have restarted since
 }
@@ -47,6 +48,7 @@ const (
 	reportIsolated    = 4
 	reportUnreached   = 8  // that list follows the priority
 	reportApplication = 16 // the report ends with it
+	reportReadLeases  = 32
 )
 
 func (r *report) append(b []byte) []byte {
@@ -65,6 +67,9 @@ func (r *report) append(b []byte) []byte {
 	}
 	if r.application != (Application{}) {
 		flags |= reportApplication
+	}
+	if r.readLeases {
+		flags |= reportReadLeases
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.to))
 	for _, v := range []uint64{r.applied.index, r.applied.term, r.commit, r.witnessed, flags, uint64(len(r.digests))} {
@@ -98,6 +103,7 @@ func decodeReport(b []byte) (r report, ok bool) {
 	r = report{to: d.id(), applied: position{d.uvarint(), d.uvarint()}, commit: d.uvarint(), witnessed: d.uvarint()}
 	flags := d.uvarint()
 	r.wantsCheck, r.busy, r.isolated = flags&reportWantsCheck != 0, flags&reportBusy != 0, flags&reportIsolated != 0
+	r.readLeases = flags&reportReadLeases != 0
 	for i := range d.count(9) {
 		if next := (digest{d.uvarint(), d.uint64()}); i < keptDigests {
 			r.digests = append(r.digests, next)
@@ -147,6 +153,17 @@ func (rs *reports) add(from member.ID, r report) {
 	}
 }
 
+// readLeases reports whether any other member has Config.ReadLeases, and whether all are known to have it now.
+func (rs *reports) readLeases(self member.ID, members []peer.Member) (some, all bool) {
+	all = true
+	for _, m := range members {
+		if r := rs.from[m.RaftID]; m.RaftID != self {
+			some, all = some || r.readLeases, all && r.readLeases && r.current
+		}
+	}
+	return some, all
+}
+
 // disconnected notes that a member may restart, with another release.
 func (rs *reports) disconnected(id member.ID) {
 	if r, known := rs.from[id]; known {
@@ -187,7 +204,7 @@ func (n *Node) sendReports() {
 	now := n.now()
 	n.reports.due, n.reports.sent, n.reports.finished = false, n.ahead.stored, n.Finished()
 	r := report{applied: n.ahead.stored, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
-	r.finished, r.busy, r.application = n.Finished(), n.busy(), n.cfg.Application
+	r.finished, r.busy, r.application, r.readLeases = n.Finished(), n.busy(), n.cfg.Application, n.cfg.ReadLeases
 	r.priority, r.isolated, r.lastWriteMs = n.cfg.Priority, !n.QuorumPresent(), n.measured.disk.lastMs
 	r.isolated = r.isolated || n.blockage.steppedDownWithin(now, lastingTimeouts)
 	for id := range ids(n.confState.GetVoters()) {

@@ -150,12 +150,6 @@ type calm struct {
 	index    uint64 // of the last entry before
 }
 
-func (n *Node) tickCalm() {
-	if n.ticks%calmTicks == 0 {
-		n.snap.calm = calm{is: n.isCalm(), commands: n.commands, index: n.applied.index}
-	}
-}
-
 // isCalm says whether little was written since the last look.
 func (n *Node) isCalm() bool {
 	return n.commands-n.snap.calm.commands <= calmCommands && n.storage.BytesSince(n.snap.calm.index) <= calmBytes

@@ -75,7 +75,7 @@ type Config struct {
 	FS           vfs.FS              // nil: the operating system's
 	Memory       memlimit.Plan       // bounds the buffers
 	Background   *background.Flusher // flushes a Durable state machine while commands are applied; may be nil
-	ReadLeases   bool                // see node.Leased
+	ReadLease    bool                // see node.Leased; it also lets Sync use the lease
 	BatchAppends bool                // see node.Config
 	Evidence     *datadir.Evidence   // of an earlier ensemble, so that an empty directory only joins; may be nil
 	Observer     meter.Observer      // is told how long the stages of commands take; may be nil

@@ -4,6 +4,8 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
+
+	"gopherwood/internal/engine/node"
 )
 
 // freshness is the time as of which the local state is known to be complete. Times count from published.base. Any goroutine.
@@ -13,6 +15,7 @@ type freshness struct {
 
 	tickets atomic.Uint64 // calls of Sync, ever
 	served  atomic.Pointer[served]
+	lease   atomic.Pointer[time.Time] // until when the state has every commit; nil while the loop is at work
 }
 
 // served says which calls of Sync may return. They only watch it, so one that gives up leaves nothing behind.
@@ -21,12 +24,30 @@ type served struct {
 	replaced chan struct{} // closed when there is a higher one
 }
 
-// serve releases the calls of Sync up to a ticket. Loop goroutine.
-func (f *freshness) serve(ticket uint64) {
+// update takes what the node knows after a Flush, whose clocks were read at now. Loop goroutine.
+func (f *freshness) update(n *node.Node, now time.Time) {
+	if left := n.LeaseLeftMs(); left > 0 && n.Finished() >= n.KnownCommit() {
+		f.lease.Store(new(now.Add(duration(left - 1)))) // the node's clock is rounded down
+	}
+	monoMs, ticket, known := n.FreshAsOf()
+	if !known {
+		return
+	}
+	f.advance(duration(monoMs))
 	if was := f.served.Load(); ticket > was.ticket {
 		f.served.Store(&served{ticket, make(chan struct{})})
 		close(was.replaced)
 	}
+}
+
+// leaseLeft returns for how long the state is complete without a message. The wall clock also counts a suspension.
+func (f *freshness) leaseLeft() time.Duration {
+	until := f.lease.Load()
+	if until == nil {
+		return 0
+	}
+	now := time.Now()
+	return min(until.Sub(now), until.Round(0).Sub(now))
 }
 
 func (f *freshness) advance(to time.Duration) {

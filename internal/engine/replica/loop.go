@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/platform/member"
 )
 
 // loop steps the node. Everything that happened since the last round is taken at once: batches form by themselves.
@@ -32,7 +31,8 @@ func (r *Replica) loop() {
 			return
 		}
 		r.echo.disarm()
-		runtime.Gosched() // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
+		r.freshness.lease.Store(nil) // what follows may commit entries
+		runtime.Gosched()            // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
 		if ticked {
 			r.readClock()
 			if r.applier != nil {
@@ -42,6 +42,7 @@ func (r *Replica) loop() {
 			r.everyTick()
 		}
 		r.inbox.take(&work)
+		ticket := r.freshness.tickets.Load()
 		r.readClock() // after take, so that no message seems to have arrived before it was sent
 		for _, m := range work.messages {
 			if body, ok := m.Notice(peer.TopicList); ok {
@@ -77,16 +78,13 @@ func (r *Replica) loop() {
 			r.node.Submit(c)
 		}
 		interval := r.freshness.interval(&r.cfg, r.timing.Now.Sub(r.published.base))
-		r.node.Refresh(interval.Milliseconds(), r.freshness.tickets.Load())
+		r.node.Refresh(interval.Milliseconds(), ticket)
 		alarm.set(r.node.Flush(), r.published.base)
 		if r.stopsOnFault() {
 			return
 		}
 		r.writer.kick()
-		if monoMs, ticket, known := r.node.FreshAsOf(); known {
-			r.freshness.advance(duration(monoMs))
-			r.freshness.serve(ticket)
-		}
+		r.freshness.update(r.node, r.timing.Now)
 		r.echo.arm(&work, r.node.Leadership)
 	}
 }
@@ -157,8 +155,11 @@ func (r *Replica) observeTaken(chunks []*node.Chunk, first time.Time) {
 // everyTick does what is due now and then.
 func (r *Replica) everyTick() {
 	r.tick++
-	if known := r.node.LaterOrigin(); known != 0 {
-		r.startLater(known)
+	if known := r.node.LaterOrigin(); known != 0 { // the next start goes on from there
+		r.dir.ID.Origin = known
+		const why = "its clock was ahead before it lost its disk, and the offset has only now been determined"
+		err := fmt.Errorf("replica: restart this server: %s: %w", why, &node.OriginError{Known: known})
+		r.fatal(errors.Join(err, r.dir.Save()))
 	}
 	paused := r.writer.noSpace.Load() || r.files.gone.Load()
 	if err := r.diskWatch.tick(&r.cfg, time.Duration(r.node.OutpacedTicks())*r.cfg.Tick, paused); err != nil {
@@ -178,7 +179,9 @@ func (r *Replica) everyTick() {
 	if r.transport == nil {
 		return
 	}
-	if r.dir.ID.Restored && r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 {
+	// Until its state is loaded, this member may know only an old list of members.
+	joinDue := r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 && !r.published.loading.Load()
+	if r.dir.ID.Restored && joinDue {
 		r.reform()
 	}
 	l := r.node.Leadership()
@@ -189,18 +192,9 @@ func (r *Replica) everyTick() {
 		Established: applied > node.BootstrapIndex, ClusterID: r.dir.ID.ClusterID, RaftID: r.dir.ID.RaftID,
 		Leader: l.Leader, Term: term, Commit: applied, Members: r.founders(),
 	})
-	if r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 {
+	if joinDue {
 		r.askToJoin()
 		r.followPort()
 		r.lists.step()
 	}
-}
-
-// startLater stops a server of whose earlier incarnation a later start is on record: its clock was ahead. The next
-// start goes on from there.
-func (r *Replica) startLater(known member.ID) {
-	r.dir.ID.Origin = known
-	err := r.dir.Save()
-	r.fatal(errors.Join(fmt.Errorf("replica: restart this server: its clock was ahead before it lost its disk, and the offset has only now been determined: %w",
-		&node.OriginError{Known: known}), err))
 }

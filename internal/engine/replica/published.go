@@ -13,7 +13,7 @@ type published struct {
 	applied atomic.Uint64 // index at the end of the last batch
 	ticked  atomic.Int64  // when status was stored, in nanoseconds since base
 	inBatch atomic.Bool   // the loop is between BeginBatch and EndBatch
-	loading atomic.Bool   // it is loading the state at the start
+	loading atomic.Bool   // the state is being loaded at the start
 	base    time.Time     // constant
 }
 

@@ -138,16 +138,13 @@ func Start(cfg Config, state StateMachine) (*Replica, error) {
 	unread := r.dir.ID.Formed()
 	r.tasks.Go(func() { r.lineage.WatchSetAside(r.ctx, unread) })
 	r.tasks.Go(r.run)
-	r.tasks.Go(r.refuseAtStop)
+	r.tasks.Go(func() { // nobody is to wait for a stopped replica whose state machine is still in a long call
+		<-r.ctx.Done()
+		r.proposals.close()
+		r.terms.close(context.Cause(r.ctx))
+	})
 	r.tasks.Go(r.watchApply)
 	return r, nil
-}
-
-// refuseAtStop lets nobody wait for a stopped replica whose state machine is still in a long call.
-func (r *Replica) refuseAtStop() {
-	<-r.ctx.Done()
-	r.proposals.close()
-	r.terms.close(context.Cause(r.ctx))
 }
 
 // stopping reports whether the replica has stopped or is about to.
@@ -342,10 +339,11 @@ func (r *Replica) start(v datadir.Verdict) error {
 	}
 	r.early = nil
 	r.node.TellMembers()
-	if last, err := r.dir.Log.LastIndex(); err != nil || last > 0 { // otherwise it is still to be let in
-		r.beginReplay(last)
+	if index := r.dir.Log.SnapshotIndex(); cfg.Loading && index > node.BootstrapIndex {
+		r.restore(index, func(_ *node.State, bytes int64) { r.loaded(bytes) })
+	} else {
+		r.loaded(0)
 	}
-	r.published.loading.Store(false)
 	if r.applier != nil {
 		r.callers.Go(func() { r.machine.supervise(r.applier.run) })
 	}
@@ -355,12 +353,23 @@ func (r *Replica) start(v datadir.Verdict) error {
 	return nil
 }
 
+// loaded is called when the state machine has the state that the node begins with.
+func (r *Replica) loaded(bytes int64) {
+	if last, err := r.dir.Log.LastIndex(); err != nil || last > 0 { // otherwise it is still to be let in
+		r.beginReplay(last)
+	}
+	r.published.loading.Store(false)
+	if r.database == nil {
+		r.node.Loaded(bytes)
+	}
+}
+
 func (r *Replica) nodeConfig() node.Config {
 	cfg := node.Config{
 		RaftID: r.dir.ID.RaftID, Ensemble: r.dir.ID.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log,
 		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping, Priority: r.cfg.Priority,
 		InflightBytes: r.cfg.Memory.Buffer(), Application: node.Application{Version: r.cfg.Version, Name: r.cfg.Name},
-		ReadLeases: r.cfg.ReadLeases, BatchAppends: r.cfg.BatchAppends,
+		ReadLeases: r.cfg.ReadLease, BatchAppends: r.cfg.BatchAppends,
 		SnapshotLost: func() bool { return r.files.snapshotLost.Swap(false) },
 	}
 	r.cfg.timers(&cfg)
@@ -373,18 +382,19 @@ func (r *Replica) nodeConfig() node.Config {
 	return cfg
 }
 
-// load brings the state machine to the state that the node begins with, and completes cfg.
+// load returns the state that the node begins with, and completes cfg. Only a database is loaded before the node runs.
 func (r *Replica) load(cfg *node.Config) (state *node.State, err error) {
 	index := r.dir.Log.SnapshotIndex()
 	s := Status{Status: node.Status{Role: "loading", Origin: r.dir.ID.Origin, SnapshotIndex: index}}
 	r.describeDirectory(&s)
 	r.published.store(s)
 	r.published.loading.Store(true)
+	cfg.Loading = r.database == nil
 	switch {
 	case r.database != nil:
 		cfg.Resume, state, err = r.database.load(index)
 	case index > node.BootstrapIndex:
-		state, cfg.LoadedBytes, err = r.loadSnapshot(index)
+		state, err = readNodeState(r.dir.Log, index)
 	}
 	return state, err
 }

@@ -55,6 +55,9 @@ func (r *Replica) advance(s snapshotRequest) snapshotRequest {
 		s.err = errNotFormed
 		return s
 	}
+	if r.published.loading.Load() {
+		return s
+	}
 	if s.index == 0 {
 		s.index, _ = r.node.Applied()
 	}
@@ -171,7 +174,7 @@ func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 // receiveSnapshot writes the file, and then lets raft know.
 func (p *peerHandler) receiveSnapshot(h peer.SnapshotHeader, src io.Reader) error {
 	r := (*Replica)(p)
-	if ready, _ := ask(r.ctx, r, func() bool { return r.node != nil }); !ready {
+	if ready, _ := ask(r.ctx, r, func() bool { return r.node != nil }); !ready || r.published.loading.Load() {
 		return errors.New("this server is not ready for a snapshot")
 	}
 	if h.To != r.dir.ID.RaftID || h.Raft == nil || h.Raft.GetSnapshot().GetMetadata().GetIndex() != h.Index {
@@ -199,6 +202,14 @@ func (p *peerHandler) receiveSnapshot(h peer.SnapshotHeader, src io.Reader) erro
 func (h *host) Restore(index uint64) {
 	r := (*Replica)(h)
 	r.publish()
+	r.restore(index, func(state *node.State, bytes int64) {
+		r.node.Restored(index, state, bytes)
+		r.beginReplay(r.node.KnownCommit())
+	})
+}
+
+// restore loads a snapshot in the background, and then calls done on the loop goroutine.
+func (r *Replica) restore(index uint64, done func(state *node.State, bytes int64)) {
 	r.callers.Go(func() {
 		start := time.Now()
 		state, bytes, err := r.loadSnapshot(index)
@@ -209,11 +220,22 @@ func (h *host) Restore(index uint64) {
 			return
 		}
 		r.log.Info("snapshot loaded", "index", index, "took", time.Since(start).Round(time.Millisecond))
-		r.call(func() {
-			r.node.Restored(index, state, bytes)
-			r.beginReplay(r.node.KnownCommit())
-		}, nil)
+		r.call(func() { done(state, bytes) }, nil)
 	})
+}
+
+// readNodeState reads the replica's part of a snapshot.
+func readNodeState(log *raftlog.Log, index uint64) (*node.State, error) {
+	f, err := log.OpenSnapshot(index)
+	if err != nil {
+		return nil, fmt.Errorf("replica: open snapshot %d: %w", index, err)
+	}
+	defer f.Close()
+	state, err := node.ReadState(f)
+	if err != nil {
+		return nil, fmt.Errorf("replica: load snapshot %d: %w", index, err)
+	}
+	return state, nil
 }
 
 // loadSnapshot reads a snapshot file into the state machine and returns the replica's part and the payload's size.

@@ -116,7 +116,7 @@ func (r *Replica) currentStatus() Status {
 
 // publish renews the published copy. Loop goroutine.
 func (r *Replica) publish() {
-	if r.node != nil {
+	if r.node != nil && !r.published.loading.Load() {
 		r.published.store(r.loopStatus())
 	}
 }

@@ -189,8 +189,8 @@ func (a *auditor) decode(r io.Reader) error {
 
 // BeginBatch implements node.Batcher.
 func (a *auditor) BeginBatch() {
-	if a.p.inBatch {
-		a.p.sim.Fail("server %d: a batch within a batch", a.p.Server.ID)
+	if a.p.inBatch || a.p.loading {
+		a.p.sim.Fail("server %d: a batch within a batch, or before the state is loaded", a.p.Server.ID)
 	}
 	a.p.inBatch = true
 	if a.front != nil {
@@ -215,7 +215,7 @@ func (a *auditor) EndBatch() {
 // LeaderChanged implements node.LeaderObserver.
 func (a *auditor) LeaderChanged(l node.Leadership) {
 	merged := a.p.applier != nil && !l.Mine // a change and its reversal may be merged while they are queued
-	if l == a.lead && !merged || l.Term < a.lead.Term {
+	if l == a.lead && !merged || l.Term < a.lead.Term || a.p.loading {
 		a.p.sim.Fail("server %d is told of leadership %+v after %+v", a.p.Server.ID, l, a.lead)
 	}
 	if a.lead = l; a.p.applier != nil {

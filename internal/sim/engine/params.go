@@ -37,6 +37,8 @@ const (
 	Pairs Profile = "pairs"
 	// Leases has the faults of Mixed, frequent reads under the leader's lease, and elections that take less than one.
 	Leases Profile = "leases"
+	// Loading has the faults of Mixed, and servers that take up to seconds to load their state at a start.
+	Loading Profile = "loading"
 )
 
 // Mode says how much may go wrong at a time.

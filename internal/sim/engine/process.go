@@ -59,6 +59,7 @@ type Process struct {
 	decided     uint64 // the node's applied index then, which is ahead of that with an applier
 	Lead        node.Leadership
 	restoring   bool
+	loading     bool  // its node takes the state machine to be still loading
 	alarmMs     int64 // when the node last wanted its next Flush
 	expectError bool  // the simulator broke something on purpose
 }
@@ -258,6 +259,7 @@ func (p *Process) boot() error {
 		Inflight: p.sim.Params.inflight, SnapshotBytes: p.sim.Params.SnapshotBytes, KeepBytes: max(1, p.sim.Params.KeepBytes), Logger: p.Logger(),
 		ApplyTimeoutTicks: p.sim.Params.applyTimeoutTicks, Ensemble: EnsembleID, Resume: mark, Priority: p.Server.priority,
 		ReadLeases: p.sim.Params.leases, BatchAppends: p.sim.Params.leases,
+		Loading: p.store == nil && p.sim.Options.Profile == Loading,
 	}
 	if p.applier != nil {
 		cfg.Applier = p.applier
@@ -276,6 +278,13 @@ func (p *Process) boot() error {
 		if p.up[v.raftID] {
 			p.Node.PeerUp(v.raftID)
 		}
+	}
+	if cfg.Loading {
+		p.restoring, p.loading = true, true
+		p.At(p.Server.diskRand.Between(0, millisecond<<p.Server.diskRand.IntN(12)), func() {
+			p.restoring, p.loading = false, false
+			p.Node.Loaded(0)
+		})
 	}
 	p.tick()
 	if p.audit.front != nil {

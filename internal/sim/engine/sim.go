@@ -41,7 +41,7 @@ var (
 
 // Validate refuses what there is not.
 func (o *Options) Validate() error {
-	profiles := []Profile{PowerLoss, Calm, Degraded, Stalls, Priority, Pairs, Leases, Async, Durable, Slow}
+	profiles := []Profile{PowerLoss, Calm, Degraded, Stalls, Priority, Pairs, Leases, Loading, Async, Durable, Slow}
 	switch {
 	case o.Mode != "" && o.Mode != Safe && o.Mode != Beyond:
 		return fmt.Errorf("sim: mode %q; there are %s and %s", o.Mode, Safe, Beyond)

@@ -140,7 +140,7 @@ func (m *Master) startReplica(databaseDir string) (*replica.Replica, error) {
 		cfg.Logger = slog.New(runbookHandler{cfg.Logger.Handler()})
 	}
 	cfg.Version = cmp.Or(cfg.Version, uint64(topology.MaxLevel))
-	cfg.FS, cfg.ReadLeases, cfg.BatchAppends = m.cfg.FS, true, true
+	cfg.FS, cfg.ReadLease, cfg.BatchAppends = m.cfg.FS, true, true
 	cfg.Background = m.state.Flusher()
 	r, err := replica.Start(cfg, m.state)
 	if err == nil {
