@@ -46,7 +46,7 @@ internal/ark:      client/fusedev common/buffer metadata/namespace common/kv com
 internal/ark:      common/leaseclock common/recent metadata/placement common/sum client/unixmode common/foreground
 internal/ark:      common/workerpool
 internal/cluster:  clustercmd adminlookup service doctor recovery machine
-.:                 replica/admin replica
+.:                 replica/service replica/admin replica
 internal/engine:   replica meter offline datadir fsm node peer membership raftlog background lineage
 internal/platform: certs/certtest test/doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
 internal/platform: task governor watchdog adminport certs certs/keystore bytesize concurrent filewatch fstab idle member

@@ -1,17 +1,13 @@
-// Package replica makes a deterministic state machine highly available: give it a StateMachine, and the same state
-// lives on every member of an ensemble, survives the loss of any minority of them, and applies each proposed command
-// exactly once, in one order everywhere. Consensus is Raft (go.etcd.io/raft/v3); what a command means is the state
-// machine's business alone.
+// Package replica runs a deterministic state machine on several servers, with Raft (go.etcd.io/raft/v3). Each command is
+// applied exactly once, in the same order everywhere, and survives the loss of any minority. The package is linked into
+// your service, and needs no other process.
 //
-//	Propose ──▶ origin stream ──▶ leader: one entry per batch ──▶ majority of disks ──▶ Apply on every member ──▶ Waiter
-//	Barrier ──▶ ReadIndex ──▶ this member has applied all that was committed before ──▶ read your own state
+// # Where to begin
 //
-// It is linked into the service that it serves: one binary, no other process, and nothing of ZooKeeper comes along.
+// If the state fits into memory, begin with package replica/service. It takes a struct and functions, and adds
+// snapshots, a client for other programs, leases and a feed of changes.
 //
-// # A service in three steps
-//
-// Write a StateMachine: Apply, View, Restore. Start it on each server, with a directory of its own and the list of all
-// servers:
+// To use this package directly, write a [StateMachine], and start it on each server:
 //
 //	r, err := replica.Start(replica.Config{
 //		Dir:      "/var/lib/counter",
@@ -19,10 +15,18 @@
 //		Peers:    map[uint16]string{1: "a:7001", 2: "b:7001", 3: "c:7001"},
 //	}, &counter{})
 //
-// Then send changes through Do (or Propose, which does not wait), and read the state itself, after Sync if the read has
-// to be linearizable. The example of this package is a complete counter; examples/kv is a key-value store with an HTTP
-// face, and examples/fsmaster the metadata master of a file system. With Peers empty a server is an ensemble by itself,
-// for a laptop for example.
+// Most services need only these:
+//
+//	Start, Config, StateMachine   run a member; with no Peers it is an ensemble by itself
+//	Replica.Do                    apply a command, from any member
+//	Replica.Sync                  make the next read of your own state linearizable
+//	Replica.Terms                 do some work on the leader only
+//	Replica.Done, Err, Shutdown   stop
+//
+// The rest is for operations (Status, Reconfigure, Backup, Restore, Recover), which package replica/admin serves over
+// HTTP, and for tuning (Propose, Barrier, Batcher, Durable). The example of this package is a complete counter.
+//
+// # Members
 //
 // A new ensemble is formed once, when all of its servers have seen each other. A server that comes later, with an empty
 // directory and the ensemble in its Peers, joins as a guest, which follows; Reconfigure makes it a voter, and so
@@ -35,7 +39,8 @@
 // A command whose Waiter was told a result, or whose Do has returned one, is on a majority of disks (synced, past the
 // operating system), and survives power loss and the loss of any minority. Commands are applied once and, those of one
 // server, in the order of the Propose calls. Any member takes commands; if the leader dies, those under way go to the
-// next leader by themselves. Nobody above this package has to retry, or to know who leads.
+// next leader by themselves. A caller of Do need not retry, or know who leads; clients in other processes
+// must, and package replica/service does it for them.
 //
 // After Sync a read of the local state sees everything that was acknowledged anywhere before. Without it a read sees a
 // state that was true at some moment, and Staleness says how long ago that may be. It does not go back while the process runs,
@@ -89,7 +94,8 @@
 // that comes from another service, and Read looks at what a stopped server has. A backup needs a quorum; when that is
 // lost for good, Recover builds a new ensemble from a survivor's whole log, and Survey helps to choose the survivor.
 //
-// While a member starts, Progress says how far it is with its snapshot and its log, and how long it should take.
+// While a member loads its state at a start, it already votes and accepts entries. Progress says how far it is with
+// its snapshot and its log, and how long it should take.
 //
 // # Tools
 //
@@ -105,22 +111,7 @@
 // about 260 MiB for a small state with the default Config.SnapshotBytes, and 256 MiB more while a member is away. That
 // of a Durable state machine holds the log, and one copy of the state while that is being sent or restored.
 //
-// # Goroutines
-//
-// One loop goroutine per Replica owns the stepped core (internal/engine/node) and calls the state machine's Apply, View, Tick,
-// Message, LeaderChanged and every Waiter; with AsyncApply a second goroutine makes those calls.
-// Beside them run one goroutine that writes the log, one that prepares log
-// segments, one for each snapshot that is being written, sent, received or loaded, one that watches the disk, one that
-// watches Apply, and those of the transport. All end before Close returns.
-//
-// # Identity
-//
-// The data directory holds who this member is: server id, incarnation, ensemble (docs/format/identity.md). A directory
-// that was lost or whose log is damaged in the middle gets a new incarnation and joins as a learner; under its old name
-// it could have forgotten what it had acknowledged.
-//
 // # What it does not do
 //
-// It does not shard, does not look into commands, and can't make a
-// state machine deterministic.
+// It does not shard, does not look into commands, and can't make a state machine deterministic.
 package replica

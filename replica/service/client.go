@@ -1,0 +1,181 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gopherwood/internal/platform/concurrent"
+)
+
+// ClientConfig describes a Client. Only Members is required.
+type ClientConfig struct {
+	// Members are the addresses of some members, as host:port. The client learns the others from them.
+	Members []string
+	// Name is the members' replica.Config.Name; others are not used. Default: that of the first member that answers.
+	Name string
+	// Token is sent as a bearer token; see Tokens.
+	Token string
+	// TLS, if not nil, protects the connections.
+	TLS *tls.Config
+	// AttemptTimeout is how long one member may take before the next is tried. It doubles after each round of
+	// attempts, up to 30 s. Default 2 s.
+	AttemptTimeout time.Duration
+	// Transport, if not nil, makes the requests, for example with credentials of another kind.
+	Transport http.RoundTripper
+}
+
+// Client calls a service from any program. It keeps to one member until that fails, and then retries on the others
+// until the context of the call ends. It is safe for concurrent use.
+type Client struct {
+	cfg    ClientConfig
+	scheme string
+	ctx    context.Context // ends with Close
+	close  context.CancelFunc
+
+	mu         sync.Mutex
+	name       string
+	advertised string   // the last list from a member
+	members    []string // those and the configured ones
+	current    string
+	position   ID        // the latest that it has seen
+	idle       []request // only session and sequence are set
+}
+
+// NewClient returns a client, which connects at its first call.
+func NewClient(cfg ClientConfig) (*Client, error) {
+	if len(cfg.Members) == 0 {
+		return nil, errors.New("service: a client needs the address of a member")
+	}
+	c := &Client{cfg: cfg, scheme: "http", name: url.QueryEscape(cfg.Name)}
+	c.cfg.Members, c.cfg.Token = nil, strings.TrimSpace(cfg.Token)
+	for _, address := range cfg.Members {
+		address = strings.TrimSpace(address)
+		if u, err := url.Parse("//" + address); err != nil || u.Host != address || u.Port() == "" {
+			return nil, fmt.Errorf("service: the address %q must have the form host:port", address)
+		}
+		c.cfg.Members = append(c.cfg.Members, address)
+	}
+	if cfg.TLS != nil {
+		c.scheme = "https"
+	}
+	if cfg.Transport == nil {
+		c.cfg.Transport = &http.Transport{
+			TLSClientConfig: cfg.TLS, MaxIdleConnsPerHost: idleConns, IdleConnTimeout: idleTimeout / 2,
+			DisableCompression: true,
+		}
+	}
+	c.members, c.current = c.cfg.Members, c.cfg.Members[rand.IntN(len(cfg.Members))]
+	c.ctx, c.close = context.WithCancel(context.Background())
+	return c, nil
+}
+
+// Close ends the calls of the client, and the renewals of its leases.
+func (c *Client) Close() {
+	c.close()
+	(&http.Client{Transport: c.cfg.Transport}).CloseIdleConnections()
+}
+
+// call gives a command a session that no other call is using.
+func (c *Client) call(parent context.Context, r request) (reply, error) {
+	ctx, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	defer context.AfterFunc(c.ctx, func() { cancel(ErrClosed) })()
+	if c.ctx.Err() != nil {
+		return reply{}, ErrClosed
+	}
+	if !r.op.once {
+		return c.retry(ctx, r)
+	}
+	for {
+		s, err := c.takeSession(ctx)
+		if err != nil {
+			return reply{}, err
+		}
+		r.session, r.sequence = s.session, s.sequence+1
+		answer, err := c.retry(ctx, r)
+		if !errors.Is(err, errNoSession) { // otherwise it was certainly not applied
+			c.mu.Lock()
+			c.idle = append(c.idle, request{session: r.session, sequence: r.sequence})
+			c.mu.Unlock()
+			return answer, err
+		}
+	}
+}
+
+func (c *Client) takeSession(ctx context.Context) (s request, err error) {
+	c.mu.Lock()
+	if last := len(c.idle) - 1; last >= 0 {
+		s, c.idle = c.idle[last], c.idle[:last]
+	}
+	c.mu.Unlock()
+	if s.session == (ID{}) {
+		s.session, _, err = invoke[ID](ctx, c, request{op: opOpen}, struct{}{})
+	}
+	return s, err
+}
+
+// retry tries the members in rounds. A refusal ends it only with its round, as the next member may have another release
+// or other credentials.
+func (c *Client) retry(ctx context.Context, r request) (reply, error) {
+	timeout, pause := cmp.Or(r.timeout, c.cfg.AttemptTimeout, attemptTimeout), firstPause
+	var last, refusal error
+	uncertain := false
+	for tried := 1; ctx.Err() == nil; tried++ {
+		member, answer, err := c.attempt(ctx, r, timeout+r.op.wait)
+		if err == nil {
+			return answer, nil
+		}
+		if errors.Is(err, ErrOutcomeUnknown) {
+			uncertain = true
+		} else if !errors.Is(err, ErrUnavailable) {
+			refusal = err
+		}
+		if last == nil || ctx.Err() == nil {
+			last = err
+		}
+		if errors.Is(err, errNoSession) || errors.Is(ctx.Err(), context.Canceled) {
+			break
+		}
+		if tried < c.leave(member) {
+			continue
+		}
+		if refusal != nil {
+			break
+		}
+		concurrent.Sleep(ctx, pause/2+rand.N(pause))
+		tried, pause, timeout = 0, min(2*pause, maxPause), cmp.Or(r.timeout, min(2*timeout, requestTimeout))
+	}
+	outcome := ErrUnavailable
+	if uncertain && r.op.once {
+		outcome = ErrOutcomeUnknown
+	}
+	switch {
+	case refusal != nil && outcome == ErrUnavailable:
+		return reply{}, refusal
+	case refusal != nil:
+		return reply{}, fmt.Errorf("%w: %s", outcome, refusal.Error())
+	case last == nil:
+		return reply{}, fmt.Errorf("%w: %w", outcome, context.Cause(ctx))
+	}
+	return reply{}, fmt.Errorf("%w: %w (last attempt: %s)", outcome, context.Cause(ctx), last.Error())
+}
+
+// leave makes the client go on to the next member, unless another call has. It returns the number of members.
+func (c *Client) leave(member string) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.current == member {
+		c.current = c.members[(slices.Index(c.members, member)+1)%len(c.members)]
+	}
+	return len(c.members)
+}

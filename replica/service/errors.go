@@ -1,0 +1,68 @@
+package service
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Error is an error that errors.Is also recognizes on a client. Declare your own as constants, and return them from
+// commands and queries, wrapped or not. Of any other error, a client gets only the text.
+type Error string
+
+// Error returns the text.
+func (e Error) Error() string { return string(e) }
+
+// The errors of this package. Only after ErrOutcomeUnknown may a command have had an effect.
+const (
+	// ErrOutcomeUnknown says that a command may have been applied, or may be later, but at most once: the context has
+	// ended, or the client was away for so long that its session was dropped.
+	ErrOutcomeUnknown Error = "the outcome of the command is unknown"
+	// ErrUnavailable says that no member with a quorum has answered before the context ended.
+	ErrUnavailable Error = "the service is unavailable"
+	// ErrClosed says that the Client or Service has been closed.
+	ErrClosed Error = "closed"
+	// ErrDenied says that the caller was not authenticated.
+	ErrDenied Error = "access is denied"
+	// ErrInvalid says that an operation is unknown, or that its argument is malformed or beyond a limit.
+	ErrInvalid Error = "the request is invalid"
+	// ErrNotEnabled says that a command needs a version that Service.Upgrade has not enabled yet.
+	ErrNotEnabled Error = "the command is not enabled yet"
+	// ErrNoLease says that a lease has ended, or belongs to another caller.
+	ErrNoLease Error = "the lease has ended"
+	// ErrGap says that the feed cannot continue from a cursor: later events have been dropped, or a restore has undone
+	// that one. Read the state again, with Query.ReadWithCursor.
+	ErrGap Error = "the feed has a gap"
+
+	errNoSession    Error = "the session has ended"
+	errOtherService Error = "this is another service"
+)
+
+// failure is an error as it is stored and sent.
+type failure struct {
+	Code    Error  `json:"code,omitempty"`
+	Message string `json:"message"`
+}
+
+func (f *failure) Error() string        { return f.Message }
+func (f *failure) Is(target error) bool { return f.Code != "" && target == error(f.Code) }
+
+func failureOf(err error) *failure {
+	if err == nil {
+		return nil
+	}
+	code, _ := errors.AsType[Error](err)
+	return &failure{code, err.Error()}
+}
+
+// As implements errors.As for an Error.
+func (f *failure) As(target any) bool {
+	code, ok := target.(*Error)
+	if ok && f.Code != "" {
+		*code = f.Code
+	}
+	return ok && f.Code != ""
+}
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))
+}
