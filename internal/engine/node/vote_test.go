@@ -51,7 +51,7 @@ func (c *cluster) pass() {
 func TestCandidateAsksWhenItsOwnVoteIsDurable(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.members[0]
-	m.node.campaign()
+	_ = m.node.raw.Campaign()
 	m.node.Flush()
 	for _, v := range c.rafts(pb.MsgPreVote) { // the others would grant it
 		m.node.Deliver(&peer.Message{Kind: peer.KindRaft, From: member.ID(v.GetTo()), To: m.id, Raft: &pb.Message{
@@ -85,7 +85,7 @@ func TestLateRefusalDoesNotEndAnElection(t *testing.T) {
 		c.pass()
 		m.work()
 		m.node.forgetLeader(0)
-		m.node.campaign()
+		_ = m.node.raw.Campaign()
 		m.work()
 		last, term := m.node.lastEntry(), m.node.term+1
 		if m.node.hard.GetCommit() >= last.index {
@@ -110,7 +110,7 @@ func TestLateRefusalDoesNotEndAnElection(t *testing.T) {
 func TestNoCampaignBetweenAPreVoteAndItsGrant(t *testing.T) {
 	c := newCluster(t, 3)
 	first, second := c.members[0], c.members[1]
-	first.node.campaign()
+	_ = first.node.raw.Campaign()
 	first.node.Flush()
 	for _, v := range c.rafts(pb.MsgPreVote) {
 		if v.GetTo() == second.node.own {
