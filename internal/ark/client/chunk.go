@@ -180,8 +180,10 @@ func (c *Client) callWhileServing(one context.Context, cancel context.CancelCaus
 	return n, err
 }
 
-// read reads from a chunk into p. It returns fewer bytes at the end of the chunk, and reports whether the chunk exists.
-func (c *Client) read(parent context.Context, f *File, index uint32, off int64, p []byte, suspect topology.TargetID) (n int, found bool, err error) {
+// read reads from a chunk into p. It returns fewer bytes at the end of the chunk. The version is zero if there is none.
+func (c *Client) read(
+	parent context.Context, f *File, index uint32, off int64, p []byte, suspect topology.TargetID,
+) (n int, version chain.Version, err error) {
 	ctx, cancel := c.opContext(parent)
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
@@ -203,46 +205,46 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 			n, err = c.readReplica(ctx, at, t, idleLimit, r.last == nil && suspect == 0, q, &answer, p)
 			return n
 		}); err != nil {
-			return 0, false, err
+			return 0, version, err
 		}
 		c.observeTime(answer.Time)
 		r.chain = at
 		switch {
 		case t == 0 && len(damaged) > 0 && len(damaged) == len(avoid):
-			return 0, false, ErrDamaged
+			return 0, version, ErrDamaged
 		case t == 0:
 			if len(avoid) > 0 && errors.Is(r.last, context.DeadlineExceeded) { // all replicas may just be slow
 				idleLimit = min(2*idleLimit, c.cfg.Timeout, defaultTimeout)
 			}
 			avoid, damaged = nil, nil
 			if err := r.backoff(ctx, changed, nil); err != nil {
-				return 0, false, err
+				return 0, version, err
 			}
 		case errors.Is(err, wire.ErrForbidden):
-			return 0, false, err
+			return 0, version, err
 		case err != nil:
 			if r.last, avoid = err, append(avoid, t); ctx.Err() != nil {
-				return 0, false, r.timedOut()
+				return 0, version, r.timedOut()
 			}
 		case answer.Overwritten:
 			if err := c.router.Refresh(ctx); err != nil || len(c.Cluster().Restores) > 0 {
-				return 0, false, ErrOverwritten
+				return 0, version, ErrOverwritten
 			}
 			if err := r.backoff(ctx, changed, nil); err != nil { // the server has yet to learn that it was accepted
-				return 0, false, err
+				return 0, version, err
 			}
 		case answer.Lost:
 			avoid, damaged = append(avoid, t), append(damaged, t)
 		case answer.Outcome != chain.OK:
 			if err := r.backoff(ctx, changed, nil); err != nil {
-				return 0, false, err
+				return 0, version, err
 			}
 		case sum.Of(p[:n]) != answer.Sum:
 			c.reportMismatch(ctx, t, *q, p)
 			r.last, avoid = errChecksum, append(avoid, t)
 		default:
 			c.identity.read.Add(int64(n))
-			return n, answer.Version != chain.Version{}, nil
+			return n, answer.Version, nil
 		}
 	}
 }

@@ -67,7 +67,7 @@ func (f *File) probe(ctx context.Context, length int64) error {
 		return nil
 	}
 	for _, index := range []int64{(length - 1) / f.ChunkBytes(), 0} {
-		if _, found, err := f.c.read(ctx, f, uint32(index), 0, nil, 0); found || err != nil {
+		if _, v, err := f.c.read(ctx, f, uint32(index), 0, nil, 0); v != (chain.Version{}) || err != nil {
 			return err
 		}
 	}
@@ -98,6 +98,17 @@ func (f *File) Read(ctx context.Context, index uint32, off int64, p []byte) erro
 		return f.c.readCombined(ctx, f, index, off, p)
 	}
 	return f.readAlone(ctx, index, off, p, 0)
+}
+
+// ReadVersion is Read that returns the version of the chunk, or zero if it has not supplied all of p. Equal versions
+// have equal data, so a read of no bytes tells whether an earlier one is still current.
+func (f *File) ReadVersion(ctx context.Context, index uint32, off int64, p []byte) (chain.Version, error) {
+	if !f.Reported().Inline {
+		if n, version, err := f.c.read(ctx, f, index, off, p, 0); err != nil || n == len(p) {
+			return version, err
+		}
+	}
+	return chain.Version{}, f.Read(ctx, index, off, p)
 }
 
 // readAlone is Read with requests of its own. It tries suspect, unless that is 0, after the other replicas.

@@ -244,6 +244,7 @@ func (c *Cache) run() {
 		}
 		for _, h := range c.openHandles() {
 			h.stream.expire()
+			h.direct.expire()
 			if h.how.Writes {
 				h.f.syncIfDue()
 			}

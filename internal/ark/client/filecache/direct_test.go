@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestViewDirectSeesWhatOthersHaveSynced(t *testing.T) {
@@ -40,4 +41,40 @@ func TestViewDirectSeesWhatOthersHaveSynced(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Direct reads in sequence are read ahead, and still see what another client or this one has written just before.
+func TestViewDirectValidatesWhatItHasReadAhead(t *testing.T) {
+	inMemory(t, 2*blockBytes, func(c *cluster) {
+		cache, other := c.cache(roomy), c.cache(roomy)
+		id, want := c.create(other, "f"), some(1, 24*blockBytes)
+		remote := c.open(other, id, writes)
+		c.must(remote.Write(c.ctx, want[:20*blockBytes], 0))
+		c.must(remote.Write(c.ctx, want[22*blockBytes:], 22*blockBytes))
+		clear(want[20*blockBytes : 22*blockBytes])
+		c.must(remote.Sync(c.ctx))
+		reader, local := c.open(cache, id, reads), c.open(cache, id, writes)
+		const size = blockBytes / 2
+		ahead := 0
+		for off := int64(0); off < int64(len(want)); off += size {
+			if writer := map[int64]*Handle{9: remote, 20: local, 30: remote, 41: remote}[off/size]; writer != nil {
+				copy(want[off+100:], "changed")
+				c.must(writer.Write(c.ctx, []byte("changed"), off+100))
+				if writer == remote {
+					c.must(writer.Sync(c.ctx))
+				}
+			}
+			v, err := reader.ViewDirect(c.ctx, make([]byte, size), off)
+			c.must(err)
+			if !bytes.Equal(slices.Concat(v.Parts...), want[off:off+size]) {
+				c.Errorf("the data at %d differ", off)
+			}
+			ahead += len(v.blocks)
+			v.Release()
+			time.Sleep(10 * time.Millisecond) // the next blocks arrive
+		}
+		if ahead < 20 {
+			c.Errorf("only %d of 48 reads were read ahead", ahead)
+		}
+	})
 }

@@ -22,11 +22,12 @@ type Handle struct {
 	failures uint64      // file.failures when the handle was opened
 	locked   atomic.Bool // it has taken a lock at some time
 	stream   stream
+	direct   stream // for ViewDirect
 }
 
 func (c *Cache) newHandle(f *file, how Access) *Handle {
 	h := &Handle{f: f, how: how}
-	h.stream.f = f
+	h.stream.f, h.direct.f, h.direct.validates = f, f, true
 	f.mu.Lock()
 	if h.failures = f.failures; f.loss != nil && how.Writes { // the loss occurred while the file was being opened
 		h.failures--
@@ -103,28 +104,20 @@ func (h *Handle) Read(ctx context.Context, p []byte, off int64) (int, error) {
 
 // View is like Read, but leaves data that were read ahead where they are. It uses p for the others.
 func (h *Handle) View(ctx context.Context, p []byte, off int64) (View, error) {
-	return h.view(ctx, p, off, h.stream.read)
+	return h.view(ctx, p, off, &h.stream)
 }
 
-// ViewDirect is like View, but relies on nothing that is cached, so it sees all that other clients have synced.
+// ViewDirect is like View, but sees all that other clients have synced.
 func (h *Handle) ViewDirect(ctx context.Context, p []byte, off int64) (View, error) {
 	if a := h.f.placed(); a.Inline || off+int64(len(p)) > a.Length { // otherwise the chunks reveal any change
 		if err := h.f.core.RefreshWithData(ctx); err != nil {
 			return View{}, err
 		}
 	}
-	return h.view(ctx, p, off, func(ctx context.Context, p []byte, off int64, _ *namespace.Attr) (View, error) {
-		if err := h.f.read(ctx, p, off); err != nil {
-			return View{}, err
-		}
-		return View{Parts: [][]byte{p}}, nil
-	})
+	return h.view(ctx, p, off, &h.direct)
 }
 
-// readFunc returns as many bytes as p has. a are the file's attributes. After an error the view is empty.
-type readFunc func(ctx context.Context, p []byte, off int64, a *namespace.Attr) (View, error)
-
-func (h *Handle) view(ctx context.Context, p []byte, off int64, read readFunc) (View, error) {
+func (h *Handle) view(ctx context.Context, p []byte, off int64, s *stream) (View, error) {
 	f := h.f
 	if err := h.lost(); err != nil {
 		return View{}, err
@@ -136,7 +129,7 @@ func (h *Handle) view(ctx context.Context, p []byte, off int64, read readFunc) (
 	if p = p[:max(0, min(int64(len(p)), a.Length-off))]; len(p) == 0 {
 		return View{}, nil
 	}
-	v, err := read(ctx, p, off, &a)
+	v, err := s.read(ctx, p, off, &a)
 	v.shorten(f.placed().Length - off) // a read may find that the file has been truncated
 	return v, err
 }
@@ -264,6 +257,7 @@ func (h *Handle) Extend(ctx context.Context, length int64) error {
 func (h *Handle) Close() {
 	f, c := h.f, h.f.c
 	h.stream.drop()
+	h.direct.drop()
 	if h.how.Writes {
 		_, _ = f.sync(c.ctx, nil) // on failure, the metadata servers trim the rest
 	}

@@ -7,6 +7,7 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/metadata/namespace"
 )
 
@@ -14,6 +15,8 @@ import (
 // up to the handle's share of the budget.
 type stream struct {
 	f *file
+	// validates says that a block is used only if a replica confirms, during the read, that its chunk is unchanged.
+	validates bool
 
 	mu        sync.Mutex       // guards the fields below, and the blocks' counters
 	next      int64            // where the last read ended
@@ -28,12 +31,13 @@ type stream struct {
 
 // block is a unit of read-ahead data.
 type block struct {
-	data  []byte
-	err   error
-	done  chan struct{}
-	users int   // the stream, the request, and readers
-	cost  int64 // bytes that count against the budget
-	read  int   // bytes that readers have taken
+	data    []byte
+	version chain.Version // only if the stream validates
+	err     error
+	done    chan struct{}
+	users   int   // the stream, the request, and readers
+	cost    int64 // bytes that count against the budget
+	read    int   // bytes that readers have taken
 }
 
 // View is the result of a read. Its parts are valid until Release, and must not be modified.
@@ -64,7 +68,7 @@ func (v *View) shorten(n int64) {
 	}
 }
 
-// read is a readFunc.
+// read returns as many bytes as p has. a are the file's attributes. After an error the view is empty.
 func (s *stream) read(ctx context.Context, p []byte, off int64, a *namespace.Attr) (View, error) {
 	v, ahead := View{stream: s}, s.advance(off, int64(len(p)), a)
 	for len(p) > 0 {
@@ -111,7 +115,7 @@ func (s *stream) advance(off, n int64, a *namespace.Attr) bool {
 			s.removeLocked(at)
 		}
 	}
-	if s.run >= aheadAfter {
+	if s.run >= aheadAfter && (!s.validates || s.f.core.ChunkBytes()%blockBytes == 0) {
 		s.window.Advance(s.last, n, s.limit())
 		s.fillLocked(a.Length)
 	}
@@ -148,7 +152,7 @@ func (s *stream) fillLocked(length int64) {
 		c.ahead.Add(b.cost)
 		s.arriving++
 		go func() {
-			b.err = s.f.read(s.f.ctx, b.data, at)
+			b.version, b.err = s.fetch(s.f.ctx, b.data, at)
 			close(b.done)
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -156,6 +160,18 @@ func (s *stream) fillLocked(length int64) {
 			s.releaseLocked(b)
 		}()
 	}
+}
+
+// fetch reads from the servers. If the stream validates, p lies within one chunk, whose version it returns.
+func (s *stream) fetch(ctx context.Context, p []byte, off int64) (chain.Version, error) {
+	if !s.validates {
+		return chain.Version{}, s.f.read(ctx, p, off)
+	}
+	if err := s.f.dirty.flush(ctx, off, off+blockBytes); err != nil {
+		return chain.Version{}, err
+	}
+	size := s.f.core.ChunkBytes()
+	return s.f.core.ReadVersion(ctx, uint32(off/size), off%size, p)
 }
 
 // take returns the block at file offset at if it has n bytes from offset in, or else nil and the error of
@@ -170,13 +186,25 @@ func (s *stream) take(ctx context.Context, at int64, in, n int) (*block, error) 
 	b.users++
 	s.mu.Unlock()
 	began := time.Now()
-	err := await(ctx, b.done)
+	var current chain.Version
+	var err error
+	if s.validates {
+		current, err = s.fetch(ctx, nil, at)
+	}
+	if err == nil {
+		err = await(ctx, b.done)
+	}
 	if err == nil {
 		err = b.err
 	}
-	ok := err == nil && in+n <= len(b.data)
+	changed := err == nil && s.validates && (current != b.version || current == chain.Version{})
+	ok := err == nil && !changed && in+n <= len(b.data)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if changed { // another host is writing, or the file has holes
+		s.dropLocked()
+		s.run = 0
+	}
 	s.window.Waited(time.Since(began))
 	if b.read += n; (!ok || b.read >= len(b.data)) && s.blocks[at] == b {
 		s.removeLocked(at)
