@@ -94,7 +94,7 @@ func (l *Link) callBulk(ctx context.Context, t *transfer, k Kind, v any, data []
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrNotSent, t.explain(err))
 	}
-	stop := context.AfterFunc(ctx, func() { c.abort(errDisplaced) })
+	stop, saturated := context.AfterFunc(ctx, func() { c.abort(errDisplaced) }), false
 	defer func() {
 		if !stop() {
 			err = ctx.Err()
@@ -102,7 +102,7 @@ func (l *Link) callBulk(ctx context.Context, t *transfer, k Kind, v any, data []
 			c.abort(err)
 			err = context.Cause(c.ended)
 		}
-		l.releaseLane(c, call, isResponse(err))
+		l.releaseLane(c, call, err, saturated)
 		err = t.explain(err)
 	}()
 	if t.upload && c.kernelCounts {
@@ -119,6 +119,7 @@ func (l *Link) callBulk(ctx context.Context, t *transfer, k Kind, v any, data []
 		return 0, err
 	}
 	t.answered.Store(true)
+	answered := time.Now()
 	buffers, err := to.decode(f)
 	for i := 0; i < len(buffers) && err == nil; i++ {
 		_, err = io.ReadFull(c.in, buffers[i])
@@ -127,6 +128,7 @@ func (l *Link) callBulk(ctx context.Context, t *transfer, k Kind, v any, data []
 		return 0, err
 	}
 	<-c.reading
+	saturated = time.Since(answered) >= saturatedTime
 	return f.data, err
 }
 

@@ -97,16 +97,17 @@ func (l *Link) markSent(c *lane) {
 	}
 }
 
-// releaseLane ends a call. A lane on which one got no response has been closed.
-func (l *Link) releaseLane(c *lane, call laneCall, answered bool) {
+// releaseLane ends a call. A lane on which one got no response has been closed. saturated says that the response was
+// slow to arrive: then the link is the limit, and queued requests would only be lost when one is canceled.
+func (l *Link) releaseLane(c *lane, call laneCall, err error, saturated bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c.calls = slices.DeleteFunc(c.calls, func(other laneCall) bool { return other == call })
 	c.depth = min(c.depth+1, maxDepth)
-	if time.Since(call.start) >= pipelineTime {
+	if saturated || time.Since(call.start) >= pipelineTime {
 		c.depth = 1
 	}
-	if answered {
+	if isResponse(err) {
 		l.monitor.lanesDone.Store(true)
 	} else {
 		l.lanes = slices.DeleteFunc(l.lanes, func(other *lane) bool { return other == c })

@@ -59,6 +59,7 @@ const (
 	maxQueueDelay = 15 * time.Second        // the most congestion that timeouts allow for
 	reorderTime   = time.Second             // by which a healthy server may answer out of order
 	pipelineTime  = 100 * time.Millisecond  // a lane with a slower request takes one at a time
+	saturatedTime = 5 * time.Millisecond    // likewise, if the data of a response take longer
 	blockedWrite  = 100 * time.Microsecond  // a faster write may only have filled a local buffer
 
 	dialTimeout      = 30 * time.Second       // to a server that is alive on other connections
