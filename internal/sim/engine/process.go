@@ -351,6 +351,7 @@ func (p *Process) stopNode() {
 	if p.applier != nil {
 		p.applier.interrupt()
 	}
+	p.loading = false // as the runtime waits for Restore to return
 	p.Node.Stop()
 	if p.done != p.seq || p.applier != nil && p.barriers != 0 {
 		p.sim.Fail("server %d was stopped and its waiters up to %d of %d were told; %d barriers wait", p.Server.ID, p.done, p.seq, p.barriers)
