@@ -1,6 +1,7 @@
 package arkcmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -152,6 +153,21 @@ func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error 
 		_, err := fmt.Fprintln(w, cliutil.DryRunNote)
 		return err
 	})
+}
+
+// show is emit for a text whose writing is all that can fail.
+func (s *arkShell) show(w io.Writer, v any, text func(w io.Writer)) error {
+	return s.emit(w, v, whole(text))
+}
+
+// whole gathers a text, and writes it with one call.
+func whole(text func(w io.Writer)) func(w io.Writer) error {
+	return func(w io.Writer) error {
+		var b bytes.Buffer
+		text(&b)
+		_, err := b.WriteTo(w)
+		return err
+	}
 }
 
 // bytesOf keeps one decimal up to 100. humanize.IBytes would show a quota of 10.4 TiB as 10 TiB.

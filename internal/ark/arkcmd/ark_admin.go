@@ -44,20 +44,17 @@ func describeWaitTimeout(cmd *cobra.Command) {
 }
 
 // writeEstimate prints what remains to be copied after a change, or would after a dry run.
-func writeEstimate(w io.Writer, e *ark.Estimate) error {
-	var b strings.Builder
+func writeEstimate(w io.Writer, e *ark.Estimate) {
 	switch {
 	case e.Moves > 0 && e.Bytes == 0:
-		fmt.Fprintf(&b, "to change: %d replicas, with no data to copy\n", e.Moves)
+		fmt.Fprintf(w, "to change: %d replicas, with no data to copy\n", e.Moves)
 	case e.Moves > 0:
-		fmt.Fprintf(&b, "to copy: %s in %d replicas, about %s at %s\n",
+		fmt.Fprintf(w, "to copy: %s in %d replicas, about %s at %s\n",
 			bytesOf(e.Bytes), e.Moves, arkadmin.Roughly(e.LeftMs), moveRateOf(e.Settings))
 	}
 	for _, note := range e.Notes {
-		fmt.Fprintf(&b, "note: %s\n", note)
+		fmt.Fprintf(w, "note: %s\n", note)
 	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
 // progressOf is one line about the moves that are running or queued.

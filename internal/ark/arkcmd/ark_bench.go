@@ -31,7 +31,7 @@ func newArkBenchCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), results, func(w io.Writer) error { return writeBench(w, results) })
+			return s.show(cmd.OutOrStdout(), results, func(w io.Writer) { writeBench(w, results) })
 		})
 	f := cmd.Flags()
 	f.IntVar(&hosts, "hosts", hosts, "number of hosts that run this command together")
@@ -44,10 +44,10 @@ func newArkBenchCmd() *cobra.Command {
 	return cmd
 }
 
-func writeBench(w io.Writer, results []bench.Result) error {
+func writeBench(w io.Writer, results []bench.Result) {
 	t := newTable(w, "WORKLOAD", "RATE", "SECONDS")
 	for _, r := range results {
 		t.row(r.Workload, fmt.Sprintf("%.0f %s/s", r.PerSecond, r.Unit), fmt.Sprintf("%.1f", r.Seconds))
 	}
-	return t.flush()
+	t.flush()
 }

@@ -43,7 +43,8 @@ func newArkCertsCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cliutil.Emit(cmd.OutOrStdout(), c.json, files, func(w io.Writer) error { return writeCerts(w, args[0], files) })
+			text := func(w io.Writer) { writeCerts(w, args[0], files) }
+			return cliutil.Emit(cmd.OutOrStdout(), c.json, files, whole(text))
 		},
 	}
 	f := cmd.Flags()
@@ -73,7 +74,7 @@ func (c *certsFlags) subjects(hasAuthority bool) (all []pki.Subject, err error) 
 	return all, err
 }
 
-func writeCerts(w io.Writer, dir string, files []pki.File) error {
+func writeCerts(w io.Writer, dir string, files []pki.File) {
 	t := newTable(w, "FILE", "ROLE", "EXPIRES", "STATE")
 	for _, f := range files {
 		state := "kept"
@@ -82,9 +83,7 @@ func writeCerts(w io.Writer, dir string, files []pki.File) error {
 		}
 		t.row(f.Path, f.Role, f.Expires.Format(time.DateOnly), state)
 	}
-	if err := t.flush(); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(w, "give each server and client its file: --tls-cert FILE --tls-ca %s\n", cliutil.Printable(filepath.Join(dir, pki.CAFile)))
-	return err
+	t.flush()
+	fmt.Fprintf(w, "give each server and client its file: --tls-cert FILE --tls-ca %s\n",
+		cliutil.Printable(filepath.Join(dir, pki.CAFile)))
 }

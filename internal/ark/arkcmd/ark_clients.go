@@ -43,7 +43,7 @@ func newArkClientsCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeSessions(w, all, id != 0) })
+			return s.show(cmd.OutOrStdout(), all, func(w io.Writer) { writeSessions(w, all, id != 0) })
 		})
 }
 
@@ -65,9 +65,8 @@ func newArkEvictCmd() *cobra.Command {
 			if err := c.Sessions().Evict(ctx, id); err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), map[string]uint64{"evicted": id}, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "client %d is fenced, and its locks are released\n", id)
-				return err
+			return s.show(cmd.OutOrStdout(), map[string]uint64{"evicted": id}, func(w io.Writer) {
+				fmt.Fprintf(w, "client %d is fenced, and its locks are released\n", id)
 			})
 		})
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "show the client with its open files and locks")
@@ -79,27 +78,28 @@ func (s *arkShell) previewEvict(ctx context.Context, w io.Writer, c *ark.Client,
 	if err != nil {
 		return err
 	}
-	return s.emit(w, map[string]any{"client": session}, func(w io.Writer) error {
+	return s.show(w, map[string]any{"client": session}, func(w io.Writer) {
 		fmt.Fprintln(w, "would fence this client, and release its locks:")
-		return writeSessions(w, []ark.Session{session}, true)
+		writeSessions(w, []ark.Session{session}, true)
 	})
 }
 
-func writeSessions(w io.Writer, all []ark.Session, detailed bool) error {
+func writeSessions(w io.Writer, all []ark.Session, detailed bool) {
 	t := newTable(w, "ID", "HOST", "ADDRESS", "CERTIFICATE", "ROLE", "UID", "PROCESS", "READING", "WRITING", "LOCKS", "READ", "WRITTEN", "STATE", "PURPOSE")
 	for _, s := range all {
 		uid, program := processCells(s.Process)
 		t.row(s.ID, s.Host, s.Address, s.Certificate, s.Role, uid, program, s.Reading, s.Writing, s.Locks,
 			trafficOf(s.ReadBytes, s.ReadRate), trafficOf(s.WrittenBytes, s.WriteRate), arkadmin.SessionState(s), s.Purpose)
 	}
-	if err := t.flush(); err != nil || len(all) != 1 {
-		return err
+	t.flush()
+	if len(all) != 1 {
+		return
 	}
 	if detailed && all[0].Key != "" {
 		fmt.Fprintf(w, "\nkey of its certificate: %s\n", cliutil.Printable(all[0].Key))
 	}
 	if len(all[0].Files) == 0 {
-		return nil
+		return
 	}
 	fmt.Fprintln(w)
 	t = newTable(w, "INODE", "OPEN", "LOCKS", "PATH")
@@ -110,7 +110,7 @@ func writeSessions(w io.Writer, all []ark.Session, detailed bool) error {
 		}
 		t.row(f.Inode, how, locksOf(f.Locks), f.Path)
 	}
-	return t.flush()
+	t.flush()
 }
 
 func trafficOf(bytes, rate int64) string {

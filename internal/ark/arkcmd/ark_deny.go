@@ -39,20 +39,20 @@ func newArkDenyCmd() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeDenials(w, all) })
+				return s.show(cmd.OutOrStdout(), all, func(w io.Writer) { writeDenials(w, all) })
 			}
 			d, err := arkadmin.ChangeDenial(ctx, c, args[0], arkadmin.DenialChange{Cancel: cancel, DryRun: s.dryRun})
 			if err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), d, func(w io.Writer) error { return writeDenial(w, d, cancel, s.dryRun) })
+			return s.show(cmd.OutOrStdout(), d, func(w io.Writer) { writeDenial(w, d, cancel, s.dryRun) })
 		})
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "give the certificate its access back")
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "check that the request would be accepted")
 	return cmd
 }
 
-func writeDenial(w io.Writer, d ark.Denial, cancelled, dryRun bool) error {
+func writeDenial(w io.Writer, d ark.Denial, cancelled, dryRun bool) {
 	what, state := "key "+d.Key, "is denied"
 	if d.Name != "" {
 		what = fmt.Sprintf("certificate %s (%s)", cliutil.Printable(d.Name), what)
@@ -65,14 +65,13 @@ func writeDenial(w io.Writer, d ark.Denial, cancelled, dryRun bool) error {
 	case dryRun:
 		state = "would be denied"
 	}
-	_, err := fmt.Fprintln(w, what, state)
-	return err
+	fmt.Fprintln(w, what, state)
 }
 
-func writeDenials(w io.Writer, all []ark.Denial) error {
+func writeDenials(w io.Writer, all []ark.Denial) {
 	t := newTable(w, "KEY", "CERTIFICATE", "DENIED")
 	for _, d := range all {
 		t.row(d.Key, d.Name, d.Time.Format(time.RFC3339))
 	}
-	return t.flush()
+	t.flush()
 }

@@ -104,7 +104,7 @@ func (d *arkDrain) run(ctx context.Context, cmd *cobra.Command, c *ark.Client, _
 		return err
 	}
 	if !d.json {
-		if err := d.emit(cmd.OutOrStdout(), nil, func(w io.Writer) error { return writeEstimate(w, e) }); err != nil {
+		if err := d.show(cmd.OutOrStdout(), nil, func(w io.Writer) { writeEstimate(w, e) }); err != nil {
 			return err
 		}
 	}
@@ -117,10 +117,7 @@ func (d *arkDrain) run(ctx context.Context, cmd *cobra.Command, c *ark.Client, _
 		}
 	}
 	state, text := d.outcome(e)
-	return d.emit(cmd.OutOrStdout(), drainResult{d.names(), state, e}, func(w io.Writer) error {
-		_, err := fmt.Fprintln(w, text)
-		return err
-	})
+	return d.show(cmd.OutOrStdout(), drainResult{d.names(), state, e}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
 func (d *arkDrain) request(ctx context.Context, a ark.Admin) (*ark.Estimate, error) {

@@ -1,7 +1,6 @@
 package arkcmd
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -52,7 +51,7 @@ func newArkFsckCmd() *cobra.Command {
 			if display.Clear(); err != nil {
 				return err
 			}
-			return cmp.Or(s.emit(cmd.OutOrStdout(), r, arkReport{r}.writeCheck), arkReport{r}.checkVerdict())
+			return cmp.Or(s.show(cmd.OutOrStdout(), r, arkReport{r}.writeCheck), arkReport{r}.checkVerdict())
 		})
 	f := cmd.Flags()
 	f.BoolVar(&o.Quick, "quick", false, "compare with the disks' chunk tables only, and read no data")
@@ -94,8 +93,7 @@ func (r arkReport) writeFiles(w io.Writer) {
 	}
 }
 
-func (r arkReport) writeCheck(out io.Writer) error {
-	w := bufio.NewWriter(out)
+func (r arkReport) writeCheck(w io.Writer) {
 	r.writeFiles(w)
 	for _, o := range r.Orphans {
 		fmt.Fprintf(w, "%-11s  inode %d  (%d chunks, %s, written %s)\n", "orphaned", o.Inode, o.Chunks, bytesOf(o.Bytes), o.Written.Format(time.RFC3339))
@@ -115,5 +113,4 @@ func (r arkReport) writeCheck(out io.Writer) error {
 			fmt.Fprintln(w, line.n, line.text)
 		}
 	}
-	return w.Flush()
 }

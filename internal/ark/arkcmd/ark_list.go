@@ -71,17 +71,15 @@ func (e *arkEntry) longLine() string {
 	return strings.Join([]string{e.Mode, size, e.Modified, name}, "\t")
 }
 
-func (e *arkEntry) writeDetails(w io.Writer) error {
-	text := fmt.Sprintf("name = %s\nmode = %s\nbytes = %d\nmodified = %s\ntype = %s\nowner = %d:%d\nlinks = %d\n",
+func (e *arkEntry) writeDetails(w io.Writer) {
+	fmt.Fprintf(w, "name = %s\nmode = %s\nbytes = %d\nmodified = %s\ntype = %s\nowner = %d:%d\nlinks = %d\n",
 		cliutil.Printable(e.Name), e.Mode, e.Bytes, e.Modified, e.Type, e.UID, e.GID, e.Links)
 	if e.Target != "" {
-		text += "target = " + cliutil.Printable(e.Target) + "\n"
+		fmt.Fprintln(w, "target =", cliutil.Printable(e.Target))
 	}
 	if e.Device != "" {
-		text += "device = " + e.Device + "\n"
+		fmt.Fprintln(w, "device =", e.Device)
 	}
-	_, err := io.WriteString(w, text)
-	return err
 }
 
 // arkListing has the flags of ls.
@@ -194,7 +192,7 @@ func arkStat() *cobra.Command {
 				return err
 			}
 			e := entryOf(i)
-			return s.emit(cmd.OutOrStdout(), e, e.writeDetails)
+			return s.show(cmd.OutOrStdout(), e, e.writeDetails)
 		})
 	cmd.Flags().BoolVarP(&follow, "dereference", "L", false, "describe the target of a symbolic link")
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")

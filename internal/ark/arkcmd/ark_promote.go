@@ -1,7 +1,6 @@
 package arkcmd
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -34,7 +33,7 @@ func newArkPromoteCmd() *cobra.Command {
 				return err
 			}
 			p := arkPromotion{arkReport{r}, o}
-			return cmp.Or(s.emit(cmd.OutOrStdout(), r, p.write), p.verdict())
+			return cmp.Or(s.show(cmd.OutOrStdout(), r, p.write), p.verdict())
 		})
 	cmd.Flags().BoolVar(&o.Apply, "apply", false, "promote, and accept the loss")
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "list the files even with --apply")
@@ -55,8 +54,7 @@ func (r arkPromotion) verdict() error {
 	return nil
 }
 
-func (r arkPromotion) write(out io.Writer) error {
-	w := bufio.NewWriter(out)
+func (r arkPromotion) write(w io.Writer) {
 	for _, p := range r.Promotions {
 		source := fmt.Sprintf("the replica on server %d, disk %d", p.Server, p.Disk)
 		switch {
@@ -79,5 +77,4 @@ func (r arkPromotion) write(out io.Writer) error {
 	default:
 		fmt.Fprintf(w, "%d files would be affected; nothing was changed. If those disks are lost for good, add --apply\n", r.AffectedFiles)
 	}
-	return w.Flush()
 }

@@ -35,7 +35,7 @@ func newArkQuotaCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeQuotas(w, all) })
+			return s.show(cmd.OutOrStdout(), all, func(w io.Writer) { writeQuotas(w, all) })
 		})
 	cmd.Flags().Var(limitFlag(&limits.Bytes, "size", bytesize.Parse), "bytes",
 		`limit for the lengths of the files, such as 500GiB, or "none"`)
@@ -55,10 +55,10 @@ func showOrSetQuota(ctx context.Context, quotas ark.Quotas, args []string, limit
 	return quotas.Of(ctx, args[0])
 }
 
-func writeQuotas(w io.Writer, all []ark.Quota) error {
+func writeQuotas(w io.Writer, all []ark.Quota) {
 	if len(all) == 0 {
-		_, err := fmt.Fprintln(w, "no quotas")
-		return err
+		fmt.Fprintln(w, "no quotas")
+		return
 	}
 	t := newTable(w, "USED", "MAX-BYTES", "FILES", "MAX-FILES", "STATE", "DIRECTORY")
 	for _, q := range all {
@@ -76,7 +76,7 @@ func writeQuotas(w io.Writer, all []ark.Quota) error {
 		}
 		t.row(bytesOf(q.Bytes), maxBytes, q.Files, maxFiles, state, q.Path)
 	}
-	return t.flush()
+	t.flush()
 }
 
 // limitFlag is a limit of a quota. It refuses 0, which could mean nothing as well as no limit.

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
 	arkadmin "gopherwood/internal/ark/admin"
-	"gopherwood/internal/platform/cliutil"
 )
 
 const arkRebalanceHelp = `The cluster moves data by itself: to even out the disks, to drain them, and to replace lost replicas. This
@@ -62,7 +60,7 @@ func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Clien
 			}
 			return err
 		}
-		return r.emit(cmd.OutOrStdout(), moved, movedFiles(moved).write)
+		return r.show(cmd.OutOrStdout(), moved, movedFiles(moved).write)
 	}
 	if r.pause || r.resume {
 		e, err := c.Admin().Configure(ctx, ark.Change{PauseRebalancing: &r.pause})
@@ -70,7 +68,7 @@ func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Clien
 			return err
 		}
 		if !r.wait { // the status would not show the effect yet
-			return r.emit(cmd.OutOrStdout(), settingsResult{Estimate: e}, settingsResult{Estimate: e}.writeRebalancing)
+			return r.show(cmd.OutOrStdout(), settingsResult{Estimate: e}, settingsResult{Estimate: e}.writeRebalancing)
 		}
 	}
 	s, err := r.status(ctx, cmd, c)
@@ -78,18 +76,17 @@ func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Clien
 		return err
 	}
 	report := movementReport{s.Movement, s.Settings, append(arkadmin.Obstacles(s), arkadmin.Suspensions(s.Settings)...)}
-	return r.emit(cmd.OutOrStdout(), report, report.write)
+	return r.show(cmd.OutOrStdout(), report, report.write)
 }
 
 type movedFiles ark.MovedFiles
 
-func (m movedFiles) write(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "moved %d files with %s to the storage servers\n", m.Files, bytesOf(m.Bytes))
-	if err == nil && m.InlineSize > 0 {
-		_, err = fmt.Fprintf(w, "files of up to %s stay in the metadata; see gopherwood ark config --inline-size\n",
+func (m movedFiles) write(w io.Writer) {
+	fmt.Fprintf(w, "moved %d files with %s to the storage servers\n", m.Files, bytesOf(m.Bytes))
+	if m.InlineSize > 0 {
+		fmt.Fprintf(w, "files of up to %s stay in the metadata; see gopherwood ark config --inline-size\n",
 			bytesOf(m.InlineSize))
 	}
-	return err
 }
 
 func (r *arkRebalance) status(ctx context.Context, cmd *cobra.Command, c *ark.Client) (*ark.Status, error) {
@@ -110,7 +107,7 @@ type movementReport struct {
 	Findings []arkadmin.Finding `json:"findings"`
 }
 
-func (r movementReport) write(w io.Writer) error {
+func (r movementReport) write(w io.Writer) {
 	switch {
 	case len(r.Running)+r.Queued > 0:
 		fmt.Fprintln(w, progressOf(r.Movement))
@@ -119,18 +116,15 @@ func (r movementReport) write(w io.Writer) error {
 	default:
 		fmt.Fprintln(w, "no moves are running yet")
 	}
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	if len(r.Running) > 0 {
-		fmt.Fprintln(t, "CHAIN\tREASON\tFROM\tTO\tCOPIED\tSIZE")
-	}
-	for _, m := range r.Running[:min(len(r.Running), maxListedMoves)] {
-		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\n", m.Chain, m.Reason, cliutil.OrDash(m.From), m.To, bytesOf(m.CopiedBytes), bytesOf(m.Bytes))
+		t := newTable(w, "CHAIN", "REASON", "FROM", "TO", "COPIED", "SIZE")
+		for _, m := range r.Running[:min(len(r.Running), maxListedMoves)] {
+			t.row(m.Chain, m.Reason, m.From, m.To, bytesOf(m.CopiedBytes), bytesOf(m.Bytes))
+		}
+		t.flush()
 	}
 	if more := len(r.Running) - maxListedMoves; more > 0 {
-		fmt.Fprintf(t, "and %d more; --json lists all\n", more)
+		fmt.Fprintf(w, "and %d more; --json lists all\n", more)
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	return writeFindings(w, r.Findings)
+	writeFindings(w, r.Findings)
 }

@@ -40,14 +40,11 @@ func newArkRecoverCmd() *cobra.Command {
 				return cliutil.Usagef("--data-dir is required: give that of the server")
 			}
 			report, failure := metarecovery.Recover(o)
-			err := cliutil.Emit(cmd.OutOrStdout(), json, report, func(w io.Writer) error {
-				text := report.Table()
-				if failure == nil {
-					text = report.String()
-				}
-				_, err := fmt.Fprint(w, text)
-				return err
-			})
+			text := report.Table()
+			if failure == nil {
+				text = report.String()
+			}
+			err := cliutil.Emit(cmd.OutOrStdout(), json, report, whole(func(w io.Writer) { fmt.Fprint(w, text) }))
 			return cmp.Or(failure, err)
 		},
 	}

@@ -37,7 +37,7 @@ func newArkConfigCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), r, r.writeConfig)
+			return s.show(cmd.OutOrStdout(), r, r.writeConfig)
 		})
 	f := cmd.Flags()
 	f.IntVar(&change.Copies, "copies", 0, "replication factor")
@@ -106,7 +106,7 @@ func newArkMaintenanceCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), r, r.writeMaintenance)
+			return s.show(cmd.OutOrStdout(), r, r.writeMaintenance)
 		})
 	cmd.ValidArgs = []string{"on", "off"}
 	cliutil.DurationVar(cmd.Flags(), &period, "for", time.Hour, "how long the maintenance lasts")
@@ -142,7 +142,7 @@ func configure(ctx context.Context, c *ark.Client, change ark.Change) (settingsR
 	return settingsResult{Estimate: e, DryRun: change.DryRun, shown: true}, nil
 }
 
-func (r settingsResult) writeConfig(w io.Writer) error {
+func (r settingsResult) writeConfig(w io.Writer) {
 	s := r.Settings
 	fmt.Fprintf(w, "copies       %d\n", s.Copies)
 	fmt.Fprintf(w, "heal-after   %s\n", arkadmin.Compact(time.Duration(s.HealAfterMs)*time.Millisecond))
@@ -158,31 +158,30 @@ func (r settingsResult) writeConfig(w io.Writer) error {
 		roles = "on"
 	}
 	fmt.Fprintf(w, "trash        %s\nroles        %s\n", trash, roles)
-	return r.writeConsequences(w)
+	r.writeConsequences(w)
 }
 
-func (r settingsResult) writeMaintenance(w io.Writer) error {
+func (r settingsResult) writeMaintenance(w io.Writer) {
 	fmt.Fprintf(w, "maintenance mode is %s\n", maintenanceOf(r.Settings))
-	return r.writeConsequences(w)
+	r.writeConsequences(w)
 }
 
-func (r settingsResult) writeRebalancing(w io.Writer) error {
+func (r settingsResult) writeRebalancing(w io.Writer) {
 	fmt.Fprintf(w, "rebalancing is %s\n", rebalancingOf(r.Settings))
-	return r.writeConsequences(w)
+	r.writeConsequences(w)
 }
 
-func (r settingsResult) writeConsequences(w io.Writer) error {
+func (r settingsResult) writeConsequences(w io.Writer) {
 	if r.shown {
-		return nil
+		return
 	}
 	if r.Expiring > 0 {
 		fmt.Fprintf(w, "would delete %s from the trash for good\n", filesOf(r.Expiring, false))
 	}
-	err := writeEstimate(w, r.Estimate)
-	if err == nil && r.DryRun {
-		_, err = fmt.Fprintln(w, cliutil.DryRunNote)
+	writeEstimate(w, r.Estimate)
+	if r.DryRun {
+		fmt.Fprintln(w, cliutil.DryRunNote)
 	}
-	return err
 }
 
 func moveRateOf(s ark.Settings) string {

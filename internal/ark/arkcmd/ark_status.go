@@ -39,7 +39,7 @@ func newArkStatusCmd() *cobra.Command {
 				return err
 			}
 			all := arkStatus{st, arkadmin.Examine(st)}
-			if err := s.emit(cmd.OutOrStdout(), all, all.write); err != nil || !check {
+			if err := s.show(cmd.OutOrStdout(), all, all.write); err != nil || !check {
 				return err
 			}
 			return all.verdict()
@@ -56,7 +56,7 @@ func (s arkStatus) verdict() error {
 	return nil
 }
 
-func (s arkStatus) write(w io.Writer) error {
+func (s arkStatus) write(w io.Writer) {
 	var removed string
 	if s.Removed > 0 {
 		removed = fmt.Sprintf("; %d more await garbage collection", s.Removed)
@@ -76,23 +76,21 @@ func (s arkStatus) write(w io.Writer) error {
 	if m := s.Movement; len(m.Running)+m.Queued > 0 {
 		fmt.Fprintf(w, "moving data: %s\n", progressOf(m))
 	}
-	if err := s.writeDisks(w); err != nil {
-		return err
-	}
+	s.writeDisks(w)
 	if b := s.Backup; len(b.Servers) > 0 {
 		fmt.Fprintf(w, "metadata backup: %s old, on servers %v; %s as of %s\n",
 			arkadmin.Roughly(b.AgeMs), b.Servers, bytesOf(b.Bytes), b.Time.Format(time.RFC3339))
 	} else if b.AgeMs > 0 {
 		fmt.Fprintln(w, "metadata backup: none yet")
 	}
-	return writeFindings(w, s.Findings)
+	writeFindings(w, s.Findings)
 }
 
 // diskColumns are the headings of the table of disks. Scripts may count the first seven.
 var diskColumns = []string{"SERVER", "ADDRESS", "DISK", "STATE", "FREE", "WHOLE", "BEHIND", "USED", "CAPACITY", "MODE", "RACK", "INCOMING", "HEALING"}
 
 // writeDisks leaves out the columns that are empty for all disks.
-func (s arkStatus) writeDisks(w io.Writer) error {
+func (s arkStatus) writeDisks(w io.Writer) {
 	rows, filled := [][]string{diskColumns}, make([]bool, len(diskColumns))
 	for _, one := range s.Servers {
 		for i := range one.Disks {
@@ -113,7 +111,7 @@ func (s arkStatus) writeDisks(w io.Writer) error {
 		}
 		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
-	return t.Flush()
+	_ = t.Flush() // see whole
 }
 
 func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {
@@ -161,13 +159,10 @@ func (s arkStatus) state(server ark.ServerStatus, d ark.DiskStatus) string {
 	return "up"
 }
 
-func writeFindings(w io.Writer, all []arkadmin.Finding) error {
+func writeFindings(w io.Writer, all []arkadmin.Finding) {
 	for _, f := range all {
-		if _, err := fmt.Fprintf(w, "%s: %s\n    %s\n", f.Level, f.What, f.Do); err != nil {
-			return err
-		}
+		fmt.Fprintf(w, "%s: %s\n    %s\n", f.Level, f.What, f.Do)
 	}
-	return nil
 }
 
 // inlineException names the data whose replicas do not follow the replication factor.

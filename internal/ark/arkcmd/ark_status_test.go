@@ -26,13 +26,15 @@ SERVER  ADDRESS  DISK  STATE   FREE  WHOLE  BEHIND  USED  CAPACITY  MODE     RAC
 2       b:1      0     away    ?     0      2       ?     -         active   -      suspended
 2       b:1      1     away    ?     0      0       ?     -         active   -      lost
 `
-	if err := (arkStatus{Status: s}).write(&out); err != nil || out.String() != want {
-		t.Errorf("%v; got\n%swant\n%s", err, &out, want)
+	arkStatus{Status: s}.write(&out)
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", &out, want)
 	}
 	s.Servers = append(s.Servers, ark.ServerStatus{ID: 3, Disks: []ark.DiskStatus{{Mode: "active"}}})
 	out.Reset()
-	if err := (arkStatus{Status: s}).write(&out); err != nil || !strings.Contains(out.String(), " in 2m\n") {
-		t.Errorf("with enough servers to heal: %v; got\n%s", err, &out)
+	arkStatus{Status: s}.write(&out)
+	if !strings.Contains(out.String(), " in 2m\n") {
+		t.Errorf("with enough servers to heal: got\n%s", &out)
 	}
 }
 

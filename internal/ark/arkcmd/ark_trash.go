@@ -84,7 +84,7 @@ func newTrashListCmd() *cobra.Command {
 			return err
 		}
 		r := removalList{all, hidden}
-		return s.emit(w, r, r.write)
+		return s.show(w, r, r.write)
 	})
 	cmd.Flags().BoolVar(&files, "files", false, "list each entry; with --json, one object on each line")
 	return cmd
@@ -112,9 +112,9 @@ func newTrashEmptyCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.emit(w, map[string]int64{"files": files, "hidden": hidden}, func(w io.Writer) error {
+		return s.show(w, map[string]int64{"files": files, "hidden": hidden}, func(w io.Writer) {
 			fmt.Fprintf(w, "deleted %s\n", filesOf(files, false))
-			return writeHidden(w, hidden)
+			writeHidden(w, hidden)
 		})
 	}
 	cmd := s.trashCommand("empty PATH", "Delete removed files for good", long, onePath, &f, empty)
@@ -140,9 +140,8 @@ func (s *arkShell) previewEmpty(ctx context.Context, w io.Writer, t ark.Trash, f
 			bound = ", at most: of a directory that was removed whole, only the part at " + cliutil.Printable(top)
 		}
 	}
-	return s.emit(w, result, func(w io.Writer) error {
-		err := result.write(w)
+	return s.show(w, result, func(w io.Writer) {
+		result.write(w)
 		fmt.Fprintf(w, "would delete %s%s\n", filesOf(result.Files, false), bound)
-		return err
 	})
 }

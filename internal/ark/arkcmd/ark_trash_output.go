@@ -21,32 +21,29 @@ type removalList struct {
 	Hidden   int64         `json:"hidden"`
 }
 
-func (l removalList) write(w io.Writer) error {
+func (l removalList) write(w io.Writer) {
 	if len(l.Removals) == 0 {
 		fmt.Fprintln(w, `the trash has no such entries; "gopherwood ark config" shows whether it is on`)
-	} else if err := writeRemovals(w, l.Removals); err != nil {
-		return err
+	} else {
+		writeRemovals(w, l.Removals)
 	}
-	return writeHidden(w, l.Hidden)
+	writeHidden(w, l.Hidden)
 }
 
-func writeRemovals(w io.Writer, all []ark.Removal) error {
+func writeRemovals(w io.Writer, all []ark.Removal) {
 	t := newTable(w, "REMOVAL", "BEGAN", "TOOK", "FILES", "SIZE", "UID", "PROCESS", "CLIENT", "PATH")
-	var lost strings.Builder
 	for _, r := range all {
 		uid, program := processCells(r.Process)
 		t.row(r.ID, r.First.Format(time.RFC3339), max(0, r.Last.Sub(r.First)).Round(time.Second), countOf(r.Files, r.Counting), bytesOf(r.Bytes), uid, program, r.Client, r.Path)
+	}
+	t.flush()
+	for _, r := range all {
 		if r.LostFiles > 0 {
-			fmt.Fprintf(&lost,
+			fmt.Fprintf(w,
 				"warning: %d more files of removal %s, with %s, were deleted early because their space was needed\n",
 				r.LostFiles, r.ID, bytesOf(r.LostBytes))
 		}
 	}
-	if err := t.flush(); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, lost.String())
-	return err
 }
 
 func countOf(files int64, counting bool) string {
@@ -64,28 +61,27 @@ func filesOf(files int64, counting bool) string {
 	return countOf(files, counting) + " files and directories"
 }
 
-func writeHidden(w io.Writer, hidden int64) (err error) {
+func writeHidden(w io.Writer, hidden int64) {
 	if hidden > 0 {
-		_, err = fmt.Fprintf(w, "note: %d entries of other users are left out; root or an administrator can see them\n", hidden)
+		fmt.Fprintf(w, "note: %d entries of other users are left out; root or an administrator can see them\n", hidden)
 	}
-	return err
 }
 
 // listEntries streams its lines, as there may be millions.
 func (s *arkShell) listEntries(ctx context.Context, to io.Writer, t ark.Trash, f ark.TrashFilter) error {
 	w := bufio.NewWriter(to)
 	hidden, err := t.Walk(ctx, f, func(e ark.TrashEntry) error {
-		return s.emit(w, e, func(w io.Writer) error {
+		return s.show(w, e, func(w io.Writer) {
 			uid, _ := processCells(e.Process)
 			if e.Dir {
 				e.Path += "/"
 			}
-			_, err := fmt.Fprintf(w, "%s  %s  uid %-5s  %9s  %s\n", e.Removal, e.Time.Format(time.RFC3339), cliutil.OrDash(uid), bytesOf(e.Bytes), cliutil.Printable(e.Path))
-			return err
+			fmt.Fprintf(w, "%s  %s  uid %-5s  %9s  %s\n", e.Removal, e.Time.Format(time.RFC3339),
+				cliutil.OrDash(uid), bytesOf(e.Bytes), cliutil.Printable(e.Path))
 		})
 	})
 	if err == nil && !s.json {
-		err = writeHidden(w, hidden)
+		writeHidden(w, hidden)
 	}
 	return cmp.Or(err, w.Flush())
 }
@@ -109,9 +105,9 @@ var conflictTexts = map[string]string{
 func (s *arkShell) reportRestore(w io.Writer, r *ark.RestoreReport, failure error) error {
 	if choice, ok := errors.AsType[*ark.AmbiguousError](failure); ok {
 		l := removalList{choice.Removals, r.Hidden}
-		return cmp.Or(s.emit(w, l, l.write), error(cliutil.UsageError{Err: failure}))
+		return cmp.Or(s.show(w, l, l.write), error(cliutil.UsageError{Err: failure}))
 	}
-	err := s.emit(w, r, func(w io.Writer) error { return writeRestore(w, r, failure) })
+	err := s.show(w, r, func(w io.Writer) { writeRestore(w, r, failure) })
 	return cmp.Or(failure, err, incompleteError(r))
 }
 
@@ -145,7 +141,7 @@ func incompleteError(r *ark.RestoreReport) error {
 	return &cliutil.CodeError{Code: cliutil.ExitExists, Err: errors.New(strings.Join(problems, ". Also, "))}
 }
 
-func writeRestore(w io.Writer, r *ark.RestoreReport, failure error) error {
+func writeRestore(w io.Writer, r *ark.RestoreReport, failure error) {
 	for _, c := range r.Conflicts {
 		fmt.Fprintf(w, "%s: %s\n", conflictTexts[c.Reason], cliutil.Printable(c.Path))
 	}
@@ -154,9 +150,7 @@ func writeRestore(w io.Writer, r *ark.RestoreReport, failure error) error {
 	}
 	if n := len(r.Others); n > 0 {
 		fmt.Fprintf(w, "note: other removals there stay in the trash (%d); --removal or --all restores them. The latest:\n", n)
-		if err := writeRemovals(w, r.Others[max(0, n-maxListedRemovals):]); err != nil {
-			return err
-		}
+		writeRemovals(w, r.Others[max(0, n-maxListedRemovals):])
 	}
-	return writeHidden(w, r.Hidden)
+	writeHidden(w, r.Hidden)
 }

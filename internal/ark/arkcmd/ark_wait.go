@@ -105,7 +105,7 @@ func (d *moveDisplay) tell(obstacles []arkadmin.Finding) {
 	for _, f := range obstacles {
 		if present[f.Do] = true; !d.told[f.Do] {
 			var text strings.Builder
-			_ = writeFindings(&text, []arkadmin.Finding{f}) // a Builder does not fail
+			writeFindings(&text, []arkadmin.Finding{f})
 			d.Print(text.String())
 		}
 	}
