@@ -63,14 +63,12 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 
 // followKernelCache raises the memory limit by what the mount keeps for the kernel's cached inodes, until stop is
 // called. The kernel bounds those by the host's memory.
-func (m *mountFlags) followKernelCache(fs *fusefs.FS) (stop context.CancelFunc) {
-	ctx, stop := context.WithCancel(context.Background())
-	go func() {
+func (m *mountFlags) followKernelCache(fs *fusefs.FS) (stop func()) {
+	return concurrent.Start(func(ctx context.Context) {
 		for concurrent.Sleep(ctx, time.Second) {
 			debug.SetMemoryLimit(m.memory - programBytes + fs.KernelCacheBytes())
 		}
-	}()
-	return stop
+	})
 }
 
 // mountPoint checks the command's argument, and returns the directory to mount on.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"gopherwood/internal/ark/client/transfer"
@@ -25,18 +24,12 @@ func printCopyMessage(display *cliutil.Progress, prefix string, err error) {
 
 // showCopyProgress draws the bar until stop is called.
 func showCopyProgress(display *cliutil.Progress, p *transfer.Progress) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var drawing sync.WaitGroup
-	drawing.Go(func() {
+	return concurrent.Start(func(ctx context.Context) {
 		for start := time.Now(); concurrent.Sleep(ctx, progressInterval); {
 			display.Show(copyProgressLine(p, time.Since(start)))
 		}
 		display.Clear()
 	})
-	return func() {
-		cancel()
-		drawing.Wait()
-	}
 }
 
 // copyProgressLine is empty until something has been copied, and has a bar once the total is known.

@@ -62,7 +62,7 @@ type Client struct {
 	ctx             context.Context
 	end             context.CancelFunc
 	tasks           sync.WaitGroup
-	sessionSem      chan struct{} // semaphore, held while a session is being created
+	sessionSem      concurrent.Semaphore // held while a session is being created
 	identity        identity
 	refresher       refresher
 	holds           holds

@@ -15,10 +15,10 @@ import (
 // closed again before they would be pinned, and cost nothing.
 type holds struct {
 	c       *Client
-	wake    chan struct{} // a close is queued
-	opened  chan struct{} // a file may need a pin, or no longer
-	busy    chan struct{} // requests has reached busyRequests
-	sending chan struct{} // semaphore, held while a batch is in flight
+	wake    chan struct{}        // a close is queued
+	opened  chan struct{}        // a file may need a pin, or no longer
+	busy    chan struct{}        // requests has reached busyRequests
+	sending concurrent.Semaphore // held while a batch is in flight
 
 	requests atomic.Int64 // to the metadata servers, since the last report
 
@@ -157,12 +157,10 @@ const (
 
 // flush sends queued changes, and with alive at least a heartbeat.
 func (h *holds) flush(ctx context.Context, what flushScope, alive bool) {
-	select {
-	case h.sending <- struct{}{}:
-		defer func() { <-h.sending }()
-	case <-ctx.Done():
+	if h.sending.Acquire(ctx) != nil {
 		return
 	}
+	defer h.sending.Unlock()
 	pins := what == withPins
 	for ctx.Err() == nil {
 		s, err := h.c.currentSession()

@@ -48,12 +48,10 @@ func (c *Client) ensureSession(ctx context.Context) (*session, error) {
 	if s, err := c.currentSession(); s != nil || err != nil {
 		return s, err
 	}
-	select {
-	case c.sessionSem <- struct{}{}:
-		defer func() { <-c.sessionSem }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := c.sessionSem.Acquire(ctx); err != nil {
+		return nil, err
 	}
+	defer c.sessionSem.Unlock()
 	if s, err := c.currentSession(); s != nil || err != nil { // another goroutine has created it
 		return s, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Level returns the cluster's last known feature level.
@@ -37,9 +38,7 @@ func (c *Client) AwaitUsable(ctx context.Context) error {
 // awaitCluster waits until the topology meets a condition, and reports false if ctx ends first.
 func (c *Client) awaitCluster(ctx context.Context, holds func(*topology.Cluster) bool) bool {
 	for f, changed := c.router.Cluster(); !holds(&f); f, changed = c.router.Cluster() {
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if concurrent.Await(ctx, changed) != nil {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // window limits a client's bulk data in flight in one direction to what the network delivers in windowTime. On a slow
@@ -76,12 +77,7 @@ func (w *window) await(ctx *wire.IdleContext, ready <-chan struct{}) error {
 	}
 	ctx.QueueBehind(&w.progress)
 	defer ctx.QueueBehind(nil)
-	select {
-	case <-ready:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return concurrent.Await(ctx, ready)
 }
 
 // release ends a transfer that has delivered n bytes, and adapts the limit to the throughput during it. Only

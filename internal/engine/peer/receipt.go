@@ -41,13 +41,10 @@ type receiptWriter struct {
 func withReceipts(conn net.Conn) (r io.Reader, stop func()) {
 	w := &receiptWriter{conn: conn, timer: time.NewTimer(receiptEvery)}
 	w.timer.Stop()
-	stopped := make(chan struct{})
-	var task sync.WaitGroup
-	task.Go(func() { w.run(stopped) })
+	end := concurrent.Start(w.run)
 	return w, func() {
-		close(stopped)
 		conn.Close()
-		task.Wait()
+		end()
 	}
 }
 
@@ -66,12 +63,12 @@ func (w *receiptWriter) arm() {
 	}
 }
 
-func (w *receiptWriter) run(stopped <-chan struct{}) {
+func (w *receiptWriter) run(ctx context.Context) {
 	receipt := make([]byte, receiptBytes)
 	for {
 		select {
 		case <-w.timer.C:
-		case <-stopped:
+		case <-ctx.Done():
 			return
 		}
 		w.last = time.Now()

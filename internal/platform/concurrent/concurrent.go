@@ -35,6 +35,66 @@ func IsClosed(c <-chan struct{}) bool {
 	}
 }
 
+// Await receives from a channel, unless ctx ends first.
+func Await(ctx context.Context, ready <-chan struct{}) error {
+	select {
+	case <-ready:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Call returns what f returns, or the cause of ctx if that ends first. In that case f goes on.
+func Call(ctx context.Context, f func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// CallWithin returns what f returns, or late if that takes longer than d. In that case f goes on.
+func CallWithin(d time.Duration, late error, f func() error) error {
+	ctx, cancel := context.WithTimeoutCause(context.Background(), d, late)
+	defer cancel()
+	return Call(ctx, f)
+}
+
+// Start calls f on a goroutine of its own. stop ends f's context, and waits until f has returned.
+func Start(f func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() { f(ctx) })
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+// Semaphore has as many holders as its capacity, so with 1 it is a mutex. Unlike with sync.Mutex, a wait can be
+// canceled, and simulated time passes during it.
+type Semaphore chan struct{}
+
+// Lock waits for a place.
+func (s Semaphore) Lock() { s <- struct{}{} }
+
+// Unlock frees a place.
+func (s Semaphore) Unlock() { <-s }
+
+// Acquire is Lock, unless ctx ends first.
+func (s Semaphore) Acquire(ctx context.Context) error {
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // Map calls f for all items at the same time, and returns the results in the items' order.
 func Map[T, R any](items []T, f func(T) R) []R {
 	results := make([]R, len(items))

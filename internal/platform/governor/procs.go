@@ -1,11 +1,13 @@
 package governor
 
 import (
+	"context"
 	"os"
 	"runtime"
-	"sync"
 	"syscall"
 	"time"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Go's scheduler wakes a second thread whenever a goroutine becomes ready and a processor idles; it looks for work,
@@ -68,16 +70,10 @@ func StartProcs() (stop func()) {
 	if os.Getenv("GOMAXPROCS") != "" || runtime.GOMAXPROCS(0) == 1 {
 		return func() {}
 	}
-	quit := make(chan struct{})
-	var task sync.WaitGroup
-	task.Go(func() { govern(quit) })
-	return func() {
-		close(quit)
-		task.Wait()
-	}
+	return concurrent.Start(govern)
 }
 
-func govern(quit <-chan struct{}) {
+func govern(ctx context.Context) {
 	defer runtime.SetDefaultGOMAXPROCS()
 	tick := time.NewTicker(procsLook)
 	defer tick.Stop()
@@ -86,7 +82,7 @@ func govern(quit <-chan struct{}) {
 	for {
 		select {
 		case <-tick.C:
-		case <-quit:
+		case <-ctx.Done():
 			return
 		}
 		now, total := time.Now(), processorTime()

@@ -2,15 +2,17 @@ package memlimit
 
 import (
 	"cmp"
+	"context"
 	"io/fs"
 	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Plan divides a limit, in bytes. The zero value is no limit.
@@ -38,15 +40,14 @@ type Watcher struct {
 	limit   atomic.Int64
 	outside atomic.Int64 // see Exclude
 	runtime int64        // the limit that the runtime was given; owned by run, while that runs
-	quit    chan struct{}
-	wg      sync.WaitGroup
+	stop    func()
 }
 
 // Watch reads the limit, and follows it until Close.
 func Watch() *Watcher {
-	w := &Watcher{root: os.DirFS("/"), quit: make(chan struct{})}
+	w := &Watcher{root: os.DirFS("/")}
 	w.reread()
-	w.wg.Go(w.run)
+	w.stop = concurrent.Start(w.run)
 	return w
 }
 
@@ -65,12 +66,11 @@ func (w *Watcher) Live() int64 {
 
 // Close ends the watching, and lifts the runtime's limit.
 func (w *Watcher) Close() {
-	close(w.quit)
-	w.wg.Wait()
+	w.stop()
 	w.set(0)
 }
 
-func (w *Watcher) run() {
+func (w *Watcher) run(ctx context.Context) {
 	for read := time.Now(); ; {
 		pause := rereadEvery
 		if plan := w.Plan(); plan.Limit != 0 {
@@ -78,9 +78,7 @@ func (w *Watcher) run() {
 				runtime.GC()
 			}
 		}
-		select {
-		case <-time.After(pause):
-		case <-w.quit:
+		if !concurrent.Sleep(ctx, pause) {
 			return
 		}
 		if time.Since(read) >= rereadEvery {

@@ -4,6 +4,8 @@ package shutdown
 import (
 	"fmt"
 	"time"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 const (
@@ -20,12 +22,5 @@ const CloseTimeout = 3 * time.Second
 
 // CloseWithin runs f and does not wait for it any longer than d; the process ends then anyway.
 func CloseWithin(d time.Duration, f func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- f() }()
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(d):
-		return fmt.Errorf("shutdown timed out after %v", d)
-	}
+	return concurrent.CallWithin(d, fmt.Errorf("shutdown timed out after %v", d), f)
 }

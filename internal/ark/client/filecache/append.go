@@ -6,6 +6,7 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // placeTail reserves a range for the data from Handle.Append, and starts writing them there. Without such data it does
@@ -24,7 +25,7 @@ func (f *file) commitTail(ctx context.Context, set *namespace.Update) (bool, err
 	if none {
 		return false, nil
 	}
-	if err := f.appending.acquire(ctx); err != nil {
+	if err := f.appending.Acquire(ctx); err != nil {
 		return false, err
 	}
 	f.mu.Lock()
@@ -32,14 +33,14 @@ func (f *file) commitTail(ctx context.Context, set *namespace.Update) (bool, err
 	f.tail, f.placing = nil, int64(len(tail))
 	f.mu.Unlock()
 	if len(tail) == 0 {
-		f.appending.release()
+		f.appending.Unlock()
 		return false, nil
 	}
 	var committed bool
 	placed := make(chan struct{})
 	go func() { // a range that has been reserved must be filled, even if the caller is interrupted
 		defer close(placed)
-		defer f.appending.release()
+		defer f.appending.Unlock()
 		var at int64
 		var err error
 		committed, err = f.appendInline(tail, set)
@@ -60,7 +61,7 @@ func (f *file) commitTail(ctx context.Context, set *namespace.Update) (bool, err
 		f.c.dirty.Add(-int64(len(tail)))
 		f.c.written.signal()
 	}()
-	if err := await(ctx, placed); err != nil {
+	if err := concurrent.Await(ctx, placed); err != nil {
 		return false, err
 	}
 	return committed, nil

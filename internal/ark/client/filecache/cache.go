@@ -279,27 +279,3 @@ func (e *event) signal() {
 		e.next = nil
 	}
 }
-
-// await receives from a channel, unless ctx ends first.
-func await(ctx context.Context, ready <-chan struct{}) error {
-	select {
-	case <-ready:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// semaphore is a counting semaphore whose wait can be canceled. With capacity 1 it is a mutex.
-type semaphore chan struct{}
-
-func (t semaphore) acquire(ctx context.Context) error {
-	select {
-	case t <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (t semaphore) release() { <-t }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // loss tracks a failed write-back until the file has been truncated at the first lost byte. It is guarded by file.mu.
@@ -34,8 +35,8 @@ func (f *file) failLocked(err error, from int64) {
 
 // trimLoss waits for the writes in flight, and then truncates the file before the first gap.
 func (f *file) trimLoss(l *loss) {
-	if f.appending.acquire(f.c.ctx) == nil {
-		f.appending.release()
+	if f.appending.Acquire(f.c.ctx) == nil {
+		f.appending.Unlock()
 		_ = f.dirty.flush(f.c.ctx, 0, -1) // fails only if the client is closed, and then Discard fails too
 	}
 	f.mu.Lock()
@@ -61,7 +62,7 @@ func (f *file) awaitTrim(parent context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(parent, f.c.client.Timeout())
 	defer cancel()
-	if err := await(ctx, l.done); err != nil {
+	if err := concurrent.Await(ctx, l.done); err != nil {
 		return fmt.Errorf("%w: %w", client.ErrUnknown, err)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // file is an inode that is open.
@@ -20,10 +21,10 @@ type file struct {
 	ctx     context.Context // for write-back and read-ahead
 	handles int             // guarded by Cache.mu
 
-	exclusive semaphore // serializes sync, truncate and changes of writers
-	writers   int       // handles that are open for writing; guarded by exclusive
-	appending semaphore // serializes the reservation of ranges for appended data
-	locking   semaphore
+	exclusive concurrent.Semaphore // serializes sync, truncate and changes of writers
+	writers   int                  // handles that are open for writing; guarded by exclusive
+	appending concurrent.Semaphore // serializes the reservation of ranges for appended data
+	locking   concurrent.Semaphore
 	order     appendOrder
 	syncing   atomic.Bool   // in the background
 	timeouts  atomic.Uint64 // of write-backs and reports
@@ -43,8 +44,8 @@ type file struct {
 }
 
 func newFile(c *Cache, core *client.File, writes bool) *file {
-	f := &file{c: c, id: core.Attr().ID, core: core, handles: 1, exclusive: make(semaphore, 1), appending: make(semaphore, 1), locking: make(semaphore, 1)}
-	f.ctx, f.dirty.f = c.ctx, f
+	f := &file{c: c, id: core.Attr().ID, core: core, ctx: c.ctx, handles: 1, exclusive: make(concurrent.Semaphore, 1)}
+	f.appending, f.locking, f.dirty.f = make(concurrent.Semaphore, 1), make(concurrent.Semaphore, 1), f
 	if writes {
 		f.writers = 1
 	}
@@ -59,10 +60,10 @@ func (f *file) reopen(ctx context.Context, current namespace.Attr, writes bool) 
 	if err := f.awaitTrim(ctx); err != nil {
 		return err
 	}
-	if err := f.exclusive.acquire(ctx); err != nil {
+	if err := f.exclusive.Acquire(ctx); err != nil {
 		return err
 	}
-	defer f.exclusive.release()
+	defer f.exclusive.Unlock()
 	var err error
 	if f.writers == 0 {
 		err = f.core.StartWriting(ctx)
@@ -78,10 +79,10 @@ func (f *file) reopen(ctx context.Context, current namespace.Attr, writes bool) 
 // stopWriting removes a writer.
 func (f *file) stopWriting() {
 	_ = f.awaitTrim(f.c.ctx) // on failure, closing the file trims the rest
-	if f.exclusive.acquire(f.c.ctx) != nil {
+	if f.exclusive.Acquire(f.c.ctx) != nil {
 		return
 	}
-	defer f.exclusive.release()
+	defer f.exclusive.Unlock()
 	if f.writers--; f.writers == 0 {
 		f.core.StopWriting()
 		f.mu.Lock()
@@ -142,10 +143,10 @@ func (f *file) touchLocked() {
 // returns true. A failed write-back is returned by the handles, not by sync.
 func (f *file) sync(ctx context.Context, set *namespace.Update) (applied bool, err error) {
 	timeouts := f.timeouts.Load()
-	if err := f.exclusive.acquire(ctx); err != nil {
+	if err := f.exclusive.Acquire(ctx); err != nil {
 		return false, err
 	}
-	defer f.exclusive.release()
+	defer f.exclusive.Unlock()
 	if f.timeouts.Load() != timeouts { // queued callers share a timeout, instead of each waiting in turn
 		return false, client.ErrUnknown
 	}
@@ -210,10 +211,10 @@ func (f *file) syncIfDue() {
 }
 
 func (f *file) truncate(ctx context.Context, h *Handle, length int64, set *namespace.Update) error {
-	if err := f.exclusive.acquire(ctx); err != nil {
+	if err := f.exclusive.Acquire(ctx); err != nil {
 		return err
 	}
-	defer f.exclusive.release()
+	defer f.exclusive.Unlock()
 	if _, err := f.syncExclusive(ctx, nil); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 type lockOwner struct {
@@ -18,10 +19,10 @@ type lockOwner struct {
 // Lock takes a lock, or returns client.ErrLocked. Afterwards reads see all that earlier holders have written.
 func (h *Handle) Lock(ctx context.Context, l namespace.Lock) error {
 	f := h.f
-	if err := f.locking.acquire(ctx); err != nil {
+	if err := f.locking.Acquire(ctx); err != nil {
 		return err
 	}
-	defer f.locking.release()
+	defer f.locking.Unlock()
 	if f.core.Locks().Lost() {
 		return client.ErrSession
 	}
@@ -50,7 +51,7 @@ func (h *Handle) AwaitLock(ctx context.Context, l namespace.Lock, stop <-chan st
 	wait, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
-		_ = await(wait, stop) // either way the wait is over
+		_ = concurrent.Await(wait, stop) // either way the wait is over
 		cancel()
 	}()
 	if err := h.f.core.Locks().Await(wait, l); err != nil {
@@ -71,21 +72,13 @@ func (h *Handle) Unlock(ctx context.Context, l namespace.Lock) error {
 		return nil
 	}
 	l.Mode = namespace.Unlocked
-	result := make(chan error, 1)
-	go func() {
-		err := f.locking.acquire(f.c.ctx)
-		if err == nil {
-			defer f.locking.release()
-			err = f.unlock(l)
+	return concurrent.Call(ctx, func() error {
+		if err := f.locking.Acquire(f.c.ctx); err != nil {
+			return err
 		}
-		result <- err
-	}()
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+		defer f.locking.Unlock()
+		return f.unlock(l)
+	})
 }
 
 // UnlockAll releases all the ranges that an owner has locked as by fcntl(2).
@@ -103,10 +96,10 @@ func (f *file) unlock(l namespace.Lock) error {
 // description that owns locks goes away.
 func (h *Handle) releaseLocks() {
 	f := h.f
-	if !h.locked.Load() || f.locking.acquire(f.c.ctx) != nil {
+	if !h.locked.Load() || f.locking.Acquire(f.c.ctx) != nil {
 		return
 	}
-	defer f.locking.release()
+	defer f.locking.Unlock()
 	var owners []lockOwner
 	f.mu.Lock()
 	for o, by := range f.lockers {

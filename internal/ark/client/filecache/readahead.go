@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // stream reads ahead for a handle that reads sequentially. The window grows with the sequential run while that helps,
@@ -192,7 +193,7 @@ func (s *stream) take(ctx context.Context, at int64, in, n int) (*block, error) 
 		current, err = s.fetch(ctx, nil, at)
 	}
 	if err == nil {
-		err = await(ctx, b.done)
+		err = concurrent.Await(ctx, b.done)
 	}
 	if err == nil {
 		err = b.err

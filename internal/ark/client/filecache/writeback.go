@@ -10,18 +10,19 @@ import (
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // writeBack is the dirty data of a file. The batches of one chunk are sent in order, those of different chunks
 // concurrently. It is guarded by file.mu.
 type writeBack struct {
 	f       *file
-	chunks  map[uint32]*batch // the latest of each
-	slots   semaphore         // one for each batch that is on the wire
-	bytes   int64             // of all batches
-	sending int64             // bytes of the batches that are queued or in flight
-	end     int64             // highest file offset written since the file was last clean
-	next    int64             // where the last write ended
+	chunks  map[uint32]*batch    // the latest of each
+	slots   concurrent.Semaphore // one for each batch that is on the wire
+	bytes   int64                // of all batches
+	sending int64                // bytes of the batches that are queued or in flight
+	end     int64                // highest file offset written since the file was last clean
+	next    int64                // where the last write ended
 	window  client.StreamWindow
 }
 
@@ -43,7 +44,7 @@ func (w *writeBack) admit(ctx context.Context) error {
 			return nil
 		}
 		began := time.Now()
-		if err := await(ctx, written); err != nil {
+		if err := concurrent.Await(ctx, written); err != nil {
 			return err
 		}
 		w.f.mu.Lock()
@@ -123,7 +124,7 @@ func (w *writeBack) adoptLocked(p []byte, off int64) bool {
 // addLocked makes a batch the latest of its chunk.
 func (w *writeBack) addLocked(index uint32, b *batch) {
 	if w.chunks == nil {
-		w.chunks, w.slots = make(map[uint32]*batch), make(semaphore, sendsAtOnce)
+		w.chunks, w.slots = make(map[uint32]*batch), make(concurrent.Semaphore, sendsAtOnce)
 	}
 	w.chunks[index] = b
 	w.bytes += b.bytes
@@ -154,7 +155,7 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	if before != nil {
 		<-before.done
 	}
-	w.slots <- struct{}{}
+	w.slots.Lock()
 	f.mu.Lock()
 	b.before = nil
 	dropped := b.dropped
@@ -177,7 +178,7 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 			buffer.Put(change.Data)
 		}
 	}
-	w.slots.release()
+	w.slots.Unlock()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	start := w.startOf(index, b)
@@ -238,7 +239,7 @@ func (w *writeBack) discardLocked() int64 {
 // bound.
 func (w *writeBack) flush(ctx context.Context, from, to int64) error {
 	for _, done := range w.start(from, to) {
-		if err := await(ctx, done); err != nil {
+		if err := concurrent.Await(ctx, done); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // stalls tracks slow reads and writes. The kernel keeps their pages locked, and a thread that invalidates those pages
@@ -53,10 +54,8 @@ func (s *stalls) await(ctx context.Context, id namespace.Inode, opcodes ...uint3
 	}
 	s.mu.Unlock()
 	for _, done := range pending {
-		select {
-		case <-done:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := concurrent.Await(ctx, done); err != nil {
+			return err
 		}
 	}
 	return nil

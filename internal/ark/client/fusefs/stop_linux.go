@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/internal/ark/client/filecache"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 var errAborted = errors.New("the kernel has discarded any changes to memory maps that were not synced")
@@ -107,14 +108,7 @@ func (m *mount) collectMappedPages(ctx context.Context) {
 
 // invalidateUntil invalidates a file's pages, and stops waiting for that when ctx ends.
 func (m *mount) invalidateUntil(ctx context.Context, id namespace.Inode) error {
-	done := make(chan error, 1)
-	go func() { done <- m.invalidate(ctx, id, 0, 0) }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return concurrent.Call(ctx, func() error { return m.invalidate(ctx, id, 0, 0) })
 }
 
 // check refuses an access that could modify pages after they have been collected.

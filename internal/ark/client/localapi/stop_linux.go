@@ -7,6 +7,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 // farewell is the last frame on a connection whose handles other connections have used.
@@ -65,10 +67,7 @@ func drain(giveUp context.Context, conns []*conn) {
 		_ = c.socket.CloseRead() // it may be closed
 	}
 	for _, c := range conns {
-		select {
-		case <-c.idle:
-		case <-ctx.Done():
-		}
+		_ = concurrent.Await(ctx, c.idle) // the requests that remain are canceled
 	}
 }
 

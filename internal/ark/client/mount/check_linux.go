@@ -7,9 +7,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 const fuseDevice = "/dev/fuse"
@@ -85,14 +86,8 @@ func checkPoint(dir string) error {
 
 // probe calls the file system on dir with statfs, which the kernel never answers from its cache.
 func probe(dir string) error {
-	done := make(chan error, 1)
-	go func() { done <- unix.Statfs(dir, new(unix.Statfs_t)) }()
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(probeTimeout):
-		return os.ErrDeadlineExceeded
-	}
+	statfs := func() error { return unix.Statfs(dir, new(unix.Statfs_t)) }
+	return concurrent.CallWithin(probeTimeout, os.ErrDeadlineExceeded, statfs)
 }
 
 // occupied explains an existing mount, given the result of probing it.

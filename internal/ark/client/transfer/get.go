@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Get copies a file or a tree from Ark. The destination is the name of the copy, a directory for it, or a pipe or a
@@ -54,7 +55,7 @@ func Get(ctx context.Context, client *ark.Client, from, to string, stdout io.Wri
 			return nil
 		}
 		d.progress.TotalBytes.Store(e.size)
-		return interruptible(ctx, func() error { return d.getStream(ctx, from, to) })
+		return concurrent.Call(ctx, func() error { return d.getStream(ctx, from, to) })
 	}
 	d.keepRoot = isDir && path.Clean("/"+from) == "/"
 	if err := c.prepare(ctx, []entry{e}); err != nil {

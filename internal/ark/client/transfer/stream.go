@@ -6,30 +6,20 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Cat writes a file to w. It returns when ctx ends, even if a call of w.Write is blocked.
+//
+// System calls on pipes and terminals cannot be canceled, so a goroutine may stay until its call returns.
 func Cat(ctx context.Context, client *ark.Client, name string, w io.Writer) error {
-	return interruptible(ctx, func() error {
+	return concurrent.Call(ctx, func() error {
 		name, err := resolveFile(ctx, client, name)
 		if err == nil {
 			_, err = client.Get(ctx, name, w)
 		}
 		return err
 	})
-}
-
-// interruptible waits for work, or for the end of ctx. System calls on pipes and terminals cannot be canceled, so the
-// goroutine may stay until its call returns.
-func interruptible(ctx context.Context, work func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- work() }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // readStream returns the data of a pipe or a device. Reads fail once ctx has ended or stop was called, even if opening

@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/metadata/state"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Serve handles a request to the metadata servers.
@@ -156,10 +157,7 @@ func (m *Master) serveLeases(r *wire.Request, q *wire.LeasesRequest) error {
 			if answer.Recalled || ctx.Err() != nil {
 				return answer, nil
 			}
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
+			_ = concurrent.Await(ctx, changed) // either way, it looks again
 		}
 	})
 }
@@ -268,20 +266,13 @@ func (m *Master) serveWatch(r *wire.Request, s *wire.WatchRequest) error {
 		return nil
 	}
 	go func() {
-		late := time.NewTimer(min(time.Duration(s.WaitMs)*time.Millisecond, maxWatchWait))
-		defer late.Stop()
+		ctx, cancel := context.WithTimeout(m.ctx, min(time.Duration(s.WaitMs)*time.Millisecond, maxWatchWait))
+		defer cancel()
 		for {
 			f, changed := m.state.WatchCluster()
-			if f.Rev > s.Rev {
+			if f.Rev > s.Rev || concurrent.Await(ctx, changed) != nil {
 				break
 			}
-			select {
-			case <-changed:
-				continue
-			case <-late.C:
-			case <-m.ctx.Done():
-			}
-			break
 		}
 		answer()
 	}()

@@ -127,8 +127,8 @@ func (s *State) Restore(r io.Reader) error {
 		v.sessions[one.ID] = one
 	}
 	st := &s.storage
-	st.turn <- struct{}{}
-	defer func() { <-st.turn }()
+	st.turn.Lock()
+	defer st.turn.Unlock()
 	var err error
 	if h.Format >= dumpFormat {
 		v.names, err = namespace.LoadDump(st.db, in)

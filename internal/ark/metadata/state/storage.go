@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/engine/background"
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // The keys beside those of the namespace; see docs/format/ark-masters.md.
@@ -36,7 +37,7 @@ type storage struct {
 
 	// turn is held during a batch, a save and a restore, and guards what follows. Its holder may wait for a disk, and a
 	// mutex would stop a simulation's clock meanwhile.
-	turn      chan struct{}
+	turn      concurrent.Semaphore
 	mark      []byte
 	unflushed int             // commands
 	sessions  map[uint64]bool // in the database
@@ -94,7 +95,7 @@ func (st *storage) load() (value, error) {
 
 // BeginBatch implements replica.Batcher.
 func (s *State) BeginBatch() {
-	s.storage.turn <- struct{}{}
+	s.storage.turn.Lock()
 	s.mu.Lock()
 }
 
@@ -110,7 +111,7 @@ func (s *State) Commit(mark []byte) error {
 // EndBatch implements replica.Batcher. The next Commit reports an error of the database.
 func (s *State) EndBatch() {
 	st := &s.storage
-	defer func() { <-st.turn }()
+	defer st.turn.Unlock()
 	full, flush := s.names.SaveDue(), st.unflushed >= flushCommands
 	s.mu.Unlock()
 	if (full || flush) && st.awaitLog(context.Background()) == nil && s.save() == nil && flush {
@@ -124,7 +125,7 @@ func (s *State) EndBatch() {
 func (s *State) abandonBatch() {
 	s.halted.CompareAndSwap(nil, new(errors.New("the metadata state machine has panicked")))
 	s.mu.Unlock()
-	<-s.storage.turn
+	s.storage.turn.Unlock()
 }
 
 func (st *storage) awaitLog(ctx context.Context) error {
@@ -174,16 +175,14 @@ func (s *State) Checkpoint(ctx context.Context) error { return s.flush(ctx, s.st
 
 func (s *State) flush(ctx context.Context, awaitLog func(context.Context) error) error {
 	st := &s.storage
-	select {
-	case st.turn <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := st.turn.Acquire(ctx); err != nil {
+		return err
 	}
 	err := awaitLog(ctx)
 	if err == nil {
 		err, st.unflushed = s.save(), 0
 	}
-	<-st.turn
+	st.turn.Unlock()
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -70,7 +71,7 @@ type class struct {
 	atOpen   int64  // bytes that the files took when the disk was opened
 	stranded int64  // bytes that holes still take, on a file system that cannot punch
 
-	filesMu ioLock
+	filesMu concurrent.Semaphore
 	files   []*blockFile
 }
 
@@ -91,7 +92,7 @@ func openBlocks(fs vfs.FS, dir string, budget *semaphore.Weighted) (*blocks, err
 	b.stop = sync.OnceFunc(func() { close(b.stopped) })
 	for i := range b.class {
 		c := &b.class[i]
-		*c = class{size: smallestBlock << i, filesMu: newIOLock()}
+		*c = class{size: smallestBlock << i, filesMu: make(concurrent.Semaphore, 1)}
 		for err == nil && slices.Contains(names, c.fileName(len(c.files))) {
 			err = b.addFile(c)
 		}
@@ -201,8 +202,8 @@ func (c *class) fileName(n int) string {
 }
 
 func (c *class) openFiles() []*blockFile {
-	c.filesMu.lock()
-	defer c.filesMu.unlock()
+	c.filesMu.Lock()
+	defer c.filesMu.Unlock()
 	return c.files
 }
 
@@ -223,8 +224,8 @@ func (b *blocks) file(p place) (f *blockFile, off int64, err error) {
 	c := &b.class[p.class()]
 	n := c.fileOf(p.number())
 	off = int64(p.number()%uint64(fileBytes/c.size)) * c.size
-	c.filesMu.lock()
-	defer c.filesMu.unlock()
+	c.filesMu.Lock()
+	defer c.filesMu.Unlock()
 	for len(c.files) <= n {
 		if err := b.addFile(c); err != nil {
 			return nil, 0, err

@@ -43,8 +43,8 @@ func (h *snapshotHeader) table() table {
 // Restore implements replica.StateMachine. It converts the snapshot of an earlier version, when the disk is opened. That is
 // about to be deleted, so Restore reads the rows back and compares them.
 func (m machine) Restore(r io.Reader) error {
-	m.saving.lock()
-	defer m.saving.unlock()
+	m.saving.Lock()
+	defer m.saving.Unlock()
 	m.mu.Lock()
 	m.rows, m.opening = newRows(), nil // of an interrupted conversion
 	m.images.reset()

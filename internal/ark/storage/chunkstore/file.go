@@ -1,7 +1,6 @@
 package chunkstore
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path"
@@ -9,6 +8,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -20,7 +20,7 @@ type blockFile struct {
 	direct  bool
 	handles *handles
 
-	mu   ioLock
+	mu   concurrent.Semaphore
 	size int64 // of the file; guarded by mu
 }
 
@@ -29,7 +29,7 @@ func openBlockFile(fs vfs.FS, name string, block int64, budget *semaphore.Weight
 	if err != nil {
 		return nil, err
 	}
-	f := &blockFile{name: name, block: block, direct: direct, mu: newIOLock()}
+	f := &blockFile{name: name, block: block, direct: direct, mu: make(concurrent.Semaphore, 1)}
 	if f.size, err = first.Size(); err == nil {
 		err = fs.SyncDir(path.Dir(name))
 	}
@@ -91,8 +91,8 @@ func (f *blockFile) write(data []byte, off int64) error {
 // grow makes the file long enough, and a little longer, because writes that extend a file run one at a time. Files of
 // large blocks are sparse: only what is written takes space.
 func (f *blockFile) grow(h vfs.File, end int64) error {
-	f.mu.lock()
-	defer f.mu.unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	if end <= f.size {
 		return nil
 	}
@@ -120,8 +120,8 @@ func (f *blockFile) grow(h vfs.File, end int64) error {
 // called while no write can start, so a block that is allocated afterward grows the file again.
 func (f *blockFile) shrink(needed func() int64) (done bool, err error) {
 	err = f.with(func(h vfs.File) error {
-		f.mu.lock()
-		defer f.mu.unlock()
+		f.mu.Lock()
+		defer f.mu.Unlock()
 		want := needed()
 		size := max(want, f.size-releaseBytes)
 		if done = size == want; size >= f.size {
@@ -141,23 +141,6 @@ func (f *blockFile) shrink(needed func() int64) (done bool, err error) {
 func (f *blockFile) close() error {
 	defer f.sums.close()
 	return f.handles.close()
-}
-
-// ioLock is a mutex that is held during I/O. Unlike with sync.Mutex, simulated time passes while a goroutine waits for it.
-type ioLock chan struct{}
-
-func newIOLock() ioLock  { return make(ioLock, 1) }
-func (l ioLock) lock()   { l <- struct{}{} }
-func (l ioLock) unlock() { <-l }
-
-// lockUntil returns false if ctx ends first.
-func (l ioLock) lockUntil(ctx context.Context) bool {
-	select {
-	case l <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }

@@ -37,11 +37,11 @@ func (m machine) BeginBatch() {
 	if lags {
 		_ = m.save(context.Background()) // Commit reports the error
 	}
-	m.applying.lock()
+	m.applying.Lock()
 }
 
 // EndBatch implements replica.Batcher.
-func (m machine) EndBatch() { m.applying.unlock() }
+func (m machine) EndBatch() { m.applying.Unlock() }
 
 // Commit implements fsm.Durable.
 func (m machine) Commit(mark []byte) error {

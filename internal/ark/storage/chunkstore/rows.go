@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // chunkTable is the table of a disk's chunks: its rows in memory, and the database that has the others.
@@ -20,8 +21,8 @@ type chunkTable struct {
 	saveDue chan struct{} // wakes keepSaving
 	opening []*entry      // held until the disk is open
 
-	saving   ioLock // held during a save, before applying
-	applying ioLock // held during a batch of the log
+	saving   concurrent.Semaphore // held during a save, before applying
+	applying concurrent.Semaphore // held during a batch of the log
 
 	mu         *sync.Mutex // Disk.mu; guards what follows
 	live       table       // with all changes, durable or not
@@ -37,7 +38,7 @@ type chunkTable struct {
 func newChunkTable(cfg Config, images *imageSet) *chunkTable {
 	return &chunkTable{
 		cfg: cfg, life: images.life, images: images, mu: images.mu, rows: newRows(),
-		saveDue: make(chan struct{}, 1), saving: newIOLock(), applying: newIOLock(),
+		saveDue: make(chan struct{}, 1), saving: make(concurrent.Semaphore, 1), applying: make(concurrent.Semaphore, 1),
 	}
 }
 

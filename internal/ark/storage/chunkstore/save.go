@@ -172,10 +172,10 @@ func (t *chunkTable) wakeSaver() {
 
 // save writes the durable table to the database, as of the end of a batch, and lets the saved rows be evicted.
 func (t *chunkTable) save(ctx context.Context) error {
-	if !t.saving.lockUntil(ctx) {
-		return ctx.Err()
+	if err := t.saving.Acquire(ctx); err != nil {
+		return err
 	}
-	defer t.saving.unlock()
+	defer t.saving.Unlock()
 	b := t.db.NewBatch()
 	saves, err := t.collect(b)
 	if err != nil {
@@ -211,8 +211,8 @@ type rowSave struct {
 
 // collect adds all but the rows to a batch, and returns those.
 func (t *chunkTable) collect(b kv.Batch) (saves []rowSave, err error) {
-	t.applying.lock()
-	defer t.applying.unlock()
+	t.applying.Lock()
+	defer t.applying.Unlock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err := errors.Join(t.unreadable, t.db.Err()); err != nil || t.mark == nil {
