@@ -49,9 +49,9 @@ internal/cluster:  clustercmd adminlookup service doctor recovery machine
 .:                 replica/service replica/admin replica
 internal/engine:   replica meter offline datadir fsm node peer membership raftlog background lineage
 internal/platform: certs/certtest test/doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
-internal/platform: task governor watchdog adminport certs certs/keystore bytesize filewatch fstab idle member
+internal/platform: task governor watchdog adminport certs certs/keystore bytesize filewatch idle member
 internal/platform: memlimit test/poll logqueue shellword shutdown sock sockowner test/testenv textdiff textfile timetext vfs
-internal/platform: test/virtualtime webui adminhttp errclass concurrent
+internal/platform: test/virtualtime webui adminhttp errclass concurrent fstab
 `
 
 // programs are the directories that may import any package, and that no listed package may import.

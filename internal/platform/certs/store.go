@@ -9,8 +9,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -80,30 +78,6 @@ func CheckType(t string) (bad string) {
 	return "is not a key store type; use PEM, PKCS12 or JKS"
 }
 
-// readLimited reads a file of at most limit bytes. The error is without the path.
-func readLimited(file string, limit int64) ([]byte, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, cause(err)
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, limit+1))
-	switch {
-	case err != nil:
-		return nil, cause(err)
-	case int64(len(b)) > limit:
-		return nil, fmt.Errorf("it has more than %d bytes", limit)
-	}
-	return b, nil
-}
-
-func cause(err error) error {
-	if pe, ok := errors.AsType[*os.PathError](err); ok {
-		return pe.Err
-	}
-	return err
-}
-
 // password is the one that was given, or the one in the file.
 func (s *Store) password() (string, error) {
 	if s.PasswordFile == "" {
@@ -129,7 +103,7 @@ func (s *Store) content() (b []byte, password string, err error) {
 	if password, err = s.password(); err != nil {
 		return nil, "", err
 	}
-	if b, err = readLimited(s.File, maxFileBytes); err != nil {
+	if b, err = textfile.ReadBytes(s.File, maxFileBytes); err != nil {
 		return nil, "", s.fail(s.File, "the file cannot be read (%w); correct the path or its permissions", err)
 	}
 	if bytes.HasPrefix(b, jceksMagic) {
@@ -206,7 +180,7 @@ func (s *Store) pemPair(b []byte, password string, others KeyStores) (chain []*x
 		return nil, nil, err
 	}
 	if s.KeyFile != "" {
-		kb, err := readLimited(s.KeyFile, maxFileBytes)
+		kb, err := textfile.ReadBytes(s.KeyFile, maxFileBytes)
 		if err != nil {
 			return nil, nil, fmt.Errorf("the private key in %s cannot be read (%w)", s.KeyFile, err)
 		}

@@ -39,11 +39,13 @@ func (t mountTables) check(dir string) error {
 // mountPoints is the second column of a table.
 func mountPoints(table string) (points []string) {
 	text, _ := os.ReadFile(table) // a missing table is an empty one
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	for line := range strings.Lines(string(text)) {
 		if f := strings.Fields(line); len(f) > 1 && f[0][0] != '#' && f[1][0] == '/' {
-			points = append(points, filepath.Clean(unescape.Replace(f[1])))
+			points = append(points, filepath.Clean(Unescape(f[1])))
 		}
 	}
 	return points
 }
+
+// Unescape undoes the octal escapes in a field of fstab(5), or of the kernel's tables of mounts.
+var Unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`, `\043`, "#").Replace

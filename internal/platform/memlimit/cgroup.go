@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gopherwood/internal/platform/fstab"
 )
 
 // limitFiles are the files of cgroup v2 and v1 that limit memory. memory.high throttles a process to a standstill.
@@ -29,7 +31,7 @@ func cgroupDirs(root fs.FS) (dirs []string) {
 				continue
 			}
 			if f[1] == "" && what[0] == "cgroup2" || f[1] != "" && what[0] == "cgroup" && slices.Contains(strings.Split(what[2], ","), "memory") {
-				dirs = append(dirs, ancestors(unescape(where[4]), unescape(where[3]), f[2])...)
+				dirs = append(dirs, ancestors(fstab.Unescape(where[4]), fstab.Unescape(where[3]), f[2])...)
 			}
 		}
 	}
@@ -48,8 +50,6 @@ func ancestors(point, mounted, group string) (dirs []string) {
 		}
 	}
 }
-
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
 
 // lowestLimit is 0 if there is none.
 func lowestLimit(root fs.FS, dirs []string) (lowest int64) {

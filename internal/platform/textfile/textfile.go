@@ -30,19 +30,25 @@ var (
 
 // Read returns the text of a file of at most limit bytes. The error says what is wrong, without the file's name.
 func Read(name string, limit int) (string, error) {
+	b, err := ReadBytes(name, limit)
+	if err != nil {
+		return "", err
+	}
+	return Clean(b)
+}
+
+// ReadBytes reads a file of at most limit bytes as it is. The error is without the path.
+func ReadBytes(name string, limit int) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return "", cause(err)
+		return nil, cause(err)
 	}
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
-	switch {
-	case err != nil:
-		return "", cause(err)
-	case len(b) > limit:
-		return "", fmt.Errorf("it is longer than %d bytes", limit)
+	if err == nil && len(b) > limit {
+		return nil, fmt.Errorf("it has more than %d bytes", limit)
 	}
-	return Clean(b)
+	return b, cause(err)
 }
 
 // cause is an error without the path, which the caller names.

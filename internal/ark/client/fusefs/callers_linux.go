@@ -1,13 +1,11 @@
 package fusefs
 
 import (
-	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
+	"github.com/prometheus/procfs"
 
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -37,24 +35,11 @@ func (c *callers) processOf(thread uint32) namespace.Process {
 	}
 	p, known := c.threads[thread]
 	if !known {
-		status, _ := os.ReadFile("/proc/" + strconv.FormatUint(uint64(thread), 10) + "/status") // it may be in another PID namespace
-		p = parseProcess(string(status))
-		c.threads[thread] = p
-	}
-	return p
-}
-
-// parseProcess reads the file status; see proc(5).
-func parseProcess(status string) (p namespace.Process) {
-	for line := range strings.Lines(status) {
-		switch key, value, _ := strings.Cut(line, ":"); key {
-		case "Name":
-			p.Program = strings.TrimSpace(value)
-		case "Tgid":
-			pid, _ := strconv.ParseUint(strings.TrimSpace(value), 10, 32)
-			p.PID = uint32(pid)
-			return p
+		if proc, err := procfs.NewProc(int(thread)); err == nil { // it may be in another PID namespace
+			status, _ := proc.NewStatus() // it may have ended
+			p = namespace.Process{PID: uint32(status.TGID), Program: status.Name}
 		}
+		c.threads[thread] = p
 	}
 	return p
 }

@@ -6,11 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/shellword"
 )
 
 const fuseDevice = "/dev/fuse"
@@ -96,7 +96,7 @@ func occupied(e *entry, probed error) error {
 	if !isRoot() {
 		unmount, detach = "fusermount3 -u ", "fusermount3 -uz "
 	}
-	dir := shellWord(e.dir)
+	dir := shellword.Quote(e.dir)
 	switch {
 	case probed == unix.ENOTCONN || probed == unix.ECONNABORTED:
 		return fmt.Errorf("%q is a stale mount whose process has ended (Transport endpoint is not connected); "+
@@ -109,14 +109,6 @@ func occupied(e *entry, probed error) error {
 	}
 	return fmt.Errorf("%q is already the mount point of a %s file system; use another directory, such as one inside it",
 		e.dir, e.fsType)
-}
-
-// shellWord quotes a path in a command that the user may paste.
-func shellWord(s string) string {
-	if strings.ContainsAny(s, " \t\n'\"\\$`&|;<>()*?[]{}#~!") {
-		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-	}
-	return s
 }
 
 func openDevice(name string) (int, error) {

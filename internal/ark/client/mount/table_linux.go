@@ -3,10 +3,10 @@ package mount
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+
+	"gopherwood/internal/platform/fstab"
 )
 
 // entry is a line of the kernel's mount table.
@@ -30,18 +30,9 @@ func mountedAt(dir string) (*entry, error) {
 func findEntry(table, dir string) (top *entry) {
 	for line := range strings.SplitSeq(table, "\n") {
 		f := strings.Split(line, " ")
-		if end := slices.Index(f, "-"); end >= 6 && end+2 < len(f) && unescape(f[4]) == dir {
-			top = &entry{device: f[2], dir: dir, fsType: f[end+1], source: unescape(f[end+2])}
+		if end := slices.Index(f, "-"); end >= 6 && end+2 < len(f) && fstab.Unescape(f[4]) == dir {
+			top = &entry{device: f[2], dir: dir, fsType: f[end+1], source: fstab.Unescape(f[end+2])}
 		}
 	}
 	return top
-}
-
-var octalEscape = regexp.MustCompile(`\\[0-3][0-7]{2}`)
-
-func unescape(field string) string {
-	return octalEscape.ReplaceAllStringFunc(field, func(escape string) string {
-		b, _ := strconv.ParseUint(escape[1:], 8, 8) // the pattern admits only valid ones
-		return string([]byte{byte(b)})
-	})
 }
