@@ -132,9 +132,6 @@ func (s *Source) endConns(check func(liveConn) error) {
 		}
 		why := check(one)
 		if why != nil && c.Close() == nil && !l.told[one.key] {
-			if l.told == nil {
-				l.told = make(map[string]bool)
-			}
 			l.told[one.key] = true
 			s.log.Warn("TLS: closed a connection: "+why.Error(), "for", s.opts.Name, "with", c.RemoteAddr(),
 				"subject", Subject(one.chain[0]), "key", one.key)

@@ -22,15 +22,9 @@ const (
 
 // ParseClientAuth reads none, want or need.
 func ParseClientAuth(s string) (ClientAuth, bool) {
-	switch strings.ToLower(s) {
-	case "", "need":
-		return ClientAuthNeed, true
-	case "want":
-		return ClientAuthWant, true
-	case "none":
-		return ClientAuthNone, true
-	}
-	return 0, false
+	names := map[string]ClientAuth{"need": ClientAuthNeed, "want": ClientAuthWant, "none": ClientAuthNone}
+	a, ok := names[cmp.Or(strings.ToLower(s), "need")]
+	return a, ok
 }
 
 // Versions are the lowest and the highest TLS version. Zero: 1.2 and 1.3.

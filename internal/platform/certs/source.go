@@ -104,9 +104,9 @@ func Open(o Options) (*Source, error) {
 	if o.KeyStores == nil {
 		o.KeyStores = onlyPEM{}
 	}
-	s := &Source{opts: o, log: o.Log, quit: make(chan struct{})}
+	s := &Source{opts: o, log: o.Log, quit: make(chan struct{}), live: liveConns{told: make(map[string]bool)}}
 	s.files = slices.Compact(slices.Sorted(slices.Values(append(o.Key.files(), o.Trust.files()...))))
-	s.stamps = s.look()
+	s.stamps.Add(s.files...)
 	m, err := s.load(nil)
 	if err != nil {
 		return nil, err
@@ -170,7 +170,8 @@ func (s *Source) Reload() error {
 }
 
 func (s *Source) reloadLocked() error {
-	s.stamps = s.look()
+	s.stamps = nil
+	s.stamps.Add(s.files...)
 	m, err := s.load(nil)
 	if err == nil {
 		if err = s.approve(m); err != nil {
@@ -192,11 +193,6 @@ func (s *Source) reloadLocked() error {
 
 // Name is Options.Name.
 func (s *Source) Name() string { return s.opts.Name }
-
-func (s *Source) look() (all filewatch.Stamps) {
-	all.Add(s.files...)
-	return all
-}
 
 // load reads the files and makes the configurations. If cas is not nil, its CAs replace those of the files.
 func (s *Source) load(cas *material) (*material, error) {
@@ -243,20 +239,16 @@ func (s *Source) load(cas *material) (*material, error) {
 	}
 	s.warnOfExpiries(m)
 	m.server = &tls.Config{
-		Certificates: own, ClientCAs: roots, ClientAuth: o.ClientAuth.tls(),
+		Certificates: own, ClientCAs: roots, ClientAuth: clientAuthTypes[o.ClientAuth],
 		DynamicRecordSizingDisabled: true, // the small records at a connection's start would each be a system call
 	}
 	return m, o.Suites.apply(m.server, o.Versions)
 }
 
-func (a ClientAuth) tls() tls.ClientAuthType {
-	switch a {
-	case ClientAuthNone:
-		return tls.NoClientCert
-	case ClientAuthWant:
-		return tls.VerifyClientCertIfGiven
-	}
-	return tls.RequireAndVerifyClientCert
+var clientAuthTypes = [...]tls.ClientAuthType{
+	ClientAuthNeed: tls.RequireAndVerifyClientCert,
+	ClientAuthWant: tls.VerifyClientCertIfGiven,
+	ClientAuthNone: tls.NoClientCert,
 }
 
 // verifyChain is the check of a certificate without that of its name.
