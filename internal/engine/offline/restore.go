@@ -88,9 +88,7 @@ func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*datad
 	if err := c.validate(what); err != nil {
 		return nil, fmt.Errorf("replica: %s: %w", what, err)
 	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	d := datadir.New(datadir.Config{
 		FS: c.disk(), Path: c.Dir, Server: c.ServerID, Name: c.Name, Alone: true, DryRun: c.DryRun, Logger: c.Logger,
 	})

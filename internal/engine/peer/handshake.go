@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -40,19 +41,12 @@ const (
 	purposeEcho     purpose = 5
 )
 
-func (p purpose) String() string {
-	switch p {
-	case purposeMessages:
-		return "messages"
-	case purposeSnapshot:
-		return "snapshot"
-	case purposeUrgent:
-		return "urgent messages"
-	case purposeReverse:
-		return "reverse connection"
-	}
-	return fmt.Sprintf("purpose %d", uint8(p))
+var purposeNames = map[purpose]string{
+	purposeMessages: "messages", purposeSnapshot: "snapshot", purposeUrgent: "urgent messages",
+	purposeReverse: "reverse connection",
 }
+
+func (p purpose) String() string { return cmp.Or(purposeNames[p], fmt.Sprintf("purpose %d", uint8(p))) }
 
 // hello is what the dialling side says first.
 type hello struct {
@@ -113,6 +107,10 @@ type RefusedError struct {
 
 // Error is the reason in words.
 func (e *RefusedError) Error() string { return "peer: refused: " + e.Reason }
+
+func refuse(r Refusal, format string, args ...any) *RefusedError {
+	return &RefusedError{Refusal: r, Reason: fmt.Sprintf(format, args...)}
+}
 
 // errNotPeer says that what connected does not speak this protocol at all.
 var errNotPeer = errors.New("peer: not a Gopherwood peer")
@@ -186,8 +184,7 @@ func readHello(r io.Reader) (h hello, err error) {
 
 func parseHello(version uint16, body []byte) (h hello, err error) {
 	if version > instanceVersion {
-		reason := fmt.Sprintf("peer format version %d; this server speaks %d", version, instanceVersion)
-		return h, &RefusedError{Refusal: RefusedVersion, Reason: reason}
+		return h, refuse(RefusedVersion, "peer format version %d; this server speaks %d", version, instanceVersion)
 	}
 	d := decoder{b: body}
 	h.purpose, h.from, h.to = purpose(d.uint8()), d.uint16(), d.uint16()
@@ -210,9 +207,6 @@ func parseHello(version uint16, body []byte) (h hello, err error) {
 
 // check says why a server, which is server and own, does not take a connection that begins with h; nil if it does.
 func (h hello) check(server uint16, own identity) *RefusedError {
-	refuse := func(r Refusal, format string, args ...any) *RefusedError {
-		return &RefusedError{Refusal: r, Reason: fmt.Sprintf(format, args...)}
-	}
 	switch {
 	case h.purpose < purposeMessages || h.purpose > purposeEcho:
 		return refuse(RefusedPurpose, "unknown %v", h.purpose)

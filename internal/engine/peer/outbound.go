@@ -180,10 +180,7 @@ func (p *outbound) pause() bool {
 
 // backoff is the pause after so many attempts, with a jitter of half of it, so that two servers do not keep in step.
 func backoff(attempts int) time.Duration {
-	d := backoffMax
-	if shift := attempts - 1; shift < 6 {
-		d = min(backoffMin<<shift, backoffMax)
-	}
+	d := min(backoffMin<<min(attempts-1, 6), backoffMax)
 	return d/2 + rand.N(d/2)
 }
 

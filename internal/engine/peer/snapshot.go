@@ -113,8 +113,7 @@ func (t *Transport) sendSnapshot(ctx context.Context, conn net.Conn, h SnapshotH
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(patience)) // fails on a closed connection, as the read then does
 	<-v.done
-	var told *SnapshotError
-	if v.err == nil || errors.As(v.err, &told) || sent == nil {
+	if _, told := errors.AsType[*SnapshotError](v.err); v.err == nil || told || sent == nil {
 		return v.err
 	}
 	return sent
@@ -154,23 +153,15 @@ func (t *Transport) sendFile(ctx context.Context, conn net.Conn, h SnapshotHeade
 		if bytesPerSecond > 0 {
 			next = next.Add(time.Duration(float64(n) / float64(bytesPerSecond) * float64(time.Second)))
 		}
-		if stop, err := wait(ctx, done, next.Sub(now)); stop {
-			return err
+		select {
+		case <-done:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(next.Sub(now)):
 		}
 	}
 	return nil
-}
-
-// wait passes d, or less if the verdict is there or ctx ends, and says whether to stop.
-func wait(ctx context.Context, done <-chan struct{}, d time.Duration) (stop bool, err error) {
-	select {
-	case <-done:
-		return true, nil
-	case <-ctx.Done():
-		return true, ctx.Err()
-	case <-time.After(d):
-		return false, nil
-	}
 }
 
 func (t *Transport) writeFrame(conn net.Conn, frame []byte) error {

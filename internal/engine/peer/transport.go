@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -128,16 +129,11 @@ func (c *Config) validate() error {
 func (c *Config) setDefaults() {
 	if c.Dial == nil {
 		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			var dialer net.Dialer
-			return dialer.DialContext(ctx, "tcp", addr)
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
 	}
-	if c.Instance.ID == 0 {
-		c.Instance.ID = rand.Uint64() | 1
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.Instance.ID = cmp.Or(c.Instance.ID, rand.Uint64()|1)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	setDefault(&c.MaxPendingBytes, defaultMaxPendingBytes)
 	setDefault(&c.MaxInbound, defaultMaxInbound)
 	setDefault(&c.MaxSnapshots, defaultMaxSnapshots)
