@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Locks are the advisory locks that are taken through a [File]. Owners are numbers that the caller chooses; they are the
@@ -22,13 +23,13 @@ import (
 // Commands run in order, and to completion even if their caller stops waiting: a lock must never be held without this
 // client knowing.
 type Locks struct {
-	f *File
+	f        *File
+	unlocked concurrent.Event // by a local owner
 
 	mu      sync.Mutex     // guards the fields below
 	session *session       // in which the owners hold their locks
 	owners  map[owner]bool // owners that hold locks, or may
 	last    chan error     // closed when the latest command completes; nil if there was none
-	changed chan struct{}  // closed by the next local unlock; nil without waiters
 	claimed bool           // it has claimed the file, and has held byte-range locks ever since
 }
 
@@ -184,7 +185,7 @@ func (l *Locks) send(want namespace.Lock) error {
 			l.forget(o)
 		}
 		if want.Mode != namespace.Exclusive && err == nil {
-			l.wake()
+			l.unlocked.Signal()
 		}
 		if !fresh || !errors.Is(err, ErrSession) {
 			return err
@@ -237,15 +238,6 @@ func (l *Locks) forget(o owner) {
 	l.claimed = l.claimed && l.holdsAnyLocked(false)
 }
 
-func (l *Locks) wake() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.changed != nil {
-		close(l.changed)
-		l.changed = nil
-	}
-}
-
 // Test returns another owner's lock that conflicts with want, or nil. Its PID is 0 if it belongs to another client.
 func (l *Locks) Test(ctx context.Context, want namespace.Lock) (*namespace.Lock, error) {
 	want.ID = l.f.id
@@ -271,12 +263,7 @@ func (l *Locks) Await(ctx context.Context, want namespace.Lock) error {
 		}
 	}
 	for pause := firstWait; ; pause = min(2*pause, lockPoll) {
-		l.mu.Lock()
-		if l.changed == nil {
-			l.changed = make(chan struct{})
-		}
-		changed := l.changed
-		l.mu.Unlock()
+		changed := l.unlocked.After()
 		if conflict, err := l.Test(ctx, want); conflict == nil {
 			return err
 		}

@@ -105,3 +105,45 @@ func Map[T, R any](items []T, f func(T) R) []R {
 	wg.Wait()
 	return results
 }
+
+// Ticks yields at every tick of a time.Ticker, until ctx ends.
+func Ticks(ctx context.Context, every time.Duration) func(yield func() bool) {
+	return func(yield func() bool) {
+		for tick := time.Tick(every); ; {
+			select {
+			case <-tick:
+				if !yield() {
+					return
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// Event is a broadcast notification. The zero value is ready for use.
+type Event struct {
+	mu   sync.Mutex
+	next chan struct{}
+}
+
+// After returns a channel that the next Signal closes.
+func (e *Event) After() <-chan struct{} {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.next == nil {
+		e.next = make(chan struct{})
+	}
+	return e.next
+}
+
+// Signal wakes all that wait.
+func (e *Event) Signal() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.next != nil {
+		close(e.next)
+		e.next = nil
+	}
+}

@@ -75,16 +75,9 @@ func StartProcs() (stop func()) {
 
 func govern(ctx context.Context) {
 	defer runtime.SetDefaultGOMAXPROCS()
-	tick := time.NewTicker(procsLook)
-	defer tick.Stop()
 	g := procsGovernor{needed: procsCalmLooks}
 	at, used := time.Now(), processorTime()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range concurrent.Ticks(ctx, procsLook) {
 		now, total := time.Now(), processorTime()
 		load := float64(total-used) / float64(max(1, now.Sub(at)))
 		at, used = now, total

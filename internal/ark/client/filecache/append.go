@@ -59,7 +59,7 @@ func (f *file) commitTail(ctx context.Context, set *namespace.Update) (bool, err
 		}
 		f.edits.Add(1)
 		f.c.dirty.Add(-int64(len(tail)))
-		f.c.written.signal()
+		f.c.written.Signal()
 	}()
 	if err := concurrent.Await(ctx, placed); err != nil {
 		return false, err

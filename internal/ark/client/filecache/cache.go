@@ -20,11 +20,11 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // ErrClosed refuses a write after [Cache.Close].
@@ -46,10 +46,10 @@ type Cache struct {
 	ctx    context.Context // for background work; the client's context
 	pooled bool            // it belongs to a Pool
 
-	dirty, ahead *atomic.Int64 // bytes; in a Pool they are one counter
-	sending      atomic.Int64  // bytes; a subset of dirty
-	streams      atomic.Int64  // handles that have read ahead
-	written      event         // a write-back has ended
+	dirty, ahead *atomic.Int64    // bytes; in a Pool they are one counter
+	sending      atomic.Int64     // bytes; a subset of dirty
+	streams      atomic.Int64     // handles that have read ahead
+	written      concurrent.Event // a write-back has ended
 	closed       atomic.Bool
 	readers      sync.Map    // has each open *Reader that has read ahead as a key
 	full         atomic.Bool // the last write-back to a chain has found no space
@@ -234,14 +234,7 @@ func (c *Cache) openHandles() []*Handle {
 
 // run periodically writes back old dirty data, and drops unused read-ahead data.
 func (c *Cache) run() {
-	clock := time.NewTicker(tick)
-	defer clock.Stop()
-	for {
-		select {
-		case <-clock.C:
-		case <-c.ctx.Done():
-			return
-		}
+	for range concurrent.Ticks(c.ctx, tick) {
 		for _, h := range c.openHandles() {
 			h.stream.expire()
 			h.direct.expire()
@@ -252,30 +245,5 @@ func (c *Cache) run() {
 		for r := range c.readers.Range {
 			r.(*Reader).stream.expire()
 		}
-	}
-}
-
-// event is a broadcast notification. The zero value is ready for use.
-type event struct {
-	mu   sync.Mutex
-	next chan struct{}
-}
-
-// after returns a channel that the next signal closes.
-func (e *event) after() <-chan struct{} {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.next == nil {
-		e.next = make(chan struct{})
-	}
-	return e.next
-}
-
-func (e *event) signal() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.next != nil {
-		close(e.next)
-		e.next = nil
 	}
 }

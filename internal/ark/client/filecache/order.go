@@ -5,12 +5,14 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 // appendOrder keeps the parts of an append in order. The kernel splits a large asynchronous write, and sends all parts
 // at once. Only their offsets tell the order, and those count from the length that the kernel assumes.
 type appendOrder struct {
-	changed event
+	changed concurrent.Event
 
 	mu      sync.Mutex // guards the fields below
 	busy    bool       // a part is being appended
@@ -36,7 +38,7 @@ func (o *appendOrder) enter(ctx context.Context, off int64, due func() bool) err
 	o.waiting = append(o.waiting, off)
 	o.mu.Unlock()
 	for late := false; ; {
-		changed := o.changed.after()
+		changed := o.changed.After()
 		if o.take(off, late || due()) {
 			return nil
 		}
@@ -75,7 +77,7 @@ func (o *appendOrder) leave(next int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.busy, o.next = false, next
-	o.changed.signal()
+	o.changed.Signal()
 }
 
 // reset follows a truncation, which gives the kernel a new length.

@@ -33,7 +33,7 @@ func (w *writeBack) admit(ctx context.Context) error {
 		if !w.atLimit() && (c.pooled || c.dirty.Load() < c.cfg.Dirty) {
 			return nil
 		}
-		written := c.written.after()
+		written := c.written.After()
 		full := !c.pooled && c.dirty.Load() >= c.cfg.Dirty
 		if full && 2*c.sending.Load() < c.dirty.Load() {
 			for _, h := range c.openHandles() {
@@ -199,7 +199,7 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 		w.end = 0
 	}
 	close(b.done)
-	c.written.signal()
+	c.written.Signal()
 }
 
 // attach adds set to the file's dirty data, if they are a single batch that has not been sent, and returns that. Otherwise it

@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // pagesValid reports whether only this mount is known to have changed a file since the kernel's pages were read.
@@ -95,14 +96,8 @@ func (m *mount) prepareRead(ctx context.Context, h *handle, out *fuse.Attr) (cac
 // refresh keeps open files current for the accesses before which the kernel fetches no attributes, such as those
 // through a map. It runs until the client is closed.
 func (m *mount) refresh() {
-	ctx, clock := m.client.Context(), time.NewTicker(refreshEvery)
-	defer clock.Stop()
-	for {
-		select {
-		case <-clock.C:
-		case <-ctx.Done():
-			return
-		}
+	ctx := m.client.Context()
+	for range concurrent.Ticks(ctx, refreshEvery) {
 		files := m.files.list()
 		m.fetchOldest(ctx, files)
 		for _, f := range files {

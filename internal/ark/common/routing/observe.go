@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // observer collects a process's complaints, and sends them to the failure detector.
@@ -44,12 +45,7 @@ func (c *Router) Observe(ctx context.Context, server uint16, more func() []detec
 		o.who.Process = rand.Uint64()
 	}
 	defer o.tasks.Wait()
-	for tick := time.Tick(observeEvery); ; {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return
-		}
+	for range concurrent.Ticks(ctx, observeEvery) {
 		f, _ := c.Cluster()
 		o.adjustProbers(ctx, &f)
 		o.send(ctx, o.observation(&f))

@@ -23,7 +23,7 @@ type Router struct {
 	preferred  atomic.Uint32 // index of the metadata server that responded last
 	leader     atomic.Uint32 // index of the last known leader
 	leaderAddr atomic.Pointer[string]
-	hedges     chan struct{} // semaphore
+	hedges     concurrent.Semaphore
 
 	// Enforce, if set before the first request, gets each new topology with the router locked. It then has to give the
 	// denials to the dialer.

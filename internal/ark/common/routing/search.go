@@ -163,12 +163,10 @@ func (s search) hedge(request *wire.IdleContext, i uint32, addr string, answer a
 		}
 	}
 	if len(s.waiting) == 0 && !s.forLeader { // if all servers are slow, hedges hold the budget, and so add little load
-		select {
-		case s.router.hedges <- struct{}{}:
-			defer func() { <-s.router.hedges }()
-		case <-request.Done():
+		if s.router.hedges.Acquire(request) != nil {
 			return false
 		}
+		defer s.router.hedges.Unlock()
 	}
 	s.waiting = append(slices.Clip(s.waiting), addr)
 	if s.run(request, i+1, answer) != nil {

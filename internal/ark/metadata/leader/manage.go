@@ -20,7 +20,8 @@ func refuse(format string, args ...any) error { return wire.Refused(wire.Invalid
 
 // manage applies a change if a plan shows that it is feasible.
 func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, error) {
-	defer m.lock()()
+	m.sem.Lock()
+	defer m.sem.Unlock()
 	f, ready := m.ready()
 	switch {
 	case len(f.Chains) == 0:

@@ -22,7 +22,7 @@ type mover struct {
 
 	// sem guards the following fields for a whole step or request. These wait for the log, and a mutex would stop a
 	// simulation's clock meanwhile.
-	sem      chan struct{}
+	sem      concurrent.Semaphore
 	surveyor surveyor
 	meter    meter
 	last     *survey
@@ -41,18 +41,14 @@ func newMover(r *registry) *mover {
 	return m
 }
 
-func (m *mover) lock() (unlock func()) {
-	m.sem <- struct{}{}
-	return func() { <-m.sem }
-}
-
 func (m *mover) run(ctx context.Context) {
 	for concurrent.Sleep(ctx, maintainEvery) {
 		if f, ok := m.ready(); ok {
 			m.step(ctx, f)
 		}
 	}
-	defer m.lock()() // no request starts a probe any more
+	m.sem.Lock() // no request starts a probe any more
+	defer m.sem.Unlock()
 	m.reach.tasks.Wait()
 }
 
@@ -69,7 +65,8 @@ func (m *mover) ready() (topology.Cluster, bool) {
 }
 
 func (m *mover) step(ctx context.Context, f topology.Cluster) {
-	defer m.lock()()
+	m.sem.Lock()
+	defer m.sem.Unlock()
 	if now := m.state.Cluster(); now.Rev > f.Rev { // a request may have come in between
 		f = now
 	}

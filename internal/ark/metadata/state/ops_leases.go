@@ -112,5 +112,5 @@ func (s *State) LeasesOf(id namespace.Session) (*wire.LeasesResponse, <-chan str
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	held, recalled := s.nameLeases().Of(id)
-	return &wire.LeasesResponse{Held: held, Recalled: recalled}, s.leaseRecalled
+	return &wire.LeasesResponse{Held: held, Recalled: recalled}, s.leaseRecalled.After()
 }

@@ -144,8 +144,8 @@ func (s *State) Restore(r io.Reader) error {
 	s.names.Release()
 	s.value, s.layouts = v, layouts{}
 	clear(s.lastActive)
-	broadcast(&s.changed)
-	broadcast(&s.recalled)
-	broadcast(&s.leaseRecalled)
+	s.changed.Signal()
+	s.recalled.Signal()
+	s.leaseRecalled.Signal()
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
 
@@ -47,9 +48,9 @@ type State struct {
 
 	mu sync.RWMutex // guards the following fields
 	value
-	changed       chan struct{} // closed when the topology changes
-	recalled      chan struct{} // closed when namespace.Tree.Recalls changes
-	leaseRecalled chan struct{} // closed when namespace.Leases.LastRecall changes
+	changed       concurrent.Event // when the topology changes
+	recalled      concurrent.Event // when namespace.Tree.Recalls changes
+	leaseRecalled concurrent.Event // when namespace.Leases.LastRecall changes
 	layouts       layouts
 	unwritableAt  time.Time            // when an unwritable chain last changed; not replicated
 	lastActive    map[uint64]time.Time // when each session last had a command applied; not replicated
@@ -82,8 +83,7 @@ type value struct {
 func New(cfg Config) *State {
 	cfg.ChunkBytes = cmp.Or(cfg.ChunkBytes, ChunkBytes)
 	return &State{
-		cfg: cfg, changed: make(chan struct{}), recalled: make(chan struct{}), leaseRecalled: make(chan struct{}),
-		lastActive: make(map[uint64]time.Time), observations: make(chan []byte, maxObservations),
+		cfg: cfg, lastActive: make(map[uint64]time.Time), observations: make(chan []byte, maxObservations),
 		storage: storage{cfg: cfg.Database, turn: make(chan struct{}, 1), sessions: make(map[uint64]bool)},
 	}
 }
@@ -143,13 +143,13 @@ func (s *State) Apply(c replica.Command) (result any) {
 		if s.cfg.ClusterChanged != nil {
 			s.cfg.ClusterChanged(before, s.cluster)
 		}
-		broadcast(&s.changed)
+		s.changed.Signal()
 	}
 	if s.names.Recalls() != recalls {
-		broadcast(&s.recalled)
+		s.recalled.Signal()
 	}
 	if s.nameLeases().LastRecall() != lastRecall {
-		broadcast(&s.leaseRecalled)
+		s.leaseRecalled.Signal()
 	}
 	return d
 }
@@ -189,17 +189,11 @@ func (t txn) applyOnce(c *wire.Command) any {
 	return d
 }
 
-// broadcast wakes all that wait on a channel, and replaces it.
-func broadcast(c *chan struct{}) {
-	close(*c)
-	*c = make(chan struct{})
-}
-
 // NextRecall returns a channel that is closed when namespace.Tree.Recalls changes.
 func (s *State) NextRecall() <-chan struct{} {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.recalled
+	return s.recalled.After()
 }
 
 // halt stops applying commands: skipping one that it does not understand would make this server diverge.

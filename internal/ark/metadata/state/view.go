@@ -49,7 +49,7 @@ func (s *State) Cluster() topology.Cluster {
 func (s *State) WatchCluster() (topology.Cluster, <-chan struct{}) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.cluster, s.changed
+	return s.cluster, s.changed.After()
 }
 
 // Reservations returns the upper bound on the cluster time that leaders have issued, in microseconds, and by how much
