@@ -26,20 +26,25 @@ type Locks struct {
 	f        *File
 	unlocked concurrent.Event // by a local owner
 
-	mu      sync.Mutex     // guards the fields below
-	session *session       // in which the owners hold their locks
-	owners  map[owner]bool // owners that hold locks, or may
-	last    chan error     // closed when the latest command completes; nil if there was none
-	claimed bool           // it has claimed the file, and has held byte-range locks ever since
+	mu      sync.Mutex         // guards the fields below
+	session *session           // in which the owners hold their locks
+	owners  map[LockOwner]bool // owners that hold locks, or may
+	last    chan error         // closed when the latest command completes; nil if there was none
+	claimed bool               // it has claimed the file, and has held byte-range locks ever since
 }
 
-type owner struct {
-	flock bool
-	id    uint64
+// LockOwner tells the owners of locks apart. Those of flock(2) and of fcntl(2) have separate numbers.
+type LockOwner struct {
+	Flock bool
+	ID    uint64
 }
 
-func (o owner) all() namespace.Lock {
-	return namespace.Lock{Flock: o.flock, Owner: o.id, End: math.MaxInt64}
+// OwnerOf returns the owner of a lock.
+func OwnerOf(l namespace.Lock) LockOwner { return LockOwner{l.Flock, l.Owner} }
+
+// All returns the request that releases all locks of the owner.
+func (o LockOwner) All() namespace.Lock {
+	return namespace.Lock{Flock: o.Flock, Owner: o.ID, End: math.MaxInt64}
 }
 
 // Lost reports whether locks were held when their session ended.
@@ -49,17 +54,17 @@ func (l *Locks) Lost() bool {
 	return len(l.owners) > 0 && l.session.ended.Load()
 }
 
-// Holds reports whether an owner may have a lock of one kind.
-func (l *Locks) Holds(flock bool, id uint64) bool {
+// Holds reports whether an owner may have a lock.
+func (l *Locks) Holds(o LockOwner) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.owners[owner{flock, id}]
+	return l.owners[o]
 }
 
 // holdsAnyLocked reports whether any owner may have a lock of one kind.
 func (l *Locks) holdsAnyLocked(flock bool) bool {
 	for o := range l.owners {
-		if o.flock == flock {
+		if o.Flock == flock {
 			return true
 		}
 	}
@@ -141,8 +146,8 @@ func (l *Locks) queue(task func()) bool {
 
 // set executes Set for a caller who waits for the result until ctx ends.
 func (l *Locks) set(ctx context.Context, want namespace.Lock, result chan<- error) {
-	o := owner{want.Flock, want.Owner}
-	held := l.Holds(o.flock, o.id)
+	o := OwnerOf(want)
+	held := l.Holds(o)
 	var err error
 	switch {
 	case want.Mode == namespace.Unlocked && !held:
@@ -156,22 +161,22 @@ func (l *Locks) set(ctx context.Context, want namespace.Lock, result chan<- erro
 			err = l.f.CatchUp(ctx)
 		}
 	}
-	if err != nil && !held && l.Holds(o.flock, o.id) {
-		_ = l.send(o.all()) // it fails only when the session ends, and its locks with it
+	if err != nil && !held && l.Holds(o) {
+		_ = l.send(o.All()) // it fails only when the session ends, and its locks with it
 	}
 	select {
 	case result <- err:
 	case <-ctx.Done():
-		if !held && l.Holds(o.flock, o.id) {
-			_ = l.send(o.all()) // likewise
+		if !held && l.Holds(o) {
+			_ = l.send(o.All()) // likewise
 		}
 	}
 }
 
 // send sends a command until it is answered.
 func (l *Locks) send(want namespace.Lock) error {
-	c, o := l.f.c, owner{want.Flock, want.Owner}
-	if want.Mode != namespace.Exclusive && l.Holds(o.flock, o.id) {
+	c, o := l.f.c, OwnerOf(want)
+	if want.Mode != namespace.Exclusive && l.Holds(o) {
 		l.prepareUnlock()
 	}
 	for range sessionTries {
@@ -213,7 +218,7 @@ func (l *Locks) prepareUnlock() {
 }
 
 // announce records that an owner may hold a lock, and returns the session for it. fresh means that no owner held any.
-func (l *Locks) announce(o owner) (s *session, fresh bool, err error) {
+func (l *Locks) announce(o LockOwner) (s *session, fresh bool, err error) {
 	l.mu.Lock()
 	s, fresh = l.session, len(l.owners) == 0
 	l.mu.Unlock()
@@ -225,13 +230,13 @@ func (l *Locks) announce(o owner) (s *session, fresh bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.owners == nil {
-		l.owners = make(map[owner]bool)
+		l.owners = make(map[LockOwner]bool)
 	}
 	l.session, l.owners[o] = s, true
 	return s, fresh, nil
 }
 
-func (l *Locks) forget(o owner) {
+func (l *Locks) forget(o LockOwner) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.owners, o)
@@ -257,8 +262,8 @@ func (l *Locks) Test(ctx context.Context, want namespace.Lock) (*namespace.Lock,
 // Await waits until a lock was seen to be free, or ctx ends. It polls, with queries that the metadata servers need not
 // log.
 func (l *Locks) Await(ctx context.Context, want namespace.Lock) error {
-	if want.Flock && l.Holds(true, want.Owner) { // as on Linux: two owners upgrading a shared lock would deadlock
-		if err := l.Set(ctx, owner{true, want.Owner}.all()); err != nil {
+	if want.Flock && l.Holds(OwnerOf(want)) { // as on Linux: two owners upgrading a shared lock would deadlock
+		if err := l.Set(ctx, OwnerOf(want).All()); err != nil {
 			return err
 		}
 	}
@@ -302,7 +307,7 @@ func (l *Locks) releaseAll() {
 		all := slices.Collect(maps.Keys(l.owners))
 		l.mu.Unlock()
 		for _, o := range all {
-			_ = l.send(o.all()) // it fails only when the session ends, and its locks with it
+			_ = l.send(o.All()) // it fails only when the session ends, and its locks with it
 		}
 	})
 }

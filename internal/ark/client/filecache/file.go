@@ -40,7 +40,7 @@ type file struct {
 	failures uint64    // of write-back
 	failure  error     // the last
 	loss     *loss     // nil unless a failure is being dealt with
-	lockers  map[lockOwner]*Handle
+	lockers  map[client.LockOwner]*Handle
 }
 
 func newFile(c *Cache, core *client.File, writes bool) *file {

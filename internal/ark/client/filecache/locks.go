@@ -4,17 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
 )
-
-type lockOwner struct {
-	flock bool
-	id    uint64
-}
 
 // Lock takes a lock, or returns client.ErrLocked. Afterwards reads see all that earlier holders have written.
 func (h *Handle) Lock(ctx context.Context, l namespace.Lock) error {
@@ -26,16 +20,16 @@ func (h *Handle) Lock(ctx context.Context, l namespace.Lock) error {
 	if f.core.Locks().Lost() {
 		return client.ErrSession
 	}
-	if l.Mode == namespace.Shared && f.core.Locks().Holds(l.Flock, l.Owner) { // it may let readers in
+	if l.Mode == namespace.Shared && f.core.Locks().Holds(client.OwnerOf(l)) { // it may let readers in
 		if _, err := f.sync(ctx, nil); err != nil {
 			return err
 		}
 	}
 	f.mu.Lock()
 	if f.lockers == nil {
-		f.lockers = make(map[lockOwner]*Handle)
+		f.lockers = make(map[client.LockOwner]*Handle)
 	}
-	f.lockers[lockOwner{l.Flock, l.Owner}] = h
+	f.lockers[client.OwnerOf(l)] = h
 	f.mu.Unlock()
 	h.locked.Store(true)
 	return f.core.Locks().Set(ctx, l)
@@ -68,7 +62,7 @@ func (h *Handle) TestLock(ctx context.Context, l namespace.Lock) (*namespace.Loc
 // Unlock syncs the file and then releases a range, if the owner has any lock. Both continue if ctx ends.
 func (h *Handle) Unlock(ctx context.Context, l namespace.Lock) error {
 	f := h.f
-	if !f.core.Locks().Holds(l.Flock, l.Owner) {
+	if !f.core.Locks().Holds(client.OwnerOf(l)) {
 		return nil
 	}
 	l.Mode = namespace.Unlocked
@@ -83,7 +77,7 @@ func (h *Handle) Unlock(ctx context.Context, l namespace.Lock) error {
 
 // UnlockAll releases all the ranges that an owner has locked as by fcntl(2).
 func (h *Handle) UnlockAll(ctx context.Context, owner uint64) error {
-	return h.Unlock(ctx, namespace.Lock{Owner: owner, End: math.MaxInt64})
+	return h.Unlock(ctx, client.LockOwner{ID: owner}.All())
 }
 
 // unlock requires file.locking. It syncs first, so that the next holder sees all written data.
@@ -100,7 +94,7 @@ func (h *Handle) releaseLocks() {
 		return
 	}
 	defer f.locking.Unlock()
-	var owners []lockOwner
+	var owners []client.LockOwner
 	f.mu.Lock()
 	for o, by := range f.lockers {
 		if by == h {
@@ -110,8 +104,8 @@ func (h *Handle) releaseLocks() {
 	}
 	f.mu.Unlock()
 	for _, o := range owners {
-		if f.core.Locks().Holds(o.flock, o.id) {
-			_ = f.unlock(namespace.Lock{Flock: o.flock, Owner: o.id, End: math.MaxInt64}) // it goes on after a timeout
+		if f.core.Locks().Holds(o) {
+			_ = f.unlock(o.All()) // it goes on after a timeout
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/client/filecache"
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/metadata/namespace"
@@ -219,7 +220,7 @@ func (f files) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 		if h.Access().Writes {
 			err = f.sync(ctx, h)
 		}
-		if h.Locks().Holds(false, in.LockOwner) {
+		if h.Locks().Holds(client.LockOwner{ID: in.LockOwner}) {
 			f.m.syncDatabase(ctx, h)
 		}
 		if err = cmp.Or(err, h.UnlockAll(ctx, in.LockOwner)); err != nil && ctx.Err() != nil {

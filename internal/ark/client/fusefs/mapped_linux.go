@@ -6,6 +6,7 @@ import (
 	"maps"
 	"sync"
 
+	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/metadata/namespace"
 )
 
@@ -18,14 +19,9 @@ import (
 // mount then claims the file, and other hosts get no lock on it.
 type mappedLocks struct {
 	mu      sync.Mutex
-	owners  map[lockOwner]lockedRanges
+	owners  map[client.LockOwner]lockedRanges
 	written namespace.Range // encloses the pages that were written back while there have been owners
 	logged  bool            // another host's claim
-}
-
-type lockOwner struct {
-	flock bool
-	id    uint64
 }
 
 // lockedRanges encloses what an owner has locked since it last had no lock.
@@ -60,9 +56,9 @@ func (ml *mappedLocks) noteLock(l *namespace.Lock) {
 	ml.mu.Lock()
 	defer ml.mu.Unlock()
 	if ml.owners == nil {
-		ml.owners = make(map[lockOwner]lockedRanges)
+		ml.owners = make(map[client.LockOwner]lockedRanges)
 	}
-	owner := lockOwner{l.Flock, l.Owner}
+	owner := client.OwnerOf(*l)
 	r := ml.owners[owner]
 	if showsPresence(l) {
 		r.shared = enclose(r.shared, rangeOf(l))
@@ -77,14 +73,14 @@ func (ml *mappedLocks) noteLock(l *namespace.Lock) {
 
 // pruneLocked forgets the owners that hold no lock.
 func (ml *mappedLocks) pruneLocked(h *handle) {
-	maps.DeleteFunc(ml.owners, func(o lockOwner, _ lockedRanges) bool { return !h.Locks().Holds(o.flock, o.id) })
+	maps.DeleteFunc(ml.owners, func(o client.LockOwner, _ lockedRanges) bool { return !h.Locks().Holds(o) })
 	if len(ml.owners) == 0 {
 		ml.written = namespace.Range{}
 	}
 }
 
 // rangesOf returns what an owner has locked, and mappedLocks.written.
-func (ml *mappedLocks) rangesOf(h *handle, owner lockOwner) (r lockedRanges, written namespace.Range) {
+func (ml *mappedLocks) rangesOf(h *handle, owner client.LockOwner) (r lockedRanges, written namespace.Range) {
 	ml.mu.Lock()
 	defer ml.mu.Unlock()
 	ml.pruneLocked(h)
@@ -125,7 +121,7 @@ func (ml *mappedLocks) noteWriteBack(h *handle, written namespace.Range) bool {
 // beforeLock precedes any change of an owner's locks. Before a release or a downgrade, it has the kernel write back the
 // mapped pages that the owner has locked.
 func (m *mount) beforeLock(ctx context.Context, h *handle, want *namespace.Lock) error {
-	owner := lockOwner{want.Flock, want.Owner}
+	owner := client.OwnerOf(*want)
 	r, _ := h.file.maps.rangesOf(h, owner)
 	switch {
 	case want.Mode == namespace.Exclusive:
