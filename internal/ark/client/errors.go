@@ -67,29 +67,16 @@ func mapRefusal(err error) error {
 
 // mapError converts a namespace error to its standard Go equivalent.
 func mapError(e namespace.Error) error {
-	switch e {
-	case 0:
-		return nil
-	case namespace.NotFound:
-		return fs.ErrNotExist
-	case namespace.Stale:
-		return ErrStale
-	case namespace.Exists:
-		return fs.ErrExist
-	case namespace.NotDir:
-		return syscall.ENOTDIR
-	case namespace.IsDir:
-		return syscall.EISDIR
-	case namespace.NotEmpty:
-		return syscall.ENOTEMPTY
-	case namespace.Loop:
-		return syscall.ELOOP
-	case namespace.NoSpace:
-		return ErrNoSpace
-	case namespace.OverQuota:
-		return ErrQuota
+	if err, ok := equivalents[e]; ok {
+		return err
 	}
 	return e
+}
+
+var equivalents = map[namespace.Error]error{
+	0: nil, namespace.NotFound: fs.ErrNotExist, namespace.Stale: ErrStale, namespace.Exists: fs.ErrExist,
+	namespace.NotDir: syscall.ENOTDIR, namespace.IsDir: syscall.EISDIR, namespace.NotEmpty: syscall.ENOTEMPTY,
+	namespace.Loop: syscall.ELOOP, namespace.NoSpace: ErrNoSpace, namespace.OverQuota: ErrQuota,
 }
 
 // errnos are in the order in which they are tried. Any other error is EIO.

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -91,17 +90,8 @@ func (d *Dir) enforce(f *findings) (Verdict, error) {
 
 // explain gives the cause and the remedy for a verdict that refuses or distrusts a directory.
 func (d *Dir) explain(reason Reason, f *findings) error {
-	err := cmp.Or(d.explainHistory(reason, f), d.explainIdentity(reason), d.explainLog(reason, f),
-		d.explainDatabase(reason, f))
-	if err == nil {
-		panic(fmt.Sprintf("replica: there is no explanation for %q", reason))
-	}
-	return err
-}
-
-// explainHistory covers what has happened to the directory. Like the next three, it returns nil for other reasons.
-func (d *Dir) explainHistory(reason Reason, f *findings) error {
 	switch reason {
+	// What has happened to the directory.
 	case RolledBack:
 		return fmt.Errorf("replica: %w: %w; start it again, and it moves its log aside and rejoins as a new member "+
 			"once the other servers have a leader; %s", ErrRolledBack, f.PeerEvidence, RecoverHint)
@@ -120,13 +110,8 @@ func (d *Dir) explainHistory(reason Reason, f *findings) error {
 	case SeveralEnsembles:
 		return fmt.Errorf("replica: %w; correct the list, or, if data was imported or restored on several servers, "+
 			"keep one server's data and restart the others with empty data directories", f.PeerEvidence)
-	}
-	return nil
-}
 
-// explainIdentity covers a directory that belongs to another server, service or configuration.
-func (d *Dir) explainIdentity(reason Reason) error {
-	switch reason {
+	// The directory belongs to another server, service or configuration.
 	case NoIdentity:
 		return fmt.Errorf("replica: %s contains a Raft log, but its identity file %q is missing; restore that file "+
 			"too, or move the directory away to start with an empty one; %s", d.Path, IdentityFile, RecoverHint)
@@ -151,13 +136,8 @@ func (d *Dir) explainIdentity(reason Reason) error {
 			"To change the name, start once without one", d.Path, d.Local.Name, d.Name)
 	case WasDurable:
 		return ErrDurableHidden(d.Path, d.Local.Machine, d.Machine)
-	}
-	return nil
-}
 
-// explainLog covers a Raft log that cannot be used.
-func (d *Dir) explainLog(reason Reason, f *findings) error {
-	switch reason {
+	// The Raft log cannot be used.
 	case NoLogDisk, WrongLogDir:
 		return d.explainLogDir(f.log)
 	case OnlyLogStale:
@@ -176,13 +156,8 @@ func (d *Dir) explainLog(reason Reason, f *findings) error {
 	case OnlyLogMissing:
 		return fmt.Errorf("replica: the log in %s is missing; put it back, rebuild the directory (gopherwood cluster "+
 			"restore, gopherwood cluster recover), or empty %s to start without data", d.logPath(), d.Path)
-	}
-	return nil
-}
 
-// explainDatabase covers a database that does not match the log.
-func (d *Dir) explainDatabase(reason Reason, f *findings) error {
-	switch reason {
+	// The database does not match the log.
 	case DatabaseWithoutLog:
 		return fmt.Errorf("replica: %w: the database holds a state, but %s has no Raft log; %s",
 			ErrDatabaseMismatch, d.Path, DatabaseHint)
@@ -194,7 +169,7 @@ func (d *Dir) explainDatabase(reason Reason, f *findings) error {
 			`former one back or run "gopherwood cluster recover" on that; if only the database is left, pass its `+
 			"View to replica.Seed", ErrDatabaseMismatch, d.Path, f.database)
 	}
-	return nil
+	panic(fmt.Sprintf("replica: there is no explanation for %q", reason))
 }
 
 // explainFence gives the cause and the remedy for a fence, at once and at each later start.

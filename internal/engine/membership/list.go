@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -95,13 +96,7 @@ func (d Difference) Command() string {
 }
 
 func (r Role) noun() string {
-	switch r {
-	case Voter:
-		return "a voter"
-	case Observer:
-		return "an observer"
-	}
-	return "not a member"
+	return cmp.Or(map[Role]string{Voter: "a voter", Observer: "an observer"}[r], "not a member")
 }
 
 func union(a, b List) []uint16 {

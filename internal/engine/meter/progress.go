@@ -19,17 +19,10 @@ const (
 
 // String names the phase.
 func (p Phase) String() string {
-	switch p {
-	case Forming:
-		return "forming"
-	case Loading:
-		return "loading a snapshot"
-	case Replaying:
-		return "replaying the log"
-	case Running:
-		return "running"
+	if p < Forming || p > Running {
+		return fmt.Sprintf("Phase(%d)", int32(p))
 	}
-	return fmt.Sprintf("Phase(%d)", int32(p))
+	return [...]string{"forming", "loading a snapshot", "replaying the log", "running"}[p]
 }
 
 // Progress is the public replica.Progress.
