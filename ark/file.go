@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // File is an open file.
@@ -206,15 +207,9 @@ func (f *File) read(ctx context.Context, p []byte, off int64) (int, error) {
 	}
 	all := f.pieces(p, off, pieceBytes)
 	errs := make([]error, len(all))
-	var g errgroup.Group
-	g.SetLimit(f.c.core.Parallelism())
-	for i, one := range all {
-		g.Go(func() error {
-			errs[i] = f.core.Read(ctx, one.index, one.off, one.data)
-			return nil
-		})
-	}
-	_ = g.Wait() // the errors are in errs
+	concurrent.Each(len(all), f.c.core.Parallelism(), func(i int) {
+		errs[i] = f.core.Read(ctx, all[i].index, all[i].off, all[i].data)
+	})
 	n := 0
 	for i, err := range errs {
 		if err != nil {

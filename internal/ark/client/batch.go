@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // A batch is only a faster first attempt. Whatever it does not deliver is read piece by piece (File.readAlone), with
@@ -226,17 +227,11 @@ func readRest(ctx context.Context, pieces []piece) {
 
 // inParallel calls do for 0 to n-1, singlesAtOnce at a time. Once a call has timed out, the later ones get its error.
 func inParallel(n int, do func(i int, timedOut error) error) {
-	var g errgroup.Group
-	g.SetLimit(singlesAtOnce)
 	var first atomic.Pointer[error]
 	first.Store(new(error))
-	for i := range n {
-		g.Go(func() error {
-			if err := do(i, *first.Load()); errors.Is(err, ErrUnknown) || errors.Is(err, context.DeadlineExceeded) {
-				first.Store(&err)
-			}
-			return nil
-		})
-	}
-	_ = g.Wait()
+	concurrent.Each(n, singlesAtOnce, func(i int) {
+		if err := do(i, *first.Load()); errors.Is(err, ErrUnknown) || errors.Is(err, context.DeadlineExceeded) {
+			first.Store(&err)
+		}
+	})
 }

@@ -98,12 +98,22 @@ func (s Semaphore) Acquire(ctx context.Context) error {
 // Map calls f for all items at the same time, and returns the results in the items' order.
 func Map[T, R any](items []T, f func(T) R) []R {
 	results := make([]R, len(items))
+	Each(len(items), len(items), func(i int) { results[i] = f(items[i]) })
+	return results
+}
+
+// Each calls f for 0 to n-1, up to limit at a time, and waits for all calls.
+func Each(n, limit int, f func(i int)) {
 	var wg sync.WaitGroup
-	for i, item := range items {
-		wg.Go(func() { results[i] = f(item) })
+	running := make(Semaphore, limit)
+	for i := range n {
+		running.Lock()
+		wg.Go(func() {
+			defer running.Unlock()
+			f(i)
+		})
 	}
 	wg.Wait()
-	return results
 }
 
 // Ticks yields at every tick of a time.Ticker, until ctx ends.

@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"golang.org/x/sync/errgroup"
-
 	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/platform/concurrent"
@@ -105,18 +103,12 @@ func (m merger) round() (hurry bool) {
 	blocks := slices.Collect(maps.Keys(m.patches.dirty))
 	m.mu.Unlock()
 	slices.SortFunc(blocks, func(a, b *block) int { return cmp.Compare(a.place, b.place) })
-	var g errgroup.Group
 	var merged atomic.Bool
-	g.SetLimit(mergesAtOnce)
-	for _, b := range blocks {
-		g.Go(func() error {
-			if m.merge(b) {
-				merged.Store(true)
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // merge has reported its errors
+	concurrent.Each(len(blocks), mergesAtOnce, func(i int) {
+		if m.merge(blocks[i]) { // it reports its errors
+			merged.Store(true)
+		}
+	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.patches.idle++; merged.Load() || len(m.patches.dirty) == 0 {
