@@ -2,6 +2,7 @@ package concurrent
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -34,4 +35,55 @@ func TestNotificationsAreMerged(t *testing.T) {
 	if !IsClosed(c) {
 		t.Error("the channel does not count as closed")
 	}
+}
+
+func TestTicksKeepTheirPaceUntilTheContextEnds(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
+		defer cancel()
+		ticks := 0
+		for range Ticks(ctx, time.Second) {
+			ticks++
+			time.Sleep(400 * time.Millisecond)
+		}
+		if ticks != 3 {
+			t.Errorf("there were %d ticks, want 3", ticks)
+		}
+	})
+}
+
+func TestEventWakesOnlyEarlierWaiters(t *testing.T) {
+	var e Event
+	e.Signal()
+	first, second := e.After(), e.After()
+	if IsClosed(first) {
+		t.Error("an earlier signal has woken a waiter")
+	}
+	e.Signal()
+	if !IsClosed(first) || !IsClosed(second) || IsClosed(e.After()) {
+		t.Error("a signal has missed a waiter, or woken a later one")
+	}
+}
+
+func TestEachKeepsToItsLimit(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		began := time.Now()
+		Each(7, 3, func(int) { time.Sleep(time.Second) })
+		if took := time.Since(began); took != 3*time.Second {
+			t.Errorf("7 calls of a second, 3 at a time, took %v", took)
+		}
+	})
+}
+
+func TestCallWithinGivesUp(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		late, blocked := errors.New("late"), make(chan error)
+		defer close(blocked)
+		if err := CallWithin(time.Second, late, func() error { return nil }); err != nil {
+			t.Errorf("a prompt call has returned %v", err)
+		}
+		if err := CallWithin(time.Second, late, func() error { return <-blocked }); !errors.Is(err, late) {
+			t.Errorf("a blocked call has returned %v", err)
+		}
+	})
 }
