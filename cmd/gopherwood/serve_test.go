@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/test/poll"
 )
@@ -47,7 +47,7 @@ func launch(t *testing.T, args ...string) *running {
 // modeOf is the mode that a server reports; "" if it does not answer.
 func modeOf(ctx context.Context, addr string) string {
 	text, _ := client.FourLetterWord(ctx, addr, "srvr")
-	return migrate.SrvrField(text, "Mode: ")
+	return wire.WordFields(text, ": ")["Mode"]
 }
 
 // awaitMode waits until the server at addr says that it serves.

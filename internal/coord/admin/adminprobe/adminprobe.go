@@ -2,11 +2,8 @@
 package adminprobe
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -14,11 +11,9 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/cluster/adminlookup"
 	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/replica/admin"
 )
-
-// maxAnswerBytes bounds the answer to the session check.
-const maxAnswerBytes = 4 << 10
 
 // DefaultPort is the admin port that is tried if a server has mntr disabled, or 0.
 type DefaultPort int
@@ -26,8 +21,7 @@ type DefaultPort int
 // Ask is an adminlookup.Options.AskPort that uses the four-letter words.
 func (defaultPort DefaultPort) Ask(ctx context.Context, o *adminlookup.Options, addr string, likely int) (int, error) {
 	text, err := word(ctx, o, addr, "mntr")
-	if _, rest, ok := strings.Cut(text, "zk_admin_port\t"); ok {
-		number, _, _ := strings.Cut(rest, "\n")
+	if number, ok := wire.WordFields(text, "\t")["zk_admin_port"]; ok {
 		if port, err := strconv.Atoi(number); err == nil && port > 0 {
 			return port, nil
 		}
@@ -54,10 +48,7 @@ func (defaultPort DefaultPort) Ask(ctx context.Context, o *adminlookup.Options, 
 func word(ctx context.Context, o *adminlookup.Options, addr, word string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	if o.TLS != nil {
-		return client.FourLetterWordTLS(ctx, addr, word, o.TLS)
-	}
-	return client.FourLetterWord(ctx, addr, word)
+	return client.FourLetterWordTLS(ctx, addr, word, o.TLS)
 }
 
 // Session is one that the caller has just opened through the client port.
@@ -67,24 +58,11 @@ type Session int64
 func (session Session) Confirm(ctx context.Context, o *adminlookup.Options, base string) error {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	u := strings.TrimSuffix(base, "/") + historywire.PathSession + "?" + historywire.SessionValues(int64(session)).Encode()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u, nil)
-	if err != nil {
-		return err
-	}
-	resp, err := o.HTTP.Do(req)
-	if err != nil {
+	var answer historywire.Session
+	port, query := admin.Client{Addr: base, HTTP: o.HTTP}, historywire.SessionValues(int64(session))
+	switch err := port.Ask(ctx, http.MethodGet, historywire.PathSession, query, &answer); {
+	case err != nil:
 		return adminlookup.Innermost(err)
-	}
-	defer resp.Body.Close()
-	var answer struct {
-		historywire.Session
-		Error string `json:"error"`
-	}
-	err = json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(&answer)
-	switch {
-	case resp.StatusCode != http.StatusOK || err != nil:
-		return &admin.Error{Status: resp.StatusCode, Text: cmp.Or(answer.Error, "unexpected response: "+resp.Status)}
 	case !answer.Known:
 		return adminlookup.ErrForeign
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/client"
-	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/supervisor"
@@ -154,5 +154,5 @@ func serverMode(ctx context.Context, addr string) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	text, _ := client.FourLetterWord(ctx, addr, "srvr")
-	return migrate.SrvrField(text, "Mode: ")
+	return wire.WordFields(text, ": ")["Mode"]
 }

@@ -17,6 +17,7 @@ import (
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/migration/preflight"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	hosts "gopherwood/internal/platform/member"
 )
@@ -186,7 +187,8 @@ func (c *checkResult) server(ctx context.Context, l hosts.Line) checkedServer {
 		c.Problems = append(c.Problems, fmt.Sprintf("server %d does not answer at %s: %v", l.ID, s.Addr, err))
 		return s
 	}
-	s.Version, s.Mode = migrate.SrvrField(text, "Zookeeper version: "), migrate.SrvrField(text, "Mode: ")
+	said := wire.WordFields(text, ": ")
+	s.Version, s.Mode = said["Zookeeper version"], said["Mode"]
 	return s
 }
 

@@ -179,64 +179,36 @@ func reason(err error) string {
 
 // readSrvr reads lines of "Name: value".
 func (m *member) readSrvr(text string) {
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		switch name {
-		case "Zookeeper version":
-			m.Version, _, _ = strings.Cut(value, ",")
-			if i := strings.Index(m.Version, "-"); i > 0 && len(m.Version)-i > 40 { // a commit's hash
-				m.Version = m.Version[:i]
-			}
-		case "Latency min/avg/max":
-			m.Latency = value
-		case "Connections":
-			m.Connections = number(value)
-		case "Outstanding":
-			m.Outstanding = number(value)
-		case "Node count":
-			m.Nodes = number(value)
-		case "Mode":
-			m.Role = value
-		case "Zxid":
-			m.Zxid = value
-			if z, err := strconv.ParseInt(strings.TrimPrefix(value, "0x"), 16, 64); err == nil {
-				m.zxid = z
-			}
-		}
+	said := wire.WordFields(text, ": ")
+	m.Version, _, _ = strings.Cut(said["Zookeeper version"], ",")
+	if i := strings.Index(m.Version, "-"); i > 0 && len(m.Version)-i > 40 { // a commit's hash
+		m.Version = m.Version[:i]
+	}
+	m.Role, m.Zxid, m.Latency = said["Mode"], said["Zxid"], said["Latency min/avg/max"]
+	m.Connections, m.Outstanding = number(said["Connections"]), number(said["Outstanding"])
+	m.Nodes = number(said["Node count"])
+	if z, err := strconv.ParseInt(strings.TrimPrefix(m.Zxid, "0x"), 16, 64); err == nil {
+		m.zxid = z
 	}
 }
 
 // readMntr reads lines of "zk_name\tvalue".
 func (m *member) readMntr(text string) {
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), "\t")
-		switch name {
-		case "zk_watch_count":
-			m.Watches = number(value)
-		case "zk_synced_followers":
-			m.Synced = number(value)
-		case "zk_disk_full":
-			m.DiskFull = value == "1"
-		}
-	}
+	said := wire.WordFields(text, "\t")
+	m.Watches, m.Synced = number(said["zk_watch_count"]), number(said["zk_synced_followers"])
+	m.DiskFull = said["zk_disk_full"] == "1"
 }
 
 // readConf reads the server's id and where the others take clients: lines like
 // "server.2=host:2888:3888:participant;host:2181".
 func (m *member) readConf(text string) {
 	for line := range strings.Lines(text) {
-		name, value, ok := strings.Cut(strings.TrimSpace(line), "=")
-		if !ok {
-			continue
-		}
+		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		if name == "serverId" {
 			m.ID = value
 		}
-		if !strings.HasPrefix(name, "server.") {
-			continue
-		}
 		quorum, clients, ok := strings.Cut(value, ";")
-		if !ok {
+		if !ok || !strings.HasPrefix(name, "server.") {
 			continue
 		}
 		host, port := "", clients

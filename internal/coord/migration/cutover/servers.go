@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
@@ -38,8 +39,9 @@ func (m *Migration) look(ctx context.Context, s *adminserver.Migration, gone Gon
 			z.gone = !z.standby
 			return z
 		}
-		z.answers, z.mode = text != "", migrate.SrvrField(text, "Mode: ")
-		z.version, _, _ = strings.Cut(migrate.SrvrField(text, "Zookeeper version: "), "-")
+		said := wire.WordFields(text, ": ")
+		z.answers, z.mode = text != "", said["Mode"]
+		z.version, _, _ = strings.Cut(said["Zookeeper version"], "-")
 		z.gone = !z.runs() && gone.has(id)
 		z.down = !z.runs() && !z.gone && m.ZooKeeper.IsDown(z.Line)
 		return z

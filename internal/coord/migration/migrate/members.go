@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"gopherwood/internal/coord/migration/follow"
 	"gopherwood/internal/coord/state/leadership"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
@@ -107,12 +107,7 @@ func (n Network) ownLine(ctx context.Context, addr string) (l member.Line, err e
 	if err != nil {
 		return l, fmt.Errorf("sending conf to %s: %w", addr, err)
 	}
-	said := make(map[string]string)
-	for s := bufio.NewScanner(strings.NewReader(text)); s.Scan(); {
-		if key, value, ok := strings.Cut(s.Text(), "="); ok {
-			said[key] = value
-		}
-	}
+	said := wire.WordFields(text, "=")
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return l, fmt.Errorf("%s is not host:port", addr)

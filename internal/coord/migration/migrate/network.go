@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/concurrent"
 )
 
@@ -87,8 +88,9 @@ func (n Network) LeadingMode(ctx context.Context, addr string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	mode := SrvrField(text, "\nMode: ")
-	if mode != "leader" && mode != "standalone" || strings.Contains(strings.ToLower(SrvrField(text, "version: ")), ownProduct) {
+	said := wire.WordFields(text, ": ")
+	mode, version := said["Mode"], said["Zookeeper version"]
+	if mode != "leader" && mode != "standalone" || strings.Contains(strings.ToLower(version), ownProduct) {
 		return "", nil
 	}
 	return mode, nil
