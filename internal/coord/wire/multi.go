@@ -77,7 +77,11 @@ func (o *Op) IsRead() bool {
 // Append appends the operation and its header to b. An operation that a multi cannot hold is a mistake of the caller: panic.
 func (o *Op) Append(b []byte) []byte {
 	h := MultiHeader{Type: o.Type, Err: -1}
-	b = h.Append(b)
+	return o.AppendRequest(h.Append(b))
+}
+
+// AppendRequest is Append without the header. For a write, that is also the request of the operation on its own.
+func (o *Op) AppendRequest(b []byte) []byte {
 	b = AppendString(b, o.Path)
 	switch o.Type {
 	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateIfNotExists:

@@ -266,15 +266,11 @@ func (f *Follower) follow(term uint64, s position) error {
 		return err
 	}
 	why := []error{errNoLeader}
-	for _, id := range lines.IDs() {
-		line := lines[id]
-		if line.Observer {
-			continue
-		}
+	for _, line := range lines.Voters() {
 		began := f.e.Now()
 		nc, err := f.o.Dial(line.PeerAddr())
 		if err != nil {
-			why = append(why, fmt.Errorf("server %d: %w", id, err))
+			why = append(why, fmt.Errorf("server %d: %w", line.ID, err))
 			continue // only the leader has its port open
 		}
 		if f.isOutdated(s) {
@@ -302,7 +298,7 @@ func (f *Follower) follow(term uint64, s position) error {
 			}
 			return err
 		}
-		why = append(why, fmt.Errorf("server %d: %w", id, err))
+		why = append(why, fmt.Errorf("server %d: %w", line.ID, err))
 	}
 	return errors.Join(why...)
 }

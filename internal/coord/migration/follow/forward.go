@@ -3,6 +3,7 @@ package follow
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"gopherwood/internal/coord/migration/zab"
 	"gopherwood/internal/coord/state/tree"
@@ -19,49 +20,18 @@ type forwarder struct {
 	open    bool // the requests of older links are resolved, and forwarding has begun
 	barrier bool // the sync that shows this was sent
 
+	started  atomic.Bool // the sender may begin
+	paused   atomic.Bool // a cutover is ending: ZooKeeper can't commit, and its leader must close the link cleanly
+	legacy   atomic.Bool // ZooKeeper 3.4, which closes the link on an unknown operation
+	resolved atomic.Bool // no request of an older link can commit any more
+
 	mu sync.Mutex
 	// guarded by mu
-	started     bool
-	paused      bool // a cutover is ending: ZooKeeper can't commit, and its leader must close the link cleanly
-	legacy      bool // ZooKeeper 3.4, which closes the link on an unknown operation
-	resolved    bool
 	claimed     []int64       // sessions that ZooKeeper has confirmed
 	confirmed   []int64       // those after which this server's leadership was confirmed
 	revalidates []uint64      // requests that await a REVALIDATE response, in order; 0: no request
 	syncs       []uint64      // likewise for a sync; 0: the barrier; probeID: a cutover
 	idle        chan struct{} // closed when the cutover's sync is answered
-}
-
-// start lets the sender begin.
-func (a *forwarder) start() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.started = true
-}
-
-func (a *forwarder) pause(on bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.paused = on
-}
-
-func (a *forwarder) setLegacy(old bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.legacy = old
-}
-
-func (a *forwarder) isLegacy() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.legacy
-}
-
-// markResolved records that no request of an older link can commit any more.
-func (a *forwarder) markResolved() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.resolved = true
 }
 
 // pendingRequest is a client request with its session's timeout.
@@ -73,15 +43,13 @@ type pendingRequest struct {
 // forwardPending forwards a batch of client requests. It reports whether more may be ready.
 func (l *link) forwardPending() (more bool) {
 	a := &l.fwd
-	a.mu.Lock()
-	started, resolved, confirmed := a.started, a.resolved, a.confirmed
-	if started = started && !a.paused && l.backlog() <= maxOut; started {
-		a.confirmed = nil
-	}
-	a.mu.Unlock()
-	if !started {
+	if !a.started.Load() || a.paused.Load() || l.backlog() > maxOut {
 		return false
 	}
+	a.mu.Lock()
+	resolved, confirmed := a.resolved.Load(), a.confirmed
+	a.confirmed = nil
+	a.mu.Unlock()
 	var free []uint64
 	var all []pendingRequest
 	var f tree.Following
@@ -195,7 +163,7 @@ func (l *link) forward(p *pendingRequest, number uint32) error {
 		l.sync(p.Session, p.N)
 		return nil
 	}
-	if l.fwd.isLegacy() && !toLegacy(c) {
+	if l.fwd.legacy.Load() && !toLegacy(c) {
 		return l.proposeAsync((&tree.Command{Kind: tree.KindAnswer, Offset: p.N, Code: zk.ErrUnimplemented}).Append(nil))
 	}
 	op, body, err := request(c)
@@ -277,7 +245,7 @@ func (l *link) Synced() {
 	switch n, ok := l.respond(&l.fwd.syncs, zk.OK); {
 	case !ok:
 	case n == 0:
-		l.confirmLeadership(func() {}, l.fwd.markResolved)
+		l.confirmLeadership(func() {}, func() { l.fwd.resolved.Store(true) })
 	case n == probeID:
 		l.fwd.mu.Lock()
 		if l.fwd.idle != nil {

@@ -229,7 +229,7 @@ func (l *link) Exact(config string) error {
 			return err
 		}
 	}
-	l.fwd.setLegacy(config == "") // up to 3.4
+	l.fwd.legacy.Store(config == "") // up to 3.4
 	source := sourceOf(config, l.lines, member.ParseContacts(l.from.follows.Source))
 	if isHandedOver(l.from.follows.Source, config, l.f.o.Number) { // a snapshot may come from a leader that has committed the reconfig
 		source = l.from.follows.Source
@@ -275,7 +275,7 @@ func (l *link) Follows() {
 	l.f.updateStatus(func(a *Status) { a.Follows, a.Problem, a.Stale, a.HeardAt = true, "", "", l.e.Now() })
 	l.f.o.Log.Info("following ZooKeeper", "leader", l.line.PeerAddr(), "epoch", l.learner.Epoch())
 	_ = l.queue.add(l.e, 0, func() error { // after the job that begins the link
-		l.fwd.start()
+		l.fwd.started.Store(true)
 		l.e.Notify(l.signal)
 		return nil
 	})

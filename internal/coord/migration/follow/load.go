@@ -127,5 +127,3 @@ func (w *stager) flush() error {
 	w.buf = w.buf[:0]
 	return w.l.proposeAndWait(c.Append(nil))
 }
-
-var _ io.Writer = (*stager)(nil)

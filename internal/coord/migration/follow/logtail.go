@@ -60,18 +60,16 @@ func (f *Follower) Finish(rest io.Reader, down func(member.Line) bool) error {
 // checkStopped returns nil if ZooKeeper has exactly one voter, and it is down.
 func (f *Follower) checkStopped(down func(member.Line) bool) error {
 	following, _ := f.state()
-	lines := member.ParseContacts(following.Source)
-	voters := 0
-	for _, id := range lines.IDs() {
-		if lines[id].Observer {
-			continue
-		}
-		if voters++; !down(lines[id]) {
-			return fmt.Errorf("%w: ZooKeeper's server %d is still running; stop it, and keep it stopped", ErrRetryable, id)
+	voters := member.ParseContacts(following.Source).Voters()
+	for _, line := range voters {
+		if !down(line) {
+			return fmt.Errorf("%w: ZooKeeper's server %d is still running; stop it, and keep it stopped",
+				ErrRetryable, line.ID)
 		}
 	}
-	if voters != 1 {
-		return fmt.Errorf("%w: ZooKeeper has %d voters, and one log may lack what the others have committed", ErrRetryable, voters)
+	if len(voters) != 1 {
+		return fmt.Errorf("%w: ZooKeeper has %d voters, and one log may lack what the others have committed",
+			ErrRetryable, len(voters))
 	}
 	return nil
 }

@@ -133,36 +133,24 @@ func (l *link) proposeAsync(b []byte) error {
 
 // proposeAndWait proposes a command and waits until it is applied.
 func (l *link) proposeAndWait(command []byte) error {
-	type outcome struct {
-		code zk.Code
-		err  error
-	}
-	var mu sync.Mutex
-	var got *outcome
-	done := NewSignal()
+	outcome, done := make(chan error, 1), NewSignal()
 	err := l.e.Propose(command, func(code zk.Code, err error) {
-		mu.Lock()
-		got = &outcome{code, err}
-		mu.Unlock()
+		if err == nil && code != zk.OK {
+			err = fmt.Errorf("the ensemble failed to apply ZooKeeper's data: %v", code)
+		}
+		outcome <- err
 		l.e.Notify(done)
 	})
-	for err == nil {
-		mu.Lock()
-		o := got
-		mu.Unlock()
-		switch {
-		case o != nil && o.err != nil:
-			return o.err
-		case o != nil && o.code != zk.OK:
-			return fmt.Errorf("the ensemble failed to apply ZooKeeper's data: %v", o.code)
-		case o != nil:
-			return nil
-		case !l.e.Wait(done, time.Second):
+	if err != nil {
+		return err
+	}
+	for len(outcome) == 0 {
+		if !l.e.Wait(done, time.Second) {
 			return errLinkEnded
 		}
 		if term, leads := l.e.Leads(); !leads || term != l.term {
 			return errDeposed
 		}
 	}
-	return err
+	return <-outcome
 }

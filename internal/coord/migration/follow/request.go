@@ -18,8 +18,7 @@ func request(c *tree.Command) (op zk.OpCode, body []byte, err error) {
 	case tree.KindMulti:
 		m := wire.MultiRequest{Ops: make([]wire.Op, len(c.Ops))}
 		for i := range c.Ops {
-			o := &c.Ops[i]
-			m.Ops[i] = wire.Op{Type: o.Code, Version: o.Version, Flags: o.Mode, TTL: o.TTL, Path: o.Path, Data: o.Data, ACL: o.ACL}
+			m.Ops[i] = *wireOp(&c.Ops[i])
 		}
 		return zk.OpMulti, m.Append(nil), nil
 	case tree.KindWrite:
@@ -43,22 +42,15 @@ func toLegacy(c *tree.Command) bool {
 
 func write(o *tree.Op) (op zk.OpCode, body []byte, err error) {
 	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer:
-		r := wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
-		return o.Code, r.Append(nil), nil
-	case zk.OpCreateTTL:
-		create := wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
-		r := wire.CreateTTLRequest{CreateRequest: create, TTL: o.TTL}
-		return o.Code, r.Append(nil), nil
-	case zk.OpDelete, zk.OpCheck: // their records have the same fields
-		r := wire.DeleteRequest{Path: o.Path, Version: o.Version}
-		return o.Code, r.Append(nil), nil
-	case zk.OpSetData:
-		r := wire.SetDataRequest{Path: o.Path, Data: o.Data, Version: o.Version}
-		return o.Code, r.Append(nil), nil
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpDelete, zk.OpCheck, zk.OpSetData:
+		return o.Code, wireOp(o).AppendRequest(nil), nil
 	case zk.OpSetACL:
 		r := wire.SetACLRequest{Path: o.Path, ACL: o.ACL, Version: o.Version}
 		return o.Code, r.Append(nil), nil
 	}
 	return 0, nil, fmt.Errorf("the operation %v cannot be forwarded to ZooKeeper", o.Code)
+}
+
+func wireOp(o *tree.Op) *wire.Op {
+	return &wire.Op{Type: o.Code, Version: o.Version, Flags: o.Mode, TTL: o.TTL, Path: o.Path, Data: o.Data, ACL: o.ACL}
 }

@@ -135,26 +135,21 @@ func (l *link) checkMembership(ctx context.Context) error {
 
 // votersToStop returns how many more voters must stop before the rest are no majority.
 func (l *link) votersToStop(p Processes) int {
-	voters, running := 0, 0
-	for _, id := range l.lines.IDs() {
-		line := l.lines[id]
-		if line.Observer {
-			continue
-		}
-		voters++
-		if id == l.line.ID || !p.IsDown(line) { // the link shows that the leader is running
+	voters, running := l.lines.Voters(), 0
+	for _, line := range voters {
+		if line.ID == l.line.ID || !p.IsDown(line) { // the link shows that the leader is running
 			running++
 		}
 	}
-	return max(0, running-voters/2)
+	return max(0, running-len(voters)/2)
 }
 
 // drain waits until everything that the leader has committed has arrived, and it can commit nothing more. The stopped
 // servers may have acknowledged proposals that the leader is still writing to its own disk. So either it answers a
 // sync, which requires that no proposal is in flight, or it steps down for lack of a quorum, within a tick.
 func (l *link) drain(ctx context.Context, until time.Time, p Processes) error {
-	l.fwd.pause(true)
-	defer l.fwd.pause(false)
+	l.fwd.paused.Store(true)
+	defer l.fwd.paused.Store(false)
 	idle := l.fwd.probe(l)
 	for {
 		switch {

@@ -79,18 +79,15 @@ func (f *Follower) Vote() {
 			continue
 		}
 		lines, _ := member.ParseConfig(s.Source) // it was written here
-		for _, id := range lines.IDs() {
-			if lines[id].Observer {
-				continue
-			}
-			nc, err := f.o.Dial(lines[id].PeerAddr())
+		for _, line := range lines.Voters() {
+			nc, err := f.o.Dial(line.PeerAddr())
 			if err != nil {
 				continue // only the leader has its port open
 			}
 			v := &voter{f: f, e: f.e, nc: nc, lines: lines, signal: NewSignal(), last: last, timeout: maxReadTimeout}
 			err = v.run(zab.Options{SID: int64(Number(f.o.Number, lines)), Zxid: v.last, Epoch: s.Epoch})
 			f.updateStatus(func(a *Status) { a.Votes = false })
-			f.o.Log.Info("this server no longer votes in the ZooKeeper ensemble", "leader", lines[id].PeerAddr(), "error", err)
+			f.o.Log.Info("this server no longer votes in the ZooKeeper ensemble", "leader", line.PeerAddr(), "error", err)
 			break
 		}
 	}

@@ -3,7 +3,6 @@ package standby
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"sync"
 	"time"
@@ -192,8 +191,6 @@ func (l *deadlineWriter) Write(b []byte) (int, error) {
 	}
 	return l.nc.Write(b)
 }
-
-var _ io.Writer = (*deadlineWriter)(nil)
 
 // syncLearner brings a learner whose last transaction is zxid up to date, by DIFF or else by SNAP.
 func (l *link) syncLearner(zxid int64) error {
