@@ -62,11 +62,8 @@ const (
 //	joining ─LEADERINFO▶ syncing ─DIFF▶ catching ─NEWLEADER▶ awaitUpToDate ─UPTODATE▶ follows
 //	                         └─SNAP▶ loading ─Loaded▶ ┘
 type Learner struct {
+	progress
 	host     Host
-	o        Options
-	phase    phase
-	epoch    int64
-	config   string     // from NEWLEADER
 	proposed []proposal // received during the sync; committed one by one
 }
 
@@ -77,12 +74,23 @@ type proposal struct {
 
 // Join sends OBSERVERINFO, and returns the Learner for the connection.
 func Join(o Options, host Host) *Learner {
-	l := &Learner{host: host, o: o}
-	info := wire.AppendInt64(nil, o.SID)
-	info = wire.AppendInt32(info, protocolVersion)
+	host.Send(o.info(KindObserverInfo))
+	return &Learner{progress: progress{o: o}, host: host}
+}
+
+// progress is how far an observer or a follower has come on its connection.
+type progress struct {
+	o      Options
+	phase  phase
+	epoch  int64
+	config string // from NEWLEADER
+}
+
+// info returns the first packet of a connection.
+func (o Options) info(kind Kind) *Packet {
+	info := wire.AppendInt32(wire.AppendInt64(nil, o.SID), protocolVersion)
 	info = wire.AppendInt64(info, 0) // the version of the configuration
-	host.Send(&Packet{Kind: KindObserverInfo, Zxid: o.Epoch << 32, Data: info})
-	return l
+	return &Packet{Kind: kind, Zxid: o.Epoch << 32, Data: info}
 }
 
 // protocolVersion is the version since ZooKeeper 3.4.
@@ -93,7 +101,7 @@ func (l *Learner) Epoch() int64 { return l.epoch }
 
 // Loads reports whether a snapshot follows instead of packets. Read it with zkdata.ReadState and EndOfState, and then
 // call Loaded.
-func (l *Learner) Loads() bool { return l.phase == phaseLoading }
+func (l *progress) Loads() bool { return l.phase == phaseLoading }
 
 // EndOfState reads the signature that follows a snapshot.
 func EndOfState(r *bufio.Reader) error {
@@ -110,7 +118,7 @@ func EndOfState(r *bufio.Reader) error {
 const endOfState = "BenWasHere"
 
 // Loaded records that the snapshot was read.
-func (l *Learner) Loaded() { l.phase = phaseCatching }
+func (l *progress) Loaded() { l.phase = phaseCatching }
 
 // Receive handles a packet from the leader. After an error the connection must be closed.
 func (l *Learner) Receive(p *Packet) error {
@@ -155,7 +163,7 @@ func (l *Learner) leaderInfo(p *Packet) error {
 }
 
 // sync handles DIFF, SNAP or TRUNC.
-func (l *Learner) sync(p *Packet) error {
+func (l *progress) sync(p *Packet) error {
 	switch p.Kind {
 	case KindDiff:
 		l.phase = phaseCatching

@@ -88,7 +88,7 @@ func (r *Reader) Read(p *Packet) error {
 			return err
 		}
 	}
-	count, err := r.count()
+	count, err := r.length(maxIdentities, "zab: a packet with %d identities, and the limit is %d")
 	if err != nil {
 		return err
 	}
@@ -126,29 +126,25 @@ func (r *Reader) take(n int) ([]byte, error) {
 	return r.buf[from:], nil
 }
 
-// count reads the length of a vector; null is 0.
-func (r *Reader) count() (int, error) {
+// length reads a number of elements, of which null has none. tooMany formats the number and the limit.
+func (r *Reader) length(limit int32, tooMany string) (int, error) {
 	b, err := r.take(4)
 	if err != nil {
 		return 0, err
 	}
 	n := int32(binary.BigEndian.Uint32(b))
-	if n > maxIdentities {
-		return 0, fmt.Errorf("zab: a packet with %d identities, and the limit is %d", n, maxIdentities)
+	if n > limit {
+		return 0, fmt.Errorf(tooMany, n, limit)
 	}
 	return max(0, int(n)), nil
 }
 
 // text reads a string.
 func (r *Reader) text() (string, error) {
-	b, err := r.take(4)
+	n, err := r.length(maxIdentityBytes, "zab: an identity of %d bytes, and the limit is %d")
 	if err != nil {
 		return "", err
 	}
-	n := int32(binary.BigEndian.Uint32(b))
-	if n > maxIdentityBytes {
-		return "", fmt.Errorf("zab: an identity of %d bytes, and the limit is %d", n, maxIdentityBytes)
-	}
-	b, err = r.take(max(0, int(n)))
+	b, err := r.take(n)
 	return string(b), err
 }

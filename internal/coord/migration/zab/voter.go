@@ -29,27 +29,15 @@ type VoterHost interface {
 //
 //	joining ─LEADERINFO▶ syncing ─DIFF, SNAP, TRUNC▶ catching ─NEWLEADER▶ awaitUpToDate ─UPTODATE▶ follows
 type Voter struct {
-	host   VoterHost
-	o      Options
-	phase  phase
-	epoch  int64
-	config string
+	progress
+	host VoterHost
 }
 
 // JoinToVote sends FOLLOWERINFO, and returns the Voter for the connection.
 func JoinToVote(o Options, host VoterHost) *Voter {
-	v := &Voter{host: host, o: o}
-	info := wire.AppendInt64(nil, o.SID)
-	info = wire.AppendInt64(wire.AppendInt32(info, protocolVersion), 0) // the version of the configuration
-	host.Send(&Packet{Kind: KindFollowerInfo, Zxid: o.Epoch << 32, Data: info})
-	return v
+	host.Send(o.info(KindFollowerInfo))
+	return &Voter{progress{o: o}, host}
 }
-
-// Loads is Learner.Loads.
-func (v *Voter) Loads() bool { return v.phase == phaseLoading }
-
-// Loaded records that the snapshot was read.
-func (v *Voter) Loaded() { v.phase = phaseCatching }
 
 // Ack acknowledges that a proposal and all before it are in this side's log.
 func (v *Voter) Ack(zxid int64) { v.host.Send(&Packet{Kind: KindAck, Zxid: zxid}) }
@@ -65,16 +53,10 @@ func (v *Voter) Receive(p *Packet) error {
 		v.host.Send(&Packet{Kind: KindAckEpoch, Zxid: v.o.Zxid, Data: wire.AppendInt32(nil, -1)}) // it has a majority without this side
 		return nil
 	case phaseSyncing:
-		switch p.Kind {
-		case KindDiff:
-		case KindTrunc:
-			v.host.Truncate(p.Zxid)
-		case KindSnap:
-			v.phase = phaseLoading
-			return nil
-		default:
-			return unexpected(p, "a sync packet (DIFF, TRUNC or SNAP)")
+		if p.Kind != KindTrunc {
+			return v.sync(p)
 		}
+		v.host.Truncate(p.Zxid)
 		v.phase = phaseCatching
 		return nil
 	}

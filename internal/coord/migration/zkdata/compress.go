@@ -35,29 +35,13 @@ func decompressed(r *bufio.Reader) (*bufio.Reader, error) {
 	case bytes.HasPrefix(head, []byte(gzipMagic)):
 		z, err := gzip.NewReader(r)
 		if err != nil {
-			return nil, gzipError(err)
+			return nil, err
 		}
-		return bufio.NewReaderSize(&gzipReader{z}, bufferBytes), nil
+		return bufio.NewReaderSize(z, bufferBytes), nil
 	case string(head) == snappyMagic:
 		return bufio.NewReaderSize(&snappyReader{r: r}, bufferBytes), nil
 	}
 	return r, nil
-}
-
-// gzipReader is a gzip.Reader whose errors tell bad bytes from a bad disk.
-type gzipReader struct{ z *gzip.Reader }
-
-func (r *gzipReader) Read(p []byte) (int, error) {
-	n, err := r.z.Read(p)
-	return n, gzipError(err)
-}
-
-func gzipError(err error) error {
-	var bad flate.CorruptInputError
-	if errors.Is(err, gzip.ErrHeader) || errors.Is(err, gzip.ErrChecksum) || errors.As(err, &bad) {
-		return &decompressError{err}
-	}
-	return err
 }
 
 // snappyReader decompresses snappy-java's framing:
@@ -117,4 +101,11 @@ func (s *snappyReader) next() error {
 	}
 	s.rest = s.block
 	return nil
+}
+
+// isUndecodable reports whether an error comes from compressed data that is invalid.
+func isUndecodable(err error) bool {
+	_, snappy := errors.AsType[*decompressError](err)
+	_, deflate := errors.AsType[flate.CorruptInputError](err)
+	return snappy || deflate || errors.Is(err, gzip.ErrHeader) || errors.Is(err, gzip.ErrChecksum)
 }

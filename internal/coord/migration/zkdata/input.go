@@ -3,7 +3,6 @@ package zkdata
 import (
 	"bufio"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash"
 	"hash/adler32"
@@ -123,8 +122,8 @@ func (in *input) failed(err error, what string) error {
 	if isShort(err) {
 		return in.corrupt("it ends in the middle of %s", what)
 	}
-	if packed := (*decompressError)(nil); errors.As(err, &packed) {
-		return in.corrupt("it cannot be decompressed: %v", packed.err)
+	if isUndecodable(err) {
+		return in.corrupt("it cannot be decompressed: %v", err)
 	}
 	if in.name == "" {
 		return fmt.Errorf("zkdata: reading %s: %w", what, err)

@@ -164,8 +164,7 @@ func (in *input) record(f io.ReaderAt) ([]byte, error) {
 // deliver passes a transaction to each, unless the state has it already.
 func (l *logReader) deliver(payload []byte) error {
 	if err := l.dec.Decode(&l.txn, payload); err != nil {
-		var bad *CorruptError
-		if errors.As(err, &bad) {
+		if bad, ok := errors.AsType[*CorruptError](err); ok {
 			bad.File, bad.Offset = l.end.File, bad.Offset+l.end.Offset+recordHead
 		}
 		return err

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"encoding/binary"
 	"io"
-	"strings"
 	"unsafe"
 
 	"gopherwood/internal/coord/state/tree"
@@ -189,7 +188,7 @@ func (in *input) string() (string, error) {
 	if err := in.need(int(n)); err != nil {
 		return "", err
 	}
-	return strings.Clone(unsafe.String(unsafe.SliceData(in.take(int(n))), int(n))), nil
+	return string(in.take(int(n))), nil
 }
 
 // node reads the next node into n; false at the "/" after the last one.
