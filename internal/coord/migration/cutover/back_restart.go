@@ -54,12 +54,9 @@ func (b *rollback) resumeRestart(ctx context.Context, s *adminserver.Migration) 
 		f.unverifiedf("if they were stopped before the rollback began, or need the files of --by-files, do not start them on their own data",
 			"whether the old servers have the last transaction: no quorum of them is a standby any more")
 	}
-	if err := b.verdict(ctx, f); err != nil {
+	proceed, err := b.decide(ctx, f, b.DryRun, "write a backup, and resume the restart of the old servers")
+	if !proceed {
 		return nil, err
-	}
-	if b.DryRun {
-		b.endDryRun("write a backup, and resume the restart of the old servers")
-		return nil, nil
 	}
 	b.sayf("resuming the rollback")
 	if _, err := b.backUp(ctx, s); err != nil && !tookOver { // else the state has moved on, and is ZooKeeper's

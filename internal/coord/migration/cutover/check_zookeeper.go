@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/migration/preflight"
-	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
@@ -48,14 +48,13 @@ func (m *Migration) observe(ctx context.Context, servers oldServers, each bool) 
 	for each && len(timeouts) < len(o.servers) {
 		timeouts = append(timeouts, usualSession)
 	}
-	var asks []func() inspected
+	o.inspections = make([]inspected, len(timeouts))
+	var asking sync.WaitGroup
 	for i, timeout := range timeouts {
-		asks = append(asks, func() (x inspected) {
-			x.Inspection, x.err = m.ZooKeeper.Inspect(ctx, o.servers[i%len(o.servers)].Line, timeout)
-			return x
-		})
+		x, server := &o.inspections[i], o.servers[i%len(o.servers)].Line
+		asking.Go(func() { x.Inspection, x.err = m.ZooKeeper.Inspect(ctx, server, timeout) })
 	}
-	o.inspections = concurrent.Map(asks, func(ask func() inspected) inspected { return ask() })
+	asking.Wait()
 	o.minSession, o.maxSession = o.inspections[0].SessionTimeout, o.inspections[1].SessionTimeout
 	o.access, o.accessErr = m.ZooKeeper.Access(ctx, o.servers.clientAddrs())
 	return o

@@ -85,3 +85,12 @@ func (m *Migration) verdict(ctx context.Context, f *findings) error {
 func (m *Migration) endDryRun(format string, args ...any) {
 	m.sayf("dry run: nothing was changed. The real run would "+format, args...)
 }
+
+// decide gives the verdict, and reports whether the command goes on. A dry run ends here, and says what would follow.
+func (m *Migration) decide(ctx context.Context, f *findings, dryRun bool, next string) (proceed bool, err error) {
+	err = m.verdict(ctx, f)
+	if err == nil && dryRun {
+		m.endDryRun("%s", next)
+	}
+	return err == nil && !dryRun, err
+}

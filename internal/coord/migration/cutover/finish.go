@@ -35,12 +35,8 @@ func (m *Migration) finish(ctx context.Context, o FinishOptions) (*adminserver.M
 	}
 	f := &findings{}
 	checkFinish(f, s, m.look(ctx, s, ""), o.Force)
-	if err := m.verdict(ctx, f); err != nil {
+	if proceed, err := m.decide(ctx, f, o.DryRun, "release the standby servers"); !proceed {
 		return nil, err
-	}
-	if o.DryRun {
-		m.endDryRun("release the standby servers")
-		return nil, nil
 	}
 	return m.step(ctx, "/finish", nil, isFinished)
 }

@@ -45,12 +45,8 @@ func (c *switcher) awaitLeading(ctx context.Context) (*adminserver.Migration, er
 func (c *switcher) fromElected(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
 	f, servers := &findings{}, c.look(ctx, s, c.Gone)
 	checkAnswers(f, servers.where(oldServer.mayRun))
-	if err := c.verdict(ctx, f); err != nil {
+	if proceed, err := c.decide(ctx, f, c.DryRun, "have all old servers stopped, and take over"); !proceed {
 		return nil, err
-	}
-	if c.DryRun {
-		c.endDryRun("have all old servers stopped, and take over")
-		return nil, nil
 	}
 	gone := servers.where(func(z oldServer) bool { return !z.mayRun() }).asGone()
 	running := servers.where(oldServer.mayRun)

@@ -64,10 +64,7 @@ func (c *switcher) dryRunBegun(ctx context.Context, s *adminserver.Migration) er
 		f.warnf(electedExits, "%s", electedCauses(s))
 	}
 	f.unverifiedf("", "whether the cutover that has begun will complete: %s", describe(s))
-	err := c.verdict(ctx, f)
-	if err == nil {
-		c.endDryRun("wait for it")
-	}
+	_, err := c.decide(ctx, f, c.DryRun, "wait for it")
 	return err
 }
 

@@ -36,12 +36,8 @@ func (m *Migration) undo(ctx context.Context, o UndoOptions) (*adminserver.Migra
 	f := &findings{}
 	checkNobodyLeads(f, s, m.look(ctx, s, o.Gone), o.Gone)
 	f.unverifiedf("", "whether ZooKeeper has accepted writes since the rollback began; undoing it discards those")
-	if err := m.verdict(ctx, f); err != nil {
+	if proceed, err := m.decide(ctx, f, o.DryRun, "have this ensemble serve again"); !proceed {
 		return nil, err
-	}
-	if o.DryRun {
-		m.endDryRun("have this ensemble serve again")
-		return nil, nil
 	}
 	return m.step(ctx, "/lead", nil, isLeading)
 }
