@@ -37,30 +37,19 @@ const levelWarning = "Warning: the first undo raises the ensemble's feature leve
 // undoCommand is the command line for u. It names a zxid, since "10m" means something else each time.
 func (v *View) undoCommand(u Undo, to int64) string {
 	args := []string{"undo", u.Path, "--to", cliutil.Hex(to)}
-	if u.Through != 0 {
-		args = append(args, "--through", cliutil.Hex(u.Through))
+	add := func(given bool, words ...string) {
+		if given {
+			args = append(args, words...)
+		}
 	}
-	if u.Session != 0 {
-		args = append(args, "--session", cliutil.Hex(u.Session))
-	}
-	if u.Overwrite {
-		args = append(args, "--overwrite")
-	}
-	if u.Plain {
-		args = append(args, "--plain")
-	}
-	if u.Into != "" {
-		args = append(args, "--into", u.Into)
-	}
-	if u.Archive != "" {
-		args = append(args, "--archive", u.Archive)
-	}
-	if u.WidenAccess {
-		args = append(args, "--widen-access")
-	}
-	if u.Apply {
-		args = append(args, "--apply")
-	}
+	add(u.Through != 0, "--through", cliutil.Hex(u.Through))
+	add(u.Session != 0, "--session", cliutil.Hex(u.Session))
+	add(u.Overwrite, "--overwrite")
+	add(u.Plain, "--plain")
+	add(u.Into != "", "--into", u.Into)
+	add(u.Archive != "", "--archive", u.Archive)
+	add(u.WidenAccess, "--widen-access")
+	add(u.Apply, "--apply")
 	return v.command(args...)
 }
 

@@ -3,13 +3,13 @@ package shell
 import (
 	"bufio"
 	"cmp"
-	"container/heap"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
+	"strings"
 )
 
 // Sorter sorts any number of strings in bounded memory: beyond sortBytes it writes sorted runs to a temporary file, and
@@ -74,7 +74,7 @@ func (s *Sorter) Each(do func(text string) error) error {
 	if err := s.spill(); err != nil {
 		return err
 	}
-	var runs runHeap
+	var runs []*run
 	var start int64
 	for _, end := range s.ends {
 		if end > start {
@@ -82,11 +82,11 @@ func (s *Sorter) Each(do func(text string) error) error {
 			if err := r.advance(); err != nil {
 				return sortError(err)
 			}
-			heap.Push(&runs, r)
+			runs = append(runs, r)
 		}
 		start = end
 	}
-	return runs.merge(do)
+	return merge(runs, do)
 }
 
 // Close removes the temporary file.
@@ -123,33 +123,24 @@ func (r *run) advance() error {
 	return err
 }
 
-// runHeap implements heap.Interface.
-type runHeap []*run
-
-func (h runHeap) Len() int           { return len(h) }
-func (h runHeap) Less(i, j int) bool { return h[i].head < h[j].head }
-func (h runHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *runHeap) Push(r any)        { *h = append(*h, r.(*run)) }
-
-func (h *runHeap) Pop() any {
-	r := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return r
-}
-
-func (h *runHeap) merge(do func(string) error) error {
-	for len(*h) > 0 {
-		least := (*h)[0]
+// merge calls do for the strings of all runs, in ascending order.
+func merge(runs []*run, do func(string) error) error {
+	byHead := func(a, b *run) int { return strings.Compare(a.head, b.head) }
+	slices.SortFunc(runs, byHead)
+	for len(runs) > 0 {
+		least := runs[0]
 		if err := do(least.head); err != nil {
 			return err
 		}
 		switch err := least.advance(); {
 		case errors.Is(err, io.EOF):
-			heap.Pop(h)
+			runs = runs[1:]
 		case err != nil:
 			return sortError(err)
-		default:
-			heap.Fix(h, 0)
+		default: // it moves behind the runs whose heads are now less
+			at, _ := slices.BinarySearchFunc(runs[1:], least, byHead)
+			copy(runs, runs[1:at+1])
+			runs[at] = least
 		}
 	}
 	return nil
