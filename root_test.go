@@ -32,7 +32,7 @@ internal/coord:    discovery/dnsd discovery/catalog discovery/hosts
 internal/coord:    zoocfg history/historywire bench state/leadership state/tree history/changelog history/timeline
 internal/coord:    state/watch
 .:                 client/recipe client history/change
-internal/coord:    wire locks/locknode
+internal/coord:    wire fields locks/locknode
 .:                 zk
 internal/coord:    sasl/peerauth sasl/krb5 locks/lease sasl
 internal/ark:      arktest common/database/databasetest common/codec/codectest common/wire/wiretest arkcmd
@@ -60,6 +60,7 @@ var programs = []string{"cmd", "e2e", "examples", "scripts"}
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
 var pure = []string{"internal/coord/state/tree", "internal/coord/state/watch", "internal/coord/history/changelog", "internal/coord/history/timeline", "internal/engine/node", "internal/engine/membership", "internal/coord/state/leadership", "internal/coord/migration/zab", "internal/coord/locks/lease", "internal/coord/discovery/catalog", "internal/coord/locks/lockstate",
+	"internal/coord/fields",
 	"internal/ark/common/detector",
 	"internal/ark/metadata/placement", "internal/ark/metadata/rebalance", "internal/ark/common/topology", "internal/ark/common/chain", "internal/ark/metadata/namespace", "examples/fsmaster/core"}
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/fields"
 	"gopherwood/zk"
 )
 
@@ -58,10 +59,10 @@ func (e *Encoder) Begin(t *change.Transaction) {
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.TimeMs))
 	b = append(b, byte(t.Cause), flagIf(t.Author.Withheld, flagWithheld))
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.Author.Session))
-	b = appendString(b, t.Author.Address)
+	b = fields.AppendString(b, t.Author.Address)
 	b = binary.AppendUvarint(b, uint64(len(t.Author.Users)))
 	for _, user := range t.Author.Users {
-		b = appendString(b, user)
+		b = fields.AppendString(b, user)
 	}
 	e.Records = b
 }
@@ -71,7 +72,7 @@ func (e *Encoder) Zxid() int64 { return e.zxid }
 
 // Before starts a change. A create has no node before it. The node's data must not change until the last call of After.
 func (e *Encoder) Before(op change.Op, path string, n *change.Node) {
-	b := appendString(append(e.Records, byte(op)), path)
+	b := fields.AppendString(append(e.Records, byte(op)), path)
 	e.op, e.body, e.data = op, len(b), nil
 	b = append(b, 0, 0, 0, 0)
 	if op != change.OpCreate {
@@ -129,10 +130,8 @@ func (e *Encoder) appendNode(b []byte, n *change.Node, sameData bool) []byte {
 		return b
 	case n.Excluded:
 		return binary.AppendUvarint(b, uint64(s.DataLength))
-	case n.Data == nil:
-		return append(b, 0)
 	}
-	return append(binary.AppendUvarint(b, uint64(len(n.Data))+1), n.Data...)
+	return fields.AppendData(b, n.Data)
 }
 
 func (e *Encoder) appendCounters(b []byte, c change.Counters) []byte {
@@ -160,16 +159,7 @@ func appendVarints(b []byte, values ...int64) []byte {
 }
 
 func appendACL(b []byte, acl []zk.ACL) []byte {
-	b = binary.AppendUvarint(b, uint64(len(acl)))
-	for i := range acl {
-		b = binary.AppendVarint(b, int64(acl[i].Perms))
-		b = appendString(appendString(b, acl[i].ID.Scheme), acl[i].ID.ID)
-	}
-	return b
-}
-
-func appendString(b []byte, s string) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
+	return fields.AppendACL(binary.AppendUvarint(b, uint64(len(acl))), acl)
 }
 
 func isOpen(acl []zk.ACL) bool {

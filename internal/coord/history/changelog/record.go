@@ -3,9 +3,11 @@ package changelog
 import (
 	"encoding/binary"
 	"errors"
-	"unsafe"
+	"math"
+	"strings"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/fields"
 )
 
 // ErrMalformed is the error for bytes that are not records.
@@ -47,14 +49,14 @@ func (r Record) Cause() change.Cause { return change.Cause(r[causeAt]) }
 
 // Paths calls yield for each change until it returns false, without decoding or allocating. The paths alias r.
 func (r Record) Paths(yield func(op change.Op, path string) bool) error {
-	d := decoder{b: r[addressAt:]}
-	d.bytes()
-	for n := d.count(1); n > 0; n-- {
-		d.bytes()
+	d := newDecoder(r[addressAt:])
+	d.Text()
+	for n := d.Count(math.MaxInt, 1); n > 0; n-- {
+		d.Text()
 	}
-	for len(d.b) > 0 {
+	for len(d.Rest) > 0 {
 		op, path, _ := d.change()
-		if d.bad || !yield(op, alias(path)) {
+		if d.Failed() || !yield(op, path) {
 			break
 		}
 	}
@@ -66,26 +68,24 @@ func (r Record) Paths(yield func(op change.Op, path string) bool) error {
 func (r Record) Decode(keep func(op change.Op, path string) bool) (change.Transaction, error) {
 	t := change.Transaction{Zxid: r.Zxid(), TimeMs: r.TimeMs(), Cause: r.Cause()}
 	t.Author = change.Author{Session: int64(binary.LittleEndian.Uint64(r[sessionAt:])), Withheld: r[flagsAt]&flagWithheld != 0}
-	d := decoder{b: r[addressAt:]}
-	t.Author.Address = string(d.bytes())
-	for n := d.count(1); n > 0; n-- {
-		t.Author.Users = append(t.Author.Users, string(d.bytes()))
+	d := newDecoder(r[addressAt:])
+	t.Author.Address = d.string()
+	for n := d.Count(math.MaxInt, 1); n > 0; n-- {
+		t.Author.Users = append(t.Author.Users, d.string())
 	}
-	for len(d.b) > 0 {
+	for len(d.Rest) > 0 {
 		op, path, body := d.change()
-		if d.bad || keep != nil && !keep(op, alias(path)) {
+		if d.Failed() || keep != nil && !keep(op, path) {
 			continue
 		}
-		in := decoder{b: body, zxid: t.Zxid, timeMs: t.TimeMs}
-		t.Changes = append(t.Changes, in.body(op, string(path)))
-		if in.bad || len(in.b) > 0 {
-			d.fail()
+		in := decoder{fields.Decoder{Rest: body}, t.Zxid, t.TimeMs}
+		t.Changes = append(t.Changes, in.body(op, strings.Clone(path)))
+		if in.Failed() || len(in.Rest) > 0 {
+			d.Fail("bad change")
 		}
 	}
-	if d.bad {
+	if d.Failed() {
 		return change.Transaction{}, ErrMalformed
 	}
 	return t, nil
 }
-
-func alias(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -25,6 +25,8 @@ type input struct {
 
 	sum    hash.Hash32 // Adler-32 of all that was taken, up to window[summed]; nil: not wanted
 	summed int
+
+	err error // the first failure of field
 }
 
 // newInput returns an input that reads r. With sealed it maintains the checksum for a snapshot's seals.
@@ -104,13 +106,19 @@ func (in *input) peekInt32(skip int) int {
 	return int(int32(binary.BigEndian.Uint32(in.window[in.at+skip:])))
 }
 
-// int32 reads an int.
-func (in *input) int32() (int32, error) {
-	if err := in.need(4); err != nil {
-		return 0, err
+// field takes n bytes for a caller that looks at err later: from the first failure on, it returns zeros.
+func (in *input) field(n int) []byte {
+	if in.err == nil {
+		in.err = in.need(n)
 	}
-	return int32(binary.BigEndian.Uint32(in.take(4))), nil
+	if in.err != nil {
+		return make([]byte, min(n, 8)) // n may be a bad length
+	}
+	return in.take(n)
 }
+
+func (in *input) int32() int32 { return int32(binary.BigEndian.Uint32(in.field(4))) }
+func (in *input) int64() int64 { return int64(binary.BigEndian.Uint64(in.field(8))) }
 
 // corrupt returns a CorruptError at the next byte.
 func (in *input) corrupt(format string, args ...any) error {

@@ -108,19 +108,17 @@ func (in *input) state(s tree.ForeignSink) error {
 }
 
 func (in *input) sessions(s tree.ForeignSink) error {
-	const what = "the sessions"
-	count, err := in.int32()
-	if err != nil {
-		return in.failed(err, what)
-	}
-	for range count {
-		if err := in.need(12); err != nil {
-			return in.failed(err, what)
+	for n := in.int32(); n > 0; n-- {
+		id, timeoutMs := in.int64(), in.int32()
+		if in.err != nil {
+			break
 		}
-		b := in.take(12)
-		if err := s.Session(int64(binary.BigEndian.Uint64(b)), int32(binary.BigEndian.Uint32(b[8:]))); err != nil {
+		if err := s.Session(id, timeoutMs); err != nil {
 			return err
 		}
+	}
+	if in.err != nil {
+		return in.failed(in.err, "the sessions")
 	}
 	return nil
 }
@@ -140,55 +138,30 @@ func (t *aclTable) list(key int64) []zk.ACL {
 }
 
 func (in *input) acls() (*aclTable, error) {
-	const what = "the ACL lists"
 	t := &aclTable{lists: map[int64][]zk.ACL{openACLKey: zk.OpenACL()}}
 	t.key, t.last = openACLKey, t.lists[openACLKey]
-	count, err := in.int32()
-	if err != nil {
-		return nil, in.failed(err, what)
-	}
-	for range count {
-		if err := in.need(12); err != nil {
-			return nil, in.failed(err, what)
-		}
-		b := in.take(12)
-		key, entries := int64(binary.BigEndian.Uint64(b)), int32(binary.BigEndian.Uint32(b[8:]))
-		list := []zk.ACL{}
-		for range entries {
-			perms, err := in.int32()
-			if err != nil {
-				return nil, in.failed(err, what)
-			}
-			scheme, err := in.string()
-			if err != nil {
-				return nil, in.failed(err, what)
-			}
-			id, err := in.string()
-			if err != nil {
-				return nil, in.failed(err, what)
-			}
-			list = append(list, zk.ACL{Perms: zk.Perms(perms), ID: zk.ID{Scheme: scheme, ID: id}})
+	for n := in.int32(); n > 0 && in.err == nil; n-- {
+		key, list := in.int64(), []zk.ACL{}
+		for entries := in.int32(); entries > 0 && in.err == nil; entries-- {
+			list = append(list, zk.ACL{Perms: zk.Perms(in.int32()), ID: zk.ID{Scheme: in.string(), ID: in.string()}})
 		}
 		if key != openACLKey {
 			t.lists[key] = list
 		}
 	}
+	if in.err != nil {
+		return nil, in.failed(in.err, "the ACL lists")
+	}
 	return t, nil
 }
 
 // string reads a string that stays valid; "" for null.
-func (in *input) string() (string, error) {
-	n, err := in.int32()
-	if err != nil || n <= 0 {
-		return "", err
-	}
+func (in *input) string() string {
+	n := in.int32()
 	if n > MaxRecordBytes {
-		return "", in.corrupt("a string of %d bytes", n)
+		in.err = in.corrupt("a string of %d bytes", n)
 	}
-	if err := in.need(int(n)); err != nil {
-		return "", err
-	}
-	return string(in.take(int(n))), nil
+	return string(in.field(max(int(n), 0)))
 }
 
 // node reads the next node into n; false at the "/" after the last one.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/coord/fields"
 	"gopherwood/zk"
 )
 
@@ -127,7 +128,7 @@ func (a *aclTable) sweep() {
 func appendACLKey(b []byte, acl []zk.ACL) []byte {
 	for i := range acl {
 		b = binary.LittleEndian.AppendUint32(b, uint32(acl[i].Perms))
-		b = appendString(appendString(b, acl[i].ID.Scheme), acl[i].ID.ID)
+		b = fields.AppendString(fields.AppendString(b, acl[i].ID.Scheme), acl[i].ID.ID)
 	}
 	return b
 }

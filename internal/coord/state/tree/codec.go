@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"unsafe"
 
+	"gopherwood/internal/coord/fields"
 	"gopherwood/zk"
 )
 
@@ -94,7 +94,7 @@ func (c *Command) mayEnforceQuota() bool {
 func (c *Command) appendAuth(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(c.Auth)))
 	for i := range c.Auth {
-		b = appendString(appendString(b, c.Auth[i].Scheme), c.Auth[i].ID)
+		b = fields.AppendString(fields.AppendString(b, c.Auth[i].Scheme), c.Auth[i].ID)
 	}
 	return b
 }
@@ -109,10 +109,10 @@ func (c *Command) appendOps(b []byte) []byte {
 
 func (o *Op) append(b []byte) []byte {
 	b = append(b, byte(o.Code))
-	b = appendString(b, o.Path)
+	b = fields.AppendString(b, o.Path)
 	switch EffectOf(o.Code) {
 	case Creates:
-		b = appendData(b, o.Data)
+		b = fields.AppendData(b, o.Data)
 		b = appendACL(b, o.ACL)
 		b = binary.AppendVarint(b, int64(o.Mode))
 		if o.Code == zk.OpCreateTTL {
@@ -121,7 +121,7 @@ func (o *Op) append(b []byte) []byte {
 	case Deletes, Checks:
 		b = binary.AppendVarint(b, int64(o.Version))
 	case SetsData:
-		b = appendData(b, o.Data)
+		b = fields.AppendData(b, o.Data)
 		b = binary.AppendVarint(b, int64(o.Version))
 	case SetsACL:
 		b = appendACL(b, o.ACL)
@@ -130,79 +130,62 @@ func (o *Op) append(b []byte) []byte {
 	return b
 }
 
-func appendString(b []byte, s string) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
-}
-
-// appendData keeps nil (0) apart from empty (1).
-func appendData(b, data []byte) []byte {
-	if data == nil {
-		return append(b, 0)
-	}
-	return append(binary.AppendUvarint(b, uint64(len(data))+1), data...)
-}
-
 // appendACL writes the open ACL as 0, any other list as its length plus one and its entries.
 func appendACL(b []byte, acl []zk.ACL) []byte {
 	if isOpen(acl) {
 		return append(b, 0)
 	}
-	b = binary.AppendUvarint(b, uint64(len(acl))+1)
-	for i := range acl {
-		b = binary.AppendVarint(b, int64(acl[i].Perms))
-		b = appendString(appendString(b, acl[i].ID.Scheme), acl[i].ID.ID)
-	}
-	return b
+	return fields.AppendACL(binary.AppendUvarint(b, uint64(len(acl))+1), acl)
 }
 
 // Decode reads a command from exactly the bytes b. The strings and the data of c alias b, and the slices that c had before are
 // reused. The error says where b is wrong and wraps ErrMalformed; c is then of no use. Counts are believed only as far as bytes
 // remain, so Decode never allocates more than a small multiple of len(b).
 func (c *Command) Decode(b []byte) error {
-	d := decoder{b: b}
-	if v := d.byte(); v != codecVersion && d.err == nil {
+	d := fields.Decoder{Rest: b}
+	if v := d.Byte(); v != codecVersion && !d.Failed() {
 		return fmt.Errorf("tree: %w: version %d, not %d", ErrMalformed, v, codecVersion)
 	}
-	kind := d.byte()
+	kind := d.Byte()
 	*c = Command{Kind: Kind(kind &^ (enforceQuota | localSession)), EnforceQuota: kind&enforceQuota != 0, Local: kind&localSession != 0, Auth: c.Auth[:0], Ops: c.Ops[:0], Sessions: c.Sessions[:0], acls: c.acls[:0]}
 	if c.EnforceQuota && !c.mayEnforceQuota() || c.Local && !c.mayBeLocal() {
-		d.fail("unknown kind")
+		d.Fail("unknown kind")
 	}
 	switch c.Kind {
 	case KindWrite, KindMulti:
-		c.Session = d.int64()
+		c.Session = d.Int64()
 		c.decodeAuth(&d)
 		c.decodeOps(&d, MaxOps)
 	case KindRevive:
 		c.decodeAuth(&d)
 		c.decodeRevivals(&d)
 	case KindCreateSession, KindAttachSession:
-		c.Session = d.int64()
-		c.Timeout = d.varint32()
-		copy(c.Passwd[:], d.take(len(c.Passwd)))
+		c.Session = d.Int64()
+		c.Timeout = d.Varint32()
+		copy(c.Passwd[:], d.Take(uint64(len(c.Passwd))))
 	case KindCloseSession, KindSync:
-		c.Session = d.int64()
+		c.Session = d.Int64()
 	case KindExpire:
-		c.Term = d.uvarint()
-		for n := d.count(MaxEnded, 8); n > 0; n-- {
-			c.Sessions = append(c.Sessions, d.int64())
+		c.Term = d.Uvarint()
+		for n := d.Count(MaxEnded, 8); n > 0; n-- {
+			c.Sessions = append(c.Sessions, d.Int64())
 		}
 	case KindReap:
-		c.Term = d.uvarint()
+		c.Term = d.Uvarint()
 		c.decodeOps(&d, MaxEnded)
 	case KindConfig:
 		c.decodeOps(&d, 1)
 	case KindStage, KindRestore, KindUnstage, KindImportStaged:
-		c.Stage = uint64(d.int64())
+		c.Stage = uint64(d.Int64())
 		if c.Kind != KindUnstage {
-			c.Offset = d.uvarint()
+			c.Offset = d.Uvarint()
 		}
 		if c.Kind == KindStage {
-			c.Data = d.take(len(d.b))
+			c.Data = d.TakeRest()
 		}
 	case KindLevel:
-		level := d.uvarint()
-		if level > MaxLevel && d.err == nil {
+		level := d.Uvarint()
+		if level > MaxLevel && !d.Failed() {
 			return fmt.Errorf("tree: %w: level %d, this version supports %d: %w", ErrMalformed, level, MaxLevel, ErrTooNew)
 		}
 		c.Level = int(level)
@@ -210,191 +193,81 @@ func (c *Command) Decode(b []byte) error {
 		KindJoin, KindPropose, KindElect, KindPromise:
 		c.decodeFollow(&d)
 	case KindPiece:
-		c.Session = d.int64()
-		c.Size = d.uvarint()
-		c.Offset = d.uvarint()
-		c.Data = d.take(len(d.b))
+		c.Session = d.Int64()
+		c.Size = d.Uvarint()
+		c.Offset = d.Uvarint()
+		c.Data = d.TakeRest()
 	default:
-		d.fail("unknown kind")
+		d.Fail("unknown kind")
 	}
-	return d.close(c)
+	if len(d.Rest) > 0 {
+		d.Fail("trailing bytes")
+	}
+	if d.Failed() {
+		c.Ops, c.Auth, c.Sessions = c.Ops[:0], c.Auth[:0], c.Sessions[:0]
+		return fmt.Errorf("tree: %w: %s, %d bytes from its end", ErrMalformed, d.Problem, d.Left)
+	}
+	return nil
 }
 
-func (c *Command) decodeAuth(d *decoder) {
-	for n := d.count(MaxIdentities, 2); n > 0; n-- {
-		c.Auth = append(c.Auth, zk.ID{Scheme: d.string(), ID: d.string()})
+func (c *Command) decodeAuth(d *fields.Decoder) {
+	for n := d.Count(MaxIdentities, 2); n > 0; n-- {
+		c.Auth = append(c.Auth, zk.ID{Scheme: d.Text(), ID: d.Text()})
 	}
 }
 
-func (c *Command) decodeOps(d *decoder, limit int) {
-	n := d.count(limit, 2)
+func (c *Command) decodeOps(d *fields.Decoder, limit int) {
+	n := d.Count(limit, 2)
 	if n != 1 && (c.Kind == KindWrite || c.Kind == KindConfig) {
-		d.fail("not one operation")
+		d.Fail("not one operation")
 	}
-	for ; n > 0 && d.err == nil; n-- {
+	for ; n > 0 && !d.Failed(); n-- {
 		c.Ops = append(c.Ops, Op{})
 		c.decodeOp(d, &c.Ops[len(c.Ops)-1])
 	}
 }
 
-func (c *Command) decodeOp(d *decoder, o *Op) {
-	if o.Code = zk.OpCode(d.byte()); isKeeperWrite(o.Code + keeperOffset) {
+func (c *Command) decodeOp(d *fields.Decoder, o *Op) {
+	if o.Code = zk.OpCode(d.Byte()); isKeeperWrite(o.Code + keeperOffset) {
 		o.Code += keeperOffset
 	}
-	o.Path = d.string()
+	o.Path = d.Text()
 	switch EffectOf(o.Code) {
 	case Creates:
-		o.Data = d.data()
+		o.Data = d.Data()
 		o.ACL = c.decodeACL(d)
-		o.Mode = zk.CreateMode(d.varint32())
+		o.Mode = zk.CreateMode(d.Varint32())
 		if o.Code == zk.OpCreateTTL {
-			o.TTL = d.varint()
+			o.TTL = d.Varint()
 		}
 	case Deletes, Checks:
-		o.Version = d.varint32()
+		o.Version = d.Varint32()
 	case SetsData:
-		o.Data = d.data()
-		o.Version = d.varint32()
+		o.Data = d.Data()
+		o.Version = d.Varint32()
 	case SetsACL:
 		o.ACL = c.decodeACL(d)
-		o.Version = d.varint32()
+		o.Version = d.Varint32()
 	default:
 		if o.Code != zk.OpDeleteContainer {
-			d.fail("unknown operation")
+			d.Fail("unknown operation")
 		}
 	}
 }
 
-func (c *Command) decodeACL(d *decoder) []zk.ACL {
-	n := d.uvarint()
+func (c *Command) decodeACL(d *fields.Decoder) []zk.ACL {
+	n := d.Uvarint()
 	if n == 0 {
 		return openACL
 	}
 	n--
-	if n > uint64(len(d.b))/3 {
-		d.fail("ACL count")
+	if n > uint64(len(d.Rest))/3 {
+		d.Fail("ACL count")
 		return nil
 	}
 	start := len(c.acls)
 	for ; n > 0; n-- {
-		c.acls = append(c.acls, zk.ACL{Perms: zk.Perms(d.varint32()), ID: zk.ID{Scheme: d.string(), ID: d.string()}})
+		c.acls = append(c.acls, zk.ACL{Perms: zk.Perms(d.Varint32()), ID: zk.ID{Scheme: d.Text(), ID: d.Text()}})
 	}
 	return c.acls[start:len(c.acls):len(c.acls)]
-}
-
-// decoder reads one command. After its first error everything it returns is zero.
-type decoder struct {
-	b   []byte // what remains
-	err error
-}
-
-func (d *decoder) fail(what string) {
-	if d.err == nil {
-		d.err = fmt.Errorf("tree: %w: %s, %d bytes from its end", ErrMalformed, what, len(d.b))
-	}
-	d.b = nil
-}
-
-// close is the first error, or one if bytes are left over.
-func (d *decoder) close(c *Command) error {
-	if d.err == nil && len(d.b) > 0 {
-		d.fail("trailing bytes")
-	}
-	if d.err != nil {
-		c.Ops, c.Auth, c.Sessions = c.Ops[:0], c.Auth[:0], c.Sessions[:0]
-	}
-	return d.err
-}
-
-func (d *decoder) byte() byte {
-	if len(d.b) == 0 {
-		d.fail("truncated")
-		return 0
-	}
-	v := d.b[0]
-	d.b = d.b[1:]
-	return v
-}
-
-func (d *decoder) take(n int) []byte {
-	if n > len(d.b) {
-		d.fail("truncated")
-		return nil
-	}
-	v := d.b[:n:n]
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *decoder) int64() int64 {
-	v := d.take(8)
-	if v == nil {
-		return 0
-	}
-	return int64(binary.LittleEndian.Uint64(v))
-}
-
-func (d *decoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 {
-		d.fail("bad number")
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *decoder) varint() int64 {
-	v, n := binary.Varint(d.b)
-	if n <= 0 {
-		d.fail("bad number")
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *decoder) varint32() int32 {
-	v := d.varint()
-	if int64(int32(v)) != v {
-		d.fail("number out of range")
-		return 0
-	}
-	return int32(v)
-}
-
-// count reads how many things of at least size bytes follow.
-func (d *decoder) count(limit, size int) int {
-	n := d.uvarint()
-	if n > uint64(limit) || n > uint64(len(d.b)/size) {
-		d.fail("bad count")
-		return 0
-	}
-	return int(n)
-}
-
-func (d *decoder) bytes() []byte {
-	n := d.uvarint()
-	if n > uint64(len(d.b)) {
-		d.fail("bad length")
-		return nil
-	}
-	return d.take(int(n))
-}
-
-func (d *decoder) string() string {
-	v := d.bytes()
-	return unsafe.String(unsafe.SliceData(v), len(v))
-}
-
-func (d *decoder) data() []byte {
-	n := d.uvarint()
-	if n == 0 {
-		return nil
-	}
-	if n-1 > uint64(len(d.b)) {
-		d.fail("bad length")
-		return nil
-	}
-	return d.take(int(n - 1))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"gopherwood/internal/coord/fields"
 	"gopherwood/zk"
 )
 
@@ -18,7 +19,7 @@ func (c *Command) appendFollow(b []byte) []byte {
 		b = binary.AppendUvarint(b, c.Offset)
 		b = binary.AppendUvarint(b, uint64(c.Epoch))
 		b = binary.LittleEndian.AppendUint64(b, c.Sum)
-		b = appendString(b, c.Source)
+		b = fields.AppendString(b, c.Source)
 	case KindImport:
 		b = c.Txn.append(b)
 	case KindAnswer:
@@ -29,7 +30,7 @@ func (c *Command) appendFollow(b []byte) []byte {
 		b = binary.AppendUvarint(b, c.Term)
 		b = binary.AppendUvarint(b, uint64(c.Epoch))
 	case KindReturn:
-		b = append(appendString(binary.AppendUvarint(b, c.Term), c.Source), c.Via)
+		b = append(fields.AppendString(binary.AppendUvarint(b, c.Term), c.Source), c.Via)
 	case KindThrough:
 		b = binary.AppendVarint(append(b, c.Via), int64(c.Cxid))
 		b = append(b, c.Data...)
@@ -45,42 +46,42 @@ func (c *Command) appendFollow(b []byte) []byte {
 	return b
 }
 
-func (c *Command) decodeFollow(d *decoder) {
+func (c *Command) decodeFollow(d *fields.Decoder) {
 	switch c.Kind {
 	case KindFollow:
-		c.Term = d.uvarint()
-		c.Stage = uint64(d.int64())
-		c.Offset = d.uvarint()
-		c.Epoch = int64(d.uvarint())
-		c.Sum = uint64(d.int64())
-		c.Source = d.string()
+		c.Term = d.Uvarint()
+		c.Stage = uint64(d.Int64())
+		c.Offset = d.Uvarint()
+		c.Epoch = int64(d.Uvarint())
+		c.Sum = uint64(d.Int64())
+		c.Source = d.Text()
 	case KindImport:
 		c.Txn = &Txn{}
 		c.Txn.decode(c, d)
 	case KindAnswer:
-		c.Term = d.uvarint()
-		c.Offset = d.uvarint()
-		c.Code = zk.Code(d.varint32())
+		c.Term = d.Uvarint()
+		c.Offset = d.Uvarint()
+		c.Code = zk.Code(d.Varint32())
 	case KindLead, KindStandby:
-		c.Term = d.uvarint()
-		c.Epoch = int64(d.uvarint())
+		c.Term = d.Uvarint()
+		c.Epoch = int64(d.Uvarint())
 	case KindReturn:
-		c.Term, c.Source, c.Via = d.uvarint(), d.string(), d.byte()
+		c.Term, c.Source, c.Via = d.Uvarint(), d.Text(), d.Byte()
 	case KindThrough:
-		c.Via, c.Cxid = d.byte(), d.varint32()
-		c.Data = d.take(len(d.b))
+		c.Via, c.Cxid = d.Byte(), d.Varint32()
+		c.Data = d.TakeRest()
 	case KindJoin:
-		c.Term, c.Offset = d.uvarint(), d.uvarint()
+		c.Term, c.Offset = d.Uvarint(), d.Uvarint()
 	case KindPropose:
-		c.Offset = d.uvarint()
-		c.Data = d.take(len(d.b))
+		c.Offset = d.Uvarint()
+		c.Data = d.TakeRest()
 	case KindElect:
-		c.Offset = d.uvarint()
+		c.Offset = d.Uvarint()
 	case KindPromise:
-		c.Via = d.byte()
+		c.Via = d.Byte()
 	}
 	if c.Epoch < 0 || c.Epoch > maxEpoch {
-		d.fail("epoch out of range")
+		d.Fail("epoch out of range")
 	}
 }
 
@@ -107,15 +108,15 @@ func (x *Txn) append(b []byte) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(len(x.Closed))+1)
 	for _, path := range x.Closed {
-		b = appendString(b, path)
+		b = fields.AppendString(b, path)
 	}
 	return b
 }
 
 func (o *TxnOp) append(b []byte) []byte {
 	b = binary.AppendVarint(b, int64(o.Type))
-	b = appendString(b, o.Path)
-	b = appendData(b, o.Data)
+	b = fields.AppendString(b, o.Path)
+	b = fields.AppendData(b, o.Data)
 	b = appendACL(b, o.ACL)
 	flags := byte(0)
 	if o.Ephemeral {
@@ -129,33 +130,33 @@ func (o *TxnOp) append(b []byte) []byte {
 // minTxnOp is the least that a change takes.
 const minTxnOp = 8
 
-func (x *Txn) decode(c *Command, d *decoder) {
-	x.Session = d.int64()
-	x.Cxid = d.varint32()
-	x.Zxid = int64(d.uvarint())
-	x.TimeMs = d.varint()
-	x.Type = zk.OpCode(d.varint32())
-	x.Err = zk.Code(d.varint32())
-	x.Timeout = d.varint32()
-	if x.HasDigest = d.byte() != 0; x.HasDigest {
-		x.Digest = uint64(d.int64())
+func (x *Txn) decode(c *Command, d *fields.Decoder) {
+	x.Session = d.Int64()
+	x.Cxid = d.Varint32()
+	x.Zxid = int64(d.Uvarint())
+	x.TimeMs = d.Varint()
+	x.Type = zk.OpCode(d.Varint32())
+	x.Err = zk.Code(d.Varint32())
+	x.Timeout = d.Varint32()
+	if x.HasDigest = d.Byte() != 0; x.HasDigest {
+		x.Digest = uint64(d.Int64())
 	}
-	x.Ops = make([]TxnOp, d.count(MaxOps, minTxnOp))
+	x.Ops = make([]TxnOp, d.Count(MaxOps, minTxnOp))
 	for i := range x.Ops {
 		o := &x.Ops[i]
-		o.Type = zk.OpCode(d.varint32())
-		o.Path, o.Data, o.ACL = d.string(), d.data(), c.decodeACL(d)
-		o.Ephemeral = d.byte() != 0
-		o.TTL, o.ParentCversion, o.Version = d.varint(), d.varint32(), d.varint32()
+		o.Type = zk.OpCode(d.Varint32())
+		o.Path, o.Data, o.ACL = d.Text(), d.Data(), c.decodeACL(d)
+		o.Ephemeral = d.Byte() != 0
+		o.TTL, o.ParentCversion, o.Version = d.Varint(), d.Varint32(), d.Varint32()
 	}
-	if n := d.uvarint(); n > 0 {
-		if n-1 > uint64(len(d.b)) {
-			d.fail("bad count")
+	if n := d.Uvarint(); n > 0 {
+		if n-1 > uint64(len(d.Rest)) {
+			d.Fail("bad count")
 			return
 		}
 		x.Closed = make([]string, n-1)
 		for i := range x.Closed {
-			x.Closed[i] = d.string()
+			x.Closed[i] = d.Text()
 		}
 	}
 }
@@ -222,12 +223,8 @@ func (e *encoder) following(f *following) {
 
 // foreign reads it.
 func (d *loader) foreign() error {
-	b, err := d.in.next(1 + 8)
-	if err != nil {
-		return err
-	}
-	flags := b[0]
-	d.t.sum.foreign = binary.LittleEndian.Uint64(b[1:])
+	flags := d.in.byte()
+	d.t.sum.foreign = d.in.uint64()
 	if flags&hasFollowing != 0 {
 		if err := d.following(); err != nil {
 			return err
@@ -235,33 +232,20 @@ func (d *loader) foreign() error {
 		f := d.t.follows
 		f.returned, f.joining, f.elected = flags&isReturned != 0, flags&isJoining != 0, flags&isElected != 0
 	}
-	if flags&hasStandby == 0 {
-		return nil
+	if flags&hasStandby != 0 {
+		d.t.setStandby(&standby{source: d.in.string(), config: d.in.string()})
 	}
-	source, err := d.in.string()
-	if err != nil {
-		return err
-	}
-	config, err := d.in.string()
-	if err == nil {
-		d.t.setStandby(&standby{source: source, config: config})
-	}
-	return err
+	return d.in.err
 }
 
 func (d *loader) following() error {
-	b, err := d.in.next(4 + 1 + 5*8)
-	if err != nil {
-		return err
+	f := &following{
+		link: d.in.uint32(), heir: d.in.byte(), term: d.in.uint64(), epoch: d.in.int64(), wrong: d.in.int64(),
+		next: d.in.uint64(), handed: d.in.int64(), source: d.in.string(),
 	}
-	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[5+8*i:]) }
-	f := &following{link: binary.LittleEndian.Uint32(b), heir: b[4], term: word(0), epoch: int64(word(1)), wrong: int64(word(2)), next: word(3), handed: int64(word(4))}
-	if f.source, err = d.in.string(); err != nil {
-		return err
-	}
-	n, err := d.in.uint32()
-	if err != nil || f.epoch < 0 || f.epoch > maxEpoch || n > maxAsks {
-		return d.in.or(err, "%d writes that wait for a ZooKeeper of epoch %d", n, f.epoch)
+	n := d.in.uint32()
+	if f.epoch < 0 || f.epoch > maxEpoch || n > maxAsks {
+		return d.in.corrupt("%d writes that wait for a ZooKeeper of epoch %d", n, f.epoch)
 	}
 	for last := uint64(0); n > 0; n-- {
 		a, err := d.ask()
@@ -281,53 +265,42 @@ func (d *loader) following() error {
 
 // joined reads what there is of a change of members.
 func (d *loader) joined(f *following) error {
-	n, err := d.in.uint32()
-	if err != nil || n > maxProposed {
-		return d.in.or(err, "%d transactions that ZooKeeper may have committed", n)
+	n := d.in.uint32()
+	if n > maxProposed {
+		return d.in.corrupt("%d transactions that ZooKeeper may have committed", n)
 	}
-	for ; n > 0; n-- {
-		size, err := d.in.uint32()
-		if err != nil || size > MaxPiecesBytes {
-			return d.in.or(err, "a transaction of %d bytes", size)
+	for range n {
+		size := d.in.uint32()
+		if size > MaxPiecesBytes {
+			return d.in.corrupt("a transaction of %d bytes", size)
 		}
-		command, err := d.in.large(nil, int(size))
-		if err != nil {
-			return err
-		}
-		p, err := newPropose(command, f.source)
+		p, err := newPropose(d.in.large(nil, int(size)), f.source)
 		if err != nil {
 			return d.in.corrupt("a transaction that ZooKeeper may have committed: %v", err)
 		}
 		f.proposed = append(f.proposed, p)
 	}
-	n, err = d.in.uint32()
-	if err != nil || n > maxPromises {
-		return d.in.or(err, "%d promises", n)
+	n = d.in.uint32()
+	if n > maxPromises {
+		return d.in.corrupt("%d promises", n)
 	}
-	f.promised, err = d.in.large(nil, int(n))
-	return err
+	f.promised = d.in.large(nil, int(n))
+	return d.in.err
 }
 
 func (d *loader) ask() (*ask, error) {
-	b, err := d.in.next(8 + 8 + 4)
-	if err != nil {
-		return nil, err
-	}
-	a := &ask{n: binary.LittleEndian.Uint64(b), origin: binary.LittleEndian.Uint64(b[8:])}
-	size := binary.LittleEndian.Uint32(b[16:])
+	a := &ask{n: d.in.uint64(), origin: d.in.uint64()}
+	size := d.in.uint32()
 	if size > MaxPiecesBytes {
 		return nil, d.in.corrupt("a write of %d bytes that waits for a ZooKeeper", size)
 	}
-	if a.command, err = d.in.large(nil, int(size)); err != nil {
-		return nil, err
-	}
-	a.command = slices.Clip(a.command)
+	a.command = slices.Clip(d.in.large(nil, int(size)))
 	var c Command
 	if err := c.Decode(a.command); errors.Is(err, ErrMalformed) {
 		return nil, d.in.corrupt("a write that waits for a ZooKeeper: %v", err)
 	}
 	a.session, a.kind = c.Session, c.Kind
-	return a, nil
+	return a, d.in.err
 }
 
 // maxEpoch is the last epoch that a zxid has room for.

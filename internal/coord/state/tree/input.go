@@ -15,6 +15,7 @@ type input struct {
 	buf  []byte // read and not used: buf[pos:]
 	pos  int
 	done int64 // bytes used before buf
+	err  error // the first failure of field, or of a method that uses it
 }
 
 // next is the next n bytes, n <= inputSize. They last until the next call.
@@ -44,45 +45,43 @@ func (in *input) fill(n int) error {
 	return nil
 }
 
+// field is next for a caller that looks at err later: from the first failure on, it returns zeros.
+func (in *input) field(n int) (b []byte) {
+	if in.err == nil {
+		b, in.err = in.next(n)
+	}
+	if in.err != nil {
+		return make([]byte, n)
+	}
+	return b
+}
+
 // large appends n bytes to b, not believing n further than bytes come.
-func (in *input) large(b []byte, n int) ([]byte, error) {
-	for n > 0 {
-		step := min(n, inputSize)
-		piece, err := in.next(step)
-		if err != nil {
-			return b, err
-		}
-		b = append(b, piece...)
-		n -= step
+func (in *input) large(b []byte, n int) []byte {
+	for ; n > 0 && in.err == nil; n -= inputSize {
+		b = append(b, in.field(min(n, inputSize))...)
 	}
-	return b, nil
+	return b
 }
 
-func (in *input) uint32() (uint32, error) {
-	b, err := in.next(4)
-	if err != nil {
-		return 0, err
+func (in *input) byte() byte     { return in.field(1)[0] }
+func (in *input) uint32() uint32 { return binary.LittleEndian.Uint32(in.field(4)) }
+func (in *input) uint64() uint64 { return binary.LittleEndian.Uint64(in.field(8)) }
+func (in *input) int64() int64   { return int64(in.uint64()) }
+
+func (in *input) string() string {
+	n := in.uint32()
+	if n > inputSize {
+		in.err = in.corrupt("string of %d bytes", n)
+		return ""
 	}
-	return binary.LittleEndian.Uint32(b), nil
+	return string(in.field(int(n)))
 }
 
-func (in *input) string() (string, error) {
-	n, err := in.uint32()
-	if err != nil || n > inputSize {
-		return "", in.or(err, "string of %d bytes", n)
-	}
-	b, err := in.next(int(n))
-	return string(b), err
-}
-
+// corrupt is the error for a wrong value: err, if that is why the value is zero.
 func (in *input) corrupt(format string, args ...any) error {
-	return &CorruptError{Offset: in.done + int64(in.pos), Reason: fmt.Sprintf(format, args...)}
-}
-
-// or is err, or a corruption if there is none.
-func (in *input) or(err error, format string, args ...any) error {
-	if err != nil {
-		return err
+	if in.err != nil {
+		return in.err
 	}
-	return in.corrupt(format, args...)
+	return &CorruptError{Offset: in.done + int64(in.pos), Reason: fmt.Sprintf(format, args...)}
 }

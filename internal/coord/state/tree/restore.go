@@ -133,10 +133,7 @@ func (d *loader) load() error {
 }
 
 func (d *loader) header() (sessions uint64, err error) {
-	b, err := d.in.next(8 + 4 + 8 + 8 + 8)
-	if err != nil {
-		return 0, err
-	}
+	b := d.in.field(8 + 4 + 8 + 8 + 8)
 	if string(b[:8]) != snapshotMagic {
 		return 0, d.in.corrupt("not a tree snapshot")
 	}
@@ -165,14 +162,10 @@ func (d *loader) header() (sessions uint64, err error) {
 
 // pieces reads what a snapshot has from version 3 on.
 func (d *loader) pieces() error {
-	level, err := d.in.uint32()
-	if err != nil {
-		return err
-	}
-	n, err := d.in.uint32()
+	level, n := d.in.uint32(), d.in.uint32()
 	switch {
-	case err != nil:
-		return err
+	case d.in.err != nil:
+		return d.in.err
 	case level > MaxLevel:
 		return fmt.Errorf("tree: a snapshot of level %d, this version supports %d: %w", level, MaxLevel, ErrTooNew)
 	case level == 0 || n > maxServers:
@@ -191,57 +184,36 @@ func (d *loader) pieces() error {
 		d.t.gathering = append(d.t.gathering, g)
 		d.t.sum.digest += g.digest()
 	}
-	if lacksClock(int(level)) {
-		return nil
+	if !lacksClock(int(level)) {
+		d.t.clock = clock{latestMs: d.in.int64(), steppedMs: d.in.int64()}
 	}
-	b, err := d.in.next(8 + 8)
-	if err == nil {
-		d.t.clock = clock{latestMs: int64(binary.LittleEndian.Uint64(b)), steppedMs: int64(binary.LittleEndian.Uint64(b[8:]))}
-	}
-	return err
+	return d.in.err
 }
 
 // gathering reads a write of which some pieces have come.
 func (d *loader) gathering() (*gathering, error) {
-	b, err := d.in.next(8 + 8 + 8 + 4 + 4 + 1)
-	if err != nil {
-		return nil, err
-	}
-	size, have, local := binary.LittleEndian.Uint32(b[24:]), binary.LittleEndian.Uint32(b[28:]), b[32]
-	g := newGathering(binary.LittleEndian.Uint64(b), int64(binary.LittleEndian.Uint64(b[8:])), int(size))
-	g.timeMs, g.local = int64(binary.LittleEndian.Uint64(b[16:])), local == 1
+	origin, session, timeMs := d.in.uint64(), d.in.int64(), d.in.int64()
+	size, have, local := d.in.uint32(), d.in.uint32(), d.in.byte()
 	if size > MaxPiecesBytes || have == 0 || have >= size || local > 1 {
 		return nil, d.in.corrupt("%d of %d bytes of a write", have, size)
 	}
-	for left := int(have); left > 0; {
-		piece, err := d.in.next(min(left, inputSize))
-		if err != nil {
-			return nil, err
-		}
-		g.add(piece)
-		left -= len(piece)
+	g := newGathering(origin, session, int(size))
+	g.timeMs, g.local = timeMs, local == 1
+	for left := int(have); left > 0 && d.in.err == nil; left -= inputSize {
+		g.add(d.in.field(min(left, inputSize)))
 	}
-	return g, nil
+	return g, d.in.err
 }
 
 // staged reads what a snapshot has from version 2 on.
 func (d *loader) staged(version uint32) error {
-	b, err := d.in.next(4 * 8)
-	if err != nil {
-		return err
-	}
-	word := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
-	replaced := int64(word(0))
-	s, size := newStaged(word(1), int64(word(2))), int64(word(3))
+	replaced := d.in.int64()
+	s, size := newStaged(d.in.uint64(), d.in.int64()), d.in.int64()
 	if replaced < 0 || replaced > d.t.zxid || size < 0 || size > MaxStagedBytes || s.id == 0 && (s.timeMs != 0 || size != 0) || s.id == 0 && replaced == 0 && version == snapshotStaged {
 		return d.in.corrupt("an invalid staged snapshot of %d bytes, or an invalid restore at zxid 0x%x", size, replaced)
 	}
-	for s.size < size {
-		piece, err := d.in.next(int(min(size-s.size, inputSize)))
-		if err != nil {
-			return err
-		}
-		s.add(bytes.Clone(piece))
+	for s.size < size && d.in.err == nil {
+		s.add(bytes.Clone(d.in.field(int(min(size-s.size, inputSize)))))
 	}
 	if s.id != 0 {
 		d.t.staged = s
@@ -250,14 +222,11 @@ func (d *loader) staged(version uint32) error {
 	if replaced != 0 {
 		d.t.setReplaced(replaced)
 	}
-	return nil
+	return d.in.err
 }
 
 func (d *loader) session() error {
-	b, err := d.in.next(8 + 8 + 4 + 16)
-	if err != nil {
-		return err
-	}
+	b := d.in.field(8 + 8 + 4 + 16)
 	s := session{
 		id:        int64(binary.LittleEndian.Uint64(b)),
 		owner:     binary.LittleEndian.Uint64(b[8:]),
@@ -273,10 +242,7 @@ func (d *loader) session() error {
 }
 
 func (d *loader) trailer() error {
-	b, err := d.in.next(8 + len(snapshotEnd))
-	if err != nil {
-		return err
-	}
+	b := d.in.field(8 + len(snapshotEnd))
 	if string(b[8:]) != snapshotEnd {
 		return d.in.corrupt("no end mark")
 	}

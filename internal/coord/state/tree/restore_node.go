@@ -152,28 +152,18 @@ func (d *loader) acl(no uint32) (uint32, error) {
 	if no != uint32(len(d.acls))+1 {
 		return 0, d.in.corrupt("ACL %d out of order", no)
 	}
-	n, err := d.in.uint32()
-	if err != nil || n > MaxACLEntries {
-		return 0, d.in.or(err, "ACL of %d entries", n)
+	n := d.in.uint32()
+	if n > MaxACLEntries {
+		return 0, d.in.corrupt("ACL of %d entries", n)
 	}
 	var list []zk.ACL
-	for ; n > 0; n-- {
-		perms, err := d.in.uint32()
-		if err != nil {
-			return 0, err
-		}
-		a := zk.ACL{Perms: zk.Perms(perms)}
-		if a.ID.Scheme, err = d.in.string(); err != nil {
-			return 0, err
-		}
-		if a.ID.ID, err = d.in.string(); err != nil {
-			return 0, err
-		}
-		list = append(list, a)
+	for range n {
+		perms := zk.Perms(d.in.uint32())
+		list = append(list, zk.ACL{Perms: perms, ID: zk.ID{Scheme: d.in.string(), ID: d.in.string()}})
 	}
 	id := d.t.acls.intern(list)
 	d.acls = append(d.acls, id)
-	return id, nil
+	return id, d.in.err
 }
 
 // blob reads the name and the data of r and, if they fit a slot, puts them in their place. They last until the next read.
@@ -188,8 +178,9 @@ func (d *loader) blob(r *record) (name, data []byte, err error) {
 		copy(place, b)
 		r.setBlob(p)
 	} else {
-		if d.large, err = d.in.large(d.large[:0], n); err != nil {
-			return nil, nil, err
+		d.large = d.in.large(d.large[:0], n)
+		if d.in.err != nil {
+			return nil, nil, d.in.err
 		}
 		b = d.large
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/fields"
 	"gopherwood/zk"
 )
 
@@ -138,8 +139,8 @@ func appendRevivals(b []byte, batch []change.Revival) []byte {
 	b = binary.AppendUvarint(b, uint64(len(batch)))
 	for i := range batch {
 		w := &batch[i]
-		b = appendString(append(b, byte(w.Action), byte(w.Kind)), w.Path)
-		b = appendACL(appendData(b, w.Data), w.ACL)
+		b = fields.AppendString(append(b, byte(w.Action), byte(w.Kind)), w.Path)
+		b = appendACL(fields.AppendData(b, w.Data), w.ACL)
 		for _, n := range [...]int64{w.TTLMs, int64(w.Version), int64(w.Aversion), w.Ctime, int64(w.Sequence), w.Guard} {
 			b = binary.AppendVarint(b, n)
 		}
@@ -150,14 +151,15 @@ func appendRevivals(b []byte, batch []change.Revival) []byte {
 // minRevivalBytes is the size of the shortest encoded revival.
 const minRevivalBytes = 11
 
-func (c *Command) decodeRevivals(d *decoder) {
-	for n := d.count(change.MaxRevivals, minRevivalBytes); n > 0 && d.err == nil; n-- {
+func (c *Command) decodeRevivals(d *fields.Decoder) {
+	for n := d.Count(change.MaxRevivals, minRevivalBytes); n > 0 && !d.Failed(); n-- {
 		w := change.Revival{
-			Action: change.Action(d.byte()), Kind: change.Kind(d.byte()), Path: d.string(), Data: d.data(), ACL: c.decodeACL(d),
-			TTLMs: d.varint(), Version: d.varint32(), Aversion: d.varint32(), Ctime: d.varint(), Sequence: d.varint32(), Guard: d.varint(),
+			Action: change.Action(d.Byte()), Kind: change.Kind(d.Byte()), Path: d.Text(), Data: d.Data(),
+			ACL: c.decodeACL(d), TTLMs: d.Varint(), Version: d.Varint32(), Aversion: d.Varint32(),
+			Ctime: d.Varint(), Sequence: d.Varint32(), Guard: d.Varint(),
 		}
 		if w.Action < change.ActionCreate || w.Action > change.ActionSetSequence {
-			d.fail("unknown action")
+			d.Fail("unknown action")
 		}
 		c.Revivals = append(c.Revivals, w)
 	}
