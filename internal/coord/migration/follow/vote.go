@@ -87,7 +87,8 @@ func (f *Follower) Vote() {
 			v := &voter{f: f, e: f.e, nc: nc, lines: lines, signal: NewSignal(), last: last, timeout: maxReadTimeout}
 			err = v.run(zab.Options{SID: int64(Number(f.o.Number, lines)), Zxid: v.last, Epoch: s.Epoch})
 			f.updateStatus(func(a *Status) { a.Votes = false })
-			f.o.Log.Info("this server no longer votes in the ZooKeeper ensemble", "leader", line.PeerAddr(), "error", err)
+			f.o.Log.Info("this server no longer votes in the ZooKeeper ensemble",
+				"leader", line.PeerAddr(), "error", err)
 			break
 		}
 	}
@@ -148,7 +149,8 @@ func (v *voter) read() error {
 		if s, _ := v.f.state(); s.Change != 0 {
 			return errInDoubt
 		}
-		if err := errors.Join(zkdata.ReadState(r.Reader, discardSink{}), zab.EndOfState(r.Reader)); err != nil { // our leader's link loads it
+		discard := tree.NodeSink(func(*tree.Foreign) {}) // our leader's link loads it
+		if err := errors.Join(zkdata.ReadState(r.Reader, discard), zab.EndOfState(r.Reader)); err != nil {
 			return err
 		}
 		v.mu.Lock()
@@ -157,15 +159,6 @@ func (v *voter) read() error {
 		v.mu.Unlock()
 	}
 }
-
-// discardSink discards a snapshot.
-type discardSink struct{}
-
-// Session implements tree.ForeignSink.
-func (discardSink) Session(int64, int32) error { return nil }
-
-// Node implements tree.ForeignSink.
-func (discardSink) Node(*tree.Foreign) error { return nil }
 
 // send writes buffered packets, and gets pending proposals logged and acknowledged, until the link ends.
 func (v *voter) send() {

@@ -204,17 +204,5 @@ func isSameIn(t *tree.Tree, n *tree.Foreign) bool {
 	return code == zk.OK && mine == stat && sameData && slices.Equal(acl, n.ACL)
 }
 
-// eachNode calls see for each znode of a tree.
-func eachNode(t *tree.Tree, see func(*tree.Foreign)) { _ = t.Foreign(nodeSink(see)) } // it has no errors
-
-// nodeSink is the tree.ForeignSink of eachNode.
-type nodeSink func(*tree.Foreign)
-
-// Session implements tree.ForeignSink.
-func (nodeSink) Session(int64, int32) error { return nil }
-
-// Node implements tree.ForeignSink.
-func (see nodeSink) Node(n *tree.Foreign) error {
-	see(n)
-	return nil
-}
+// eachNode calls see for each znode of a tree. The sink has no errors.
+func eachNode(t *tree.Tree, see func(*tree.Foreign)) { _ = t.Foreign(tree.NodeSink(see)) }

@@ -169,27 +169,20 @@ func (t *Tree) HasForeignPassword(id int64) bool {
 	return slot != 0 && t.sessions.at(slot).passwd == ForeignPassword(id)
 }
 
-// Foreign gives to the whole state as ZooKeeper stores it. Nobody may write meanwhile.
-func (t *Tree) Foreign(to ForeignSink) error {
-	for _, id := range t.sessions.ids() {
-		if err := to.Session(id, t.sessions.at(t.sessions.byID[id]).timeoutMs); err != nil {
-			return err
-		}
-	}
-	var n Foreign
-	var path []byte
-	for id := uint32(root); id != 0; id = t.after(id, root) {
-		if id != root {
-			path = t.appendPath(path[:0], id)
-		}
-		t.fillForeign(&n, id, alias(path))
-		n.Stat.Cversion = foreignCounter(n.Stat.Cversion)
-		if err := to.Node(&n); err != nil {
-			return err
-		}
-	}
+// NodeSink is a ForeignSink that ignores sessions, and never fails.
+type NodeSink func(*Foreign)
+
+// Session implements ForeignSink.
+func (NodeSink) Session(int64, int32) error { return nil }
+
+// Node implements ForeignSink.
+func (see NodeSink) Node(n *Foreign) error {
+	see(n)
 	return nil
 }
+
+// Foreign gives to the whole state as ZooKeeper stores it. Nobody may write meanwhile.
+func (t *Tree) Foreign(to ForeignSink) error { return t.present().Foreign(to) }
 
 // fillForeign is the node id at path as ZooKeeper stores it.
 func (t *Tree) fillForeign(n *Foreign, id uint32, path string) {

@@ -51,21 +51,14 @@ func (t *Tree) Import(zxid int64) *Importer {
 // Session implements ForeignSink.
 func (im *Importer) Session(id int64, timeoutMs int32) error {
 	t := im.t
-	slot := t.sessions.byID[id]
 	switch {
 	case id == 0:
 		return fmt.Errorf("the invalid session ID 0")
-	case slot == 0 && len(t.sessions.byID) >= MaxSessions:
+	case t.sessions.byID[id] == 0 && len(t.sessions.byID) >= MaxSessions:
 		return fmt.Errorf("more than %d sessions", MaxSessions)
-	case slot == 0:
-		slot = t.sessions.add(session{id: id, passwd: ForeignPassword(id)})
-	default:
-		t.sum.digest -= sessionDigest(t.sessions.at(slot))
 	}
 	delete(im.strangers, id)
-	s := t.sessions.edit(slot)
-	s.timeoutMs = timeoutMs
-	t.sum.digest += sessionDigest(s)
+	t.importSession(id, timeoutMs, 0)
 	return nil
 }
 
@@ -312,7 +305,8 @@ func (t *Tree) complete() {
 		t.plant(top, quotaPath, record{acl: openID})
 	}
 	if t.find(configPath) == 0 {
-		t.plantConfig(top)
+		readable := t.acls.intern([]zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}})
+		t.plant(top, configPath, record{acl: readable, aversion: -1}) // as DataTree.addConfigNode leaves it
 	}
 }
 

@@ -31,7 +31,7 @@ func (t *Tree) importTxn(x *txn, c *Command) {
 	case in.Err != zk.OK:
 		x.refused(in)
 	case in.Type == zk.OpCreateSession:
-		t.importSession(x, in, origin)
+		x.r.Session = t.importSession(in.Session, in.Timeout, origin)
 	case in.Type == zk.OpCloseSession:
 		fits = t.importClose(x, in)
 	default:
@@ -86,20 +86,20 @@ func (x *txn) refused(in *Txn) {
 	x.refuse(culprit, len(in.Ops), in.Err)
 }
 
-func (t *Tree) importSession(x *txn, in *Txn, origin uint64) {
-	slot := t.sessions.byID[in.Session]
+func (t *Tree) importSession(id int64, timeoutMs int32, origin uint64) SessionInfo {
+	slot := t.sessions.byID[id]
 	if slot == 0 {
-		slot = t.sessions.add(session{id: in.Session, passwd: ForeignPassword(in.Session)})
+		slot = t.sessions.add(session{id: id, passwd: ForeignPassword(id)})
 	} else {
 		t.sum.digest -= sessionDigest(t.sessions.at(slot))
 	}
 	s := t.sessions.edit(slot)
-	s.timeoutMs = in.Timeout
+	s.timeoutMs = timeoutMs
 	if origin != 0 {
 		s.owner = origin
 	}
 	t.sum.digest += sessionDigest(s)
-	x.r.Session = SessionInfo{ID: s.id, TimeoutMs: s.timeoutMs, Owner: s.owner}
+	return SessionInfo{ID: s.id, TimeoutMs: s.timeoutMs, Owner: s.owner}
 }
 
 // importClose ends a session with its nodes. ZooKeeper may list them, and then lists all.

@@ -109,36 +109,25 @@ func quotaOn(parent, name string) string {
 
 func isQuotaName(name string) bool { return name == limitsName || name == statsName }
 
-// quotaMade is called after the node name was made, or put back, below parent.
-func (t *Tree) quotaMade(parent, name string, id uint32) (on string) {
+// quotaChanged is called after the node name below parent was made or put back (id), or taken out (0).
+func (t *Tree) quotaChanged(parent, name string, id uint32) (on string) {
 	if on = quotaOn(parent, name); on != "" {
 		t.quotas.set(on, name, id)
 	}
 	return on
 }
 
-// quotaGone is called when the node name below parent is taken out.
-func (t *Tree) quotaGone(parent, name string) {
-	if isQuotaName(name) {
-		if on := quotaOn(parent, name); on != "" {
-			t.quotas.set(on, name, 0)
-		}
-	}
-}
-
-// quotaUndone is quotaMade or quotaGone for a node that a rollback has put back (id) or takes out again (0).
+// quotaUndone is quotaChanged for a node that a rollback has put back (id) or takes out again (0).
 func (t *Tree) quotaUndone(r *record, id uint32) {
 	if name := alias(t.name(r)); isQuotaName(name) {
-		if on := quotaOn(string(t.appendPath(nil, r.parent)), name); on != "" {
-			t.quotas.set(on, name, id)
-		}
+		t.quotaChanged(string(t.appendPath(nil, r.parent)), name, id)
 	}
 }
 
 // created brings the figures up to date after path was made: first its own, if it is where some are kept (DataTree.createNode).
 func (t *Tree) created(path, parent, name string, id uint32, bytes int) {
 	if isQuotaName(name) {
-		if on := t.quotaMade(parent, name, id); on != "" && name == statsName {
+		if on := t.quotaChanged(parent, name, id); on != "" && name == statsName {
 			t.recount(on, id)
 		}
 	}

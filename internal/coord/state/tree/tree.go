@@ -90,15 +90,7 @@ func (t *Tree) clear() {
 func (t *Tree) reset() {
 	t.clear()
 	t.plant(0, zk.Root, record{acl: openID})
-	top := t.plant(root, zookeeperPath, record{acl: openID})
-	t.plant(top, quotaPath, record{acl: openID})
-	t.plantConfig(top)
-}
-
-// plantConfig adds /zookeeper/config as DataTree.addConfigNode leaves it.
-func (t *Tree) plantConfig(top uint32) {
-	readable := t.acls.intern([]zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}})
-	t.plant(top, configPath, record{acl: readable, aversion: -1})
+	t.complete()
 }
 
 // plant adds a node that no transaction made (DataTree's constructor). Its parent's counter does not move.

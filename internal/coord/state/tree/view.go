@@ -33,6 +33,15 @@ type View struct {
 
 // View takes a View. It costs one pointer for every 64 nodes. Only the writer may call it, between two Applies.
 func (t *Tree) View() *View {
+	v := t.present()
+	t.cow.shared = t.cow.epoch
+	t.cow.epoch++
+	t.views = append(t.views, v)
+	return v
+}
+
+// present is a View that the tree does not know of, and that therefore lasts only until the next write.
+func (t *Tree) present() *View {
 	v := &View{
 		tree: t, epoch: t.cow.epoch,
 		nodes: t.nodes.freeze(), sessions: t.sessions.freeze(), reap: t.reap.freeze(),
@@ -44,9 +53,6 @@ func (t *Tree) View() *View {
 	if t.staged != nil {
 		v.staged = *t.staged
 	}
-	t.cow.shared = t.cow.epoch
-	t.cow.epoch++
-	t.views = append(t.views, v)
 	return v
 }
 

@@ -263,7 +263,9 @@ func (t *Tree) remove(x *txn, path, parentPath string, tag, id uint32) {
 	}
 	t.sum.count--
 	t.sum.size -= int64(len(path) + max(int(r.dataLen), 0))
-	t.quotaGone(parentPath, path[len(parentPath)+1:])
+	if name := path[len(parentPath)+1:]; isQuotaName(name) {
+		t.quotaChanged(parentPath, name, 0)
+	}
 	t.charge(path, -1, -int64(max(r.dataLen, 0)))
 	x.event(zk.EventNodeDeleted, path, r.acl)
 	x.event(zk.EventNodeChildrenChanged, orRoot(parentPath), parentACL)
