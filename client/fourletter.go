@@ -4,9 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net"
 	"time"
+
+	"gopherwood/internal/coord/wire"
 )
 
 // FourLetterWord asks one server ("host:port") one of ZooKeeper's four-letter words (ruok, srvr, stat, mntr, …) over a
@@ -38,12 +39,5 @@ func FourLetterWordTLS(ctx context.Context, server, word string, config *tls.Con
 			return "", err
 		}
 	}
-	if _, err := conn.Write([]byte(word)); err != nil {
-		return "", err
-	}
-	answer, err := io.ReadAll(io.LimitReader(conn, fourLetterReplyBytes))
-	if err != nil && len(answer) == 0 {
-		return "", err
-	}
-	return string(answer), nil // a reset after the answer is how some servers hang up
+	return wire.AskWord(conn, word, fourLetterReplyBytes)
 }

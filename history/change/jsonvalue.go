@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 
@@ -179,21 +180,11 @@ func aclOf(entries []jsonEntry) (acl []zk.ACL) {
 // jsonPerms are letters, such as "cdrwa", or a number if a client has set bits that have no letter.
 type jsonPerms zk.Perms
 
-const permLetters = "cdrwa"
-
-var permBits = [...]jsonPerms{jsonPerms(zk.PermCreate), jsonPerms(zk.PermDelete), jsonPerms(zk.PermRead), jsonPerms(zk.PermWrite), jsonPerms(zk.PermAdmin)}
-
 func (p jsonPerms) MarshalJSON() ([]byte, error) {
 	if zk.Perms(p)&^zk.PermAll != 0 {
 		return json.Marshal(int32(p))
 	}
-	b := []byte{'"'}
-	for i, bit := range permBits {
-		if p&bit != 0 {
-			b = append(b, permLetters[i])
-		}
-	}
-	return append(b, '"'), nil
+	return strconv.AppendQuote(nil, wire.PermText(zk.Perms(p))), nil
 }
 
 func (p *jsonPerms) UnmarshalJSON(b []byte) error {
@@ -202,11 +193,11 @@ func (p *jsonPerms) UnmarshalJSON(b []byte) error {
 	}
 	*p = 0
 	for _, c := range b[1 : len(b)-1] {
-		i := strings.IndexByte(permLetters, c)
-		if i < 0 {
-			return fmt.Errorf("permissions %.40s: must be letters of %q", b, permLetters)
+		perm := wire.PermOf(c)
+		if perm == 0 {
+			return fmt.Errorf("permissions %.40s: must be letters of %q", b, wire.PermLetters)
 		}
-		*p |= permBits[i]
+		*p |= jsonPerms(perm)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
@@ -110,23 +111,15 @@ func AuditUsers(ids []zk.ID) string {
 // auditACL is an ACL as text (ZKUtil.aclToString), with commas between its entries, and with no hash of a password in
 // it.
 func auditACL(acl []zk.ACL) string {
-	var b strings.Builder
+	entries := make([]string, len(acl))
 	for i, a := range acl {
-		if i > 0 {
-			b.WriteByte(',')
-		}
 		name := a.ID.ID
 		if a.ID.Scheme == state.SchemeDigest {
 			name = state.UserOf(a.ID) + ":x"
 		}
-		b.WriteString(a.ID.Scheme + ":" + name + ":")
-		for k, perm := range [...]zk.Perms{zk.PermCreate, zk.PermDelete, zk.PermRead, zk.PermWrite, zk.PermAdmin} {
-			if a.Perms&perm != 0 {
-				b.WriteByte("cdrwa"[k])
-			}
-		}
+		entries[i] = a.ID.Scheme + ":" + name + ":" + wire.PermText(a.Perms)
 	}
-	return b.String()
+	return strings.Join(entries, ",")
 }
 
 // auditEnded is the lines of the nodes that have gone with their sessions. A server that is still catching up says

@@ -16,6 +16,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/member"
 )
 
@@ -147,8 +148,7 @@ func (e *ensemble) members() map[uint64]string {
 
 func parseFigures(text string) said {
 	f := said{}
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), "\t")
+	for name, value := range wire.WordFields(text, "\t") {
 		f[strings.TrimPrefix(name, "zk_")] = value
 	}
 	return f

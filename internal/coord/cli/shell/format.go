@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
 )
@@ -62,27 +63,11 @@ func jsonDataOf(b []byte) jsonData {
 	return jsonData{DataBase64: new(base64.StdEncoding.EncodeToString(b))}
 }
 
-// permLetters is the permissions in the order in which ZooKeeper's shell prints them.
-const permLetters = "cdrwa"
-
-var permOf = map[byte]zk.Perms{'c': zk.PermCreate, 'd': zk.PermDelete, 'r': zk.PermRead, 'w': zk.PermWrite, 'a': zk.PermAdmin}
-
-// PermText formats permissions as letters, such as cdrwa.
-func PermText(p zk.Perms) string {
-	var b strings.Builder
-	for i := range len(permLetters) {
-		if p&permOf[permLetters[i]] != 0 {
-			b.WriteByte(permLetters[i])
-		}
-	}
-	return b.String()
-}
-
 // aclText is an ACL as parseACL takes it.
 func aclText(list []zk.ACL) string {
 	parts := make([]string, len(list))
 	for i, a := range list {
-		parts[i] = a.ID.Scheme + ":" + a.ID.ID + ":" + PermText(a.Perms)
+		parts[i] = a.ID.Scheme + ":" + a.ID.ID + ":" + wire.PermText(a.Perms)
 	}
 	return strings.Join(parts, ",")
 }
@@ -97,9 +82,9 @@ func ParseACL(s string) ([]zk.ACL, error) {
 		}
 		a := zk.ACL{ID: zk.ID{Scheme: part[:first], ID: part[first+1 : last]}}
 		for _, c := range []byte(part[last+1:]) {
-			p, ok := permOf[c]
-			if !ok {
-				return nil, cliutil.Usagef("ACL %q: permission %q, must be of %s", part, c, permLetters)
+			p := wire.PermOf(c)
+			if p == 0 {
+				return nil, cliutil.Usagef("ACL %q: permission %q, must be of %s", part, c, wire.PermLetters)
 			}
 			a.Perms |= p
 		}

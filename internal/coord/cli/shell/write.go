@@ -269,7 +269,7 @@ func newACLCmd() *cobra.Command {
 			}
 			entries := []entry{}
 			for _, a := range list {
-				entries = append(entries, entry{a.ID.Scheme, a.ID.ID, PermText(a.Perms)})
+				entries = append(entries, entry{a.ID.Scheme, a.ID.ID, wire.PermText(a.Perms)})
 			}
 			v := struct {
 				Path     string  `json:"path"`

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/coord/cli/shell"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
 )
@@ -45,7 +46,8 @@ func (z *zkCli) getACL(ctx context.Context, a zkArgs) error {
 		return err
 	}
 	for _, e := range list {
-		fmt.Fprintf(z.out, "'%s,'%s\n: %s\n", csv(e.ID.Scheme), csv(e.ID.ID), shell.PermText(e.Perms)) // as Java prints an Id
+		// As Java prints an Id.
+		fmt.Fprintf(z.out, "'%s,'%s\n: %s\n", csv(e.ID.Scheme), csv(e.ID.ID), wire.PermText(e.Perms))
 	}
 	return z.statIf(a, stat)
 }
@@ -63,7 +65,7 @@ func (z *zkCli) parseACL(text string) ([]zk.ACL, error) {
 			continue
 		}
 		for _, c := range entry[strings.LastIndex(entry, ":")+1:] {
-			if !strings.ContainsRune("cdrwa", c) {
+			if !strings.ContainsRune(wire.PermLetters, c) {
 				fmt.Fprintln(z.errs, "Unknown perm type: "+string(c))
 			}
 		}

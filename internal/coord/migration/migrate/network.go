@@ -3,7 +3,6 @@ package migrate
 import (
 	"cmp"
 	"context"
-	"io"
 	"net"
 	"strings"
 	"time"
@@ -69,14 +68,7 @@ func (n Network) fourLetterWord(ctx context.Context, addr, word string) (string,
 	}
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })()
-	if _, err := io.WriteString(nc, word); err != nil {
-		return "", err
-	}
-	b, err := io.ReadAll(io.LimitReader(nc, maxAnswerBytes))
-	if len(b) == 0 { // a reset after the answer is how some servers hang up
-		return "", err
-	}
-	return string(b), nil
+	return wire.AskWord(nc, word, maxAnswerBytes)
 }
 
 // LeadingMode returns "leader" or "standalone" for a ZooKeeper that can commit, and "" for any other. A Gopherwood
