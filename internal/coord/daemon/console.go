@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"strings"
 
@@ -17,8 +18,6 @@ type webConsole struct {
 	pages *console.Console
 	locks *locks.Locks
 	names *discovery.Directory // the usual services, once somebody looks; nil: the server reads them in any case
-	quit  chan struct{}
-	done  chan struct{}
 }
 
 // newWebConsole prepares the pages; open gives them a server.
@@ -26,7 +25,7 @@ func newWebConsole(c *Config) *webConsole {
 	if !c.Admin.Console || c.Admin.HTTP.Port == 0 || strings.HasPrefix(c.Operator.CommandURL+"/", "/ui/") { // admin.commandURL was there first
 		return nil
 	}
-	return &webConsole{locks: locks.New(), quit: make(chan struct{}), done: make(chan struct{})}
+	return &webConsole{locks: locks.New()}
 }
 
 // changed is server.Config.Changed: what the names want to know, and the console.
@@ -67,29 +66,21 @@ func (w *webConsole) open(cfg *Config, mux *http.ServeMux, c console.Config, nam
 	mux.Handle("GET /{$}", console.Lead(c.Operator.Handler()))
 }
 
-// start follows the locks and samples the counters for the graphs, from when the server has its data.
-func (w *webConsole) start(srv *server.Server) {
-	if w == nil {
-		return
+// run follows the locks and samples the counters for the graphs, from when the server has its data until ctx ends.
+func (w *webConsole) run(ctx context.Context, srv *server.Server) {
+	if w != nil && hasData(ctx, srv) {
+		w.locks.Start(srv)
+		w.pages.Record(ctx.Done())
+		w.locks.Close()
 	}
-	go func() {
-		defer close(w.done)
-		if hasData(srv, w.quit) {
-			w.locks.Start(srv)
-			w.pages.Record(w.quit)
-			w.locks.Close()
-		}
-	}()
 }
 
-// close ends what start has begun, and the open pages.
+// close ends the open pages, and what they have begun.
 func (w *webConsole) close() {
 	if w != nil {
 		w.pages.Close()
 		if w.names != nil {
 			w.names.Close()
 		}
-		close(w.quit)
-		<-w.done
 	}
 }

@@ -98,7 +98,7 @@ func (d *Daemon) openServer() (err error) {
 	c := &d.cfg
 	config := c.serverConfig(d.clients.port())
 	d.mover, d.files, d.election = newPortMover(c, d.clients), newListFollower(c), newElectionPort(c)
-	config.ClientMoved, config.Listed, config.Standby = d.mover.tell, d.files.tell, d.election.tell
+	config.ClientMoved, config.Listed, config.Standby = d.mover.news.tell, d.files.tell, d.election.news.tell
 	config.Follow, config.Rejoin = c.followed(d.running), c.rejoin()
 	config.StandbyDoor = c.Door.standby(c.ticks(c.InitLimit), c.ticks(c.SyncLimit))
 
@@ -158,21 +158,23 @@ func (d *Daemon) serve() {
 	d.admin.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler((*public.Replica)(d.replica), options))
 	d.announce()
 	d.clients.serve(d.server, d.portFailed)
-	d.mover.start(d.server, d.portFailed)
-	d.onStop(d.mover.close)
-	d.files.start(d.replica)
-	d.onStop(d.files.close)
-	d.election.start(d.server)
-	d.onStop(d.election.close)
-	d.onStop(d.operator.WatchRivals())
-	d.names.start(d.server)
-	d.onStop(d.names.close)
-	d.console.start(d.server)
+	d.background(func(ctx context.Context) { d.mover.run(ctx, d.server, d.portFailed) })
+	d.background(func(ctx context.Context) { d.files.run(ctx, d.replica) })
+	d.background(func(ctx context.Context) { d.election.run(ctx, d.server) })
+	d.background(d.operator.WatchRivals)
+	d.background(func(ctx context.Context) { d.names.run(ctx, d.server) })
+	d.background(func(ctx context.Context) { d.console.run(ctx, d.server) })
 	d.onStop(d.console.close)
+	d.background(func(context.Context) { d.watch() })
+}
 
-	var watcher sync.WaitGroup
-	watcher.Go(d.watch)
-	d.onStop(watcher.Wait)
+// background runs f on a goroutine, and adds a cleanup that ends f's context and waits for it.
+func (d *Daemon) background(f func(context.Context)) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { f(ctx) })
+	d.onStop(running.Wait)
+	d.onStop(cancel)
 }
 
 // watch reports the first fatal error.

@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net"
 	"strconv"
+	"sync"
 	"time"
 
 	"gopherwood/internal/coord/server"
@@ -15,21 +17,12 @@ import (
 type electionPort struct {
 	cfg *Config
 	log *slog.Logger
-	srv *server.Server
 
-	worker[bool] // is told whether ZooKeepers may follow, so that the port is to be open
+	news latest[bool] // is told whether ZooKeepers may follow, so that the port is to be open
 }
 
 func newElectionPort(c *Config) *electionPort {
-	return &electionPort{cfg: c, log: c.Log, worker: newWorker[bool]()}
-}
-
-// start opens and closes the port as it is told, until close.
-func (p *electionPort) start(srv *server.Server) {
-	p.srv = srv
-	if addr := p.addr(); addr != "" {
-		p.wg.Go(func() { p.run(addr) })
-	}
+	return &electionPort{cfg: c, log: c.Log, news: newLatest[bool]()}
 }
 
 // addr is where the port is to be, beside the one for the other servers; "" if this server has none.
@@ -48,7 +41,14 @@ func (p *electionPort) addr() string {
 	return net.JoinHostPort(host, strconv.Itoa(line.ElectionPort()))
 }
 
-func (p *electionPort) run(addr string) {
+// run opens and closes the port as it is told, until ctx ends.
+func (p *electionPort) run(ctx context.Context, srv *server.Server) {
+	addr := p.addr()
+	if addr == "" {
+		return
+	}
+	var serving sync.WaitGroup
+	defer serving.Wait()
 	retry := time.NewTicker(portRetry)
 	defer retry.Stop()
 	var open net.Listener
@@ -62,7 +62,7 @@ func (p *electionPort) run(addr string) {
 		select {
 		case want = <-p.news:
 		case <-retry.C:
-		case <-p.quit:
+		case <-ctx.Done():
 			return
 		}
 		switch {
@@ -77,7 +77,7 @@ func (p *electionPort) run(addr string) {
 			}
 			open, told = l, false
 			p.log.Info("accepting ZooKeeper standbys", "election port", l.Addr())
-			p.wg.Go(func() { p.serve(l) })
+			serving.Go(func() { p.serve(l, srv, &serving) })
 		case !want && open != nil:
 			_ = open.Close() // once
 			open = nil
@@ -92,7 +92,7 @@ func (p *electionPort) listen(addr string) (net.Listener, error) {
 	return net.Listen("tcp", addr)
 }
 
-func (p *electionPort) serve(l net.Listener) {
+func (p *electionPort) serve(l net.Listener, srv *server.Server, serving *sync.WaitGroup) {
 	for room := make(chan struct{}, p.cfg.Peers.MaxElectionConns); ; {
 		nc, err := l.Accept()
 		switch {
@@ -105,9 +105,9 @@ func (p *electionPort) serve(l net.Listener) {
 			_ = nc.Close() // nothing was said
 		default:
 			room <- struct{}{}
-			p.wg.Go(func() {
+			serving.Go(func() {
 				defer func() { <-room }()
-				p.srv.Migration().ServeZooKeeper(p.cfg.Door.accept(nc))
+				srv.Migration().ServeZooKeeper(p.cfg.Door.accept(nc))
 			})
 		}
 	}

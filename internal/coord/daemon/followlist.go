@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"slices"
@@ -25,7 +26,7 @@ type listFollower struct {
 	files *zoocfg.Follower // nil: there are none to be changed
 	log   *slog.Logger
 
-	worker[string] // is told what /zookeeper/config says
+	news latest[string] // is told what /zookeeper/config says
 
 	// Owned by the goroutine.
 	known  []member.Line // the lines at the start, or as last written
@@ -33,7 +34,7 @@ type listFollower struct {
 }
 
 func newListFollower(c *Config) *listFollower {
-	f := &listFollower{cfg: c, log: c.Log, worker: newWorker[string]()}
+	f := &listFollower{cfg: c, log: c.Log, news: newLatest[string]()}
 	if c.File != nil {
 		f.files, f.known = c.File.Loaded.Follower(c.File.Name, c.Server.ID), c.File.Loaded.Servers
 	}
@@ -43,36 +44,34 @@ func newListFollower(c *Config) *listFollower {
 // tell notes what /zookeeper/config says. One goroutine calls it.
 func (f *listFollower) tell(config string) {
 	if f.files != nil {
-		f.worker.tell(config)
+		f.news.tell(config)
 	}
 }
 
-// start begins to work, until close.
-func (f *listFollower) start(rep *replica.Replica) {
+// run works until ctx ends.
+func (f *listFollower) run(ctx context.Context, rep *replica.Replica) {
 	if f.cfg.File == nil {
 		return
 	}
-	f.wg.Go(func() {
-		tick := time.NewTicker(rereadEvery)
-		defer tick.Stop()
-		for unwritten := ""; ; {
-			select {
-			case unwritten = <-f.news:
-			case <-tick.C:
-			case <-f.quit:
-				return
-			}
-			status := rep.Status()
-			list := status.OwnList()
-			if unwritten != "" && !f.wouldLoseEdit(unwritten, &status) {
-				f.write(unwritten)
-				unwritten = ""
-			}
-			if len(list.Differences) > 0 || lacksContact(&status) {
-				f.note(rep)
-			}
+	tick := time.NewTicker(rereadEvery)
+	defer tick.Stop()
+	for unwritten := ""; ; {
+		select {
+		case unwritten = <-f.news:
+		case <-tick.C:
+		case <-ctx.Done():
+			return
 		}
-	})
+		status := rep.Status()
+		list := status.OwnList()
+		if unwritten != "" && !f.wouldLoseEdit(unwritten, &status) {
+			f.write(unwritten)
+			unwritten = ""
+		}
+		if len(list.Differences) > 0 || lacksContact(&status) {
+			f.note(rep)
+		}
+	}
 }
 
 // lacksContact reports whether some member is not connected. It may have moved to an address that only the files have.

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net"
@@ -22,20 +23,16 @@ type portMover struct {
 
 	host string // the interface of the open port; owned by the goroutine
 
-	worker[string] // is told the addresses that reconfigs give
+	news latest[string] // is told the addresses that reconfigs give
 }
 
 func newPortMover(c *Config, ports *clientPorts) *portMover {
-	return &portMover{cfg: c, ports: ports, log: c.Log, host: c.Clients.Plain.Host, worker: newWorker[string]()}
+	return &portMover{cfg: c, ports: ports, log: c.Log, host: c.Clients.Plain.Host, news: newLatest[string]()}
 }
 
-// start begins to follow what it is told, until close.
-func (m *portMover) start(srv *server.Server, failed chan<- error) {
+// run follows what it is told, until ctx ends.
+func (m *portMover) run(ctx context.Context, srv *server.Server, failed chan<- error) {
 	m.srv = srv
-	m.wg.Go(func() { m.run(failed) })
-}
-
-func (m *portMover) run(failed chan<- error) {
 	retry := time.NewTicker(portRetry)
 	defer retry.Stop()
 	var want string
@@ -45,7 +42,7 @@ func (m *portMover) run(failed chan<- error) {
 		case want = <-m.news:
 			told = false
 		case <-retry.C:
-		case <-m.quit:
+		case <-ctx.Done():
 			return
 		}
 		if want == "" {

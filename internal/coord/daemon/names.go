@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"gopherwood/internal/coord/discovery/feeds"
 	"gopherwood/internal/coord/discovery/hosts"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // nameServer tells where services are. Nil: nobody does.
@@ -21,9 +23,7 @@ type nameServer struct {
 	dns      *dnsd.Server // nil: none
 	hosts    *hosts.Cache
 	maxStale time.Duration                 // 0: no limit
-	srv      atomic.Pointer[server.Server] // nil until start
-	quit     chan struct{}
-	done     chan struct{}
+	srv      atomic.Pointer[server.Server] // nil until run
 }
 
 // stale says whether the server has been cut off from the quorum for longer than its services may be trusted.
@@ -32,13 +32,14 @@ func (n *nameServer) stale() bool {
 	return srv != nil && n.maxStale > 0 && srv.OutOfTouch() > n.maxStale
 }
 
-// openNames takes the port for DNS. It answers that it can't say yet, until start.
+// openNames takes the port for DNS. It answers that it can't say yet, until run.
 func openNames(c *Config) (_ *nameServer, err error) {
 	f, log := &c.Names, c.Log
 	if len(f.Roots) == 0 {
 		return nil, nil
 	}
-	n := &nameServer{dir: discovery.New(f.Roots), hosts: hosts.New(hosts.Config{Self: f.Self, Log: log}), maxStale: f.MaxStale, quit: make(chan struct{}), done: make(chan struct{})}
+	n := &nameServer{dir: discovery.New(f.Roots), maxStale: f.MaxStale}
+	n.hosts = hosts.New(hosts.Config{Self: f.Self, Log: log})
 	if f.DNS.Port == 0 {
 		return n, nil
 	}
@@ -56,41 +57,27 @@ func openNames(c *Config) (_ *nameServer, err error) {
 	return n, nil
 }
 
-// start reads the tree once the server has it, and follows it from then on.
-func (n *nameServer) start(srv *server.Server) {
+// run reads the tree once the server has it, and follows it until ctx ends.
+func (n *nameServer) run(ctx context.Context, srv *server.Server) {
 	if n == nil {
 		return
 	}
 	n.srv.Store(srv)
-	go func() {
-		defer close(n.done)
-		if hasData(srv, n.quit) {
-			n.dir.Start(srv)
-			<-n.quit
-			n.dir.Close()
-		}
-	}()
+	if hasData(ctx, srv) {
+		n.dir.Start(srv)
+		<-ctx.Done()
+		n.dir.Close()
+	}
 }
 
-// hasData waits until a server has its data; false: quit was closed before.
-func hasData(srv *server.Server, quit <-chan struct{}) bool {
+// hasData waits until a server has its data; false: ctx ended before.
+func hasData(ctx context.Context, srv *server.Server) bool {
 	for !srv.IsServing() && !srv.IsReadOnly() {
-		select {
-		case <-time.After(servingPoll):
-		case <-quit:
+		if !concurrent.Sleep(ctx, servingPoll) {
 			return false
 		}
 	}
 	return true
-}
-
-// close ends what start has begun.
-func (n *nameServer) close() {
-	if n == nil {
-		return
-	}
-	close(n.quit)
-	<-n.done
 }
 
 // stopDNS lets go of the port.

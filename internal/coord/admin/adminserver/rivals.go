@@ -35,26 +35,11 @@ type answered struct {
 	silent int // how often it has not answered since then
 }
 
-// WatchRivals asks ZooKeeper's old servers now and then whether one leads again, until stop is called, which waits for the end. Only
-// the server that leads asks, until rivalWatch after "migrate finish".
-func (o *Operator) WatchRivals() (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() {
-		t := time.NewTicker(rivalEvery)
-		defer t.Stop()
-		for {
-			select {
-			case <-t.C:
-				o.lookForRivals(ctx)
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
-	return func() {
-		cancel()
-		running.Wait()
+// WatchRivals asks ZooKeeper's old servers now and then whether one leads again, until ctx ends. Only the server that
+// leads asks, until rivalWatch after "migrate finish".
+func (o *Operator) WatchRivals(ctx context.Context) {
+	for concurrent.Sleep(ctx, rivalEvery) {
+		o.lookForRivals(ctx)
 	}
 }
 
