@@ -72,31 +72,20 @@ func (c *conn) handshake() error {
 	if err := c.touch(time.Now()); err != nil {
 		return err
 	}
-	for {
-		frame, err := c.next()
-		if err != nil {
-			return err
-		}
-		if frame == nil {
-			if err := c.read(); err != nil {
-				if err == io.EOF {
-					return errors.New("bench: the server closed the connection without granting a session (no quorum?)")
-				}
-				return err
-			}
-			continue
-		}
-		d := wire.NewDecoder(frame)
-		var resp wire.ConnectResponse
-		resp.Decode(&d)
-		if d.Err() != nil {
-			return d.Err()
-		}
-		if resp.SessionID == 0 {
-			return zk.ErrSessionExpired
-		}
-		return nil
+	frame, err := c.await()
+	if err == io.EOF {
+		return errors.New("bench: the server closed the connection without granting a session (no quorum?)")
 	}
+	if err != nil {
+		return err
+	}
+	d := wire.NewDecoder(frame)
+	var resp wire.ConnectResponse
+	resp.Decode(&d)
+	if d.Err() == nil && resp.SessionID == 0 {
+		return zk.ErrSessionExpired
+	}
+	return d.Err()
 }
 
 // touch moves the deadline for reads, now and then.
@@ -184,6 +173,18 @@ func (c *conn) next() ([]byte, error) {
 	}
 	c.r += size
 	return frame, nil
+}
+
+// await is next, and reads until there is a frame.
+func (c *conn) await() ([]byte, error) {
+	for {
+		if frame, err := c.next(); frame != nil || err != nil {
+			return frame, err
+		}
+		if err := c.read(); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // reply is the next reply in the buffer: its code, or more = false if there is none. Events go to c.events and are passed over.

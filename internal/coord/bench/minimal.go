@@ -48,15 +48,9 @@ func (m *minimal) serve(nc net.Conn) {
 	defer nc.Close()
 	c := conn{nc: nc, in: make([]byte, minimalBufferBytes)}
 	for greeted, last := false, false; !last; {
-		frame, err := c.next()
+		frame, err := c.await()
 		if err != nil {
 			return
-		}
-		if frame == nil {
-			if c.read() != nil {
-				return
-			}
-			continue
 		}
 		b, mark := wire.BeginFrame(c.out[:0])
 		m.mu.Lock()

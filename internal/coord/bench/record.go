@@ -16,10 +16,6 @@ type recorder struct {
 	errs map[zk.Code]uint64
 }
 
-func newRecorder() *recorder {
-	return &recorder{hist: hdrhistogram.New(1, int64(maxLatency), latencyDigits), errs: make(map[zk.Code]uint64)}
-}
-
 // sample is one answer.
 type sample struct {
 	slot int
@@ -33,7 +29,7 @@ type recorders [slots]*recorder
 func newRecorders() *recorders {
 	var r recorders
 	for i := range r {
-		r[i] = newRecorder()
+		r[i] = &recorder{hist: hdrhistogram.New(1, int64(maxLatency), latencyDigits), errs: make(map[zk.Code]uint64)}
 	}
 	return &r
 }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 
@@ -204,24 +206,21 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 		w.rec = r.rec
 	}
 	failed := make(chan error, 1)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var loading sync.WaitGroup
+	loading.Go(func() {
 		if err := r.load(loadCtx, st); err != nil {
 			failed <- err
 		}
-	}()
-	finish := func() {
+	})
+	defer func() {
 		st.stop.Store(true)
 		t := time.AfterFunc(answerTimeout, abort)
-		<-done
+		loading.Wait()
 		t.Stop()
-	}
+	}()
 	wait := func(d time.Duration) (whole bool, err error) {
-		t := time.NewTimer(d)
-		defer t.Stop()
 		select {
-		case <-t.C:
+		case <-time.After(d):
 			return true, nil
 		case <-ctx.Done():
 			return false, nil
@@ -232,15 +231,10 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	r.enter("warm up", r.cfg.Warmup)
 	whole, err := wait(r.cfg.Warmup)
 	if err != nil || !whole {
-		finish()
-		if err == nil {
-			err = ctx.Err()
-		}
-		return nil, err
+		return nil, cmp.Or(err, ctx.Err())
 	}
 	m, err := startMeter(r.cfg.Pids)
 	if err != nil {
-		finish()
 		return nil, err
 	}
 	r.rec.reset()
@@ -249,7 +243,6 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	whole, err = wait(r.cfg.Duration)
 	res := r.result(time.Since(start), m)
 	res.Interrupted = !whole
-	finish()
 	return res, err
 }
 
@@ -371,27 +364,20 @@ func (r *run) startProgress() (stop func()) {
 	if r.cfg.Progress == nil {
 		return func() {}
 	}
-	quit, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		t := time.NewTicker(time.Second)
-		defer t.Stop()
-		for {
-			select {
-			case <-t.C:
-				r.mu.Lock()
-				p := Progress{Phase: r.phase, Elapsed: time.Since(r.since), Of: r.of}
-				r.mu.Unlock()
-				p.Operations, p.Errors = r.rec.totals()
-				p.P50, p.P99 = r.rec.quantile(50), r.rec.quantile(99)
-				r.cfg.Progress(p)
-			case <-quit:
-				return
-			}
+	ctx, cancel := context.WithCancel(context.Background())
+	var telling sync.WaitGroup
+	telling.Go(func() {
+		for concurrent.Sleep(ctx, time.Second) {
+			r.mu.Lock()
+			p := Progress{Phase: r.phase, Elapsed: time.Since(r.since), Of: r.of}
+			r.mu.Unlock()
+			p.Operations, p.Errors = r.rec.totals()
+			p.P50, p.P99 = r.rec.quantile(50), r.rec.quantile(99)
+			r.cfg.Progress(p)
 		}
-	}()
+	})
 	return func() {
-		close(quit)
-		<-done
+		cancel()
+		telling.Wait()
 	}
 }

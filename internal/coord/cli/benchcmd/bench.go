@@ -1,7 +1,6 @@
 package benchcmd
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"runtime"
@@ -109,11 +108,7 @@ func (f *benchFlags) run(cmd *cobra.Command, op bench.Op) error {
 	if progress.Clear(); err != nil {
 		return err
 	}
-	if f.json {
-		err = json.NewEncoder(cmd.OutOrStdout()).Encode(res)
-	} else {
-		err = res.WriteText(cmd.OutOrStdout())
-	}
+	err = cliutil.EmitData(cmd.OutOrStdout(), f.json, res, res.WriteText)
 	if err == nil && res.Failed() > 0 {
 		err = fmt.Errorf("%d operations failed", res.Failed())
 	}
@@ -165,10 +160,7 @@ set by a single client on the first server.`,
 			if err != nil {
 				return err
 			}
-			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(res)
-			}
-			return res.WriteText(cmd.OutOrStdout())
+			return cliutil.EmitData(cmd.OutOrStdout(), asJSON, res, res.WriteText)
 		},
 	}
 	flags.ServerVar(cmd.Flags(), &server)
