@@ -125,14 +125,9 @@ func (c *Client) askZxid(ctx context.Context, s server, t time.Time) (resolved h
 // furthest is Now without a quorum: the end of the longest history.
 func (c *Client) furthest(ctx context.Context) (Cursor, error) {
 	var now Cursor
-	var failed []*ServerError
-	for _, answer := range c.Status(ctx) {
-		if e, ok := errors.AsType[*ServerError](answer.Err); ok {
-			failed = append(failed, e)
-		}
-		for _, in := range answer.Status.Intervals {
-			now.Zxid = max(now.Zxid, in.Through)
-		}
+	intervals, failed := c.intervals(ctx)
+	for _, in := range intervals {
+		now.Zxid = max(now.Zxid, in.Through)
 	}
 	if len(failed) == len(c.servers) {
 		return now, &UnavailableError{failed}

@@ -56,6 +56,17 @@ func (c *Client) everywhere(do func(int, server) error) []error {
 	return errs
 }
 
+// intervals returns the history that the servers have, and the errors of those that do not answer.
+func (c *Client) intervals(ctx context.Context) (all []change.Interval, failed []*ServerError) {
+	for _, answer := range c.Status(ctx) {
+		all = append(all, answer.Status.Intervals...)
+		if e, ok := errors.AsType[*ServerError](answer.Err); ok {
+			failed = append(failed, e)
+		}
+	}
+	return all, failed
+}
+
 // Window returns the newest stretch of history that the servers have between them without a gap or a reset. Servers
 // that do not answer are left out.
 func (c *Client) Window(ctx context.Context) (change.Interval, error) {
@@ -63,14 +74,7 @@ func (c *Client) Window(ctx context.Context) (change.Interval, error) {
 	if _, err := c.Now(ctx); err != nil {
 		return change.Interval{}, err
 	}
-	var intervals []change.Interval
-	var failed []*ServerError
-	for _, answer := range c.Status(ctx) {
-		intervals = append(intervals, answer.Status.Intervals...)
-		if e, ok := errors.AsType[*ServerError](answer.Err); ok {
-			failed = append(failed, e)
-		}
-	}
+	intervals, failed := c.intervals(ctx)
 	if merged := mergeIntervals(intervals); len(merged) > 0 {
 		return merged[len(merged)-1], nil
 	}

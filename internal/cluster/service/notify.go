@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // condition is the state of a server at one moment.
@@ -23,8 +25,7 @@ type condition struct {
 // Notifier reports a server's state to systemd, for a unit with Type=notify. Without NOTIFY_SOCKET it does nothing.
 type Notifier struct {
 	log  *slog.Logger
-	stop chan struct{}
-	quit sync.Once
+	stop context.CancelFunc
 	done sync.WaitGroup
 }
 
@@ -47,15 +48,16 @@ func Notify(ready func() (ok bool, status string), rep *replica.Replica, log *sl
 }
 
 func startNotifier(patience time.Duration, log *slog.Logger, check func() condition) *Notifier {
-	n := &Notifier{log: log, stop: make(chan struct{})}
+	ctx, stop := context.WithCancel(context.Background())
+	n := &Notifier{log: log, stop: stop}
 	if os.Getenv("NOTIFY_SOCKET") != "" {
-		n.done.Go(func() { n.poll(patience, check) })
+		n.done.Go(func() { n.poll(ctx, patience, check) })
 	}
 	return n
 }
 
 // poll checks the server and reports what has changed, until Close.
-func (n *Notifier) poll(patience time.Duration, check func() condition) {
+func (n *Notifier) poll(ctx context.Context, patience time.Duration, check func() condition) {
 	said, started, since, pause := "", false, time.Now(), pollStarting
 	for {
 		c := check()
@@ -70,10 +72,8 @@ func (n *Notifier) poll(patience time.Duration, check func() condition) {
 			news, started, pause = append(news, daemon.SdNotifyReady), true, pollStarted
 		}
 		n.send(news...)
-		select {
-		case <-n.stop:
+		if !concurrent.Sleep(ctx, pause) {
 			return
-		case <-time.After(pause):
 		}
 	}
 }
@@ -86,7 +86,7 @@ func (n *Notifier) Stopping() {
 
 // Close returns when nothing more is reported. It is idempotent.
 func (n *Notifier) Close() {
-	n.quit.Do(func() { close(n.stop) })
+	n.stop()
 	n.done.Wait()
 }
 

@@ -27,7 +27,6 @@ type Notes struct {
 	// guarded by mu
 	paths map[string]bool
 	all   bool
-	over  bool
 
 	bell chan struct{}
 	quit chan struct{}
@@ -77,7 +76,7 @@ func (n *Notes) ring() { concurrent.Notify(n.bell) }
 func (n *Notes) Start(look func(paths []string, all bool)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.begun.Load() || n.over {
+	if n.begun.Load() || concurrent.IsClosed(n.quit) {
 		return
 	}
 	n.begun.Store(true)
@@ -116,8 +115,7 @@ func (n *Notes) Done() <-chan struct{} { return n.quit }
 // Close ends the looking, and nothing starts it any more.
 func (n *Notes) Close() {
 	n.mu.Lock()
-	n.over = true
-	n.mu.Unlock()
 	close(n.quit)
+	n.mu.Unlock()
 	n.wg.Wait()
 }

@@ -54,7 +54,7 @@ type Operation struct {
 // Account may take as long as a batch of the log, and as an answer of the replica.
 func (s *Server) Account() *Account {
 	a := &Account{
-		Mode: s.Mode(), Leader: s.leaderNumber(), LeadingFor: s.LeadingFor(), Uptime: time.Duration(s.Nanos()), ClientAddr: s.clientAddr(),
+		Mode: s.Mode(), Leader: s.leaderNumber(), LeadingFor: s.LeadingFor(), Uptime: s.Age(), ClientAddr: s.Client(),
 		Quotas: s.quotaFigures(), Connections: s.connCount.Load(), Outstanding: s.outstanding.Load(), DropChance: s.tokens.DropChance(), Deficit: s.tokens.Deficit.Summary(),
 		Stats: &s.stats, SlowRequests: s.slow.Total(),
 	}
@@ -243,6 +243,3 @@ func (s *Server) Listed() string {
 
 // Configured are the members as this server's configuration names them.
 func (s *Server) Configured() member.Lines { return s.configured }
-
-// Client is where clients reach this server; "" if it does not know.
-func (s *Server) Client() string { return s.clientAddr() }

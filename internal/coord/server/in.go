@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"syscall"
@@ -121,10 +122,7 @@ func (c *conn) fill(want int) error {
 		c.srv.stats.RecvBytes.Add(int64(n))
 		return nil
 	}
-	if err == nil {
-		err = io.EOF
-	}
-	return err
+	return cmp.Or(err, io.EOF)
 }
 
 // limitReceiveBuffer is for a client that sends much under a memory limit. The kernel would grow its buffer to

@@ -173,7 +173,7 @@ func (s *Server) MembersChanged(members []replica.Member, joint bool) {
 	s.memory.Members = slices.Clone(members)
 	s.lead.MembersChanged(known, joint)
 	i := slices.IndexFunc(known, func(m leadership.Member) bool { return m.Server == s.cfg.ID && !m.Guest })
-	if i < 0 || known[i].ClientAddr == "" || known[i].ClientAddr == s.clientAddr() {
+	if i < 0 || known[i].ClientAddr == "" || known[i].ClientAddr == s.Client() {
 		return
 	}
 	s.movedTo.Store(&known[i].ClientAddr)
@@ -182,8 +182,8 @@ func (s *Server) MembersChanged(members []replica.Member, joint bool) {
 	}
 }
 
-// clientAddr is where clients reach this server: what a reconfig has said, or the configuration.
-func (s *Server) clientAddr() string {
+// Client is where clients reach this server: what a reconfig has said, or the configuration; "" if it does not know.
+func (s *Server) Client() string {
 	if moved := s.movedTo.Load(); moved != nil {
 		return *moved
 	}
@@ -218,7 +218,7 @@ func (s *Server) report(heard []int64) {
 	for data := range leadership.SessionReports(heard) {
 		s.rep.ToLeader(data)
 	}
-	if data := leadership.AddressReport(s.clientAddr()); data != nil {
+	if data := leadership.AddressReport(s.Client()); data != nil {
 		s.rep.ToLeader(data)
 	}
 }

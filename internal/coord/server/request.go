@@ -226,12 +226,10 @@ func (c *conn) answerRead(r *request) {
 
 // answerSync replies to a sync whose barrier was reached, with the path that was asked about.
 func (c *conn) answerSync(r *request) {
-	var req wire.PathRequest
-	d := wire.NewDecoder(r.body)
-	req.Decode(&d)
+	d := wire.NewDecoder(r.body) // it holds a wire.PathRequest
 	out := c.outLocked()
 	b, mark := c.xids.beginReply(out.b, r.xid, c.srv.Tree.LastZxid(), zk.OK)
-	out.b = endFrame(wire.AppendString(b, req.Path), mark)
+	out.b = endFrame(wire.AppendString(b, d.String()), mark)
 }
 
 // answerDecided sends a reply that holds a code and a record that is there already, mostly none.

@@ -106,32 +106,24 @@ func (z *zkCli) parse(args []string) error {
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		option := args[0]
 		args = args[1:]
-		switch option {
-		case "-waitforconnection":
+		switch {
+		case option == "-waitforconnection":
 			z.wait = true
-			continue
-		case "-r": // it may be a server that is read-only; this client then waits for one that is not
-			continue
-		case "-server", "-timeout", "-client-configuration":
-		default:
+		case option == "-r": // it may be a server that is read-only; this client then waits for one that is not
+		case option != "-server" && option != "-timeout" && option != "-client-configuration":
 			return cliutil.Usagef("there is no option %s; gopherwood help zkcli lists them", option)
-		}
-		if len(args) == 0 {
+		case len(args) == 0:
 			return cliutil.Usagef("%s needs a value behind it", option)
-		}
-		value := args[0]
-		args = args[1:]
-		switch option {
-		case "-server":
-			z.server = value
-		case "-timeout":
-			ms, err := strconv.ParseInt(value, 10, 32)
+		case option == "-server":
+			z.server, args = args[0], args[1:]
+		case option == "-client-configuration":
+			properties, args = args[0], args[1:]
+		case option == "-timeout":
+			ms, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || ms <= 0 {
-				return cliutil.Usagef("-timeout %s: give milliseconds, such as 30000", value)
+				return cliutil.Usagef("-timeout %s: give milliseconds, such as 30000", args[0])
 			}
-			z.timeout = time.Duration(ms) * time.Millisecond
-		case "-client-configuration":
-			properties = value
+			z.timeout, args = time.Duration(ms)*time.Millisecond, args[1:]
 		}
 	}
 	z.command = args

@@ -94,12 +94,10 @@ func (e *UncoveredError) Error() string {
 	if len(e.Ranges) == 0 {
 		return b.String() + "; it has no usable backup"
 	}
-	b.WriteString("; pass --at with a point in one of these ranges: ")
-	for i, r := range e.Ranges {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString(r.String())
+	separator := "; pass --at with a point in one of these ranges: "
+	for _, r := range e.Ranges {
+		b.WriteString(separator + r.String())
+		separator = ", "
 	}
 	return b.String()
 }

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -219,10 +220,7 @@ func (w *writer) loadIdentity() string {
 	if n := len(b) - 4; err == nil && n >= 0 && le.Uint32(b[n:]) == checksum(b[:n]) {
 		return string(b[:n])
 	}
-	if err == nil {
-		err = errDamaged
-	}
-	w.suspend(file, err)
+	w.suspend(file, cmp.Or(err, errDamaged))
 	return ""
 }
 

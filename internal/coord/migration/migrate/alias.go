@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"net"
+	"slices"
 	"strings"
 
 	"gopherwood/internal/platform/member"
@@ -39,12 +40,8 @@ func nameClientPorts(lines member.Lines, servers string, identify func(addr stri
 }
 
 func isIncomplete(lines member.Lines) bool {
-	for _, l := range lines {
-		if l.ClientPort == 0 || l.Unspecified() {
-			return true
-		}
-	}
-	return false
+	lacksAddress := func(id uint64) bool { return lines[id].ClientPort == 0 || lines[id].Unspecified() }
+	return slices.ContainsFunc(lines.IDs(), lacksAddress)
 }
 
 func complete(lines member.Lines, id uint64, addr string) {
