@@ -304,8 +304,8 @@ func TestPureStaysPure(t *testing.T) {
 // TestTypesStaySmall lets no type get more than 100 methods, and keeps those that have more from growing.
 func TestTypesStaySmall(t *testing.T) {
 	allowed := map[string]int{
-		"internal/engine/node.Node": 220, "internal/coord/state/tree.Tree": 174, "internal/engine/replica.Replica": 124,
-		"internal/coord/server.Server": 119, "internal/coord/server.conn": 111,
+		"internal/engine/node.Node": 220, "internal/coord/state/tree.Tree": 173, "internal/engine/replica.Replica": 124,
+		"internal/coord/server.Server": 118, "internal/coord/server.conn": 111,
 	}
 	found, _ := packages(t)
 	methods := make(map[string]int)
