@@ -14,7 +14,7 @@ import (
 func TestTargetsInstallWhatTheyNeed(t *testing.T) {
 	testenv.NeedProgram(t, "make")
 	testenv.NeedProgram(t, "bash")
-	const java, python, c = " default-jdk-headless maven", " python3 python3-venv", " gcc libc6-dev"
+	const java, python, c = " openjdk-25-jdk-headless maven", " python3 python3-venv", " gcc libc6-dev"
 	for target, packages := range map[string]string{
 		"test":                "",
 		"build":               "",

@@ -24,12 +24,16 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           cache: ${{ inputs.tier }} ${{ inputs.stages }}
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
+      - uses: actions/setup-python@v6
+        with: {python-version: "3.15"}
       - if: inputs.tier == 'qualify'
         uses: mamba-org/setup-micromamba@v2
       # Root is for namespaces, TUN, FUSE and cgroups.
       - run: |
           sudo git config --system --add safe.directory '*'
-          sudo --preserve-env=CI,GOCACHE,GOMODCACHE,MAVEN_OPTS,STAGES \
+          sudo --preserve-env=CI,GOCACHE,GOMODCACHE,JAVA_HOME,MAVEN_OPTS,STAGES \
             env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" make "$TIER" BUDGET=230m
       - name: Publish the report
         if: always()

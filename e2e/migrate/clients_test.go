@@ -133,7 +133,7 @@ func startJava(t *testing.T, args ...string) *survivor {
 func survivors(t *testing.T, servers, watched string) []*survivor {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "survivor")
-	build := exec.Command("gcc", "-std=gnu11", "-Wall", "-Wextra", "-o", program, "clients/survivor.c",
+	build := exec.Command("gcc", "-std=gnu23", "-Wall", "-Wextra", "-o", program, "clients/survivor.c",
 		"-lzookeeper_mt", "-lpthread")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", build, err, out)

@@ -70,7 +70,7 @@ func newLab(t *testing.T) *lab {
 	libraries, err := ensemble.ClassPath()
 	must(t, err)
 	classes := t.TempDir()
-	javac := exec.Command("javac", "--release", "17", "-nowarn", "-d", classes, "-cp", libraries, "Clients.java", "Herd.java")
+	javac := exec.Command("javac", "--release", "25", "-nowarn", "-d", classes, "-cp", libraries, "Clients.java", "Herd.java")
 	if out, err := javac.CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}

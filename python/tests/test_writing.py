@@ -162,12 +162,6 @@ def run(program, path):
     return subprocess.run(command, capture_output=True, text=True).stderr
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 12), reason="gzip then loses the end of a local file too")
-def test_unclosed_compressed_appender(fs, root):
-    run("def cycle(): pass\nlog = fs.open(path, 'at', compression='gzip')\nlog.write('new')", f"{root}/log")
-    assert gzip.decompress(fs.cat(f"{root}/log")) == b"new"
-
-
 def test_generator_that_is_suspended_at_exit(fs, path):
     run("def rows():\n with fs.open(path, 'w') as f:\n  yield f.write('new')\nkept = rows()\nnext(kept)", path)
     assert fs.cat(path) == b"new"

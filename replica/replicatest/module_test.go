@@ -56,7 +56,7 @@ func TestAnotherModuleCanUseTheKit(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":        "module example.org/other\n\ngo 1.26.0\n\nrequire gopherwood v0.0.0\n\nreplace gopherwood => " + root + "\n",
+		"go.mod":        "module example.org/other\n\ngo 1.27.0\n\nrequire gopherwood v0.0.0\n\nreplace gopherwood => " + root + "\n",
 		"go.sum":        string(sum),
 		"other_test.go": somebodysTest,
 	} {

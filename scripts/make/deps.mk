@@ -32,7 +32,7 @@ $(JAVA)/lib.stamp: e2e/java/pom.xml | deps-java
 $(JAVA)/classes.stamp: scripts/make/deps.mk $(JAVA)/lib.stamp $(wildcard e2e/java/src/gopherwood/*.java e2e/*/clients/*.java)
 	rm -rf $(JAVA)/classes
 	mkdir -p $(JAVA)/classes
-	javac --release 17 -encoding UTF-8 -nowarn -d $(JAVA)/classes -cp '$(JAVA)/lib/*' $(filter %.java,$^)
+	javac --release 25 -encoding UTF-8 -nowarn -d $(JAVA)/classes -cp '$(JAVA)/lib/*' $(filter %.java,$^)
 	touch $@
 
 $(CACHE)/venv.stamp: e2e/python/requirements.txt | deps-python
@@ -44,7 +44,7 @@ $(CACHE)/venv.stamp: e2e/python/requirements.txt | deps-python
 
 $(CACHE)/c/suite: e2e/c/suite.c | deps-c-client
 	mkdir -p $(CACHE)/c
-	gcc -std=gnu11 -O1 -g -Wall -Wextra -o $@ $< -lzookeeper_mt -lpthread
+	gcc -std=gnu23 -O1 -g -Wall -Wextra -o $@ $< -lzookeeper_mt -lpthread
 
 # The projects' own tests, as they were released, and the adapter in front of them.
 
@@ -59,7 +59,7 @@ $(UPSTREAM)/lib.stamp: e2e/upstream/java/pom.xml | deps-java
 $(UPSTREAM)/classes.stamp: $(UPSTREAM)/lib.stamp $(shell find e2e/upstream/java/src e2e/upstream/java/resources -type f 2>/dev/null || true)
 	rm -rf $(UPSTREAM)/classes
 	mkdir -p $(UPSTREAM)/classes
-	javac --release 17 -encoding UTF-8 -nowarn -d $(UPSTREAM)/classes -cp '$(UPSTREAM)/lib/*' $(filter %.java,$^)
+	javac --release 25 -encoding UTF-8 -nowarn -d $(UPSTREAM)/classes -cp '$(UPSTREAM)/lib/*' $(filter %.java,$^)
 	cp -r e2e/upstream/java/resources/. $(UPSTREAM)/classes
 	touch $@
 
@@ -83,20 +83,7 @@ $(CACHE)/clickhouse/stamp: e2e/clickhouse/requirements.txt | deps-python
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
-# The oldest and the newest supported Python. The oldest also gets the oldest supported fsspec.
-PYTHON_VERSIONS := python-oldest python-newest
-$(CACHE)/python-oldest/stamp: PYTHON = 3.10
-$(CACHE)/python-oldest/stamp: FSSPEC = fsspec==2024.12.0
-$(CACHE)/python-newest/stamp: PYTHON = 3.15
-$(PYTHON_VERSIONS:%=$(CACHE)/%/stamp): python/tests/requirements.txt
-	@command -v micromamba >/dev/null || { echo "missing prerequisite: micromamba, to install Python $(PYTHON)"; exit 1; }
-	rm -rf $(@D)
-	micromamba create -q -y -p "$(abspath $(@D))" -c conda-forge python=$(PYTHON) pip
-	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check \
-		$$(grep -E '^(flit_core|pytest|wheel)=' $<) $(or $(FSSPEC),$$(grep ^fsspec= $<))
-	touch $@
-
-$(patsubst %,$(CACHE)/%/package.stamp,python python-integration $(PYTHON_VERSIONS)): %/package.stamp: %/stamp python/pyproject.toml python/src/gopherwood_ark $(wildcard python/src/gopherwood_ark/*.py)
+$(patsubst %,$(CACHE)/%/package.stamp,python python-integration): %/package.stamp: %/stamp python/pyproject.toml python/src/gopherwood_ark $(wildcard python/src/gopherwood_ark/*.py)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-build-isolation --no-deps --force-reinstall ./python
 	touch $@
 
@@ -106,11 +93,10 @@ $(CACHE)/python/stamp: python/tests/requirements.txt | deps-python
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
-# PyPI's torch would bring gigabytes of CUDA libraries.
-$(CACHE)/python-integration/stamp: python/tests/integration/requirements.txt
-	@command -v micromamba >/dev/null || { echo "missing prerequisite: micromamba, to install PyTorch"; exit 1; }
+# torch brings gigabytes of CUDA libraries.
+$(CACHE)/python-integration/stamp: python/tests/integration/requirements.txt | deps-python
 	rm -rf $(@D)
-	micromamba create -q -y -p "$(abspath $(@D))" -c conda-forge python=3.13 pip pytorch-cpu=2.14.1
+	python3 -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
@@ -134,7 +120,7 @@ $(SYSTEMS)/%/stamp: e2e/systems/%/pom.xml $$(wildcard e2e/systems/%/*.java) | de
 	rm -rf $(@D)
 	mkdir -p $(@D)/classes
 	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(CURDIR)/$(@D)/lib"
-	javac --release 17 -encoding UTF-8 -nowarn -d $(@D)/classes -cp '$(@D)/lib/*' $(word 2,$^)
+	javac --release 25 -encoding UTF-8 -nowarn -d $(@D)/classes -cp '$(@D)/lib/*' $(word 2,$^)
 	touch $@
 
 $(SYSTEMS)/patroni/stamp: e2e/systems/patroni/requirements.txt | deps-systems

@@ -3,7 +3,7 @@
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-pairs sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic sim-ark-pairs planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
-	ark-coherence soak churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build \
+	ark-coherence soak churn python-integration python-seeds split-brain ledger-kills ledger-sizes ledger-build \
 	sim-leases sim-loading unit-long race race-slowest race-others sim-race examples-lint
 
 # The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test
@@ -179,13 +179,12 @@ ark-files: ## measure Ark's memory, restarts, fsck, backup and catch-up with FIL
 	GOPHERWOOD_E2E_FILES='$(or $(FILES),1000000 10000000)' GOPHERWOOD_E2E_KEEP='$(abspath $(or $(KEEP),$(GOPHERWOOD_E2E_KEEP)))' \
 		$(call e2e_test,0,./e2e/ark,TestManyFiles)
 
-python-integration: e2e-program $(CACHE)/python-integration/package.stamp ## test the Python package with pandas, PyArrow, zarr and other libraries, and PyTorch under kills (needs FUSE and micromamba)
+python-integration: e2e-program $(CACHE)/python-integration/package.stamp ## test the Python package with pandas, PyArrow, zarr and other libraries, and PyTorch under kills (needs FUSE)
 	@scripts/deps python-integration
 	$(call PYTEST,python-integration) python/tests/integration
 
-python-versions: e2e-program $(PYTHON_VERSIONS:%=$(CACHE)/%/package.stamp) ## test the Python package on the oldest and the newest Python, with SEEDS (20) random runs (needs micromamba)
-	$(call PYTEST,python-oldest) python/tests
-	START=$(FIRST_SEED) SEEDS=$(or $(SEEDS),20) $(call PYTEST,python-newest) python/tests
+python-seeds: e2e-program $(CACHE)/python/package.stamp ## test the Python package with SEEDS (20) random runs
+	START=$(FIRST_SEED) SEEDS=$(or $(SEEDS),20) $(call PYTEST,python) python/tests
 
 split-brain: ## pause the active master of a service: with an election and a journal, with fencing, with Raft inside (half a minute)
 	go run ./examples/fsmaster/splitbrain

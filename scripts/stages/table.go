@@ -138,8 +138,8 @@ func compatibility() []stage {
 			{name: "split-brain", minutes: 1, run: "make split-brain"},
 			{name: "configs", minutes: 3, run: "make configs"},
 			{name: "clickhouse", minutes: 4, run: "make clickhouse"},
-			{name: "python-integration", minutes: 5, run: "make python-integration", needs: "micromamba /dev/fuse"},
-			{name: "python-versions", minutes: 6, run: "make python-versions", needs: "micromamba"},
+			{name: "python-integration", minutes: 5, run: "make python-integration", needs: "/dev/fuse"},
+			{name: "python-seeds", minutes: 4, run: "make python-seeds"},
 			{name: "names-install", minutes: 6, run: "make .cache/names/stamp"},
 			{name: "names", minutes: 2, run: "make names", after: "names-install", skip: "Test.*Cost"},
 			// TestScreenshot rewrites a picture of the manual.

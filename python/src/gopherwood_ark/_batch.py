@@ -28,7 +28,7 @@ def _positions(values: Any, default: int, count: int) -> list[int]:
         raise ValueError(f"there are {count} paths, but {len(values)} starts or ends")
     try:
         return array("q", values).tolist()
-    except (TypeError, OverflowError):
+    except TypeError, OverflowError:
         return [default if v is None else max(-MAX_POSITION, min(operator.index(v), MAX_POSITION)) for v in values]
 
 

@@ -23,8 +23,8 @@ _DESCRIPTOR = struct.Struct("i")
 _RECEIVE_BYTES = 64 << 10
 
 _encode_head = json.JSONEncoder(separators=(",", ":")).encode
-_channels: "weakref.WeakSet[Channel]" = weakref.WeakSet()
-_abandoned: dict["Channel", Sequence[bytes]] = {}  # whose call was interrupted while it changed those paths
+_channels: weakref.WeakSet[Channel] = weakref.WeakSet()
+_abandoned: dict[Channel, Sequence[bytes]] = {}  # whose call was interrupted while it changed those paths
 before_request: list[Callable[[Sequence[bytes]], None]] = []  # each is called with the request's names
 
 
@@ -99,7 +99,7 @@ class Channel:
         try:
             frame = self._socket.recv(_limits.MAX_FAREWELL_BYTES, socket.MSG_PEEK | socket.MSG_DONTWAIT)
             head: Head = json.loads(frame[_LENGTHS.size :])
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return {}
         return head
 

@@ -5,14 +5,12 @@ import os
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from . import _discovery, _limits
 from ._channel import Channel, Head
 from ._errors import LostError, NotSentError, StartingError, UnreachableError, unknown_outcome
 from ._pool import Owner, Pool, pool_of
-
-T = TypeVar("T")
 
 # The sockets that this process or its parent has reached; None stands for discovery. It is not part of a Client, as
 # fsspec makes a new file system object in each thread and process, and those must wait for a restart too.
@@ -33,7 +31,7 @@ class Client:
         """Return the ID of the file system, and connect if it is not pinned yet."""
         return self.file_system or self.read(lambda channel: channel.file_system)
 
-    def retry(self, attempt: Callable[[], T]) -> T:
+    def retry[T](self, attempt: Callable[[], T]) -> T:
         """Repeat something harmless until a connection lasts for it, or the timeout has passed."""
         deadline = None
         while True:
@@ -51,12 +49,12 @@ class Client:
                     raise ConnectionError(errno.ENOTCONN, message) from None
             time.sleep(_limits.RETRY_SECONDS)
 
-    def use(self, action: Callable[[Channel], T], *, writable: bool = False) -> T:
+    def use[T](self, action: Callable[[Channel], T], *, writable: bool = False) -> T:
         """Make one attempt at an action, which has a connection and its buffer to itself."""
         pool, channel = self._take(writable)
         return pool.use(channel, action)
 
-    def read(self, action: Callable[[Channel], T]) -> T:
+    def read[T](self, action: Callable[[Channel], T]) -> T:
         """Run an action that changes nothing."""
         return self.retry(lambda: self.use(action))
 

@@ -1,15 +1,12 @@
 """Streams that compress into a file. fsspec leaves that file to the garbage collector when the stream is closed."""
 
 import io
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from collections.abc import Buffer, Callable
+from typing import Any
 
 from fsspec.compression import compr, register_compression
 
 from ._writer import Writer
-
-if TYPE_CHECKING:
-    from _typeshed import ReadableBuffer
 
 
 class Compressor(io.BufferedIOBase):
@@ -26,7 +23,7 @@ class Compressor(io.BufferedIOBase):
     def writable(self) -> bool:
         return True
 
-    def write(self, data: "ReadableBuffer") -> int:
+    def write(self, data: Buffer) -> int:
         return int(self._stream.write(data))
 
     def tell(self) -> int:

@@ -7,20 +7,18 @@ from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from functools import cached_property
 from itertools import accumulate
-from typing import Any, Generic, SupportsIndex, TypeVar, overload
+from typing import Any, SupportsIndex, overload
 
 from . import _batch
 from ._filesystem import ArkFileSystem
 from ._listing import PathList, list_files
 from ._paths import Path, encode, normalize
 
-T = TypeVar("T")
-
 # The dataset whose subclass is making a batch item by item, and the files that were read for that.
 _prefetched: ContextVar[tuple[object, dict[bytes, bytes]]] = ContextVar("prefetched")
 
 
-class ArkDataset(Generic[T]):
+class ArkDataset[T]:
     """A map-style dataset with one item for each file. A DataLoader reads each batch with one call.
 
     A subclass may override __getitem__, __getitems__ or both. If it overrides one, the other returns the same items.
@@ -34,7 +32,7 @@ class ArkDataset(Generic[T]):
 
     @overload
     def __init__(
-        self: "ArkDataset[bytes]", paths: Path | Iterable[Path], transform: None = None, fs: ArkFileSystem | None = None
+        self: ArkDataset[bytes], paths: Path | Iterable[Path], transform: None = None, fs: ArkFileSystem | None = None
     ) -> None: ...
 
     @overload
@@ -103,12 +101,12 @@ class ArkDataset(Generic[T]):
         """Read the files that a subclass will probably ask for. One with another length has indices of its own."""
         try:
             names = self.__paths.names(indices) if len(self) == len(self.__paths) else []
-        except (IndexError, TypeError):
+        except IndexError, TypeError:
             return {}
         results = zip(names, _batch.read_each(self.fs._client, names), strict=True)
         return {name: data for name, data in results if isinstance(data, bytes)}
 
-    def __add__(self, other: Any) -> "Concatenation":
+    def __add__(self, other: Any) -> Concatenation:
         return Concatenation([self, other])
 
 
@@ -126,7 +124,7 @@ class Concatenation:
     def paths(self) -> Sequence[str]:
         return PathList((b"", os.fsencode(path)) for dataset in self.datasets for path in dataset.paths)
 
-    def __add__(self, other: Any) -> "Concatenation":
+    def __add__(self, other: Any) -> Concatenation:
         return Concatenation([*self.datasets, other])
 
     def __getitem__(self, index: SupportsIndex) -> Any:

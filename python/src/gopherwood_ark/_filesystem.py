@@ -6,7 +6,7 @@ import posixpath
 import stat
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from glob import has_magic
 from itertools import takewhile
 from pathlib import PurePosixPath
@@ -58,7 +58,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     _options: dict[str, Any]
 
-    def __new__(cls, *args: Any, **options: Any) -> "ArkFileSystem":
+    def __new__(cls, *args: Any, **options: Any) -> ArkFileSystem:
         fs: ArkFileSystem = super().__new__(cls)
         fs._options = options  # __init__ cannot tell which were given
         return fs
@@ -110,7 +110,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def ls(self, path: Path, detail: bool = True, **kwargs: Any) -> list[Any]:
         try:
             return (_entries.list_directory if detail else _entries.list_paths)(self._client, encode(path))
-        except (NotADirectoryError, PermissionError):
+        except NotADirectoryError, PermissionError:
             info = self.info(path)
             if info["type"] == "directory":
                 raise
@@ -152,7 +152,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         return sizes
 
     def modified(self, path: Path) -> datetime:
-        return datetime.fromtimestamp(self.info(path)["mtime"], timezone.utc)
+        return datetime.fromtimestamp(self.info(path)["mtime"], UTC)
 
     def ukey(self, path: Path) -> str:
         return str(self.info(path)["etag"])

@@ -6,15 +6,12 @@ import os
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TypeVar
 
 from ._channel import Channel, Head, await_abandoned
 from ._client import Client, request_once
 from ._errors import HandleLostError, LostError, NotSentError, UnreachableError, from_failure, path_error
 from ._limits import MAX_BUFFER_BYTES
 from ._pool import Owner
-
-T = TypeVar("T")
 
 
 class Handle:
@@ -35,7 +32,7 @@ class Handle:
         request = partial(Channel.request, head={"op": "open", **head, **self.id}, names=[self.name])
         try:
             response = self._attempt(request)
-        except (HandleLostError, NotSentError):
+        except HandleLostError, NotSentError:
             self._owner.pool.retire(self._owner)  # a successor may be serving already
             raise self._owner.channel.not_sent() from None
         except OSError as error:
@@ -57,16 +54,16 @@ class Handle:
         count: int | None = self._owner.channel.farewell().get("appended", {}).get(str(self._number))
         return count
 
-    def call(self, action: Callable[[Channel], T]) -> T:
+    def call[T](self, action: Callable[[Channel], T]) -> T:
         """Run an action that may be repeated. Raise HandleLostError if the owner has ended."""
         return self._client.retry(partial(self._attempt, action))
 
-    def _attempt(self, action: Callable[[Channel], T]) -> T:
+    def _attempt[T](self, action: Callable[[Channel], T]) -> T:
         owner = self._owner
         try:
             owner.channel.check_open()
             return owner.pool.use(owner.pool.take(), action)
-        except (LostError, UnreachableError):
+        except LostError, UnreachableError:
             if owner.ended:
                 raise HandleLostError from None
             raise
@@ -117,7 +114,7 @@ class ReadHandle:
             if self._inode in (None, handle.attrs["ino"]):
                 return handle
             handle.release()
-        except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
+        except FileNotFoundError, NotADirectoryError, IsADirectoryError:
             if self._inode is None:
                 raise
         raise path_error(errno.ESTALE, self._name, "the file was replaced or removed; open it again")
@@ -147,7 +144,7 @@ class ReadHandle:
             done += count
         return done
 
-    def _read_part(self, start: int, end: int, take: Callable[[memoryview], T]) -> T:
+    def _read_part[T](self, start: int, end: int, take: Callable[[memoryview], T]) -> T:
         """Read as much of a range as the buffer holds."""
 
         def request(handle: Handle, channel: Channel) -> T:

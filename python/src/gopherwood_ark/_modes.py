@@ -53,7 +53,7 @@ def new_group(client: Client, directory: bytes) -> int:
     """Return the group of new entries in a directory of Ark, which need not exist yet."""
     try:
         attrs = _entries.stat_one(client, directory)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return new_group(client, posixpath.dirname(directory))
     except PermissionError:  # the entry is a mounted subdirectory, or can't be created
         return -1

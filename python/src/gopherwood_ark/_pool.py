@@ -5,13 +5,10 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from itertools import count
-from typing import TypeVar
 
 from . import _limits
 from ._channel import Channel
 from ._errors import LostError
-
-T = TypeVar("T")
 
 
 class Owner:
@@ -20,7 +17,7 @@ class Owner:
     Requests for those files go through other connections, so an interrupted call can close its own.
     """
 
-    def __init__(self, pool: "Pool", channel: Channel) -> None:
+    def __init__(self, pool: Pool, channel: Channel) -> None:
         self.pool = pool
         self.channel = channel
         self.numbers = count(1)  # for handles
@@ -71,7 +68,7 @@ class Pool:
         with suppress(IndexError):
             self._idle.pop()
 
-    def use(self, channel: Channel, action: Callable[[Channel], T]) -> T:
+    def use[T](self, channel: Channel, action: Callable[[Channel], T]) -> T:
         """Run an action on a connection that was taken, and give it back."""
         try:
             if owner := self._owner:

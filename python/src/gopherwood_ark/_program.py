@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 from types import FrameType
-from typing import Any, NoReturn
+from typing import Any
 
 from ._exits import Exit, callers, exit_by
 
@@ -33,14 +33,6 @@ def _watch_exit_code() -> None:
     """Python does not tell exit handlers the exit code, but it reads that from an attribute, which can be observed."""
     gc.get_referents(vars(SystemExit))[0]["code"] = property(_read_code, _CODE.__set__, _CODE.__delete__)
     ctypes.pythonapi.PyType_Modified(ctypes.py_object(SystemExit))
-
-
-def _exit(code: Any = None, /) -> NoReturn:
-    raise SystemExit(code)
-
-
-if sys.version_info < (3, 12):
-    sys.exit = _exit  # the built-in one makes no exception object, so no attribute would be read
 
 
 class _Last:

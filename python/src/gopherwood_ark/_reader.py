@@ -1,16 +1,14 @@
 """Files that are open for reading."""
 
 import os
-from typing import TYPE_CHECKING, Any
+from collections.abc import Buffer
+from typing import Any
 
 from ._client import HasClient
 from ._entries import describe
 from ._file import ArkFile
 from ._handles import ReadHandle
 from ._limits import DIRECT_BYTES, MIN_READ_BYTES
-
-if TYPE_CHECKING:
-    from _typeshed import WriteableBuffer
 
 
 class _ReadAhead:
@@ -67,7 +65,7 @@ class Reader(ArkFile):
         self.loc += len(data)
         return data
 
-    def readinto(self, b: "WriteableBuffer") -> int:
+    def readinto(self, b: Buffer) -> int:
         self._checkClosed()
         target = memoryview(b).cast("B")
         if len(target) < DIRECT_BYTES or not isinstance(self.cache, _ReadAhead):

@@ -165,7 +165,7 @@ class Publisher:
         files, self._files, self._bytes = list(self._files.items()), {}, 0
         _bulk.put_all(self._client, files, self._mode, self._perm)
 
-    def __enter__(self) -> "Publisher":
+    def __enter__(self) -> Publisher:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:

@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 
 _WRAPPERS = io.IOBase, zipfile.ZipFile, tarfile.TarFile, tarfile._Stream  # type: ignore[attr-defined]
 
-writers: "weakref.WeakSet[Writer]" = weakref.WeakSet()
+writers: weakref.WeakSet[Writer] = weakref.WeakSet()
 uploads: set[object] = set()  # of new files; collecting a cycle must not close their handles
-dropped: "dict[Writer, None]" = {}  # oldest first
+dropped: dict[Writer, None] = {}  # oldest first
 _lock = threading.RLock()
 _busy = False  # the thread that has the lock is publishing
 
 
-def keep(writer: "Writer") -> None:
+def keep(writer: Writer) -> None:
     """Take a new file that is being collected."""
 
     def verdict(failed: bool) -> None:
@@ -44,7 +44,7 @@ def keep(writer: "Writer") -> None:
         _program.judge_drop(verdict)
 
 
-def publish(writer: "Writer") -> None:
+def publish(writer: Writer) -> None:
     with _publishing():
         writer._save()
 

@@ -26,10 +26,10 @@ class _State(NamedTuple):
     position: int  # in the file, after those
     pending: _Pending  # the bytes that follow; a view belongs to the write that is in progress
 
-    def after(self, count: int) -> "_State":
+    def after(self, count: int) -> _State:
         return _State(self.handle, self.sent + count, self.position + count, self.pending[count:] or bytearray())
 
-    def without_handle(self) -> "_State":
+    def without_handle(self) -> _State:
         return self._replace(handle=None, sent=0)
 
 

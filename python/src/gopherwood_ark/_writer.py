@@ -5,8 +5,9 @@ import logging
 import os
 import sys
 import threading
+from collections.abc import Buffer
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from fsspec.transaction import Transaction
 
@@ -16,9 +17,6 @@ from ._errors import path_error
 from ._exits import Exit, exit_by, leaving_exception
 from ._file import ArkFile
 from ._upload import Upload
-
-if TYPE_CHECKING:
-    from _typeshed import ReadableBuffer
 
 # Without any configuration, its warnings go to standard error. Unlike those of the warnings module, they are rarely
 # switched off, and cannot replace the exception that a program is handling.
@@ -58,7 +56,7 @@ class Writer(ArkFile):
     def loc(self, _: int) -> None:
         """Ignore the base class."""
 
-    def write(self, data: "ReadableBuffer") -> int:
+    def write(self, data: Buffer) -> int:
         view = memoryview(data)
         if self._collected and (self._finished or self._upload.inherited):
             if self._saved and view.nbytes and not self._upload.inherited:
