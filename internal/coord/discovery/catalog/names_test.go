@@ -67,7 +67,7 @@ func TestRead(t *testing.T) {
 		{"/services", "/services/billing", "", ""},
 		{"/services", "/services/billing/x", "{not JSON", "billing: it is not valid JSON: invalid character 'n' looking for beginning of object key string"},
 		{"/services", "/services/billing/x", `{"address":"no host!","port":1}`, "billing: its address is missing or invalid"},
-		{"/services", "/services/billing/x", `{"address":"a","port":"1"}`, "billing: it is not a valid curator record: json: cannot unmarshal string into Go struct field curatorInstance.Port of type int"},
+		{"/services", "/services/billing/x", `{"address":"a","port":"1"}`, "billing: it is not a valid curator record: json: cannot unmarshal string into Go struct field curatorInstance.port of type int"},
 		{"/services", "/services/billing/x", `{"address":"a","port":-1}`, "billing: a:0"},
 		{"/services", "/services/billing/x", `{"address":"fe80::1%eth0","port":1}`, "billing: its address is missing or invalid"},
 		{"/services", "/services/billing/x", `{"address":"` + strings.Repeat("a", MaxRecordBytes) + `"}`, "billing: it exceeds the record size limit of 65536 bytes"},
