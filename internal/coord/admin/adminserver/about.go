@@ -78,10 +78,7 @@ func (o *Operator) configuration() []field {
 		{"serverId", "server_id", id},
 	}
 	if self, ok := a.Members[o.limits.ID]; ok {
-		peerType := 0 // QuorumPeer.LearnerType
-		if self.Observer {
-			peerType = 1
-		}
+		peerType := boolean(self.Observer) // QuorumPeer.LearnerType
 		all = append(all, field{"initLimit", "", o.cfg.InitLimit}, field{"syncLimit", "", o.cfg.SyncLimit},
 			field{"electionAlg", "", 3}, field{"electionPort", "", self.ElectionPort()}, field{"quorumPort", "", self.PeerPort}, field{"peerType", "", peerType})
 	}

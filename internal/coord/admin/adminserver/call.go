@@ -47,7 +47,7 @@ func (c *call) answer(o *Operator, w http.ResponseWriter, name string) {
 	}
 	c.put("command", name)
 	c.put("error", c.err)
-	text, err := json.MarshalIndent(&c.object, "", "  ")
+	text, err := json.MarshalIndent(c.object, "", "  ")
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -70,9 +70,9 @@ type objectMember struct {
 func (o *object) put(key string, value any) { *o = append(*o, objectMember{key, value}) }
 
 // MarshalJSON implements json.Marshaler.
-func (o *object) MarshalJSON() ([]byte, error) {
-	members := make([][]byte, len(*o))
-	for i, m := range *o {
+func (o object) MarshalJSON() ([]byte, error) {
+	members := make([][]byte, len(o))
+	for i, m := range o {
 		one, err := json.Marshal(map[string]any{m.key: m.value})
 		if err != nil {
 			return nil, err

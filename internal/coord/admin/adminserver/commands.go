@@ -36,7 +36,7 @@ var commands = []command{
 	{names: []string{"observers", "obsr"}, serving: true, run: (*Operator).putObservers},
 	{names: []string{"restore", "rest"}, serving: true, run: (*Operator).restore, post: true, action: access.Restore},
 	{names: []string{"ruok"}, serving: true, run: func(*Operator, *call) {}},
-	{names: []string{"server_stats", "srvr"}, serving: true, run: func(o *Operator, c *call) { o.putSrvr(c) }},
+	{names: []string{"server_stats", "srvr"}, serving: true, run: (*Operator).putSrvr},
 	{names: []string{"set_trace_mask", "stmk"}, run: (*Operator).setTraceMask},
 	{names: []string{"snapshot", "snap"}, run: (*Operator).snapshot, action: access.Export}, // checks for a quorum itself
 	{names: []string{"stat_reset", "srst"}, serving: true, run: func(o *Operator, _ *call) { o.srv.ResetStats() }},
@@ -55,12 +55,10 @@ var commands = []command{
 }
 
 func (o *Operator) listCommands(w http.ResponseWriter, _ *http.Request) {
-	var b strings.Builder
-	for _, c := range commands {
-		fmt.Fprintf(&b, "<a href=\"%s/%s\">%s</a>\n<br/>\n", o.cfg.CommandURL, c.names[0], c.names[0])
-	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	_, _ = w.Write([]byte(b.String())) // the client may have gone
+	for _, c := range commands {
+		fmt.Fprintf(w, "<a href=\"%s/%s\">%s</a>\n<br/>\n", o.cfg.CommandURL, c.names[0], c.names[0])
+	}
 }
 
 // serveCommand answers as ZooKeeper does: an error is a field of the answer, and a status only where a command needs an

@@ -9,7 +9,6 @@ import (
 
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/adminhttp"
-	"gopherwood/replica/admin"
 )
 
 const (
@@ -46,37 +45,30 @@ func (o *Operator) serveEndSession(w http.ResponseWriter, r *http.Request) {
 	}
 	id, err := ParseSessionID(r.URL.Query().Get("id"))
 	if err != nil {
-		adminhttp.WriteJSON(w, http.StatusBadRequest, admin.Error{Text: err.Error()})
+		sendError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	dryRun := r.URL.Path == EndSessionDryRunPath
 	if dryRun {
 		err = server.CanEndSession(o.srv, id)
 	} else {
-		err = o.endSession(id, r.RemoteAddr)
+		err = server.EndSession(o.srv, id)
+		log := o.cfg.Log.With("session", hex(id), "client", r.RemoteAddr)
+		if err != nil {
+			log = log.With("error", err)
+		}
+		log.Info("admin request to end a session")
 	}
 	switch {
 	case err == nil:
 		adminhttp.WriteJSON(w, http.StatusOK, EndedSession{hex(id), dryRun})
 	case errors.Is(err, server.ErrNoSession):
-		text := "there is no session " + hex(id) + "; it may have ended already"
-		adminhttp.WriteJSON(w, http.StatusGone, admin.Error{Text: text})
+		sendError(w, http.StatusGone, "there is no session "+hex(id)+"; it may have ended already")
 	case errors.Is(err, server.ErrNotOurState):
-		adminhttp.WriteJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
+		sendError(w, http.StatusConflict, err.Error())
 	case dryRun:
-		adminhttp.WriteJSON(w, http.StatusServiceUnavailable, admin.Error{Text: err.Error()})
+		sendError(w, http.StatusServiceUnavailable, err.Error())
 	default:
-		text := err.Error() + "; the session may still end"
-		adminhttp.WriteJSON(w, http.StatusServiceUnavailable, admin.Error{Text: text})
+		sendError(w, http.StatusServiceUnavailable, err.Error()+"; the session may still end")
 	}
-}
-
-func (o *Operator) endSession(id int64, client string) error {
-	err := server.EndSession(o.srv, id)
-	log := o.cfg.Log.With("session", hex(id), "client", client)
-	if err != nil {
-		log = log.With("error", err)
-	}
-	log.Info("admin request to end a session")
-	return err
 }

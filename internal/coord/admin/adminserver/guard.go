@@ -1,7 +1,6 @@
 package adminserver
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -31,7 +30,7 @@ func (g *guard) serve(w http.ResponseWriter, r *http.Request, route route) {
 	// Load balancers and monitors send any host name. The command ruok is ZooKeeper's own probe.
 	isProbe := route.action == access.Probe || r.URL.Path == g.gate.cfg.CommandURL+"/ruok"
 	if name := g.gate.cfg.Hosts.foreign(r); name != "" && !isProbe {
-		refuse(w, fmt.Errorf("%q is not a known host name of this server; use its address, "+
+		sendError(w, http.StatusForbidden, fmt.Sprintf("%q is not a known host name of this server; use its address, "+
 			"or list the name in --admin-hosts (admin.hostNames)", short(name)))
 		return
 	}
@@ -47,7 +46,7 @@ func (g *guard) serve(w http.ResponseWriter, r *http.Request, route route) {
 	}
 	switch {
 	case err != nil:
-		refuse(w, err)
+		sendError(w, http.StatusForbidden, err.Error())
 	case route.action == access.Export:
 		g.export(out, r, caller)
 	default:
@@ -64,7 +63,7 @@ func (g *guard) export(w *guardedWriter, r *http.Request, caller *access.Caller)
 			defer func() { <-g.exports }()
 		default:
 			text := fmt.Sprintf("%d backups or log dumps are already in progress; try again later", maxExports)
-			adminhttp.WriteJSON(w, http.StatusTooManyRequests, admin.Error{Text: text})
+			sendError(w, http.StatusTooManyRequests, text)
 			return
 		}
 	}
@@ -72,15 +71,16 @@ func (g *guard) export(w *guardedWriter, r *http.Request, caller *access.Caller)
 	g.next.ServeHTTP(w, r)
 }
 
-func refuse(w http.ResponseWriter, err error) {
-	adminhttp.WriteJSON(w, http.StatusForbidden, admin.Error{Text: err.Error()})
+// sendError responds with an error that admin.Client understands.
+func sendError(w http.ResponseWriter, status int, text string) {
+	adminhttp.WriteJSON(w, status, admin.Error{Text: text})
 }
 
 // hasAdminHeader refuses a request without the header that a web page can't add.
 func hasAdminHeader(w http.ResponseWriter, r *http.Request) bool {
 	has := r.Header.Get(admin.Header) != ""
 	if !has {
-		refuse(w, errors.New("the header "+admin.Header+" is missing"))
+		sendError(w, http.StatusForbidden, "the header "+admin.Header+" is missing")
 	}
 	return has
 }
@@ -103,7 +103,7 @@ func (w *guardedWriter) WriteHeader(status int) {
 	}
 	if w.refusal != nil {
 		w.status = http.StatusForbidden
-		refuse(w.ResponseWriter, w.refusal)
+		sendError(w.ResponseWriter, w.status, w.refusal.Error())
 		_ = http.NewResponseController(w.ResponseWriter).Flush() // the handler may abort the connection
 		return
 	}

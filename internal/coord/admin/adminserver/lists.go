@@ -35,6 +35,15 @@ func (o *Operator) sessions() (infos []tree.SessionInfo) {
 	return infos
 }
 
+// expiries are the sessions by when they expire; false unless this server keeps track of that.
+func (o *Operator) expiries() (due map[int64][]int64, ok bool) {
+	due, ok = o.srv.Expiries(maxListed)
+	for _, ids := range due {
+		slices.Sort(ids)
+	}
+	return due, ok
+}
+
 // ephemerals are the ephemeral nodes by their session.
 func (o *Operator) ephemerals(shown access.Paths, bound *listBound) map[int64][]string {
 	owners := o.sessions()

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
@@ -52,43 +51,34 @@ func (o *Operator) putVoters(c *call) {
 // putObservers lists the learners that follow this server, which only a leader has: what ZooKeeper tells of its
 // connections to them is 0 where there is no such thing.
 func (o *Operator) putObservers(c *call) {
-	infos := []*object{}
-	var st replica.Status
-	if rep := o.srv.Replica(); rep != nil {
-		st = rep.Status()
-	}
-	a := o.srv.Account()
-	members := a.Members
+	infos := []object{}
+	st, a := o.raftStatus(), o.srv.Account()
 	for _, m := range st.Members {
 		if a.Mode != "leader" || !m.Learner || !m.Connected {
 			continue
 		}
 		addr := ""
-		if l, ok := members[member.Number(m.ServerID)]; ok {
+		if l, ok := a.Members[member.Number(m.ServerID)]; ok {
 			addr = l.PeerAddr()
 		}
-		info := &object{}
-		info.put("remote_socket_address", addr)
-		info.put("sid", member.Number(m.ServerID))
-		info.put("established", established(a.Stats.Followers.Since(m.ServerID)))
-		info.put("queued_packets", 0)
-		info.put("queued_packets_size", 0)
-		info.put("packets_received", 0)
-		info.put("packets_sent", 0)
-		info.put("requests", 0)
-		info.put("last_zxid", -1)
-		infos = append(infos, info)
+		var established any // null if it is not known
+		if since := a.Stats.Followers.Since(m.ServerID); !since.IsZero() {
+			established = since.UnixMilli()
+		}
+		infos = append(infos, object{
+			{"remote_socket_address", addr},
+			{"sid", member.Number(m.ServerID)},
+			{"established", established},
+			{"queued_packets", 0},
+			{"queued_packets_size", 0},
+			{"packets_received", 0},
+			{"packets_sent", 0},
+			{"requests", 0},
+			{"last_zxid", -1},
+		})
 	}
-	c.put("synced_observers", syncedObservers(&st))
+	c.put("synced_observers", countMembers(&st).syncedObservers)
 	c.put("observers", infos)
-}
-
-// established is a time in ms since 1970, or null if it is not known.
-func established(at time.Time) any {
-	if at.IsZero() {
-		return nil
-	}
-	return at.UnixMilli()
 }
 
 // putZabState: there is no Zab here. Its phases have counterparts all the same: a server looks for a leader, catches up
@@ -122,20 +112,20 @@ func (o *Operator) putZabState(c *call) {
 }
 
 // multiAddress is one address as ZooKeeper shows its MultipleAddresses.
-func multiAddress(host string, port int) *object {
+func multiAddress(host string, port int) object {
 	addr := net.JoinHostPort(host, strconv.Itoa(port))
-	o := &object{}
-	o.put("empty", false)
-	o.put("all_addresses", []string{addr})
-	o.put("wildcard_addresses", []string{net.JoinHostPort("0.0.0.0", strconv.Itoa(port))})
-	o.put("all_ports", []int{port})
-	o.put("all_host_strings", []string{host})
-	o.put("reachable_address", addr)
-	o.put("all_reachable_addresses", []string{addr})
-	o.put("all_reachable_addresses_or_all", []string{addr})
-	o.put("reachable_or_one", addr)
-	o.put("one", addr)
-	return o
+	return object{
+		{"empty", false},
+		{"all_addresses", []string{addr}},
+		{"wildcard_addresses", []string{net.JoinHostPort("0.0.0.0", strconv.Itoa(port))}},
+		{"all_ports", []int{port}},
+		{"all_host_strings", []string{host}},
+		{"reachable_address", addr},
+		{"all_reachable_addresses", []string{addr}},
+		{"all_reachable_addresses_or_all", []string{addr}},
+		{"reachable_or_one", addr},
+		{"one", addr},
+	}
 }
 
 // putProperties are what a Java program would find in its system properties and is true here.
@@ -154,39 +144,31 @@ func (o *Operator) putProperties(c *call) {
 	}
 }
 
-// voters counts the members with a vote.
-func voters(st *replica.Status) (n int) {
-	for _, m := range st.Members {
-		if !m.Learner {
-			n++
-		}
-	}
-	return n
-}
-
 // syncedLag is how many entries a follower may be behind and still count as synced.
 const syncedLag = 1000
 
-// syncedObservers counts the learners that keep up, as far as this server knows.
-func syncedObservers(st *replica.Status) (n int) {
+// headcount is what a server knows of the members. Those that keep up are synced.
+type headcount struct {
+	voters, syncedObservers    int
+	connected, syncedFollowers int // of the others
+}
+
+func countMembers(st *replica.Status) (n headcount) {
 	for _, m := range st.Members {
-		if m.Learner && m.Active && m.Match+syncedLag >= st.Commit {
-			n++
-		}
+		synced := m.Active && m.Match+syncedLag >= st.Commit
+		connected := m.Connected && m.RaftID != st.RaftID
+		n.voters += boolean(!m.Learner)
+		n.syncedObservers += boolean(m.Learner && synced)
+		n.connected += boolean(connected)
+		n.syncedFollowers += boolean(connected && !m.Learner && synced)
 	}
 	return n
 }
 
-// followers counts the other members that are connected, and those of them that vote and keep up.
-func followers(st *replica.Status) (known, synced int) {
-	for _, m := range st.Members {
-		if m.RaftID == st.RaftID || !m.Connected {
-			continue
-		}
-		known++
-		if !m.Learner && m.Active && m.Match+syncedLag >= st.Commit {
-			synced++
-		}
+// raftStatus is zero while the server has no replica.
+func (o *Operator) raftStatus() (st replica.Status) {
+	if rep := o.srv.Replica(); rep != nil {
+		st = rep.Status()
 	}
-	return known, synced
+	return st
 }

@@ -10,6 +10,7 @@ import (
 
 	"gopherwood/internal/coord/migration"
 	"gopherwood/internal/coord/migration/migrate"
+	"gopherwood/internal/coord/migration/standby"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/member"
@@ -166,15 +167,15 @@ func (o *Operator) addStandby(m *Migration, zxid int64) {
 	}
 	m.Refused = o.srv.Migration().OldServers().Refused()
 	o.srv.Read(func(t *tree.Tree) { m.Handed = t.Members() != "" })
-	for i := range followers {
-		f := &followers[i]
-		m.Standby = append(m.Standby, Standby{
-			ID: uint64(f.Number), Addr: f.Addr, Follows: f.Follows, Zxid: hex(f.Zxid), Behind: between(f.Zxid, zxid), HeardMs: time.Since(f.HeardAt).Milliseconds(),
-		})
+	describe := func(all []standby.Follower) (described []Standby) {
+		for _, f := range all {
+			described = append(described, Standby{
+				ID: uint64(f.Number), Addr: f.Addr, Follows: f.Follows, Zxid: hex(f.Zxid), Behind: between(f.Zxid, zxid), HeardMs: time.Since(f.HeardAt).Milliseconds(),
+			})
+		}
+		return described
 	}
-	for _, f := range o.srv.Migration().OldServers().Departed() {
-		m.Departed = append(m.Departed, Standby{ID: uint64(f.Number), Addr: f.Addr, Follows: f.Follows, Zxid: hex(f.Zxid), Behind: between(f.Zxid, zxid), HeardMs: time.Since(f.HeardAt).Milliseconds()})
-	}
+	m.Standby, m.Departed = describe(followers), describe(o.srv.Migration().OldServers().Departed())
 	switch ours, _ := member.ParseConfig(o.srv.Listed()); m.State {
 	case "leading", "returned":
 		m.Lines = migration.LinesAfter(source, ours).String()
@@ -210,7 +211,7 @@ func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc 
 		case errors.Is(err, migration.ErrNotLeader):
 			adminhttp.WriteJSON(w, http.StatusMisdirectedRequest, admin.Error{Text: err.Error(), Leader: o.leader()})
 		case err != nil:
-			adminhttp.WriteJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
+			sendError(w, http.StatusConflict, err.Error())
 		default:
 			adminhttp.WriteJSON(w, http.StatusOK, o.Migration())
 		}

@@ -196,15 +196,12 @@ func roles(st *server.Stats) []sample {
 
 // startup is how long the server took to have its state.
 func (o *Operator) startup() []sample {
-	rep, ok := o.srv.Replica().(interface{ Progress() meter.Progress })
-	if !ok {
-		return nil
+	if rep, ok := o.srv.Replica().(interface{ Progress() meter.Progress }); ok {
+		if p := rep.Progress(); p.Phase == meter.Running {
+			return startupSamples(p)
+		}
 	}
-	p := rep.Progress()
-	if p.Phase != meter.Running {
-		return nil
-	}
-	return startupSamples(p)
+	return nil
 }
 
 func startupSamples(p meter.Progress) []sample {
@@ -231,8 +228,9 @@ func (o *Operator) quorum(a *server.Account) []sample {
 
 // raftSamples depend on the server's role, and on how many members are configured.
 func raftSamples(a *server.Account, st replica.Status, configured int) []sample {
+	count := countMembers(&st)
 	all := []sample{
-		{"quorum_size", max(1, voters(&st)), gauge, "Voting members of the ensemble."},
+		{"quorum_size", max(1, count.voters), gauge, "Voting members of the ensemble."},
 		{"raft_term", int64(st.Leadership.Term), gauge, "Raft term."},
 		{"raft_commit_index", int64(st.Commit), gauge, "Raft commit index."},
 		{"raft_applied_index", int64(st.Applied), gauge, "Index of the last Raft entry applied by this server."},
@@ -245,7 +243,7 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 	all = append(all, slownessSamples(&st)...)
 	if configured > 0 {
 		all = append(all, sample{"peer_state", peerState(a.Mode), text, ""},
-			sample{"synced_observers", syncedObservers(&st), gauge, "Observers within 1,000 entries of the commit index."})
+			sample{"synced_observers", count.syncedObservers, gauge, "Observers within 1,000 entries of the commit index."})
 	}
 	if a.Mode == "observer" {
 		all = append(all, sample{"observer_master_id", a.Leader, gauge, "ID of the server that this observer follows. Observers only."})
@@ -260,13 +258,12 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 			sizes[key], times[key] = metrics.Summary{Basic: true}, metrics.Summary{}
 		}
 	}
-	known, synced := followers(&st)
 	lastSize, minSize, maxSize := a.Stats.Proposals.Get()
 	return append(all,
-		sample{"learners", known, gauge, "Connected followers and observers. Leader only."},
+		sample{"learners", count.connected, gauge, "Connected followers and observers. Leader only."},
 		sample{"learner_handler_qp_size", sizes, gauge, neverQueues},
 		sample{"learner_handler_qp_time_ms", times, gauge, neverQueues},
-		sample{"synced_followers", synced, gauge, "Followers within 1,000 entries of the commit index. Leader only."},
+		sample{"synced_followers", count.syncedFollowers, gauge, "Followers within 1,000 entries of the commit index. Leader only."},
 		sample{"synced_non_voting_followers", 0, gauge, "Always 0: non-voting followers count as observers. Leader only."},
 		sample{"last_proposal_size", lastSize, gauge, "Size of the last command, in bytes; -1 if there was none. Leader only."},
 		sample{"min_proposal_size", minSize, gauge, "Size of the smallest command, in bytes. Leader only."},

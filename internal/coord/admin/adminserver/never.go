@@ -6,8 +6,8 @@ import (
 	"gopherwood/internal/coord/server/metrics"
 )
 
-// neverCounters, neverSummaries and neverAdvanced are figures of ZooKeeper that are always 0 here, since there is
-// nothing that could count: dashboards that ask for them go on working.
+// These figures of ZooKeeper are always 0 here, since there is nothing that could count: dashboards that ask for them
+// go on working.
 const (
 	neverCounters = `
 		add_dead_watcher_stall_time dead_watchers_cleared dead_watchers_queued
@@ -31,11 +31,9 @@ const (
 		prep_processor_queue_time_ms read_commitproc_time_ms read_final_proc_time_ms
 		sync_processor_queue_and_flush_time_ms sync_processor_queue_flush_time_ms sync_processor_queue_time_ms write_commitproc_time_ms
 		write_final_proc_time_ms`
-	neverHelp = "Always 0: exported for compatibility with ZooKeeper."
+	neverGauges = `non_mtls_local_conn_count non_mtls_remote_conn_count`
+	neverHelp   = "Always 0: exported for compatibility with ZooKeeper."
 )
-
-// unownedGauges are figures that other parts of the server will count: until they do, nothing of theirs happens.
-const unownedGauges = `non_mtls_local_conn_count non_mtls_remote_conn_count`
 
 // withNever adds the figures that are always 0, but for those that all has already.
 func withNever(all []sample) []sample {
@@ -49,7 +47,7 @@ func withNever(all []sample) []sample {
 		kind  kind
 	}{
 		{neverCounters, int64(0), counter}, {neverSummaries, metrics.Summary{Basic: true}, gauge}, {neverAdvanced, metrics.Summary{}, gauge},
-		{unownedGauges, int64(0), gauge},
+		{neverGauges, int64(0), gauge},
 	} {
 		for name := range strings.FieldsSeq(g.names) {
 			if !known[name] {

@@ -9,7 +9,6 @@ import (
 	"gopherwood/internal/coord/admin/access"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/server/metrics"
-	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/vfs"
 )
@@ -121,10 +120,7 @@ func (o *Operator) serveReady(w http.ResponseWriter, _ *http.Request) {
 
 // Ready says whether the server takes all requests, and what it is then or why it does not.
 func (o *Operator) Ready() (ready bool, text string) {
-	var st replica.Status
-	if rep := o.srv.Replica(); rep != nil {
-		st = rep.Status()
-	}
+	st := o.raftStatus()
 	serving, blocked := o.srv.IsServing(), o.srv.Migration().Blocked()
 	switch {
 	case o.srv.IsDraining():

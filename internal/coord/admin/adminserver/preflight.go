@@ -15,7 +15,6 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/member"
-	"gopherwood/replica/admin"
 )
 
 // servePreflight answers POST /migration/preflight.
@@ -25,7 +24,7 @@ func (o *Operator) servePreflight(w http.ResponseWriter, r *http.Request) {
 	}
 	check, err := o.newPreflight(r)
 	if err != nil {
-		adminhttp.WriteJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
+		sendError(w, http.StatusConflict, err.Error())
 		return
 	}
 	adminhttp.WriteJSON(w, http.StatusOK, check.Run(r.Context()))
@@ -73,11 +72,9 @@ func goneIn(r *http.Request) (map[uint64]bool, error) {
 // memberIDs are those of the voters and observers, in order.
 func (o *Operator) memberIDs() []uint64 {
 	ids := map[uint64]bool{}
-	if rep := o.srv.Replica(); rep != nil {
-		for _, m := range rep.Status().Members {
-			if !m.Learner || m.Observer {
-				ids[member.Number(m.ServerID)] = true
-			}
+	for _, m := range o.raftStatus().Members {
+		if !m.Learner || m.Observer {
+			ids[member.Number(m.ServerID)] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(ids))

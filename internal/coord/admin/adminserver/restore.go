@@ -67,11 +67,11 @@ func (e *restoreError) Error() string { return e.text }
 // restoreFrom is restore up to its answer.
 func (o *Operator) restoreFrom(c *call) (zxid int64, err error) {
 	f, err := os.CreateTemp("", "gopherwood-restore-*")
-	if err != nil {
-		return 0, fmt.Errorf("no space for the snapshot: %w; nothing was changed", err)
+	if err == nil {
+		defer f.Close()
+		err = os.Remove(f.Name()) // it goes with this process, however that ends
 	}
-	defer f.Close()
-	if err := os.Remove(f.Name()); err != nil { // it goes with this process, however that ends
+	if err != nil {
 		return 0, fmt.Errorf("no space for the snapshot: %w; nothing was changed", err)
 	}
 	size, err := c.receive(f)
@@ -80,8 +80,7 @@ func (o *Operator) restoreFrom(c *call) (zxid int64, err error) {
 		return 0, fmt.Errorf("the snapshot upload is incomplete: %w; nothing was changed", err)
 	case size > tree.MaxStagedBytes:
 		return 0, &restoreError{http.StatusRequestEntityTooLarge, fmt.Sprintf("the snapshot has more than %d bytes; nothing was changed", int64(tree.MaxStagedBytes))}
-	}
-	if o.srv.Memory().Admit(restoreMemoryFactor*size) != nil {
+	case o.srv.Memory().Admit(restoreMemoryFactor*size) != nil:
 		return 0, &restoreError{http.StatusRequestEntityTooLarge, "the snapshot does not fit into the servers' memory limit beside the present data; raise the limit, or use gopherwood cluster restore; nothing was changed"}
 	}
 	if err := trySnapshot(io.NewSectionReader(f, 0, size)); err != nil {
@@ -133,22 +132,19 @@ func stageAndRestore(ctx context.Context, rep server.Replicator, r io.Reader, si
 		}
 	}()
 	buf := make([]byte, stageBytes)
-	for at := int64(0); at < size; {
-		n, err := io.ReadFull(r, buf[:min(size-at, stageBytes)])
-		if err == nil {
-			err = st.propose(ctx, &tree.Command{Kind: tree.KindStage, Stage: st.id, Offset: uint64(at), Data: buf[:n]})
-		}
-		if err != nil {
-			return 0, fmt.Errorf("%w; nothing was changed", err)
-		}
-		at += int64(n)
-	}
-	for st.inFlight > 0 {
-		if err := st.wait(ctx); err != nil {
-			return 0, fmt.Errorf("%w; nothing was changed", err)
+	for at := int64(0); at < size && err == nil; at += stageBytes {
+		piece := buf[:min(size-at, stageBytes)]
+		if _, err = io.ReadFull(r, piece); err == nil {
+			err = st.propose(ctx, &tree.Command{Kind: tree.KindStage, Stage: st.id, Offset: uint64(at), Data: piece})
 		}
 	}
-	if err := st.propose(ctx, &tree.Command{Kind: tree.KindRestore, Stage: st.id, Offset: uint64(size)}); err != nil {
+	for st.inFlight > 0 && err == nil {
+		err = st.wait(ctx)
+	}
+	if err == nil {
+		err = st.propose(ctx, &tree.Command{Kind: tree.KindRestore, Stage: st.id, Offset: uint64(size)})
+	}
+	if err != nil {
 		return 0, fmt.Errorf("%w; nothing was changed", err)
 	}
 	if err := st.wait(ctx); errors.Is(err, errStaging) {
@@ -185,8 +181,6 @@ func (st *stager) Done(result any, err error) {
 	st.done <- d
 }
 
-var _ replica.Waiter = (*stager)(nil)
-
 // errStaging is a command of a restore that was refused.
 var errStaging = errors.New("the restore was refused")
 
@@ -200,18 +194,15 @@ func (st *stager) propose(ctx context.Context, cmd *tree.Command) error {
 	}
 	b := cmd.Append(nil)
 	for began := time.Now(); ; {
-		err := st.rep.TryPropose(b, st)
-		if err == nil {
+		switch err := st.rep.TryPropose(b, st); {
+		case err == nil:
 			st.inFlight++
 			return nil
-		}
-		if !errors.Is(err, replica.ErrBusy) {
+		case !errors.Is(err, replica.ErrBusy):
 			return err
-		}
-		if time.Since(began) > restoreStall {
+		case time.Since(began) > restoreStall:
 			return errRestoreStalled
-		}
-		if !concurrent.Sleep(ctx, stageRetry) {
+		case !concurrent.Sleep(ctx, stageRetry):
 			return errRestoreLeft
 		}
 	}

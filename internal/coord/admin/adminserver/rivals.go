@@ -6,12 +6,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
 
-	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
@@ -138,17 +136,6 @@ func (o *Operator) askedWhere(is func(answered) bool) (all []Rival) {
 		if a := o.rivals.asked[id]; is(a) {
 			all = append(all, a.Rival)
 		}
-	}
-	return all
-}
-
-// keyed says of each server that was asked whether it is a rival.
-func (r *rivals) keyed() metrics.Keyed {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	all := metrics.Keyed{}
-	for id, a := range r.asked {
-		all[strconv.FormatUint(id, 10)] = int64(boolean(a.Mode != ""))
 	}
 	return all
 }

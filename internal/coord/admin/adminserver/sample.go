@@ -87,19 +87,16 @@ func (m *sample) eachDecimal(yield func(name string, value any)) (all bool) {
 	switch v := m.value.(type) {
 	case int:
 		yield(m.name, decimal(v))
+		return true
 	case int64:
 		yield(m.name, decimal(v))
+		return true
 	case metrics.Summary:
 		summary("", &v)
-		return false
 	case metrics.ByKey[metrics.Summary]:
 		v.Each(func(key string, s metrics.Summary) { summary(`key="`+key+`",`, &s) })
-		return false
 	case metrics.Keyed:
 		v.Each(func(key string, value int64) { yield(m.name+`{key="`+key+`"}`, decimal(value)) })
-		return false
-	default:
-		return false
 	}
-	return true
+	return false
 }

@@ -18,7 +18,11 @@ func (o *Operator) standby(a *server.Account) []sample {
 	}
 	followers, source, may := o.srv.Migration().Standby()
 	all := migrationSamples(state, boolean(may), boolean(o.srv.Migration().Blocked() != ""))
-	if asked := o.rivals.keyed(); len(asked) > 0 && len(o.possibleRivals()) > 0 {
+	asked := metrics.Keyed{}
+	for _, r := range o.askedWhere(func(answered) bool { return true }) {
+		asked[strconv.FormatUint(r.ID, 10)] = int64(boolean(r.Mode != ""))
+	}
+	if len(asked) > 0 {
 		all = append(all, rivalSample(asked))
 	}
 	if !may {
@@ -27,8 +31,7 @@ func (o *Operator) standby(a *server.Account) []sample {
 	lines, _ := member.ParseConfig(source) // it was written here
 	old, synced := len(lines.Voters()), 0
 	follows, behind, silent := metrics.Keyed{}, metrics.Keyed{}, metrics.Keyed{}
-	for i := range followers {
-		f := &followers[i]
+	for _, f := range followers {
 		key, lag := strconv.Itoa(int(f.Number)), between(f.Zxid, a.Zxid)
 		follows[key], behind[key], silent[key] = int64(boolean(f.Follows)), lag, int64(time.Since(f.HeardAt).Seconds())
 		if l, there := lines[uint64(f.Number)]; there && !l.Observer && f.Follows && lag <= syncedLag {

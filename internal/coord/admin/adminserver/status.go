@@ -1,8 +1,8 @@
 package adminserver
 
 import (
+	"maps"
 	"math"
-	"slices"
 	"strconv"
 
 	"gopherwood/internal/coord/server"
@@ -69,7 +69,7 @@ func (o *Operator) putSrvr(c *call) {
 	stats.put("uptime", a.Uptime.Milliseconds())
 	c.put("version", o.version())
 	c.put("read_only", o.srv.IsReadOnly())
-	c.put("server_stats", &stats)
+	c.put("server_stats", stats)
 	c.put("client_response", bufferStats(&st.Replies))
 	if a.Mode == "leader" {
 		c.put("proposal_stats", bufferStats(&st.Proposals))
@@ -78,13 +78,9 @@ func (o *Operator) putSrvr(c *call) {
 }
 
 // bufferStats is what ZooKeeper calls a BufferStats.
-func bufferStats(z *metrics.Sizes) *object {
+func bufferStats(z *metrics.Sizes) object {
 	last, low, high := z.Get()
-	o := &object{}
-	o.put("last_buffer_size", last)
-	o.put("min_buffer_size", low)
-	o.put("max_buffer_size", high)
-	return o
+	return object{{"last_buffer_size", last}, {"min_buffer_size", low}, {"max_buffer_size", high}}
 }
 
 func (o *Operator) putStat(c *call) {
@@ -96,10 +92,9 @@ func (o *Operator) putCons(c *call) { o.putConnections(c, true) }
 
 // putConnections lists those of the ports without TLS, and those of the ports with it.
 func (o *Operator) putConnections(c *call, full bool) {
-	plain, secure := []*object{}, []*object{}
-	all := o.srv.Connections()
-	for i := range all {
-		if info := connectionInfo(&all[i], full); all[i].Secure {
+	plain, secure := []object{}, []object{}
+	for _, conn := range o.srv.Connections() {
+		if info := connectionInfo(&conn, full); conn.Secure {
 			secure = append(secure, info)
 		} else {
 			plain = append(plain, info)
@@ -110,8 +105,7 @@ func (o *Operator) putConnections(c *call, full bool) {
 }
 
 // connectionInfo is what is known of a connection (ServerCnxn.getConnectionInfo).
-func connectionInfo(c *server.Connection, full bool) *object {
-	o := &object{}
+func connectionInfo(c *server.Connection, full bool) (o object) {
 	o.put("remote_socket_address", c.Client)
 	o.put("interest_ops", 1)
 	o.put("outstanding_requests", c.Queued)
@@ -142,12 +136,9 @@ func (o *Operator) putWatches(c *call) {
 }
 
 func (o *Operator) putDump(c *call) {
-	due := map[string][]int64{}
-	if sets, ok := o.srv.Expiries(maxListed); ok {
-		for at, ids := range sets {
-			slices.Sort(ids)
-			due[strconv.FormatInt(at, 10)] = ids
-		}
+	due := map[int64][]int64{}
+	if sets, ok := o.expiries(); ok {
+		maps.Copy(due, sets)
 	}
 	c.put("expiry_time_to_session_ids", due)
 	c.put("session_id_to_ephemeral_paths", o.ephemerals(o.Gate.Paths(c.request), &c.listed))
@@ -155,11 +146,7 @@ func (o *Operator) putDump(c *call) {
 
 func (o *Operator) putHash(c *call) {
 	zxid, digest := o.digest()
-	var d object
-	d.put("zxid", zxid)
-	d.put("digest", int64(digest))
-	d.put("digest_version", digestVersion)
-	c.put("digests", []*object{&d})
+	c.put("digests", []object{{{"zxid", zxid}, {"digest", int64(digest)}, {"digest_version", digestVersion}}})
 }
 
 func (o *Operator) putLastSnapshot(c *call) {

@@ -36,9 +36,9 @@ func (o *Operator) putTop(c *call) {
 		name, key string
 		talkers   []metrics.Talker
 	}{{"clients", "client", top.Clients}, {"path_prefixes", "path", top.Prefixes}, {"operations", "operation", top.Operations}, {"combinations", "", top.Combinations}} {
-		shown := []*object{}
+		shown := []object{}
 		for _, t := range list.talkers {
-			info := &object{}
+			var info object
 			if list.key != "" {
 				info.put(list.key, t.Key)
 			} else {

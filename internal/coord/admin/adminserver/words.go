@@ -126,9 +126,8 @@ func (o *Operator) writeStats(b *wordAnswer, clients []server.Connection) {
 }
 
 func (o *Operator) writeCons(b *wordAnswer) {
-	clients := o.srv.Connections()
-	for i := range clients {
-		writeConnection(b, &clients[i], true)
+	for _, c := range o.srv.Connections() {
+		writeConnection(b, &c, true)
 	}
 	b.WriteByte('\n')
 }
@@ -204,16 +203,9 @@ func (o *Operator) writeTraceMask(b *wordAnswer) { b.WriteString("0") }
 func (o *Operator) writeDump(b *wordAnswer) {
 	b.WriteString("SessionTracker dump:\n")
 	infos := o.sessions()
-	if due, ok := o.srv.Expiries(maxListed); ok {
+	if due, ok := o.expiries(); ok {
 		fmt.Fprintf(b, "Session Sets (%d)/(%d):\n", len(due), len(infos))
-		for _, at := range slices.Sorted(maps.Keys(due)) {
-			ids := due[at]
-			slices.Sort(ids)
-			fmt.Fprintf(b, "%d expire at %s:\n", len(ids), time.UnixMilli(at).UTC().Format(javaDate))
-			for _, id := range ids {
-				b.WriteString("\t" + hex(id) + "\n")
-			}
-		}
+		writeGroups(b, due, func(at int64) string { return expiring(len(due[at]), time.UnixMilli(at)) }, hex)
 	} else {
 		fmt.Fprintf(b, "Global Sessions(%d):\n", len(infos))
 		for _, i := range infos {
@@ -222,17 +214,26 @@ func (o *Operator) writeDump(b *wordAnswer) {
 	}
 	paths := o.ephemerals(b.paths(), &b.listed)
 	fmt.Fprintf(b, "ephemeral nodes dump:\nSessions with Ephemerals (%d):\n", len(paths))
-	for _, id := range slices.Sorted(maps.Keys(paths)) {
-		b.WriteString(hex(id) + ":\n")
-		for _, p := range paths[id] {
-			b.WriteString("\t" + p + "\n")
-		}
-	}
+	writeGroups(b, paths, func(id int64) string { return hex(id) + ":" }, plain)
 	o.writeConnSets(b)
 }
 
-// javaDate is how Java's Date prints itself.
-const javaDate = "Mon Jan 02 15:04:05 MST 2006"
+// writeGroups writes a heading for each key, in order, and its items below it.
+func writeGroups[K cmp.Ordered, V any](b *wordAnswer, groups map[K][]V, heading func(K) string, item func(V) string) {
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		b.WriteString(heading(key) + "\n")
+		for _, v := range groups[key] {
+			b.WriteString("\t" + item(v) + "\n")
+		}
+	}
+}
+
+func plain(path string) string { return path }
+
+// expiring is a heading in dump, with the time as Java's Date prints itself.
+func expiring(n int, at time.Time) string {
+	return fmt.Sprintf("%d expire at %s:", n, at.UTC().Format("Mon Jan 02 15:04:05 MST 2006"))
+}
 
 // writeConnSets lists connections by when they end for want of a sign of life (NIOServerCnxnFactory.dumpConnections).
 // Here only those without a session have such a time of their own: the others end with their sessions.
@@ -242,30 +243,18 @@ func (o *Operator) writeConnSets(b *wordAnswer) {
 	if len(clients) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "%d expire at %s:\n", len(clients), time.Now().Add(o.limits.HandshakeTimeout).UTC().Format(javaDate))
+	fmt.Fprintln(b, expiring(len(clients), time.Now().Add(o.limits.HandshakeTimeout)))
 	for i := range clients {
 		fmt.Fprintf(b, "\tip: /%s sessionId: %s\n", clients[i].Client, hex(clients[i].Session))
 	}
 }
 
 func (o *Operator) writeWchc(b *wordAnswer) {
-	watched := o.watched(b.paths(), &b.listed)
-	for _, id := range slices.Sorted(maps.Keys(watched)) {
-		b.WriteString(hex(id) + "\n")
-		for _, p := range watched[id] {
-			b.WriteString("\t" + p + "\n")
-		}
-	}
+	writeGroups(b, o.watched(b.paths(), &b.listed), hex, plain)
 	b.WriteByte('\n')
 }
 
 func (o *Operator) writeWchp(b *wordAnswer) {
-	paths := byPath(o.watched(b.paths(), &b.listed))
-	for _, p := range slices.Sorted(maps.Keys(paths)) {
-		b.WriteString(p + "\n")
-		for _, id := range paths[p] {
-			b.WriteString("\t" + hex(id) + "\n")
-		}
-	}
+	writeGroups(b, byPath(o.watched(b.paths(), &b.listed)), plain, hex)
 	b.WriteByte('\n')
 }
