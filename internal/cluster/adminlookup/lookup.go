@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -251,5 +250,5 @@ func (l *lookup) whyMissing(m admin.Member, fellow *result) string {
 			return addrText(addr) + ": no answer, or that is not its address"
 		}
 	}
-	return fmt.Sprintf("%s: no answer", addrText(addr))
+	return addrText(addr) + ": no answer"
 }

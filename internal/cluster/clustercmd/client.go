@@ -25,9 +25,9 @@ func (c *Client) UsesTLS() bool {
 
 // Connected are the IDs of the members that the leader is in contact with, and its own.
 func (c *Client) Connected(ctx context.Context) (ids []uint64, err error) {
-	a, err := c.bestAnswer(ctx)
+	a, _, err := c.askBest(ctx)
 	if err != nil {
-		return nil, err
+		return nil, PlainError(ctx, err)
 	}
 	for _, o := range a.Status.Members {
 		if o.Server == a.Status.Server || o.Connected || o.Active {
@@ -37,21 +37,11 @@ func (c *Client) Connected(ctx context.Context) (ids []uint64, err error) {
 	return ids, nil
 }
 
-// bestAnswer is the leader's replica status, or else that of any member.
-func (c *Client) bestAnswer(ctx context.Context) (*Answer, error) {
-	all, err := c.askEach(ctx)
-	if err != nil {
-		return nil, err
-	}
-	a, err := best(all)
-	return a, PlainError(ctx, err)
-}
-
 // CheckAllowed returns the leader's refusal if it would not accept a step with these credentials. It changes nothing.
 func (c *Client) CheckAllowed(ctx context.Context) error {
-	a, err := c.bestAnswer(ctx)
+	a, _, err := c.askBest(ctx)
 	if err != nil {
-		return err
+		return PlainError(ctx, err)
 	}
 	err = a.Client.Authorize(ctx)
 	if e, ok := errors.AsType[*admin.Error](err); ok && (e.Status == http.StatusForbidden || e.Status == http.StatusUnauthorized) {

@@ -176,15 +176,22 @@ func toDoctor(all []*Answer) []doctor.Member {
 }
 
 // best is the one whose answer is the best, and the error if nobody has answered.
-func best(all []*Answer) (*Answer, error) {
+func best(all []*Answer) (a *Answer, err error) {
 	if m := doctor.Best(toDoctor(all)); m != nil {
 		return all[slices.IndexFunc(all, func(a *Answer) bool { return a.Status == m.Status })], nil
 	}
-	var err error
 	for _, a := range all {
 		err = errors.Join(err, a.err)
 	}
 	return nil, err
+}
+
+// askBest is askEach, and also returns the leader's answer, or else that of any member.
+func (c *Client) askBest(ctx context.Context) (a *Answer, all []*Answer, err error) {
+	if all, err = c.askEach(ctx); err == nil {
+		a, err = best(all)
+	}
+	return a, all, err
 }
 
 // OnLeader asks the members one after the other until one has done it, or refuses for another reason than that it does
@@ -199,13 +206,12 @@ func OnLeader[T any](ctx context.Context, c *Client, do func(ctx context.Context
 		}
 		for _, cl := range alive {
 			s, err := do(ctx, cl)
-			var e *admin.Error
-			switch {
+			switch e, refused := errors.AsType[*admin.Error](err); {
 			case err == nil:
 				return s, nil
-			case errors.As(err, &e) && e.NotLeader():
+			case refused && e.NotLeader():
 				refusal = e
-			case errors.As(err, &e):
+			case refused:
 				return nil, err
 			default:
 				failed = err
@@ -251,6 +257,18 @@ func (c *Client) Emit(cmd *cobra.Command, v any, text func(w io.Writer) error) e
 	return cliutil.Emit(cmd.OutOrStdout(), c.json, cliutil.MarkDryRun(v, c.dryRun), text)
 }
 
+// print is Emit for a text that is at hand.
+func (c *Client) print(cmd *cobra.Command, v any, text string) error {
+	return c.Emit(cmd, v, writing(text))
+}
+
+func writing(text string) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	}
+}
+
 func serverArg(text string) (uint16, error) {
 	id, ok := numbers.ParseNumber(text)
 	if !ok {
@@ -264,24 +282,20 @@ func (c *Client) members() *cobra.Command {
 		"Only the leader knows the lag; include it in --admin. VERSION is the highest one of the service's\n"+
 			"commands that a member supports, or 0 if it does not say.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
-			all, err := c.askEach(ctx)
+			a, _, err := c.askBest(ctx)
 			if err != nil {
 				return err
 			}
-			a, err := best(all)
-			if err != nil {
-				return err
-			}
-			return c.Emit(cmd, a.Status, func(w io.Writer) error { return writeMembers(w, a.Status) })
+			return c.print(cmd, a.Status, membersText(a.Status))
 		})
 }
 
-func writeMembers(w io.Writer, s *admin.Status) error {
+func membersText(s *admin.Status) string {
 	if s.Forming != "" {
-		_, err := fmt.Fprintf(w, "server %d is bootstrapping: %s\n", numbers.Number(s.Server), s.Forming)
-		return err
+		return fmt.Sprintf("server %d is bootstrapping: %s\n", numbers.Number(s.Server), s.Forming)
 	}
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	var b strings.Builder
+	t := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "SERVER\tKIND\tROLE\tSTATE\tLAG\tADDRESS\tVERSION\tPRIORITY\tNAME")
 	for _, m := range s.Members {
 		role, state, lag := "follower", "away", "-"
@@ -304,11 +318,9 @@ func writeMembers(w io.Writer, s *admin.Status) error {
 		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", numbers.Number(m.Server), m.Kind, role, state, lag,
 			cliutil.OrDash(m.PeerAddr), version, m.Priority, cliutil.OrDash(cliutil.Escaped(m.Name)))
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(w, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, max(s.Last, s.Commit), s.Snapshot, s.Phase, machine.Title(s.Machine))
-	return err
+	t.Flush() // into a Builder, which never fails
+	fmt.Fprintf(&b, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, max(s.Last, s.Commit), s.Snapshot, s.Phase, machine.Title(s.Machine))
+	return b.String()
 }
 
 // changed prints the members after a change.
@@ -316,7 +328,7 @@ func (c *Client) changed(cmd *cobra.Command, s *admin.Status, err error) error {
 	if err != nil {
 		return err
 	}
-	return c.Emit(cmd, s, func(w io.Writer) error { return writeMembers(w, s) })
+	return c.print(cmd, s, membersText(s))
 }
 
 func (c *Client) add() *cobra.Command {
@@ -353,8 +365,7 @@ func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, 
 	late := time.Now().Add(c.wait)
 	for {
 		s, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*admin.Status, error) { return cl.Add(ctx, id, observer) })
-		var e *admin.Error
-		if !errors.As(err, &e) || e.Status != http.StatusConflict {
+		if e, refused := errors.AsType[*admin.Error](err); !refused || e.Status != http.StatusConflict {
 			return c.changed(cmd, s, err)
 		}
 		if time.Now().After(late) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,7 +32,7 @@ const databaseBackupTimeout = 6 * time.Hour
 
 // backupPause is how long a backup without --timeout may make no progress.
 func backupPause(members []recovery.Member) time.Duration {
-	if recovery.KeepsStateOnDisk(members) {
+	if slices.ContainsFunc(members, func(m recovery.Member) bool { return m.Status.Durable }) {
 		return databaseBackupTimeout
 	}
 	return clusterTimeout
@@ -85,10 +86,8 @@ func (c *Client) backup() *cobra.Command {
 			if info.Stale {
 				fmt.Fprintln(cmd.ErrOrStderr(), `warning: this backup may be stale: it can lack acknowledged writes, even some on that server's disk, which "gopherwood cluster recover" would keep`)
 			}
-			return cliutil.Emit(told, c.json, jsonBackup{summary, numbers.Number(info.Server)}, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "%s holds %s; from server %d, %d bytes\n", name, summary.State(), numbers.Number(info.Server), info.Size)
-				return err
-			})
+			text := fmt.Sprintf("%s holds %s; from server %d, %d bytes\n", name, summary.State(), numbers.Number(info.Server), info.Size)
+			return cliutil.Emit(told, c.json, jsonBackup{summary, numbers.Number(info.Server)}, writing(text))
 		})
 	cmd.Flags().BoolVar(&allowStale, "allow-stale", false, "without a quorum, back up a member's applied state, which may lack acknowledged writes")
 	return cmd
@@ -96,10 +95,7 @@ func (c *Client) backup() *cobra.Command {
 
 // backupSources are the members that answer.
 func (c *Client) backupSources(ctx context.Context) (members []recovery.Member, err error) {
-	all, err := c.askEach(ctx)
-	if err == nil {
-		_, err = best(all)
-	}
+	_, all, err := c.askBest(ctx)
 	for _, a := range all {
 		if a.err == nil {
 			members = append(members, recovery.Member{Client: a.Client, Status: a.Status})

@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
@@ -31,7 +30,7 @@ func (c *Client) doctor() *cobra.Command {
 				in.Missing[numbers.Inside(m.Server)] = m.Reason
 			}
 			report := &checkup{doctor.Examine(ctx, in), all}
-			if err := c.Emit(cmd, report, report.writeText); err != nil {
+			if err := c.print(cmd, report, report.text()); err != nil {
 				return err
 			}
 			if !report.Healthy {
@@ -41,20 +40,17 @@ func (c *Client) doctor() *cobra.Command {
 		})
 }
 
-func (c *checkup) writeText(w io.Writer) error {
+func (c *checkup) text() (text string) {
 	for _, f := range c.Findings {
 		who := "ensemble"
 		if f.Server != 0 {
 			who = fmt.Sprintf("server %d", numbers.Number(f.Server))
 		}
-		if _, err := fmt.Fprintf(w, "%s: %s: %s\n    %s\n", f.Level, who, f.What, f.Do); err != nil {
-			return err
-		}
+		text += fmt.Sprintf("%s: %s: %s\n    %s\n", f.Level, who, f.What, f.Do)
 	}
 	verdict := "healthy"
 	if !c.Healthy {
 		verdict = "not healthy"
 	}
-	_, err := fmt.Fprintf(w, "%s: %d asked, %s\n", verdict, len(c.Asked), english.Plural(len(c.Findings), "finding", ""))
-	return err
+	return text + fmt.Sprintf("%s: %d asked, %s\n", verdict, len(c.Asked), english.Plural(len(c.Findings), "finding", ""))
 }

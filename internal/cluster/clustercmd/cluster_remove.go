@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -46,10 +45,7 @@ func (c *Client) previewRemoval(ctx context.Context, cmd *cobra.Command, id uint
 	if err != nil {
 		return err
 	}
-	return c.Emit(cmd, r, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w,
-			"would remove server %d (%s); voters %d would remain, with %d running and a quorum of %d\n%s\n",
-			r.Server, r.Kind, r.Voters, r.Running, r.Quorum, cliutil.DryRunNote)
-		return err
-	})
+	return c.print(cmd, r, fmt.Sprintf(
+		"would remove server %d (%s); voters %d would remain, with %d running and a quorum of %d\n%s\n",
+		r.Server, r.Kind, r.Voters, r.Running, r.Quorum, cliutil.DryRunNote))
 }

@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -30,7 +29,7 @@ func (c *Client) checkRestart() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = c.Emit(cmd, verdict.Report, func(w io.Writer) error { return writeVerdict(w, verdict, override) })
+			err = c.print(cmd, verdict.Report, verdictText(verdict, override))
 			if err != nil || verdict.Healthy {
 				return err
 			}
@@ -45,7 +44,7 @@ func (c *Client) checkRestart() *cobra.Command {
 	return cmd
 }
 
-func writeVerdict(w io.Writer, r doctor.Verdict, override string) error {
+func verdictText(r doctor.Verdict, override string) string {
 	text, refused := "", "refused: the restart could lose the quorum"
 	if r.Risk != "" {
 		refused += ", or " + r.Risk
@@ -55,12 +54,9 @@ func writeVerdict(w io.Writer, r doctor.Verdict, override string) error {
 	}
 	switch {
 	case r.Healthy:
-		text += "the restart can proceed\n"
+		return text + "the restart can proceed\n"
 	case override != "":
-		text += refused + "; " + override + "\n"
-	default:
-		text += refused + "\n"
+		refused += "; " + override
 	}
-	_, err := io.WriteString(w, text)
-	return err
+	return text + refused + "\n"
 }

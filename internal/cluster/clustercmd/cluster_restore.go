@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -68,8 +67,7 @@ func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
 	if f.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(v)
 	}
-	_, err := io.WriteString(cmd.OutOrStdout(), text)
-	return err
+	return writing(text)(cmd.OutOrStdout())
 }
 
 func newRestoreCmd(described services) *cobra.Command {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -72,15 +71,12 @@ func (c *Client) snapshotEach(ctx context.Context, cmd *cobra.Command, all []*An
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", a.Addr, a.err))
 			continue
 		}
-		err := c.Emit(cmd, a.Status, func(w io.Writer) error {
-			verb, index := "has", a.Status.Snapshot
-			if c.dryRun {
-				verb, index = "would have", a.Status.Applied
-			}
-			_, err := fmt.Fprintf(w, "server %d %s a snapshot at %d%s\n", numbers.Number(a.Status.Server), verb, index, suffix)
-			return err
-		})
-		if err != nil {
+		verb, index := "has", a.Status.Snapshot
+		if c.dryRun {
+			verb, index = "would have", a.Status.Applied
+		}
+		line := fmt.Sprintf("server %d %s a snapshot at %d%s\n", numbers.Number(a.Status.Server), verb, index, suffix)
+		if err := c.print(cmd, a.Status, line); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -61,26 +62,16 @@ func CauseOf(err error) Cause {
 	return Unreachable
 }
 
-// IsPresent reports whether the failure shows that something listens at the address.
-func (c Cause) IsPresent() bool { return c == HungUp || c == NeedsTLS || c == LacksTLS || c == Denied }
-
-func (c Cause) remedy() string {
-	switch c {
-	case TimedOut:
-		return "check whether it is running, overloaded or behind a slow link, or correct --admin"
-	case NeedsTLS:
-		return "give its address as https://HOST:PORT"
-	case LacksTLS:
-		return "give its address as http://HOST:PORT"
-	case CertificateExpired:
-		return "renew the certificate or the CA that has expired; the server reloads its files by itself"
-	case NoAccess:
-		return "run gopherwood cluster doctor, or open that server's console"
-	case Denied:
-		return "correct --admin, or give credentials that it accepts"
-	}
-	return "start it, or correct --admin"
+var remedies = map[Cause]string{
+	TimedOut:           "check whether it is running, overloaded or behind a slow link, or correct --admin",
+	NeedsTLS:           "give its address as https://HOST:PORT",
+	LacksTLS:           "give its address as http://HOST:PORT",
+	CertificateExpired: "renew the certificate or the CA that has expired; the server reloads its files by itself",
+	NoAccess:           "run gopherwood cluster doctor, or open that server's console",
+	Denied:             "correct --admin, or give credentials that it accepts",
 }
+
+func (c Cause) remedy() string { return cmp.Or(remedies[c], "start it, or correct --admin") }
 
 // alertCertificateExpired is the TLS alert certificate_expired (RFC 8446, section 6).
 const alertCertificateExpired = 45

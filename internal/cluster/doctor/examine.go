@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -48,6 +47,11 @@ func statuses(all []Member) (answers []*admin.Status) {
 	return answers
 }
 
+// votersOf are the voters that s knows.
+func votersOf(s *admin.Status) []admin.Member {
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m admin.Member) bool { return m.Kind != "voter" })
+}
+
 func knowsMore(a, b *admin.Status) bool {
 	if a.Stalled != b.Stalled && a.Ensemble == b.Ensemble && a.Term != b.Term { // a server that hangs has an old view
 		return a.Term > b.Term
@@ -74,32 +78,6 @@ func checkServers(e *Exam) {
 		default:
 			e.Add("error", 0, m.Cause.remedy(), "%s does not respond: %s", m.Addr, m.Problem)
 		}
-	}
-}
-
-// checkLineage reports several leaders or ensembles, and data that does not belong to this one.
-func checkLineage(e *Exam) {
-	r, all := e.Report, e.Members
-	leaders := map[uint64][]uint16{} // by term
-	ensembles := map[string][]*admin.Status{}
-	for _, s := range statuses(all) {
-		if s.Leads {
-			leaders[s.Term] = append(leaders[s.Term], s.Server)
-		}
-		if s.Ensemble != "" {
-			ensembles[s.Ensemble] = append(ensembles[s.Ensemble], s)
-		}
-	}
-	for _, term := range slices.Sorted(maps.Keys(leaders)) {
-		if who := leaders[term]; len(who) > 1 && len(ensembles) <= 1 {
-			r.Add("error", 0, "stop all of them and report this as a bug", "servers %d are leaders in the same term, %d", member.Numbers(who), term)
-		}
-	}
-	fenced := r.leftBehind(all)
-	if len(ensembles) > 1 {
-		r.split(ensembles)
-	} else {
-		r.foreign(all, fenced)
 	}
 }
 
@@ -272,4 +250,32 @@ func Printable(r rune) rune {
 		return r
 	}
 	return unicode.ReplacementChar
+}
+
+// orRecover adds the last resort to a remedy, unless a quorum is known to exist.
+func (r *Report) orRecover(do string) string {
+	if r.hasQuorum {
+		return do
+	}
+	return do + "; " + r.service.Recover
+}
+
+// hasQuorum reports whether a majority of the voters serves, or at least runs with its data.
+func hasQuorum(all []Member) bool {
+	return slices.ContainsFunc(statuses(all), func(s *admin.Status) bool {
+		voters, running := votersOf(s), 0
+		for _, v := range voters {
+			if (s.Leader != 0 && connected(s, v)) || hasAnswered(all, s.Ensemble, v) {
+				running++
+			}
+		}
+		return running > len(voters)/2 || (s.Leader != 0 && s.QuorumConnected)
+	})
+}
+
+// hasAnswered reports whether a member runs with its data.
+func hasAnswered(all []Member, ensemble string, who admin.Member) bool {
+	return slices.ContainsFunc(statuses(all), func(s *admin.Status) bool {
+		return s.Ensemble == ensemble && s.Server == who.Server && s.RaftID == who.RaftID && s.Stopped == ""
+	})
 }

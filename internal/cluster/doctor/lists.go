@@ -2,9 +2,7 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/platform/member"
@@ -25,10 +23,8 @@ func (r *Report) lists(s *admin.Status) {
 		return
 	}
 	voters := membership.List{}
-	for _, m := range s.Members {
-		if m.Kind == "voter" {
-			voters[m.Server] = membership.Entry{Role: membership.Voter}
-		}
+	for _, m := range votersOf(s) {
+		voters[m.Server] = membership.Entry{Role: membership.Voter}
 	}
 	for _, f := range groupDifferences(s.Differences) {
 		level := "warning"
@@ -54,20 +50,6 @@ func (f *listFinding) remedy(s *admin.Status) string {
 	return "start all listed servers and finish any rolling restart, or correct the server list; to make the ensemble match the list now: " + command
 }
 
-// split reports members of several ensembles, and which are in which.
-func (r *Report) split(ensembles map[string][]*admin.Status) {
-	var groups []string
-	for _, id := range slices.Sorted(maps.Keys(ensembles)) {
-		var servers []uint16
-		for _, s := range ensembles[id] {
-			servers = append(servers, s.Server)
-		}
-		groups = append(groups, ServerList(servers)+" in "+id)
-	}
-	r.Add("error", 0, "list the members of one ensemble in --admin; if these should be one, each side may have writes of its "+
-		"own: back up both, choose one, and start the other side's servers with their data set aside in old/", "the members belong to %d different ensembles: %s", len(ensembles), strings.Join(groups, "; "))
-}
-
 func groupDifferences(all []admin.Difference) (groups []listFinding) {
 	for _, d := range all {
 		key := membership.Difference{Server: member.Inside(d.Server)}
@@ -84,19 +66,4 @@ func groupDifferences(all []admin.Difference) (groups []listFinding) {
 		}
 	}
 	return groups
-}
-
-// foreign reports servers that have come back with another ensemble's data, as any member has seen them, unless they
-// are reported already.
-func (r *Report) foreign(all []Member, reported []uint64) {
-	var servers []uint64
-	for _, s := range statuses(all) {
-		servers = append(servers, s.Foreign...)
-	}
-	servers = slices.DeleteFunc(servers, func(server uint64) bool { return slices.Contains(reported, server) })
-	slices.Sort(servers)
-	for _, server := range slices.Compact(servers) {
-		r.Add("warning", member.Inside(server), "if its data directory is from before a restore or a recovery, set its data aside in old/, without deleting it, and start it; otherwise correct its server list",
-			"within the last minute it tried to connect with another ensemble's data, and was refused")
-	}
 }

@@ -81,27 +81,25 @@ func (p Restart) examine(all []Member) *Report {
 // mixesEnsembles reports whether servers of more than one formed ensemble have answered.
 func mixesEnsembles(all []Member) bool {
 	ensembles := map[string]bool{}
-	for _, m := range all {
-		if m.Status != nil && m.Status.Leader != 0 {
-			ensembles[m.Status.Ensemble] = true
+	for _, s := range statuses(all) {
+		if s.Leader != 0 {
+			ensembles[s.Ensemble] = true
 		}
 	}
 	return len(ensembles) > 1
 }
 
 // isPresent reports whether something has answered at the address, although not with a status.
-func isPresent(m Member) bool { return m.Cause.IsPresent() }
+func isPresent(m Member) bool {
+	return slices.Contains([]Cause{HungUp, NeedsTLS, LacksTLS, Denied}, m.Cause)
+}
 
 // examineVoters looks at the voters that view names.
 func (p Restart) examineVoters(r *Report, view *admin.Status, all []Member) {
-	voters := 0
+	voters := len(votersOf(view))
 	var removals []string
 	var healthy, unhealthy []uint64
-	for _, m := range view.Members {
-		if m.Kind != "voter" {
-			continue
-		}
-		voters++
+	for _, m := range votersOf(view) {
 		id := numbers.Number(m.Server)
 		if !p.keeps(id) {
 			removals = append(removals, fmt.Sprintf("gopherwood cluster remove %d%s", id, p.localAdmin(all)))
@@ -166,12 +164,9 @@ func examineOrder(r *Report, healthy, unhealthy []uint64, quorum int) {
 
 // examineOutage judges a change to an ensemble without a leader. It may be the repair, unless too few voters stay.
 func (p Restart) examineOutage(r *Report, view *admin.Status) {
-	voters, staying := 0, 0
-	for _, m := range view.Members {
-		if m.Kind != "voter" {
-			continue
-		}
-		if voters++; p.keeps(numbers.Number(m.Server)) {
+	voters, staying := len(votersOf(view)), 0
+	for _, m := range votersOf(view) {
+		if p.keeps(numbers.Number(m.Server)) {
 			staying++
 		}
 	}
@@ -197,12 +192,12 @@ func isConclusive(r *Report, all []Member) bool {
 // awaitedVoters are the servers that stay, that a list names as voters, and that have not become voters yet.
 func (p Restart) awaitedVoters(view *admin.Status) (servers []uint64) {
 	for _, d := range view.Differences {
-		if p.keeps(d.Server) && d.Listed == "voter" && d.Actual != "voter" && !slices.Contains(servers, d.Server) {
+		if p.keeps(d.Server) && d.Listed == "voter" && d.Actual != "voter" {
 			servers = append(servers, d.Server)
 		}
 	}
 	slices.Sort(servers)
-	return servers
+	return slices.Compact(servers)
 }
 
 // voterProblem says why a voter can't be counted on; "" if it can.

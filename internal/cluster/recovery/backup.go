@@ -51,11 +51,6 @@ func download(ctx context.Context, members []Member, allowStale bool, w io.Write
 	return info, err
 }
 
-// KeepsStateOnDisk reports whether the members' service has its state in a database (replica.Durable).
-func KeepsStateOnDisk(members []Member) bool {
-	return slices.ContainsFunc(members, func(m Member) bool { return m.Status.Durable })
-}
-
 // rank orders the members by how well they serve as the source.
 func rank(members []Member) ([]Member, error) {
 	ensemble := ""

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -25,8 +24,7 @@ type condition struct {
 // Notifier reports a server's state to systemd, for a unit with Type=notify. Without NOTIFY_SOCKET it does nothing.
 type Notifier struct {
 	log  *slog.Logger
-	stop context.CancelFunc
-	done sync.WaitGroup
+	stop func() // waits for poll
 }
 
 // Notify reports what ready returns, until Stopping or Close. The server counts as started once it is ready, or once
@@ -48,11 +46,12 @@ func Notify(ready func() (ok bool, status string), rep *replica.Replica, log *sl
 }
 
 func startNotifier(patience time.Duration, log *slog.Logger, check func() condition) *Notifier {
-	ctx, stop := context.WithCancel(context.Background())
-	n := &Notifier{log: log, stop: stop}
-	if os.Getenv("NOTIFY_SOCKET") != "" {
-		n.done.Go(func() { n.poll(ctx, patience, check) })
-	}
+	n := &Notifier{log: log}
+	n.stop = concurrent.Start(func(ctx context.Context) {
+		if os.Getenv("NOTIFY_SOCKET") != "" {
+			n.poll(ctx, patience, check)
+		}
+	})
 	return n
 }
 
@@ -85,10 +84,7 @@ func (n *Notifier) Stopping() {
 }
 
 // Close returns when nothing more is reported. It is idempotent.
-func (n *Notifier) Close() {
-	n.stop()
-	n.done.Wait()
-}
+func (n *Notifier) Close() { n.stop() }
 
 // send sends assignments, as sd_notify(3) defines them.
 func (n *Notifier) send(news ...string) {
