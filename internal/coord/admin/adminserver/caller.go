@@ -1,6 +1,7 @@
 package adminserver
 
 import (
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
 
 	"gopherwood/internal/coord/admin/access"
 	"gopherwood/internal/coord/server"
@@ -152,4 +155,39 @@ func endpoints(r *http.Request) (from, to netip.AddrPort) {
 func addrPort(text string) netip.AddrPort {
 	a, _ := netip.ParseAddrPort(text)
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
+}
+
+// passwords checks SASL passwords. A check costs milliseconds, so they run one at a time, and a correct password is
+// remembered briefly: a feed presents it with every request.
+type passwords struct {
+	hashing sync.Mutex
+
+	mu      sync.Mutex // guards the rest
+	correct map[[sha256.Size]byte][]zk.ID
+	since   time.Time // when correct was last emptied
+}
+
+func (p *passwords) check(srv *server.Server, name, password string) ([]zk.ID, error) {
+	key := sha256.Sum256([]byte(name + ":" + password))
+	if ids := p.recall(key); ids != nil {
+		return ids, nil
+	}
+	p.hashing.Lock()
+	defer p.hashing.Unlock()
+	ids, err := srv.SASLIdentities(name, password)
+	if err == nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.correct[key] = ids
+	}
+	return ids, err
+}
+
+func (p *passwords) recall(key [sha256.Size]byte) []zk.ID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.since) > passwordMemory || len(p.correct) > maxPasswords {
+		p.correct, p.since = map[[sha256.Size]byte][]zk.ID{}, time.Now()
+	}
+	return p.correct[key]
 }

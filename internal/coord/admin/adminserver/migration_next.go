@@ -1,5 +1,10 @@
 package adminserver
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Next is the operator's next step.
 func (m *Migration) Next() string {
 	switch {
@@ -28,4 +33,24 @@ func (m *Migration) Next() string {
 		return `move the remaining clients to this ensemble, then "gopherwood migrate finish"; to roll back, "gopherwood migrate back --by-files"`
 	}
 	return `start the servers with empty data directories and --follow zk1:2181,zk2:2181,zk3:2181, or "gopherwood migrate import" the files of a stopped ZooKeeper server`
+}
+
+// MergeMigrations adds to the leader's status what only the other members know: a standby stays with its member
+// when another one leads.
+func MergeMigrations(all []*Migration) *Migration {
+	s := *all[max(0, slices.IndexFunc(all, func(s *Migration) bool { return s.Leads }))]
+	s.Standby, s.Refused = nil, map[uint64]string{}
+	for _, o := range all {
+		if s.MayFollow {
+			s.Standby, s.Departed = append(s.Standby, o.Standby...), append(s.Departed, o.Departed...)
+		}
+		for id, why := range o.Refused {
+			s.Refused[id] = cmp.Or(s.Refused[id], why)
+		}
+	}
+	slices.SortFunc(s.Standby, func(a, b Standby) int {
+		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.HeardMs, b.HeardMs))
+	})
+	s.Standby = slices.CompactFunc(s.Standby, func(a, b Standby) bool { return a.ID == b.ID })
+	return &s
 }

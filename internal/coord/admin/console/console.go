@@ -36,7 +36,6 @@ type Config struct {
 // Console serves the pages.
 type Console struct {
 	Config  // constant
-	pages   []page
 	members ensemble
 	logins  logins
 	trend   trend.Recorder
@@ -44,32 +43,31 @@ type Console struct {
 	guesses chan struct{} // has one for each log-in that is being checked
 	writing chan struct{} // and this one for each change
 	looking chan struct{} // and this one for each search of the history
-	quit    chan struct{} // closed at the end
 
 	deleteTime, surveyTime time.Duration // constant; tests shorten them
 }
 
 // New makes the pages of a server.
 func New(cfg Config) *Console {
-	c := &Console{Config: cfg, pages: allPages(), guesses: make(chan struct{}, maxGuesses), writing: make(chan struct{}, maxWrites), quit: make(chan struct{})}
+	c := &Console{Config: cfg, deleteTime: deleteTime, surveyTime: surveyTime}
+	c.guesses, c.writing = make(chan struct{}, maxGuesses), make(chan struct{}, maxWrites)
 	c.looking = make(chan struct{}, maxLookbacks)
-	c.deleteTime, c.surveyTime = deleteTime, surveyTime
 	c.members.init(cfg.Operator, cfg.Server)
 	return c
 }
 
 // Close ends the open streams, and the questions to other members.
 func (c *Console) Close() {
-	close(c.quit)
-	c.members.close()
+	c.members.rounds.cancel()
+	c.members.rounds.wg.Wait()
 }
 
 // Handler serves everything below /ui/, and /ui.
 func (c *Console) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /ui", func(w http.ResponseWriter, _ *http.Request) { webui.Redirect(w, "ui/") })
-	for i := range c.pages {
-		mux.HandleFunc("GET /ui/"+c.pages[i].pattern, func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, &c.pages[i]) })
+	for _, p := range allPages() {
+		mux.HandleFunc("GET /ui/"+p.pattern, func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, &p) })
 	}
 	mux.HandleFunc("GET /ui/data", c.download)
 	mux.HandleFunc("POST /ui/login", c.login)

@@ -95,11 +95,6 @@ func (e *ensemble) init(op *adminserver.Operator, srv *server.Server) {
 	}
 }
 
-func (e *ensemble) close() {
-	e.rounds.cancel()
-	e.rounds.wg.Wait()
-}
-
 // word asks a member a four-letter word, or says why it has no answer.
 func word(ctx context.Context, addr, name string) (text string, err error) {
 	if addr == "" {
@@ -193,8 +188,7 @@ func parseConnections(text string, server uint64) (all []connection) {
 }
 
 // own are this server's connections.
-func (e *ensemble) own() []connection {
-	var all []connection
+func (e *ensemble) own() (all []connection) {
 	for _, o := range e.srv.Connections() {
 		all = append(all, connection{
 			Client: o.Client, Session: o.Session, Server: e.srv.Config().ID, Received: o.Received, Queued: o.Queued, Watches: o.Watches, Since: o.Accepted,

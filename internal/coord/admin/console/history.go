@@ -43,7 +43,8 @@ func (c *Console) history(v *visit) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	view := &historyView{Path: path, Above: crumbs(path), Disabled: !c.hasHistory(), Exists: c.exists(v, path)}
+	view := &historyView{Path: path, Above: crumbs(path), Disabled: !c.hasHistory()}
+	c.Server.Read(func(t *tree.Tree) { view.Exists = t.Permits(path, zk.PermRead, v.auth) })
 	if view.Disabled {
 		return view, nil
 	}
@@ -81,12 +82,6 @@ func (view *historyView) add(t *change.Transaction, room *int) {
 	}
 	e.More = len(t.Changes) - len(e.Changes)
 	view.Entries, view.Changes = append(view.Entries, e), view.Changes+len(e.Changes)
-}
-
-// exists reports whether the visitor can read a znode now.
-func (c *Console) exists(v *visit, path string) (readable bool) {
-	c.Server.Read(func(t *tree.Tree) { readable = t.Permits(path, zk.PermRead, v.auth) })
-	return readable
 }
 
 // historyReach says how far back this server's history is complete.

@@ -113,18 +113,16 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, move 
 ) {
 	if !own.Leads { // only the leader knows how far the others are, but they say it themselves, all at about the same time
 		own.Last = newest(now)
-		for i := range own.Members {
-			m := &own.Members[i]
+		for i, m := range own.Members {
 			if a := now[member.Number(m.Server)]; a.err == nil && !a.late {
-				m.Match = uint64(a.what.int("raft_applied_index"))
+				own.Members[i].Match = uint64(a.what.int("raft_applied_index"))
 			}
 		}
 	}
 	local := visibleSource{checks.Local{Operator: c.Operator, History: c.History}, c.Server, v, move}
 	in := doctor.Input{Members: []doctor.Member{{Status: own, At: time.Now(), Source: local}}, ClientPorts: map[uint16]error{}}
 	in.Services = []doctor.Service{checks.Service(nil)}
-	for i := range own.Members {
-		m := &own.Members[i]
+	for _, m := range own.Members {
 		if slices.ContainsFunc(in.Members, func(o doctor.Member) bool { return o.Status.Server == m.Server }) {
 			continue
 		}
@@ -161,10 +159,10 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, move 
 }
 
 // mayBeFirewalled reports whether m is an observer that this server hears from. It need not accept connections.
-func mayBeFirewalled(m *admin.Member) bool { return m.Kind == "observer" && (m.Active || m.Measured) }
+func mayBeFirewalled(m admin.Member) bool { return m.Kind == "observer" && (m.Active || m.Measured) }
 
 // statusBy is as much of another member's account as its figures tell.
-func (c *Console) statusBy(f said, m *admin.Member, own *admin.Status) *admin.Status {
+func (c *Console) statusBy(f said, m admin.Member, own *admin.Status) *admin.Status {
 	s := &admin.Status{
 		Server: m.Server, RaftID: m.RaftID, Ensemble: own.Ensemble, Role: f["server_state"], Leader: own.Leader, Term: uint64(f.int("raft_term")), Applied: uint64(f.int("raft_applied_index")),
 		Commit: uint64(f.int("raft_commit_index")), LogBytes: f.int("raft_log_bytes"), DiskFull: f.int("disk_full") == 1, Phase: meter.Running.String(),
@@ -201,12 +199,11 @@ func (c *Console) addStandby(m *adminserver.Migration, now map[uint64]answer[sai
 func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, now map[uint64]answer[said]) {
 	lines := c.members.lines()
 	commit := int64(newest(now))
-	for i := range own.Members {
-		m := &own.Members[i]
+	for _, m := range own.Members {
 		id := member.Number(m.Server)
 		a, there := now[id]
 		r := rowOf(id, a)
-		r.Seen = m
+		r.Seen = &m
 		r.Self, r.Addr = m.Server == own.Server, lines[id].ClientAddr()
 		if r.Self && r.Addr == "" {
 			r.Addr = view.Account.ClientAddr

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/webui"
@@ -64,7 +65,7 @@ type troubleView struct {
 
 func (c *Console) told(v *visit, t trouble) troubleView {
 	view := troubleView{Text: t.text, Path: t.path, Typed: t.typed}
-	if t.path == "" || !v.allowed {
+	if t.path == "" || v.refusal != nil {
 		return view
 	}
 	view.Past = t.status == http.StatusNotFound && c.hasHistory()
@@ -181,4 +182,26 @@ func (c *Console) noticesFor(v *visit) notices {
 		c.Server.Read(func(t *tree.Tree) { n.Stranger = !t.HasRights(v.user.ids) })
 	}
 	return n
+}
+
+// stream sends a page's content again each time it has changed.
+func (c *Console) stream(w http.ResponseWriter, r *http.Request, p *page) {
+	var state string // see page.still
+	var made time.Time
+	var took time.Duration
+	stream := webui.Stream{Open: &c.streams, Max: maxLive, Quit: c.members.rounds.ctx.Done()}
+	stream.Serve(w, r, func() ([]byte, time.Duration) {
+		began := time.Now()
+		v := c.visit(r) // the log-in may be over
+		if p.still != nil {
+			was := state
+			state = p.still(c, v)
+			if state != "" && state == was && began.Sub(made) < liveRest {
+				return nil, took
+			}
+		}
+		content, _ := c.content(v, p)
+		made, took = began, time.Since(began)-v.waited
+		return content, took
+	})
 }

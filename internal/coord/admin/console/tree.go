@@ -253,7 +253,7 @@ func (c *Console) download(w http.ResponseWriter, r *http.Request) {
 	path := v.query.Get("path")
 	code := zk.ErrNoAuth
 	var data []byte
-	if v.allowed && zk.ValidatePath(path) == nil {
+	if v.refusal == nil && zk.ValidatePath(path) == nil {
 		c.Server.Read(func(t *tree.Tree) {
 			data, _, code = t.Get(path, v.auth)
 			data = slices.Clone(data)

@@ -26,8 +26,7 @@ type visit struct {
 	query   url.Values
 	ids     []zk.ID // the address first, then what was proved
 	auth    []zk.ID // ids with what the server gives them
-	allowed bool    // to see anything of the tree
-	refusal error   // why not
+	refusal error   // why it may see nothing of the tree; nil: it may
 	paths   access.Paths
 	user    *user         // who is logged in; nil: nobody
 	waited  time.Duration // for other members
@@ -44,7 +43,6 @@ func (c *Console) visit(r *http.Request) *visit {
 	policy := c.Operator.Gate.Policy()
 	v.ids, v.auth = caller.IDs, access.Identities(caller, policy)
 	v.refusal, v.paths = access.Decide(caller, access.Read, policy), access.ClientPaths(caller, policy)
-	v.allowed = v.refusal == nil
 	return v
 }
 
@@ -87,7 +85,7 @@ func (v *visit) here() string {
 // may is an error for whoever may see nothing of the tree.
 func (v *visit) may() error {
 	switch {
-	case v.allowed:
+	case v.refusal == nil:
 		return nil
 	case adminserver.NeedsLogin(v.refusal):
 		return trouble{status: http.StatusUnauthorized, text: "Authentication required: " + v.refusal.Error() + "."}

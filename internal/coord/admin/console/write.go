@@ -62,7 +62,7 @@ func (c *Console) perform(w http.ResponseWriter, v *visit, ch *edit) error {
 	switch {
 	case !c.Write:
 		return trouble{status: http.StatusForbidden, text: "The console is read-only. Start the server with --ui-write to allow changes."}
-	case len(v.ids) < 2 || !v.allowed:
+	case len(v.ids) < 2 || v.refusal != nil:
 		return unchanged(http.StatusUnauthorized, "you are not logged in")
 	}
 	select {

@@ -3,7 +3,6 @@ package health
 
 import (
 	"context"
-	"time"
 
 	"gopherwood/history/change"
 	"gopherwood/internal/cluster/doctor"
@@ -40,9 +39,7 @@ func Service(probe Probe) doctor.Service {
 		{Name: "settings", Needs: []*doctor.Route{settingsRoute, historyRoute}, Run: checkSettings},
 		{Name: "migration", Needs: []*doctor.Route{migrationRoute}, Run: func(e *doctor.Exam) { checkMigration(e, probe) }},
 		doctor.EachAnswer(sequencesRoute, checkSequences),
-		doctor.EachAnswer(logTimeRoute, func(r *doctor.Report, _ *doctor.Member, t adminserver.LogTime) {
-			checkLogTime(r, time.Duration(t.AheadMs)*time.Millisecond)
-		}),
+		doctor.EachAnswer(logTimeRoute, checkLogTime),
 		doctor.EachAnswer(listingsRoute, checkListings),
 		doctor.EachAnswer(resourcesRoute, func(r *doctor.Report, m *doctor.Member, res adminserver.Resources) {
 			checkResources(r, res, m.Status.Server)

@@ -8,7 +8,7 @@ const (
 	// Retention is how far back samples are kept.
 	Retention = time.Hour
 
-	// maxSamples is the size of the ring buffer.
+	// maxSamples bounds the samples that a Recorder keeps.
 	maxSamples = int(Retention / Interval)
 	// maxPoints bounds the points of an uninterrupted series. Longer windows merge consecutive samples.
 	maxPoints = 180

@@ -2,7 +2,7 @@
 // for the graphs of the web console.
 //
 // A Recorder reads counters that the server maintains anyway, so it adds nothing to the request path. It stores the
-// differences between consecutive readings in a ring buffer of fixed size. Nothing is written to disk.
+// differences between consecutive readings in a list of bounded length. Nothing is written to disk.
 package trend
 
 import (
@@ -52,12 +52,12 @@ type sample struct {
 
 // Recorder holds the samples. The zero value is ready to use, and its methods may be called concurrently.
 type Recorder struct {
-	mu         sync.Mutex
-	ring       [maxSamples]sample
-	first, end int // the ring holds the samples with first <= seq < end
-	last       Reading
-	lastAt     time.Time
-	leader     Leader // the last one known
+	mu     sync.Mutex
+	all    []sample // oldest first; at most maxSamples
+	next   int      // the seq of the next one
+	last   Reading
+	lastAt time.Time
+	leader Leader // the last one known
 }
 
 // Run takes a reading now and then every Interval, until quit is closed.
@@ -78,10 +78,10 @@ func (r *Recorder) Add(at time.Time, now Reading) {
 	at = at.Round(0) // the monotonic clock stops while the machine sleeps, which would hide that gap
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for r.end > r.first && !r.ring[(r.end-1)%maxSamples].at.Before(at) { // the clock was set back
-		r.end--
+	for len(r.all) > 0 && !r.all[len(r.all)-1].at.Before(at) { // the clock was set back
+		r.all, r.next = r.all[:len(r.all)-1], r.next-1
 	}
-	s := sample{seq: r.end, at: at, sessions: now.Sessions}
+	s := sample{seq: r.next, at: at, sessions: now.Sessions}
 	if elapsed := at.Sub(r.lastAt); elapsed >= minSpacing && elapsed <= maxSpacing {
 		s.elapsed, s.reads, s.writes = elapsed, now.Reads.since(r.last.Reads), now.Writes.since(r.last.Writes)
 		if s.requests = now.Requests - r.last.Requests; s.requests < 0 {
@@ -94,19 +94,6 @@ func (r *Recorder) Add(at time.Time, now Reading) {
 		}
 		r.leader = now.Leader
 	}
-	r.ring[r.end%maxSamples] = s
-	r.end++
-	r.first = max(r.first, r.end-maxSamples)
+	r.all, r.next = append(r.all[max(0, len(r.all)+1-maxSamples):], s), r.next+1
 	r.last, r.lastAt = now, at
-}
-
-// samples returns a copy of the ring's content, oldest first.
-func (r *Recorder) samples() []sample {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	all := make([]sample, 0, r.end-r.first)
-	for seq := r.first; seq < r.end; seq++ {
-		all = append(all, r.ring[seq%maxSamples])
-	}
-	return all
 }

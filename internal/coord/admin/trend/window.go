@@ -37,7 +37,9 @@ type Election struct {
 // Window returns the data up to now. While readings arrive on time it ends at the latest one, so it changes only once
 // per Interval.
 func (r *Recorder) Window(now time.Time) Window {
-	all := r.samples()
+	r.mu.Lock()
+	all := slices.Clone(r.all)
+	r.mu.Unlock()
 	w := Window{End: now.Round(0), Span: spans[0]}
 	if n := len(all); n > 0 && w.End.Sub(all[n-1].at) <= maxSpacing {
 		w.End = all[n-1].at
