@@ -83,10 +83,6 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	return nil, e
 }
 
-func (c *Client) ask(ctx context.Context, method, what string, query url.Values, answer any) error {
-	return c.Ask(ctx, method, Prefix+what, query, answer)
-}
-
 // Ask sends a request and decodes the JSON response into answer. The path must begin with a slash, and may be one of
 // the service's own routes on the same port.
 func (c *Client) Ask(ctx context.Context, method, path string, query url.Values, answer any) error {
@@ -106,21 +102,25 @@ func (c *Client) Send(ctx context.Context, method, path string, query url.Values
 	return nil
 }
 
+// ask calls one of the handler's routes.
+func ask[T any](ctx context.Context, c *Client, method, what string, query url.Values) (*T, error) {
+	answer := new(T)
+	return answer, c.Ask(ctx, method, Prefix+what, query, answer)
+}
+
 func (c *Client) change(ctx context.Context, what string, query url.Values) (*Status, error) {
-	s := &Status{}
-	return s, c.ask(ctx, http.MethodPost, what, query, s)
+	return ask[Status](ctx, c, http.MethodPost, what, query)
 }
 
 // Status returns the member's status.
 func (c *Client) Status(ctx context.Context) (*Status, error) {
-	s := &Status{}
-	return s, c.ask(ctx, http.MethodGet, "status", nil, s)
+	return ask[Status](ctx, c, http.MethodGet, "status", nil)
 }
 
 // Log returns up to n entries of the member's Raft log, starting at index from.
 func (c *Client) Log(ctx context.Context, from uint64, n int) (*replica.Log, error) {
-	l := &replica.Log{}
-	return l, c.ask(ctx, http.MethodGet, "log", url.Values{"from": {strconv.FormatUint(from, 10)}, "n": {strconv.Itoa(n)}}, l)
+	query := url.Values{"from": {strconv.FormatUint(from, 10)}, "n": {strconv.Itoa(n)}}
+	return ask[replica.Log](ctx, c, http.MethodGet, "log", query)
 }
 
 // Snapshot makes the member write a snapshot.
@@ -170,7 +170,7 @@ func (c *Client) backup(ctx context.Context, w io.Writer, query url.Values) (rep
 		return replica.BackupInfo{}, err
 	}
 	defer resp.Body.Close()
-	to := &backupWriter{w: w}
+	to := &trackingWriter{w: w}
 	info, err := replica.VerifyBackup(io.TeeReader(resp.Body, to))
 	if to.err != nil {
 		return info, fmt.Errorf("admin: the backup could not be written: %w", to.err)
@@ -181,25 +181,10 @@ func (c *Client) backup(ctx context.Context, w io.Writer, query url.Values) (rep
 	return info, nil
 }
 
-// backupWriter records write errors, so that a full local disk is not reported as a corrupt backup.
-type backupWriter struct {
-	w   io.Writer
-	err error
-}
-
-// Write implements io.Writer.
-func (t *backupWriter) Write(b []byte) (int, error) {
-	n, err := t.w.Write(b)
-	if err != nil {
-		t.err = err
-	}
-	return n, err
-}
-
 // Authorize returns the error with which the member would refuse a change by this client, and changes nothing. It
 // returns nil for a member that is too old to tell.
 func (c *Client) Authorize(ctx context.Context) error {
-	err := c.ask(ctx, http.MethodPost, "authorize", nil, &struct{}{})
+	_, err := ask[struct{}](ctx, c, http.MethodPost, "authorize", nil)
 	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
 		return nil
 	}

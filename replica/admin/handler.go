@@ -219,15 +219,17 @@ func (h *handler) backup(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// trackingWriter records whether anything was written.
+// trackingWriter records whether anything was written, and a write error: a full local disk is no corrupt backup.
 type trackingWriter struct {
 	w     io.Writer
 	began bool
+	err   error
 }
 
-func (s *trackingWriter) Write(b []byte) (int, error) {
-	s.began = true
-	return s.w.Write(b)
+func (t *trackingWriter) Write(b []byte) (int, error) {
+	n, err := t.w.Write(b)
+	t.began, t.err = true, cmp.Or(err, t.err)
+	return n, err
 }
 
 // serverParam parses a server ID from a query parameter.

@@ -26,7 +26,7 @@ import (
 // The identity decides what the rest is worth. A log counts only once the identity names an ensemble, so a new log is
 // written first and the identity after it; if the process dies in between, the next one removes that log. A log holds
 // all that the server has acknowledged as ID.RaftID; a server whose log is gone or damaged goes on as another
-// incarnation (renew). So, after Open and between any two calls:
+// incarnation (Rejoin). So, after Open and between any two calls:
 //
 //	ID.Formed() == (Log != nil)
 //
@@ -253,9 +253,11 @@ func (d *Dir) CloseLog() error {
 }
 
 // Unlock lets others have the directory.
-func (d *Dir) Unlock() error {
-	if d.lock == nil {
-		return nil
+func (d *Dir) Unlock() (err error) {
+	for _, lock := range []io.Closer{d.logLock, d.lock} {
+		if lock != nil {
+			err = errors.Join(err, lock.Close())
+		}
 	}
-	return errors.Join(d.unlockLogDir(), d.lock.Close())
+	return err
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path/filepath"
 
@@ -62,15 +61,10 @@ func (id *identity) kind(server uint16) Identity {
 
 // readIdentity reads the file; nil without an error when there is none.
 func readIdentity(fsys vfs.FS, dir string) (*identity, error) {
-	f, err := fsys.Open(filepath.Join(dir, IdentityFile))
+	b, err := vfs.ReadFile(fsys, filepath.Join(dir, IdentityFile), maxIdentity)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, fmt.Errorf("replica: open identity: %w", err)
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxIdentity))
 	if err != nil {
 		return nil, fmt.Errorf("replica: read identity: %w", err)
 	}

@@ -188,7 +188,7 @@ func votersOf(ids []member.ID) *pb.ConfState {
 }
 
 // clusterOf is the name of the ensemble that was formed by those incarnations.
-func clusterOf(ids []member.ID) uint64 {
+func clusterOf[ID ~uint64](ids []ID) uint64 {
 	h := fnv.New64a()
 	for _, id := range ids {
 		h.Write(binary.LittleEndian.AppendUint64(nil, uint64(id)))
@@ -198,9 +198,5 @@ func clusterOf(ids []member.ID) uint64 {
 
 // ClusterOfVoters is the name of the ensemble with this configuration, if its voters are still those that formed it.
 func ClusterOfVoters(cs *pb.ConfState) uint64 {
-	var ids []member.ID
-	for _, id := range slices.Sorted(slices.Values(cs.GetVoters())) {
-		ids = append(ids, member.ID(id))
-	}
-	return clusterOf(ids)
+	return clusterOf(slices.Sorted(slices.Values(cs.GetVoters())))
 }

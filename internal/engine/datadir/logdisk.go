@@ -36,13 +36,6 @@ func (d *Dir) lockLogDir() error {
 	return nil
 }
 
-func (d *Dir) unlockLogDir() error {
-	if d.logLock == nil {
-		return nil
-	}
-	return d.logLock.Close()
-}
-
 // attachLog finds the log of a server that is starting, once its identity is known.
 func (d *Dir) attachLog() error {
 	if !d.ID.Formed() {

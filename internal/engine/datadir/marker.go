@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"gopherwood/internal/platform/vfs"
@@ -69,15 +67,10 @@ func (d *Dir) unmark(name string) error {
 
 // readMarker returns the marker that takes precedence; zero values if there is none.
 func (d *Dir) readMarker() (Marker, marker, error) {
-	files := map[Marker]string{
-		MarkerIncomplete: incompleteFile,
-		MarkerFenced:     fencedFile,
-		MarkerStale:      StaleFile,
-	}
-	for _, kind := range slices.Sorted(maps.Keys(files)) {
-		switch b, err := vfs.ReadFile(d.FS, filepath.Join(d.Path, files[kind]), maxIdentity); {
+	for i, name := range []string{incompleteFile, fencedFile, StaleFile} { // in the order of Marker
+		switch b, err := vfs.ReadFile(d.FS, filepath.Join(d.Path, name), maxIdentity); {
 		case err == nil:
-			return kind, parseMarker(string(b)), nil
+			return MarkerIncomplete + Marker(i), parseMarker(string(b)), nil
 		case !errors.Is(err, fs.ErrNotExist):
 			return 0, marker{}, fmt.Errorf("replica: data directory: %w", err)
 		}

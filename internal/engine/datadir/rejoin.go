@@ -26,7 +26,8 @@ func (d *Dir) Rejoin(reason Reason) error {
 	if err := d.retireLog(reason); err != nil {
 		return err
 	}
-	if err := d.renew(); err != nil {
+	d.ID = identity{RaftID: newIdentity(d.Server).RaftID, ClusterID: d.ID.ClusterID, Origin: d.ID.Origin}
+	if err := d.Save(); err != nil {
 		return err
 	}
 	f := &d.Findings
@@ -84,13 +85,4 @@ func (d *Dir) moveLogAside(suffix string) (aside string, err error) {
 		return aside, fmt.Errorf("replica: move the log aside: %w", err)
 	}
 	return aside, nil
-}
-
-// renew gives the server a new incarnation in the same ensemble.
-func (d *Dir) renew() error {
-	id := newIdentity(d.Server)
-	id.ClusterID = d.ID.ClusterID
-	id.Origin = d.ID.Origin
-	d.ID = id
-	return d.Save()
 }

@@ -132,14 +132,13 @@ func (s *Source) Close() {
 }
 
 func (s *Source) watch() {
-	tick := time.NewTicker(WatchInterval)
-	defer tick.Stop()
+	tick := time.Tick(WatchInterval)
 	daily := time.Tick(expiryWarnEvery)
 	for {
 		select {
 		case <-daily:
 			s.warnOfExpiries(s.material.Load())
-		case <-tick.C:
+		case <-tick:
 			s.refresh()
 			s.endDenied()
 		case <-s.quit:

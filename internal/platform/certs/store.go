@@ -113,8 +113,7 @@ func (s *Store) content() (b []byte, password string, err error) {
 }
 
 // pair reads a certificate chain and its private key.
-func (s *Store) pair(others KeyStores) (tls.Certificate, error) {
-	var none tls.Certificate
+func (s *Store) pair(others KeyStores) (none tls.Certificate, err error) {
 	b, password, err := s.content()
 	if err != nil {
 		return none, err

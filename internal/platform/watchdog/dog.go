@@ -49,7 +49,9 @@ func serve(caller *os.File) {
 	signal.Notify(d.exits, syscall.SIGCHLD)
 	if d.start() {
 		d.tell()
-		d.watch(receive[order](orders))
+		later := receive[order](orders)
+		d.watch(later)
+		go d.forward(later)
 		d.stop()
 	}
 	d.Done = true
@@ -120,7 +122,6 @@ func (d *dog) watch(orders <-chan order) {
 		select {
 		case o, ok := <-orders:
 			if !ok || o.Stop {
-				go d.forward(orders)
 				return
 			}
 			d.Lease = max(d.Lease, o.Lease)
@@ -131,7 +132,6 @@ func (d *dog) watch(orders <-chan order) {
 		}
 	}
 	d.Expired = !d.Ended
-	go d.forward(orders)
 }
 
 // forward passes on signals while the processes are being stopped.

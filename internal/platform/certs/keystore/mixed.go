@@ -14,6 +14,7 @@ import (
 	"encoding/asn1"
 	"errors"
 	"fmt"
+	"hash"
 	"slices"
 )
 
@@ -26,19 +27,21 @@ import (
 // The library has checked the file and its password before.
 
 var (
-	oidData       = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 7, 1}
-	oidEncrypted  = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 7, 6}
-	oidCertBag    = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 12, 10, 1, 3}
-	oidPBES2      = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, 13}
-	oidHMACSHA1   = asn1.ObjectIdentifier{1, 2, 840, 113549, 2, 7}
-	oidHMACSHA256 = asn1.ObjectIdentifier{1, 2, 840, 113549, 2, 9}
-	oidHMACSHA512 = asn1.ObjectIdentifier{1, 2, 840, 113549, 2, 11}
+	oidData      = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 7, 1}
+	oidEncrypted = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 7, 6}
+	oidCertBag   = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 12, 10, 1, 3}
+	oidPBES2     = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, 13}
 	// oidTrusted is Java's attribute of a certificate that is trusted (trustedCertEntry).
 	oidTrusted = asn1.ObjectIdentifier{2, 16, 840, 1, 113894, 746875, 1, 1}
 )
 
 // aesKeyBytes are AES's modes of CBC, by their identifiers.
 var aesKeyBytes = map[string]int{"2.16.840.1.101.3.4.1.2": 16, "2.16.840.1.101.3.4.1.22": 24, "2.16.840.1.101.3.4.1.42": 32}
+
+// prfs are the hashes of the HMACs, by their identifiers. The default is SHA-1.
+var prfs = map[string]func() hash.Hash{
+	"": sha1.New, "1.2.840.113549.2.7": sha1.New, "1.2.840.113549.2.9": sha256.New, "1.2.840.113549.2.11": sha512.New,
+}
 
 // maxIterations bounds what a file may ask for; Java and OpenSSL take 10,000 and 2,048.
 const maxIterations = 10_000_000
@@ -170,13 +173,8 @@ func decrypt(parameters, b []byte, password string) ([]byte, error) {
 		return nil, err
 	}
 	keyBytes, iv := aesKeyBytes[scheme.Encrypt.Algorithm.String()], scheme.Encrypt.Parameters.Bytes
-	prf := sha1.New
-	switch {
-	case derive.PRF.Algorithm.Equal(oidHMACSHA256):
-		prf = sha256.New
-	case derive.PRF.Algorithm.Equal(oidHMACSHA512):
-		prf = sha512.New
-	case derive.PRF.Algorithm != nil && !derive.PRF.Algorithm.Equal(oidHMACSHA1):
+	prf, known := prfs[derive.PRF.Algorithm.String()]
+	if !known {
 		return nil, errOldCipher
 	}
 	if keyBytes == 0 || len(iv) != aes.BlockSize || len(b) == 0 || len(b)%aes.BlockSize != 0 || derive.Iterations < 1 || derive.Iterations > maxIterations {
