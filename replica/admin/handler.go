@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/sockowner"
 	"gopherwood/replica"
 )
 
@@ -77,6 +79,25 @@ func FromHere(req *http.Request) bool {
 	}
 	from, _, err := net.SplitHostPort(req.RemoteAddr)
 	return err == nil && isLoopback(from) && (name == "localhost" || isLoopback(strings.Trim(name, "[]")))
+}
+
+// FromOwner reports whether a request is local ([FromHere]) and was made by root or by the user that runs this process.
+// Unlike other local users, those two can already read the data directory. Only Linux reveals the owner of a
+// connection; on other systems FromOwner is the same as FromHere.
+func FromOwner(req *http.Request) bool {
+	if !FromHere(req) {
+		return false
+	}
+	local, ok := req.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	if !ok {
+		return true // a call within this process
+	}
+	remote, err := netip.ParseAddrPort(req.RemoteAddr)
+	if err != nil {
+		return false
+	}
+	_, trusted := sockowner.Trusted(remote, local.AddrPort())
+	return trusted
 }
 
 func isLoopback(host string) bool { return net.ParseIP(host).IsLoopback() }

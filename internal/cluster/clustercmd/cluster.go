@@ -9,15 +9,12 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cluster/doctor"
-	"gopherwood/internal/cluster/machine"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
 	numbers "gopherwood/internal/platform/member"
@@ -267,128 +264,4 @@ func writing(text string) func(io.Writer) error {
 		_, err := io.WriteString(w, text)
 		return err
 	}
-}
-
-func serverArg(text string) (uint16, error) {
-	id, ok := numbers.ParseNumber(text)
-	if !ok {
-		return 0, cliutil.Usagef("invalid server ID %q; use 0 to %d", text, numbers.MaxNumber)
-	}
-	return numbers.Inside(id), nil
-}
-
-func (c *Client) members() *cobra.Command {
-	return c.Command("members", "List the members with their roles, replication lag and versions",
-		"Only the leader knows the lag; include it in --admin. VERSION is the highest one of the service's\n"+
-			"commands that a member supports, or 0 if it does not say.", cobra.NoArgs,
-		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
-			a, _, err := c.askBest(ctx)
-			if err != nil {
-				return err
-			}
-			return c.print(cmd, a.Status, membersText(a.Status))
-		})
-}
-
-func membersText(s *admin.Status) string {
-	if s.Forming != "" {
-		return fmt.Sprintf("server %d is bootstrapping: %s\n", numbers.Number(s.Server), s.Forming)
-	}
-	var b strings.Builder
-	t := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SERVER\tKIND\tROLE\tSTATE\tLAG\tADDRESS\tVERSION\tPRIORITY\tNAME")
-	for _, m := range s.Members {
-		role, state, lag := "follower", "away", "-"
-		switch {
-		case m.Server == s.Leader:
-			role = "leader"
-		case m.Kind != "voter":
-			role = "learner"
-		}
-		if m.Connected || m.Active {
-			state = "connected"
-		}
-		if s.Leads {
-			lag = strconv.FormatUint(s.Last-min(s.Last, m.Match), 10)
-		}
-		version := "-"
-		if m.Announced {
-			version = strconv.FormatUint(m.Version, 10)
-		}
-		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", numbers.Number(m.Server), m.Kind, role, state, lag,
-			cliutil.OrDash(m.PeerAddr), version, m.Priority, cliutil.OrDash(cliutil.Escaped(m.Name)))
-	}
-	t.Flush() // into a Builder, which never fails
-	fmt.Fprintf(&b, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, max(s.Last, s.Commit), s.Snapshot, s.Phase, machine.Title(s.Machine))
-	return b.String()
-}
-
-// changed prints the members after a change.
-func (c *Client) changed(cmd *cobra.Command, s *admin.Status, err error) error {
-	if err != nil {
-		return err
-	}
-	return c.print(cmd, s, membersText(s))
-}
-
-func (c *Client) add() *cobra.Command {
-	observer := false
-	cmd := c.Command("add ID", "Add a server as a voter or an observer",
-		"Start the server first, with an empty data directory and the current members in its server list. It replicates as a learner until it is added.", cobra.ExactArgs(1),
-		func(ctx context.Context, cmd *cobra.Command, args []string) error {
-			return c.addServer(ctx, cmd, args[0], observer)
-		})
-	cmd.Flags().BoolVar(&observer, "observer", false, "add it as a non-voting observer")
-	c.waitFlag(cmd)
-	return cmd
-}
-
-func (c *Client) promote() *cobra.Command {
-	cmd := c.Command("promote ID", "Promote an observer or a learner to voter", "The server must be connected and caught up.", cobra.ExactArgs(1),
-		func(ctx context.Context, cmd *cobra.Command, args []string) error {
-			return c.addServer(ctx, cmd, args[0], false)
-		})
-	c.waitFlag(cmd)
-	return cmd
-}
-
-func (c *Client) waitFlag(cmd *cobra.Command) {
-	cliutil.DurationVar(cmd.Flags(), &c.wait, "wait", addWait, "how long to wait for the server to catch up")
-	cliutil.AtLeast(cmd.Flags(), "wait", time.Duration(0))
-}
-
-func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, observer bool) error {
-	id, err := serverArg(arg)
-	if err != nil {
-		return err
-	}
-	late := time.Now().Add(c.wait)
-	for {
-		s, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*admin.Status, error) { return cl.Add(ctx, id, observer) })
-		if e, refused := errors.AsType[*admin.Error](err); !refused || e.Status != http.StatusConflict {
-			return c.changed(cmd, s, err)
-		}
-		if time.Now().After(late) {
-			return fmt.Errorf("%w; on slow disks or links, raise --wait and --timeout", err)
-		}
-		// It may be about to catch up, or another change about to be over.
-		if !concurrent.Sleep(ctx, 100*time.Millisecond) {
-			return err
-		}
-	}
-}
-
-func (c *Client) transfer() *cobra.Command {
-	return c.Command("transfer [ID]", "Transfer leadership to another voter", "Without ID, the most up-to-date voter becomes the leader.", cobra.MaximumNArgs(1),
-		func(ctx context.Context, cmd *cobra.Command, args []string) error {
-			to := uint16(0)
-			if len(args) > 0 {
-				var err error
-				if to, err = serverArg(args[0]); err != nil {
-					return err
-				}
-			}
-			s, err := c.transferTo(ctx, to)
-			return c.changed(cmd, s, err)
-		})
 }

@@ -207,15 +207,7 @@ func pemBlocks(b []byte) (certs []*x509.Certificate, keys []*pem.Block, err erro
 	if notText == nil {
 		b = []byte(indentation.ReplaceAllString(text, ""))
 	}
-	for {
-		var block *pem.Block
-		block, b = pem.Decode(b)
-		if block == nil && notText != nil && len(certs)+len(keys) == 0 {
-			return nil, nil, fmt.Errorf("it holds nothing in PEM: %w", notText)
-		}
-		if block == nil {
-			return certs, keys, nil
-		}
+	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		switch {
 		case block.Type == "CERTIFICATE" || block.Type == "X509 CERTIFICATE" || block.Type == "TRUSTED CERTIFICATE":
 			c, err := x509.ParseCertificate(block.Bytes)
@@ -227,6 +219,10 @@ func pemBlocks(b []byte) (certs []*x509.Certificate, keys []*pem.Block, err erro
 			keys = append(keys, block)
 		}
 	}
+	if notText != nil && len(certs)+len(keys) == 0 {
+		return nil, nil, fmt.Errorf("it holds nothing in PEM: %w", notText)
+	}
+	return certs, keys, nil
 }
 
 func parseKey(block *pem.Block, password string, others KeyStores) (crypto.PrivateKey, error) {

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/x509"
 	"encoding/asn1"
 	"encoding/hex"
@@ -55,10 +56,7 @@ func (a *attribute) write(b *strings.Builder) {
 	keyword, known := keywords[a.Type.String()]
 	isText := a.Value.Class == asn1.ClassUniversal && slices.Contains(stringTags, a.Value.Tag)
 	if !known || !isText {
-		if !known {
-			keyword = a.Type.String()
-		}
-		b.WriteString(keyword + "=#" + hex.EncodeToString(a.Value.FullBytes))
+		b.WriteString(cmp.Or(keyword, a.Type.String()) + "=#" + hex.EncodeToString(a.Value.FullBytes))
 		return
 	}
 	b.WriteString(keyword + "=")

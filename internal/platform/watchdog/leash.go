@@ -1,6 +1,7 @@
 package watchdog
 
 import (
+	"cmp"
 	"context"
 	"encoding/gob"
 	"os"
@@ -23,9 +24,7 @@ func (l *leash) send(message any) {
 }
 
 func (l *leash) stop() {
-	if l.stopped == 0 {
-		l.stopped = now()
-	}
+	l.stopped = cmp.Or(l.stopped, now())
 	l.send(order{Stop: true})
 }
 
@@ -70,10 +69,7 @@ func (l *leash) react(before, r report) {
 
 // takeOver stops the processes of a watchdog that has died, and reports whether they are gone.
 func (l *leash) takeOver(orphans *tree) bool {
-	from := now()
-	if l.stopped != 0 {
-		from = l.stopped
-	}
+	from := cmp.Or(l.stopped, now())
 	if l.Lease != nil {
 		from = min(from, l.leaseEnd())
 	}

@@ -1,6 +1,7 @@
 package adminserver
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -242,7 +243,7 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 	}
 	all = append(all, slownessSamples(&st)...)
 	if configured > 0 {
-		all = append(all, sample{"peer_state", peerState(a.Mode), text, ""},
+		all = append(all, sample{"peer_state", cmp.Or(peerStates[a.Mode], "following - broadcast"), text, ""},
 			sample{"synced_observers", count.syncedObservers, gauge, "Observers within 1,000 entries of the commit index."})
 	}
 	if a.Mode == "observer" {
@@ -282,17 +283,9 @@ func boolean(b bool) int {
 
 const neverQueues = "Always 0: there is no per-follower packet queue. Leader only."
 
-// peerState is the server's role and phase as ZooKeeper's QuorumPeer shows them.
-func peerState(mode string) string {
-	switch mode {
-	case "looking":
-		return mode + " - election"
-	case "leader":
-		return "leading - broadcast"
-	case "observer":
-		return "observing - broadcast"
-	}
-	return "following - broadcast"
+// peerStates are the server's role and phase as ZooKeeper's QuorumPeer shows them, unless it is a follower.
+var peerStates = map[string]string{
+	"looking": "looking - election", "leader": "leading - broadcast", "observer": "observing - broadcast",
 }
 
 // authFailures are those of clients and of requests to the admin port.

@@ -19,10 +19,9 @@ type Operator struct {
 	listings server.ListingSurvey
 
 	// constant
-	cfg     Config
-	srv     *server.Server
-	limits  server.Config   // of srv
-	allowed map[string]bool // four-letter words
+	cfg    Config
+	srv    *server.Server
+	limits server.Config // of srv
 
 	snapshots, restores gate
 	rivals              rivals
@@ -38,7 +37,6 @@ func New(cfg Config, srv *server.Server) *Operator {
 	o := &Operator{cfg: cfg.withDefaults(), srv: srv, limits: srv.Config()}
 	o.Gate = &Gate{cfg: &o.cfg, srv: srv}
 	o.oldServers.fs, o.oldServers.dir = cmp.Or(cfg.FS, vfs.OS()), cfg.DataDir
-	o.allowed = allowedWords(o.cfg.FourLetterWords, o.limits.ReadOnly)
 	answers := make(map[string]func(server.Asker) []byte, len(words))
 	for name := range words {
 		answers[name] = func(a server.Asker) []byte {

@@ -74,7 +74,9 @@ func (o *Operator) restoreFrom(c *call) (zxid int64, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("no space for the snapshot: %w; nothing was changed", err)
 	}
-	size, err := c.receive(f)
+	rc := http.NewResponseController(c.writer)
+	_ = rc.SetWriteDeadline(time.Time{}) // the upload may take as long as it makes progress
+	size, err := io.Copy(f, io.LimitReader(upload{rc, c.request.Body}, tree.MaxStagedBytes+1))
 	switch {
 	case err != nil:
 		return 0, fmt.Errorf("the snapshot upload is incomplete: %w; nothing was changed", err)
@@ -99,15 +101,6 @@ func trySnapshot(f *io.SectionReader) error {
 		return fmt.Errorf("this is not a complete Gopherwood snapshot: %w; nothing was changed", err)
 	}
 	return nil
-}
-
-// receive writes the request's body to w, up to a byte more than may be staged, for as long as it comes. The request
-// has no other deadline from then on.
-func (c *call) receive(w io.Writer) (size int64, err error) {
-	rc := http.NewResponseController(c.writer)
-	// Errors are those of a writer that has no deadlines, as in tests.
-	_ = rc.SetWriteDeadline(time.Time{})
-	return io.Copy(w, io.LimitReader(upload{rc, c.request.Body}, tree.MaxStagedBytes+1))
 }
 
 // upload is a request's body, each read of which may wait for restoreStall.

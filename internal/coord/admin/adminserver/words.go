@@ -49,20 +49,13 @@ var words = map[string]word{
 
 const notServing = "This ZooKeeper instance is not currently serving requests\n"
 
-// allowedWords is a whitelist as a set. srvr is always in it, as in ZooKeeper, and with the read-only mode isro is, by
-// which a client that is connected to a server without a majority finds one with it (ZooKeeper's
-// FourLetterCommands.isEnabled and ClientCnxn).
-func allowedWords(list []string, readOnly bool) map[string]bool {
-	allowed := map[string]bool{"srvr": true, "isro": readOnly}
-	for _, w := range list {
-		if w == "*" {
-			for known := range words {
-				allowed[known] = true
-			}
-		}
-		allowed[w] = true
-	}
-	return allowed
+// allows applies the whitelist. srvr is always in it, as in ZooKeeper, and with the read-only mode isro is, by which a
+// client that is connected to a server without a majority finds one with it (ZooKeeper's FourLetterCommands.isEnabled
+// and ClientCnxn).
+func (o *Operator) allows(name string) bool {
+	_, known := words[name]
+	listed := slices.Contains(o.cfg.FourLetterWords, name) || known && slices.Contains(o.cfg.FourLetterWords, "*")
+	return listed || name == "srvr" || name == "isro" && o.limits.ReadOnly
 }
 
 // Word is the answer to a four-letter word. Only the words that show paths call paths.
@@ -70,7 +63,7 @@ func (o *Operator) Word(name string, paths func() access.Paths) []byte {
 	b := wordAnswer{paths: paths}
 	w, known := words[name]
 	switch {
-	case !o.allowed[name]:
+	case !o.allows(name):
 		b.WriteString(name + " is not executed because it is not in the whitelist.\n")
 	case !known:
 		b.WriteString(name + " is not a known four-letter word.\n")

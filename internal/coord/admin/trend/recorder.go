@@ -79,7 +79,8 @@ func (r *Recorder) Add(at time.Time, now Reading) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for len(r.all) > 0 && !r.all[len(r.all)-1].at.Before(at) { // the clock was set back
-		r.all, r.next = r.all[:len(r.all)-1], r.next-1
+		r.all = r.all[:len(r.all)-1]
+		r.next--
 	}
 	s := sample{seq: r.next, at: at, sessions: now.Sessions}
 	if elapsed := at.Sub(r.lastAt); elapsed >= minSpacing && elapsed <= maxSpacing {
@@ -94,6 +95,7 @@ func (r *Recorder) Add(at time.Time, now Reading) {
 		}
 		r.leader = now.Leader
 	}
-	r.all, r.next = append(r.all[max(0, len(r.all)+1-maxSamples):], s), r.next+1
+	r.all = append(r.all[max(0, len(r.all)+1-maxSamples):], s)
+	r.next++
 	r.last, r.lastAt = now, at
 }
