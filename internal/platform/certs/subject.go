@@ -29,11 +29,9 @@ var stringTags = []int{12, 19, 20, 22, 27, 28, 30}
 
 // Subject is the distinguished name of a certificate's owner as RFC 2253 writes it and Java's X500Principal.getName() does: the last part first. A
 // name that cannot be read is "".
-func Subject(c *x509.Certificate) string { return distinguishedName(c.RawSubject) }
-
-func distinguishedName(raw []byte) string {
+func Subject(c *x509.Certificate) string {
 	var name []relativeNameSET
-	if rest, err := asn1.Unmarshal(raw, &name); err != nil || len(rest) > 0 {
+	if rest, err := asn1.Unmarshal(c.RawSubject, &name); err != nil || len(rest) > 0 {
 		return ""
 	}
 	slices.Reverse(name)

@@ -1,11 +1,11 @@
 package watchdog
 
 import (
+	"bytes"
 	"os"
 	"strconv"
 	"syscall"
 
-	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -34,12 +34,29 @@ func processTable() (table []process, ok bool) {
 	if self, err := os.Readlink("/proc/self"); err != nil || self != strconv.Itoa(os.Getpid()) {
 		return nil, false
 	}
-	all, err := procfs.AllProcs()
-	for _, p := range all {
-		stat, err := p.Stat() // it fails if the process has just ended
-		if err == nil && (stat.State != "Z" || stat.NumThreads != 1) {
-			table = append(table, process{p.PID, stat.PPID, stat.PGRP})
+	entries, err := os.ReadDir("/proc")
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err != nil {
+			continue
+		}
+		stat, _ := os.ReadFile("/proc/" + e.Name() + "/stat") // empty if it has just ended
+		if p, ok := parseStat(pid, stat); ok {
+			table = append(table, p)
 		}
 	}
 	return table, err == nil
+}
+
+// parseStat reads /proc/PID/stat; false for a zombie.
+func parseStat(pid int, stat []byte) (p process, ok bool) {
+	const state, parent, group, threads = 0, 1, 2, 17 // counted from the end of the name, which may contain anything
+	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	if len(fields) <= threads || string(fields[state]) == "Z" && string(fields[threads]) == "1" {
+		return p, false
+	}
+	p.pid = pid
+	p.parent, _ = strconv.Atoi(string(fields[parent]))
+	p.group, _ = strconv.Atoi(string(fields[group]))
+	return p, true
 }

@@ -90,14 +90,6 @@ func (o *Operator) configuration() []field {
 	return all
 }
 
-// osVersion is the kernel's release.
-func osVersion() string {
-	if b, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
-		return strings.TrimSpace(string(b))
-	}
-	return "<NA>"
-}
-
 // environment is what this process runs in, under the names that ZooKeeper's clients look for (Environment.list).
 func (o *Operator) environment() [][2]string {
 	or := func(v string, err error) string {
@@ -110,6 +102,7 @@ func (o *Operator) environment() [][2]string {
 	if u, err := user.Current(); err == nil {
 		name, home = u.Username, u.HomeDir
 	}
+	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	const mb = 1 << 20
 	var mem runtime.MemStats
 	runtime.ReadMemStats(&mem)
@@ -126,7 +119,7 @@ func (o *Operator) environment() [][2]string {
 		{"go.version", runtime.Version()},
 		{"os.name", runtime.GOOS},
 		{"os.arch", runtime.GOARCH},
-		{"os.version", osVersion()},
+		{"os.version", or(strings.TrimSpace(string(kernel)), err)},
 		{"user.name", name},
 		{"user.home", home},
 		{"user.dir", or(os.Getwd())},

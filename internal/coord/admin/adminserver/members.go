@@ -4,7 +4,6 @@ import (
 	"maps"
 	"net"
 	"os"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -132,10 +131,10 @@ func multiAddress(host string, port int) object {
 func (o *Operator) putProperties(c *call) {
 	all := map[string]string{
 		"file.separator": string(os.PathSeparator), "path.separator": string(os.PathListSeparator), "line.separator": "\n",
-		"os.name": runtime.GOOS, "os.arch": runtime.GOARCH, "os.version": osVersion(), "go.version": runtime.Version(),
 	}
 	for _, e := range o.environment() {
-		if strings.HasPrefix(e[0], "user.") {
+		switch e[0] {
+		case "os.name", "os.arch", "os.version", "go.version", "user.name", "user.home", "user.dir":
 			all[e[0]] = e[1]
 		}
 	}

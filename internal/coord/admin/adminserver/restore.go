@@ -159,7 +159,6 @@ type stager struct {
 
 // stagerDone is an outcome.
 type stagerDone struct {
-	code zk.Code
 	zxid int64
 	err  error
 }
@@ -169,7 +168,12 @@ func (st *stager) Done(result any, err error) {
 	d := stagerDone{err: err}
 	if err == nil {
 		r := result.(*tree.Result) // lasts until the next Apply
-		d.code, d.zxid = r.Code, r.Zxid
+		d.zxid = r.Zxid
+		if r.Code == zk.ErrMarshalling {
+			d.err = fmt.Errorf("%w: the members can't read it as a snapshot", errStaging)
+		} else if r.Code != zk.OK {
+			d.err = fmt.Errorf("%w: another restore has started in the meantime", errStaging)
+		}
 	}
 	st.done <- d
 }
@@ -212,15 +216,7 @@ func (st *stager) wait(ctx context.Context) error {
 	case d := <-st.done:
 		st.inFlight--
 		st.zxid = d.zxid
-		switch {
-		case d.err != nil:
-			return d.err
-		case d.code == zk.ErrMarshalling:
-			return fmt.Errorf("%w: the members can't read it as a snapshot", errStaging)
-		case d.code != zk.OK:
-			return fmt.Errorf("%w: another restore has started in the meantime", errStaging)
-		}
-		return nil
+		return d.err
 	case <-time.After(restoreStall):
 		return errRestoreStalled
 	case <-ctx.Done():

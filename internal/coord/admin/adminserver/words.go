@@ -27,9 +27,9 @@ type wordAnswer struct {
 
 // words are those that are known.
 var words = map[string]word{
-	"ruok": {(*Operator).writeRuok, false},
-	"srvr": {(*Operator).writeSrvr, true},
-	"stat": {(*Operator).writeStat, true},
+	"ruok": {func(_ *Operator, b *wordAnswer) { b.WriteString("imok") }, false},
+	"srvr": {func(o *Operator, b *wordAnswer) { o.writeStats(b, nil) }, true},
+	"stat": {func(o *Operator, b *wordAnswer) { o.writeStats(b, o.srv.Connections()) }, true},
 	"mntr": {(*Operator).writeMntr, true},
 	"conf": {(*Operator).writeConf, true},
 	"cons": {(*Operator).writeCons, true},
@@ -78,8 +78,6 @@ func (o *Operator) Word(name string, paths func() access.Paths) []byte {
 	return b.Bytes()
 }
 
-func (o *Operator) writeRuok(b *wordAnswer) { b.WriteString("imok") }
-
 func (o *Operator) writeIsro(b *wordAnswer) {
 	switch {
 	case o.srv.IsServing():
@@ -90,9 +88,6 @@ func (o *Operator) writeIsro(b *wordAnswer) {
 		b.WriteString("null")
 	}
 }
-
-func (o *Operator) writeSrvr(b *wordAnswer) { o.writeStats(b, nil) }
-func (o *Operator) writeStat(b *wordAnswer) { o.writeStats(b, o.srv.Connections()) }
 
 // writeStats tells of the server, and of clients if that is not nil.
 func (o *Operator) writeStats(b *wordAnswer, clients []server.Connection) {

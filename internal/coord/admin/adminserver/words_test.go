@@ -102,7 +102,9 @@ func TestAllowedWords(t *testing.T) {
 		{[]string{"*"}, true, "wchp", true},
 		{[]string{"stat"}, true, "wchp", false},
 	} {
-		if got := allowedWords(c.list, c.readOnly)[c.word]; got != c.want {
+		o := &Operator{cfg: Config{FourLetterWords: c.list}}
+		o.limits.ReadOnly = c.readOnly
+		if got := o.allows(c.word); got != c.want {
 			t.Errorf("%s with the list %q, read-only mode %v: %v, want %v", c.word, c.list, c.readOnly, got, c.want)
 		}
 	}
