@@ -86,7 +86,8 @@ func (c *Client) backup() *cobra.Command {
 			if info.Stale {
 				fmt.Fprintln(cmd.ErrOrStderr(), `warning: this backup may be stale: it can lack acknowledged writes, even some on that server's disk, which "gopherwood cluster recover" would keep`)
 			}
-			text := fmt.Sprintf("%s holds %s; from server %d, %d bytes\n", name, summary.State(), numbers.Number(info.Server), info.Size)
+			text := fmt.Sprintf("%s holds %s; from server %d, %d bytes\n",
+				name, summary.State(), numbers.Number(info.Server), info.Size)
 			return cliutil.Emit(told, c.json, jsonBackup{summary, numbers.Number(info.Server)}, writing(text))
 		})
 	cmd.Flags().BoolVar(&allowStale, "allow-stale", false, "without a quorum, back up a member's applied state, which may lack acknowledged writes")

@@ -52,7 +52,8 @@ func (c *checkup) text() (text string) {
 	if !c.Healthy {
 		verdict = "not healthy"
 	}
-	return text + fmt.Sprintf("%s: %d asked, %s\n", verdict, len(c.Asked), english.Plural(len(c.Findings), "finding", ""))
+	return text + fmt.Sprintf("%s: %d asked, %s\n",
+		verdict, len(c.Asked), english.Plural(len(c.Findings), "finding", ""))
 }
 
 const checkRestartHelp = `Changes nothing. Succeeds if the remaining voters are healthy, and keep a quorum while the others are gone

@@ -72,7 +72,8 @@ func membersText(s *admin.Status) string {
 			cliutil.OrDash(m.PeerAddr), version, m.Priority, cliutil.OrDash(cliutil.Escaped(m.Name)))
 	}
 	t.Flush() // into a Builder, which never fails
-	fmt.Fprintf(&b, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, max(s.Last, s.Commit), s.Snapshot, s.Phase, machine.Title(s.Machine))
+	fmt.Fprintf(&b, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n",
+		numbers.Number(s.Server), s.Term, s.Applied, max(s.Last, s.Commit), s.Snapshot, s.Phase, machine.Title(s.Machine))
 	return b.String()
 }
 

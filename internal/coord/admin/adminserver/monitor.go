@@ -244,7 +244,8 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 	all = append(all, slownessSamples(&st)...)
 	if configured > 0 {
 		all = append(all, sample{"peer_state", cmp.Or(peerStates[a.Mode], "following - broadcast"), text, ""},
-			sample{"synced_observers", count.syncedObservers, gauge, "Observers within 1,000 entries of the commit index."})
+			sample{"synced_observers", count.syncedObservers, gauge,
+				"Observers within 1,000 entries of the commit index."})
 	}
 	if a.Mode == "observer" {
 		all = append(all, sample{"observer_master_id", a.Leader, gauge, "ID of the server that this observer follows. Observers only."})
@@ -264,7 +265,8 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 		sample{"learners", count.connected, gauge, "Connected followers and observers. Leader only."},
 		sample{"learner_handler_qp_size", sizes, gauge, neverQueues},
 		sample{"learner_handler_qp_time_ms", times, gauge, neverQueues},
-		sample{"synced_followers", count.syncedFollowers, gauge, "Followers within 1,000 entries of the commit index. Leader only."},
+		sample{"synced_followers", count.syncedFollowers, gauge,
+			"Followers within 1,000 entries of the commit index. Leader only."},
 		sample{"synced_non_voting_followers", 0, gauge, "Always 0: non-voting followers count as observers. Leader only."},
 		sample{"last_proposal_size", lastSize, gauge, "Size of the last command, in bytes; -1 if there was none. Leader only."},
 		sample{"min_proposal_size", minSize, gauge, "Size of the smallest command, in bytes. Leader only."},

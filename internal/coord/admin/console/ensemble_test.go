@@ -98,8 +98,8 @@ func TestEnsemble(t *testing.T) {
 	poll.Until(r.t, "the last one knows that it is alone", func() bool {
 		return !left.Server.HasLeader() && !left.Server.IsServing()
 	})
-	for i := range left.pages.pages {
-		link := strings.TrimSuffix(left.pages.pages[i].pattern, "{$}")
+	for i := range allPages() {
+		link := strings.TrimSuffix(allPages()[i].pattern, "{$}")
 		quick := false
 		for range 3 { // a busy machine may hold one up
 			began := time.Now()
