@@ -19,29 +19,8 @@ type Barrier struct {
 
 // Set raises the barrier. It does nothing if the barrier is already set.
 func (b *Barrier) Set(ctx context.Context) error {
-	for {
-		err := createNode(ctx, b.Client, b.Path, nil, b.ACL)
-		if errors.Is(err, zk.ErrNodeExists) {
-			return nil
-		}
-		if !connectionLost(b.Client, err) {
-			return err
-		}
-	}
-}
-
-// createNode creates a node. It creates the parents only if they are missing, because the client may lack permission
-// for them.
-func createNode(ctx context.Context, c *client.Client, path string, data []byte, acl []zk.ACL) error {
-	_, err := c.Create(ctx, path, data, client.CreateOptions{ACL: acl})
-	if !errors.Is(err, zk.ErrNoNode) {
-		return err
-	}
-	if err := makeParents(ctx, c, zk.Parent(path), acl); err != nil {
-		return err
-	}
-	_, err = c.Create(ctx, path, data, client.CreateOptions{ACL: acl})
-	return err
+	err := retry(b.Client, func() error { return createNode(ctx, b.Client, b.Path, nil, b.ACL) })
+	return ignore(zk.ErrNodeExists, err)
 }
 
 // Lift removes the barrier and releases all waiters. It does nothing if the barrier is not set.
@@ -50,26 +29,10 @@ func (b *Barrier) Lift(ctx context.Context) error { return deleteNode(ctx, b.Cli
 // Wait blocks until the barrier is not set, or ctx is done.
 func (b *Barrier) Wait(ctx context.Context) error {
 	for {
-		_, there, err := b.Client.Exists(ctx, b.Path)
-		if err == nil && !there {
-			return nil
-		}
-		if err == nil {
-			err = awaitNodeChange(ctx, b.Client, b.Path)
-		}
-		if err != nil && !connectionLost(b.Client, err) {
+		if _, there, err := statOf(ctx, b.Client, b.Path); err != nil || !there {
 			return err
 		}
-	}
-}
-
-func deleteNode(ctx context.Context, c *client.Client, path string) error {
-	for {
-		err := c.Delete(ctx, path, client.AnyVersion)
-		if errors.Is(err, zk.ErrNoNode) {
-			return nil
-		}
-		if !connectionLost(c, err) {
+		if err := awaitNodeChange(ctx, b.Client, b.Path); err != nil {
 			return err
 		}
 	}
@@ -111,10 +74,7 @@ func (b *DoubleBarrier) Enter(ctx context.Context) error {
 func (b *DoubleBarrier) await(ctx context.Context) error {
 	ready := zk.Join(b.Path, readyNode)
 	for {
-		_, there, w, err := b.Client.ExistsW(ctx, ready)
-		if connectionLost(b.Client, err) {
-			continue
-		}
+		_, there, w, err := watchStat(ctx, b.Client, ready)
 		if err != nil {
 			return err
 		}
@@ -125,11 +85,8 @@ func (b *DoubleBarrier) await(ctx context.Context) error {
 				return err
 			}
 			_, err = b.Client.Create(ctx, ready, nil, client.CreateOptions{ACL: b.ACL})
-			if err == nil || errors.Is(err, zk.ErrNodeExists) {
-				return nil
-			}
 			if !connectionLost(b.Client, err) {
-				return err
+				return ignore(zk.ErrNodeExists, err)
 			}
 			continue
 		}

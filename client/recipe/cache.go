@@ -125,12 +125,10 @@ func (k *Cache[T]) listen(w *client.Watch) {
 			k.dirty[e.Path] = true
 		}
 		k.mu.Unlock()
-		k.signal()
+		concurrent.Notify(k.wake)
 	}
-	k.signal()
+	concurrent.Notify(k.wake)
 }
-
-func (k *Cache[T]) signal() { concurrent.Notify(k.wake) }
 
 func (k *Cache[T]) run(ctx context.Context, w *client.Watch) {
 	var err error
@@ -157,9 +155,7 @@ func (k *Cache[T]) run(ctx context.Context, w *client.Watch) {
 	if ctx.Err() == nil {
 		k.err = err
 	}
-	close(k.changed)
-	k.changed = make(chan struct{})
-	close(k.changed)
+	close(k.changed) // and it stays closed
 }
 
 // refresh reads the changed nodes again.

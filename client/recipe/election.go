@@ -28,16 +28,16 @@ type Leader struct {
 // Campaign blocks until the caller is elected, or ctx is done. Observers see value, typically the candidate's name or
 // address. To resign, call [Held.Release].
 func (e *Election) Campaign(ctx context.Context, value []byte) (*Held, error) {
-	return e.waitQueue(value).enter(ctx, true)
+	return e.lock(value).enter(ctx, useElection, true)
 }
 
 // Try is like Campaign, but fails with [ErrHeld] instead of waiting if there is another leader or candidate.
 func (e *Election) Try(ctx context.Context, value []byte) (*Held, error) {
-	return e.waitQueue(value).enter(ctx, false)
+	return e.lock(value).enter(ctx, useElection, false)
 }
 
-func (e *Election) waitQueue(value []byte) *waitQueue {
-	return (&Lock{Client: e.Client, Path: e.Path, Names: e.Names, Data: value, ACL: e.ACL}).waitQueue(useElection)
+func (e *Election) lock(value []byte) *Lock {
+	return &Lock{Client: e.Client, Path: e.Path, Names: e.Names, Data: value, ACL: e.ACL}
 }
 
 // Leader returns the current leader, or the zero Leader if there is none.
@@ -56,24 +56,12 @@ func (e *Election) Leader(ctx context.Context) (Leader, error) {
 // zero Leader while there is none. A slow consumer may miss intermediate leaders, but always gets the latest.
 func (e *Election) Observe(ctx context.Context) iter.Seq2[Leader, error] {
 	return func(yield func(Leader, error) bool) {
-		last := Leader{Token: -1}
-		for {
-			l, w, err := e.watchLeader(ctx)
-			if err != nil {
-				yield(Leader{}, err)
+		last := int64(-1)
+		for l, err := range observe(ctx, e.watchLeader) {
+			if (err != nil || l.Token != last) && !yield(l, err) {
 				return
 			}
-			if l.Token != last.Token {
-				if !yield(l, nil) {
-					w.Stop()
-					return
-				}
-				last = l
-			}
-			if err := awaitEvent(ctx, w); err != nil {
-				yield(Leader{}, err)
-				return
-			}
+			last = l.Token
 		}
 	}
 }

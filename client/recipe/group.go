@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -60,30 +61,14 @@ func (g *Group[T]) take(ctx context.Context, path string, data []byte) error {
 	c, o := g.Client, client.CreateOptions{Mode: zk.ModeEphemeral, ACL: g.ACL}
 	for {
 		_, err := c.Create(ctx, path, data, o)
-		if errors.Is(err, zk.ErrNoNode) {
-			err = makeParents(ctx, c, g.Path, g.ACL)
-			if err == nil {
+		switch {
+		case errors.Is(err, zk.ErrNoNode):
+			if err = makeParents(ctx, c, g.Path, g.ACL); err == nil {
 				continue
 			}
-		}
-		if errors.Is(err, zk.ErrNodeExists) {
-			var stat zk.Stat
-			var there bool
-			stat, there, err = c.Exists(ctx, path)
-			switch {
-			case err != nil || !there:
-			case stat.EphemeralOwner == c.SessionID(): // the response was lost, or this session has already joined
-				_, err = c.Set(ctx, path, data, client.AnyVersion)
-				if err == nil {
-					return nil
-				}
-			default:
-				_, err = c.Multi(ctx, replacement(path, stat.Version, data, o))
-				if err == nil {
-					return nil
-				}
-			}
-			if err == nil || errors.Is(err, zk.ErrNoNode) || errors.Is(err, zk.ErrBadVersion) {
+		case errors.Is(err, zk.ErrNodeExists):
+			err = g.takeOver(ctx, path, data, o)
+			if errors.Is(err, zk.ErrNoNode) || errors.Is(err, zk.ErrBadVersion) {
 				continue // it has changed meanwhile
 			}
 		}
@@ -91,6 +76,20 @@ func (g *Group[T]) take(ctx context.Context, path string, data []byte) error {
 			return err
 		}
 	}
+}
+
+// takeOver makes a node that exists this session's.
+func (g *Group[T]) takeOver(ctx context.Context, path string, data []byte, o client.CreateOptions) error {
+	stat, there, err := g.Client.Exists(ctx, path)
+	switch {
+	case err != nil || !there:
+		return cmp.Or(err, error(zk.ErrNoNode))
+	case stat.EphemeralOwner == g.Client.SessionID(): // the response was lost, or this session has already joined
+		_, err = g.Client.Set(ctx, path, data, client.AnyVersion)
+	default:
+		_, err = g.Client.Multi(ctx, replacement(path, stat.Version, data, o))
+	}
+	return err
 }
 
 // replacement returns a transaction that replaces the node at the given version. The new node gets the next version, so
@@ -148,26 +147,16 @@ func (g *Group[T]) read(ctx context.Context, names []string) (map[string]Entry[T
 // Watch yields the current members, and again whenever one joins or leaves, until ctx is done or an error occurs. A
 // slow consumer may miss intermediate states, but always gets the latest.
 func (g *Group[T]) Watch(ctx context.Context) iter.Seq2[map[string]Entry[T], error] {
-	return func(yield func(map[string]Entry[T], error) bool) {
-		for {
-			names, w, err := watchDirectory(ctx, g.Client, g.Path)
-			var members map[string]Entry[T]
-			if err == nil {
-				members, err = g.read(ctx, names)
-			}
-			if err == nil && !yield(members, nil) {
-				w.Stop()
-				return
-			}
-			if err == nil {
-				err = awaitEvent(ctx, w)
-			} else if w != nil {
-				w.Stop()
-			}
-			if err != nil {
-				yield(nil, err)
-				return
-			}
+	return observe(ctx, func(ctx context.Context) (map[string]Entry[T], *client.Watch, error) {
+		names, w, err := watchDirectory(ctx, g.Client, g.Path)
+		if err != nil {
+			return nil, nil, err
 		}
-	}
+		members, err := g.read(ctx, names)
+		if err != nil {
+			w.Stop()
+			return nil, nil, err
+		}
+		return members, w, nil
+	})
 }

@@ -56,15 +56,12 @@ func (h *Held) version() int32 {
 	if !h.node.named {
 		return client.AnyVersion
 	}
-	for c := h.node.c; h.ctx.Err() == nil; {
-		err := c.Sync(h.ctx, h.Path)
-		if connectionLost(c, err) {
-			continue
-		}
-		if stat, _, failed := statOf(h.ctx, c, h.Path); err == nil && failed == nil && stat.Czxid == h.Token {
-			return stat.Version
-		}
-		break
+	c := h.node.c
+	if h.ctx.Err() != nil || retry(c, func() error { return c.Sync(h.ctx, h.Path) }) != nil {
+		return noVersion
+	}
+	if stat, _, err := statOf(h.ctx, c, h.Path); err == nil && stat.Czxid == h.Token {
+		return stat.Version
 	}
 	return noVersion
 }
@@ -134,29 +131,24 @@ func (h *Held) guard(users *contenders, dir string, s *scheme) {
 
 // watchNode sets a watch on the holder's node. It returns ErrRemoved if the session no longer owns the node.
 func (h *Held) watchNode(ctx context.Context) (zk.Stat, error) {
-	c := h.node.c
-	for {
-		stat, there, w, err := c.ExistsW(ctx, h.Path)
-		switch {
-		case connectionLost(c, err):
-			continue
-		case err != nil:
-			return stat, err
-		case !there || stat.EphemeralOwner != c.SessionID():
-			w.Stop()
-			return stat, ErrRemoved
-		}
-		h.mu.Lock()
-		h.watch = w
-		over := h.ctx.Err() != nil
-		h.mu.Unlock()
-		if over {
-			w.Stop()
-			return stat, context.Cause(h.ctx)
-		}
-		w.Do(h.changed)
-		return stat, nil
+	stat, there, w, err := watchStat(ctx, h.node.c, h.Path)
+	if err != nil {
+		return stat, err
 	}
+	if !there || stat.EphemeralOwner != h.node.c.SessionID() {
+		w.Stop()
+		return stat, ErrRemoved
+	}
+	h.mu.Lock()
+	h.watch = w
+	over := h.ctx.Err() != nil
+	h.mu.Unlock()
+	if over {
+		w.Stop()
+		return stat, context.Cause(h.ctx)
+	}
+	w.Do(h.changed)
+	return stat, nil
 }
 
 // changed handles an event on the holder's node.

@@ -24,15 +24,11 @@ type Lock struct {
 
 // Acquire blocks until the lock is acquired, or ctx is done.
 func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
-	return l.waitQueue(useLock).enter(ctx, true)
+	return l.enter(ctx, useLock, true)
 }
 
 // Try is like Acquire, but fails with [ErrHeld] instead of waiting if another contender holds or awaits the lock.
-func (l *Lock) Try(ctx context.Context) (*Held, error) { return l.waitQueue(useLock).enter(ctx, false) }
-
-func (l *Lock) waitQueue(u use) *waitQueue {
-	return &waitQueue{c: l.Client, dir: l.Path, names: l.Names, use: u, data: l.Data, acl: l.ACL, parents: l.Names.parents()}
-}
+func (l *Lock) Try(ctx context.Context) (*Held, error) { return l.enter(ctx, useLock, false) }
 
 // RWLock is a distributed reader/writer lock, held by any number of readers or by one writer. Contenders are served in
 // order of arrival, so a waiting writer blocks later readers.
@@ -40,45 +36,32 @@ type RWLock Lock
 
 // Read acquires a shared lock. It blocks until all earlier writers are done, or ctx is done.
 func (l *RWLock) Read(ctx context.Context) (*Held, error) {
-	return (*Lock)(l).waitQueue(useRead).enter(ctx, true)
+	return (*Lock)(l).enter(ctx, useRead, true)
 }
 
 // Write acquires an exclusive lock. It blocks until all earlier readers and writers are done, or ctx is done.
 func (l *RWLock) Write(ctx context.Context) (*Held, error) {
-	return (*Lock)(l).waitQueue(useWrite).enter(ctx, true)
+	return (*Lock)(l).enter(ctx, useWrite, true)
 }
 
-// waitQueue is a queue of contenders, in order of arrival.
-type waitQueue struct {
-	c     *client.Client
-	dir   string
-	names Names
-	use   use
-	data  []byte
-	acl   []zk.ACL
-
-	parents zk.CreateMode
-}
-
-// enter joins the queue, and waits until it reaches the head.
-func (l *waitQueue) enter(ctx context.Context, blocking bool) (*Held, error) {
-	if err := zk.ValidatePath(l.dir); err != nil {
+// enter joins the queue of contenders, and waits until it reaches the head.
+func (l *Lock) enter(ctx context.Context, u use, blocking bool) (*Held, error) {
+	if err := zk.ValidatePath(l.Path); err != nil {
 		return nil, err
 	}
-	there, err := listContenders(ctx, l.c, l.dir)
+	there, err := listContenders(ctx, l.Client, l.Path)
 	if err != nil {
 		return nil, err
 	}
-	s, err := l.names.choose(l.use, there)
+	s, err := l.Names.choose(u, there)
 	if err != nil {
 		return nil, err
 	}
 	if s.isSemaphore() {
-		pool := leasePool{c: l.c, dir: l.dir, scheme: s, data: l.data, acl: l.acl}
-		return pool.takeAll(ctx, blocking)
+		return leasePool{l, s}.takeAll(ctx, blocking)
 	}
-	p := &ownNode{c: l.c, dir: l.dir, parents: l.parents}
-	h, err := l.queue(ctx, p, s, blocking)
+	p := &ownNode{c: l.Client, dir: l.Path, parents: l.Names.parents()}
+	h, err := l.queue(ctx, p, s, u, blocking)
 	if err != nil {
 		return nil, errors.Join(err, p.leave())
 	}
@@ -86,26 +69,26 @@ func (l *waitQueue) enter(ctx context.Context, blocking bool) (*Held, error) {
 }
 
 // queue creates the contender's node, and holds it once it reaches the head.
-func (l *waitQueue) queue(ctx context.Context, p *ownNode, s *scheme, blocking bool) (*Held, error) {
+func (l *Lock) queue(ctx context.Context, p *ownNode, s *scheme, u use, blocking bool) (*Held, error) {
 	var base string
-	base, p.own = s.base(l.use)
-	if err := p.create(ctx, base, l.data, client.CreateOptions{Mode: zk.ModeEphemeralSequential, ACL: l.acl}); err != nil {
+	base, p.own = s.base(u)
+	if err := p.create(ctx, base, l.Data, client.CreateOptions{Mode: zk.ModeEphemeralSequential, ACL: l.ACL}); err != nil {
 		return nil, err
 	}
-	if err := l.wait(ctx, p, blocking); err != nil {
+	if err := l.wait(ctx, p, u, blocking); err != nil {
 		return nil, err
 	}
-	return p.holdAmong(ctx, l.dir, s)
+	return p.holdAmong(ctx, l.Path, s)
 }
 
 // wait returns when no conflicting contender is ahead.
-func (l *waitQueue) wait(ctx context.Context, p *ownNode, blocking bool) error {
+func (l *Lock) wait(ctx context.Context, p *ownNode, u use, blocking bool) error {
 	for {
-		all, err := listContenders(ctx, l.c, l.dir)
+		all, err := listContenders(ctx, l.Client, l.Path)
 		if err != nil {
 			return err
 		}
-		front, there := l.predecessor(all.waiters, p.name)
+		front, there := predecessor(all.waiters, p.name, u)
 		switch {
 		case !there:
 			return ErrRemoved
@@ -114,7 +97,7 @@ func (l *waitQueue) wait(ctx context.Context, p *ownNode, blocking bool) error {
 		case !blocking:
 			return ErrHeld
 		}
-		if err := awaitNodeChange(ctx, l.c, zk.Join(l.dir, front)); err != nil {
+		if err := awaitNodeChange(ctx, l.Client, zk.Join(l.Path, front)); err != nil {
 			return err
 		}
 	}
@@ -122,14 +105,14 @@ func (l *waitQueue) wait(ctx context.Context, p *ownNode, blocking bool) error {
 
 // predecessor returns the last conflicting contender ahead of name, or "". Watching only that one avoids a thundering
 // herd.
-func (l *waitQueue) predecessor(all []locknode.Waiter, name string) (front string, there bool) {
+func predecessor(all []locknode.Waiter, name string, u use) (front string, there bool) {
 	own, _ := locknode.Parse(name)
 	var last *locknode.Waiter
 	for i := range all {
 		w := &all[i]
 		if w.Name == name {
 			there = true
-		} else if w.Before(&own) && !(l.use == useRead && w.Reads) && (last == nil || last.Before(w)) {
+		} else if w.Before(&own) && !(u == useRead && w.Reads) && (last == nil || last.Before(w)) {
 			last = w
 		}
 	}
@@ -137,31 +120,4 @@ func (l *waitQueue) predecessor(all []locknode.Waiter, name string) (front strin
 		return "", there
 	}
 	return last.Name, there
-}
-
-// awaitNodeChange waits until the node is deleted or changed. It returns at once if the node does not exist.
-func awaitNodeChange(ctx context.Context, c *client.Client, path string) error {
-	_, there, w, err := c.ExistsW(ctx, path)
-	switch {
-	case connectionLost(c, err):
-		return nil // the caller looks again
-	case err != nil:
-		return err
-	}
-	if !there {
-		w.Stop()
-		return nil
-	}
-	return awaitEvent(ctx, w)
-}
-
-// awaitEvent waits until the watch fires or ctx is done, and stops the watch.
-func awaitEvent(ctx context.Context, w *client.Watch) error {
-	defer w.Stop()
-	select {
-	case <-w.Events():
-		return w.Err()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

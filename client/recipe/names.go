@@ -1,10 +1,10 @@
 package recipe
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
+	"uuid"
 
 	"gopherwood/internal/coord/locks/locknode"
 	"gopherwood/zk"
@@ -117,13 +117,10 @@ func (s *scheme) base(u use) (base, own string) {
 	case s == curatorSemaphore:
 		part = "-lease-"
 	}
-	var id [16]byte
-	_, _ = rand.Read(id[:])                         // crypto/rand never returns an error
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // a random UUID
+	id := uuid.NewV4()
 	if s.library == KazooNames {
-		own = fmt.Sprintf("%x", id)
+		own = fmt.Sprintf("%x", id[:])
 		return own + part, own
 	}
-	own = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
-	return "_c_" + own + part, own
+	return "_c_" + id.String() + part, id.String()
 }

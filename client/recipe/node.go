@@ -23,11 +23,6 @@ type ownNode struct {
 
 func (p *ownNode) path() string { return zk.Join(p.dir, p.name) }
 
-// connectionLost reports whether err is a connection loss after which the client is still usable.
-func connectionLost(c *client.Client, err error) bool {
-	return errors.Is(err, zk.ErrConnectionLoss) && c.Err() == nil
-}
-
 // create creates the node exactly once: a duplicate would wait behind the first forever.
 func (p *ownNode) create(ctx context.Context, base string, data []byte, o client.CreateOptions) error {
 	if err := checkData(data); err != nil {
@@ -44,9 +39,7 @@ func (p *ownNode) create(ctx context.Context, base string, data []byte, o client
 		case errors.Is(err, zk.ErrNoNode):
 			err = makePath(ctx, p.c, p.dir, p.parents, o.ACL)
 		case connectionLost(p.c, err):
-			for connectionLost(p.c, err) {
-				err = p.find(ctx)
-			}
+			err = retry(p.c, func() error { return p.find(ctx) })
 			if err == nil && p.name != "" {
 				return nil
 			}
@@ -78,28 +71,6 @@ func (p *ownNode) find(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-// childrenOf returns a node's children, or nil if the node does not exist.
-func childrenOf(ctx context.Context, c *client.Client, dir string) ([]string, error) {
-	for {
-		children, _, err := c.Children(ctx, dir)
-		switch {
-		case errors.Is(err, zk.ErrNoNode):
-			return nil, nil
-		case !connectionLost(c, err):
-			return children, err
-		}
-	}
-}
-
-// statOf is Exists, repeated if the connection is lost.
-func statOf(ctx context.Context, c *client.Client, path string) (zk.Stat, bool, error) {
-	for {
-		if stat, there, err := c.Exists(ctx, path); !connectionLost(c, err) {
-			return stat, there, err
-		}
-	}
 }
 
 // remove deletes the node, however long that takes: it would block other contenders for the rest of the session.
@@ -155,6 +126,25 @@ func (p *ownNode) leaveUntil(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("recipe: %s is not deleted yet because no server has responded in time; retrying until it is deleted or the session ends", p.dir)
 	}
+}
+
+// createNode creates a node. It creates the parents only if they are missing, because the client may lack permission
+// for them.
+func createNode(ctx context.Context, c *client.Client, path string, data []byte, acl []zk.ACL) error {
+	_, err := c.Create(ctx, path, data, client.CreateOptions{ACL: acl})
+	if !errors.Is(err, zk.ErrNoNode) {
+		return err
+	}
+	if err := makeParents(ctx, c, zk.Parent(path), acl); err != nil {
+		return err
+	}
+	_, err = c.Create(ctx, path, data, client.CreateOptions{ACL: acl})
+	return err
+}
+
+// deleteNode deletes a node, if it exists.
+func deleteNode(ctx context.Context, c *client.Client, path string) error {
+	return ignore(zk.ErrNoNode, retry(c, func() error { return c.Delete(ctx, path, client.AnyVersion) }))
 }
 
 // makeParents creates a node and its ancestors as containers, which the server deletes some time after they become

@@ -39,7 +39,7 @@ func (s *Semaphore) Acquire(ctx context.Context) (*Held, error) {
 	if err != nil {
 		return nil, err
 	}
-	pool := leasePool{c: s.Client, dir: s.Path, scheme: scheme, data: s.Data, acl: s.ACL}
+	pool := leasePool{&Lock{Client: s.Client, Path: s.Path, Data: s.Data, ACL: s.ACL}, scheme}
 	return pool.takeOne(ctx, s.Leases)
 }
 
@@ -73,31 +73,100 @@ func (s *Semaphore) makeKazoo(ctx context.Context) error {
 	return err
 }
 
-// watchChildren returns a node's children and a watch on them. Both are nil if the node does not exist.
-func watchChildren(ctx context.Context, c *client.Client, dir string) ([]string, *client.Watch, error) {
-	for {
-		children, _, w, err := c.ChildrenW(ctx, dir)
-		switch {
-		case errors.Is(err, zk.ErrNoNode):
-			return nil, nil, nil
-		case !connectionLost(c, err):
-			return children, w, err
-		}
-	}
+// The child nodes of a Curator semaphore, the suffix of the lock next to a kazoo semaphore, and the length of kazoo's
+// lease names.
+const (
+	curatorLocks     = "locks"
+	curatorLeases    = "leases"
+	kazooLockSuffix  = "-__lock__"
+	kazooLeaseLength = 32
+)
+
+// leasePool manages the leases of a semaphore. In both libraries a contender must hold an internal lock, the lease
+// lock, to add a lease.
+type leasePool struct {
+	*Lock  // its Names are not used
+	scheme *scheme
 }
 
-// watchDirectory is watchChildren, except that for a missing node it returns a watch on its creation.
-func watchDirectory(ctx context.Context, c *client.Client, dir string) ([]string, *client.Watch, error) {
+// takeOne waits until fewer than limit leases are held, and takes one.
+func (p leasePool) takeOne(ctx context.Context, limit int) (*Held, error) {
+	leaseLock, err := p.leaseLock().enter(ctx, useLock, true)
+	if err != nil {
+		return nil, err
+	}
+	h, err := p.lease(ctx, limit, true)
+	if released := leaseLock.Release(); err != nil {
+		return nil, errors.Join(err, released)
+	}
+	return h, nil // a failed release continues in the background
+}
+
+// takeAll takes the only lease and keeps the lease lock, which excludes others whatever limit they assume.
+func (p leasePool) takeAll(ctx context.Context, blocking bool) (*Held, error) {
+	leaseLock, err := p.leaseLock().enter(ctx, useLock, blocking)
+	if err != nil {
+		return nil, err
+	}
+	h, err := p.lease(ctx, 1, blocking)
+	if err == nil && leaseLock.ctx.Err() != nil {
+		err = errors.Join(context.Cause(leaseLock.ctx), h.Release())
+	}
+	if err != nil {
+		return nil, errors.Join(err, leaseLock.Release())
+	}
+	h.leaseLock = leaseLock
+	context.AfterFunc(leaseLock.ctx, func() { h.end(context.Cause(leaseLock.ctx)) })
+	return h, nil
+}
+
+func (p leasePool) leaseLock() *Lock {
+	l := &Lock{Client: p.Client, Path: zk.Join(p.Path, curatorLocks), Names: CuratorMutexNames, Data: p.Data, ACL: p.ACL}
+	if p.scheme == kazooSemaphore {
+		l.Path, l.Names = p.Path+kazooLockSuffix, KazooNames
+	}
+	return l
+}
+
+// lease takes a lease when fewer than limit are held. The caller holds the lease lock.
+func (p leasePool) lease(ctx context.Context, limit int, blocking bool) (*Held, error) {
+	own := &ownNode{c: p.Client, dir: zk.Join(p.Path, curatorLeases), parents: p.scheme.names.parents()}
+	o := client.CreateOptions{Mode: zk.ModeEphemeralSequential, ACL: p.ACL}
+	if p.scheme == kazooSemaphore {
+		own.dir, o.Mode = p.Path, zk.ModeEphemeral
+	}
+	if err := p.awaitRoom(ctx, own.dir, limit, blocking); err != nil {
+		return nil, err
+	}
+	var base string
+	var h *Held
+	base, own.own = p.scheme.base(useLease)
+	err := own.create(ctx, base, p.Data, o)
+	if err == nil {
+		h, err = own.holdAmong(ctx, p.Path, p.scheme)
+	}
+	if err != nil {
+		return nil, errors.Join(err, own.leave())
+	}
+	return h, nil
+}
+
+// awaitRoom returns when dir has fewer than limit children.
+func (p leasePool) awaitRoom(ctx context.Context, dir string, limit int, blocking bool) error {
 	for {
-		children, w, err := watchChildren(ctx, c, dir)
-		if err != nil || w != nil {
-			return children, w, err
-		}
-		switch _, there, w, err := c.ExistsW(ctx, dir); {
-		case there: // it was created meanwhile
+		children, w, err := watchChildren(ctx, p.Client, dir)
+		switch {
+		case err != nil || w == nil:
+			return err
+		case len(children) < limit:
 			w.Stop()
-		case !connectionLost(c, err):
-			return nil, w, err
+			return nil
+		case !blocking:
+			w.Stop()
+			return ErrHeld
+		}
+		if err := awaitEvent(ctx, w); err != nil {
+			return err
 		}
 	}
 }

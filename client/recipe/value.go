@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -115,40 +116,25 @@ func (v *Value[T]) Update(ctx context.Context, change func(T) (T, error)) (T, er
 //
 // Watch yields zk.ErrNoNode while the value does not exist, and the Codec's error for data that cannot be decoded; it
 // continues after both. Any other error ends the sequence.
-func (v *Value[T]) Watch(ctx context.Context) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		var none T
-		for {
-			data, _, w, err := v.Client.GetW(ctx, v.Path)
-			if connectionLost(v.Client, err) {
-				continue
-			}
-			if errors.Is(err, zk.ErrNoNode) {
-				var there bool
-				if _, there, w, err = v.Client.ExistsW(ctx, v.Path); err == nil && there {
-					w.Stop()
-					continue
-				}
-				if connectionLost(v.Client, err) {
-					continue
-				}
-				if err == nil && !yield(none, zk.ErrNoNode) {
-					w.Stop()
-					return
-				}
-			} else if err == nil {
-				if value, bad := v.Codec.decode(data); !yield(value, bad) {
-					w.Stop()
-					return
-				}
-			}
-			if err == nil {
-				err = awaitEvent(ctx, w)
-			}
-			if err != nil {
-				yield(none, err)
-				return
-			}
+func (v *Value[T]) Watch(ctx context.Context) iter.Seq2[T, error] { return observe(ctx, v.watchValue) }
+
+// watchValue returns the current value, and a watch that fires when it may have changed.
+func (v *Value[T]) watchValue(ctx context.Context) (value T, _ *client.Watch, _ error) {
+	for {
+		data, _, w, err := v.Client.GetW(ctx, v.Path)
+		switch {
+		case err == nil:
+			value, err = v.Codec.decode(data)
+			return value, w, err
+		case connectionLost(v.Client, err):
+			continue
+		case !errors.Is(err, zk.ErrNoNode):
+			return value, nil, err
 		}
+		_, there, w, err := watchStat(ctx, v.Client, v.Path)
+		if !there {
+			return value, w, cmp.Or(err, error(zk.ErrNoNode))
+		}
+		w.Stop() // it was created meanwhile
 	}
 }
