@@ -103,6 +103,32 @@ func (c *Client) submit(ctx context.Context, k *call) error {
 	return nil
 }
 
+// admit takes a call's weight from the bound on pending bytes. Those who must wait get in first come, first served.
+func (c *Client) admit(ctx context.Context, k *call) error {
+	if c.pending.TryAcquire(c.weight(k)) {
+		return nil
+	}
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.life, cancel)()
+	if c.pending.Acquire(waiting, c.weight(k)) == nil {
+		return nil
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	<-c.ended
+	return c.Err()
+}
+
+// weight is what a call takes of that bound. One that exceeds it takes all, and so is sent alone.
+func (c *Client) weight(k *call) int64 {
+	if k.internal {
+		return 0
+	}
+	return int64(min(len(k.frame)+callOverheadBytes, c.opts.MaxPendingBytes))
+}
+
 func (c *Client) enqueueLocked(k *call) {
 	k.state = callQueued
 	c.queue.push(k)
@@ -152,10 +178,16 @@ func (k *call) fail(cause error, unknown bool) error {
 }
 
 // finish ends the call. The caller holds no lock; the call is in no queue any more.
-func (c *Client) finish(k *call, body []byte, err error, unknown bool) {
+func (c *Client) finish(k *call, body []byte, err error) {
 	c.pending.Release(c.weight(k))
-	k.body, k.err, k.unknown = body, err, unknown
+	k.body, k.err = body, err
 	close(k.done)
+}
+
+// abort is finish for a call that gets no answer. Only what may be sent twice is ever queued again.
+func (c *Client) abort(k *call, err error) {
+	k.unknown = k.sends > 0 && !k.again
+	c.finish(k, nil, err)
 }
 
 // callQueue is a first-in first-out queue that reuses its space.
@@ -163,8 +195,6 @@ type callQueue struct {
 	items []*call
 	head  int
 }
-
-func (q *callQueue) len() int { return len(q.items) - q.head }
 
 func (q *callQueue) push(k *call) {
 	if q.head > 0 && len(q.items) == cap(q.items) {
@@ -177,7 +207,7 @@ func (q *callQueue) push(k *call) {
 
 // pop takes the oldest, or nil.
 func (q *callQueue) pop() *call {
-	if q.len() == 0 {
+	if q.head == len(q.items) {
 		return nil
 	}
 	k := q.items[q.head]
@@ -198,7 +228,7 @@ func (q *callQueue) remove(k *call) {
 
 // peek is the oldest, or nil.
 func (q *callQueue) peek() *call {
-	if q.len() == 0 {
+	if q.head == len(q.items) {
 		return nil
 	}
 	return q.items[q.head]
@@ -206,9 +236,8 @@ func (q *callQueue) peek() *call {
 
 // take empties the queue.
 func (q *callQueue) take() []*call {
-	all := append([]*call(nil), q.items[q.head:]...)
-	clear(q.items)
-	q.items, q.head = q.items[:0], 0
+	all := q.all()
+	*q = callQueue{}
 	return all
 }
 

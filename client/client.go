@@ -39,7 +39,6 @@ type Client struct {
 	rand     *rand.Rand
 	failures []error // the last at each server
 	lost     string  // the server that was lost last, tried last
-	flaps    int     // connections in a row that were lost before anything was heard on them
 
 	mu       sync.Mutex
 	queue    callQueue // waiting to be sent, in order of submission
@@ -95,7 +94,7 @@ func Connect(ctx context.Context, servers string, o Options) (*Client, error) {
 			}
 		})
 	}
-	c.wg.Go(c.run)
+	c.wg.Go(func() { c.end(c.run()) })
 	select {
 	case <-c.ready:
 		return c, nil

@@ -76,7 +76,7 @@ func (c *Client) takeBatch(b []byte) []byte {
 	var refused []*call
 	defer func() {
 		for _, k := range refused {
-			c.finish(k, nil, errOldServer, false)
+			c.finish(k, nil, errOldServer)
 		}
 	}()
 	c.mu.Lock()
@@ -172,10 +172,7 @@ func readFrame(r io.Reader, limit int) ([]byte, error) {
 	for len(frame) < n {
 		have := len(frame)
 		step := min(n-have, max(have, replyStepBytes))
-		if cap(frame)-have < step {
-			frame = append(make([]byte, 0, have+step), frame...)
-		}
-		frame = frame[:have+step]
+		frame = slices.Grow(frame, step)[:have+step]
 		if _, err := io.ReadFull(r, frame[have:]); err != nil {
 			if err == io.EOF {
 				err = io.ErrUnexpectedEOF
@@ -208,7 +205,7 @@ func (c *Client) replied(h *wire.ReplyHeader, body []byte) error {
 	}
 	k.state = callFinished
 	c.mu.Unlock()
-	c.finish(k, body, h.Err.Err(), false)
+	c.finish(k, body, h.Err.Err())
 	if k.op == zk.OpCloseSession && h.Err == zk.OK {
 		return ErrClosed
 	}
@@ -238,7 +235,7 @@ func (c *Client) authenticated(cn *conn, code zk.Code) error {
 		}
 		return nil
 	}
-	c.finish(k, nil, code.Err(), false)
+	c.finish(k, nil, code.Err())
 	return nil
 }
 
@@ -253,18 +250,11 @@ func (c *Client) notified(h *wire.ReplyHeader, body []byte) error {
 	if e.Type == zk.EventNone { // the server's view of the connection, which the client knows better
 		return nil
 	}
-	ev := Event{Type: e.Type, Path: c.local(e.Path)}
-	if h.Zxid > 0 {
-		ev.Zxid = h.Zxid
-	}
+	ev := Event{Type: e.Type, Path: c.local(e.Path), Zxid: max(h.Zxid, 0)}
 	c.mu.Lock()
-	orphans := c.watches.fire(e.Path, ev)
-	for _, path := range orphans {
+	defer c.mu.Unlock()
+	for _, path := range c.watches.fire(e.Path, ev) {
 		c.forgetRemoteLocked(path)
-	}
-	c.mu.Unlock()
-	if len(orphans) > 0 {
-		c.kick()
 	}
 	return nil
 }
@@ -283,6 +273,5 @@ func (c *Client) rearmed(cn *conn, code zk.Code) error {
 	for _, path := range c.watches.tellPersistent() {
 		c.forgetRemoteLocked(path)
 	}
-	c.kick()
 	return nil
 }

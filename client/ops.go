@@ -63,16 +63,13 @@ func nothing(*wire.Decoder) struct{} { return struct{}{} }
 
 // Get is a node's data and Stat. Data that was never set is nil, not empty.
 func (c *Client) Get(ctx context.Context, path string) ([]byte, zk.Stat, error) {
-	data, stat, _, err := c.get(ctx, path, nil)
-	return data, stat, err
+	r, err := run(ctx, c, c.getOp(path, nil))
+	return r.Data, r.Stat, err
 }
 
 // GetW is Get, and watches the node's data and existence. There is a Watch only without an error.
 func (c *Client) GetW(ctx context.Context, path string) ([]byte, zk.Stat, *Watch, error) {
-	return c.get(ctx, path, c.newWatch(path, true))
-}
-
-func (c *Client) get(ctx context.Context, path string, w *Watch) ([]byte, zk.Stat, *Watch, error) {
+	w := c.newWatch(path, true)
 	r, err := run(ctx, c, c.getOp(path, w))
 	if err != nil {
 		return nil, zk.Stat{}, nil, err
@@ -138,22 +135,17 @@ func isCode(err error, code zk.Code) bool {
 // Beyond 1 MiB of names, Gopherwood sends them in pages. The result is then that of the moment of the first page, which
 // also leaves the watch of ChildrenW, less some of the children that were deleted since. AllChildren needs less memory.
 func (c *Client) Children(ctx context.Context, path string) ([]string, zk.Stat, error) {
-	names, stat, _, err := c.children(ctx, path, nil)
-	return names, stat, err
+	return c.newListing(path, 0).all(ctx)
 }
 
 // ChildrenW is Children, and watches the list of children and the node's deletion. There is a Watch only without an
 // error.
 func (c *Client) ChildrenW(ctx context.Context, path string) ([]string, zk.Stat, *Watch, error) {
-	return c.children(ctx, path, c.newWatch(path, true))
-}
-
-func (c *Client) children(ctx context.Context, path string, w *Watch) ([]string, zk.Stat, *Watch, error) {
-	l := c.newListing(path, 0)
+	l, w := c.newListing(path, 0), c.newWatch(path, true)
 	l.watch = w
 	names, stat, err := l.all(ctx)
 	if err != nil {
-		if w != nil && l.watch == nil { // the first page has left it
+		if l.watch == nil { // the first page has left it
 			w.Stop()
 		}
 		return nil, zk.Stat{}, nil, err

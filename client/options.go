@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"gopherwood/internal/coord/sasl"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
@@ -110,12 +111,11 @@ func (o *Options) validate(servers int) error {
 	if o.Session.ID != 0 && len(o.Session.Passwd) != passwdSize {
 		return fmt.Errorf("client: Options.Session.Passwd has %d bytes, must have %d", len(o.Session.Passwd), passwdSize)
 	}
-	if o.SASL != nil {
-		if err := o.SASL.validate(); err != nil {
-			return err
+	if s := o.SASL; s != nil {
+		if _, err := sasl.NewClient(s.Mechanism, s.User, s.Password); err != nil { // it never names the password
+			return fmt.Errorf("client: Options.SASL: %w", err)
 		}
-		own := *o.SASL
-		o.SASL = &own
+		o.SASL = new(*s)
 	}
 	if o.Rand == nil {
 		o.Rand = rand.NewPCG(rand.Uint64(), rand.Uint64())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 
@@ -24,15 +25,14 @@ func (c *Client) Pipeline() *Pipeline { return &Pipeline{c: c} }
 
 // Pending is a call whose answer may not have come yet.
 type Pending[T any] struct {
-	op   op[T]
-	err  error // it was never submitted
-	done <-chan struct{}
+	op  op[T]
+	err error // it was never submitted
 
 	timeout time.Duration // of each Wait; 0: none
 }
 
 // Done is closed when the answer, or an error, is there.
-func (p *Pending[T]) Done() <-chan struct{} { return p.done }
+func (p *Pending[T]) Done() <-chan struct{} { return p.op.call.done }
 
 // Wait is the answer. A context that ends stops the waiting, not the request: its error says OutcomeUnknown for a
 // write. Wait may be called again.
@@ -41,17 +41,13 @@ func (p *Pending[T]) Wait(ctx context.Context) (T, error) {
 	if p.err != nil {
 		return zero, p.err
 	}
-	select {
-	case <-p.done:
-	default:
+	if !concurrent.IsClosed(p.Done()) {
 		if p.timeout > 0 {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, p.timeout)
 			defer cancel()
 		}
-		select {
-		case <-p.done:
-		case <-ctx.Done():
+		if concurrent.Await(ctx, p.Done()) != nil {
 			return zero, p.op.call.fail(ctx.Err(), !p.op.call.again)
 		}
 	}
@@ -75,12 +71,11 @@ func begin[T any](ctx context.Context, c *Client, o op[T]) *Pending[T] {
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	if err := c.submit(ctx, o.call); err != nil {
-		done := make(chan struct{})
-		close(done)
-		return &Pending[T]{op: o, err: err, done: done}
+	err := c.submit(ctx, o.call)
+	if err != nil {
+		close(o.call.done)
 	}
-	return &Pending[T]{op: o, done: o.call.done, timeout: c.opts.RequestTimeout}
+	return &Pending[T]{op: o, err: err, timeout: c.opts.RequestTimeout}
 }
 
 // Create is Client.Create2 without waiting.

@@ -16,15 +16,6 @@ type SASL struct {
 	Password  string
 }
 
-// validate says what cannot be; never the password.
-func (s *SASL) validate() error {
-	_, err := sasl.NewClient(s.Mechanism, s.User, s.Password)
-	if err != nil {
-		return fmt.Errorf("client: Options.SASL: %w", err)
-	}
-	return nil
-}
-
 // proveSASL authenticates the client on a connection that nobody else uses yet. zk.ErrAuthFailed in its error ends the
 // client: the server has refused it, or has not proved that it knows the password too.
 func (c *Client) proveSASL(nc net.Conn) error {

@@ -19,28 +19,25 @@ import (
 	"gopherwood/zk"
 )
 
-// run is the client's life: find a server, talk to it until the connection is lost, again; until it is over.
-func (c *Client) run() {
-	for {
+// run is the client's life: find a server, talk to it until the connection is lost, again. It returns why that is over.
+func (c *Client) run() error {
+	for flaps := 0; ; { // connections in a row that were lost before anything was heard on them
 		cn, err := c.establish()
 		if err != nil {
-			c.end(err)
-			return
+			return err
 		}
 		err = c.converse(cn)
 		if isEnd(err) {
-			c.end(err)
-			return
+			return err
 		}
 		c.dropped(cn, err)
 		if cn.heard {
-			c.flaps = 0
+			flaps = 0
 			continue
 		}
-		c.flaps++ // a server that grants sessions and hangs up must not be called in a tight loop
-		if !c.pause(c.backoff(c.flaps)) {
-			c.end(ErrClosed)
-			return
+		flaps++ // a server that grants sessions and hangs up must not be called in a tight loop
+		if !c.pause(c.backoff(flaps)) {
+			return ErrClosed
 		}
 	}
 }
@@ -291,7 +288,6 @@ func (c *Client) dropped(cn *conn, err error) {
 		case k.abandoned, k.pipe != nil, !k.again, k.sends >= maxSends:
 			failed = append(failed, k)
 			k.state = callFinished
-			k.unknown = !k.again
 			if k.pipe != nil {
 				k.pipe.broken = true
 			}
@@ -312,7 +308,7 @@ func (c *Client) dropped(cn *conn, err error) {
 	c.states.publish(StateChange{State: zk.StateDisconnected, Server: cn.server, SessionID: id, Err: err})
 	c.opts.Logger.Info("client: connection lost", "server", cn.server, "session", fmt.Sprintf("%#x", id), "err", err)
 	for _, k := range failed {
-		c.finish(k, nil, zk.ErrConnectionLoss, k.unknown)
+		c.abort(k, zk.ErrConnectionLoss)
 	}
 }
 
@@ -327,29 +323,19 @@ func (c *Client) end(err error) {
 	}
 	c.mu.Lock()
 	c.endErr = err
-	var failed []*call
-	for _, k := range append(c.auths.take(), c.sent.take()...) {
-		if k.prologue {
-			continue
-		}
+	failed := slices.Concat(c.auths.take(), c.sent.take(), c.queue.take())
+	failed = slices.DeleteFunc(failed, func(k *call) bool { return k.prologue })
+	for _, k := range failed {
 		k.state = callFinished
-		k.unknown = !k.again
-		failed = append(failed, k)
 	}
-	for _, k := range c.queue.take() {
-		k.state = callFinished
-		failed = append(failed, k)
-	}
-	for _, w := range c.watches.takeAll() {
-		w.endLocked(err)
-	}
+	c.watches.endAll(err)
 	c.alive.end(err)
 	id := c.session.ID
 	close(c.ended)
 	c.mu.Unlock()
 	c.endLife()
 	for _, k := range failed {
-		c.finish(k, nil, err, k.unknown)
+		c.abort(k, err)
 	}
 	if state != zk.StateClosed {
 		c.opts.Logger.Warn("client: session ended", "session", fmt.Sprintf("%#x", id), "err", err)

@@ -36,29 +36,18 @@ func (h *stateHub) publish(s StateChange) {
 	}
 	h.last = s
 	for ch := range h.subs {
-		offer(ch, s)
-	}
-	if isFinal(s.State) {
-		for ch := range h.subs {
-			close(ch)
+		if len(ch) == cap(ch) {
+			select {
+			case <-ch:
+			default: // the subscriber has just made room
+			}
 		}
-		h.subs = nil
+		ch <- s // only the hub sends, under its lock
+		if isFinal(s.State) {
+			close(ch)
+			delete(h.subs, ch)
+		}
 	}
-}
-
-// offer puts s into ch, in place of the oldest if ch is full. Only the hub sends, under its lock, so there is room
-// after that.
-func offer(ch chan StateChange, s StateChange) {
-	select {
-	case ch <- s:
-		return
-	default:
-	}
-	select {
-	case <-ch:
-	default:
-	}
-	ch <- s
 }
 
 // State is the present state.

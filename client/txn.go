@@ -127,10 +127,7 @@ func txnResults(k *call, ops []wire.Op, results []wire.MultiResult, local func(s
 }
 
 // Reads is a list of reads that are answered together, from one state of the server. It is used like Txn.
-type Reads struct {
-	ops []wire.Op
-	err error
-}
+type Reads struct{ list Txn }
 
 // ReadResult is the answer to one read. Err is a zk.Code, or nil.
 type ReadResult struct {
@@ -147,24 +144,23 @@ func (r *Reads) Get(path string) *Reads { return r.add(zk.OpGetData, path) }
 func (r *Reads) Children(path string) *Reads { return r.add(zk.OpGetChildren, path) }
 
 func (r *Reads) add(code zk.OpCode, path string) *Reads {
-	r.err = cmp.Or(r.err, badPath(code, path))
-	r.ops = append(r.ops, wire.Op{Type: code, Path: path})
+	r.list.add(wire.Op{Type: code, Path: path}, badPath(code, path))
 	return r
 }
 
 // MultiRead carries out several reads with one request. One that fails does not disturb the others. Needs a server of
 // 3.6 or later.
 func (c *Client) MultiRead(ctx context.Context, r *Reads) ([]ReadResult, error) {
-	if r.err != nil {
-		return nil, r.err
+	if r.list.err != nil {
+		return nil, r.list.err
 	}
-	o := c.multiOp(zk.OpMultiRead, r.ops)
+	o := c.multiOp(zk.OpMultiRead, r.list.ops)
 	o.call.again = true
 	results, err := run(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}
-	if len(results) != len(r.ops) {
+	if len(results) != len(r.list.ops) {
 		return nil, o.call.fail(zk.ErrMarshalling, false)
 	}
 	out := make([]ReadResult, len(results))

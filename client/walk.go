@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 
@@ -109,15 +109,13 @@ func (w *walker) read(ctx context.Context, batch []*directory) ([]page, []error)
 	if len(w.todo) > crowdedWalk {
 		size = crowdedPageBytes
 	}
-	var wg sync.WaitGroup
-	for i, dir := range batch {
+	for _, dir := range batch {
 		if dir.listing == nil {
 			w.open(dir)
 		}
 		dir.listing.req.MaxBytes = int32(size)
-		wg.Go(func() { pages[i], errs[i] = dir.listing.next(ctx) })
 	}
-	wg.Wait()
+	concurrent.Each(len(batch), len(batch), func(i int) { pages[i], errs[i] = batch[i].listing.next(ctx) })
 	return pages, errs
 }
 

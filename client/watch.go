@@ -1,6 +1,9 @@
 package client
 
 import (
+	"context"
+	"slices"
+
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
@@ -73,17 +76,13 @@ func (w *Watch) Do(f func(Event)) {
 // Stop ends the watch at once. The server is told if it was the last on its path; Stop does not wait for that. It may
 // be called more than once.
 func (w *Watch) Stop() {
-	c := w.c
-	c.mu.Lock()
-	if w.over {
-		c.mu.Unlock()
-		return
+	w.c.mu.Lock()
+	defer w.c.mu.Unlock()
+	if !w.over {
+		w.c.watches.remove(w)
+		w.endLocked(nil)
+		w.c.forgetRemoteLocked(w.fullPath)
 	}
-	c.watches.remove(w)
-	w.endLocked(nil)
-	c.forgetRemoteLocked(w.fullPath)
-	c.mu.Unlock()
-	c.kick()
 }
 
 // endLocked closes the channel. The watch must be in no set any more, or in one that is thrown away.
@@ -120,15 +119,49 @@ func (c *Client) forgetRemoteLocked(fullPath string) {
 	if c.endErr != nil || c.closing || c.watches.has(fullPath) {
 		return
 	}
-	for _, q := range [][]*call{c.sent.all(), c.queue.all()} {
-		for _, k := range q {
-			if k.watch != nil && k.fullPath == fullPath {
-				return
-			}
-		}
+	watches := func(k *call) bool { return k.watch != nil && k.fullPath == fullPath }
+	if slices.ContainsFunc(c.sent.all(), watches) || slices.ContainsFunc(c.queue.all(), watches) {
+		return
 	}
 	k := newCall(zk.OpRemoveWatches, "", &wire.WatchesRequest{Path: fullPath, Type: zk.WatcherAny}, len(fullPath))
 	k.internal = true
 	k.abandoned = true
 	c.enqueueLocked(k)
+	c.kick()
+}
+
+// AddWatch watches a node that may or may not exist until the watch is stopped: zk.AddWatchPersistent reports the
+// node's creation, data, deletion and list of children; zk.AddWatchPersistentRecursive creation, data and deletion of
+// the node and of all nodes below it. Needs a server of 3.6 or later. There is a Watch only without an error.
+func (c *Client) AddWatch(ctx context.Context, path string, mode zk.AddWatchMode) (*Watch, error) {
+	w := c.newWatch(path, false)
+	w.kind = kindPersistent
+	if mode == zk.AddWatchPersistentRecursive {
+		w.kind = kindRecursive
+	}
+	k := c.request(zk.OpAddWatch, path, &wire.AddWatchRequest{Path: c.full(path), Mode: mode}, len(c.chroot))
+	k.again, k.watch = true, w
+	if _, err := run(ctx, c, op[struct{}]{k, nothing}); err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+// RemoveWatches removes this session's watches of one type from a path, at the server and here: their channels are
+// closed and Watch.Err is ErrWatchRemoved. It fails with zk.ErrNoWatcher if there is none. Not every server before 3.9
+// knows zk.WatcherPersistent and zk.WatcherPersistentRecursive.
+func (c *Client) RemoveWatches(ctx context.Context, path string, t zk.WatcherType) error {
+	k := c.request(zk.OpRemoveWatches, path, &wire.WatchesRequest{Path: c.full(path), Type: t}, len(c.chroot))
+	k.remove = t
+	_, err := run(ctx, c, op[struct{}]{k, nothing})
+	return err
+}
+
+// CheckWatches asks the server whether this session has a watch of one type on a path; if not it fails with
+// zk.ErrNoWatcher.
+func (c *Client) CheckWatches(ctx context.Context, path string, t zk.WatcherType) error {
+	k := c.request(zk.OpCheckWatches, path, &wire.WatchesRequest{Path: c.full(path), Type: t}, len(c.chroot))
+	k.again = true
+	_, err := run(ctx, c, op[struct{}]{k, nothing})
+	return err
 }

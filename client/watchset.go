@@ -20,6 +20,23 @@ const (
 	watchKinds
 )
 
+// firedBy is the one-shot kinds that an event concerns.
+var firedBy = map[zk.EventType][]watchKind{
+	zk.EventNodeCreated:         {kindData, kindExist},
+	zk.EventNodeDataChanged:     {kindData, kindExist},
+	zk.EventNodeDeleted:         {kindData, kindExist, kindChild},
+	zk.EventNodeChildrenChanged: {kindChild},
+}
+
+// selectedBy is the kinds that a watcher type means (DataTree.removeWatch).
+var selectedBy = map[zk.WatcherType][]watchKind{
+	zk.WatcherChildren:            {kindChild},
+	zk.WatcherData:                {kindData, kindExist},
+	zk.WatcherPersistent:          {kindPersistent},
+	zk.WatcherPersistentRecursive: {kindRecursive},
+	zk.WatcherAny:                 {kindData, kindExist, kindChild, kindPersistent, kindRecursive},
+}
+
 // watchSet is the client's live watches by kind and full path. It has no lock; Client.mu guards it.
 // A path is in a map only with at least one watch, and no watch in the set is over.
 type watchSet struct {
@@ -72,29 +89,11 @@ func (s *watchSet) take(kind watchKind, fullPath string) []*Watch {
 	return list
 }
 
-func (s *watchSet) takeAll() []*Watch {
-	var all []*Watch
-	for kind, m := range s.byKind {
-		for _, list := range m {
-			all = append(all, list...)
-		}
-		s.byKind[kind] = nil
-	}
-	return all
-}
-
 // fire hands the event to those whom it concerns (ZKWatchManager.materialize). It returns the paths on which a
 // persistent watch ended because it was full.
 func (s *watchSet) fire(fullPath string, e Event) (ended []string) {
-	var once []watchKind
-	switch e.Type {
-	case zk.EventNodeCreated, zk.EventNodeDataChanged:
-		once = []watchKind{kindData, kindExist}
-	case zk.EventNodeDeleted:
-		once = []watchKind{kindData, kindExist, kindChild}
-	case zk.EventNodeChildrenChanged:
-		once = []watchKind{kindChild}
-	default: // a type that no request of this client brings about
+	once := firedBy[e.Type]
+	if once == nil { // a type that no request of this client brings about
 		return nil
 	}
 	for _, kind := range once {
@@ -140,28 +139,20 @@ func (s *watchSet) tellPersistent() (ended []string) {
 
 // end ends the watches of one path that a removeWatches request selects.
 func (s *watchSet) end(fullPath string, t zk.WatcherType, err error) {
-	for _, kind := range selected(t) {
+	for _, kind := range selectedBy[t] {
 		for _, w := range s.take(kind, fullPath) {
 			w.endLocked(err)
 		}
 	}
 }
 
-// selected is the kinds that a watcher type means (DataTree.removeWatch).
-func selected(t zk.WatcherType) []watchKind {
-	switch t {
-	case zk.WatcherChildren:
-		return []watchKind{kindChild}
-	case zk.WatcherData:
-		return []watchKind{kindData, kindExist}
-	case zk.WatcherPersistent:
-		return []watchKind{kindPersistent}
-	case zk.WatcherPersistentRecursive:
-		return []watchKind{kindRecursive}
-	case zk.WatcherAny:
-		return []watchKind{kindData, kindExist, kindChild, kindPersistent, kindRecursive}
+// endAll ends every watch.
+func (s *watchSet) endAll(err error) {
+	for _, byPath := range s.byKind {
+		for fullPath := range byPath {
+			s.end(fullPath, zk.WatcherAny, err)
+		}
 	}
-	return nil
 }
 
 func (s *watchSet) paths(kind watchKind) []string {
