@@ -92,13 +92,10 @@ func (e *GapError) Error() string {
 			// Rounded up, so that the time shown is covered.
 			fmt.Fprintf(&b, " (%s)", time.UnixMilli(last.FromMs+999).Format(time.RFC3339))
 		}
-		for i, in := range e.Intervals[max(0, n-1-maxIntervalsShown) : n-1] {
-			if i == 0 {
-				b.WriteString(", and also covers")
-			} else {
-				b.WriteString(",")
-			}
-			fmt.Fprintf(&b, " %#x to %#x", in.After, in.Through)
+		separator := ", and also covers"
+		for _, in := range e.Intervals[max(0, n-1-maxIntervalsShown) : n-1] {
+			fmt.Fprintf(&b, "%s %#x to %#x", separator, in.After, in.Through)
+			separator = ","
 		}
 	}
 	if len(e.Unreachable) > 0 {

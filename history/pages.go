@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -183,10 +184,8 @@ func (c *Client) rangeEnd(ctx context.Context, f change.Filter, after, until int
 	if until == Latest {
 		until = now.Zxid
 	}
-	for _, zxid := range [...]int64{after, until} {
-		if err := checkZxid(zxid, now.Zxid); err != nil {
-			return 0, err
-		}
+	if err := cmp.Or(checkZxid(after, now.Zxid), checkZxid(until, now.Zxid)); err != nil {
+		return 0, err
 	}
 	if after > until {
 		return 0, fmt.Errorf("the range ends at zxid %#x, before it begins at %#x", until, after)

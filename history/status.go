@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // ServerStatus is one server's answer to Status.
@@ -21,17 +21,16 @@ type ServerStatus struct {
 
 // Status asks all servers, and returns their answers in the order of their addresses.
 func (c *Client) Status(ctx context.Context) []ServerStatus {
-	answers := make([]ServerStatus, len(c.servers))
-	errs := c.everywhere(func(i int, s server) error {
-		return c.sendJSON(ctx, s, request{path: historywire.PathStatus}, &answers[i].Status)
+	answers := concurrent.Map(c.servers, func(s server) (a ServerStatus) {
+		a.Addr, a.Err = s.addr, c.sendJSON(ctx, s, request{path: historywire.PathStatus}, &a.Status)
+		return a
 	})
-	for i, s := range c.servers { // in order, so that the first address decides between ensembles
-		answers[i].Addr = s.addr
-		if errs[i] == nil {
-			errs[i] = c.pin(answers[i].Status.Ensemble)
+	for i, a := range answers { // in order, so that the first address decides between ensembles
+		if a.Err == nil {
+			a.Err = c.pin(a.Status.Ensemble)
 		}
-		if errs[i] != nil {
-			answers[i] = ServerStatus{Addr: s.addr, Err: serverError(s, errs[i])}
+		if a.Err != nil {
+			answers[i] = ServerStatus{Addr: a.Addr, Err: serverError(c.servers[i], a.Err)}
 		}
 	}
 	return answers
@@ -43,17 +42,6 @@ func (c *Client) status(ctx context.Context, s server) (status change.Status, er
 		return status, err
 	}
 	return status, c.pin(status.Ensemble)
-}
-
-// everywhere calls do for all servers at once, and returns their errors.
-func (c *Client) everywhere(do func(int, server) error) []error {
-	errs := make([]error, len(c.servers))
-	var wg sync.WaitGroup
-	for i, s := range c.servers {
-		wg.Go(func() { errs[i] = do(i, s) })
-	}
-	wg.Wait()
-	return errs
 }
 
 // intervals returns the history that the servers have, and the errors of those that do not answer.
@@ -133,22 +121,15 @@ func (c *Client) Purge(ctx context.Context, before change.Moment) error {
 
 // onEach calls do for the servers that have sent their status. Its error names all that have not, or that failed.
 func (c *Client) onEach(answers []ServerStatus, do func(server) error) error {
-	errs := c.everywhere(func(i int, s server) error {
+	missed := make([]*ServerError, len(c.servers))
+	concurrent.Each(len(missed), len(missed), func(i int) {
 		if answers[i].Err != nil {
-			return answers[i].Err
+			missed[i], _ = errors.AsType[*ServerError](answers[i].Err)
+		} else if err := do(c.servers[i]); err != nil {
+			missed[i] = serverError(c.servers[i], err)
 		}
-		if err := do(s); err != nil {
-			return serverError(s, err)
-		}
-		return nil
 	})
-	var missed []*ServerError
-	for _, err := range errs {
-		if e, ok := errors.AsType[*ServerError](err); ok {
-			missed = append(missed, e)
-		}
-	}
-	if len(missed) > 0 {
+	if missed = slices.DeleteFunc(missed, func(e *ServerError) bool { return e == nil }); len(missed) > 0 {
 		return &UnavailableError{missed}
 	}
 	return nil
@@ -159,7 +140,7 @@ func (c *Client) onEach(answers []ServerStatus, do func(server) error) error {
 func (c *Client) CheckPurge(ctx context.Context) error {
 	return c.onEach(c.Status(ctx), func(s server) error {
 		err := c.sendJSON(ctx, s, request{path: authorizePath, post: true}, &struct{}{})
-		if e, ok := errors.AsType[*historywire.Error](err); ok && e.Code == historywire.CodeUnsupported {
+		if historywire.CodeOf(err) == historywire.CodeUnsupported {
 			return nil // that server can't tell
 		}
 		return err

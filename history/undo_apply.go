@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -183,10 +184,7 @@ func (a *applier) batchLen(writes []*write) int {
 			cut = n
 		}
 		if n > 0 && (size > change.MaxReviveBytes || n == change.MaxRevivals) || cut >= a.c.maxBatch {
-			if cut == 0 {
-				return n
-			}
-			return cut
+			return cmp.Or(cut, n)
 		}
 	}
 	return len(writes)

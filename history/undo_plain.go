@@ -37,14 +37,13 @@ func newPlainWriter(ctx context.Context, c *Client, conn *client.Client) (*plain
 func (p *plainWriter) write(ctx context.Context, writes []*write) error {
 	for len(writes) > 0 {
 		n := slices.IndexFunc(writes, func(w *write) bool { return w.Action != change.ActionCreate })
-		var err error
-		switch n {
-		case 0:
-			n, err = 1, p.settle(ctx, writes[0], p.guarded(ctx, writes[0]))
-		case -1:
+		if n < 0 {
 			n = len(writes)
-			fallthrough
-		default:
+		}
+		var err error
+		if n == 0 {
+			n, err = 1, p.settle(ctx, writes[0], p.guarded(ctx, writes[0]))
+		} else {
 			err = p.create(ctx, writes[:n])
 		}
 		if err != nil {

@@ -67,8 +67,8 @@ func (v *View) Zxid() int64 { return v.zxid }
 
 // Get returns a znode's data and Stat.
 func (v *View) Get(ctx context.Context, path string) ([]byte, zk.Stat, error) {
-	r, err := v.read(ctx, path, change.ScopeNode)
-	if err != nil {
+	r := &rewinder{top: path, scope: change.ScopeNode}
+	if err := v.rewind(ctx, r); err != nil {
 		return nil, zk.Stat{}, err
 	}
 	n := r.nodes[path]
@@ -80,8 +80,8 @@ func (v *View) Get(ctx context.Context, path string) ([]byte, zk.Stat, error) {
 
 // Stat returns a znode's Stat, also if its data is excluded from history.
 func (v *View) Stat(ctx context.Context, path string) (zk.Stat, error) {
-	r, err := v.read(ctx, path, change.ScopeNode)
-	if err != nil {
+	r := &rewinder{top: path, scope: change.ScopeNode}
+	if err := v.rewind(ctx, r); err != nil {
 		return zk.Stat{}, err
 	}
 	return r.nodes[path].stat, nil
@@ -89,8 +89,8 @@ func (v *View) Stat(ctx context.Context, path string) (zk.Stat, error) {
 
 // Children returns the sorted names of a znode's children, and its Stat.
 func (v *View) Children(ctx context.Context, path string) ([]string, zk.Stat, error) {
-	r, err := v.read(ctx, path, change.ScopeChildren)
-	if err != nil {
+	r := &rewinder{top: path, scope: change.ScopeChildren}
+	if err := v.rewind(ctx, r); err != nil {
 		return nil, zk.Stat{}, err
 	}
 	names := r.paths[1:]
@@ -111,8 +111,8 @@ type Entry struct {
 // Subtree returns a znode and all its descendants, each before its children, and siblings by name. A znode counts as
 // withheld if the reader was denied READ on it at any time since the view's zxid.
 func (v *View) Subtree(ctx context.Context, path string) ([]Entry, error) {
-	r, err := v.read(ctx, path, change.ScopeSubtree)
-	if err != nil {
+	r := &rewinder{top: path, scope: change.ScopeSubtree}
+	if err := v.rewind(ctx, r); err != nil {
 		return nil, err
 	}
 	return r.entries(), nil
@@ -143,12 +143,6 @@ func (r *rewinder) entries() []Entry {
 		}
 	}
 	return entries
-}
-
-// read returns the znodes in a scope as they were.
-func (v *View) read(ctx context.Context, path string, scope change.Scope) (*rewinder, error) {
-	r := &rewinder{top: path, scope: scope}
-	return r, v.rewind(ctx, r)
 }
 
 // rewind fills r with the znodes in its scope as they were. Its top is among them, with its Stat.

@@ -212,18 +212,8 @@ func (i *Interval) UnmarshalJSON(b []byte) error {
 	})
 }
 
-type jsonStatus struct {
-	Ensemble  string      `json:"ensemble"`
-	Server    uint64      `json:"server"`
-	Enabled   bool        `json:"enabled"`
-	Intervals []Interval  `json:"intervals"`
-	Bytes     int64       `json:"bytes"`
-	MaxBytes  int64       `json:"maxBytes"`
-	MaxAgeMs  int64       `json:"maxAgeMs"`
-	Excluded  []string    `json:"excluded,omitempty"`
-	Revive    ReviveState `json:"revive"`
-	Problem   string      `json:"problem,omitempty"`
-}
+// jsonStatus lacks the methods of a Status.
+type jsonStatus Status
 
 // MarshalJSON implements json.Marshaler.
 func (s Status) MarshalJSON() ([]byte, error) {

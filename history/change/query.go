@@ -65,16 +65,16 @@ type Interval struct {
 
 // Status describes one server's history.
 type Status struct {
-	Ensemble  string
-	Server    uint64
-	Enabled   bool
-	Intervals []Interval // oldest first
-	Bytes     int64      // on disk
-	MaxBytes  int64
-	MaxAgeMs  int64
-	Excluded  []string // subtrees whose data is not recorded
-	Revive    ReviveState
-	Problem   string // why recording has last failed, while it does; "" if it works
+	Ensemble  string      `json:"ensemble"`
+	Server    uint64      `json:"server"`
+	Enabled   bool        `json:"enabled"`
+	Intervals []Interval  `json:"intervals"` // oldest first
+	Bytes     int64       `json:"bytes"`     // on disk
+	MaxBytes  int64       `json:"maxBytes"`
+	MaxAgeMs  int64       `json:"maxAgeMs"`
+	Excluded  []string    `json:"excluded,omitempty"` // subtrees whose data is not recorded
+	Revive    ReviveState `json:"revive"`
+	Problem   string      `json:"problem,omitempty"` // why recording has last failed, while it does; "" if it works
 }
 
 // GapError says that the changes right after a zxid, or at a time, are not available.
