@@ -26,7 +26,6 @@ type holdings struct {
 	ensemble string
 	unswept  bool   // files may have blocks that were dropped
 	epoch    uint64 // advances when history is dropped as wrong, and not merely old or lost
-	waiters  *waiters
 	closed   bool
 	stats    Stats
 }
@@ -49,7 +48,8 @@ func (h *holdings) append(b *Batch) {
 		return
 	}
 	if h.tail != nil && b.After < h.tail.through {
-		h.dropAllLocked()
+		h.stored, h.queue, h.queued, h.tail, h.dirty = nil, nil, 0, nil, false
+		h.invalidateLocked()
 	}
 	after, fromMs, records, stampMs := b.After, b.FromMs, b.Records, cmp.Or(b.StampMs, b.TimeMs)
 	if lost {
@@ -57,14 +57,13 @@ func (h *holdings) append(b *Batch) {
 		h.stats.Dropped++
 	}
 	switch t := h.tail; {
-	case t == nil:
+	case t == nil || after > t.through:
+		if t != nil {
+			h.sealLocked()
+			h.stats.Gaps++
+		}
 		h.tail = &pending{block: block{after: after, through: after, fromMs: fromMs, untilMs: fromMs}}
 		h.dirty = true
-	case after > t.through:
-		h.sealLocked()
-		h.tail = &pending{block: block{after: after, through: after, fromMs: fromMs, untilMs: fromMs}}
-		h.dirty = true
-		h.stats.Gaps++
 	case t.rawBytes > 0 && t.rawBytes+len(records) > h.blockBytes,
 		b.Through > t.through && timeline.StepsBack(t.untilMs, stampMs): // so that the headers show the step
 		h.sealLocked()
@@ -80,9 +79,6 @@ func (h *holdings) append(b *Batch) {
 	t.through, t.index, t.timeMs, t.inherited = b.Through, b.Index, b.TimeMs, false
 	if t.rawBytes >= h.blockBytes {
 		h.sealLocked()
-	}
-	if h.waiters != nil && b.Through > h.waiters.after {
-		h.releaseWaitersLocked()
 	}
 }
 
@@ -148,12 +144,6 @@ func (h *holdings) dropQueued(isOld func(*block) bool) {
 			return
 		}
 	}
-}
-
-func (h *holdings) dropAllLocked() {
-	h.stored, h.queue, h.queued, h.tail, h.dirty = nil, nil, 0, nil, false
-	h.invalidateLocked()
-	h.releaseWaitersLocked()
 }
 
 func (h *holdings) invalidateLocked() {

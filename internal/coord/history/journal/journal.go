@@ -2,6 +2,7 @@ package journal
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -17,15 +18,14 @@ type Journal struct {
 	opts    Options
 	held    holdings
 	writer  writer
-	readers sync.Pool // of *blockReader
+	readers sync.Pool        // of *blockReader
+	moved   concurrent.Event // a batch was appended, or the journal was closed
 
-	requests chan func() // for the writer's goroutine
-	stop     chan struct{}
-	stopped  chan struct{}
-	close    sync.Once
-	closeErr error
-
-	finishErr error // of the goroutine, once stopped is closed
+	requests  chan func() // for the writer's goroutine
+	stop      chan struct{}
+	stopped   chan struct{}
+	finishErr error        // of the goroutine, once stopped is closed
+	close     func() error // shutDown, once
 }
 
 // ErrClosed is the error of Sync and PurgeAt after Close.
@@ -36,8 +36,8 @@ func Open(opts Options) (*Journal, error) {
 	if err := opts.validate(); err != nil {
 		return nil, err
 	}
-	opts.setDefaults()
 	j := &Journal{opts: opts, requests: make(chan func()), stop: make(chan struct{}), stopped: make(chan struct{})}
+	j.close = sync.OnceValue(j.shutDown)
 	h, w := &j.held, &j.writer
 	h.blockBytes, h.queueBytes, h.work = opts.BlockBytes, opts.QueueBytes, make(chan struct{}, 1)
 	h.stats.MaxBytes, h.stats.MaxAge = opts.MaxBytes, opts.MaxAge
@@ -56,13 +56,12 @@ func Open(opts Options) (*Journal, error) {
 // run is the writer's goroutine.
 func (j *Journal) run() {
 	defer close(j.stopped)
-	tick := time.NewTicker(tickInterval)
-	defer tick.Stop()
+	tick := time.Tick(tickInterval)
 	for {
 		j.Step()
 		select {
 		case <-j.held.work:
-		case <-tick.C:
+		case <-tick:
 		case request := <-j.requests:
 			request()
 		case <-j.stop:
@@ -80,8 +79,7 @@ func (j *Journal) do(timeout time.Duration, work func() error) error {
 	if j.opts.Manual {
 		return work()
 	}
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
+	late := time.After(timeout)
 	done := make(chan error, 1)
 	for requests := j.requests; ; requests = nil {
 		select {
@@ -90,7 +88,7 @@ func (j *Journal) do(timeout time.Duration, work func() error) error {
 			return err
 		case <-j.stopped:
 			return ErrClosed
-		case <-timer.C:
+		case <-late:
 			return timedOut(timeout)
 		}
 	}
@@ -112,7 +110,20 @@ func (j *Journal) Position() Position {
 
 // Append copies a batch into the journal. It never waits for I/O. A batch that begins after the last one's end leaves a
 // gap; one that begins before it replaces everything.
-func (j *Journal) Append(b Batch) { j.held.append(&b) }
+func (j *Journal) Append(b Batch) {
+	j.held.append(&b)
+	j.moved.Signal()
+}
+
+// Wait returns once the journal has passed a zxid, is closed, or ctx ends.
+func (j *Journal) Wait(ctx context.Context, after int64) {
+	for {
+		moved := j.moved.After()
+		if j.Position().Zxid > after || concurrent.IsClosed(j.stop) || concurrent.Await(ctx, moved) != nil {
+			return
+		}
+	}
+}
 
 // Rewind drops every block with a log entry at or after an index. It must precede the first Append.
 func (j *Journal) Rewind(index uint64) { j.held.rewind(index) }
@@ -173,23 +184,21 @@ func (j *Journal) Stats() Stats {
 
 // Close syncs and stops the journal. What it holds can still be read. If the disk hangs, Close returns an error after a
 // bounded time, and the writer ends when the disk responds.
-func (j *Journal) Close() error {
-	j.close.Do(func() {
-		j.held.mu.Lock()
-		j.held.closed = true
-		j.held.releaseWaitersLocked()
-		j.held.mu.Unlock()
-		close(j.stop)
-		if j.opts.Manual {
-			j.closeErr = j.writer.close()
-			return
-		}
-		select {
-		case <-j.stopped:
-			j.closeErr = j.finishErr
-		case <-time.After(syncTimeout):
-			j.closeErr = timedOut(syncTimeout)
-		}
-	})
-	return j.closeErr
+func (j *Journal) Close() error { return j.close() }
+
+func (j *Journal) shutDown() error {
+	j.held.mu.Lock()
+	j.held.closed = true
+	j.held.mu.Unlock()
+	close(j.stop)
+	j.moved.Signal()
+	if j.opts.Manual {
+		return j.writer.close()
+	}
+	select {
+	case <-j.stopped:
+		return j.finishErr
+	case <-time.After(syncTimeout):
+		return timedOut(syncTimeout)
+	}
 }

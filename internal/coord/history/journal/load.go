@@ -44,7 +44,8 @@ func (w *writer) load() (stored []*block) {
 			break
 		}
 		if err != nil {
-			w.reportDamage(w.path(name), err)
+			w.held.countError()
+			w.opts.Log.Warn("cannot read a history file; the history has a gap", "file", w.path(name), "error", err)
 		}
 		if len(blocks) == 0 {
 			continue
@@ -71,11 +72,6 @@ func isAbsent(err error) bool {
 func (w *writer) suspend(file string, err error) {
 	w.suspended = fmt.Errorf("the stored history is kept, but not used; repair or remove %s, and restart: %w",
 		file, err)
-}
-
-func (w *writer) reportDamage(file string, err error) {
-	w.held.countError()
-	w.opts.Log.Warn("cannot read a history file; the history has a gap", "file", file, "error", err)
 }
 
 // load returns the segment's blocks, and an error if any are lost. If a crash left it unfinished, load finishes it.

@@ -25,6 +25,7 @@ type Options struct {
 	BlockBytes, SegmentBytes, QueueBytes, PageBytes, ScanBytes int
 }
 
+// validate also puts defaults in place of zeros.
 func (o *Options) validate() error {
 	switch {
 	case o.Dir == "":
@@ -32,10 +33,6 @@ func (o *Options) validate() error {
 	case o.MaxAge < 0 || o.MaxBytes < 0 || min(o.BlockBytes, o.SegmentBytes, o.QueueBytes, o.PageBytes, o.ScanBytes) < 0:
 		return errors.New("journal: a bound is negative")
 	}
-	return nil
-}
-
-func (o *Options) setDefaults() {
 	o.FS = cmp.Or(o.FS, vfs.OS())
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Now == nil {
@@ -52,6 +49,7 @@ func (o *Options) setDefaults() {
 	o.BlockBytes = cmp.Or(o.BlockBytes, min(blockBytes, o.SegmentBytes/minBlocks, o.QueueBytes/minBlocks))
 	o.PageBytes = cmp.Or(o.PageBytes, pageBytes)
 	o.ScanBytes = cmp.Or(o.ScanBytes, scanBytes)
+	return nil
 }
 
 // Batch is what a run of whole log entries changed.
