@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"sync"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -85,20 +84,6 @@ func isTorn(data []byte) bool {
 		}
 	}
 	return true
-}
-
-// compressor is made on first use. Its constructor, like the decoder's, fails only for invalid options.
-type compressor struct {
-	once    sync.Once
-	encoder *zstd.Encoder
-}
-
-func (c *compressor) compress(records []byte) []byte {
-	if len(records) == 0 {
-		return nil
-	}
-	c.once.Do(func() { c.encoder, _ = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1)) })
-	return c.encoder.EncodeAll(records, nil)
 }
 
 // records returns the block's history records (package changelog).

@@ -9,6 +9,7 @@ import (
 	"io"
 	"iter"
 	"log/slog"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -183,7 +184,7 @@ func wrapSnapshot(w io.Writer, disk vfs.FS, dir string, ensemble uint64, nowMs i
 	if err != nil {
 		return info, err
 	}
-	file, err := readWhole(disk, path.Join(dir, "log", names[slices.IndexFunc(names, func(n string) bool { return strings.HasSuffix(n, ".snap") })]))
+	file, err := vfs.ReadFile(disk, path.Join(dir, "log", names[slices.IndexFunc(names, func(n string) bool { return strings.HasSuffix(n, ".snap") })]), math.MaxInt64)
 	if err != nil {
 		return info, err
 	}

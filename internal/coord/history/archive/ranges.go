@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,7 +33,7 @@ func (r Range) covers(zxid int64) bool {
 	return int64(r.FromZxid) <= zxid && zxid <= int64(r.ThroughZxid)
 }
 
-func stamp(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
+func stamp(ms int64) string { return change.Millis(ms).String() }
 
 func ensembleName(id uint64) string { return fmt.Sprintf("%016x", id) }
 
@@ -78,32 +79,23 @@ func base(chains []*chain, zxid int64) (*chain, *backup) {
 }
 
 // UncoveredError says that an archive cannot restore a point.
-type UncoveredError struct {
-	Point  string
-	Ranges []Range // what it can restore
-	Damage []error // that is known, and may be the reason
-}
+type UncoveredError struct{ error }
 
-// Error names the point, the damage and the alternatives.
-func (e *UncoveredError) Error() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "the archive cannot restore %s", e.Point)
-	for _, d := range e.Damage {
-		fmt.Fprintf(&b, "; %v", d)
-	}
-	if len(e.Ranges) == 0 {
-		return b.String() + "; it has no usable backup"
-	}
-	separator := "; pass --at with a point in one of these ranges: "
-	for _, r := range e.Ranges {
-		b.WriteString(separator + r.String())
-		separator = ", "
-	}
-	return b.String()
-}
-
+// uncovered names the point, the damage that may be the reason, and the alternatives.
 func (c *catalog) uncovered(point string) error {
-	return &UncoveredError{Point: point, Ranges: c.ranges(), Damage: append(c.problems(), c.futureEnds()...)}
+	text := "the archive cannot restore " + point
+	for _, d := range append(c.problems(), c.futureEnds()...) {
+		text += "; " + d.Error()
+	}
+	var ranges []string
+	for _, r := range c.ranges() {
+		ranges = append(ranges, r.String())
+	}
+	remedy := "it has no usable backup"
+	if len(ranges) > 0 {
+		remedy = "pass --at with a point in one of these ranges: " + strings.Join(ranges, ", ")
+	}
+	return &UncoveredError{errors.New(text + "; " + remedy)}
 }
 
 // futureEnds names the chains whose end has a time in the future.

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"gopherwood/history"
@@ -22,6 +21,7 @@ import (
 	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/adminhttp"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
@@ -79,17 +79,13 @@ func (r *Remote) ask(ctx context.Context) ([]answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	answers, errs := make([]answer, len(r.members)), make([]error, len(r.members))
-	var wg sync.WaitGroup
-	for i, m := range r.members {
-		wg.Go(func() {
-			status, err := m.Status(ctx)
-			if errs[i] = err; err == nil {
-				answers[i] = answer{recovery.Member{Client: m, Status: status}, time.Now()}
-				time.AfterFunc(statusTimeout, cancel)
-			}
-		})
-	}
-	wg.Wait()
+	concurrent.Each(len(r.members), len(r.members), func(i int) {
+		status, err := r.members[i].Status(ctx)
+		if errs[i] = err; err == nil {
+			answers[i] = answer{recovery.Member{Client: r.members[i], Status: status}, time.Now()}
+			time.AfterFunc(statusTimeout, cancel)
+		}
+	})
 	if answers = slices.DeleteFunc(answers, func(a answer) bool { return a.Status == nil }); len(answers) == 0 {
 		return nil, errors.Join(errs...)
 	}
@@ -219,7 +215,6 @@ func (r *Remote) export(ctx context.Context, m *admin.Client, q historywire.Quer
 	if err != nil {
 		return change.Page{}, err
 	}
-	defer response.Body.Close()
 	return historywire.ReadPage(response)
 }
 

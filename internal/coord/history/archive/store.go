@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/changelog"
 	"gopherwood/internal/platform/vfs"
@@ -23,7 +25,7 @@ type store struct {
 	dir  string
 	now  func() time.Time
 	lock io.Closer
-	zstd compressor
+	zstd *zstd.Encoder
 
 	mu      sync.Mutex
 	head    head
@@ -51,6 +53,7 @@ var errChainEnded = errors.New("the chain has ended")
 // openStore locks an archive, which it creates if need be. damage is what was found wrong with it.
 func openStore(fsys vfs.FS, dir string, now func() time.Time) (s *store, damage, err error) {
 	s = &store{fs: fsys, dir: dir, now: now}
+	s.zstd, _ = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithZeroFrames(false)) // the options are valid
 	if damage, err = s.open(); err != nil {
 		return nil, nil, err
 	}
@@ -191,7 +194,7 @@ func (s *store) addChanges(chain int, page *change.Page, untilMs, nowMs int64) e
 			untilMs = max(untilMs, tx.TimeMs-1) // more may follow in its millisecond
 		}
 	}
-	payload := s.zstd.compress(records)
+	payload := s.zstd.EncodeAll(records, nil) // empty without records
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch h := s.head; {
