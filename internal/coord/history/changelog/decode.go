@@ -110,3 +110,15 @@ func (d *decoder) acl(flags byte) (acl []zk.ACL) {
 	}
 	return acl
 }
+
+// NextRevival splits the first revival off b. The result does not alias b.
+func NextRevival(b []byte) (r change.Revival, rest []byte, err error) {
+	d := newDecoder(b)
+	r = change.Revival{
+		Action: change.Action(d.Byte()), Kind: change.Kind(d.Byte()), Path: d.string(), ACL: d.acl(0),
+		TTLMs: d.Varint(), Version: d.Varint32(), Aversion: d.Varint32(), Ctime: d.Varint(),
+		Sequence: d.Varint32(), Guard: d.Varint(),
+	}
+	r.Data = bytes.Clone(d.Data())
+	return r, d.Rest, d.err()
+}

@@ -37,6 +37,15 @@ func Append(b []byte, t *change.Transaction) []byte {
 	return e.Records
 }
 
+// AppendRevival adds one write of an undo to b, as the binary form of POST /history/revive has it.
+func AppendRevival(b []byte, r *change.Revival) []byte {
+	b = appendACL(fields.AppendString(append(b, byte(r.Action), byte(r.Kind)), r.Path), r.ACL)
+	for _, n := range [...]int64{r.TTLMs, int64(r.Version), int64(r.Aversion), r.Ctime, int64(r.Sequence), r.Guard} {
+		b = binary.AppendVarint(b, n)
+	}
+	return fields.AppendData(b, r.Data)
+}
+
 // Encoder appends records piece by piece, so that a tree can encode each image while it has it at hand. A copy of an
 // Encoder is a savepoint: assigning it back discards what was added since.
 type Encoder struct {

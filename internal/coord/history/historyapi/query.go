@@ -126,11 +126,9 @@ func (r *reading) round(ctx context.Context, first bool) (answered bool, err err
 		}
 		return false, errNoQuorum
 	}
-	timeout := time.NewTimer(time.Until(r.deadline))
-	defer timeout.Stop()
 	select {
 	case <-w.woken:
-	case <-timeout.C:
+	case <-time.After(time.Until(r.deadline)):
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}

@@ -36,7 +36,7 @@ func (a *API) revive(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, reviveError(err)
 	}
-	return historywire.ReviveResult{Zxid: change.Hex(result.Zxid), Codes: result.Codes, Interim: result.Interim}, nil
+	return result, nil
 }
 
 func readBatch(w http.ResponseWriter, r *http.Request) ([]change.Revival, error) {

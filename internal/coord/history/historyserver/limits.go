@@ -12,14 +12,10 @@ const (
 	// offered to a busy replica.
 	reviveTimeout = 10 * time.Second
 	reviveRetry   = 50 * time.Millisecond
-)
 
-const (
 	// maxLogAheadMs is how far the log's time may be ahead of the clock before it counts as wrong. Less heals by itself.
 	maxLogAheadMs = 5000
-)
 
-const (
 	// maxPastACLs bounds the ended ACLs that the server remembers for redacting history, at about 100 bytes each. Beyond
 	// that, only superusers can read the older half. An ACL counts once more for each entriesPerPastACL entries.
 	maxPastACLs       = 1 << 20

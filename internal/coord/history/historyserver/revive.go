@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/history/historywire"
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
@@ -20,12 +21,8 @@ var (
 	ErrInvalidRevival = errors.New("invalid batch")
 )
 
-// ReviveResult is the outcome of a batch.
-type ReviveResult struct {
-	Zxid    int64
-	Codes   []zk.Code // one per revival
-	Interim []int     // the revivals that created a node with additional ACL entries for the caller
-}
+// Result is the outcome of a batch.
+type Result = historywire.ReviveResult
 
 // ReviveState says whether the ensemble accepts revivals, as far as this server knows.
 func (h *History) ReviveState() (revival change.ReviveState) {
@@ -40,26 +37,26 @@ func (h *History) ReviveState() (revival change.ReviveState) {
 
 // Revive applies a batch of an undo with the permissions of ids, whose first is an address. After an error other than
 // those above, the outcome is unknown.
-func (h *History) Revive(ctx context.Context, ids []zk.ID, batch []change.Revival) (ReviveResult, error) {
+func (h *History) Revive(ctx context.Context, ids []zk.ID, batch []change.Revival) (Result, error) {
 	if err := h.validate(ids, batch); err != nil {
-		return ReviveResult{}, err
+		return Result{}, err
 	}
 	if err := h.checkRevivable(); err != nil {
-		return ReviveResult{}, err
+		return Result{}, err
 	}
 	if err := h.cfg.Ensemble.RequireBaseLevel(); err != nil {
-		return ReviveResult{}, err
+		return Result{}, err
 	}
 	if slices.ContainsFunc(batch, func(w change.Revival) bool { return w.Action == change.ActionCreate || len(w.Data) > 0 }) {
 		if err := h.cfg.Memory.Admit(0); err != nil {
-			return ReviveResult{}, err
+			return Result{}, err
 		}
 	}
 	batch, interim := withInterimACLs(ids, batch)
 	denied, enforce := h.cfg.Quotas.GuardRevivals(ids, batch)
 	data := (&tree.Command{Kind: tree.KindRevive, Auth: ids, Revivals: batch, EnforceQuota: enforce}).Append(nil)
 	if len(data) > h.cfg.MaxEntry {
-		return ReviveResult{}, fmt.Errorf("%w: it has %d bytes with the caller's identities, and the limit is %d", ErrInvalidRevival, len(data), h.cfg.MaxEntry)
+		return Result{}, fmt.Errorf("%w: it has %d bytes with the caller's identities, and the limit is %d", ErrInvalidRevival, len(data), h.cfg.MaxEntry)
 	}
 	result, err := h.propose(ctx, data)
 	if err == nil {
@@ -132,24 +129,24 @@ func withInterimACLs(ids []zk.ID, batch []change.Revival) (adjusted []change.Rev
 }
 
 // propose waits for the outcome of a KindRevive.
-func (h *History) propose(ctx context.Context, data []byte) (ReviveResult, error) {
+func (h *History) propose(ctx context.Context, data []byte) (Result, error) {
 	w := &reviveWaiter{runner: h.cfg.Runner, done: make(chan reviveOutcome, 1)}
 	proposed := false
 	for until := h.cfg.Runner.Nanos() + int64(reviveTimeout); h.cfg.Runner.Nanos() < until && ctx.Err() == nil; {
 		if !proposed {
 			err := h.cfg.Ensemble.TryPropose(data, w)
 			if proposed = err == nil; !proposed && !errors.Is(err, replica.ErrBusy) {
-				return ReviveResult{}, err
+				return Result{}, err
 			}
 		}
 		if outcome, ok := task.Receive(h.cfg.Runner, w.done, reviveRetry); ok {
 			return outcome.result, outcome.err
 		}
 		if h.cfg.Runner.Closed() {
-			return ReviveResult{}, errors.New("the server is shutting down")
+			return Result{}, errors.New("the server is shutting down")
 		}
 	}
-	return ReviveResult{}, errors.New("timed out waiting for a quorum; the writes may still be applied")
+	return Result{}, errors.New("timed out waiting for a quorum; the writes may still be applied")
 }
 
 type reviveWaiter struct {
@@ -158,7 +155,7 @@ type reviveWaiter struct {
 }
 
 type reviveOutcome struct {
-	result ReviveResult
+	result Result
 	err    error
 }
 
@@ -166,7 +163,7 @@ type reviveOutcome struct {
 func (w *reviveWaiter) Done(result any, err error) {
 	o := reviveOutcome{err: err}
 	if res, ok := result.(*tree.Result); err == nil && ok && res.Code == zk.OK {
-		o.result.Zxid = res.Zxid
+		o.result.Zxid = change.Hex(res.Zxid)
 		for i := range res.Ops {
 			o.result.Codes = append(o.result.Codes, res.Ops[i].Code)
 		}

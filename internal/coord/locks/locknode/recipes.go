@@ -97,11 +97,4 @@ func isSession(s string) bool {
 }
 
 // IsHex reports whether s consists of lower-case hexadecimal digits.
-func IsHex(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; (c < '0' || c > '9') && (c < 'a' || c > 'f') {
-			return false
-		}
-	}
-	return true
-}
+func IsHex(s string) bool { return strings.TrimLeft(s, "0123456789abcdef") == "" }

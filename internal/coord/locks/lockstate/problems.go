@@ -53,22 +53,15 @@ func overflow(places []*place) string {
 
 // lasting is about nodes that don't go with a session.
 func lasting(places []*place) string {
-	n, first := 0, ""
-	for _, p := range places {
-		if p.Session == 0 {
-			if n++; n == 1 {
-				first = p.Name
-			}
-		}
-	}
-	switch n {
+	stay := slices.DeleteFunc(slices.Clone(places), func(p *place) bool { return p.Session != 0 })
+	switch len(stay) {
 	case 0:
 		return ""
 	case 1:
-		return fmt.Sprintf("%q is not an ephemeral node: it outlives its owner and blocks all later waiters forever. Delete it if its owner is gone.", first)
+		return fmt.Sprintf("%q is not an ephemeral node: it outlives its owner and blocks all later waiters forever. Delete it if its owner is gone.", stay[0].Name)
 	}
 	return fmt.Sprintf("%d nodes are not ephemeral, the first is %q: they outlive their owners and "+
-		"block all later waiters forever. Delete those whose owners are gone.", n, first)
+		"block all later waiters forever. Delete those whose owners are gone.", len(stay), stay[0].Name)
 }
 
 // twice is about somebody who stands in line again, since the answer to a creation was lost, or a clean-up has
