@@ -30,7 +30,7 @@ var ErrInDoubt = errors.New("client: the session could not be confirmed alive in
 // ctx matters until Alive returns, its values for longer. end has to be called when the context is of no use any more.
 func (c *Client) Alive(ctx context.Context) (held context.Context, end context.CancelCauseFunc, err error) {
 	a := &c.alive
-	for !a.isProven() {
+	for a.proven() == 0 {
 		asked := a.now()
 		if err := c.Sync(ctx, zk.Root); err != nil {
 			return nil, nil, err
@@ -59,12 +59,7 @@ func (c *Client) Alive(ctx context.Context) (held context.Context, end context.C
 
 // AliveFor is how long the contexts of Alive last if no further proof arrives; 0 if the session is in doubt. It is for a
 // deadline that another process enforces, in case this one is paused.
-func (c *Client) AliveFor() time.Duration {
-	a := &c.alive
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return time.Duration(a.lease.Left(a.nowLocked()))
-}
+func (c *Client) AliveFor() time.Duration { return c.alive.proven() }
 
 // life is one context of Alive.
 type life struct {
@@ -78,7 +73,7 @@ func (l *life) Err() error {
 	if err := l.Context.Err(); err != nil {
 		return err
 	}
-	if !l.of.isProven() {
+	if l.of.proven() == 0 {
 		l.cancel(ErrInDoubt)
 	}
 	return l.Context.Err()
@@ -112,10 +107,11 @@ func (a *alive) nowLocked() int64 {
 	return a.age
 }
 
-func (a *alive) isProven() bool {
+// proven is how long the session is alive for certain; 0 if it is in doubt.
+func (a *alive) proven() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.lease.Alive(a.nowLocked())
+	return time.Duration(a.lease.Left(a.nowLocked()))
 }
 
 func (a *alive) answered(asked int64, timeout time.Duration) {
@@ -154,7 +150,7 @@ func (a *alive) end(cause error) {
 	}
 }
 
-// left is how long the session is alive for certain; false: nobody cares any more.
+// left is proven, for prove; false: nobody cares any more.
 func (a *alive) left() (time.Duration, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

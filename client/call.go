@@ -138,7 +138,7 @@ func (c *Client) enqueueLocked(k *call) {
 func (c *Client) kick() { concurrent.Notify(c.wake) }
 
 // await waits for the answer. If ctx ends first the call is abandoned: taken out of the queue, or its answer dropped.
-func (c *Client) await(ctx context.Context, k *call) ([]byte, error) {
+func (c *Client) await(ctx context.Context, k *call) error {
 	select {
 	case <-k.done:
 		return k.result()
@@ -161,15 +161,15 @@ func (c *Client) await(ctx context.Context, k *call) ([]byte, error) {
 	if queued {
 		c.pending.Release(c.weight(k))
 	}
-	return nil, k.fail(ctx.Err(), sent && !k.again)
+	return k.fail(ctx.Err(), sent && !k.again)
 }
 
-// result is what the server answered. Only after done.
-func (k *call) result() ([]byte, error) {
+// result is the error of a call that is done, or nil if its body is the answer.
+func (k *call) result() error {
 	if k.err != nil {
-		return nil, k.fail(k.err, k.unknown)
+		return k.fail(k.err, k.unknown)
 	}
-	return k.body, nil
+	return nil
 }
 
 // fail wraps a cause into the call's *Error.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -126,7 +127,7 @@ func (c *Client) Close() error {
 	c.mu.Unlock()
 	c.kick()
 	ctx, cancel := context.WithTimeout(context.Background(), closeGrace)
-	_, err := c.await(ctx, k)
+	err := c.await(ctx, k)
 	cancel()
 	c.stop()
 	if errors.Is(err, ErrClosed) || errors.Is(err, zk.ErrSessionExpired) {
@@ -189,10 +190,7 @@ func (c *Client) LastZxid() int64 {
 
 // full is a caller's path as the server knows it.
 func (c *Client) full(path string) string {
-	if c.chroot == "" {
-		return path
-	}
-	if path == zk.Root {
+	if c.chroot != "" && path == zk.Root {
 		return c.chroot
 	}
 	return c.chroot + path
@@ -201,14 +199,8 @@ func (c *Client) full(path string) string {
 // local is a server's path as the caller knows it. Paths outside the chroot, which only a server's mistake could bring,
 // stay as they are.
 func (c *Client) local(path string) string {
-	if c.chroot == "" {
-		return path
-	}
-	if path == c.chroot {
-		return zk.Root
-	}
-	if strings.HasPrefix(path, c.chroot+"/") {
-		return path[len(c.chroot):]
+	if rest, ok := strings.CutPrefix(path, c.chroot); ok && c.chroot != "" && (rest == "" || rest[0] == '/') {
+		return cmp.Or(rest, zk.Root)
 	}
 	return path
 }

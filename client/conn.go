@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"slices"
 	"time"
@@ -115,12 +116,7 @@ func (c *Client) takeBatch(b []byte) []byte {
 }
 
 // nextXid counts up and leaves out the negative numbers, which have meanings of their own.
-func nextXid(xid int32) int32 {
-	if xid == 1<<31-1 {
-		return 1
-	}
-	return xid + 1
-}
+func nextXid(xid int32) int32 { return xid%math.MaxInt32 + 1 }
 
 // readLoop handles frames in their order until the connection fails or is silent for two thirds of the timeout.
 func (c *Client) readLoop(cn *conn) error {

@@ -53,12 +53,6 @@ func (c *Client) learnAgeLocked(code zk.Code) {
 	}
 }
 
-func (c *Client) learnAge(code zk.Code) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.learnAgeLocked(code)
-}
-
 // errUnread is a transaction with something that came later than the server.
 var errUnread = fmt.Errorf("the server cannot decode the transaction; containers require ZooKeeper 3.5, TTL nodes 3.5.3: %w", zk.ErrMarshalling)
 

@@ -18,27 +18,26 @@ type op[T any] struct {
 
 // run carries out one operation.
 func run[T any](ctx context.Context, c *Client, o op[T]) (T, error) {
-	var zero T
 	if limit := c.opts.RequestTimeout; limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	if err := c.submit(ctx, o.call); err != nil {
-		return zero, err
+	err := c.submit(ctx, o.call)
+	if err == nil {
+		err = c.await(ctx, o.call)
 	}
-	body, err := c.await(ctx, o.call)
+	return o.read(err)
+}
+
+// read decodes the answer, unless the call has failed with err.
+func (o op[T]) read(err error) (zero T, _ error) {
 	if err != nil {
 		return zero, err
 	}
-	return o.read(body)
-}
-
-func (o op[T]) read(body []byte) (T, error) {
-	d := wire.NewDecoder(body)
+	d := wire.NewDecoder(o.call.body)
 	v := o.decode(&d)
 	if err := d.Err(); err != nil {
-		var zero T
 		return zero, o.call.fail(err, false)
 	}
 	return v, nil

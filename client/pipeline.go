@@ -51,11 +51,7 @@ func (p *Pending[T]) Wait(ctx context.Context) (T, error) {
 			return zero, p.op.call.fail(ctx.Err(), !p.op.call.again)
 		}
 	}
-	body, err := p.op.call.result()
-	if err != nil {
-		return zero, err
-	}
-	return p.op.read(body)
+	return p.op.read(p.op.call.result())
 }
 
 // start submits an operation of a pipeline.

@@ -73,7 +73,9 @@ func (c *Client) Multi(ctx context.Context, t *Txn) ([]TxnResult, error) {
 	if isCode(err, zk.ErrMarshalling) && old != nil && !known {
 		o = c.multiOp(zk.OpMulti, old)
 		if results, err = run(ctx, c, o); err == nil {
-			c.learnAge(zk.ErrNoNode)
+			c.mu.Lock()
+			c.age = ageOld
+			c.mu.Unlock()
 		}
 	}
 	if isCode(err, zk.ErrMarshalling) {

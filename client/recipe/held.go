@@ -3,7 +3,6 @@ package recipe
 import (
 	"context"
 	"errors"
-	"sync"
 
 	"gopherwood/client"
 	"gopherwood/zk"
@@ -28,9 +27,6 @@ type Held struct {
 	leaseLock *Held // keeps others from taking leases of a semaphore; may be nil
 	ctx       context.Context
 	end       context.CancelCauseFunc
-
-	mu    sync.Mutex
-	watch *client.Watch // on the node; guarded by mu
 }
 
 // Context returns a context that is canceled before another client can become the holder. The exception is an
@@ -70,13 +66,6 @@ func (h *Held) version() int32 {
 // server responds in time, it returns an error and keeps trying in the background. It is safe to call more than once.
 func (h *Held) Release() error {
 	h.end(ErrReleased)
-	h.mu.Lock()
-	w := h.watch
-	h.watch = nil
-	h.mu.Unlock()
-	if w != nil {
-		w.Stop()
-	}
 	err := h.node.leave()
 	if h.leaseLock != nil {
 		err = errors.Join(err, h.leaseLock.Release())
@@ -91,12 +80,13 @@ func (p *ownNode) hold(ctx context.Context) (*Held, error) {
 		return nil, err
 	}
 	h := &Held{Path: p.path(), node: p, ctx: alive, end: end}
-	stat, err := h.watchNode(ctx)
+	stat, w, err := h.watchNode(ctx)
 	if err != nil {
 		end(err)
 		return nil, err
 	}
 	h.Token = stat.Czxid
+	go h.follow(w) // it ends with the context
 	return h, nil
 }
 
@@ -130,30 +120,29 @@ func (h *Held) guard(users *contenders, dir string, s *scheme) {
 }
 
 // watchNode sets a watch on the holder's node. It returns ErrRemoved if the session no longer owns the node.
-func (h *Held) watchNode(ctx context.Context) (zk.Stat, error) {
+func (h *Held) watchNode(ctx context.Context) (zk.Stat, *client.Watch, error) {
 	stat, there, w, err := watchStat(ctx, h.node.c, h.Path)
-	if err != nil {
-		return stat, err
+	switch {
+	case err != nil:
+		return stat, nil, err
+	case !there || stat.EphemeralOwner != h.node.c.SessionID():
+		err = ErrRemoved
+	case h.ctx.Err() != nil:
+		err = context.Cause(h.ctx)
+	default:
+		return stat, w, nil
 	}
-	if !there || stat.EphemeralOwner != h.node.c.SessionID() {
-		w.Stop()
-		return stat, ErrRemoved
-	}
-	h.mu.Lock()
-	h.watch = w
-	over := h.ctx.Err() != nil
-	h.mu.Unlock()
-	if over {
-		w.Stop()
-		return stat, context.Cause(h.ctx)
-	}
-	w.Do(h.changed)
-	return stat, nil
+	w.Stop()
+	return stat, nil, err
 }
 
-// changed handles an event on the holder's node.
-func (h *Held) changed(client.Event) {
-	if _, err := h.watchNode(h.ctx); err != nil {
-		h.end(err)
+// follow cancels the context when the holder's node, which w watches, is deleted or replaced.
+func (h *Held) follow(w *client.Watch) {
+	for awaitEvent(h.ctx, w) == nil {
+		var err error
+		if _, w, err = h.watchNode(h.ctx); err != nil {
+			h.end(err)
+			return
+		}
 	}
 }

@@ -58,27 +58,29 @@ func (l *Lock) enter(ctx context.Context, u use, blocking bool) (*Held, error) {
 		return nil, err
 	}
 	if s.isSemaphore() {
-		return leasePool{l, s}.takeAll(ctx, blocking)
+		return newLeasePool(*l, s).takeAll(ctx, blocking)
 	}
-	p := &ownNode{c: l.Client, dir: l.Path, parents: l.Names.parents()}
-	h, err := l.queue(ctx, p, s, u, blocking)
+	return l.contend(ctx, l.Path, s, u, blocking)
+}
+
+// contend creates the contender's node in dir, and holds it: a lease at once, others when they reach the head.
+func (l *Lock) contend(ctx context.Context, dir string, s *scheme, u use, blocking bool) (h *Held, err error) {
+	o := client.CreateOptions{Mode: zk.ModeEphemeralSequential, ACL: l.ACL}
+	if s == kazooSemaphore {
+		o.Mode = zk.ModeEphemeral
+	}
+	base, own := s.base(u)
+	p := &ownNode{c: l.Client, dir: dir, own: own, parents: l.Names.parents()}
+	if err = p.create(ctx, base, l.Data, o); err == nil && u != useLease {
+		err = l.wait(ctx, p, u, blocking)
+	}
+	if err == nil {
+		h, err = p.holdAmong(ctx, l.Path, s)
+	}
 	if err != nil {
 		return nil, errors.Join(err, p.leave())
 	}
 	return h, nil
-}
-
-// queue creates the contender's node, and holds it once it reaches the head.
-func (l *Lock) queue(ctx context.Context, p *ownNode, s *scheme, u use, blocking bool) (*Held, error) {
-	var base string
-	base, p.own = s.base(u)
-	if err := p.create(ctx, base, l.Data, client.CreateOptions{Mode: zk.ModeEphemeralSequential, ACL: l.ACL}); err != nil {
-		return nil, err
-	}
-	if err := l.wait(ctx, p, u, blocking); err != nil {
-		return nil, err
-	}
-	return p.holdAmong(ctx, l.Path, s)
 }
 
 // wait returns when no conflicting contender is ahead.

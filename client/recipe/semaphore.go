@@ -39,7 +39,7 @@ func (s *Semaphore) Acquire(ctx context.Context) (*Held, error) {
 	if err != nil {
 		return nil, err
 	}
-	pool := leasePool{&Lock{Client: s.Client, Path: s.Path, Data: s.Data, ACL: s.ACL}, scheme}
+	pool := newLeasePool(Lock{Client: s.Client, Path: s.Path, Data: s.Data, ACL: s.ACL}, scheme)
 	return pool.takeOne(ctx, s.Leases)
 }
 
@@ -85,12 +85,17 @@ const (
 // leasePool manages the leases of a semaphore. In both libraries a contender must hold an internal lock, the lease
 // lock, to add a lease.
 type leasePool struct {
-	*Lock  // its Names are not used
+	Lock
 	scheme *scheme
 }
 
+func newLeasePool(l Lock, s *scheme) *leasePool {
+	l.Names = s.names
+	return &leasePool{l, s}
+}
+
 // takeOne waits until fewer than limit leases are held, and takes one.
-func (p leasePool) takeOne(ctx context.Context, limit int) (*Held, error) {
+func (p *leasePool) takeOne(ctx context.Context, limit int) (*Held, error) {
 	leaseLock, err := p.leaseLock().enter(ctx, useLock, true)
 	if err != nil {
 		return nil, err
@@ -103,7 +108,7 @@ func (p leasePool) takeOne(ctx context.Context, limit int) (*Held, error) {
 }
 
 // takeAll takes the only lease and keeps the lease lock, which excludes others whatever limit they assume.
-func (p leasePool) takeAll(ctx context.Context, blocking bool) (*Held, error) {
+func (p *leasePool) takeAll(ctx context.Context, blocking bool) (*Held, error) {
 	leaseLock, err := p.leaseLock().enter(ctx, useLock, blocking)
 	if err != nil {
 		return nil, err
@@ -120,7 +125,7 @@ func (p leasePool) takeAll(ctx context.Context, blocking bool) (*Held, error) {
 	return h, nil
 }
 
-func (p leasePool) leaseLock() *Lock {
+func (p *leasePool) leaseLock() *Lock {
 	l := &Lock{Client: p.Client, Path: zk.Join(p.Path, curatorLocks), Names: CuratorMutexNames, Data: p.Data, ACL: p.ACL}
 	if p.scheme == kazooSemaphore {
 		l.Path, l.Names = p.Path+kazooLockSuffix, KazooNames
@@ -129,30 +134,19 @@ func (p leasePool) leaseLock() *Lock {
 }
 
 // lease takes a lease when fewer than limit are held. The caller holds the lease lock.
-func (p leasePool) lease(ctx context.Context, limit int, blocking bool) (*Held, error) {
-	own := &ownNode{c: p.Client, dir: zk.Join(p.Path, curatorLeases), parents: p.scheme.names.parents()}
-	o := client.CreateOptions{Mode: zk.ModeEphemeralSequential, ACL: p.ACL}
-	if p.scheme == kazooSemaphore {
-		own.dir, o.Mode = p.Path, zk.ModeEphemeral
+func (p *leasePool) lease(ctx context.Context, limit int, blocking bool) (*Held, error) {
+	dir := p.Path
+	if p.scheme == curatorSemaphore {
+		dir = zk.Join(dir, curatorLeases)
 	}
-	if err := p.awaitRoom(ctx, own.dir, limit, blocking); err != nil {
+	if err := p.awaitRoom(ctx, dir, limit, blocking); err != nil {
 		return nil, err
 	}
-	var base string
-	var h *Held
-	base, own.own = p.scheme.base(useLease)
-	err := own.create(ctx, base, p.Data, o)
-	if err == nil {
-		h, err = own.holdAmong(ctx, p.Path, p.scheme)
-	}
-	if err != nil {
-		return nil, errors.Join(err, own.leave())
-	}
-	return h, nil
+	return p.contend(ctx, dir, p.scheme, useLease, blocking)
 }
 
 // awaitRoom returns when dir has fewer than limit children.
-func (p leasePool) awaitRoom(ctx context.Context, dir string, limit int, blocking bool) error {
+func (p *leasePool) awaitRoom(ctx context.Context, dir string, limit int, blocking bool) error {
 	for {
 		children, w, err := watchChildren(ctx, p.Client, dir)
 		switch {
