@@ -1,9 +1,12 @@
 package journal
 
 import (
+	"errors"
 	"sort"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/coord/history/changelog"
+	"gopherwood/internal/coord/history/timeline"
 )
 
 // view is the holdings at one moment. It must be released.
@@ -66,4 +69,70 @@ func (v *view) intervals() (all []change.Interval) {
 		last.Through, last.FromMs, last.UntilMs = b.through, min(last.FromMs, b.untilMs), b.untilMs
 	}
 	return all
+}
+
+// ResolveAt returns the last zxid at or before a time, a *change.GapError, or a *change.ClockError. nowMs is the clock that
+// stamps new writes. Zxids that changed no znode have no timestamp in the journal, so the result may be an earlier one with
+// the same tree.
+func (j *Journal) ResolveAt(timeMs, nowMs int64) (zxid int64, err error) {
+	err = j.inspect(func(v *view, r *blockReader) (*block, error) {
+		p, b, err := v.locate(r, timeMs, nowMs)
+		if err != nil {
+			return b, err
+		}
+		zxid, err = v.covered(p, timeMs)
+		return nil, err
+	})
+	return zxid, err
+}
+
+// locate finds a time among the stamps. With an error, it returns the block that caused it, if any.
+func (v *view) locate(r *blockReader, timeMs, nowMs int64) (timeline.Point, *block, error) {
+	line := timeline.New(timeMs)
+	for i := range v.len() {
+		b := v.at(i)
+		line.BeginBlock()
+		switch {
+		case b.through == b.after:
+		case b.rawBytes == 0:
+			line.AddRange(b.after, b.through, b.untilMs, b.untilMs)
+		case !line.AddRange(b.after, b.through, b.oldestMs, b.untilMs):
+			if err := addRecords(line, r, b); err != nil {
+				return timeline.Point{}, b, err
+			}
+		}
+	}
+	p, err := line.Resolve(nowMs)
+	return p, nil, err
+}
+
+func addRecords(line *timeline.Timeline, r *blockReader, b *block) error {
+	records, err := r.records(b)
+	for err == nil && len(records) > 0 {
+		var record changelog.Record
+		if record, records, err = changelog.Next(records); err != nil {
+			return errors.Join(errDamaged, err)
+		}
+		line.Add(record.Zxid(), record.TimeMs())
+	}
+	return err
+}
+
+// covered returns the zxid of a time, unless a gap between the point's two zxids may hide it.
+func (v *view) covered(p timeline.Point, timeMs int64) (int64, error) {
+	next := v.len() // the block with p.Next
+	if p.Next != 0 {
+		next = v.search(p.Next - 1)
+	}
+	i := min(next, v.len()-1)
+	for i >= 0 && v.at(i).fromMs > timeMs && (p.Last == 0 || v.at(i).after >= p.Last) { // fromMs may be from a clock that is ahead
+		i--
+	}
+	if i < 0 || i < next && i < v.len()-1 && timeMs >= v.at(i).untilMs && v.at(i+1).after != v.at(i).through {
+		return 0, &change.GapError{TimeMs: timeMs, Intervals: v.intervals()}
+	}
+	if b := v.at(i); i < next && timeMs >= b.untilMs {
+		return b.through, nil
+	}
+	return max(p.Last, v.at(i).after), nil
 }
