@@ -126,7 +126,8 @@ func (p *leasePool) takeAll(ctx context.Context, blocking bool) (*Held, error) {
 }
 
 func (p *leasePool) leaseLock() *Lock {
-	l := &Lock{Client: p.Client, Path: zk.Join(p.Path, curatorLocks), Names: CuratorMutexNames, Data: p.Data, ACL: p.ACL}
+	l := new(p.Lock)
+	l.Path, l.Names = zk.Join(p.Path, curatorLocks), CuratorMutexNames
 	if p.scheme == kazooSemaphore {
 		l.Path, l.Names = p.Path+kazooLockSuffix, KazooNames
 	}
