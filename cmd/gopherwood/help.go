@@ -2,12 +2,10 @@ package main
 
 import (
 	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/reference"
@@ -47,7 +45,7 @@ var sections = map[string][]struct{ title, commands string }{
 func addHelp(root *cobra.Command) {
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		out := cmd.OutOrStdout()
-		_, _ = io.WriteString(out, reference.Help(cmd, terminalWidth(out))) // a help function cannot fail
+		_, _ = io.WriteString(out, reference.Help(cmd, cliutil.TerminalWidth(out))) // a help function cannot fail
 	})
 	root.InitDefaultHelpCmd() // it completes the names of commands
 	root.InitDefaultCompletionCmd()
@@ -90,17 +88,4 @@ func help(cmd *cobra.Command, args []string) error {
 		return cliutil.Usagef(`unknown command %q; "gopherwood help" lists the commands`, strings.Join(args, " "))
 	}
 	return about.Help()
-}
-
-// terminalWidth is 0 if w is not a terminal.
-func terminalWidth(w io.Writer) int {
-	f, ok := w.(*os.File)
-	if !ok {
-		return 0
-	}
-	width, _, err := term.GetSize(int(f.Fd()))
-	if err != nil {
-		return 0
-	}
-	return width
 }

@@ -33,6 +33,14 @@ func IsTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
+// TerminalWidth is the number of columns of w; 0 if it is not a terminal.
+func TerminalWidth(w io.Writer) (width int) {
+	if f, ok := w.(*os.File); ok {
+		width, _, _ = term.GetSize(int(f.Fd()))
+	}
+	return max(width, 0) // a failure gives 0 or -1
+}
+
 // CheckTimeout refuses a time in which nothing can be done.
 func CheckTimeout(d time.Duration) error {
 	if d <= 0 {

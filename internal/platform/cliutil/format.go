@@ -1,6 +1,7 @@
 package cliutil
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -18,6 +19,16 @@ func Printable(path string) string {
 // Emit prints v as one line of JSON if asJSON is set, or else calls text, whose control characters it spells out.
 func Emit(w io.Writer, asJSON bool, v any, text func(w io.Writer) error) error {
 	return EmitData(w, asJSON, v, func(w io.Writer) error { return text(escaping{w}) })
+}
+
+// EmitText is Emit for a text that fits in memory. It is written at once, so text has no errors to check.
+func EmitText(w io.Writer, asJSON bool, v any, text func(w io.Writer)) error {
+	return Emit(w, asJSON, v, func(w io.Writer) error {
+		var b bytes.Buffer
+		text(&b)
+		_, err := b.WriteTo(w)
+		return err
+	})
 }
 
 // EmitData is Emit for a node's data, which are printed as they are, like cat does.

@@ -1,13 +1,11 @@
 package cliutil
 
 import (
+	"cmp"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"time"
-
-	"golang.org/x/term"
 )
 
 // Progress shows how far a command is, and prints messages above that. On a terminal it redraws one line. It is safe
@@ -35,7 +33,8 @@ func (p *Progress) Show(line string) {
 	defer p.mu.Unlock()
 	switch {
 	case p.Terminal:
-		p.replace(fmt.Sprintf("%.*s", p.columns()-1, line)) // one that wraps could not be erased
+		columns := cmp.Or(TerminalWidth(p.Out), defaultColumns)
+		p.replace(fmt.Sprintf("%.*s", columns-1, line)) // one that wraps could not be erased
 		p.drawn = line != ""
 	case p.Interval > 0 && line != p.last && time.Since(p.lastAt) >= p.Interval:
 		p.replace(line + "\n")
@@ -58,13 +57,4 @@ func (p *Progress) replace(text string) {
 		p.drawn, text = false, "\r\x1b[K"+text
 	}
 	fmt.Fprint(p.Out, text)
-}
-
-func (p *Progress) columns() int {
-	if f, ok := p.Out.(*os.File); ok {
-		if width, _, err := term.GetSize(int(f.Fd())); err == nil && width > 0 {
-			return width
-		}
-	}
-	return defaultColumns
 }

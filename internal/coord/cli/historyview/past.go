@@ -38,21 +38,15 @@ func (p *Past) Stat(ctx context.Context, path string) (zk.Stat, error) {
 	return stat, p.explain("stat", path, err)
 }
 
-// Entry is a line of a listing.
-type Entry struct {
-	Name     string // a path in a recursive listing
-	Stat     zk.Stat
-	Withheld bool // Stat is unknown, and so are the descendants
-}
-
 // Names returns the sorted names of a znode's children.
 func (p *Past) Names(ctx context.Context, path string) ([]string, error) {
 	names, _, err := p.at.Children(ctx, p.view.whole(path))
 	return names, p.explain("ls", path, err)
 }
 
-// List returns a znode's children, or the znode and all its descendants, sorted by name.
-func (p *Past) List(ctx context.Context, path string, recursive bool) ([]Entry, error) {
+// List returns a znode's children, or the znode and all its descendants, sorted by Path. That is only the name unless
+// the listing is recursive. The Stat and the descendants of an entry that is Denied are unknown.
+func (p *Past) List(ctx context.Context, path string, recursive bool) ([]client.Entry, error) {
 	read, name := p.at.Describe, zk.Base
 	if recursive {
 		read, name = p.at.Subtree, p.view.local
@@ -61,11 +55,12 @@ func (p *Past) List(ctx context.Context, path string, recursive bool) ([]Entry, 
 	if err != nil {
 		return nil, p.explain("ls", path, err)
 	}
-	var entries []Entry
+	var entries []client.Entry
 	for _, e := range all {
-		entries = append(entries, Entry{name(e.Path), e.Stat, errors.Is(e.Err, history.ErrWithheld)})
+		denied := errors.Is(e.Err, history.ErrWithheld)
+		entries = append(entries, client.Entry{Path: name(e.Path), Stat: e.Stat, Denied: denied})
 	}
-	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(entries, func(a, b client.Entry) int { return strings.Compare(a.Path, b.Path) })
 	return entries, nil
 }
 

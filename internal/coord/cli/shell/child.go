@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +10,8 @@ import (
 	"os/signal"
 	"slices"
 	"syscall"
-	"time"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
 	"gopherwood/internal/platform/cliutil"
@@ -38,22 +39,6 @@ func ownError(err error) error {
 	return &cliutil.CodeError{Err: err, Code: ExitOwn}
 }
 
-// child is a command that this program runs, in a process group of its own. Signals reach all of that; what it leaves running is
-// stopped, for nothing protects it any more.
-type child struct {
-	args     []string
-	env      []string  // besides this process's own
-	in       io.Reader // nil: this process's standard input
-	out, err io.Writer
-	grace    time.Duration // from SIGTERM to SIGKILL, when it has to end
-	ended    func()        // is called when it has, before what it has left running is stopped; nil: nothing
-
-	// lease, if not nil, says how much longer the command may run. Such a command is followed out of its process group.
-	lease func() time.Duration
-
-	lent bool // it has the terminal
-}
-
 // forwarded are the signals that a command gets that runs in this program's place.
 var forwarded = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2}
 
@@ -73,22 +58,13 @@ func signalled(s os.Signal) error {
 	return &cliutil.CodeError{Code: ExitSignal + int(n), Signal: n}
 }
 
-// run runs the command to its end, and stops it when ctx ends. Its error has the exit code.
-func (c *child) run(ctx context.Context, signals <-chan os.Signal) error {
-	defer c.lendTerminal()()
-	job := watchdog.Job{
-		Args: c.args, Env: c.env, Stdin: c.in, Stdout: c.out, Stderr: c.err,
-		Grace: c.grace, Descendants: c.lease != nil, Foreground: c.lent, Lease: c.lease, Ended: c.ended,
-		Warn: func(text string) { fmt.Fprintln(logqueue.For(c.err), "gopherwood: "+text) },
-	}
-	if c.in == nil {
-		job.Stdin = os.Stdin
-	}
-	return c.outcome(job.Run(ctx, signals))
-}
-
-// outcome is the exit code of a command.
-func (c *child) outcome(status syscall.WaitStatus, err error) error {
+// runChild runs a job to its end with the output of cmd, and stops it when ctx ends. Its error has the exit code.
+// Signals reach the job's whole process group; what it leaves running is stopped, for nothing protects it any more.
+func runChild(ctx context.Context, cmd *cobra.Command, job watchdog.Job, signals <-chan os.Signal) error {
+	job.Stdin, job.Stdout, job.Stderr = cmp.Or[io.Reader](job.Stdin, os.Stdin), cmd.OutOrStdout(), cmd.ErrOrStderr()
+	job.Warn = func(text string) { fmt.Fprintln(logqueue.For(job.Stderr), "gopherwood: "+text) }
+	defer lendTerminal(&job)()
+	status, err := job.Run(ctx, signals)
 	start, notStarted := errors.AsType[*watchdog.StartError](err)
 	switch {
 	case notStarted && start.NotFound:
@@ -98,7 +74,7 @@ func (c *child) outcome(status syscall.WaitStatus, err error) error {
 	case err != nil:
 		return ownError(err)
 	case status.Signaled():
-		if c.lent && status.Signal() == syscall.SIGINT { // Ctrl-C, which reaches all that a terminal has in the foreground
+		if job.Foreground && status.Signal() == syscall.SIGINT { // Ctrl-C, which reaches all that a terminal has in the foreground
 			_ = syscall.Kill(0, syscall.SIGINT)
 		}
 		return signalled(status.Signal())
@@ -111,7 +87,7 @@ func (c *child) outcome(status syscall.WaitStatus, err error) error {
 // lendTerminal gives the terminal, if this program has it for itself, to a command that is about to start, and returns what takes it
 // back. The signals of job control do nothing meanwhile, neither here nor to the command: whoever stands still must not hold
 // anything, and a command that asks at a terminal which it doesn't have gets an error.
-func (c *child) lendTerminal() (takeBack func()) {
+func lendTerminal(job *watchdog.Job) (takeBack func()) {
 	signal.Ignore(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU)
 	back := func() { signal.Reset(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU) }
 	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
@@ -120,10 +96,10 @@ func (c *child) lendTerminal() (takeBack func()) {
 	}
 	fd, own := int(tty.Fd()), syscall.Getpgrp()
 	there, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
-	if err != nil || there != own || !c.writesToTerminal() { // it runs in the background, or others of a pipeline need it
+	if err != nil || there != own || !isOwnTerminal(job.Stdout) { // it runs in the background, or others of a pipeline need it
 		return func() { _ = tty.Close(); back() }
 	}
-	c.lent = true
+	job.Foreground = true
 	return func() {
 		_ = unix.IoctlSetPointerInt(fd, unix.TIOCSPGRP, own) // a terminal that has gone needs nobody
 		_ = tty.Close()
@@ -131,9 +107,9 @@ func (c *child) lendTerminal() (takeBack func()) {
 	}
 }
 
-// writesToTerminal reports whether the command's output is this program's controlling terminal.
-func (c *child) writesToTerminal() bool {
-	out, ok := c.out.(*os.File)
+// isOwnTerminal reports whether w is this program's controlling terminal.
+func isOwnTerminal(w io.Writer) bool {
+	out, ok := w.(*os.File)
 	if !ok {
 		return false
 	}

@@ -21,8 +21,8 @@ func newDeleteAllCmd() *cobra.Command {
 	cmd := s.command("deleteall PATH", "Delete a znode and its subtree",
 		"Not atomic: other clients see partial deletion, and a failure or Ctrl-C leaves the rest in place; run it again to continue. "+
 			"Refuses / and /zookeeper, and a subtree of which a part is unreadable.", cobra.ExactArgs(1),
-		onPath(func(ctx context.Context, c *client.Client, root string, out io.Writer) error {
-			if root == zk.Root || root == "/zookeeper" || strings.HasPrefix(root, "/zookeeper/") {
+		s.onPath(func(ctx context.Context, c *client.Client, root string, out io.Writer) error {
+			if isReserved(root) {
 				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
 			}
 			if s.dryRun {
@@ -41,11 +41,16 @@ func newDeleteAllCmd() *cobra.Command {
 				Path    string `json:"path"`
 				Deleted int64  `json:"deleted"`
 			}{root, n}
-			return s.emit(out, v, func(io.Writer) error { return nil })
+			return s.emitf(out, v, "")
 		}))
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "count the znodes, check that you may delete them")
 	cmd.Aliases = []string{"rmr"}
 	return cmd
+}
+
+// isReserved reports whether the service itself needs a znode.
+func isReserved(path string) bool {
+	return path == zk.Root || strings.HasPrefix(path+"/", "/zookeeper/")
 }
 
 // exitInterrupted is what a shell reports for a process that Ctrl-C has ended.

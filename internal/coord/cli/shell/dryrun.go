@@ -76,10 +76,7 @@ func (s *Shell) previewSetACL(
 // wouldDo prints the result of a dry run. fields are those of its JSON.
 func (s *Shell) wouldDo(out io.Writer, fields map[string]any, format string, args ...any) error {
 	fields["dryRun"] = true
-	return s.emit(out, fields, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "%s\n%s\n", fmt.Sprintf(format, args...), cliutil.DryRunNote)
-		return err
-	})
+	return s.emitf(out, fields, "%s\n%s\n", fmt.Sprintf(format, args...), cliutil.DryRunNote)
 }
 
 // previewQuotaDelete shows the limits that change names, or all if it is empty.

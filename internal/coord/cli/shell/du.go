@@ -47,7 +47,7 @@ func newDuCmd() *cobra.Command {
 	cmd := u.command("du [PATH]", "Show which subtrees hold the most znodes and data",
 		"Prints the totals of PATH, which defaults to /, and then its largest subtrees. ZNODES includes the subtree's root, BYTES counts "+
 			"data only, and CHILDREN counts direct children. An unreadable subtree counts as one znode and is reported at the end (exit code 5).",
-		cobra.MaximumNArgs(1), onPath(u.run))
+		cobra.MaximumNArgs(1), u.onPath(u.run))
 	f := cmd.Flags()
 	f.IntVarP(&u.depth, "depth", "d", 1, "levels below PATH to report; 0 is all")
 	f.IntVarP(&u.top, "top", "n", 20, "number of subtrees to print")
@@ -105,7 +105,7 @@ func (u *diskUsage) compare(a, b subtree) int {
 	return cmp.Or(first, second, strings.Compare(a.Path, b.Path))
 }
 
-func (r *usageReport) writeText(w io.Writer) error {
+func (r *usageReport) writeText(w io.Writer) {
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "ZNODES\tBYTES\tCHILDREN\tPATH")
 	for _, s := range append([]subtree{r.subtree}, r.Subtrees...) {
@@ -114,5 +114,5 @@ func (r *usageReport) writeText(w io.Writer) error {
 	if r.Omitted > 0 {
 		fmt.Fprintf(t, "and %d more; --top shows them\n", r.Omitted)
 	}
-	return t.Flush()
+	t.Flush()
 }

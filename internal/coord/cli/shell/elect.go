@@ -47,7 +47,7 @@ With --who, 3 means that there is no leader.`,
 			}
 			return childArgs(1)(cmd, args)
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
+		RunE: f.run,
 	}
 	f.flags(cmd)
 	cmd.Flags().StringVar(&f.as, "as", ownName(), "value to publish while leading")
@@ -74,16 +74,16 @@ func (f *electFlags) run(cmd *cobra.Command, args []string) error {
 	case f.who:
 		return f.with(cmd, func(ctx context.Context, c *client.Client) error {
 			l, err := (&recipe.Election{Client: c, Path: args[0]}).Leader(ctx)
-			if err == nil && l.Token == 0 {
-				return errNobody
-			}
 			if err != nil {
 				return err
+			}
+			if l.Token == 0 {
+				return errNobody
 			}
 			return f.print(cmd.OutOrStdout(), l)
 		})
 	case f.observe:
-		return f.follow(cmd, args[0])
+		return untilStopped(cmd, func(ctx context.Context) error { return f.follow(ctx, cmd.OutOrStdout(), args[0]) })
 	}
 	return f.holder.run(cmd, args, "the leadership of", candidate(args[0], []byte(f.as)))
 }
@@ -109,23 +109,18 @@ func (f *electFlags) print(w io.Writer, l recipe.Leader) error {
 	})
 }
 
-// follow prints each leader, with one session after the other, until it is told to stop.
-func (f *electFlags) follow(cmd *cobra.Command, path string) error {
-	ctx, cancel := cliutil.Until(cmd.Context())
-	defer cancel()
+// follow prints each leader, with one session after the other, until ctx ends.
+func (f *electFlags) follow(ctx context.Context, out io.Writer, path string) error {
 	last := int64(-1)
 	for {
 		c, err := f.connectInTime(ctx, client.Options{})
 		if err != nil {
-			if ctx.Err() != nil {
-				return nil
-			}
 			return err
 		}
 		for l, failed := range (&recipe.Election{Client: c, Path: path}).Observe(ctx) {
 			if err = failed; err == nil && l.Token != last {
 				last = l.Token
-				err = f.print(cmd.OutOrStdout(), l)
+				err = f.print(out, l)
 			}
 			if err != nil {
 				break
@@ -133,10 +128,7 @@ func (f *electFlags) follow(cmd *cobra.Command, path string) error {
 		}
 		gone := c.Err() != nil
 		leave(ctx, c)
-		if ctx.Err() != nil {
-			return nil
-		}
-		if !gone {
+		if !gone || ctx.Err() != nil {
 			return err
 		}
 	}

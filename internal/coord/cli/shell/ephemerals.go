@@ -20,7 +20,7 @@ func newEphemeralsCmd() *cobra.Command {
 	s := &Shell{longRunning: true}
 	return s.command("ephemerals [PATH]", "List the ephemeral znodes of all sessions in a subtree",
 		"Reads every znode under PATH, which defaults to /. Unreadable subtrees are skipped and reported at the end (exit code 5).", cobra.MaximumNArgs(1),
-		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+		s.onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			var rows Sorter
 			defer rows.Close()
 			err := WalkReadable(ctx, c, path, client.WalkOptions{Progress: s.progress.Set}, func(e client.Entry) error {

@@ -39,12 +39,11 @@ func jsonStatOf(s zk.Stat) *jsonStat {
 func when(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // WriteStat prints a Stat with the names that ZooKeeper's shell uses. when formats a time.
-func WriteStat(w io.Writer, s zk.Stat, when func(ms int64) string) error {
-	_, err := fmt.Fprintf(w, "cZxid = %s\nctime = %s\nmZxid = %s\nmtime = %s\npZxid = %s\ncversion = %d\ndataVersion = %d\naclVersion = %d\n"+
+func WriteStat(w io.Writer, s zk.Stat, when func(ms int64) string) {
+	fmt.Fprintf(w, "cZxid = %s\nctime = %s\nmZxid = %s\nmtime = %s\npZxid = %s\ncversion = %d\ndataVersion = %d\naclVersion = %d\n"+
 		"ephemeralOwner = %s\ndataLength = %d\nnumChildren = %d\n",
 		cliutil.Hex(s.Czxid), when(s.Ctime), cliutil.Hex(s.Mzxid), when(s.Mtime), cliutil.Hex(s.Pzxid), s.Cversion, s.Version, s.Aversion, cliutil.Hex(s.EphemeralOwner),
 		s.DataLength, s.NumChildren)
-	return err
 }
 
 // jsonData is a node's data: text as it is, anything else in base64, and neither if the data was never set.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,11 +53,8 @@ func (h *health) parse(address string, secure bool) (err error) {
 		text = "http://" + address + text
 	}
 	h.url, err = url.Parse(text)
-	switch {
-	case err != nil || h.url.Host == "" || h.url.Scheme != "http" && h.url.Scheme != "https" && h.url.Scheme != "tcp":
+	if err != nil || h.url.Host == "" || !slices.Contains([]string{"http", "https", "tcp"}, h.url.Scheme) {
 		return cliutil.Usagef("--check %q: give http://host:port/path, tcp://host:port, or /path", h.check)
-	case h.every <= 0 || h.timeout <= 0 || h.fails < 1:
-		return cliutil.Usagef("--check-every, --check-timeout and --check-fails have to be more than 0")
 	}
 	return nil
 }

@@ -99,70 +99,60 @@ func (h *holder) run(cmd *cobra.Command, args []string, what string, hold conten
 	defer stop()
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
-	type got struct {
-		c    *client.Client
-		held *recipe.Held
-		err  error
-	}
-	ready := make(chan got, 1)
+	var c *client.Client
+	var held *recipe.Held
+	var err error
+	ready := make(chan struct{})
 	go func() {
-		var g got
-		g.c, g.held, g.err = h.acquire(ctx, hold)
-		ready <- g
+		defer close(ready)
+		c, held, err = h.acquire(ctx, hold)
 	}()
-	var g got
 	select {
-	case g = <-ready:
+	case <-ready:
 	case s := <-signals:
 		cancel()
-		if g = <-ready; g.held != nil {
-			g.err = g.held.Release()
+		<-ready
+		if held != nil {
+			_ = held.Release() // it ends with the session at the latest
 		}
-		if g.c != nil {
-			leave(ctx, g.c)
+		if c != nil {
+			leave(ctx, c)
 		}
 		return signalled(s)
 	}
-	if g.c != nil {
-		defer g.c.Close()
+	if c != nil {
+		defer c.Close()
 	}
+	what += " " + args[0]
 	switch {
-	case errors.Is(g.err, recipe.ErrHeld):
-		return &cliutil.CodeError{Err: fmt.Errorf("another client holds %s %s", what, args[0]), Code: exitLate}
-	case errors.Is(g.err, context.DeadlineExceeded) && g.c != nil:
-		return &cliutil.CodeError{Err: fmt.Errorf("timed out waiting for %s %s after %v", what, args[0], h.wait.limit), Code: exitLate}
-	case g.err != nil:
-		return ownError(g.err)
+	case errors.Is(err, recipe.ErrHeld):
+		return &cliutil.CodeError{Err: fmt.Errorf("another client holds %s", what), Code: exitLate}
+	case errors.Is(err, context.DeadlineExceeded) && c != nil:
+		return &cliutil.CodeError{Err: fmt.Errorf("timed out waiting for %s after %v", what, h.wait.limit), Code: exitLate}
+	case err != nil:
+		return ownError(err)
 	}
-	return runHolding(cmd, args[1:], what+" "+args[0], g.c, g.held, signals)
+	return runHolding(cmd, args[1:], what, c, held, signals)
 }
 
 // runHolding runs a command for as long as something is held, and then releases that.
 func runHolding(cmd *cobra.Command, command []string, what string, c *client.Client, held *recipe.Held, signals <-chan os.Signal) error {
-	job := child{
-		args: command, env: []string{"GOPHERWOOD_TOKEN=" + strconv.FormatInt(held.Token, 10)}, out: cmd.OutOrStdout(), err: cmd.ErrOrStderr(),
-		grace: c.SessionTimeout() / 6, // of the third that is left when the context ends
-		lease: c.AliveFor,
+	err := runChild(held.Context(), cmd, watchdog.Job{
+		Args: command, Env: []string{"GOPHERWOOD_TOKEN=" + strconv.FormatInt(held.Token, 10)},
+		Grace: c.SessionTimeout() / 6, // of the third that is left when the context ends
+		Lease: c.AliveFor, Descendants: true,
+	}, signals)
+	lost := context.Cause(held.Context())
+	if lost == nil && errors.Is(err, watchdog.ErrExpired) {
+		lost = client.ErrInDoubt
 	}
-	err := job.run(held.Context(), signals)
-	if cause := whyLost(held, err); cause != nil {
-		err = &cliutil.CodeError{Err: fmt.Errorf("%s is lost, so the command was stopped: %w", what, cause), Code: ExitOwn}
+	if lost != nil {
+		err = &cliutil.CodeError{Err: fmt.Errorf("%s is lost, so the command was stopped: %w", what, lost), Code: ExitOwn}
 	}
 	if left := held.Release(); left != nil {
 		fmt.Fprintln(logqueue.For(cmd.ErrOrStderr()), "gopherwood: "+cliutil.Explain(left))
 	}
 	return err
-}
-
-// whyLost is why a command with this outcome lost what it ran under; nil if it did not.
-func whyLost(held *recipe.Held, outcome error) error {
-	switch {
-	case held.Context().Err() != nil:
-		return context.Cause(held.Context())
-	case errors.Is(outcome, watchdog.ErrExpired):
-		return client.ErrInDoubt
-	}
-	return nil
 }
 
 // acquire connects, and waits for what is to be held.

@@ -32,7 +32,7 @@ func newLsCmd() *cobra.Command {
 	l := &lister{Shell: Shell{longRunning: true}}
 	cmd := l.command("ls [PATH]", "List a znode's children",
 		"Names are sorted, one per line. PATH defaults to /. With -R, unreadable subtrees are skipped and reported at the end (exit code 5). "+
-			"A large listing is sorted in a temporary file, in $TMPDIR.", cobra.MaximumNArgs(1), onPath(l.run))
+			"A large listing is sorted in a temporary file, in $TMPDIR.", cobra.MaximumNArgs(1), l.onPath(l.run))
 	cmd.Flags().BoolVarP(&l.recursive, "recursive", "R", false, "list the whole subtree, as full paths")
 	cmd.Flags().BoolVarP(&l.long, "long", "l", false, "show version, size, child count, modification time and ephemeral owner")
 	return l.withAt(cmd, l.listAt)
@@ -128,7 +128,7 @@ func (l *lister) write(w *bufio.Writer, path string) error {
 		})
 	}
 	if l.long {
-		return l.emit(w, nil, l.writeTable)
+		return cliutil.Emit(w, false, nil, l.writeTable)
 	}
 	return l.rows.Each(func(name string) error {
 		_, _ = w.WriteString(cliutil.Escaped(name)) // errors stick

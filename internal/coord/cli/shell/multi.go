@@ -28,14 +28,14 @@ line; # starts a comment.
   check PATH [VERSION]
 
 Put DATA that contains spaces in double quotes, with Go escapes. The paths of created znodes are printed.`,
-		cobra.MinimumNArgs(1), func(cmd *cobra.Command, args []string) (action, error) {
+		cobra.MinimumNArgs(1), func(cmd *cobra.Command, args []string) error {
 			var txn client.Txn
 			for _, arg := range args {
 				if err := parseTxn(&txn, arg, cmd.InOrStdin()); err != nil {
-					return nil, err
+					return err
 				}
 			}
-			return func(ctx context.Context, c *client.Client) error {
+			return s.with(cmd, func(ctx context.Context, c *client.Client) error {
 				if n := txn.Len(); s.dryRun {
 					if err := rehearse(ctx, c, &txn); err != nil {
 						return err
@@ -47,7 +47,7 @@ Put DATA that contains spaces in double quotes, with Go escapes. The paths of cr
 					return err
 				}
 				return s.results(cmd.OutOrStdout(), results)
-			}, nil
+			})
 		})
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "check that the transaction would succeed")
 	return cmd
@@ -59,25 +59,18 @@ func (s *Shell) results(out io.Writer, results []client.TxnResult) error {
 		Path string    `json:"path,omitempty"`
 		Stat *jsonStat `json:"stat,omitempty"`
 	}
-	list := []result{}
+	list, created := []result{}, []byte{}
 	for _, r := range results {
 		o := result{Path: r.Path}
 		if r.Stat != (zk.Stat{}) {
 			o.Stat = jsonStatOf(r.Stat)
 		}
+		if r.Path != "" {
+			created = fmt.Appendln(created, r.Path)
+		}
 		list = append(list, o)
 	}
-	return s.emit(out, list, func(w io.Writer) error {
-		for _, r := range list {
-			if r.Path == "" {
-				continue
-			}
-			if _, err := fmt.Fprintln(w, r.Path); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	return s.emitf(out, list, "%s", created)
 }
 
 // parseTxn appends the operations of one argument.
@@ -167,10 +160,7 @@ func splitWords(s string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		word, err := strconv.Unquote(quoted)
-		if err != nil {
-			return nil, err
-		}
+		word, _ := strconv.Unquote(quoted) // QuotedPrefix has checked it
 		words, s = append(words, word), s[len(quoted):]
 	}
 }

@@ -78,9 +78,7 @@ func (f QuotaFigures) String() string {
 	return s
 }
 
-// quotaFlags are the limits that a command names, with the flags of ZooKeeper's shell.
-type quotaFlags struct{ limits [4]int64 }
-
+// QuotaLimitFlags are the limits that a command names, with the flags of ZooKeeper's shell.
 var QuotaLimitFlags = [4]struct{ name, Short, Figure, set, remove string }{
 	{"nodes", "n", softCount, "soft limit on znodes, including PATH itself; exceeding it logs a warning", "remove the soft limit on znodes"},
 	{"bytes", "b", softBytes, "soft limit on bytes of data", "remove the soft limit on bytes"},
@@ -136,16 +134,14 @@ func newQuotaListCmd() *cobra.Command {
 	s := &Shell{}
 	return s.command("list [PATH]", "List quotas and their usage",
 		"Without PATH, all quotas are listed.", cobra.MaximumNArgs(1),
-		func(cmd *cobra.Command, args []string) (action, error) {
+		func(cmd *cobra.Command, args []string) error {
 			if err := s.noChroot(); err != nil {
-				return nil, err
+				return err
 			}
-			if len(args) > 0 {
-				if err := checkPath(args[0]); err != nil {
-					return nil, err
-				}
+			if err := checkPath(append(args, zk.Root)[0]); err != nil {
+				return err
 			}
-			return func(ctx context.Context, c *client.Client) error {
+			return s.with(cmd, func(ctx context.Context, c *client.Client) error {
 				paths, failed := args, error(nil)
 				if len(args) == 0 {
 					paths, failed = quotaPaths(ctx, c)
@@ -163,8 +159,8 @@ func newQuotaListCmd() *cobra.Command {
 				if failed != nil && len(all) == 0 {
 					return failed
 				}
-				return errors.Join(s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeQuotas(w, all) }), failed)
-			}, nil
+				return errors.Join(s.emit(cmd.OutOrStdout(), all, func(w io.Writer) { writeQuotas(w, all) }), failed)
+			})
 		})
 }
 
@@ -207,7 +203,7 @@ func quotaPaths(ctx context.Context, c *client.Client) ([]string, error) {
 	return paths, err
 }
 
-func writeQuotas(w io.Writer, all []quota) error {
+func writeQuotas(w io.Writer, all []quota) {
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "NODES\tSOFT\tHARD\tBYTES\tSOFT\tHARD\tPATH")
 	limit := func(n int64) string {
@@ -219,18 +215,18 @@ func writeQuotas(w io.Writer, all []quota) error {
 	for _, q := range all {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", limit(q.Nodes), limit(q.SoftNodes), limit(q.HardNodes), limit(q.Bytes), limit(q.SoftBytes), limit(q.HardBytes), q.Path)
 	}
-	return t.Flush()
+	t.Flush()
 }
 
 func newQuotaSetCmd() *cobra.Command {
 	s := &Shell{}
-	f := quotaFlags{}
+	var limits [4]int64
 	cmd := s.command("set PATH", "Set a quota on a subtree",
 		`Limits that are not given stay unchanged. Quotas cannot be nested. Setting a hard limit makes the servers enforce
 both hard limits of the quota, unless they have enforceQuota=false.`, cobra.ExactArgs(1),
-		func(cmd *cobra.Command, args []string) (action, error) {
+		func(cmd *cobra.Command, args []string) error {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
-				return nil, err
+				return err
 			}
 			change := QuotaFigures{}
 			for i, flag := range QuotaLimitFlags {
@@ -238,24 +234,24 @@ both hard limits of the quota, unless they have enforceQuota=false.`, cobra.Exac
 					continue
 				}
 				least := int64(1 - i%2) // the node itself counts, its data may be empty
-				if f.limits[i] < least {
-					return nil, cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete removes a limit", flag.name, f.limits[i], least)
+				if limits[i] < least {
+					return cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete removes a limit", flag.name, limits[i], least)
 				}
-				change[flag.Figure] = f.limits[i]
+				change[flag.Figure] = limits[i]
 			}
 			if len(change) == 0 {
-				return nil, cliutil.Usagef("name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes")
+				return cliutil.Usagef("name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes")
 			}
-			return func(ctx context.Context, c *client.Client) error {
+			return s.with(cmd, func(ctx context.Context, c *client.Client) error {
 				return SetQuota(ctx, c, cmd.ErrOrStderr(), args[0], change)
-			}, nil
+			})
 		})
 	for i, flag := range QuotaLimitFlags {
 		if strings.HasSuffix(flag.name, "bytes") { // the command checks the range
-			size := cliutil.Size{Bytes: &f.limits[i], Min: math.MinInt64, Max: math.MaxInt64}
+			size := cliutil.Size{Bytes: &limits[i], Min: math.MinInt64, Max: math.MaxInt64}
 			cmd.Flags().VarP(size, flag.name, flag.Short, flag.set)
 		} else {
-			cmd.Flags().Int64VarP(&f.limits[i], flag.name, flag.Short, 0, flag.set)
+			cmd.Flags().Int64VarP(&limits[i], flag.name, flag.Short, 0, flag.set)
 		}
 	}
 	return cmd
@@ -269,7 +265,7 @@ func (s *Shell) CheckQuotaPath(path string) error {
 	if err := checkPath(path); err != nil {
 		return err
 	}
-	if path == zk.Root || path == "/zookeeper" || strings.HasPrefix(path, "/zookeeper/") {
+	if isReserved(path) {
 		return cliutil.Usagef("%s can't have a quota; name another node", path)
 	}
 	return nil
@@ -277,10 +273,7 @@ func (s *Shell) CheckQuotaPath(path string) error {
 
 // SetQuota sets or changes the quota of an existing znode. It refuses one above or below another quota.
 func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string, change QuotaFigures) error {
-	if _, ok, err := c.Exists(ctx, path); err != nil || !ok {
-		if err == nil {
-			err = &client.Error{Op: "quota", Path: path, Cause: zk.ErrNoNode}
-		}
+	if _, err := statOf(ctx, c, "quota", path); err != nil {
 		return err
 	}
 	paths, err := quotaPaths(ctx, c)
@@ -331,9 +324,9 @@ func newQuotaDeleteCmd() *cobra.Command {
 	s := &Shell{}
 	var which [4]bool
 	cmd := s.command("delete PATH", "Remove the given limits, or the whole quota", "", cobra.ExactArgs(1),
-		func(cmd *cobra.Command, args []string) (action, error) {
+		func(cmd *cobra.Command, args []string) error {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
-				return nil, err
+				return err
 			}
 			change := QuotaFigures{}
 			for i, flag := range QuotaLimitFlags {
@@ -341,7 +334,7 @@ func newQuotaDeleteCmd() *cobra.Command {
 					change[flag.Figure] = -1
 				}
 			}
-			return func(ctx context.Context, c *client.Client) error {
+			return s.with(cmd, func(ctx context.Context, c *client.Client) error {
 				if s.dryRun {
 					return s.previewQuotaDelete(ctx, c, cmd.OutOrStdout(), args[0], change)
 				}
@@ -350,7 +343,7 @@ func newQuotaDeleteCmd() *cobra.Command {
 					return err
 				}
 				return DeleteQuota(ctx, c, args[0])
-			}, nil
+			})
 		})
 	for i, flag := range QuotaLimitFlags {
 		cmd.Flags().BoolVarP(&which[i], flag.name, flag.Short, false, flag.remove)

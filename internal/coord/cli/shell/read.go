@@ -2,7 +2,6 @@ package shell
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 
@@ -18,7 +17,7 @@ func newGetCmd() *cobra.Command {
 	var sync bool
 	cmd := s.command("get PATH", "Print a znode's data",
 		"The data is printed unmodified; on a terminal a newline follows.",
-		cobra.ExactArgs(1), onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+		cobra.ExactArgs(1), s.onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			if sync {
 				if err := c.Sync(ctx, path); err != nil {
 					return err
@@ -52,11 +51,8 @@ func (s *Shell) printData(out io.Writer, path string, data []byte, stat zk.Stat)
 func newStatCmd() *cobra.Command {
 	s := &Shell{}
 	cmd := s.command("stat PATH", "Print a znode's metadata", "", cobra.ExactArgs(1),
-		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
-			stat, ok, err := c.Exists(ctx, path)
-			if err == nil && !ok {
-				err = &client.Error{Op: "stat", Path: path, Cause: zk.ErrNoNode}
-			}
+		s.onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+			stat, err := statOf(ctx, c, "stat", path)
 			if err != nil {
 				return err
 			}
@@ -65,18 +61,27 @@ func newStatCmd() *cobra.Command {
 	return s.withAt(cmd, s.statAt)
 }
 
+// statOf fails in the name of op if there is no such znode.
+func statOf(ctx context.Context, c *client.Client, op, path string) (zk.Stat, error) {
+	stat, ok, err := c.Exists(ctx, path)
+	if err == nil && !ok {
+		err = &client.Error{Op: op, Path: path, Cause: zk.ErrNoNode}
+	}
+	return stat, err
+}
+
 func (s *Shell) printStat(out io.Writer, path string, stat zk.Stat) error {
 	v := struct {
 		Path string `json:"path"`
 		*jsonStat
 	}{path, jsonStatOf(stat)}
-	return s.emit(out, v, func(w io.Writer) error { return WriteStat(w, stat, when) })
+	return s.emit(out, v, func(w io.Writer) { WriteStat(w, stat, when) })
 }
 
 func newWhoAmICmd() *cobra.Command {
 	s := &Shell{}
 	return s.command("whoami", "Print this connection's authenticated identities", "Use --auth, --sasl or --tls-cert to authenticate.", cobra.NoArgs,
-		onPath(func(ctx context.Context, c *client.Client, _ string, w io.Writer) error {
+		s.onPath(func(ctx context.Context, c *client.Client, _ string, w io.Writer) error {
 			ids, err := c.WhoAmI(ctx)
 			if err != nil {
 				return err
@@ -85,17 +90,11 @@ func newWhoAmICmd() *cobra.Command {
 				Scheme string `json:"scheme"`
 				ID     string `json:"id"`
 			}
-			out := []identity{}
+			out, lines := []identity{}, ""
 			for _, id := range ids {
 				out = append(out, identity(id))
+				lines += id.Scheme + ":" + id.ID + "\n"
 			}
-			return s.emit(w, out, func(w io.Writer) error {
-				for _, id := range out {
-					if _, err := fmt.Fprintf(w, "%s:%s\n", id.Scheme, id.ID); err != nil {
-						return err
-					}
-				}
-				return nil
-			})
+			return s.emitf(w, out, "%s", lines)
 		}))
 }

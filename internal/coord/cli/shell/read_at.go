@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/client"
 	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/coord/cli/historyview"
 	"gopherwood/internal/platform/cliutil"
@@ -73,10 +72,10 @@ func (l *lister) listAt(ctx context.Context, past *historyview.Past, path string
 	all, err := past.List(ctx, path, l.recursive)
 	var withheld leftOutError
 	for _, e := range all {
-		if e.Withheld {
-			withheld.add(e.Name)
+		if e.Denied {
+			withheld.add(e.Path)
 		}
-		err = cmp.Or(err, l.add(e.Name, &client.Entry{Stat: e.Stat, Denied: e.Withheld}))
+		err = cmp.Or(err, l.add(e.Path, &e))
 	}
 	return l.print(out, path, cmp.Or(err, withheld.orNil()))
 }

@@ -24,6 +24,7 @@ import (
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/logqueue"
+	"gopherwood/internal/platform/watchdog"
 	"gopherwood/zk"
 )
 
@@ -88,8 +89,8 @@ type instance struct {
 	Name         string          `json:"name"`
 	ID           string          `json:"id"`
 	Address      string          `json:"address"`
-	Port         *int            `json:"port"`
-	SSLPort      *int            `json:"sslPort"`
+	Port         *uint64         `json:"port"`
+	SSLPort      *uint64         `json:"sslPort"`
 	Payload      any             `json:"payload"` // null: each reader wants another class, and all take none
 	RegisteredAt int64           `json:"registrationTimeUTC"`
 	ServiceType  string          `json:"serviceType"`
@@ -107,7 +108,8 @@ func (r *registration) parse(name, address string) error {
 		return cliutil.Usagef("invalid service name %q", name)
 	}
 	host, port, err := net.SplitHostPort(address)
-	if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 {
+	n, bad := strconv.ParseUint(port, 10, 16)
+	if err != nil || bad != nil || n == 0 {
 		return cliutil.Usagef("invalid address %q; use host:port, or :port for this machine's address", address)
 	}
 	for _, t := range r.tags {
@@ -126,7 +128,6 @@ func (r *registration) parse(name, address string) error {
 	if strings.Contains(r.id, "/") {
 		return cliutil.Usagef("--id %q must not contain /", r.id)
 	}
-	n, _ := strconv.Atoi(port) // it was looked at
 	in := instance{Name: name, ID: r.id, Address: host, Port: &n, RegisteredAt: time.Now().UnixMilli(), ServiceType: "DYNAMIC", URISpec: json.RawMessage(uriSpec), Labels: r.tags}
 	if r.secure {
 		in.SSLPort = &n
@@ -195,8 +196,8 @@ func (r *registration) run(cmd *cobra.Command, command []string) error {
 			return ownError(err)
 		}
 	}
-	job := child{args: command, out: cmd.OutOrStdout(), err: cmd.ErrOrStderr(), grace: execGrace, ended: leave}
-	return job.run(cmd.Context(), r.leaveFirst(ctx, signals, leave))
+	job := watchdog.Job{Args: command, Grace: execGrace, Ended: leave}
+	return runChild(cmd.Context(), cmd, job, r.leaveFirst(ctx, signals, leave))
 }
 
 // leaveFirst passes on a command's signals. Before one that ends it the instance is taken out; another one cuts the drain short.
@@ -251,10 +252,8 @@ func (r *registration) keep(ctx context.Context, o client.Options) error {
 // once registers the instance when it is well, and takes it out when it is not any more, or ctx ends.
 func (r *registration) once(ctx context.Context, g *recipe.Group[[]byte]) error {
 	for !r.well.Load() {
-		select {
-		case <-r.bell:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := concurrent.Await(ctx, r.bell); err != nil {
+			return err
 		}
 	}
 	held, err := g.Join(ctx, r.id, r.record)

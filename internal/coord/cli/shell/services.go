@@ -29,18 +29,18 @@ func newServicesCmd() *cobra.Command {
 	f := &servicesFlags{}
 	cmd := f.command("services [NAME]", "List registered services, or the instances of one",
 		`Reads the records of Apache Curator, Spring Cloud, Dubbo, serversets, nerve, Patroni, Kafka, HBase, Solr and
-leader elections, from Gopherwood or ZooKeeper. The names are the same as in DNS.`, cobra.MaximumNArgs(1), f.plan)
+leader elections, from Gopherwood or ZooKeeper. The names are the same as in DNS.`, cobra.MaximumNArgs(1), f.run)
 	cmd.Flags().StringVar(&f.names, "names", catalog.DefaultSubtrees, "subtrees to search, as in serve --names")
 	cmd.Flags().BoolVar(&f.all, "all", false, "also list znodes that cannot be parsed, with the reason")
 	return cmd
 }
 
-func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) {
+func (f *servicesFlags) run(cmd *cobra.Command, args []string) error {
 	roots, err := flags.ParseRoots(f.names)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return func(ctx context.Context, c *client.Client) error {
+	return f.with(cmd, func(ctx context.Context, c *client.Client) error {
 		book := catalog.NewBook(roots)
 		for _, r := range roots {
 			if err := readInto(ctx, c, book, r.Path); err != nil {
@@ -54,8 +54,8 @@ func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) 
 		for _, name := range book.Names() {
 			services = append(services, book.Service(name))
 		}
-		return f.emit(cmd.OutOrStdout(), services, func(w io.Writer) error { return f.list(w, services, book.Shadowing()) })
-	}, nil
+		return f.emit(cmd.OutOrStdout(), services, func(w io.Writer) { f.list(w, services, book.Shadowing()) })
+	})
 }
 
 // readInto reads a subtree; one that is not there has no services.
@@ -64,7 +64,7 @@ func readInto(ctx context.Context, c *client.Client, book *catalog.Book, root st
 	if errors.Is(err, zk.ErrNoNode) {
 		return nil
 	}
-	if _, ok := errors.AsType[*leftOutError](err); err != nil && !ok { // what one may not read has no name
+	if err != nil && !IsPartial(err) { // what one may not read has no name
 		return err
 	}
 	for chunk := range slices.Chunk(paths, walkers*walkers) {
@@ -86,7 +86,7 @@ func readInto(ctx context.Context, c *client.Client, book *catalog.Book, root st
 	return nil
 }
 
-func (f *servicesFlags) list(w io.Writer, services []*catalog.Service, shadowing []string) error {
+func (f *servicesFlags) list(w io.Writer, services []*catalog.Service, shadowing []string) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tUP\tALL\tAS")
 	for _, s := range services {
@@ -94,36 +94,24 @@ func (f *servicesFlags) list(w io.Writer, services []*catalog.Service, shadowing
 			fmt.Fprintf(t, "%s\t%d\t%d\t%s\n", s.Name, s.Up(), len(s.Instances), strings.Join(s.Formats, ", "))
 		}
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
+	t.Flush()
 	for _, name := range shadowing {
-		if _, err := fmt.Fprintf(w, "%s hides a tag of another service: rename it\n", name); err != nil {
-			return err
-		}
+		fmt.Fprintf(w, "%s hides a tag of another service: rename it\n", name)
 	}
 	for _, s := range services {
-		if err := f.problems(w, s); err != nil {
-			return err
-		}
+		f.problems(w, s)
 	}
-	return nil
 }
 
 // problems lists name conflicts, and with --all the nodes that can't be read.
-func (f *servicesFlags) problems(w io.Writer, s *catalog.Service) error {
+func (f *servicesFlags) problems(w io.Writer, s *catalog.Service) {
 	for _, p := range s.Problems {
-		what := "can't be read"
 		if p.Conflict {
-			what = "is left out"
-		} else if !f.all {
-			continue
-		}
-		if _, err := fmt.Fprintf(w, "%s %s: %s\n", cliutil.Printable(p.Path), what, cliutil.Printable(p.Why)); err != nil {
-			return err
+			fmt.Fprintf(w, "%s is left out: %s\n", cliutil.Printable(p.Path), cliutil.Printable(p.Why))
+		} else if f.all {
+			fmt.Fprintf(w, "%s can't be read: %s\n", cliutil.Printable(p.Path), cliutil.Printable(p.Why))
 		}
 	}
-	return nil
 }
 
 func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error {
@@ -131,16 +119,14 @@ func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error 
 	if s == nil {
 		return fmt.Errorf("no service named %s: %w", name, zk.ErrNoNode)
 	}
-	return f.emit(w, s, func(w io.Writer) error {
+	return f.emit(w, s, func(w io.Writer) {
 		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(t, "ID\tADDRESS\tSTATE\tTAGS")
 		for i := range s.Instances {
 			in := &s.Instances[i]
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", cliutil.Printable(in.ID), in.Endpoint(), in.State, strings.Join(in.Tags, " "))
 		}
-		if err := t.Flush(); err != nil {
-			return err
-		}
-		return f.problems(w, s)
+		t.Flush()
+		f.problems(w, s)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 
@@ -51,34 +53,32 @@ type Shell struct {
 // action is what a command does once it is connected. Its context ends with the timeout.
 type action func(ctx context.Context, c *client.Client) error
 
-// command makes a shell command. plan looks at the arguments, before there is a connection, and says what to do with
-// one.
-func (s *Shell) command(use, short, long string, args cobra.PositionalArgs, plan func(cmd *cobra.Command, args []string) (action, error)) *cobra.Command {
+// runner is the body of a command. It checks the arguments before it connects.
+type runner func(cmd *cobra.Command, args []string) error
+
+// command makes a shell command.
+func (s *Shell) command(use, short, long string, args cobra.PositionalArgs, run runner) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   use,
 		Short: short,
 		Long:  strings.ReplaceAll(short+".\n\n"+long+"\n\n"+cliutil.ExitCodesHelp, "\n\n\n\n", "\n\n"),
 		Args:  cliutil.UsageArgs(args),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			do, err := plan(cmd, args)
-			if err != nil {
-				return err
-			}
-			return s.with(cmd, do)
-		},
+		RunE:  run,
 	}
 	s.flags(cmd)
 	return cmd
 }
 
-// onPath is the plan of a command whose first argument is a path, "/" if it is left out.
-func onPath(do func(ctx context.Context, c *client.Client, path string, out io.Writer) error) func(*cobra.Command, []string) (action, error) {
-	return func(cmd *cobra.Command, args []string) (action, error) {
+// onPath is the body of a command whose first argument is a path, "/" if it is left out.
+func (s *Shell) onPath(do func(ctx context.Context, c *client.Client, path string, out io.Writer) error) runner {
+	return func(cmd *cobra.Command, args []string) error {
 		path := append(args, zk.Root)[0]
 		if err := checkPath(path); err != nil {
-			return nil, err
+			return err
 		}
-		return func(ctx context.Context, c *client.Client) error { return do(ctx, c, path, cmd.OutOrStdout()) }, nil
+		return s.with(cmd, func(ctx context.Context, c *client.Client) error {
+			return do(ctx, c, path, cmd.OutOrStdout())
+		})
 	}
 }
 
@@ -118,19 +118,9 @@ const leaveGrace = 100 * time.Millisecond
 // leave closes the session, within the command's time: a server that can't write does not answer. The session then ends
 // by its timeout.
 func leave(ctx context.Context, c *client.Client) {
-	closed := make(chan struct{})
-	go func() {
-		defer close(closed)
-		_ = c.Close() // what could be told of it is told of the command
-	}()
-	select {
-	case <-closed:
-		return
-	case <-ctx.Done():
-	}
-	select {
-	case <-closed:
-	case <-time.After(leaveGrace):
+	closeOnce := sync.OnceValue(c.Close)
+	if concurrent.Call(ctx, closeOnce) != nil {
+		_ = concurrent.CallWithin(leaveGrace, nil, closeOnce) // what could be told of it is told of the command
 	}
 }
 
@@ -164,7 +154,7 @@ func (s *Shell) connectInTime(ctx context.Context, o client.Options) (*client.Cl
 }
 
 // complete adds what the flags say of a client.
-func (s *Shell) complete(o *client.Options) error {
+func (s *Shell) complete(o *client.Options) (err error) {
 	if err := cliutil.CheckTimeout(s.timeout); err != nil {
 		return err
 	}
@@ -187,13 +177,10 @@ func (s *Shell) complete(o *client.Options) error {
 		o.Auth = append(o.Auth, client.Auth{Scheme: scheme, Auth: []byte(credentials)})
 	}
 	if s.sasl != "" {
-		login, err := saslLogin(s.sasl)
-		if err != nil {
+		if o.SASL, err = saslLogin(s.sasl); err != nil {
 			return err
 		}
-		o.SASL = login
 	}
-	var err error
 	o.TLS, err = s.tls.Config()
 	return err
 }
@@ -215,24 +202,26 @@ func saslLogin(text string) (*client.SASL, error) {
 }
 
 // emit prints v as one line of JSON if asked to, or else calls text.
-func (s *Shell) emit(w io.Writer, v any, text func(w io.Writer) error) error {
-	return cliutil.Emit(w, s.json, v, text)
+func (s *Shell) emit(w io.Writer, v any, text func(w io.Writer)) error {
+	return cliutil.EmitText(w, s.json, v, text)
+}
+
+// emitf is emit with a formatted text.
+func (s *Shell) emitf(w io.Writer, v any, format string, args ...any) error {
+	return s.emit(w, v, func(w io.Writer) { fmt.Fprintf(w, format, args...) })
 }
 
 // readData is data from the command line: the argument itself, "-" for standard input, "@name" for a file.
 func readData(arg string, stdin io.Reader) ([]byte, error) {
-	var r io.Reader
-	switch {
-	case arg == "-":
-		r = stdin
-	case strings.HasPrefix(arg, "@"):
-		f, err := os.Open(arg[1:])
+	r := stdin
+	if name, isFile := strings.CutPrefix(arg, "@"); isFile {
+		f, err := os.Open(name)
 		if err != nil {
 			return nil, cliutil.UsageError{Err: err}
 		}
 		defer f.Close()
 		r = f
-	default:
+	} else if arg != "-" {
 		return []byte(arg), nil
 	}
 	data, err := io.ReadAll(io.LimitReader(r, MaxInputBytes+1))

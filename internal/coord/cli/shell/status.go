@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -26,49 +27,37 @@ var errTwoLeaders = errors.New("split brain: there are several leaders, so the s
 
 func newStatusCmd() *cobra.Command {
 	s := &Shell{}
-	cmd := &cobra.Command{
-		Use:   "status",
-		Short: "Show each server's role, zxid, lag and connections",
-		Long: `Show each server's role, zxid, lag and connections.
-
-Uses the four-letter words srvr, mntr and conf, so it works without a quorum and against ZooKeeper. Members
+	return s.command("status", "Show each server's role, zxid, lag and connections",
+		`Uses the four-letter words srvr, mntr and conf, so it works without a quorum and against ZooKeeper. Members
 whose client addresses conf lists are queried too. Words that a server has disabled leave gaps.
 
-` +
-			"LAG is the approximate number of transactions behind the leader. LATENCY is min/avg/max in milliseconds. " +
-			"Exits with 8 if no server is serving, and with 1 if there are several leaders.\n\n" + cliutil.ExitCodesHelp,
-		Args: cliutil.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			servers, _, err := client.ParseServers(s.Server)
-			if err == nil {
-				err = cliutil.CheckTimeout(s.timeout)
-			}
-			if err != nil {
-				return cliutil.UsageError{Err: err}
-			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
-			defer cancel()
-			secure, err := s.tls.Config()
-			if err != nil {
-				return err
-			}
-			e := inspect(ctx, servers, secure)
-			if err := s.emit(cmd.OutOrStdout(), e, e.writeText); err != nil {
-				return err
-			}
-			switch {
-			case e.Serving == 0 && e.hasFullPort():
-				return fmt.Errorf("%w new clients; see gopherwood cluster doctor", cliutil.ErrNoQuorum)
-			case e.Serving == 0:
-				return cliutil.ErrNoQuorum
-			case e.leaders > 1:
-				return errTwoLeaders
-			}
-			return nil
-		},
+LAG is the approximate number of transactions behind the leader. LATENCY is min/avg/max in milliseconds. `+
+			"Exits with 8 if no server is serving, and with 1 if there are several leaders.", cobra.NoArgs, s.status)
+}
+
+func (s *Shell) status(cmd *cobra.Command, _ []string) error {
+	servers, _, err := client.ParseServers(s.Server)
+	if err = cmp.Or(err, cliutil.CheckTimeout(s.timeout)); err != nil {
+		return cliutil.UsageError{Err: err}
 	}
-	s.flags(cmd)
-	return cmd
+	ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
+	defer cancel()
+	secure, err := s.tls.Config()
+	if err != nil {
+		return err
+	}
+	e := inspect(ctx, servers, secure)
+	switch err := s.emit(cmd.OutOrStdout(), e, e.writeText); {
+	case err != nil:
+		return err
+	case e.Serving == 0 && e.hasFullPort():
+		return fmt.Errorf("%w new clients; see gopherwood cluster doctor", cliutil.ErrNoQuorum)
+	case e.Serving == 0:
+		return cliutil.ErrNoQuorum
+	case e.leaders > 1:
+		return errTwoLeaders
+	}
+	return nil
 }
 
 // overview is what status found out.
@@ -211,9 +200,9 @@ func (m *member) readConf(text string) {
 		if !ok || !strings.HasPrefix(name, "server.") {
 			continue
 		}
-		host, port := "", clients
-		if i := strings.LastIndex(clients, ":"); i >= 0 {
-			host, port = clients[:i], clients[i+1:]
+		host, port, hasHost := strings.CutLast(clients, ":")
+		if !hasHost {
+			host, port = "", clients
 		}
 		if host == "" || host == "0.0.0.0" || host == "[::]" { // any address of the machine that the quorum address names
 			host, _, _ = strings.Cut(quorum, ":")
@@ -257,7 +246,7 @@ func (e *overview) compare() {
 	}
 }
 
-func (e *overview) writeText(w io.Writer) error {
+func (e *overview) writeText(w io.Writer) {
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "SERVER\tROLE\tZXID\tLAG\tCONNS\tQUEUED\tNODES\tWATCHES\tLATENCY")
 	names := e.names()
@@ -265,11 +254,8 @@ func (e *overview) writeText(w io.Writer) error {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", names[i], m.Role, cliutil.OrDash(m.Zxid), show(m.Lag), show(m.Connections),
 			show(m.Outstanding), show(m.Nodes), show(m.Watches), cliutil.OrDash(shortLatency(m.Latency)))
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintln(w, strings.Join(append(e.remarks(), e.summary()), "\n"))
-	return err
+	t.Flush()
+	fmt.Fprintln(w, strings.Join(append(e.remarks(), e.summary()), "\n"))
 }
 
 // maxName is how long a server's name may be in a table that fits into 100 columns.

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"text/tabwriter"
 	"time"
 
@@ -57,6 +59,7 @@ Exit codes: 0 success, 1 other failure, 2 usage error, 8 cannot connect.`,
 		cliutil.AuthVariable)
 	fs.StringVar(&f.url, "command-url", "/commands", "URL path of the admin commands (admin.commandURL)")
 	fs.IntVarP(&f.n, "number", "n", 10, "rows per list")
+	cliutil.AtLeast(fs, "number", 1)
 	fs.BoolVar(&f.json, "json", false, "print JSON, one line for each server")
 	cliutil.DurationVar(fs, &f.timeout, "timeout", cliutil.DefaultTimeout, "request timeout")
 	f.tls.Flags(fs)
@@ -88,14 +91,8 @@ func (l *topLine) name() string {
 }
 
 func (f *topFlags) run(ctx context.Context, out io.Writer) error {
-	if f.n < 1 {
-		return cliutil.Usagef("--number %d is out of range; use 1 or more", f.n)
-	}
 	admins, err := cliutil.AdminList(f.admin)
-	if err == nil {
-		err = cliutil.CheckTimeout(f.timeout)
-	}
-	if err != nil {
+	if err = cmp.Or(err, cliutil.CheckTimeout(f.timeout)); err != nil {
 		return err
 	}
 	config, err := f.tls.Config()
@@ -111,72 +108,57 @@ func (f *topFlags) run(ctx context.Context, out io.Writer) error {
 	defer client.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	type reply struct {
-		text   []byte
-		answer *topAnswer
-		err    error
-	}
-	replies := make([]chan reply, len(admins)) // all are asked at once: a dead one takes no time from the others
-	for i := range admins {
-		replies[i] = make(chan reply, 1)
-		go func() {
-			text, answer, err := f.ask(ctx, client, urls[i], authorization)
-			replies[i] <- reply{text, answer, err}
-		}()
+	replies := make([]func() ([]byte, error), len(admins))
+	for i, admin := range admins { // all are asked at once: a dead one takes no time from the others
+		replies[i] = sync.OnceValues(func() ([]byte, error) { return f.ask(ctx, client, admin, urls[i], authorization) })
+		go replies[i]()
 	}
 	var failed error
 	for i, admin := range admins {
-		switch r := <-replies[i]; {
-		case r.err != nil:
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", admin, r.err))
-		case f.json:
-			if _, err := out.Write(append(r.text, '\n')); err != nil {
-				return err
-			}
-		default:
-			if err := r.answer.writeText(out, admin); err != nil {
-				return err
-			}
+		if text, err := replies[i](); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", admin, err))
+		} else if _, err := out.Write(text); err != nil {
+			return err
 		}
 	}
 	return failed
 }
 
-// ask gets one server's answer, also as compact JSON.
-func (f *topFlags) ask(ctx context.Context, client *http.Client, admin, authorization string,
-) ([]byte, *topAnswer, error) {
-	u, err := url.Parse(admin)
-	if err != nil || u.Host == "" {
-		return nil, nil, cliutil.Usagef("--admin %q is not host:port", admin)
-	}
+// ask returns what is printed for one server.
+func (f *topFlags) ask(ctx context.Context, client *http.Client, admin, address, authorization string) ([]byte, error) {
+	u, _ := url.Parse(address) // AdminList has checked it
 	u.Path, u.RawQuery = f.url+"/top", "n="+strconv.Itoa(f.n)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return nil, nil, cliutil.UsageError{Err: err}
+		return nil, cliutil.UsageError{Err: err}
 	}
 	req.Header.Set("Authorization", authorization)
 	resp, err := client.Do(req)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxTopBytes))
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	var answer topAnswer
 	if json.Unmarshal(b, &answer) != nil {
-		return nil, nil, fmt.Errorf("this is not the admin port of a Gopherwood server: status %s", resp.Status)
+		return nil, fmt.Errorf("this is not the admin port of a Gopherwood server: status %s", resp.Status)
 	}
 	if answer.Error != "" {
-		return nil, nil, errors.New(answer.Error)
+		return nil, errors.New(answer.Error)
 	}
-	text, err := json.Marshal(json.RawMessage(b))
-	return text, &answer, err
+	if !f.json {
+		return answer.text(admin), nil
+	}
+	compact, err := json.Marshal(json.RawMessage(b))
+	return append(compact, '\n'), err
 }
 
-func (a *topAnswer) writeText(out io.Writer, admin string) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+func (a *topAnswer) text(admin string) []byte {
+	var out bytes.Buffer
+	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "%s: %.1f requests/s\n", admin, a.Rate)
 	for _, list := range []struct {
 		title string
@@ -188,5 +170,6 @@ func (a *topAnswer) writeText(out io.Writer, admin string) error {
 		}
 	}
 	fmt.Fprintln(w)
-	return w.Flush()
+	w.Flush()
+	return out.Bytes()
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,8 +18,7 @@ import (
 )
 
 func newWatchCmd() *cobra.Command {
-	s := &Shell{}
-	var f watchFlags
+	f := &watchFlags{}
 	cmd := &cobra.Command{
 		Use:   "watch PATH [--exec -- COMMAND [ARGUMENT…]]",
 		Short: "Print a znode's watch events until Ctrl-C",
@@ -32,9 +33,9 @@ func newWatchCmd() *cobra.Command {
 			}
 			return cliutil.UsageArgs(cobra.ExactArgs(1))(cmd, args)
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return f.run(s, cmd, args) },
+		RunE: f.run,
 	}
-	s.flags(cmd)
+	f.flags(cmd)
 	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "watch the whole subtree; reports only creations, deletions and data changes")
 	cmd.Flags().BoolVarP(&f.data, "data", "d", false, "print the data after each change")
 	cmd.Flags().BoolVar(&f.exec, "exec", false, "run a command after changes")
@@ -47,28 +48,34 @@ func newWatchCmd() *cobra.Command {
 const watchBuffer = 1 << 16
 
 type watchFlags struct {
+	Shell
 	recursive, data, exec bool
 	count                 int
 }
 
-func (f *watchFlags) run(s *Shell, cmd *cobra.Command, args []string) error {
+func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 	if err := checkPath(args[0]); err != nil {
 		return err
 	}
+	return untilStopped(cmd, func(ctx context.Context) error { return f.follow(ctx, cmd, args) })
+}
+
+// untilStopped calls do with a context that Ctrl-C or SIGTERM ends, which is then no failure.
+func untilStopped(cmd *cobra.Command, do func(context.Context) error) error {
 	ctx, cancel := cliutil.Until(cmd.Context())
 	defer cancel()
-	err := f.follow(ctx, s, cmd, args)
+	err := do(ctx)
 	if ctx.Err() != nil { // told to stop, at whatever moment
 		return nil
 	}
 	return err
 }
 
-func (f *watchFlags) follow(ctx context.Context, s *Shell, cmd *cobra.Command, args []string) error {
-	first, cancelFirst := context.WithTimeout(ctx, s.timeout)
+func (f *watchFlags) follow(ctx context.Context, cmd *cobra.Command, args []string) error {
+	first, cancelFirst := context.WithTimeout(ctx, f.timeout)
 	defer cancelFirst()
-	q := s.inquire(first)
-	c, err := s.connect(first, client.Options{
+	q := f.inquire(first)
+	c, err := f.connect(first, client.Options{
 		WatchBuffer: watchBuffer,
 		OnState:     func(change client.StateChange) { reportState(logqueue.For(cmd.ErrOrStderr()), change) },
 	})
@@ -85,22 +92,32 @@ func (f *watchFlags) follow(ctx context.Context, s *Shell, cmd *cobra.Command, a
 		return err
 	}
 	if f.exec {
-		return f.runEach(ctx, s, cmd, args[1:], c, w)
+		return f.runEach(ctx, cmd, args[1:], c, w)
 	}
 	for seen := 0; f.count == 0 || seen < f.count; seen++ {
-		select {
-		case e, ok := <-w.Events():
-			if !ok {
-				return w.Err()
-			}
-			if err := f.print(ctx, s, c, cmd.OutOrStdout(), e); err != nil {
-				return err
-			}
-		case <-ctx.Done():
-			return nil
+		if more, err := f.printNext(ctx, c, w, cmd.OutOrStdout(), nil); !more {
+			return err
 		}
 	}
 	return nil
+}
+
+// printNext waits for an event and prints it. more is false if the command has to end.
+func (f *watchFlags) printNext(
+	ctx context.Context, c *client.Client, w *client.Watch, out io.Writer, signals <-chan os.Signal,
+) (more bool, err error) {
+	select {
+	case e, ok := <-w.Events():
+		if !ok {
+			return false, w.Err()
+		}
+		err = f.print(ctx, c, out, e)
+		return err == nil, err
+	case s := <-signals:
+		return false, signalled(s)
+	case <-ctx.Done():
+		return false, nil
+	}
 }
 
 // reportState tells the person at the terminal about the connection; scripts find it on standard error.
@@ -116,14 +133,14 @@ func reportState(w io.Writer, s client.StateChange) {
 }
 
 // print prints one event, with the data as it is now if asked for.
-func (f *watchFlags) print(ctx context.Context, s *Shell, c *client.Client, out io.Writer, e client.Event) error {
+func (f *watchFlags) print(ctx context.Context, c *client.Client, out io.Writer, e client.Event) error {
 	v := struct {
 		Time string `json:"time"`
 		Type string `json:"type"`
 		Path string `json:"path"`
 		Zxid string `json:"zxid,omitempty"`
 		jsonData
-	}{Time: time.Now().UTC().Format("2006-01-02T15:04:05.000Z"), Type: eventName(e.Type), Path: e.Path}
+	}{Time: when(time.Now().UnixMilli()), Type: eventName(e.Type), Path: e.Path}
 	if e.Zxid != 0 {
 		v.Zxid = cliutil.Hex(e.Zxid)
 	}
@@ -134,15 +151,12 @@ func (f *watchFlags) print(ctx context.Context, s *Shell, c *client.Client, out 
 		}
 		v.jsonData = jsonDataOf(data)
 	}
-	return s.emit(out, v, func(w io.Writer) error {
-		line := fmt.Sprintf("%s %s %s", v.Time, v.Type, v.Path)
-		switch {
-		case v.Data != nil:
-			line += " " + fmt.Sprintf("%q", *v.Data)
-		case v.DataBase64 != nil:
-			line += " base64:" + *v.DataBase64
-		}
-		_, err := fmt.Fprintln(w, line)
-		return err
-	})
+	line := fmt.Sprintf("%s %s %s", v.Time, v.Type, v.Path)
+	switch {
+	case v.Data != nil:
+		line += " " + strconv.Quote(*v.Data)
+	case v.DataBase64 != nil:
+		line += " base64:" + *v.DataBase64
+	}
+	return f.emitf(out, v, "%s\n", line)
 }

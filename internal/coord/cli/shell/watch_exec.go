@@ -11,6 +11,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/logqueue"
+	"gopherwood/internal/platform/watchdog"
 )
 
 const execHelp = `With --exec, a command runs once at the start and again after changes, never concurrently. Changes during a
@@ -21,14 +22,14 @@ standard input. A failure is reported, and the next change runs the command agai
 const execGrace = 10 * time.Second
 
 // runEach runs the command behind the path for the events of a watch.
-func (f *watchFlags) runEach(ctx context.Context, s *Shell, cmd *cobra.Command, command []string, c *client.Client, w *client.Watch) error {
+func (f *watchFlags) runEach(ctx context.Context, cmd *cobra.Command, command []string, c *client.Client, w *client.Watch) error {
 	logqueue.Protect()
 	signals, stop := catchSignals()
 	defer stop()
 	var input bytes.Buffer
 	for seen := 0; ; {
-		job := child{args: command, in: bytes.NewReader(input.Bytes()), out: cmd.OutOrStdout(), err: cmd.ErrOrStderr(), grace: execGrace}
-		code := cliutil.ExitCode(job.run(ctx, signals))
+		job := watchdog.Job{Args: command, Stdin: bytes.NewReader(input.Bytes()), Grace: execGrace}
+		code := cliutil.ExitCode(runChild(ctx, cmd, job, signals))
 		switch {
 		case ctx.Err() != nil || f.count > 0 && seen >= f.count:
 			return nil
@@ -40,20 +41,10 @@ func (f *watchFlags) runEach(ctx context.Context, s *Shell, cmd *cobra.Command, 
 		}
 		input.Reset()
 		for first := true; first || len(w.Events()) > 0; first = false {
-			select {
-			case e, ok := <-w.Events():
-				if !ok {
-					return w.Err()
-				}
-				if err := f.print(ctx, s, c, &input, e); err != nil {
-					return err
-				}
-				seen++
-			case s := <-signals:
-				return signalled(s)
-			case <-ctx.Done():
-				return nil
+			if more, err := f.printNext(ctx, c, w, &input, signals); !more {
+				return err
 			}
+			seen++
 		}
 	}
 }

@@ -2,6 +2,7 @@ package shell
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,21 +22,21 @@ func newSetCmd() *cobra.Command {
 	s := &Shell{}
 	var version int32
 	cmd := s.command("set PATH DATA", "Replace a znode's data", dataHelp, cobra.ExactArgs(2),
-		func(cmd *cobra.Command, args []string) (action, error) {
+		func(cmd *cobra.Command, args []string) error {
 			if err := checkPath(args[0]); err != nil {
-				return nil, err
+				return err
 			}
 			data, err := readData(args[1], cmd.InOrStdin())
 			if err != nil {
-				return nil, err
+				return err
 			}
-			return func(ctx context.Context, c *client.Client) error {
+			return s.with(cmd, func(ctx context.Context, c *client.Client) error {
 				stat, err := c.Set(ctx, args[0], data, version)
 				if err != nil {
 					return lostWith(data, err)
 				}
 				return s.wrote(cmd.OutOrStdout(), args[0], stat)
-			}, nil
+			})
 		})
 	cmd.Flags().Int32Var(&version, "version", client.AnyVersion, "expected data version; -1 matches any")
 	cliutil.AtLeast(cmd.Flags(), "version", int(client.AnyVersion))
@@ -57,7 +58,7 @@ func (s *Shell) wrote(w io.Writer, path string, stat zk.Stat) error {
 		Path string    `json:"path"`
 		Stat *jsonStat `json:"stat"`
 	}{path, jsonStatOf(stat)}
-	return s.emit(w, v, func(io.Writer) error { return nil })
+	return s.emitf(w, v, "")
 }
 
 func newCreateCmd() *cobra.Command {
@@ -65,7 +66,7 @@ func newCreateCmd() *cobra.Command {
 	var f CreateFlags
 	cmd := s.command("create PATH [DATA]", "Create a znode and print its path",
 		dataHelp+" Without DATA the znode has no data. With --ephemeral the command keeps its session open until Ctrl-C.\n\n"+aclHelp,
-		cobra.RangeArgs(1, 2), func(cmd *cobra.Command, args []string) (action, error) { return f.plan(s, cmd, args) })
+		cobra.RangeArgs(1, 2), func(cmd *cobra.Command, args []string) error { return f.run(s, cmd, args) })
 	f.register(cmd)
 	return cmd
 }
@@ -94,18 +95,12 @@ func (f *CreateFlags) register(cmd *cobra.Command) {
 // Options checks the combination of flags.
 func (f *CreateFlags) Options() (client.CreateOptions, error) {
 	o := client.CreateOptions{TTL: f.TTL}
-	kinds := 0
-	for _, on := range []bool{f.Ephemeral, f.Container, f.TTL != 0} {
-		if on {
-			kinds++
-		}
-	}
 	switch {
 	case f.TTL != 0 && f.TTL < time.Millisecond:
 		return o, cliutil.Usagef("--ttl %v: must be at least 1ms", f.TTL)
 	case f.TTL.Milliseconds() > zk.MaxTTL:
 		return o, cliutil.Usagef("--ttl %v: must be at most %v", f.TTL, time.Duration(zk.MaxTTL)*time.Millisecond)
-	case kinds > 1:
+	case f.Ephemeral && f.Container, (f.Ephemeral || f.Container) && f.TTL != 0:
 		return o, cliutil.Usagef("--ephemeral, --container and --ttl exclude each other")
 	case f.Container && f.Sequential:
 		return o, cliutil.Usagef("a container node cannot be sequential")
@@ -129,25 +124,25 @@ func (f *CreateFlags) Options() (client.CreateOptions, error) {
 	return o, err
 }
 
-func (f *CreateFlags) plan(s *Shell, cmd *cobra.Command, args []string) (action, error) {
+func (f *CreateFlags) run(s *Shell, cmd *cobra.Command, args []string) error {
 	o, err := f.Options()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	validate := checkPath
 	if o.Mode.IsSequential() {
 		validate = zk.ValidateSequentialPath
 	}
 	if err := validate(args[0]); err != nil {
-		return nil, cliutil.UsageError{Err: err}
+		return cliutil.UsageError{Err: err}
 	}
 	var data []byte
 	if len(args) > 1 {
 		if data, err = readData(args[1], cmd.InOrStdin()); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return func(ctx context.Context, c *client.Client) error {
+	return s.with(cmd, func(ctx context.Context, c *client.Client) error {
 		if err := f.create(ctx, c, s, cmd, args[0], data, o); err != nil || !f.Ephemeral {
 			return err
 		}
@@ -160,7 +155,7 @@ func (f *CreateFlags) plan(s *Shell, cmd *cobra.Command, args []string) (action,
 		case <-c.Done():
 			return c.Err()
 		}
-	}, nil
+	})
 }
 
 func (f *CreateFlags) create(ctx context.Context, c *client.Client, s *Shell, cmd *cobra.Command, path string, data []byte, o client.CreateOptions) error {
@@ -184,13 +179,7 @@ func (f *CreateFlags) create(ctx context.Context, c *client.Client, s *Shell, cm
 	if err != nil {
 		return lostWith(data, err)
 	}
-	v := struct {
-		Path string `json:"path"`
-	}{created}
-	return s.emit(cmd.OutOrStdout(), v, func(w io.Writer) error {
-		_, err := fmt.Fprintln(w, created)
-		return err
-	})
+	return s.emitf(cmd.OutOrStdout(), map[string]string{"path": created}, "%s\n", created)
 }
 
 // isThere says whether a create has failed because the node exists.
@@ -228,7 +217,7 @@ func newDeleteCmd() *cobra.Command {
 	s := &Shell{}
 	var version int32
 	cmd := s.command("delete PATH", "Delete a znode that has no children", "", cobra.ExactArgs(1),
-		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+		s.onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			if !s.dryRun {
 				return c.Delete(ctx, path, version)
 			}
@@ -247,7 +236,7 @@ func newDeleteCmd() *cobra.Command {
 func newSyncCmd() *cobra.Command {
 	s := &Shell{}
 	return s.command("sync [PATH]", "Wait until the server has applied all committed writes", "", cobra.MaximumNArgs(1),
-		onPath(func(ctx context.Context, c *client.Client, path string, _ io.Writer) error { return c.Sync(ctx, path) }))
+		s.onPath(func(ctx context.Context, c *client.Client, path string, _ io.Writer) error { return c.Sync(ctx, path) }))
 }
 
 func newACLCmd() *cobra.Command {
@@ -257,7 +246,7 @@ func newACLCmd() *cobra.Command {
 	}
 	get := &Shell{}
 	parent.AddCommand(get.command("get PATH", "Print a znode's ACL", aclHelp, cobra.ExactArgs(1),
-		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+		get.onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			list, stat, err := c.ACL(ctx, path)
 			if err != nil {
 				return err
@@ -276,20 +265,17 @@ func newACLCmd() *cobra.Command {
 				ACL      []entry `json:"acl"`
 				Aversion int32   `json:"aversion"`
 			}{path, entries, stat.Aversion}
-			return get.emit(out, v, func(w io.Writer) error {
-				_, err := fmt.Fprintln(w, aclLines(list))
-				return err
-			})
+			return get.emitf(out, v, "%s\n", aclLines(list))
 		})))
 	set := &Shell{}
 	var version int32
 	setCmd := set.command("set PATH ACL", "Replace a znode's ACL", aclHelp, cobra.ExactArgs(2),
-		func(cmd *cobra.Command, args []string) (action, error) {
+		func(cmd *cobra.Command, args []string) error {
 			list, err := ParseACL(args[1])
-			if err == nil {
-				err = checkPath(args[0])
+			if err = cmp.Or(err, checkPath(args[0])); err != nil {
+				return err
 			}
-			return func(ctx context.Context, c *client.Client) error {
+			return set.with(cmd, func(ctx context.Context, c *client.Client) error {
 				if set.dryRun {
 					return set.previewSetACL(ctx, c, cmd.OutOrStdout(), args[0], list, version)
 				}
@@ -298,7 +284,7 @@ func newACLCmd() *cobra.Command {
 					return err
 				}
 				return set.wrote(cmd.OutOrStdout(), args[0], stat)
-			}, err
+			})
 		})
 	setCmd.Flags().Int32Var(&version, "version", client.AnyVersion, "expected ACL version; -1 matches any")
 	cliutil.AtLeast(setCmd.Flags(), "version", int(client.AnyVersion))

@@ -13,7 +13,7 @@ import (
 const javaDate = "Mon Jan 02 15:04:05 MST 2006"
 
 func (z *zkCli) printStat(s zk.Stat) {
-	_ = shell.WriteStat(z.out, s, func(ms int64) string { return time.UnixMilli(ms).Format(javaDate) })
+	shell.WriteStat(z.out, s, func(ms int64) string { return time.UnixMilli(ms).Format(javaDate) })
 }
 
 // statIf prints a Stat if the option -s asks for it.
