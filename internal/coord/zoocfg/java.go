@@ -1,6 +1,7 @@
 package zoocfg
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -63,22 +64,15 @@ func ParseInt(v string, strict bool) (n int64, ok bool) {
 		n, err := strconv.ParseInt(v, 10, 32)
 		return n, err == nil
 	}
-	digits := strings.TrimLeft(v, "+-")
-	sign, base := v[:len(v)-len(digits)], 10
-	for prefix, b := range map[string]int{"0x": 16, "0X": 16, "#": 16} {
-		if rest, ok := strings.CutPrefix(digits, prefix); ok {
-			digits, base = rest, b
-		}
-	}
-	if base == 10 && len(digits) > 1 && digits[0] == '0' {
-		base = 8
-	}
-	u, err := strconv.ParseInt(digits, base, 64)
-	if err != nil || len(sign) > 1 || strings.ContainsAny(digits, "+-") {
+	match := javaInteger.FindStringSubmatch(v)
+	if match == nil {
 		return 0, false
 	}
-	if sign == "-" {
-		u = -u
+	n, err := strconv.ParseInt(strings.Replace(match[1], "#", "0x", 1), 0, 64)
+	if v[0] == '-' {
+		n = -n
 	}
-	return u, true
+	return n, err == nil
 }
+
+var javaInteger = regexp.MustCompile(`^[+-]?((?:0[xX]|#)[[:xdigit:]]+|\d+)$`)

@@ -1,10 +1,11 @@
 package zoocfg
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 )
 
 // Property is a line of a properties file, or a system property.
@@ -37,9 +38,8 @@ func properties(text string) []Property {
 			}
 			line += strings.TrimLeft(lines[i], " \t\f")
 		}
-		key, value := splitProperty(line)
-		key, value = strings.TrimSpace(unescape(key)), strings.TrimSpace(unescape(value))
-		all = append(all, Property{Line: start + 1, Key: key, Value: value})
+		parts := keyAndValue.FindStringSubmatch(line)
+		all = append(all, Property{Line: start + 1, Key: unescape(parts[1]), Value: unescape(parts[2])})
 	}
 	return all
 }
@@ -49,50 +49,22 @@ func isContinued(line string) bool {
 	return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1
 }
 
-// splitProperty cuts a line at the first separator that is not escaped.
-func splitProperty(line string) (key, value string) {
-	i := 0
-	for i < len(line) && !strings.ContainsRune("=: \t\f", rune(line[i])) {
-		if line[i] == '\\' {
-			i++
+var (
+	// keyAndValue cuts a line at the first separator that is not escaped.
+	keyAndValue = regexp.MustCompile(`^((?:\\.?|[^=: \t\f])*)[ \t\f]*[=:]?(.*)`)
+	// javaEscape matches a backslash with what it escapes.
+	javaEscape = regexp.MustCompile(`\\(u[[:xdigit:]]{4}|.?)`)
+)
+
+// unescape resolves the escapes of a key or a value, and trims it.
+func unescape(s string) string {
+	return strings.TrimSpace(javaEscape.ReplaceAllStringFunc(s, func(escape string) string {
+		if digits, ok := strings.CutPrefix(escape, `\u`); ok && digits != "" {
+			n, _ := strconv.ParseUint(digits, 16, 16) // javaEscape has checked them
+			return string(rune(n))
 		}
-		i++
-	}
-	i = min(i, len(line))
-	key, value = line[:i], strings.TrimLeft(line[i:], " \t\f")
-	if value != "" && (value[0] == '=' || value[0] == ':') {
-		value = strings.TrimLeft(value[1:], " \t\f")
-	}
-	return key, value
+		return cmp.Or(controlEscapes[escape], escape[1:])
+	}))
 }
 
-func unescape(s string) string {
-	if !strings.Contains(s, `\`) {
-		return s
-	}
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] != '\\' || i+1 == len(s) {
-			if s[i] != '\\' {
-				b.WriteByte(s[i])
-			}
-			continue
-		}
-		i++
-		switch s[i] {
-		case 't', 'n', 'r', 'f':
-			b.WriteByte("\t\n\r\f"[strings.IndexByte("tnrf", s[i])])
-		case 'u':
-			n, err := strconv.ParseUint(s[i+1:min(i+5, len(s))], 16, 16)
-			if err != nil || i+5 > len(s) {
-				b.WriteByte('u')
-				continue
-			}
-			b.Write(utf8.AppendRune(nil, rune(n)))
-			i += 4
-		default:
-			b.WriteByte(s[i])
-		}
-	}
-	return b.String()
-}
+var controlEscapes = map[string]string{`\t`: "\t", `\n`: "\n", `\r`: "\r", `\f`: "\f"}
