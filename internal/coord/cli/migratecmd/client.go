@@ -4,21 +4,24 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cluster/clustercmd"
 	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/migration/cutover"
+	"gopherwood/internal/coord/migration/preflight"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/replica/admin"
 )
 
-// migrationClient is the client of an ensemble's migration API.
+// migrationClient is the client of an ensemble's migration API. It implements cutover.Ensemble.
 type migrationClient struct{ clustercmd.Client }
 
 // Command is a cluster command that only Gopherwood servers support.
@@ -34,7 +37,7 @@ Exit codes: 0 success or already done, 1 refused or other failure, 2 usage error
 out, 9 leader not reached, 10 not possible in the current state.`
 
 // ask sends a request to one member.
-func (m *migrationClient) ask(ctx context.Context, cl *admin.Client, method, step string, query url.Values) (*adminserver.Migration, error) {
+func ask(ctx context.Context, cl *admin.Client, method, step string, query url.Values) (*adminserver.Migration, error) {
 	s := &adminserver.Migration{}
 	return s, cl.Ask(ctx, method, "/migration"+step, query, s)
 }
@@ -46,24 +49,64 @@ func (m *migrationClient) Status(ctx context.Context) (*adminserver.Migration, e
 		return nil, err
 	}
 	all, errs := make([]*adminserver.Migration, len(alive)), make([]error, len(alive))
-	var wg sync.WaitGroup
-	for i, cl := range alive {
-		wg.Go(func() {
-			if all[i], errs[i] = m.AskShortly(ctx, cl); errs[i] != nil {
-				all[i], errs[i] = nil, clustercmd.PlainError(ctx, errs[i])
-			}
-		})
-	}
-	wg.Wait()
+	concurrent.Each(len(alive), len(alive), func(i int) {
+		if all[i], errs[i] = (ensembleMember{alive[i]}).Status(ctx); errs[i] != nil {
+			all[i], errs[i] = nil, clustercmd.PlainError(ctx, errs[i])
+		}
+	})
 	if all = slices.DeleteFunc(all, func(s *adminserver.Migration) bool { return s == nil }); len(all) == 0 {
 		return nil, cmp.Or(ctx.Err(), errors.Join(errs...))
 	}
 	return adminserver.MergeMigrations(all), nil
 }
 
-// AskShortly returns one member's migration status, within cliutil.WordTimeout.
-func (m *migrationClient) AskShortly(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
+// Step implements cutover.Ensemble: it has the member that leads take the step.
+func (m *migrationClient) Step(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error) {
+	s, err := clustercmd.OnLeader(ctx, &m.Client, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
+		return ask(ctx, cl, http.MethodPost, step, query)
+	})
+	return s, clustercmd.PlainError(ctx, err)
+}
+
+// SendRest implements cutover.Ensemble.
+func (m *migrationClient) SendRest(ctx context.Context, write func(io.Writer) error) (*adminserver.Migration, error) {
+	s, err := clustercmd.OnLeader(ctx, &m.Client, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
+		r, w := io.Pipe()
+		go func() { w.CloseWithError(write(w)) }()
+		defer r.Close()
+		s := &adminserver.Migration{}
+		return s, cl.Send(ctx, http.MethodPost, "/migration/rest", nil, r, s)
+	})
+	return s, clustercmd.PlainError(ctx, err)
+}
+
+// Members implements cutover.Ensemble.
+func (m *migrationClient) Members() (members []cutover.Member, err error) {
+	clients, err := m.Clients()
+	for _, cl := range clients {
+		members = append(members, ensembleMember{cl})
+	}
+	return members, err
+}
+
+// ensembleMember implements cutover.Member over one admin port.
+type ensembleMember struct{ client *admin.Client }
+
+// Status implements cutover.Member.
+func (m ensembleMember) Status(ctx context.Context) (*adminserver.Migration, error) {
 	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
 	defer cancel()
-	return m.ask(ctx, cl, http.MethodGet, "", nil)
+	return ask(ctx, m.client, http.MethodGet, "", nil)
+}
+
+// Backup implements cutover.Member.
+func (m ensembleMember) Backup(ctx context.Context, w io.Writer) error {
+	_, err := m.client.BackupStale(ctx, w)
+	return clustercmd.PlainError(ctx, err)
+}
+
+// Preflight implements cutover.Member.
+func (m ensembleMember) Preflight(ctx context.Context, query url.Values) (*preflight.Report, error) {
+	r := &preflight.Report{}
+	return r, clustercmd.PlainError(ctx, m.client.Ask(ctx, http.MethodPost, "/migration/preflight", query, r))
 }

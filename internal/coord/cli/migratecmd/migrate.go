@@ -63,7 +63,7 @@ joined.
 
 Exit codes: 0 success, 1 other failure, 2 usage error.`,
 		Args: cliutil.UsageArgs(cobra.MinimumNArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
+		RunE: f.run,
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&f.dir, "data-dir", "", "data directory to create; it must be absent, or empty except for myid")

@@ -83,39 +83,30 @@ func (f *backFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) err
 		return err
 	}
 	old, err := f.servers.resolve(ctx, f.progress(cmd))
-	switch {
-	case err != nil:
-		return err
-	case f.undo:
-		return f.runUndo(ctx, cmd, old)
-	case f.byFiles != "":
-		return f.runByFiles(ctx, cmd, old)
-	}
-	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
-		r.Migration, err = m.Back(ctx, cutover.BackOptions{
-			Stop: old.stop, Start: old.start, ByHand: f.byHand, Gone: old.gone, Configs: old.configs, DryRun: f.dryRun,
-		})
-		return err
-	})
-}
-
-func (f *backFlags) runUndo(ctx context.Context, cmd *cobra.Command, old oldServers) error {
-	f.wrongState = cliutil.ExitRefused
-	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
-		r.Migration, err = m.Undo(ctx, cutover.UndoOptions{Gone: old.gone, DryRun: f.dryRun})
-		return err
-	})
-}
-
-func (f *backFlags) runByFiles(ctx context.Context, cmd *cobra.Command, old oldServers) error {
-	version, err := migrate.ParseVersion(f.version)
 	if err != nil {
-		return cliutil.Usagef("--for: %w", err)
+		return err
 	}
-	f.wrongState = cliutil.ExitRefused
+	files := cutover.FilesOptions{Dir: f.byFiles, NoDigest: f.noDigest, Gone: old.gone, DryRun: f.dryRun}
+	if f.byFiles != "" {
+		if files.Version, err = migrate.ParseVersion(f.version); err != nil {
+			return cliutil.Usagef("--for: %w", err)
+		}
+	}
+	if f.undo || f.byFiles != "" {
+		f.wrongState = cliutil.ExitRefused
+	}
 	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
-		r.Exported, err = m.BackByFiles(ctx, cutover.FilesOptions{Dir: f.byFiles, Version: version, NoDigest: f.noDigest, Gone: old.gone, DryRun: f.dryRun})
-		r.version = f.version
+		switch {
+		case f.undo:
+			r.Migration, err = m.Undo(ctx, cutover.UndoOptions{Gone: old.gone, DryRun: f.dryRun})
+		case f.byFiles != "":
+			r.Exported, err = m.BackByFiles(ctx, files)
+			r.version = f.version
+		default:
+			r.Migration, err = m.Back(ctx, cutover.BackOptions{
+				Stop: old.stop, Start: old.start, ByHand: f.byHand, Gone: old.gone, Configs: old.configs, DryRun: f.dryRun,
+			})
+		}
 		return err
 	})
 }

@@ -84,33 +84,24 @@ func (f *checkFlags) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	checkCutover, err := f.cutoverCheck()
-	if err != nil {
-		return err
+	var old cutover.LiveZooKeeper
+	var badAuth error
+	checksCutover := f.auth.given() || len(f.configs) > 0
+	if checksCutover {
+		old.Auth, badAuth = f.auth.resolve("", cliutil.HasTLSVariables())
+	}
+	configs, badConfig := cutover.ReadConfigs(f.configs)
+	if err := errors.Join(badAuth, badConfig); err != nil {
+		return cliutil.UsageError{Err: err}
 	}
 	c := checkZooKeeper(cmd.Context(), from, door)
-	if checkCutover != nil && len(c.lines) > 0 {
-		c.Findings = checkCutover(cmd.Context(), c.lines)
+	if checksCutover && len(c.lines) > 0 {
+		c.Findings = cutover.CheckReconfig(cmd.Context(), old, c.lines, configs)
 	}
-	if err := cliutil.Emit(cmd.OutOrStdout(), f.json, c, c.write); err != nil {
+	if err := cliutil.EmitText(cmd.OutOrStdout(), f.json, c, c.write); err != nil {
 		return err
 	}
 	return c.verdict()
-}
-
-// cutoverCheck returns the check of a cutover by reconfig; nil if no flag asks for it.
-func (f *checkFlags) cutoverCheck() (func(context.Context, hosts.Lines) []preflight.Finding, error) {
-	if !f.auth.given() && len(f.configs) == 0 {
-		return nil, nil
-	}
-	auth, badAuth := f.auth.resolve("", cliutil.HasTLSVariables())
-	configs, badConfig := cutover.ReadConfigs(f.configs)
-	if err := errors.Join(badAuth, badConfig); err != nil {
-		return nil, cliutil.UsageError{Err: err}
-	}
-	return func(ctx context.Context, lines hosts.Lines) []preflight.Finding {
-		return cutover.CheckReconfig(ctx, cutover.LiveZooKeeper{Auth: auth}, lines, configs)
-	}, nil
 }
 
 func (c *checkResult) verdict() error {
@@ -192,7 +183,7 @@ func (c *checkResult) server(ctx context.Context, l hosts.Line) checkedServer {
 	return s
 }
 
-func (c *checkResult) write(w io.Writer) error {
+func (c *checkResult) write(w io.Writer) {
 	for _, s := range c.Servers {
 		fmt.Fprintln(w, cutover.Printable(fmt.Sprintf("server %d at %s: %s, %s", s.Number, cliutil.OrDash(s.Addr), cliutil.OrDash(s.Mode), cliutil.OrDash(s.Version))))
 	}
@@ -209,5 +200,4 @@ func (c *checkResult) write(w io.Writer) error {
 	if c.verdict() == nil {
 		fmt.Fprintln(w, "ZooKeeper can be followed; next: start the new servers with empty data directories and --follow")
 	}
-	return nil
 }

@@ -72,7 +72,7 @@ func (f *stepFlags) execute(ctx context.Context, cmd *cobra.Command, do func(*cu
 	}
 	r := &result{Findings: []preflight.Finding{}, DryRun: f.dryRun}
 	err := f.withExitCode(ctx, do(&cutover.Migration{
-		Ensemble: ensemble{&f.migrationClient}, ZooKeeper: f.zooKeeper, Backups: &f.backup, Out: f.progress(cmd),
+		Ensemble: &f.migrationClient, ZooKeeper: f.zooKeeper, Backups: &f.backup, Out: f.progress(cmd),
 		OnFindings: func(found []preflight.Finding) { r.Findings = append(r.Findings, found...) },
 	}, r))
 	if r.Backup = f.backup.Saved; err != nil {

@@ -69,3 +69,22 @@ func (f *switchFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) e
 		return err
 	})
 }
+
+const finishHelp = `The standby servers are disconnected. They serve no client from then on, and can be stopped. After that a rollback is
+possible only with "migrate back --by-files".
+
+Without --force the command is refused while an old server has clients, or there is a split brain. "migrate
+status" shows both. It succeeds if the migration is already finished.`
+
+func newFinishCmd() *cobra.Command {
+	f, force := &stepFlags{wrongState: cliutil.ExitRefused}, false
+	cmd := f.command("finish", "Detach the ZooKeeper standby; ends live rollback", finishHelp,
+		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
+			return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
+				r.Migration, err = m.Finish(ctx, cutover.FinishOptions{Force: force, DryRun: f.dryRun})
+				return err
+			})
+		})
+	cmd.Flags().BoolVar(&force, "force", false, "finish even if that cuts off clients of the old servers, or an old server leads")
+	return cmd
+}
