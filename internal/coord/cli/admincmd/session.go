@@ -33,13 +33,12 @@ func newEndSessionCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cliutil.Emit(cmd.OutOrStdout(), c.JSON(), ended, func(w io.Writer) error {
-				format := "session %s has ended\n"
-				if dryRun {
-					format = "would end session %s\n" + cliutil.DryRunNote + "\n"
-				}
-				_, err := fmt.Fprintf(w, format, ended.Session)
-				return err
+			format := "session %s has ended\n"
+			if dryRun {
+				format = "would end session %s\n" + cliutil.DryRunNote + "\n"
+			}
+			return cliutil.EmitText(cmd.OutOrStdout(), c.JSON(), ended, func(w io.Writer) {
+				fmt.Fprintf(w, format, ended.Session)
 			})
 		})
 	cliutil.DryRunVar(cmd.Flags(), &dryRun, "check that the session can be ended")

@@ -57,10 +57,10 @@ func (c *call) value(name string) (string, error) {
 // maxSecretBytes bounds a file that holds the value of a variable.
 const maxSecretBytes = 1 << 20
 
-// withFiles makes each variable have the value that its file holds.
-func (c *call) withFiles(names ...string) error {
+// withFiles makes each variable of bitnamiNames have the value that its file holds.
+func (c *call) withFiles() error {
 	values := map[string]string{}
-	for _, name := range names {
+	for _, name := range bitnamiNames() {
 		value, err := c.value(name)
 		if err != nil {
 			return err
@@ -102,10 +102,8 @@ func (c *call) bitnami() int {
 
 // bitnamiSetup is setup.sh.
 func (c *call) bitnamiSetup() int {
-	if err := c.bitnamiFiles(c.folder("ZOO_CONF_DIR", bitnamiConf), c.folder("ZOO_DATA_DIR", bitnamiData)); err != nil {
-		return c.fail(exitUsage, err)
-	}
-	return exitOK
+	conf, data := c.folder("ZOO_CONF_DIR", bitnamiConf), c.folder("ZOO_DATA_DIR", bitnamiData)
+	return c.fail(exitUsage, c.bitnamiFiles(conf, data))
 }
 
 // bitnamiRun is run.sh.
@@ -149,7 +147,7 @@ func (c *call) bitnamiHealth() int {
 
 // bitnamiFiles writes zoo.cfg, users and myid, unless they are there.
 func (c *call) bitnamiFiles(conf, data string) error {
-	if err := c.withFiles(bitnamiNames()...); err != nil {
+	if err := c.withFiles(); err != nil {
 		return err
 	}
 	for _, dir := range []string{conf, data} {

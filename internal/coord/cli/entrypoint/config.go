@@ -39,10 +39,8 @@ func (l *lines) put(s line) {
 	*l = append(*l, s)
 }
 
-// escaped is a value in the properties format, where a backslash escapes.
-func escaped(value string) string {
-	return strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`).Replace(value)
-}
+// escapes put a value into the properties format, where a backslash escapes.
+var escapes = strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
 
 // text is the file. Each setting has exactly one line, so that an error's line leads back to its variable.
 func (l lines) text() string {
@@ -50,7 +48,7 @@ func (l lines) text() string {
 	for _, s := range l {
 		value := s.value
 		if !s.raw {
-			value = escaped(value)
+			value = escapes.Replace(value)
 		}
 		fmt.Fprintf(&b, "%s=%s\n", s.key, value)
 	}
@@ -140,7 +138,8 @@ func isLoneOfficialServer(servers []string) bool {
 	return len(servers) == 1 && strings.HasPrefix(servers[0], "server.") && strings.Contains(servers[0], "=")
 }
 
-// cannotWrite says why a folder can't be written to, and what helps; alternative may add another way.
+// cannotWrite says why a folder can't be written to, and what helps; alternative may add another way. Other errors,
+// and nil, stay as they are.
 func cannotWrite(dir, alternative string, err error) error {
 	if alternative != "" {
 		alternative = ", " + alternative
@@ -188,8 +187,5 @@ func (c *call) identity(dataDir, variable string) (id string, isNew bool, err er
 
 // writeIdentity writes myid, and so finds out whether the data can be written.
 func writeIdentity(dataDir, id string) error {
-	if err := os.WriteFile(filepath.Join(dataDir, "myid"), []byte(id+"\n"), 0o644); err != nil {
-		return cannotWrite(dataDir, "", err)
-	}
-	return nil
+	return cannotWrite(dataDir, "", os.WriteFile(filepath.Join(dataDir, "myid"), []byte(id+"\n"), 0o644))
 }

@@ -2,6 +2,7 @@ package entrypoint
 
 import (
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -38,18 +39,12 @@ var confluentSpelling = strings.NewReplacer(
 
 // confluentVariable is the variable that sets a key.
 func confluentVariable(key string) string {
-	name := []byte("ZOOKEEPER_")
-	var before byte
-	for _, letter := range []byte(strings.ReplaceAll(confluentSpelling.Replace(key), ".", "_")) {
-		if isUpper(letter) && before != 0 && !isUpper(before) {
-			name = append(name, '_')
-		}
-		name, before = append(name, letter), letter
-	}
-	return strings.ToUpper(string(name))
+	words := wordStart.ReplaceAllString(confluentSpelling.Replace(key), "${1}_$2")
+	return "ZOOKEEPER_" + strings.ToUpper(strings.ReplaceAll(words, ".", "_"))
 }
 
-func isUpper(letter byte) bool { return 'A' <= letter && letter <= 'Z' }
+// wordStart matches the first letter of a word in camel case, and the character before it.
+var wordStart = regexp.MustCompile(`([^A-Z])([A-Z])`)
 
 // confluentRun is /etc/confluent/docker/run.
 func (c *call) confluentRun() int {
@@ -60,12 +55,7 @@ func (c *call) confluentRun() int {
 }
 
 // confluentConfigure is /etc/confluent/docker/configure.
-func (c *call) confluentConfigure() int {
-	if err := c.confluentFiles(); err != nil {
-		return c.fail(exitUsage, err)
-	}
-	return exitOK
-}
+func (c *call) confluentConfigure() int { return c.fail(exitUsage, c.confluentFiles()) }
 
 // confluentLaunch is /etc/confluent/docker/launch.
 func (c *call) confluentLaunch() int {

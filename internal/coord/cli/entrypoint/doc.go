@@ -99,8 +99,11 @@ func (c *call) say(format string, args ...any) {
 	fmt.Fprintf(c.errs, "%s: %s\n", c.name, fmt.Sprintf(format, args...))
 }
 
-// fail says what went wrong and returns the exit code.
+// fail says what went wrong and returns the exit code, which is exitOK if err is nil.
 func (c *call) fail(code int, err error) int {
+	if err == nil {
+		return exitOK
+	}
 	c.say("%v", err)
 	return code
 }

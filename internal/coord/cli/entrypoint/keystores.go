@@ -58,8 +58,5 @@ func (c *call) join(to string, from ...string) int {
 		}
 		all = append(append(all, text...), '\n')
 	}
-	if err := os.WriteFile(to, all, 0o600); err != nil {
-		return c.fail(exitFailed, err)
-	}
-	return exitOK
+	return c.fail(exitFailed, os.WriteFile(to, all, 0o600))
 }

@@ -60,11 +60,8 @@ func (c *call) official() int {
 			return c.fail(exitFailed, err)
 		}
 	}
-	if err := c.officialFiles(conf, data, dataLog); err != nil {
-		if startsServer(c.args) {
-			return c.fail(exitUsage, err)
-		}
-		// A shell, say, does without them.
+	if err := c.officialFiles(conf, data, dataLog); err != nil && startsServer(c.args) { // a shell does without them
+		return c.fail(exitUsage, err)
 	}
 	return c.become()
 }

@@ -18,7 +18,7 @@ import (
 // restrict returns the flags of gopherwood serve that the variables need in addition to the file, which may be "". It hides the
 // variables in unread from the server: the replaced script does not read them, so they are meant for another container.
 func (c *call) restrict(file string, unread ...string) ([]string, error) {
-	if err := c.withFiles(bitnamiNames()...); err != nil {
+	if err := c.withFiles(); err != nil {
 		return nil, err
 	}
 	asked := c.restrictions()

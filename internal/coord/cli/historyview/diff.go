@@ -1,13 +1,14 @@
 package historyview
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 
 	"gopherwood/history"
 	"gopherwood/history/change"
@@ -32,10 +33,9 @@ func (v *View) Diff(ctx context.Context, path string, from change.Moment, to *ch
 	if err != nil {
 		return err
 	}
-	nodes := make([]difference, len(d.Nodes))
-	for i, n := range d.Nodes {
-		nodes[i] = difference{v.local(n.Path), n.Before, n.After}
-	}
+	nodes := mapped(d.Nodes, func(n history.Difference) difference {
+		return difference{v.local(n.Path), n.Before, n.After}
+	})
 	report := struct {
 		Path     string       `json:"path"`
 		From     change.Hex   `json:"from"`
@@ -43,8 +43,8 @@ func (v *View) Diff(ctx context.Context, path string, from change.Moment, to *ch
 		Nodes    []difference `json:"nodes"`
 		Withheld int          `json:"withheld"`
 	}{path, change.Hex(first), change.Hex(last), nodes, d.Withheld}
-	return cliutil.Emit(v.cfg.Out, v.cfg.JSON, report, func(w io.Writer) error {
-		return v.writeDifferences(w, nodes, withheld{changes: d.Withheld}, fmt.Sprintf("between zxids %#x and %#x", first, last))
+	return v.emit(report, func(w io.Writer) {
+		v.writeDifferences(w, nodes, withheld{changes: d.Withheld}, fmt.Sprintf("between zxids %#x and %#x", first, last))
 	})
 }
 
@@ -65,8 +65,7 @@ func (v *View) bounds(ctx context.Context, from change.Moment, to *change.Moment
 	return first, last, err
 }
 
-func (v *View) writeDifferences(out io.Writer, nodes []difference, hidden withheld, between string) error {
-	w := bufio.NewWriter(out)
+func (v *View) writeDifferences(w io.Writer, nodes []difference, hidden withheld, between string) {
 	for _, n := range nodes {
 		verb, before, after := "changed", n.Before, n.After
 		switch {
@@ -95,15 +94,10 @@ func (v *View) writeDifferences(out io.Writer, nodes []difference, hidden withhe
 			writeValueDiff(w, before.Data, after.Data)
 		}
 	}
-	if len(nodes) == 1 {
-		fmt.Fprintf(w, "1 znode differs %s.\n", between)
-	} else {
-		fmt.Fprintf(w, "%d znodes differ %s.\n", len(nodes), between)
-	}
+	fmt.Fprintf(w, "%s %s.\n", english.Plural(len(nodes), "znode differs", "znodes differ"), between)
 	if text := hidden.String(); text != "" {
 		fmt.Fprintln(w, text)
 	}
-	return w.Flush()
 }
 
 // writeValueDiff leaves out the position of a diff's only hunk if that is the first line.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -135,7 +136,7 @@ func (l *listing) run(ctx context.Context, q Query) error {
 	if l.cfg.JSON {
 		return l.endJSON(window, after, hints)
 	}
-	return cliutil.Emit(l.cfg.Out, false, nil, func(w io.Writer) error { return l.endText(w, q, window, hints) })
+	return l.emit(nil, func(w io.Writer) { l.endText(w, q, window, hints) })
 }
 
 // jsonStart begins the one object that a listing is. It is written piece by piece, since it can be as large as the history.
@@ -169,12 +170,10 @@ func (l *listing) add(page change.Page) error {
 }
 
 func (v *View) transactionJSON(t change.Transaction) ([]byte, error) {
-	changes := make([]change.Change, len(t.Changes))
-	for i, c := range t.Changes {
+	t.Changes = mapped(t.Changes, func(c change.Change) change.Change {
 		c.Path = v.local(c.Path)
-		changes[i] = c
-	}
-	t.Changes = changes
+		return c
+	})
 	return cliutil.JSON(t)
 }
 
@@ -199,7 +198,7 @@ func (l *listing) endJSON(window change.Interval, after int64, hints []hint) err
 	return err
 }
 
-func (l *listing) endText(w io.Writer, q Query, window change.Interval, hints []hint) error {
+func (l *listing) endText(w io.Writer, q Query, window change.Interval, hints []hint) {
 	switch {
 	case l.listed > 0:
 		fmt.Fprintln(w)
@@ -208,19 +207,16 @@ func (l *listing) endText(w io.Writer, q Query, window change.Interval, hints []
 	default:
 		fmt.Fprintf(w, "No changes of %s itself; -R includes its descendants.\n", cliutil.Printable(q.Path))
 	}
-	_, err := fmt.Fprintln(w, windowText(window))
+	fmt.Fprintln(w, windowText(window))
 	if text := l.withheld.String(); text != "" {
 		fmt.Fprintln(w, text)
 	}
-	needsLevel := false
 	for _, h := range hints {
 		fmt.Fprintln(w, h.text())
 		l.suggest(w, h.Command)
 		h.writeCaveats(w)
-		needsLevel = needsLevel || h.RaisesLevel
 	}
-	if needsLevel {
+	if slices.ContainsFunc(hints, func(h hint) bool { return h.RaisesLevel }) {
 		fmt.Fprintln(w, levelWarning)
 	}
-	return err
 }

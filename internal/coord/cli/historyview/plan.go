@@ -13,7 +13,7 @@ import (
 )
 
 // writePlan prints a bounded summary.
-func (r *undoReport) writePlan(w io.Writer) error {
+func (r *undoReport) writePlan(w io.Writer) {
 	p := r.plan
 	whose := ""
 	if r.undo.Session != 0 {
@@ -32,9 +32,7 @@ func (r *undoReport) writePlan(w io.Writer) error {
 	writeSome(t, p.Steps, maxListed, func(s history.Step) string {
 		return fmt.Sprintf("%s\t%s\t%s", s.Action, r.printable(s.Path), r.stepText(s))
 	})
-	if err := t.Flush(); err != nil {
-		return err
-	}
+	t.Flush()
 	r.writeAccess(w)
 	r.writeSkipped(w)
 	if len(p.LostCounters) > 0 {
@@ -44,10 +42,7 @@ func (r *undoReport) writePlan(w io.Writer) error {
 	if p.Withheld > 0 {
 		fmt.Fprintln(w, withheld{changes: p.Withheld}.String()+" Those changes are not undone.")
 	}
-	if text := reviveTexts[p.Revive]; text != "" {
-		fmt.Fprintln(w, text[1:])
-	}
-	return nil
+	fmt.Fprint(w, reviveTexts[p.Revive])
 }
 
 func (r *undoReport) printable(path string) string { return cliutil.Printable(r.local(path)) }
@@ -137,10 +132,7 @@ func stepTotals(steps []history.Step) string {
 			parts = append(parts, kind.verb+" "+count(n, kind.noun))
 		}
 	}
-	if parts == nil {
-		return "nothing to do"
-	}
-	return strings.Join(parts, ", ")
+	return cmp.Or(strings.Join(parts, ", "), "nothing to do")
 }
 
 func (v *View) stepText(s history.Step) string {
@@ -158,30 +150,29 @@ func (v *View) stepText(s history.Step) string {
 }
 
 // writeResult follows the plan.
-func (r *undoReport) writeResult(w io.Writer) error {
-	err := r.writeOutcome(w)
+func (r *undoReport) writeResult(w io.Writer) {
+	r.writeOutcome(w)
 	if command := r.intoCommand(); command != "" {
 		fmt.Fprintln(w, "To also restore, below a new path, the znodes that can't be put back in place:")
 		r.suggest(w, command)
 	}
-	return err
 }
 
-func (r *undoReport) writeOutcome(w io.Writer) error {
+func (r *undoReport) writeOutcome(w io.Writer) {
 	steps := len(r.plan.Steps)
 	u := r.undo
 	switch {
 	case steps == 0 && len(r.plan.Skipped) == 0 && u.To.IsTime && !r.isDenied():
 		fmt.Fprintln(w, "Only znodes that existed at that time are restored. To find the exact point of a deletion:")
 		r.suggest(w, r.command("history", u.Path, "-R"))
-		return nil
+		return
 	case steps == 0 || u.Apply && r.result == nil:
-		return nil
+		return
 	case !u.Apply:
 		fmt.Fprintln(w, "Nothing was changed. To apply this plan:")
 	case r.result.Done == steps:
-		_, err := fmt.Fprintf(w, "Applied %s.\n", count(steps, "step"))
-		return err
+		fmt.Fprintf(w, "Applied %s.\n", count(steps, "step"))
+		return
 	default:
 		done := fmt.Sprint(r.result.Done)
 		if r.result.Done+len(r.result.Failed) < steps { // the last batch may have been applied without a response
@@ -194,7 +185,6 @@ func (r *undoReport) writeOutcome(w io.Writer) error {
 		fmt.Fprintln(w, "To repeat the undo, without touching znodes that have changed since the plan was made:")
 	}
 	r.suggest(w, r.pinnedCommand())
-	return nil
 }
 
 // planJSON is the whole plan, and its result if it was applied.

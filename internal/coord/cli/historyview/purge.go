@@ -50,21 +50,17 @@ func (v *View) Purge(ctx context.Context, before change.Moment, dryRun bool) err
 	if ms := before.Time.UnixMilli(); !before.IsNow {
 		report.Before, what = change.Millis(ms), "the history before "+timeText(ms)
 	}
-	printed := cliutil.Emit(v.cfg.Out, v.cfg.JSON, report, func(w io.Writer) error {
-		verb, note := "Purged", "The Raft log, snapshots, backups and archives may still hold old values."
-		if dryRun {
-			verb, note = "Would purge", cliutil.DryRunNote
-		}
-		_, err := fmt.Fprintf(w, "%s %s on %d of %s.\n%s\n",
+	verb, note := "Purged", "The Raft log, snapshots, backups and archives may still hold old values."
+	if dryRun {
+		verb, note = "Would purge", cliutil.DryRunNote
+	}
+	printed := v.emit(report, func(w io.Writer) {
+		fmt.Fprintf(w, "%s %s on %d of %s.\n%s\n",
 			verb, what, len(purged), count(len(purged)+len(missed), "server"), note)
-		return err
 	})
 	if len(missed) == 0 {
 		return errors.Join(err, printed)
 	}
-	var texts []string
-	for _, m := range missed {
-		texts = append(texts, fmt.Sprintf("server %d (%s)", m.Server, m.Error))
-	}
+	texts := mapped(missed, func(m serverStatus) string { return fmt.Sprintf("server %d (%s)", m.Server, m.Error) })
 	return &cliutil.CodeError{Code: cliutil.ExitNoServer, Err: fmt.Errorf("not purged: %s; repeat the command when all servers are up and upgraded", strings.Join(texts, ", "))}
 }

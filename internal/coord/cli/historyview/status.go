@@ -37,31 +37,29 @@ func (v *View) Status(ctx context.Context) error {
 	for _, m := range v.ensemble.Missing {
 		servers = append(servers, serverStatus{Server: m.Server, Error: m.Reason})
 	}
-	var available *change.Interval
-	window, err := v.history.Window(ctx)
-	if err == nil {
-		available = &window
-	}
 	report := struct {
 		Ensemble  string           `json:"ensemble"`
 		Available *change.Interval `json:"available,omitempty"`
 		Servers   []serverStatus   `json:"servers"`
-	}{v.ensemble.ID, available, servers}
-	return errors.Join(err, cliutil.Emit(v.cfg.Out, v.cfg.JSON, report, func(w io.Writer) error {
-		if err := writeServers(w, servers); err != nil || available == nil {
-			return err
+	}{Ensemble: v.ensemble.ID, Servers: servers}
+	window, err := v.history.Window(ctx)
+	if err == nil {
+		report.Available = &window
+	}
+	return errors.Join(err, v.emit(report, func(w io.Writer) {
+		writeServers(w, servers)
+		if err == nil {
+			fmt.Fprintf(w, "%s\n%s", windowText(window), reviveTexts[reviveState(answers)])
 		}
-		_, err := fmt.Fprintln(w, windowText(window)+reviveTexts[reviveState(answers)])
-		return err
 	}))
 }
 
 var reviveTexts = map[change.ReviveState]string{
-	change.ReviveNeedsLevel: "\n" + levelWarning,
-	change.ReviveMigrating:  "\nDuring a migration from ZooKeeper, undo needs --plain.",
+	change.ReviveNeedsLevel: levelWarning + "\n",
+	change.ReviveMigrating:  "During a migration from ZooKeeper, undo needs --plain.\n",
 }
 
-func writeServers(w io.Writer, servers []serverStatus) error {
+func writeServers(w io.Writer, servers []serverStatus) {
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "SERVER\tADMIN\tSIZE\tLIMITS\tSINCE\tZXIDS")
 	var remarks []string
@@ -94,11 +92,8 @@ func writeServers(w io.Writer, servers []serverStatus) error {
 			first = "\t\t\t\t"
 		}
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, strings.Join(remarks, ""))
-	return err
+	t.Flush()
+	fmt.Fprint(w, strings.Join(remarks, ""))
 }
 
 func intervalText(in change.Interval) string {

@@ -42,17 +42,15 @@ func (t *table) print(w io.Writer, transactions []change.Transaction) error {
 			t.widths[i] = max(t.widths[i], min(utf8.RuneCountInString(cell), maxColumnRunes))
 		}
 	}
-	var b strings.Builder
+	var b []byte
 	for _, row := range rows {
 		last := len(row) - 1
 		for i, cell := range row[:last] {
-			b.WriteString(cell)
-			b.WriteString(strings.Repeat(" ", 2+max(0, t.widths[i]-utf8.RuneCountInString(cell))))
+			b = fmt.Appendf(b, "%-*s  ", t.widths[i], cell)
 		}
-		b.WriteString(row[last])
-		b.WriteByte('\n')
+		b = fmt.Appendln(b, row[last])
 	}
-	_, err := io.WriteString(w, b.String())
+	_, err := w.Write(b)
 	return err
 }
 
@@ -110,17 +108,12 @@ func valueText(n *change.Node) string {
 	case !utf8.Valid(n.Data) || bytes.IndexByte(n.Data, 0) >= 0:
 		return fmt.Sprintf("(binary, %s)", count(len(n.Data), "byte"))
 	}
-	end := 0
-	for i := 0; i < maxValueRunes && end < len(n.Data); i++ {
-		_, size := utf8.DecodeRune(n.Data[end:])
-		end += size
-	}
-	text := string(n.Data[:end])
+	text := fmt.Sprintf("%.*s", maxValueRunes, n.Data)
 	quoted := strconv.Quote(text)
 	if strings.Contains(text, `"`) && strings.ReplaceAll(quoted, `\"`, `"`) == `"`+text+`"` { // JSON stays readable
 		quoted = "'" + text + "'"
 	}
-	if end < len(n.Data) {
+	if len(text) < len(n.Data) {
 		quoted += fmt.Sprintf("... (%d bytes)", len(n.Data))
 	}
 	return quoted

@@ -71,7 +71,7 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 	}
 	r := &undoReport{View: v, undo: u, plan: plan, point: v.describePoint(ctx, plan.To, u.To)}
 	if !v.cfg.JSON {
-		if err := cliutil.Emit(v.cfg.Out, false, nil, r.writePlan); err != nil {
+		if err := v.emit(nil, r.writePlan); err != nil {
 			return err
 		}
 	}
@@ -80,10 +80,7 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 	} else if u.Apply {
 		err = r.apply(ctx)
 	}
-	if v.cfg.JSON {
-		return errors.Join(err, cliutil.Emit(v.cfg.Out, true, r.json(), nil))
-	}
-	return errors.Join(err, cliutil.Emit(v.cfg.Out, false, nil, r.writeResult))
+	return errors.Join(err, v.emit(r.json(), r.writeResult))
 }
 
 // checkTime refuses a time between a deletion and an undo of it. That is what "10m" turns into when an interrupted undo is

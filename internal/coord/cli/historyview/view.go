@@ -150,11 +150,7 @@ func (v *View) local(path string) string {
 
 // command is a gopherwood command line for the same ensemble, ready to be pasted into a shell.
 func (v *View) command(args ...string) string {
-	words := []string{"gopherwood"}
-	for _, a := range append(args, v.cfg.Flags...) {
-		words = append(words, shellword.Quote(a))
-	}
-	return strings.Join(words, " ")
+	return "gopherwood " + strings.Join(mapped(append(args, v.cfg.Flags...), shellword.Quote), " ")
 }
 
 // suggest writes a command on a line of its own.
@@ -163,6 +159,11 @@ func (v *View) suggest(w io.Writer, command string) {
 		command += "    # add your --auth or --sasl"
 	}
 	fmt.Fprintln(w, "  "+command)
+}
+
+// emit prints a report as JSON if that was asked for, or else calls text.
+func (v *View) emit(report any, text func(w io.Writer)) error {
+	return cliutil.EmitText(v.cfg.Out, v.cfg.JSON, report, text)
 }
 
 // note tells the user something besides the command's output.

@@ -53,9 +53,6 @@ func isReserved(path string) bool {
 	return path == zk.Root || strings.HasPrefix(path+"/", "/zookeeper/")
 }
 
-// exitInterrupted is what a shell reports for a process that Ctrl-C has ended.
-const exitInterrupted = 128 + int(syscall.SIGINT)
-
 // deleteUntilInterrupt is DeleteAll whose error says how to get back what was deleted.
 func deleteUntilInterrupt(ctx context.Context, c *client.Client, root string, progress *Progress) (int64, error) {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT)
@@ -64,7 +61,8 @@ func deleteUntilInterrupt(ctx context.Context, c *client.Client, root string, pr
 	remedy := "gopherwood history -R " + shellword.Quote(root) + " prints the command that restores them"
 	switch {
 	case err != nil && ctx.Err() != nil: // batches in flight may still be applied
-		return n, &cliutil.CodeError{Code: exitInterrupted, Err: fmt.Errorf("interrupted; at least %d znodes were deleted, and %s", n, remedy)}
+		err = fmt.Errorf("interrupted; at least %d znodes were deleted, and %s", n, remedy)
+		return n, &cliutil.CodeError{Code: ExitSignal + int(syscall.SIGINT), Err: err}
 	case err != nil && n > 0:
 		return n, fmt.Errorf("%w; %d znodes were deleted before that, and %s", err, n, remedy)
 	}

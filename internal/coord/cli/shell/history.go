@@ -23,30 +23,30 @@ it. Values need READ and authors need ADMIN, both then and now.
 --follow then waits for more. It prints each change once and in order, also across a failover, and with --json one
 transaction per line. To resume, pass the last zxid to --after. With --cursors that zxid stays recent on a quiet subtree.
 
-`+momentHelp, cobra.ExactArgs(1), func(args []string) (viewAction, error) {
+`+momentHelp, cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) error {
 			q := historyview.Query{Path: args[0], Recursive: recursive, After: since.Moment}
 			if cursors {
 				q.Heartbeat = cursorInterval
 			}
 			switch {
 			case cursors && !(follow && h.json):
-				return nil, cliutil.Usagef("--cursors needs --follow and --json")
+				return cliutil.Usagef("--cursors needs --follow and --json")
 			case h.stale && follow:
-				return nil, cliutil.Usagef("--allow-stale and --follow exclude each other")
+				return cliutil.Usagef("--allow-stale and --follow exclude each other")
 			case after.Moment == nil:
 			case since.Moment != nil:
-				return nil, cliutil.Usagef("--since and --after exclude each other")
+				return cliutil.Usagef("--since and --after exclude each other")
 			case after.Moment.IsTime:
-				return nil, cliutil.Usagef("--after takes a zxid; use --since for a time")
+				return cliutil.Usagef("--after takes a zxid; use --since for a time")
 			default:
 				q.After = after.Moment
 			}
-			return func(ctx context.Context, v *historyview.View) error {
+			return h.withPath(cmd, q.Path, func(ctx context.Context, v *historyview.View) error {
 				if follow {
 					return v.Follow(ctx, q)
 				}
 				return v.List(ctx, q)
-			}, checkPath(q.Path)
+			})
 		})
 	f := cmd.Flags()
 	f.BoolVarP(&recursive, "recursive", "R", false, "include all descendants")
@@ -63,8 +63,8 @@ func newHistoryStatusCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, thorough: true}
 	return h.command("status", "Show how much history each server has",
 		"A server with several lines has gaps between them. Commands take what one server lacks from another.",
-		cobra.NoArgs, func([]string) (viewAction, error) {
-			return func(ctx context.Context, v *historyview.View) error { return v.Status(ctx) }, nil
+		cobra.NoArgs, func(cmd *cobra.Command, _ []string) error {
+			return h.with(cmd, func(ctx context.Context, v *historyview.View) error { return v.Status(ctx) })
 		})
 }
 
@@ -75,14 +75,16 @@ func newHistoryPurgeCmd() *cobra.Command {
 		`Deletes the history of the whole tree before a time, such as now, 7d or "2026-01-02 14:30". It needs the same right as
 "cluster add", and fails if it misses a server. The Raft log and snapshots keep their values until "cluster snapshot
 --purge", and backups and archives until you delete them.`,
-		cobra.NoArgs, func([]string) (viewAction, error) {
+		cobra.NoArgs, func(cmd *cobra.Command, _ []string) error {
 			if before.Moment == nil || !before.Moment.IsTime {
-				return nil, cliutil.Usagef("purge needs --before with a time, such as 7d or now, and takes no zxid")
+				return cliutil.Usagef("purge needs --before with a time, such as 7d or now, and takes no zxid")
 			}
 			if time.Until(before.Moment.Time) > historywire.ClockSlack {
-				return nil, cliutil.Usagef("nothing was purged: --before is in the future; use now for all history")
+				return cliutil.Usagef("nothing was purged: --before is in the future; use now for all history")
 			}
-			return func(ctx context.Context, v *historyview.View) error { return v.Purge(ctx, *before.Moment, h.dryRun) }, nil
+			return h.with(cmd, func(ctx context.Context, v *historyview.View) error {
+				return v.Purge(ctx, *before.Moment, h.dryRun)
+			})
 		})
 	cmd.Flags().Var(&before, "before", "delete the history before this time")
 	cliutil.DryRunVar(cmd.Flags(), &h.dryRun, "show the time and the servers")
@@ -94,13 +96,13 @@ func newDiffCmd() *cobra.Command {
 	var from, to flags.Point
 	cmd := h.command("diff PATH --from POINT", "Show how a subtree differs between two points in history",
 		"Lists the znodes that were created, deleted or changed, with a unified diff of each value.\n\n"+momentHelp,
-		cobra.ExactArgs(1), func(args []string) (viewAction, error) {
+		cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) error {
 			if from.Moment == nil {
-				return nil, cliutil.Usagef("diff needs --from with a zxid or a time, such as 10m")
+				return cliutil.Usagef("diff needs --from with a zxid or a time, such as 10m")
 			}
-			return func(ctx context.Context, v *historyview.View) error {
+			return h.withPath(cmd, args[0], func(ctx context.Context, v *historyview.View) error {
 				return v.Diff(ctx, args[0], *from.Moment, to.Moment)
-			}, checkPath(args[0])
+			})
 		})
 	cmd.Flags().Var(&from, "from", "the earlier zxid or time")
 	cmd.Flags().Var(&to, "to", "the later zxid or time (default: now)")

@@ -18,6 +18,7 @@ import (
 	"gopherwood/internal/coord/cli/historyview"
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
 )
 
 const (
@@ -43,19 +44,10 @@ type historyShell struct {
 // viewAction is what a history command does once it has found the ensemble. Its context ends with Ctrl-C.
 type viewAction func(ctx context.Context, v *historyview.View) error
 
-// command makes a history command. plan looks at the arguments before there is a connection.
-func (h *historyShell) command(use, short, long string, args cobra.PositionalArgs, plan func(args []string) (viewAction, error)) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: use, Short: short, Long: short + ".\n\n" + long + "\n\n" + adminHelp + "\n\n" + historyExitHelp, Args: cliutil.UsageArgs(args),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			do, err := plan(args)
-			if err != nil {
-				return err
-			}
-			return h.with(cmd, do)
-		},
-	}
-	h.flags(cmd)
+// command makes a history command.
+func (h *historyShell) command(use, short, long string, args cobra.PositionalArgs, run runner) *cobra.Command {
+	cmd := h.Shell.command(use, short, "", args, run)
+	cmd.Long = short + ".\n\n" + long + "\n\n" + adminHelp + "\n\n" + historyExitHelp
 	h.adminFlag(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "timeout for each request"
 	return cmd
@@ -64,6 +56,14 @@ func (h *historyShell) command(use, short, long string, args cobra.PositionalArg
 func (h *historyShell) adminFlag(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&h.admin, "admin", nil, "admin addresses for history, as host:port,host:port or https://host:port (default: found through --server)")
 	cliutil.GroupFlags(cmd.Flags(), "Connection", "admin")
+}
+
+// withPath is with for a command that takes a path.
+func (h *historyShell) withPath(cmd *cobra.Command, path string, do viewAction) error {
+	if err := checkPath(path); err != nil {
+		return err
+	}
+	return h.with(cmd, do)
 }
 
 // with finds the ensemble and does it.
@@ -174,16 +174,11 @@ func confirmer(cmd *cobra.Command) func(context.Context, string) bool {
 	}
 	return func(ctx context.Context, question string) bool {
 		fmt.Fprint(cmd.ErrOrStderr(), question+" [y/N] ")
-		answer := make(chan string, 1)
-		go func() { // after Ctrl-C it ends with the process
-			line, _ := bufio.NewReader(in).ReadString('\n') // no answer is "no"
-			answer <- strings.ToLower(strings.TrimSpace(line))
-		}()
-		select {
-		case a := <-answer:
-			return slices.Contains([]string{"y", "yes"}, a)
-		case <-ctx.Done():
-			return false
-		}
+		var line string
+		err := concurrent.Call(ctx, func() error { // after Ctrl-C it ends with the process
+			line, _ = bufio.NewReader(in).ReadString('\n') // no answer is "no"
+			return nil
+		})
+		return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line)))
 	}
 }

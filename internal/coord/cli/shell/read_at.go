@@ -27,10 +27,7 @@ func (s *Shell) withAt(cmd *cobra.Command, read func(ctx context.Context, past *
 			return live(cmd, args)
 		}
 		path := append(args, zk.Root)[0]
-		if err := checkPath(path); err != nil {
-			return err
-		}
-		return h.with(cmd, func(ctx context.Context, v *historyview.View) error {
+		return h.withPath(cmd, path, func(ctx context.Context, v *historyview.View) error {
 			past, err := v.At(ctx, *at.Moment)
 			if err != nil {
 				return err

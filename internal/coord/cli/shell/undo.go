@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -33,30 +34,30 @@ func newUndoCmd() *cobra.Command {
 	var to, through flags.Point
 	var session string
 	cmd := h.command("undo PATH --to POINT", "Return a subtree to an earlier state", undoHelp+"\n\n"+momentHelp,
-		cobra.ExactArgs(1), func(args []string) (do viewAction, err error) {
+		cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) (err error) {
 			if to.Moment == nil {
-				return nil, cliutil.Usagef(`undo needs --to with a zxid or a time; "gopherwood history PATH" prints the command for a deletion`)
+				return cliutil.Usagef(`undo needs --to with a zxid or a time; "gopherwood history PATH" prints the command for a deletion`)
 			}
 			u.Path, u.To, u.Apply = args[0], *to.Moment, u.Apply && !h.dryRun
 			if m := through.Moment; m != nil {
 				if u.Through = m.Zxid; m.IsTime || m.Zxid == 0 {
-					return nil, cliutil.Usagef("--through needs the zxid that a plan has printed")
+					return cliutil.Usagef("--through needs the zxid that a plan has printed")
 				}
 			}
 			if u.Session, err = parseSession(session); err != nil {
-				return nil, err
+				return err
 			}
-			if u.Into != "" {
-				if err := checkPath(u.Into); err != nil {
-					return nil, err
-				}
+			if err := checkPath(cmp.Or(u.Into, "/")); err != nil {
+				return err
 			}
 			if u.Archive != "" {
 				if h.archive, err = archive.OpenSource(u.Archive); err != nil {
-					return nil, cliutil.Usagef("--archive: %w", err)
+					return cliutil.Usagef("--archive: %w", err)
 				}
 			}
-			return func(ctx context.Context, v *historyview.View) error { return v.Undo(ctx, u) }, checkPath(u.Path)
+			return h.withPath(cmd, u.Path, func(ctx context.Context, v *historyview.View) error {
+				return v.Undo(ctx, u)
+			})
 		})
 	f := cmd.Flags()
 	f.Var(&to, "to", "the zxid or time to return to")

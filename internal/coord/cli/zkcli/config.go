@@ -28,7 +28,7 @@ func (z *zkCli) config(ctx context.Context, a zkArgs) error {
 		text = connectString(text)
 	}
 	fmt.Fprintln(z.out, text)
-	return z.statIf(a, stat)
+	return z.statIf(a, stat, nil)
 }
 
 // connectString is a configuration's version and client addresses.
@@ -48,11 +48,10 @@ func (z *zkCli) reconfig(ctx context.Context, a zkArgs) error {
 		return err
 	}
 	config, stat, err := z.c.Reconfig(ctx, change)
-	if err != nil {
-		return err
+	if err == nil {
+		fmt.Fprintln(z.out, "Committed new configuration:\n"+config)
 	}
-	fmt.Fprintln(z.out, "Committed new configuration:\n"+config)
-	return z.statIf(a, stat)
+	return z.statIf(a, stat, err)
 }
 
 // changeOf is what the options of reconfig ask for.

@@ -16,12 +16,12 @@ func (z *zkCli) printStat(s zk.Stat) {
 	shell.WriteStat(z.out, s, func(ms int64) string { return time.UnixMilli(ms).Format(javaDate) })
 }
 
-// statIf prints a Stat if the option -s asks for it.
-func (z *zkCli) statIf(a zkArgs, stat zk.Stat) error {
-	if a.has("s") {
+// statIf prints the Stat of an operation if the option -s asks for it, and passes on the operation's error.
+func (z *zkCli) statIf(a zkArgs, stat zk.Stat, err error) error {
+	if err == nil && a.has("s") {
 		z.printStat(stat)
 	}
-	return nil
+	return err
 }
 
 // hexTable is the table of get -x.

@@ -18,7 +18,7 @@ func (z *zkCli) ls(ctx context.Context, a zkArgs) error {
 	path, watch := a.word(0), z.watching(a, "ls", "[-w]")
 	switch {
 	case a.has("R") && watch:
-		return z.walk(ctx, path, watch, func(path string) { fmt.Fprintln(z.out, path) })
+		return z.walk(ctx, path)
 	case a.has("R"):
 		return z.printSubtree(ctx, path)
 	case !watch && !a.has("s"):
@@ -26,18 +26,14 @@ func (z *zkCli) ls(ctx context.Context, a zkArgs) error {
 	}
 	if !watch { // a large listing has no Stat of its own moment anyway
 		if stat, _, err := z.c.Exists(ctx, path); err == nil && stat.NumChildren > maxNamesWithStat {
-			if err := z.printChildren(ctx, path); err != nil {
-				return err
-			}
-			return z.statIf(a, stat)
+			return z.statIf(a, stat, z.printChildren(ctx, path))
 		}
 	}
 	names, stat, err := z.children(ctx, path, watch)
-	if err != nil {
-		return err
+	if err == nil {
+		fmt.Fprintln(z.out, "["+strings.Join(names, ", ")+"]")
 	}
-	fmt.Fprintln(z.out, "["+strings.Join(names, ", ")+"]")
-	return z.statIf(a, stat)
+	return z.statIf(a, stat, err)
 }
 
 // maxNamesWithStat bounds the children that ls -s keeps in memory.
@@ -74,7 +70,7 @@ const (
 	innerSlash = "\x02"
 )
 
-// printSubtree prints what zkCli.walk visits, in the same order, in bounded memory. Like ZooKeeper's shell it fails where
+// printSubtree prints what zkCli.walk does, without watches, in bounded memory. Like ZooKeeper's shell it fails where
 // it would list the children of an unreadable node.
 func (z *zkCli) printSubtree(ctx context.Context, root string) error {
 	var rows shell.Sorter
@@ -120,21 +116,21 @@ func (z *zkCli) children(ctx context.Context, path string, watch bool) (names []
 	return names, stat, err
 }
 
-// walk visits a subtree in ZooKeeper's order: all children of a node, and then what is below each of them.
-func (z *zkCli) walk(ctx context.Context, root string, watch bool, visit func(path string)) error {
-	if _, _, err := z.read(ctx, root, watch); err != nil {
+// walk prints and watches a subtree in ZooKeeper's order: all children of a node, and then what is below each of them.
+func (z *zkCli) walk(ctx context.Context, root string) error {
+	if _, _, err := z.read(ctx, root, true); err != nil {
 		return err
 	}
-	visit(root)
+	fmt.Fprintln(z.out, root)
 	for todo := []string{root}; len(todo) > 0; {
 		parent := todo[len(todo)-1]
-		names, _, err := z.children(ctx, parent, watch)
+		names, _, err := z.children(ctx, parent, true)
 		if err != nil && !errors.Is(err, zk.ErrNoNode) {
 			return err
 		}
 		for i, name := range names {
 			names[i] = zk.Join(parent, name)
-			visit(names[i])
+			fmt.Fprintln(z.out, names[i])
 		}
 		slices.Reverse(names)
 		todo = append(todo[:len(todo)-1], names...)

@@ -48,7 +48,7 @@ func (z *zkCli) get(ctx context.Context, a zkArgs) error {
 		text = base64.StdEncoding.EncodeToString(data)
 	}
 	fmt.Fprintln(z.out, text)
-	return z.statIf(a, stat)
+	return z.statIf(a, stat, nil)
 }
 
 func (z *zkCli) stat(ctx context.Context, a zkArgs) (err error) {
@@ -83,10 +83,7 @@ func (z *zkCli) set(ctx context.Context, a zkArgs) error {
 		}
 	}
 	stat, err := z.c.Set(ctx, a.word(0), data, version)
-	if err != nil {
-		return err
-	}
-	return z.statIf(a, stat)
+	return z.statIf(a, stat, err)
 }
 
 // createFlagsOf is the kind of node that the options of create ask for.

@@ -100,7 +100,7 @@ func (l *lockedWriter) Write(b []byte) (int, error) {
 }
 
 // parse reads the arguments (MyCommandOptions.parseOptions).
-func (z *zkCli) parse(args []string) error {
+func (z *zkCli) parse(args []string) (err error) {
 	z.server, z.timeout = zkCliServer, zkCliTimeout
 	properties := ""
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
@@ -130,7 +130,6 @@ func (z *zkCli) parse(args []string) error {
 	if _, _, err := client.ParseServers(z.server); err != nil {
 		return cliutil.UsageError{Err: err}
 	}
-	var err error
 	z.login, err = findZKLogin(os.Getenv, properties)
 	return err
 }
@@ -321,13 +320,11 @@ func (z *zkCli) complete(ctx context.Context, line string) string {
 	if len(all) == 0 {
 		return line
 	}
-	slices.Sort(all)
-	first, last := all[0], all[len(all)-1]
-	n := 0
-	for n < len(first) && n < len(last) && first[n] == last[n] {
-		n++
+	first, last := slices.Min(all), slices.Max(all)
+	for !strings.HasPrefix(last, first) {
+		first = first[:len(first)-1]
 	}
-	return line[:start] + first[:n]
+	return line[:start] + first
 }
 
 // completionTimeout bounds how long a press of Tab may take.

@@ -49,7 +49,7 @@ func (z *zkCli) getACL(ctx context.Context, a zkArgs) error {
 		// As Java prints an Id.
 		fmt.Fprintf(z.out, "'%s,'%s\n: %s\n", csv(e.ID.Scheme), csv(e.ID.ID), wire.PermText(e.Perms))
 	}
-	return z.statIf(a, stat)
+	return z.statIf(a, stat, nil)
 }
 
 // parseACL reads an ACL. ZooKeeper's shell leaves out what it can't read, and so may close a node to those whom it
@@ -84,10 +84,7 @@ func (z *zkCli) setACL(ctx context.Context, a zkArgs) error {
 	}
 	if !a.has("R") {
 		stat, err := z.c.SetACL(ctx, a.word(0), list, version)
-		if err != nil {
-			return err
-		}
-		return z.statIf(a, stat)
+		return z.statIf(a, stat, err)
 	}
 	return z.setACLBelow(ctx, a.word(0), list, version)
 }

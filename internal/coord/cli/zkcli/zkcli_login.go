@@ -75,15 +75,12 @@ func findZKLogin(getenv func(string) string, file string) (login zkLogin, err er
 
 // serversConfig is the configuration of this machine's server; it is empty if there is none.
 func serversConfig(getenv func(string) string) *config.Config {
-	dir := getenv("ZOOCFGDIR")
-	if dir == "" {
-		return &config.Config{}
+	if dir := getenv("ZOOCFGDIR"); dir != "" {
+		if c, err := config.LoadWith(filepath.Join(dir, "zoo.cfg"), getenv); err == nil { // the server reports a mistake
+			return c
+		}
 	}
-	c, err := config.LoadWith(filepath.Join(dir, "zoo.cfg"), getenv)
-	if err != nil { // it is the server's, and wrong: that is for the server to say
-		return &config.Config{}
-	}
-	return c
+	return &config.Config{}
 }
 
 // jaasClient is the login of a JAAS file's section for clients; nil if it has none, or one for Kerberos.
