@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -99,10 +100,8 @@ func (s *settings) minSession() int32 {
 	if s.Server.MinSessionTimeoutMs > 0 {
 		return s.Server.MinSessionTimeoutMs
 	}
-	if n := int32(2 * s.Server.TickMs); s.Server.MaxSessionTimeoutMs == 0 || n <= s.Server.MaxSessionTimeoutMs {
-		return n
-	}
-	return s.Server.MaxSessionTimeoutMs
+	n := int32(2 * s.Server.TickMs)
+	return min(n, cmp.Or(s.Server.MaxSessionTimeoutMs, n))
 }
 
 func (s *settings) maxSession() int32 {

@@ -43,32 +43,26 @@ func (v *FollowFlags) Define(f *pflag.FlagSet) {
 
 // Resolve returns ZooKeeper's client addresses, and how to connect to its quorum ports.
 func (v *FollowFlags) Resolve() (from string, d *daemon.Door, err error) {
-	d, err = v.s.visited(v.from)
-	return v.s.Follow, d, err
-}
-
-// visited is how to visit the ensemble of --from.
-func (s *settings) visited(from string) (*daemon.Door, error) {
+	s := &v.s
 	if err := s.Resolve(s.given, os.Getenv); err != nil {
-		return nil, cliutil.UsageError{Err: err}
+		return "", nil, cliutil.UsageError{Err: err}
 	}
-	s.Follow = cmp.Or(from, s.Follow)
+	s.Follow = cmp.Or(v.from, s.Follow)
 	if s.Follow == "" {
-		return nil, cliutil.Usagef("--from is required: ZooKeeper's client addresses, such as zk1:2181,zk2:2181,zk3:2181")
+		return "", nil, cliutil.Usagef("--from is required: ZooKeeper's client addresses, such as zk1:2181,zk2:2181,zk3:2181")
 	}
 	if err := s.checkFollow(); err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	log := slog.New(slog.DiscardHandler)
 	members, err := s.memberMaterial(log)
 	if err != nil {
-		return nil, err
+		return "", nil, err
 	}
-	d, err := s.door(members, log)
-	if err != nil {
-		return nil, err
+	if d, err = s.door(members, log); err != nil {
+		return "", nil, err
 	}
-	return d, d.Err
+	return s.Follow, d, d.Err
 }
 
 // checkFollow says what is wrong with --follow.

@@ -26,9 +26,6 @@ func TestPackagedExamples(t *testing.T) {
 	}
 	for _, example := range examples {
 		s, err := resolved(t, append(strings.Fields(example[1]), "--config", clitest.ZooCfg(t, config, "1"))...)
-		if err == nil {
-			_, err = s.logger()
-		}
 		if err != nil || len(s.Server.Members) != 3 {
 			t.Errorf("%s: %d members, %v", example[0], len(s.Server.Members), err)
 		}

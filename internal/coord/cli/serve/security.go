@@ -30,7 +30,7 @@ func (s *settings) auditLog() string {
 
 // NewSASLUserCommand returns the command sasl-user.
 func NewSASLUserCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return &cobra.Command{
 		Use:   "sasl-user NAME",
 		Short: "Generate a user's entries for the --sasl-users file",
 		Long: `Generate a user's entries for the file that serve --sasl-users reads: one for DIGEST-MD5, one for
@@ -52,5 +52,4 @@ them secret: the DIGEST-MD5 verifier is enough to log in, and the SCRAM-SHA-256 
 			return err
 		},
 	}
-	return cmd
 }

@@ -68,11 +68,7 @@ Exit codes: 0 stopped by a signal, 1 fatal error, 2 invalid configuration.`,
 
 // serve runs the server until a signal or a fatal error.
 func (s *settings) serve(ctx context.Context) error {
-	log, err := s.logger()
-	if err != nil {
-		return err
-	}
-	log = log.With("server", s.Server.ID)
+	log := s.log.With("server", s.Server.ID)
 	ctx, stopSignals := cliutil.Until(ctx)
 	defer stopSignals()
 	hangups := service.CatchHangups()
@@ -120,11 +116,7 @@ func (s *settings) serve(ctx context.Context) error {
 
 // dryRun reads what a start would read, except the data directory, and opens no port.
 func (s *settings) dryRun(out io.Writer) error {
-	log, err := s.logger()
-	if err != nil {
-		return err
-	}
-	config, err := s.load(log)
+	config, err := s.load(s.log)
 	defer closeCertificates(&config)
 	if err != nil {
 		return err

@@ -32,6 +32,7 @@ const defaultPeerPort = 2888
 type settings struct {
 	*config.Config
 	given   func(flag string) bool
+	log     *slog.Logger // set by resolve
 	budget  budget
 	secrets secrets
 	// plainGiven: somebody asked for a port without TLS.
@@ -201,7 +202,7 @@ func isPort(s string) bool {
 }
 
 // check looks at what is left.
-func (s *settings) check() error {
+func (s *settings) check() (err error) {
 	if low, high := s.Server.MinSessionTimeoutMs, s.Server.MaxSessionTimeoutMs; high > 0 && low > high {
 		return cliutil.Usagef("session timeouts from %d to %d ms: the minimum must not exceed the maximum", low, high)
 	}
@@ -214,7 +215,7 @@ func (s *settings) check() error {
 	if err := s.checkFollow(); err != nil {
 		return err
 	}
-	if _, err := s.logger(); err != nil {
+	if s.log, err = cliutil.NewLogger(s.LogLevel, s.LogFormat); err != nil {
 		return err
 	}
 	if _, err := os.Stat(s.DataDir); s.DataDirMustExist && os.IsNotExist(err) {
@@ -240,8 +241,6 @@ func (s *settings) checkAdvertise() error {
 	}
 	return nil
 }
-
-func (s *settings) logger() (*slog.Logger, error) { return cliutil.NewLogger(s.LogLevel, s.LogFormat) }
 
 // checkMounted refuses to begin with directories that have no data because a disk is missing. A service manager then retries.
 func checkMounted(dir, logDir string) error {
