@@ -4,8 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -168,3 +172,94 @@ func (h *holder) acquire(ctx context.Context, hold contender) (*client.Client, *
 	held, err := h.wait.contend(ctx, func(ctx context.Context, patient bool) (*recipe.Held, error) { return hold(ctx, c, names, patient) })
 	return c, held, err
 }
+
+// recipeNames are the values of --names that select one recipe.
+var recipeNames = map[string]recipe.Names{
+	"curator-mutex":     recipe.CuratorMutexNames,
+	"curator-selector":  recipe.CuratorMutexNames,
+	"curator-latch":     recipe.CuratorLatchNames,
+	"curator-rw":        recipe.CuratorReadWriteNames,
+	"curator-semaphore": recipe.CuratorSemaphoreNames,
+	"kazoo-semaphore":   recipe.KazooSemaphoreNames,
+}
+
+const namesHelp = `Apache Curator and kazoo clients can share the same path. By default the znodes are named like the existing
+ones. If such a client may arrive later, name its recipe with --names: curator-mutex (InterProcessMutex),
+curator-selector (LeaderSelector), curator-latch (LeaderLatch), curator-rw (InterProcessReadWriteLock),
+kazoo (Lock, ReadLock, WriteLock, Election), and for lock also curator-semaphore and kazoo-semaphore. If a
+client arrives whose recipe cannot see the holder, the command is stopped.`
+
+// parseNames reads the value of --names.
+func parseNames(text string) (recipe.Names, error) {
+	switch text {
+	case "":
+		return recipe.AnyNames, nil
+	case "curator":
+		return recipe.CuratorNames, nil
+	case "kazoo":
+		return recipe.KazooNames, nil
+	}
+	names, ok := recipeNames[text]
+	if !ok {
+		single := strings.Join(slices.Sorted(maps.Keys(recipeNames)), ", ")
+		return 0, ownError(cliutil.Usagef("--names %q is unknown; use curator, kazoo, or one of %s", text, single))
+	}
+	return names, nil
+}
+
+// patience is how long a contender waits for its turn.
+type patience struct {
+	limit time.Duration // 0: for ever
+	none  bool          // it does not wait at all
+}
+
+// shortWait is a wait that may be over before the servers have answered at all.
+const shortWait = time.Second
+
+// contend calls hold within the patience. As with flock(1), what is free is taken however short the wait.
+func (p patience) contend(ctx context.Context, hold func(ctx context.Context, patient bool) (*recipe.Held, error)) (*recipe.Held, error) {
+	if p.limit <= 0 {
+		return hold(ctx, !p.none)
+	}
+	limited, cancel := context.WithTimeout(ctx, p.limit)
+	defer cancel()
+	if p.limit < shortWait {
+		first, cancel := context.WithTimeout(ctx, shortWait)
+		defer cancel()
+		if held, err := hold(first, false); p.none || !errors.Is(err, recipe.ErrHeld) {
+			return held, err
+		}
+	}
+	return hold(limited, !p.none)
+}
+
+// waitFlag sets a patience from a duration, or from a number of seconds as flock(1) takes it.
+type waitFlag struct {
+	*patience
+	zeroFails bool // a plain 0 means not to wait, as in flock(1)
+}
+
+// Set implements pflag.Value.
+func (f waitFlag) Set(text string) error {
+	seconds, err := strconv.ParseFloat(text, 64)
+	if err == nil && seconds >= 0 && seconds < math.MaxInt64/float64(time.Second) {
+		f.limit = time.Duration(math.Ceil(seconds * float64(time.Second)))
+		f.none = f.none || f.zeroFails && seconds == 0
+		return nil
+	}
+	if f.limit, err = cliutil.ParseDuration(text); err != nil {
+		return errors.New("expected seconds, such as 1.5, or a duration, such as 2m")
+	}
+	return nil
+}
+
+// String implements pflag.Value.
+func (f waitFlag) String() string {
+	if f.patience == nil || f.limit == 0 {
+		return "0"
+	}
+	return f.limit.String()
+}
+
+// Type implements pflag.Value.
+func (waitFlag) Type() string { return "duration" }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"gopherwood/client"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
@@ -71,3 +73,26 @@ func (q *inquiry) explain(err error) error {
 
 // isLate says whether the error is that a command's time was over.
 func isLate(err error) bool { return errors.Is(err, context.DeadlineExceeded) }
+
+// withoutDeadline is Shell.with for a command that takes as long as its subtree is large: the timeout applies to
+// connecting and to each request.
+func (s *Shell) withoutDeadline(cmd *cobra.Command, do action) error {
+	c, err := s.connectInTime(cmd.Context(), client.Options{RequestTimeout: s.timeout, MaxReplyBytes: MaxListingBytes})
+	if err != nil {
+		return err
+	}
+	s.progress = NewProgress(cmd.ErrOrStderr())
+	err = s.blameChroot(cmd.Context(), c, do(cmd.Context(), c))
+
+	patience := s.timeout
+	if isLate(err) {
+		patience = min(s.timeout/4, askBefore)
+	}
+	closing, cancel := context.WithTimeout(cmd.Context(), patience)
+	defer cancel()
+	defer leave(closing, c)
+	if isLate(err) {
+		return s.inquireAfter(closing, 0).explain(err)
+	}
+	return err
+}
