@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -84,7 +83,7 @@ func (cp *copier) steps() (steps []Step) {
 	for _, path := range slices.SortedFunc(maps.Keys(cp.wanted), comparePaths) {
 		for below := cp.wanted[path]; path != o.Into && change.Within(path, o.Into); below = cp.wanted[path] {
 			if path = zk.Parent(path); cp.wanted[path] == nil {
-				cp.wanted[path], cp.plan.scaffolding[path] = &change.Node{Kind: change.Persistent, ACL: cp.aclOf(path, below)}, true
+				cp.wanted[path], cp.plan.scaffolding[path] = &change.Node{Kind: change.Persistent, ACL: cp.aclOf(path)}, true
 				cp.wanted[path].Stat.Ctime = below.Stat.Ctime
 			}
 			cp.wanted[path].Sequence = max(cp.wanted[path].Sequence, 1) // which gets it an interim ACL
@@ -96,28 +95,22 @@ func (cp *copier) steps() (steps []Step) {
 	return steps
 }
 
-func (cp *copier) aclOf(path string, below *change.Node) []zk.ACL {
+func (cp *copier) aclOf(path string) []zk.ACL {
 	o := cp.plan.Options
 	original := cmp.Or(strings.TrimSuffix(o.Path, "/")+strings.TrimPrefix(path, o.Into), zk.Root)
 	if tr := cp.trails.byPath[original]; tr != nil && tr.target != nil && !tr.target.Withheld && !tr.target.ACLMasked {
 		return tr.target.ACL
 	}
-	if acl := cp.aclNow(original); acl != nil {
-		return acl
-	}
-	return below.ACL
+	return cp.aclNow(original)
 }
 
 // presentACL returns a znode's ACL, in which masked passwords match nobody. If that can't be read, it returns one for the
-// caller alone. It returns nil if the servers are too old to tell.
+// caller alone.
 func (c *Client) presentACL(ctx context.Context, path string) []zk.ACL {
 	var n change.Node
 	err := c.failover(ctx, func(s server) error {
 		return c.sendJSON(ctx, s, request{path: historywire.PathACL, values: url.Values{"path": {path}}}, &n)
 	})
-	if e, ok := errors.AsType[*historywire.Error](err); ok && e.Code == historywire.CodeUnsupported {
-		return nil
-	}
 	if err != nil || n.Withheld {
 		return []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "auth"}}}
 	}
