@@ -96,11 +96,8 @@ func (a Admin) setMode(ctx context.Context, targets []Target, mode topology.Mode
 	if len(targets) == 0 {
 		return nil, &RefusedError{"no server or disk is given"}
 	}
-	q := &wire.ManageRequest{Mode: mode, DryRun: dryRun}
-	for _, t := range targets {
-		q.Disks = append(q.Disks, wire.DiskRef(t))
-	}
-	return a.manage(ctx, q)
+	disks := convert(targets, func(t Target) wire.DiskRef { return wire.DiskRef(t) })
+	return a.manage(ctx, &wire.ManageRequest{Mode: mode, DryRun: dryRun, Disks: disks})
 }
 
 // Change holds new settings for [Admin.Configure]. A zero or nil field leaves its setting unchanged.

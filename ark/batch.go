@@ -42,10 +42,7 @@ func (c *Client) StatFiles(ctx context.Context, names []string) []Result[fs.File
 // ReadFiles is [Client.ReadFile] for many files. It sends one request to the metadata servers for each 1,024 files, and
 // one to each storage server for each 4 MiB.
 func (c *Client) ReadFiles(ctx context.Context, names []string) []Result[[]byte] {
-	ranges := make([]FileRange, len(names))
-	for i, name := range names {
-		ranges[i].Name = name
-	}
+	ranges := convert(names, func(name string) FileRange { return FileRange{Name: name} })
 	c.readNamed(ctx, ranges, func(r *Range, length int64) { r.Data = make([]byte, length) })
 	results := make([]Result[[]byte], len(names))
 	for i, r := range ranges {
@@ -70,10 +67,7 @@ func (c *Client) ReadRanges(ctx context.Context, ranges []FileRange) error {
 
 // readNamed implements ReadRanges. It calls prepare for each range whose file was found.
 func (c *Client) readNamed(ctx context.Context, ranges []FileRange, prepare func(r *Range, length int64)) {
-	paths := make([]string, len(ranges))
-	for i, r := range ranges {
-		paths[i] = clean(r.Name)
-	}
+	paths := convert(ranges, func(r FileRange) string { return clean(r.Name) })
 	files, release := c.user().Readers(ctx, paths)
 	defer release()
 	reads, of := make([]client.Range, 0, len(ranges)), make([]*FileRange, 0, len(ranges))

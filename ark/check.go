@@ -107,11 +107,7 @@ func (c *Client) check(ctx context.Context, q *wire.CheckRequest, progress func(
 			return nil, err
 		}
 		if r.Summary.AtMs != 0 {
-			paths := make([]*string, len(r.Files))
-			for i := range paths {
-				paths[i] = &r.Files[i].Path
-			}
-			c.user().Redact(ctx, paths)
+			c.user().Redact(ctx, r.Files, func(f *wire.FileProblem) *string { return &f.Path })
 			return reportOf(r), nil
 		}
 		if progress != nil {

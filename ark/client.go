@@ -54,3 +54,12 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 
 // Close ends the session and closes the connection. Close any files that are open for writing first.
 func (c *Client) Close() error { return c.core.Close() }
+
+// convert returns what f makes of each item. The result is not nil, so that its JSON is a list.
+func convert[T, R any](items []T, f func(T) R) []R {
+	all := make([]R, len(items))
+	for i, item := range items {
+		all[i] = f(item)
+	}
+	return all
+}

@@ -18,9 +18,10 @@ const (
 	dirPerm  fs.FileMode = 0o777
 )
 
-// asCaller completes a command that creates files, with what its Set leaves open: this process's user and group, and
-// perm less its umask. It waits for a new cluster to bootstrap, which sets the mode of the root.
-func (c *Client) asCaller(ctx context.Context, cmd *wire.Command, perm fs.FileMode) error {
+// prepareCreation completes a command that creates files, with what its Set leaves open: this process's user and group,
+// and perm less its umask. It fails if the caller may not send it. It waits for a new cluster to bootstrap, which sets
+// the mode of the root.
+func (c *Client) prepareCreation(ctx context.Context, cmd *wire.Command, perm fs.FileMode) error {
 	if err := c.core.AwaitUsable(ctx); err != nil {
 		return err
 	}
@@ -37,7 +38,7 @@ func (c *Client) asCaller(ctx context.Context, cmd *wire.Command, perm fs.FileMo
 	user := c.user()
 	set.UID, set.GID = cmp.Or(set.UID, &user.UID), cmp.Or(set.GID, &user.GID)
 	cmd.Set, cmd.Flags = &set, cmd.Flags|wire.Owned
-	return nil
+	return user.Permit(ctx, cmd)
 }
 
 // publish has write fill an unnamed file and return its length, and then gives the file its name, if the caller may.
@@ -47,13 +48,10 @@ func (c *Client) publish(
 	write func(context.Context, *client.File) (int64, error),
 ) error {
 	cmd := &wire.Command{Op: wire.OpLinkTemp, Path: clean(name), Set: set}
-	if err := c.asCaller(ctx, cmd, filePerm); err != nil {
-		return err
-	}
 	if !set.ChangesAccess() {
 		cmd.Flags |= wire.KeepsAccess
 	}
-	if err := c.user().Permit(ctx, cmd); err != nil {
+	if err := c.prepareCreation(ctx, cmd, filePerm); err != nil {
 		return err
 	}
 	checked := time.Now()

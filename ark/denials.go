@@ -35,24 +35,21 @@ func DenialOfChain(c *x509.Certificate, intermediates ...*x509.Certificate) Deni
 // a *RefusedError for the caller's own certificate, for one that the metadata quorum or a last replica needs, and for a
 // CA. So it is for a result of [DenialOf] that has expired or is not from the cluster's CAs, unless a client uses it.
 func (a Admin) Deny(ctx context.Context, d Denial) error {
-	_, err := a.manage(ctx, a.denialRequest(d))
-	return err
+	return a.deny(ctx, d, &wire.ManageRequest{})
 }
 
 // CheckDenial returns the error that Deny would, and changes nothing.
 func (a Admin) CheckDenial(ctx context.Context, d Denial) error {
-	q := a.denialRequest(d)
-	q.DryRun = true
-	_, err := a.manage(ctx, q)
-	return err
+	return a.deny(ctx, d, &wire.ManageRequest{DryRun: true})
 }
 
-func (a Admin) denialRequest(d Denial) *wire.ManageRequest {
-	q := &wire.ManageRequest{Deny: &topology.Denial{Key: d.Key, Name: d.Name}}
+func (a Admin) deny(ctx context.Context, d Denial, q *wire.ManageRequest) error {
+	q.Deny = &topology.Denial{Key: d.Key, Name: d.Name}
 	if a.c.core.Level() >= topology.LevelLeases {
 		q.Chain = []byte(d.chain)
 	}
-	return q
+	_, err := a.manage(ctx, q)
+	return err
 }
 
 // CancelDenial gives a key its access back. It does nothing if the key is not denied.
@@ -67,9 +64,7 @@ func (a Admin) Denials(ctx context.Context) ([]Denial, error) {
 	if err := a.c.core.Lead(ctx, wire.KindStatus, nil, &w); err != nil {
 		return nil, err
 	}
-	all := []Denial{}
-	for _, d := range w.Cluster.Denied.All() {
-		all = append(all, Denial{Key: d.Key, Name: d.Name, Time: timeOf(d.AtMs)})
-	}
-	return all, nil
+	return convert(w.Cluster.Denied.All(), func(d topology.Denial) Denial {
+		return Denial{Key: d.Key, Name: d.Name, Time: timeOf(d.AtMs)}
+	}), nil
 }

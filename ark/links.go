@@ -32,10 +32,7 @@ func (c *Client) Mknod(ctx context.Context, name string, n Node) error {
 	if n.Type == fs.ModeDir || n.Type == fs.ModeSymlink {
 		perm = dirPerm
 	}
-	if err := c.asCaller(ctx, cmd, perm); err != nil {
-		return pathError("create", name, err)
-	}
-	return c.change(ctx, "create", name, cmd)
+	return c.create(ctx, "create", name, cmd, perm)
 }
 
 // Symlink creates name as a symbolic link to target, which need not exist. An absolute target starts at Ark's root.

@@ -43,20 +43,23 @@ func (c *Client) change(ctx context.Context, op, name string, cmd *wire.Command)
 
 // Mkdir creates a directory with the given permissions, before the umask.
 func (c *Client) Mkdir(ctx context.Context, name string, mode fs.FileMode) error {
-	return c.mkdir(ctx, name, mode, false)
+	return c.create(ctx, "mkdir", name, &wire.Command{Op: wire.OpMkdir, Mode: uint32(mode.Perm())}, mode.Perm())
 }
 
 // MkdirAll is like Mkdir, but also creates any missing parents. It returns nil if the directory already exists.
 func (c *Client) MkdirAll(ctx context.Context, name string, mode fs.FileMode) error {
-	return c.mkdir(ctx, name, mode, true)
+	cmd := &wire.Command{Op: wire.OpMkdir, Mode: uint32(mode.Perm()), All: true}
+	return c.create(ctx, "mkdir", name, cmd, mode.Perm())
 }
 
-func (c *Client) mkdir(ctx context.Context, name string, mode fs.FileMode, parents bool) error {
-	cmd := &wire.Command{Op: wire.OpMkdir, Mode: uint32(mode.Perm()), All: parents}
-	if err := c.asCaller(ctx, cmd, mode.Perm()); err != nil {
-		return pathError("mkdir", name, err)
+// create is change for a command that creates a directory or another file without data.
+func (c *Client) create(ctx context.Context, op, name string, cmd *wire.Command, perm fs.FileMode) error {
+	cmd.Path = clean(name)
+	err := c.prepareCreation(ctx, cmd, perm)
+	if err == nil {
+		_, err = c.core.Do(ctx, cmd)
 	}
-	return c.change(ctx, "mkdir", name, cmd)
+	return pathError(op, name, err)
 }
 
 // Remove removes a file or an empty directory.

@@ -35,10 +35,7 @@ func (c *Client) reader(ctx context.Context, name string, need uint32) (*client.
 // immediately; use [Client.Put] to publish a file only when it is complete. The umask applies to mode.
 func (c *Client) Create(ctx context.Context, name string, mode fs.FileMode) (*File, error) {
 	cmd := &wire.Command{Op: wire.OpCreate, Path: clean(name), Mode: uint32(mode.Perm())}
-	if err := c.asCaller(ctx, cmd, mode.Perm()); err != nil {
-		return nil, pathError("create", name, err)
-	}
-	if err := c.user().Permit(ctx, cmd); err != nil {
+	if err := c.prepareCreation(ctx, cmd, mode.Perm()); err != nil {
 		return nil, pathError("create", name, err)
 	}
 	core, _, err := c.core.Writer(ctx, cmd)

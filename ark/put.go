@@ -78,8 +78,7 @@ func (c *Client) put(
 	if err == nil && s != nil {
 		n = s.Size
 	}
-	var known *fs.PathError
-	if errors.As(err, &known) {
+	if _, known := errors.AsType[*fs.PathError](err); known {
 		return n, err
 	}
 	return n, pathError("write", name, err)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
@@ -54,8 +53,8 @@ func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
 			return Quota{Path: clean(dir)}, nil
 		case !all[0].Use.Counting:
 			return quotaOf(all[0]), nil
-		default:
-			err = pause(ctx, pollEvery)
+		case !concurrent.Sleep(ctx, pollEvery):
+			err = ctx.Err()
 		}
 	}
 	return Quota{}, pathError("set quota", dir, err)
@@ -71,19 +70,15 @@ func (q Quotas) Of(ctx context.Context, dir string) ([]Quota, error) {
 		return nil, pathError("quota", dir, err)
 	}
 	all, err := q.above(ctx, a.Attr.ID)
-	return quotasOf(all), err
+	return convert(all, quotaOf), err
 }
 
 // All returns all quotas, sorted by path. A path ends with "..." at a directory that the caller may not list.
 func (q Quotas) All(ctx context.Context) ([]Quota, error) {
 	all, err := q.above(ctx, 0)
 	slices.SortFunc(all, func(a, b wire.QuotaInfo) int { return cmp.Compare(a.Path, b.Path) })
-	paths := make([]*string, len(all))
-	for i := range all {
-		paths[i] = &all[i].Path
-	}
-	q.c.user().Redact(ctx, paths)
-	return quotasOf(all), err
+	q.c.user().Redact(ctx, all, func(q *wire.QuotaInfo) *string { return &q.Path })
+	return convert(all, quotaOf), err
 }
 
 func (q Quotas) above(ctx context.Context, dir namespace.Inode) (all []wire.QuotaInfo, err error) {
@@ -91,19 +86,6 @@ func (q Quotas) above(ctx context.Context, dir namespace.Inode) (all []wire.Quot
 	return all, err
 }
 
-func quotasOf(all []wire.QuotaInfo) []Quota {
-	quotas := make([]Quota, len(all))
-	for i, q := range all {
-		quotas[i] = quotaOf(q)
-	}
-	return quotas
-}
-
 func quotaOf(q wire.QuotaInfo) Quota {
 	return Quota{q.Path, q.Use.Limit.Bytes, q.Use.Limit.Files, q.Use.Used.Bytes, q.Use.Used.Files, q.Use.Counting}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	concurrent.Sleep(ctx, d)
-	return ctx.Err()
 }

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Session describes a connected client. Mounts and agents always have one; other clients from their first change, or a few seconds
@@ -79,11 +80,7 @@ func (s Sessions) Get(ctx context.Context, id uint64) (Session, error) {
 	} else if len(all) != 1 || all[0].ID != id {
 		return Session{}, noSessionError(id)
 	}
-	paths := make([]*string, len(all[0].Files))
-	for i := range paths {
-		paths[i] = &all[0].Files[i].Path
-	}
-	s.c.user().Redact(ctx, paths)
+	s.c.user().Redact(ctx, all[0].Files, func(f *OpenFile) *string { return &f.Path })
 	return all[0], nil
 }
 
@@ -103,9 +100,10 @@ func (s Sessions) Evict(ctx context.Context, id uint64) error {
 		return noSessionError(id)
 	}
 	for err == nil {
-		if err = pause(ctx, pollEvery); err == nil {
-			_, err = s.Get(ctx, id)
+		if !concurrent.Sleep(ctx, pollEvery) {
+			return ctx.Err()
 		}
+		_, err = s.Get(ctx, id)
 	}
 	if errors.Is(err, noSessionError(id)) {
 		return nil
@@ -116,14 +114,10 @@ func (s Sessions) Evict(ctx context.Context, id uint64) error {
 func (s Sessions) list(ctx context.Context, id uint64) ([]Session, error) {
 	var infos []wire.SessionInfo
 	err := s.c.core.Read(ctx, wire.KindClients, &wire.ClientsRequest{FileSystem: s.c.core.Cluster().ID, Session: id}, &infos)
-	all := make([]Session, len(infos))
-	for i := range infos {
-		all[i] = sessionOf(&infos[i])
-	}
-	return all, err
+	return convert(infos, sessionOf), err
 }
 
-func sessionOf(w *wire.SessionInfo) Session {
+func sessionOf(w wire.SessionInfo) Session {
 	s := Session{
 		ID: w.ID, Address: w.Peer.Address, Certificate: w.Peer.Certificate, Role: w.Peer.Role.String(), IdleMs: w.IdleMs, Evicted: w.Evicted,
 		Key: w.Peer.Key, ReadRate: w.ReadRate, WriteRate: w.WriteRate, Reading: w.Reading, Writing: w.Writing,

@@ -74,15 +74,11 @@ type Removal struct {
 	LostBytes int64 `json:"lost_bytes,omitempty"`
 }
 
-func removalsOf(all []*trash.Removal) []Removal {
-	listed := []Removal{}
-	for _, r := range all {
-		listed = append(listed, Removal{
-			r.ID, r.Path, r.First, time.UnixMilli(r.By.At), originOf(r.By),
-			r.Files, r.Bytes, r.Counting, r.LostFiles, r.LostBytes,
-		})
+func removalOf(r *trash.Removal) Removal {
+	return Removal{
+		r.ID, r.Path, r.First, time.UnixMilli(r.By.At), originOf(r.By),
+		r.Files, r.Bytes, r.Counting, r.LostFiles, r.LostBytes,
 	}
-	return listed
 }
 
 // Walk calls visit for each entry, oldest first, until that fails. It returns the number of entries at or below the path that belong
@@ -99,7 +95,7 @@ func (t Trash) Walk(ctx context.Context, f TrashFilter, visit func(TrashEntry) e
 // Removals groups the entries into removals, oldest first. hidden is as for Walk.
 func (t Trash) Removals(ctx context.Context, f TrashFilter) (all []Removal, hidden int64, err error) {
 	found, hidden, err := trash.Removals(ctx, t.c.user(), f.resolve())
-	return removalsOf(found), hidden, err
+	return convert(found, removalOf), hidden, err
 }
 
 // SetKept says whether what is removed in a directory, and below it, goes to the trash. It sets the extended attribute
@@ -205,14 +201,12 @@ func (t Trash) Restore(ctx context.Context, o RestoreOptions) (*RestoreReport, e
 	}
 	r, err := trash.Restore(ctx, t.c.user(), options)
 	report := &RestoreReport{
-		Removal: r.Removal, Files: r.Files, Bytes: r.Bytes, Counting: r.Counting, Conflicts: []Conflict{},
-		Others: removalsOf(r.Others), Hidden: r.Hidden, Withheld: r.Withheld, Whole: r.Whole,
-	}
-	for _, c := range r.Conflicts {
-		report.Conflicts = append(report.Conflicts, Conflict(c))
+		Removal: r.Removal, Files: r.Files, Bytes: r.Bytes, Counting: r.Counting,
+		Conflicts: convert(r.Conflicts, func(c trash.Conflict) Conflict { return Conflict(c) }),
+		Others:    convert(r.Others, removalOf), Hidden: r.Hidden, Withheld: r.Withheld, Whole: r.Whole,
 	}
 	if errors.Is(err, trash.ErrAmbiguous) { // nothing was selected, so the others are all
-		err = &AmbiguousError{removalsOf(r.Others)}
+		err = &AmbiguousError{convert(r.Others, removalOf)}
 	}
 	return report, pathError("restore", options.Path, err)
 }

@@ -58,7 +58,8 @@ func (c *Caller) Entries(ctx context.Context, paths []string) ([]*Entry, []error
 func (c *Caller) ownEntries(ctx context.Context, paths ...string) (entries []*Entry, err error) {
 	var lookups []client.Lookup
 	for _, p := range paths {
-		lookups = append(lookups, lookupOf(path.Dir(p)), lookupOfName(p))
+		name := client.Lookup{Query: wire.Query{Path: p, Special: true, NoFollow: true}}
+		lookups = append(lookups, lookupOf(path.Dir(p)), name)
 	}
 	c.LookupAll(ctx, lookups, 0)
 	for i, p := range paths {

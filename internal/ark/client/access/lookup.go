@@ -61,15 +61,15 @@ func (c *Caller) checkLookup(l *client.Lookup, need uint32) error {
 	return c.Check(&l.Result.Attr, need)
 }
 
-// Redact ends each absolute path with "..." at the first directory that the caller may not list.
-func (c *Caller) Redact(ctx context.Context, paths []*string) {
+// Redact ends the absolute path of each item with "..." at the first directory that the caller may not list.
+func (c *Caller) Redact[T any](ctx context.Context, items []T, pathOf func(*T) *string) {
 	if c.Privileged() {
 		return
 	}
 	var dirs []client.Lookup
 	index := make(map[string]int)
-	for _, p := range paths {
-		for _, dir := range namespace.Above(*p) {
+	for i := range items {
+		for _, dir := range namespace.Above(*pathOf(&items[i])) {
 			if _, known := index[dir]; !known {
 				index[dir] = len(dirs)
 				dirs = append(dirs, lookupOf(dir))
@@ -77,7 +77,8 @@ func (c *Caller) Redact(ctx context.Context, paths []*string) {
 		}
 	}
 	c.LookupAll(ctx, dirs, ToList)
-	for _, p := range paths {
+	for i := range items {
+		p := pathOf(&items[i])
 		for _, dir := range namespace.Above(*p) {
 			if dirs[index[dir]].Err != nil {
 				*p = path.Join(dir, "...")
@@ -88,9 +89,4 @@ func (c *Caller) Redact(ctx context.Context, paths []*string) {
 
 func lookupOf(p string) client.Lookup {
 	return client.Lookup{Query: wire.Query{Path: p, Special: true}}
-}
-
-// lookupOfName is lookupOf that does not follow a symbolic link at the end.
-func lookupOfName(p string) client.Lookup {
-	return client.Lookup{Query: wire.Query{Path: p, Special: true, NoFollow: true}}
 }
