@@ -21,6 +21,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/leader"
@@ -58,9 +61,13 @@ func New(s *server.Server) *Handler {
 	h.mux.Handle("GET /healthz", probe(func(*http.Request) error { return alive(s) }))
 	ready := &readyProbe{local: func() error { return Ready(s) }, status: h.status}
 	h.mux.Handle("GET /readyz", probe(ready.check))
-	h.mux.Handle("GET /metrics", metricsHandler(s))
-	h.mux.HandleFunc("GET "+HealthPath, h.health)
-	newStatusPage(s.Config().ID, h.examineForPage, func() ownState { return ownStateOf(s) }).route(h.mux)
+	metrics := NewRegistry(func(to chan<- prometheus.Metric) { emitter{to: to}.collect(s) })
+	h.mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{Registry: metrics}))
+	h.mux.HandleFunc("GET "+HealthPath, func(w http.ResponseWriter, r *http.Request) {
+		adminhttp.WriteJSON(w, http.StatusOK, h.examine(r.Context()))
+	})
+	page := &statusPage{id: s.Config().ID, examine: h.examineForPage, own: func() ownState { return ownStateOf(s) }}
+	page.route(h.mux)
 	if m := s.Master(); m != nil {
 		h.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler((*public.Replica)(m.Replica()), replicaadmin.Options{Logger: s.Config().Logger, Authorize: h.authorizeChange}))
 	}
@@ -132,25 +139,17 @@ func (h *Handler) Close() {
 	}
 }
 
-func (h *Handler) health(w http.ResponseWriter, r *http.Request) {
-	adminhttp.WriteJSON(w, http.StatusOK, h.examine(r.Context()))
-}
-
 func (h *Handler) examine(ctx context.Context) Health {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	var health Health
-	var err error
-	if health.Status, err = h.status(ctx); err == nil {
-		health.Findings = Examine(health.Status)
-	} else {
-		f := findings{h.noStatus()}
-		for _, p := range certs.Problems(certs.Expiries(h.s.Certificates()...), time.Now()) { // it may be the cause
-			f.certificate(fmt.Sprint("server ", h.s.Config().ID), ark.CertificateProblem(p))
-		}
-		health.Findings = f
+	if status, err := h.status(ctx); err == nil {
+		return Health{Status: status, Findings: Examine(status)}
 	}
-	return health
+	f := findings{h.noStatus()}
+	for _, p := range certs.Problems(certs.Expiries(h.s.Certificates()...), time.Now()) { // it may be the cause
+		f.certificate(fmt.Sprint("server ", h.s.Config().ID), ark.CertificateProblem(p))
+	}
+	return Health{Findings: f}
 }
 
 // status asks the leader. If that is this server, it needs no connection, which may be what is broken.

@@ -74,9 +74,12 @@ func Examine(s *ark.Status) []Finding {
 		"remove files and empty the trash, or make room beside their --data-dir",
 		"the disks of the metadata servers are full, so no files can be created")
 	f.backups(s)
-	f.trash(s)
+	f.add(!s.TrashQuarantineEnd.IsZero(), "trash", Warning,
+		"it may have files that were in use again: gopherwood ark trash restore brings them back, and trash empty "+
+			"frees their space",
+		"the trash of the restored metadata is in quarantine until %s", s.TrashQuarantineEnd.Format(time.RFC3339))
 	f.blocked(s)
-	f.suspended(s.Settings)
+	f = append(f, Suspensions(s.Settings)...)
 	f.add(checked.OrphanedChunks > 0, "orphans", Warning,
 		"gopherwood ark fsck --salvage keeps them, and --delete-orphans frees their space now",
 		"%d orphaned chunks will be deleted after %s", checked.OrphanedChunks, checked.OrphansExpire.Format(time.RFC3339))
@@ -120,13 +123,6 @@ func (f *findings) backups(s *ark.Status) {
 			"directories aside, and run gopherwood cluster restore with that file",
 		"server %d has a backup of %s, with changes that the restored metadata lacks",
 		s.Backup.UnusedOn, s.Backup.UnusedTime.UTC().Format(time.RFC3339))
-}
-
-func (f *findings) trash(s *ark.Status) {
-	f.add(!s.TrashQuarantineEnd.IsZero(), "trash", Warning,
-		"it may have files that were in use again: gopherwood ark trash restore brings them back, and trash empty "+
-			"frees their space",
-		"the trash of the restored metadata is in quarantine until %s", s.TrashQuarantineEnd.Format(time.RFC3339))
 }
 
 // upgrade is silent during a bootstrap or a restore, whose own finding names the servers that it waits for.

@@ -46,7 +46,10 @@ func Obstacles(s *ark.Status) []Finding {
 // Suspensions returns the findings of [Examine] about moves that the operator has suspended.
 func Suspensions(s ark.Settings) []Finding {
 	f := findings{}
-	f.suspended(s)
+	f.add(!s.MaintenanceUntil.IsZero(), "moves_suspended", Warning, "gopherwood ark maintenance off ends it now",
+		"maintenance mode suspends self-healing and rebalancing until %s", s.MaintenanceUntil.Format(time.RFC3339))
+	f.add(s.RebalancingPaused, "moves_suspended", Warning, "gopherwood ark rebalance --resume resumes it",
+		"rebalancing is paused, so new disks do not get their share")
 	return f
 }
 
@@ -73,13 +76,6 @@ func (f *findings) gracePeriod(s *ark.Status) {
 	f.add(len(down) > 0, "server_down", Warning, "gopherwood ark status lists them; start their servers, or run "+
 		"gopherwood ark remove on those that will not return",
 		"%d disks are down%s", len(down), healing(s, down...))
-}
-
-func (f *findings) suspended(s ark.Settings) {
-	f.add(!s.MaintenanceUntil.IsZero(), "moves_suspended", Warning, "gopherwood ark maintenance off ends it now",
-		"maintenance mode suspends self-healing and rebalancing until %s", s.MaintenanceUntil.Format(time.RFC3339))
-	f.add(s.RebalancingPaused, "moves_suspended", Warning, "gopherwood ark rebalance --resume resumes it",
-		"rebalancing is paused, so new disks do not get their share")
 }
 
 // healing returns a clause about what happens to the replicas of disks that are down; empty if that is unknown.

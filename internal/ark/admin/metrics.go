@@ -2,14 +2,12 @@ package admin
 
 import (
 	"fmt"
-	"net/http"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/common/topology"
@@ -21,31 +19,32 @@ import (
 	"gopherwood/internal/platform/logqueue"
 )
 
-func metricsHandler(s *server.Server) http.Handler {
+// NewRegistry returns the metrics of the process, and those that collect computes on each scrape.
+func NewRegistry(collect func(chan<- prometheus.Metric)) *prometheus.Registry {
 	r := prometheus.NewRegistry()
-	r.MustRegister(collector{s}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return promhttp.HandlerFor(r, promhttp.HandlerOpts{Registry: r})
+	r.MustRegister(unchecked(collect), collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return r
 }
 
-// collector computes the metrics on each scrape.
-type collector struct{ s *server.Server }
+// unchecked is a collector that describes nothing, as its metrics and labels change with time.
+type unchecked func(chan<- prometheus.Metric)
 
-// Describe implements prometheus.Collector. It describes nothing, as the metrics depend on the server's role.
-func (collector) Describe(chan<- *prometheus.Desc) {}
+func (unchecked) Describe(chan<- *prometheus.Desc)      {}
+func (u unchecked) Collect(to chan<- prometheus.Metric) { u(to) }
 
-// Collect implements prometheus.Collector.
-func (c collector) Collect(to chan<- prometheus.Metric) {
-	e := emitter{to: to}
+// collect emits the metrics of a server, which depend on its role.
+func (e emitter) collect(s *server.Server) {
 	var cluster *wire.Status
-	if m := c.s.Master(); m != nil {
+	if m := s.Master(); m != nil {
 		cluster = m.Status()
 	}
-	e.server(flag(Ready(c.s) == nil), flag(cluster != nil), int64(c.s.Cluster().Level))
-	for _, expiry := range certs.Expiries(c.s.Certificates()...) {
+	e.server(flag(Ready(s) == nil), flag(cluster != nil), int64(s.Cluster().Level))
+	for _, expiry := range certs.Expiries(s.Certificates()...) {
 		e.certificate(expiry)
 	}
-	if disks := c.s.Storage(); disks != nil {
-		own, _ := new(c.s.Cluster()).Server(c.s.Config().ID)
+	if disks := s.Storage(); disks != nil {
+		own, _ := new(s.Cluster()).Server(s.Config().ID)
 		for i, d := range disks.Stats().Disks {
 			if own.UsageOf(i).Mode != topology.Removed { // its failure must raise no alert
 				e.disk(i, d)
@@ -56,7 +55,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		e.cluster(cluster)
 		e.movement(cluster)
 		e.findings(Examine(ark.StatusOf(cluster)))
-		v := c.s.Master().State().Read()
+		v := s.Master().State().Read()
 		quotas := v.Quotas(0)
 		v.Release()
 		for _, q := range quotas {

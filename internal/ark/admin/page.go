@@ -40,10 +40,6 @@ type statusPage struct {
 	answered time.Time
 }
 
-func newStatusPage(id uint16, examine func(context.Context) Health, own func() ownState) *statusPage {
-	return &statusPage{id: id, examine: examine, own: own}
-}
-
 func (p *statusPage) route(mux *http.ServeMux) {
 	redirect := webui.Secured(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { webui.Redirect(w, "ui/") }))
 	mux.Handle("GET /{$}", redirect)

@@ -39,7 +39,7 @@ func pageCluster(servers, disks int) *ark.Status {
 
 func pageMux(examine func(context.Context) Health, own ownState) *http.ServeMux {
 	mux := http.NewServeMux()
-	newStatusPage(2, examine, func() ownState { return own }).route(mux)
+	(&statusPage{id: 2, examine: examine, own: func() ownState { return own }}).route(mux)
 	return mux
 }
 

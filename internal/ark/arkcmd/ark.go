@@ -53,7 +53,8 @@ clients read and write it directly on the storage servers.
 		newArkCertsCmd(), newArkBenchCmd())
 	mountCmd, _ := newArkMountCmd()
 	cmd.AddCommand(mountCmd, newArkAgentCmd())
-	cmd.AddCommand(arkFileCommands()...)
+	cmd.AddCommand(arkPut(), arkGet(), arkCat(), arkLs(), arkStat(), arkCp(), arkMv(), arkRm(), arkMkdir(),
+		arkChmod(), arkChown())
 	return cmd
 }
 
@@ -158,6 +159,19 @@ func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error 
 // show is emit for a text whose writing is all that can fail.
 func (s *arkShell) show(w io.Writer, v any, text func(w io.Writer)) error {
 	return s.emit(w, v, whole(text))
+}
+
+// reporting returns the handler of a command that gets one result, and prints it as JSON or with write.
+func (s *arkShell) reporting[T any](
+	get func(ctx context.Context, c *ark.Client, args []string) (T, error), write func(io.Writer, T),
+) arkRun {
+	return func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+		v, err := get(ctx, c, args)
+		if err != nil {
+			return err
+		}
+		return s.show(cmd.OutOrStdout(), v, func(w io.Writer) { write(w, v) })
+	}
 }
 
 // whole gathers a text, and writes it with one call.

@@ -37,22 +37,15 @@ func sessionArgs(id *uint64, least int) cobra.PositionalArgs {
 
 func newArkClientsCmd() *cobra.Command {
 	s, id := &arkShell{}, uint64(0)
-	return s.adminCommand("clients [ID]", "List the connected clients, with their open files, locks and traffic", arkClientsHelp, sessionArgs(&id, 0),
-		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
-			all, err := listSessions(ctx, c.Sessions(), id)
-			if err != nil {
-				return err
-			}
-			return s.show(cmd.OutOrStdout(), all, func(w io.Writer) { writeSessions(w, all, id != 0) })
-		})
-}
-
-func listSessions(ctx context.Context, sessions ark.Sessions, id uint64) ([]ark.Session, error) {
-	if id == 0 {
-		return sessions.All(ctx)
+	list := func(ctx context.Context, c *ark.Client, _ []string) ([]ark.Session, error) {
+		if id == 0 {
+			return c.Sessions().All(ctx)
+		}
+		one, err := c.Sessions().Get(ctx, id)
+		return []ark.Session{one}, err
 	}
-	one, err := sessions.Get(ctx, id)
-	return []ark.Session{one}, err
+	return s.adminCommand("clients [ID]", "List the connected clients, with their open files, locks and traffic", arkClientsHelp, sessionArgs(&id, 0),
+		s.reporting(list, func(w io.Writer, all []ark.Session) { writeSessions(w, all, id != 0) }))
 }
 
 func newArkEvictCmd() *cobra.Command {

@@ -20,18 +20,16 @@ import (
 	"gopherwood/internal/platform/supervisor"
 )
 
-// devFlags are those of ark dev.
-type devFlags struct{ supervisor.Flags }
-
-// devCluster is the processes of ark dev.
+// devCluster is the flags and the processes of ark dev.
 type devCluster struct {
 	*supervisor.Group
-	addrs []string
+	flags      supervisor.Flags
+	mountPoint string
+	addrs      []string
 }
 
 func newArkDevCmd() *cobra.Command {
-	var f devFlags
-	var mountPoint string
+	e := &devCluster{}
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a local three-server Ark cluster for development",
@@ -43,38 +41,36 @@ all servers. Without --data-dir the data is in a temporary directory that is rem
 With --mount, the file system is mounted when the cluster is ready, and unmounted before the servers stop.
 On Linux, the mount or else an agent serves the local API for Python programs.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.runArk(cmd, mountPoint) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return e.run(cmd) },
 	}
-	f.Declare(cmd, "port", "first port; each server uses three consecutive ports (default: 7400, or free ports if in use)")
-	cmd.Flags().StringVar(&mountPoint, "mount", "", "mount the file system on this directory, which is created if it is missing (Linux)")
+	e.flags.Declare(cmd, "port", "first port; each server uses three consecutive ports (default: 7400, or free ports if in use)")
+	cmd.Flags().StringVar(&e.mountPoint, "mount", "", "mount the file system on this directory, which is created if it is missing (Linux)")
 	return cmd
 }
 
-func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
-	if err := f.Check(); err != nil {
+func (e *devCluster) run(cmd *cobra.Command) error {
+	if err := e.flags.Check(); err != nil {
 		return err
 	}
-	first, err := f.arkPorts()
+	first, err := arkPorts(&e.flags)
 	if err != nil {
 		return err
 	}
 	ctx, stopServers := context.WithCancel(context.WithoutCancel(cmd.Context())) // they outlive the mount
 	defer stopServers()
-	group, err := f.NewGroup(ctx, cmd.OutOrStdout())
-	if err != nil {
+	if e.Group, err = e.flags.NewGroup(ctx, cmd.OutOrStdout()); err != nil {
 		return err
 	}
-	defer group.Close()
+	defer e.Close()
 	if cmd.Flags().Changed("mount") {
-		if mountPoint, err = checkMountPoint(mountPoint, group.Dir); err != nil {
+		if e.mountPoint, err = checkMountPoint(e.mountPoint, e.Dir); err != nil {
 			return err
 		}
 	}
 	signals := mount.WatchSignals(cmd.Context())
 	defer signals.Release()
-	e := &devCluster{Group: group}
 	e.Printf("data in %s; Ctrl-C stops all\n", e.Dir)
-	if err := f.startServers(e, first); err != nil {
+	if err := e.startServers(first); err != nil {
 		return err
 	}
 	waiting, giveUp := context.WithCancel(signals.Stop)
@@ -84,10 +80,10 @@ func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
 		giveUp()
 	}()
 	switch ready := e.welcomeArk(waiting); {
-	case ready && mountPoint != "":
-		err = e.runMount(signals, mountPoint, f.LogLevel)
+	case ready && e.mountPoint != "":
+		err = e.runMount(signals, e.mountPoint)
 	case ready && runtime.GOOS == "linux":
-		err = e.runAgent(waiting, signals.GiveUp, f.LogLevel)
+		err = e.runAgent(waiting, signals.GiveUp)
 	case !ready && signals.Stop.Err() == nil:
 		err = errors.New("all servers have exited; their messages above say why")
 	}
@@ -100,9 +96,9 @@ func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
 }
 
 // startServers starts the servers on the ports from first on.
-func (f *devFlags) startServers(e *devCluster, first int) error {
+func (e *devCluster) startServers(first int) error {
 	var masters []string
-	for i := range f.Servers {
+	for i := range e.flags.Servers {
 		e.addrs = append(e.addrs, net.JoinHostPort("127.0.0.1", strconv.Itoa(first+3*i)))
 		masters = append(masters, fmt.Sprintf("%d=%s", i+1, e.addrs[i]))
 	}
@@ -111,7 +107,7 @@ func (f *devFlags) startServers(e *devCluster, first int) error {
 		pid, err := e.Start(i+1, []string{
 			"ark", "serve", "--id", id, "--data-dir", filepath.Join(e.Dir, "server-"+id),
 			"--masters", strings.Join(masters, ","),
-			"--admin-address", "127.0.0.1", "--admin-port", adminPort, "--log-level", f.LogLevel,
+			"--admin-address", "127.0.0.1", "--admin-port", adminPort, "--log-level", e.flags.LogLevel,
 		})
 		if err != nil {
 			return err
@@ -122,7 +118,7 @@ func (f *devFlags) startServers(e *devCluster, first int) error {
 }
 
 // arkPorts is the first of three ports for each server.
-func (f *devFlags) arkPorts() (int, error) {
+func arkPorts(f *supervisor.Flags) (int, error) {
 	free := func(first int) bool {
 		for p := range 3 * f.Servers {
 			if !supervisor.IsFree(first + p) {

@@ -36,8 +36,8 @@ func contains(dir, path string) bool {
 
 // runClient runs a command of ark against the cluster, until it exits; stop sends it SIGTERM, and giveUp SIGINT. As a process of its
 // own, it has its own memory limit.
-func (e *devCluster) runClient(stop, giveUp context.Context, command, level string, args ...string) error {
-	common := []string{"ark", command, "--servers", strings.Join(e.addrs, ","), "--log-level", level, "--"}
+func (e *devCluster) runClient(stop, giveUp context.Context, command string, args ...string) error {
+	common := []string{"ark", command, "--servers", strings.Join(e.addrs, ","), "--log-level", e.flags.LogLevel, "--"}
 	c := e.Command(command, append(common, args...))
 	if err := c.Start(); err != nil {
 		return err
@@ -48,8 +48,8 @@ func (e *devCluster) runClient(stop, giveUp context.Context, command, level stri
 }
 
 // runMount runs ark mount until it is unmounted or a signal has made it write back its data.
-func (e *devCluster) runMount(signals *mount.Signals, dir, level string) error {
-	if err := e.runClient(signals.Stop, signals.GiveUp, "mount", level, dir); err != nil {
+func (e *devCluster) runMount(signals *mount.Signals, dir string) error {
+	if err := e.runClient(signals.Stop, signals.GiveUp, "mount", dir); err != nil {
 		return fmt.Errorf("the mount on %q failed (%v)", dir, err)
 	}
 	if signals.Stop.Err() == nil {
@@ -59,8 +59,8 @@ func (e *devCluster) runMount(signals *mount.Signals, dir, level string) error {
 }
 
 // runAgent runs ark agent. The cluster is of use without it, so it fails only if it has lost data at a stop.
-func (e *devCluster) runAgent(stop, giveUp context.Context, level string) error {
-	err := e.runClient(stop, giveUp, "agent", level)
+func (e *devCluster) runAgent(stop, giveUp context.Context) error {
+	err := e.runClient(stop, giveUp, "agent")
 	if stop.Err() == nil {
 		e.Printf("the agent has exited; the servers keep running\n")
 	} else if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {

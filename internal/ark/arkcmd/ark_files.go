@@ -13,13 +13,6 @@ import (
 	"gopherwood/internal/platform/cliutil"
 )
 
-func arkFileCommands() []*cobra.Command {
-	return []*cobra.Command{
-		arkPut(), arkGet(), arkCat(), arkLs(), arkStat(), arkCp(), arkMv(), arkRm(), arkMkdir(),
-		arkChmod(), arkChown(),
-	}
-}
-
 func arkCat() *cobra.Command {
 	s := &arkShell{}
 	return s.command("cat PATH...", "Write files to standard output", "", cobra.MinimumNArgs(1), func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {

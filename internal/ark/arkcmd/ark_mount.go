@@ -3,6 +3,7 @@ package arkcmd
 import (
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"time"
 
@@ -30,7 +31,9 @@ type mountFlags struct {
 	subdir         string
 	forContainers  bool
 
-	kernelFlags []string // from options
+	kernelFlags []string                 // from options
+	output      *os.File                 // the log of a process that --background has started
+	detach      func(log *os.File) error // see mount.InBackground
 }
 
 func newArkMountCmd() (*cobra.Command, *mountFlags) {
@@ -71,13 +74,12 @@ could not be written back. A background mount waits for servers that are late, a
 		"make DIR a volume that survives restarts of this process, with the mount in DIR/fs and a read-only volume "+
 			"in DIR/read-only; needs root")
 	f.BoolVar(&m.spawned, "spawned", false, "")
-	f.Lookup("spawned").Hidden = true
 	f.StringVar(&m.replaces, "replaces", "", "")
-	f.Lookup("replaces").Hidden = true
 	f.Uint64Var(&m.inherited.FileSystem, "file-system", 0, "")
-	f.Lookup("file-system").Hidden = true
 	f.StringSliceVar(&m.inherited.Masters, "learned", nil, "")
-	f.Lookup("learned").Hidden = true
+	for _, name := range []string{"spawned", "replaces", "file-system", "learned"} {
+		f.Lookup(name).Hidden = true
+	}
 	m.register(cmd)
 	cliutil.GroupFlags(f, "Monitoring", "log-level", "log-file", "metrics-address", "debug-address")
 	return cmd, m

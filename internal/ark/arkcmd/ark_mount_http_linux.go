@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/ark/client/fusefs"
 	"gopherwood/internal/platform/adminport"
 )
@@ -43,17 +43,10 @@ func (m *mountFlags) serveMetrics(fs *fusefs.FS, log *slog.Logger) (stop func(),
 	} else if err != nil {
 		return nil, fmt.Errorf("--metrics-address: %v; each mount needs a port of its own", err)
 	}
-	r := prometheus.NewRegistry()
-	r.MustRegister(unchecked(func(to chan<- prometheus.Metric) { fs.Stats().Collect(to) }), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r := arkadmin.NewRegistry(func(to chan<- prometheus.Metric) { fs.Stats().Collect(to) })
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(r, promhttp.HandlerOpts{}))
 	server := adminport.NewServer(mux, maxMetricsConns, time.Minute, log)
 	go func() { _ = server.Serve(l) }() // until Close
 	return func() { _ = server.Close() }, nil
 }
-
-// unchecked is a collector that describes nothing, as its labels appear with time.
-type unchecked func(chan<- prometheus.Metric)
-
-func (unchecked) Describe(chan<- *prometheus.Desc)      {}
-func (u unchecked) Collect(to chan<- prometheus.Metric) { u(to) }

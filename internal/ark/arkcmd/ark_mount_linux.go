@@ -21,16 +21,18 @@ import (
 	"gopherwood/internal/platform/logqueue"
 )
 
-func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
+func (m *mountFlags) run(cmd *cobra.Command, dir string) (err error) {
 	logqueue.Protect()
 	signals := mount.WatchSignals(cmd.Context())
 	defer signals.Release()
 	if m.background && !m.spawned {
 		return spawnMount(signals.Stop, cmd, dir)
 	}
-	ready, err := m.announcer(cmd)
-	if err != nil {
-		return err
+	if m.spawned && m.replaces == "" {
+		m.detach = mount.InBackground()
+		if m.output, err = m.openLog(cmd); err != nil {
+			return err
+		}
 	}
 	if dir, err = m.mountPoint(dir); err != nil { // before waiting for servers
 		return err
@@ -58,7 +60,7 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 		return err
 	}
 	defer stopMetrics()
-	return m.mountAndServe(cmd, signals, cluster, dir, ready, log)
+	return m.mountAndServe(cmd, signals, cluster, dir, log)
 }
 
 // followKernelCache raises the memory limit by what the mount keeps for the kernel's cached inodes, until stop is
@@ -85,7 +87,7 @@ func (m *mountFlags) mountPoint(dir string) (string, error) {
 }
 
 // mountAndServe mounts a cluster on dir, and returns when it is unmounted.
-func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, cluster *mountedCluster, dir string, ready announcement, log *slog.Logger) (err error) {
+func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, cluster *mountedCluster, dir string, log *slog.Logger) (err error) {
 	if m.replaces == "" && !m.forContainers { // otherwise programs are already waiting
 		err = m.connectFirst(signals.Stop, cluster, log)
 	}
@@ -121,7 +123,7 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 			log.Warn("mounting without the read-only volume", "error", err)
 		}
 	}
-	if err = ready(dir, log, func(output *os.File) { mounted.Guard(m.restartCommand(cmd, dir, cluster), output) }); err != nil {
+	if err = m.announce(cmd, mounted, cluster, dir, log); err != nil {
 		abort()
 		return errors.Join(err, mounted.Wait(stop, signals.GiveUp))
 	}
@@ -137,10 +139,10 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 	return err
 }
 
-// restartCommand is nil in the foreground, where that is up to whoever has started the mount.
-func (m *mountFlags) restartCommand(cmd *cobra.Command, dir string, c *mountedCluster) func(replaces string) []string {
+// restartCommand is nil if the program cannot be found.
+func (c *mountedCluster) restartCommand(cmd *cobra.Command, dir string) func(replaces string) []string {
 	program, err := os.Executable()
-	if err != nil || !m.spawned {
+	if err != nil {
 		return nil
 	}
 	return func(replaces string) []string {
@@ -150,42 +152,30 @@ func (m *mountFlags) restartCommand(cmd *cobra.Command, dir string, c *mountedCl
 	}
 }
 
-// announcement starts a mount's guard, and then reports that the mount is ready.
-type announcement func(dir string, log *slog.Logger, guard func(output *os.File)) error
-
-func (m *mountFlags) announcer(cmd *cobra.Command) (announcement, error) {
-	say := func(dir, more string) {
+// announce starts a mount's guard, and then reports that the mount is ready.
+func (m *mountFlags) announce(
+	cmd *cobra.Command, mounted *mount.Mount, c *mountedCluster, dir string, log *slog.Logger,
+) error {
+	say := func(more string) {
 		fmt.Fprintf(logqueue.For(cmd.OutOrStdout()), "mounted %s on %s; %s\n",
 			cliutil.Escaped(m.servers), cliutil.Escaped(dir), more)
 	}
-	if !m.spawned {
-		return func(dir string, _ *slog.Logger, guard func(*os.File)) error {
-			guard(nil)
-			say(dir, "Ctrl-C unmounts it")
-			return nil
-		}, nil
-	}
-	if m.replaces != "" { // it has inherited the log
-		return func(_ string, log *slog.Logger, guard func(*os.File)) error {
-			guard(os.Stderr)
-			log.Error("the mount's process has died, and was replaced; files that were open have to be opened again", "pid", os.Getpid())
-			return nil
-		}, nil
-	}
-	background := mount.InBackground()
-	file, err := m.openLog(cmd)
-	if err != nil {
-		return nil, err
-	}
-	return func(dir string, log *slog.Logger, guard func(*os.File)) error {
-		guard(file)
-		say(dir, fmt.Sprintf("process %d logs to %s", os.Getpid(), cliutil.Escaped(file.Name())))
-		if err := logqueue.Redirect(func() error { return background.Detach(file) }); err != nil {
+	switch {
+	case !m.spawned: // a restart is up to whoever has started the mount
+		mounted.Guard(nil, nil)
+		say("Ctrl-C unmounts it")
+	case m.replaces != "": // it has inherited the log
+		mounted.Guard(c.restartCommand(cmd, dir), os.Stderr)
+		log.Error("the mount's process has died, and was replaced; files that were open have to be opened again", "pid", os.Getpid())
+	default:
+		mounted.Guard(c.restartCommand(cmd, dir), m.output)
+		say(fmt.Sprintf("process %d logs to %s", os.Getpid(), cliutil.Escaped(m.output.Name())))
+		if err := logqueue.Redirect(func() error { return m.detach(m.output) }); err != nil {
 			return err
 		}
 		log.Info("mounted", "servers", m.servers, "pid", os.Getpid())
-		return nil
-	}, nil
+	}
+	return nil
 }
 
 // openLog does without the default log if it has to: /var may be read-only.

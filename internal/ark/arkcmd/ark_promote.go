@@ -22,6 +22,10 @@ brought back, do that: nothing is lost. If not, this command lists the files tha
 
 Nothing changes without --apply. Exit code 10: some chain could not be promoted.`
 
+var errNotPromoted error = &cliutil.CodeError{
+	Code: cliutil.ExitRefused, Err: errors.New("not all chains were promoted: see the list, and run the command again"),
+}
+
 func newArkPromoteCmd() *cobra.Command {
 	s := &arkShell{}
 	var o ark.PromoteOptions
@@ -32,8 +36,11 @@ func newArkPromoteCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			p := arkPromotion{arkReport{r}, o}
-			return cmp.Or(s.show(cmd.OutOrStdout(), r, p.write), p.verdict())
+			err = s.show(cmd.OutOrStdout(), r, func(w io.Writer) { arkReport{r}.writePromotions(w, o) })
+			if o.Apply && slices.ContainsFunc(r.Promotions, func(p ark.Promotion) bool { return !p.Applied }) {
+				return cmp.Or(err, errNotPromoted)
+			}
+			return err
 		})
 	cmd.Flags().BoolVar(&o.Apply, "apply", false, "promote, and accept the loss")
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "list the files even with --apply")
@@ -41,20 +48,7 @@ func newArkPromoteCmd() *cobra.Command {
 	return cmd
 }
 
-// arkPromotion presents the result of promote.
-type arkPromotion struct {
-	arkReport
-	ark.PromoteOptions
-}
-
-func (r arkPromotion) verdict() error {
-	if r.Apply && slices.ContainsFunc(r.Promotions, func(p ark.Promotion) bool { return !p.Applied }) {
-		return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: errors.New("not all chains were promoted: see the list, and run the command again")}
-	}
-	return nil
-}
-
-func (r arkPromotion) write(w io.Writer) {
+func (r arkReport) writePromotions(w io.Writer, o ark.PromoteOptions) {
 	for _, p := range r.Promotions {
 		source := fmt.Sprintf("the replica on server %d, disk %d", p.Server, p.Disk)
 		switch {
@@ -62,7 +56,7 @@ func (r arkPromotion) write(w io.Writer) {
 			fmt.Fprintf(w, "chain %d: promoted %s\n", p.Chain, source)
 		case p.Server == 0:
 			fmt.Fprintf(w, "chain %d: no replica is running; start one of the servers %v, with an empty disk if need be\n", p.Chain, p.WaitsFor)
-		case r.Apply:
+		case o.Apply:
 			fmt.Fprintf(w, "chain %d: not promoted, because its replicas have just changed\n", p.Chain)
 		default:
 			fmt.Fprintf(w, "chain %d: waits for the original disks of servers %v; would promote %s\n", p.Chain, p.WaitsFor, source)
@@ -72,7 +66,7 @@ func (r arkPromotion) write(w io.Writer) {
 	switch {
 	case len(r.Promotions) == 0:
 		fmt.Fprintln(w, "all chains are available: there is nothing to promote")
-	case r.Apply:
+	case o.Apply:
 		fmt.Fprintf(w, "%d files are affected; keep this list, because fsck can't tell an outdated file later\n", r.AffectedFiles)
 	default:
 		fmt.Fprintf(w, "%d files would be affected; nothing was changed. If those disks are lost for good, add --apply\n", r.AffectedFiles)

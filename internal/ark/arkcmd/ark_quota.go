@@ -29,30 +29,23 @@ func newArkQuotaCmd() *cobra.Command {
 		}
 		return cobra.MaximumNArgs(1)(cmd, args)
 	}
-	cmd := s.adminCommand("quota [DIR]", "Show or set the quotas of directories", arkQuotaHelp, validate,
-		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
-			all, err := showOrSetQuota(ctx, c.Quotas(), args, limits)
-			if err != nil {
-				return err
+	showOrSet := func(ctx context.Context, c *ark.Client, args []string) ([]ark.Quota, error) {
+		if len(args) == 0 {
+			return c.Quotas().All(ctx)
+		}
+		if limits != (ark.Limits{}) {
+			if _, err := c.Quotas().Set(ctx, args[0], limits); err != nil {
+				return nil, err
 			}
-			return s.show(cmd.OutOrStdout(), all, func(w io.Writer) { writeQuotas(w, all) })
-		})
+		}
+		return c.Quotas().Of(ctx, args[0])
+	}
+	cmd := s.adminCommand("quota [DIR]", "Show or set the quotas of directories", arkQuotaHelp, validate,
+		s.reporting(showOrSet, writeQuotas))
 	cmd.Flags().Var(limitFlag(&limits.Bytes, "size", bytesize.Parse), "bytes",
 		`limit for the lengths of the files, such as 500GiB, or "none"`)
 	cmd.Flags().Var(limitFlag(&limits.Files, "count", parseCount), "files", `limit for the number of files and directories, or "none"`)
 	return cmd
-}
-
-func showOrSetQuota(ctx context.Context, quotas ark.Quotas, args []string, limits ark.Limits) ([]ark.Quota, error) {
-	if len(args) == 0 {
-		return quotas.All(ctx)
-	}
-	if limits != (ark.Limits{}) {
-		if _, err := quotas.Set(ctx, args[0], limits); err != nil {
-			return nil, err
-		}
-	}
-	return quotas.Of(ctx, args[0])
 }
 
 func writeQuotas(w io.Writer, all []ark.Quota) {

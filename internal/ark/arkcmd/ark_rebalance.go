@@ -60,7 +60,7 @@ func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Clien
 			}
 			return err
 		}
-		return r.show(cmd.OutOrStdout(), moved, movedFiles(moved).write)
+		return r.show(cmd.OutOrStdout(), moved, func(w io.Writer) { writeMovedFiles(w, moved) })
 	}
 	if r.pause || r.resume {
 		e, err := c.Admin().Configure(ctx, ark.Change{PauseRebalancing: &r.pause})
@@ -79,9 +79,7 @@ func (r *arkRebalance) run(ctx context.Context, cmd *cobra.Command, c *ark.Clien
 	return r.show(cmd.OutOrStdout(), report, report.write)
 }
 
-type movedFiles ark.MovedFiles
-
-func (m movedFiles) write(w io.Writer) {
+func writeMovedFiles(w io.Writer, m ark.MovedFiles) {
 	fmt.Fprintf(w, "moved %d files with %s to the storage servers\n", m.Files, bytesOf(m.Bytes))
 	if m.InlineSize > 0 {
 		fmt.Fprintf(w, "files of up to %s stay in the metadata; see gopherwood ark config --inline-size\n",

@@ -24,7 +24,7 @@ present state is shown.`
 
 func newArkConfigCmd() *cobra.Command {
 	s := &arkShell{}
-	var change ark.Change
+	var change settingsChange
 	validate := func(cmd *cobra.Command, args []string) error {
 		if change.AllowFewer && !cmd.Flags().Changed("copies") {
 			return errors.New("--force needs --copies")
@@ -32,13 +32,7 @@ func newArkConfigCmd() *cobra.Command {
 		return cobra.NoArgs(cmd, args)
 	}
 	cmd := s.adminCommand("config", "Show or change the settings for replication, self-healing, the trash and roles", arkConfigHelp, validate,
-		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
-			r, err := configure(ctx, c, change)
-			if err != nil {
-				return err
-			}
-			return s.show(cmd.OutOrStdout(), r, r.writeConfig)
-		})
+		s.reporting(change.apply, writeConfig))
 	f := cmd.Flags()
 	f.IntVar(&change.Copies, "copies", 0, "replication factor")
 	f.BoolVar(&change.AllowFewer, "force", false, "allow a lower replication factor, which deletes replicas")
@@ -86,7 +80,7 @@ func parseRetention(text string) (*time.Duration, error) {
 func newArkMaintenanceCmd() *cobra.Command {
 	s := &arkShell{}
 	var period time.Duration
-	var change ark.Change
+	var change settingsChange
 	parse := func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) > 1 || len(args) == 1 && args[0] != "on" && args[0] != "off":
@@ -101,13 +95,7 @@ func newArkMaintenanceCmd() *cobra.Command {
 		return nil
 	}
 	cmd := s.adminCommand("maintenance [on|off]", "Suspend self-healing and rebalancing for a while", arkMaintenanceHelp, parse,
-		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
-			r, err := configure(ctx, c, change)
-			if err != nil {
-				return err
-			}
-			return s.show(cmd.OutOrStdout(), r, r.writeMaintenance)
-		})
+		s.reporting(change.apply, writeMaintenance))
 	cmd.ValidArgs = []string{"on", "off"}
 	cliutil.DurationVar(cmd.Flags(), &period, "for", time.Hour, "how long the maintenance lasts")
 	cliutil.Range(cmd.Flags(), "for", time.Second, topology.MaxMaintenanceMs*time.Millisecond)
@@ -123,10 +111,13 @@ type settingsResult struct {
 	shown    bool  // no change was asked for
 }
 
-// configure makes a change. An empty one only reads the settings, which also works during an upgrade.
-func configure(ctx context.Context, c *ark.Client, change ark.Change) (settingsResult, error) {
-	if change != (ark.Change{DryRun: change.DryRun}) {
-		e, err := c.Admin().Configure(ctx, change)
+// settingsChange has the flags of config or maintenance.
+type settingsChange ark.Change
+
+// apply makes the change. An empty one only reads the settings, which also works during an upgrade.
+func (change *settingsChange) apply(ctx context.Context, c *ark.Client, _ []string) (settingsResult, error) {
+	if *change != (settingsChange{DryRun: change.DryRun}) {
+		e, err := c.Admin().Configure(ctx, ark.Change(*change))
 		r := settingsResult{Estimate: e, DryRun: change.DryRun}
 		if err == nil && change.DryRun && change.Trash != nil {
 			r.Expiring, err = arkadmin.CountExpiring(ctx, c.Trash(), *change.Trash)
@@ -142,7 +133,7 @@ func configure(ctx context.Context, c *ark.Client, change ark.Change) (settingsR
 	return settingsResult{Estimate: e, DryRun: change.DryRun, shown: true}, nil
 }
 
-func (r settingsResult) writeConfig(w io.Writer) {
+func writeConfig(w io.Writer, r settingsResult) {
 	s := r.Settings
 	fmt.Fprintf(w, "copies       %d\n", s.Copies)
 	fmt.Fprintf(w, "heal-after   %s\n", arkadmin.Compact(time.Duration(s.HealAfterMs)*time.Millisecond))
@@ -161,7 +152,7 @@ func (r settingsResult) writeConfig(w io.Writer) {
 	r.writeConsequences(w)
 }
 
-func (r settingsResult) writeMaintenance(w io.Writer) {
+func writeMaintenance(w io.Writer, r settingsResult) {
 	fmt.Fprintf(w, "maintenance mode is %s\n", maintenanceOf(r.Settings))
 	r.writeConsequences(w)
 }

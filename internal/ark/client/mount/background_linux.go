@@ -17,7 +17,7 @@ import (
 // readyDescriptor is the pipe on which a background process reports that it has mounted.
 const readyDescriptor = 3
 
-// Spawn starts a process that mounts and then calls Background.Detach, and waits for that. Until then the process shares
+// Spawn starts a process that mounts and then detaches (see InBackground), and waits for that. Until then it shares
 // this one's output and process group: it reports its own errors, and an automounter recognizes it. If it exits
 // instead, Spawn returns an *exec.ExitError. The end of ctx stops it.
 func Spawn(ctx context.Context, cmd *exec.Cmd) error {
@@ -42,27 +42,25 @@ func Spawn(ctx context.Context, cmd *exec.Cmd) error {
 	return errors.New("interrupted before the mount was ready")
 }
 
-// Background is the side of the process that Spawn has started.
-type Background struct{ ready *os.File }
-
-// InBackground takes over the pipe to the parent. Call it before starting any other process.
-func InBackground() *Background {
+// InBackground takes over the pipe to the parent, in the process that Spawn has started. Call it before starting any
+// other process. detach leaves the terminal and the working directory, sends all further output to log, and lets Spawn
+// return.
+func InBackground() (detach func(log *os.File) error) {
 	unix.CloseOnExec(readyDescriptor)
-	return &Background{ready: os.NewFile(readyDescriptor, "ready")}
-}
-
-// Detach leaves the terminal and the working directory, sends all further output to log, and lets Spawn return.
-func (b *Background) Detach(log *os.File) error {
-	defer b.ready.Close()
-	signal.Ignore(syscall.SIGHUP)
-	_, err := unix.Setsid()
-	if err := errors.Join(err, os.Chdir("/"), unix.Dup3(int(log.Fd()), 1, 0), unix.Dup3(int(log.Fd()), 2, 0)); err != nil {
-		return fmt.Errorf("cannot go into the background: %w", err)
+	ready := os.NewFile(readyDescriptor, "ready")
+	return func(log *os.File) error {
+		defer ready.Close()
+		signal.Ignore(syscall.SIGHUP)
+		_, err := unix.Setsid()
+		err = errors.Join(err, os.Chdir("/"), unix.Dup3(int(log.Fd()), 1, 0), unix.Dup3(int(log.Fd()), 2, 0))
+		if err != nil {
+			return fmt.Errorf("cannot go into the background: %w", err)
+		}
+		if _, err := ready.Write([]byte{1}); err != nil {
+			return fmt.Errorf("the command that started the mount has ended: %w", err)
+		}
+		return nil
 	}
-	if _, err := b.ready.Write([]byte{1}); err != nil {
-		return fmt.Errorf("the command that started the mount has ended: %w", err)
-	}
-	return nil
 }
 
 // OpenDefaultLog opens the log of this user's background mounts. It is a file rather than syslog, which containers lack

@@ -42,10 +42,6 @@ func (f fusermount) attach(source, dir string, options []string) (int, error) {
 	return receiveDescriptor(pair[0])
 }
 
-func (f fusermount) replace(source, dir string, options []string) (int, error) {
-	return reattach(f, source, dir, options)
-}
-
 func (f fusermount) unmount(dir string) error { return run(f.command("-u", "--", dir)) }
 
 func (f fusermount) detach(dir string) error { return run(f.command("-u", "-z", "--", dir)) }

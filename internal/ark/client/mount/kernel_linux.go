@@ -13,8 +13,6 @@ import (
 type attacher interface {
 	// attach returns the FUSE connection.
 	attach(source, dir string, options []string) (fd int, err error)
-	// replace is attach in place of a stale mount.
-	replace(source, dir string, options []string) (fd int, err error)
 	// unmount fails if the mount is busy.
 	unmount(dir string) error
 	// detach removes a mount even if it is busy. Open files keep working.
@@ -50,18 +48,24 @@ func explainDenial(err error) error {
 // moveMountBeneath is MOVE_MOUNT_BENEATH of Linux 6.5.
 const moveMountBeneath = 0x200
 
-// replace keeps the directory covered, so that no program writes to it. Only the top mount can be removed, so the new one is
-// made on top and then moved beneath the stale one. Older kernels leave the directory uncovered for a moment.
-func (k kernel) replace(source, dir string, options []string) (int, error) {
-	fd, err := k.attach(source, dir, options)
-	if err != nil {
-		return -1, err
+// replace is attach in place of a stale mount. For root it keeps the directory covered, so that no program writes to
+// it. Only the top mount can be removed, so the new one is made on top and then moved beneath the stale one. Older
+// kernels and fusermount3 leave the directory uncovered for a moment.
+func (m *Mount) replace(source, dir string, options []string) (int, error) {
+	if k, ok := m.attacher.(kernel); ok {
+		fd, err := k.attach(source, dir, options)
+		if err != nil {
+			return -1, err
+		}
+		if k.moveBeneath(dir) == nil {
+			return fd, k.detach(dir)
+		}
+		_ = unix.Close(fd) // nothing was written
 	}
-	if k.moveBeneath(dir) == nil {
-		return fd, k.detach(dir)
+	if err := m.attacher.detach(dir); err != nil {
+		return -1, fmt.Errorf("removing the stale mount: %w", err)
 	}
-	_ = unix.Close(fd) // nothing was written
-	return reattach(k, source, dir, options)
+	return m.attacher.attach(source, dir, options)
 }
 
 // moveBeneath exchanges the two top mounts on a directory. If it fails, it removes the top one.
@@ -74,14 +78,6 @@ func (k kernel) moveBeneath(dir string) error {
 		return err
 	}
 	return unix.MoveMount(clone, "", unix.AT_FDCWD, dir, unix.MOVE_MOUNT_F_EMPTY_PATH|moveMountBeneath)
-}
-
-// reattach removes a stale mount, and then mounts.
-func reattach(a attacher, source, dir string, options []string) (int, error) {
-	if err := a.detach(dir); err != nil {
-		return -1, fmt.Errorf("removing the stale mount: %w", err)
-	}
-	return a.attach(source, dir, options)
 }
 
 func (kernel) unmount(dir string) error { return unix.Unmount(dir, unix.UMOUNT_NOFOLLOW) }

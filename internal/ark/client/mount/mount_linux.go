@@ -65,7 +65,7 @@ func New(fs FileSystem, cfg Config) (*Mount, error) {
 	opts := fs.MountOptions()
 	attach := m.attacher.attach
 	if isOnTop(dir, cfg.Replaces) {
-		attach = m.attacher.replace
+		attach = m.replace
 	} else if cfg.Replaces != "" {
 		return nil, fmt.Errorf("%q has been unmounted since its process died, and stays so", dir)
 	}

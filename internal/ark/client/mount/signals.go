@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -15,8 +16,8 @@ type Signals struct {
 	// GiveUp ends at a later SIGINT or SIGTERM: stop waiting for the write-back. A closing terminal can send several
 	// SIGHUPs, so those do not count.
 	GiveUp context.Context
-
-	release func()
+	// Release restores the default handling. Call it once.
+	Release func()
 }
 
 // WatchSignals handles signals until Release. The end of ctx counts as the first. It also keeps a closed standard
@@ -32,23 +33,17 @@ func WatchSignals(ctx context.Context) *Signals {
 
 	stopCtx, stop := context.WithCancel(ctx)
 	giveUpCtx, giveUp := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		escalate(received, stop, giveUp)
-	}()
-	return &Signals{Stop: stopCtx, GiveUp: giveUpCtx, release: func() {
+	var watching sync.WaitGroup
+	watching.Go(func() { escalate(received, stop, giveUp) })
+	return &Signals{Stop: stopCtx, GiveUp: giveUpCtx, Release: func() {
 		signal.Stop(received)
 		signal.Stop(pipe)
 		close(received)
-		<-done
+		watching.Wait()
 		stop()
 		giveUp()
 	}}
 }
-
-// Release restores the default handling. Call it once.
-func (s *Signals) Release() { s.release() }
 
 func escalate(received <-chan os.Signal, stop, giveUp func()) {
 	var first time.Time

@@ -70,7 +70,7 @@ func (v Volume) AddReadOnly() (Volume, error) {
 		err = readOnly.makeDirsIn(dir)
 	case attach(moveMountBeneath) == nil:
 		return readOnly, kernel{}.detach(readOnly.MountPoint)
-	default: // see kernel.replace
+	default: // see Mount.replace
 		err = kernel{}.detach(readOnly.MountPoint)
 	}
 	if err != nil {
