@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"golang.org/x/sync/semaphore"
+
+	"gopherwood/ark"
 )
 
 // destination is the file system that is written. Its methods are called concurrently, for different entries.
@@ -33,7 +35,6 @@ type copier struct {
 	copies      source // reads the destination
 	options     Options
 	report      *report
-	progress    *Progress
 	workers     sync.WaitGroup
 	slots       *semaphore.Weighted // a small file takes one
 
@@ -45,11 +46,20 @@ type copier struct {
 	pruner     *pruner           // nil without Options.Delete
 }
 
-// newCopier returns a copier that still needs its destination.
-func newCopier(s source, o Options, r *report) *copier {
-	c := &copier{source: s, options: o, report: r, progress: cmp.Or(o.Progress, &Progress{}), firstNames: make(map[fileID]*entry)}
+// newCopier returns a copier that still needs its destination, and the context of the copy, which ends with
+// report.stop.
+func newCopier(ctx context.Context, client *ark.Client, from, to source, o Options) (context.Context, *copier) {
+	ctx, stop := context.WithCancel(ctx)
+	r := &report{options: o, stop: stop, progress: cmp.Or(o.Progress, &Progress{})}
+	r.probe = func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		_, err := client.Stat(ctx, "/")
+		return err
+	}
+	c := &copier{source: from, copies: to, options: o, report: r, firstNames: make(map[fileID]*entry)}
 	c.slots = semaphore.NewWeighted(smallFilesAtOnce)
-	return c
+	return ctx, c
 }
 
 func (c *copier) run(ctx context.Context, roots []entry) {
@@ -59,7 +69,7 @@ func (c *copier) run(ctx context.Context, roots []entry) {
 	if c.options.Progress != nil {
 		ctx, cancel := context.WithCancel(ctx)
 		var measuring sync.WaitGroup
-		measuring.Go(func() { measure(ctx, c.source, c.options.Follow, roots, c.progress) })
+		measuring.Go(func() { measure(ctx, c.source, c.options.Follow, roots, c.report.progress) })
 		defer measuring.Wait()
 		defer cancel()
 	}
@@ -170,7 +180,7 @@ func (c *copier) start(ctx context.Context, e *entry, work func() error) {
 		defer c.report.running.Add(-1)
 		err := work()
 		e.copied = err == nil
-		c.progress.Files.Add(1)
+		c.report.progress.Files.Add(1)
 		c.report.fail(ctx, e.from, err)
 	})
 }
@@ -183,7 +193,7 @@ func (c *copier) copyFile(ctx context.Context, e *entry) error {
 		}
 		same := old.mode.Type() == e.mode.Type() && old.size == e.size && old.target == e.target
 		if err == nil && same && old.modified.Equal(e.modified) {
-			c.progress.Bytes.Add(e.size)
+			c.report.progress.Bytes.Add(e.size)
 			if old.mode == e.mode && old.uid == e.uid && old.gid == e.gid && !e.hasXattrs && !old.hasXattrs {
 				return nil
 			}
@@ -206,7 +216,7 @@ func (c *copier) link(ctx context.Context, first, e *entry) error {
 	}
 	linkErr := c.destination.link(ctx, first, e)
 	if linkErr == nil || timedOut(linkErr) {
-		c.progress.Bytes.Add(e.size)
+		c.report.progress.Bytes.Add(e.size)
 		return linkErr
 	}
 	if err := c.copyFile(ctx, e); err != nil {

@@ -38,11 +38,10 @@ func Get(ctx context.Context, client *ark.Client, from, to string, stdout io.Wri
 			return UsageError{err}
 		}
 	}
-	ctx, r := newReport(ctx, client, o)
-	defer r.stop()
-	c := newCopier(arkSource{client}, o, r)
-	d := &localDestination{client: client, report: r, progress: c.progress}
-	c.destination, c.copies = d, localSource{}
+	ctx, c := newCopier(ctx, client, arkSource{client}, localSource{}, o)
+	defer c.report.stop()
+	d := &localDestination{client: client, report: c.report}
+	c.destination = d
 	i, err := os.Stat(to)
 	isDir := err == nil && i.IsDir()
 	e, err := c.argument(ctx, from, target{name: to, isDir: isDir, into: isDir && !o.Exact})
@@ -51,10 +50,10 @@ func Get(ctx context.Context, client *ark.Client, from, to string, stdout io.Wri
 	}
 	if to == Stdio || !isDir && receivesData(to, e.mode) {
 		if o.DryRun {
-			r.plan("copy", from)
+			c.report.plan("copy", from)
 			return nil
 		}
-		d.progress.TotalBytes.Store(e.size)
+		d.report.progress.TotalBytes.Store(e.size)
 		return concurrent.Call(ctx, func() error { return d.getStream(ctx, from, to) })
 	}
 	d.keepRoot = isDir && path.Clean("/"+from) == "/"
@@ -71,10 +70,10 @@ func Get(ctx context.Context, client *ark.Client, from, to string, stdout io.Wri
 	if dir, err := os.OpenFile(cmp.Or(parent, "."), os.O_RDONLY|unix.O_DIRECTORY, 0); err == nil { // it may be write-only
 		defer dir.Close()
 		if ctx.Err() == nil {
-			r.fail(ctx, from, syncFile(dir))
+			c.report.fail(ctx, from, syncFile(dir))
 		}
 	}
-	return r.result(ctx)
+	return c.report.result(ctx)
 }
 
 // receivesData reports whether a destination that the caller has named is written to, and not replaced. Of symbolic
@@ -95,7 +94,6 @@ func receivesData(name string, source fs.FileMode) bool {
 type localDestination struct {
 	client   *ark.Client
 	report   *report
-	progress *Progress
 	keepRoot bool // Ark's root is copied into an existing directory, which keeps its own attributes
 }
 
@@ -108,7 +106,7 @@ func (d *localDestination) getStream(ctx context.Context, from, to string) error
 	if err != nil {
 		return err
 	}
-	if _, err = d.client.Get(ctx, from, io.MultiWriter(meter{ctx, d.progress}, f)); err == nil {
+	if _, err = d.client.Get(ctx, from, io.MultiWriter(meter{ctx, d.report.progress}, f)); err == nil {
 		err = syncFile(f)
 	}
 	return errors.Join(err, f.Close())
@@ -158,7 +156,7 @@ func (d *localDestination) create(ctx context.Context, e *entry) error {
 		if err != nil {
 			return UsageError{err}
 		}
-		if err = (&sparseWriter{file: f}).fill(from, meter{ctx, d.progress}); err == nil {
+		if err = (&sparseWriter{file: f}).fill(from, meter{ctx, d.report.progress}); err == nil {
 			attrErr = d.applyAll(ctx, openFile{temp, f}, e.with(from.metadata), false)
 			err = syncFile(f)
 		}

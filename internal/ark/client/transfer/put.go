@@ -27,20 +27,18 @@ func Put(ctx context.Context, client *ark.Client, sources []string, to string, s
 
 // arkDestination writes files to Ark.
 type arkDestination struct {
-	client   *ark.Client
-	source   source
-	stdin    io.Reader
-	user     unixmode.User
-	plain    bool // files get their attributes as from cp without -a
-	report   *report
-	progress *Progress
+	client *ark.Client
+	source source
+	stdin  io.Reader
+	user   unixmode.User
+	plain  bool // files get their attributes as from cp without -a
+	report *report
 }
 
 // newCopier also returns the context of the copy, which ends with d.report.stop.
 func (d *arkDestination) newCopier(ctx context.Context, o Options) (context.Context, *copier) {
-	ctx, d.report = newReport(ctx, d.client, o)
-	c := newCopier(d.source, o, d.report)
-	c.destination, c.copies, d.progress = d, arkSource{d.client}, c.progress
+	ctx, c := newCopier(ctx, d.client, d.source, arkSource{d.client}, o)
+	c.destination, d.report = d, c.report
 	return ctx, c
 }
 
@@ -174,7 +172,8 @@ func (d *arkDestination) putFile(ctx context.Context, e *entry) error {
 	} else {
 		attrs = d.attributes(e.metadata, e.to)
 	}
-	if _, err = d.client.PutSparse(ctx, e.to.path(), f.data(meter{ctx, d.progress}), f.sparse, attrs); err != nil {
+	data := f.data(meter{ctx, d.report.progress})
+	if _, err = d.client.PutSparse(ctx, e.to.path(), data, f.sparse, attrs); err != nil {
 		return err
 	}
 	return d.putXattrs(ctx, e, f.xattrs, false)
@@ -207,7 +206,7 @@ func (d *arkDestination) putStream(ctx context.Context, e *entry) error {
 		return os.Open(e.from)
 	})
 	defer stop()
-	_, err := d.client.Put(ctx, e.to.path(), io.TeeReader(r, meter{ctx, d.progress}))
+	_, err := d.client.Put(ctx, e.to.path(), io.TeeReader(r, meter{ctx, d.report.progress}))
 	return err
 }
 

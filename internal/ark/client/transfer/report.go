@@ -13,9 +13,10 @@ import (
 
 // report collects the failures of a copy, and stops it when the cluster is unavailable.
 type report struct {
-	options Options
-	probe   func(context.Context) error // makes a request to the metadata servers
-	stop    context.CancelFunc
+	options  Options
+	probe    func(context.Context) error // makes a request to the metadata servers
+	stop     context.CancelFunc
+	progress *Progress
 
 	lostGroup atomic.Bool  // see loseGroup
 	running   atomic.Int32 // files in progress
@@ -24,17 +25,6 @@ type report struct {
 	outcome  IncompleteError
 	timeouts int // since data were last copied
 	busiest  int // the most files in progress at one of those
-}
-
-// newReport also returns the context of the copy, which ends with stop.
-func newReport(ctx context.Context, client *ark.Client, o Options) (context.Context, *report) {
-	ctx, stop := context.WithCancel(ctx)
-	return ctx, &report{options: o, stop: stop, probe: func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-		defer cancel()
-		_, err := client.Stat(ctx, "/")
-		return err
-	}}
 }
 
 // fail records the failure of a file, unless err is nil or the copy has been stopped.

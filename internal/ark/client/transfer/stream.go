@@ -23,7 +23,7 @@ func Cat(ctx context.Context, client *ark.Client, name string, w io.Writer) erro
 }
 
 // readStream returns the data of a pipe or a device. Reads fail once ctx has ended or stop was called, even if opening
-// or reading the stream is blocked. As with interruptible, a goroutine then stays until that call returns.
+// or reading the stream is blocked. As with Cat, a goroutine then stays until that call returns.
 func readStream(ctx context.Context, open func() (io.ReadCloser, error)) (_ io.Reader, stop func()) {
 	r, w := io.Pipe()
 	ctx, stop = context.WithCancel(ctx)

@@ -108,7 +108,7 @@ func linksAtDestination(f *fixture) {
 	f.wantFailures(f.get("/t/dir", "out", Options{}), "out/dir")
 
 	// As if the directory had been replaced after it was created.
-	d := &localDestination{client: f.client, progress: &Progress{}}
+	d := &localDestination{client: f.client, report: &report{progress: &Progress{}}}
 	if d.create(f.Context(), &entry{from: "/t/file", to: location{"out", "dir/file"}}) == nil {
 		f.Error("a file was created through a link")
 	}
