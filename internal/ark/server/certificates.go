@@ -7,23 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // vetTimeout bounds the connections with which changed certificates are tried.
 const vetTimeout = 5 * time.Second
-
-// guardCertificates vets changed files, until ctx ends.
-func guardCertificates(ctx context.Context, s *Server) {
-	for _, source := range s.Certificates() {
-		source.VetReloads(func(candidate *certs.Source) error { return vetCertificates(ctx, s, source, candidate) })
-	}
-}
 
 // vetCertificates refuses changed files with a certificate that others would not accept from this server, or with which
 // it would no longer reach a quorum of the metadata servers. It tries them on new connections.
@@ -47,18 +40,14 @@ func countReached(ctx context.Context, s *Server, addrs []string, source *certs.
 	ctx, cancel := context.WithTimeout(ctx, vetTimeout)
 	defer cancel()
 	var reached atomic.Int32
-	var all sync.WaitGroup
-	for _, addr := range addrs {
-		all.Go(func() {
-			link := wire.NewLink(addr, &wire.Dialer{TLS: source, Dial: s.cfg.Env.Dial})
-			defer link.Close()
-			own := s.master != nil && (addr == s.cfg.Addr || addr == s.cfg.Masters[s.cfg.ID])
-			if (own && source.TrustsItself()) || (!own && link.Ping(ctx) == nil) {
-				reached.Add(1)
-			}
-		})
-	}
-	all.Wait()
+	concurrent.Each(len(addrs), len(addrs), func(i int) {
+		link := wire.NewLink(addrs[i], &wire.Dialer{TLS: source, Dial: s.cfg.Env.Dial})
+		defer link.Close()
+		own := s.master != nil && (addrs[i] == s.cfg.Addr || addrs[i] == s.cfg.Masters[s.cfg.ID])
+		if (own && source.TrustsItself()) || (!own && link.Ping(ctx) == nil) {
+			reached.Add(1)
+		}
+	})
 	return int(reached.Load())
 }
 

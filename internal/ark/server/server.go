@@ -22,7 +22,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/common/database"
-	"gopherwood/internal/ark/common/detector"
 	"gopherwood/internal/ark/common/foreground"
 	"gopherwood/internal/ark/common/routing"
 	"gopherwood/internal/ark/common/topology"
@@ -91,14 +90,6 @@ func (e *Env) fs(dir string) vfs.FS {
 		return e.FS(dir)
 	}
 	return vfs.OS()
-}
-
-// checkMounted is storage.Config.CheckMounted.
-func (e *Env) checkMounted() func(dir string) error {
-	if e.FS != nil {
-		return nil
-	}
-	return fstab.CheckMounted
 }
 
 // Server is a running server.
@@ -190,7 +181,9 @@ func (s *Server) start(isMaster bool) (err error) {
 	following, end := context.WithCancel(context.Background())
 	s.cancel = end
 	s.tasks.Go(func() { s.router.Run(following) })
-	guardCertificates(following, s)
+	for _, source := range s.Certificates() {
+		source.VetReloads(func(changed *certs.Source) error { return vetCertificates(following, s, source, changed) })
+	}
 	return nil
 }
 
@@ -198,33 +191,30 @@ func (s *Server) start(isMaster bool) (err error) {
 func (s *Server) Join(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var masterDir string
-	var metadataBytes func() uint64
-	var complaints func() []detector.Complaint
-	var awaitMember func(context.Context) error
+	c := storage.Config{
+		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, Router: s.router, Logger: s.cfg.Logger,
+		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack,
+		DefaultDir: slices.Equal(s.cfg.Disks, []string{DefaultDisk(s.cfg.Dir)}),
+		Cache:      s.cache, CachedRows: s.cfg.Env.CachedRows, CheckpointBytes: s.cfg.Env.CheckpointBytes, Access: &s.access,
+		CertificateProblems: func() []wire.CertificateProblem { return certificateProblems(s.source, s.cfg.Addr) },
+		Handles:             semaphore.NewWeighted(int64(s.budget.handles)), Clients: s.clients, MemoryLimit: s.cfg.MemoryLimit,
+	}
+	if s.cfg.Env.FS == nil { // these look at the real machine
+		c.UnlistedDir, c.CheckMounted = s.unlistedDir(), fstab.CheckMounted
+	}
 	if s.master != nil {
-		masterDir, metadataBytes, awaitMember = s.masterDir(), s.master.State().DatabaseBytes, s.master.Replica().Sync
-		complaints = s.master.Complaints
+		c.MasterDir, c.MetadataBytes = s.masterDir(), s.master.State().DatabaseBytes
+		c.AwaitMember, c.Complaints = s.master.Replica().Sync, s.master.Complaints
 		go func() { // the disks may be waiting for this metadata server, so give up if it stops
+			defer cancel()
 			select {
 			case <-s.master.Replica().Done():
-				cancel()
 			case <-s.master.State().DatabaseFailed():
-				cancel()
 			case <-ctx.Done():
 			}
 		}()
 	}
-	disks, err := storage.Start(ctx, storage.Config{
-		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Router: s.router, Logger: s.cfg.Logger,
-		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
-		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{DefaultDisk(s.cfg.Dir)}),
-		CheckMounted: s.cfg.Env.checkMounted(), Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
-		CertificateProblems: func() []wire.CertificateProblem { return certificateProblems(s.source, s.cfg.Addr) },
-		CheckpointBytes:     s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember, Complaints: complaints,
-		Handles: semaphore.NewWeighted(int64(s.budget.handles)), Clients: s.clients, MemoryLimit: s.cfg.MemoryLimit,
-		Access: &s.access,
-	})
+	disks, err := storage.Start(ctx, c)
 	if err != nil {
 		return cmp.Or(s.Err(), err)
 	}
@@ -243,7 +233,7 @@ func (s *Server) unlistedDir() string {
 		other, err := os.Stat(filepath.Join(d, "disk.json"))
 		return err == nil && os.SameFile(own, other)
 	}
-	if err != nil || s.cfg.Env.FS != nil || slices.ContainsFunc(s.cfg.Disks, listed) {
+	if err != nil || slices.ContainsFunc(s.cfg.Disks, listed) {
 		return ""
 	}
 	return dir
@@ -432,10 +422,8 @@ func (s *Server) Close() error {
 	if s.listen != nil {
 		_ = s.listen.Close() // stops accepting connections
 	}
-	if s.wire != nil {
+	if s.wire != nil { // start has succeeded
 		s.wire.Close()
-	}
-	if s.cancel != nil {
 		s.cancel()
 		s.router.Close()
 	}

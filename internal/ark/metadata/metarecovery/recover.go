@@ -90,13 +90,8 @@ func checkMetadataServer(r *Report) error {
 // survey finds the sources, and returns the identity of the disks.
 func (o *Options) survey(r *Report) (disks chunkstore.Identity, err error) {
 	finder := &search{o: o, seen: make(map[string]bool)}
-	for _, path := range o.Sources {
-		if err := finder.in(path, true, maxSearchDepth); err != nil {
-			return disks, err
-		}
-	}
-	for _, dir := range o.Disks {
-		if err := finder.in(dir, false, maxSearchDepth); err != nil {
+	for i, path := range slices.Concat(o.Sources, o.Disks) {
+		if err := finder.in(path, i < len(o.Sources), maxSearchDepth); err != nil {
 			return disks, err
 		}
 	}
@@ -122,7 +117,9 @@ func (o *Options) choose(r *Report) error {
 	for _, s := range r.Sources {
 		if s.Problem == "" && !s.Backup {
 			_, err := recovery.Recover(recovery.Options{Services: services, DryRun: true, AllowDataLoss: true}, []string{s.Path})
-			s.Problem = strings.TrimPrefix(errorText(err), "replica: ")
+			if err != nil {
+				s.Problem = strings.TrimPrefix(err.Error(), "replica: ")
+			}
 		}
 		if s.Problem == "" {
 			r.Chosen = s
@@ -145,13 +142,6 @@ func (o *Options) choose(r *Report) error {
 			loss)
 	}
 	return nil
-}
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
 }
 
 func (o *Options) serverID(disks chunkstore.Identity, sources []*Source) (uint16, error) {
