@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/client/access"
 	"gopherwood/internal/ark/client/filecache"
 	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/common/wire"
 )
 
 // Config configures a [Client].
@@ -62,4 +63,18 @@ func convert[T, R any](items []T, f func(T) R) []R {
 		all[i] = f(item)
 	}
 	return all
+}
+
+// user returns who the process is now. An administrator's certificate gives it the rights of root.
+func (c *Client) user() *access.Caller {
+	who := &access.Caller{Client: c.core}
+	if c.claimed != nil {
+		who.User = *c.claimed
+	} else {
+		who.User = unixmode.Process()
+	}
+	if cert := c.core.Certificate(); cert != nil {
+		who.Exempt = wire.RoleOf(cert) >= wire.RoleAdmin
+	}
+	return who
 }

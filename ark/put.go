@@ -6,9 +6,14 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"sync"
+	"time"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // WriteFile atomically creates or replaces the named file with data. Readers that have the old file open continue to
@@ -108,4 +113,108 @@ func (c *Client) ReadFile(ctx context.Context, name string) ([]byte, error) {
 	all := Range{Data: make([]byte, f.buffer.Attr().Length)}
 	err = f.readRange(ctx, &all)
 	return all.Data[:all.N], err
+}
+
+// publish has write fill an unnamed file and return its length, and then gives the file its name, if the caller may.
+// Unless set has a mode or an owner, the file keeps those of one that it replaces. For restart, see writeTemp.
+func (c *Client) publish(
+	ctx context.Context, name string, set *namespace.Update, restart func() bool,
+	write func(context.Context, *client.File) (int64, error),
+) error {
+	cmd := &wire.Command{Op: wire.OpLinkTemp, Path: clean(name), Set: set}
+	if !set.ChangesAccess() {
+		cmd.Flags |= wire.KeepsAccess
+	}
+	if err := c.prepareCreation(ctx, cmd, filePerm); err != nil {
+		return err
+	}
+	checked := time.Now()
+	temp, err := c.core.CreateTemp(ctx)
+	if err != nil {
+		return err
+	}
+	defer temp.Release()
+	var length int64
+	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) (err error) {
+		length, err = write(ctx, temp)
+		return err
+	})
+	if err == nil && time.Since(checked) > recheckAfter {
+		err = c.user().Permit(ctx, cmd)
+	}
+	if err != nil {
+		return err
+	}
+	cmd.Length = length
+	return temp.Place(ctx, cmd)
+}
+
+// errRelocate aborts the write of an unnamed file whose chains are unsuitable, so that it can restart on other chains.
+var errRelocate = errors.New("the file's chains are not writable")
+
+// writeTemp runs write. If that takes long, and other chains are more suitable, it returns errRelocate instead of
+// waiting, provided that restart reports that the data can be written again.
+func (c *Client) writeTemp(parent context.Context, f *client.File, restart func() bool, write func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	wait := min(relocateAfter, c.core.Timeout()/2)
+	defer time.AfterFunc(wait, func() {
+		for ctx.Err() == nil {
+			if f.HasBetterChains() && restart() {
+				cancel(errRelocate)
+			}
+			concurrent.Sleep(ctx, wait)
+		}
+	}).Stop()
+	err := write(ctx)
+	if err != nil && errors.Is(context.Cause(ctx), errRelocate) {
+		return errRelocate
+	}
+	return err
+}
+
+// replay is a reader that can be rewound as long as it has read at most replayBytes.
+type replay struct {
+	r   io.Reader
+	err error // the error that ended r
+	at  int   // in kept
+
+	mu      sync.Mutex // guards the fields below
+	kept    []byte
+	dropped bool
+	pinned  bool // a restart is pending, so all data is retained
+}
+
+func (r *replay) Read(p []byte) (n int, err error) {
+	if r.at < len(r.kept) {
+		n = copy(p, r.kept[r.at:])
+		r.at += n
+		return n, nil
+	}
+	if r.err == nil {
+		n, r.err = r.r.Read(p)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.dropped = r.dropped || !r.pinned && len(r.kept)+n > replayBytes; r.dropped {
+		r.kept = nil
+	} else {
+		r.kept = append(r.kept, p[:n]...)
+	}
+	r.at = len(r.kept)
+	return n, r.err
+}
+
+// pin reports whether rewind will work, and if so retains the data until then. Any goroutine may call it.
+func (r *replay) pin() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pinned = !r.dropped
+	return r.pinned
+}
+
+func (r *replay) rewind() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.at, r.pinned = 0, false
 }
