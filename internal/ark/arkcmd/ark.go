@@ -4,10 +4,17 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"net"
 	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,6 +32,11 @@ const arkHelp = arkServersHelp + `
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such file, 4 file exists, 5 permission denied,
 7 directory not empty, 8 timed out.`
+
+const arkAdminHelp = arkServersHelp + `
+
+Exit codes: 0 success, 1 other failure, 2 usage error, 5 not allowed for the certificate's role, 8 timed out,
+10 refused by the cluster, and nothing was changed.`
 
 // arkShell is the flags that all commands have that talk to the file system.
 type arkShell struct {
@@ -87,6 +99,20 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 		},
 	}
 	s.connectionFlags(cmd)
+	return cmd
+}
+
+// adminCommand makes a command that uses [ark.Admin].
+func (s *arkShell) adminCommand(use, short, long string, args cobra.PositionalArgs, run arkRun) *cobra.Command {
+	cmd := s.command(use, short, long, args, func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+		err := run(ctx, cmd, c, args)
+		if _, refused := errors.AsType[*ark.RefusedError](err); refused {
+			return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: err}
+		}
+		return err
+	})
+	cmd.Long = strings.TrimSuffix(cmd.Long, arkHelp) + arkAdminHelp
+	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
 }
 
@@ -195,4 +221,75 @@ func bytesOf[N int64 | uint64 | float64](n N) string {
 		return fmt.Sprintf("%.0f %s", v, units[i])
 	}
 	return fmt.Sprintf("%.1f %s", v, units[i])
+}
+
+// A member of a cluster does not listen on the commands' default address, and may not be a metadata server at all. So
+// the systemd service publishes its cluster's metadata servers in its RuntimeDirectory, which is removed when it stops.
+const (
+	serviceRuntimeDir = "/run/gopherwood-ark"
+	serversFile       = "servers"
+)
+
+// publishServers writes the list for all users to read. It does nothing if dir is empty.
+func publishServers(dir string, masters map[uint16]string) error {
+	if dir == "" {
+		return nil
+	}
+	name, list := filepath.Join(dir, serversFile), strings.Join(slices.Sorted(maps.Values(masters)), ",")
+	if err := os.WriteFile(name, []byte(list+"\n"), 0o644); err != nil {
+		return err
+	}
+	return os.Chmod(name, 0o644) // whatever the umask
+}
+
+// localServers is the list that was published in dir. It is standalone if there is none, or if a server listens there.
+func localServers(dir, standalone string) string {
+	text, _ := os.ReadFile(filepath.Join(dir, serversFile)) // missing unless the service runs
+	list := strings.TrimSpace(string(text))
+	if list == "" || list == standalone {
+		return standalone
+	}
+	if conn, err := net.DialTimeout("tcp", standalone, probeTimeout); err == nil {
+		_ = conn.Close() // nothing was sent
+		return standalone
+	}
+	return list
+}
+
+// interruptGrace is how long an interrupted command may take to remove temporary files and end its session. It is used
+// up only if a disk or the cluster does not respond; the session then expires by itself.
+const interruptGrace = 750 * time.Millisecond
+
+// runUntilSignal runs a command, and cancels its context at SIGINT, SIGTERM or SIGHUP. The error then makes the
+// process end by that signal. Further signals do not cut the cleanup short: timeout(1) sends two.
+func runUntilSignal(ctx context.Context, run func(context.Context) error) error {
+	background := signal.Ignored(syscall.SIGINT) // as in a script's "command &"
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // nohup
+		signal.Notify(signals, syscall.SIGHUP)
+	}
+	defer signal.Stop(signals)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- run(ctx) }()
+
+	var received syscall.Signal
+	select {
+	case err := <-done:
+		return err
+	case s := <-signals:
+		received = s.(syscall.Signal)
+	}
+	cancel()
+	select {
+	case <-done:
+	case <-time.After(interruptGrace):
+	}
+	err := &cliutil.CodeError{Err: errors.New("interrupted"), Code: 128 + int(received)}
+	if received != syscall.SIGINT || !background { // an ignored signal cannot end the process
+		err.Signal = received
+	}
+	return err
 }

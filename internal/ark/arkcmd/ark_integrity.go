@@ -3,6 +3,7 @@ package arkcmd
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -11,6 +12,7 @@ import (
 	"gopherwood/internal/ark/metadata/masters"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
+	"gopherwood/internal/platform/bytesize"
 	"gopherwood/internal/platform/cliutil"
 )
 
@@ -41,4 +43,19 @@ func checkIntegrityFlags(c *server.Config) error {
 		return cliutil.Usagef("--quarantine %v: give at least 1s; gopherwood ark fsck --delete-orphans ends it early", c.Quarantine)
 	}
 	return nil
+}
+
+// parseScrubRate returns bytes per second. A number without a unit is in MiB.
+func parseScrubRate(text string) (int64, error) {
+	outOfRange := fmt.Errorf("it is out of range; use 0, or 1MiB to %dTiB", maxScrubRate>>40)
+	if mib, err := strconv.ParseInt(text, 0, 64); err == nil && (mib < 0 || mib > maxScrubRate>>20) {
+		return 0, outOfRange
+	} else if err == nil {
+		return mib << 20, nil
+	}
+	n, err := bytesize.ParseRate(text)
+	if err == nil && n != 0 && (n < minScrubRate || n > maxScrubRate) {
+		err = outOfRange
+	}
+	return n, err
 }

@@ -12,6 +12,7 @@ import (
 	"gopherwood/ark"
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/bytesize"
 	"gopherwood/internal/platform/cliutil"
 )
 
@@ -207,4 +208,42 @@ func maintenanceOf(s ark.Settings) string {
 		return "off"
 	}
 	return "on until " + s.MaintenanceUntil.Format(time.RFC3339)
+}
+
+// parseMoveRate returns bytes per second. It needs a unit, because --scrub-rate counts in MiB and JSON in bytes.
+func parseMoveRate(text string) (rate int64, auto bool, err error) {
+	if text == "auto" {
+		return 0, true, nil
+	}
+	n, err := bytesize.ParseRate(text)
+	if err == nil && (n < topology.MinMoveRate || n > topology.MaxMoveRate) {
+		err = fmt.Errorf("it is out of range; use %dKiB to %dTiB", topology.MinMoveRate>>10, topology.MaxMoveRate>>40)
+	}
+	return n, false, err
+}
+
+// parseInlineSize returns bytes.
+func parseInlineSize(text string) (size *int64, auto bool, err error) {
+	if text == "auto" {
+		return nil, true, nil
+	}
+	n, err := bytesize.Parse(text)
+	if err == nil && n > topology.MaxInline {
+		err = fmt.Errorf(`it is out of range; use 0 to %dKiB, or "auto"`, topology.MaxInline>>10)
+	}
+	return &n, false, err
+}
+
+// writeEstimate prints what remains to be copied after a change, or would after a dry run.
+func writeEstimate(w io.Writer, e *ark.Estimate) {
+	switch {
+	case e.Moves > 0 && e.Bytes == 0:
+		fmt.Fprintf(w, "to change: %d replicas, with no data to copy\n", e.Moves)
+	case e.Moves > 0:
+		fmt.Fprintf(w, "to copy: %s in %d replicas, about %s at %s\n",
+			bytesOf(e.Bytes), e.Moves, arkadmin.Roughly(e.LeftMs), moveRateOf(e.Settings))
+	}
+	for _, note := range e.Notes {
+		fmt.Fprintf(w, "note: %s\n", note)
+	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"gopherwood/ark"
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/platform/cliutil"
@@ -110,4 +112,30 @@ func (d *moveDisplay) tell(obstacles []arkadmin.Finding) {
 		}
 	}
 	d.told = present
+}
+
+// waiter returns what waits for data movement on behalf of a command.
+func (s *arkShell) waiter(cmd *cobra.Command, c *ark.Client) *moveWaiter {
+	return &moveWaiter{status: c.Status, patience: s.timeout, display: newMoveDisplay(cmd.ErrOrStderr())}
+}
+
+// describeWaitTimeout corrects the help of --timeout for a command that waits.
+func describeWaitTimeout(cmd *cobra.Command) {
+	cmd.Flags().Lookup("timeout").Usage = "how long to retry unreachable servers; it does not limit the wait for moves"
+}
+
+// progressOf is one line about the moves that are running or queued.
+func progressOf(m ark.Movement) string {
+	moves, total := fmt.Sprintf("%d moves running, %d queued", len(m.Running), m.Queued), m.DoneBytes+m.LeftBytes
+	if total <= 0 {
+		return moves
+	}
+	line := fmt.Sprintf("%d%% of %s", 100*m.DoneBytes/total, bytesOf(total))
+	if m.LeftMs > 0 {
+		line += fmt.Sprintf(", about %s left", arkadmin.Roughly(m.LeftMs))
+	}
+	if m.Rate > 0 {
+		line += fmt.Sprintf(", %s/s", bytesOf(m.Rate))
+	}
+	return line + "; " + moves
 }
