@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 type greeting struct {
@@ -139,4 +140,17 @@ func encodeFrame(head any, names []string) []byte {
 	binary.LittleEndian.PutUint32(b, uint32(len(text)))
 	binary.LittleEndian.PutUint32(b[4:], uint32(len(b)-lengthsBytes-len(text)))
 	return b
+}
+
+// describe returns attributes as callers see them.
+func describe(a *namespace.Attr) *attributes {
+	out := &attributes{Ino: uint64(a.ID), Mode: a.Kind.TypeBits() | a.Mode&namespace.ModeBits, Nlink: a.Nlink, Size: a.Length, MtimeNs: a.Modified*1e6 + int64(a.ModifiedNs)}
+	out.UID, out.GID, out.Xattrs = a.UID, a.GID, a.Xattrs
+	switch a.Kind {
+	case namespace.Link:
+		out.Size = int64(len(a.Target))
+	case namespace.Dir:
+		out.Nlink = 2 + a.Subdirs
+	}
+	return out
 }

@@ -3,6 +3,7 @@
 package transfer
 
 import (
+	"errors"
 	"path"
 
 	"golang.org/x/sys/unix"
@@ -28,3 +29,13 @@ func (n localName) chmod(bits uint32) error {
 func callMknod[T int | uint64](mknod func(string, uint32, T) error, name string, mode uint32, device int) error {
 	return mknod(name, mode, T(device))
 }
+
+// Extended attributes and ACLs are handled only on Linux.
+
+func (localName) xattrs() xattrFile { return xattrFile{} }
+
+func (xattrFile) list() ([]string, error)    { return nil, nil }
+func (xattrFile) get(string) ([]byte, error) { return nil, errors.ErrUnsupported }
+func (xattrFile) set(string, []byte) error   { return errors.ErrUnsupported }
+func (xattrFile) removeACL() error           { return nil }
+func (xattrFile) remove(string) error        { return errors.ErrUnsupported }
