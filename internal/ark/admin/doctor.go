@@ -3,8 +3,12 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	"gopherwood/ark"
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/cluster/machine"
 )
@@ -51,4 +55,59 @@ func checkRestart(ctx context.Context, plan doctor.Restart, members []doctor.Mem
 	for _, f := range (Restart{Keep: plan.Keep, Descending: plan.Descending}).Examine(health.Status) {
 		r.Add(f.Level, 0, f.Do, "%s", f.What)
 	}
+}
+
+// Restart is a rolling restart, before which some servers may leave the cluster.
+type Restart struct {
+	Keep       []uint // the IDs of the servers that stay; empty: all
+	Descending bool   // the highest ID restarts first, and the next one only once the redundancy is full
+}
+
+// Examine returns an error for each reason why the restart would abandon data, or take a further replica from chains
+// that lack one.
+func (r Restart) Examine(s *ark.Status) []Finding {
+	var first uint16
+	var leaving []string
+	for _, one := range s.Servers {
+		switch {
+		case len(r.Keep) > 0 && !slices.Contains(r.Keep, uint(one.ID)):
+			if slices.ContainsFunc(one.Disks, func(d ark.DiskStatus) bool { return !Retired(d) }) {
+				leaving = append(leaving, strconv.Itoa(int(one.ID)))
+			}
+		case r.Descending:
+			first = max(first, one.ID)
+		}
+	}
+	var f findings
+	f.add(len(leaving) > 0, "", Error, "move their data first: gopherwood ark remove "+strings.Join(leaving, " "),
+		"servers %s would leave, but their disks are in use", strings.Join(leaving, ", "))
+	err := checkRedundancy(s, first)
+	f.add(err != nil, "", Error, "repair that first: gopherwood ark status", "%v", err)
+	return f
+}
+
+// checkRedundancy returns an error unless the data and the metadata have all their replicas, apart from those on the
+// server except, which may be 0.
+func checkRedundancy(s *ark.Status, except uint16) error {
+	for _, m := range s.MetadataServers {
+		if m.ID != except && (m.Silent || m.Behind) {
+			return fmt.Errorf("metadata server %d is down or behind", m.ID)
+		}
+	}
+	c, excused := s.Chains, 0
+	incomplete := c.All - c.Whole
+	for _, one := range s.Servers {
+		switch {
+		case one.ID == except:
+			excused = one.Behind
+		case Down(one.AgoMs) && one.Serving > 0: // its chains have not failed over yet
+			return fmt.Errorf("server %d is down", one.ID)
+		case incomplete > 0 && one.Behind > 0:
+			return fmt.Errorf("%d replicas on server %d are not up to date", one.Behind, one.ID)
+		}
+	}
+	if incomplete > excused {
+		return fmt.Errorf("%d of %d chains have fewer than %d replicas", incomplete, c.All, c.Copies)
+	}
+	return nil
 }
