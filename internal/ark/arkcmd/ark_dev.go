@@ -45,8 +45,10 @@ On Linux, the mount or else an agent serves the local API for Python programs.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return e.run(cmd) },
 	}
-	e.flags.Declare(cmd, "port", "first port; each server uses three consecutive ports (default: 7400, or free ports if in use)")
-	cmd.Flags().StringVar(&e.mountPoint, "mount", "", "mount the file system on this directory, which is created if it is missing (Linux)")
+	e.flags.Declare(cmd, "port",
+		"first port; each server uses three consecutive ports (default: 7400, or free ports if in use)")
+	cmd.Flags().StringVar(&e.mountPoint, "mount", "",
+		"mount the file system on this directory, which is created if it is missing (Linux)")
 	return cmd
 }
 

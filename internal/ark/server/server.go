@@ -195,9 +195,10 @@ func (s *Server) Join(ctx context.Context) error {
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, Router: s.router, Logger: s.cfg.Logger,
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack,
 		DefaultDir: slices.Equal(s.cfg.Disks, []string{DefaultDisk(s.cfg.Dir)}),
-		Cache:      s.cache, CachedRows: s.cfg.Env.CachedRows, CheckpointBytes: s.cfg.Env.CheckpointBytes, Access: &s.access,
+		Cache:      s.cache, CachedRows: s.cfg.Env.CachedRows, CheckpointBytes: s.cfg.Env.CheckpointBytes,
 		CertificateProblems: func() []wire.CertificateProblem { return certificateProblems(s.source, s.cfg.Addr) },
-		Handles:             semaphore.NewWeighted(int64(s.budget.handles)), Clients: s.clients, MemoryLimit: s.cfg.MemoryLimit,
+		Handles:             semaphore.NewWeighted(int64(s.budget.handles)), Clients: s.clients,
+		MemoryLimit: s.cfg.MemoryLimit, Access: &s.access,
 	}
 	if s.cfg.Env.FS == nil { // these look at the real machine
 		c.UnlistedDir, c.CheckMounted = s.unlistedDir(), fstab.CheckMounted
