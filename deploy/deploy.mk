@@ -27,8 +27,8 @@ $(PROMETHEUS)/promtool:
 LAB_PYTHON := $(CACHE)/lab/python
 $(LAB_PYTHON)/stamp: $(wildcard python/src/gopherwood_ark/*.py)
 	@command -v micromamba >/dev/null || { echo "missing prerequisite: micromamba, to install Python"; exit 1; }
-	test -d $(@D) || micromamba create -q -y -p "$(abspath $(@D))" -c conda-forge python=3.12 fsspec
-	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall ./python
+	test -d $(@D) || micromamba create -q -y -p "$(abspath $(@D))" -c conda-forge python=3.15 pip
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --force-reinstall ./python
 	touch $@
 
 # The first step says why if this host cannot run the cluster. TESTS selects tests, as go test -run does.

@@ -30,12 +30,11 @@ def home():
 
 
 def ordinary_user():
-    """Return the prefix of a command for a user other than root, and a Python which that user may run."""
+    """Return setpriv's options for a user other than root, and further ones for an interpreter in root's home."""
     if os.geteuid() != 0:
-        return [], sys.executable
-    if not os.path.exists("/usr/bin/python3"):
-        pytest.skip("missing prerequisite: /usr/bin/python3")
-    return [f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"], "/usr/bin/python3"
+        return [], []
+    credentials = [f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
+    return credentials, ["--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
 
 
 def test_first_batch(home):
@@ -47,7 +46,7 @@ def test_first_batch(home):
     shutil.copytree(Path(fsspec.__file__).parent, site / "fsspec")
     subprocess.run(["chmod", "-R", "a+rX", home], check=True)
 
-    credentials, python = ordinary_user()
+    credentials, capabilities = ordinary_user()
     prefix = [shutil.which("setpriv"), *credentials, "--pdeathsig", "KILL"]
     environment = {"PATH": site / "bin", "PYTHONPATH": site, "HOME": home, "GOPHERWOOD_ARK_SOCKET": home / "a.sock"}
     options = {"cwd": home, "env": environment, "text": True}
@@ -60,7 +59,8 @@ def test_first_batch(home):
     ]
     try:
         assert "serving" in processes[1].stdout.readline()
-        output = subprocess.check_output([*prefix, python, "-c", FIRST_BATCH], timeout=PATIENCE, **options)
+        python = [*prefix, *capabilities, os.path.realpath(sys.executable)]
+        output = subprocess.check_output([*python, "-c", FIRST_BATCH], timeout=PATIENCE, **options)
     finally:
         for process in processes:
             process.kill()
