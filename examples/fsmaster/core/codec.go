@@ -105,12 +105,13 @@ func appendAttrs(b []byte, attrs map[string]string) []byte {
 	return b
 }
 
-// Decode reads what Append wrote. An operation that this version does not know has the kind "".
+// Decode reads what Append wrote. An operation that this version does not know has the kind "". The memory of
+// o.Records is reused.
 func (o *Op) Decode(b []byte) error { return o.decode(b, false) }
 
 // decode is Decode; nested is for an operation in a record of an import, which holds no records itself.
 func (o *Op) decode(b []byte, nested bool) error {
-	*o = Op{}
+	*o = Op{Records: o.Records[:0]}
 	d := decoder{b: b}
 	version, kind, m := d.byte(), d.byte(), d.uvarint()
 	if version != opVersion || m >= hasRecords<<1 {
@@ -145,16 +146,15 @@ func (o *Op) decode(b []byte, nested bool) error {
 		}
 	}
 	if m&hasRecords != 0 {
-		for range d.count(6) {
-			var rec Record
-			one := d.take(d.uvarint())
-			if nested { // there is no such thing, and it would have no end
-				return errCodec
-			}
-			if err := rec.decode(one, true); err != nil {
+		n := d.count(6)
+		if nested && n > 0 { // there is no such thing, and it would have no end
+			return errCodec
+		}
+		o.Records = slices.Grow(o.Records, n)[:n]
+		for i := range o.Records {
+			if err := o.Records[i].decode(d.take(d.uvarint()), true); err != nil {
 				return err
 			}
-			o.Records = append(o.Records, rec)
 		}
 	}
 	return d.end()

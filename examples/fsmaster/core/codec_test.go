@@ -26,6 +26,18 @@ func TestOpsSurviveTheirBytes(t *testing.T) {
 	}
 }
 
+func TestDecodeLeavesNothingOfTheLastOp(t *testing.T) {
+	first := Op{Kind: Import, Records: []Record{{Seq: 1, Op: Op{Kind: Create, Path: "/a", Owner: "o"}}, {Seq: 2}}}
+	second := Op{Kind: Import, Records: []Record{{Seq: 3, Op: Op{Kind: Mkdir, Path: "/b"}}}}
+	var got Op
+	for _, op := range []Op{first, second, {Kind: Imported}, first} {
+		want := op.Append(nil)
+		if err := got.Decode(want); err != nil || !bytes.Equal(got.Append(nil), want) {
+			t.Errorf("%+v becomes %+v (%v)", op, got, err)
+		}
+	}
+}
+
 // Whatever bytes come, decoding ends without a panic, and what it accepts has one form.
 func FuzzDecode(f *testing.F) {
 	for _, op := range randomOps(20) {

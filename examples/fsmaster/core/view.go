@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // View is the state at one moment. It stays as it is while the FS goes on.
@@ -102,6 +104,7 @@ func Restore(r io.Reader) (*FS, error) {
 	f.next = h.Next
 	var one []byte
 	nodes := make([]*inode, 0, min(h.Inodes, 1<<20))
+	entries := make(map[uint64]int) // by directory, so that no index has to grow
 	for range h.Inodes {
 		n := &inode{}
 		if err := readInode(b, &one, n); err != nil {
@@ -111,11 +114,15 @@ func Restore(r io.Reader) (*FS, error) {
 			return nil, fmt.Errorf("core: snapshot: inode %d is none", n.ID)
 		}
 		f.own(n.ID).nodes[n.ID%pageSize] = n
-		f.sum += n.hash()
+		f.sum += xxhash.Sum64(one) // n.hash, without encoding it again
+		entries[n.Parent]++
 		if n.Dir {
-			f.dirs[n.ID] = make(map[string]uint64)
+			f.dirs[n.ID] = nil
 		}
 		nodes = append(nodes, n)
+	}
+	for id := range f.dirs {
+		f.dirs[id] = make(map[string]uint64, entries[id])
 	}
 	f.count = len(nodes)
 	if f.get(rootID) == nil {
