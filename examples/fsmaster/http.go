@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"syscall"
+	"time"
 
 	"gopherwood/examples/fsmaster/core"
 	"gopherwood/examples/fsmaster/fsclient"
+	"gopherwood/examples/fsmaster/raftha"
 	"gopherwood/examples/fsmaster/zkha"
 	"gopherwood/replica"
 )
@@ -20,6 +23,8 @@ import (
 //	GET  /v1/list?path=P&after=NAME&limit=N
 //	GET  /v1/workers   /v1/mounts   /v1/status
 //
+// With Raft a read is linearizable, unless it accepts an older state with a parameter such as staleness=1s.
+//
 // Errors are {"error": "…"} with 400, 404 or 409; 421, with "leader", from a standby; 503 when nothing was done; 504 when the outcome is unknown.
 
 const (
@@ -30,9 +35,9 @@ const (
 
 // face serves clients.
 type face struct {
-	ha    string
-	m     master
-	phase func() string // of the start; nil: there is none
+	ha   string
+	m    master
+	raft *raftha.Master // m, if it is one
 }
 
 func newFace(ha string, m master) *face { return &face{ha: ha, m: m} }
@@ -60,9 +65,13 @@ func (f *face) handler() http.Handler {
 // read serves something that changes nothing.
 func (f *face) read(mux *http.ServeMux, name string, read func(*core.FS, *http.Request) (any, error)) {
 	mux.HandleFunc("GET /v1/"+name, func(w http.ResponseWriter, r *http.Request) {
+		staleness, bad := stalenessOf(r)
+		if bad != nil {
+			refuse(w, bad)
+			return
+		}
 		var v any
-		var bad error
-		if err := f.m.Read(r.Context(), func(fs *core.FS) { v, bad = read(fs, r) }); err != nil {
+		if err := f.m.Read(r.Context(), staleness, func(fs *core.FS) { v, bad = read(fs, r) }); err != nil {
 			bad = err
 		}
 		if bad != nil {
@@ -71,6 +80,19 @@ func (f *face) read(mux *http.ServeMux, name string, read func(*core.FS, *http.R
 		}
 		answer(w, v)
 	})
+}
+
+// stalenessOf is how old a state the request accepts.
+func stalenessOf(r *http.Request) (time.Duration, error) {
+	text := r.FormValue("staleness")
+	if text == "" {
+		return 0, nil
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d < 0 {
+		return 0, &core.Error{Code: core.Invalid, Detail: "staleness must be a duration such as 500ms"}
+	}
+	return d, nil
 }
 
 func (f *face) op(w http.ResponseWriter, r *http.Request) {
@@ -89,6 +111,11 @@ func (f *face) op(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
+	if f.raft != nil {
+		if _, leads := f.raft.Term(); !leads {
+			w.Header().Set(fsclient.ForwardedHeader, "true")
+		}
+	}
 	answer(w, result)
 }
 
@@ -99,9 +126,13 @@ func (f *face) status(w http.ResponseWriter, _ *http.Request) {
 		s.Inodes, s.Digest = fs.Len(), strconv.FormatUint(fs.Digest(), 16)
 	})
 	s.Ready = s.Active
-	if f.phase != nil {
-		s.Phase = f.phase()
-		s.Ready = s.Phase == replica.Running.String()
+	if f.raft != nil {
+		p := f.raft.Progress()
+		s.Phase, s.Ready, s.Replayed = p.Phase.String(), p.Phase == replica.Running, p.Commands
+	}
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err == nil {
+		s.CPUNs = usage.Utime.Nano() + usage.Stime.Nano()
 	}
 	answer(w, &s)
 }

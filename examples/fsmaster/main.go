@@ -53,7 +53,7 @@ func run(args []string) error {
 // master is what both ways of availability give the face.
 type master interface {
 	Do(ctx context.Context, op core.Op) (*core.Result, error)
-	Read(ctx context.Context, read func(*core.FS)) error
+	Read(ctx context.Context, staleness time.Duration, read func(*core.FS)) error
 	Peek(read func(*core.FS))
 	Term() (term uint64, leads bool)
 }
@@ -63,7 +63,7 @@ type options struct {
 	ha, addr, dir, peers, zookeeper string
 	id                              uint
 	session, workerTimeout          time.Duration
-	fencing, quiet                  bool
+	fencing, readLease, quiet       bool
 }
 
 func serve(args []string) error {
@@ -74,6 +74,7 @@ func serve(args []string) error {
 	f.StringVar(&o.dir, "dir", "fsmaster-data", "raft: this master's own data directory; zookeeper: the directory that all masters share, with the journal")
 	f.UintVar(&o.id, "id", 1, "raft: this master's server ID")
 	f.StringVar(&o.peers, "peers", "", "raft: all masters, as 1=host:port,2=host:port; empty: standalone")
+	f.BoolVar(&o.readLease, "read-lease", false, "raft: trust the clocks, so that the leader reads without a message")
 	f.StringVar(&o.zookeeper, "zookeeper", "127.0.0.1:2181", "zookeeper: connect string")
 	f.DurationVar(&o.session, "session", 4*time.Second, "zookeeper: session timeout")
 	f.BoolVar(&o.fencing, "fencing", true, "zookeeper: fence a deposed master from the journal")
@@ -112,13 +113,14 @@ func (o *options) serveRaft(ctx context.Context, l net.Listener, log *slog.Logge
 	if err != nil {
 		return err
 	}
-	m, err := raftha.Start(replica.Config{Dir: o.dir, ServerID: uint16(o.id), Peers: peers, Logger: log})
+	cfg := replica.Config{Dir: o.dir, ServerID: uint16(o.id), Peers: peers, ReadLease: o.readLease, Logger: log}
+	m, err := raftha.Start(cfg)
 	if err != nil {
 		return err
 	}
 	mux := http.NewServeMux()
 	face := newFace("raft", m)
-	face.phase = func() string { return m.Progress().Phase.String() }
+	face.raft = m
 	mux.Handle("/", face.handler())
 	mux.Handle(admin.Prefix, admin.Handler(m.Replica, admin.Options{Logger: log}))
 	ctx, stop := context.WithCancel(ctx)

@@ -20,7 +20,13 @@ const (
 	maxAnswer = 64 << 20
 	// pause is between two rounds through all masters.
 	pause = 5 * time.Millisecond
+	// seekEvery is how often the leader is looked for at most, and seekTimeout how long each master may take to answer.
+	seekEvery   = time.Second
+	seekTimeout = 100 * time.Millisecond
 )
+
+// ForwardedHeader marks the result of an operation that a Raft follower has passed on to the leader.
+const ForwardedHeader = "Fsmaster-Forwarded"
 
 // ErrUnknown says that an operation may have been carried out, or not.
 var ErrUnknown = errors.New("outcome unknown")
@@ -32,7 +38,10 @@ type Client struct {
 	Timeout time.Duration
 
 	http http.Client
-	last atomic.Int32 // index of the master that served last
+	last atomic.Int32 // index of the master to ask first: the leader, or the one that served last
+
+	forwarded atomic.Bool  // an operation went through a follower
+	soughtMs  atomic.Int64 // when the leader was last looked for
 }
 
 // New makes a client. conns is how many requests it has under way at most.
@@ -58,6 +67,9 @@ func (c *Client) Do(ctx context.Context, op core.Op) (*core.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(c.Masters) > 1 && c.forwarded.Swap(false) {
+		c.seekLeader(ctx)
+	}
 	var result core.Result
 	err = c.somewhere(ctx, func(master string) error {
 		return c.once(ctx, http.MethodPost, master, "/v1/op", body, &result)
@@ -66,6 +78,23 @@ func (c *Client) Do(ctx context.Context, op core.Op) (*core.Result, error) {
 		return nil, err
 	}
 	return &result, nil
+}
+
+// seekLeader moves the client to the leader, which saves each operation a round trip between two masters.
+func (c *Client) seekLeader(ctx context.Context) {
+	now, was := time.Now().UnixMilli(), c.soughtMs.Load()
+	if now-was < seekEvery.Milliseconds() || !c.soughtMs.CompareAndSwap(was, now) {
+		return
+	}
+	for i, master := range c.Masters {
+		bounded, cancel := context.WithTimeout(ctx, seekTimeout)
+		s, err := c.Status(bounded, master)
+		cancel()
+		if err == nil && s.Active {
+			c.last.Store(int32(i))
+			return
+		}
+	}
 }
 
 // DoOnce carries out an operation on one master, or does not.
@@ -104,17 +133,21 @@ type Status struct {
 	Inodes int    `json:"inodes"`
 	Digest string `json:"digest"`
 	Phase  string `json:"phase,omitempty"`
+
+	Replayed int64 `json:"replayed,omitempty"` // commands of the Raft log, at the start
+	CPUNs    int64 `json:"cpu_ns"`             // user and system time of the process so far
 }
 
 // somewhere tries the masters one after the other.
 func (c *Client) somewhere(ctx context.Context, try func(master string) error) error {
+	first := c.last.Load()
 	for n := int32(0); ; n++ {
-		i := (c.last.Load() + n) % int32(len(c.Masters))
+		i := (first + n) % int32(len(c.Masters))
 		err := try(c.Masters[i])
 		var refusal *Refusal
 		switch {
 		case err == nil:
-			c.last.Store(i)
+			c.last.CompareAndSwap(first, i) // unless the client has moved meanwhile
 			return nil
 		case errors.As(err, &refusal) && refusal.Status != http.StatusMisdirectedRequest && refusal.Status != http.StatusServiceUnavailable, errors.Is(err, ErrUnknown):
 			return err
@@ -161,6 +194,9 @@ func (c *Client) once(ctx context.Context, method, master, path string, body []b
 	case err != nil:
 		return err
 	case resp.StatusCode == http.StatusOK:
+		if resp.Header.Get(ForwardedHeader) != "" {
+			c.forwarded.Store(true)
+		}
 		return json.Unmarshal(b, v)
 	}
 	r := &Refusal{Status: resp.StatusCode}

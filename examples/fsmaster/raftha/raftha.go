@@ -7,6 +7,8 @@ import (
 	"context"
 	"io"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"gopherwood/examples/fsmaster/core"
 	"gopherwood/replica"
@@ -14,23 +16,39 @@ import (
 
 // machine is core.FS as a replica.StateMachine.
 type machine struct {
+	imported chan struct{} // told when an import is finished
+	term     atomic.Uint64 // in which this master leads; 0 while it does not
+
 	mu sync.RWMutex
 	fs *core.FS
+	op core.Op // the last one, whose memory the next one reuses
 }
 
+func newMachine() *machine { return &machine{fs: core.New(), imported: make(chan struct{}, 1)} }
+
 // NewMachine makes an empty one.
-func NewMachine() replica.StateMachine { return &machine{fs: core.New()} }
+func NewMachine() replica.StateMachine { return newMachine() }
 
 func (m *machine) BeginBatch() { m.mu.Lock() }
 func (m *machine) EndBatch()   { m.mu.Unlock() }
 
 // Apply implements replica.StateMachine.
 func (m *machine) Apply(c replica.Command) any {
-	var op core.Op
-	if err := op.Decode(c.Data); err != nil {
+	if err := m.op.Decode(c.Data); err != nil {
 		return &core.Result{Code: core.Invalid, Detail: err.Error()}
 	}
-	return m.fs.Apply(&op, core.Env{TimeMs: c.TimeMs, Term: c.Term})
+	if m.op.Kind == core.Imported && len(m.imported) == 0 {
+		m.imported <- struct{}{}
+	}
+	return m.fs.Apply(&m.op, core.Env{TimeMs: c.TimeMs, Term: c.Term})
+}
+
+// LeaderChanged implements replica.LeaderObserver.
+func (m *machine) LeaderChanged(l replica.Leadership) {
+	if !l.Mine {
+		l.Term = 0
+	}
+	m.term.Store(l.Term)
 }
 
 // View implements replica.StateMachine.
@@ -63,24 +81,43 @@ type Master struct {
 
 // Start starts one.
 func Start(cfg replica.Config) (*Master, error) {
-	m := &machine{fs: core.New()}
+	m := newMachine()
 	r, err := replica.Start(cfg, m)
-	return &Master{r, m}, err
+	if err != nil {
+		return nil, err
+	}
+	master := &Master{r, m}
+	go master.snapshotAfterImport()
+	return master, nil
+}
+
+// snapshotAfterImport spares the next start the replay of an import. It returns when the replica has stopped.
+func (m *Master) snapshotAfterImport() {
+	for {
+		select {
+		case <-m.m.imported:
+			_ = m.Snapshot(context.Background()) // the replica logs a failure, and tries again
+		case <-m.Done():
+			return
+		}
+	}
 }
 
 // Do carries out an operation, whoever leads.
 func (m *Master) Do(ctx context.Context, op core.Op) (*core.Result, error) {
-	result, err := m.Replica.Do(ctx, op.Append(nil))
+	result, err := m.Replica.Do(ctx, op.Append(make([]byte, 0, 128)))
 	if err != nil {
 		return nil, err
 	}
 	return result.(*core.Result), nil
 }
 
-// Read reads the state with everything that was acknowledged before.
-func (m *Master) Read(ctx context.Context, read func(*core.FS)) error {
-	if err := m.Sync(ctx); err != nil {
-		return err
+// Read reads the state with everything that was acknowledged longer ago than staleness. With 0 it is linearizable.
+func (m *Master) Read(ctx context.Context, staleness time.Duration, read func(*core.FS)) error {
+	if staleness == 0 || m.Staleness() > staleness {
+		if err := m.Sync(ctx); err != nil {
+			return err
+		}
 	}
 	m.Peek(read)
 	return nil
@@ -95,6 +132,6 @@ func (m *Master) Peek(read func(*core.FS)) {
 
 // Term is the present term, if this master leads in it.
 func (m *Master) Term() (uint64, bool) {
-	l := m.Status().Leadership
-	return l.Term, l.Mine
+	term := m.m.term.Load()
+	return term, term != 0
 }

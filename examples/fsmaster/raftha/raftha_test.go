@@ -1,12 +1,17 @@
 package raftha
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"gopherwood/examples/fsmaster/core"
+	"gopherwood/replica"
 	"gopherwood/replica/replicatest"
 )
 
@@ -32,4 +37,48 @@ func TestConforms(t *testing.T) {
 		},
 		Seeds: 5,
 	})
+}
+
+func startAlone(t *testing.T) *Master {
+	t.Helper()
+	m, err := Start(replica.Config{Dir: t.TempDir(), ServerID: 1, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = m.Close() })
+	return m
+}
+
+// A stopped replica cannot confirm its state, so it serves only the reads that need no confirmation.
+func TestReadAsksOnlyBeyondItsStaleness(t *testing.T) {
+	m := startAlone(t)
+	read := func(staleness time.Duration) error { return m.Read(t.Context(), staleness, func(*core.FS) {}) }
+	if err := errors.Join(read(0), m.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for staleness, want := range map[time.Duration]error{0: replica.ErrClosed, 1: replica.ErrClosed, time.Hour: nil} {
+		if err := read(staleness); !errors.Is(err, want) {
+			t.Errorf("a read with a staleness of %v: %v, want %v", staleness, err, want)
+		}
+	}
+}
+
+func TestFinishedImportIsInASnapshot(t *testing.T) {
+	m := startAlone(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	records := []core.Record{{Seq: 1, Op: core.Op{Kind: core.Create, Path: "/f"}}}
+	if _, err := m.Do(ctx, core.Op{Kind: core.Import, Records: records}); err != nil {
+		t.Fatal(err)
+	}
+	imported := m.Status().Applied
+	if _, err := m.Do(ctx, core.Op{Kind: core.Imported}); err != nil {
+		t.Fatal(err)
+	}
+	for m.Status().SnapshotIndex <= imported {
+		if ctx.Err() != nil {
+			t.Fatal("there is no snapshot")
+		}
+		time.Sleep(time.Millisecond)
+	}
 }

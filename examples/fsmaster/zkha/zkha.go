@@ -345,7 +345,8 @@ func (m *Master) Do(ctx context.Context, op core.Op) (*core.Result, error) {
 }
 
 // Read reads the state of the active master. It is what that one believes: a deposed master that does not know it yet shows an old state.
-func (m *Master) Read(_ context.Context, read func(*core.FS)) error {
+// So it ignores the staleness that the caller accepts: the only bound is the session timeout.
+func (m *Master) Read(_ context.Context, _ time.Duration, read func(*core.FS)) error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if !m.active {
