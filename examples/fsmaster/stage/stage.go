@@ -38,7 +38,7 @@ type Stage struct {
 
 // New builds the binaries. It is called in the module's directory or below it.
 func New(dir string) (*Stage, error) {
-	s := &Stage{Dir: dir, gopherwood: filepath.Join(dir, "gopherwood"), fsmaster: filepath.Join(dir, "fsmaster")}
+	s := Prebuilt(dir, dir)
 	for _, b := range [][2]string{{s.gopherwood, "gopherwood/cmd/gopherwood"}, {s.fsmaster, "gopherwood/examples/fsmaster"}} {
 		build := exec.Command("go", "build", "-o", b[0], b[1])
 		build.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build does, whose results are cached then
@@ -47,6 +47,11 @@ func New(dir string) (*Stage, error) {
 		}
 	}
 	return s, nil
+}
+
+// Prebuilt uses the binaries gopherwood and fsmaster in the directory bin.
+func Prebuilt(dir, bin string) *Stage {
+	return &Stage{Dir: dir, gopherwood: filepath.Join(bin, "gopherwood"), fsmaster: filepath.Join(bin, "fsmaster")}
 }
 
 // Proc is a process.
@@ -59,6 +64,8 @@ type Proc struct {
 	cmd  *exec.Cmd
 	log  bytes.Buffer
 	done chan struct{}
+
+	client *fsclient.Client // of a master; it keeps its connection, so that polling costs the master little
 }
 
 // start starts a process with those arguments, or again with the same.
@@ -193,6 +200,15 @@ func (m *Masters) Addrs() (all []string) {
 
 // StartMasters starts n of them. name tells this set from others; flags are added to each one's.
 func (s *Stage) StartMasters(ha, name string, n int, flags ...string) (*Masters, error) {
+	m, err := s.NewMasters(ha, name, n, flags...)
+	if err != nil {
+		return nil, err
+	}
+	return m, m.Start()
+}
+
+// NewMasters is StartMasters without the start.
+func (s *Stage) NewMasters(ha, name string, n int, flags ...string) (*Masters, error) {
 	addrs, err := ports(n)
 	if err != nil {
 		return nil, err
@@ -204,6 +220,7 @@ func (s *Stage) StartMasters(ha, name string, n int, flags ...string) (*Masters,
 	m := &Masters{HA: ha, Shared: filepath.Join(s.Dir, name), stage: s}
 	for i := range n {
 		p := &Proc{Name: fmt.Sprintf("%s %d", name, i+1), Addr: addrs[i], bin: s.fsmaster}
+		p.client = fsclient.New([]string{p.Addr}, 1)
 		p.args = []string{"serve", "--ha", ha, "--http", p.Addr}
 		if ha == "raft" {
 			p.Dir = filepath.Join(s.Dir, fmt.Sprintf("%s%d", name, i+1))
@@ -212,19 +229,31 @@ func (s *Stage) StartMasters(ha, name string, n int, flags ...string) (*Masters,
 			p.args = append(p.args, "--zookeeper", s.ZooKeeper, "--session", Session.String(), "--dir", m.Shared)
 		}
 		p.args = append(p.args, flags...)
-		if err := s.start(p); err != nil {
-			return nil, err
-		}
 		m.Procs = append(m.Procs, p)
 	}
 	return m, nil
 }
 
-// status asks a master, for a short time.
-func status(ctx context.Context, addr string) (*fsclient.Status, error) {
+// Start starts all masters, none of which may be running.
+func (m *Masters) Start() error {
+	for _, p := range m.Procs {
+		if err := m.stage.start(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Status asks a master.
+func (p *Proc) Status(ctx context.Context) (*fsclient.Status, error) {
+	return p.client.Status(ctx, p.Addr)
+}
+
+// poll asks a master, for a short time.
+func (p *Proc) poll(ctx context.Context) (*fsclient.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 	defer cancel()
-	return fsclient.New([]string{addr}, 1).Status(ctx, addr)
+	return p.Status(ctx)
 }
 
 // Active waits until one of the masters, other than those that are not wanted, is the active one and serves, and returns it.
@@ -239,7 +268,7 @@ func (m *Masters) Active(ctx context.Context, not ...*Proc) (*Proc, error) {
 					continue next
 				}
 			}
-			if s, err := status(ctx, p.Addr); err == nil && s.Active && s.Ready {
+			if s, err := p.poll(ctx); err == nil && s.Active && s.Ready {
 				return p, nil
 			}
 		}
@@ -252,7 +281,7 @@ func (m *Masters) Active(ctx context.Context, not ...*Proc) (*Proc, error) {
 // pause is between two looks.
 func (m *Masters) pause(ctx context.Context) error {
 	select {
-	case <-time.After(5 * time.Millisecond):
+	case <-time.After(20 * time.Millisecond):
 		return nil
 	case <-ctx.Done():
 		var logs []error
@@ -271,7 +300,7 @@ func (m *Masters) Level(ctx context.Context) (*fsclient.Status, error) {
 		var first *fsclient.Status
 		same := true
 		for _, p := range m.Procs {
-			s, err := status(ctx, p.Addr)
+			s, err := p.poll(ctx)
 			if err != nil {
 				same = false
 				break
