@@ -11,17 +11,22 @@ import (
 type library struct {
 	name  string
 	start func(memberConfig) (server, error)
+	// readsOnly leaves out the other workloads, for a setting that is about reads.
+	readsOnly bool
 }
+
+func (l library) runs(w workload) bool { return !l.readsOnly || w.Bytes == 0 && w.InFlight > 0 }
 
 var libraries = []library{
-	{"replica", startReplica},
-	{"replica-async", startReplicaAsync},
-	{"hashicorp", startHashicorp},
-	{"dragonboat", startDragonboat},
-	{"dragonboat-tan", startDragonboatTan},
+	{name: "replica", start: startReplica},
+	{name: "replica-lease", start: startReplicaLease, readsOnly: true},
+	{name: "replica-async", start: startReplicaAsync},
+	{name: "hashicorp", start: startHashicorp},
+	{name: "dragonboat", start: startDragonboat},
+	{name: "dragonboat-tan", start: startDragonboatTan},
 }
 
-const defaultLibraries = "replica,replica-async,hashicorp,dragonboat"
+const defaultLibraries = "replica,replica-lease,replica-async,hashicorp,dragonboat"
 
 // server is one running member. It is never closed: its process is killed.
 type server interface {
@@ -29,7 +34,7 @@ type server interface {
 	leads() bool
 	// write returns when the command is committed, and applied here. Nobody changes the command.
 	write(ctx context.Context, command []byte) error
-	// read returns the counter after a quorum has confirmed the leader.
+	// read returns the counter after a quorum has confirmed the leader, or while the leader has a lease.
 	read(ctx context.Context) (uint64, error)
 }
 

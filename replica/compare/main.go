@@ -87,7 +87,7 @@ func compare() error {
 	return nil
 }
 
-// takeTurn measures each workload once on a new cluster.
+// takeTurn measures each of the library's workloads once on a new cluster.
 func takeTurn(ctx context.Context, o options, l library, results table) (err error) {
 	c, err := startCluster(ctx, l.name, o.dir, o.profiles)
 	if err != nil {
@@ -95,6 +95,9 @@ func takeTurn(ctx context.Context, o options, l library, results table) (err err
 	}
 	defer func() { err = errors.Join(err, c.close()) }()
 	for _, w := range o.workloads {
+		if !l.runs(w) {
+			continue
+		}
 		var s sample
 		if w.InFlight == 0 {
 			s, err = c.failover()

@@ -22,6 +22,11 @@ func startReplicaAsync(m memberConfig) (server, error) {
 	return startReplicaWith(m, replica.Config{AsyncApply: true})
 }
 
+// startReplicaLease lets the leader read without a message while it has a lease. The others always ask a quorum.
+func startReplicaLease(m memberConfig) (server, error) {
+	return startReplicaWith(m, replica.Config{ReadLease: true})
+}
+
 func startReplicaWith(m memberConfig, c replica.Config) (server, error) {
 	c.Dir, c.ServerID, c.Peers = m.Dir, uint16(m.ID), make(map[uint16]string)
 	c.Logger = slog.New(slog.NewTextHandler(os.Stderr, nil))

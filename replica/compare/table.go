@@ -33,6 +33,9 @@ func (t table) markdown(workloads []workload, libraries []library) string {
 	for _, w := range workloads {
 		title := w.Title
 		for _, l := range libraries {
+			if !l.runs(w) {
+				continue
+			}
 			samples := t[row{w.Name, l.name}]
 			fmt.Fprintf(&b, "| %s | %s | %s |", title, l.name, throughput(sorted(samples, func(s sample) float64 { return s.perSecond })))
 			for _, column := range []func(sample) time.Duration{
