@@ -157,7 +157,7 @@ func OpenReader(dir string, offset int64, epoch uint64, fencing bool) (*Reader, 
 	if err != nil {
 		return nil, fmt.Errorf("journal: %w", err)
 	}
-	r := &Reader{f: f, epoch: epoch, fencing: fencing}
+	r := &Reader{f: f, r: bufio.NewReaderSize(nil, 1<<20), epoch: epoch, fencing: fencing}
 	r.seek(offset)
 	return r, nil
 }
@@ -170,7 +170,7 @@ func (r *Reader) Epoch() uint64 { return r.epoch }
 
 func (r *Reader) seek(off int64) {
 	r.off = off
-	r.r = bufio.NewReaderSize(io.NewSectionReader(r.f, off, 1<<62), 1<<20)
+	r.r.Reset(io.NewSectionReader(r.f, off, 1<<62))
 }
 
 // Next returns the next record that counts; io.EOF if there is none yet.
