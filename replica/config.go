@@ -83,6 +83,9 @@ type Config struct {
 	// another's, or stands still, as in a paused virtual machine. It takes effect while all members are connected and
 	// have it set. Unset it on all members before you go back to a release without it.
 	ReadLease bool
+	// BatchAppends saves messages and flushes: as the leader, this member sends at once only what a commit waits for, and
+	// the rest within 5 ms. Followers that have no commands or reads of their own apply that much later.
+	BatchAppends bool
 	// BufferedLog makes the log go through the page cache with an fdatasync per batch, rather than past it.
 	BufferedLog bool
 	// Logger takes what an operator should know. It is called synchronously, so a handler that blocks stalls this
@@ -97,7 +100,7 @@ func (c *Config) internal() engine.Config {
 		Listen: c.Listen, Listener: c.Listener, Dial: c.Dial, Tick: c.Tick, ElectionTimeout: c.ElectionTimeout,
 		SyncLimit: c.SyncLimit, SnapshotBytes: c.SnapshotBytes, RetainSnapshots: c.RetainSnapshots,
 		AsyncApply: c.AsyncApply, ApplyTimeout: c.ApplyTimeout, BufferedLog: c.BufferedLog,
-		ReadLease: c.ReadLease, Logger: c.Logger, TLSFiles: (*engine.TLSFiles)(c.TLS),
+		ReadLease: c.ReadLease, BatchAppends: c.BatchAppends, Logger: c.Logger, TLSFiles: (*engine.TLSFiles)(c.TLS),
 	}
 }
 

@@ -113,7 +113,9 @@ func (o *options) serveRaft(ctx context.Context, l net.Listener, log *slog.Logge
 	if err != nil {
 		return err
 	}
-	cfg := replica.Config{Dir: o.dir, ServerID: uint16(o.id), Peers: peers, ReadLease: o.readLease, Logger: log}
+	cfg := replica.Config{
+		Dir: o.dir, ServerID: uint16(o.id), Peers: peers, ReadLease: o.readLease, BatchAppends: true, Logger: log,
+	}
 	m, err := raftha.Start(cfg)
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ func (l library) runs(w workload) bool { return !l.readsOnly || w.Bytes == 0 && 
 
 var libraries = []library{
 	{name: "replica", start: startReplica},
+	{name: "replica-batch", start: startReplicaBatch},
 	{name: "replica-lease", start: startReplicaLease, readsOnly: true},
 	{name: "replica-async", start: startReplicaAsync},
 	{name: "hashicorp", start: startHashicorp},
@@ -26,7 +27,7 @@ var libraries = []library{
 	{name: "dragonboat-tan", start: startDragonboatTan},
 }
 
-const defaultLibraries = "replica,replica-lease,replica-async,hashicorp,dragonboat"
+const defaultLibraries = "replica,replica-batch,replica-lease,replica-async,hashicorp,dragonboat"
 
 // server is one running member. It is never closed: its process is killed.
 type server interface {

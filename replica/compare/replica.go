@@ -27,6 +27,11 @@ func startReplicaLease(m memberConfig) (server, error) {
 	return startReplicaWith(m, replica.Config{ReadLease: true})
 }
 
+// startReplicaBatch sends at once only the appends that a commit waits for.
+func startReplicaBatch(m memberConfig) (server, error) {
+	return startReplicaWith(m, replica.Config{BatchAppends: true})
+}
+
 func startReplicaWith(m memberConfig, c replica.Config) (server, error) {
 	c.Dir, c.ServerID, c.Peers = m.Dir, uint16(m.ID), make(map[uint16]string)
 	c.Logger = slog.New(slog.NewTextHandler(os.Stderr, nil))
