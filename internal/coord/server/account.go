@@ -68,14 +68,19 @@ func (s *Server) Account() *Account {
 	s.watches.mu.Lock()
 	a.Watches = s.watches.table.Counts()
 	s.watches.mu.Unlock()
-	a.Reads, a.Writes = s.latencies()
+	a.Reads, a.Writes = s.observed.latencies()
 	if s.observed.on {
 		a.Stages = &s.observed.stages
 	}
 	for slot, info := range opTable {
-		if info.metric != "" {
-			a.Operations = append(a.Operations, Operation{info.metric, s.stats.ops[slot].Load(), s.observed.ops[slot]})
+		if info.metric == "" {
+			continue
 		}
+		op := Operation{Name: info.metric, Count: s.stats.ops[slot].Load()}
+		if s.observed.on {
+			op.Latency = s.observed.ops[slot]
+		}
+		a.Operations = append(a.Operations, op)
 	}
 	return a
 }
@@ -173,27 +178,20 @@ func (s *Server) Expiries(limit int) (due map[int64][]int64, ok bool) {
 // Watched are this server's watches: which session watches which paths, until more returns false for one.
 // Connections that have gone meanwhile are left out. more is called under watchGuard.mu.
 func (s *Server) Watched(more func(path string) bool) map[int64][]string {
-	type pair struct {
-		h    watch.Handle
-		path string
-	}
-	var pairs []pair
+	paths := make(map[watch.Handle][]string)
 	s.watches.mu.Lock()
 	s.watches.table.Walk(func(h watch.Handle, path string, _ watch.Kind) bool {
-		pairs = append(pairs, pair{h, path})
+		paths[h] = append(paths[h], path)
 		return more(path)
 	})
 	s.watches.mu.Unlock()
-	sessions := make(map[watch.Handle]int64)
+	all := make(map[int64][]string)
 	for _, c := range s.conns() {
 		c.mu.Lock()
-		sessions[c.handle] = c.session
+		id := c.session
 		c.mu.Unlock()
-	}
-	all := make(map[int64][]string)
-	for _, p := range pairs {
-		if id := sessions[p.h]; id != 0 {
-			all[id] = append(all[id], p.path)
+		if id != 0 && paths[c.handle] != nil {
+			all[id] = append(all[id], paths[c.handle]...)
 		}
 	}
 	return all

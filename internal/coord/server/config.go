@@ -137,7 +137,7 @@ type Config struct {
 	// Runtime is what the server has of goroutines and time; nil: Go's own. A simulation brings another.
 	Runtime task.Runtime
 
-	// Manual leaves out the housekeeping goroutines, for tests that call Housekeep themselves. Sessions then expire by
+	// Manual leaves out the housekeeping goroutines, for tests that run their rounds themselves. Sessions then expire by
 	// the times given to Tick alone.
 	Manual bool
 }

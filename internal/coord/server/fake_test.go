@@ -375,3 +375,9 @@ func (e *ensemble) pipe(i int) net.Conn {
 
 var _ Replicator = (*replicator)(nil)
 var _ io.Writer = writerFunc(nil)
+
+// Housekeep does one round of the housekeeper and of the chores, with Config.Manual. age is the server's age.
+func (s *Server) Housekeep(age time.Duration) {
+	s.house.round(s, age)
+	s.chores.round(s, age)
+}

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"gopherwood/internal/coord/migration"
@@ -14,7 +13,6 @@ import (
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/sock"
-	"gopherwood/internal/platform/task"
 	"gopherwood/zk"
 )
 
@@ -73,7 +71,6 @@ func (c *conn) handshake() error {
 // firstFrame reads the ConnectRequest's frame; it is gone from the inbox at the next fill. A four-letter word is
 // answered here.
 func (c *conn) firstFrame() ([]byte, error) {
-	want := 0
 	for {
 		b := c.in.bytes()
 		if len(b) >= wire.FrameHeaderSize {
@@ -97,8 +94,7 @@ func (c *conn) firstFrame() ([]byte, error) {
 			c.in.pos += size
 			return frame, nil
 		}
-		want = size
-		if err := c.fill(want); err != nil {
+		if err := c.fill(size); err != nil {
 			if len(b) == 0 && errors.Is(err, io.EOF) { // a port scan, a load balancer's probe
 				return nil, c.refuse(reasonQuiet)
 			}
@@ -150,43 +146,17 @@ func (c *conn) catchUp(zxid int64) error {
 	}
 	b := newBarrier(c.srv)
 	c.srv.migration.Barrier(0, b)
-	switch d, ok := task.Receive(&c.srv.Runner, b.done, c.handshakeLimit); {
-	case !ok:
-		return c.refuse("the handshake timed out waiting for a quorum")
-	case d.err != nil:
-		return d.err
+	switch err := b.awaitInHandshake(c); {
+	case err != nil:
+		return err
 	case c.isDead(): // it must not end a newer connection of its session
 		return errEnded
-	case zxid > d.zxid:
+	case zxid > b.zxid:
 		c.srv.noisy.info("rejected a client that has seen a newer zxid than this server; it must try another server",
-			"client", c, "seen", hex(zxid), "here", hex(d.zxid))
+			"client", c, "seen", hex(zxid), "here", hex(b.zxid))
 		return c.refuse(reasonQuiet)
 	}
 	return nil
-}
-
-// barrier is a Waiter of Replicator for a goroutine that may block.
-type barrier struct {
-	s    *Server
-	done chan barrierDone
-}
-
-type barrierDone struct {
-	zxid int64 // the tree's last then
-	err  error
-}
-
-// Done implements replica.Waiter. The zxid that other goroutines see is that of the last batch, and this one is not
-// over.
-func (b *barrier) Done(result any, err error) {
-	if err == nil && b.s.migration.Hold(b, result) {
-		return
-	}
-	d := barrierDone{err: err}
-	if err == nil {
-		d.zxid = b.s.Tree.LastZxid()
-	}
-	task.Post(&b.s.Runner, b.done, d)
 }
 
 // opening is the waiter of the command that creates or takes over a session.
@@ -229,10 +199,7 @@ func (c *conn) openSession(req *wire.ConnectRequest) error {
 		copy(o.passwd[:], req.Passwd)
 	} else {
 		o.id = s.newSessionID()
-		var err error
-		if o.passwd, err = s.newPassword(o.id); err != nil {
-			return err
-		}
+		o.passwd = s.newPassword(o.id)
 	}
 	cmd.Session, cmd.Passwd = o.id, o.passwd
 	if !s.openings.Enter((*admittee)(c)) {
@@ -269,15 +236,10 @@ func (c *conn) hasGivenUp() (gone bool) {
 	if c.isDead() {
 		return true
 	}
-	sc, ok := c.nc.(syscall.Conn)
-	if !ok || c.srv.Nanos()-c.acceptNs < int64(impatience) {
+	if c.sender.raw == nil || c.srv.Nanos()-c.acceptNs < int64(impatience) {
 		return false
 	}
-	raw, err := sc.SyscallConn()
-	if err == nil {
-		err = raw.Control(func(fd uintptr) { gone = sock.HasHungUp(fd) })
-	}
-	return gone || err != nil
+	return c.sender.raw.Control(func(fd uintptr) { gone = sock.HasHungUp(fd) }) != nil || gone
 }
 
 // Done implements replica.Waiter: the session's command was applied. The reader is woken and sends the answer.

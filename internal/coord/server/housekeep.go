@@ -5,12 +5,6 @@ import (
 	"time"
 )
 
-// Housekeep does one round of the housekeeper and of the chores, with Config.Manual. age is the server's age.
-func (s *Server) Housekeep(age time.Duration) {
-	s.house.round(s, age)
-	s.chores.round(s, age)
-}
-
 // house is the state of the housekeeper, which reports sessions and ends connections that are overdue.
 type house struct {
 	conns  []*conn

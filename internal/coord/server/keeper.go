@@ -39,20 +39,15 @@ type keeper struct {
 }
 
 // update is called under the tree's write lock after it has changed.
-func (k *keeper) update(t *tree.Tree) {
-	if active := k.enabled && tree.AcceptsKeeperWrites(t); active != k.active.Load() {
-		k.active.Store(active)
-	}
-}
+func (k *keeper) update(t *tree.Tree) { publish(&k.active, k.enabled && tree.AcceptsKeeperWrites(t)) }
 
 // logActivation logs when the extensions have become available.
 func (k *keeper) logActivation(log *slog.Logger) {
-	if active := k.active.Load(); active != k.wasActive {
-		k.wasActive = active
-		if active {
-			log.Info("Keeper's extensions are offered to new sessions")
-		}
+	active := k.active.Load()
+	if active && !k.wasActive {
+		log.Info("Keeper's extensions are offered to new sessions")
 	}
+	k.wasActive = active
 }
 
 // greet chooses a connection's dialect by its first request after authentication.

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
@@ -26,9 +28,7 @@ func (c *conn) keeperRead(b []byte, op zk.OpCode, d *wire.Decoder, auth []zk.ID)
 }
 
 func (c *conn) filteredList(b []byte, path string, filter wire.ListFilter, leave bool, auth []zk.ID) ([]byte, zk.Code) {
-	if path == "" {
-		path = zk.Root
-	}
+	path = cmp.Or(path, zk.Root)
 	b, stat, code := c.children(b, path, filter, auth)
 	if code != zk.OK {
 		return b, code

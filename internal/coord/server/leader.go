@@ -50,14 +50,8 @@ func (h *leaderHost) Propose(c *tree.Command, done func()) error {
 	if done == nil {
 		return h.rep.TryPropose(c.Append(nil), nil)
 	}
-	return h.rep.TryPropose(c.Append(nil), afterwards(done))
+	return h.rep.TryPropose(c.Append(nil), replica.WaiterFunc(func(any, error) { done() }))
 }
-
-// afterwards is a waiter that does not care for the outcome.
-type afterwards func()
-
-// Done implements replica.Waiter.
-func (f afterwards) Done(any, error) { f() }
 
 // Reconfigure implements leadership.Host.
 func (h *leaderHost) Reconfigure(target member.Lines, done func(zk.Code, error)) {
@@ -71,28 +65,23 @@ func (h *leaderHost) Reconfigure(target member.Lines, done func(zk.Code, error))
 		members = append(members, replica.Member{ServerID: member.Inside(id), PeerAddr: addr, ClientAddr: line.ClientListen(), Observer: line.Observer})
 	}
 	h.rep.BeginReconfigure(members, func(err error) {
-		code := reconfigCode(err)
-		if absent, ok := errors.AsType[*replica.NotSyncedError](err); ok {
-			err = &leadership.AbsentError{Servers: member.Numbers(absent.Servers), Err: err}
-		}
-		done(code, err)
+		done(reconfigOutcome(err))
 	})
 }
 
-// reconfigCode is what a client is told of a change of members that was begun, or not.
-func reconfigCode(err error) zk.Code {
-	var absent *replica.NotSyncedError
-	switch {
+// reconfigOutcome is what a client and the leader's part are told of a change of members that was begun, or not.
+func reconfigOutcome(err error) (zk.Code, error) {
+	switch absent, isAbsent := errors.AsType[*replica.NotSyncedError](err); {
 	case err == nil:
-		return zk.OK
+		return zk.OK, nil
 	case errors.Is(err, replica.ErrNotLeader):
-		return leadership.AskAgain
+		return leadership.AskAgain, err
 	case errors.Is(err, replica.ErrReconfigInProgress):
-		return zk.ErrReconfigInProgress
-	case errors.As(err, &absent):
-		return zk.ErrNewConfigNoQuorum
+		return zk.ErrReconfigInProgress, err
+	case isAbsent:
+		return zk.ErrNewConfigNoQuorum, &leadership.AbsentError{Servers: member.Numbers(absent.Servers), Err: err}
 	}
-	return zk.ErrBadArguments
+	return zk.ErrBadArguments, err
 }
 
 // Reached implements leadership.Host.
@@ -196,7 +185,7 @@ func (s *Server) Tick(nowMs int64) {
 	if s.Attached.Load() {
 		s.lead.Tick()
 	}
-	s.logTime.tickMs.Store(nowMs)
+	s.tickMs.Store(nowMs)
 	s.memory.Tick()
 }
 

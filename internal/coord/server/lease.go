@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"gopherwood/internal/platform/sock"
@@ -84,17 +83,11 @@ func (c *conn) deservesRenewalLocked() bool {
 
 // hasUnread reports whether the client has sent something that the reader has not read.
 func (c *conn) hasUnread() (unread bool) {
-	switch nc := c.nc.(type) {
-	case syscall.Conn:
-		raw, err := nc.SyscallConn()
-		if err == nil {
-			err = raw.Control(func(fd uintptr) { unread = sock.HasUnread(fd) })
-		}
-		return unread || err != nil
-	case interface{ HasUnread() bool }: // a simulated connection
-		return nc.HasUnread()
+	if raw := c.sender.raw; raw != nil {
+		return raw.Control(func(fd uintptr) { unread = sock.HasUnread(fd) }) != nil || unread
 	}
-	return false
+	simulated, ok := c.nc.(interface{ HasUnread() bool })
+	return ok && simulated.HasUnread()
 }
 
 // holdOutput sets o aside with the writer's role, so that no goroutine waits for the proof. The next flush tries again.

@@ -1,22 +1,12 @@
 package server
 
 import (
-	"sync/atomic"
-
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
 )
 
-// featureLevel says whether the tree has reached tree.BaseLevel. A new tree is below it, and so are most that 0.5.0 has
-// stored. A server raises it while it catches up, so that no request of its clients is applied at a lower level.
-type featureLevel struct{ reached atomic.Bool }
-
-// update is called under the tree's write lock after it has changed.
-func (l *featureLevel) update(t *tree.Tree) {
-	if reached := !tree.BelowBaseLevel(t); reached != l.reached.Load() {
-		l.reached.Store(reached)
-	}
-}
+// A new tree is below tree.BaseLevel, and so are most that 0.5.0 has stored. A server raises it while it catches up, so
+// that no request of its clients is applied at a lower level.
 
 // raiseToBaseLevel proposes tree.BaseLevel. That needs no negotiation, because every member supports it.
 func (s *Server) raiseToBaseLevel(w replica.Waiter) error {
@@ -27,7 +17,7 @@ func (s *Server) raiseToBaseLevel(w replica.Waiter) error {
 // requireBaseLevel is for a caller that may be admitted before the server has caught up. What it proposes afterwards is
 // applied at tree.BaseLevel, because the origin stream keeps its order.
 func (s *Server) requireBaseLevel() error {
-	if s.level.reached.Load() {
+	if s.atBaseLevel.Load() {
 		return nil
 	}
 	return s.raiseToBaseLevel(nil)

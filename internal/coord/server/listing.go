@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -111,9 +112,7 @@ func (c *conn) page(b []byte, path string, leave bool, d *wire.Decoder, auth []z
 	if req.Decode(d); d.Err() != nil {
 		return b, c.malformedLocked(zk.OpGetChildren2, d.Err())
 	}
-	if path == "" {
-		path = zk.Root
-	}
+	path = cmp.Or(path, zk.Root)
 	limit := min(int(req.MaxBytes), maxPageBytes, c.srv.cfg.MaxReplyBytes/2)
 	q := tree.PageRequest{Path: path, Auth: auth, From: tree.Cursor(req.From), Steps: maxPageSteps, Usage: req.Flags&wire.PageUsage != 0}
 	if req.Flags == 0 && q.From == tree.FirstPage() {

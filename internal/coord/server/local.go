@@ -6,6 +6,7 @@ import (
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 
@@ -30,28 +31,18 @@ func (c *conn) openLocal(req *wire.ConnectRequest) (done bool, err error) {
 	id := req.SessionID
 	if id == 0 {
 		id = s.newSessionID()
-		var err error
-		if l.passwd, err = s.newPassword(id); err != nil {
-			return false, err
-		}
-	}
-	timeoutMs, passwd := l.timeoutMs, l.passwd
-	if req.SessionID == 0 {
+		l.passwd = s.newPassword(id)
 		s.mu.Lock()
 		s.locals[id] = l
 		s.mu.Unlock()
-	} else {
-		was, err := c.takeLocal(id, req.Passwd)
-		if was == nil || err != nil {
-			return false, err
-		}
-		timeoutMs, passwd = was.timeoutMs, was.passwd
+	} else if l, err = c.takeLocal(id, req.Passwd); l == nil {
+		return false, err
 	}
 	s.stats.ops[slotCreateSession].Add(1)
 	o := &opening{c: c, hasReadOnly: req.HasReadOnly}
 	c.mu.Lock()
-	c.state, c.session, c.timeoutMs, c.local = stateOpen, id, timeoutMs, true
-	o.answer(&wire.ConnectResponse{TimeOut: timeoutMs, SessionID: id, Passwd: passwd[:]})
+	c.state, c.session, c.timeoutMs, c.local = stateOpen, id, l.timeoutMs, true
+	o.answer(&wire.ConnectResponse{TimeOut: l.timeoutMs, SessionID: id, Passwd: l.passwd[:]})
 	c.mu.Unlock()
 	c.heard.Store(true)
 	c.flushWait()
@@ -116,22 +107,16 @@ func (c *conn) upgrade() error {
 	c.local = false
 	c.lease.provenNs.Store(s.Nanos())
 	c.mu.Unlock()
-	return s.rep.Propose(cmd.Append(nil), (*upgraded)(c))
-}
-
-// upgraded is the waiter of an upgrade.
-type upgraded conn
-
-// Done implements replica.Waiter.
-func (u *upgraded) Done(result any, err error) {
-	c := (*conn)(u)
-	if err != nil {
-		c.kill("its local session could not be upgraded to a global session: " + err.Error())
-	} else if code := result.(*tree.Result).Code; code != zk.OK {
-		c.kill("its local session could not be upgraded to a global session: " + code.Error())
-	} else {
+	return s.rep.Propose(cmd.Append(nil), replica.WaiterFunc(func(result any, err error) {
+		if err == nil && result.(*tree.Result).Code != zk.OK {
+			err = result.(*tree.Result).Code
+		}
+		if err != nil {
+			c.kill("its local session could not be upgraded to a global session: " + err.Error())
+			return
+		}
 		c.lease.begin(c.timeoutMs)
-	}
+	}))
 }
 
 // wantsEphemeral says whether a command creates an ephemeral node.

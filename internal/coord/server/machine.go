@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/cluster/machine"
@@ -87,12 +88,7 @@ func (s *Server) EndBatch() {
 		}
 		c.mu.Unlock()
 	}
-	s.zxid.Store(s.Tree.LastZxid())
-	s.sequences.update(s.Tree)
-	s.quotas.Update(s.Tree)
-	s.keeper.update(s.Tree)
-	s.level.update(s.Tree)
-	s.memory.Update(s.Tree)
+	s.treeChanged()
 	s.history.Recording.Flush()
 	l.burstBytes = 0
 	l.inBatch = false
@@ -125,6 +121,23 @@ func (s *Server) EndBatch() {
 	s.flushAll(dirty, endNs)
 	clear(dirty)
 	l.dirty = dirty[:0]
+}
+
+// treeChanged publishes what other goroutines know of the tree without its lock. The caller holds that for writing.
+func (s *Server) treeChanged() {
+	s.zxid.Store(s.Tree.LastZxid())
+	publish(&s.sequences.high, tree.SequencesOf(s.Tree).AnyHigh())
+	publish(&s.atBaseLevel, !tree.BelowBaseLevel(s.Tree))
+	s.keeper.update(s.Tree)
+	s.quotas.Update(s.Tree)
+	s.memory.Update(s.Tree)
+}
+
+// publish sets a flag that rarely changes, and otherwise leaves its readers' cache lines alone.
+func publish(flag *atomic.Bool, value bool) {
+	if value != flag.Load() {
+		flag.Store(value)
+	}
 }
 
 const (
@@ -299,7 +312,7 @@ func (s *Server) tellChanged(cmd *tree.Command, res *tree.Result) {
 // the session back.
 func (s *Server) attached(info *tree.SessionInfo, origin uint64) {
 	s.lead.SessionOpened(info.ID, info.TimeoutMs)
-	s.returns.note(info.ID, s.Nanos(), s.recentNs())
+	s.returns.note(info.ID, s.Nanos())
 	if origin == s.origin() {
 		return
 	}

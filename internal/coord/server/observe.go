@@ -14,36 +14,42 @@ import (
 type observing struct {
 	on     bool
 	stages [metrics.StageCount]metrics.Latency
-	ops    [opSlots]*metrics.Latency // by slotOf; nil for what is no operation
-	timer  interface {
-		Times(index uint64) meter.Times
-	}
+	ops    [opSlots]*metrics.Latency // by slotOf; reads or writes for what is not measured by itself
+	timer  stageTimer
+
+	reads, writes metrics.Latency
+}
+
+// stageTimer is a Replicator that knows when an entry was where.
+type stageTimer interface {
+	Times(index uint64) meter.Times
 }
 
 func (o *observing) start(on bool) {
-	if o.on = on; !on {
-		return
-	}
-	for slot := range opTable {
-		if opTable[slot].metric != "" {
+	o.on = on
+	for slot, info := range opTable {
+		switch {
+		case on && info.metric != "":
 			o.ops[slot] = new(metrics.Latency)
+		case info.class == classWrite:
+			o.ops[slot] = &o.writes
+		default:
+			o.ops[slot] = &o.reads
 		}
 	}
 }
 
 // latencies is how long reads and writes take, as of now.
-func (s *Server) latencies() (reads, writes *metrics.Latency) {
-	if !s.observed.on {
-		return &s.stats.reads, &s.stats.writes
+func (o *observing) latencies() (reads, writes *metrics.Latency) {
+	if !o.on {
+		return &o.reads, &o.writes
 	}
 	reads, writes = new(metrics.Latency), new(metrics.Latency)
-	for slot, l := range s.observed.ops {
-		switch {
-		case l == nil:
-		case opTable[slot].class == classWrite:
-			writes.Merge(l)
-		default:
-			reads.Merge(l)
+	for slot, info := range opTable {
+		if info.class == classWrite {
+			writes.Merge(o.ops[slot])
+		} else if info.metric != "" {
+			reads.Merge(o.ops[slot])
 		}
 	}
 	return reads, writes
@@ -54,9 +60,7 @@ func (o *observing) reset() {
 		o.stages[i].Reset()
 	}
 	for _, l := range o.ops {
-		if l != nil {
-			l.Reset()
-		}
+		l.Reset()
 	}
 }
 
@@ -119,9 +123,7 @@ func (s *Server) observeWrite(r *request, total time.Duration) {
 		}
 	}
 	e.writes++
-	if l := s.observed.ops[slotOf(r.op)]; l != nil {
-		l.Add(1, total)
-	}
+	s.observed.ops[slotOf(r.op)].Add(1, total)
 	if !s.slow.Is(total) {
 		return
 	}
@@ -210,11 +212,7 @@ func (o *opCounts) settle(s *Server, lat time.Duration) {
 	for i := range o.list[:o.n] {
 		c := &o.list[i]
 		s.stats.ops[c.slot].Add(c.seen)
-		if l := s.observed.ops[c.slot]; l != nil {
-			l.Add(c.reads, lat)
-		} else {
-			s.stats.reads.Add(c.reads, lat)
-		}
+		s.observed.ops[c.slot].Add(c.reads, lat)
 	}
 	o.n = 0
 }
@@ -229,11 +227,7 @@ func (r *run) slowBurst(lat time.Duration) {
 // observeQueued counts a read that waited behind something. The loop calls it.
 func (c *conn) observeQueued(r *request, lat time.Duration) {
 	s := c.srv
-	if l := s.observed.ops[slotOf(r.op)]; l != nil {
-		l.Add(1, lat)
-	} else {
-		s.stats.reads.Add(1, lat)
-	}
+	s.observed.ops[slotOf(r.op)].Add(1, lat)
 	if !s.slow.Is(lat) {
 		return
 	}

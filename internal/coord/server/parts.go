@@ -33,13 +33,6 @@ func (s *Server) initParts() {
 	}))
 	s.keeper.enabled, s.keeper.noisy = cfg.KeeperExtensions, s.noisy
 	s.replies.cfg, s.replies.memory, s.replies.conns = cfg, &s.memory, &s.connCount
-	s.logTime.time = &s.Runner
-	s.logTime.ahead = func() time.Duration {
-		if s.level.reached.Load() || !s.Attached.Load() {
-			return 0
-		}
-		return s.rep.TimeAhead()
-	}
 	s.lead = s.newLeader()
 	s.migration.Init(migration.Config{
 		ID: cfg.ID, Follow: cfg.Follow, Rejoin: cfg.Rejoin, Standby: cfg.Standby, StandbyDoor: cfg.StandbyDoor,

@@ -20,16 +20,17 @@ const (
 )
 
 // newPassword is the password of a new session.
-func (s *Server) newPassword(id int64) (passwd [16]byte, err error) {
-	rule := s.cfg.Passwords
+func (s *Server) newPassword(id int64) [16]byte {
 	s.Mu.RLock()
-	if s.Tree.Follows() || rule == PasswordsAuto && s.Tree.FromZooKeeper() {
-		rule = PasswordsZooKeeper
-	}
+	foreign := s.Tree.Follows() || s.cfg.Passwords == PasswordsAuto && s.Tree.FromZooKeeper()
 	s.Mu.RUnlock()
-	if rule == PasswordsZooKeeper {
-		return tree.ForeignPassword(id), nil
+	if foreign || s.cfg.Passwords == PasswordsZooKeeper {
+		return tree.ForeignPassword(id)
 	}
-	_, err = rand.Read(passwd[:])
-	return passwd, err
+	return randomPassword()
+}
+
+func randomPassword() (passwd [16]byte) {
+	_, _ = rand.Read(passwd[:]) // crypto/rand never returns an error
+	return passwd
 }

@@ -1,9 +1,7 @@
 package server
 
 import (
-	"maps"
 	"strings"
-	"sync"
 
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/state/tree"
@@ -12,35 +10,8 @@ import (
 // What a server says about quotas, which package tree keeps: lines in the log, and figures per namespace, the first
 // element of a path (QuotaMetricsUtils). A limit that was exceeded is told of by the server whose client did it.
 
-// quotaRefusals counts writes refused for a quota, by namespace.
-type quotaRefusals struct {
-	mu    sync.Mutex
-	count map[string]int64 // at most maxNamespaces; further ones are counted under otherNamespaces
-}
-
 // otherNamespaces stands for all beyond maxNamespaces. No path has it.
 const otherNamespaces = "/"
-
-func (q *quotaRefusals) add(namespace string) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.count == nil {
-		q.count = make(map[string]int64)
-	}
-	if _, known := q.count[namespace]; !known {
-		if len(q.count) >= maxNamespaces {
-			namespace = otherNamespaces
-		}
-		namespace = strings.Clone(namespace)
-	}
-	q.count[namespace]++
-}
-
-func (q *quotaRefusals) counts() map[string]int64 {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return maps.Clone(q.count)
-}
 
 // tellQuotas logs and counts the limits that a command of this server's clients exceeded. The loop calls it.
 func (s *Server) tellQuotas(over []tree.QuotaExcess) {
@@ -52,7 +23,7 @@ func (s *Server) tellQuotas(over []tree.QuotaExcess) {
 			s.noisy.warn("cannot parse a quota's limits, so it is ignored; set them again with setquota", "path", path)
 			continue
 		case e.Refused:
-			s.quotaRefused.add(namespaceOf(e.Path))
+			s.quotaRefused.Count(namespaceOf(e.Path))
 			s.noisy.warn("refused a write that would exceed a quota", "path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
 		case e.Hard:
 			s.noisy.warn("a hard quota is exceeded; it is not enforced (gopherwood quota list says why)",
@@ -78,7 +49,7 @@ type QuotaFigures struct {
 }
 
 func (s *Server) quotaFigures() QuotaFigures {
-	f := QuotaFigures{CountLimits: metrics.Keyed{}, ByteLimits: metrics.Keyed{}, Counts: metrics.Keyed{}, Bytes: metrics.Keyed{}, Refused: s.quotaRefused.counts()}
+	f := QuotaFigures{CountLimits: metrics.Keyed{}, ByteLimits: metrics.Keyed{}, Counts: metrics.Keyed{}, Bytes: metrics.Keyed{}, Refused: s.quotaRefused.Counts()}
 	s.Mu.RLock()
 	defer s.Mu.RUnlock()
 	s.Tree.Quotas(func(q tree.Quota) bool {

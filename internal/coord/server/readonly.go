@@ -1,7 +1,6 @@
 package server
 
 import (
-	"crypto/rand"
 	"time"
 
 	"gopherwood/internal/coord/wire"
@@ -30,19 +29,18 @@ func (c *conn) openReadOnly(req *wire.ConnectRequest) error {
 	}
 	o := &opening{c: c, hasReadOnly: req.HasReadOnly, id: req.SessionID,
 		timeoutMs: s.cfg.grant(req.TimeOut)}
-	known := copy(o.passwd[:], req.Passwd) == len(o.passwd)
+	known := true
 	if req.SessionID == 0 {
 		o.id = s.newSessionID()
-		if _, err := rand.Read(o.passwd[:]); err != nil {
-			return err
-		}
+		o.passwd = randomPassword()
 	} else {
+		copy(o.passwd[:], req.Passwd)
 		s.Mu.RLock()
 		o.timeoutMs, known = s.Tree.SessionTimeout(o.id, o.passwd)
 		s.Mu.RUnlock()
 	}
 	c.mu.Lock()
-	if req.SessionID != 0 && !known {
+	if !known {
 		o.answerInvalid()
 	} else {
 		c.state, c.session, c.timeoutMs, c.readOnly, c.bornReadOnly = stateOpen, o.id, o.timeoutMs, true, req.SessionID == 0

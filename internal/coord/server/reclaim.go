@@ -21,35 +21,31 @@ import (
 
 // returns is when sessions were last taken over, as far as that is recent.
 type returns struct {
+	recentNs int64 // constant: for how long the leader is sure to keep a session that was taken over, with much to spare
+
 	mu   sync.Mutex
 	atNs map[int64]int64 // by session: Nanos() when a takeover was applied here
 	next int64           // when to look for old ones
 }
 
 // note notes a takeover, and forgets old ones now and then.
-func (r *returns) note(id, nowNs, recentNs int64) {
+func (r *returns) note(id, nowNs int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.atNs == nil {
-		r.atNs = make(map[int64]int64)
-	}
 	if nowNs > r.next {
-		r.next = nowNs + recentNs
-		maps.DeleteFunc(r.atNs, func(_, at int64) bool { return nowNs-at > recentNs })
+		r.next = nowNs + r.recentNs
+		maps.DeleteFunc(r.atNs, func(_, at int64) bool { return nowNs-at > r.recentNs })
 	}
 	r.atNs[id] = nowNs
 }
 
 // isRecent says whether the session was taken over lately.
-func (r *returns) isRecent(id, nowNs, recentNs int64) bool {
+func (r *returns) isRecent(id, nowNs int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	at, ok := r.atNs[id]
-	return ok && nowNs-at <= recentNs
+	return ok && nowNs-at <= r.recentNs
 }
-
-// recentNs is for how long the leader is sure to keep a session that was taken over, with much to spare.
-func (s *Server) recentNs() int64 { return int64(ms(s.cfg.MinSessionTimeoutMs) / 4) }
 
 // reclaim makes sure that the leader knows of the client's return.
 func (o *opening) reclaim(cmd *tree.Command) error {
@@ -64,7 +60,7 @@ func (o *opening) reclaim(cmd *tree.Command) error {
 	if err == nil {
 		err = o.refuseIfSuperseded()
 	}
-	if err != nil || o.revalidated || s.returns.isRecent(cmd.Session, s.Nanos(), s.recentNs()) {
+	if err != nil || o.revalidated || s.returns.isRecent(cmd.Session, s.Nanos()) {
 		return err
 	}
 	b := newBarrier(s)

@@ -33,14 +33,13 @@ func TestEndOnItsWay(t *testing.T) {
 
 // TestReturns: a client that gave up waiting at one server needs one takeover at the next.
 func TestReturns(t *testing.T) {
-	var r returns
-	const recent = 100
-	r.note(1, 1000, recent)
-	r.note(2, 1050, recent)
-	if !r.isRecent(1, 1100, recent) || r.isRecent(1, 1101, recent) || r.isRecent(3, 1000, recent) {
+	r := returns{recentNs: 100, atNs: map[int64]int64{}}
+	r.note(1, 1000)
+	r.note(2, 1050)
+	if !r.isRecent(1, 1100) || r.isRecent(1, 1101) || r.isRecent(3, 1000) {
 		t.Error("what is recent is wrong")
 	}
-	r.note(3, 1200, recent)
+	r.note(3, 1200)
 	if len(r.atNs) != 1 {
 		t.Errorf("%d sessions are remembered", len(r.atNs))
 	}

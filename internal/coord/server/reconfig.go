@@ -20,7 +20,7 @@ type outcomes struct {
 
 	mu sync.Mutex
 	// guarded by mu
-	last    uint64
+	last    uint64 // begins at the time of the start, so that it is no number of an earlier one
 	waiting map[uint64]chan zk.Code
 }
 
@@ -28,10 +28,6 @@ type outcomes struct {
 func (o *outcomes) expect() (number uint64, outcome chan zk.Code) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.waiting == nil {
-		o.waiting = make(map[uint64]chan zk.Code)
-		o.last = uint64(o.time.Started.UnixNano()) // no number of an earlier start
-	}
 	o.last++
 	outcome = make(chan zk.Code, 1)
 	o.waiting[o.last] = outcome
@@ -114,25 +110,22 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 	defer s.outcomes.forget(number)
 	late := s.Nanos() + int64(s.cfg.ReconfigTimeout)
 	message := leadership.ReconfigMessage(number, body)
-	var code zk.Code
 	for {
 		s.rep.ToLeader(slices.Clone(message))
 		c.heard.Store(true) // its pings wait behind this
 		answer, ok := task.Receive(&s.Runner, outcome, reconfigRetry)
-		if ok && answer != leadership.AskAgain {
-			code = answer
+		if ok && answer == zk.OK {
 			break
 		}
 		switch {
+		case ok && answer != leadership.AskAgain:
+			return answer
 		case ok && !s.Sleep(reconfigRetry), s.Closed(), c.isDead(): // its session's next connection waits for this one's end
 			return zk.ErrConnectionLoss
 		case s.Nanos() > late:
 			s.log.Warn("a reconfig timed out; it may still take effect", "client", c, "waited", s.cfg.ReconfigTimeout)
 			return zk.ErrOperationTimeout
 		}
-	}
-	if code != zk.OK {
-		return code
 	}
 	b := newBarrier(s)
 	s.rep.ReadIndex(b)

@@ -137,7 +137,7 @@ func (r *request) Done(result any, err error) {
 		if total := s.loop.since(r.startNs); s.observed.on {
 			s.observeWrite(r, total)
 		} else {
-			s.stats.writes.Add(1, total)
+			s.observed.writes.Add(1, total)
 		}
 		c.popLocked()
 	}

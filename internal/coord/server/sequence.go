@@ -20,13 +20,6 @@ type sequenceMonitor struct {
 	warned          map[string]bool // paths that were logged since then, and whether as exhausted
 }
 
-// update is called under the tree's write lock after it has changed.
-func (g *sequenceMonitor) update(t *tree.Tree) {
-	if high := tree.SequencesOf(t).AnyHigh(); high != g.high.Load() {
-		g.high.Store(high)
-	}
-}
-
 // warn logs a counter when it becomes high, when it is exhausted, and again every sequenceWarnInterval.
 func (g *sequenceMonitor) warn(store *state.Store, log *slog.Logger, age time.Duration) {
 	if !g.high.Load() || age < g.checkAt {

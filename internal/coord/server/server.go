@@ -21,11 +21,12 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/sock"
 	"gopherwood/internal/platform/task"
+	"gopherwood/zk"
 )
 
 // Replicator is what the server needs of the replica that it is the state machine of. *replica.Replica is one.
@@ -63,8 +64,6 @@ type Server struct {
 	migration migration.Migration
 	history   historyserver.History
 	keeper    keeper
-	level     featureLevel
-	logTime   LogTime
 	memory    admission.Memory
 	replay    replayGuard
 	returns   returns
@@ -94,6 +93,8 @@ type Server struct {
 
 	// atomic
 	draining     atomic.Bool                      // Drain was called
+	atBaseLevel  atomic.Bool                      // the tree has reached tree.BaseLevel
+	tickMs       atomic.Int64                     // the clock at the last tick; 0: there was none
 	observes     atomic.Bool                      // it has no vote
 	zxid         atomic.Int64                     // the tree's last, as of the last batch
 	movedTo      atomic.Pointer[string]           // see clientAddr
@@ -110,7 +111,7 @@ type Server struct {
 	openings     admission.Turnstile // sessions being opened
 	long         admission.Turnstile // writes being proposed in pieces
 	large        admission.LargeRequests
-	quotaRefused quotaRefusals
+	quotaRefused metrics.Namespaces // writes
 	outcomes     outcomes
 	stint        sock.Stint // not used under a Runtime: a simulation's processor is its own
 
@@ -128,7 +129,9 @@ func New(cfg Config) (*Server, error) {
 		cfg: cfg, log: cfg.Log, stint: sock.Stint{Pieces: stintBursts},
 	}
 	s.Runner.Init(cfg.Runtime)
-	s.outcomes.time = &s.Runner
+	s.returns = returns{recentNs: int64(ms(cfg.MinSessionTimeoutMs) / 4), atNs: make(map[int64]int64)}
+	s.outcomes = outcomes{time: &s.Runner, last: uint64(s.Started.UnixNano()), waiting: make(map[uint64]chan zk.Code)}
+	s.stats.Followers = Followers{acks: make(map[uint16]*metrics.Latency), since: make(map[uint16]time.Time)}
 	s.registry.init(&s.cfg)
 	s.watches = watchGuard{
 		time: &s.Runner, conns: &s.registry, table: watch.New(cfg.Watches), capped: make(map[int64]watchCap),
@@ -170,11 +173,7 @@ func New(cfg Config) (*Server, error) {
 // Attach gives the server its replica, before Serve. The replica may have begun to apply its log.
 func (s *Server) Attach(rep Replicator) {
 	s.rep = rep
-	if timer, ok := rep.(interface {
-		Times(index uint64) meter.Times
-	}); ok {
-		s.observed.timer = timer
-	}
+	s.observed.timer, _ = rep.(stageTimer)
 	s.Attached.Store(true)
 	s.beginToCatchUp()
 	if !s.cfg.Manual {
@@ -222,7 +221,7 @@ func (c *catchingUp) Done(_ any, err error) {
 	}
 	switch {
 	case err == nil && tree.BelowBaseLevel(s.Tree):
-		if err := s.raiseToBaseLevel(afterwards(func() { s.rep.ReadIndex(c) })); err != nil {
+		if err := s.raiseToBaseLevel(replica.WaiterFunc(func(any, error) { s.rep.ReadIndex(c) })); err != nil {
 			s.rep.ReadIndex(c)
 		}
 	case err == nil && s.migration.DelaysServing():
@@ -321,19 +320,12 @@ func (s *Server) admitConn(c *conn) {
 func (s *Server) Drain(ctx context.Context) error {
 	s.draining.Store(true) // first, so that Serve knows why its listener is closed
 	s.stopAccepting(s.log)
-	tick := time.NewTicker(drainPoll)
-	defer tick.Stop()
-	for {
-		busy := s.busy()
-		if busy == 0 {
-			return nil
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+	for busy := s.busy(); busy > 0; busy = s.busy() {
+		if !concurrent.Sleep(ctx, drainPoll) {
 			return fmt.Errorf("server: %d connections still had requests in flight: %w", busy, ctx.Err())
 		}
 	}
+	return nil
 }
 
 // drainPoll is how often Drain looks whether everything is answered.

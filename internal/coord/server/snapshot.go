@@ -60,13 +60,8 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	if s.lastZxid() > 0 {
 		clients = s.killAll("this server was lagging and installed a snapshot")
 	}
-	s.zxid.Store(s.Tree.LastZxid())
-	s.sequences.update(s.Tree)
-	s.quotas.Update(s.Tree)
-	s.keeper.update(s.Tree)
-	s.level.update(s.Tree)
 	s.memory.Locks.Reset()
-	s.memory.Update(s.Tree)
+	s.treeChanged()
 	s.history.Recording.Restored()
 	s.replay.cover(s.replay.ops.Load())
 	s.migration.StateChanged(true)

@@ -4,8 +4,6 @@ import (
 	"io"
 	"sync/atomic"
 	"time"
-
-	"gopherwood/internal/platform/task"
 )
 
 // reasonStalled ends a handshake so that its client can try another server.
@@ -60,15 +58,11 @@ func (c *conn) limitStall(timeoutMs int32) error {
 
 // awaitStep waits for a step of the handshake, and fails if the connection has ended meanwhile.
 func (c *conn) awaitStep(b *barrier) error {
-	switch d, ok := task.Receive(&c.srv.Runner, b.done, c.handshakeLimit); {
-	case !ok:
-		return c.refuse("the handshake timed out waiting for a quorum")
-	case d.err != nil:
-		return d.err
-	case c.hasGivenUp():
+	err := b.awaitInHandshake(c)
+	if err == nil && c.hasGivenUp() {
 		return io.EOF
 	}
-	return nil
+	return err
 }
 
 // IsOutOfTouch says whether s refuses handshakes although it knows a leader, or would let go of any client that it

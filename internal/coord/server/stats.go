@@ -59,9 +59,6 @@ type Stats struct {
 	Replies   metrics.Sizes // of single replies
 	Proposals metrics.Sizes // of the commands that this server has applied
 
-	reads  metrics.Latency // of a server that does not observe its operations one by one; see Server.latencies
-	writes metrics.Latency
-
 	ops [opSlots]atomic.Int64
 }
 
@@ -69,7 +66,5 @@ type Stats struct {
 func (s *Stats) reset() {
 	s.Received.Store(0)
 	s.Sent.Store(0)
-	s.reads.Reset()
-	s.writes.Reset()
 	s.Replies.Reset()
 }

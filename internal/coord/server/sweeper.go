@@ -14,7 +14,7 @@ func (s *Server) runSweeper() {
 	sweep := replica.WaiterFunc(func(_ any, err error) {
 		if err == nil { // this is the loop goroutine
 			// This server's clock may be ahead of the majority's, which the ticks follow.
-			s.lead.Sweep(min(s.Now().UnixMilli(), s.logTime.NowMs()+replicaTick.Milliseconds()))
+			s.lead.Sweep(min(s.Now().UnixMilli(), s.LogTime().NowMs()+replicaTick.Milliseconds()))
 		}
 		pending.Store(false)
 	})

@@ -210,17 +210,17 @@ func TestQuotasOfAServer(t *testing.T) {
 	if got := e.members[0].server.Account().Quotas; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, not %+v", got, want)
 	}
-	if n := len(e.members[1].server.quotaRefused.counts()); n != 0 {
+	if n := len(e.members[1].server.quotaRefused.Counts()); n != 0 {
 		t.Error("the other server has refused nothing")
 	}
 }
 
 func TestNamespacesAreBounded(t *testing.T) {
-	var q quotaRefusals
+	var q metrics.Namespaces
 	for i := range maxNamespaces + 5 {
-		q.add(string(rune('一' + i)))
+		q.Count(string(rune('一' + i)))
 	}
-	if n := q.counts(); len(n) != maxNamespaces+1 || n[otherNamespaces] != 5 {
+	if n := q.Counts(); len(n) != maxNamespaces+1 || n[otherNamespaces] != 5 {
 		t.Errorf("%d namespaces, %d others", len(n), n[otherNamespaces])
 	}
 }

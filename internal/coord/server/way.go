@@ -195,9 +195,6 @@ func (s *Server) Followed(server uint16, snapshot bool) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.since == nil {
-		f.since = make(map[uint16]time.Time)
-	}
 	f.since[server] = s.Now()
 }
 
@@ -209,9 +206,6 @@ func (s *Server) Acked(server uint16, d time.Duration) {
 	f := &s.stats.Followers
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.acks == nil {
-		f.acks = make(map[uint16]*metrics.Latency)
-	}
 	if f.acks[server] == nil {
 		f.acks[server] = new(metrics.Latency)
 	}

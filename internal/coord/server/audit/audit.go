@@ -138,10 +138,8 @@ func (l *Log) Add(e *Event) {
 	}
 	l.pending = append(e.append(stamp(l.pending, l.now(), e.Result)), '\n')
 	l.lines++
-	l.kick()
+	concurrent.Notify(l.wake)
 }
-
-func (l *Log) kick() { concurrent.Notify(l.wake) }
 
 // Close writes what is left and ends the writer.
 func (l *Log) Close() error {
@@ -151,7 +149,7 @@ func (l *Log) Close() error {
 	l.mu.Lock()
 	closed := l.closed
 	l.closed = true
-	l.kick()
+	concurrent.Notify(l.wake)
 	l.mu.Unlock()
 	<-l.done
 	if closed || l.file == nil {
@@ -160,22 +158,16 @@ func (l *Log) Close() error {
 	return l.file.Close()
 }
 
-// take is all that waits to be written, with a line about what was lost. The buffer given back is used for what comes next.
-func (l *Log) take(spare []byte) (batch []byte, lines int, lost int64, closed bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	batch, lines, lost, closed = l.pending, l.lines, l.lost, l.closed
-	l.pending, l.lines, l.lost = spare[:0], 0, 0
-	return batch, lines, lost, closed
-}
-
 // write is the writer.
 func (l *Log) write() {
 	defer close(l.done)
 	var spare []byte
 	failing := false
 	for range l.wake {
-		batch, lines, lost, closed := l.take(spare)
+		l.mu.Lock()
+		batch, lines, lost, closed := l.pending, l.lines, l.lost, l.closed
+		l.pending, l.lines, l.lost = spare[:0], 0, 0
+		l.mu.Unlock()
 		if lost > 0 {
 			e := Event{Operation: opLost, Result: Failure}
 			batch = append(e.append(stamp(batch, l.now(), Failure)), fmt.Sprintf("\tlines=%d\n", lost)...)
@@ -225,13 +217,9 @@ func (l *Log) put(batch []byte) error {
 	return err
 }
 
-func (l *Log) open() error {
-	f, err := os.OpenFile(l.name, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	l.file = f
-	return nil
+func (l *Log) open() (err error) {
+	l.file, err = os.OpenFile(l.name, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	return err
 }
 
 // rotate replaces the previous file by the current one if more bytes would take that beyond half of the limit. It
@@ -262,7 +250,6 @@ func (l *Log) reopen() error {
 		if cerr := l.file.Close(); cerr != nil {
 			l.log.Debug("closing the audit log", "error", cerr)
 		}
-		l.file = nil
 	}
 	return l.open()
 }

@@ -129,18 +129,16 @@ func (l *Latency) Cumulative(bounds []float64) (count uint64, upTo map[float64]u
 }
 
 // Summary is the latency in ms, with quantiles.
-func (l *Latency) Summary() Summary {
-	const ms = float64(time.Millisecond)
-	v := Summary{Count: l.Count(), Sum: float64(l.Sum()) / ms, Low: float64(l.Min()) / ms, High: float64(l.Max()) / ms}
-	if v.Count > 0 {
-		v.Quantile = l.QuantileMs
-	}
-	return v
-}
+func (l *Latency) Summary() Summary { return l.summary(time.Millisecond) }
 
 // Basic is the latency in ms, with its median alone.
-func (l *Latency) Basic() Summary {
-	v := l.Summary()
-	v.Basic = true
+func (l *Latency) Basic() Summary { return l.Summary().basic() }
+
+func (l *Latency) summary(unit time.Duration) Summary {
+	in := func(d time.Duration) float64 { return float64(d) / float64(unit) }
+	v := Summary{Count: l.Count(), Sum: in(l.Sum()), Low: in(l.Min()), High: in(l.Max())}
+	if v.Count > 0 {
+		v.Quantile = func(q float64) float64 { return in(time.Millisecond) * l.QuantileMs(q) }
+	}
 	return v
 }

@@ -48,6 +48,18 @@ func (n *Namespaces) add(name string) *Spread {
 	return all[name]
 }
 
+// Count notes a request of no size.
+func (n *Namespaces) Count(name string) { n.find([]byte(name)).Add(0) }
+
+// Counts is how many requests each namespace has had.
+func (n *Namespaces) Counts() Keyed {
+	all := Keyed{}
+	for name, s := range n.Summaries() {
+		all[name] = s.Count
+	}
+	return all
+}
+
 // Summaries is what is shown of them.
 func (n *Namespaces) Summaries() ByKey[Summary] {
 	all := ByKey[Summary]{}

@@ -55,10 +55,7 @@ type Spread struct {
 }
 
 // Add takes in a number.
-func (p *Spread) Add(n int64) { p.AddAll(1, n) }
-
-// AddAll takes in the same number several times.
-func (p *Spread) AddAll(times, n int64) { p.values.Add(times, time.Duration(n)*time.Microsecond) }
+func (p *Spread) Add(n int64) { p.values.Add(1, time.Duration(n)*time.Microsecond) }
 
 // addSpan takes in count numbers that are sum together and lie between two others.
 func (p *Spread) addSpan(count, sum, low, high int64) {
@@ -67,12 +64,4 @@ func (p *Spread) addSpan(count, sum, low, high int64) {
 }
 
 // Summary is what is shown of it, with its median alone.
-func (p *Spread) Summary() Summary {
-	const one = float64(time.Microsecond)
-	l := &p.values
-	v := Summary{Count: l.Count(), Sum: float64(l.Sum()) / one, Low: float64(l.Min()) / one, High: float64(l.Max()) / one, Basic: true}
-	if v.Count > 0 {
-		v.Quantile = func(q float64) float64 { return 1000 * l.QuantileMs(q) }
-	}
-	return v
-}
+func (p *Spread) Summary() Summary { return p.values.summary(time.Microsecond).basic() }

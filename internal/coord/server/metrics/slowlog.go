@@ -43,11 +43,7 @@ type SlowRequest struct {
 
 // NewSlowLog is for requests that take so long, or longer; 0: for none.
 func NewSlowLog(atLeast time.Duration) *SlowLog {
-	l := &SlowLog{atLeastNs: int64(atLeast)}
-	if atLeast > 0 {
-		l.entries = make(chan SlowRequest, slowKept)
-	}
-	return l
+	return &SlowLog{atLeastNs: int64(atLeast), entries: make(chan SlowRequest, slowKept)}
 }
 
 // Is says whether that long is slow.
@@ -67,17 +63,12 @@ func (l *SlowLog) Add(r SlowRequest) {
 	}
 }
 
-// Write logs what has gathered.
+// Write logs what has gathered. One goroutine calls it.
 func (l *SlowLog) Write(log *slog.Logger) {
-	for range slowKept {
-		select {
-		case r := <-l.entries:
-			r.write(log)
-			l.keep(r)
-			continue
-		default:
-		}
-		break
+	for range len(l.entries) {
+		r := <-l.entries
+		r.write(log)
+		l.keep(r)
 	}
 	if n := l.lost.Swap(0); n > 0 {
 		log.Warn("too many slow requests; some were not logged", "not logged", n)

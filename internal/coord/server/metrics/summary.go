@@ -21,6 +21,11 @@ func (s *Summary) Mean() float64 {
 	return min(max(s.Sum/float64(s.Count), s.Low), s.High)
 }
 
+func (s Summary) basic() Summary {
+	s.Basic = true
+	return s
+}
+
 // Keyed is a figure's value for each of several keys.
 type Keyed = ByKey[int64]
 
