@@ -2,6 +2,7 @@ package admission
 
 import (
 	"bytes"
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -139,9 +140,7 @@ func (l *lockReserve) settle(grant *reserveGrant, t *tree.Tree, result any) {
 	for _, charge := range grant.charges {
 		exists := false
 		if applied {
-			if created := createdPath(res, charge.op); created != "" {
-				charge.path = strings.Clone(created)
-			}
+			charge.path = cmp.Or(strings.Clone(createdPath(res, charge.op)), charge.path)
 			_, _, _, exists = t.WatchState(charge.path)
 		}
 		if exists {

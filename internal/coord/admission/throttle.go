@@ -75,10 +75,11 @@ func (t *Throttle) Validate() error {
 
 // TokenBucket is the bucket (BlueThrottle). The zero time is the server's start.
 type TokenBucket struct {
-	cfg    Throttle
-	max    int64
-	local  bool // new sessions are local
-	random func() float64
+	// constant
+	cfg                Throttle
+	random             func() float64
+	max, fill          int64
+	newCost, renewCost int64 // what opening a session takes
 
 	mu sync.Mutex
 	// guarded by mu
@@ -89,26 +90,18 @@ type TokenBucket struct {
 	Deficit  metrics.Spread
 }
 
+// NewTokenBucket returns a full bucket. local says that new sessions are local.
 func NewTokenBucket(cfg Throttle, local bool) *TokenBucket {
-	b := &TokenBucket{cfg: cfg, max: int64(cfg.Tokens), local: local, random: rand.Float64}
-	if cfg.Weighted {
-		b.max *= int64(cfg.NewWeight)
+	if !cfg.Weighted {
+		cfg.NewWeight, cfg.RenewWeight, cfg.LocalWeight = 1, 1, 1
 	}
+	b := &TokenBucket{cfg: cfg, random: rand.Float64, newCost: int64(cfg.NewWeight), renewCost: int64(cfg.RenewWeight)}
+	b.max, b.fill = int64(cfg.Tokens)*b.newCost, int64(cfg.FillCount)*b.newCost
 	b.left = b.max
-	return b
-}
-
-// weight is what opening a session takes.
-func (b *TokenBucket) weight(renew bool) int64 {
-	switch {
-	case !b.cfg.Weighted:
-		return 1
-	case renew:
-		return int64(b.cfg.RenewWeight)
-	case b.local:
-		return int64(b.cfg.LocalWeight)
+	if local {
+		b.newCost = int64(cfg.LocalWeight)
 	}
-	return int64(b.cfg.NewWeight)
+	return b
 }
 
 // Take says whether a session may be opened, a new one or one that comes back.
@@ -119,14 +112,13 @@ func (b *TokenBucket) Take(nowMs int64, renew bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if since := nowMs - b.filledMs; since > int64(b.cfg.FillTimeMs) {
-		fill := int64(b.cfg.FillCount)
-		if b.cfg.Weighted {
-			fill *= int64(b.cfg.NewWeight)
-		}
-		b.left = int64(math.Min(float64(b.left)+float64(since)*float64(fill)/float64(b.cfg.FillTimeMs), float64(b.max)))
+		b.left = int64(math.Min(float64(b.left)+float64(since)*float64(b.fill)/float64(b.cfg.FillTimeMs), float64(b.max)))
 		b.filledMs = nowMs
 	}
-	need := b.weight(renew)
+	need := b.newCost
+	if renew {
+		need = b.renewCost
+	}
 	if (b.cfg.FreezeMs > 0 && b.drops(nowMs)) || b.left < need {
 		return false
 	}
@@ -231,28 +223,19 @@ func (t *Turnstile) giveUp(c Client) bool {
 }
 
 // Leave says that n are out again, and lets in who is next. No lock of a connection may be held.
-func (t *Turnstile) Leave(n int) {
-	if t.Limit != 0 {
-		t.admit(n, 0)
-	}
-}
+func (t *Turnstile) Leave(n int) { t.admit(n, 0) }
 
 // Pause keeps those who wait from being let in until Resume, so that a batch of the log wakes them all at its end.
-func (t *Turnstile) Pause() {
-	if t.Limit != 0 {
-		t.admit(0, +1)
-	}
-}
+func (t *Turnstile) Pause() { t.admit(0, +1) }
 
 // Resume ends a Pause. No lock of a connection may be held.
-func (t *Turnstile) Resume() {
-	if t.Limit != 0 {
-		t.admit(0, -1)
-	}
-}
+func (t *Turnstile) Resume() { t.admit(0, -1) }
 
 // admit adjusts the counts, and gives the free places to those who wait.
 func (t *Turnstile) admit(left, pauses int) {
+	if t.Limit == 0 {
+		return
+	}
 	t.mu.Lock()
 	t.inside -= left
 	t.pauses += pauses
