@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"errors"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/pprof"
@@ -25,15 +24,10 @@ type adminPorts struct {
 
 func (a *adminPorts) close() {
 	a.history.Close()
-	for _, h := range []*http.Server{a.http, a.metrics} {
-		if err := h.Close(); err != nil {
-			slog.Debug("closing the admin port", "error", err)
-		}
-	}
+	closePort(a.http)
+	closePort(a.metrics)
 	for _, l := range a.listeners { // those that were not served yet
-		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-			slog.Debug("closing the admin port", "error", err)
-		}
+		closePort(l)
 	}
 }
 

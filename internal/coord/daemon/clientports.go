@@ -1,10 +1,7 @@
 package daemon
 
 import (
-	"errors"
-	"log/slog"
 	"net"
-	"strconv"
 	"sync"
 
 	"gopherwood/internal/coord/admin/access"
@@ -63,9 +60,7 @@ func (p *clientPorts) listeners() (all []net.Listener) {
 
 func (p *clientPorts) close() {
 	for _, l := range p.listeners() {
-		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-			slog.Debug("closing a listener", "error", err)
-		}
+		closePort(l)
 	}
 }
 
@@ -134,7 +129,7 @@ func (p *clientPorts) describe() (all []any) {
 	if p.secure != nil {
 		all = append(all, "secureClients", p.secure.Addr().String())
 	} else if p.unified {
-		all = append(all, "tlsOnClientPort", strconv.FormatBool(true))
+		all = append(all, "tlsOnClientPort", "true")
 	}
 	return all
 }

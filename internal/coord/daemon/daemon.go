@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"gopherwood/internal/coord/history/historyapi"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/shutdown"
 	"gopherwood/internal/platform/vfs"
 	public "gopherwood/replica"
@@ -169,13 +169,7 @@ func (d *Daemon) serve() {
 }
 
 // background runs f on a goroutine, and adds a cleanup that ends f's context and waits for it.
-func (d *Daemon) background(f func(context.Context)) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { f(ctx) })
-	d.onStop(running.Wait)
-	d.onStop(cancel)
-}
+func (d *Daemon) background(f func(context.Context)) { d.onStop(concurrent.Start(f)) }
 
 // watch reports the first fatal error.
 func (d *Daemon) watch() {

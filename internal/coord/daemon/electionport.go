@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net"
 	"strconv"
 	"sync"
@@ -15,14 +14,12 @@ import (
 // electionPort is the second port of this server's server.N line. It is open while ZooKeepers may follow this ensemble: there they
 // ask who leads. They follow at the first port, which is also that of the servers here.
 type electionPort struct {
-	cfg *Config
-	log *slog.Logger
-
+	cfg  *Config
 	news latest[bool] // is told whether ZooKeepers may follow, so that the port is to be open
 }
 
 func newElectionPort(c *Config) *electionPort {
-	return &electionPort{cfg: c, log: c.Log, news: newLatest[bool]()}
+	return &electionPort{cfg: c, news: newLatest[bool]()}
 }
 
 // addr is where the port is to be, beside the one for the other servers; "" if this server has none.
@@ -49,34 +46,26 @@ func (p *electionPort) run(ctx context.Context, srv *server.Server) {
 	}
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	retry := time.NewTicker(portRetry)
-	defer retry.Stop()
 	var open net.Listener
 	defer func() {
 		if open != nil {
 			_ = open.Close() // once
 		}
 	}()
-	want, told := false, false
-	for {
-		select {
-		case want = <-p.news:
-		case <-retry.C:
-		case <-ctx.Done():
-			return
-		}
+	told := false
+	for want := range p.news.watch(ctx, portRetry) {
 		switch {
 		case want && open == nil:
 			l, err := p.listen(addr)
 			if err != nil {
 				if !told {
-					p.log.Warn("cannot bind the election port for ZooKeeper standbys; retrying", "address", addr, "error", err)
+					p.cfg.Log.Warn("cannot bind the election port for ZooKeeper standbys; retrying", "address", addr, "error", err)
 				}
 				told = true
 				continue
 			}
 			open, told = l, false
-			p.log.Info("accepting ZooKeeper standbys", "election port", l.Addr())
+			p.cfg.Log.Info("accepting ZooKeeper standbys", "election port", l.Addr())
 			serving.Go(func() { p.serve(l, srv, &serving) })
 		case !want && open != nil:
 			_ = open.Close() // once
@@ -99,7 +88,7 @@ func (p *electionPort) serve(l net.Listener, srv *server.Server, serving *sync.W
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			p.log.Warn("failed to accept a ZooKeeper connection", "error", err)
+			p.cfg.Log.Warn("failed to accept a ZooKeeper connection", "error", err)
 			time.Sleep(portRetry)
 		case len(room) == cap(room):
 			_ = nc.Close() // nothing was said

@@ -76,7 +76,7 @@ func (d *Door) prove(nc net.Conn) error {
 
 // standby is the same for ZooKeepers that follow.
 func (d *Door) standby(initLimit, syncLimit time.Duration) standby.Access {
-	quick := &quickDialer{network: d.network}
+	quick := &quickDialer{network: d.network, hosts: map[string]lookedUp{}}
 	s := standby.Access{
 		Dial: func(addr string) (net.Conn, error) { return d.connect(quick.dial, addr) }, Lookup: quick.lookup,
 		Users: d.Users, RequireLogin: d.Asks, Closed: d.Err, Authenticates: d.Asks || d.TLS != nil, InitLimit: initLimit, SyncLimit: syncLimit,

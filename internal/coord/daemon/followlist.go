@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"log/slog"
 	"os"
 	"slices"
 	"strconv"
@@ -24,7 +23,6 @@ const rereadEvery = time.Second
 type listFollower struct {
 	cfg   *Config
 	files *zoocfg.Follower // nil: there are none to be changed
-	log   *slog.Logger
 
 	news latest[string] // is told what /zookeeper/config says
 
@@ -34,7 +32,7 @@ type listFollower struct {
 }
 
 func newListFollower(c *Config) *listFollower {
-	f := &listFollower{cfg: c, log: c.Log, news: newLatest[string]()}
+	f := &listFollower{cfg: c, news: newLatest[string]()}
 	if c.File != nil {
 		f.files, f.known = c.File.Loaded.Follower(c.File.Name, c.Server.ID), c.File.Loaded.Servers
 	}
@@ -53,14 +51,10 @@ func (f *listFollower) run(ctx context.Context, rep *replica.Replica) {
 	if f.cfg.File == nil {
 		return
 	}
-	tick := time.NewTicker(rereadEvery)
-	defer tick.Stop()
-	for unwritten := ""; ; {
-		select {
-		case unwritten = <-f.news:
-		case <-tick.C:
-		case <-ctx.Done():
-			return
+	unwritten := ""
+	for config, isNew := range f.news.watch(ctx, rereadEvery) {
+		if isNew {
+			unwritten = config
 		}
 		status := rep.Status()
 		list := status.OwnList()
@@ -116,7 +110,7 @@ func isUnsettled(lines member.Lines, inFile []member.Line, s *replica.Status) bo
 func (f *listFollower) write(config string) {
 	err := f.files.Follow(config)
 	if err != nil && !f.failed {
-		f.log.Warn("cannot write the new membership to the configuration files, so their server list is stale; "+
+		f.cfg.Log.Warn("cannot write the new membership to the configuration files, so their server list is stale; "+
 			"make them and their directory writable for this user", "file", f.cfg.File.Name, "error", err)
 	}
 	f.failed = err != nil

@@ -1,5 +1,10 @@
 package daemon
 
+import (
+	"context"
+	"time"
+)
+
 // latest holds the last value that a part was told, until the part's goroutine takes it.
 type latest[T any] chan T
 
@@ -12,4 +17,22 @@ func (l latest[T]) tell(v T) {
 	default:
 	}
 	l <- v
+}
+
+// watch yields each value as it is told, and the last one again at every tick, until ctx ends. isNew tells the two
+// apart. Before the first value, ticks yield the zero value.
+func (l latest[T]) watch(ctx context.Context, every time.Duration) func(yield func(v T, isNew bool) bool) {
+	return func(yield func(T, bool) bool) {
+		var v T
+		for tick, more := time.Tick(every), true; more; {
+			select {
+			case v = <-l:
+				more = yield(v, true)
+			case <-tick:
+				more = yield(v, false)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
 }

@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"syscall"
@@ -20,6 +22,9 @@ func (c *Config) listen(kind PortKind, addr Address) (l net.Listener, err error)
 		l, err = c.Env.Listen(addr.String())
 	} else {
 		lc := net.ListenConfig{KeepAlive: -1} // sessions have timeouts of their own
+		if c.Clients.KeepAlive && (kind == ClientPort || kind == SecureClientPort) {
+			lc.KeepAlive = keepAliveEvery
+		}
 		l, err = lc.Listen(context.Background(), "tcp", addr.String())
 	}
 	if err != nil {
@@ -41,7 +46,7 @@ func (c *Config) listenClients(kind PortKind, addr Address) (net.Listener, error
 		}
 	}
 	if c.Clients.KeepAlive {
-		return keptAlive{l}, nil
+		return l, nil // WrapListener would turn it off
 	}
 	return sock.WrapListener(l)
 }
@@ -63,16 +68,9 @@ func setBacklog(l net.Listener, n int) error {
 	return failed
 }
 
-// keptAlive is a listener whose connections the system probes when they are silent.
-type keptAlive struct{ net.Listener }
-
-// Accept implements net.Listener.
-func (k keptAlive) Accept() (net.Conn, error) {
-	c, err := k.Listener.Accept()
-	if t, ok := c.(*net.TCPConn); ok && err == nil {
-		if err := t.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: keepAliveEvery, Interval: keepAliveEvery}); err != nil {
-			slog.Debug("setting keep-alive", "error", err)
-		}
+// closePort closes a listener or an HTTP server, which may be closed already.
+func closePort(port io.Closer) {
+	if err := port.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
+		slog.Debug("closing a listener", "error", err)
 	}
-	return c, err
 }

@@ -3,11 +3,9 @@ package daemon
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net"
 	"strconv"
 	"strings"
-	"time"
 
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/member"
@@ -16,52 +14,38 @@ import (
 // portMover makes the port without TLS the one that a reconfig has given, as ZooKeeper does: the clients that are
 // connected stay. While the new port cannot be had, the old one stays open.
 type portMover struct {
-	cfg   *Config
-	ports *clientPorts
-	srv   *server.Server
-	log   *slog.Logger
-
-	host string // the interface of the open port; owned by the goroutine
+	cfg    *Config
+	ports  *clientPorts
+	srv    *server.Server
+	failed chan<- error
+	host   string // the interface of the open port; owned by the goroutine
 
 	news latest[string] // is told the addresses that reconfigs give
 }
 
 func newPortMover(c *Config, ports *clientPorts) *portMover {
-	return &portMover{cfg: c, ports: ports, log: c.Log, host: c.Clients.Plain.Host, news: newLatest[string]()}
+	return &portMover{cfg: c, ports: ports, host: c.Clients.Plain.Host, news: newLatest[string]()}
 }
 
 // run follows what it is told, until ctx ends.
 func (m *portMover) run(ctx context.Context, srv *server.Server, failed chan<- error) {
-	m.srv = srv
-	retry := time.NewTicker(portRetry)
-	defer retry.Stop()
-	var want string
-	told := false
-	for {
-		select {
-		case want = <-m.news:
-			told = false
-		case <-retry.C:
-		case <-ctx.Done():
-			return
-		}
-		if want == "" {
+	m.srv, m.failed = srv, failed
+	pending := false
+	for want, isNew := range m.news.watch(ctx, portRetry) {
+		if !isNew && !pending {
 			continue
 		}
-		if err := m.move(want, failed); err != nil {
-			if !told {
-				m.log.Error("cannot bind the client port set by a reconfig; keeping the old port and retrying", "address", want, "error", m.cfg.Explain(err))
-			}
-			told = true
-			continue
+		err := m.move(want)
+		if err != nil && isNew {
+			m.cfg.Log.Error("cannot bind the client port set by a reconfig; keeping the old port and retrying", "address", want, "error", m.cfg.Explain(err))
 		}
-		want = ""
+		pending = err != nil
 	}
 }
 
 // move opens the port of addr and closes the one that was open. clientPortAddress wins over the interface in addr, and
 // with an advertised address nothing moves: then what clients are told is not where this server listens.
-func (m *portMover) move(addr string, failed chan<- error) error {
+func (m *portMover) move(addr string) error {
 	host, p, err := net.SplitHostPort(addr)
 	if err != nil {
 		return err
@@ -79,7 +63,7 @@ func (m *portMover) move(addr string, failed chan<- error) error {
 		return err
 	}
 	if port == m.ports.port() {
-		return m.rebind(host, port, failed)
+		return m.rebind(host, port)
 	}
 	l, err := m.cfg.listenClients(ClientPort, Address{host, port})
 	if err != nil {
@@ -87,17 +71,15 @@ func (m *portMover) move(addr string, failed chan<- error) error {
 	}
 	m.host = host
 	old := m.ports.replace(l)
-	m.ports.servePlain(m.srv, l, failed)
-	if err := old.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-		m.log.Debug("closing a listener", "error", err)
-	}
-	m.log.Info("client port changed by a reconfig", "from", old.Addr(), "to", l.Addr())
+	m.ports.servePlain(m.srv, l, m.failed)
+	closePort(old)
+	m.cfg.Log.Info("client port changed by a reconfig", "from", old.Addr(), "to", l.Addr())
 	return nil
 }
 
 // rebind moves the port to another interface, for which it has to be closed first. If that can't be had, it is opened again
 // where it was.
-func (m *portMover) rebind(host string, port int, failed chan<- error) error {
+func (m *portMover) rebind(host string, port int) error {
 	trial, err := m.cfg.listen(ClientPort, Address{Host: host})
 	if err != nil {
 		return err
@@ -106,12 +88,12 @@ func (m *portMover) rebind(host string, port int, failed chan<- error) error {
 	l, why := m.cfg.listenClients(ClientPort, Address{host, port})
 	if why == nil {
 		m.host = host
-		m.log.Info("client address changed by a reconfig", "to", l.Addr())
+		m.cfg.Log.Info("client address changed by a reconfig", "to", l.Addr())
 	} else if l, err = m.cfg.listenClients(ClientPort, Address{m.host, port}); err != nil {
-		failed <- err
+		m.failed <- err
 		return err
 	}
 	m.ports.replace(l)
-	m.ports.servePlain(m.srv, l, failed)
+	m.ports.servePlain(m.srv, l, m.failed)
 	return errors.Join(err, m.cfg.Explain(why))
 }

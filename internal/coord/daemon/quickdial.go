@@ -42,11 +42,8 @@ func (d *quickDialer) lookup(ctx context.Context, host string) ([]string, error)
 		r.ips, r.err = d.network.Resolve(ctx, host)
 		r.at = time.Now()
 		d.mu.Lock()
-		defer d.mu.Unlock()
-		if d.hosts == nil {
-			d.hosts = map[string]lookedUp{}
-		}
 		d.hosts[host] = r
+		d.mu.Unlock()
 	}
 	return r.ips, r.err
 }
