@@ -89,34 +89,31 @@ func ParseJAAS(text string) (map[string][]Login, error) {
 	p := jaas{text: text, line: 1}
 	sections := make(map[string][]Login)
 	modules := 0
-	for {
-		name, err := p.next()
-		if err != nil || name.kind == tokenEnd {
-			return sections, err
-		}
+	for name := p.next(); name.kind != tokenEnd; name = p.next() {
 		if name.kind == tokenSign {
-			return nil, p.expected("the name of a section")
+			p.fail("expected the name of a section")
+		} else if _, twice := sections[name.text]; twice {
+			p.fail("duplicate section %q", short(name.text))
 		}
-		if _, twice := sections[name.text]; twice {
-			return nil, fmt.Errorf("line %d: duplicate section %q", p.line, short(name.text))
-		}
-		logins, err := p.section()
-		if err != nil {
-			return nil, err
-		}
+		logins := p.section()
 		if modules += len(logins) + 1; modules > maxEntries {
-			return nil, fmt.Errorf("line %d: more than %d sections and modules", p.line, maxEntries)
+			p.fail("more than %d sections and modules", maxEntries)
 		}
 		if len(logins) > 0 { // an empty section counts as none
 			sections[name.text] = logins
 		}
 	}
+	if p.err != nil {
+		return nil, p.err
+	}
+	return sections, nil
 }
 
 // jaas is the state of a parse.
 type jaas struct {
 	text string // what is left
 	line int
+	err  error // the first one; there are no more tokens after it
 }
 
 type tokenKind uint8
@@ -133,95 +130,76 @@ type token struct {
 	text string
 }
 
-func (p *jaas) expected(what string) error { return fmt.Errorf("line %d: expected %s", p.line, what) }
+func (t token) isString() bool { return t.kind == tokenWord || t.kind == tokenQuoted }
+
+// fail ends the parse at the current line, unless it has failed already.
+func (p *jaas) fail(format string, args ...any) {
+	if p.err == nil {
+		p.text, p.err = "", fmt.Errorf("line %d: %w", p.line, fmt.Errorf(format, args...))
+	}
+}
 
 // section reads { module flag options ; … } ;
-func (p *jaas) section() ([]Login, error) {
-	if err := p.sign("{"); err != nil {
-		return nil, err
-	}
-	var logins []Login
-	for {
-		t, err := p.next()
-		switch {
-		case err != nil:
-			return nil, err
-		case t == (token{tokenSign, "}"}):
-			return logins, p.sign(";")
-		case t.kind != tokenWord && t.kind != tokenQuoted:
-			return nil, p.expected("the class of a module, or }")
-		case len(logins) >= maxEntries:
-			return nil, fmt.Errorf("line %d: more than %d modules", p.line, maxEntries)
+func (p *jaas) section() (logins []Login) {
+	p.sign("{")
+	for t := p.next(); p.err == nil && t != (token{tokenSign, "}"}); t = p.next() {
+		if !t.isString() {
+			p.fail("expected the class of a module, or }")
+		} else if len(logins) >= maxEntries {
+			p.fail("more than %d modules", maxEntries)
 		}
-		l := Login{Module: t.text, Options: make(map[string]string)}
-		if err := p.module(&l); err != nil {
-			return nil, err
-		}
-		logins = append(logins, l)
+		logins = append(logins, p.module(t.text))
 	}
+	p.sign(";")
+	return logins
 }
 
 // module reads what comes behind the class: flag option=value … ;
-func (p *jaas) module(l *Login) error {
-	flag, err := p.next()
-	if err != nil {
-		return err
-	}
-	l.Flag = strings.ToLower(flag.text)
+func (p *jaas) module(class string) Login {
+	l := Login{Module: class, Flag: strings.ToLower(p.next().text), Options: make(map[string]string)}
 	if l.Flag != "required" && l.Flag != "requisite" && l.Flag != "sufficient" && l.Flag != "optional" {
-		return p.expected("required, requisite, sufficient or optional after the class of a module")
+		p.fail("expected required, requisite, sufficient or optional after the class of a module")
 	}
-	for {
-		key, err := p.next()
-		switch {
-		case err != nil:
-			return err
-		case key == (token{tokenSign, ";"}):
-			return nil
-		case key.kind != tokenWord && key.kind != tokenQuoted:
-			return p.expected("an option, or ; after the last one")
-		case len(l.Options) >= maxOptions:
-			return fmt.Errorf("line %d: more than %d options", p.line, maxOptions)
+	for key := p.next(); p.err == nil && key != (token{tokenSign, ";"}); key = p.next() {
+		if !key.isString() {
+			p.fail("expected an option, or ; after the last one")
+		} else if len(l.Options) >= maxOptions {
+			p.fail("more than %d options", maxOptions)
 		}
-		if err := p.sign("="); err != nil {
-			return err
-		}
-		value, err := p.next()
-		switch {
-		case err != nil:
-			return err
-		case value.kind != tokenWord && value.kind != tokenQuoted:
-			return p.expected("the value of an option")
+		p.sign("=")
+		value := p.next()
+		if !value.isString() {
+			p.fail("expected the value of an option")
 		}
 		l.Options[key.text] = value.text // the last one counts
 	}
+	return l
 }
 
-func (p *jaas) sign(s string) error {
-	t, err := p.next()
-	if err == nil && t != (token{tokenSign, s}) {
-		err = p.expected(s)
+func (p *jaas) sign(s string) {
+	if p.next() != (token{tokenSign, s}) {
+		p.fail("expected %s", s)
 	}
-	return err
 }
 
 // next reads a token, behind spaces and comments.
-func (p *jaas) next() (token, error) {
-	t, err := p.token()
-	if bad := textfile.Check(t.text); bad != nil {
-		return token{}, fmt.Errorf("line %d: %w", p.line, bad)
+func (p *jaas) next() token {
+	p.skip()
+	t := p.token()
+	if err := textfile.Check(t.text); err != nil {
+		p.fail("%w", err)
 	}
-	return t, err
+	return t
 }
 
-func (p *jaas) token() (token, error) {
-	if err := p.skip(); err != nil || p.text == "" {
-		return token{}, err
+func (p *jaas) token() token {
+	if p.text == "" {
+		return token{}
 	}
 	switch c := p.text[0]; c {
 	case '{', '}', ';', '=':
 		p.text = p.text[1:]
-		return token{tokenSign, string(c)}, nil
+		return token{tokenSign, string(c)}
 	case '"', '\'':
 		return p.quoted(c)
 	}
@@ -236,11 +214,11 @@ func (p *jaas) token() (token, error) {
 	}
 	t := token{tokenWord, p.text[:n]}
 	p.text = p.text[n:]
-	return t, nil
+	return t
 }
 
 // skip leaves out spaces, // comments, # comments and /* comments */.
-func (p *jaas) skip() error {
+func (p *jaas) skip() {
 	for p.text != "" {
 		switch {
 		case p.text[0] == '\n':
@@ -256,31 +234,27 @@ func (p *jaas) skip() error {
 		case strings.HasPrefix(p.text, "/*"):
 			comment, rest, ok := strings.Cut(p.text[2:], "*/")
 			if !ok {
-				return p.expected("*/ at the end of a comment")
+				p.fail("expected */ at the end of a comment")
+				return
 			}
 			p.line += strings.Count(comment, "\n")
 			p.text = rest
 		default:
-			return nil
+			return
 		}
 	}
-	return nil
 }
 
 var octal = regexp.MustCompile(`^([0-3][0-7]{0,2}|[4-7][0-7]?)`)
 
-var errQuote = errors.New("unterminated string, or a line break inside a string")
-
 // quoted reads a string, with Java's escapes.
-func (p *jaas) quoted(quote byte) (token, error) {
+func (p *jaas) quoted(quote byte) token {
 	var b strings.Builder
-	for i := 1; i < len(p.text); i++ {
+	for i := 1; i < len(p.text) && p.text[i] != '\n' && p.text[i] != '\r'; i++ {
 		switch c := p.text[i]; {
 		case c == quote:
 			p.text = p.text[i+1:]
-			return token{tokenQuoted, b.String()}, nil
-		case c == '\n' || c == '\r':
-			return token{}, fmt.Errorf("line %d: %w", p.line, errQuote)
+			return token{tokenQuoted, b.String()}
 		case c == '\\' && i+1 < len(p.text):
 			i++
 			if digits := octal.FindString(p.text[i:min(i+3, len(p.text))]); digits != "" {
@@ -294,7 +268,8 @@ func (p *jaas) quoted(quote byte) (token, error) {
 			b.WriteByte(c)
 		}
 	}
-	return token{}, fmt.Errorf("line %d: %w", p.line, errQuote)
+	p.fail("unterminated string, or a line break inside a string")
+	return token{}
 }
 
 // unescaped is the byte behind a backslash (java.io.StreamTokenizer).
