@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -29,13 +30,16 @@ type Notes struct {
 	all   bool
 
 	bell chan struct{}
-	quit chan struct{}
+	open context.Context // ends with Close
+	quit context.CancelFunc
 	wg   sync.WaitGroup
 }
 
 // NewNotes is for up to so many paths. Between two looks is a pause, which is share times as long as a look at least.
 func NewNotes(most int, pause time.Duration, share int) *Notes {
-	return &Notes{max: most, pause: pause, share: share, paths: map[string]bool{}, bell: make(chan struct{}, 1), quit: make(chan struct{})}
+	n := &Notes{max: most, pause: pause, share: share, paths: map[string]bool{}, bell: make(chan struct{}, 1)}
+	n.open, n.quit = context.WithCancel(context.Background())
+	return n
 }
 
 // Wanted says whether anything is looked at: else a change need not be looked into.
@@ -76,24 +80,17 @@ func (n *Notes) ring() { concurrent.Notify(n.bell) }
 func (n *Notes) Start(look func(paths []string, all bool)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.begun.Load() || concurrent.IsClosed(n.quit) {
+	if n.begun.Load() || n.open.Err() != nil {
 		return
 	}
 	n.begun.Store(true)
 	n.all = true
 	n.ring()
 	n.wg.Go(func() {
-		for {
-			select {
-			case <-n.bell:
-			case <-n.quit:
-				return
-			}
+		for concurrent.Await(n.open, n.bell) == nil {
 			began := time.Now()
 			look(n.take())
-			select {
-			case <-time.After(max(n.pause, time.Duration(n.share)*time.Since(began))):
-			case <-n.quit:
+			if !concurrent.Sleep(n.open, max(n.pause, time.Duration(n.share)*time.Since(began))) {
 				return
 			}
 		}
@@ -110,12 +107,12 @@ func (n *Notes) take() (paths []string, all bool) {
 }
 
 // Done is closed when the looking has to end.
-func (n *Notes) Done() <-chan struct{} { return n.quit }
+func (n *Notes) Done() <-chan struct{} { return n.open.Done() }
 
 // Close ends the looking, and nothing starts it any more.
 func (n *Notes) Close() {
 	n.mu.Lock()
-	close(n.quit)
+	n.quit()
 	n.mu.Unlock()
 	n.wg.Wait()
 }

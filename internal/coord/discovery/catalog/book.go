@@ -79,10 +79,7 @@ func (b *Book) Put(path string, data []byte) {
 	}
 	r.Service, r.rank = root.under(r.Service), rank
 	b.note(path, r.Service)
-	if b.records[r.Service] == nil {
-		b.records[r.Service] = map[string]Record{}
-	}
-	b.records[r.Service][path] = r
+	b.records[r.Service] = put(b.records[r.Service], path, r)
 	b.place(&r, 1)
 }
 
@@ -124,9 +121,7 @@ func (b *Book) Drop(path string) {
 	if records := b.records[name]; records != nil {
 		r := records[path]
 		b.place(&r, -1)
-		if delete(records, path); len(records) == 0 {
-			delete(b.records, name)
-		}
+		drop(b.records, name, path)
 		delete(b.services, name)
 	}
 }
@@ -142,32 +137,36 @@ func (b *Book) place(r *Record, by int) {
 			continue
 		}
 		key := addr.String()
-		services := b.places[key]
-		if services == nil {
-			services = map[string]int{}
-			b.places[key] = services
-		}
-		if services[r.Service] += by; services[r.Service] == 0 {
-			delete(services, r.Service)
-		}
-		if len(services) == 0 {
-			delete(b.places, key)
+		n := b.places[key][r.Service] + by
+		b.places[key] = put(b.places[key], r.Service, n)
+		if n == 0 {
+			drop(b.places, key, r.Service)
 		}
 	}
 }
 
 func (b *Book) countSource(r *Record, by int) {
-	sources := b.sources[r.Service]
-	if sources == nil {
-		sources = map[string]source{}
-		b.sources[r.Service] = sources
+	n := b.sources[r.Service][r.source].instances + by*len(r.Instances)
+	b.sources[r.Service] = put(b.sources[r.Service], r.source, source{n, r.rank})
+	if n == 0 {
+		drop(b.sources, r.Service, r.source)
 	}
-	sources[r.source] = source{sources[r.source].instances + by*len(r.Instances), r.rank}
-	if sources[r.source].instances == 0 {
-		delete(sources, r.source)
+}
+
+// put sets an entry of a map, which it makes if that is nil.
+func put[V any](m map[string]V, key string, value V) map[string]V {
+	if m == nil {
+		m = make(map[string]V)
 	}
-	if len(sources) == 0 {
-		delete(b.sources, r.Service)
+	m[key] = value
+	return m
+}
+
+// drop deletes an entry of an inner map, and that map with its last entry.
+func drop[V any](m map[string]map[string]V, outer, inner string) {
+	delete(m[outer], inner)
+	if len(m[outer]) == 0 {
+		delete(m, outer)
 	}
 }
 

@@ -83,15 +83,9 @@ func (i *Instance) namedPort(name, host string, port uint16) {
 	if name == "" || host != "" && !isHost(host) {
 		return
 	}
-	if i.Ports == nil {
-		i.Ports = make(map[string]uint16)
-	}
-	i.Ports[name] = port
+	i.Ports = put(i.Ports, name, port)
 	if host != "" && host != i.Host {
-		if i.Hosts == nil {
-			i.Hosts = make(map[string]string)
-		}
-		i.Hosts[name] = host
+		i.Hosts = put(i.Hosts, name, host)
 	}
 }
 
@@ -107,10 +101,7 @@ func (i *Instance) drain() {
 
 func (i *Instance) meta(key, value string) {
 	if value != "" {
-		if i.Meta == nil {
-			i.Meta = make(map[string]string)
-		}
-		i.Meta[key] = value
+		i.Meta = put(i.Meta, key, value)
 	}
 }
 

@@ -73,7 +73,7 @@ func (b *Book) assemble(name string, records map[string]Record) *Service {
 func (b *Book) owner(name string) (source string, conflicts []Problem) {
 	sources := slices.Sorted(maps.Keys(b.sources[name]))
 	rank := func(source string) int { return b.sources[name][source].rank }
-	var first, exact []string
+	var first []string
 	for _, source := range sources {
 		switch {
 		case len(first) == 0 || rank(source) < rank(first[0]):
@@ -82,11 +82,7 @@ func (b *Book) owner(name string) (source string, conflicts []Problem) {
 			first = append(first, source)
 		}
 	}
-	for _, source := range first {
-		if source == exactPath(source) {
-			exact = append(exact, source)
-		}
-	}
+	exact := slices.DeleteFunc(slices.Clone(first), func(source string) bool { return source != exactPath(source) })
 	switch {
 	case len(exact) == 1:
 		source = exact[0]

@@ -47,7 +47,9 @@ func (s *Server) answer(q *dns.Msg, tcp bool) *dns.Msg {
 	m.Truncated = incomplete || len(m.Answer)+len(m.Ns) < records // additional records are optional (RFC 2181, 9)
 	if tcp && m.Truncated {                                       // there is no more to be had
 		m.Truncated = false
-		s.warnCut(q.Question[0].Name)
+		s.cutWarning.Do(func() {
+			s.log.Warn("a DNS response exceeds 64 KiB; some instances are omitted", "name", q.Question[0].Name)
+		})
 	}
 	return m
 }

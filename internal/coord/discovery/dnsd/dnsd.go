@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"golang.org/x/time/rate"
 
 	"gopherwood/internal/coord/discovery/catalog"
 	"gopherwood/internal/coord/discovery/hosts"
@@ -59,14 +60,14 @@ type Server struct {
 	log    *slog.Logger
 	Counts Counts
 
-	warned   atomic.Int64 // when it was said last that an answer was too long, in Unix seconds
-	udp, tcp *dns.Server
-	wg       sync.WaitGroup
+	cutWarning rate.Sometimes // that an answer over TCP was too long
+	udp, tcp   *dns.Server
+	wg         sync.WaitGroup
 }
 
 // New checks the zones.
 func New(cfg Config) (*Server, error) {
-	s := &Server{cfg: cfg, log: cmp.Or(cfg.Log, slog.Default())}
+	s := &Server{cfg: cfg, log: cmp.Or(cfg.Log, slog.Default()), cutWarning: rate.Sometimes{Interval: warnEvery}}
 	if len(cfg.Zones) == 0 {
 		return nil, errors.New("no DNS zone is configured")
 	}
@@ -93,6 +94,7 @@ func (s *Server) Listen(addr string) error {
 	}
 	handler := dns.HandlerFunc(s.serve)
 	limited := &bounded{Listener: l, room: make(chan struct{}, cmp.Or(s.cfg.MaxConns, maxConns)), log: s.log}
+	limited.warning.Interval = warnEvery
 	s.tcp = &dns.Server{Listener: limited, Handler: handler, IdleTimeout: func() time.Duration { return connIdle }}
 	s.udp = &dns.Server{PacketConn: pc, Handler: handler, UDPSize: maxUDPBytes}
 	for _, srv := range []*dns.Server{s.tcp, s.udp} {
@@ -141,20 +143,12 @@ func (s *Server) serve(w dns.ResponseWriter, q *dns.Msg) {
 	_ = w.WriteMsg(m) // whoever asked asks again
 }
 
-// warnCut says now and then that an answer over TCP was too long.
-func (s *Server) warnCut(name string) {
-	now := time.Now().Unix()
-	if last := s.warned.Load(); now-last >= warnSeconds && s.warned.CompareAndSwap(last, now) {
-		s.log.Warn("a DNS response exceeds 64 KiB; some instances are omitted", "name", name)
-	}
-}
-
 // bounded is a listener with so many connections at a time. Who comes when there is no room is hung up on.
 type bounded struct {
 	net.Listener
-	room   chan struct{}
-	log    *slog.Logger
-	warned time.Time // owned by the caller of Accept
+	room    chan struct{}
+	log     *slog.Logger
+	warning rate.Sometimes
 }
 
 // Accept implements net.Listener.
@@ -169,10 +163,7 @@ func (b *bounded) Accept() (net.Conn, error) {
 			return &counted{Conn: nc, leave: sync.OnceFunc(func() { <-b.room })}, nil
 		default:
 			_ = nc.Close() // nothing was said
-			if time.Since(b.warned) >= warnSeconds*time.Second {
-				b.warned = time.Now()
-				b.log.Warn("too many DNS connections over TCP; refusing new ones", "limit", cap(b.room))
-			}
+			b.warning.Do(func() { b.log.Warn("too many DNS connections over TCP; refusing new ones", "limit", cap(b.room)) })
 		}
 	}
 }

@@ -13,8 +13,8 @@ const (
 	// anyTries is how often one of many is drawn before all are looked at: most are up.
 	anyTries = 8
 
-	// warnSeconds is how often a line is logged that anybody can bring about.
-	warnSeconds = 60
+	// warnEvery is how often a line is logged that anybody can bring about.
+	warnEvery = time.Minute
 
 	// maxConns bounds the connections over TCP, idle ones too, and connIdle is how long one may say nothing.
 	maxConns = 1000

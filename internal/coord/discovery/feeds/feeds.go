@@ -21,10 +21,8 @@ import (
 	"gopherwood/internal/platform/adminhttp"
 )
 
-const (
-	// maxWait is how long a question for news may wait; the admin port gives up after twice that.
-	maxWait = time.Minute
-)
+// maxWait is how long a question for news may wait; the admin port gives up after twice that.
+const maxWait = time.Minute
 
 // Config is what the feeds need.
 type Config struct {

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 const (
@@ -96,10 +98,7 @@ func (c *Cache) Resolve(hosts []string) [][]netip.Addr {
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	for _, done := range pending {
-		select {
-		case <-done:
-		case <-ctx.Done():
-		}
+		_ = concurrent.Await(ctx, done) // what has not come is left out
 	}
 	return c.Cached(hosts)
 }
