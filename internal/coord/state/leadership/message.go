@@ -43,16 +43,16 @@ func SessionReports(heard []int64) iter.Seq[[]byte] {
 		for first := true; first || len(heard) > 0; first = false {
 			part := heard[:min(len(heard), maxReportIDs)]
 			heard = heard[len(part):]
-			b := make([]byte, 1, 1+8*len(part))
-			b[0] = kindSessions
-			for _, id := range part {
-				b = binary.LittleEndian.AppendUint64(b, uint64(id))
-			}
-			if !yield(b) {
+			if !yield(appendSessions([]byte{kindSessions}, part...)) {
 				return
 			}
 		}
 	}
+}
+
+func appendSessions(b []byte, ids ...int64) []byte {
+	b, _ = binary.Append(b, binary.LittleEndian, ids) // it fails only for other types
+	return b
 }
 
 // AddressReport is the datagram that tells the leader where clients reach this server; nil: there is nothing to tell.
@@ -70,10 +70,10 @@ func ReconfigMessage(number uint64, request []byte) []byte {
 
 // RevalidateMessage asks the leader to confirm that a session is not expiring, and to give it its full timeout.
 func RevalidateMessage(number uint64, session int64) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64([]byte{kindRevalidate}, number), uint64(session))
+	return appendSessions(binary.LittleEndian.AppendUint64([]byte{kindRevalidate}, number), session)
 }
 
-// MemoryReport is what a server with a memory limit tells the others.
+// MemoryReport is what a server with a memory limit tells the others. Its fields are in the order of the datagram.
 type MemoryReport struct {
 	DataLimit int64 // the highest tree.Footprint that it can hold
 	Short     bool  // it is short of memory, whatever the footprint is
@@ -82,13 +82,7 @@ type MemoryReport struct {
 
 // Message is the datagram.
 func (r MemoryReport) Message() []byte {
-	b := append(binary.LittleEndian.AppendUint64([]byte{kindMemory}, uint64(r.DataLimit)), 0, 0)
-	if r.Short {
-		b[9] = 1
-	}
-	if r.High {
-		b[10] = 1
-	}
+	b, _ := binary.Append([]byte{kindMemory}, binary.LittleEndian, r) // its fields have fixed sizes
 	return b
 }
 

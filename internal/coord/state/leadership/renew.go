@@ -8,11 +8,7 @@ import (
 
 // RenewMessage asks the leader to restart the timeouts of at most MaxRenewIDs sessions, and to acknowledge that.
 func RenewMessage(number uint64, sessions []int64) []byte {
-	b := binary.LittleEndian.AppendUint64(append(make([]byte, 0, 9+8*len(sessions)), kindRenew), number)
-	for _, id := range sessions {
-		b = binary.LittleEndian.AppendUint64(b, uint64(id))
-	}
-	return b
+	return appendSessions(binary.LittleEndian.AppendUint64([]byte{kindRenew}, number), sessions...)
 }
 
 // ParseRenewed reads the response to a RenewMessage. It has one byte for each session: 1 if the session has its full

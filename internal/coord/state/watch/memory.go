@@ -9,10 +9,8 @@ func (t *Table) Bytes() (used, spare int64) {
 
 // BytesOf estimates the memory of w's watches, as if no other watcher shared their paths.
 func (t *Table) BytesOf(w Handle) int64 {
-	if int(w) >= len(t.owners) {
-		return 0
-	}
-	return int64(t.owners[w].count)*(recordBytes+entryBytes) + t.owners[w].nameBytes
+	o := t.ownerOf(w)
+	return int64(o.count)*(recordBytes+entryBytes) + o.nameBytes
 }
 
 // Compact frees the spare memory. It takes about as long as adding the remaining watches did.

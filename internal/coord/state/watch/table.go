@@ -106,6 +106,14 @@ func (t *Table) clear() {
 	t.freeEntry, t.freeRecord = none, none
 }
 
+// ownerOf is the side of a watcher, which is empty if that has never watched.
+func (t *Table) ownerOf(w Handle) owner {
+	if int(w) >= len(t.owners) {
+		return owner{}
+	}
+	return t.owners[w]
+}
+
 func key(path uint32, w Handle) uint64 { return uint64(path)<<32 | uint64(w) }
 
 // Add makes w watch path in the given ways, besides those that it has already. path is copied if it has to be kept. The
@@ -184,12 +192,7 @@ func (t *Table) Forget(w Handle, n int) (more bool) {
 }
 
 // Of is how many paths w watches.
-func (t *Table) Of(w Handle) int {
-	if int(w) >= len(t.owners) {
-		return 0
-	}
-	return int(t.owners[w].count)
-}
+func (t *Table) Of(w Handle) int { return int(t.ownerOf(w).count) }
 
 // Counts sums a table up.
 type Counts struct {
@@ -206,10 +209,7 @@ func (t *Table) Counts() Counts {
 
 // WalkOf yields the paths that w watches, the newest first, until yield returns false.
 func (t *Table) WalkOf(w Handle, yield func(path string) bool) {
-	if int(w) >= len(t.owners) {
-		return
-	}
-	for i := t.owners[w].first; i != none; i = t.records[i].nextOfWatcher {
+	for i := t.ownerOf(w).first; i != none; i = t.records[i].nextOfWatcher {
 		if !yield(t.entries[t.records[i].path].name) {
 			return
 		}
