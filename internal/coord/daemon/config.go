@@ -8,10 +8,12 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"strings"
 	"time"
 
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/discovery/catalog"
+	"gopherwood/internal/coord/discovery/dnsd"
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/leadership"
@@ -225,4 +227,18 @@ func (c *Config) serverConfig(port int) server.Config {
 	s.ClientAddr, s.Log = c.ClientAddr(port), c.Log
 	s.NoClientAddr = s.ClientAddr == ""
 	return s
+}
+
+// Check returns the error that Start would return for the settings themselves. It opens no port and no file.
+func Check(cfg Config) error {
+	cfg.setDefaults()
+	if err := cfg.Server.Check(); err != nil {
+		return &SetupError{PartServer, err}
+	}
+	if f := &cfg.Names; len(f.Roots) > 0 && f.DNS.Port != 0 {
+		if _, err := dnsd.New(dnsd.Config{Zones: strings.Split(f.Zones, ",")}); err != nil {
+			return &SetupError{PartDNSZones, err}
+		}
+	}
+	return nil
 }

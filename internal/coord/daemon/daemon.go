@@ -14,8 +14,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/admin/console"
+	"gopherwood/internal/coord/admin/health"
 	"gopherwood/internal/coord/history/historyapi"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/replica"
@@ -310,4 +312,9 @@ func reachable(a net.Addr) string {
 		return net.JoinHostPort("localhost", strconv.Itoa(t.Port))
 	}
 	return a.String()
+}
+
+// Health returns the source from which the health checks read this server without its admin port.
+func (d *Daemon) Health() doctor.Source {
+	return health.Local{Operator: d.operator, History: d.admin.history}
 }

@@ -1,10 +1,13 @@
 package server
 
 import (
+	"errors"
 	"fmt"
+	"time"
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/task"
 )
 
 // clientInfo is what the log says about the client of an expired session.
@@ -46,4 +49,76 @@ func (all expiries) finish(s *Server) {
 			s.log.Info("session expired", args...)
 		}
 	}
+}
+
+// The refusals of EndSession.
+var (
+	ErrNoSession   = errors.New("there is no such session")
+	ErrNotOurState = errors.New("ZooKeeper is still the source of truth, and owns the sessions; end the session there")
+)
+
+// EndSession expires a session at once: its ephemeral znodes are deleted, and its client is told at its next reconnect. It
+// finds local sessions only on their own server. After any other error, the session may have ended.
+func EndSession(s *Server, id int64) error {
+	if endLocal(s, id) {
+		return nil
+	}
+	for until, tried := s.Nanos()+int64(endSessionTimeout), false; ; tried = true {
+		left := time.Duration(until - s.Nanos())
+		if left <= 0 {
+			return errors.New("timed out waiting for a quorum")
+		}
+		if err := checkEndable(s, id, left); tried && errors.Is(err, ErrNoSession) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		// Like the leader's own decision, it is void if it commits in another term.
+		expire, b := tree.Command{Kind: tree.KindExpire, Term: s.rep.Status().Leadership.Term, Sessions: []int64{id}}, newBarrier(s)
+		if err := s.rep.TryPropose(expire.Append(nil), b); err != nil {
+			return err
+		}
+		task.Receive(&s.Runner, b.done, left)
+	}
+}
+
+// CanEndSession returns the error that EndSession would, and ends nothing.
+func CanEndSession(s *Server, id int64) error {
+	s.mu.Lock()
+	isLocal := s.locals[id] != nil
+	s.mu.Unlock()
+	if isLocal {
+		return nil
+	}
+	return checkEndable(s, id, endSessionTimeout)
+}
+
+func checkEndable(s *Server, id int64, timeout time.Duration) error {
+	if err := ReadBarrier(s, timeout); err != nil {
+		return err
+	}
+	var exists, follows bool
+	s.Read(func(t *tree.Tree) { _, exists = t.Session(id); follows = t.Follows() })
+	switch {
+	case !exists:
+		return ErrNoSession
+	case follows:
+		return ErrNotOurState
+	}
+	return nil
+}
+
+func endLocal(s *Server, id int64) bool {
+	s.mu.Lock()
+	l := s.locals[id]
+	delete(s.locals, id)
+	var c *conn
+	if l != nil {
+		c = l.c
+	}
+	s.mu.Unlock()
+	if c != nil {
+		c.kill("its session was ended by an operator")
+	}
+	return l != nil
 }

@@ -104,3 +104,31 @@ func (s *Server) patience(timeoutMs int32) time.Duration {
 	outage := min(briefOutage, timeout/2) - s.reportEvery()/2 // so that the round at that time lets go
 	return min(max(max(timeout/3, leaderMissed+timeout/6)+s.reportEvery(), outage), timeout*2/3)
 }
+
+// chores is the periodic work that may wait for the log output, a file or the Raft loop. It has its own goroutine, so
+// that it cannot delay the housekeeper's session reports.
+type chores struct {
+	paced time.Duration // age at which the top talkers' pace was set
+}
+
+func (s *Server) runChores() {
+	for s.Sleep(s.reportEvery()) {
+		s.chores.round(s, s.Age())
+	}
+}
+
+func (c *chores) round(s *Server, age time.Duration) {
+	s.history.Housekeep()
+	if s.CaughtUp.Load() {
+		s.keeper.logActivation(s.log)
+	}
+	s.replay.housekeep(s, age)
+	s.slow.Write(s.log)
+	s.sequences.warn(&s.Store, s.log, age)
+	s.memory.Warn(age)
+	s.migration.Warn()
+	if s.top != nil && age-c.paced >= time.Second {
+		s.top.Pace(s.stats.Received.Load(), (age - c.paced).Seconds())
+		c.paced = age
+	}
+}

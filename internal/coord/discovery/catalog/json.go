@@ -2,9 +2,13 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // markers are the keys that tell the JSON formats apart. Each format has a decoder of its own, because one key has different
@@ -106,4 +110,101 @@ func text(value any) string {
 		return fmt.Sprint(value)
 	}
 	return ""
+}
+
+// curatorInstance is Curator's ServiceInstance, which Spring Cloud and Dubbo 3 write, too.
+type curatorInstance struct {
+	ID      string
+	Address string
+	Port    int
+	SSLPort int
+	Enabled *bool
+	Payload json.RawMessage
+	Labels  []string // written by "gopherwood register"; Curator ignores them
+}
+
+func (c *curatorInstance) instance(base string) Instance {
+	i := Instance{ID: cmp.Or(c.ID, base), Host: c.Address, Port: small(c.Port)}
+	if c.SSLPort > 0 {
+		i.Port, i.Secure = small(c.SSLPort), true
+		if c.Port > 0 {
+			i.namedPort("http", c.Address, small(c.Port))
+		}
+	}
+	if c.Enabled != nil && !*c.Enabled {
+		i.State = Draining
+	}
+	for _, l := range c.Labels {
+		i.tag(l)
+	}
+	var payload struct{ Metadata map[string]any }
+	if json.Unmarshal(c.Payload, &payload) != nil { // an application's own type
+		return i
+	}
+	for key, value := range payload.Metadata { // into a map
+		i.meta(key, text(value))
+	}
+	i.tag(i.Meta["version"])
+	i.tag(i.Meta["zone"])
+	for t := range strings.SplitSeq(i.Meta["tags"], ",") {
+		i.tag(t)
+	}
+	switch i.Meta["instance_status"] {
+	case "", "UP":
+	case "OUT_OF_SERVICE":
+		i.State = Draining
+	default:
+		i.State = Down
+	}
+	return i
+}
+
+// serverset is a member of one of Finagle's or Aurora's serversets.
+type serverset struct {
+	ServiceEndpoint     endpoint
+	AdditionalEndpoints map[string]endpoint
+	Status              string
+	Shard               *int
+}
+
+func (s *serverset) instance(base string) Instance {
+	i := Instance{ID: base, Host: s.ServiceEndpoint.Host, Port: small(s.ServiceEndpoint.Port)}
+	for _, port := range slices.Sorted(maps.Keys(s.AdditionalEndpoints)) {
+		e := s.AdditionalEndpoints[port]
+		i.namedPort(port, e.Host, small(e.Port))
+	}
+	if s.Shard != nil {
+		i.meta("shard", strconv.Itoa(*s.Shard))
+	}
+	switch s.Status {
+	case "ALIVE", "":
+	case "STOPPING":
+		i.State = Draining
+	default:
+		i.State = Down
+	}
+	return i
+}
+
+// nerve is a record of Airbnb's nerve. It copies values from its configuration, so numbers may be quoted.
+type nerve struct {
+	Host   string
+	Port   json.Number
+	Name   string
+	Weight json.Number
+	Labels any // an object
+}
+
+func (v *nerve) instance(base string) Instance {
+	port, _ := v.Port.Int64() // 0: none
+	i := Instance{ID: cmp.Or(v.Name, base), Host: v.Host, Port: small(int(port))}
+	if weight, err := v.Weight.Int64(); err == nil {
+		i.weigh(int(weight))
+	}
+	labels, _ := v.Labels.(map[string]any) // nil: none
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		i.meta(key, text(labels[key]))
+		i.tag(text(labels[key]))
+	}
+	return i
 }
