@@ -112,7 +112,8 @@ func (b *TokenBucket) Take(nowMs int64, renew bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if since := nowMs - b.filledMs; since > int64(b.cfg.FillTimeMs) {
-		b.left = int64(math.Min(float64(b.left)+float64(since)*float64(b.fill)/float64(b.cfg.FillTimeMs), float64(b.max)))
+		added := float64(since) * float64(b.fill) / float64(b.cfg.FillTimeMs)
+		b.left = int64(min(float64(b.left)+added, float64(b.max)))
 		b.filledMs = nowMs
 	}
 	need := b.newCost

@@ -16,9 +16,11 @@ import (
 
 // clientPorts are the ports for clients.
 type clientPorts struct {
-	secure  net.Listener  // nil: there is none
-	source  *certs.Source // nil: no TLS
-	unified bool          // plain takes TLS, too
+	secure  net.Listener   // nil: there is none
+	source  *certs.Source  // nil: no TLS
+	unified bool           // plain takes TLS, too
+	srv     *server.Server // set by serve
+	failed  chan error     // room for one error per port
 
 	mu    sync.Mutex
 	plain net.Listener // nil: there is none; see portMover
@@ -26,7 +28,7 @@ type clientPorts struct {
 
 // openClientPorts takes the ports.
 func openClientPorts(c *Config) (_ *clientPorts, err error) {
-	p := &clientPorts{source: c.Clients.TLS, unified: c.Clients.Unified}
+	p := &clientPorts{source: c.Clients.TLS, unified: c.Clients.Unified, failed: make(chan error, 2)}
 	if !c.Clients.NoPlain {
 		p.plain, err = c.listenClients(ClientPort, c.Clients.Plain)
 	}
@@ -70,31 +72,30 @@ func (p *clientPorts) close() {
 }
 
 // serve serves all ports; the first that ends says so.
-func (p *clientPorts) serve(srv *server.Server, failed chan<- error) {
+func (p *clientPorts) serve(srv *server.Server) {
+	p.srv = srv
 	if p.plain != nil {
-		p.servePlain(srv, p.plain, failed)
+		go p.servePlain(p.plain)
 	}
 	if p.secure != nil {
-		go func() { failed <- srv.ServeTLS(p.secure, p.source, server.OnlyTLS) }()
+		go func() { p.failed <- srv.ServeTLS(p.secure, p.source, server.OnlyTLS) }()
 	}
 }
 
 // servePlain serves l until it is closed, which is no failure if another has taken its place.
-func (p *clientPorts) servePlain(srv *server.Server, l net.Listener, failed chan<- error) {
-	go func() {
-		var err error
-		if p.unified {
-			err = srv.ServeTLS(l, p.source, server.AlsoTLS)
-		} else {
-			err = srv.Serve(l)
-		}
-		p.mu.Lock()
-		replaced := p.plain != l
-		p.mu.Unlock()
-		if !replaced {
-			failed <- err
-		}
-	}()
+func (p *clientPorts) servePlain(l net.Listener) {
+	var err error
+	if p.unified {
+		err = p.srv.ServeTLS(l, p.source, server.AlsoTLS)
+	} else {
+		err = p.srv.Serve(l)
+	}
+	p.mu.Lock()
+	replaced := p.plain != l
+	p.mu.Unlock()
+	if !replaced {
+		p.failed <- err
+	}
 }
 
 // replace makes l the port without TLS and returns the one before.
@@ -142,11 +143,9 @@ func (p *clientPorts) describe() (all []any) {
 // portMover makes the port without TLS the one that a reconfig has given, as ZooKeeper does: the clients that are
 // connected stay. While the new port cannot be had, the old one stays open.
 type portMover struct {
-	cfg    *Config
-	ports  *clientPorts
-	srv    *server.Server
-	failed chan<- error
-	host   string // the interface of the open port; owned by the goroutine
+	cfg   *Config
+	ports *clientPorts
+	host  string // the interface of the open port; owned by the goroutine
 
 	news latest[string] // is told the addresses that reconfigs give
 }
@@ -156,8 +155,7 @@ func newPortMover(c *Config, ports *clientPorts) *portMover {
 }
 
 // run follows what it is told, until ctx ends.
-func (m *portMover) run(ctx context.Context, srv *server.Server, failed chan<- error) {
-	m.srv, m.failed = srv, failed
+func (m *portMover) run(ctx context.Context) {
 	pending := false
 	for want, isNew := range m.news.watch(ctx, portRetry) {
 		if !isNew && !pending {
@@ -165,7 +163,8 @@ func (m *portMover) run(ctx context.Context, srv *server.Server, failed chan<- e
 		}
 		err := m.move(want)
 		if err != nil && isNew {
-			m.cfg.Log.Error("cannot bind the client port set by a reconfig; keeping the old port and retrying", "address", want, "error", m.cfg.Explain(err))
+			m.cfg.Log.Error("cannot bind the client port set by a reconfig; keeping the old port and retrying",
+				"address", want, "error", m.cfg.Explain(err))
 		}
 		pending = err != nil
 	}
@@ -199,7 +198,7 @@ func (m *portMover) move(addr string) error {
 	}
 	m.host = host
 	old := m.ports.replace(l)
-	m.ports.servePlain(m.srv, l, m.failed)
+	go m.ports.servePlain(l)
 	closePort(old)
 	m.cfg.Log.Info("client port changed by a reconfig", "from", old.Addr(), "to", l.Addr())
 	return nil
@@ -218,10 +217,10 @@ func (m *portMover) rebind(host string, port int) error {
 		m.host = host
 		m.cfg.Log.Info("client address changed by a reconfig", "to", l.Addr())
 	} else if l, err = m.cfg.listenClients(ClientPort, Address{m.host, port}); err != nil {
-		m.failed <- err
+		m.ports.failed <- err
 		return err
 	}
 	m.ports.replace(l)
-	m.ports.servePlain(m.srv, l, m.failed)
+	go m.ports.servePlain(l)
 	return errors.Join(err, m.cfg.Explain(why))
 }

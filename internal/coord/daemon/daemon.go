@@ -45,11 +45,10 @@ type Daemon struct {
 	console  *webConsole
 	cleanups []func() // run in reverse order, after the replica and the server have closed
 
-	portFailed chan error      // room for one error per client port
-	fatal      chan error      // room for the one error that Err delivers
-	running    context.Context // ends when Shutdown or Close begins
-	cancel     context.CancelFunc
-	stopped    chan struct{} // closed when that is complete
+	fatal   chan error      // room for the one error that Err delivers
+	running context.Context // ends when Shutdown or Close begins
+	cancel  context.CancelFunc
+	stopped chan struct{} // closed when that is complete
 
 	stopBegun atomic.Bool
 	stopErr   error // written before stopped is closed
@@ -59,10 +58,7 @@ type Daemon struct {
 // the retries to bind the peer port; Start then returns ctx's error.
 func Start(ctx context.Context, cfg Config) (*Daemon, error) {
 	cfg.setDefaults()
-	d := &Daemon{
-		cfg: cfg, log: cfg.Log,
-		portFailed: make(chan error, 2), fatal: make(chan error, 1), stopped: make(chan struct{}),
-	}
+	d := &Daemon{cfg: cfg, log: cfg.Log, fatal: make(chan error, 1), stopped: make(chan struct{})}
 	d.running, d.cancel = context.WithCancel(context.Background())
 	if err := d.open(ctx); err != nil {
 		d.cancel()
@@ -159,8 +155,8 @@ func (d *Daemon) serve() {
 	options := replicaadmin.Options{Authorize: checked, Logger: d.log}
 	d.admin.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler((*public.Replica)(d.replica), options))
 	d.announce()
-	d.clients.serve(d.server, d.portFailed)
-	d.background(func(ctx context.Context) { d.mover.run(ctx, d.server, d.portFailed) })
+	d.clients.serve(d.server)
+	d.background(d.mover.run)
 	d.background(func(ctx context.Context) { d.files.run(ctx, d.replica) })
 	d.background(func(ctx context.Context) { d.election.run(ctx, d.server) })
 	d.background(d.operator.WatchRivals)
@@ -182,7 +178,7 @@ func (d *Daemon) watch() {
 		err = fmt.Errorf("stopping after a fatal error: %w", d.replica.Err())
 	case cause := <-d.server.Migration().Failed():
 		err = &SetupError{PartMigration, cause}
-	case err = <-d.portFailed:
+	case err = <-d.clients.failed:
 	}
 	if d.running.Err() == nil { // closing the replica or a port is no failure
 		d.fatal <- err
@@ -211,7 +207,11 @@ func (d *Daemon) Shutdown(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, shutdown.HandoverTimeout+shutdown.DrainTimeout)
 		defer cancel()
 		d.transferLeadership(ctx)
-		d.drain(ctx)
+		ctx, cancelDrain := context.WithTimeout(ctx, shutdown.DrainTimeout)
+		defer cancelDrain()
+		if err := d.server.Drain(ctx); err != nil {
+			d.log.Warn("some in-flight requests were not completed", "error", err)
+		}
 		return errors.Join(d.replica.Close(), d.server.Close())
 	})
 }
@@ -258,14 +258,6 @@ func handoverTimeout(s replica.Status) time.Duration {
 		step = max(step, time.Duration(m.DiskLatencyMs+m.RoundTripMs)*time.Millisecond)
 	}
 	return min(shutdown.HandoverTimeout+3*step, shutdown.DrainTimeout)
-}
-
-func (d *Daemon) drain(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, shutdown.DrainTimeout)
-	defer cancel()
-	if err := d.server.Drain(ctx); err != nil {
-		d.log.Warn("some in-flight requests were not completed", "error", err)
-	}
 }
 
 func (d *Daemon) onStop(cleanup func()) { d.cleanups = append(d.cleanups, cleanup) }

@@ -59,7 +59,8 @@ func (p *electionPort) run(ctx context.Context, srv *server.Server) {
 			l, err := p.listen(addr)
 			if err != nil {
 				if !told {
-					p.cfg.Log.Warn("cannot bind the election port for ZooKeeper standbys; retrying", "address", addr, "error", err)
+					p.cfg.Log.Warn("cannot bind the election port for ZooKeeper standbys; retrying",
+						"address", addr, "error", err)
 				}
 				told = true
 				continue

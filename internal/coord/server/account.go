@@ -54,9 +54,12 @@ type Operation struct {
 // Account may take as long as a batch of the log, and as an answer of the replica.
 func (s *Server) Account() *Account {
 	a := &Account{
-		Mode: s.Mode(), Leader: s.leaderNumber(), LeadingFor: s.LeadingFor(), Uptime: s.Age(), ClientAddr: s.Client(),
+		Mode: s.Mode(), Leader: -1, LeadingFor: s.LeadingFor(), Uptime: s.Age(), ClientAddr: s.Client(),
 		Quotas: s.quotaFigures(), Connections: s.connCount.Load(), Outstanding: s.outstanding.Load(), DropChance: s.tokens.DropChance(), Deficit: s.tokens.Deficit.Summary(),
 		Stats: &s.stats, SlowRequests: s.slow.Total(),
+	}
+	if id := member.ID(s.LeaderID.Load()); id != 0 {
+		a.Leader = int64(id.Number())
 	}
 	s.Read(func(t *tree.Tree) {
 		a.Zxid, a.DataBytes, a.Nodes, a.Ephemerals, a.Sessions = t.LastZxid(), t.ApproximateDataSize(), t.NodeCount(), t.EphemeralCount(), t.SessionCount()
@@ -102,13 +105,6 @@ func (s *Server) Mode() string {
 		return "observer" // has no vote: it joined instead of a server that lost its disk, and is catching up
 	}
 	return "follower"
-}
-
-func (s *Server) leaderNumber() int64 {
-	if id := member.ID(s.LeaderID.Load()); id != 0 {
-		return int64(id.Number())
-	}
-	return -1
 }
 
 // IsDraining says whether it is shutting down.

@@ -16,7 +16,7 @@ import (
 )
 
 // What this server does for the ensemble: package leadership decides it, and this file tells it what happens and carries out
-// what it says. All methods but report belong to the loop goroutine.
+// what it says. All methods but report and runSweeper belong to the loop goroutine.
 
 // newLeader makes the part that decides.
 func (s *Server) newLeader() *leadership.Leader {

@@ -13,7 +13,6 @@ import (
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/task"
 	"gopherwood/zk"
 )
 
@@ -145,6 +144,8 @@ const (
 	flushAlone = 2
 	// flushEach is how many connections a flusher should have at least.
 	flushEach = 8
+	// simulatedFlushers bounds the flushers of a simulation, in which nothing may depend on the machine.
+	simulatedFlushers = 4
 )
 
 // flushAll sends what the connections have, on flushers of their own if there are many.
@@ -157,7 +158,11 @@ func (s *Server) flushAll(dirty []*conn, endNs int64) {
 		s.observeFlush(len(dirty), endNs)
 		return
 	}
-	parts := min(flushers(s.Runtime), (len(dirty)+flushEach-1)/flushEach)
+	flushers := simulatedFlushers
+	if s.Runtime == nil {
+		flushers = runtime.GOMAXPROCS(0)
+	}
+	parts := min(flushers, (len(dirty)+flushEach-1)/flushEach)
 	for i := range parts {
 		part := s.flushes.Get().(*flush)
 		part.endNs = endNs
@@ -165,16 +170,6 @@ func (s *Server) flushAll(dirty []*conn, endNs int64) {
 		s.Go(part.run)
 	}
 }
-
-// flushers is on how many goroutines the replies of a batch are sent at most.
-func flushers(rt task.Runtime) int {
-	if rt != nil {
-		return simulatedFlushers // nothing may depend on the machine
-	}
-	return runtime.GOMAXPROCS(0)
-}
-
-const simulatedFlushers = 4
 
 // flush is the work of one flusher.
 type flush struct {

@@ -163,7 +163,9 @@ func (b *bounded) Accept() (net.Conn, error) {
 			return &counted{Conn: nc, leave: sync.OnceFunc(func() { <-b.room })}, nil
 		default:
 			_ = nc.Close() // nothing was said
-			b.warning.Do(func() { b.log.Warn("too many DNS connections over TCP; refusing new ones", "limit", cap(b.room)) })
+			b.warning.Do(func() {
+				b.log.Warn("too many DNS connections over TCP; refusing new ones", "limit", cap(b.room))
+			})
 		}
 	}
 }

@@ -5,7 +5,7 @@
 //	Applied, SessionOpened, SessionEnded             ──▶  Leader  ──▶
 //	                                                        │
 //	                                                        ▼
-//	                                                      State: a reader of the tree
+//	                                                      the tree, which it only reads
 //
 // It is stepped: no clock, goroutine, lock or socket. The goroutine that applies the log calls everything. Every server
 // has a Leader, which does nothing until its server leads.

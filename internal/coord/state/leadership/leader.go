@@ -55,19 +55,11 @@ type Host interface {
 	Tell(to member.ID, data []byte)
 }
 
-// State is the tree as of the last command, to be read. *tree.Tree is one.
-type State interface {
-	Get(path string, auth []zk.ID) ([]byte, zk.Stat, zk.Code)
-	Sessions(yield func(tree.SessionInfo) bool)
-	Reapable(nowMs int64, limit int) []string
-	Follows() bool // a ZooKeeper ensemble has the say: nothing is decided here
-}
-
 // Leader is a server's part as the leader.
 type Leader struct {
 	opts  Options
 	host  Host
-	state State
+	state *tree.Tree // as of the last command; only read
 
 	leadership Leadership
 	live       *liveness
@@ -96,7 +88,7 @@ type Leader struct {
 }
 
 // New is the Leader of a server that does not lead.
-func New(o Options, host Host, state State) *Leader {
+func New(o Options, host Host, state *tree.Tree) *Leader {
 	return &Leader{
 		opts: o, host: host, state: state, addrs: make(map[uint64]string), outdated: make(map[uint64]int64),
 		live: newLiveness(o),
