@@ -121,6 +121,7 @@ func TestSyncIsLinearizableWithReadLease(t *testing.T) {
 			close(open)
 			c := replicatest.NewCluster(t, 3, func(cfg replica.Config, _ string) (*replica.Replica, error) {
 				cfg.ReadLease, cfg.AsyncApply = cfg.ServerID <= leasing, cfg.ServerID == 1
+				cfg.BatchAppends = name == "all"
 				machines[cfg.ServerID] = &tally{t: t, loadable: open}
 				return replica.Start(cfg, machines[cfg.ServerID])
 			})
