@@ -1,7 +1,9 @@
 package historyview
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -43,9 +45,13 @@ func (v *View) Diff(ctx context.Context, path string, from change.Moment, to *ch
 		Nodes    []difference `json:"nodes"`
 		Withheld int          `json:"withheld"`
 	}{path, change.Hex(first), change.Hex(last), nodes, d.Withheld}
-	return v.emit(report, func(w io.Writer) {
-		v.writeDifferences(w, nodes, withheld{changes: d.Withheld}, fmt.Sprintf("between zxids %#x and %#x", first, last))
+	out := bufio.NewWriter(v.cfg.Out) // the text can be as large as all the values, so it is not gathered in memory
+	between := fmt.Sprintf("between zxids %#x and %#x", first, last)
+	err = cliutil.Emit(out, v.cfg.JSON, report, func(w io.Writer) error {
+		v.writeDifferences(w, nodes, withheld{changes: d.Withheld}, between)
+		return nil // a write error sticks until Flush
 	})
+	return cmp.Or(err, out.Flush())
 }
 
 func (v *View) bounds(ctx context.Context, from change.Moment, to *change.Moment) (first, last int64, err error) {
