@@ -80,7 +80,11 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 	} else if u.Apply {
 		err = r.apply(ctx)
 	}
-	return errors.Join(err, v.emit(r.json(), r.writeResult))
+	var report any
+	if v.cfg.JSON { // it lists every step, which the text does not
+		report = r.json()
+	}
+	return errors.Join(err, v.emit(report, r.writeResult))
 }
 
 // checkTime refuses a time between a deletion and an undo of it. That is what "10m" turns into when an interrupted undo is
