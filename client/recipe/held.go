@@ -3,6 +3,7 @@ package recipe
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"gopherwood/client"
 	"gopherwood/zk"
@@ -27,6 +28,7 @@ type Held struct {
 	leaseLock *Held // keeps others from taking leases of a semaphore; may be nil
 	ctx       context.Context
 	end       context.CancelCauseFunc
+	following sync.WaitGroup // of follow
 }
 
 // Context returns a context that is canceled before another client can become the holder. The exception is an
@@ -66,6 +68,7 @@ func (h *Held) version() int32 {
 // server responds in time, it returns an error and keeps trying in the background. It is safe to call more than once.
 func (h *Held) Release() error {
 	h.end(ErrReleased)
+	h.following.Wait() // so the watch is removed before the node, whose deletion would fire it
 	err := h.node.leave()
 	if h.leaseLock != nil {
 		err = errors.Join(err, h.leaseLock.Release())
@@ -86,7 +89,7 @@ func (p *ownNode) hold(ctx context.Context) (*Held, error) {
 		return nil, err
 	}
 	h.Token = stat.Czxid
-	go h.follow(w) // it ends with the context
+	h.following.Go(func() { h.follow(w) }) // it ends with the context
 	return h, nil
 }
 
