@@ -1,9 +1,7 @@
 package historyapi
 
 import (
-	"context"
 	"net/http"
-	"time"
 
 	"gopherwood/internal/coord/admin/access"
 	"gopherwood/internal/coord/admin/adminserver"
@@ -36,36 +34,4 @@ func (a *API) reader(r *http.Request) ([]zk.ID, error) {
 func (a *API) mayDiscover(r *http.Request) error {
 	_, err := a.admit(r, access.Discover)
 	return err
-}
-
-// slots is a semaphore whose waiters are served in order.
-type slots chan struct{}
-
-func (s slots) tryTake() bool {
-	select {
-	case s <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
-
-// take queues for a slot, and gives up after queueTimeout or when ctx ends.
-func (s slots) take(ctx context.Context) bool {
-	if s.tryTake() {
-		return true
-	}
-	select {
-	case s <- struct{}{}:
-		return true
-	case <-time.After(queueTimeout):
-	case <-ctx.Done():
-	}
-	return false
-}
-
-func (s slots) release() { <-s }
-
-func busy(s slots, what string) error {
-	return historywire.Errorf(historywire.CodeBusy, "%d %s are already in progress; try again later, or use another server", cap(s), what)
 }
