@@ -19,6 +19,9 @@ import (
 
 // attempt sends a request to the current member. An error other than ErrOutcomeUnknown means that it had no effect.
 func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) (member string, _ reply, _ error) {
+	if r.op.name == opFeed {
+		timeout += feedWait
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.mu.Lock()
@@ -43,17 +46,33 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 		req.Header.Set(headerSession, r.session.String())
 		req.Header.Set(headerSequence, strconv.FormatUint(r.sequence, 10))
 	}
+	answer, err := c.send(req)
+	if err != nil {
+		err = fmt.Errorf("%s: %w", member, err)
+	}
+	return member, answer, err
+}
+
+func (c *Client) send(req *http.Request) (answer reply, _ error) {
 	response, err := c.cfg.Transport.RoundTrip(req)
 	if err != nil {
-		return member, reply{}, fmt.Errorf("%s: %w", member, classify(err))
+		return reply{}, classify(err)
 	}
 	defer response.Body.Close()
-	answer, err := readReply(response)
+	position, err := parseID(cmp.Or(response.Header.Get(headerPosition), "missing"))
 	if err != nil {
-		return member, reply{}, fmt.Errorf("%s: %w", member, err)
+		return reply{}, readRefusal(response)
 	}
-	c.learn(response.Header, answer.position)
-	return member, answer, nil
+	answer.cursor = Cursor(response.Header.Get(headerCursor))
+	answer.Result, err = io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = json.Unmarshal(answer.Result, &answer.Failure)
+	}
+	if err != nil {
+		return reply{}, mark(err, ErrOutcomeUnknown)
+	}
+	c.learn(response.Header, position)
+	return answer, nil
 }
 
 // classify says of a transport's error whether the request may have arrived.
@@ -64,27 +83,9 @@ func classify(err error) error {
 		return err
 	}
 	if op, _ := errors.AsType[*net.OpError](err); op != nil && op.Op == "dial" {
-		return fmt.Errorf("%w%.0w", err, ErrUnavailable)
+		return mark(err, ErrUnavailable)
 	}
-	return fmt.Errorf("%w%.0w", err, ErrOutcomeUnknown)
-}
-
-func readReply(response *http.Response) (answer reply, err error) {
-	h, status := response.Header, response.StatusCode
-	if h.Get(headerPosition) == "" {
-		return reply{}, readRefusal(response)
-	}
-	answer.Result, err = io.ReadAll(response.Body)
-	if err == nil && status != http.StatusOK {
-		answer.Failure = &failure{}
-		err = json.Unmarshal(answer.Result, answer.Failure)
-	}
-	err = cmp.Or(err, answer.position.UnmarshalText([]byte(h.Get(headerPosition))),
-		answer.cursor.UnmarshalText([]byte(h.Get(headerCursor))))
-	if err != nil {
-		return reply{}, fmt.Errorf("%w%.0w", err, ErrOutcomeUnknown)
-	}
-	return answer, nil
+	return mark(err, ErrOutcomeUnknown)
 }
 
 // readRefusal returns the error in a response that is not the state machine's.
@@ -93,13 +94,13 @@ func readRefusal(response *http.Response) error {
 	f, status := &failure{}, response.StatusCode
 	if json.Unmarshal(body, f) == nil && statuses[f.Code] == status {
 		if f.Code == errOtherService {
-			return fmt.Errorf("%w%.0w", f, ErrUnavailable)
+			return mark(f, ErrUnavailable)
 		}
 		return f
 	}
 	err := fmt.Errorf("unexpected response %s: %.200q", response.Status, bytes.TrimSpace(body))
 	if status/100 != 4 { // a proxy may have passed the request on
-		err = fmt.Errorf("%w%.0w", err, ErrOutcomeUnknown)
+		err = mark(err, ErrOutcomeUnknown)
 	}
 	return err
 }

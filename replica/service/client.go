@@ -28,7 +28,7 @@ type ClientConfig struct {
 	// TLS, if not nil, protects the connections.
 	TLS *tls.Config
 	// AttemptTimeout is how long one member may take before the next is tried. It doubles after each round of
-	// attempts, up to 30 s. Default 2 s.
+	// attempts in which it was exceeded, up to 30 s. Default 2 s.
 	AttemptTimeout time.Duration
 	// Transport, if not nil, makes the requests, for example with credentials of another kind.
 	Transport http.RoundTripper
@@ -57,10 +57,11 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 		return nil, errors.New("service: a client needs the address of a member")
 	}
 	c := &Client{cfg: cfg, scheme: "http", name: url.QueryEscape(cfg.Name)}
+	c.cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, attemptTimeout)
 	c.cfg.Members, c.cfg.Token = nil, strings.TrimSpace(cfg.Token)
 	for _, address := range cfg.Members {
 		address = strings.TrimSpace(address)
-		if u, err := url.Parse("//" + address); err != nil || u.Host != address || u.Port() == "" {
+		if !isAddress(address) {
 			return nil, fmt.Errorf("service: the address %q must have the form host:port", address)
 		}
 		c.cfg.Members = append(c.cfg.Members, address)
@@ -77,6 +78,11 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	c.members, c.current = c.cfg.Members, c.cfg.Members[rand.IntN(len(cfg.Members))]
 	c.ctx, c.close = context.WithCancel(context.Background())
 	return c, nil
+}
+
+func isAddress(address string) bool {
+	u, err := url.Parse("//" + address)
+	return err == nil && u.Host == address && u.Port() != "" && !strings.Contains(address, ",")
 }
 
 // Close ends the calls of the client, and the renewals of its leases.
@@ -127,25 +133,27 @@ func (c *Client) takeSession(ctx context.Context) (s request, err error) {
 // retry tries the members in rounds. A refusal ends it only with its round, as the next member may have another release
 // or other credentials.
 func (c *Client) retry(ctx context.Context, r request) (reply, error) {
-	timeout, pause := cmp.Or(r.timeout, c.cfg.AttemptTimeout, attemptTimeout), firstPause
-	var last, refusal error
-	uncertain := false
+	timeout := min(c.cfg.AttemptTimeout, cmp.Or(r.timeout, requestTimeout))
+	pause, nextTimeout := firstPause, timeout
+	outcome, last := ErrUnavailable, errors.New("none")
+	var refusal error
 	for tried := 1; ctx.Err() == nil; tried++ {
-		member, answer, err := c.attempt(ctx, r, timeout+r.op.wait)
-		if err == nil {
+		member, answer, err := c.attempt(ctx, r, timeout)
+		switch {
+		case err == nil:
 			return answer, nil
-		}
-		if errors.Is(err, ErrOutcomeUnknown) {
-			uncertain = true
-		} else if !errors.Is(err, ErrUnavailable) {
+		case errors.Is(err, ErrOutcomeUnknown) && r.op.once:
+			outcome = ErrOutcomeUnknown
+		case !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrUnavailable):
 			refusal = err
-		}
-		if last == nil || ctx.Err() == nil {
-			last = err
 		}
 		if errors.Is(err, errNoSession) || errors.Is(ctx.Err(), context.Canceled) {
 			break
 		}
+		if errors.Is(err, context.DeadlineExceeded) {
+			nextTimeout = min(2*timeout, requestTimeout)
+		}
+		last = err
 		if tried < c.leave(member) {
 			continue
 		}
@@ -153,21 +161,15 @@ func (c *Client) retry(ctx context.Context, r request) (reply, error) {
 			break
 		}
 		concurrent.Sleep(ctx, pause/2+rand.N(pause))
-		tried, pause, timeout = 0, min(2*pause, maxPause), cmp.Or(r.timeout, min(2*timeout, requestTimeout))
-	}
-	outcome := ErrUnavailable
-	if uncertain && r.op.once {
-		outcome = ErrOutcomeUnknown
+		tried, pause, timeout = 0, min(2*pause, maxPause), nextTimeout
 	}
 	switch {
-	case refusal != nil && outcome == ErrUnavailable:
-		return reply{}, refusal
-	case refusal != nil:
+	case refusal == nil:
+		return reply{}, fmt.Errorf("%w: %w (last attempt: %s)", outcome, context.Cause(ctx), last.Error())
+	case outcome == ErrOutcomeUnknown:
 		return reply{}, fmt.Errorf("%w: %s", outcome, refusal.Error())
-	case last == nil:
-		return reply{}, fmt.Errorf("%w: %w", outcome, context.Cause(ctx))
 	}
-	return reply{}, fmt.Errorf("%w: %w (last attempt: %s)", outcome, context.Cause(ctx), last.Error())
+	return reply{}, refusal
 }
 
 // leave makes the client go on to the next member, unless another call has. It returns the number of members.

@@ -13,13 +13,13 @@ import (
 // Commands, replies, events and snapshots are CBOR, with the same bytes for equal values.
 var (
 	encoder = must(cbor.EncOptions{Sort: cbor.SortBytewiseLexical, Time: cbor.TimeRFC3339Nano}.EncMode())
-	lenient = newDecoder(cbor.ExtraDecErrorNone)
-	strict  = newDecoder(cbor.ExtraDecErrorUnknownField)
+	lenient = newDecoder(math.MaxUint16, cbor.ExtraDecErrorNone)
+	strict  = newDecoder(maxArgumentDepth, cbor.ExtraDecErrorUnknownField) // for arguments
 )
 
-func newDecoder(refused cbor.ExtraDecErrorCond) cbor.DecMode {
+func newDecoder(depth int, refused cbor.ExtraDecErrorCond) cbor.DecMode {
 	return must(cbor.DecOptions{
-		MaxArrayElements: math.MaxInt32, MaxMapPairs: math.MaxInt32, MaxNestedLevels: math.MaxUint16,
+		MaxArrayElements: math.MaxInt32, MaxMapPairs: math.MaxInt32, MaxNestedLevels: depth,
 		UTF8: cbor.UTF8DecodeInvalid, ExtraReturnErrors: refused,
 	}.DecMode())
 }
@@ -31,11 +31,10 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// mustBeEncodable panics if a value of one of the types would not be the same after it was encoded and decoded.
-func mustBeEncodable(types ...reflect.Type) {
-	for _, t := range types {
-		checkEncodable(t, t.String(), map[reflect.Type]bool{reflect.TypeFor[big.Int](): true})
-	}
+// mustBeEncodable panics if a value of the type would not be the same after it was encoded and decoded.
+func mustBeEncodable[T any]() {
+	t := reflect.TypeFor[T]()
+	checkEncodable(t, t.String(), map[reflect.Type]bool{reflect.TypeFor[big.Int](): true})
 }
 
 func checkEncodable(t reflect.Type, path string, seen map[reflect.Type]bool) {

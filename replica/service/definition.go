@@ -1,9 +1,7 @@
 package service
 
 import (
-	"io"
 	"maps"
-	"reflect"
 	"time"
 
 	"gopherwood/replica"
@@ -13,7 +11,6 @@ import (
 // NewQuery before Start, as a rule in the declarations of package variables.
 type Definition[S, E any] struct {
 	definition
-	feed *operation
 }
 
 // definition is a Definition without its types.
@@ -32,11 +29,9 @@ type definition struct {
 // if they have unexported fields or interfaces, which would be lost. Two pointers to one value are decoded as two
 // values, so refer to other parts of the state by their keys.
 func Define[S, E any](onExpire func(tx *Tx[S, E], key string)) *Definition[S, E] {
-	mustBeEncodable(reflect.TypeFor[S]())
-	d := &Definition[S, E]{feed: newOperation[Cursor, []Change[E]]("feed.read")}
-	d.feed.serve, d.feed.wait = (*Service).serveFeed, feedWait
-	d.operations, d.newState = maps.Clone(builtIn), func() any { return new(S) }
-	d.operations[d.feed.name] = d.feed
+	mustBeEncodable[S]()
+	d := &Definition[S, E]{definition{operations: maps.Clone(builtIn), newState: func() any { return new(S) }}}
+	d.operations[opFeed] = newOperation[Cursor, []Change[E]](opFeed, (*Service).serveFeed)
 	d.expire = func(m *machine, key string) {
 		if onExpire != nil {
 			onExpire(newTx[S, E](m), key)
@@ -45,14 +40,18 @@ func Define[S, E any](onExpire func(tx *Tx[S, E], key string)) *Definition[S, E]
 	return d
 }
 
-// Machine returns a new state machine, for replicatest.Kit and replica.Recover.
-func (d *Definition[S, E]) Machine() replica.StateMachine { return newMachine(&d.definition, 0) }
+// Machine returns a new state machine for replicatest.Kit, in which all commands are enabled.
+func (d *Definition[S, E]) Machine() replica.StateMachine {
+	m := newMachine(&d.definition, 0)
+	m.Version = m.supported
+	return m
+}
 
 // Seed is replica.Seed with a state that comes from another service.
 func (d *Definition[S, E]) Seed(c replica.RestoreConfig, state *S) error {
 	m := newMachine(&d.definition, 0)
 	m.state = state
-	return replica.Seed(c, func(w io.Writer) error { return m.encode(w) })
+	return replica.Seed(c, m.encode)
 }
 
 // View is what a query gets. It must not change the state, or keep anything of it besides its result.
@@ -77,7 +76,10 @@ func newTx[S, E any](m *machine) *Tx[S, E] {
 }
 
 // Emit appends an event to the feed.
-func (tx *Tx[S, E]) Emit(event E) { tx.m.Feed.add(must(encoder.Marshal(event))) }
+func (tx *Tx[S, E]) Emit(event E) {
+	tx.m.Feed.add(must(encoder.Marshal(event)))
+	tx.m.emitted.Signal()
+}
 
 // Attach has the Definition's onExpire called for a key of your choice when a lease ends. That replaces the key's
 // earlier lease. It returns ErrNoLease, and changes nothing, unless the lease is alive and the caller's.

@@ -43,25 +43,18 @@ type failure struct {
 	Message string `json:"message"`
 }
 
-func (f *failure) Error() string        { return f.Message }
-func (f *failure) Is(target error) bool { return f.Code != "" && target == error(f.Code) }
+func (f *failure) Error() string { return f.Message }
+func (f *failure) Unwrap() error { return f.Code }
 
 func failureOf(err error) *failure {
-	if err == nil {
-		return nil
-	}
 	code, _ := errors.AsType[Error](err)
 	return &failure{code, err.Error()}
 }
 
-// As implements errors.As for an Error.
-func (f *failure) As(target any) bool {
-	code, ok := target.(*Error)
-	if ok && f.Code != "" {
-		*code = f.Code
-	}
-	return ok && f.Code != ""
-}
+// mark returns an error with the text of err, which is also the Error as.
+func mark(err error, as Error) error { return fmt.Errorf("%w%.0w", err, as) }
+
+func unavailable(err error) error { return fmt.Errorf("%w: %w", ErrUnavailable, err) }
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))

@@ -9,10 +9,12 @@ import (
 	"fmt"
 	"io"
 	"mime"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/replica/admin"
@@ -65,6 +67,25 @@ func Tokens(byCaller map[string]string) func(*http.Request) (string, error) {
 	}
 }
 
+// ownerKey names an *atomic.Bool in the context of a connection, which says that admin.FromOwner has admitted it.
+type ownerKey struct{}
+
+func rememberOwner(ctx context.Context, _ net.Conn) context.Context {
+	return context.WithValue(ctx, ownerKey{}, new(atomic.Bool))
+}
+
+// admitOwner is the default of Options.Authenticate. Finding a connection's owner reads the table of all sockets, so it
+// is done once.
+func admitOwner(req *http.Request) (string, error) {
+	known, _ := req.Context().Value(ownerKey{}).(*atomic.Bool)
+	known = cmp.Or(known, new(atomic.Bool)) // on another server
+	if !admin.FromHere(req) || !known.Load() && !admin.FromOwner(req) {
+		return "", errors.New("without Options.Authenticate, only root and the service's user are admitted, on its machine")
+	}
+	known.Store(true)
+	return "", nil
+}
+
 // Handler serves Prefix and admin.Prefix, for a server of your own instead of Options.Listen.
 func (s *Service) Handler() http.Handler {
 	mux := http.NewServeMux()
@@ -79,36 +100,29 @@ func (s *Service) serveHTTP(w http.ResponseWriter, req *http.Request) {
 	_ = control.SetWriteDeadline(time.Now().Add(3 * requestTimeout))
 	contentType, _, _ := mime.ParseMediaType(req.Header.Get("Content-Type"))
 	answer, err := s.answer(w, req, contentType)
+	status := http.StatusOK
 	if err != nil {
-		f := failureOf(err)
-		writeFailure(w, cmp.Or(statuses[f.Code], http.StatusInternalServerError), f)
-		return
+		answer.Failure = failureOf(err)
+		status = cmp.Or(statuses[answer.Failure.Code], http.StatusInternalServerError)
+	} else if answer.Failure != nil {
+		status = http.StatusConflict
 	}
-	w.Header().Set(headerPosition, answer.position.String())
-	w.Header().Set(headerCursor, answer.cursor.String())
 	if answer.Failure != nil {
-		writeFailure(w, http.StatusConflict, answer.Failure)
-		return
+		contentType, answer.Result = typeJSON, must(json.Marshal(answer.Failure))
 	}
 	w.Header().Set("Content-Type", contentType)
+	w.WriteHeader(status)
 	_, _ = w.Write(answer.Result) // the client may have gone
 }
 
-func writeFailure(w http.ResponseWriter, status int, f *failure) {
-	w.Header().Set("Content-Type", typeJSON)
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(f) // the client may have gone
-}
-
-// answer serves a request, and returns its result in the request's content type.
+// answer serves a request, sets the headers of its response, and returns its result in the request's content type.
 func (s *Service) answer(w http.ResponseWriter, req *http.Request, contentType string) (reply, error) {
 	r, err := s.admit(req)
 	if err != nil {
 		return reply{}, err
 	}
-	w.Header().Set(headerName, url.QueryEscape(s.r.Name()))
-	w.Header().Set(headerMembers, *s.m.addresses.Load())
-	if contentType != typeJSON && contentType != typeCBOR { // which also keeps the forms of other sites out
+	r.isJSON = contentType == typeJSON
+	if !r.isJSON && contentType != typeCBOR { // which keeps web forms out
 		return reply{}, invalid("the Content-Type must be %s or %s", typeJSON, typeCBOR)
 	}
 	size := requestBytes + int64(min(uint64(req.ContentLength), MaxArgumentBytes)) // -1 counts as the most
@@ -116,24 +130,31 @@ func (s *Service) answer(w http.ResponseWriter, req *http.Request, contentType s
 	if s.pending.Add(size) > maxPendingBytes {
 		return reply{}, fmt.Errorf("%w: this member has too many requests", ErrUnavailable)
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, MaxArgumentBytes))
+	r.argument, err = io.ReadAll(http.MaxBytesReader(w, req.Body, MaxArgumentBytes))
 	if _, large := errors.AsType[*http.MaxBytesError](err); large {
 		return reply{}, errTooLarge
 	} else if err != nil {
-		return reply{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
-	}
-	if r.argument, err = r.op.canonical(body, contentType == typeJSON); err != nil {
-		return reply{}, err
+		return reply{}, unavailable(err)
 	}
 	ctx, cancel := context.WithTimeout(req.Context(), requestTimeout)
 	defer cancel()
-	answer, err := r.op.serve(s, ctx, r)
-	if err == nil && answer.Failure == nil && contentType == typeJSON {
+	answer, err := s.call(ctx, r)
+	if err != nil {
+		return reply{}, err
+	}
+	if answer.Failure == nil && r.isJSON {
 		if answer.Result, err = r.op.resultJSON(answer.Result); err != nil {
-			err = fmt.Errorf("%q has succeeded, but its result has no JSON form: %w", r.op.name, err)
+			return reply{}, fmt.Errorf("%q has succeeded, but its result has no JSON form: %w", r.op.name, err)
 		}
 	}
-	return answer, err
+	position, members := s.m.whereabouts()
+	w.Header().Set(headerName, url.QueryEscape(s.r.Name()))
+	w.Header().Set(headerMembers, members)
+	w.Header().Set(headerPosition, position.String())
+	if answer.cursor != "" {
+		w.Header().Set(headerCursor, string(answer.cursor))
+	}
+	return answer, nil
 }
 
 // admit authenticates a request, and reads its path and headers.
@@ -142,21 +163,18 @@ func (s *Service) admit(req *http.Request) (r request, err error) {
 	if want := h.Get(headerName); want != "" && want != url.QueryEscape(s.r.Name()) {
 		return r, errOtherService
 	}
-	if s.options.Authenticate != nil {
-		r.caller, err = s.options.Authenticate(req)
-	} else if !admin.FromOwner(req) {
-		err = errors.New("without Options.Authenticate, only root and the service's user are admitted, on its machine")
-	}
-	if err != nil {
+	if r.caller, err = s.options.Authenticate(req); err != nil {
 		return r, fmt.Errorf("%w: %w", ErrDenied, err)
 	}
 	if r.op = s.m.operations[name]; r.op == nil || r.op.private {
 		return r, invalid("the service has no operation %q", name)
 	}
 	r.own = h.Get(headerAfter) != ""
-	err = errors.Join(r.after.UnmarshalText([]byte(h.Get(headerAfter))), r.session.UnmarshalText([]byte(h.Get(headerSession))))
-	if err != nil {
-		return r, invalid("%v", err)
+	if r.after, err = parseID(h.Get(headerAfter)); err != nil || !r.op.once {
+		return r, err
+	}
+	if r.session, err = parseID(h.Get(headerSession)); err != nil {
+		return r, err
 	}
 	r.sequence, err = strconv.ParseUint(cmp.Or(h.Get(headerSequence), "0"), 10, 64)
 	if err != nil || (r.sequence == 0) != (r.session == ID{}) {

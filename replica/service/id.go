@@ -20,39 +20,24 @@ func (id ID) Compare(other ID) int {
 }
 
 // String returns the text.
-func (id ID) String() string {
-	return strconv.FormatUint(id.Term, 10) + "-" + strconv.FormatUint(id.Number, 10)
-}
+func (id ID) String() string { return fmt.Sprintf("%d-%d", id.Term, id.Number) }
 
 // MarshalText implements encoding.TextMarshaler.
 func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler. An empty text is the zero value.
-func (id *ID) UnmarshalText(text []byte) error { return parsePair(text, &id.Term, &id.Number) }
-
-// Cursor is a place in the feed. It is valid on every member, and may be stored. The zero value is the beginning.
-type Cursor struct {
-	_      struct{} `cbor:",toarray"`
-	Number uint64   // of the events up to there
-	Sum    uint64   // their checksum, which tells this history from one that a restore has undone
+func (id *ID) UnmarshalText(text []byte) (err error) {
+	*id, err = parseID(string(text))
+	return err
 }
 
-// String returns the text, which has the form NUMBER-SUM.
-func (c Cursor) String() string { return ID{Term: c.Number, Number: c.Sum}.String() }
-
-// MarshalText implements encoding.TextMarshaler.
-func (c Cursor) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
-
-// UnmarshalText implements encoding.TextUnmarshaler. An empty text is the zero value.
-func (c *Cursor) UnmarshalText(text []byte) error { return parsePair(text, &c.Number, &c.Sum) }
-
-func parsePair(text []byte, first, second *uint64) (err error) {
-	a, b, _ := strings.Cut(cmp.Or(string(text), "0-0"), "-")
-	if *first, err = strconv.ParseUint(a, 10, 64); err == nil {
-		*second, err = strconv.ParseUint(b, 10, 64)
+func parseID(text string) (id ID, err error) {
+	term, number, _ := strings.Cut(cmp.Or(text, "0-0"), "-")
+	if id.Term, err = strconv.ParseUint(term, 10, 64); err == nil {
+		id.Number, err = strconv.ParseUint(number, 10, 64)
 	}
 	if err != nil {
-		return fmt.Errorf("%q is not two numbers with a hyphen between them", text)
+		return ID{}, invalid("%q is not two numbers with a hyphen between them", text)
 	}
-	return nil
+	return id, nil
 }

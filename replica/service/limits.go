@@ -6,8 +6,8 @@ import "time"
 const (
 	// MaxArgumentBytes bounds the encoded argument of a command or query.
 	MaxArgumentBytes = 2 << 20
-	// MaxSessions and MaxReplyBytes bound the sessions of clients and their last replies. Beyond either, the session
-	// that has been unused for longest is dropped. A client has one for each of its concurrent commands.
+	// MaxSessions and MaxReplyBytes bound the sessions of clients and their last replies. Beyond either, the least
+	// recently used are dropped, until a sixteenth is free. A client has one for each of its concurrent commands.
 	MaxSessions   = 1 << 16
 	MaxReplyBytes = 64 << 20
 	// MaxFeedEvents and MaxFeedBytes bound the events that the feed keeps. Beyond either, the oldest is dropped.
@@ -20,6 +20,8 @@ const (
 )
 
 const (
+	maxArgumentDepth = 256 // of nested values; far less than a snapshot can hold
+
 	pageEvents  = 1000 // of the feed, in one response
 	pageBytes   = 1 << 20
 	expiryBatch = 4096 // leases in one command

@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/replica"
 )
 
@@ -29,24 +30,22 @@ type replicated struct {
 // machine implements replica.StateMachine. Data directories and backups record the name of this type.
 type machine struct {
 	*definition
-	supported uint64                 // the highest version
-	addresses atomic.Pointer[string] // of the present members, separated by commas
+	supported uint64 // the highest version
+
+	applied, emitted concurrent.Event // after a batch of commands, and after an event
 
 	mu sync.RWMutex
 	replicated
 	state   any           // a pointer to the user's
 	leaseOf map[string]ID // by key
 	broken  bool          // a command has panicked, and may have been applied in part
-	members []uint16
+	members []replica.Member
 	caller  string // of the command that is being applied
 	timeMs  int64  // likewise
-
-	applied, emitted chan struct{} // closed and replaced after a command, and after an event
-	announced        Cursor        // by emitted
 }
 
 func newMachine(d *definition, version uint64) *machine {
-	m := &machine{definition: d, supported: version, applied: make(chan struct{}), emitted: make(chan struct{})}
+	m := &machine{definition: d, supported: version}
 	for _, op := range d.operations {
 		m.supported = max(m.supported, op.since)
 	}
@@ -64,7 +63,16 @@ func (m *machine) install(r replicated, state any) {
 			m.leaseOf[key] = id
 		}
 	}
-	m.listAddresses()
+}
+
+// read calls f between two batches of commands.
+func (m *machine) read(f func() reply) (reply, error) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if m.broken {
+		return reply{}, ErrUnavailable
+	}
+	return f(), nil
 }
 
 // BeginBatch implements replica.Batcher.
@@ -72,13 +80,10 @@ func (m *machine) BeginBatch() { m.mu.Lock() }
 
 // EndBatch implements replica.Batcher.
 func (m *machine) EndBatch() {
-	defer m.mu.Unlock()
-	close(m.applied)
-	m.applied = make(chan struct{})
-	if end := m.Feed.end(); end != m.announced {
-		close(m.emitted)
-		m.emitted, m.announced = make(chan struct{}), end
+	if !m.broken { // or Apply has unlocked
+		m.mu.Unlock()
 	}
+	m.applied.Signal()
 }
 
 // Apply implements replica.StateMachine. Its result is a reply, or an error if the command was not run.
@@ -89,17 +94,16 @@ func (m *machine) Apply(c replica.Command) any {
 	}
 	m.broken = true
 	defer func() {
-		if m.broken { // EndBatch will not be called
+		if m.broken { // a replica will not call EndBatch
 			m.mu.Unlock()
 		}
 	}()
 	m.Last, m.caller, m.timeMs = ID{Term: c.Term, Number: m.Last.Number + 1}, e.Caller, c.TimeMs
-	r, err := m.Sessions.once(&e, m.run)
+	r, err := m.once(&e)
 	m.broken = false
 	if err != nil {
 		return err
 	}
-	r.position, r.cursor = m.Last, m.Feed.end()
 	return r
 }
 
@@ -146,26 +150,24 @@ func (m *machine) Restore(from io.Reader) error {
 	m.BeginBatch()
 	defer m.EndBatch()
 	m.install(r, state)
+	m.emitted.Signal()
 	return nil
 }
 
-// MembersChanged implements replica.MembersObserver.
-func (m *machine) MembersChanged(members []replica.Member, _ bool) {
-	m.members = m.members[:0]
-	for _, member := range members {
-		m.members = append(m.members, member.ServerID)
-	}
-	m.listAddresses()
-}
+// MembersChanged implements replica.MembersObserver. With AsyncApply it is called within a batch.
+func (m *machine) MembersChanged(members []replica.Member, _ bool) { m.members = slices.Clone(members) }
 
-func (m *machine) listAddresses() {
+// whereabouts returns the last command, and the members' addresses for clients, separated by commas.
+func (m *machine) whereabouts() (ID, string) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
 	var list []string
-	for _, server := range m.members {
-		if address := m.Addresses[server]; address != "" {
+	for _, member := range m.members {
+		if address := m.Addresses[member.ServerID]; address != "" {
 			list = append(list, address)
 		}
 	}
-	m.addresses.Store(new(strings.Join(list, ",")))
+	return m.Last, strings.Join(list, ",")
 }
 
 type announcement struct {
@@ -175,7 +177,6 @@ type announcement struct {
 
 func (m *machine) announce(_ string, a announcement) (struct{}, error) {
 	m.Addresses[a.Server] = a.Address
-	m.listAddresses()
 	return struct{}{}, nil
 }
 

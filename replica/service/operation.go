@@ -1,12 +1,10 @@
 package service
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
+	jsonv2 "encoding/json/v2"
 	"fmt"
-	"reflect"
 	"regexp"
 	"time"
 
@@ -22,8 +20,9 @@ type Conn interface {
 type request struct {
 	op       *operation
 	argument []byte
+	isJSON   bool          // and otherwise CBOR
 	own      bool          // a query has to see only the commands up to after
-	timeout  time.Duration // of an attempt, if it is to be shorter than the client's
+	timeout  time.Duration // of the first attempts, if it is to be shorter than the client's
 
 	after    ID
 	caller   string
@@ -37,40 +36,45 @@ type reply struct {
 	Result  []byte
 	Failure *failure
 
-	position ID // of the state that has answered
-	cursor   Cursor
+	cursor Cursor // of the state that a query has read
 }
 
-func replyOf(result any, err error) reply {
-	if err != nil {
-		return reply{Failure: failureOf(err)}
+func replyOf(result any, err error) (r reply) {
+	if err == nil {
+		r.Result, err = encoder.Marshal(result)
 	}
-	encoded, err := encoder.Marshal(result)
-	return reply{Result: encoded, Failure: failureOf(err)}
+	if err != nil {
+		r.Failure = failureOf(err)
+	}
+	return r
 }
 
 // operation is a command or a query, without its types.
 type operation struct {
 	name       string
 	since      uint64
-	once       bool          // a client needs a session for it
-	private    bool          // only members call it
-	wait       time.Duration // for which a member may hold it
-	serve      func(*Service, context.Context, request) (reply, error)
+	once       bool // a client needs a session for it
+	private    bool // only members call it
+	serve      serveFunc
 	run        func(m *machine, caller string, argument []byte) reply
 	canonical  func(body []byte, isJSON bool) ([]byte, error)
 	resultJSON func(result []byte) ([]byte, error)
 }
 
-func newOperation[A, R any](name string) *operation {
-	mustBeEncodable(reflect.TypeFor[A](), reflect.TypeFor[R]())
-	return &operation{name: name, canonical: canonical[A], resultJSON: func(encoded []byte) ([]byte, error) {
-		var result R
-		if err := lenient.Unmarshal(encoded, &result); err != nil {
-			return nil, err
-		}
-		return json.Marshal(&result)
-	}}
+type serveFunc func(*Service, context.Context, request) (reply, error)
+
+func newOperation[A, R any](name string, serve serveFunc) *operation {
+	mustBeEncodable[A]()
+	mustBeEncodable[R]()
+	return &operation{name: name, serve: serve, canonical: canonical[A], resultJSON: toJSON[R]}
+}
+
+func toJSON[R any](encoded []byte) ([]byte, error) {
+	var result R
+	if err := lenient.Unmarshal(encoded, &result); err != nil {
+		return nil, err
+	}
+	return json.Marshal(&result)
 }
 
 // canonical returns an argument as it is logged. Every member of this release can decode that.
@@ -79,30 +83,38 @@ func canonical[A any](body []byte, isJSON bool) (encoded []byte, err error) {
 	switch {
 	case len(body) == 0:
 	case isJSON:
-		d := json.NewDecoder(bytes.NewReader(body))
-		d.DisallowUnknownFields()
-		if err = d.Decode(&argument); err == nil && len(bytes.TrimSpace(body[d.InputOffset():])) > 0 {
-			err = errors.New("there is more than one JSON value")
-		}
+		err = jsonv2.Unmarshal(body, &argument, json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
 	default:
 		err = strict.Unmarshal(body, &argument)
 	}
-	if err == nil {
-		encoded, err = encoder.Marshal(&argument)
-	}
-	if err == nil {
-		err = strict.Unmarshal(encoded, new(A))
-	}
 	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	if encoded, err = encodeArgument(&argument); err != nil {
+		return nil, err
+	}
+	if err = strict.Unmarshal(encoded, new(A)); err != nil {
 		return nil, invalid("%v", err)
 	}
 	return encoded, nil
 }
 
-// newHandled returns an operation that calls a function with the machine's lock held.
+var errTooLarge = invalid("an argument has at most %d bytes", MaxArgumentBytes)
+
+func encodeArgument(argument any) ([]byte, error) {
+	encoded, err := encoder.Marshal(argument)
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	if len(encoded) > MaxArgumentBytes {
+		return nil, errTooLarge
+	}
+	return encoded, nil
+}
+
+// newHandled returns a command that calls a function with the machine's lock held.
 func newHandled[A, R any](name string, f func(m *machine, caller string, argument A) (R, error)) *operation {
-	op := newOperation[A, R](name)
-	op.serve = (*Service).serveCommand
+	op := newOperation[A, R](name, (*Service).serveCommand)
 	op.run = func(m *machine, caller string, encoded []byte) reply {
 		var argument A
 		if err := strict.Unmarshal(encoded, &argument); err != nil {
@@ -126,11 +138,8 @@ func (d *definition) add(op *operation) *operation {
 
 // invoke encodes an argument, makes a call, and decodes its result.
 func invoke[R any](ctx context.Context, c Conn, r request, argument any) (result R, _ Cursor, err error) {
-	if r.argument, err = encoder.Marshal(argument); err != nil {
-		return result, Cursor{}, invalid("%v", err)
-	}
-	if len(r.argument) > MaxArgumentBytes {
-		return result, Cursor{}, errTooLarge
+	if r.argument, err = encodeArgument(argument); err != nil {
+		return result, "", err
 	}
 	answer, err := c.call(ctx, r)
 	switch {
@@ -144,8 +153,6 @@ func invoke[R any](ctx context.Context, c Conn, r request, argument any) (result
 	}
 	return result, answer.cursor, err
 }
-
-var errTooLarge = invalid("an argument has at most %d bytes", MaxArgumentBytes)
 
 // Command changes the state. It has an argument of the type A and a result of the type R; struct{} stands for none.
 type Command[A, R any] struct{ op *operation }
@@ -217,7 +224,7 @@ type entry struct {
 	Argument cbor.RawMessage `cbor:"2,keyasint"`
 	Version  uint64          `cbor:"3,keyasint,omitempty"` // that it needs
 	Caller   string          `cbor:"4,keyasint,omitempty"`
-	Session  ID              `cbor:"5,keyasint,omitzero"`
+	Session  ID              `cbor:"5,keyasint"`
 	Sequence uint64          `cbor:"6,keyasint,omitempty"`
 }
 

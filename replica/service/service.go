@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
@@ -41,38 +42,41 @@ type Options struct {
 
 // Service is a running member. It is safe for concurrent use.
 type Service struct {
-	r        *replica.Replica
-	m        *machine
-	options  Options
-	listener net.Listener // nil without Options.Listen
-	server   *http.Server
-	tasks    sync.WaitGroup
-	current  atomic.Bool  // it has caught up since its start
-	pending  atomic.Int64 // bytes of requests
+	r       *replica.Replica
+	m       *machine
+	options Options
+	server  *http.Server
+	tasks   sync.WaitGroup
+	current atomic.Bool  // it has caught up since its start
+	pending atomic.Int64 // bytes of requests
 }
 
 // Start starts a member, and returns before there is a leader. It sets cfg.AsyncApply, and raises cfg.Version to the
 // highest Command.Since.
-func Start[S, E any](cfg replica.Config, d *Definition[S, E], o Options) (_ *Service, err error) {
-	s := &Service{m: newMachine(&d.definition, cfg.Version), options: o}
-	if s.listener, err = s.options.listen(cfg.Peers[cfg.ServerID]); err != nil {
+func Start[S, E any](cfg replica.Config, d *Definition[S, E], o Options) (*Service, error) {
+	listener, err := o.listen(cfg.Peers[cfg.ServerID])
+	if err != nil {
 		return nil, fmt.Errorf("service: %w", err)
 	}
+	if o.Authenticate == nil {
+		o.Authenticate = admitOwner
+	}
+	log := cmp.Or(cfg.Logger, slog.Default())
+	o.Admin.Logger = cmp.Or(o.Admin.Logger, log)
+	s := &Service{m: newMachine(&d.definition, cfg.Version), options: o}
 	cfg.AsyncApply, cfg.Version = true, s.m.supported
 	if s.r, err = replica.Start(cfg, s.m); err != nil {
-		if s.listener != nil {
-			s.listener.Close()
+		if listener != nil {
+			listener.Close()
 		}
 		return nil, err
 	}
-	log := cmp.Or(cfg.Logger, slog.Default())
-	s.options.Admin.Logger = cmp.Or(o.Admin.Logger, log)
 	s.server = &http.Server{
 		Handler: s.Handler(), ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
-		ReadHeaderTimeout: requestTimeout, IdleTimeout: idleTimeout,
+		ReadHeaderTimeout: requestTimeout, IdleTimeout: idleTimeout, ConnContext: rememberOwner,
 	}
-	if s.listener != nil {
-		s.tasks.Go(func() { _ = s.server.Serve(s.listener) }) // until Close
+	if listener != nil {
+		s.tasks.Go(func() { _ = s.server.Serve(listener) }) // until Close
 	}
 	s.tasks.Go(s.announce)
 	s.tasks.Go(s.lead)
@@ -81,32 +85,39 @@ func Start[S, E any](cfg replica.Config, d *Definition[S, E], o Options) (_ *Ser
 
 // listen returns the listener, if there is to be one, and completes Advertise.
 func (o *Options) listen(peerAddress string) (net.Listener, error) {
-	if _, _, err := net.SplitHostPort(o.Advertise); o.Advertise != "" && err != nil {
-		return nil, fmt.Errorf("invalid Options.Advertise: %w", err)
+	if o.Advertise != "" && !isAddress(o.Advertise) {
+		return nil, fmt.Errorf("Options.Advertise must have the form host:port, unlike %q", o.Advertise)
 	}
 	if o.Listen == "" {
 		return nil, nil
 	}
-	l, err := net.Listen("tcp", o.Listen)
+	address, err := net.ResolveTCPAddr("tcp", o.Listen)
 	if err != nil {
 		return nil, err
 	}
-	bound := l.Addr().(*net.TCPAddr)
-	if o.Authenticate == nil && !bound.IP.IsLoopback() {
-		l.Close()
+	if o.Authenticate == nil && !address.IP.IsLoopback() {
 		return nil, fmt.Errorf("%s is open to other machines; set Options.Authenticate, or listen on localhost", o.Listen)
 	}
-	host, _, _ := net.SplitHostPort(o.Listen)
-	if bound.IP.IsUnspecified() {
-		host, _, _ = net.SplitHostPort(peerAddress)
+	l, err := net.ListenTCP("tcp", address)
+	if err != nil {
+		return nil, err
 	}
-	if host != "" {
-		o.Advertise = cmp.Or(o.Advertise, net.JoinHostPort(host, fmt.Sprint(bound.Port)))
-	}
+	o.Advertise = cmp.Or(o.Advertise, advertised(o.Listen, peerAddress, l.Addr().(*net.TCPAddr)))
 	if o.TLS != nil {
-		l = tls.NewListener(l, o.TLS)
+		return tls.NewListener(l, o.TLS), nil
 	}
 	return l, nil
+}
+
+// advertised returns the default of Options.Advertise, or "" if no host is known.
+func advertised(listen, peerAddress string, bound *net.TCPAddr) string {
+	if bound.IP.IsUnspecified() {
+		listen = peerAddress
+	}
+	if host, _, _ := net.SplitHostPort(listen); host != "" {
+		return net.JoinHostPort(host, fmt.Sprint(bound.Port))
+	}
+	return ""
 }
 
 func (s *Service) announce() {
@@ -158,7 +169,6 @@ func (s *Service) Run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
 	err := s.r.Shutdown(ctx)
-	s.server.SetKeepAlivesEnabled(false)
 	ctx, cancel = context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	_ = s.server.Shutdown(ctx) // the clients of the remaining connections retry elsewhere
@@ -172,33 +182,30 @@ func (s *Service) Close() error {
 	return err
 }
 
-func (s *Service) call(ctx context.Context, r request) (_ reply, err error) {
-	own := s.m.operations[r.op.name]
-	if own == nil {
-		return reply{}, invalid("the service has no operation %q", r.op.name)
+func (s *Service) call(ctx context.Context, r request) (answer reply, err error) {
+	name := r.op.name
+	if r.op = s.m.operations[name]; r.op == nil {
+		return reply{}, invalid("the service has no operation %q", name)
 	}
-	if r.argument, err = own.canonical(r.argument, false); err != nil {
+	if r.argument, err = r.op.canonical(r.argument, r.isJSON); err != nil {
 		return reply{}, err
 	}
-	r.op = own
-	answer, err := own.serve(s, ctx, r)
-	if err != nil && s.r.Err() != nil {
-		err = fmt.Errorf("%w%.0w", err, ErrClosed)
+	if err = cmp.Or(s.r.Err(), ctx.Err()); err != nil {
+		err = unavailable(err)
+	} else {
+		answer, err = r.op.serve(s, ctx, r)
+	}
+	if errors.Is(err, replica.ErrClosed) {
+		err = mark(err, ErrClosed)
 	}
 	return answer, err
 }
 
 func (s *Service) serveCommand(ctx context.Context, r request) (reply, error) {
-	if err := s.r.Err(); err != nil {
-		return reply{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
-	}
 	result, err := s.r.Do(ctx, r.entry())
-	switch {
-	case errors.Is(err, replica.ErrTooLarge):
-		return reply{}, errTooLarge
-	case errors.Is(err, replica.ErrBusy):
-		return reply{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
-	case err != nil:
+	if errors.Is(err, replica.ErrBusy) || errors.Is(err, replica.ErrTooLarge) {
+		return reply{}, unavailable(err)
+	} else if err != nil {
 		return reply{}, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 	}
 	s.current.Store(true)
@@ -209,49 +216,37 @@ func (s *Service) serveCommand(ctx context.Context, r request) (reply, error) {
 }
 
 func (s *Service) serveQuery(ctx context.Context, r request) (reply, error) {
-	if !r.own || !s.current.Load() || !s.awaitPosition(ctx, r.after) {
+	reached := func() bool { return s.m.Last.Compare(r.after) >= 0 }
+	if !r.own || !s.current.Load() || !s.await(ctx, &s.m.applied, ownReadWait, reached) {
 		if err := s.sync(ctx); err != nil {
 			return reply{}, err
 		}
 	}
-	s.m.mu.RLock()
-	defer s.m.mu.RUnlock()
-	if s.m.broken {
-		return reply{}, ErrUnavailable
-	}
-	answer := r.op.run(s.m, r.caller, r.argument)
-	answer.position, answer.cursor = s.m.Last, s.m.Feed.end()
-	return answer, nil
+	return s.m.read(func() reply {
+		answer := r.op.run(s.m, r.caller, r.argument)
+		answer.cursor = s.m.Feed.after(len(s.m.Feed.Events))
+		return answer
+	})
 }
 
 func (s *Service) sync(ctx context.Context) error {
 	if err := s.r.Sync(ctx); err != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+		return unavailable(err)
 	}
 	s.current.Store(true)
 	return nil
 }
 
-// awaitPosition reports whether this member has applied a command, or soon does.
-func (s *Service) awaitPosition(ctx context.Context, id ID) bool {
-	for timeout := time.After(ownReadWait); ; {
+// await reports whether a condition on the state holds, or does so after one of the changes within a time.
+func (s *Service) await(ctx context.Context, change *concurrent.Event, limit time.Duration, holds func() bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for {
 		s.m.mu.RLock()
-		reached, applied := s.m.Last.Compare(id) >= 0, s.m.applied
+		held, next := !s.m.broken && holds(), change.After()
 		s.m.mu.RUnlock()
-		if reached || !s.await(ctx, applied, timeout) {
-			return reached
+		if held || concurrent.Await(ctx, next) != nil {
+			return held
 		}
 	}
-}
-
-// await reports whether a channel is closed before the timeout, and before ctx or this member ends.
-func (s *Service) await(ctx context.Context, changed <-chan struct{}, timeout <-chan time.Time) bool {
-	select {
-	case <-changed:
-		return true
-	case <-timeout:
-	case <-ctx.Done():
-	case <-s.r.Done():
-	}
-	return false
 }

@@ -1,22 +1,23 @@
 package service
 
 import (
-	"container/list"
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 )
 
 // sessions has the last reply to each client, so that a repeated command is answered and not applied again. A command
 // of an unknown session is refused, since it may be such a repeat.
 type sessions struct {
-	byID  map[ID]*list.Element
-	order *list.List // of *session, the least recently used first; nil while byID is
-	bytes int
+	ByID  map[ID]*session
+	Bytes int // the sum of their sizes
 }
 
 type session struct {
 	_        struct{} `cbor:",toarray"`
-	ID       ID
 	Caller   string
+	Used     uint64 // the ID.Number of its last command, which no other session has
 	Sequence uint64
 	Reply    reply
 }
@@ -30,66 +31,43 @@ func (s *session) size() int {
 }
 
 func (m *machine) openSession(caller string, _ struct{}) (ID, error) {
-	m.Sessions.add(&session{ID: m.Last, Caller: caller})
+	m.Sessions.ByID[m.Last] = &session{Caller: caller, Used: m.Last.Number}
+	m.Sessions.grow(len(caller))
 	return m.Last, nil
 }
 
-// add adds the most recently used session, and drops others for it.
-func (all *sessions) add(s *session) {
-	if all.byID == nil {
-		all.byID, all.order = make(map[ID]*list.Element), list.New()
-	}
-	for len(all.byID) >= MaxSessions || len(all.byID) > 0 && all.bytes+s.size() > MaxReplyBytes {
-		all.remove(all.order.Front())
-	}
-	all.byID[s.ID] = all.order.PushBack(s)
-	all.bytes += s.size()
-}
-
-func (all *sessions) remove(element *list.Element) *session {
-	s := all.order.Remove(element).(*session)
-	delete(all.byID, s.ID)
-	all.bytes -= s.size()
-	return s
-}
-
 // once runs a command, unless its session has done so already.
-func (all *sessions) once(e *entry, run func(*entry) reply) (reply, error) {
+func (m *machine) once(e *entry) (reply, error) {
 	if e.Session == (ID{}) {
-		return run(e), nil
+		return m.run(e), nil
 	}
-	element := all.byID[e.Session]
-	if element == nil || element.Value.(*session).Caller != e.Caller {
+	s := m.Sessions.ByID[e.Session]
+	if s == nil || s.Caller != e.Caller {
 		return reply{}, errNoSession
 	}
-	s := all.remove(element)
-	defer all.add(s)
+	s.Used = m.Last.Number
 	if e.Sequence < s.Sequence {
 		return reply{}, fmt.Errorf("%w: its session has gone on to command %d", ErrOutcomeUnknown, s.Sequence)
 	}
 	if e.Sequence > s.Sequence {
-		s.Sequence, s.Reply = e.Sequence, run(e)
+		before := s.size()
+		s.Sequence, s.Reply = e.Sequence, m.run(e)
+		m.Sessions.grow(s.size() - before)
 	}
 	return s.Reply, nil
 }
 
-// MarshalCBOR implements cbor.Marshaler.
-func (all *sessions) MarshalCBOR() ([]byte, error) {
-	ordered := make([]*session, 0, len(all.byID))
-	if all.order != nil {
-		for element := all.order.Front(); element != nil; element = element.Next() {
-			ordered = append(ordered, element.Value.(*session))
-		}
+// grow counts more bytes. Beyond a limit it drops many sessions, so that it seldom has to sort, but never the newest.
+func (all *sessions) grow(bytes int) {
+	all.Bytes += bytes
+	if len(all.ByID) <= MaxSessions && all.Bytes <= MaxReplyBytes {
+		return
 	}
-	return encoder.Marshal(ordered)
-}
-
-// UnmarshalCBOR implements cbor.Unmarshaler.
-func (all *sessions) UnmarshalCBOR(encoded []byte) error {
-	var ordered []*session
-	err := lenient.Unmarshal(encoded, &ordered)
-	for _, s := range ordered {
-		all.add(s)
+	ids := slices.SortedFunc(maps.Keys(all.ByID), func(a, b ID) int {
+		return cmp.Compare(all.ByID[a].Used, all.ByID[b].Used)
+	})
+	for ; len(ids) > MaxSessions/16*15 || len(ids) > 1 && all.Bytes > MaxReplyBytes/16*15; ids = ids[1:] {
+		all.Bytes -= all.ByID[ids[0]].size()
+		delete(all.ByID, ids[0])
 	}
-	return err
 }
