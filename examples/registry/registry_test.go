@@ -1,47 +1,43 @@
-package main
+package registry_test
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
-	"log/slog"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"gopherwood/examples/registry"
 	"gopherwood/replica"
 	"gopherwood/replica/replicatest"
+	"gopherwood/replica/service"
 )
 
-func encode(cmd command) []byte {
-	data, _ := json.Marshal(cmd) // it has only strings and numbers
-	return data
-}
-
-func anyLease(r *rand.Rand) string { return revision{2 + r.Uint64N(2), r.Uint64N(30)}.String() }
-
-func clientCommand(r *rand.Rand) []byte {
-	op := []string{"grant", "renew", "create", "revoke", "upgrade", "unknown"}[r.IntN(6)]
-	key := fmt.Sprint(r.IntN(9))
-	return encode(command{Version: r.Uint64N(2), Op: op, Key: key, Lease: anyLease(r), TTL: time.Second})
-}
-
-func TestConforms(t *testing.T) {
-	replicatest.Test(t, replicatest.Kit{
-		New:     func() replica.StateMachine { return newMachine() },
-		Command: clientCommand, // func(r *rand.Rand) []byte, with math/rand/v2
-		LeaderCommand: func(r *rand.Rand, term uint64) []byte {
-			return encode(command{Op: "expire", Lease: anyLease(r), Term: term, Renewals: r.Uint64N(2)})
-		},
-		Seeds: 2, // simulations; the default is 20
+func TestPartition(t *testing.T) {
+	c := replicatest.NewCluster(t, 3, func(config replica.Config, listen string) (*service.Service, error) {
+		return service.Start(config, registry.Registry, service.Options{Listen: listen})
 	})
+	leader := c.Leader()
+	client, err := service.NewClient(service.ClientConfig{Members: []string{c.Addr(leader)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	lease, err := service.Grant(t.Context(), client, time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Isolate(leader) // from the other members; the client still reaches it
+	token, err := registry.Claim.Do(t.Context(), client, registry.Entry{Key: "k", Value: "v", Lease: lease.ID})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Heal()
+	entries, err := registry.List.Read(t.Context(), c.Member(leader), struct{}{})
+	if err != nil || entries["k"].Token != token {
+		t.Fatalf("the former leader has %v, %v", entries, err)
+	}
 }
 
 func must[T any](v T, err error) T {
@@ -51,82 +47,46 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func start(t *testing.T, dir string) *service {
-	s := &service{m: newMachine()}
-	config := replica.Config{Dir: dir, ServerID: 1, Version: version, Logger: slog.New(slog.DiscardHandler)}
-	s.r = must(replica.Start(config, s.m))
-	t.Cleanup(func() { s.r.Close() })
-	return s
-}
-
-// startLeader starts the leader's task, without which no lease ends.
-func (s *service) startLeader(t *testing.T) {
-	var leader sync.WaitGroup
-	leader.Go(s.lead)
-	t.Cleanup(func() {
-		s.r.Close()
-		leader.Wait()
-	})
-}
-
-func (s *service) hold(ctx context.Context, key string, ttl time.Duration) (lease string, token revision) {
-	lease = must(s.do(ctx, command{Op: "grant", TTL: ttl})).String()
-	return lease, must(s.do(ctx, command{Op: "create", Key: key, Lease: lease}))
-}
-
 func TestKeyEndsWithItsLease(t *testing.T) {
-	ctx, s := t.Context(), start(t, t.TempDir())
-	kept, _ := s.hold(ctx, "kept", time.Hour)
-	_, token := s.hold(ctx, "lost", 100*time.Millisecond)
-	s.startLeader(t)
-	if e := must(s.read(ctx, "lost", token.String())); e != (entry{}) {
-		t.Errorf("the blocking read has returned %+v", e)
+	ctx := t.Context()
+	s := replicatest.NewCluster(t, 1, func(config replica.Config, _ string) (*service.Service, error) {
+		return service.Start(config, registry.Registry, service.Options{})
+	}).Member(1)
+	first, second := must(service.Grant(ctx, s, time.Hour)), must(service.Grant(ctx, s, time.Hour))
+	defer second.Abandon()
+	must(registry.Claim.Do(ctx, s, registry.Entry{Key: "k", Value: "first", Lease: first.ID}))
+	next := registry.Entry{Key: "k", Value: "second", Lease: second.ID}
+	if _, err := registry.Claim.Do(ctx, s, next); !errors.Is(err, registry.ErrTaken) {
+		t.Fatalf("while the key has a holder: %v", err)
 	}
-	revoke := command{Version: 1, Op: "revoke", Lease: kept}
-	if _, err := s.do(ctx, revoke); !errors.Is(err, errVersion) {
-		t.Errorf("before the upgrade: %v", err)
+	if err := first.Revoke(ctx); err != nil {
+		t.Fatal(err)
 	}
-	must(s.upgrade(ctx))
-	must(s.do(ctx, revoke))
-	if e := must(s.read(ctx, "kept", "")); e != (entry{}) {
-		t.Errorf("after its lease was revoked, the key is %+v", e)
+	must(registry.Claim.Do(ctx, s, next))
+	var values []string
+	for change, err := range registry.Registry.Watch(ctx, s, "") {
+		values = append(values, must(change, err).Event.Value)
+		if change.Event.Value == next.Value {
+			break
+		}
 	}
-}
-
-func TestTokensRiseAcrossARestore(t *testing.T) {
-	const lastEpoch = 1 << 50
-	dir, initial := t.TempDir(), newMachine().state
-	c := replica.RestoreConfig{Dir: dir, ServerID: 1, Name: "registry", TermFloor: lastEpoch}
-	err := replica.Seed(c, func(w io.Writer) error { // it writes what Restore reads
-		return json.NewEncoder(w).Encode(initial)
-	})
-	ctx, s := t.Context(), start(t, must(dir, err))
-	if _, first := s.hold(ctx, "first", time.Hour); first.Term <= lastEpoch {
-		t.Errorf("the first token is %v", first)
-	}
-	var backup bytes.Buffer
-	must(s.r.Backup(ctx, &backup))
-	_, before := s.hold(ctx, "lock", time.Hour)
-	c = replica.RestoreConfig{Dir: t.TempDir(), ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
-	must(replica.Restore(c, &backup))
-	if _, after := start(t, c.Dir).hold(ctx, "lock", time.Hour); after.Term <= before.Term {
-		t.Errorf("the token has gone from %v to %v", before, after)
+	if got := strings.Join(values, ","); got != "first,,second" {
+		t.Errorf("the feed has the values %q", got)
 	}
 }
 
+// The sections from "Upgrades" on, and the Options for other machines, go beyond the example.
 func TestGuideQuotesTheSource(t *testing.T) {
-	var source []byte
-	for _, name := range []string{"machine.go", "leader.go", "main.go", "registry_test.go"} {
-		source = append(source, must(os.ReadFile(name))...)
+	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	var source string
+	for _, name := range []string{"registry.go", "cmd/registry/main.go", "registry_test.go"} {
+		source += words(string(must(os.ReadFile(name))))
 	}
-	words := func(text []byte) string { return strings.Join(strings.Fields(string(text)), " ") }
-	guide := must(os.ReadFile("../../docs/guides/replica-leases.md"))
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(guide, -1)
+	guide, _, _ := strings.Cut(string(must(os.ReadFile("../../docs/guides/replica-service.md"))), "## Upgrades")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(guide, -1)
 	for _, block := range blocks {
-		for part := range bytes.SplitSeq(block[1], []byte("\n\n")) {
-			if !strings.Contains(words(source), words(part)) {
-				t.Errorf("this is not in the example:\n%s", part)
-			}
+		if code := block[1]; !strings.Contains(source, words(code)) && !strings.HasPrefix(code, "service.Options{") {
+			t.Errorf("this is not in the example:\n%s", code)
 		}
 	}
 	if len(blocks) == 0 {
