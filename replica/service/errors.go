@@ -33,8 +33,7 @@ const (
 	// that one. Read the state again, with Query.ReadWithCursor.
 	ErrGap Error = "the feed has a gap"
 
-	errNoSession    Error = "the session has ended"
-	errOtherService Error = "this is another service"
+	errNoSession Error = "the session has ended"
 )
 
 // failure is an error as it is stored and sent.

@@ -40,8 +40,7 @@ const (
 // statuses has the status of each error that is not the state machine's answer. That has http.StatusConflict.
 var statuses = map[Error]int{
 	ErrInvalid: http.StatusBadRequest, ErrDenied: http.StatusUnauthorized, errNoSession: http.StatusGone,
-	errOtherService: http.StatusMisdirectedRequest, ErrUnavailable: http.StatusServiceUnavailable,
-	ErrOutcomeUnknown: http.StatusGatewayTimeout,
+	ErrUnavailable: http.StatusServiceUnavailable, ErrOutcomeUnknown: http.StatusGatewayTimeout,
 }
 
 // Tokens returns an Options.Authenticate that admits the callers with these bearer tokens, by their names; see
@@ -161,7 +160,7 @@ func (s *Service) answer(w http.ResponseWriter, req *http.Request, contentType s
 func (s *Service) admit(req *http.Request) (r request, err error) {
 	h, name := req.Header, req.PathValue("operation")
 	if want := h.Get(headerName); want != "" && want != url.QueryEscape(s.r.Name()) {
-		return r, errOtherService
+		return r, fmt.Errorf("%w: this is another service", ErrUnavailable)
 	}
 	if r.caller, err = s.options.Authenticate(req); err != nil {
 		return r, fmt.Errorf("%w: %w", ErrDenied, err)

@@ -92,7 +92,7 @@ func TestBadRequests(t *testing.T) {
 		{"add", `"a"`, []string{headerSession, "x", headerSequence, "1"}, 400, "hyphen"},
 		{"add", `"a"`, []string{headerSession, "1-1", headerSequence, "-1"}, 400, "counts from 1"},
 		{"add", `"a"`, []string{headerSession, "9-9", headerSequence, "1"}, 410, string(errNoSession)},
-		{"add", `"a"`, []string{headerName, "other"}, 421, string(errOtherService)},
+		{"add", `"a"`, []string{headerName, "other"}, 503, "another service"},
 		{"total", `"a"`, []string{headerAfter, "x"}, 400, "hyphen"},
 		{"lease.grant", `{"ttl_ms": 9223372036854775807}`, nil, 409, "TTL"},
 	} {

@@ -115,7 +115,9 @@ func (h *history) awaitProgress() {
 		return len(h.calls)
 	}
 	calls, lost := count(), h.lost.Load()
-	poll.Until(h.t, "calls succeed, and replies are lost", func() bool { return count() > calls+20 && h.lost.Load() > lost+8 })
+	poll.Until(h.t, "calls succeed, and replies are lost", func() bool {
+		return count() > calls+20 && h.lost.Load() > lost+8
+	})
 }
 
 // check runs clients while faults does its work, and checks their calls.

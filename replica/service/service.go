@@ -169,8 +169,6 @@ func (s *Service) Run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
 	err := s.r.Shutdown(ctx)
-	ctx, cancel = context.WithTimeout(ctx, time.Second)
-	defer cancel()
 	_ = s.server.Shutdown(ctx) // the clients of the remaining connections retry elsewhere
 	return err
 }
@@ -203,7 +201,7 @@ func (s *Service) call(ctx context.Context, r request) (answer reply, err error)
 
 func (s *Service) serveCommand(ctx context.Context, r request) (reply, error) {
 	result, err := s.r.Do(ctx, r.entry())
-	if errors.Is(err, replica.ErrBusy) || errors.Is(err, replica.ErrTooLarge) {
+	if errors.Is(err, replica.ErrBusy) {
 		return reply{}, unavailable(err)
 	} else if err != nil {
 		return reply{}, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
