@@ -18,7 +18,7 @@ type Command struct {
 	// decreases along the log, and is the same on every member. After a clock that was ahead it stands still (see
 	// Replica.TimeAhead), so do not let leases depend on it.
 	TimeMs int64
-	// Origin is who proposed it: server id << 48 | the start of its process; Replica.Origin says this server's own.
+	// Origin is who proposed it: server id << 48 | the start of its process; Status.Origin is this server's own.
 	Origin uint64
 	// Data is what was proposed. It is valid during Apply only, and must not be changed; copy what is to be kept.
 	Data []byte

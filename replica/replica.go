@@ -61,10 +61,6 @@ func (r *Replica) SyncProposals(ctx context.Context) error { return r.runtime().
 // batch, so a Batcher's readers can hold up this member as they do with a command; Sync needs no batch.
 func (r *Replica) Barrier(w Waiter) { r.runtime().Barrier(w) }
 
-// ReadIndex is Barrier without the order: it does not wait for the commands that are under way from here, and w may be
-// told before those who proposed them.
-func (r *Replica) ReadIndex(w Waiter) { r.runtime().ReadIndex(w) }
-
 // Staleness is how far behind this member's state may be: a read that begins after the call sees every command that was
 // acknowledged anywhere longer ago than that. It is the largest Duration until the member has first caught up after Start, and
 // it keeps growing without a quorum, on a deposed leader too, and while Apply hangs.
@@ -86,10 +82,6 @@ func (r *Replica) ToLeader(data []byte) { r.runtime().ToLeader(data) }
 
 // ToMember sends a datagram to the MessageHandler of a member, by its raft id, best effort; data becomes the replica's.
 func (r *Replica) ToMember(to uint64, data []byte) { r.runtime().ToMember(member.ID(to), data) }
-
-// Origin is the id of this server's origin stream: the Command.Origin of its own commands. It may still change until
-// this server has applied its first command.
-func (r *Replica) Origin() uint64 { return r.runtime().Origin() }
 
 // ServerID is Config.ServerID.
 func (r *Replica) ServerID() uint16 { return r.runtime().ServerID() }
