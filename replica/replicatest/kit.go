@@ -109,7 +109,7 @@ func (k *Kit) validate() error {
 	return nil
 }
 
-// Test runs the kit as subtests of t.
+// Test runs the kit as subtests of t. Its simulation replaces crypto/rand.Reader, so t must not be a parallel test.
 func Test(t *testing.T, k Kit) {
 	if err := k.validate(); err != nil {
 		t.Fatal(err)

@@ -23,7 +23,6 @@ func encoded(r request, argument any) []byte {
 }
 
 func TestConforms(t *testing.T) {
-	t.Parallel()
 	anyID := func(r *rand.Rand) ID { return ID{Term: 2 + r.Uint64N(2), Number: r.Uint64N(40)} }
 	replicatest.Test(t, replicatest.Kit{
 		New: counters.Machine, Seeds: int(seeds(t)), Commands: 500,
