@@ -79,11 +79,12 @@ func (h *host) path(number int, name string) string {
 // join takes the lowest free number.
 func (h *host) join(ctx context.Context) error {
 	err := h.c.Mkdir(ctx, h.dir, 0o700)
-	if err == nil || errors.Is(err, fs.ErrExist) {
-		err = h.c.Trash().SetKept(ctx, h.dir, false)
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
+	}
+	if err := h.c.Trash().SetKept(ctx, h.dir, false); err != nil {
+		_ = h.c.Remove(ctx, h.dir) // unless it has files
+		return fmt.Errorf("keep the run's files out of the trash: %w", err)
 	}
 	for h.number = range h.size {
 		if err := h.c.Mkdir(ctx, h.path(h.number, ""), 0o700); !errors.Is(err, fs.ErrExist) {
