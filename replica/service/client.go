@@ -49,6 +49,7 @@ type Client struct {
 
 	mu         sync.Mutex
 	name       string
+	deployment string   // that of the first member that has answered
 	advertised string   // the last list from a member
 	members    []string // those and the configured ones
 	current    string
@@ -138,8 +139,8 @@ func (c *Client) takeSession(ctx context.Context) (s request, err error) {
 func (c *Client) retry(ctx context.Context, r request) (reply, error) {
 	timeout := min(c.cfg.AttemptTimeout, cmp.Or(r.timeout, requestTimeout))
 	pause, nextTimeout := firstPause, timeout
-	outcome, last := ErrUnavailable, errors.New("none")
-	var refusal error
+	outcome := ErrUnavailable
+	var last, refusal error
 	for tried := 1; ctx.Err() == nil; tried++ {
 		member, answer, err := c.attempt(ctx, r, timeout)
 		switch {
@@ -167,6 +168,8 @@ func (c *Client) retry(ctx context.Context, r request) (reply, error) {
 		tried, pause, timeout = 0, min(2*pause, maxPause), nextTimeout
 	}
 	switch {
+	case last == nil && refusal == nil:
+		return reply{}, fmt.Errorf("%w: %w", outcome, context.Cause(ctx))
 	case refusal == nil:
 		return reply{}, fmt.Errorf("%w: %w (last attempt: %s)", outcome, context.Cause(ctx), last.Error())
 	case outcome == ErrOutcomeUnknown:
@@ -193,7 +196,7 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.mu.Lock()
-	member, name, position := c.current, c.name, c.position
+	member, name, deployment, position := c.current, c.name, c.deployment, c.position
 	c.mu.Unlock()
 	address := c.scheme + "://" + member + Prefix + r.op.name
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(r.argument))
@@ -201,9 +204,8 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 		return member, reply{}, err
 	}
 	req.Header.Set("Content-Type", typeCBOR)
-	if name != "" {
-		req.Header.Set(headerName, name)
-	}
+	req.Header.Set(headerName, name)
+	req.Header.Set(headerDeployment, deployment)
 	if c.cfg.Token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.cfg.Token)
 	}
@@ -239,8 +241,7 @@ func (c *Client) send(req *http.Request) (answer reply, _ error) {
 	if err != nil {
 		return reply{}, mark(err, ErrOutcomeUnknown)
 	}
-	c.learn(response.Header, position)
-	return answer, nil
+	return answer, c.learn(response.Header, position)
 }
 
 // classify says of a transport's error whether the request may have arrived.
@@ -270,17 +271,22 @@ func readRefusal(response *http.Response) error {
 	return err
 }
 
-// learn takes what a member has said about the service.
-func (c *Client) learn(h http.Header, position ID) {
+// learn takes what a member has said about the service. Of concurrent first calls, it rejects the answers from a second
+// deployment. Those are no commands, which need a session first.
+func (c *Client) learn(h http.Header, position ID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.name = cmp.Or(c.name, h.Get(headerName))
+	c.name, c.deployment = cmp.Or(c.name, h.Get(headerName)), cmp.Or(c.deployment, h.Get(headerDeployment))
+	if h.Get(headerDeployment) != c.deployment {
+		return fmt.Errorf("%w: this member belongs to another deployment", ErrUnavailable)
+	}
 	if position.Compare(c.position) < 0 {
-		return // its list of members may be old too
+		return nil // its list of members may be old too
 	}
 	c.position = position
 	if list := h.Get(headerMembers); list != "" && list != c.advertised {
 		all := slices.Concat(c.cfg.Members, strings.Split(list, ","))
 		c.advertised, c.members = list, slices.Compact(slices.Sorted(slices.Values(all)))
 	}
+	return nil
 }

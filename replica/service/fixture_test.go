@@ -69,6 +69,7 @@ var (
 
 	total  = NewQuery(counters, "total", func(v View[state], name string) (int, error) { return v.State.Totals[name], nil })
 	held   = NewQuery(counters, "held", func(v View[state], _ none) (map[string]ID, error) { return v.State.Held, nil })
+	crash  = NewQuery(counters, "crash", func(View[state], none) (none, error) { panic("crashed") })
 	whoami = NewQuery(counters, "whoami", func(v View[state], _ none) (string, error) { return v.Caller, nil })
 )
 

@@ -28,13 +28,14 @@ const (
 	typeJSON = "application/json"
 	typeCBOR = "application/cbor"
 
-	headerName     = "Service-Name"
-	headerSession  = "Service-Session"
-	headerSequence = "Service-Sequence"
-	headerAfter    = "Service-After"
-	headerPosition = "Service-Position"
-	headerCursor   = "Service-Cursor"
-	headerMembers  = "Service-Members"
+	headerName       = "Service-Name"
+	headerDeployment = "Service-Deployment"
+	headerSession    = "Service-Session"
+	headerSequence   = "Service-Sequence"
+	headerAfter      = "Service-After"
+	headerPosition   = "Service-Position"
+	headerCursor     = "Service-Cursor"
+	headerMembers    = "Service-Members"
 )
 
 // statuses has the status of each error that is not the state machine's answer. That has http.StatusConflict.
@@ -148,6 +149,7 @@ func (s *Service) answer(w http.ResponseWriter, req *http.Request, contentType s
 	}
 	position, members := s.m.whereabouts()
 	w.Header().Set(headerName, url.QueryEscape(s.r.Name()))
+	w.Header().Set(headerDeployment, s.m.deployment())
 	w.Header().Set(headerMembers, members)
 	w.Header().Set(headerPosition, position.String())
 	if answer.cursor != "" {
@@ -164,6 +166,9 @@ func (s *Service) admit(req *http.Request) (r request, err error) {
 	}
 	if r.caller, err = s.options.Authenticate(req); err != nil {
 		return r, fmt.Errorf("%w: %w", ErrDenied, err)
+	}
+	if want := h.Get(headerDeployment); want != "" && want != s.m.deployment() {
+		return r, fmt.Errorf("%w: this member belongs to another deployment, or has yet to catch up", ErrUnavailable)
 	}
 	if r.op = s.m.operations[name]; r.op == nil || r.op.private {
 		return r, invalid("the service has no operation %q", name)

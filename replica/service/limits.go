@@ -39,5 +39,5 @@ const (
 	attemptTimeout = 2 * time.Second
 	firstPause     = 10 * time.Millisecond // after a round of failed attempts; it doubles
 	maxPause       = 500 * time.Millisecond
-	idleConns      = 256 // of a client, for each member
+	idleConns      = 1024 // of a client, for each member
 )

@@ -19,12 +19,13 @@ const snapshotFormat = 1
 
 // replicated is what this package keeps beside the user's state.
 type replicated struct {
-	Version   uint64 // that is enabled
-	Last      ID
-	Sessions  sessions
-	Leases    map[ID]*lease
-	Feed      feed
-	Addresses map[uint16]string // for clients, by server
+	Deployment string // from the first command; it tells apart services that have the same name
+	Version    uint64 // that is enabled
+	Last       ID
+	Sessions   sessions
+	Leases     map[ID]*lease
+	Feed       feed
+	Addresses  map[uint16]string // for clients, by server
 }
 
 // machine implements replica.StateMachine. Data directories and backups record the name of this type.
@@ -98,6 +99,9 @@ func (m *machine) Apply(c replica.Command) any {
 			m.mu.Unlock()
 		}
 	}()
+	if m.Deployment == "" {
+		m.Deployment = fmt.Sprintf("%x-%x", c.TimeMs, c.Origin)
+	}
 	m.Last, m.caller, m.timeMs = ID{Term: c.Term, Number: m.Last.Number + 1}, e.Caller, c.TimeMs
 	r, err := m.once(&e)
 	m.broken = false
@@ -156,6 +160,12 @@ func (m *machine) Restore(from io.Reader) error {
 
 // MembersChanged implements replica.MembersObserver. With AsyncApply it is called within a batch.
 func (m *machine) MembersChanged(members []replica.Member, _ bool) { m.members = slices.Clone(members) }
+
+func (m *machine) deployment() string {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.Deployment
+}
 
 // whereabouts returns the last command, and the members' addresses for clients, separated by commas.
 func (m *machine) whereabouts() (ID, string) {

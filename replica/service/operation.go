@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	jsonv2 "encoding/json/v2"
+	"errors"
 	"fmt"
 	"regexp"
 	"time"
@@ -86,6 +87,9 @@ func canonical[A any](body []byte, isJSON bool) (encoded []byte, err error) {
 		err = jsonv2.Unmarshal(body, &argument, json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
 	default:
 		err = strict.Unmarshal(body, &argument)
+	}
+	if errors.Is(err, ErrInvalid) {
+		return nil, err
 	}
 	if err != nil {
 		return nil, invalid("%v", err)
@@ -191,9 +195,15 @@ func (c Command[A, R]) Encode(argument A) []byte {
 // Query reads the state. It has an argument of the type A and a result of the type R.
 type Query[A, R any] struct{ op *operation }
 
-// NewQuery adds a query to a Definition. read runs on one member, beside other queries. Commands wait for it.
+// NewQuery adds a query to a Definition. read runs on one member, beside other queries. Commands wait for it. If it
+// panics, the caller gets an error.
 func NewQuery[S, E, A, R any](d *Definition[S, E], name string, read func(v View[S], argument A) (R, error)) Query[A, R] {
-	op := newHandled(name, func(m *machine, caller string, argument A) (R, error) {
+	op := newHandled(name, func(m *machine, caller string, argument A) (_ R, err error) {
+		defer func() {
+			if p := recover(); p != nil {
+				err = fmt.Errorf("the query %q has panicked: %v", name, p)
+			}
+		}()
 		return read(View[S]{m.state.(*S), caller}, argument)
 	})
 	op.serve = (*Service).serveQuery

@@ -145,7 +145,7 @@ func (s *Service) Replica() *replica.Replica { return s.r }
 func (s *Service) Status() replica.Status { return s.r.Status() }
 
 // Upgrade enables the highest version that all members support, and returns the enabled one. From then on, a release
-// without that version can't run as a member.
+// without that version can't run as a member. It may wait for a member that is down, until ctx ends.
 func (s *Service) Upgrade(ctx context.Context) (uint64, error) {
 	version, err := s.r.SupportedVersion(ctx)
 	if err == nil {

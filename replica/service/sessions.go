@@ -19,6 +19,7 @@ type session struct {
 	Caller   string
 	Used     uint64 // the ID.Number of its last command, which no other session has
 	Sequence uint64
+	Name     string // of that command
 	Reply    reply
 }
 
@@ -51,8 +52,11 @@ func (m *machine) once(e *entry) (reply, error) {
 	}
 	if e.Sequence > s.Sequence {
 		before := s.size()
-		s.Sequence, s.Reply = e.Sequence, m.run(e)
+		s.Sequence, s.Name, s.Reply = e.Sequence, e.Name, m.run(e)
 		m.Sessions.grow(s.size() - before)
+	}
+	if e.Name != s.Name {
+		return reply{}, invalid("the session has used the number %d for %q", s.Sequence, s.Name)
 	}
 	return s.Reply, nil
 }
