@@ -110,9 +110,9 @@ func TestExpiryYieldsToARenewalAndToANewLeader(t *testing.T) {
 			got(len(s.Leases), nil).is(t, 1)
 		}
 		began = time.Now() // the new leader gives it its full TTL
-		time.Sleep(time.Second - 1)
+		time.Sleep(time.Second - time.Nanosecond)
 		s.expireOverdue(t, began).is(t, 0)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		s.expireOverdue(t, began).is(t, 1)
 		step[none](s, request{op: opRenew}, id).fails(t, ErrNoLease)
 	})

@@ -16,7 +16,6 @@ import (
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
-	numbers "gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
 
@@ -44,12 +43,12 @@ func (c *Client) askMembers(ctx context.Context) (all []*Answer, missing []admin
 		if err != nil {
 			reason = cliutil.Explain(err)
 		} else {
-			a, reason = askFound(ctx, found, numbers.Number(server), from.Client)
+			a, reason = askFound(ctx, found, member.Number(server), from.Client)
 		}
 		if a != nil {
 			all = append(all, a)
 		} else {
-			missing = append(missing, adminlookup.Missing{Server: numbers.Number(server), Reason: reason})
+			missing = append(missing, adminlookup.Missing{Server: member.Number(server), Reason: reason})
 		}
 	}
 	return all, missing, nil

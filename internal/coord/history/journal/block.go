@@ -160,6 +160,7 @@ type packer struct {
 func (p *packer) pack(b *block, records []byte) []byte {
 	payload := records
 	if len(records) > 0 && int64(len(records))/compressBytesPerMs < b.untilMs-b.fromMs {
+		//lint:ignore SA1019 The stored format has S2 blocks.
 		compressed := s2.Encode(p.compressed[:cap(p.compressed)], records)
 		if len(records) <= blockBytes {
 			p.compressed = compressed
