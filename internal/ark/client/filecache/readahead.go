@@ -186,12 +186,12 @@ func (s *stream) take(ctx context.Context, at int64, in, n int) (*block, error) 
 	}
 	b.users++
 	s.mu.Unlock()
-	began := time.Now()
 	var current chain.Version
 	var err error
 	if s.validates {
 		current, err = s.fetch(ctx, nil, at)
 	}
+	began := time.Now() // a larger window would only lengthen the queues in which that request has waited
 	if err == nil {
 		err = concurrent.Await(ctx, b.done)
 	}
