@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"gopherwood/examples/fsmaster/fsclient"
+	"gopherwood/internal/platform/sock/socktest"
 )
 
 // Session is the timeout of the masters' sessions: the least that ZooKeeper grants with its usual tickTime of 2 s.
@@ -130,16 +130,15 @@ func (s *Stage) Close() {
 	}
 }
 
-// ports returns n addresses that were free a moment ago.
+// ports returns n free addresses that it has not returned before.
 func ports(n int) ([]string, error) {
 	var all []string
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		port, err := socktest.FreePort()
 		if err != nil {
 			return nil, err
 		}
-		defer l.Close()
-		all = append(all, l.Addr().String())
+		all = append(all, fmt.Sprint("127.0.0.1:", port))
 	}
 	return all, nil
 }
