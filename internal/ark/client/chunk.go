@@ -260,6 +260,9 @@ func (c *Client) readReplica(
 	}
 	one := wire.WithIdleTimeout(ctx, idleLimit+link.Delay())
 	defer one.Cancel()
+	if len(p) == 0 { // its time is that of the link's queue, by which a busy server would be reported as slow
+		return c.callWhileServing(one, one.CancelCause, t, wire.KindRead, q, nil, answer, p)
+	}
 	measured := c.router.Reads.Begin(t.Slot().Server(), len(p))
 	if hedged {
 		c.hedge(measured, one, at, t)
