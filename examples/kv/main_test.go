@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -13,18 +15,17 @@ import (
 
 	"gopherwood/replica"
 	"gopherwood/replica/replicatest"
-	"gopherwood/replica/service"
 )
 
-func newService(t *testing.T, dir string) *service.Service {
+func newService(t *testing.T, dir string) *service {
 	t.Helper()
-	config := replica.Config{Dir: dir, ServerID: 1, Tick: 5 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)}
-	s, err := service.Start(config, store, service.Options{})
+	s := &store{keys: make(map[string]string)}
+	r, err := replica.Start(replica.Config{Dir: dir, ServerID: 1, Tick: 5 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)}, s)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { s.Close() })
-	return s
+	t.Cleanup(func() { r.Close() })
+	return &service{r, s}
 }
 
 func TestKeysOverHTTP(t *testing.T) {
@@ -35,7 +36,7 @@ func TestKeysOverHTTP(t *testing.T) {
 		status             int
 		answer             string
 	}{
-		{"GET", "/keys/a", "", 404, "there is no such key\n"},
+		{"GET", "/keys/a", "", 404, "404 page not found\n"},
 		{"PUT", "/keys/a", "blue", 201, ""},
 		{"PUT", "/keys/a", "grey", 200, ""},
 		{"GET", "/keys/a", "", 200, "grey"},
@@ -43,13 +44,13 @@ func TestKeysOverHTTP(t *testing.T) {
 		{"PUT", "/keys/b/c", "", 201, ""},
 		{"GET", "/keys/b/c", "", 200, ""},
 		{"DELETE", "/keys/b/c", "", 200, ""},
-		{"DELETE", "/keys/b/c", "", 404, "there is no such key\n"},
+		{"DELETE", "/keys/b/c", "", 404, "404 page not found\n"},
 		{"PUT", "/keys/big", strings.Repeat("x", 2<<20), 413, "http: request body too large\n"},
 	}
-	do := func(v *service.Service, method, path, body string) (int, string) {
+	do := func(v *service, method, path, body string) (int, string) {
 		t.Helper()
 		w := httptest.NewRecorder()
-		handler(v).ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
+		v.handler().ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
 		b, err := io.ReadAll(w.Body)
 		if err != nil {
 			t.Fatal(err)
@@ -61,10 +62,10 @@ func TestKeysOverHTTP(t *testing.T) {
 			t.Errorf("%s %s: %d %q, want %d %q", s.method, s.path, status, answer, s.status, s.answer)
 		}
 	}
-	if err := v.Replica().Snapshot(t.Context()); err != nil {
+	if err := v.r.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := v.Close(); err != nil {
+	if err := v.r.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if status, _ := do(v, "PUT", "/keys/a", "late"); status != http.StatusServiceUnavailable {
@@ -75,15 +76,31 @@ func TestKeysOverHTTP(t *testing.T) {
 	}
 }
 
+func TestEqualStatesHaveEqualBytes(t *testing.T) {
+	var pictures [2]bytes.Buffer
+	for i, keys := range []map[string]string{{"a": "1", "b": "2"}, {"b": "2", "a": "1"}} {
+		if _, err := view(keys).WriteTo(&pictures[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !bytes.Equal(pictures[0].Bytes(), pictures[1].Bytes()) {
+		t.Errorf("%s and %s", &pictures[0], &pictures[1])
+	}
+}
+
 func TestConforms(t *testing.T) {
 	replicatest.Test(t, replicatest.Kit{
-		New: store.Machine,
+		New: func() replica.StateMachine { return &store{keys: make(map[string]string)} },
 		Command: func(r *rand.Rand) []byte {
-			c := change{Key: fmt.Sprint("key", r.IntN(50))}
-			if r.IntN(3) > 0 {
-				c.Value = new(fmt.Sprint(r.IntN(1000)))
+			c := command{Key: fmt.Sprint("key", r.IntN(50))}
+			if value := fmt.Sprint(r.IntN(1000)); r.IntN(3) > 0 {
+				c.Value = &value
 			}
-			return write.Encode(c)
+			b, err := json.Marshal(c)
+			if err != nil || r.IntN(100) == 0 {
+				return []byte("nonsense")
+			}
+			return b
 		},
 		Seeds: 5,
 	})
