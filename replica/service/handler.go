@@ -80,7 +80,8 @@ func admitOwner(req *http.Request) (string, error) {
 	known, _ := req.Context().Value(ownerKey{}).(*atomic.Bool)
 	known = cmp.Or(known, new(atomic.Bool)) // on another server
 	if !admin.FromHere(req) || !known.Load() && !admin.FromOwner(req) {
-		return "", errors.New("without Options.Authenticate, only root and the service's user are admitted, on its machine")
+		return "", errors.New(
+			"without Options.Authenticate, only root and the service's user are admitted, on its machine")
 	}
 	known.Store(true)
 	return "", nil

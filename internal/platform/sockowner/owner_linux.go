@@ -29,7 +29,7 @@ var (
 	next    *lookup // has not begun; guarded by mu
 )
 
-// user reads the tables of all sockets. Concurrent calls share that, or a burst of connections would take quadratic time.
+// user reads the tables of all sockets. Concurrent calls share that, or a burst of them would take quadratic time.
 func user(from, to netip.AddrPort) (uid int, found bool) {
 	v4 := endpoints{procAddr(from, false), procAddr(to, false)}
 	v6 := endpoints{procAddr(from, true), procAddr(to, true)}
