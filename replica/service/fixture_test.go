@@ -150,6 +150,9 @@ func newCluster(t *testing.T, servers int) *cluster {
 }
 
 func backUp(t *testing.T, c *cluster) io.Reader {
+	poll.Until(t, "the deployment has its first command", func() bool {
+		return c.Member(c.Leader()).m.deployment() != ""
+	})
 	var backup bytes.Buffer
 	poll.NoError(t, "a backup is made", func() error {
 		backup.Reset()
