@@ -45,6 +45,7 @@ type Throttle struct {
 	LargeThreshold, LargeMaxBytes int
 }
 
+// WithDefaults puts the defaults in place of zeros.
 func (t *Throttle) WithDefaults() {
 	t.FillTimeMs = cmp.Or(t.FillTimeMs, 1)
 	t.FillCount = cmp.Or(t.FillCount, 1)
@@ -56,6 +57,7 @@ func (t *Throttle) WithDefaults() {
 	t.LargeMaxBytes = cmp.Or(t.LargeMaxBytes, 100<<20)
 }
 
+// Validate returns an error if a setting is out of range.
 func (t *Throttle) Validate() error {
 	for _, n := range []int{t.Tokens, t.FillTimeMs, t.FillCount, t.FreezeMs, t.NewWeight, t.RenewWeight, t.LocalWeight, t.GlobalOutstanding, t.MaxRequests, t.LargeThreshold, t.LargeMaxBytes} {
 		if n < 0 {
@@ -196,6 +198,7 @@ func (t *Turnstile) TryEnter() bool {
 	return true
 }
 
+// Await waits for a place, and reports whether the client has got one.
 func (t *Turnstile) Await(c Client) bool {
 	t.mu.Lock()
 	if t.inside < t.Limit && len(t.waiting) == 0 { // meanwhile

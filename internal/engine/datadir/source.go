@@ -136,6 +136,7 @@ func (s *Source) writtenLineage() lineage.Lineage {
 	return lineage.Of(s.Ancestors, s.Cluster, endOfWrites(s.Log))
 }
 
+// Close closes the log and releases the lock.
 func (s *Source) Close() error { return errors.Join(s.Log.Close(), s.lock.Close()) }
 
 // readDirectory notes what the files beside the log say.

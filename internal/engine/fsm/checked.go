@@ -77,6 +77,7 @@ type CheckedReader struct {
 	err error
 }
 
+// Read implements io.Reader.
 func (c *CheckedReader) Read(b []byte) (n int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -18,10 +18,12 @@ type CommandID struct {
 	Tag    uint16 // of the ensemble. A recovery can renumber commands, so it refuses the IDs from before another one
 }
 
+// IDOf returns the ID of a command in an ensemble.
 func IDOf(c *node.Command, ensemble uint64) CommandID {
 	return CommandID{c.Index, c.Origin.Server(), c.Number, TagOf(ensemble)}
 }
 
+// TagOf folds an ensemble's ID into the 16 bits that a CommandID has of it.
 func TagOf(ensemble uint64) uint16 {
 	return uint16(ensemble ^ ensemble>>16 ^ ensemble>>32 ^ ensemble>>48)
 }

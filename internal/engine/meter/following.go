@@ -40,6 +40,7 @@ type FollowerTracker struct {
 // ackPatience is how long an entry is looked at if not all members acknowledge it.
 const ackPatience = 10 * time.Second
 
+// Init makes the tracker report to o, if that is a FollowObserver.
 func (f *FollowerTracker) Init(o Observer) {
 	if f.to, _ = o.(FollowObserver); f.to != nil {
 		f.known, f.snapped, f.acked = make(map[member.ID]bool), make(map[member.ID]uint64), make(map[member.ID]bool)

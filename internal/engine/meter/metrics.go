@@ -41,6 +41,7 @@ type Recorder struct {
 	sumUs  atomic.Uint64
 }
 
+// Add records count events that took d each.
 func (h *Recorder) Add(d time.Duration, count int) {
 	i, _ := slices.BinarySearch(bucketLimits[:], d)
 	h.counts[i].Add(uint64(count))
