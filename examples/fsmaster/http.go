@@ -42,7 +42,7 @@ type face struct {
 
 func newFace(ha string, m master) *face { return &face{ha: ha, m: m} }
 
-func (f *face) handler() http.Handler {
+func (f *face) handler() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/op", f.op)
 	mux.HandleFunc("GET /v1/status", f.status)

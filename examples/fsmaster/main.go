@@ -120,10 +120,9 @@ func (o *options) serveRaft(ctx context.Context, l net.Listener, log *slog.Logge
 	if err != nil {
 		return err
 	}
-	mux := http.NewServeMux()
 	face := newFace("raft", m)
 	face.raft = m
-	mux.Handle("/", face.handler())
+	mux := face.handler()
 	mux.Handle(admin.Prefix, admin.Handler(m.Replica, admin.Options{Logger: log}))
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
