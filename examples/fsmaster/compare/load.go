@@ -14,6 +14,9 @@ import (
 	"gopherwood/examples/fsmaster/stage"
 )
 
+// warmUp is how long the client of all masters is given to open its connections.
+const warmUp = 200 * time.Millisecond
+
 // request is the k-th request of client i.
 type request func(ctx context.Context, c *fsclient.Client, i, k int) error
 
@@ -32,7 +35,7 @@ type loadCost struct {
 }
 
 // measureLoads lets the loads take turns. The journal's master has one kind of stat only, which is as stale as the
-// session timeout allows; all three kinds of Raft's are compared with it.
+// session timeout allows; all kinds of Raft's are compared with it.
 func (o *settings) measureLoads(ctx context.Context, s *stage.Stage, zk, raft *stage.Masters, t *table) error {
 	leased, err := s.StartMasters("raft", "measured-lease", 3, "--quiet", "--read-lease")
 	if err != nil {
@@ -48,13 +51,18 @@ func (o *settings) measureLoads(ctx context.Context, s *stage.Stage, zk, raft *s
 			return err
 		}
 	}
+	spread := &load{masters: raft, request: spreadStats(fsclient.New(raft.Addrs(), o.clients))}
+	_, err = o.run(ctx, spread, clients, warmUp)
+	if err != nil {
+		return err
+	}
 	for turn := range o.turns {
 		say("turn %d of %d", turn+1, o.turns)
 		zkCreate, raftCreate := &load{masters: zk, request: creates(turn)}, &load{masters: raft, request: creates(turn)}
 		zkStat := &load{masters: zk, request: stats(stage.Session)}
 		bounded := &load{masters: raft, request: stats(stage.Session)}
 		linearizable, lease := &load{masters: raft, request: stats(0)}, &load{masters: leased, request: stats(0)}
-		for _, l := range inTurn(turn, zkCreate, raftCreate, bounded, zkStat, linearizable, lease) {
+		for _, l := range inTurn(turn, zkCreate, raftCreate, bounded, zkStat, spread, linearizable, lease) {
 			l.last, err = o.run(ctx, l, clients, o.seconds/time.Duration(o.turns))
 			if err != nil {
 				return fmt.Errorf("%s: %w", l.masters.HA, err)
@@ -62,6 +70,7 @@ func (o *settings) measureLoads(ctx context.Context, s *stage.Stage, zk, raft *s
 		}
 		t.addLoad("Create", zkCreate.last, raftCreate.last)
 		t.addLoad("Stat with bounded staleness", zkStat.last, bounded.last)
+		t.addLoad("The same, spread over the masters with Raft only", zkStat.last, spread.last)
 		t.addLoad("Stat, linearizable with Raft only", zkStat.last, linearizable.last)
 		t.addLoad("The same with --read-lease", zkStat.last, lease.last)
 	}
@@ -98,11 +107,19 @@ func stats(staleness time.Duration) request {
 	}
 }
 
+// spreadStats uses a client of all masters in place of the active master's.
+func spreadStats(all *fsclient.Client) request {
+	return func(ctx context.Context, _ *fsclient.Client, i, _ int) error {
+		query := url.Values{"path": {fmt.Sprintf("/load/%d/file", i)}}
+		return all.GetStale(ctx, "/v1/stat", query, stage.Session, new(core.Info))
+	}
+}
+
 func stat(ctx context.Context, c *fsclient.Client, path string, staleness time.Duration) error {
 	return c.Get(ctx, "/v1/stat", url.Values{"path": {path}, "staleness": {staleness.String()}}, new(core.Info))
 }
 
-// run sends the active master requests for d, and at least one from each client.
+// run sends requests for d, and at least one from each client.
 func (o *settings) run(
 	ctx context.Context, l *load, clients map[string]*fsclient.Client, d time.Duration,
 ) (loadCost, error) {

@@ -9,6 +9,7 @@
 // is the user and system time of the serving master, which is the active one or the leader.
 //
 //	creates, stats  each client sends the active master its next request when it has the answer to the last
+//	spread stats    the same, but to all masters in turn; the serving master's CPU time is divided by all requests
 //	standby lag     from the answer to the client until a standby has the file
 //	failover        the active master is killed under a client: from its last success before to the first one after
 //	restart         all masters are started on a journal, or on their data directories: until the first read

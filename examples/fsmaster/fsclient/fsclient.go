@@ -42,6 +42,8 @@ type Client struct {
 
 	forwarded atomic.Bool  // an operation went through a follower
 	soughtMs  atomic.Int64 // when the leader was last looked for
+
+	spread spreader
 }
 
 // New makes a client. conns is how many requests it has under way at most.
@@ -144,12 +146,10 @@ func (c *Client) somewhere(ctx context.Context, try func(master string) error) e
 	for n := int32(0); ; n++ {
 		i := (first + n) % int32(len(c.Masters))
 		err := try(c.Masters[i])
-		var refusal *Refusal
-		switch {
-		case err == nil:
+		if err == nil {
 			c.last.CompareAndSwap(first, i) // unless the client has moved meanwhile
-			return nil
-		case errors.As(err, &refusal) && refusal.Status != http.StatusMisdirectedRequest && refusal.Status != http.StatusServiceUnavailable, errors.Is(err, ErrUnknown):
+		}
+		if final(err) {
 			return err
 		}
 		if (n+1)%int32(len(c.Masters)) != 0 {
@@ -163,12 +163,24 @@ func (c *Client) somewhere(ctx context.Context, try func(master string) error) e
 	}
 }
 
+// final reports whether a request is over, or else may go to another master.
+func final(err error) bool {
+	if err == nil || errors.Is(err, ErrUnknown) {
+		return true
+	}
+	r, refused := errors.AsType[*Refusal](err)
+	return refused && r.Status != http.StatusMisdirectedRequest && r.Status != http.StatusServiceUnavailable
+}
+
 // once asks one master once.
 func (c *Client) once(ctx context.Context, method, master, path string, body []byte, v any) error {
 	if c.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.Timeout)
 		defer cancel()
+	}
+	if method == http.MethodPost {
+		defer c.spread.wrote()
 	}
 	sent := &noted{r: bytes.NewReader(body)}
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+master+path, sent)
