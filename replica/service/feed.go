@@ -30,7 +30,12 @@ func (d *Definition[S, E]) Watch(ctx context.Context, conn Conn, after Cursor) i
 				return
 			}
 			for _, c := range page {
-				if at = c.Cursor; !yield(c, nil) {
+				if ctx.Err() != nil {
+					yield(Change[E]{Cursor: at}, ctx.Err())
+					return
+				}
+				at = c.Cursor
+				if !yield(c, nil) {
 					return
 				}
 			}

@@ -104,3 +104,15 @@ func TestWatchEndsWithItsContextWhileEventsGoOn(t *testing.T) {
 	cancel()
 	next().fails(t, context.Canceled)
 }
+
+func TestWatchEndsWithItsContextInsideAPage(t *testing.T) {
+	t.Parallel()
+	s := standalone(t, Options{})
+	ctx, cancel := context.WithCancel(bounded(t))
+	got(add.Do(ctx, s, "a")).ok(t)
+	got(add.Do(ctx, s, "b")).ok(t)
+	next := watch(t, ctx, s, "")
+	next().ok(t)
+	cancel()
+	next().fails(t, context.Canceled)
+}
