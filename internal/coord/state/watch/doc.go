@@ -19,7 +19,7 @@
 //	                    │
 //	records [ watcher | path | kinds | next,prev on the path | next,prev of the watcher ]   without pointers, free list
 //	                    ▲
-//	keys   (path,watcher) ──▶ record             owners[watcher] ──▶ first record, count
+//	keys   (path,watcher) ──▶ record, but the first   owners[watcher] ──▶ first record, count
 //
 // A table has no lock, clock or goroutine; its owner guards it. Trigger's order depends on nothing but the calls that were made.
 //

@@ -1,35 +1,10 @@
 package watch
 
-// find is the record of w on path, or none.
-func (t *Table) find(w Handle, path string) uint32 {
-	p, ok := t.paths[path]
-	if !ok {
-		return none
-	}
-	return t.keys[key(p, w)]
-}
-
-// newEntry makes an entry for a path that has none.
-func (t *Table) newEntry(name string) uint32 {
-	p := t.freeEntry
-	if p == none {
-		t.entries = append(t.entries, pathEntry{})
-		p = uint32(len(t.entries) - 1)
-	} else {
-		t.freeEntry = t.entries[p].first
-	}
-	t.entries[p] = pathEntry{name: name}
-	t.paths[name] = p
-	t.nameBytes += int64(len(name))
-	return p
-}
-
 // link makes a record, last of its path and first of its watcher.
 func (t *Table) link(w Handle, p uint32, k Kind) {
 	i := t.freeRecord
 	if i == none {
-		t.records = append(t.records, record{})
-		i = uint32(len(t.records) - 1)
+		t.records, i = grow(t.records)
 	} else {
 		t.freeRecord = t.records[i].nextOnPath
 	}
@@ -38,7 +13,7 @@ func (t *Table) link(w Handle, p uint32, k Kind) {
 	if e.last == none {
 		e.first = i
 	} else {
-		t.records[e.last].nextOnPath = i
+		t.records[e.last].nextOnPath, t.keys[key(p, w)] = i, i
 	}
 	e.last = i
 	if o.first != none {
@@ -50,7 +25,6 @@ func (t *Table) link(w Handle, p uint32, k Kind) {
 		t.watchers++
 	}
 	t.live++
-	t.keys[key(p, w)] = i
 	t.setKinds(&t.records[i], k)
 }
 
@@ -88,10 +62,11 @@ func (t *Table) keep(i uint32, k Kind) {
 // unlink takes a record out of both lists and of keys, and its path's entry with it if it was the last.
 func (t *Table) unlink(r *record) {
 	e, o := &t.entries[r.path], &t.owners[r.watcher]
-	if r.prevOnPath == none {
-		e.first = r.nextOnPath
-	} else {
+	if r.prevOnPath != none {
 		t.records[r.prevOnPath].nextOnPath = r.nextOnPath
+		delete(t.keys, key(r.path, r.watcher))
+	} else if e.first = r.nextOnPath; e.first != none {
+		delete(t.keys, key(r.path, t.records[e.first].watcher))
 	}
 	if r.nextOnPath == none {
 		e.last = r.prevOnPath
@@ -111,12 +86,8 @@ func (t *Table) unlink(r *record) {
 	}
 	t.live--
 	o.nameBytes -= int64(len(e.name))
-	delete(t.keys, key(r.path, r.watcher))
 	if e.first == none {
-		delete(t.paths, e.name)
-		t.nameBytes -= int64(len(e.name))
-		*e = pathEntry{first: t.freeEntry}
-		t.freeEntry = r.path
+		t.dropEntry(r.path)
 	}
 }
 

@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -181,12 +180,16 @@ func checkAgainst(t *rapid.T, tab *Table, m *model) {
 	if c.Records != len(want) || c.Watchers != len(owners) || c.Watches != m.watches() {
 		t.Fatalf("counts %+v of %d records, %d watchers, %d watches", c, len(want), len(owners), m.watches())
 	}
-	for name, p := range tab.paths {
-		if tab.entries[p].name != name || tab.entries[p].first == none {
-			t.Fatal(fmt.Sprintf("path %q has a stale entry %+v", name, tab.entries[p]))
+	indexed := 0
+	for _, p := range tab.buckets {
+		for ; p != none; p = tab.entries[p].next {
+			if found, _ := tab.entryOf(tab.entries[p].name); found != p || tab.entries[p].last == none {
+				t.Fatalf("the entry %+v is stale", tab.entries[p])
+			}
+			indexed++
 		}
 	}
-	if len(tab.keys) != tab.live {
-		t.Fatalf("%d keys for %d records", len(tab.keys), tab.live)
+	if indexed != c.Paths || len(tab.keys) != tab.live-c.Paths {
+		t.Fatalf("%d entries and %d keys for %d paths and %d records", indexed, len(tab.keys), c.Paths, tab.live)
 	}
 }

@@ -3,6 +3,7 @@ package watch
 import (
 	"cmp"
 	"errors"
+	"hash/maphash"
 	"strings"
 
 	"gopherwood/zk"
@@ -55,6 +56,7 @@ type record struct {
 type pathEntry struct {
 	name        string
 	first, last uint32
+	hash, next  uint32 // see index.go
 }
 
 // owner is one watcher's side. mark is the last Trigger that reached it, so that none reaches it twice.
@@ -68,11 +70,13 @@ type owner struct {
 
 // Table holds the watches of one server. Its owner guards it against concurrent use, Counts and Walk included.
 //
-// Invariants: every live record is in its path's list, in its watcher's and in keys; a path has an entry while it has records.
+// Invariants: every live record is in its path's list and in its watcher's, and in keys unless it is the first of its
+// path; a path has an entry while it has records.
 type Table struct {
 	opts Options
 
-	paths   map[string]uint32
+	seed    maphash.Seed
+	buckets []uint32 // of entries, by the hash of their names
 	entries []pathEntry
 	records []record
 	keys    map[uint64]uint32 // path<<32 | watcher
@@ -80,6 +84,7 @@ type Table struct {
 
 	freeEntry, freeRecord uint32
 
+	paths     int // live entries
 	live      int // records
 	watchers  int // owners with count > 0
 	recursive int // records with Recursive
@@ -93,13 +98,13 @@ type Table struct {
 func New(o Options) *Table {
 	o.PerWatcher = cmp.Or(o.PerWatcher, DefaultPerWatcher)
 	o.Total = cmp.Or(o.Total, DefaultTotal)
-	t := &Table{opts: o}
+	t := &Table{opts: o, seed: maphash.MakeSeed()}
 	t.clear()
 	return t
 }
 
 func (t *Table) clear() {
-	t.paths = make(map[string]uint32)
+	t.buckets = make([]uint32, 1)
 	t.keys = make(map[uint64]uint32)
 	t.entries = make([]pathEntry, 1)
 	t.records = make([]record, 1)
@@ -122,12 +127,10 @@ func (t *Table) Add(w Handle, path string, k Kind) error {
 	if k &= all; k == 0 {
 		return nil
 	}
-	p, watched := t.paths[path]
-	if watched {
-		if i, ok := t.keys[key(p, w)]; ok {
-			t.setKinds(&t.records[i], t.records[i].kinds|k)
-			return nil
-		}
+	p, hash := t.entryOf(path)
+	if i := t.recordOf(p, w); i != none {
+		t.setKinds(&t.records[i], t.records[i].kinds|k)
+		return nil
 	}
 	for int(w) >= len(t.owners) {
 		t.owners = append(t.owners, owner{})
@@ -138,8 +141,8 @@ func (t *Table) Add(w Handle, path string, k Kind) error {
 	if t.live >= t.opts.Total {
 		return ErrTooMany
 	}
-	if !watched {
-		p = t.newEntry(strings.Clone(path))
+	if p == none {
+		p = t.newEntry(strings.Clone(path), hash)
 	}
 	t.link(w, p, k)
 	return nil
@@ -204,7 +207,7 @@ type Counts struct {
 
 // Counts costs nothing.
 func (t *Table) Counts() Counts {
-	return Counts{Watches: t.inData + t.inChild, Paths: len(t.paths), Watchers: t.watchers, Records: t.live}
+	return Counts{Watches: t.inData + t.inChild, Paths: t.paths, Watchers: t.watchers, Records: t.live}
 }
 
 // WalkOf yields the paths that w watches, the newest first, until yield returns false.

@@ -16,17 +16,15 @@ func (t *Table) Trigger(dst []Handle, ev zk.EventType, path string) []Handle {
 	}
 	match := matching(ev)
 	t.triggers++
-	if p, ok := t.paths[path]; ok {
-		dst = t.fire(dst, p, match)
-	}
+	p, _ := t.entryOf(path)
+	dst = t.fire(dst, p, match)
 	if t.recursive == 0 || match&Recursive == 0 {
 		return dst
 	}
 	for path != zk.Root && path != "" {
 		path = zk.Parent(path)
-		if p, ok := t.paths[path]; ok {
-			dst = t.fireAbove(dst, p)
-		}
+		p, _ = t.entryOf(path)
+		dst = t.fireAbove(dst, p)
 	}
 	return dst
 }
