@@ -45,13 +45,13 @@ func parseFlags() *options {
 		zookeeper:  ensemble{name: "ZooKeeper", isZooKeeper: true},
 	}
 	flag.StringVar(&o.rows, "rows", "", "measure only the workloads whose names match this regular `expression`")
-	flag.StringVar(&o.setup, "setup", setupPlain, "measure the workloads for servers with this setup: plain, dns or tls")
+	flag.StringVar(&o.setup, "setup", setupPlain, "the servers' setup, and so their workloads: plain, dns or tls")
 	flag.BoolVar(&o.list, "list", false, "print the setup and the name of each workload that -rows selects, and exit")
 	flag.BoolVar(&o.header, "header", true, "print the table's header")
 	flag.IntVar(&o.rounds, "rounds", 3, "measured rounds on each ensemble")
 	flag.DurationVar(&o.length, "length", 700*time.Millisecond, "least length of a round")
 	flag.DurationVar(&o.warmup, "warmup", 2*time.Second, "unmeasured load on ZooKeeper before each workload")
-	flag.DurationVar(&o.jvmWarmup, "jvm-warmup", 20*time.Second, "small sets and gets on ZooKeeper before all workloads")
+	flag.DurationVar(&o.jvmWarmup, "jvm-warmup", 20*time.Second, "small sets and gets on ZooKeeper at the start")
 	flag.StringVar(&o.binary, "binary", "gopherwood", "the `program` whose commands are measured")
 	flag.Func("ca", "PEM `file` that verifies the TLS ports", o.trust)
 	o.gopherwood.addFlags("gopherwood")

@@ -92,7 +92,7 @@ func (m *processMeter) read() (usage, error) {
 	return u, nil
 }
 
-// processCPU reads the CPU clock of a process. Unlike /proc, it counts nanoseconds and includes threads that have ended.
+// processCPU reads the CPU clock of a process, which counts nanoseconds and includes threads that have ended.
 func processCPU(pid int) (time.Duration, error) {
 	clock := int32(^pid<<3 | 2) // what clock_getcpuclockid(3) returns on Linux
 	var now unix.Timespec
