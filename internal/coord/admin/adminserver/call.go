@@ -1,10 +1,10 @@
 package adminserver
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"io"
 	"net/http"
 	"time"
@@ -47,7 +47,7 @@ func (c *call) answer(o *Operator, w http.ResponseWriter, name string) {
 	}
 	c.put("command", name)
 	c.put("error", c.err)
-	text, err := json.MarshalIndent(c.object, "", "  ")
+	text, err := jsonv2.Marshal(c.object, json.DefaultOptionsV1(), jsontext.WithIndent("  "))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -69,15 +69,18 @@ type objectMember struct {
 
 func (o *object) put(key string, value any) { *o = append(*o, objectMember{key, value}) }
 
-// MarshalJSON implements json.Marshaler.
-func (o object) MarshalJSON() ([]byte, error) {
-	members := make([][]byte, len(o))
-	for i, m := range o {
-		one, err := json.Marshal(map[string]any{m.key: m.value})
-		if err != nil {
-			return nil, err
-		}
-		members[i] = one[1 : len(one)-1] // without the braces
+// MarshalJSONTo implements jsonv2.MarshalerTo. Unlike the output of a MarshalJSON method, it is not parsed again.
+func (o object) MarshalJSONTo(enc *jsontext.Encoder) error {
+	if err := enc.WriteToken(jsontext.BeginObject); err != nil {
+		return err
 	}
-	return fmt.Appendf(nil, "{%s}", bytes.Join(members, []byte(","))), nil
+	for _, m := range o {
+		if err := enc.WriteToken(jsontext.String(m.key)); err != nil {
+			return err
+		}
+		if err := jsonv2.MarshalEncode(enc, m.value); err != nil {
+			return err
+		}
+	}
+	return enc.WriteToken(jsontext.EndObject)
 }

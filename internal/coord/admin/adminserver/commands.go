@@ -49,7 +49,12 @@ var commands = []command{
 		c.put("session_id_to_watched_paths", o.watched(o.Gate.Paths(c.request), &c.listed))
 	}},
 	{names: []string{"watches_by_path", "wchp"}, serving: true, run: func(o *Operator, c *call) {
-		c.put("path_to_session_ids", byPath(o.watched(o.Gate.Paths(c.request), &c.listed)))
+		all := byPath(o.watched(o.Gate.Paths(c.request), &c.listed))
+		members := make(object, len(all))
+		for i := range all {
+			members[i] = objectMember{all[i].path, &all[i].sessions}
+		}
+		c.put("path_to_session_ids", members)
 	}},
 	{names: []string{"zabstate"}, run: (*Operator).putZabState},
 }

@@ -2,7 +2,6 @@ package adminserver
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"gopherwood/internal/coord/admin/access"
@@ -78,15 +77,33 @@ func (o *Operator) watched(shown access.Paths, bound *listBound) map[int64][]str
 	return all
 }
 
-// byPath turns watched around.
-func byPath(watched map[int64][]string) map[string][]int64 {
-	all := make(map[string][]int64)
-	for _, id := range slices.Sorted(maps.Keys(watched)) {
-		for _, path := range watched[id] {
-			all[path] = append(all[path], id)
+// watchedPath is a path and the sessions that watch it.
+type watchedPath struct {
+	path     string
+	sessions []int64
+}
+
+// byPath turns watched around. Paths and sessions are in order.
+func byPath(watched map[int64][]string) []watchedPath {
+	var all []watchedPath
+	for id, paths := range watched {
+		all = slices.Grow(all, len(paths))
+		for _, path := range paths {
+			all = append(all, watchedPath{path, []int64{id}})
 		}
 	}
-	return all
+	slices.SortFunc(all, func(a, b watchedPath) int {
+		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.sessions[0], b.sessions[0]))
+	})
+	merged := all[:0]
+	for _, w := range all {
+		if last := len(merged) - 1; last >= 0 && merged[last].path == w.path {
+			merged[last].sessions = append(merged[last].sessions, w.sessions...)
+		} else {
+			merged = append(merged, w)
+		}
+	}
+	return merged
 }
 
 // digestVersion is the format of the state's digest; ZooKeeper's is 2, of another construction.

@@ -243,6 +243,11 @@ func (o *Operator) writeWchc(b *wordAnswer) {
 }
 
 func (o *Operator) writeWchp(b *wordAnswer) {
-	writeGroups(b, byPath(o.watched(b.paths(), &b.listed)), plain, hex)
+	for _, w := range byPath(o.watched(b.paths(), &b.listed)) {
+		b.WriteString(w.path + "\n")
+		for _, id := range w.sessions {
+			b.WriteString("\t" + hex(id) + "\n")
+		}
+	}
 	b.WriteByte('\n')
 }
