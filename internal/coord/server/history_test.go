@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -77,6 +79,53 @@ func (r *recorded) expect(after int64, want string) {
 	}
 	if got != want || err != nil {
 		r.t.Errorf("after %d: %q, %v; want %q", after, got, err, want)
+	}
+}
+
+// Large values are not copied into the records, and the journal stores each once.
+func TestHistoryOfLargeValues(t *testing.T) {
+	const size = 100_000
+	dir, values := t.TempDir(), make([][]byte, 6)
+	for i := range values {
+		values[i] = make([]byte, size)
+		rand.NewChaCha8([32]byte{byte(i)}).Read(values[i])
+	}
+	set := func(i int, version int32) tree.Op {
+		return tree.Op{Code: zk.OpSetData, Path: "/a", Data: values[i], Version: version}
+	}
+	r := startRecorded(t, dir, time.Now())
+	for i, ops := range [][]tree.Op{
+		{{Code: zk.OpCreate, Path: "/a", Data: values[0], ACL: zk.OpenACL()}},
+		{set(1, -1), set(2, -1)},
+		{set(5, -1), set(5, 99)}, // fails
+		{set(3, -1)},
+		{set(4, -1), {Code: zk.OpDelete, Path: "/a", Version: -1}},
+	} {
+		cmd := tree.Command{Kind: tree.KindMulti, Session: 1, Local: true, Ops: ops}
+		r.BeginBatch()
+		r.Apply(replica.Command{Index: uint64(i + 1), TimeMs: r.beginMs, Data: cmd.Append(nil)})
+		r.EndBatch()
+	}
+	for _, where := range []string{"in memory", "on disk"} {
+		page, err := r.journal.Read(t.Context(), 0, 0, change.Filter{Path: "/a"})
+		number := func(n *change.Node) int {
+			return slices.IndexFunc(values, func(v []byte) bool { return n != nil && bytes.Equal(v, n.Data) })
+		}
+		got := ""
+		for _, txn := range page.Transactions {
+			for _, c := range txn.Changes {
+				got += fmt.Sprintf("%d>%d ", number(c.Before), number(c.After))
+			}
+		}
+		if want := "-1>0 0>1 1>2 2>3 3>4 4>-1 "; got != want || err != nil {
+			t.Errorf("%s: %q, %v; want %q", where, got, err, want)
+		}
+		if err := r.journal.Sync(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if stored := r.journal.Stats().Bytes; stored/size != 5 {
+		t.Errorf("five values of %d bytes take %d", size, stored)
 	}
 }
 

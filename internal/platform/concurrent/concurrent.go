@@ -116,6 +116,16 @@ func Each(n, limit int, f func(i int)) {
 	wg.Wait()
 }
 
+// UntilTick returns the time until the clock next shows a multiple of a period. If all periodic work waits for that,
+// an idle process wakes once for all that is due, and waking costs more than the work.
+func UntilTick(every time.Duration) time.Duration {
+	early := every / 100 // a timer may end before its tick, while the clock is being slowed down
+	return every + early - (time.Duration(time.Now().UnixNano())+early)%every
+}
+
+// NextTick returns a channel that delivers after UntilTick.
+func NextTick(every time.Duration) <-chan time.Time { return time.After(UntilTick(every)) }
+
 // Ticks yields at every tick of a time.Ticker, until ctx ends.
 func Ticks(ctx context.Context, every time.Duration) func(yield func() bool) {
 	return func(yield func() bool) {

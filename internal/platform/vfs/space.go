@@ -42,6 +42,13 @@ func Allocated(f File) (int64, error) {
 	return f.Size()
 }
 
+// Evict asks the kernel to drop a file's synced pages from its cache, where that is possible.
+func Evict(f File) {
+	if e, ok := f.(interface{ evict() }); ok {
+		e.evict()
+	}
+}
+
 // Fetcher may be implemented by a [File] that can be read without a thread that waits for the disk.
 type Fetcher interface {
 	// Fetch is ReadAt. It waits for a WriteAt or Fetch of the same File that is under way.

@@ -24,6 +24,8 @@ func (f osFile) Punch(off, n int64) error {
 	return err
 }
 
+func (f osFile) evict() { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
+
 func (f osFile) fallocate(mode uint32, off, n int64) error {
 	err := f.refuse.ask(callAllocate)
 	for err == nil {

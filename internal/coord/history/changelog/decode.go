@@ -15,6 +15,7 @@ import (
 type decoder struct {
 	fields.Decoder
 	zxid, timeMs int64 // of the record, to which others are relative
+	values       Values
 }
 
 func newDecoder(b []byte) decoder { return decoder{Decoder: fields.Decoder{Rest: b}} }
@@ -90,10 +91,23 @@ func (d *decoder) data(n *change.Node, flags byte, before *change.Node) {
 	case n.Excluded:
 		n.Stat.DataLength = int32(min(d.Uvarint(), math.MaxInt32))
 		return
+	case flags&flagDetached != 0:
+		n.Data = d.value()
 	default:
 		n.Data = bytes.Clone(d.Data())
 	}
 	n.Stat.DataLength = int32(len(n.Data))
+}
+
+func (d *decoder) value() (data []byte) {
+	found := false
+	if number := d.Uvarint(); d.values != nil && !d.Failed() {
+		data, found = d.values(number)
+	}
+	if !found {
+		d.Fail("missing value")
+	}
+	return data
 }
 
 func (d *decoder) counters() change.Counters {

@@ -22,7 +22,14 @@ const (
 	flagACLMasked
 	flagSameData // as in the image before it
 	flagOpenACL
+	flagDetached // the data is a Value
 )
+
+// Value is a znode's data that is kept outside its record, so that it need not be copied. Only a journal has those.
+type Value struct {
+	Zxid int64 // of the record, which refers to its values by their order
+	Data []byte
+}
 
 // Append adds the record of a transaction to b.
 func Append(b []byte, t *change.Transaction) []byte {
@@ -51,18 +58,26 @@ func AppendRevival(b []byte, r *change.Revival) []byte {
 type Encoder struct {
 	Records []byte
 
+	// Detach reports whether data becomes one of Values, and so must never change. nil: none does.
+	Detach     func(data []byte) bool
+	Values     []Value
+	ValueBytes int
+
 	record       int // offset of the last record
+	firstValue   int // of the last record
 	zxid, timeMs int64
 
 	// of the last change
 	op          change.Op
 	body, after int    // offsets
+	afterValues int    // the length of Values at the offset after
 	data        []byte // before it
 }
 
 // Begin starts the record of t, without its changes.
 func (e *Encoder) Begin(t *change.Transaction) {
 	e.record, e.zxid, e.timeMs = len(e.Records), t.Zxid, t.TimeMs
+	e.firstValue = len(e.Values)
 	b := append(e.Records, 0, 0, 0, 0)
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.Zxid))
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.TimeMs))
@@ -89,12 +104,15 @@ func (e *Encoder) Before(op change.Op, path string, n *change.Node) {
 			e.data = n.Data
 		}
 	}
-	e.Records, e.after = b, len(b)
+	e.Records, e.after, e.afterValues = b, len(b), len(e.Values)
 }
 
 // After completes a change; a second call replaces the first. A delete has no node, and only it and a create have a parent.
 func (e *Encoder) After(n *change.Node, parent *change.Parent) {
 	b := e.Records[:e.after]
+	if len(e.Values) > e.afterValues {
+		e.Values, e.ValueBytes = e.Values[:e.afterValues], e.ValueBytes-len(e.Values[e.afterValues].Data)
+	}
 	if e.op != change.OpDelete {
 		b = e.appendNode(b, n, len(e.data) > 0 && string(e.data) == string(n.Data))
 	}
@@ -122,7 +140,9 @@ func (e *Encoder) appendNode(b []byte, n *change.Node, sameData bool) []byte {
 		return append(b, flagWithheld)
 	}
 	open, s := isOpen(n.ACL), &n.Stat
-	b = append(b, flagIf(n.Excluded, flagExcluded)|flagIf(n.ACLMasked, flagACLMasked)|flagIf(sameData, flagSameData)|flagIf(open, flagOpenACL), byte(n.Kind))
+	detached := !sameData && e.Detach != nil && e.Detach(n.Data)
+	flags := flagIf(n.Excluded, flagExcluded) | flagIf(n.ACLMasked, flagACLMasked) | flagIf(sameData, flagSameData)
+	b = append(b, flags|flagIf(open, flagOpenACL)|flagIf(detached, flagDetached), byte(n.Kind))
 	b = appendVarints(b, e.zxid-s.Czxid, e.zxid-s.Mzxid, e.timeMs-s.Ctime, e.timeMs-s.Mtime, int64(s.Version), int64(s.Aversion),
 		int64(n.Sequence), int64(s.NumChildren), e.zxid-s.Pzxid)
 	switch n.Kind {
@@ -139,6 +159,9 @@ func (e *Encoder) appendNode(b []byte, n *change.Node, sameData bool) []byte {
 		return b
 	case n.Excluded:
 		return binary.AppendUvarint(b, uint64(s.DataLength))
+	case detached:
+		e.Values, e.ValueBytes = append(e.Values, Value{e.zxid, n.Data}), e.ValueBytes+len(n.Data)
+		return binary.AppendUvarint(b, uint64(len(e.Values)-1-e.firstValue))
 	}
 	return fields.AppendData(b, n.Data)
 }

@@ -66,6 +66,14 @@ func (r Record) Paths(yield func(op change.Op, path string) bool) error {
 // Decode returns the transaction, with those changes for which keep returns true; nil keeps all. The result does not alias
 // r, but the path that keep gets does.
 func (r Record) Decode(keep func(op change.Op, path string) bool) (change.Transaction, error) {
+	return r.DecodeWith(keep, nil)
+}
+
+// Values returns the data of a record's Value with that number.
+type Values func(number uint64) (data []byte, found bool)
+
+// DecodeWith is Decode for a record of a journal. It asks only for the values of the changes that it keeps.
+func (r Record) DecodeWith(keep func(op change.Op, path string) bool, values Values) (change.Transaction, error) {
 	t := change.Transaction{Zxid: r.Zxid(), TimeMs: r.TimeMs(), Cause: r.Cause()}
 	t.Author = change.Author{Session: int64(binary.LittleEndian.Uint64(r[sessionAt:])), Withheld: r[flagsAt]&flagWithheld != 0}
 	d := newDecoder(r[addressAt:])
@@ -78,7 +86,7 @@ func (r Record) Decode(keep func(op change.Op, path string) bool) (change.Transa
 		if d.Failed() || keep != nil && !keep(op, path) {
 			continue
 		}
-		in := decoder{fields.Decoder{Rest: body}, t.Zxid, t.TimeMs}
+		in := decoder{fields.Decoder{Rest: body}, t.Zxid, t.TimeMs, values}
 		t.Changes = append(t.Changes, in.body(op, strings.Clone(path)))
 		if in.Failed() || len(in.Rest) > 0 {
 			d.Fail("bad change")

@@ -174,7 +174,7 @@ func scanChanges(ctx context.Context, j *journal.Journal, after int64, selected 
 		})
 		var t change.Transaction
 		if found {
-			t, err = r.Decode(selected)
+			t, err = r.DecodeWith(selected, func(uint64) ([]byte, bool) { return nil, true }) // only ACLs matter
 		}
 		malformed = cmp.Or(malformed, err)
 		for i := range t.Changes {

@@ -31,7 +31,7 @@ func (r *Recording) init(cfg *Config) tree.Options {
 	o := state.TreeOptions
 	r.cfg, r.journal = cfg, cfg.Journal
 	if r.journal != nil {
-		r.held, r.recorder = r.journal.Position(), tree.Recorder{Exclude: cfg.Exclude, Paused: true}
+		r.held, r.recorder = r.journal.Position(), tree.Recorder{Exclude: cfg.Exclude, Paused: true, Detach: tree.IsStable}
 		o.Recorder = &r.recorder
 	}
 	return o
@@ -106,6 +106,7 @@ func (r *Recording) Flush() {
 	}
 	taken := r.recorder.Take()
 	b := journal.Batch{After: r.after, Through: r.cfg.Store.Tree.LastZxid(), Index: r.index, FromMs: r.fromMs, TimeMs: r.timeMs, StampMs: r.stampMs, Records: taken.Records}
+	b.Values = taken.Values
 	if taken.Restart != 0 {
 		b.After, b.FromMs = taken.Restart-1, r.stampMs
 	}

@@ -22,7 +22,11 @@ type block struct {
 	resets          []reset
 	rawBytes        int // of the records
 
-	records []byte // only while they are in no file
+	records []byte  // only while they are in no file
+	values  []value // in the order of the records
+
+	// valueBytes is the size of the values: of all while the block is in memory, and then of those behind its header.
+	valueBytes int
 
 	segment      *segment // nil until it is stored
 	offset       int64    // of the header in the segment
@@ -41,7 +45,7 @@ var errDamaged = errors.New("damaged")
 // errUnread marks a failed attempt to read, which says nothing about the stored bytes.
 var errUnread = errors.New("cannot read the history")
 
-// fixedHeaderBytes is the size of a block's header without its resets and its filter.
+// fixedHeaderBytes is the size of a block's header without its resets, its filter and its values.
 const fixedHeaderBytes = 80
 
 var (
@@ -92,15 +96,21 @@ func (b *block) advance(timeMs int64) {
 // hasBefore reports whether b has a record stamped before a time.
 func (b *block) hasBefore(timeMs int64) bool { return b.rawBytes > 0 && b.oldestMs < timeMs }
 
-func (b *block) headerBytes() int { return fixedHeaderBytes + 16*len(b.resets) + 8*len(b.filter) }
+func (b *block) headerBytes() int {
+	return int(headerBytes(int64(len(b.resets)), int64(len(b.filter)), int64(len(b.values))))
+}
+
+func headerBytes(resets, words, values int64) int64 {
+	return fixedHeaderBytes + 16*resets + 8*words + 4*min(values, 1) + placeBytes*values
+}
 
 // end is the offset of the next block in the segment.
-func (b *block) end() int64 { return b.offset + int64(b.headerBytes()+b.payloadBytes) }
+func (b *block) end() int64 { return b.offset + int64(b.headerBytes()+b.valueBytes+b.payloadBytes) }
 
 func (b *block) appendHeader(to []byte) []byte {
 	start := len(to)
 	to = le.AppendUint32(to, 0)
-	for _, v := range [...]int{len(b.resets), len(b.filter), b.rawBytes, b.payloadBytes} {
+	for _, v := range [...]int{len(b.resets), len(b.filter) | len(b.values)<<16, b.rawBytes, b.payloadBytes} {
 		to = le.AppendUint32(to, uint32(v))
 	}
 	to = le.AppendUint32(to, b.payloadSum)
@@ -113,13 +123,19 @@ func (b *block) appendHeader(to []byte) []byte {
 	for _, word := range b.filter {
 		to = le.AppendUint64(to, word)
 	}
+	if len(b.values) > 0 {
+		to = le.AppendUint32(to, uint32(b.valueBytes))
+	}
+	for i := range b.values {
+		to = b.values[i].append(to)
+	}
 	le.PutUint32(to[start:], checksum(to[start+4:]))
 	return to
 }
 
 // headerLength returns the size of the header that begins with the given fixedHeaderBytes.
 func headerLength(fixed []byte) int64 {
-	return fixedHeaderBytes + 16*int64(le.Uint32(fixed[4:])) + 8*int64(le.Uint32(fixed[8:]))
+	return headerBytes(int64(le.Uint32(fixed[4:])), int64(le.Uint16(fixed[8:])), int64(le.Uint16(fixed[10:])))
 }
 
 // parseHeader decodes the header at the start of h.
@@ -127,7 +143,8 @@ func parseHeader(h []byte) (*block, error) {
 	if len(h) < fixedHeaderBytes || headerLength(h) > int64(len(h)) || le.Uint32(h) != checksum(h[4:headerLength(h)]) {
 		return nil, fmt.Errorf("block header: %w", errDamaged)
 	}
-	resets, words, raw, payload := le.Uint32(h[4:]), le.Uint32(h[8:]), le.Uint32(h[12:]), le.Uint32(h[16:])
+	resets, words, values := le.Uint32(h[4:]), le.Uint16(h[8:]), int(le.Uint16(h[10:]))
+	raw, payload := le.Uint32(h[12:]), le.Uint32(h[16:])
 	b := &block{rawBytes: int(raw), payloadBytes: int(payload), payloadSum: le.Uint32(h[20:]), inherited: true}
 	h = h[24:]
 	next := func() int64 {
@@ -147,6 +164,13 @@ func parseHeader(h []byte) (*block, error) {
 	for i := range b.filter {
 		b.filter[i] = uint64(next())
 	}
+	for i := range values {
+		v := parseValue(h[4+i*placeBytes:])
+		if v.rawBytes > maxBlockBytes || v.storedBytes > v.rawBytes || v.rawBytes == 0 {
+			return nil, fmt.Errorf("block header: %w", errDamaged)
+		}
+		b.values, b.valueBytes = append(b.values, v), int(le.Uint32(h))
+	}
 	return b, nil
 }
 
@@ -158,18 +182,38 @@ type packer struct {
 
 // pack sets the fields of b that describe its payload, and returns that. It is valid until the next call.
 func (p *packer) pack(b *block, records []byte) []byte {
-	payload := records
-	if len(records) > 0 && int64(len(records))/compressBytesPerMs < b.untilMs-b.fromMs {
-		//lint:ignore SA1019 The stored format has S2 blocks.
-		compressed := s2.Encode(p.compressed[:cap(p.compressed)], records)
-		if len(records) <= blockBytes {
-			p.compressed = compressed
-		}
-		if len(compressed) < len(records) {
-			payload = compressed
-		}
+	payload := b.compress(p.compressed, records, 0)
+	if len(payload) < len(records) && len(records) <= blockBytes {
+		p.compressed = payload
 	}
 	b.payloadBytes, b.payloadSum = len(payload), checksum(payload) // first: its sequential reads fill the CPU's cache faster
 	b.filter = p.filter.build(records)
 	return payload
+}
+
+// compress returns data itself, unless that and the bytes before it have come slowly, and it becomes shorter.
+func (b *block) compress(buf, data []byte, before int) []byte {
+	if len(data) == 0 || int64(before+len(data))/compressBytesPerMs >= b.untilMs-b.fromMs {
+		return data
+	}
+	//lint:ignore SA1019 The stored format has S2 blocks.
+	if compressed := s2.Encode(buf[:cap(buf)], data); len(compressed) < len(data) {
+		return compressed
+	}
+	return data
+}
+
+// decompress undoes compress.
+func decompress(buf, stored []byte, rawBytes int) ([]byte, error) {
+	if len(stored) == rawBytes {
+		return stored, nil
+	}
+	if n, err := s2.DecodedLen(stored); err != nil || n != rawBytes {
+		return nil, fmt.Errorf("compressed length: %w", errDamaged)
+	}
+	raw, err := s2.Decode(buf[:cap(buf)], stored)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errDamaged, err)
+	}
+	return raw, nil
 }

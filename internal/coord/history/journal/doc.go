@@ -12,6 +12,9 @@
 // The blocks in memory decide what exists, and the files follow: to delete history, its blocks are dropped, and the
 // writer then removes or rewrites their segments before it writes anything else.
 //
+// Large values are stored once, outside the records (values.go). A segment's file therefore outlives its blocks for as
+// long as a later block refers to it.
+//
 // Nothing is synced per write. After a crash, the replay of the Raft log regenerates what follows Position; Sync must
 // therefore precede the completion of a snapshot. The package knows nothing of ACLs: the server redacts what it reads.
 package journal

@@ -19,7 +19,7 @@ type holdings struct {
 	mu       sync.Mutex
 	stored   []*block   // appended to or replaced, never modified, so that a copy of the slice is a snapshot
 	queue    []*pending // sealed blocks
-	queued   int        // bytes of the queue's buffers
+	queued   int        // bytes of the queue's buffers and values
 	tail     *pending   // nil until there is a position
 	dirty    bool       // the tail says more than its predecessor
 	spare    [][]byte
@@ -36,11 +36,18 @@ type pending struct {
 	users atomic.Int32 // readers and the writer; it rises only under holdings.mu. The buffer is reused only at 0
 }
 
+// memoryBytes is what p keeps in memory.
+func (p *pending) memoryBytes() int { return cap(p.records) + p.valueBytes }
+
 func (h *holdings) wake() { concurrent.Notify(h.work) }
 
 func (h *holdings) append(b *Batch) {
 	var added block
-	lost := len(b.Records) > h.queueBytes || !added.note(b.Records)
+	for _, v := range b.Values {
+		added.values = append(added.values, value{v, place{rawBytes: len(v.Data)}})
+		added.valueBytes += len(v.Data)
+	}
+	lost := len(b.Records)+added.valueBytes > h.queueBytes || len(b.Values) > maxValues || !added.note(b.Records)
 
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -64,7 +71,7 @@ func (h *holdings) append(b *Batch) {
 		}
 		h.tail = &pending{block: block{after: after, through: after, fromMs: fromMs, untilMs: fromMs}}
 		h.dirty = true
-	case t.rawBytes > 0 && t.rawBytes+len(records) > h.blockBytes,
+	case t.rawBytes > 0 && h.overflows(t.rawBytes+len(records), t.valueBytes+added.valueBytes),
 		b.Through > t.through && timeline.StepsBack(t.untilMs, stampMs): // so that the headers show the step
 		h.sealLocked()
 	}
@@ -77,9 +84,14 @@ func (h *holdings) append(b *Batch) {
 		t.advance(max(added.untilMs, stampMs))
 	}
 	t.through, t.index, t.timeMs, t.inherited = b.Through, b.Index, b.TimeMs, false
-	if t.rawBytes >= h.blockBytes {
+	if h.overflows(t.rawBytes+1, t.valueBytes) || len(t.values) >= maxValues {
 		h.sealLocked()
 	}
+}
+
+// overflows reports whether so many bytes of records and of values are too much for one block.
+func (h *holdings) overflows(rawBytes, valueBytes int) bool {
+	return rawBytes > h.blockBytes || valueBytes > min(blockValueBytes/blockBytes*h.blockBytes, h.queueBytes/minBlocks)
 }
 
 func (h *holdings) addRecordsLocked(added *block, records []byte) {
@@ -94,6 +106,7 @@ func (h *holdings) addRecordsLocked(added *block, records []byte) {
 		}
 	}
 	t.records, t.resets = append(t.records, records...), append(t.resets, added.resets...)
+	t.values, t.valueBytes = append(t.values, added.values...), t.valueBytes+added.valueBytes
 	t.rawBytes, t.oldestMs = len(t.records), min(t.oldestMs, added.oldestMs)
 	h.dirty = true
 }
@@ -109,7 +122,7 @@ func (h *holdings) sealLocked() {
 	if !h.dirty {
 		return
 	}
-	h.queue, h.queued = append(h.queue, h.tail), h.queued+cap(h.tail.records)
+	h.queue, h.queued = append(h.queue, h.tail), h.queued+h.tail.memoryBytes()
 	h.tail, h.dirty = &pending{block: h.tail.successor()}, false
 	limit := h.queueBytes
 	if h.stats.Problem != "" {
@@ -126,7 +139,7 @@ func (h *holdings) sealLocked() {
 }
 
 func (h *holdings) dequeueLocked() {
-	h.queued -= cap(h.queue[0].records)
+	h.queued -= h.queue[0].memoryBytes()
 	h.queue[0] = nil
 	h.queue = h.queue[1:]
 }
@@ -140,7 +153,7 @@ func (h *holdings) dropQueued(isOld func(*block) bool) {
 			for range i {
 				h.dequeueLocked()
 			}
-			h.queue[0], h.queued = &pending{block: p.successor()}, h.queued-cap(p.records) // it keeps the position
+			h.queue[0], h.queued = &pending{block: p.successor()}, h.queued-p.memoryBytes() // it keeps the position
 			return
 		}
 	}

@@ -56,12 +56,11 @@ func Open(opts Options) (*Journal, error) {
 // run is the writer's goroutine.
 func (j *Journal) run() {
 	defer close(j.stopped)
-	tick := time.Tick(tickInterval)
 	for {
 		j.Step()
 		select {
 		case <-j.held.work:
-		case <-tick:
+		case <-concurrent.NextTick(tickInterval):
 		case request := <-j.requests:
 			request()
 		case <-j.stop:
@@ -108,7 +107,7 @@ func (j *Journal) Position() Position {
 	return Position{}
 }
 
-// Append copies a batch into the journal. It never waits for I/O. A batch that begins after the last one's end leaves a
+// Append adds a batch to the journal. It never waits for I/O. A batch that begins after the last one's end leaves a
 // gap; one that begins before it replaces everything.
 func (j *Journal) Append(b Batch) {
 	j.held.append(&b)
@@ -168,7 +167,7 @@ func (j *Journal) Stats() Stats {
 	s := j.held.stats
 	j.held.mu.Unlock()
 	for i := range v.memory {
-		s.QueuedBytes += int64(v.memory[i].rawBytes)
+		s.QueuedBytes += int64(v.memory[i].rawBytes + v.memory[i].valueBytes)
 	}
 	if all := v.intervals(); len(all) > 0 {
 		s.OldestMs = all[len(all)-1].FromMs

@@ -237,13 +237,15 @@ func TestDamage(t *testing.T) {
 		harm func(f *fixture, file string, sizeBytes int64) error
 		want string
 	}{
-		"records":       {func(f *fixture, file string, _ int64) error { return f.mem.FlipBit(file, 200, 0) }, "0-10 20-40"},
-		"block header":  {func(f *fixture, file string, _ int64) error { return f.mem.FlipBit(file, 60, 0) }, "0-40"},
-		"index":         {func(f *fixture, file string, n int64) error { return f.mem.FlipBit(file, n-1, 0) }, "0-40"},
-		"file header":   {func(f *fixture, file string, _ int64) error { return f.mem.FlipBit(file, 13, 0) }, "0-40"},
-		"magic":         {func(f *fixture, file string, _ int64) error { return f.mem.FlipBit(file, 0, 0) }, "0-10 30-40"},
-		"newer version": {func(f *fixture, file string, _ int64) error { return f.mem.Scribble(file, 8, []byte{2}) }, "0-10 30-40"},
-		"missing":       {func(f *fixture, file string, _ int64) error { return f.mem.Remove(file) }, "0-10 30-40"},
+		"records":      {func(f *fixture, file string, _ int64) error { return f.mem.FlipBit(file, 200, 0) }, "0-10 20-40"},
+		"block header": {func(f *fixture, file string, _ int64) error { return f.mem.FlipBit(file, 60, 0) }, "0-40"},
+		"index":        {func(f *fixture, file string, n int64) error { return f.mem.FlipBit(file, n-1, 0) }, "0-40"},
+		"file header":  {func(f *fixture, file string, _ int64) error { return f.mem.FlipBit(file, 13, 0) }, "0-40"},
+		"magic":        {func(f *fixture, file string, _ int64) error { return f.mem.FlipBit(file, 0, 0) }, "0-10 30-40"},
+		"newer version": {func(f *fixture, file string, _ int64) error {
+			return f.mem.Scribble(file, 8, []byte{formatVersion + 1})
+		}, "0-10 30-40"},
+		"missing": {func(f *fixture, file string, _ int64) error { return f.mem.Remove(file) }, "0-10 30-40"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, 1, Options{})

@@ -15,6 +15,7 @@ const (
 // Bounds of the writer.
 const (
 	blockBytes      = 256 << 10 // of records in a block, unless one batch has more
+	blockValueBytes = 1 << 20   // of values in a block, likewise
 	segmentBytes    = 16 << 20  // at which a segment ends
 	minSegmentBytes = 4 << 10
 	segmentAge      = time.Hour   // the log time that one segment spans
@@ -54,6 +55,7 @@ const (
 	maxBlockBytes    = 1 << 30
 	maxIdentityBytes = 4 << 10
 	maxFilterWords   = 1 << 15
+	maxValues        = 1 << 15 // of a batch; a block ends when it has that many
 	// filterFillPercent is the share of set bits up to which a filter is shrunk. It gives 1 to 2 % false positives.
 	filterFillPercent = 30
 )

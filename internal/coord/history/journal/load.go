@@ -90,7 +90,7 @@ func (s *segment) load(f vfs.File) (_ []*block, err error) {
 	blocks := readIndex(f, durable, indexBytes)
 	indexed := blocks != nil
 	if !indexed {
-		blocks, err = walk(f, durable, s.sizeBytes)
+		blocks, err = walk(f, s.name, durable, s.sizeBytes)
 	}
 	rest := segmentFile{segment: s, file: f}
 	for _, b := range blocks {
@@ -118,7 +118,7 @@ func readSegmentHeader(f io.ReaderAt, sizeBytes int64) (durable, indexBytes int6
 		return 0, 0, nil
 	case string(h[:8]) != segmentMagic:
 		return 0, 0, fmt.Errorf("segment header: %w", errDamaged)
-	case version != formatVersion:
+	case version == 0 || version > formatVersion:
 		return 0, 0, fmt.Errorf("format version %d is not supported", version)
 	case le.Uint32(h[24:]) != checksum(h[:24]):
 		return segmentHeaderBytes, 0, nil
@@ -154,13 +154,13 @@ func readIndex(f io.ReaderAt, at, indexBytes int64) (blocks []*block) {
 // walk reads a segment block by block, up to the first that is incomplete. Beyond the durable offset that is a torn
 // write, which the Raft log repeats, and no error. It never searches for a later block: a znode's data could imitate one.
 // After errUnread it returns no blocks, because the end is unknown.
-func walk(f io.ReaderAt, durable, sizeBytes int64) (blocks []*block, err error) {
+func walk(f io.ReaderAt, name segmentName, durable, sizeBytes int64) (blocks []*block, err error) {
 	var r blockReader
 	offset := int64(segmentHeaderBytes)
 	for offset < sizeBytes {
 		b, err := readHeader(f, offset, sizeBytes)
 		if err == nil && b.end() > durable {
-			err = r.readPayload(f, b)
+			err = r.verify(f, name, b)
 		}
 		if errors.Is(err, errUnread) {
 			return nil, err

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -13,7 +14,6 @@ import (
 	"time"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/coord/history/changelog"
 	"gopherwood/internal/platform/vfs/vfstest"
 )
 
@@ -32,6 +32,7 @@ type model struct {
 	snapshot int     // entries that a restart does not replay
 	complete int64   // without faults, the journal must have everything after this zxid
 	purgedMs int64
+	values   map[string][]byte // the last large one of each path
 }
 
 var modelSeeds = flag.Uint64("journal.seeds", 32, "how many seeds TestModel runs")
@@ -60,7 +61,12 @@ func (m *model) commit(n int) {
 			e.txn = transaction(e.zxid, e.timeMs)
 			for range 1 + m.rng.IntN(3) {
 				op, path := change.Op(1+m.rng.IntN(3)), modelPaths[m.rng.IntN(len(modelPaths))]
-				e.txn.Changes = append(e.txn.Changes, changeOf(op, path, fmt.Sprint("value ", e.zxid)))
+				c := changeOf(op, path, fmt.Sprint("value ", e.zxid))
+				if m.rng.IntN(3) == 0 {
+					large := bytes.Repeat(fmt.Append(nil, m.rng.Int64()), 2+m.rng.IntN(10))
+					c, m.values[path] = withData(c, m.values[path], large), large
+				}
+				e.txn.Changes = append(e.txn.Changes, c)
 			}
 		}
 		m.log = append(m.log, e)
@@ -77,7 +83,7 @@ func (m *model) apply(index int) {
 		}
 		for _, e := range entries {
 			if index++; e.txn != nil {
-				b.Records = changelog.Append(b.Records, e.txn)
+				addDetached(&b, e.txn)
 			}
 			b.Through, b.TimeMs, b.Index = e.zxid, e.timeMs, uint64(index)
 		}
@@ -255,7 +261,7 @@ func (m *model) checkResolve(at entry) {
 func TestModel(t *testing.T) {
 	for seed := range *modelSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			m := &model{rng: rand.New(rand.NewPCG(seed, 39)), faults: seed%2 == 1}
+			m := &model{rng: rand.New(rand.NewPCG(seed, 39)), faults: seed%2 == 1, values: map[string][]byte{}}
 			opts := Options{BlockBytes: 1 << (7 + seed/2%4), SegmentBytes: 3000, PageBytes: 1500, ScanBytes: 4000}
 			if m.faults {
 				opts.QueueBytes, opts.MaxBytes, opts.MaxAge = 4000, 30_000, time.Minute

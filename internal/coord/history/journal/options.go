@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"gopherwood/internal/coord/history/changelog"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -60,6 +61,8 @@ type Batch struct {
 	TimeMs         int64  // the log's time at its last entry
 	StampMs        int64  // of that entry's changes, which is earlier while the log's time is ahead; 0: TimeMs
 	Records        []byte // changelog records in zxid order; may be empty
+
+	Values []changelog.Value // that the records refer to. Their data is not copied, and must never change
 }
 
 // Position identifies the last batch that a journal has taken. It outlives the deletion of that batch.

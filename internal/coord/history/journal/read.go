@@ -30,9 +30,9 @@ func (j *Journal) Read(ctx context.Context, after, until int64, f change.Filter)
 	return s.page, nil
 }
 
-// Scan calls yield for each record in (after, through], without decoding it. A record is valid only during the call. Scan
-// ends and fails where Read does, but has no bound other than that of the bytes examined. If it fails, it has yielded
-// nothing.
+// Scan calls yield for each record in (after, through], without decoding it or reading its values. A record is valid
+// only during the call. Scan ends and fails where Read does, but has no bound other than that of the bytes examined. If
+// it fails, it has yielded nothing.
 func (j *Journal) Scan(ctx context.Context, after int64, yield func(changelog.Record)) (through int64, err error) {
 	s := scan{opts: &j.opts, until: math.MaxInt64, yield: yield, page: change.Page{Through: after}}
 	err = j.inspect(func(v *view, r *blockReader) (*block, error) {
@@ -161,15 +161,17 @@ func (s *scan) add(r *blockReader, b *block, end int64) error {
 		if !matched {
 			continue
 		}
-		if s.selected > 0 && s.selected+len(record) > s.opts.PageBytes {
+		_, valueBytes := b.valuesOf(record.Zxid())
+		size := len(record) + valueBytes
+		if s.selected > 0 && s.selected+size > s.opts.PageBytes {
 			end, s.full = record.Zxid()-1, true
 			break
 		}
-		t, err := record.Decode(s.filter.Matches)
+		t, err := r.decode(b, record, s.filter)
 		if err != nil {
-			return errors.Join(errDamaged, err)
+			return err
 		}
-		s.page.Transactions, s.selected = append(s.page.Transactions, t), s.selected+len(record)
+		s.page.Transactions, s.selected = append(s.page.Transactions, t), s.selected+size
 	}
 	s.page.Through = end
 	return nil

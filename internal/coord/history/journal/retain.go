@@ -28,12 +28,13 @@ func (w *writer) retire() {
 		if last {
 			w.keepPosition()
 		}
+		freed := w.bytesOf(w.segments[i:]) - w.bytesOf(w.segments[i+1:])
 		if missing > 0 {
-			w.shortage.unseen += s.sizeBytes
+			w.shortage.unseen += freed
 			w.opts.Log.Warn("disk space is low; deleting the oldest history early", "file", w.path(s.name))
 		}
 		w.held.dropSegment(s)
-		missing, excess = missing-s.sizeBytes, excess-s.sizeBytes
+		missing, excess = missing-freed, excess-freed
 		if last {
 			break
 		}
@@ -133,8 +134,22 @@ func (w *writer) dropStored(through int64) error {
 		w.held.replace(with)
 		break
 	}
+	w.releaseValueFiles()
 	w.held.setUnswept(true)
 	return nil
+}
+
+// releaseValueFiles has the segments rewritten that would keep a file with purged records.
+func (w *writer) releaseValueFiles() {
+	stored := w.held.agenda().stored
+	if len(stored) == 0 {
+		return
+	}
+	for _, s := range w.segments {
+		for file := range s.refersTo {
+			s.hasJunk = s.hasJunk || (file != s.name && file.number <= stored[0].segment.name.number)
+		}
+	}
 }
 
 // since returns the part of b that follows its records up to a zxid. Without records, that is nothing.
@@ -151,6 +166,7 @@ func (b *block) since(through int64, records []byte) *block {
 		}
 	}
 	part.records = slices.Clone(part.records)
+	part.values = b.valuesAfter(part.after)
 	part.note(part.records)
 	return &part
 }

@@ -2,14 +2,9 @@ package journal
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"path"
+	"maps"
 	"slices"
-
-	"github.com/klauspost/compress/s2"
 
 	"gopherwood/internal/platform/vfs"
 )
@@ -17,9 +12,12 @@ import (
 // The header of a segment file.
 const (
 	segmentMagic       = "GWHISTRY"
-	formatVersion      = 1
+	formatVersion      = 2 // a segment without values is marked as version 1, which it does not differ from
 	segmentHeaderBytes = 28
 )
+
+// valuesSuffix is added to the name of a segment that is kept only because others refer to its values.
+const valuesSuffix = ".values.seg"
 
 // segment is one file of blocks. Readers use only its name; the rest belongs to the writer.
 type segment struct {
@@ -31,6 +29,9 @@ type segment struct {
 	hasJunk          bool // bytes that belong to no block
 	startMs, untilMs int64
 	boundMs          int64 // replaces untilMs while that is in the future; 0 otherwise
+
+	refersTo map[segmentName]bool // the files with the values of its blocks; nil if they have none
+	written  places               // nil once no more blocks may refer to it
 }
 
 // segmentName orders segments. A rewritten segment keeps its number and gets the next revision.
@@ -61,6 +62,12 @@ func (s *segment) add(b *block) {
 	s.blocks, s.boundMs = s.blocks+1, 0
 	s.untilMs = max(s.untilMs, b.untilMs)
 	b.segment = s
+	if s.refersTo == nil && len(b.values) > 0 {
+		s.refersTo = map[segmentName]bool{}
+	}
+	for i := range b.values {
+		s.refersTo[b.values[i].file] = true
+	}
 }
 
 // segmentFile appends blocks to a segment.
@@ -77,7 +84,8 @@ func createSegment(fsys vfs.FS, file string, name segmentName) (*segmentFile, er
 	if err != nil {
 		return nil, err
 	}
-	s := &segmentFile{segment: &segment{name: name}, file: f, end: segmentHeaderBytes, durable: segmentHeaderBytes}
+	s := &segmentFile{file: f, end: segmentHeaderBytes, durable: segmentHeaderBytes}
+	s.segment = &segment{name: name, written: places{}}
 	if err := s.writeHeader(0); err != nil {
 		f.Close()
 		return nil, err
@@ -87,25 +95,37 @@ func createSegment(fsys vfs.FS, file string, name segmentName) (*segmentFile, er
 
 // writeHeader needs no sync of its own, and an update may even fail: an older header only makes Open verify more.
 func (s *segmentFile) writeHeader(indexBytes int) error {
-	h := le.AppendUint32([]byte(segmentMagic), formatVersion)
+	version := uint32(formatVersion)
+	if s.refersTo == nil {
+		version = 1
+	}
+	h := le.AppendUint32([]byte(segmentMagic), version)
 	h = le.AppendUint32(le.AppendUint64(h, uint64(s.durable)), uint32(indexBytes))
 	_, err := s.file.WriteAt(le.AppendUint32(h, checksum(h)), 0)
 	return err
 }
 
-// write appends a block, and sets its segment and offset.
-func (s *segmentFile) write(b *block, payload []byte) error {
-	index := b.appendHeader(s.index)
-	header := index[len(s.index):]
-	_, err := s.file.WriteAt(header, s.end)
-	if err == nil && len(payload) > 0 {
-		_, err = s.file.WriteAt(payload, s.end+int64(len(header)))
-	}
-	if err != nil {
-		return err
+// write appends a block, and sets its segment and offset. It may refer to the values of the sources, which end with s.
+func (s *segmentFile) write(b *block, payload []byte, sources []*segment) error {
+	values, added := s.placeValues(b, sources)
+	index, offset := b.appendHeader(s.index), s.end
+	for _, part := range slices.Concat([][]byte{index[len(s.index):]}, values, [][]byte{payload}) {
+		if len(part) == 0 {
+			continue
+		}
+		if _, err := s.file.WriteAt(part, offset); err != nil {
+			return err
+		}
+		offset += int64(len(part))
 	}
 	b.offset, b.records = s.end, nil
 	s.add(b)
+	maps.Copy(s.written, added)
+	for _, source := range sources {
+		if s.refersTo[source.name] { // s keeps that file, and so must end and expire as if it had its records
+			s.startMs = min(s.startMs, source.startMs)
+		}
+	}
 	s.index, s.end, s.sizeBytes = index, b.end(), b.end()
 	return nil
 }
@@ -137,77 +157,4 @@ func (s *segmentFile) finish() error {
 	s.durable = s.end
 	_ = s.writeHeader(len(s.index))
 	return nil
-}
-
-// blockReader reads the records of stored blocks. It keeps one file open, and its buffers between blocks.
-type blockReader struct {
-	fs  vfs.FS
-	dir string
-
-	segment      *segment
-	file         vfs.File
-	payload, raw []byte
-}
-
-// records returns those of b, valid until the next call. If they are lost, the error matches errDamaged.
-func (r *blockReader) records(b *block) ([]byte, error) {
-	if b.records != nil || b.rawBytes == 0 {
-		return b.records, nil
-	}
-	if r.segment != b.segment {
-		r.close()
-		f, err := r.fs.Open(path.Join(r.dir, b.segment.name.String()))
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%w: %w", errDamaged, err)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", errUnread, err)
-		}
-		r.segment, r.file = b.segment, f
-	}
-	if err := r.readPayload(r.file, b); err != nil {
-		return nil, err
-	}
-	if b.payloadBytes == b.rawBytes {
-		return r.payload, nil
-	}
-	if n, err := s2.DecodedLen(r.payload); err != nil || n != b.rawBytes {
-		return nil, fmt.Errorf("compressed length: %w", errDamaged)
-	}
-	raw, err := s2.Decode(r.raw[:cap(r.raw)], r.payload)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errDamaged, err)
-	}
-	r.raw = raw
-	return raw, nil
-}
-
-func (r *blockReader) readPayload(f io.ReaderAt, b *block) error {
-	r.payload = slices.Grow(r.payload[:0], b.payloadBytes)[:b.payloadBytes]
-	if err := readFull(f, r.payload, b.end()-int64(b.payloadBytes)); err != nil {
-		return err
-	}
-	if checksum(r.payload) != b.payloadSum {
-		return fmt.Errorf("block checksum: %w", errDamaged)
-	}
-	return nil
-}
-
-func (r *blockReader) close() {
-	if r.file != nil {
-		r.file.Close()
-	}
-	r.segment, r.file = nil, nil
-}
-
-// readFull fills b. Its error matches errDamaged if the file is too short, and otherwise errUnread.
-func readFull(f io.ReaderAt, b []byte, offset int64) error {
-	switch n, err := f.ReadAt(b, offset); {
-	case n == len(b):
-		return nil
-	case errors.Is(err, io.EOF):
-		return fmt.Errorf("%w: %w", errDamaged, err)
-	default:
-		return fmt.Errorf("%w: %w", errUnread, err)
-	}
 }

@@ -79,18 +79,24 @@ func (w *writer) removeOthers() error {
 	if err := w.makeDir(); err != nil {
 		return err
 	}
+	if err := w.keepValueFiles(); err != nil {
+		return err
+	}
 	keep := map[string]bool{identityFile: true}
+	for _, s := range w.valueFiles {
+		keep[s.name.String()+valuesSuffix] = true
+	}
 	for _, s := range w.segments {
 		keep[s.name.String()] = true
 	}
 	return removeFiles(w.opts.FS, w.opts.Dir, keep)
 }
 
-// rewrite copies blocks of s into its next revision, which replaces it.
+// rewrite copies blocks of s into its next revision, which replaces it and refers to no other file.
 func (w *writer) rewrite(s *segment, blocks []*block) (*segment, error) {
 	if slices.Contains(blocks, w.unread) { // so that a bad sector does not cost a copy in every round
 		r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
-		_, err := r.records(w.unread)
+		_, err := r.load(w.unread, map[place][]byte{})
 		if r.close(); errors.Is(err, errUnread) {
 			return nil, err
 		}
@@ -101,6 +107,7 @@ func (w *writer) rewrite(s *segment, blocks []*block) (*segment, error) {
 		return nil, err
 	}
 	with, err := w.copyBlocks(out, blocks)
+	out.written = nil
 	if err = errors.Join(err, out.finish()); err != nil {
 		return nil, err
 	}
@@ -118,8 +125,9 @@ func (w *writer) copyBlocks(out *segmentFile, blocks []*block) (copies map[*bloc
 	r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
 	defer r.close()
 	copies = make(map[*block]*block, len(blocks))
+	loaded := map[place][]byte{}
 	for _, b := range blocks {
-		records, err := r.records(b)
+		c, err := r.load(b, loaded)
 		if errors.Is(err, errDamaged) {
 			w.dropDamaged(b, err)
 			continue
@@ -128,8 +136,7 @@ func (w *writer) copyBlocks(out *segmentFile, blocks []*block) (copies map[*bloc
 			w.unread = b
 			return nil, err
 		}
-		c := *b
-		if err := out.write(&c, w.packer.pack(&c, records)); err != nil {
+		if err := out.write(&c, w.packer.pack(&c, c.records), []*segment{out.segment}); err != nil {
 			return nil, err
 		}
 		copies[b] = &c

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"gopherwood/internal/platform/vfs"
 )
 
 // writer owns the files. Only the journal's goroutine uses it, or with Options.Manual the caller; dropDamaged excepted.
@@ -14,6 +17,7 @@ type writer struct {
 	held *holdings
 
 	segments   []*segment   // oldest first
+	valueFiles []*segment   // former segments, to whose values others refer
 	active     *segmentFile // the last segment, while it takes blocks
 	nextNumber uint64
 	ensemble   string // as stored
@@ -113,15 +117,14 @@ func (w *writer) writeHead() error {
 
 // write appends a block to the active segment, or to a new one.
 func (w *writer) write(b *block) (err error) {
-	spanMs := min(segmentAge, w.opts.MaxAge/minSegments).Milliseconds()
-	if s := w.active; s != nil && (s.end >= int64(w.opts.SegmentBytes) || b.untilMs-s.startMs > spanMs || s.untilMs-b.untilMs > spanMs) {
+	if s := w.active; s != nil && (s.end >= int64(w.opts.SegmentBytes) || !w.spans(s.segment, b)) {
 		w.finishActive()
 	}
 	if w.active == nil {
 		err = w.startSegment()
 	}
 	if err == nil {
-		err = w.active.write(b, w.packer.pack(b, b.records))
+		err = w.active.write(b, w.packer.pack(b, b.records), w.sources(b))
 	}
 	if err != nil {
 		w.finishActive()
@@ -130,8 +133,17 @@ func (w *writer) write(b *block) (err error) {
 	}
 	if w.active.end-w.active.durable >= syncBytes {
 		w.syncActive()
+		if w.active != nil { // the next blocks then reuse these pages, which costs far less than fresh ones
+			vfs.Evict(w.active.file)
+		}
 	}
 	return nil
+}
+
+// spans reports whether a block is near enough in time to belong to a segment.
+func (w *writer) spans(s *segment, b *block) bool {
+	spanMs := min(segmentAge, w.opts.MaxAge/minSegments).Milliseconds()
+	return b.untilMs-s.startMs <= spanMs && s.untilMs-b.untilMs <= spanMs
 }
 
 func (w *writer) startSegment() (err error) {
@@ -166,7 +178,7 @@ func (w *writer) finishActive() {
 }
 
 func (w *writer) syncFailed(err error) {
-	w.unsynced = err
+	w.unsynced, w.active.written = err, nil
 	w.held.countError()
 	w.opts.Log.Warn("cannot sync the history; a crash may leave a gap", "error", err)
 }
@@ -192,7 +204,7 @@ func (w *writer) conclude(err error) error {
 }
 
 func (w *writer) sizeBytes() (sum int64) {
-	for _, s := range w.segments {
+	for _, s := range slices.Concat(w.segments, w.valueFiles) {
 		sum += s.sizeBytes
 	}
 	return sum

@@ -17,6 +17,9 @@ type Recorder struct {
 	Paused  bool     // nothing is recorded
 	Room    int64    // if not 0, it lowers the bytes that may be held between two Takes
 
+	// Detach selects the data that is not copied into the records. It must be stable (IsStable); nil: none.
+	Detach func(data []byte) bool
+
 	out     changelog.Encoder
 	header  change.Transaction // of the last record
 	names   []byte             // what its users point into
@@ -42,6 +45,7 @@ type pendingChange struct {
 // Recording is what a Recorder has collected.
 type Recording struct {
 	Records []byte
+	Values  []changelog.Value // see Recorder.Detach
 	// Restart, if not 0, is the zxid of a reset that was not above the zxid before it. Records begins with that reset, and
 	// earlier recordings are void.
 	Restart int64
@@ -49,13 +53,14 @@ type Recording struct {
 	Lost bool
 }
 
-// Len is the size of the records that Take would return.
-func (r *Recorder) Len() int { return len(r.out.Records) }
+// Len is the size of the records and values that Take would return.
+func (r *Recorder) Len() int { return len(r.out.Records) + r.out.ValueBytes }
 
 // Take returns what was recorded since the last call. It is valid until the next Apply.
 func (r *Recorder) Take() Recording {
-	taken := Recording{Records: r.out.Records, Restart: r.restart, Lost: r.lost}
-	if r.out, r.restart, r.lost = (changelog.Encoder{Records: taken.Records[:0]}), 0, false; cap(taken.Records) > maxRecordScratch {
+	taken := Recording{Records: r.out.Records, Values: r.out.Values, Restart: r.restart, Lost: r.lost}
+	r.out, r.committed.Values, r.restart, r.lost = changelog.Encoder{Records: taken.Records[:0]}, nil, 0, false
+	if cap(taken.Records) > maxRecordScratch {
 		r.out.Records, r.committed.Records = nil, nil
 	}
 	return taken
@@ -96,6 +101,7 @@ func (r *Recorder) begin(t *Tree, x *txn, op change.Op, path string, id, parent 
 		r.pending, r.committed = true, r.out
 		if r.out.Zxid() != x.zxid { // the end of a session commits several times under one zxid
 			r.setHeader(x)
+			r.out.Detach = r.Detach
 			r.out.Begin(&r.header)
 		}
 	}
@@ -184,11 +190,12 @@ func (r *Recorder) reset(previous, zxid, timeMs int64) {
 	if !r.isOn() || zxid == 0 {
 		return
 	}
-	records := r.out.Records
+	out := changelog.Encoder{Records: r.out.Records, Values: r.out.Values, ValueBytes: r.out.ValueBytes}
 	if zxid <= previous {
-		records, r.restart = records[:0], zxid
+		out, r.restart = changelog.Encoder{Records: out.Records[:0]}, zxid
 	}
-	r.out = changelog.Encoder{Records: changelog.Append(records, &change.Transaction{Zxid: zxid, TimeMs: timeMs, Cause: change.CauseReset})}
+	out.Records = changelog.Append(out.Records, &change.Transaction{Zxid: zxid, TimeMs: timeMs, Cause: change.CauseReset})
+	r.out = out
 }
 
 // imageKinds are the kinds of node in history records.
