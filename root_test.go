@@ -42,14 +42,14 @@ internal/ark:      client/trash client/localapi client/access client/fusefs serv
 internal/ark:      storage/backup client metadata/masters metadata/leader metadata/state
 internal/ark:      common/database metadata/fsck storage/heartbeat
 internal/ark:      common/routing common/settle common/wire common/chain common/detector metadata/rebalance
-internal/ark:      client/fusedev common/buffer metadata/namespace common/kv common/topology common/codec
+internal/ark:      client/fusedev metadata/namespace common/kv common/topology common/codec
 internal/ark:      common/leaseclock common/recent metadata/placement common/sum client/unixmode common/foreground
 internal/ark:      common/workerpool
 internal/cluster:  clustercmd adminlookup service doctor recovery machine
 .:                 replica/service replica/admin replica
 internal/engine:   replica meter offline datadir fsm node peer membership raftlog background lineage
 internal/platform: certs/certtest test/doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
-internal/platform: task governor watchdog adminport certs certs/keystore bytesize filewatch idle member
+internal/platform: task buffer governor watchdog adminport certs certs/keystore bytesize filewatch idle member
 internal/platform: memlimit test/poll logqueue shellword shutdown sock sockowner test/testenv textdiff textfile timetext vfs
 internal/platform: test/virtualtime webui adminhttp errclass concurrent fstab
 `

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	arkbench "gopherwood/internal/ark/bench"
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 )
 
 // The disk's loads that bound others.

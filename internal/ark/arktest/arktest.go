@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/sock/socktest"
 	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/vfs"

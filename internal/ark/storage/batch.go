@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/buffer"
 )
 
 // batchRead serves a wire.ReadsRequest. Each disk reads its pieces in waves. The response is sent when all are done, or

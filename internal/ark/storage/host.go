@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/buffer"
 )
 
 // host implements chain.Host. Its methods are called with the target's lock held.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/buffer"
 )
 
 // inspect runs do on another goroutine. It serves the requests of fsck and of repairs, which address one replica and

@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/buffer"
 )
 
 var errNoPrefix = wire.Refused(wire.NotReady, "the server does not have the beginning of these data")

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/buffer"
 )
 
 // Admit waits until n bytes of a client's data fit into the write budget; see wire.Server.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/buffer"
 )
 
 // transfer identifies a version of a chunk in flight to the successor. It includes the chain version, as the successor

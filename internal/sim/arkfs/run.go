@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/database"
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/sim/bubble"
 )
 

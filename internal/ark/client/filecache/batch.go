@@ -4,9 +4,9 @@ import (
 	"slices"
 	"sort"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/buffer"
 )
 
 // batch is the dirty data of one chunk that goes into one write.

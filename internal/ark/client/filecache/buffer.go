@@ -7,8 +7,8 @@ import (
 	"runtime"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/buffer"
 )
 
 // Pool is the memory of a client's [Buffer] values. Reads and writes share one budget. When that is used up, each

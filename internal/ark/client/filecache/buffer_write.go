@@ -8,7 +8,7 @@ import (
 	"io/fs"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 )
 
 // Write writes at an offset, and returns the number of bytes that it has accepted. They are durable after Flush.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/concurrent"
 )
 

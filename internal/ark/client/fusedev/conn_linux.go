@@ -14,8 +14,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/workerpool"
+	"gopherwood/internal/platform/buffer"
 )
 
 // Conn is a FUSE connection.

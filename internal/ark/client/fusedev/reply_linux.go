@@ -7,7 +7,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 )
 
 // FUSE's operation codes.

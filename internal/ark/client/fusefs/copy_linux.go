@@ -7,7 +7,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"gopherwood/internal/ark/client/unixmode"
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 )
 
 // CopyFileRange copies data without passing them through the kernel. Like a write, it is durable after Fsync or Flush.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/sock/socktest"
 	"gopherwood/internal/platform/test/virtualtime"
 )

@@ -4,7 +4,7 @@ import (
 	"net"
 	"sync"
 
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/sock"
 )
 

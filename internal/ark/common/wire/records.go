@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/sock"
 )
 

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/codec"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/sock"
 )

@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/certs/certtest"
 	"gopherwood/internal/platform/test/poll"

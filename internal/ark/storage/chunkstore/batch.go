@@ -1,7 +1,7 @@
 package chunkstore
 
 import (
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/vfs"
 )
 

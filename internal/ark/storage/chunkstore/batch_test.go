@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/internal/platform/vfs/vfstest"
 )

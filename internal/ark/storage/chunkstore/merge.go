@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/concurrent"
 )
 

@@ -3,8 +3,8 @@ package chunkstore
 import (
 	"slices"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/platform/buffer"
 )
 
 // overwrite is a write that is being turned into patches.

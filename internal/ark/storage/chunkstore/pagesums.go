@@ -3,9 +3,9 @@ package chunkstore
 import (
 	"sync"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/recent"
 	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/platform/buffer"
 )
 
 // pageSums are the checksums of a part's pages.

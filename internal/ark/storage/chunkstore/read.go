@@ -3,10 +3,10 @@ package chunkstore
 import (
 	"errors"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/buffer"
 )
 
 // ErrLost reports that a chunk's data are corrupt on this disk.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"syscall"
 
-	"gopherwood/internal/ark/common/buffer"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/concurrent"
 )
 

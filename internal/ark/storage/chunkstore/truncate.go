@@ -3,8 +3,8 @@ package chunkstore
 import (
 	"slices"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/platform/buffer"
 )
 
 // truncate keeps up to n bytes of the base. It waits for no space, so that it works on a full disk: the data stay in

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"syscall"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/sum"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/vfs"
 )
 

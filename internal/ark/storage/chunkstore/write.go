@@ -6,10 +6,10 @@ import (
 	"syscall"
 	"unsafe"
 
-	"gopherwood/internal/ark/common/buffer"
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
