@@ -38,7 +38,7 @@ func (c *conn) asker() asker { return asker{c.session, c.local, c.auth, c.srv.ke
 func (e *encoder) command(s *Server, who asker, op zk.OpCode, body []byte, unlock func()) ([]byte, error) {
 	cmd := &e.cmd
 	*cmd = tree.Command{Kind: tree.KindWrite, Session: who.session, Local: who.local, Auth: who.auth, Ops: cmd.Ops[:0]}
-	if cap(e.buf) > pooledBytes {
+	if cap(e.buf) > max(pooledBytes, oversized*len(body)) {
 		e.buf = nil
 	}
 	d := wire.NewDecoder(body)

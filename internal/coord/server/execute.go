@@ -135,7 +135,7 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 			b = wire.AppendStat(b, &stat)
 			c.looked = statBytes
 		} else if code == zk.ErrNoNode && leave {
-			c.leave(path, watch.Data)
+			c.leave(watch.Data, path)
 		}
 	default:
 		kind = watch.Child
@@ -145,7 +145,7 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 		}
 	}
 	if code == zk.OK && leave {
-		c.leave(path, kind)
+		c.leave(kind, path)
 	}
 	return b, code
 }

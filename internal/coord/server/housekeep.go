@@ -13,7 +13,7 @@ type house struct {
 }
 
 func (s *Server) runHousekeeper() {
-	for s.Sleep(s.reportEvery()) {
+	for s.SleepToTick(s.reportEvery()) {
 		s.house.round(s, s.Age())
 	}
 }
@@ -112,7 +112,7 @@ type chores struct {
 }
 
 func (s *Server) runChores() {
-	for s.Sleep(s.reportEvery()) {
+	for s.SleepToTick(s.reportEvery()) {
 		s.chores.round(s, s.Age())
 	}
 }
@@ -126,6 +126,7 @@ func (c *chores) round(s *Server, age time.Duration) {
 	s.slow.Write(s.log)
 	s.sequences.warn(&s.Store, s.log, age)
 	s.memory.Warn(age)
+	s.watches.tidy()
 	s.migration.Warn()
 	if s.top != nil && age-c.paced >= time.Second {
 		s.top.Pace(s.stats.Received.Load(), (age - c.paced).Seconds())

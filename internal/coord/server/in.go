@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/sock"
 )
 
@@ -23,6 +24,8 @@ type inbox struct {
 	pooled   *readBuffer // where buf comes from; nil if it was made for a long frame
 	pos, end int
 	lent     int64 // of buf, from Memory.Requests
+	shared   bool  // buf is from package buffer
+	longest  int   // of the buffers that the client has filled
 	limited  bool  // limitReceiveBuffer was called
 }
 
@@ -32,7 +35,7 @@ func (in *inbox) bytes() []byte { return in.buf[in.pos:in.end] }
 var errTooMuchInput = errors.New("server: too many large requests are being received across all clients")
 
 // makeRoom moves what is left to the front. If the buffer is full of one unfinished frame of want bytes, it grows, by
-// no more than it holds: a length alone allocates nothing.
+// no more than it holds, or has held: a length alone allocates nothing.
 func (in *inbox) makeRoom(c *conn, want int) error {
 	s := c.srv
 	in.end = copy(in.buf, in.buf[in.pos:in.end])
@@ -45,7 +48,8 @@ func (in *inbox) makeRoom(c *conn, want int) error {
 	if in.buf == nil || in.end < len(in.buf) {
 		return nil
 	}
-	n, lent := min(max(want, len(in.buf)+1), 2*len(in.buf)), int64(0)
+	in.longest = max(in.longest, len(in.buf))
+	n, lent := min(max(want, len(in.buf)+1), 2*in.longest), int64(0)
 	if scarce { // all at once, or connections would wait for each other with half a request each
 		switch n = max(n, want); {
 		case in.pooled == nil:
@@ -60,10 +64,15 @@ func (in *inbox) makeRoom(c *conn, want int) error {
 		s.memory.Requests.Lent.Add(-lent)
 		return errTooMuchInput
 	}
-	longer := make([]byte, n)
+	var longer []byte
+	if scarce { // a pool would round the size up, and keep the memory
+		longer = make([]byte, n)
+	} else {
+		longer = buffer.Get(n)
+	}
 	copy(longer, in.buf)
 	in.release(s)
-	in.buf, in.lent = longer, lent
+	in.buf, in.lent, in.shared = longer, lent, !scarce
 	return nil
 }
 
@@ -92,10 +101,13 @@ func (in *inbox) release(s *Server) {
 	} else {
 		s.inTotal.Add(-int64(len(in.buf)))
 	}
+	if in.shared {
+		buffer.Put(in.buf)
+	}
 	if in.lent != 0 {
 		s.memory.Requests.Lent.Add(-in.lent)
 	}
-	in.buf, in.pooled, in.lent = nil, nil, 0
+	in.buf, in.pooled, in.lent, in.shared = nil, nil, 0, false
 }
 
 // fill reads what has come, waiting for at least a byte. want is the size of the frame that is there in part, or 0.

@@ -120,7 +120,7 @@ func (c *conn) filteredList(b []byte, path string, filter wire.ListFilter, leave
 		return b, code
 	}
 	if leave {
-		c.leave(path, watch.Child)
+		c.leave(watch.Child, path)
 	}
 	return wire.AppendStat(b, &stat), zk.OK
 }

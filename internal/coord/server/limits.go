@@ -63,6 +63,9 @@ const (
 	// replicaTick is the default of replica.Config.Tick. A shorter Config.ReapInterval needs the sweeper.
 	replicaTick = 20 * time.Millisecond
 
+	// minIdlePause is the least leaderPause and Config.ReapInterval with which the replica may put ticks off.
+	minIdlePause = time.Second
+
 	// DefaultMaxReap bounds the nodes that one such look deletes (znode.container.maxPerMinute).
 	DefaultMaxReap = 10000
 
@@ -94,6 +97,8 @@ const (
 
 	// pooledBytes: longer buffers are not kept in a pool.
 	pooledBytes = 64 << 10
+	// oversized: an encoder keeps a longer one until it is that many times what a request needs.
+	oversized = 8
 
 	// maxReadRun bounds the reads that one connection executes without letting go of the tree's lock.
 	maxReadRun = 64
@@ -174,8 +179,12 @@ const (
 	outLarge = 64 << 10
 	// writeChunk is how much of a backlog is written in one turn.
 	writeChunk = 256 << 10
-	// maxPendingTLS bounds the encrypted bytes that wait for room in a socket.
-	maxPendingTLS = 2 * outLarge
+	// writeChunkTLS is how much is encrypted for one write, of which the records' headers add up to a
+	// recordOverheadShare-th. maxPendingTLS bounds the encrypted bytes that wait for room in a socket.
+	recordBytes         = 16 << 10
+	writeChunkTLS       = 7 * recordBytes
+	recordOverheadShare = 8
+	maxPendingTLS       = 2 * writeChunkTLS
 
 	// replyBuffers is the budget for output under a memory limit, as a multiple of Memory.Buffers.
 	replyBuffers = 2
@@ -278,6 +287,9 @@ const (
 	watchCopyShare = 4
 	// maxCompactedWatches bounds the watches of a table that is compacted while the process is not in danger.
 	maxCompactedWatches = 64 << 10
+	// More spare memory than minWatchSpare is freed after watchSpareLasts.
+	minWatchSpare   = 128 << 10
+	watchSpareLasts = 10 * time.Second
 	// watchSettling is how long freed watches may take to show in the size of the heap.
 	watchSettling = 500 * time.Millisecond
 	// watchCapLasts is how long a session that was disconnected for its watches may have only half as many.

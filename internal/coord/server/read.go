@@ -38,7 +38,9 @@ func (r *run) read(h *wire.RequestHeader, body []byte) error {
 		}
 		r.hold() // only this goroutine adds to the queue, so it is still empty
 	}
-	if !r.answer(h, body, readIfCheap) {
+	// A multiRead finds out only after much work that it is costly, and its client's last read predicts that well.
+	costly := h.Type == zk.OpMultiRead && r.c.longReads && !r.c.srv.replies.isFull()
+	if costly || !r.answer(h, body, readIfCheap) {
 		return r.readCostly(h, body)
 	}
 	return r.afterRead()

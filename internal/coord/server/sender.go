@@ -108,7 +108,7 @@ func (s *sender) sendChunk(o *outBuffer) error {
 	s.updateShare()
 	limit := min(s.share, writeChunk)
 	if s.tls != nil {
-		limit = min(limit, outLarge)
+		limit = min(limit, writeChunkTLS)
 	}
 	for end := o.sent + writeChunk; ; {
 		sent := o.sent

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/admission"
+	"gopherwood/internal/platform/buffer"
 )
 
 // tlsSocket is the connection beneath TLS.
@@ -29,6 +30,7 @@ type tlsSocket struct {
 	mu sync.Mutex // the reader writes too: alerts and key updates
 	// guarded by mu
 	pending []byte // encrypted and unsent
+	gathers bool   // records are added to pending, to be sent with one system call
 	onWrite func(uintptr)
 	err     error // of onWrite
 }
@@ -111,14 +113,19 @@ func (t *tlsSocket) Write(b []byte) (int, error) {
 	if len(t.pending) > maxPendingTLS {
 		return 0, errUnreadRecords
 	}
-	if len(t.pending) > 0 {
+	if len(t.pending) > 0 || t.gathers {
 		t.pending = append(t.pending, b...)
 		return len(b), nil
 	}
 	t.pending = b
+	return len(b), t.flushBorrowedLocked()
+}
+
+// flushBorrowedLocked is flushLocked for pending bytes whose memory is about to be reused.
+func (t *tlsSocket) flushBorrowedLocked() error {
 	err := t.flushLocked()
 	t.pending = append([]byte(nil), t.pending...)
-	return len(b), err
+	return err
 }
 
 // send writes what is pending and, if all of that went, encrypts b. It returns how much of b it has taken.
@@ -130,10 +137,27 @@ func (t *tlsSocket) send(b []byte) (int, error) {
 	err := t.flushLocked()
 	full := len(t.pending) > 0
 	t.mu.Unlock()
-	if err != nil || full || len(b) == 0 {
+	switch {
+	case err != nil || full || len(b) == 0:
 		return 0, err
+	case len(b) <= recordBytes:
+		return t.c.stream.Write(b)
 	}
-	return t.c.stream.Write(b)
+	return t.gather(b)
+}
+
+// gather encrypts b, and writes its records together.
+func (t *tlsSocket) gather(b []byte) (int, error) {
+	room := buffer.Get(len(b) + len(b)/recordOverheadShare)
+	defer buffer.Put(room)
+	t.mu.Lock()
+	t.pending, t.gathers = append(room[:0], t.pending...), true
+	t.mu.Unlock()
+	n, err := t.c.stream.Write(b)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.gathers = false
+	return n, errors.Join(err, t.flushBorrowedLocked())
 }
 
 func (t *tlsSocket) flushLocked() error {

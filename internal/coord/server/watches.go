@@ -1,6 +1,9 @@
 package server
 
 import (
+	"cmp"
+	"slices"
+
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
@@ -8,14 +11,11 @@ import (
 	"gopherwood/zk"
 )
 
-// leave registers a watch. The caller holds the tree's lock and the connection's mu.
-func (c *conn) leave(path string, k watch.Kind) {
+// leave registers watches. The caller holds the tree's lock and the connection's mu.
+func (c *conn) leave(k watch.Kind, paths ...string) {
 	s := c.srv
 	s.watches.mu.Lock()
-	err := s.watches.admitLocked(c)
-	if err == nil {
-		err = s.watches.table.Add(c.handle, path, k)
-	}
+	err := cmp.Or(s.watches.table.Add(c.handle, k, paths...), s.watches.checkCapLocked(c))
 	s.watches.mu.Unlock()
 	if err != nil {
 		c.killLocked(err.Error())
@@ -42,9 +42,9 @@ func (c *conn) watches(b []byte, op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code
 	if op == zk.OpAddWatch {
 		switch zk.AddWatchMode(n) {
 		case zk.AddWatchPersistent:
-			c.leave(path, watch.Persistent)
+			c.leave(watch.Persistent, path)
 		case zk.AddWatchPersistentRecursive:
-			c.leave(path, watch.Recursive)
+			c.leave(watch.Recursive, path)
 		default:
 			return b, zk.ErrMarshalling // WatcherMode.fromZooDef throws
 		}
@@ -85,45 +85,49 @@ func (c *conn) setWatches(b []byte, op zk.OpCode, body []byte) ([]byte, zk.Code)
 	t, since := c.srv.Tree, req.RelativeZxid
 	start := len(b)
 	var frame []byte
-	missed := func(ev zk.EventType, path string) {
+	missed := func(ev zk.EventType, path string) bool {
+		if ev == 0 {
+			return false
+		}
 		frame = wire.AppendEventFrame(frame[:0], noZxid, &wire.WatcherEvent{Type: ev, State: zk.StateSyncConnected, Path: path})
 		b = c.xids.appendEvent(b, frame)
 		c.stats.sent++
+		return true
 	}
-	for _, path := range req.DataWatches {
+	// restore takes a function that returns the event that a watch has missed, or 0.
+	restore := func(paths []string, k watch.Kind, event func(path string) zk.EventType) {
+		for batch := range slices.Chunk(paths, watch.Batch) {
+			tree.Prefetch(t, batch)
+			c.leave(k, slices.DeleteFunc(batch, func(path string) bool { return missed(event(path), path) })...)
+		}
+	}
+	restore(req.DataWatches, watch.Data, func(path string) zk.EventType {
 		switch _, mzxid, _, exists := t.WatchState(path); {
 		case !exists:
-			missed(zk.EventNodeDeleted, path)
+			return zk.EventNodeDeleted
 		case mzxid > since, mzxid == since && path == leadership.ConfigPath: // whose changes take no zxid: better told twice than not
-			missed(zk.EventNodeDataChanged, path)
-		default:
-			c.leave(path, watch.Data)
+			return zk.EventNodeDataChanged
 		}
-	}
-	for _, path := range req.ExistWatches {
+		return 0
+	})
+	restore(req.ExistWatches, watch.Data, func(path string) zk.EventType {
 		if _, _, _, exists := t.WatchState(path); exists {
-			missed(zk.EventNodeCreated, path)
-		} else {
-			c.leave(path, watch.Data)
+			return zk.EventNodeCreated
 		}
-	}
-	for _, path := range req.ChildWatches {
-		_, _, pzxid, exists := t.WatchState(path)
-		switch {
+		return 0
+	})
+	restore(req.ChildWatches, watch.Child, func(path string) zk.EventType {
+		switch _, _, pzxid, exists := t.WatchState(path); {
 		case !exists:
-			missed(zk.EventNodeDeleted, path)
+			return zk.EventNodeDeleted
 		case pzxid > since:
-			missed(zk.EventNodeChildrenChanged, path)
-		default:
-			c.leave(path, watch.Child)
+			return zk.EventNodeChildrenChanged
 		}
-	}
-	for _, path := range req.PersistentWatches {
-		c.leave(path, watch.Persistent)
-	}
-	for _, path := range req.PersistentRecursiveWatches {
-		c.leave(path, watch.Recursive)
-	}
+		return 0
+	})
+	nothing := func(string) zk.EventType { return 0 }
+	restore(req.PersistentWatches, watch.Persistent, nothing)
+	restore(req.PersistentRecursiveWatches, watch.Recursive, nothing)
 	c.newEventBytes += len(b) - start
 	return b, zk.OK
 }

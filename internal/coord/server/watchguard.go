@@ -29,6 +29,7 @@ type watchGuard struct {
 	settledNs  int64              // until then the heap's measurement may include watches that are gone
 	leavingNs  int64              // until then a closed connection is still giving up its watches
 	shortNs    int64              // when the heap was last seen short
+	neededNs   int64              // when most of the table's memory was last in use
 	data, used int64              // bytes of the znodes and of the watches when that shortage began
 }
 
@@ -40,13 +41,26 @@ type watchHolder struct {
 	bytes int64
 }
 
-// admitLocked returns an error if c may not add a watch. The caller holds c.mu and g.mu.
-func (g *watchGuard) admitLocked(c *conn) error {
+// checkCapLocked returns an error if c has more watches than it may. The caller holds c.mu and g.mu.
+func (g *watchGuard) checkCapLocked(c *conn) error {
 	limit, capped := g.capped[c.session]
-	if capped && g.table.BytesOf(c.handle) >= limit.bytes && g.time.Nanos() < limit.untilNs {
+	if capped && g.table.BytesOf(c.handle) > limit.bytes && g.time.Nanos() < limit.untilNs {
 		return errWatchMemory
 	}
 	return nil
+}
+
+// tidy frees the table's spare memory once that has not been needed for a while. Clients that reconnect, or set their
+// watches again, thus find it in place.
+func (g *watchGuard) tidy() {
+	now := g.time.Nanos()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if used, spare := g.table.Bytes(); spare <= max(used, minWatchSpare) {
+		g.neededNs = now
+	} else if now-g.neededNs >= int64(watchSpareLasts) && g.table.Counts().Records <= maxCompactedWatches {
+		g.table.Compact()
+	}
 }
 
 // HeapNeeded is the heap that the watches need beside the data, including the copy that their table makes when it

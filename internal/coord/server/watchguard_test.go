@@ -95,3 +95,32 @@ func TestWriterDoesNotGetWatchersDisconnected(t *testing.T) {
 		}
 	})
 }
+
+func TestSpareMemoryOfWatchesIsFreedLater(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e, _ := withMemory(t, 0)
+		stays, leaves := e.piped(0), e.piped(0)
+		stays.get("/", true)
+		var req wire.SetWatches
+		for i := range 5000 {
+			req.ExistWatches = append(req.ExistWatches, fmt.Sprint("/", i))
+		}
+		leaves.must(zk.OpSetWatches, &req)
+		g := &e.members[0].server.watches
+		g.tidy()
+		leaves.must(zk.OpCloseSession, nil)
+		leaves.ended()
+		e.quiet()
+		for _, kept := range []bool{true, false} {
+			g.tidy()
+			g.mu.Lock()
+			_, spare := g.table.Bytes()
+			watches := g.table.Counts().Records
+			g.neededNs -= int64(watchSpareLasts)
+			g.mu.Unlock()
+			if (spare > 0) != kept || watches != 1 {
+				t.Errorf("%d spare bytes beside %d watches; want them kept: %t", spare, watches, kept)
+			}
+		}
+	})
+}

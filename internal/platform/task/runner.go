@@ -114,6 +114,14 @@ func (r *Runner) Sleep(d time.Duration) bool {
 	return !ok && !r.Closed()
 }
 
+// SleepToTick is Sleep for periodic work (concurrent.UntilTick). Simulated servers keep the phases of their starts.
+func (r *Runner) SleepToTick(every time.Duration) bool {
+	if r.Runtime == nil {
+		every = concurrent.UntilTick(every)
+	}
+	return r.Sleep(every)
+}
+
 // Post sends v to a channel that has room for it, and for which somebody may wait in Receive.
 func Post[T any](r *Runner, ch chan T, v T) {
 	ch <- v

@@ -8,15 +8,27 @@ import (
 // Entries are found through a hash table whose chains run through the entries themselves. Unlike a map, it grows and
 // removes an entry without reading any name, which matters when a client restores or drops many watches at once.
 
-// entryOf returns the entry of a path, or none, and the path's hash.
-func (t *Table) entryOf(path string) (p, hash uint32) {
-	hash = uint32(maphash.String(t.seed, path))
+func (t *Table) hash(path string) uint32 { return uint32(maphash.String(t.seed, path)) }
+
+// entryOf returns the entry of a path, or none.
+func (t *Table) entryOf(path string) uint32 { return t.entryWith(path, t.hash(path)) }
+
+func (t *Table) entryWith(path string, hash uint32) (p uint32) {
 	for p = *t.bucket(hash); p != none; p = t.entries[p].next {
 		if e := &t.entries[p]; e.hash == hash && e.name == path {
 			break
 		}
 	}
-	return p, hash
+	return p
+}
+
+// prefetch brings the first entry of each hash's chain into the CPU's cache.
+func (t *Table) prefetch(hashes []uint32) {
+	var sum uint32
+	for _, hash := range hashes {
+		sum += t.entries[*t.bucket(hash)].hash
+	}
+	t.fetched = sum
 }
 
 func (t *Table) bucket(hash uint32) *uint32 { return &t.buckets[hash&uint32(len(t.buckets)-1)] }
@@ -30,10 +42,7 @@ func (t *Table) recordOf(p uint32, w Handle) uint32 {
 }
 
 // find returns the record of w on a path, or none.
-func (t *Table) find(w Handle, path string) uint32 {
-	p, _ := t.entryOf(path)
-	return t.recordOf(p, w)
-}
+func (t *Table) find(w Handle, path string) uint32 { return t.recordOf(t.entryOf(path), w) }
 
 // newEntry makes an entry for a path that has none. Its first record must follow.
 func (t *Table) newEntry(name string, hash uint32) uint32 {

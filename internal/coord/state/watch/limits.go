@@ -11,12 +11,12 @@ const (
 	// DefaultTotal is how many records a table holds unless Options says otherwise.
 	DefaultTotal = 8 << 20
 
+	// Batch is the best number of paths for one Add.
+	Batch = 32
+
 	// bucketsPerPath is the least size of the hash table for each path. Most lookups then read no other path's entry.
 	bucketsPerPath = 2
 
 	// maxDoubled is the length up to which a slice doubles when it is full.
 	maxDoubled = 1 << 17
-
-	// shrinkBelow: a table that becomes empty gives back its memory if it ever held more records than this.
-	shrinkBelow = 1024
 )

@@ -90,10 +90,3 @@ func (t *Table) unlink(r *record) {
 		t.dropEntry(r.path)
 	}
 }
-
-// shrink gives an empty table's memory back: maps and slices keep their largest size otherwise.
-func (t *Table) shrink() {
-	if t.live == 0 && len(t.records) > shrinkBelow {
-		t.clear()
-	}
-}

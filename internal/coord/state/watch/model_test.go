@@ -110,7 +110,7 @@ func TestAgainstModel(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"add": func(t *rapid.T) {
 				w, p, k := watcher.Draw(t, "w"), path.Draw(t, "path"), rapid.SampledFrom(modelKinds).Draw(t, "kind")
-				if err := tab.Add(w, p, k); err != nil {
+				if err := tab.Add(w, k, p); err != nil {
 					t.Fatal(err)
 				}
 				m.add(w, p, k)
@@ -183,7 +183,7 @@ func checkAgainst(t *rapid.T, tab *Table, m *model) {
 	indexed := 0
 	for _, p := range tab.buckets {
 		for ; p != none; p = tab.entries[p].next {
-			if found, _ := tab.entryOf(tab.entries[p].name); found != p || tab.entries[p].last == none {
+			if tab.entryOf(tab.entries[p].name) != p || tab.entries[p].last == none {
 				t.Fatalf("the entry %+v is stale", tab.entries[p])
 			}
 			indexed++

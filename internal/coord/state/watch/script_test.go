@@ -69,7 +69,7 @@ func run(t *testing.T, tab *Table, f []string) string {
 	switch f[0] {
 	case "watch":
 		for _, k := range f[3:] {
-			if err := tab.Add(watcher(f[1]), f[2], kindWords[k]); err != nil {
+			if err := tab.Add(watcher(f[1]), kindWords[k], f[2]); err != nil {
 				return err.Error()
 			}
 		}

@@ -91,7 +91,8 @@ type Table struct {
 	inData    int // records that ZooKeeper has in its data table
 	inChild   int // and in its child table
 	triggers  uint64
-	nameBytes int64 // of all entries
+	fetched   uint32 // what prefetch has read, so that the compiler keeps those reads
+	nameBytes int64  // of all entries
 }
 
 // New is an empty table.
@@ -121,13 +122,27 @@ func (t *Table) ownerOf(w Handle) owner {
 
 func key(path uint32, w Handle) uint64 { return uint64(path)<<32 | uint64(w) }
 
-// Add makes w watch path in the given ways, besides those that it has already. path is copied if it has to be kept. The
-// errors are ErrTooManyOfWatcher and ErrTooMany; the table is then unchanged.
-func (t *Table) Add(w Handle, path string, k Kind) error {
+// Add makes w watch paths in the given ways, besides those that it has already. A path is copied if it has to be kept.
+// It stops at ErrTooManyOfWatcher or ErrTooMany. It is fastest for a Batch of paths, whose cache misses overlap.
+func (t *Table) Add(w Handle, k Kind, paths ...string) error {
+	hashes := make([]uint32, 0, Batch)
+	for _, path := range paths {
+		hashes = append(hashes, t.hash(path))
+	}
+	t.prefetch(hashes)
+	for i, path := range paths {
+		if err := t.add(w, path, hashes[i], k); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *Table) add(w Handle, path string, hash uint32, k Kind) error {
 	if k &= all; k == 0 {
 		return nil
 	}
-	p, hash := t.entryOf(path)
+	p := t.entryWith(path, hash)
 	if i := t.recordOf(p, w); i != none {
 		t.setKinds(&t.records[i], t.records[i].kinds|k)
 		return nil
@@ -161,7 +176,6 @@ func (t *Table) Remove(w Handle, path string, sel zk.WatcherType) bool {
 		return false
 	}
 	t.keep(i, t.records[i].kinds&^selected(sel))
-	t.shrink()
 	return true
 }
 
@@ -190,7 +204,6 @@ func (t *Table) Forget(w Handle, n int) (more bool) {
 	for ; n > 0 && t.owners[w].first != none; n-- {
 		t.keep(t.owners[w].first, 0)
 	}
-	t.shrink()
 	return t.owners[w].first != none
 }
 

@@ -22,7 +22,7 @@ func TestBounds(t *testing.T) {
 		{2, "/a", nil},
 		{2, "/b", ErrTooMany},
 	} {
-		if err := tab.Add(step.w, step.path, Child); !errors.Is(err, step.want) {
+		if err := tab.Add(step.w, Child, step.path); !errors.Is(err, step.want) {
 			t.Fatalf("Add(%d, %s) = %v, want %v", step.w, step.path, err, step.want)
 		}
 	}
@@ -30,7 +30,7 @@ func TestBounds(t *testing.T) {
 		t.Error("a refused watch left something behind")
 	}
 	tab.Forget(1, 1<<20)
-	if err := tab.Add(2, "/b", Child); err != nil {
+	if err := tab.Add(2, Child, "/b"); err != nil {
 		t.Errorf("after Forget: %v", err)
 	}
 }
@@ -39,7 +39,7 @@ func TestBounds(t *testing.T) {
 func TestPathIsCopied(t *testing.T) {
 	buf := []byte("/a/b")
 	tab := New(Options{})
-	if err := tab.Add(1, string(buf), Data); err != nil {
+	if err := tab.Add(1, Data, string(buf)); err != nil {
 		t.Fatal(err)
 	}
 	copy(buf, "XXXX")
@@ -55,7 +55,7 @@ func TestReuse(t *testing.T) {
 	for round := range 5 {
 		for i := range 3000 {
 			w := Handle(i % 7)
-			if err := tab.Add(w, fmt.Sprintf("/r%d/%d", round, i), Data); err != nil {
+			if err := tab.Add(w, Data, fmt.Sprintf("/r%d/%d", round, i)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -80,7 +80,7 @@ func TestReuse(t *testing.T) {
 
 func TestTriggerAllocatesNothing(t *testing.T) {
 	tab := New(Options{})
-	if err := tab.Add(1, "/a", Recursive); err != nil {
+	if err := tab.Add(1, Recursive, "/a"); err != nil {
 		t.Fatal(err)
 	}
 	dst := make([]Handle, 0, 4)
@@ -98,7 +98,7 @@ func TestTriggerAllocatesNothing(t *testing.T) {
 func TestWalkStops(t *testing.T) {
 	tab := New(Options{})
 	for w := range Handle(3) {
-		if err := tab.Add(w, "/a", Data|Persistent); err != nil {
+		if err := tab.Add(w, Data|Persistent, "/a"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -112,7 +112,7 @@ func TestWalkStops(t *testing.T) {
 func BenchmarkTriggerUnwatched(b *testing.B) {
 	tab := New(Options{})
 	for i := range 1000 {
-		if err := tab.Add(Handle(i), fmt.Sprintf("/w/%d", i), Data); err != nil {
+		if err := tab.Add(Handle(i), Data, fmt.Sprintf("/w/%d", i)); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -128,7 +128,7 @@ func BenchmarkAddTrigger(b *testing.B) {
 	dst := make([]Handle, 0, 4)
 	b.ReportAllocs()
 	for b.Loop() {
-		_ = tab.Add(1, "/app/n", Data)
+		_ = tab.Add(1, Data, "/app/n")
 		dst = tab.Trigger(dst[:0], zk.EventNodeDataChanged, "/app/n")
 	}
 }

@@ -16,15 +16,13 @@ func (t *Table) Trigger(dst []Handle, ev zk.EventType, path string) []Handle {
 	}
 	match := matching(ev)
 	t.triggers++
-	p, _ := t.entryOf(path)
-	dst = t.fire(dst, p, match)
+	dst = t.fire(dst, t.entryOf(path), match)
 	if t.recursive == 0 || match&Recursive == 0 {
 		return dst
 	}
 	for path != zk.Root && path != "" {
 		path = zk.Parent(path)
-		p, _ = t.entryOf(path)
-		dst = t.fireAbove(dst, p)
+		dst = t.fireAbove(dst, t.entryOf(path))
 	}
 	return dst
 }
