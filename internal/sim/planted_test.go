@@ -27,21 +27,21 @@ var knownSeeds = map[string]uint64{
 	"barrier-read-unawaited": 46,
 	"config-early":           13,
 	"election-not-awaited":   9,
-	"ephemeral-left":         10,
 	"id-reused-after-wipe":   22,
 	"late-answer-dropped":    21,
-	"late-expiry":            10,
+	"late-expiry":            18,
 	"leader-clock-trusted":   14,
 	"log-cut-at-corruption":  33,
 	"lost-wakeup":            31,
-	"moved-not-ended":        19,
-	"no-resend":              20,
+	"moved-not-ended":        75,
+	"no-resend":              30,
 	"page-cache-believed":    12,
+	"pair-is-no-majority":    430,
 	"rearm-by-mzxid":         10,
 	"resume-awaits-disk":     8,
-	"session-not-followed":   254,
+	"session-not-followed":   313,
 	"slow-link-is-silence":   26,
-	"snapshot-state-ahead":   23,
+	"snapshot-state-ahead":   19,
 	"stale-read":             25,
 	"tie-breaker-campaigns":  45,
 }
@@ -72,7 +72,11 @@ type search struct {
 func searches() []search {
 	var all []search
 	for _, b := range planted.Names("engine") {
-		all = append(all, search{bug: b, name: b})
+		s := search{bug: b, name: b}
+		if b == "pair-is-no-majority" {
+			s.o.Servers = 5
+		}
+		all = append(all, s)
 	}
 	for _, b := range planted.Names("apply") {
 		all = append(all, search{bug: b, name: b, o: applySearch(b)})

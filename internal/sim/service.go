@@ -374,3 +374,6 @@ func (k *zkLink) underBounds() {
 		k.fail("its server holds %d requests of one connection, %d bytes of replies of one, and has %d connections", l.Longest, l.OutBytes, l.Connections)
 	}
 }
+
+// MayIdle returns node.Config.MayIdle, as the daemon sets it.
+func (sv *service) MayIdle() func() bool { return front.MayIdle(sv.srv) }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Reloadable is something that a server reads from files.
@@ -48,11 +49,11 @@ func (h *Hangups) Release() { signal.Stop(h.signals) }
 func (h *Hangups) Serve(parts []Reloadable, log *slog.Logger) (stop func()) {
 	quit := make(chan struct{})
 	go func() {
-		var poll <-chan time.Time
-		if slices.ContainsFunc(parts, func(p Reloadable) bool { return p.Changed != nil }) {
-			poll = time.Tick(certs.WatchInterval)
-		}
 		for {
+			var poll <-chan time.Time
+			if slices.ContainsFunc(parts, func(p Reloadable) bool { return p.Changed != nil }) {
+				poll = concurrent.NextTick(certs.WatchInterval)
+			}
 			select {
 			case <-poll:
 				reloadChanged(parts, log)

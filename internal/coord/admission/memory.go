@@ -245,6 +245,11 @@ func (m *Memory) Tick() {
 	}
 }
 
+// NeedsTicks reports whether Tick has work that cannot wait. Under a limit, any client's reads can cause a shortage.
+func (m *Memory) NeedsTicks(hasClients bool) bool {
+	return m.compacting.Load() || m.own.High || (hasClients && m.own.DataLimit != 0)
+}
+
 // judge makes the verdict.
 func (m *Memory) judge() {
 	now := m.cfg.Runner.Nanos()

@@ -3,6 +3,8 @@ package daemon
 import (
 	"context"
 	"time"
+
+	"gopherwood/internal/platform/concurrent"
 )
 
 // latest holds the last value that a part was told, until the part's goroutine takes it.
@@ -24,11 +26,11 @@ func (l latest[T]) tell(v T) {
 func (l latest[T]) watch(ctx context.Context, every time.Duration) func(yield func(v T, isNew bool) bool) {
 	return func(yield func(T, bool) bool) {
 		var v T
-		for tick, more := time.Tick(every), true; more; {
+		for more := true; more; {
 			select {
 			case v = <-l:
 				more = yield(v, true)
-			case <-tick:
+			case <-concurrent.NextTick(every):
 				more = yield(v, false)
 			case <-ctx.Done():
 				return

@@ -65,7 +65,7 @@ func (c *Config) replicaConfig(srv *server.Server) replica.Config {
 		Priority: c.LeaderPriority, Listen: c.Peers.Listen, Dial: c.Env.Dial, TLS: c.Peers.TLS,
 		Strangers: srv.Migration().TakeZooKeeper, StrangerTimeout: srv.Migration().ZooKeeperTimeout,
 	}
-	r.FS = c.Env.FS
+	r.FS, r.MayIdle = c.Env.FS, server.MayIdle(srv)
 	r.Memory = c.memoryPlan()
 	r.Login = c.Peers.Login
 	r.Certificates = c.Certificates()

@@ -190,6 +190,15 @@ func (s *Server) Tick(nowMs int64) {
 	s.memory.Tick()
 }
 
+// MayIdle returns replica.Config.MayIdle. Ticks may come late unless memory needs watching, or the settings ask for
+// short times: a leader must not take its own sleep for a pause.
+func MayIdle(s *Server) func() bool {
+	if min(leaderPause(&s.cfg), s.cfg.ReapInterval) < minIdlePause {
+		return nil
+	}
+	return func() bool { return !s.memory.NeedsTicks(s.connCount.Load() > 0) }
+}
+
 // Message implements node.MessageHandler: a datagram has come.
 func (s *Server) Message(from member.ID, data []byte) {
 	s.outcomes.take(data)

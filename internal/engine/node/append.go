@@ -84,9 +84,26 @@ func (n *Node) finishAppends() {
 		for _, m := range responses {
 			if m.GetTo() == n.own {
 				n.step(m)
-			} else if !n.isOvertaken(m) {
+			} else if !n.isOvertaken(m) && !n.lastAck.repeats(m, n.hard.GetCommit(), n.ticks) {
 				n.send(m)
 			}
 		}
 	}
+}
+
+// sentAck is a follower's last acknowledgment of entries.
+type sentAck struct {
+	position
+	commit, tick uint64
+}
+
+// repeats reports whether m answers an append that only raised the commit index, with what the leader was told in
+// this very tick. Raft needs no such answer. If the first one was lost, the leader probes again at a heartbeat.
+func (a *sentAck) repeats(m *pb.Message, commit, tick uint64) bool {
+	if m.GetType() != pb.MsgAppResp || m.GetReject() {
+		return false
+	}
+	last := *a
+	*a = sentAck{position{m.GetIndex(), m.GetTerm()}, commit, tick}
+	return last.position == a.position && last.tick == tick && last.commit < commit
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/member"
 )
 
@@ -141,6 +143,21 @@ func (n *Node) askBarrier() {
 	}
 	b.sentTick, b.sentMs, b.repeat = n.ticks, n.clock.monoMs, false
 	n.raw.ReadIndex(n.barrierContext())
+}
+
+// answerAsPair returns the answer to a follower's own ReadIndex if it and this leader are a majority, or else nil. No
+// round of heartbeats is needed then. The follower's Raft takes the answer only in this term, so neither of the two had
+// voted in a later one when the read began, and no later leader can have committed anything by then.
+func answerAsPair(m *peer.Message, s raft.BasicStatus, now instant) *pb.Message {
+	pair := func(id member.ID) bool { return id == now.self || id == m.From }
+	forwarded := m.Raft.GetFrom() != uint64(m.From)
+	if s.RaftState != raft.StateLeader || s.GetTerm() != now.term || forwarded || !now.majority(pair) {
+		return nil
+	}
+	return &pb.Message{
+		Type: pb.MsgReadIndexResp.Enum(), From: m.Raft.To, To: m.Raft.From, Term: new(s.GetTerm()),
+		Index: new(s.GetCommit()), Entries: m.Raft.Entries,
+	}
 }
 
 // barrierContext is unique among all members and starts.

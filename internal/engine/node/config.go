@@ -46,6 +46,8 @@ type Config struct {
 	ReadLeases bool
 	// BatchAppends lets this member, as the leader, delay the appends that no commit waits for; see delayer.
 	BatchAppends bool
+	// MayIdle, if not nil, reports whether the state machine can get its next ticks late; see Node.IdleTicks.
+	MayIdle func() bool
 	// Applier, if not nil, runs the state machine beside the node.
 	Applier Applier
 	// ApplyTimeoutTicks is how long the Applier may make no progress before a leader steps down. Default 250.

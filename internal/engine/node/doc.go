@@ -44,7 +44,7 @@
 // # Fewer messages
 //
 // Two options trade a little time for messages: the leader's lease for reads (lease.go), and the delay of appends that
-// no commit waits for (batching.go).
+// no commit waits for (batching.go). A member without writes wakes only for heartbeats (idle.go).
 //
 // # Startup
 //

@@ -33,7 +33,7 @@ func (n *Node) tickRaft() {
 }
 
 func (n *Node) tickLeader() {
-	if n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 {
+	if interval, _ := n.idler.heartbeatTicks(n); n.ticks%interval == 0 {
 		n.stepLocal(pb.MsgBeat)
 	}
 	timeout := uint64(n.cfg.ElectionTicks)
@@ -47,16 +47,16 @@ func (n *Node) tickLeader() {
 	case n.measured.hasLostQuorum(n.now(), n.leading.votersTick) || n.blockage.stepsDown(n.now(), &n.measured):
 		n.stepLocal(pb.MsgCheckQuorum) // clears what Raft knows of activity
 		n.stepLocal(pb.MsgCheckQuorum)
-	case n.ticks%timeout == 0 && n.isQuorumActive():
+	case n.ticks%timeout == 0 && isQuorumActive(n.raw, n.roster()):
 		n.stepLocal(pb.MsgCheckQuorum)
 	}
 }
 
 // isQuorumActive reports whether Raft's own check would pass.
-func (n *Node) isQuorumActive() bool {
+func isQuorumActive(raw *raft.RawNode, r roster) bool {
 	active := make(map[member.ID]bool) // looked up only
-	n.raw.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) { active[member.ID(id)] = p.RecentActive })
-	return n.roster().majority(func(id member.ID) bool { return active[id] })
+	raw.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) { active[member.ID(id)] = p.RecentActive })
+	return r.majority(func(id member.ID) bool { return active[id] })
 }
 
 // stepLocal steps a message that Raft otherwise sends itself from its timers.

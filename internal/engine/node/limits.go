@@ -43,6 +43,8 @@ const (
 	maxQueuedMessageBytes = 16 << 20
 	// keptJobSteps bounds the memory that is kept from one Job for the next.
 	keptJobSteps = 4096
+	// idleHeartbeats is how many heartbeats an idle leader sends in an election timeout at least.
+	idleHeartbeats = 5
 	// responsiveHeartbeats is how many heartbeats a member may leave unanswered and still be preferred as the next leader.
 	responsiveHeartbeats = 3
 	// exportRetryTicks is the pause after an export could not be sent: each attempt reads a whole database.

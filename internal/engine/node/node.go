@@ -96,6 +96,7 @@ type Node struct {
 	freshness     freshness
 	lease         readLease
 	delayer       delayer
+	idler         idler
 	preference    preference
 	eager         eager
 	ballot        ballot
@@ -107,6 +108,7 @@ type Node struct {
 	exports       exports
 	digests       digests
 	appending     []appendJob
+	lastAck       sentAck
 	asked         asked
 	candidacy     []*pb.Message // MsgVotes, until the MsgStorageAppend of the same Ready that has the new term and the own vote
 	startup       startup
@@ -148,7 +150,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		blockage: blockage{log: cfg.Logger, passages: make(map[member.ID]passage)},
 		reports:  reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
 	}
-	n.delayer.send = n.send
+	n.delayer.send, n.idler.mayIdle = n.send, cfg.MayIdle
 	n.forks = forks{own: lastAnchor(log), peers: make(map[member.ID]comparison)}
 	n.snap.index = n.applied.index
 	n.startup, n.restoring = startup{active: cfg.Loading, loading: cfg.Loading}, cfg.Loading
@@ -235,6 +237,7 @@ func (n *Node) lastStampMs() int64 { return cmp.Or(n.stampMs, n.state.timeMs) }
 // Tick is one step of logical time.
 func (n *Node) Tick() {
 	n.ticks++
+	n.idler.tick(n)
 	n.tickRaft()
 	n.tickDisk()
 	n.tickCommitWait()
@@ -337,6 +340,11 @@ func (n *Node) receiveRaft(m *peer.Message) {
 		n.delayer.noteClient(uint64(m.From), n.clock.monoMs)
 		if n.lead == n.cfg.RaftID && (n.held || !n.intake.ready && n.roster().onlyVoter()) {
 			return // as in askBarrier; the asker tries again. Otherwise raft itself waits
+		}
+		if answer := answerAsPair(m, n.raw.BasicStatus(), n.now()); answer != nil && n.intake.ready {
+			n.heard(m.From, r)
+			n.send(answer)
+			return
 		}
 	case pb.MsgPreVote:
 		n.noteCandidate(r)

@@ -15,6 +15,7 @@ type Chunk struct {
 	MayShrink bool  // some waiter is Withdrawable
 	Dropped   int   // bytes that were withdrawn from Data
 	BeganNs   int64 // the driver's
+	Pooled    bool  // likewise
 
 	first uint64 // number of the first command, given by Submit
 	done  int    // commands applied

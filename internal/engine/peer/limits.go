@@ -67,9 +67,9 @@ const (
 	slowHandshakes = 2
 	// progressEvery is how often Config.Receiving is told of one message.
 	progressEvery = 100 * time.Millisecond
-	// receiptEvery is the least time between two receipts. The sender waits for one for about receiptPatience before
+	// receiptEvery is the time between two receipts. The sender waits for one for about receiptPatience before
 	// it asks on a new connection, and for receiptGrace after the answer, since a paused process sends both at once.
-	receiptEvery    = 400 * time.Millisecond
+	receiptEvery    = 500 * time.Millisecond
 	receiptPatience = time.Second
 	receiptGrace    = 50 * time.Millisecond
 	// bulkBytes is more than heartbeats and reports add up to between two receipts.

@@ -34,7 +34,6 @@ type receiptWriter struct {
 	armed   atomic.Bool // timer is running
 	waiting atomic.Bool // Read is waiting for bytes
 	bytes   atomic.Uint64
-	last    time.Time // of a receipt; written while armed is set, and read by whoever sets it
 }
 
 // withReceipts returns a reader of conn. stop closes conn.
@@ -59,7 +58,7 @@ func (w *receiptWriter) Read(b []byte) (int, error) {
 
 func (w *receiptWriter) arm() {
 	if !w.armed.Load() && !w.armed.Swap(true) {
-		w.timer.Reset(receiptEvery - time.Since(w.last))
+		w.timer.Reset(concurrent.UntilTick(receiptEvery))
 	}
 }
 
@@ -71,7 +70,6 @@ func (w *receiptWriter) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		w.last = time.Now()
 		if w.armed.Store(false); !w.waiting.Load() {
 			w.arm() // a handler that pushes back is not the connection's fault
 		}

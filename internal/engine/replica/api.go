@@ -3,6 +3,7 @@ package replica
 import (
 	"container/list"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/platform/buffer"
 )
 
 // ErrTooLarge says that a command is over MaxCommandBytes.
@@ -82,6 +84,9 @@ func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
 	}
 	c := p.open
 	before := len(c.Data)
+	if need := before + binary.MaxVarintLen32 + len(data); need > max(cap(c.Data), keepChunk) {
+		grow(c, need)
+	}
 	c.Data = peer.AppendCommand(c.Data, data)
 	c.Waiters = append(c.Waiters, w)
 	if _, ok := w.(*waiter); ok {
@@ -175,12 +180,23 @@ const (
 	keepChunks = 16
 )
 
+// grow moves a chunk's commands to a pooled buffer of at least that size.
+func grow(c *node.Chunk, size int) {
+	longer := append(buffer.Get(size)[:0], c.Data...)
+	if c.Pooled {
+		buffer.Put(c.Data)
+	}
+	c.Data, c.Pooled = longer, true
+}
+
 // acked takes back a chunk whose commands are applied.
 func (p *proposals) acked(c *node.Chunk) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.window -= len(c.Data) + c.Dropped
-	if cap(c.Data) <= keepChunk && len(p.free) < keepChunks {
+	if c.Pooled {
+		buffer.Put(c.Data)
+	} else if cap(c.Data) <= keepChunk && len(p.free) < keepChunks {
 		clear(c.Waiters)
 		*c = node.Chunk{Data: c.Data[:0], Waiters: c.Waiters[:0]}
 		p.free = append(p.free, c)

@@ -2,10 +2,10 @@ package replica
 
 import (
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
 
@@ -47,14 +47,9 @@ func (a *applying) stalledCommand() fsm.CommandID {
 // hang.
 func (r *Replica) watchApply() {
 	a := &r.machine.applying
-	ticker := time.NewTicker(max(r.cfg.ApplyTimeout/applyChecks, r.cfg.Tick))
-	defer ticker.Stop()
-	for last, checks := (fsm.CommandID{}), 0; ; checks++ {
-		select {
-		case <-ticker.C:
-		case <-r.ctx.Done():
-			return
-		}
+	last, checks := fsm.CommandID{}, 0
+	for concurrent.Sleep(r.ctx, concurrent.UntilTick(max(r.cfg.ApplyTimeout/applyChecks, r.cfg.Tick))) {
+		checks++
 		if id := a.current(); id != last || id.Number == 0 {
 			last, checks = id, 0
 		} else if checks == applyChecks {

@@ -77,6 +77,7 @@ type Config struct {
 	Background   *background.Flusher // flushes a Durable state machine while commands are applied; may be nil
 	ReadLease    bool                // see node.Leased; it also lets Sync use the lease
 	BatchAppends bool                // see node.Config
+	MayIdle      func() bool         // see node.Config
 	Evidence     *datadir.Evidence   // of an earlier ensemble, so that an empty directory only joins; may be nil
 	Observer     meter.Observer      // is told how long the stages of commands take; may be nil
 

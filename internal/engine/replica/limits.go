@@ -33,7 +33,7 @@ const (
 	// defaultApplyTimeout is Config.ApplyTimeout.
 	defaultApplyTimeout = 5 * time.Second
 	// applyChecks is how often in Config.ApplyTimeout the command in Apply is looked at.
-	applyChecks = 4
+	applyChecks = 5
 	// maxTimeAhead is how far the log's time may be ahead of the clock before it counts as wrong. Less heals by itself.
 	maxTimeAhead = 5 * time.Second
 	// Status waits statusPatience for a loop that is in the state machine, and statusTimeout for one that is busy otherwise.

@@ -24,11 +24,19 @@ type logWriter struct {
 	moved   atomic.Bool       // something was written since the last watermark
 	lastNs  atomic.Int64      // how long the last write took
 	spare   chan struct{}     // asks for the next segment
+	mark    chan struct{}     // moved has become true
 }
 
 func (w *logWriter) init() {
 	w.wake.L = &w.mu
-	w.spare = make(chan struct{}, 1)
+	w.spare, w.mark = make(chan struct{}, 1), make(chan struct{}, 1)
+}
+
+// move asks for a watermark.
+func (w *logWriter) move() {
+	if !w.moved.Swap(true) {
+		concurrent.Notify(w.mark)
+	}
 }
 
 // add and kick are the loop's: what one round adds is written together.
@@ -102,7 +110,7 @@ func (r *Replica) writeLog() {
 			r.fatal(err)
 		}
 		r.writer.noSpace.Store(false)
-		r.writer.moved.Store(true)
+		r.writer.move()
 		return segment, err
 	}
 	var records []*raftlog.Record
@@ -130,7 +138,7 @@ func (r *Replica) writeLog() {
 		}
 		took := time.Since(began)
 		r.writer.lastNs.Store(int64(took))
-		r.writer.moved.Store(true)
+		r.writer.move()
 		r.meters.LogWrite.Add(took, 1)
 		if r.cfg.Observer != nil {
 			r.cfg.Observer.Synced(took)
@@ -160,30 +168,32 @@ func (r *Replica) waitForSpace() bool {
 
 // prepareLog is the goroutine that keeps a spare segment ready and the durable watermark fresh, and checks the files.
 func (r *Replica) prepareLog() {
-	timer, marked := time.NewTicker(watermarkEvery), time.Now()
-	defer timer.Stop()
-	files := time.NewTicker(fileCheckEvery)
-	defer files.Stop()
-	for {
+	var watermark <-chan time.Time // nil while nothing has moved
+	for files, marked := concurrent.NextTick(fileCheckEvery), time.Now(); ; {
 		var err error
 		select {
 		case <-r.writer.spare:
-			err = r.prepare()
-		case <-files.C:
+		case <-files:
 			r.files.check()
-		case <-timer.C:
-			if time.Since(marked) >= r.writer.watermarkPause() && r.writer.moved.Swap(false) {
-				err, marked = r.dir.Log.Watermark(), time.Now()
+			files = concurrent.NextTick(fileCheckEvery)
+		case <-r.writer.mark:
+			watermark = time.After(watermarkEvery)
+		case <-watermark:
+			if time.Since(marked) < r.writer.watermarkPause() {
+				watermark = time.After(watermarkEvery)
+				break
 			}
+			r.writer.moved.Store(false)
+			err, marked, watermark = r.dir.Log.Watermark(), time.Now(), nil
 			if errors.Is(err, raftlog.ErrNoSpace) { // the log is valid with an earlier watermark
 				err = nil
-				r.writer.moved.Store(true)
-			}
-			if err == nil && r.dir.Log.NeedsPrepare() { // a compaction left something to remove
-				err = r.prepare()
+				r.writer.move()
 			}
 		case <-r.ctx.Done():
 			return
+		}
+		if err == nil && r.dir.Log.NeedsPrepare() { // also if a compaction left something to remove
+			err = r.prepare()
 		}
 		if err != nil && r.ctx.Err() == nil && !r.files.check() {
 			r.fatal(err)

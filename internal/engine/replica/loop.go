@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"errors"
-	"fmt"
 	"runtime"
 	"time"
 
@@ -12,19 +10,17 @@ import (
 
 // loop steps the node. Everything that happened since the last round is taken at once: batches form by themselves.
 func (r *Replica) loop() {
-	ticker := time.NewTicker(r.cfg.Tick)
-	defer ticker.Stop()
+	pacer := newPacer(r.cfg.Tick)
+	defer pacer.Stop()
 	defer r.echo.disarm()
 	var alarm alarm
 	var work batchOfEvents
 	var chunks []*node.Chunk
 	var passes []pass
 	for r.ctx.Err() == nil {
-		ticked := false
 		select {
 		case <-r.inbox.wake:
-		case <-ticker.C:
-			ticked = true
+		case <-pacer.C:
 		case <-alarm.rings:
 			alarm.atMs = 0
 		case <-r.ctx.Done():
@@ -33,14 +29,7 @@ func (r *Replica) loop() {
 		r.echo.disarm()
 		r.freshness.lease.Store(nil) // what follows may commit entries
 		runtime.Gosched()            // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
-		if ticked {
-			r.readClock()
-			if r.applier != nil {
-				r.applier.tick()
-			}
-			r.node.Tick()
-			r.everyTick()
-		}
+		takeTicks(r, pacer.due())
 		r.inbox.take(&work)
 		ticket := r.freshness.tickets.Load()
 		r.readClock() // after take, so that no message seems to have arrived before it was sent
@@ -84,6 +73,7 @@ func (r *Replica) loop() {
 			return
 		}
 		r.writer.kick()
+		pacer.sleep(r.node.IdleTicks())
 		r.freshness.update(r.node, r.timing.Now)
 		r.echo.arm(&work, r.node.Leadership)
 	}
@@ -150,51 +140,4 @@ func (r *Replica) observeTaken(chunks []*node.Chunk, first time.Time) {
 		}
 	}
 	r.cfg.Observer.Taken(count, r.timing.Now.Sub(first))
-}
-
-// everyTick does what is due now and then.
-func (r *Replica) everyTick() {
-	r.tick++
-	if known := r.node.LaterOrigin(); known != 0 { // the next start goes on from there
-		r.dir.ID.Origin = known
-		const why = "its clock was ahead before it lost its disk, and the offset has only now been determined"
-		err := fmt.Errorf("replica: restart this server: %s: %w", why, &node.OriginError{Known: known})
-		r.fatal(errors.Join(err, r.dir.Save()))
-	}
-	paused := r.writer.noSpace.Load() || r.files.gone.Load()
-	if err := r.diskWatch.tick(&r.cfg, time.Duration(r.node.OutpacedTicks())*r.cfg.Tick, paused); err != nil {
-		r.fatal(err)
-	}
-	if r.applier == nil && len(r.exporter.backups) > 0 {
-		r.exporter.request()
-	}
-	r.calm.Store(r.node.Calm())
-	r.logTime.tick(r.node.TimeAheadMs(), r.log)
-	r.givesWay.Store(r.node.GivesWay())
-	r.watchTerm()
-	r.lineage.Tick()
-	if r.published.age() >= statusPatience {
-		r.publish()
-	}
-	if r.transport == nil {
-		return
-	}
-	// Until its state is loaded, this member may know only an old list of members.
-	joinDue := r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 && !r.published.loading.Load()
-	if r.dir.ID.Restored && joinDue {
-		r.reform()
-	}
-	l := r.node.Leadership()
-	r.fencing.tick(r.node, len(r.lists.members) == 0)
-	r.linkTests.tick(r)
-	applied, term := r.node.Applied()
-	r.info.Store(&peer.Probe{
-		Established: applied > node.BootstrapIndex, ClusterID: r.dir.ID.ClusterID, RaftID: r.dir.ID.RaftID,
-		Leader: l.Leader, Term: term, Commit: applied, Members: r.founders(),
-	})
-	if joinDue {
-		r.askToJoin()
-		r.followPort()
-		r.lists.step()
-	}
 }

@@ -369,7 +369,7 @@ func (r *Replica) nodeConfig() node.Config {
 		RaftID: r.dir.ID.RaftID, Ensemble: r.dir.ID.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log,
 		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping, Priority: r.cfg.Priority,
 		InflightBytes: r.cfg.Memory.Buffer(), Application: node.Application{Version: r.cfg.Version, Name: r.cfg.Name},
-		ReadLeases: r.cfg.ReadLease, BatchAppends: r.cfg.BatchAppends,
+		ReadLeases: r.cfg.ReadLease, BatchAppends: r.cfg.BatchAppends, MayIdle: r.cfg.MayIdle,
 		SnapshotLost: func() bool { return r.files.snapshotLost.Swap(false) },
 	}
 	r.cfg.timers(&cfg)

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/filewatch"
 )
 
@@ -132,13 +133,12 @@ func (s *Source) Close() {
 }
 
 func (s *Source) watch() {
-	tick := time.Tick(WatchInterval)
 	daily := time.Tick(expiryWarnEvery)
 	for {
 		select {
 		case <-daily:
 			s.warnOfExpiries(s.material.Load())
-		case <-tick:
+		case <-concurrent.NextTick(WatchInterval):
 			s.refresh()
 			s.endDenied()
 		case <-s.quit:

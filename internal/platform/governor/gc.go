@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
+	"time"
 )
 
 // The garbage collector's default lets a heap grow to twice what is alive. Nearly all of a large heap here is the tree,
@@ -13,6 +14,9 @@ import (
 // it would cost hundreds of megabytes. So after each collection the governor sets the collector's percentage such that
 // the headroom is a tenth of what is alive, at least 16 MiB: a million znodes of 100 B take some 270 MiB resident, not
 // 500.
+//
+// Large values make garbage so fast that there would be dozens of collections per second. So the headroom is also what
+// the process allocates in gcInterval, up to gcBurstHeadroom.
 //
 // A server of the file system has little alive and lets go of 4 MiB at a time: with headroom for some dozens of those
 // it writes a quarter more.
@@ -23,10 +27,18 @@ const (
 	ArkHeadroom  = 256 << 20
 	gcShare      = 10 // headroom is a gcShare-th of the live heap
 	gcMaxPercent = 800
+
+	gcInterval      = 250 * time.Millisecond
+	gcBurstHeadroom = 64 << 20
 )
 
-// liveHeap is the metric of what the last collection found alive.
-const liveHeap = "/gc/heap/live:bytes"
+// The metrics of what the last collection found alive, and of all that was ever allocated.
+const liveHeap, allocations = "/gc/heap/live:bytes", "/gc/heap/allocs:bytes"
+
+// burstHeadroom is the headroom for a process that has allocated so many bytes in that time.
+func burstHeadroom(bytes uint64, in time.Duration) uint64 {
+	return uint64(min(float64(bytes)*gcInterval.Seconds()/max(in, time.Millisecond).Seconds(), gcBurstHeadroom))
+}
 
 // gcPercent is the collector's percentage for so many bytes alive, and at least so much headroom.
 func gcPercent(live, least uint64) int {
@@ -38,8 +50,12 @@ func gcPercent(live, least uint64) int {
 // by every collection, and the runtime then calls adjust, which leaves the next one.
 type governor struct {
 	least   uint64 // headroom
-	percent int    // as last set; only adjust uses it
 	stopped atomic.Bool
+
+	// Only adjust uses these.
+	percent   int // as last set
+	allocated uint64
+	at        time.Time // of the last collection
 }
 
 // StartGC begins; nil if the operator has decided otherwise.
@@ -62,14 +78,15 @@ func (g *governor) adjust() {
 	if g.stopped.Load() {
 		return
 	}
-	sample := []metrics.Sample{{Name: liveHeap}}
+	sample := []metrics.Sample{{Name: liveHeap}, {Name: allocations}}
 	metrics.Read(sample)
-	if sample[0].Value.Kind() == metrics.KindUint64 {
-		// Setting it stops the world for a moment: small steps are not worth that.
-		if p := gcPercent(sample[0].Value.Uint64(), g.least); p*10 < g.percent*9 || p*9 > g.percent*10 {
-			g.percent = p
-			debug.SetGCPercent(p)
-		}
+	live, allocated := sample[0].Value.Uint64(), sample[1].Value.Uint64()
+	least := max(g.least, burstHeadroom(allocated-g.allocated, time.Since(g.at)))
+	g.allocated, g.at = allocated, time.Now()
+	// Setting it stops the world for a moment: small steps are not worth that.
+	if p := gcPercent(live, least); p*10 < g.percent*9 || p*9 > g.percent*10 {
+		g.percent = p
+		debug.SetGCPercent(p)
 	}
 	g.arm()
 }

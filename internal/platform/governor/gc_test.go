@@ -1,6 +1,9 @@
 package governor
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestGCPercent(t *testing.T) {
 	const mib = 1 << 20
@@ -12,6 +15,15 @@ func TestGCPercent(t *testing.T) {
 	} {
 		if got := gcPercent(tc.live, MinHeadroom); got < tc.percent-1 || got > tc.percent {
 			t.Errorf("gcPercent(%d MiB) = %d, want %d", tc.live/mib, got, tc.percent)
+		}
+	}
+}
+
+func TestBurstHeadroom(t *testing.T) {
+	const mib = 1 << 20
+	for in, want := range map[time.Duration]uint64{0: 64 * mib, 125 * time.Millisecond: 32 * mib, time.Second: 4 * mib} {
+		if got := burstHeadroom(16*mib, in); got != want {
+			t.Errorf("16 MiB in %v give a headroom of %d MiB, want %d", in, got/mib, want/mib)
 		}
 	}
 }

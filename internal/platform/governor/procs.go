@@ -29,6 +29,9 @@ const (
 	procsCalmLooks = 20
 	procsSoonLooks = 200
 	procsMostLooks = 1200
+	// After a look that found less than procsIdle of one processor used, the next waits for procsParkCPU of CPU time.
+	procsIdle    = 0.02
+	procsParkCPU = 10 * time.Millisecond
 )
 
 // procsGovernor decides between one processor and all. It belongs to the goroutine of govern.
@@ -76,18 +79,20 @@ func StartProcs() (stop func()) {
 func govern(ctx context.Context) {
 	defer runtime.SetDefaultGOMAXPROCS()
 	g := procsGovernor{needed: procsCalmLooks}
-	at, used := time.Now(), processorTime()
-	for range concurrent.Ticks(ctx, procsLook) {
-		now, total := time.Now(), processorTime()
-		load := float64(total-used) / float64(max(1, now.Sub(at)))
-		at, used = now, total
-		if !g.look(load) {
-			continue
+	for {
+		at, used := time.Now(), processorTime()
+		if !concurrent.Sleep(ctx, procsLook) {
+			return
 		}
-		if g.narrow {
+		load := float64(processorTime()-used) / float64(max(1, time.Since(at)))
+		switch changed := g.look(load); {
+		case changed && g.narrow:
 			runtime.GOMAXPROCS(1)
-		} else {
+		case changed:
 			runtime.SetDefaultGOMAXPROCS()
+		case g.narrow && load < procsIdle:
+			park(ctx)
+			g.sinceLast += int(time.Since(at) / procsLook)
 		}
 	}
 }

@@ -78,10 +78,10 @@ func (w *Watcher) run(ctx context.Context) {
 				runtime.GC()
 			}
 		}
-		if !concurrent.Sleep(ctx, pause) {
+		if !concurrent.Sleep(ctx, concurrent.UntilTick(pause)) {
 			return
 		}
-		if time.Since(read) >= rereadEvery {
+		if pause == rereadEvery || time.Since(read) >= rereadEvery {
 			w.reread()
 			read = time.Now()
 		}

@@ -26,6 +26,8 @@ type Process struct {
 
 	loopStalled bool // like paused, but the server's other goroutines go on
 
+	idleTicks, owedTicks int // that may be put off, and have been
+
 	log     *raftlog.Log
 	writer  *raftlog.Writer
 	Node    *node.Node // nil while it asks to join
@@ -78,6 +80,9 @@ func (p *Process) run(do func()) {
 		p.guarded(func() {
 			if p.Node != nil {
 				p.setClocks()
+			}
+			for p.idleTicks = 0; p.owedTicks > 0; p.owedTicks-- {
+				p.takeTick()
 			}
 			do()
 			p.after()
@@ -159,6 +164,7 @@ func (p *Process) scheduleFlush() {
 		p.guarded(func() {
 			p.setClocks()
 			p.setAlarm(p.Node.Flush())
+			p.idleTicks = p.Node.IdleTicks()
 			p.check()
 		})
 	})
@@ -261,6 +267,11 @@ func (p *Process) boot() error {
 		ReadLeases: p.sim.Params.leases, BatchAppends: p.sim.Params.leases,
 		Loading: p.store == nil && p.sim.Options.Profile == Loading,
 	}
+	if f, ok := p.audit.front.(interface{ MayIdle() func() bool }); ok {
+		cfg.MayIdle = f.MayIdle()
+	} else if p.audit.front == nil {
+		cfg.MayIdle = func() bool { return true }
+	}
 	if p.applier != nil {
 		cfg.Applier = p.applier
 	}
@@ -303,19 +314,25 @@ func (p *Process) tick() {
 		if p.dead {
 			return
 		}
-		if !p.loopWaits() {
-			p.run(func() {
-				if p.applier != nil {
-					p.applier.tick()
-				}
-				p.Node.Tick()
-				if p.audit.front != nil {
-					p.audit.front.Ticked()
-				}
-			})
+		switch {
+		case p.loopWaits():
+		case p.owedTicks < p.idleTicks:
+			p.owedTicks++
+		default:
+			p.run(p.takeTick)
 		}
 		p.tick()
 	})
+}
+
+func (p *Process) takeTick() {
+	if p.applier != nil {
+		p.applier.tick()
+	}
+	p.Node.Tick()
+	if p.audit.front != nil {
+		p.audit.front.Ticked()
+	}
 }
 
 // pause stops the process for a while, as SIGSTOP or a machine that hangs does.
