@@ -36,7 +36,7 @@ var knownSeeds = map[string]uint64{
 	"moved-not-ended":        75,
 	"no-resend":              30,
 	"page-cache-believed":    12,
-	"pair-is-no-majority":    430,
+	"pair-is-no-majority":    630,
 	"rearm-by-mzxid":         10,
 	"resume-awaits-disk":     8,
 	"session-not-followed":   313,
@@ -74,7 +74,7 @@ func searches() []search {
 	for _, b := range planted.Names("engine") {
 		s := search{bug: b, name: b}
 		if b == "pair-is-no-majority" {
-			s.o.Servers = 5
+			s.o = engine.Options{Workload: "ledger", Servers: 5}
 		}
 		all = append(all, s)
 	}
