@@ -91,6 +91,7 @@ type conn struct {
 	newEventBytes  int        // events in out
 	eventBytes     int        // events in what the writer has taken
 	counted        int        // part of replyMemory.total
+	unsampledBytes int        // of replies that the top talkers have not seen
 	queue          queue
 	pieces         int  // of the write that it proposes, under way
 	longReads      bool // the reply to its last read was long

@@ -58,6 +58,7 @@ func (c *conn) execute(op zk.OpCode, xid int64, body []byte, auth []zk.ID, mode 
 		size = out.size() - before
 	}
 	c.longReads, c.reading.counted = c.reading.steps >= costlySteps || size >= longReply, 0
+	sampleReply(c, op, body, size)
 	return size, true
 }
 

@@ -250,9 +250,25 @@ func (c *conn) sample(op zk.OpCode, body []byte) {
 	weight := float64(c.passed + 1)
 	c.passed = t.Pick(c.random)
 	c.untilSample = c.passed
+	showTalkers(c, op, body, weight, int(weight)*len(body))
+}
+
+// sampleReply counts the reply to a read for the top talkers. The caller holds c.mu.
+func sampleReply(c *conn, op zk.OpCode, body []byte, size int) {
+	c.unsampledBytes += size
+	if t := c.srv.top; t != nil && t.IsDue(c.unsampledBytes) {
+		showTalkers(c, op, body, 0, c.unsampledBytes)
+		c.unsampledBytes = 0
+	}
+}
+
+// showTalkers shows the top talkers a request that stands for so many requests and bytes.
+func showTalkers(c *conn, op zk.OpCode, body []byte, requests float64, bytes int) {
 	info := &opTable[slotOf(op)]
 	path, _ := requestPath(op, body)
-	t.Look(&metrics.Request{Client: c.remote.Addr(), Op: info.metric, Path: path, Bytes: len(body), Write: info.class == classWrite}, c.srv.Nanos(), weight)
+	r := metrics.Request{Client: c.remote.Addr(), Op: info.metric, Path: path, Bytes: bytes}
+	r.Write = info.class == classWrite
+	c.srv.top.Look(&r, c.srv.Nanos(), requests)
 }
 
 // requestPath is the path that a request's record starts with; that of a multi is its first member's.

@@ -13,6 +13,7 @@ import (
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/test/virtualtime"
 	"gopherwood/zk"
 )
 
@@ -150,6 +151,28 @@ func FuzzRequestPath(f *testing.F) {
 		path, ok := requestPath(zk.OpCode(op), body)
 		if ok && len(path) > len(body)-4 {
 			t.Errorf("%d bytes of path in %d", len(path), len(body))
+		}
+	})
+}
+
+func TestTopTalkersSeeLargeReplies(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e, _ := withMemory(t, 0)
+		c, s := e.piped(0), e.members[0].server
+		for path, size := range map[string]int{"/large": 100_000, "/small": 10} {
+			c.must(zk.OpCreate, &wire.CreateRequest{Path: path, Data: make([]byte, size), ACL: zk.OpenACL()})
+		}
+		s.top.Pace(1_000_000/50, 1) // one request of 80 is looked at
+		for i := range 500 {
+			c.get("/small", false)
+			if i%50 == 0 {
+				c.get("/large", false)
+			}
+		}
+		top := s.top.Top(2, s.Nanos()).Prefixes
+		large := slices.IndexFunc(top, func(p metrics.Talker) bool { return p.Key == "/large" })
+		if large < 0 || top[large].Bytes < 11*100_000 || top[large].ByteShare < 0.9 {
+			t.Errorf("%+v", top)
 		}
 	})
 }

@@ -51,8 +51,9 @@ func (o *Operator) putTop(c *call) {
 			info.put("requests_per_second", t.Requests)
 			info.put("at_least", t.AtLeast)
 			info.put("writes_per_second", t.Writes)
-			info.put("bytes_per_second", t.Size)
+			info.put("bytes_per_second", t.Bytes)
 			info.put("share", t.Share)
+			info.put("byte_share", t.ByteShare)
 			shown = append(shown, info)
 		}
 		c.put(list.name, shown)

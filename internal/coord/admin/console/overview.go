@@ -76,6 +76,7 @@ type talker struct {
 	Path     string  `json:"path"`
 	Requests float64 `json:"requests_per_second"`
 	Writes   float64 `json:"writes_per_second"`
+	Bytes    float64 `json:"bytes_per_second"`
 	Share    float64 `json:"share"` // of its server's requests
 	Server   uint64  `json:"-"`
 }
@@ -302,16 +303,19 @@ func (view *overviewView) addTalkers(server uint64, top *talkers) {
 			t.Server = server
 			all = append(all, t)
 		}
-		slices.SortStableFunc(all, func(a, b talker) int { return cmp.Compare(b.Requests, a.Requests) })
+		slices.SortStableFunc(all, func(a, b talker) int { return cmp.Compare(b.load(), a.load()) })
 		return all
 	}
 	view.Observed = append(view.Observed, server)
 	view.Clients, view.Paths = add(view.Clients, top.Clients), add(view.Paths, top.Paths)
 }
 
+// load compares talkers of different servers. A request costs a server about as much as 16 KiB do.
+func (t talker) load() float64 { return t.Requests + t.Bytes/(16<<10) }
+
 func talkersOf(own []metrics.Talker) (all []talker) {
 	for _, t := range own {
-		all = append(all, talker{Client: t.Key, Path: t.Key, Requests: t.Requests, Writes: t.Writes, Share: t.Share})
+		all = append(all, talker{Client: t.Key, Path: t.Key, Requests: t.Requests, Writes: t.Writes, Bytes: t.Bytes, Share: t.Share})
 	}
 	return all
 }

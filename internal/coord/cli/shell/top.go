@@ -41,8 +41,9 @@ func newTopCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Show the busiest clients, path prefixes and operations",
-		Long: `Show the busiest clients, path prefixes, operations and their combinations, in requests per second over
-about the last 90 seconds.
+		Long: `Show the busiest clients, path prefixes, operations and their combinations over about the last 90 seconds.
+They are ranked by their share of the requests or of the bytes, whichever is larger. Bytes are those of
+requests, and of the replies to reads.
 
 Each server reports only its own clients, so list the admin ports of all servers. A request counts toward
 every prefix of its path, so the shares of prefixes add up to more than 100%. Paths that you could not list are
@@ -84,6 +85,7 @@ type topLine struct {
 	Writes    float64 `json:"writes_per_second"`
 	Bytes     float64 `json:"bytes_per_second"`
 	Share     float64 `json:"share"`
+	ByteShare float64 `json:"byte_share"`
 }
 
 func (l *topLine) name() string {
@@ -164,9 +166,10 @@ func (a *topAnswer) text(admin string) []byte {
 		title string
 		lines []topLine
 	}{{"client", a.Clients}, {"path prefix", a.Prefixes}, {"operation", a.Operations}, {"together", a.Combinations}} {
-		fmt.Fprintf(w, "\n%s\trequests/s\twrites/s\tKiB/s\tshare\n", list.title)
+		fmt.Fprintf(w, "\n%s\trequests/s\twrites/s\tKiB/s\tshare\tof bytes\n", list.title)
 		for _, l := range list.lines {
-			fmt.Fprintf(w, "%s\t%.1f\t%.1f\t%.1f\t%.0f %%\n", cliutil.Escaped(l.name()), l.Rate, l.Writes, l.Bytes/1024, 100*l.Share)
+			fmt.Fprintf(w, "%s\t%.1f\t%.1f\t%.1f\t%.0f %%\t%.0f %%\n",
+				cliutil.Escaped(l.name()), l.Rate, l.Writes, l.Bytes/1024, 100*l.Share, 100*l.ByteShare)
 		}
 	}
 	fmt.Fprintln(w)

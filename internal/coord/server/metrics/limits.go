@@ -9,6 +9,9 @@ const (
 	topRate  = 250
 	topEvery = 8192
 
+	// topReplyBytes is how many bytes of replies are passed over for each request that is.
+	topReplyBytes = 1 << 10
+
 	// topHalfLife is the time, in seconds, in which a top talker's count halves; topFadeSeconds is the time between two
 	// steps of that.
 	topHalfLife    = 60.0

@@ -1,10 +1,6 @@
 package metrics
 
-import (
-	"cmp"
-	"math"
-	"slices"
-)
+import "math"
 
 // sketch counts the heaviest of very many keys in fixed memory: the space-saving algorithm (Metwally, Agrawal, El
 // Abbadi, 2005) with counts that fade. A key that is not among the size kept ones takes the place of the lightest and
@@ -19,8 +15,7 @@ type sketch struct {
 // talker is a key with its faded counts.
 type talker struct {
 	key    string
-	count  float64 // requests
-	bytes  float64 // of requests
+	count  float64
 	writes float64 // of count
 	error  float64 // by how much count may be too high
 }
@@ -29,15 +24,17 @@ func newSketch(size int) *sketch {
 	return &sketch{size: size, index: make(map[string]int, size), talkers: make([]talker, 0, size)}
 }
 
-// add counts weight requests of size bytes each. key is copied if it is new.
-func (s *sketch) add(key []byte, weight, bytes, writes float64) {
+// add adds to the counts of a key, which is copied if it is new.
+func (s *sketch) add(key []byte, weight, writes float64) {
+	if weight == 0 {
+		return
+	}
 	i, known := s.index[string(key)]
 	if !known {
 		i = s.place(string(key))
 	}
 	t := &s.talkers[i]
 	t.count += weight
-	t.bytes += weight * bytes
 	t.writes += writes
 }
 
@@ -66,20 +63,21 @@ func (s *sketch) fade(f float64) {
 	for i := range s.talkers {
 		t := &s.talkers[i]
 		t.count *= f
-		t.bytes *= f
 		t.writes *= f
 		t.error *= f
 	}
 }
 
-// heaviest is the n talkers that have the most for certain, the heaviest first.
-func (s *sketch) heaviest(n int) []talker {
-	all := slices.Clone(s.talkers)
-	slices.SortFunc(all, func(a, b talker) int {
-		return cmp.Or(cmp.Compare(b.count-b.error, a.count-a.error), cmp.Compare(a.key, b.key))
-	})
-	return all[:min(n, len(all))]
+// of returns the counts of a key; zeros if it is not kept.
+func (s *sketch) of(key string) talker {
+	if i, known := s.index[key]; known {
+		return s.talkers[i]
+	}
+	return talker{}
 }
+
+// certain is the least that the count can be.
+func (t talker) certain() float64 { return t.count - t.error }
 
 // fadeFactor is what is left after seconds.
 func fadeFactor(seconds, halfLife float64) float64 { return math.Exp2(-seconds / halfLife) }

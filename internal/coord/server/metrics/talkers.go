@@ -1,7 +1,10 @@
 package metrics
 
 import (
+	"cmp"
+	"maps"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -9,7 +12,7 @@ import (
 // Talkers answers who asks for what: by client, by path prefix, by operation, and by the three together. It looks at a
 // sample of the requests: all of them as long as there are few, and beyond topRate a second so many that no more than
 // that are looked at, each of which then counts for those that were not. Its memory is fixed: topKept keys in each of
-// four sketches. A request counts for each prefix of its path, up to a depth. Counts fade, by half in topHalfLife.
+// eight sketches. A request counts for each prefix of its path, up to a depth. Counts fade, by half in topHalfLife.
 type Talkers struct {
 	depth int // a request counts for each prefix of its path that has so many elements or fewer
 
@@ -19,14 +22,25 @@ type Talkers struct {
 	// guarded by mu
 	beganNs  int64
 	fadedNs  int64 // when the counts were faded last
-	clients  *sketch
-	prefixes *sketch
-	ops      *sketch
-	all      *sketch
-	total    float64
+	clients  ranking
+	prefixes ranking
+	ops      ranking
+	all      ranking
 	key, op  []byte // scratch
 	seen     int64  // count of requests at the last pace
 	looked   int    // requests looked at since then, or since every last grew
+
+	total, totalBytes float64
+}
+
+// ranking counts keys twice, because a client can be among the heaviest by requests or by bytes alone.
+type ranking struct{ requests, bytes *sketch }
+
+func newRanking() ranking { return ranking{newSketch(topKept), newSketch(topKept)} }
+
+func (r ranking) add(key []byte, requests, bytes, writes float64) {
+	r.requests.add(key, requests, writes)
+	r.bytes.add(key, bytes, 0)
 }
 
 // Request is what Talkers want to know of one.
@@ -34,14 +48,14 @@ type Request struct {
 	Client netip.Addr
 	Op     string
 	Path   []byte // empty: it has none
-	Bytes  int
+	Bytes  int    // of all the requests or replies that it stands for
 	Write  bool
 }
 
 // NewTalkers looks at prefixes of up to depth elements.
 func NewTalkers(depth int, nowNs int64) *Talkers {
 	t := &Talkers{depth: depth, beganNs: nowNs, fadedNs: nowNs,
-		clients: newSketch(topKept), prefixes: newSketch(topKept), ops: newSketch(topKept), all: newSketch(topKept)}
+		clients: newRanking(), prefixes: newRanking(), ops: newRanking(), all: newRanking()}
 	t.every.Store(1)
 	return t
 }
@@ -56,6 +70,12 @@ func (t *Talkers) Pick(random uint64) int {
 	return int(random % (2*every - 1))
 }
 
+// IsDue reports whether a connection's replies have added up to enough bytes to be looked at. All of them then count for
+// the last one, so that a large reply is never missed.
+func (t *Talkers) IsDue(replyBytes int) bool {
+	return int64(replyBytes) > (t.every.Load()-1)*topReplyBytes
+}
+
 // Pace sets how much is looked at by how much comes: requests is the count of them all, and the last call was seconds
 // ago.
 func (t *Talkers) Pace(requests int64, seconds float64) {
@@ -66,7 +86,7 @@ func (t *Talkers) Pace(requests int64, seconds float64) {
 	t.every.Store(max(1, min(topEvery, int64(rate/topRate))))
 }
 
-// Look counts a request that stands for weight of them.
+// Look counts a request that stands for weight of them, or with a weight of 0 only the bytes of replies.
 func (t *Talkers) Look(r *Request, nowNs int64, weight float64) {
 	path := r.Path[:min(len(r.Path), maxPathBytes)]
 	writes := 0.0
@@ -77,11 +97,14 @@ func (t *Talkers) Look(r *Request, nowNs int64, weight float64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.fadeLocked(nowNs)
-	if t.looked++; t.looked > topRate { // more comes than when the pace was set
+	if weight > 0 {
+		t.looked++
+	}
+	if t.looked > topRate { // more comes than when the pace was set
 		t.looked = 0
 		t.every.Store(min(2*t.every.Load(), topEvery))
 	}
-	t.total += weight
+	t.total, t.totalBytes = t.total+weight, t.totalBytes+bytes
 	t.op = append(t.op[:0], r.Op...)
 	t.key = r.Client.AppendTo(t.key[:0])
 	t.clients.add(t.key, weight, bytes, writes)
@@ -116,10 +139,11 @@ func (t *Talkers) fadeLocked(nowNs int64) {
 		return
 	}
 	f := fadeFactor(gone, topHalfLife)
-	for _, s := range []*sketch{t.clients, t.prefixes, t.ops, t.all} {
-		s.fade(f)
+	for _, r := range []ranking{t.clients, t.prefixes, t.ops, t.all} {
+		r.requests.fade(f)
+		r.bytes.fade(f)
 	}
-	t.total *= f
+	t.total, t.totalBytes = t.total*f, t.totalBytes*f
 	t.fadedNs = nowNs
 }
 
@@ -135,24 +159,32 @@ type Top struct {
 
 // Talker is a client, a prefix or an operation with its rates.
 type Talker struct {
-	Key                             string
-	Requests, AtLeast, Writes, Size float64 // per second; Requests may be too high, AtLeast is not. Size is bytes
-	Share                           float64 // of all requests
+	Key                       string
+	Requests, AtLeast, Writes float64 // per second; Requests may be too high, AtLeast is not
+	Bytes                     float64 // per second, of requests and of the replies to reads
+	Share, ByteShare          float64 // of all requests, and of all bytes
 }
 
-// Top lists the n heaviest of each kind, the heaviest first, but for those without a thousandth of a request a second.
+// Top lists the n heaviest of each kind, by the larger of their two shares. It leaves out those without a thousandth of
+// a request or of a KiB a second.
 func (t *Talkers) Top(n int, nowNs int64) *Top {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.fadeLocked(nowNs)
 	seconds := max(1, fadedSeconds(float64(nowNs-t.beganNs)/1e9, topHalfLife))
-	list := func(s *sketch) (all []Talker) {
-		for _, k := range s.heaviest(n) {
-			if rounded((k.count-k.error)/seconds) == 0 {
-				break
+	total, totalBytes := max(t.total, 1e-9), max(t.totalBytes, 1e-9)
+	list := func(r ranking) (all []Talker) {
+		weights := map[string]float64{}
+		for _, k := range slices.Concat(r.requests.talkers, r.bytes.talkers) {
+			weights[k.key] = max(r.requests.of(k.key).certain()/total, r.bytes.of(k.key).certain()/totalBytes)
+		}
+		heavier := func(a, b string) int { return cmp.Or(cmp.Compare(weights[b], weights[a]), cmp.Compare(a, b)) }
+		for _, key := range slices.SortedFunc(maps.Keys(weights), heavier) {
+			k, bytes := r.requests.of(key), r.bytes.of(key).certain()
+			if len(all) < n && rounded(max(k.certain(), bytes/1024)/seconds) > 0 {
+				all = append(all, Talker{key, rounded(k.count / seconds), rounded(k.certain() / seconds), rounded(k.writes / seconds),
+					rounded(bytes / seconds), rounded(k.count / total), rounded(bytes / totalBytes)})
 			}
-			all = append(all, Talker{k.key, rounded(k.count / seconds), rounded((k.count - k.error) / seconds), rounded(k.writes / seconds), rounded(k.bytes / seconds),
-				rounded(k.count / max(t.total, 1e-9))})
 		}
 		return all
 	}

@@ -21,7 +21,7 @@ func TestSketchBounds(t *testing.T) {
 		s, true_, total := newSketch(size), map[string]float64{}, 0.0
 		for _, k := range keys {
 			key, weight := fmt.Sprint(k*k%19), float64(1+k%3)
-			s.add([]byte(key), weight, 10, 0)
+			s.add([]byte(key), weight, 0)
 			true_[key] += weight
 			total += weight
 		}
@@ -43,18 +43,14 @@ func TestSketchBounds(t *testing.T) {
 				t.Fatalf("%s has %v of %v and is not kept by a sketch of %d", key, n, total, size)
 			}
 		}
-		most := s.heaviest(3)
-		if !slices.IsSortedFunc(most, func(a, b talker) int { return cmp.Compare(b.count-b.error, a.count-a.error) }) {
-			t.Fatalf("not in order: %v", most)
-		}
 	})
 }
 
 func TestSketchFades(t *testing.T) {
 	s := newSketch(2)
-	s.add([]byte("a"), 100, 1, 50)
+	s.add([]byte("a"), 100, 50)
 	s.fade(fadeFactor(60, 60))
-	if got := s.talkers[0]; got.count != 50 || got.writes != 25 || got.bytes != 50 {
+	if got := s.talkers[0]; got.count != 50 || got.writes != 25 {
 		t.Errorf("%+v", got)
 	}
 	// a steady rate of 10 a second for 1000 seconds
@@ -89,19 +85,40 @@ func TestTopTalkers(t *testing.T) {
 			until = passed
 			top.Look(&r, 0, weight)
 		}
+		most := top.Top(3, 0)
 		for _, tc := range []struct {
-			s    *sketch
+			list []Talker
 			want string
-		}{{top.clients, "10.0.0.9"}, {top.prefixes, "/hot"}, {top.ops, "get_data"}, {top.all, "10.0.0.9 create /hot"}} {
-			got := tc.s.heaviest(1)[0]
-			share := (got.count - got.error) / top.total
-			if got.key != tc.want || share < 0.27 || share > 0.7 {
-				t.Errorf("one of %d: %s has %.2f, want %s", every, got.key, share, tc.want)
+		}{{most.Clients, "10.0.0.9"}, {most.Prefixes, "/hot"}, {most.Operations, "get_data"}, {most.Combinations, "10.0.0.9 create /hot"}} {
+			got := tc.list[0]
+			share := got.AtLeast / most.RequestsPerSecond
+			if got.Key != tc.want || share < 0.27 || share > 0.7 {
+				t.Errorf("one of %d: %s has %.2f, want %s", every, got.Key, share, tc.want)
+			}
+			if !slices.IsSortedFunc(tc.list, func(a, b Talker) int { return cmp.Compare(b.AtLeast, a.AtLeast) }) {
+				t.Errorf("not in order: %v", tc.list)
 			}
 		}
 		if math.Abs(top.total-200_000) > 20_000 {
 			t.Errorf("one of %d: total %v", every, top.total)
 		}
+	}
+}
+
+// A client that reads most of the bytes with few requests is found among thousands, beside the one with most requests.
+func TestTopTalkersByBytes(t *testing.T) {
+	top := NewTalkers(2, 0)
+	reader, poller := netip.MustParseAddr("10.0.0.8"), netip.MustParseAddr("10.0.0.9")
+	for i := range 20_000 {
+		top.Look(&Request{Client: netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}), Op: "get_data", Bytes: 100}, 0, 1)
+		top.Look(&Request{Client: poller, Op: "get_data", Bytes: 100}, 0, 1)
+		if i%2000 == 0 {
+			top.Look(&Request{Client: reader, Op: "get_data", Bytes: 1_200_000}, 0, 0)
+		}
+	}
+	got := top.Top(2, 0).Clients
+	if got[0].Key != reader.String() || got[0].ByteShare != 0.75 || got[1].Key != poller.String() || got[1].Share != 0.5 {
+		t.Errorf("%+v", got)
 	}
 }
 
@@ -136,7 +153,7 @@ func FuzzTalkers(f *testing.F) {
 	f.Fuzz(func(t *testing.T, path []byte) {
 		top := NewTalkers(3, 0)
 		top.Look(&Request{Path: path}, 0, 1)
-		for _, k := range top.prefixes.talkers {
+		for _, k := range top.prefixes.requests.talkers {
 			if len(k.key) > maxPathBytes || strings.Count(k.key[min(1, len(k.key)):], "/") > 2 {
 				t.Errorf("prefix %q", k.key)
 			}
