@@ -262,9 +262,10 @@ func TestNames(t *testing.T) {
 		{line: "zookeeper-shell a:2181 ls /", served: "zkcli -server a:2181 ls /"},
 		{line: "cub kafka-ready 1 30", errs: "cub: this cub has only one command", code: 2},
 		{line: "cub zk-ready 127.0.0.1:1 0", errs: "cub: 127.0.0.1:1 is not ready after 0 s", code: 1},
-		{line: "nc -l 2181", errs: "nc: there is no option -l; this nc does what health checks need", code: 2},
+		{line: "nc -l 2181", errs: "nc: unknown shorthand flag: 'l' in -l; this nc does what health checks need", code: 2},
 		{line: "nc localhost", errs: "nc: this nc does", code: 2},
-		{line: "nc -w soon localhost 2181", errs: "nc: -w needs a number of seconds", code: 2},
+		{line: "nc -w soon localhost 2181", errs: `nc: invalid argument "soon" for "-w`, code: 2},
+		{line: "nc -w0 localhost 2181", errs: "nc: -w needs a number of seconds", code: 2},
 		{line: "openssl version", errs: "openssl: this program only makes key stores for the server", code: 2},
 		{line: "keytool -list", errs: "keytool: this program only", code: 2},
 	} {

@@ -7,9 +7,9 @@ import (
 	"io"
 	"net"
 	"os"
-	"strconv"
-	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 )
 
 // netcatTimeout bounds a connection attempt where no option does.
@@ -18,7 +18,7 @@ const netcatTimeout = 10 * time.Second
 // netcatOptions are those of nc that a health check has a use for.
 type netcatOptions struct {
 	idle  time.Duration // -w: how long a connection and a silence may last; 0: for ever
-	quit  time.Duration // -q: how long after the end of standard input; -1: when the other side hangs up
+	quit  time.Duration // -q: how long after the end of standard input; negative: when the other side hangs up
 	scan  bool          // -z: connect, and no more
 	tell  bool          // -v
 	shut  bool          // -N: pass the end of standard input on
@@ -80,48 +80,23 @@ func (o *netcatOptions) send(conn net.Conn, in io.Reader) {
 
 // readNetcat reads the arguments. Options may stand together, as in -zv, and anywhere.
 func readNetcat(args []string) (o netcatOptions, err error) {
-	o.quit = -1
-	var words []string
-	for i := 0; i < len(args); i++ {
-		letters, ok := strings.CutPrefix(args[i], "-")
-		if !ok || letters == "" {
-			words = append(words, args[i])
-			continue
-		}
-		for letters != "" {
-			letter := letters[0]
-			letters = letters[1:]
-			switch letter {
-			case 'z':
-				o.scan = true
-			case 'v':
-				o.tell = true
-			case 'N':
-				o.shut = true
-			case 'n': // no names are looked up for an address anyway
-			case 'w', 'q':
-				value := letters
-				if letters = ""; value == "" && i+1 < len(args) {
-					i++
-					value = args[i]
-				}
-				seconds, err := strconv.Atoi(value)
-				if err != nil || letter == 'w' && seconds < 1 {
-					return o, fmt.Errorf("-%c needs a number of seconds; %w", letter, errNetcat)
-				}
-				if d := time.Duration(seconds) * time.Second; letter == 'w' {
-					o.idle = d
-				} else {
-					o.quit = max(d, -1)
-				}
-			default:
-				return o, fmt.Errorf("there is no option -%c; %w", letter, errNetcat)
-			}
-		}
-	}
-	if len(words) != 2 {
+	flags := pflag.NewFlagSet("nc", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.BoolVarP(&o.scan, "zero", "z", false, "")
+	flags.BoolVarP(&o.tell, "verbose", "v", false, "")
+	flags.BoolVarP(&o.shut, "shutdown", "N", false, "")
+	flags.BoolP("nodns", "n", false, "") // no names are looked up for an address anyway
+	idle := flags.IntP("wait", "w", 0, "")
+	quit := flags.IntP("quit", "q", -1, "")
+	switch err := flags.Parse(args); {
+	case err != nil:
+		return o, fmt.Errorf("%w; %w", err, errNetcat)
+	case flags.Changed("wait") && *idle < 1:
+		return o, fmt.Errorf("-w needs a number of seconds; %w", errNetcat)
+	case flags.NArg() != 2:
 		return o, errNetcat
 	}
-	o.where = net.JoinHostPort(words[0], words[1])
+	o.idle, o.quit = time.Duration(*idle)*time.Second, time.Duration(*quit)*time.Second
+	o.where = net.JoinHostPort(flags.Arg(0), flags.Arg(1))
 	return o, nil
 }
