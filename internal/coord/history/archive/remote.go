@@ -127,12 +127,7 @@ func (r *Remote) survey(ctx context.Context) ([]answer, error) {
 		}
 		r.history, r.ensemble = h, id
 	}
-	r.ancestors = ""
-	for _, a := range answers { // a member of an older version does not know them
-		if a.Status.Ensemble == best.Status.Ensemble {
-			r.ancestors = cmp.Or(r.ancestors, a.Status.Ancestors)
-		}
-	}
+	r.ancestors = best.Status.Ancestors
 	keeper := timekeeper(answers)
 	r.surveyed, r.clockMs = keeper.at, keeper.Status.ClockMs
 	return answers, nil

@@ -33,7 +33,6 @@ type ensembleState struct {
 	alone     bool   // it has no port for other servers
 	finished  bool   // it has forgotten ZooKeeper's members
 
-	revision int
 	provable bool
 	pending  bool // a rollback has ended writes
 	stale    string
@@ -96,7 +95,7 @@ func (w *world) status() *adminserver.Migration {
 		InDoubt: w.inDoubt, CanFollow: w.canFollow, Handed: w.handed, Zxid: hex(w.zxid),
 		MayFollow: !w.finished && w.state != "none" && (w.state != "following" || w.pending), Rivals: w.rivals,
 	}
-	s.Revision, s.Original, s.KeeperExtensions = w.revision, w.original, w.keeperExtensions
+	s.Original, s.KeeperExtensions = w.original, w.keeperExtensions
 	s.Members, s.Provable, s.Pending, s.Stale, s.Clients = []uint64{1, 2, 3}, w.provable, w.pending, w.stale, w.clients
 	if s.Follows {
 		s.Leader, s.NextPingMs = w.server(w.zkLeader).PeerAddr(), untilPing(time.Now()).Milliseconds()

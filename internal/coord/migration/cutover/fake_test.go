@@ -90,7 +90,7 @@ type callID struct {
 func following(t *testing.T, voters int) *world {
 	w := &world{t: t, faultAt: map[callID]fault{}, counts: map[string]int{}, faultsOn: map[string]fault{}, before: map[string]func(){}}
 	w.state, w.zxid, w.canFollow = "following", 0x100000010, true
-	w.revision, w.provable, w.fs = adminserver.MigrationRevision, true, vfstest.NewMem(1)
+	w.provable, w.fs = true, vfstest.NewMem(1)
 	for i := range uint64(3) {
 		w.members = append(w.members, &fakeMember{w: w, number: 251 + i, settings: usualSettings})
 	}

@@ -61,7 +61,6 @@ var matrix = []row{
 	// switch, switch --by-stopping, back, back --by-files, back --undo, finish
 	{"none", with(followingThree, stopped(1, 2, 3), func(w *world) { w.state = "none" }), "- - - returned - -"},
 	{"following", followingThree, "leading leading following - - -"},
-	{"following, old version", with(followingThree, func(w *world) { w.revision = 0 }), "- - - - - -"},
 	{"joining", with(followingThree, func(w *world) { _ = w.join() }), "leading leading following - - -"},
 	{"reconfig pending", with(followingThree, func(w *world) { w.needsVotes = true }), "leading - following - - -"},
 	{"ZooKeeper half stopped", with(followingThree, stopped(1, 2)), "- leading following - - -"},

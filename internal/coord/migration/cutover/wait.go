@@ -13,14 +13,11 @@ import (
 // condition is something to wait for in the leader's status.
 type condition func(*adminserver.Migration) bool
 
-// leaderStatus is the leader's status. It waits out an election, and refuses a leader that is too old.
+// leaderStatus is the leader's status. It waits out an election.
 func (m *Migration) leaderStatus(ctx context.Context) (*adminserver.Migration, error) {
 	s, err := m.Ensemble.Status(ctx)
 	if err == nil && !s.Leads {
-		s, err = m.awaitFor(ctx, electionWait, func(*adminserver.Migration) bool { return true })
-	}
-	if err == nil && s.Revision < adminserver.MigrationRevision {
-		return nil, refusef("the new servers run Gopherwood 0.2.0 or older; upgrade them first")
+		return m.awaitFor(ctx, electionWait, func(*adminserver.Migration) bool { return true })
 	}
 	return s, err
 }
