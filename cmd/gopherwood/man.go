@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/reference"
 )
 
 // newManCmd makes the manual pages for packages. Cobra has a generator, too, but reads the texts of commands as
@@ -81,15 +81,7 @@ func manFlag(f *pflag.Flag) string {
 	if f.Hidden {
 		return ""
 	}
-	names := "--" + f.Name
-	if f.Shorthand != "" {
-		names = "-" + f.Shorthand + ", " + names
-	}
-	value, usage := pflag.UnquoteUsage(f)
-	if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
-		usage += " (default " + f.DefValue + ")"
-	}
-	return fmt.Sprintf(".TP\n\\fB%s\\fR %s\n%s\n", roff(names), roff(value), roff(usage))
+	return fmt.Sprintf(".TP\n\\fB%s\\fR\n%s\n", roff(reference.FlagSyntax(f)), roff(reference.FlagUsage(f)))
 }
 
 // manText keeps paragraphs, and indented lines as they are.

@@ -38,7 +38,7 @@ func Help(cmd *cobra.Command, columns int) string {
 	for _, g := range cliutil.FlagGroups(cmd.Flags()) {
 		var rows [][2]string
 		for _, f := range g.Flags {
-			rows = append(rows, [2]string{FlagSyntax(f), flagUsage(f)})
+			rows = append(rows, [2]string{FlagSyntax(f), FlagUsage(f)})
 		}
 		h.list(g.Title, rows)
 	}
@@ -140,7 +140,8 @@ func FlagDefault(f *pflag.Flag) string {
 	return f.DefValue
 }
 
-func flagUsage(f *pflag.Flag) string {
+// FlagUsage is what a flag is for, and its default.
+func FlagUsage(f *pflag.Flag) string {
 	if value := FlagDefault(f); value != "" {
 		return f.Usage + " (default: " + value + ")"
 	}
