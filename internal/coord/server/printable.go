@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"strconv"
 	"sync"
@@ -82,5 +81,3 @@ func (l *limiter) admit(msg string) (left int, ok bool) {
 
 // ms is a number of milliseconds as a Duration.
 func ms[T int32 | int64](n T) time.Duration { return time.Duration(n) * time.Millisecond }
-
-var _ fmt.Stringer = (*conn)(nil)
