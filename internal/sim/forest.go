@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/state/tree/treetest"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/sim/engine"
 	"gopherwood/zk"
@@ -198,7 +199,7 @@ func (f *forest) Restore(r io.Reader) error {
 		return err
 	}
 	f.zxid = f.tree.LastZxid()
-	if err := f.tree.Check(); err != nil {
+	if err := treetest.Check(f.tree); err != nil {
 		return fmt.Errorf("a restored tree is not sound: %w", err)
 	}
 	return nil

@@ -22,6 +22,7 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/history/changelog"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/state/tree/treetest"
 	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
@@ -269,7 +270,7 @@ func (r *rig) restore(at *change.Moment) (*Restored, *tree.Tree, error) {
 	must(r.t, err)
 	restored, _, err := treerecovery.LoadTree(tree.Options{}, &b)
 	must(r.t, err)
-	must(r.t, restored.Check())
+	must(r.t, treetest.Check(restored))
 	return result, restored, nil
 }
 

@@ -1,4 +1,4 @@
-// Package treetest makes trees with a past at ZooKeeper.
+// Package treetest makes trees with a past at ZooKeeper, and checks restored ones.
 //
 // Only tests import it.
 package treetest

@@ -7,7 +7,7 @@ import (
 )
 
 // Check walks the whole tree and says whether its parts agree: links, index, totals, digest, sessions, ACL references, reap
-// table, memory. It is for tests and takes about a microsecond for every node. Only the writer may call it.
+// table, memory. It takes about a microsecond for every node. Only the writer may call it.
 func (t *Tree) Check() error {
 	c := checker{t: t, acls: make(map[uint32]uint32), owned: make(map[int64]uint32), blobs: make(map[place]uint32)}
 	for _, f := range []func() error{c.walk, c.totals, c.free, c.index, c.table, c.lists, c.reap, c.memory, c.quotas, c.counters} {
