@@ -256,6 +256,20 @@ func TestJSON(t *testing.T) {
 	}
 }
 
+// TestListingEscapesJSON: JSON allows bidirectional controls in its strings, but a terminal obeys them.
+func TestListingEscapesJSON(t *testing.T) {
+	const dir = "/a\u202e"
+	s := clitest.FakeServer(t)
+	s.Do(zk.OpCreate, dir, "")
+	s.Do(zk.OpCreate, dir+"/b\u202e", "")
+	for _, flags := range [][]string{nil, {"-l"}, {"-R"}} {
+		got := run(t.Context(), "", append([]string{"ls", dir, "--json"}, flags...)...)
+		if got.code != 0 || strings.ContainsRune(got.out, '\u202e') || !strings.Contains(got.out, `b\u202e"`) {
+			t.Errorf("ls --json %v: %d %q %s", flags, got.code, got.out, got.err)
+		}
+	}
+}
+
 func TestCannotConnect(t *testing.T) {
 	clitest.FakeServer(t)
 	s := fakezk.New()

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -118,7 +117,7 @@ func longRowOf(row string) longRow {
 
 func (l *lister) write(w *bufio.Writer, path string) error {
 	if l.json {
-		quoted, _ := json.Marshal(path) // a string
+		quoted, _ := cliutil.JSON(path) // a string
 		fmt.Fprintf(w, `{"path":%s,"children":`, quoted)
 		return writeJSONArray(w, &l.rows, "}\n", func(row string) any {
 			if l.long {
@@ -164,7 +163,7 @@ func writeJSONArray(w *bufio.Writer, rows *Sorter, suffix string, value func(row
 	_ = w.WriteByte('[') // errors stick
 	separator := ""
 	err := rows.Each(func(row string) error {
-		b, err := json.Marshal(value(row))
+		b, err := cliutil.JSON(value(row))
 		if err == nil {
 			_, _ = w.WriteString(separator)
 			_, err = w.Write(b)
