@@ -3,6 +3,8 @@ package change
 import (
 	"bytes"
 	"encoding/json"
+
+	"gopherwood/internal/coord/wire"
 )
 
 // The JSON form of the records, which docs/reference/http-api.md specifies. Each type has a mirror with the field names.
@@ -140,7 +142,7 @@ func (c Counters) mirror() jsonCounters { return jsonCounters{c.Sequence, c.NumC
 func (j jsonCounters) value() Counters  { return Counters{j.Sequence, j.NumChildren, int64(j.Pzxid)} }
 
 type jsonNode struct {
-	jsonData
+	wire.JSONData
 	Stat      jsonStat    `json:"stat,omitzero"`
 	ACL       []jsonEntry `json:"acl,omitempty"`
 	Kind      Kind        `json:"kind,omitzero"`
@@ -152,11 +154,11 @@ type jsonNode struct {
 }
 
 func (n *Node) mirror() jsonNode {
-	return jsonNode{jsonDataOf(n.Data), jsonStatOf(n.Stat), jsonACLOf(n.ACL), n.Kind, n.TTLMs, n.Sequence, n.Excluded, n.Withheld, n.ACLMasked}
+	return jsonNode{wire.JSONDataOf(n.Data), jsonStatOf(n.Stat), jsonACLOf(n.ACL), n.Kind, n.TTLMs, n.Sequence, n.Excluded, n.Withheld, n.ACLMasked}
 }
 
 func (j *jsonNode) value() Node {
-	return Node{j.bytes(), j.Stat.stat(), aclOf(j.ACL), j.Kind, j.TTLMs, j.Sequence, j.Excluded, j.Withheld, j.ACLMasked}
+	return Node{j.Bytes(), j.Stat.stat(), aclOf(j.ACL), j.Kind, j.TTLMs, j.Sequence, j.Excluded, j.Withheld, j.ACLMasked}
 }
 
 // MarshalJSON implements json.Marshaler.
@@ -227,7 +229,7 @@ func (s *Status) UnmarshalJSON(b []byte) error { return json.Unmarshal(b, (*json
 type jsonRevival struct {
 	Action Action `json:"action"`
 	Path   string `json:"path"`
-	jsonData
+	wire.JSONData
 	ACL      []jsonEntry `json:"acl,omitempty"`
 	Kind     Kind        `json:"kind,omitzero"`
 	TTLMs    int64       `json:"ttlMs,omitempty"`
@@ -241,13 +243,13 @@ type jsonRevival struct {
 // MarshalJSON implements json.Marshaler.
 func (r Revival) MarshalJSON() ([]byte, error) {
 	return marshal(jsonRevival{
-		r.Action, r.Path, jsonDataOf(r.Data), jsonACLOf(r.ACL), r.Kind, r.TTLMs, r.Version, r.Aversion, Millis(r.Ctime), r.Sequence, Hex(r.Guard),
+		r.Action, r.Path, wire.JSONDataOf(r.Data), jsonACLOf(r.ACL), r.Kind, r.TTLMs, r.Version, r.Aversion, Millis(r.Ctime), r.Sequence, Hex(r.Guard),
 	})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (r *Revival) UnmarshalJSON(b []byte) error {
 	return unmarshal(b, r, func(j *jsonRevival) Revival {
-		return Revival{j.Action, j.Path, j.bytes(), aclOf(j.ACL), j.Kind, j.TTLMs, j.Version, j.Aversion, int64(j.Ctime), j.Sequence, int64(j.Guard)}
+		return Revival{j.Action, j.Path, j.Bytes(), aclOf(j.ACL), j.Kind, j.TTLMs, j.Version, j.Aversion, int64(j.Ctime), j.Sequence, int64(j.Guard)}
 	})
 }

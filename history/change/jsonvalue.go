@@ -98,47 +98,10 @@ func parseName[T interface {
 	return fmt.Errorf("unknown %s %.40q; must be one of %s", what, text, strings.Join(names, ", "))
 }
 
-// jsonData is a value: text as it is, anything else in base64, and neither for nil.
-type jsonData struct {
-	Data       *string `json:"data,omitempty"`
-	DataBase64 []byte  `json:"dataBase64,omitempty"`
-}
-
-func jsonDataOf(b []byte) jsonData {
-	if b == nil || !utf8.Valid(b) {
-		return jsonData{DataBase64: b}
-	}
-	return jsonData{Data: new(string(b))}
-}
-
-func (d jsonData) bytes() []byte {
-	if d.Data != nil {
-		return []byte(*d.Data)
-	}
-	return d.DataBase64
-}
-
 // jsonStat has the fields that `get --json` prints.
-type jsonStat struct {
-	Czxid          Hex    `json:"czxid"`
-	Mzxid          Hex    `json:"mzxid"`
-	Pzxid          Hex    `json:"pzxid"`
-	Ctime          Millis `json:"ctime"`
-	Mtime          Millis `json:"mtime"`
-	Version        int32  `json:"version"`
-	Cversion       int32  `json:"cversion"`
-	Aversion       int32  `json:"aversion"`
-	EphemeralOwner Hex    `json:"ephemeralOwner"`
-	DataLength     int32  `json:"dataLength"`
-	NumChildren    int32  `json:"numChildren"`
-}
+type jsonStat wire.JSONStat[Hex, Millis]
 
-func jsonStatOf(s zk.Stat) jsonStat {
-	return jsonStat{
-		Hex(s.Czxid), Hex(s.Mzxid), Hex(s.Pzxid), Millis(s.Ctime), Millis(s.Mtime), s.Version, s.Cversion, s.Aversion,
-		Hex(s.EphemeralOwner), s.DataLength, s.NumChildren,
-	}
-}
+func jsonStatOf(s zk.Stat) jsonStat { return jsonStat(wire.JSONStatOf[Hex, Millis](s)) }
 
 func (s jsonStat) stat() zk.Stat {
 	return zk.Stat{

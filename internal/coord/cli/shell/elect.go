@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/client/recipe"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 )
 
@@ -100,9 +101,9 @@ func candidate(path string, value []byte) contender {
 
 func (f *electFlags) print(w io.Writer, l recipe.Leader) error {
 	v := struct {
-		jsonData
+		wire.JSONData
 		Token int64 `json:"token"`
-	}{jsonDataOf(l.Value), l.Token}
+	}{wire.JSONDataOf(l.Value), l.Token}
 	return cliutil.EmitData(w, f.json, v, func(w io.Writer) error {
 		_, err := fmt.Fprintf(w, "%s\n", l.Value)
 		return err

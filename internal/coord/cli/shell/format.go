@@ -1,13 +1,11 @@
 package shell
 
 import (
-	"encoding/base64"
 	"fmt"
 	"io"
 	"strings"
-	"time"
-	"unicode/utf8"
 
+	"gopherwood/history/change"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
@@ -15,28 +13,11 @@ import (
 
 // jsonStat is a Stat as --json prints it: zxids and sessions in hexadecimal, as ZooKeeper writes them everywhere, since
 // JSON's readers lose the lower bits of long integers.
-type jsonStat struct {
-	Czxid          string `json:"czxid"`
-	Mzxid          string `json:"mzxid"`
-	Pzxid          string `json:"pzxid"`
-	Ctime          string `json:"ctime"`
-	Mtime          string `json:"mtime"`
-	Version        int32  `json:"version"`
-	Cversion       int32  `json:"cversion"`
-	Aversion       int32  `json:"aversion"`
-	EphemeralOwner string `json:"ephemeralOwner"`
-	DataLength     int32  `json:"dataLength"`
-	NumChildren    int32  `json:"numChildren"`
-}
+type jsonStat = wire.JSONStat[change.Hex, change.Millis]
 
-func jsonStatOf(s zk.Stat) *jsonStat {
-	return &jsonStat{
-		cliutil.Hex(s.Czxid), cliutil.Hex(s.Mzxid), cliutil.Hex(s.Pzxid), when(s.Ctime), when(s.Mtime), s.Version, s.Cversion, s.Aversion, cliutil.Hex(s.EphemeralOwner),
-		s.DataLength, s.NumChildren,
-	}
-}
+func jsonStatOf(s zk.Stat) *jsonStat { return new(wire.JSONStatOf[change.Hex, change.Millis](s)) }
 
-func when(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
+func when(ms int64) string { return change.Millis(ms).String() }
 
 // WriteStat prints a Stat with the names that ZooKeeper's shell uses. when formats a time.
 func WriteStat(w io.Writer, s zk.Stat, when func(ms int64) string) {
@@ -44,22 +25,6 @@ func WriteStat(w io.Writer, s zk.Stat, when func(ms int64) string) {
 		"ephemeralOwner = %s\ndataLength = %d\nnumChildren = %d\n",
 		cliutil.Hex(s.Czxid), when(s.Ctime), cliutil.Hex(s.Mzxid), when(s.Mtime), cliutil.Hex(s.Pzxid), s.Cversion, s.Version, s.Aversion, cliutil.Hex(s.EphemeralOwner),
 		s.DataLength, s.NumChildren)
-}
-
-// jsonData is a node's data: text as it is, anything else in base64, and neither if the data was never set.
-type jsonData struct {
-	Data       *string `json:"data,omitempty"`
-	DataBase64 *string `json:"dataBase64,omitempty"`
-}
-
-func jsonDataOf(b []byte) jsonData {
-	if b == nil {
-		return jsonData{}
-	}
-	if utf8.Valid(b) {
-		return jsonData{Data: new(string(b))}
-	}
-	return jsonData{DataBase64: new(base64.StdEncoding.EncodeToString(b))}
 }
 
 // aclText is an ACL as parseACL takes it.

@@ -140,14 +140,14 @@ func (l *lister) writeTable(w io.Writer) error {
 	fmt.Fprintln(t, "VERSION\tBYTES\tCHILDREN\tCHANGED\tOWNER\tNAME")
 	rows, bytes := 0, 0
 	err := l.rows.Each(func(row string) error {
-		switch e := longRowOf(row); {
-		case e.Stat == nil:
+		if e := longRowOf(row); e.Stat == nil {
 			fmt.Fprintf(t, "-\t-\t-\t-\t-\t%s\n", e.Name)
-		case e.Stat.EphemeralOwner == "0x0":
-			e.Stat.EphemeralOwner = "-"
-			fallthrough
-		default:
-			fmt.Fprintf(t, "%d\t%d\t%d\t%s\t%s\t%s\n", e.Stat.Version, e.Stat.DataLength, e.Stat.NumChildren, e.Stat.Mtime, e.Stat.EphemeralOwner, e.Name)
+		} else {
+			s, owner := e.Stat, "-"
+			if s.EphemeralOwner != 0 {
+				owner = s.EphemeralOwner.String()
+			}
+			fmt.Fprintf(t, "%d\t%d\t%d\t%s\t%s\t%s\n", s.Version, s.DataLength, s.NumChildren, s.Mtime, owner, e.Name)
 		}
 		if rows, bytes = rows+1, bytes+len(row); rows < tableRows && bytes < sortBytes {
 			return nil

@@ -12,6 +12,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/coord/cli/historyview"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/zk"
 )
@@ -40,9 +41,9 @@ func newGetCmd() *cobra.Command {
 func (s *Shell) printData(out io.Writer, path string, data []byte, stat zk.Stat) error {
 	v := struct {
 		Path string `json:"path"`
-		jsonData
+		wire.JSONData
 		Stat *jsonStat `json:"stat"`
-	}{path, jsonDataOf(data), jsonStatOf(stat)}
+	}{path, wire.JSONDataOf(data), jsonStatOf(stat)}
 	return cliutil.EmitData(out, s.json, v, func(w io.Writer) error {
 		if cliutil.IsTerminal(w) {
 			data = append(slices.Clip(data), '\n')

@@ -3,6 +3,7 @@ package shell
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/client"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/logqueue"
 	"gopherwood/internal/platform/watchdog"
@@ -141,7 +143,7 @@ func (f *watchFlags) print(ctx context.Context, c *client.Client, out io.Writer,
 		Type string `json:"type"`
 		Path string `json:"path"`
 		Zxid string `json:"zxid,omitempty"`
-		jsonData
+		wire.JSONData
 	}{Time: when(time.Now().UnixMilli()), Type: eventName(e.Type), Path: e.Path}
 	if e.Zxid != 0 {
 		v.Zxid = cliutil.Hex(e.Zxid)
@@ -151,14 +153,14 @@ func (f *watchFlags) print(ctx context.Context, c *client.Client, out io.Writer,
 		if err != nil && !errors.Is(err, zk.ErrNoNode) {
 			return err
 		}
-		v.jsonData = jsonDataOf(data)
+		v.JSONData = wire.JSONDataOf(data)
 	}
 	line := fmt.Sprintf("%s %s %s", v.Time, v.Type, v.Path)
 	switch {
 	case v.Data != nil:
 		line += " " + strconv.Quote(*v.Data)
 	case v.DataBase64 != nil:
-		line += " base64:" + *v.DataBase64
+		line += " base64:" + base64.StdEncoding.EncodeToString(v.DataBase64)
 	}
 	return f.emitf(out, v, "%s\n", line)
 }
