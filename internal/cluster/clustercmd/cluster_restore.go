@@ -1,7 +1,6 @@
 package clustercmd
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 
@@ -64,10 +63,7 @@ func (f *rebuildFlags) options(cmd *cobra.Command) recovery.Options {
 }
 
 func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
-	if f.json {
-		return json.NewEncoder(cmd.OutOrStdout()).Encode(v)
-	}
-	return writing(text)(cmd.OutOrStdout())
+	return cliutil.Emit(cmd.OutOrStdout(), f.json, v, writing(text))
 }
 
 func newRestoreCmd(described services) *cobra.Command {

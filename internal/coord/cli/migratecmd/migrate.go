@@ -1,7 +1,6 @@
 package migratecmd
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -129,20 +128,19 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 			return err
 		}
 	}
-	if f.json {
-		return json.NewEncoder(cmd.OutOrStdout()).Encode(struct {
-			*migrate.Summary
-			Zxid string `json:"zxid"`
-		}{sum, cliutil.Hex(sum.Zxid)})
-	}
-	printSummary(cmd.OutOrStdout(), sum)
-	if f.dryRun {
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), "nothing was written")
-	} else {
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "imported into %s; start server %d with it, and the other members with empty directories\n"+
+	report := struct {
+		*migrate.Summary
+		Zxid string `json:"zxid"`
+	}{sum, cliutil.Hex(sum.Zxid)}
+	return cliutil.EmitText(cmd.OutOrStdout(), f.json, report, func(w io.Writer) {
+		printSummary(w, sum)
+		if f.dryRun {
+			fmt.Fprintln(w, "nothing was written")
+			return
+		}
+		fmt.Fprintf(w, "imported into %s; start server %d with it, and the other members with empty directories\n"+
 			"import on no other server: an ensemble serves once a majority of its voters has joined this one\n", f.dir, f.id)
-	}
-	return err
+	})
 }
 
 // printSummary prints what there was to take.
@@ -232,18 +230,17 @@ func (f *exportFlags) run(cmd *cobra.Command, out string) error {
 	if err != nil {
 		return err
 	}
-	if f.json {
-		return json.NewEncoder(cmd.OutOrStdout()).Encode(struct {
-			*migrate.Exported
-			Zxid string `json:"zxid"`
-		}{done, cliutil.Hex(done.Zxid)})
-	}
-	w := cmd.OutOrStdout()
-	for _, note := range done.Notes {
-		fmt.Fprintf(w, "note: %s\n", note)
-	}
-	_, err = fmt.Fprintf(w, "%d znodes up to transaction %s, for ZooKeeper %s: %s\n", done.Nodes, cliutil.Hex(done.Zxid), f.version, strings.Join(done.Dirs, ", "))
-	return err
+	report := struct {
+		*migrate.Exported
+		Zxid string `json:"zxid"`
+	}{done, cliutil.Hex(done.Zxid)}
+	return cliutil.EmitText(cmd.OutOrStdout(), f.json, report, func(w io.Writer) {
+		for _, note := range done.Notes {
+			fmt.Fprintf(w, "note: %s\n", note)
+		}
+		fmt.Fprintf(w, "%d znodes up to transaction %s, for ZooKeeper %s: %s\n",
+			done.Nodes, report.Zxid, f.version, strings.Join(done.Dirs, ", "))
+	})
 }
 
 // read is the state that is to be written.
