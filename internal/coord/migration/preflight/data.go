@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"gopherwood/client"
@@ -15,13 +16,6 @@ import (
 // sessionTimeout bounds the probe of one old server's sessions.
 const sessionTimeout = 4 * time.Second
 
-// census is a tree.ForeignSink that finds what clients of this server could not use.
-type census struct {
-	*Check
-	large   tally
-	schemes map[string]*tally // znodes whose ACL has only identities that can't authenticate here, by the first scheme
-}
-
 // tally counts znodes, and names one.
 type tally struct {
 	n       int
@@ -30,40 +24,35 @@ type tally struct {
 
 func (t *tally) count(path string) {
 	if t.n++; t.n == 1 {
-		t.example = string([]byte(path)) // path is valid only during the call
+		t.example = strings.Clone(path) // path is valid only during the call
 	}
 }
 
-// Session implements tree.ForeignSink.
-func (*census) Session(int64, int32) error { return nil }
-
-// Node implements tree.ForeignSink.
-func (c *census) Node(n *tree.Foreign) error {
-	if len(n.Data) > c.Settings.MaxBuffer {
-		c.large.count(n.Path)
-	}
-	if len(n.ACL) > 0 && !slices.ContainsFunc(n.ACL, func(a zk.ACL) bool { return c.CanAuthenticate(a.ID.Scheme) }) {
-		scheme := n.ACL[0].ID.Scheme
-		if c.schemes[scheme] == nil {
-			c.schemes[string([]byte(scheme))] = &tally{}
-		}
-		c.schemes[scheme].count(n.Path)
-	}
-	return nil
-}
-
-// checkData compares ZooKeeper's data with this server's settings.
+// checkData compares ZooKeeper's data with this server's settings, to find what clients of this server could not use.
 func (c *Check) checkData() (f findings) {
-	found := &census{Check: c, schemes: map[string]*tally{}}
-	if err := c.Walk(found); err != nil {
+	var large tally
+	schemes := map[string]*tally{} // znodes whose ACL has only identities that can't authenticate here, by the first scheme
+	count := func(n *tree.Foreign) {
+		if len(n.Data) > c.Settings.MaxBuffer {
+			large.count(n.Path)
+		}
+		if len(n.ACL) > 0 && !slices.ContainsFunc(n.ACL, func(a zk.ACL) bool { return c.CanAuthenticate(a.ID.Scheme) }) {
+			scheme := n.ACL[0].ID.Scheme
+			if schemes[scheme] == nil {
+				schemes[strings.Clone(scheme)] = &tally{}
+			}
+			schemes[scheme].count(n.Path)
+		}
+	}
+	if err := c.Walk(tree.NodeSink(count)); err != nil {
 		f.add(Unverified, "", "ZooKeeper's data could not be compared with the limits here: %v", err)
 	}
-	if t := found.large; t.n > 0 {
+	if large.n > 0 {
 		f.add(Error, "set jute.maxbuffer on the new servers as on the old ones",
-			"%d znodes, such as %q, hold more than the %d bytes that clients may write here", t.n, t.example, c.Settings.MaxBuffer)
+			"%d znodes, such as %q, hold more than the %d bytes that clients may write here", large.n, large.example, c.Settings.MaxBuffer)
 	}
-	for _, scheme := range slices.Sorted(maps.Keys(found.schemes)) {
-		if t := found.schemes[scheme]; !c.Settings.SkipACL {
+	for _, scheme := range slices.Sorted(maps.Keys(schemes)) {
+		if t := schemes[scheme]; !c.Settings.SkipACL {
 			f.add(Error, "give the new servers the old ones' SASL or TLS settings for clients, or add an ACL entry of another scheme",
 				"%d znodes, such as %q, are accessible only to identities of the scheme %q, with which no client can authenticate on the new servers", t.n, t.example, scheme)
 		}
