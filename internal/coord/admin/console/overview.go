@@ -79,6 +79,7 @@ type talker struct {
 	Bytes    float64 `json:"bytes_per_second"`
 	Share    float64 `json:"share"` // of its server's requests
 	Server   uint64  `json:"-"`
+	Exists   bool    `json:"-"` // Path is a znode's; the prefix of sequential ones is not
 }
 
 type slowRow struct {
@@ -292,6 +293,9 @@ func (c *Console) busiest(v *visit, view *overviewView, recorded map[uint64]answ
 			view.Slow = append(view.Slow, slowRow{s, !v.paths.Shows(t, s.Path)})
 		}
 		view.Paths = slices.DeleteFunc(view.Paths, func(p talker) bool { return !v.paths.Shows(t, p.Path) })
+		for i := range view.Paths {
+			_, _, _, view.Paths[i].Exists = t.WatchState(view.Paths[i].Path)
+		}
 	})
 	view.Clients = view.Clients[:min(len(view.Clients), talkersShown)]
 	view.Paths = view.Paths[:min(len(view.Paths), talkersShown)]
