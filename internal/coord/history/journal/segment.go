@@ -105,7 +105,7 @@ func (s *segmentFile) writeHeader(indexBytes int) error {
 	return err
 }
 
-// write appends a block, and sets its segment and offset. It may refer to the values of the sources, which end with s.
+// write appends a block, and sets its segment and offset. It may refer to the values of the sources.
 func (s *segmentFile) write(b *block, payload []byte, sources []*segment) error {
 	values, added := s.placeValues(b, sources)
 	index, offset := b.appendHeader(s.index), s.end

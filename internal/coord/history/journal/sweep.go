@@ -70,6 +70,7 @@ func (w *writer) sweepOnce() error {
 		}
 		w.segments[i] = rewritten
 		w.held.setUnswept(true)
+		break // the next round makes room first
 	}
 	return nil
 }
@@ -96,7 +97,7 @@ func (w *writer) removeOthers() error {
 func (w *writer) rewrite(s *segment, blocks []*block) (*segment, error) {
 	if slices.Contains(blocks, w.unread) { // so that a bad sector does not cost a copy in every round
 		r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
-		_, err := r.load(w.unread, map[place][]byte{})
+		_, err := r.load(w.unread, nil)
 		if r.close(); errors.Is(err, errUnread) {
 			return nil, err
 		}
@@ -125,9 +126,9 @@ func (w *writer) copyBlocks(out *segmentFile, blocks []*block) (copies map[*bloc
 	r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
 	defer r.close()
 	copies = make(map[*block]*block, len(blocks))
-	loaded := map[place][]byte{}
+	moved := map[place]place{}
 	for _, b := range blocks {
-		c, err := r.load(b, loaded)
+		c, err := r.load(b, moved)
 		if errors.Is(err, errDamaged) {
 			w.dropDamaged(b, err)
 			continue
@@ -136,10 +137,13 @@ func (w *writer) copyBlocks(out *segmentFile, blocks []*block) (copies map[*bloc
 			w.unread = b
 			return nil, err
 		}
-		if err := out.write(&c, w.packer.pack(&c, c.records), []*segment{out.segment}); err != nil {
+		if err := out.write(&c, w.packer.pack(&c, c.records), nil); err != nil {
 			return nil, err
 		}
 		copies[b] = &c
+		for i := range c.values {
+			moved[b.values[i].place] = c.values[i].place
+		}
 	}
 	return copies, nil
 }

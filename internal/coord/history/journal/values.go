@@ -73,6 +73,9 @@ func (s *segmentFile) placeValues(b *block, sources []*segment) (stored [][]byte
 	b.values, b.valueBytes, added = slices.Clone(b.values), 0, places{}
 	for i := range b.values {
 		v := &b.values[i]
+		if v.Data == nil { // a rewrite has copied it already
+			continue
+		}
 		address := weak.Make(&v.Data[0])
 		known, found := added[address]
 		for j := len(sources) - 1; j >= 0 && !found; j-- {
@@ -137,12 +140,17 @@ func (r *blockReader) decode(b *block, record changelog.Record, f change.Filter)
 	return t, nil
 }
 
-// load returns a copy of a stored block as it was in memory. Values with the same place share their data through loaded.
-func (r *blockReader) load(b *block, loaded map[place][]byte) (c block, err error) {
+// load returns a copy of a stored block as it was in memory, except that values which have moved get their new places.
+func (r *blockReader) load(b *block, moved map[place]place) (c block, err error) {
 	c = *b
 	c.values = slices.Clone(b.values)
+	loaded := map[place][]byte{}
 	for i := range c.values {
 		v := &c.values[i]
+		if to, ok := moved[v.place]; ok {
+			v.place = to
+			continue
+		}
 		if loaded[v.place] == nil {
 			loaded[v.place], err = r.data(v)
 		}

@@ -154,6 +154,15 @@ func TestPurgeRemovesValues(t *testing.T) {
 	}
 }
 
+func TestRewriteStoresEachValueOnce(t *testing.T) {
+	o := newOverwriter(t, 1, Options{})
+	o.set(7)
+	o.must(o.PurgeAt(o.txns[1].TimeMs, o.nowMs))
+	if after, size := o.wantAll(), o.diskBytes(); after != 1 || size > 7*testValueBytes*5/4 {
+		t.Errorf("the seven values of the changes after %d take %d bytes", after, size)
+	}
+}
+
 func TestDamagedValueIsAGapInBothItsChanges(t *testing.T) {
 	o := newOverwriter(t, 10, Options{})
 	o.set(40)
