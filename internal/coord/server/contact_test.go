@@ -51,3 +51,25 @@ func TestLaggingServerKeepsIdleClient(t *testing.T) {
 		})
 	}
 }
+
+// Rounds come at fixed instants, so the second one after a pause may follow the first at once.
+func TestPausedServerWaitsAWholeRoundForItsProbe(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := newEnsemble(t, 3, nil)
+		e.piped(1)
+		synctest.Wait()
+		p := &partitioned{replicator: e.members[1], cut: true}
+		p.server.rep = p
+		for _, round := range []struct {
+			after time.Duration
+			conns int
+		}{{8 * time.Second, 1}, {10 * time.Millisecond, 1}, {p.server.reportEvery(), 0}} {
+			time.Sleep(round.after)
+			p.server.Housekeep(p.server.Age())
+			synctest.Wait()
+			if got := len(p.server.conns()); got != round.conns {
+				t.Fatalf("%d connections after another %v, want %d", got, round.after, round.conns)
+			}
+		}
+	})
+}

@@ -10,6 +10,7 @@ type house struct {
 	conns  []*conn
 	locals []int64
 	last   time.Duration // age at the round before
+	woken  time.Duration // age at the first round after a pause; 0: there was none
 }
 
 func (s *Server) runHousekeeper() {
@@ -22,7 +23,11 @@ func (s *Server) runHousekeeper() {
 // connections whose handshake takes too long or that have waited too long for the ensemble.
 func (h *house) round(s *Server, age time.Duration) {
 	h.conns, h.locals = s.appendConns(h.conns[:0]), h.locals[:0]
-	slept := age-h.last > 2*s.reportEvery() // whoever slept has to ask before it judges
+	if age-h.last > 2*s.reportEvery() {
+		h.woken = age
+	}
+	// After a pause a probe needs a whole period for its answer, and the next round may come sooner.
+	slept := h.woken != 0 && age-h.woken < s.reportEvery()
 	h.last = age
 	away, p := s.Downtime(), newProbe(s, age)
 	for _, c := range h.conns {

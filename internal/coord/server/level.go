@@ -41,5 +41,5 @@ func (l LogTime) Ahead() time.Duration {
 	return l.s.rep.TimeAhead()
 }
 
-// NowMs is the clock that the leader would stamp, to within a tick.
+// NowMs is the clock that the leader would stamp, as of the last tick.
 func (l LogTime) NowMs() int64 { return cmp.Or(l.s.tickMs.Load(), l.s.Now().UnixMilli()) }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
@@ -17,6 +18,7 @@ import (
 func (r *run) writeLong(h *wire.RequestHeader, body []byte) error {
 	c, s := r.c, r.c.srv
 	r.release()
+	r.lastBody = bytes.Clone(r.lastBody) // the inbox is given up or read into meanwhile
 	if !s.long.Enter((*admittee)(c)) {
 		return errEnded
 	}

@@ -382,7 +382,7 @@ func TestNoLeader(t *testing.T) {
 	later := time.Duration(s.Nanos()) + time.Minute
 	s.Housekeep(later) // it has slept for a minute, and asks first
 	old.must(zk.OpPing, nil)
-	s.Housekeep(later + time.Millisecond)
+	s.Housekeep(later + s.reportEvery())
 	old.ended()
 	fresh.ended()
 }

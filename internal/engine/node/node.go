@@ -341,11 +341,6 @@ func (n *Node) receiveRaft(m *peer.Message) {
 		if n.lead == n.cfg.RaftID && (n.held || !n.intake.ready && n.roster().onlyVoter()) {
 			return // as in askBarrier; the asker tries again. Otherwise raft itself waits
 		}
-		if answer := answerAsPair(m, n.raw.BasicStatus(), n.now()); answer != nil && n.intake.ready {
-			n.heard(m.From, r)
-			n.send(answer)
-			return
-		}
 	case pb.MsgPreVote:
 		n.noteCandidate(r)
 		n.asked = asked{r.GetFrom(), r.GetIndex()}
@@ -377,6 +372,12 @@ func (n *Node) receiveRaft(m *peer.Message) {
 		return
 	}
 	n.heard(m.From, r)
+	if r.GetType() == pb.MsgReadIndex && n.intake.ready {
+		if answer := answerAsPair(m, n.raw.BasicStatus(), n.now()); answer != nil {
+			n.send(answer)
+			return
+		}
+	}
 	if r.GetType() == pb.MsgPreVoteResp && !r.GetReject() && n.ballot.deferring {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// park waits until the process has used procsParkCPU more CPU time, or ctx ends. The kernel counts that, so an idle
+// park waits until the process has used procsParkCPU more user CPU time, or ctx ends. The kernel counts that, so an idle
 // process is not woken.
 func park(ctx context.Context) {
 	used := make(chan os.Signal, 1)
