@@ -1,12 +1,14 @@
 package follow
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 
 	"gopherwood/internal/coord/migration/zab"
 	"gopherwood/internal/coord/migration/zkdata"
@@ -85,14 +87,15 @@ func (l *link) stageTxn(txn []byte) error {
 
 // stageFor stages bytes, and makes c refer to them.
 func (l *link) stageFor(c *tree.Command, from io.WriterTo) error {
-	w := &stager{l: l, id: rand.Uint64() | 1}
+	s := &stager{l: l, id: rand.Uint64() | 1}
+	w := bufio.NewWriterSize(s, stageBytes)
 	if _, err := from.WriteTo(w); err != nil {
 		return err
 	}
-	if err := w.flush(); err != nil {
+	if err := w.Flush(); err != nil {
 		return err
 	}
-	c.Stage, c.Offset = w.id, uint64(w.size)
+	c.Stage, c.Offset = s.id, s.size
 	return nil
 }
 
@@ -100,30 +103,18 @@ func (l *link) stageFor(c *tree.Command, from io.WriterTo) error {
 type stager struct {
 	l    *link
 	id   uint64
-	size int64
-	buf  []byte
+	size uint64
 }
 
 // Write implements io.Writer.
-func (w *stager) Write(p []byte) (int, error) {
-	for rest := p; len(rest) > 0; {
-		n := min(len(rest), stageBytes-len(w.buf))
-		w.buf, rest = append(w.buf, rest[:n]...), rest[n:]
-		if len(w.buf) == stageBytes {
-			if err := w.flush(); err != nil {
-				return len(p) - len(rest), err
-			}
+func (s *stager) Write(p []byte) (n int, err error) {
+	for piece := range slices.Chunk(p, stageBytes) {
+		c := &tree.Command{Kind: tree.KindStage, Stage: s.id, Offset: s.size, Data: piece}
+		if err := s.l.proposeAndWait(c.Append(nil)); err != nil {
+			return n, err
 		}
+		s.size += uint64(len(piece))
+		n += len(piece)
 	}
-	return len(p), nil
-}
-
-func (w *stager) flush() error {
-	if len(w.buf) == 0 {
-		return nil
-	}
-	c := &tree.Command{Kind: tree.KindStage, Stage: w.id, Offset: uint64(w.size), Data: w.buf}
-	w.size += int64(len(w.buf))
-	w.buf = w.buf[:0]
-	return w.l.proposeAndWait(c.Append(nil))
+	return n, nil
 }
