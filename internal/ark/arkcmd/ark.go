@@ -1,7 +1,6 @@
 package arkcmd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -184,7 +183,12 @@ func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error 
 
 // show is emit for a text whose writing is all that can fail.
 func (s *arkShell) show(w io.Writer, v any, text func(w io.Writer)) error {
-	return s.emit(w, v, whole(text))
+	return cliutil.EmitText(w, s.json, cliutil.MarkDryRun(v, s.dryRun), func(w io.Writer) {
+		text(w)
+		if s.dryRun {
+			fmt.Fprintln(w, cliutil.DryRunNote)
+		}
+	})
 }
 
 // reporting returns the handler of a command that gets one result, and prints it as JSON or with write.
@@ -197,16 +201,6 @@ func (s *arkShell) reporting[T any](
 			return err
 		}
 		return s.show(cmd.OutOrStdout(), v, func(w io.Writer) { write(w, v) })
-	}
-}
-
-// whole gathers a text, and writes it with one call.
-func whole(text func(w io.Writer)) func(w io.Writer) error {
-	return func(w io.Writer) error {
-		var b bytes.Buffer
-		text(&b)
-		_, err := b.WriteTo(w)
-		return err
 	}
 }
 

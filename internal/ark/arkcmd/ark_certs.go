@@ -47,7 +47,7 @@ func newArkCertsCmd() *cobra.Command {
 				return err
 			}
 			text := func(w io.Writer) { writeCerts(w, args[0], files) }
-			return cliutil.Emit(cmd.OutOrStdout(), c.json, files, whole(text))
+			return cliutil.EmitText(cmd.OutOrStdout(), c.json, files, text)
 		},
 	}
 	f := cmd.Flags()

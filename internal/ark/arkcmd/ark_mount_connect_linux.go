@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"path"
 	"time"
 
@@ -86,9 +85,8 @@ func (m *mountFlags) connectFirst(ctx context.Context, c *mountedCluster, log *s
 
 // isOutage tells servers that may come up from a wrong protocol or certificate.
 func isOutage(err error) bool {
-	op, _ := errors.AsType[*net.OpError](err)
 	_, refused := errors.AsType[*wire.Refusal](err)
-	return refused && !errors.Is(err, wire.ErrForbidden) || op != nil && op.Op == "dial" || errors.Is(err, wire.ErrSilent) || routing.TimedOut(err)
+	return refused && !errors.Is(err, wire.ErrForbidden) || wire.IsUnreachable(err) || routing.TimedOut(err)
 }
 
 // serve waits until the mount has ended. It unmounts if the cluster turns out to be unusable.

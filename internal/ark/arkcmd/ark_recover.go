@@ -44,7 +44,7 @@ func newArkRecoverCmd() *cobra.Command {
 			if failure == nil {
 				text = report.String()
 			}
-			err := cliutil.Emit(cmd.OutOrStdout(), json, report, whole(func(w io.Writer) { fmt.Fprint(w, text) }))
+			err := cliutil.EmitText(cmd.OutOrStdout(), json, report, func(w io.Writer) { fmt.Fprint(w, text) })
 			return cmp.Or(failure, err)
 		},
 	}

@@ -111,7 +111,7 @@ func (s arkStatus) writeDisks(w io.Writer) {
 		}
 		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
-	_ = t.Flush() // see whole
+	_ = t.Flush() // see cliutil.EmitText
 }
 
 func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {

@@ -27,7 +27,7 @@ func (t table) row(values ...any) {
 	fmt.Fprintln(t.w, strings.Join(cells, "\t"))
 }
 
-func (t table) flush() { _ = t.w.Flush() } // see whole
+func (t table) flush() { _ = t.w.Flush() } // see cliutil.EmitText
 
 // processCells returns the user and the program of a process, which may be nil.
 func processCells(p *ark.Process) (uid, program string) {
