@@ -68,7 +68,8 @@ func Metrics(server, replica string) (string, error) {
 	p.metrics(ark)
 	p.heading(3, "Mounts")
 	p.prose("At `/metrics` of `gopherwood ark mount --metrics-address`.")
-	mount, failed := gather(fusefs.MetricCatalog)
+	oneOfEach := fusefs.Stats{Requests: map[string]fusefs.Requests{"": {}}, Errors: map[string]int64{"": 0}}
+	mount, failed := gather(oneOfEach.Collect)
 	p.metrics(mount)
 	return p.String(), errors.Join(err, failed)
 }

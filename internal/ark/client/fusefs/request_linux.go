@@ -25,7 +25,8 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 	defer cancel()
 	pid, request := in.Pid, stall{node(in), in.Opcode, ctx.Done()}
 	defer time.AfterFunc(watchEvery, func() {
-		defer m.stalls.add(new(request))()
+		number := m.stalls.add(request)
+		defer m.stalls.remove(number)
 		m.watch(ctx, signaled, pid, request.opcode)
 		cancel()
 	}).Stop()

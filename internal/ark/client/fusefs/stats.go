@@ -48,8 +48,3 @@ func (s Stats) Collect(to chan<- prometheus.Metric) {
 	emit(counter, "lost_changes_total", nil, 0, "Always 0: a mount defers no changes.")
 	emit(counter, "log_lines_dropped_total", nil, float64(logqueue.Dropped()), logqueue.DroppedHelp)
 }
-
-// MetricCatalog collects each of a mount's metrics once, for the reference documentation.
-func MetricCatalog(to chan<- prometheus.Metric) {
-	Stats{Requests: map[string]Requests{"": {}}, Errors: map[string]int64{"": 0}}.Collect(to)
-}
