@@ -163,14 +163,10 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 
 // openDisks opens all disks at once. It fails only for a mistake in the configuration.
 func (s *Server) openDisks(ctx context.Context) error {
-	var wg sync.WaitGroup
 	for _, dir := range s.cfg.Dirs {
 		s.disks = append(s.disks, newDisk(s, dir))
 	}
-	for _, d := range s.disks {
-		wg.Go(func() { d.open(ctx) })
-	}
-	wg.Wait()
+	concurrent.Each(len(s.disks), len(s.disks), func(i int) { s.disks[i].open(ctx) })
 	for _, d := range s.disks {
 		if _, ok := errors.AsType[chunkstore.ConfigError](d.Err()); ok || errors.Is(d.Err(), vfs.ErrLocked) {
 			return d.Err()

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/ark"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // destination is the file system that is written. Its methods are called concurrently, for different entries.
@@ -67,11 +68,10 @@ func (c *copier) run(ctx context.Context, roots []entry) {
 		c.destination = dryRun{c.source, c.copies, c.report}
 	}
 	if c.options.Progress != nil {
-		ctx, cancel := context.WithCancel(ctx)
-		var measuring sync.WaitGroup
-		measuring.Go(func() { measure(ctx, c.source, c.options.Follow, roots, c.report.progress) })
-		defer measuring.Wait()
-		defer cancel()
+		stop := concurrent.Start(func(ctx context.Context) {
+			measure(ctx, c.source, c.options.Follow, roots, c.report.progress)
+		})
+		defer stop()
 	}
 	w := walker{
 		source: c.source, follow: c.options.Follow,

@@ -1,7 +1,7 @@
 package database
 
 import (
-	"sync"
+	"context"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -16,22 +16,18 @@ type compactions struct {
 	engine pebble.DBForCompaction
 	busy   atomic.Bool   // a compaction is running, or is being offered
 	wake   chan struct{} // a compaction may be waiting
-	stop   chan struct{}
-	task   sync.WaitGroup
+	stop   func()
 }
 
 func newCompactions(db *DB) *compactions {
-	return &compactions{db: db, wake: make(chan struct{}, 1), stop: make(chan struct{})}
+	return &compactions{db: db, wake: make(chan struct{}, 1), stop: func() {}}
 }
 
 func (c *compactions) Register(_ int, engine pebble.DBForCompaction) { c.engine = engine }
 
-func (c *compactions) start() { c.task.Go(c.run) }
+func (c *compactions) start() { c.stop = concurrent.Start(c.run) }
 
-func (c *compactions) Unregister() {
-	close(c.stop)
-	c.task.Wait()
-}
+func (c *compactions) Unregister() { c.stop() }
 
 // TrySchedule leaves every compaction to run, which may call the engine back.
 func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
@@ -43,13 +39,8 @@ func (c *compactions) UpdateGetAllowedWithoutPermission() { c.notify() }
 
 func (c *compactions) notify() { concurrent.Notify(c.wake) }
 
-func (c *compactions) run() {
-	for {
-		select {
-		case <-c.wake:
-		case <-c.stop:
-			return
-		}
+func (c *compactions) run(ctx context.Context) {
+	for concurrent.Await(ctx, c.wake) == nil {
 		if c.db.Err() != nil || c.busy.Load() {
 			continue
 		}

@@ -12,10 +12,7 @@ import (
 type Progress struct{ last atomic.Pointer[time.Time] }
 
 // Mark records progress now.
-func (p *Progress) Mark() {
-	now := time.Now()
-	p.last.Store(&now)
-}
+func (p *Progress) Mark() { p.last.Store(new(time.Now())) }
 
 // after returns the later of t and the last progress. p may be nil.
 func (p *Progress) after(t time.Time) time.Time {

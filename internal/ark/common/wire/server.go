@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/common/codec"
 	"gopherwood/internal/platform/buffer"
 	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/sock"
 )
 
@@ -128,12 +129,10 @@ func (s *Server) Listen(l net.Listener) error {
 				return nil
 			}
 			s.Logger.Error("cannot accept connections", "err", err)
-			select {
-			case <-time.After(dialPause):
-				continue
-			case <-s.ctx.Done():
+			if !concurrent.Sleep(s.ctx, dialPause) {
 				return nil
 			}
+			continue
 		}
 		s.mu.Lock()
 		if s.closed {
@@ -154,14 +153,12 @@ func (s *Server) Listen(l net.Listener) error {
 			continue
 		}
 		s.conns[c] = struct{}{}
-		s.wg.Add(1)
+		s.wg.Go(func() { s.serve(c) })
 		s.mu.Unlock()
-		go s.serve(c)
 	}
 }
 
 func (s *Server) serve(c net.Conn) {
-	defer s.wg.Done()
 	defer func() {
 		s.mu.Lock()
 		delete(s.conns, c)
@@ -211,11 +208,7 @@ func (s *Server) handleConn(c net.Conn) error {
 		return err
 	}
 	out := newOutbox(c)
-	s.wg.Add(1)
-	go func() {
-		defer s.wg.Done()
-		out.run()
-	}()
+	s.wg.Go(out.run)
 	err = s.readRequests(in, out, &peer)
 	out.end(net.ErrClosed)
 	return err

@@ -2,7 +2,6 @@ package leader
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"gopherwood/internal/ark/common/settle"
@@ -27,11 +26,7 @@ func (s settler) run(ctx context.Context) {
 			if len(files) == 0 || s.state.Err() != nil {
 				break
 			}
-			var all sync.WaitGroup
-			for _, a := range files {
-				all.Go(func() { s.settle(ctx, a) })
-			}
-			all.Wait()
+			concurrent.Each(len(files), maxParallelSettles, func(i int) { s.settle(ctx, files[i]) })
 			from = files[len(files)-1].ID + 1
 		}
 	}
