@@ -152,21 +152,24 @@ func (c *Client) sendWrite(ctx context.Context, l namespace.Layout, index uint32
 	if at.Head() != 0 && !at.Writable() {
 		return changed, errReadOnly
 	}
-	_, err := c.callTarget(ctx, at.Head(), wire.KindWrite, w, w.Change.Data, answer, nil)
+	_, err := c.Call(ctx, at.Head(), wire.KindWrite, w, w.Change.Data, answer, nil)
 	if err != nil {
 		c.router.NoteFailedWrite(at.Head().Slot().Server())
 	}
 	return changed, err
 }
 
-// callTarget is wire.Link.Call to a target, which may be 0. The call fails when the target stops serving.
-func (c *Client) callTarget(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+// Call is wire.Link.Call to a target, which may be 0, and implements settle.Backend. The call fails when the target
+// stops serving.
+func (c *Client) Call(
+	ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte,
+) (int, error) {
 	one, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	return c.callWhileServing(one, cancel, t, k, v, data, answer, into)
 }
 
-// callWhileServing is callTarget with a context that belongs to this call, and that cancel ends.
+// callWhileServing is Call with a context that belongs to this call, and that cancel ends.
 func (c *Client) callWhileServing(one context.Context, cancel context.CancelCauseFunc, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
 	link := c.router.Server(t.Slot().Server())
 	if t == 0 || link == nil {
@@ -281,7 +284,7 @@ func (c *Client) reportMismatch(parent context.Context, t topology.TargetID, q w
 	ctx := wire.WithIdleTimeout(parent, c.readAttemptTime())
 	defer ctx.Cancel()
 	q.Unverified = false
-	_, _ = c.callTarget(ctx, t, wire.KindRead, &q, nil, nil, p) // on failure, the next read or the scrub finds it
+	_, _ = c.Call(ctx, t, wire.KindRead, &q, nil, nil, p) // on failure, the next read or the scrub finds it
 }
 
 // readAttemptTime is how long a read waits for one replica. A short Config.Timeout must leave time for another.

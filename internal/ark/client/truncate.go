@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/settle"
-	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -129,13 +128,13 @@ func (f *File) step(ctx context.Context) error {
 	case unsure:
 		a, err = f.c.Stat(ctx, f.id)
 	case a.Unsettled():
-		a, err = settle.Step(ctx, cluster{f.c}, a)
+		a, err = settle.Step(ctx, f.c, a)
 	case trims:
 		return f.trimExcess(ctx)
 	default:
 		if len(chunks) > 0 {
 			r := namespace.Range{Start: f.span(chunks[0], 0, 0).Start, End: f.span(chunks[len(chunks)-1], 0, 1).End}
-			written, err = settle.Measure(ctx, cluster{f.c}, &a, r)
+			written, err = settle.Measure(ctx, f.c, &a, r)
 		}
 		if err == nil {
 			f.adopt(a.Truncations, written)
@@ -163,11 +162,4 @@ func (f *File) adopt(truncations uint64, written []namespace.Range) {
 		}
 	}
 	f.completeEnd = min(f.completeEnd, f.end)
-}
-
-// cluster implements settle.Backend.
-type cluster struct{ *Client }
-
-func (c cluster) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
-	return c.callTarget(ctx, t, k, v, data, answer, into)
 }

@@ -54,11 +54,7 @@ func (b *backups) newest() (newest wire.StoredBackup) {
 	return newest
 }
 
-func (b *backups) serve(r *wire.Request) error {
-	p := backupPiece{request: r}
-	if err := r.Decode(&p.BackupPiece); err != nil {
-		return err
-	}
+func (b *backups) serve(r *wire.Request, p *wire.BackupPiece) error {
 	if b.s.foreign(p.FileSystem) {
 		return wire.ErrForeign
 	}
@@ -70,7 +66,7 @@ func (b *backups) serve(r *wire.Request) error {
 		return errors.New("it has no working disk")
 	}
 	select {
-	case d.backups.pieces <- p:
+	case d.backups.pieces <- backupPiece{*p, r}:
 		return nil
 	default:
 		return fmt.Errorf("the disk in %s is still busy with an earlier backup", d.dir)

@@ -58,7 +58,7 @@ func (s *Server) Serve(r *wire.Request) {
 	case wire.KindRelease:
 		err = wire.HandleExact(r, s.serveRelease)
 	case wire.KindBackup:
-		err = s.backups.serve(r)
+		err = wire.Handle(r, s.backups.serve)
 	case wire.KindIdentify:
 		s.twins.identified.Add(1)
 		r.Reply(&wire.Identity{FileSystem: s.fileSystem, Server: s.cfg.Server}, nil, nil)

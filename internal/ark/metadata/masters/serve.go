@@ -323,11 +323,9 @@ func serveOperator[Q, A any](m *Master, r *wire.Request, do func(*leader.Leader,
 	if err != nil {
 		return err
 	}
-	q := new(Q)
-	if err := r.Decode(codec.Exact{V: q}); err != nil {
-		return err
-	}
-	return m.replyAfterReadIndex(r, func() (any, error) { return do(l, q, r.Peer) })
+	return wire.HandleExact(r, func(r *wire.Request, q *Q) error {
+		return m.replyAfterReadIndex(r, func() (any, error) { return do(l, q, r.Peer) })
+	})
 }
 
 // serveStatFS replies with the total and free space for files.
