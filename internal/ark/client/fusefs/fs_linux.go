@@ -133,7 +133,7 @@ func (fs *FS) Attach(c *fusedev.Conn) {
 	go fs.m.refresh()
 }
 
-// table maps the kernel's file handle numbers to open objects.
+// table gives its values numbers, such as the kernel's file handles.
 type table[T any] struct {
 	mu   sync.RWMutex
 	last uint64
