@@ -121,7 +121,7 @@ func (d *Disk) start(ctx context.Context) error {
 	d.tasks.Go(d.blocks.punch)
 	d.tasks.Go(d.images.flushSmall)
 	d.tasks.Go(merger{d.images}.run)
-	d.tasks.Go(func() { d.sums.run(d.life.ctx.Done()) })
+	d.tasks.Go(func() { d.sums.run(d.life.ctx) })
 	d.tasks.Go(func() { d.findSlack(slack) })
 	opened := make(chan struct{})
 	d.log.order.Lock()

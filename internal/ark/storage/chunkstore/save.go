@@ -153,13 +153,8 @@ func (t *chunkTable) holdWithOriginal(k key) {
 
 // keepSaving writes the changed rows to the database whenever there are enough, until the disk is closed.
 func (t *chunkTable) keepSaving() {
-	for {
-		select {
-		case <-t.saveDue:
-			_ = t.save(context.Background()) // the database keeps the error
-		case <-t.life.ctx.Done():
-			return
-		}
+	for concurrent.Await(t.life.ctx, t.saveDue) == nil {
+		_ = t.save(context.Background()) // the database keeps the error
 	}
 }
 

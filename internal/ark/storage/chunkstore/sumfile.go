@@ -1,12 +1,12 @@
 package chunkstore
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"io/fs"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/platform/concurrent"
@@ -98,21 +98,11 @@ func (s *sumFiles) refresh(i *item, pages []uint32) {
 	}
 }
 
-// run writes what is queued, until closed.
-func (s *sumFiles) run(closed <-chan struct{}) {
+// run writes what is queued, until ctx ends.
+func (s *sumFiles) run(ctx context.Context) {
 	defer s.flush()
-	for {
-		select {
-		case <-s.wake:
-		case <-closed:
-			return
-		}
-		select {
-		case <-time.After(sumFlushInterval):
-			s.flush()
-		case <-closed:
-			return
-		}
+	for concurrent.Await(ctx, s.wake) == nil && concurrent.Sleep(ctx, sumFlushInterval) {
+		s.flush()
 	}
 }
 
