@@ -110,6 +110,10 @@ func (w *writer) purge(through int64) error {
 	if err := w.sync(); err != nil && (!errors.Is(err, errLowDisk) || w.held.agenda().queued > 0) {
 		return err
 	}
+	if len(w.segments) > 0 {
+		w.keepPosition() // in a segment that stays without values, which a downgrade does not delete
+		w.finishActive()
+	}
 	return nil
 }
 

@@ -154,6 +154,26 @@ func TestPurgeRemovesValues(t *testing.T) {
 	}
 }
 
+// A server that knows only version 1 deletes the other segments. Without a position it would record the purged changes
+// again from its log.
+func TestPurgeLeavesItsPositionInVersion1(t *testing.T) {
+	o := newOverwriter(t, 1, Options{})
+	o.set(5)
+	o.must(o.PurgeAt(o.txns[3].TimeMs, o.nowMs))
+	o.set(1)
+	for _, file := range o.segmentFiles() {
+		stored, err := vfs.ReadFile(o.mem, file, 1<<20)
+		o.must(err)
+		if le.Uint32(stored[len(segmentMagic):]) != 1 {
+			o.must(o.mem.Remove(file))
+		}
+	}
+	o.open()
+	if p := o.Position(); p.Index != 5 {
+		t.Errorf("the position is %+v", p)
+	}
+}
+
 func TestRewriteStoresEachValueOnce(t *testing.T) {
 	o := newOverwriter(t, 1, Options{})
 	o.set(7)
