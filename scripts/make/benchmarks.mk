@@ -6,7 +6,7 @@
 bench: ## Go benchmarks of every package, or of PACKAGES
 	go test -run '^$$' -bench . -benchmem $(or $(PACKAGES),./...)
 
-compare: $(JAVA)/lib.stamp ## benchmark three servers beside ZooKeeper and etcd (26 minutes): ARGS='-r .' runs only large values, TLS, watches, idling and tools (six minutes); ARGS='-h' lists the flags
+compare: $(JAVA)/lib.stamp ## benchmark three servers beside ZooKeeper and etcd (half an hour): ARGS='-r .' runs only large values, TLS, watches, idling and tools (ten minutes); ARGS='-h' lists the flags
 	go -C scripts/etcd build -o $(abspath $(CACHE))/etcd/load .
 	go -C scripts/etcd build -o $(abspath $(CACHE))/etcd/etcd go.etcd.io/etcd/server/v3
 	scripts/compare -t 4 -e $(CACHE)/etcd $(ARGS)

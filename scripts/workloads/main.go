@@ -26,7 +26,7 @@ type options struct {
 	setup      string
 	list       bool
 	header     bool
-	jvmWarmup  time.Duration
+	firstLoad  time.Duration
 	gopherwood ensemble
 	zookeeper  ensemble
 }
@@ -51,7 +51,7 @@ func parseFlags() *options {
 	flag.IntVar(&o.rounds, "rounds", 3, "measured rounds on each ensemble")
 	flag.DurationVar(&o.length, "length", 700*time.Millisecond, "least length of a round")
 	flag.DurationVar(&o.warmup, "warmup", 2*time.Second, "unmeasured load on ZooKeeper before each workload")
-	flag.DurationVar(&o.jvmWarmup, "jvm-warmup", 20*time.Second, "small sets and gets on ZooKeeper at the start")
+	flag.DurationVar(&o.firstLoad, "first-load", 20*time.Second, "small sets and gets on each system at the start")
 	flag.StringVar(&o.binary, "binary", "gopherwood", "the `program` whose commands are measured")
 	flag.Func("ca", "PEM `file` that verifies the TLS ports", o.trust)
 	o.gopherwood.addFlags("gopherwood")
@@ -83,8 +83,8 @@ func run(o *options, out io.Writer) error {
 	if err := errors.Join(o.gopherwood.inspect(o.setup), o.zookeeper.inspect(o.setup)); err != nil {
 		return err
 	}
-	if err := o.warmUpJVM(&o.zookeeper, o.setup, o.jvmWarmup); err != nil {
-		return fmt.Errorf("warming up ZooKeeper: %w", err)
+	if err := errors.Join(o.warmUpServers(&o.gopherwood), o.warmUpServers(&o.zookeeper)); err != nil {
+		return fmt.Errorf("warming up: %w", err)
 	}
 	if o.header {
 		fmt.Fprint(out, tableHeader)

@@ -29,13 +29,14 @@ func (f *fixture) warmUp(prepare preparation, length time.Duration) (round, erro
 	return r, nil
 }
 
-// warmUpJVM has the JVM compile the code that all requests share, with small sets and gets from many sessions.
-func (p *plan) warmUpJVM(e *ensemble, setup string, length time.Duration) error {
-	if length <= 0 {
+// warmUpServers runs small sets and gets from many sessions. The JVM compiles the code that all requests share, and
+// Gopherwood allocates the log segments that it reuses from then on.
+func (o *options) warmUpServers(e *ensemble) error {
+	if o.firstLoad <= 0 {
 		return nil
 	}
-	f := p.newFixture(e, setup)
-	_, err := f.warmUp(setsAndGets, length)
+	f := o.newFixture(e, o.setup)
+	_, err := f.warmUp(setsAndGets, o.firstLoad)
 	return errors.Join(err, f.remove())
 }
 
