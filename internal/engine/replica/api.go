@@ -338,14 +338,13 @@ func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
 // Sync waits until everything that was committed anywhere before the call is applied here.
 func (r *Replica) Sync(ctx context.Context) error {
 	f, began := &r.freshness, r.published.now()
-	var ticket uint64
 	if f.leaseLeft() <= duration(node.ReadLeaseMs)/3 { // then the loop extends it, if there is one
-		ticket = f.tickets.Add(1)
-		r.wakeLoop()
-	}
-	for s := f.served.Load(); s.ticket < ticket; s = f.served.Load() {
+		round := f.next.Load()
+		if !round.wanted.Swap(true) {
+			r.wakeLoop()
+		}
 		select {
-		case <-s.replaced:
+		case <-round.done:
 		case <-r.ctx.Done():
 			return ErrClosed
 		case <-ctx.Done():

@@ -13,15 +13,28 @@ type freshness struct {
 	asOf  atomic.Int64 // plus one; 0: it never was
 	asked atomic.Int64 // when Staleness was last called, plus one; 0: never
 
-	tickets atomic.Uint64 // calls of Sync, ever
-	served  atomic.Pointer[served]
 	lease   atomic.Pointer[time.Time] // until when the state has every commit; nil while the loop is at work
+	next    atomic.Pointer[syncRound] // the round that calls of Sync join
+	started []*syncRound              // oldest first; only for the loop goroutine, like ticket
+	ticket  uint64                    // of the last round that was started
 }
 
-// served says which calls of Sync may return. They only watch it, so one that gives up leaves nothing behind.
-type served struct {
-	ticket   uint64        // the highest
-	replaced chan struct{} // closed when there is a higher one
+// maxSyncRounds bounds the rounds that wait for a quorum or the state machine. Later calls of Sync share the next one.
+const maxSyncRounds = 1024
+
+// A syncRound answers the calls of Sync that joined it before it started. One that gives up leaves nothing behind.
+type syncRound struct {
+	wanted atomic.Bool
+	done   chan struct{}
+}
+
+// startRound starts the next round if a call waits for it, and returns the highest ticket. Loop goroutine.
+func (f *freshness) startRound() uint64 {
+	if f.next.Load().wanted.Load() && len(f.started) < maxSyncRounds {
+		f.started = append(f.started, f.next.Swap(&syncRound{done: make(chan struct{})}))
+		f.ticket++
+	}
+	return f.ticket
 }
 
 // update takes what the node knows after a Flush, whose clocks were read at now. Loop goroutine.
@@ -34,9 +47,9 @@ func (f *freshness) update(n *node.Node, now time.Time) {
 		return
 	}
 	f.advance(duration(monoMs))
-	if was := f.served.Load(); ticket > was.ticket {
-		f.served.Store(&served{ticket, make(chan struct{})})
-		close(was.replaced)
+	for f.ticket-uint64(len(f.started)) < ticket {
+		close(f.started[0].done)
+		f.started = f.started[1:]
 	}
 }
 

@@ -31,7 +31,7 @@ func (r *Replica) loop() {
 		runtime.Gosched()            // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
 		takeTicks(r, pacer.due())
 		r.inbox.take(&work)
-		ticket := r.freshness.tickets.Load()
+		ticket := r.freshness.startRound()
 		r.readClock() // after take, so that no message seems to have arrived before it was sent
 		for _, m := range work.messages {
 			if body, ok := m.Notice(peer.TopicList); ok {

@@ -123,7 +123,7 @@ func Start(cfg Config, state StateMachine) (*Replica, error) {
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.terms.ctx, r.published.base = r.ctx, time.Now()
-	r.freshness.served.Store(&served{replaced: make(chan struct{})})
+	r.freshness.next.Store(&syncRound{done: make(chan struct{})})
 	r.inbox.init()
 	r.writer.init()
 	if cfg.Observer != nil {

@@ -46,7 +46,7 @@ func TestSyncDoesNotWaitForLaterCommits(t *testing.T) {
 	}
 	synced := make(chan error, 1)
 	go func() { synced <- s.r.Sync(within(t)) }()
-	poll.Until(t, "Sync was called", func() bool { return s.r.freshness.tickets.Load() > 0 })
+	poll.Until(t, "Sync was called", func() bool { return s.r.freshness.next.Load().wanted.Load() })
 	resume()
 	if err := receive(t, synced); err != nil {
 		t.Errorf("beside a command that was not committed before it: %v", err)
@@ -84,6 +84,38 @@ func TestAbandonedSyncsHoldNothing(t *testing.T) {
 		t.Errorf("Barrier: %v", err)
 	}
 	s.want(0, 0)
+}
+
+func TestSyncAfterManyRoundsWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	servers := storeEnsemble(t, 2)
+	s, other := servers[0].start(), servers[1].start()
+	s.add(1)
+	if err := other.r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	var started int
+	for range 2 * maxSyncRounds {
+		if err := s.r.Sync(ended); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
+		var err error
+		started, err = ask(within(t), s.r, func() int { return len(s.r.freshness.started) })
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if started != maxSyncRounds {
+		t.Fatalf("%d rounds wait, want %d", started, maxSyncRounds)
+	}
+	synced := make(chan error, 1)
+	go func() { synced <- s.r.Sync(within(t)) }()
+	other.start()
+	if err := receive(t, synced); err != nil {
+		t.Errorf("once there is a quorum: %v", err)
+	}
 }
 
 // drain waits until r has applied what was committed anywhere, and its own commands.
