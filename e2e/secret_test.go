@@ -224,23 +224,38 @@ func unpackZstd(t *testing.T, data []byte) []byte {
 	}
 }
 
-// unpackJournal decompresses the blocks of history (docs/format/history.md). It finds them by their checksums at any offset, so
-// also those that no index names.
-func unpackJournal(data []byte) (out []byte) {
-	const fixedHeader = 80
-	if !bytes.HasPrefix(data, []byte("GWHISTRY")) {
+// unpackJournal decompresses the records and values of history (docs/format/history.md). It finds the blocks by their
+// checksums at any offset, so also those that no index names.
+func unpackJournal(file []byte) (out []byte) {
+	const fixedHeader, placeSize = 80, 44
+	if !bytes.HasPrefix(file, []byte("GWHISTRY")) {
 		return nil
 	}
-	for table := crc32.MakeTable(crc32.Castagnoli); len(data) >= fixedHeader; data = data[1:] {
-		field := func(offset int) int64 { return int64(binary.LittleEndian.Uint32(data[offset:])) }
-		header := fixedHeader + 16*field(4) + 8*field(8)
-		end := header + field(16)
-		if end > int64(len(data)) || field(16) >= field(12) || int64(crc32.Checksum(data[4:header], table)) != field(0) {
+	table := crc32.MakeTable(crc32.Castagnoli)
+	matches := func(data []byte, offset, length, checksum int64) bool {
+		return offset+length <= int64(len(data)) && int64(crc32.Checksum(data[offset:offset+length], table)) == checksum
+	}
+	unpack := func(data []byte, offset, stored, length, checksum int64) {
+		if stored < length && matches(data, offset, stored, checksum) {
+			plain, _ := s2.Decode(nil, data[offset:offset+stored]) // its checksum is right
+			out = append(out, plain...)
+		}
+	}
+	for data := file; len(data) >= fixedHeader; data = data[1:] {
+		field := func(offset int64) int64 { return int64(binary.LittleEndian.Uint32(data[offset:])) }
+		words, values := field(8)&0xffff, field(8)>>16
+		filterEnd := fixedHeader + 16*field(4) + 8*words
+		header := filterEnd + min(values, 1)*4 + values*placeSize
+		if !matches(data, 4, header-4, field(0)) {
 			continue
 		}
-		if payload := data[header:end]; int64(crc32.Checksum(payload, table)) == field(20) {
-			records, _ := s2.Decode(nil, payload) // its checksum is right
-			out = append(out, records...)
+		payload := header
+		if values > 0 {
+			payload += field(filterEnd)
+		}
+		unpack(data, payload, field(16), field(12), field(20))
+		for place := header - values*placeSize; place < header; place += placeSize {
+			unpack(file, field(place+24), field(place+36), field(place+32), field(place+40))
 		}
 	}
 	return out
