@@ -34,7 +34,6 @@ type call struct {
 	watch    *Watch         // to register when the answer comes, or nil
 	remove   zk.WatcherType // watches to forget when the answer comes, or 0
 	auth     Auth           // of OpAuth
-	prologue bool           // an identity proved again on a new connection: nobody waits for the answer
 	internal bool           // the client's own: it weighs nothing and nobody waits
 	asksAge  bool           // whether the server knows newer operations (older.go)
 
@@ -45,10 +44,9 @@ type call struct {
 	abandoned bool // the caller has gone; the answer is dropped
 
 	// written before done is closed
-	done    chan struct{}
-	body    []byte // what follows the reply's header
-	err     error  // zk.Code, ErrClosed; nil when the server said OK
-	unknown bool   // OutcomeUnknown of the error
+	done chan struct{}
+	body []byte // what follows the reply's header
+	err  error  // an *Error; nil when the server said OK
 }
 
 const (
@@ -141,14 +139,14 @@ func (c *Client) kick() { concurrent.Notify(c.wake) }
 func (c *Client) await(ctx context.Context, k *call) error {
 	select {
 	case <-k.done:
-		return k.result()
+		return k.err
 	case <-ctx.Done():
 	}
 	c.mu.Lock()
 	if k.state == callFinished { // meanwhile; what it came to is about to be there
 		c.mu.Unlock()
 		<-k.done
-		return k.result()
+		return k.err
 	}
 	k.abandoned = true
 	sent := k.state == callSent
@@ -164,31 +162,22 @@ func (c *Client) await(ctx context.Context, k *call) error {
 	return k.fail(ctx.Err(), sent && !k.again)
 }
 
-// result is the error of a call that is done, or nil if its body is the answer.
-func (k *call) result() error {
-	if k.err != nil {
-		return k.fail(k.err, k.unknown)
-	}
-	return nil
-}
-
 // fail wraps a cause into the call's *Error.
 func (k *call) fail(cause error, unknown bool) error {
 	return &Error{Op: opName(k.op), Path: k.path, Cause: cause, OutcomeUnknown: unknown}
 }
 
-// finish ends the call. The caller holds no lock; the call is in no queue any more.
-func (c *Client) finish(k *call, body []byte, err error) {
+// finish ends the call, which has failed unless cause is nil. The caller holds no lock; the call is in no queue.
+func (c *Client) finish(k *call, cause error, unknown bool) {
 	c.pending.Release(c.weight(k))
-	k.body, k.err = body, err
+	if cause != nil {
+		k.err = k.fail(cause, unknown)
+	}
 	close(k.done)
 }
 
 // abort is finish for a call that gets no answer. Only what may be sent twice is ever queued again.
-func (c *Client) abort(k *call, err error) {
-	k.unknown = k.sends > 0 && !k.again
-	c.finish(k, nil, err)
-}
+func (c *Client) abort(k *call, err error) { c.finish(k, err, k.sends > 0 && !k.again) }
 
 // callQueue is a first-in first-out queue that reuses its space.
 type callQueue struct {

@@ -77,7 +77,7 @@ func (c *Client) takeBatch(b []byte) []byte {
 	var refused []*call
 	defer func() {
 		for _, k := range refused {
-			c.finish(k, nil, errOldServer)
+			c.finish(k, errOldServer, false)
 		}
 	}()
 	c.mu.Lock()
@@ -194,14 +194,14 @@ func (c *Client) replied(h *wire.ReplyHeader, body []byte) error {
 		c.kick()
 	}
 	if k.watch != nil && !k.abandoned {
-		c.watches.register(k.watch, k.op, h.Err)
+		c.watches.register(k.watch, h.Err)
 	}
 	if k.remove != 0 && h.Err == zk.OK {
 		c.watches.end(k.fullPath, k.remove, ErrWatchRemoved)
 	}
-	k.state = callFinished
+	k.state, k.body = callFinished, body
 	c.mu.Unlock()
-	c.finish(k, body, h.Err.Err())
+	c.finish(k, h.Err.Err(), false)
 	if k.op == zk.OpCloseSession && h.Err == zk.OK {
 		return ErrClosed
 	}
@@ -218,11 +218,11 @@ func (c *Client) authenticated(cn *conn, code zk.Code) error {
 		return errors.New("client: the server sent an unsolicited authentication reply")
 	}
 	k.state = callFinished
-	if code == zk.OK && !k.prologue && !slices.ContainsFunc(c.auth, k.auth.equal) {
+	if code == zk.OK && !slices.ContainsFunc(c.auth, k.auth.equal) {
 		c.auth = append(c.auth, k.auth)
 	}
 	c.mu.Unlock()
-	if k.prologue {
+	if k.internal { // it is of the prologue
 		if code != zk.OK {
 			return fmt.Errorf("scheme %s: %w", k.auth.Scheme, zk.ErrAuthFailed)
 		}
@@ -231,7 +231,7 @@ func (c *Client) authenticated(cn *conn, code zk.Code) error {
 		}
 		return nil
 	}
-	c.finish(k, nil, code.Err())
+	c.finish(k, code.Err(), false)
 	return nil
 }
 
@@ -249,9 +249,7 @@ func (c *Client) notified(h *wire.ReplyHeader, body []byte) error {
 	ev := Event{Type: e.Type, Path: c.local(e.Path), Zxid: max(h.Zxid, 0)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, path := range c.watches.fire(e.Path, ev) {
-		c.forgetRemoteLocked(path)
-	}
+	c.watches.fire(e.Path, ev)
 	return nil
 }
 
@@ -266,8 +264,6 @@ func (c *Client) rearmed(cn *conn, code zk.Code) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, path := range c.watches.tellPersistent() {
-		c.forgetRemoteLocked(path)
-	}
+	c.watches.tellPersistent()
 	return nil
 }

@@ -68,7 +68,7 @@ func (c *Client) Get(ctx context.Context, path string) ([]byte, zk.Stat, error) 
 
 // GetW is Get, and watches the node's data and existence. There is a Watch only without an error.
 func (c *Client) GetW(ctx context.Context, path string) ([]byte, zk.Stat, *Watch, error) {
-	w := c.newWatch(path, true)
+	w := c.newWatch(path, kindData)
 	r, err := run(ctx, c, c.getOp(path, w))
 	if err != nil {
 		return nil, zk.Stat{}, nil, err
@@ -97,18 +97,15 @@ func (c *Client) Exists(ctx context.Context, path string) (zk.Stat, bool, error)
 // ExistsW is Exists, and watches the node: its data and deletion if it is there, its creation if it is not. There is a
 // Watch only without an error.
 func (c *Client) ExistsW(ctx context.Context, path string) (zk.Stat, bool, *Watch, error) {
-	return c.exists(ctx, path, c.newWatch(path, true))
+	return c.exists(ctx, path, c.newWatch(path, kindExist))
 }
 
 func (c *Client) exists(ctx context.Context, path string, w *Watch) (zk.Stat, bool, *Watch, error) {
 	stat, err := run(ctx, c, c.existsOp(path, w))
-	if isCode(err, zk.ErrNoNode) {
-		return zk.Stat{}, false, w, nil
-	}
-	if err != nil {
+	if err != nil && !isCode(err, zk.ErrNoNode) {
 		return zk.Stat{}, false, nil, err
 	}
-	return stat, true, w, nil
+	return stat, err == nil, w, nil
 }
 
 func (c *Client) existsOp(path string, w *Watch) op[zk.Stat] {
@@ -140,7 +137,7 @@ func (c *Client) Children(ctx context.Context, path string) ([]string, zk.Stat, 
 // ChildrenW is Children, and watches the list of children and the node's deletion. There is a Watch only without an
 // error.
 func (c *Client) ChildrenW(ctx context.Context, path string) ([]string, zk.Stat, *Watch, error) {
-	l, w := c.newListing(path, 0), c.newWatch(path, true)
+	l, w := c.newListing(path, 0), c.newWatch(path, kindChild)
 	l.watch = w
 	names, stat, err := l.all(ctx)
 	if err != nil {

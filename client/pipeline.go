@@ -25,8 +25,7 @@ func (c *Client) Pipeline() *Pipeline { return &Pipeline{c: c} }
 
 // Pending is a call whose answer may not have come yet.
 type Pending[T any] struct {
-	op  op[T]
-	err error // it was never submitted
+	op op[T]
 
 	timeout time.Duration // of each Wait; 0: none
 }
@@ -37,10 +36,6 @@ func (p *Pending[T]) Done() <-chan struct{} { return p.op.call.done }
 // Wait is the answer. A context that ends stops the waiting, not the request: its error says OutcomeUnknown for a
 // write. Wait may be called again.
 func (p *Pending[T]) Wait(ctx context.Context) (T, error) {
-	var zero T
-	if p.err != nil {
-		return zero, p.err
-	}
 	if !concurrent.IsClosed(p.Done()) {
 		if p.timeout > 0 {
 			var cancel context.CancelFunc
@@ -48,10 +43,10 @@ func (p *Pending[T]) Wait(ctx context.Context) (T, error) {
 			defer cancel()
 		}
 		if concurrent.Await(ctx, p.Done()) != nil {
-			return zero, p.op.call.fail(ctx.Err(), !p.op.call.again)
+			return p.op.read(p.op.call.fail(ctx.Err(), !p.op.call.again))
 		}
 	}
-	return p.op.read(p.op.call.result())
+	return p.op.read(p.op.call.err)
 }
 
 // start submits an operation of a pipeline.
@@ -67,11 +62,11 @@ func begin[T any](ctx context.Context, c *Client, o op[T]) *Pending[T] {
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	err := c.submit(ctx, o.call)
-	if err != nil {
+	if err := c.submit(ctx, o.call); err != nil {
+		o.call.err = err
 		close(o.call.done)
 	}
-	return &Pending[T]{op: o, err: err, timeout: c.opts.RequestTimeout}
+	return &Pending[T]{op: o, timeout: c.opts.RequestTimeout}
 }
 
 // Create is Client.Create2 without waiting.

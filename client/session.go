@@ -200,9 +200,7 @@ func (c *Client) handshake(nc net.Conn, resp *wire.ConnectResponse) error {
 	}
 	b, mark := wire.BeginFrame(nil)
 	b = req.Append(b)
-	if err := wire.EndFrame(b, mark); err != nil {
-		return err
-	}
+	_ = wire.EndFrame(b, mark) // it is short
 	frame, err := exchange(nc, b, connectResponseBytes)
 	if err != nil {
 		return err
@@ -252,8 +250,7 @@ func (c *Client) granted(nc net.Conn, server string, resp *wire.ConnectResponse)
 	for _, a := range c.auth {
 		k := authCall(a)
 		k.setXid(zk.XidAuth)
-		k.prologue = true
-		k.state = callSent
+		k.internal, k.abandoned = true, true
 		cn.prologue = append(cn.prologue, k.frame...)
 		c.auths.push(k)
 		cn.proving++
@@ -284,7 +281,6 @@ func (c *Client) dropped(cn *conn, err error) {
 	queued := c.queue.take() // they go back behind those that were sent
 	for _, k := range append(c.auths.take(), c.sent.take()...) {
 		switch {
-		case k.prologue:
 		case k.abandoned, k.pipe != nil, !k.again, k.sends >= maxSends:
 			failed = append(failed, k)
 			k.state = callFinished
@@ -324,7 +320,6 @@ func (c *Client) end(err error) {
 	c.mu.Lock()
 	c.endErr = err
 	failed := slices.Concat(c.auths.take(), c.sent.take(), c.queue.take())
-	failed = slices.DeleteFunc(failed, func(k *call) bool { return k.prologue })
 	for _, k := range failed {
 		k.state = callFinished
 	}

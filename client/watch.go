@@ -22,21 +22,20 @@ type Watch struct {
 	c        *Client
 	path     string // as the caller gave it
 	fullPath string
-	oneShot  bool
 	events   chan Event
 
 	// guarded by Client.mu
-	kind watchKind // known when registered
+	kind watchKind // kindExist becomes kindData if the node exists
 	over bool      // events is closed
 	err  error
 }
 
-func (c *Client) newWatch(path string, oneShot bool) *Watch {
-	size := c.opts.WatchBuffer
-	if oneShot {
-		size = 1
+func (c *Client) newWatch(path string, kind watchKind) *Watch {
+	size := 1
+	if kind == kindPersistent || kind == kindRecursive {
+		size = c.opts.WatchBuffer
 	}
-	return &Watch{c: c, path: path, fullPath: c.full(path), oneShot: oneShot, events: make(chan Event, size)}
+	return &Watch{c: c, path: path, fullPath: c.full(path), kind: kind, events: make(chan Event, size)}
 }
 
 // Path is the path that is watched.
@@ -79,36 +78,21 @@ func (w *Watch) Stop() {
 	w.c.mu.Lock()
 	defer w.c.mu.Unlock()
 	if !w.over {
-		w.c.watches.remove(w)
-		w.endLocked(nil)
-		w.c.forgetRemoteLocked(w.fullPath)
+		w.dropLocked(nil)
 	}
 }
 
-// endLocked closes the channel. The watch must be in no set any more, or in one that is thrown away.
+// dropLocked ends a watch that the server still has.
+func (w *Watch) dropLocked(err error) {
+	w.c.watches.remove(w)
+	w.endLocked(err)
+	w.c.forgetRemoteLocked(w.fullPath)
+}
+
+// endLocked closes the channel of a watch that has just been taken out of the set.
 func (w *Watch) endLocked(err error) {
-	if w.over {
-		return
-	}
 	w.over, w.err = true, err
 	close(w.events)
-}
-
-// offerLocked hands an event over and says whether the watch goes on.
-func (w *Watch) offerLocked(e Event) bool {
-	if w.over {
-		return false
-	}
-	select {
-	case w.events <- e:
-	default:
-		w.endLocked(ErrWatchOverflow)
-		return false
-	}
-	if w.oneShot {
-		w.endLocked(nil)
-	}
-	return !w.oneShot
 }
 
 // forgetRemoteLocked asks the server to drop its watches on a path that no local watch is on any more. It leaves them
@@ -134,11 +118,11 @@ func (c *Client) forgetRemoteLocked(fullPath string) {
 // node's creation, data, deletion and list of children; zk.AddWatchPersistentRecursive creation, data and deletion of
 // the node and of all nodes below it. Needs a server of 3.6 or later. There is a Watch only without an error.
 func (c *Client) AddWatch(ctx context.Context, path string, mode zk.AddWatchMode) (*Watch, error) {
-	w := c.newWatch(path, false)
-	w.kind = kindPersistent
+	kind := kindPersistent
 	if mode == zk.AddWatchPersistentRecursive {
-		w.kind = kindRecursive
+		kind = kindRecursive
 	}
+	w := c.newWatch(path, kind)
 	k := c.request(zk.OpAddWatch, path, &wire.AddWatchRequest{Path: c.full(path), Mode: mode}, len(c.chroot))
 	k.again, k.watch = true, w
 	if _, err := run(ctx, c, op[struct{}]{k, nothing}); err != nil {

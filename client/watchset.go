@@ -39,36 +39,26 @@ var selectedBy = map[zk.WatcherType][]watchKind{
 
 // watchSet is the client's live watches by kind and full path. It has no lock; Client.mu guards it.
 // A path is in a map only with at least one watch, and no watch in the set is over.
-type watchSet struct {
-	byKind [watchKinds]map[string][]*Watch
-}
-
-func (s *watchSet) add(w *Watch, kind watchKind) {
-	w.kind = kind
-	if s.byKind[kind] == nil {
-		s.byKind[kind] = make(map[string][]*Watch)
-	}
-	s.byKind[kind][w.fullPath] = append(s.byKind[kind][w.fullPath], w)
-}
+type watchSet [watchKinds]map[string][]*Watch
 
 // register puts a watch where the answer to its request says: exists watches a node that is there for its data, one
 // that is missing for its creation; the others leave a watch only on success.
-func (s *watchSet) register(w *Watch, op zk.OpCode, code zk.Code) {
+func (s *watchSet) register(w *Watch, code zk.Code) {
 	switch {
-	case op == zk.OpExists && code == zk.ErrNoNode:
-		s.add(w, kindExist)
+	case w.kind == kindExist && code == zk.ErrNoNode:
 	case code != zk.OK:
-	case op == zk.OpExists, op == zk.OpGetData:
-		s.add(w, kindData)
-	case op == zk.OpGetChildren2:
-		s.add(w, kindChild)
-	case op == zk.OpAddWatch:
-		s.add(w, w.kind)
+		return
+	case w.kind == kindExist:
+		w.kind = kindData
 	}
+	if s[w.kind] == nil {
+		s[w.kind] = make(map[string][]*Watch)
+	}
+	s[w.kind][w.fullPath] = append(s[w.kind][w.fullPath], w)
 }
 
 func (s *watchSet) remove(w *Watch) {
-	m := s.byKind[w.kind]
+	m := s[w.kind]
 	list := slices.DeleteFunc(m[w.fullPath], func(x *Watch) bool { return x == w })
 	if len(list) == 0 {
 		delete(m, w.fullPath)
@@ -79,62 +69,58 @@ func (s *watchSet) remove(w *Watch) {
 
 // has says whether any watch is on exactly this path.
 func (s *watchSet) has(fullPath string) bool {
-	return slices.ContainsFunc(s.byKind[:], func(m map[string][]*Watch) bool { return len(m[fullPath]) > 0 })
+	return slices.ContainsFunc(s[:], func(m map[string][]*Watch) bool { return len(m[fullPath]) > 0 })
 }
 
 // take empties one path of one kind.
 func (s *watchSet) take(kind watchKind, fullPath string) []*Watch {
-	list := s.byKind[kind][fullPath]
-	delete(s.byKind[kind], fullPath)
+	list := s[kind][fullPath]
+	delete(s[kind], fullPath)
 	return list
 }
 
-// fire hands the event to those whom it concerns (ZKWatchManager.materialize). It returns the paths on which a
-// persistent watch ended because it was full.
-func (s *watchSet) fire(fullPath string, e Event) (ended []string) {
+// fire hands the event to those whom it concerns (ZKWatchManager.materialize).
+func (s *watchSet) fire(fullPath string, e Event) {
 	once := firedBy[e.Type]
 	if once == nil { // a type that no request of this client brings about
-		return nil
+		return
 	}
 	for _, kind := range once {
 		for _, w := range s.take(kind, fullPath) {
-			w.offerLocked(e)
+			w.events <- e // it has room for its only event
+			w.endLocked(nil)
 		}
 	}
-	ended = s.offer(ended, kindPersistent, fullPath, e)
-	if e.Type == zk.EventNodeChildrenChanged || len(s.byKind[kindRecursive]) == 0 {
-		return ended
+	s.offer(kindPersistent, fullPath, e)
+	if e.Type == zk.EventNodeChildrenChanged || len(s[kindRecursive]) == 0 {
+		return
 	}
 	for p := fullPath; ; p = zk.Parent(p) {
-		ended = s.offer(ended, kindRecursive, p, e)
+		s.offer(kindRecursive, p, e)
 		if p == zk.Root {
-			return ended
+			return
 		}
 	}
 }
 
-// offer hands the event to the persistent watches of one kind on one path, and appends the path to ended for each that
-// was full.
-func (s *watchSet) offer(ended []string, kind watchKind, fullPath string, e Event) []string {
-	for _, w := range slices.Clone(s.byKind[kind][fullPath]) {
-		if !w.offerLocked(e) {
-			s.remove(w)
-			ended = append(ended, fullPath)
+// offer hands the event to the persistent watches of one kind on one path, and ends those that are full.
+func (s *watchSet) offer(kind watchKind, fullPath string, e Event) {
+	for _, w := range slices.Clone(s[kind][fullPath]) {
+		select {
+		case w.events <- e:
+		default:
+			w.dropLocked(ErrWatchOverflow)
 		}
 	}
-	return ended
 }
 
-// tellPersistent gives every persistent watch the event that says that others may have been missed. It returns as fire
-// does.
-func (s *watchSet) tellPersistent() (ended []string) {
+// tellPersistent gives every persistent watch the event that says that others may have been missed.
+func (s *watchSet) tellPersistent() {
 	for _, kind := range []watchKind{kindPersistent, kindRecursive} {
 		for _, fullPath := range s.paths(kind) {
-			e := Event{Type: zk.EventNone, Path: s.byKind[kind][fullPath][0].path}
-			ended = s.offer(ended, kind, fullPath, e)
+			s.offer(kind, fullPath, Event{Type: zk.EventNone, Path: s[kind][fullPath][0].path})
 		}
 	}
-	return ended
 }
 
 // end ends the watches of one path that a removeWatches request selects.
@@ -148,7 +134,7 @@ func (s *watchSet) end(fullPath string, t zk.WatcherType, err error) {
 
 // endAll ends every watch.
 func (s *watchSet) endAll(err error) {
-	for _, byPath := range s.byKind {
+	for _, byPath := range s {
 		for fullPath := range byPath {
 			s.end(fullPath, zk.WatcherAny, err)
 		}
@@ -156,20 +142,20 @@ func (s *watchSet) endAll(err error) {
 }
 
 func (s *watchSet) paths(kind watchKind) []string {
-	return slices.Sorted(maps.Keys(s.byKind[kind]))
+	return slices.Sorted(maps.Keys(s[kind]))
 }
 
 // appendRearm appends the setWatches requests that arm all watches again, and says how many there are. Servers before
 // 3.6 know only the older request, which is used as long as no watch is persistent.
 func (s *watchSet) appendRearm(b []byte, zxid int64) ([]byte, int) {
 	requests := 0
-	var batch [watchKinds][]string
-	size := 0
+	empty := [watchKinds][]string{{}, {}, {}, {}, {}} // a null vector is not what clients send
+	batch, size := empty, 0
 	flush := func() {
 		if size > 0 {
 			b = appendSetWatches(b, zxid, &batch)
 			requests++
-			batch, size = [watchKinds][]string{}, 0
+			batch, size = empty, 0
 		}
 	}
 	for kind := range watchKinds {
@@ -185,11 +171,6 @@ func (s *watchSet) appendRearm(b []byte, zxid int64) ([]byte, int) {
 }
 
 func appendSetWatches(b []byte, zxid int64, batch *[watchKinds][]string) []byte {
-	for kind := range batch {
-		if batch[kind] == nil {
-			batch[kind] = []string{} // a null vector is not what clients send
-		}
-	}
 	req := wire.SetWatches2{
 		SetWatches: wire.SetWatches{
 			RelativeZxid: zxid,
