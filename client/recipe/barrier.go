@@ -19,8 +19,10 @@ type Barrier struct {
 
 // Set raises the barrier. It does nothing if the barrier is already set.
 func (b *Barrier) Set(ctx context.Context) error {
-	err := retry(b.Client, func() error { return createNode(ctx, b.Client, b.Path, nil, b.ACL) })
-	return ignore(zk.ErrNodeExists, err)
+	return retry(b.Client, func() error {
+		_, err := createNode(ctx, b.Client, b.Path, nil, client.CreateOptions{ACL: b.ACL}, zk.ModeContainer)
+		return ignore(zk.ErrNodeExists, err)
+	})
 }
 
 // Lift removes the barrier and releases all waiters. It does nothing if the barrier is not set.

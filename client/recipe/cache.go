@@ -44,14 +44,8 @@ func NewCache[T any](ctx context.Context, c *client.Client, path string, codec C
 	k := &Cache[T]{
 		c: c, path: path, codec: codec, quit: quit, wake: make(chan struct{}, 1), nodes: map[string]Entry[T]{}, dirty: map[string]bool{}, changed: make(chan struct{}),
 	}
-	w, err := k.begin(ctx)
-	if err == nil {
-		err = k.load(ctx)
-	}
+	w, err := k.begin(ctx, life)
 	if err != nil {
-		if w != nil {
-			w.Stop()
-		}
 		k.Close()
 		return nil, err
 	}
@@ -102,21 +96,23 @@ func (k *Cache[T]) Close() {
 	k.wg.Wait()
 }
 
-// begin sets a recursive watch on the subtree.
-func (k *Cache[T]) begin(ctx context.Context) (*client.Watch, error) {
+// begin sets a recursive watch that lasts until life ends, and then loads the subtree.
+func (k *Cache[T]) begin(ctx, life context.Context) (*client.Watch, error) {
 	for {
 		w, err := k.c.AddWatch(ctx, k.path, zk.AddWatchPersistentRecursive)
 		if err == nil {
-			k.wg.Go(func() { k.listen(w) })
+			k.wg.Go(func() { k.listen(life, w) })
+			return w, k.load(ctx)
 		}
 		if !connectionLost(k.c, err) {
-			return w, err
+			return nil, err
 		}
 	}
 }
 
 // listen records a watch's events until it ends, so that events do not wait for the reads that they cause.
-func (k *Cache[T]) listen(w *client.Watch) {
+func (k *Cache[T]) listen(life context.Context, w *client.Watch) {
+	defer context.AfterFunc(life, w.Stop)()
 	for e := range w.Events() {
 		k.mu.Lock()
 		if e.Type == zk.EventNone {
@@ -131,6 +127,7 @@ func (k *Cache[T]) listen(w *client.Watch) {
 }
 
 func (k *Cache[T]) run(ctx context.Context, w *client.Watch) {
+	defer k.quit()
 	var err error
 	for err == nil {
 		select {
@@ -142,13 +139,8 @@ func (k *Cache[T]) run(ctx context.Context, w *client.Watch) {
 			err = ctx.Err()
 		}
 		if err == nil && errors.Is(w.Err(), client.ErrWatchOverflow) {
-			if w, err = k.begin(ctx); err == nil {
-				err = k.load(ctx)
-			}
+			w, err = k.begin(ctx, ctx)
 		}
-	}
-	if w != nil {
-		w.Stop()
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

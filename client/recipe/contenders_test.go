@@ -16,7 +16,7 @@ const kazooID = "0f8fad5bd9cb469fa16570867728950e"
 func (r *rig) arrive(path string, mode zk.CreateMode) {
 	r.Helper()
 	c := r.client()
-	r.check(makeParents(r.ctx, c, zk.Parent(path), nil))
+	r.check(makePath(r.ctx, c, zk.Parent(path), zk.ModeContainer, nil))
 	_, err := c.Create(r.ctx, path, nil, client.CreateOptions{Mode: mode})
 	r.check(err)
 	synctest.Wait()
@@ -49,7 +49,8 @@ func TestHolderMeetsLatecomer(t *testing.T) {
 			c := r.client()
 			h, err := (&Lock{Client: c, Path: "/l", Names: tt.names}).Acquire(r.ctx)
 			r.check(err)
-			r.check(makeParents(r.ctx, c, "/l/leases", nil)) // harmless, and the watch has to be renewed after it
+			// This is harmless, and the watch has to be renewed after it.
+			r.check(makePath(r.ctx, c, "/l/leases", zk.ModeContainer, nil))
 			synctest.Wait()
 			r.arrive("/l/"+tt.node, tt.mode)
 			r.want(context.Cause(h.Context()), tt.want)

@@ -60,13 +60,8 @@ func (g *Group[T]) take(ctx context.Context, path string, data []byte) error {
 	}
 	c, o := g.Client, client.CreateOptions{Mode: zk.ModeEphemeral, ACL: g.ACL}
 	for {
-		_, err := c.Create(ctx, path, data, o)
-		switch {
-		case errors.Is(err, zk.ErrNoNode):
-			if err = makeParents(ctx, c, g.Path, g.ACL); err == nil {
-				continue
-			}
-		case errors.Is(err, zk.ErrNodeExists):
+		_, err := createNode(ctx, c, path, data, o, zk.ModeContainer)
+		if errors.Is(err, zk.ErrNodeExists) {
 			err = g.takeOver(ctx, path, data, o)
 			if errors.Is(err, zk.ErrNoNode) || errors.Is(err, zk.ErrBadVersion) {
 				continue // it has changed meanwhile

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gopherwood/client"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/zk"
 )
 
@@ -28,26 +29,17 @@ func (p *ownNode) create(ctx context.Context, base string, data []byte, o client
 	if err := checkData(data); err != nil {
 		return err
 	}
-	for {
-		path, err := p.c.Create(ctx, zk.Join(p.dir, base), data, o)
-		switch {
-		case err == nil:
-			p.name = zk.Base(path)
-			return nil
-		case ctx.Err() != nil:
-			return err // the caller's cleanup finds the node, if it was created
-		case errors.Is(err, zk.ErrNoNode):
-			err = makePath(ctx, p.c, p.dir, p.parents, o.ACL)
-		case connectionLost(p.c, err):
-			err = retry(p.c, func() error { return p.find(ctx) })
-			if err == nil && p.name != "" {
-				return nil
-			}
+	for p.name == "" {
+		path, err := createNode(ctx, p.c, zk.Join(p.dir, base), data, o, p.parents)
+		if !connectionLost(p.c, err) {
+			p.name = zk.Base(path) // after an error the caller's cleanup finds the node, if it was created
+			return err
 		}
-		if err != nil && !connectionLost(p.c, err) {
+		if err := retry(p.c, func() error { return p.find(ctx) }); err != nil {
 			return err
 		}
 	}
+	return nil
 }
 
 // checkData rejects data so large that the server would close the connection. That looks like a connection loss, and
@@ -118,39 +110,32 @@ func (p *ownNode) leave() error {
 
 // leaveUntil waits for remove until ctx is done. The removal then continues in the background.
 func (p *ownNode) leaveUntil(ctx context.Context) error {
-	done := make(chan error, 1)
-	go func() { done <- p.remove() }() // it ends with the client at the latest
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
+	err := concurrent.Call(ctx, p.remove) // it ends with the client at the latest
+	if err != nil && errors.Is(err, context.Cause(ctx)) {
 		return fmt.Errorf("recipe: %s is not deleted yet because no server has responded in time; retrying until it is deleted or the session ends", p.dir)
 	}
+	return err
 }
 
-// createNode creates a node. It creates the parents only if they are missing, because the client may lack permission
-// for them.
-func createNode(ctx context.Context, c *client.Client, path string, data []byte, acl []zk.ACL) error {
-	_, err := c.Create(ctx, path, data, client.CreateOptions{ACL: acl})
-	if !errors.Is(err, zk.ErrNoNode) {
-		return err
+// createNode creates a node and returns its path. It creates the parents, in the given mode, only if they are missing,
+// because the client may lack permission for them.
+func createNode(
+	ctx context.Context, c *client.Client, path string, data []byte, o client.CreateOptions, parents zk.CreateMode,
+) (string, error) {
+	for {
+		created, err := c.Create(ctx, path, data, o)
+		if !errors.Is(err, zk.ErrNoNode) {
+			return created, err
+		}
+		if err := makePath(ctx, c, zk.Parent(path), parents, o.ACL); err != nil {
+			return "", err
+		}
 	}
-	if err := makeParents(ctx, c, zk.Parent(path), acl); err != nil {
-		return err
-	}
-	_, err = c.Create(ctx, path, data, client.CreateOptions{ACL: acl})
-	return err
 }
 
 // deleteNode deletes a node, if it exists.
 func deleteNode(ctx context.Context, c *client.Client, path string) error {
 	return ignore(zk.ErrNoNode, retry(c, func() error { return c.Delete(ctx, path, client.AnyVersion) }))
-}
-
-// makeParents creates a node and its ancestors as containers, which the server deletes some time after they become
-// empty.
-func makeParents(ctx context.Context, c *client.Client, path string, acl []zk.ACL) error {
-	return makePath(ctx, c, path, zk.ModeContainer, acl)
 }
 
 // makePath creates a node and its ancestors in the given mode.
@@ -163,18 +148,12 @@ func makePath(ctx context.Context, c *client.Client, path string, mode zk.Create
 		return err
 	}
 	for {
-		_, err := c.Create(ctx, path, []byte{}, client.CreateOptions{Mode: mode, ACL: acl}) // kazoo's Semaphore fails on null data
-		switch {
-		case err == nil || errors.Is(err, zk.ErrNodeExists):
-			return nil
+		o := client.CreateOptions{Mode: mode, ACL: acl}
+		switch _, err := createNode(ctx, c, path, []byte{}, o, mode); { // kazoo's Semaphore fails on null data
 		case errors.Is(err, zk.ErrUnimplemented) && mode == zk.ModeContainer:
 			mode = zk.ModePersistent // a server before 3.5
-		case errors.Is(err, zk.ErrNoNode):
-			if err := makePath(ctx, c, zk.Parent(path), mode, acl); err != nil {
-				return err
-			}
 		case !connectionLost(c, err):
-			return err
+			return ignore(zk.ErrNodeExists, err)
 		}
 	}
 }

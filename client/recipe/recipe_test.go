@@ -173,7 +173,7 @@ func TestCreatedOnce(t *testing.T) {
 	for _, fate := range []fakezk.Fate{fakezk.DropAfter, fakezk.DropBefore} {
 		bubble(t, func(r *rig) {
 			c, times := r.client(), 3
-			r.check(makeParents(r.ctx, c, "/l", nil))
+			r.check(makePath(r.ctx, c, "/l", zk.ModeContainer, nil))
 			r.server.Hook(func(q fakezk.Request) fakezk.Verdict {
 				if q.Op == zk.OpCreate && times > 0 {
 					times--

@@ -62,7 +62,8 @@ func (s *Semaphore) scheme(ctx context.Context) (*scheme, error) {
 
 // makeKazoo creates the node that stores the number of leases, or checks the number in an existing one.
 func (s *Semaphore) makeKazoo(ctx context.Context) error {
-	err := createNode(ctx, s.Client, s.Path, []byte(strconv.Itoa(s.Leases)), s.ACL)
+	o := client.CreateOptions{ACL: s.ACL}
+	_, err := createNode(ctx, s.Client, s.Path, []byte(strconv.Itoa(s.Leases)), o, zk.ModeContainer)
 	if !errors.Is(err, zk.ErrNodeExists) && !connectionLost(s.Client, err) {
 		return err
 	}

@@ -76,13 +76,8 @@ func (v *Value[T]) Set(ctx context.Context, value T, version int32) (int32, erro
 				return stat.Version, err
 			}
 		}
-		_, err := v.Client.Create(ctx, v.Path, data, client.CreateOptions{ACL: v.ACL})
-		switch {
-		case errors.Is(err, zk.ErrNoNode):
-			if err := makeParents(ctx, v.Client, zk.Parent(v.Path), v.ACL); err != nil {
-				return 0, err
-			}
-		case version == Missing || !errors.Is(err, zk.ErrNodeExists):
+		_, err := createNode(ctx, v.Client, v.Path, data, client.CreateOptions{ACL: v.ACL}, zk.ModeContainer)
+		if version == Missing || !errors.Is(err, zk.ErrNodeExists) {
 			return 0, err
 		}
 	}
