@@ -134,22 +134,13 @@ func Join(parent, name string) string {
 // AppendSequence appends the number of a sequential node as its name carries it: at least ten characters, padded with
 // zeros. After the counter has overflowed, the minus sign is one of them (Java's "%010d").
 func AppendSequence(b []byte, n int32) []byte {
-	const width = 10
-	v := int64(n)
-	if v < 0 {
-		v = -v
+	if n < 0 {
+		return fmt.Appendf(b, "%010d", n)
 	}
-	var digits [width]byte
+	var digits [10]byte
 	for i := len(digits) - 1; i >= 0; i-- {
-		digits[i] = byte('0' + v%10)
-		v /= 10
-	}
-	if n >= 0 {
-		return append(b, digits[:]...)
-	}
-	b = append(b, '-')
-	if digits[0] == '0' {
-		return append(b, digits[1:]...)
+		digits[i] = byte('0' + n%10)
+		n /= 10
 	}
 	return append(b, digits[:]...)
 }
