@@ -21,10 +21,7 @@ type diskUsage struct {
 	Shell
 	depth, top int
 	byBytes    bool
-
-	largest []subtree // those that may be among the top
-	floor   *subtree  // the last of the top so far; nil while there are fewer
-	omitted int64     // subtrees that are not
+	report     usageReport // its Subtrees are those that may be among the top
 }
 
 // subtree is one line of du.
@@ -58,12 +55,15 @@ func newDuCmd() *cobra.Command {
 }
 
 func (u *diskUsage) run(ctx context.Context, c *client.Client, path string, out io.Writer) error {
-	var report usageReport
+	u.report.Subtrees = []subtree{} // JSON has a list even if it is empty
 	err := WalkReadable(ctx, c, path, client.WalkOptions{Depth: u.depth, Progress: u.progress.Set}, func(e client.Entry) error {
 		if s := (subtree{e.Path, e.Nodes, e.Bytes, e.Stat.NumChildren}); e.Depth == 0 {
-			report.subtree = s
+			u.report.subtree = s
 		} else {
-			u.rank(s)
+			u.report.Subtrees = append(u.report.Subtrees, s)
+		}
+		if len(u.report.Subtrees)/2 >= u.top {
+			u.trim()
 		}
 		return nil
 	})
@@ -72,28 +72,16 @@ func (u *diskUsage) run(ctx context.Context, c *client.Client, path string, out 
 		return err
 	}
 	u.trim()
-	report.Subtrees, report.Omitted = append([]subtree{}, u.largest...), u.omitted
-	return errors.Join(u.emit(out, report, report.writeText), Partly(err))
-}
-
-// rank keeps s if it may be among the top.
-func (u *diskUsage) rank(s subtree) {
-	if u.floor != nil && u.compare(s, *u.floor) > 0 {
-		u.omitted++
-		return
-	}
-	if u.largest = append(u.largest, s); len(u.largest)/2 >= u.top {
-		u.trim()
-	}
+	return errors.Join(u.emit(out, u.report, u.report.writeText), Partly(err))
 }
 
 // trim sorts the subtrees and keeps the top.
 func (u *diskUsage) trim() {
-	slices.SortFunc(u.largest, u.compare)
-	if len(u.largest) > u.top {
-		u.omitted += int64(len(u.largest) - u.top)
-		u.largest, u.floor = u.largest[:u.top], new(u.largest[u.top-1])
-	}
+	r := &u.report
+	slices.SortFunc(r.Subtrees, u.compare)
+	kept := min(len(r.Subtrees), u.top)
+	r.Omitted += int64(len(r.Subtrees) - kept)
+	r.Subtrees = r.Subtrees[:kept]
 }
 
 // compare puts the larger subtree first.

@@ -46,7 +46,7 @@ With --who, 3 means that there is no leader.`,
 			if f.who || f.observe {
 				return cliutil.UsageArgs(cobra.ExactArgs(1))(cmd, args)
 			}
-			return childArgs(1)(cmd, args)
+			return childArgs(cmd, args)
 		},
 		RunE: f.run,
 	}

@@ -127,9 +127,9 @@ func (h *historyShell) config(cmd *cobra.Command) (cfg historyview.Config, err e
 		cfg.Dial = func(ctx context.Context) (*client.Client, error) {
 			ctx, cancel := context.WithTimeout(ctx, h.timeout)
 			defer cancel()
-			q := h.inquire(ctx)
+			explain := h.inquire(ctx)
 			c, err := client.Connect(ctx, strings.Join(servers, ","), o)
-			return c, q.explain(err)
+			return c, explain(err)
 		}
 	}
 	return cfg, err

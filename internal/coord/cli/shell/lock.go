@@ -17,6 +17,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/logqueue"
 	"gopherwood/internal/platform/watchdog"
 )
@@ -64,7 +65,7 @@ tokens lower than the highest it has seen.
 
 
 ` + childCodesHelp,
-		Args: childArgs(1),
+		Args: childArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return h.run(cmd, args, "the lock", lockContender(args[0]))
 		},
@@ -86,14 +87,12 @@ func lockContender(path string) contender {
 	}
 }
 
-// childArgs wants so many arguments, and a command behind "--".
-func childArgs(n int) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if dash := cmd.ArgsLenAtDash(); dash != n || len(args) == n {
-			return ownError(cliutil.Usagef("usage: %s", cmd.UseLine()))
-		}
-		return ownError(checkPath(args[0]))
+// childArgs wants a path, and a command behind "--".
+func childArgs(cmd *cobra.Command, args []string) error {
+	if cmd.ArgsLenAtDash() != 1 || len(args) == 1 {
+		return ownError(cliutil.Usagef("usage: %s", cmd.UseLine()))
 	}
+	return ownError(checkPath(args[0]))
 }
 
 // run waits for what hold waits for, and runs the command behind the path while it lasts.
@@ -101,34 +100,27 @@ func (h *holder) run(cmd *cobra.Command, args []string, what string, hold conten
 	logqueue.Protect()
 	signals, stop := catchSignals()
 	defer stop()
-	ctx, cancel := context.WithCancel(cmd.Context())
-	defer cancel()
-	var c *client.Client
-	var held *recipe.Held
-	var err error
-	ready := make(chan struct{})
-	go func() {
-		defer close(ready)
-		c, held, err = h.acquire(ctx, hold)
-	}()
-	select {
-	case <-ready:
-	case s := <-signals:
-		cancel()
-		<-ready
-		if held != nil {
-			_ = held.Release() // it ends with the session at the latest
+	ctx, cancel := context.WithCancelCause(cmd.Context())
+	defer cancel(nil)
+	acquired := concurrent.Start(func(acquiring context.Context) {
+		select {
+		case s := <-signals:
+			cancel(signalled(s))
+		case <-acquiring.Done():
 		}
-		if c != nil {
-			leave(ctx, c)
-		}
-		return signalled(s)
-	}
+	})
+	c, held, err := h.acquire(ctx, hold)
+	acquired()
 	if c != nil {
-		defer c.Close()
+		defer leave(ctx, c)
 	}
 	what += " " + args[0]
 	switch {
+	case ctx.Err() != nil:
+		if held != nil {
+			_ = held.Release() // it ends with the session at the latest
+		}
+		return ownError(context.Cause(ctx))
 	case errors.Is(err, recipe.ErrHeld):
 		return &cliutil.CodeError{Err: fmt.Errorf("another client holds %s", what), Code: exitLate}
 	case errors.Is(err, context.DeadlineExceeded) && c != nil:
@@ -161,9 +153,12 @@ func runHolding(cmd *cobra.Command, command []string, what string, c *client.Cli
 
 // acquire connects, and waits for what is to be held.
 func (h *holder) acquire(ctx context.Context, hold contender) (*client.Client, *recipe.Held, error) {
-	names, err := parseNames(h.names)
-	if err != nil {
-		return nil, nil, err
+	names, ok := recipeNames[h.names]
+	if !ok && h.names != "" { // the zero value is AnyNames
+		known := slices.Sorted(maps.Keys(recipeNames))
+		known = slices.DeleteFunc(known, func(name string) bool { return !strings.Contains(name, "-") })
+		single := strings.Join(known, ", ")
+		return nil, nil, cliutil.Usagef("--names %q is unknown; use curator, kazoo, or one of %s", h.names, single)
 	}
 	c, err := h.connectInTime(ctx, client.Options{SessionTimeout: h.session})
 	if err != nil {
@@ -173,8 +168,10 @@ func (h *holder) acquire(ctx context.Context, hold contender) (*client.Client, *
 	return c, held, err
 }
 
-// recipeNames are the values of --names that select one recipe.
+// recipeNames are the values of --names.
 var recipeNames = map[string]recipe.Names{
+	"curator":           recipe.CuratorNames,
+	"kazoo":             recipe.KazooNames,
 	"curator-mutex":     recipe.CuratorMutexNames,
 	"curator-selector":  recipe.CuratorMutexNames,
 	"curator-latch":     recipe.CuratorLatchNames,
@@ -188,24 +185,6 @@ ones. If such a client may arrive later, name its recipe with --names: curator-m
 curator-selector (LeaderSelector), curator-latch (LeaderLatch), curator-rw (InterProcessReadWriteLock),
 kazoo (Lock, ReadLock, WriteLock, Election), and for lock also curator-semaphore and kazoo-semaphore. If a
 client arrives whose recipe cannot see the holder, the command is stopped.`
-
-// parseNames reads the value of --names.
-func parseNames(text string) (recipe.Names, error) {
-	switch text {
-	case "":
-		return recipe.AnyNames, nil
-	case "curator":
-		return recipe.CuratorNames, nil
-	case "kazoo":
-		return recipe.KazooNames, nil
-	}
-	names, ok := recipeNames[text]
-	if !ok {
-		single := strings.Join(slices.Sorted(maps.Keys(recipeNames)), ", ")
-		return 0, ownError(cliutil.Usagef("--names %q is unknown; use curator, kazoo, or one of %s", text, single))
-	}
-	return names, nil
-}
 
 // patience is how long a contender waits for its turn.
 type patience struct {

@@ -103,13 +103,13 @@ func (s *Shell) with(cmd *cobra.Command, do action) error {
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
 	defer cancel()
-	q := s.inquire(ctx)
+	explain := s.inquire(ctx)
 	c, err := s.connect(ctx, client.Options{})
 	if err != nil {
-		return q.explain(err)
+		return explain(err)
 	}
 	defer leave(ctx, c)
-	return q.explain(s.blameChroot(ctx, c, do(ctx, c)))
+	return explain(s.blameChroot(ctx, c, do(ctx, c)))
 }
 
 // leaveGrace is what a session gets to be closed when the command's time is over.
@@ -148,9 +148,9 @@ func (s *Shell) connect(ctx context.Context, o client.Options) (*client.Client, 
 func (s *Shell) connectInTime(ctx context.Context, o client.Options) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	q := s.inquire(ctx)
+	explain := s.inquire(ctx)
 	c, err := s.connect(ctx, o)
-	return c, q.explain(err)
+	return c, explain(err)
 }
 
 // complete adds what the flags say of a client.

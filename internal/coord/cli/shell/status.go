@@ -66,6 +66,7 @@ type overview struct {
 	Serving int       `json:"serving"`
 	Members []*member `json:"members"`
 
+	leader  *member
 	leaders int
 }
 
@@ -221,22 +222,18 @@ func number(s string) *int64 {
 
 // compare finds the leader and how far the others are behind it.
 func (e *overview) compare() {
-	var leader *member
 	for _, m := range e.Members {
 		if m.isServing() {
 			e.Serving++
 		}
 		if m.Role == "leader" || m.Role == "standalone" && len(e.Members) == 1 {
-			leader = m
+			e.leader, e.Leader = m, m.Address
 			e.leaders++
 		}
 	}
-	if leader == nil {
-		return
-	}
-	e.Leader = leader.Address
+	leader := e.leader
 	for _, m := range e.Members {
-		if !m.isServing() || m.Role == "standalone" && m != leader {
+		if leader == nil || !m.isServing() || m.Role == "standalone" && m != leader {
 			continue
 		}
 		// ZooKeeper's zxids count within an epoch, kept in the upper half; ours are one count.
@@ -321,23 +318,16 @@ func shortLatency(text string) string {
 // summary is the ensemble in a sentence.
 func (e *overview) summary() string {
 	s := fmt.Sprintf("%d of %d serve", e.Serving, len(e.Members))
-	for _, m := range e.Members {
-		if m.Address != e.Leader {
-			continue
-		}
-		if m.Role == "standalone" {
-			return s + ", standalone"
-		}
-		s += ", leader " + e.Leader
-		if m.Synced != nil {
-			s += fmt.Sprintf(" with %d synced followers", *m.Synced)
-		}
-		return s
-	}
-	if e.Serving > 0 {
+	switch {
+	case e.leader != nil && e.leader.Role == "standalone":
+		return s + ", standalone"
+	case e.leader != nil && e.leader.Synced != nil:
+		return s + fmt.Sprintf(", leader %s with %d synced followers", e.Leader, *e.leader.Synced)
+	case e.leader != nil:
+		return s + ", leader " + e.Leader
+	case e.Serving > 0:
 		return s + ", the leader is not in --server"
-	}
-	if e.hasFullPort() {
+	case e.hasFullPort():
 		return s + ": a client port is full"
 	}
 	return s + ": no quorum"

@@ -3,7 +3,6 @@ package shell
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -18,26 +17,16 @@ import (
 // time does, too.
 const askBefore = time.Second
 
-// inquiry asks the servers why there is no answer, shortly before a command's time is over: a reason that is asked for
-// afterwards would come late.
-type inquiry struct {
-	stop context.CancelFunc
-	full chan []string // servers whose disks are full
-}
-
-// inquire begins one. ctx ends with the command's time; explain has to be called.
-func (s *Shell) inquire(ctx context.Context) *inquiry {
-	return s.inquireAfter(ctx, s.timeout-min(s.timeout/4, askBefore))
-}
-
-// inquireAfter begins one that asks after a delay.
-func (s *Shell) inquireAfter(ctx context.Context, delay time.Duration) *inquiry {
+// inquire asks the servers why there is no answer, shortly before the deadline of ctx: a reason that is asked for
+// afterwards would come late. explain has to be called. It ends the inquiry, and adds the reason to an error of time.
+func (s *Shell) inquire(ctx context.Context) (explain func(error) error) {
+	deadline, _ := ctx.Deadline()
 	ctx, stop := context.WithCancel(ctx)
-	q := &inquiry{stop: stop, full: make(chan []string, 1)}
+	found := make(chan []string, 1) // servers whose disks are full
 	go func() {
 		var full []string
-		defer func() { q.full <- full }()
-		if !concurrent.Sleep(ctx, delay) {
+		defer func() { found <- full }()
+		if !concurrent.Sleep(ctx, time.Until(deadline)-min(s.timeout/4, askBefore)) {
 			return
 		}
 		servers, _, err := client.ParseServers(s.Server)
@@ -51,24 +40,21 @@ func (s *Shell) inquireAfter(ctx context.Context, delay time.Duration) *inquiry 
 			}
 		}
 	}()
-	return q
-}
-
-// explain ends the inquiry and gives err the reason that it has found, if it is one of time.
-func (q *inquiry) explain(err error) error {
-	if !isLate(err) {
-		q.stop()
+	return func(err error) error {
+		defer stop()
+		if !isLate(err) {
+			return err
+		}
+		const effect = ", and writes and new sessions wait until there is space"
+		switch full := <-found; { // at once: the time is over
+		case len(full) == 1:
+			return &cliutil.LateError{Err: err, Why: "the disk of " + full[0] + " is full" + effect}
+		case len(full) > 1:
+			servers := strings.Join(full, " and ")
+			return &cliutil.LateError{Err: err, Why: "the disks of " + servers + " are full" + effect}
+		}
 		return err
 	}
-	defer q.stop()
-	full := <-q.full // at once: the time is over
-	switch len(full) {
-	case 0:
-		return err
-	case 1:
-		return &cliutil.LateError{Err: err, Why: fmt.Sprintf("the disk of %s is full, and writes and new sessions wait until there is space", full[0])}
-	}
-	return &cliutil.LateError{Err: err, Why: fmt.Sprintf("the disks of %s are full, and writes and new sessions wait until there is space", strings.Join(full, " and "))}
 }
 
 // isLate says whether the error is that a command's time was over.
@@ -92,7 +78,7 @@ func (s *Shell) withoutDeadline(cmd *cobra.Command, do action) error {
 	defer cancel()
 	defer leave(closing, c)
 	if isLate(err) {
-		return s.inquireAfter(closing, 0).explain(err)
+		return s.inquire(closing)(err)
 	}
 	return err
 }

@@ -78,12 +78,11 @@ func untilStopped(cmd *cobra.Command, do func(context.Context) error) error {
 func (f *watchFlags) follow(ctx context.Context, cmd *cobra.Command, args []string) error {
 	first, cancelFirst := context.WithTimeout(ctx, f.timeout)
 	defer cancelFirst()
-	q := f.inquire(first)
-	c, err := f.connect(first, client.Options{
+	c, err := f.connectInTime(first, client.Options{
 		WatchBuffer: watchBuffer,
 		OnState:     func(change client.StateChange) { reportState(logqueue.For(cmd.ErrOrStderr()), change) },
 	})
-	if err = q.explain(err); err != nil {
+	if err != nil {
 		return err
 	}
 	defer c.Close()
@@ -99,28 +98,27 @@ func (f *watchFlags) follow(ctx context.Context, cmd *cobra.Command, args []stri
 		return f.runEach(ctx, cmd, args[1:], c, w)
 	}
 	for seen := 0; f.count == 0 || seen < f.count; seen++ {
-		if more, err := f.printNext(ctx, c, w, cmd.OutOrStdout(), nil); !more {
+		if err := f.printNext(ctx, c, w, cmd.OutOrStdout(), nil); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// printNext waits for an event and prints it. more is false if the command has to end.
+// printNext waits for an event and prints it.
 func (f *watchFlags) printNext(
 	ctx context.Context, c *client.Client, w *client.Watch, out io.Writer, signals <-chan os.Signal,
-) (more bool, err error) {
+) error {
 	select {
 	case e, ok := <-w.Events():
 		if !ok {
-			return false, w.Err()
+			return w.Err()
 		}
-		err = f.print(ctx, c, out, e)
-		return err == nil, err
+		return f.print(ctx, c, out, e)
 	case s := <-signals:
-		return false, signalled(s)
+		return signalled(s)
 	case <-ctx.Done():
-		return false, nil
+		return ctx.Err()
 	}
 }
 
@@ -192,7 +190,7 @@ func (f *watchFlags) runEach(ctx context.Context, cmd *cobra.Command, command []
 		}
 		input.Reset()
 		for first := true; first || len(w.Events()) > 0; first = false {
-			if more, err := f.printNext(ctx, c, w, &input, signals); !more {
+			if err := f.printNext(ctx, c, w, &input, signals); err != nil {
 				return err
 			}
 			seen++
