@@ -1,9 +1,7 @@
 package archive
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,15 +72,6 @@ func (s *store) readSources() []string {
 	return strings.Fields(string(text))
 }
 
-func (s *store) writeSources(all []string) error {
-	f, err := s.fs.Create(s.path(sourcesFile))
-	if err != nil {
-		return err
-	}
-	_, err = io.WriteString(f, strings.Join(all, "\n")+"\n")
-	return errors.Join(err, f.Sync(), f.Close(), s.fs.SyncDir(s.dir))
-}
-
 // hasMoved reports whether none of the servers is where the archived ones were.
 func (a *Archiver) hasMoved() bool {
 	return len(a.sources) > 0 && len(a.o.Sources) > 0 && !slices.ContainsFunc(a.o.Sources, func(s string) bool { return slices.Contains(a.sources, s) })
@@ -93,7 +82,7 @@ func (a *Archiver) noteSources() error {
 	if len(a.o.Sources) == 0 || slices.Equal(a.sources, a.o.Sources) {
 		return nil
 	}
-	err := a.store.writeSources(a.o.Sources)
+	err := vfs.WriteFile(a.o.FS, a.store.path(sourcesFile), []byte(strings.Join(a.o.Sources, "\n")+"\n"))
 	if err == nil {
 		a.sources = a.o.Sources
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -28,9 +27,7 @@ type segmentID struct{ chain, number int }
 func (s segmentID) name() string { return fmt.Sprintf("%06d-%08d%s", s.chain, s.number, segmentSuffix) }
 
 func parseSegmentName(name string) (s segmentID, ok bool) {
-	chain, number, _ := strings.Cut(strings.TrimSuffix(name, segmentSuffix), "-")
-	s.chain, _ = strconv.Atoi(chain) // errors show in the comparison below
-	s.number, _ = strconv.Atoi(number)
+	_, _ = fmt.Sscanf(name, "%d-%d", &s.chain, &s.number) // errors show in the comparison below
 	return s, s.number > 0 && s.name() == name
 }
 
@@ -52,15 +49,11 @@ func (b backupID) compare(o backupID) int {
 }
 
 func parseBackupName(name string) (b backupID, ok bool) {
-	parts := strings.Split(strings.TrimSuffix(name, backupSuffix), "-")
-	if len(parts) != 4 {
-		return b, false
-	}
-	b.chain, _ = strconv.Atoi(parts[0]) // errors show in the comparison below
-	at, _ := time.Parse(nameTime, parts[1])
-	b.zxid, _ = strconv.ParseInt(parts[2], 0, 64)
-	sum, _ := strconv.ParseUint(parts[3], 16, 32)
-	b.timeMs, b.sum = at.UnixMilli(), uint32(sum)
+	var stamp string
+	fields := strings.ReplaceAll(name, "-", " ")
+	_, _ = fmt.Sscanf(fields, "%d %s %v %x", &b.chain, &stamp, &b.zxid, &b.sum) // errors show in the comparison below
+	at, _ := time.Parse(nameTime, stamp)
+	b.timeMs = at.UnixMilli()
 	return b, b.name() == name
 }
 

@@ -42,7 +42,8 @@ func (s *store) checkFiles() (loss error) {
 	if !s.head.live {
 		return nil
 	}
-	for _, f := range append(slices.Clip(s.needed), neededFile{name: segmentID{s.head.chain, s.number}.name(), size: s.size}) {
+	newest := neededFile{name: segmentID{s.head.chain, s.head.number}.name(), size: s.size}
+	for _, f := range append(slices.Clip(s.needed), newest) {
 		size, err := s.fs.Stat(s.path(f.name))
 		if err == nil && size < f.size {
 			err = fmt.Errorf("it has %d of its %d bytes", size, f.size)
@@ -64,8 +65,7 @@ func (s *store) reopenIfLost() error {
 		return nil
 	}
 	_ = s.release() // the files are of no use any more
-	was := s.head.position
-	s.head, s.number, s.needed = head{position: was}, 0, nil
+	s.head, s.needed = head{position: s.head.position}, nil
 	if _, err := s.open(); err != nil {
 		return err
 	}

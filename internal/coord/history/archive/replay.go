@@ -19,7 +19,7 @@ var errBroken = errors.New("the changes are incomplete")
 // walk reads the changes of a run from one zxid up to another that the run is believed to cover.
 type walk struct {
 	to     int64
-	record func(changelog.Record) error // nil: none are wanted
+	record func(changelog.Record) error
 	// advanced, if not nil, is called after each block with the zxid reached.
 	advanced func(zxid int64) error
 
@@ -68,9 +68,8 @@ func (w *walk) block(s *segment, b *block) error {
 		if w.done = r.Zxid() > w.to; w.done {
 			break
 		}
-		if w.zxid = r.Zxid(); w.record != nil {
-			err = w.record(r)
-		}
+		w.zxid = r.Zxid()
+		err = w.record(r)
 	}
 	if err != nil {
 		return damaged(s.name(), err)

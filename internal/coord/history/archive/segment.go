@@ -3,8 +3,8 @@ package archive
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
+	"math"
 	"path/filepath"
 
 	"gopherwood/internal/platform/vfs"
@@ -44,7 +44,7 @@ func (s *segment) peek(fsys vfs.FS, dir string) {
 // scan reads the whole file and corrects what is known of it. Meanwhile it passes the valid blocks to visit, which may be
 // nil, until that returns false.
 func (s *segment) scan(fsys vfs.FS, dir string, visit func(*block) bool) {
-	data, err := readWhole(fsys, filepath.Join(dir, s.name()))
+	data, err := vfs.ReadFile(fsys, filepath.Join(dir, s.name()), math.MaxInt64)
 	*s = segment{segmentID: s.segmentID, start: s.start, end: s.start, readable: s.readable, closed: s.closed}
 	for err == nil && s.size < int64(len(data)) {
 		b, ok := decodeBlock(data[s.size:])
@@ -76,23 +76,4 @@ func (s *segment) add(b *block) {
 			s.noted = append(s.noted, id)
 		}
 	}
-}
-
-// readWhole reads a file up to the size that it has now; the archiver may be appending to it.
-func readWhole(fsys vfs.FS, name string) ([]byte, error) {
-	f, err := fsys.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return nil, err
-	}
-	data := make([]byte, size)
-	n, err := io.ReadFull(f, data)
-	if errors.Is(err, io.ErrUnexpectedEOF) { // a failed append was cut off
-		err = nil
-	}
-	return data[:n], err
 }

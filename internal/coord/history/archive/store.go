@@ -29,8 +29,7 @@ type store struct {
 
 	mu      sync.Mutex
 	head    head
-	number  int      // of the newest file of changes; 0: there is none
-	file    vfs.File // that file; nil if it cannot be continued
+	file    vfs.File // the newest file of changes; nil if it cannot be continued
 	size    int64    // of its durable blocks
 	dirty   bool     // a failed append may have left more
 	opened  time.Time
@@ -43,7 +42,7 @@ type store struct {
 type head struct {
 	position
 	chain  int  // 0: there is none
-	number int  // of its newest file of changes
+	number int  // of the newest file of changes; 0: there is none
 	live   bool // changes may be added to it
 }
 
@@ -129,8 +128,8 @@ func (s *store) resume() (damage, err error) {
 		return nil, err
 	}
 	tail := c.segments[len(c.segments)-1]
-	if s.number = tail.number; tail.sealed {
-		s.number++ // the hole stays visible
+	if s.head.number = tail.number; tail.sealed {
+		s.head.number++ // the hole stays visible
 	}
 	if tail.damage != nil || tail.sealed {
 		return damage, nil
@@ -167,9 +166,7 @@ func (s *store) cutTornSeal(c *catalog) error {
 func (s *store) position() head {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.head
-	h.number = s.number
-	return h
+	return s.head
 }
 
 // endChain stops adding changes to a chain, and reports whether it was live.
@@ -257,7 +254,7 @@ func (s *store) addBackup(id backupID, ensemble uint64, before head) (_ backupID
 		return id, began, err
 	}
 	if began {
-		s.head.position, s.head.live, before.number = start, true, s.number
+		s.head.position, s.head.live, before.number = start, true, s.head.number
 	}
 	s.needed = slices.DeleteFunc(s.needed, func(f neededFile) bool { return f.number < before.number })
 	s.need(id.name(), 0)
@@ -269,7 +266,7 @@ func (s *store) beginSegment(chain int, start position) error {
 	if err := s.repair(); err != nil {
 		return err
 	}
-	name := s.path(segmentID{chain, s.number + 1}.name())
+	name := s.path(segmentID{chain, s.head.number + 1}.name())
 	first := (&block{kind: kindChanges, position: start, after: start.through}).encode()
 	f, err := s.fs.Create(s.path(newSegmentFile))
 	if err != nil {
@@ -290,9 +287,10 @@ func (s *store) beginSegment(chain int, start position) error {
 			_ = s.repair()
 		}
 		_ = s.file.Close()
-		s.need(segmentID{s.head.chain, s.number}.name(), s.number)
+		s.need(segmentID{s.head.chain, s.head.number}.name(), s.head.number)
 	}
-	s.number, s.file, s.size, s.dirty, s.opened, s.written = s.number+1, f, int64(len(first)), false, s.now(), start
+	s.head.number++
+	s.file, s.size, s.dirty, s.opened, s.written = f, int64(len(first)), false, s.now(), start
 	return nil
 }
 
