@@ -7,10 +7,10 @@ import (
 	"unicode"
 )
 
-// Quote is s as one word of a command that somebody copies into a shell. Control characters are spelled out, in the
-// $'...' form.
+// Quote is s as one word of a command that somebody copies into a shell. Characters that would not show are spelled
+// out, in the $'...' form, so that what is copied is what was seen.
 func Quote(s string) string {
-	if strings.ContainsFunc(s, isControl) {
+	if strings.ContainsFunc(s, isInvisible) {
 		var b strings.Builder
 		for _, c := range []byte(s) {
 			if c < ' ' || c > '~' || c == '\\' || c == '\'' {
@@ -21,15 +21,15 @@ func Quote(s string) string {
 		}
 		return "$'" + b.String() + "'"
 	}
-	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !IsPlain(r) }) < 0 {
+	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !isPlain(r) }) < 0 {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// IsPlain reports whether a character needs no quotes.
-func IsPlain(r rune) bool {
+// isPlain reports whether a character needs no quotes.
+func isPlain(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+:@%,=", r)
 }
 
-func isControl(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) }
+func isInvisible(r rune) bool { return !unicode.IsPrint(r) }

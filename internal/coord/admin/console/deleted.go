@@ -1,11 +1,9 @@
 package console
 
 import (
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"gopherwood/history"
@@ -197,28 +195,11 @@ func firstEntry(all []history.Deletion) (e deletedEntry, taken int) {
 // undoCommand leaves it to the shell to find the beginning of a deletion that has writes in between.
 func undoCommand(d history.Deletion) string {
 	if d.Written > d.UndoTo {
-		return "gopherwood history -R " + shellWord(d.Path) + "    # ends with the undo command"
+		return "gopherwood history -R " + shellword.Quote(d.Path) + "    # ends with the undo command"
 	}
-	command := "gopherwood undo " + shellWord(d.Path) + " --to " + change.Hex(d.UndoTo).String()
+	command := "gopherwood undo " + shellword.Quote(d.Path) + " --to " + change.Hex(d.UndoTo).String()
 	if d.Author.Session != 0 {
 		command += " --session " + sessionID(d.Author.Session)
 	}
 	return command
-}
-
-// shellWord quotes a path for a shell. Characters that would not show are spelled as bytes, so that what is copied is what
-// was seen.
-func shellWord(path string) string {
-	if !strings.ContainsFunc(path, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return shellword.Quote(path)
-	}
-	word := []byte("$'")
-	for _, b := range []byte(path) {
-		if shellword.IsPlain(rune(b)) {
-			word = append(word, b)
-		} else {
-			word = fmt.Appendf(word, `\%03o`, b)
-		}
-	}
-	return string(word) + "'"
 }

@@ -15,6 +15,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/shellword"
 	"gopherwood/internal/platform/test/testenv"
 	"gopherwood/zk"
 )
@@ -210,7 +211,7 @@ func TestShellWord(t *testing.T) {
 	paths := []string{"/plain", "/a b", "/it's", "/$(echo x)`echo y`", `/back\slash`, "/*", "/größe", "/a\u202eb'1\\$x", "/a\u00a01"}
 	script := `printf '%s\n'`
 	for _, path := range paths {
-		script += " " + shellWord(path)
+		script += " " + shellword.Quote(path)
 	}
 	if strings.ContainsAny(script, "\u202e\u00a0") {
 		t.Errorf("invisible characters in %q", script)
