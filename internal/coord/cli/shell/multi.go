@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -140,27 +141,16 @@ func parseOp(txn *client.Txn, line string) error {
 	return nil
 }
 
+// wordPattern matches a text in double quotes, or else everything up to the next space.
+var wordPattern = regexp.MustCompile(`"(?:\\.|[^"\\])*"|[^ \t]+`)
+
 // splitWords splits at spaces; a word in double quotes may hold some.
-func splitWords(s string) ([]string, error) {
-	var words []string
-	for {
-		s = strings.TrimLeft(s, " \t")
-		if s == "" {
-			return words, nil
+func splitWords(s string) (words []string, err error) {
+	words = wordPattern.FindAllString(s, -1)
+	for i, word := range words {
+		if word[0] == '"' && err == nil {
+			words[i], err = strconv.Unquote(word)
 		}
-		if s[0] != '"' {
-			n := strings.IndexAny(s, " \t")
-			if n < 0 {
-				n = len(s)
-			}
-			words, s = append(words, s[:n]), s[n:]
-			continue
-		}
-		quoted, err := strconv.QuotedPrefix(s)
-		if err != nil {
-			return nil, err
-		}
-		word, _ := strconv.Unquote(quoted) // QuotedPrefix has checked it
-		words, s = append(words, word), s[len(quoted):]
 	}
+	return words, err
 }
