@@ -50,6 +50,7 @@ func (m digestMechanism) Start() Dialogue        { return &digestServer{digestMe
 type digestServer struct {
 	digestMechanism
 	nonce string // "" before the challenge
+	login
 }
 
 var (
@@ -77,12 +78,15 @@ func (d *digestServer) Step(token []byte) (answer []byte, user string, err error
 	case !strings.EqualFold(r.uri, d.service+"/"+d.users.realm):
 		return nil, "", errURI
 	}
-	ha1, known := d.users.digest(r.user)
-	want := r.proof(ha1, "AUTHENTICATE")
-	if subtle.ConstantTimeCompare([]byte(want), []byte(r.response)) != 1 || !known || r.realm != d.users.realm {
-		return nil, "", ErrRefused
+	all, known := d.users.digest(r.user)
+	for _, ha1 := range all {
+		want := r.proof(ha1, "AUTHENTICATE")
+		if subtle.ConstantTimeCompare([]byte(want), []byte(r.response)) == 1 && known && r.realm == d.users.realm {
+			d.used = Password{r.user, string(ha1[:])}
+			return []byte("rspauth=" + r.proof(ha1, "")), r.user, nil
+		}
 	}
-	return []byte("rspauth=" + r.proof(ha1, "")), r.user, nil
+	return nil, "", ErrRefused
 }
 
 // newNonce is 192 random bits as text.

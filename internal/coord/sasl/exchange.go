@@ -34,6 +34,8 @@ var (
 
 // Exchange is the authentication of one connection. It is for one goroutine.
 type Exchange struct {
+	Password Password // with which the client has logged in, if any
+
 	mechanisms []Mechanism
 	dialogue   Dialogue // nil before the first token
 	mechanism  string
@@ -92,5 +94,13 @@ func (x *Exchange) step(token []byte) (answer []byte, user string, err error) {
 	if err != nil {
 		return nil, "", fmt.Errorf("%s: %w", x.mechanism, err)
 	}
+	if d, ok := x.dialogue.(interface{ password() Password }); ok {
+		x.Password = d.password()
+	}
 	return answer, user, nil
 }
+
+// login is the part of a Dialogue that knows which password was used.
+type login struct{ used Password }
+
+func (l *login) password() Password { return l.used }

@@ -35,3 +35,6 @@ const (
 	maxEntries = 1000
 	maxOptions = maxUsers + 100
 )
+
+// maxPasswords is how many a user may have at a time, and saltBytes the length of a SCRAM salt.
+const maxPasswords, saltBytes = 2, 16

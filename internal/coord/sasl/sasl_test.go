@@ -129,7 +129,7 @@ func TestSCRAMOfOthers(t *testing.T) {
 	}
 	v, _ := users.scram("bob")
 	server, err := scram.SHA256.NewServer(func(string) (scram.StoredCredentials, error) {
-		return v, nil
+		return v[0], nil
 	})
 	if err != nil {
 		t.Fatal(err)

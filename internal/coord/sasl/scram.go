@@ -1,7 +1,7 @@
 package sasl
 
 import (
-	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
@@ -18,13 +18,17 @@ func scramClient(name, password string) *scram.Client {
 	return c.WithMinIterations(minIterations)
 }
 
-// newVerifier makes what a server keeps of a SCRAM user, with a random salt. The password cannot be computed from it,
-// nor can it be used to log in.
-func newVerifier(password string) scram.StoredCredentials {
-	salt := make([]byte, 16)
-	_, _ = rand.Read(salt) // crypto/rand never returns an error
-	factors := scram.KeyFactors{Salt: string(salt), Iters: minIterations}
-	v, err := scramClient("", password).GetStoredCredentialsWithError(factors)
+// factorsOf derives a user's salt from its name. A server sends the salt before it can tell which of two passwords the
+// client has, so both need the same.
+func factorsOf(name string) scram.KeyFactors {
+	salt := sha256.Sum256([]byte("gopherwood:" + name))
+	return scram.KeyFactors{Salt: string(salt[:saltBytes]), Iters: minIterations}
+}
+
+// newVerifier makes what a server keeps of a SCRAM user. The password cannot be computed from it, nor can it be used to
+// log in.
+func newVerifier(name, password string) scram.StoredCredentials {
+	v, err := scramClient("", password).GetStoredCredentialsWithError(factorsOf(name))
 	if err != nil {
 		panic(fmt.Sprintf("sasl: deriving SCRAM's keys: %v", err)) // lengths that the bounds exclude
 	}
@@ -39,12 +43,14 @@ type scramMechanism struct{ users *Users }
 func (scramMechanism) Name() string { return nameSCRAM }
 
 func (m scramMechanism) Start() Dialogue {
-	d := &scramServer{}
-	server, _ := scram.SHA256.NewServer(func(name string) (v scram.StoredCredentials, err error) { // it never fails
-		v, d.known = m.users.scram(name)
-		return v, nil
-	})
-	d.conversation = server.NewConversation()
+	d, nonce := &scramServer{}, newNonce()
+	for i := range d.conversations {
+		server, _ := scram.SHA256.NewServer(func(name string) (scram.StoredCredentials, error) { // it never fails
+			d.verifiers, d.known = m.users.scram(name)
+			return d.verifiers[i%len(d.verifiers)], nil
+		})
+		d.conversations[i] = server.WithNonceGenerator(func() string { return nonce }).NewConversation()
+	}
 	return d
 }
 
@@ -55,8 +61,10 @@ func (scramMechanism) Starts(token []byte) bool {
 
 // scramServer is a Dialogue: client-first, server-first, client-final, server-final.
 type scramServer struct {
-	conversation *scram.ServerConversation
-	known        bool // the user exists
+	login
+	conversations [maxPasswords]*scram.ServerConversation // the same one, for each password
+	verifiers     []scram.StoredCredentials
+	known         bool // the user exists
 }
 
 var (
@@ -66,11 +74,14 @@ var (
 
 // Step implements Dialogue. It does not pass on the library's errors, which quote the client's token.
 func (d *scramServer) Step(token []byte) (answer []byte, user string, err error) {
-	msg, c := string(token), d.conversation
+	msg, c, which := string(token), d.conversations[0], 0
 	if len(msg) > maxSCRAMBytes || !utf8.ValidString(msg) || strings.ContainsRune(msg, 0) {
 		return nil, "", errMalformed
 	}
 	reply, err := c.Step(msg)
+	if other, _ := d.conversations[1].Step(msg); !c.Valid() && d.conversations[1].Valid() {
+		c, which, reply, err = d.conversations[1], 1, other, nil
+	}
 	switch {
 	case strings.HasPrefix(msg, "p="):
 		return nil, "", errBinding
@@ -82,6 +93,7 @@ func (d *scramServer) Step(token []byte) (answer []byte, user string, err error)
 		return nil, "", errAuthzid
 	case c.Valid():
 		user = c.Username()
+		d.used = Password{user, string(d.verifiers[which].StoredKey)}
 	}
 	return []byte(reply), user, nil
 }

@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/md5"
 	"crypto/rand"
@@ -9,6 +10,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -24,14 +28,59 @@ import (
 type Users struct {
 	realm  string // of DIGEST-MD5; constant
 	byName map[string]*user
-	secret [sha256.Size]byte // makes the salts of users that do not exist
+	secret [sha256.Size]byte // makes the verifiers of users that do not exist
+
+	randomSalts bool // some verifier has one, so those must look random too
 }
 
+// user has the verifiers of up to maxPasswords passwords for each mechanism, the oldest first.
 type user struct {
-	digest    [md5.Size]byte
-	scram     scram.StoredCredentials
-	hasDigest bool
-	hasSCRAM  bool
+	digest [][md5.Size]byte
+	scram  []scram.StoredCredentials
+}
+
+// add appends a verifier to a list, unless that has it.
+func add[T any](list *[]T, verifier T, name string) error {
+	*list = append(slices.DeleteFunc(*list, func(v T) bool { return reflect.DeepEqual(v, verifier) }), verifier)
+	if len(*list) > maxPasswords {
+		return fmt.Errorf("user %q has more than %d passwords; remove the oldest", short(name), maxPasswords)
+	}
+	return nil
+}
+
+// Rotating returns the users who have two passwords, and those of them whose newer one does not work with SCRAM,
+// because the salts differ.
+func (u *Users) Rotating() (names, withoutSCRAM []string) {
+	for _, name := range slices.Sorted(maps.Keys(u.byName)) {
+		v := u.byName[name]
+		if len(v.digest) > 1 || len(v.scram) > 1 {
+			names = append(names, name)
+		}
+		if len(v.scram) > 1 && v.scram[0].KeyFactors != v.scram[1].KeyFactors {
+			withoutSCRAM = append(withoutSCRAM, name)
+		}
+	}
+	return names, withoutSCRAM
+}
+
+// Password identifies the one with which a client has logged in. The zero value is none.
+type Password struct {
+	user, verifier string
+}
+
+// IsOld reports whether p is no longer the newest password of its user.
+func (p Password) IsOld(mechanisms []Mechanism) bool {
+	return p.user != "" && !slices.ContainsFunc(mechanisms, func(m Mechanism) bool {
+		switch m := m.(type) {
+		case digestMechanism:
+			all, _ := m.users.digest(p.user)
+			return string(all[len(all)-1][:]) == p.verifier
+		case scramMechanism:
+			all, _ := m.users.scram(p.user)
+			return string(all[len(all)-1].StoredKey) == p.verifier
+		}
+		return false
+	})
 }
 
 // NewUsers is nobody.
@@ -48,7 +97,7 @@ func (u *Users) Len() int { return len(u.byName) }
 func (u *Users) Mechanisms() (all []Mechanism) {
 	var digest, scram bool
 	for _, v := range u.byName {
-		digest, scram = digest || v.hasDigest, scram || v.hasSCRAM
+		digest, scram = digest || len(v.digest) > 0, scram || len(v.scram) > 0
 	}
 	if digest {
 		all = append(all, Digest(u))
@@ -59,8 +108,10 @@ func (u *Users) Mechanisms() (all []Mechanism) {
 	return all
 }
 
-// SetPassword adds a user, or replaces its password, for both mechanisms.
-func (u *Users) SetPassword(name, password string) error {
+// SetPassword adds a user, or replaces its passwords, for both mechanisms.
+func (u *Users) SetPassword(name, password string) error { return u.addPassword(name, password, true) }
+
+func (u *Users) addPassword(name, password string, replace bool) error {
 	if password == "" || len(password) > maxPasswordBytes {
 		return fmt.Errorf("the password of user %q is empty or longer than %d bytes", name, maxPasswordBytes)
 	}
@@ -71,8 +122,10 @@ func (u *Users) SetPassword(name, password string) error {
 	if err != nil {
 		return err
 	}
-	*v = user{digest: digestHA1(name, u.realm, password), hasDigest: true, scram: newVerifier(password), hasSCRAM: true}
-	return nil
+	if replace {
+		*v = user{}
+	}
+	return cmp.Or(add(&v.digest, digestHA1(name, u.realm, password), name), add(&v.scram, newVerifier(name, password), name))
 }
 
 // entry is the user's, made if there is none.
@@ -109,24 +162,28 @@ func short(s string) string {
 	return s
 }
 
-// digest is a user's verifier; of one that does not exist, one that nothing matches.
-func (u *Users) digest(name string) (ha1 [md5.Size]byte, ok bool) {
-	if v := u.byName[name]; v != nil && v.hasDigest {
+// digest returns a user's verifiers; of one that does not exist, one that nothing matches.
+func (u *Users) digest(name string) (all [][md5.Size]byte, ok bool) {
+	if v := u.byName[name]; v != nil && len(v.digest) > 0 {
 		return v.digest, true
 	}
-	return [md5.Size]byte(u.secret[:]), false
+	return append(all, [md5.Size]byte(u.secret[:])), false
 }
 
-// scram is a user's verifier; of one that does not exist, one that looks the same every time and that nothing matches.
-func (u *Users) scram(name string) (v scram.StoredCredentials, ok bool) {
-	if v := u.byName[name]; v != nil && v.hasSCRAM {
+// scram returns a user's verifiers; of one that does not exist, one that looks the same every time and that nothing
+// matches.
+func (u *Users) scram(name string) (all []scram.StoredCredentials, ok bool) {
+	if v := u.byName[name]; v != nil && len(v.scram) > 0 {
 		return v.scram, true
 	}
 	h := hmac.New(sha256.New, u.secret[:])
 	h.Write([]byte(name))
 	none := h.Sum(nil)
-	v.Iters, v.Salt, v.StoredKey, v.ServerKey = minIterations, string(none[:16]), make([]byte, sha256.Size), none
-	return v, false
+	v := scram.StoredCredentials{KeyFactors: factorsOf(name), StoredKey: make([]byte, sha256.Size), ServerKey: none}
+	if u.randomSalts {
+		v.Salt = string(none[:saltBytes])
+	}
+	return append(all, v), false
 }
 
 // The kinds of line in a users' file.
@@ -141,7 +198,7 @@ func Lines(name, password string) (string, error) {
 	if err := NewUsers().SetPassword(name, password); err != nil {
 		return "", err
 	}
-	ha1, v := digestHA1(name, DigestRealm, password), newVerifier(password)
+	ha1, v := digestHA1(name, DigestRealm, password), newVerifier(name, password)
 	b64 := base64.StdEncoding.EncodeToString
 	return fmt.Sprintf("%s %s %s\n%s %s %d:%s:%s:%s\n", name, kindDigest, hex.EncodeToString(ha1[:]),
 		name, kindSCRAM, v.Iters, b64([]byte(v.Salt)), b64(v.StoredKey), b64(v.ServerKey)), nil
@@ -153,7 +210,7 @@ func Lines(name, password string) (string, error) {
 //	bob    scram-sha-256  iterations:salt:StoredKey:ServerKey, the last three in base64
 //	alice  plain          her password, up to the end of the line
 //
-// An error names the line, and nothing of what it holds but the user.
+// A further line of the same kind gives a user a second password. An error names the line, and nothing of what it holds but the user.
 func (u *Users) ReadFile(text string) error {
 	n := 0
 	for line := range strings.Lines(text) {
@@ -182,7 +239,7 @@ func (u *Users) line(line string) error {
 	}
 	switch strings.ToLower(kind) {
 	case kindPlain:
-		return u.SetPassword(name, value)
+		return u.addPassword(name, value, false)
 	case kindDigest:
 		ha1, err := hex.DecodeString(value)
 		if err != nil || len(ha1) != md5.Size {
@@ -192,8 +249,7 @@ func (u *Users) line(line string) error {
 		if err != nil {
 			return err
 		}
-		v.digest, v.hasDigest = [md5.Size]byte(ha1), true
-		return nil
+		return add(&v.digest, [md5.Size]byte(ha1), name)
 	case kindSCRAM:
 		verifier, ok := parseVerifier(value)
 		if !ok {
@@ -203,8 +259,12 @@ func (u *Users) line(line string) error {
 		if err != nil {
 			return err
 		}
-		v.scram, v.hasSCRAM = verifier, true
-		return nil
+		isRandom := verifier.KeyFactors != factorsOf(name)
+		if isRandom && len(v.scram) > 0 && v.scram[0].KeyFactors != verifier.KeyFactors {
+			*v = user{digest: v.digest[max(0, len(v.digest)-1):]} // 0.5.0 wrote these lines, and they revoked the earlier ones
+		}
+		u.randomSalts = u.randomSalts || isRandom
+		return add(&v.scram, verifier, name)
 	}
 	return errLine
 }

@@ -208,6 +208,15 @@ func (l *logins) clientUsers(modules []sasl.Login, section string) (*sasl.Users,
 		if err != nil {
 			return nil, fmt.Errorf("--sasl-users %s: %w", file, err)
 		}
+		rotating, withoutSCRAM := users.Rotating()
+		if rotating != nil {
+			l.log.Warn("some users have two passwords, which both log in; remove the old one when "+
+				"gopherwood cluster sessions --old-password lists nobody", "users", rotating)
+		}
+		if withoutSCRAM != nil {
+			l.log.Warn("the new passwords of some users do not work with SCRAM-SHA-256; generate the lines of their old "+
+				"passwords again with gopherwood sasl-user", "users", withoutSCRAM)
+		}
 	}
 	l.addUsers(users, modules, section)
 	if password := l.s.Auth.SuperPassword; password != "" {

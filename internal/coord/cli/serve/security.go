@@ -34,7 +34,7 @@ func NewSASLUserCommand() *cobra.Command {
 		Use:   "sasl-user NAME",
 		Short: "Generate a user's entries for the --sasl-users file",
 		Long: `Generate a user's entries for the file that serve --sasl-users reads: one for DIGEST-MD5, one for
-SCRAM-SHA-256.
+SCRAM-SHA-256. Append them for an existing user to give it a second password.
 
 The password is the first line of standard input. The entries hold verifiers, not the password, but keep
 them secret: the DIGEST-MD5 verifier is enough to log in, and the SCRAM-SHA-256 one allows offline guessing.`,
