@@ -232,6 +232,9 @@ func (c *Client) query(ctx context.Context, s server, q historywire.Query) (page
 
 // checkPage fails for a page that does not continue from q's cursor, in the same ensemble.
 func (c *Client) checkPage(q historywire.Query, page *change.Page) error {
+	if !q.HasAfter && page.Start != nil { // the server was asked where its history begins
+		return c.pin(page.Ensemble)
+	}
 	elsewhere := page.After != q.After && q.Since.IsZero() // for a time, the server chooses the cursor
 	if page.Ensemble == "" || elsewhere || page.Through < page.After || q.Until != 0 && page.Through > q.Until {
 		return fmt.Errorf("asked for the history after zxid %#x, and got %#x to %#x of ensemble %q", q.After, page.After, page.Through, page.Ensemble)

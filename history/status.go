@@ -72,6 +72,24 @@ func (c *Client) Window(ctx context.Context) (change.Interval, error) {
 	return change.Interval{}, &GapError{Unreachable: failed}
 }
 
+// WindowOf is Window for the changes that a filter selects. It may reach further back, because a server whose history
+// is full evicts the subtrees that write the most.
+func (c *Client) WindowOf(ctx context.Context, f change.Filter) (change.Interval, error) {
+	window, err := c.Window(ctx)
+	if err != nil {
+		return window, err
+	}
+	all := concurrent.Map(c.servers, func(s server) change.Interval {
+		page, err := c.query(ctx, s, historywire.Query{Filter: f, Until: 1})
+		if err != nil || page.Start == nil {
+			return window
+		}
+		return *page.Start
+	})
+	merged := mergeIntervals(append(all, window))
+	return merged[len(merged)-1], nil
+}
+
 // mergeIntervals joins those that overlap or touch, except at a reset, and returns them oldest first. It reorders all.
 func mergeIntervals(all []change.Interval) (merged []change.Interval) {
 	resets := make(map[int64]bool)

@@ -25,6 +25,9 @@ type Filter struct {
 	Op    Op // 0: all
 }
 
+// Everything is the filter that selects all changes.
+var Everything = Filter{Path: zk.Root, Scope: ScopeSubtree}
+
 // Matches reports whether the filter selects an operation on path.
 func (f Filter) Matches(op Op, path string) bool {
 	switch {
@@ -73,6 +76,7 @@ type Status struct {
 	MaxBytes  int64       `json:"maxBytes"`
 	MaxAgeMs  int64       `json:"maxAgeMs"`
 	Excluded  []string    `json:"excluded,omitempty"` // subtrees whose data is not recorded
+	Evicted   []string    `json:"evicted,omitempty"`  // subtrees that last lost their oldest changes to make room
 	Revive    ReviveState `json:"revive"`
 	Problem   string      `json:"problem,omitempty"` // why recording has last failed, while it does; "" if it works
 }

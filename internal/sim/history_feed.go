@@ -115,7 +115,7 @@ func (h *historyVolume) resolve() {
 	if err != nil || timeMs >= known[len(known)-1].TimeMs {
 		return
 	}
-	if slices.ContainsFunc(h.journal.Intervals(), func(i change.Interval) bool { return i.After == zxid }) {
+	if slices.ContainsFunc(h.journal.Intervals(change.Filter{}), func(i change.Interval) bool { return i.After == zxid }) {
 		return // an interval that begins with a snapshot has its first time from the server's clock, which may be off
 	}
 	s.swarmStats.History.Resolved++
@@ -124,7 +124,7 @@ func (h *historyVolume) resolve() {
 	stampMs, isStamped := r.stamps[zxid]
 	steppedBack := isStamped && stampMs <= timeMs
 	if i > 0 && r.txns[i-1].TimeMs > timeMs && !steppedBack || i < len(r.txns) && r.txns[i].TimeMs <= timeMs {
-		s.Fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.srv.ID, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals())
+		s.Fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.srv.ID, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals(change.Filter{}))
 	}
 }
 

@@ -81,11 +81,10 @@ func (l *lookback) begin() error {
 	if text := l.v.query.Get("until"); text != "" && (until.UnmarshalText([]byte(text)) != nil || until < 0) {
 		return trouble{status: http.StatusBadRequest, text: "Invalid zxid. Example: 0x1f."}
 	}
-	status, err := l.c.History.Status()
-	if err != nil {
+	if _, err := l.c.History.Status(); err != nil {
 		return trouble{status: http.StatusServiceUnavailable, text: "Cannot read the history: " + err.Error() + "."}
 	}
-	l.intervals, l.cursor, l.span = status.Intervals, int64(until), firstSpan
+	l.intervals, l.cursor, l.span = l.c.Server.History().Journal().Intervals(l.filter), int64(until), firstSpan
 	if n := len(l.intervals); n > 0 {
 		if l.from = min(l.cursor, l.intervals[n-1].Through); l.cursor < l.intervals[0].After {
 			l.cross(breakBefore(l.intervals, 0))

@@ -67,8 +67,12 @@ func checkHistory(r *doctor.Report, s change.Status, server uint16, now time.Tim
 		return
 	}
 	held, wanted := now.Sub(time.UnixMilli(s.Intervals[0].FromMs)), time.Duration(s.MaxAgeMs)*time.Millisecond
+	whose := ""
+	if len(s.Evicted) > 0 {
+		whose = fmt.Sprintf(" for the largest writers, %q", s.Evicted[:min(len(s.Evicted), 3)])
+	}
 	if held < min(minHealthyHistory, wanted/10) {
 		r.Add("warning", server, "raise --history-bytes, exclude subtrees with large values (--history-exclude), or lower --history if this is enough",
-			"its history reaches back only %v, because it is limited to %d MiB", max(held, 0).Round(time.Second), s.MaxBytes>>20)
+			"its history reaches back only %v%s, because it is limited to %d MiB", max(held, 0).Round(time.Second), whose, s.MaxBytes>>20)
 	}
 }

@@ -33,7 +33,7 @@ func (v *View) filter(q Query) change.Filter {
 
 // begin returns the history that is available, and the zxid after which a query begins.
 func (v *View) begin(ctx context.Context, q Query) (window change.Interval, after int64, err error) {
-	if window, err = v.history.Window(ctx); err != nil {
+	if window, err = v.history.WindowOf(ctx, v.filter(q)); err != nil {
 		return window, 0, err
 	}
 	if q.After == nil {

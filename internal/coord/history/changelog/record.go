@@ -3,6 +3,7 @@ package changelog
 import (
 	"encoding/binary"
 	"errors"
+	"iter"
 	"math"
 	"strings"
 
@@ -36,6 +37,15 @@ func Next(b []byte) (r Record, rest []byte, err error) {
 		return nil, nil, ErrMalformed
 	}
 	return Record(b[:end:end]), b[end:], nil
+}
+
+// All yields the records of b, up to the first that is malformed.
+func All(b []byte) iter.Seq[Record] {
+	return func(yield func(Record) bool) {
+		for r, rest, err := Next(b); err == nil && yield(r); {
+			r, rest, err = Next(rest)
+		}
+	}
 }
 
 // Zxid is the transaction's.

@@ -137,8 +137,9 @@ func (a *API) status(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	s, err := a.Status()
-	if len(s.Excluded) > 0 {
-		s.Excluded = a.maskPaths(s.Excluded, a.cfg.Operator.Gate.Paths(r))
+	if len(s.Excluded)+len(s.Evicted) > 0 {
+		shown := a.cfg.Operator.Gate.Paths(r)
+		s.Excluded, s.Evicted = a.maskPaths(s.Excluded, shown), a.maskPaths(s.Evicted, shown)
 	}
 	return s, err
 }
@@ -162,7 +163,8 @@ func (a *API) Status() (change.Status, error) {
 	s := change.Status{Ensemble: ensemble, Server: config.ID, Revive: a.history.ReviveState()}
 	if a.journal != nil {
 		stats := a.journal.Stats()
-		s.Enabled, s.Intervals, s.Excluded, s.Problem = true, a.journal.Intervals(), config.HistoryExclude, stats.Problem
+		s.Enabled, s.Excluded, s.Evicted, s.Problem = true, config.HistoryExclude, stats.Evicted, stats.Problem
+		s.Intervals = a.journal.Intervals(change.Everything)
 		s.Bytes, s.MaxBytes, s.MaxAgeMs = stats.Bytes, stats.MaxBytes, stats.MaxAge.Milliseconds()
 	}
 	return s, nil

@@ -66,7 +66,7 @@ func (r *reading) start() (err error) {
 
 func (r *reading) newest() change.Interval {
 	end := r.api.journal.Position().Zxid
-	if all := r.api.journal.Intervals(); len(all) > 0 {
+	if all := r.api.journal.Intervals(r.q.Filter); len(all) > 0 {
 		return all[len(all)-1]
 	}
 	return change.Interval{After: end, Through: end}

@@ -126,7 +126,7 @@ func (ws *waiters) pass() (pause bool) {
 	from, end := ws.position, ws.journal.Position().Zxid
 	through, err := from, error(nil)
 	if end > from {
-		through, err = ws.journal.Scan(ws.closing, from, ws.match)
+		through, err = ws.journal.Scan(ws.closing, from, change.Everything, ws.match)
 	}
 	lost := err != nil || end < from // a gap or a reset, which each reader finds for itself
 	if !lost {

@@ -62,7 +62,7 @@ func (p *pastACLs) update(ctx context.Context, j *journal.Journal, ensemble stri
 			break
 		}
 		oldest := p.floor
-		if all := j.Intervals(); len(all) > 0 {
+		if all := j.Intervals(change.Filter{}); len(all) > 0 {
 			oldest = max(oldest, all[0].After)
 		}
 		if oldest-p.floor < (p.through-p.floor)/4 { // too little has expired
@@ -183,9 +183,9 @@ func scanChanges(ctx context.Context, j *journal.Journal, after int64, selected 
 	}
 	for end := j.Position().Zxid; after < end; {
 		from := after
-		through, err := j.Scan(ctx, from, record)
-		if err != nil || through <= from { // a gap or a reset follows, perhaps because retention has just deleted a file
-			all := j.Intervals()
+		through, err := j.Scan(ctx, from, change.Filter{}, record) // nobody can read what precedes an eviction
+		if err != nil || through <= from {                         // a gap or a reset follows, perhaps because retention has just deleted a file
+			all := j.Intervals(change.Filter{})
 			next := slices.IndexFunc(all, func(i change.Interval) bool { return i.After > after })
 			if next < 0 || ctx.Err() != nil {
 				return cmp.Or(ctx.Err(), err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"strings"
 
 	"github.com/klauspost/compress/s2"
 
@@ -20,7 +21,8 @@ type block struct {
 	fromMs, untilMs int64  // zxids up to after were stamped by fromMs, and those up to through by untilMs
 	oldestMs        int64  // of the records, if there are any
 	resets          []reset
-	rawBytes        int // of the records
+	rawBytes        int      // of the records
+	evicted         []string // subtrees whose records were removed
 
 	records []byte  // only while they are in no file
 	values  []value // in the order of the records
@@ -45,7 +47,7 @@ var errDamaged = errors.New("damaged")
 // errUnread marks a failed attempt to read, which says nothing about the stored bytes.
 var errUnread = errors.New("cannot read the history")
 
-// fixedHeaderBytes is the size of a block's header without its resets, its filter and its values.
+// fixedHeaderBytes is the size of a block's header without its resets, evicted subtrees, filter and values.
 const fixedHeaderBytes = 80
 
 var (
@@ -97,8 +99,11 @@ func (b *block) advance(timeMs int64) {
 func (b *block) hasBefore(timeMs int64) bool { return b.rawBytes > 0 && b.oldestMs < timeMs }
 
 func (b *block) headerBytes() int {
-	return int(headerBytes(int64(len(b.resets)), int64(len(b.filter)), int64(len(b.values))))
+	return int(headerBytes(int64(len(b.resets)), int64(len(b.filter)), int64(len(b.values)))) + len(b.evictedText())
 }
+
+// evictedText is b.evicted as the header has it.
+func (b *block) evictedText() string { return strings.Join(b.evicted, "\x00") }
 
 func headerBytes(resets, words, values int64) int64 {
 	return fixedHeaderBytes + 16*resets + 8*words + 4*min(values, 1) + placeBytes*values
@@ -108,9 +113,9 @@ func headerBytes(resets, words, values int64) int64 {
 func (b *block) end() int64 { return b.offset + int64(b.headerBytes()+b.valueBytes+b.payloadBytes) }
 
 func (b *block) appendHeader(to []byte) []byte {
-	start := len(to)
+	start, evicted := len(to), b.evictedText()
 	to = le.AppendUint32(to, 0)
-	for _, v := range [...]int{len(b.resets), len(b.filter) | len(b.values)<<16, b.rawBytes, b.payloadBytes} {
+	for _, v := range [...]int{len(b.resets) | len(evicted)<<16, len(b.filter) | len(b.values)<<16, b.rawBytes, b.payloadBytes} {
 		to = le.AppendUint32(to, uint32(v))
 	}
 	to = le.AppendUint32(to, b.payloadSum)
@@ -123,6 +128,7 @@ func (b *block) appendHeader(to []byte) []byte {
 	for _, word := range b.filter {
 		to = le.AppendUint64(to, word)
 	}
+	to = append(to, evicted...)
 	if len(b.values) > 0 {
 		to = le.AppendUint32(to, uint32(b.valueBytes))
 	}
@@ -135,7 +141,8 @@ func (b *block) appendHeader(to []byte) []byte {
 
 // headerLength returns the size of the header that begins with the given fixedHeaderBytes.
 func headerLength(fixed []byte) int64 {
-	return headerBytes(int64(le.Uint32(fixed[4:])), int64(le.Uint16(fixed[8:])), int64(le.Uint16(fixed[10:])))
+	count := func(at int) int64 { return int64(le.Uint16(fixed[at:])) }
+	return headerBytes(count(4), count(8), count(10)) + count(6)
 }
 
 // parseHeader decodes the header at the start of h.
@@ -143,7 +150,7 @@ func parseHeader(h []byte) (*block, error) {
 	if len(h) < fixedHeaderBytes || headerLength(h) > int64(len(h)) || le.Uint32(h) != checksum(h[4:headerLength(h)]) {
 		return nil, fmt.Errorf("block header: %w", errDamaged)
 	}
-	resets, words, values := le.Uint32(h[4:]), le.Uint16(h[8:]), int(le.Uint16(h[10:]))
+	resets, evicted, words, values := le.Uint16(h[4:]), le.Uint16(h[6:]), le.Uint16(h[8:]), int(le.Uint16(h[10:]))
 	raw, payload := le.Uint32(h[12:]), le.Uint32(h[16:])
 	b := &block{rawBytes: int(raw), payloadBytes: int(payload), payloadSum: le.Uint32(h[20:]), inherited: true}
 	h = h[24:]
@@ -163,6 +170,9 @@ func parseHeader(h []byte) (*block, error) {
 	b.filter = make(pathFilter, words)
 	for i := range b.filter {
 		b.filter[i] = uint64(next())
+	}
+	if evicted > 0 {
+		b.evicted, h = strings.Split(string(h[:evicted]), "\x00"), h[evicted:]
 	}
 	for i := range values {
 		v := parseValue(h[4+i*placeBytes:])

@@ -12,6 +12,8 @@
 // The blocks in memory decide what exists, and the files follow: to delete history, its blocks are dropped, and the
 // writer then removes or rewrites their segments before it writes anything else.
 //
+// When the journal is full, the subtrees that take the most room lose their oldest records first (share.go).
+//
 // Large values are stored once, outside the records (values.go). A segment's file therefore outlives its blocks for as
 // long as a later block refers to it.
 //

@@ -188,6 +188,17 @@ func (h *holdings) replace(with map[*block]*block) {
 	h.stored = stored
 }
 
+// blocksOf returns the blocks of a segment.
+func (h *holdings) blocksOf(s *segment) []*block {
+	return slices.DeleteFunc(slices.Clone(h.agenda().stored), func(b *block) bool { return b.segment != s })
+}
+
+func (h *holdings) noteEviction(subtrees []string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.stats.Evicted = subtrees
+}
+
 // dropSegment drops the blocks of a segment.
 func (h *holdings) dropSegment(s *segment) {
 	h.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/timeline"
 	"gopherwood/internal/platform/concurrent"
 )
@@ -169,6 +170,7 @@ func (j *Journal) Stats() Stats {
 	for i := range v.memory {
 		s.QueuedBytes += int64(v.memory[i].rawBytes + v.memory[i].valueBytes)
 	}
+	v.narrow(change.Everything, 0)
 	if all := v.intervals(); len(all) > 0 {
 		s.OldestMs = all[len(all)-1].FromMs
 	}

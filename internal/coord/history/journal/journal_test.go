@@ -40,7 +40,7 @@ func TestGapsAndResets(t *testing.T) {
 	}
 	reset := &change.ResetError{Zxid: 20, TimeMs: startMs + 120}
 	for range 2 { // from memory, then from disk
-		if got := f.Intervals(); !reflect.DeepEqual(got, intervals) {
+		if got := f.Intervals(change.Everything); !reflect.DeepEqual(got, intervals) {
 			t.Errorf("intervals: %+v", got)
 		}
 		for _, c := range []struct {
@@ -61,7 +61,7 @@ func TestGapsAndResets(t *testing.T) {
 				continue
 			}
 			n := 0
-			through, err := f.Scan(context.Background(), c.after, func(changelog.Record) { n++ })
+			through, err := f.Scan(context.Background(), c.after, change.Everything, func(changelog.Record) { n++ })
 			if !reflect.DeepEqual(err, c.err) || err == nil && through != c.through || n != c.txns {
 				t.Errorf("Scan(%d) = %d, %v, with %d records", c.after, through, err, n)
 			}
@@ -148,7 +148,7 @@ func TestSizeBound(t *testing.T) {
 			t.Fatalf("%d bytes on disk", f.diskBytes())
 		}
 	}
-	if all := f.Intervals(); len(all) != 1 || all[0].After == 0 || f.diskBytes() < 30_000 || f.Stats().OldestMs != startMs+all[0].After {
+	if all := f.Intervals(change.Everything); len(all) != 1 || all[0].After == 0 || f.diskBytes() < 30_000 || f.Stats().OldestMs != startMs+all[0].After {
 		t.Errorf("%+v in %d bytes, %+v", all, f.diskBytes(), f.Stats())
 	}
 }
@@ -227,7 +227,7 @@ func TestFailingDisk(t *testing.T) {
 	f.write(10)
 	f.must(f.Sync())
 	f.open()
-	if all := f.Intervals(); len(all) != 2 || all[0].Through != 40 || all[1].Through != 150 || f.Stats().Problem != "" {
+	if all := f.Intervals(change.Everything); len(all) != 2 || all[0].Through != 40 || all[1].Through != 150 || f.Stats().Problem != "" {
 		t.Errorf("%+v, %+v", all, f.Stats())
 	}
 }

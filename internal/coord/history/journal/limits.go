@@ -44,6 +44,17 @@ const (
 	purgeTimeout = time.Minute
 )
 
+// Bounds of an eviction.
+const (
+	evictionShare     = 16  // it frees this fraction of MaxBytes
+	sampledBlocks     = 64  // that it reads to find the heaviest subtrees
+	minEvictedSamples = 1   // the least that one of those has, in sampled blocks
+	minEvictedShare   = 4   // together they have at least this fraction of what their parent has
+	maxEvictedPath    = 250 // bytes
+	maxEvictedPaths   = 256 // of one block
+	maxMergedValues   = 16  // of the blocks that it merges
+)
+
 // Bounds of a Read.
 const (
 	pageBytes = 4 << 20  // of selected records, but one at least

@@ -246,7 +246,7 @@ func (m *model) checkResolve(at entry) {
 		// The end of what was purged or skipped has the latest time that may be missing.
 		i := slices.IndexFunc(m.log, func(e entry) bool { return e.zxid > m.complete })
 		if !m.faults && i >= 0 && at.timeMs >= m.log[i].timeMs {
-			m.t.Fatalf("Resolve(%d): %v with %+v", at.timeMs, err, m.Intervals())
+			m.t.Fatalf("Resolve(%d): %v with %+v", at.timeMs, err, m.Intervals(change.Everything))
 		}
 		return
 	}

@@ -80,8 +80,9 @@ type Stats struct {
 	OldestMs    int64 // where the newest interval begins: from then on, history has no gap; 0 if nothing is held
 	MaxBytes    int64
 	MaxAge      time.Duration
-	Dropped     uint64 // blocks discarded because the queue was full or the disk failed
-	Gaps        uint64 // gaps that arose since Open, for any reason
-	Errors      uint64 // failed file operations and damaged blocks
-	Problem     string // why recording fails; "" while it works
+	Dropped     uint64   // blocks discarded because the queue was full or the disk failed
+	Gaps        uint64   // gaps that arose since Open, for any reason
+	Errors      uint64   // failed file operations and damaged blocks
+	Evicted     []string // the subtrees that last lost their oldest records to make room
+	Problem     string   // why recording fails; "" while it works
 }

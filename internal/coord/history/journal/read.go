@@ -31,10 +31,12 @@ func (j *Journal) Read(ctx context.Context, after, until int64, f change.Filter)
 }
 
 // Scan calls yield for each record in (after, through], without decoding it or reading its values. A record is valid
-// only during the call. Scan ends and fails where Read does, but has no bound other than that of the bytes examined. If
-// it fails, it has yielded nothing.
-func (j *Journal) Scan(ctx context.Context, after int64, yield func(changelog.Record)) (through int64, err error) {
-	s := scan{opts: &j.opts, until: math.MaxInt64, yield: yield, page: change.Page{Through: after}}
+// only during the call. Scan ends and fails where a Read with that filter does, but has no bound other than that of the
+// bytes examined. If it fails, it has yielded nothing.
+func (j *Journal) Scan(
+	ctx context.Context, after int64, needed change.Filter, yield func(changelog.Record),
+) (through int64, err error) {
+	s := scan{opts: &j.opts, filter: needed, until: math.MaxInt64, yield: yield, page: change.Page{Through: after}}
 	err = j.inspect(func(v *view, r *blockReader) (*block, error) {
 		s.page.After = s.page.Through
 		return s.run(ctx, v, r)
@@ -83,8 +85,10 @@ type scan struct {
 // run fills the page. With an error, it returns the block that caused it, if any.
 func (s *scan) run(ctx context.Context, v *view, r *blockReader) (*block, error) {
 	p := &s.page
+	v.narrow(s.filter, p.After)
 	i := v.search(p.After)
 	if v.len() == 0 || i < v.len() && !continues(v.at(i), p.After) && s.until > p.After {
+		v.narrow(s.filter, 0)
 		return nil, &change.GapError{After: p.After, Intervals: v.intervals()}
 	}
 	p.Last = v.at(v.len() - 1).through
@@ -177,9 +181,11 @@ func (s *scan) add(r *blockReader, b *block, end int64) error {
 	return nil
 }
 
-// Intervals returns what is held, oldest first. The last one also covers the time from its UntilMs to now.
-func (j *Journal) Intervals() []change.Interval {
+// Intervals returns what is held of the changes that a filter selects, oldest first. The last one also covers the time
+// from its UntilMs to now. For the zero Filter, they include the times from which subtrees were evicted.
+func (j *Journal) Intervals(f change.Filter) []change.Interval {
 	v := j.held.view()
 	defer v.release()
+	v.narrow(f, 0)
 	return v.intervals()
 }

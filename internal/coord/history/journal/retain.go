@@ -19,7 +19,14 @@ func (w *writer) retire() {
 	if w.problem != "" {
 		w.held.dropQueued(func(b *block) bool { return b.hasBefore(cutoffMs) })
 	}
-	missing, excess := w.missingBytes(), w.sizeBytes()-w.opts.MaxBytes
+	missing := w.missingBytes()
+	if missing <= 0 && w.sizeBytes() > w.opts.MaxBytes && !w.held.agenda().unswept {
+		if err := w.evict(); err != nil {
+			w.held.countError()
+			w.opts.Log.Warn("cannot evict the largest writers from the history, so deleting its oldest part", "error", err)
+		}
+	}
+	excess := w.sizeBytes() - w.opts.MaxBytes
 	for i, s := range w.segments {
 		last := i == len(w.segments)-1
 		if missing <= 0 && excess <= 0 && cmp.Or(s.boundMs, s.untilMs) >= cutoffMs || last && !s.hasRecords {
@@ -159,14 +166,11 @@ func (w *writer) releaseValueFiles() {
 // since returns the part of b that follows its records up to a zxid. Without records, that is nothing.
 func (b *block) since(through int64, records []byte) *block {
 	part := b.successor()
-	part.segment = b.segment
-	for len(records) > 0 {
-		r, rest, err := changelog.Next(records)
-		if err != nil {
-			break
-		}
-		if records = rest; r.Zxid() <= through {
-			part.after, part.fromMs, part.records = r.Zxid(), r.TimeMs(), rest
+	part.segment, part.evicted = b.segment, b.evicted
+	for r := range changelog.All(records) {
+		records = records[len(r):]
+		if r.Zxid() <= through {
+			part.after, part.fromMs, part.records = r.Zxid(), r.TimeMs(), records
 		}
 	}
 	part.records = slices.Clone(part.records)

@@ -12,7 +12,7 @@ import (
 // The header of a segment file.
 const (
 	segmentMagic       = "GWHISTRY"
-	formatVersion      = 2 // a segment without values is marked as version 1, which it does not differ from
+	formatVersion      = 2 // a segment without values and evictions is marked as version 1, which it equals
 	segmentHeaderBytes = 28
 )
 
@@ -26,6 +26,7 @@ type segment struct {
 	sizeBytes        int64
 	blocks           int  // that the file has
 	hasRecords       bool // in any of them
+	hasEvictions     bool // in any of them
 	hasJunk          bool // bytes that belong to no block
 	startMs, untilMs int64
 	boundMs          int64 // replaces untilMs while that is in the future; 0 otherwise
@@ -59,7 +60,7 @@ func (s *segment) add(b *block) {
 	if b.rawBytes > 0 {
 		s.hasRecords, s.startMs = true, min(s.startMs, b.oldestMs)
 	}
-	s.blocks, s.boundMs = s.blocks+1, 0
+	s.blocks, s.boundMs, s.hasEvictions = s.blocks+1, 0, s.hasEvictions || b.evicted != nil
 	s.untilMs = max(s.untilMs, b.untilMs)
 	b.segment = s
 	if s.refersTo == nil && len(b.values) > 0 {
@@ -96,7 +97,7 @@ func createSegment(fsys vfs.FS, file string, name segmentName) (*segmentFile, er
 // writeHeader needs no sync of its own, and an update may even fail: an older header only makes Open verify more.
 func (s *segmentFile) writeHeader(indexBytes int) error {
 	version := uint32(formatVersion)
-	if s.refersTo == nil {
+	if s.refersTo == nil && !s.hasEvictions {
 		version = 1
 	}
 	h := le.AppendUint32([]byte(segmentMagic), version)

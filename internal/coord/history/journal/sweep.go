@@ -57,7 +57,7 @@ func (w *writer) sweepOnce() error {
 		if !outdated(s) {
 			continue
 		}
-		rewritten, err := w.rewrite(s, live[s])
+		rewritten, err := w.rewrite(s, live[s], nil, map[place]place{})
 		if errors.Is(err, errUnread) || vfs.IsOutOfDescriptors(err) {
 			return fmt.Errorf("a history file is kept until it can be rewritten; to give it up, remove %s: %w",
 				w.path(s.name), err)
@@ -93,11 +93,12 @@ func (w *writer) removeOthers() error {
 	return removeFiles(w.opts.FS, w.opts.Dir, keep)
 }
 
-// rewrite copies blocks of s into its next revision, which replaces it and refers to no other file.
-func (w *writer) rewrite(s *segment, blocks []*block) (*segment, error) {
+// rewrite copies blocks into the next revision of s, which replaces it. It evicts the victims, and copies the values
+// that have not moved yet. The blocks may begin with those of the previous segment, which is then superseded too.
+func (w *writer) rewrite(s *segment, blocks []*block, victims []string, moved map[place]place) (*segment, error) {
 	if slices.Contains(blocks, w.unread) { // so that a bad sector does not cost a copy in every round
 		r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
-		_, err := r.load(w.unread, nil)
+		_, err := r.load(w.unread, nil, nil)
 		if r.close(); errors.Is(err, errUnread) {
 			return nil, err
 		}
@@ -107,7 +108,7 @@ func (w *writer) rewrite(s *segment, blocks []*block) (*segment, error) {
 	if err != nil {
 		return nil, err
 	}
-	with, err := w.copyBlocks(out, blocks)
+	with, err := w.copyBlocks(out, blocks, victims, moved)
 	out.written = nil
 	if err = errors.Join(err, out.finish()); err != nil {
 		return nil, err
@@ -122,13 +123,30 @@ func (w *writer) rewrite(s *segment, blocks []*block) (*segment, error) {
 	return out.segment, nil
 }
 
-func (w *writer) copyBlocks(out *segmentFile, blocks []*block) (copies map[*block]*block, err error) {
+// copyBlocks returns what replaces each block. After an eviction it merges blocks, and their last one stands for all.
+func (w *writer) copyBlocks(
+	out *segmentFile, blocks []*block, victims []string, moved map[place]place,
+) (map[*block]*block, error) {
 	r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
 	defer r.close()
-	copies = make(map[*block]*block, len(blocks))
-	moved := map[place]place{}
+	copies := make(map[*block]*block, len(blocks))
+	var last, open *block // the block that was loaded last, and its copy, which is not written yet
+	flush := func() error {
+		if open == nil {
+			return nil
+		}
+		old := open.values
+		if err := out.write(open, w.packer.pack(open, open.records), nil); err != nil {
+			return err
+		}
+		for i := range old {
+			moved[old[i].place] = open.values[i].place
+		}
+		copies[last], open = open, nil
+		return nil
+	}
 	for _, b := range blocks {
-		c, err := r.load(b, moved)
+		c, err := r.load(b, victims, moved)
 		if errors.Is(err, errDamaged) {
 			w.dropDamaged(b, err)
 			continue
@@ -137,15 +155,19 @@ func (w *writer) copyBlocks(out *segmentFile, blocks []*block) (copies map[*bloc
 			w.unread = b
 			return nil, err
 		}
-		if err := out.write(&c, w.packer.pack(&c, c.records), nil); err != nil {
+		if open == nil || !open.absorb(c, w.opts.BlockBytes) {
+			err = flush()
+			open = c
+		}
+		last, copies[b] = b, nil
+		if err == nil && victims == nil {
+			err = flush()
+		}
+		if err != nil {
 			return nil, err
 		}
-		copies[b] = &c
-		for i := range c.values {
-			moved[b.values[i].place] = c.values[i].place
-		}
 	}
-	return copies, nil
+	return copies, flush()
 }
 
 // removeFiles durably deletes the files of a journal, except some. Files that no journal makes are left alone.

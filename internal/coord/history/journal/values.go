@@ -140,10 +140,14 @@ func (r *blockReader) decode(b *block, record changelog.Record, f change.Filter)
 	return t, nil
 }
 
-// load returns a copy of a stored block as it was in memory, except that values which have moved get their new places.
-func (r *blockReader) load(b *block, moved map[place]place) (c block, err error) {
-	c = *b
-	c.values = slices.Clone(b.values)
+// load returns a copy of a stored block as it was in memory, but without the victims, and with the new places of the
+// values that have moved.
+func (r *blockReader) load(b *block, victims []string, moved map[place]place) (*block, error) {
+	records, err := r.records(b)
+	if err != nil {
+		return nil, err
+	}
+	c := b.without(victims, records)
 	loaded := map[place][]byte{}
 	for i := range c.values {
 		v := &c.values[i]
@@ -155,12 +159,11 @@ func (r *blockReader) load(b *block, moved map[place]place) (c block, err error)
 			loaded[v.place], err = r.data(v)
 		}
 		if err != nil {
-			return c, err
+			return nil, err
 		}
 		v.Data = loaded[v.place]
 	}
-	c.records, err = r.records(b)
-	return c, err
+	return c, nil
 }
 
 // filesOf returns the files that some segments consist of, or refer to.

@@ -77,7 +77,7 @@ func (o *overwriter) set(n int) {
 // wantAll checks that the journal has one interval, which ends with the last write, and returns where that begins.
 func (o *overwriter) wantAll() (after int64) {
 	o.t.Helper()
-	after = o.Intervals()[0].After
+	after = o.Intervals(change.Everything)[0].After
 	p, err := o.Read(context.Background(), after, 0, everything)
 	if err != nil || !reflect.DeepEqual(p.Transactions, o.txns[after:]) || o.Stats().Errors != 0 {
 		o.t.Fatalf("read %d of the %d transactions after %d: %v, %+v", len(p.Transactions), o.zxid-after, after, err, o.Stats())

@@ -68,7 +68,12 @@ func (s Search) finish(ctx context.Context, g Group) (Group, error) {
 		}
 		g.Deletion, g.Truncated = last, g.Truncated && last.UndoTo == g.UndoTo
 	}
-	return g, s.noteLeftOut(ctx, &g)
+	err := s.noteLeftOut(ctx, &g)
+	if _, isGap := errors.AsType[*change.GapError](err); isGap { // another subtree's changes have been evicted
+		s.Root = g.Path
+		err = s.noteLeftOut(ctx, &g)
+	}
+	return g, err
 }
 
 // lookBack returns the zxid at a time, or the start of the history if that is later.
