@@ -10,7 +10,7 @@ import (
 	"gopherwood/history/change"
 )
 
-const configPath = "/zookeeper/config"
+const reservedPath, configPath = "/zookeeper", "/zookeeper/config"
 
 // isQuotaStats reports whether the servers compute the data at path. They do not record that.
 func isQuotaStats(path string) bool {

@@ -142,7 +142,7 @@ func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 	if o.Through != 0 && o.Through < to {
 		return nil, fmt.Errorf("the plan ends at zxid %#x, before it begins at %#x", o.Through, to)
 	}
-	p := &Plan{Options: o, Ensemble: now.Ensemble, To: to, Through: now.Zxid, Revive: change.ReviveReady}
+	p := &Plan{Options: o, Ensemble: now.Ensemble, To: to, Through: now.Zxid}
 	t := &trails{options: o, byPath: make(map[string]*trail), held: c.newBudget(), lastACLs: map[*change.Node][]zk.ACL{}}
 	if p.Withheld, err = c.scan(ctx, change.Filter{Path: o.Path, Scope: change.ScopeSubtree}, to, now.Zxid, t.follow); err != nil {
 		return nil, err
@@ -161,12 +161,17 @@ func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.finishPlan(ctx, p, t, copies)
+}
+
+// finishPlan turns the trails into steps, and asks whether the ensemble can apply them.
+func (c *Client) finishPlan(ctx context.Context, p *Plan, t *trails, copies *copier) (*Plan, error) {
 	fillPlan(p, t, copies)
-	p.Access = t.accessChanges(p.Steps)
-	if len(p.Steps) == 0 || o.Plain {
+	p.Access, p.Revive = t.accessChanges(p.Steps), change.ReviveReady
+	if len(p.Steps) == 0 || p.Options.Plain {
 		return p, nil
 	}
-	err = c.failover(ctx, func(s server) error {
+	err := c.failover(ctx, func(s server) error {
 		status, err := c.status(ctx, s)
 		p.Revive = status.Revive
 		return err

@@ -56,7 +56,7 @@ func newRootCmd() *cobra.Command {
 		SilenceUsage:  true,
 	}
 	root.AddCommand(serve.NewCommand(), dev.NewCommand(), serve.NewSASLUserCommand(), shell.NewACLDigestCommand())
-	root.AddCommand(shell.Commands()...)
+	root.AddCommand(append(shell.Commands(), admincmd.NewTopCommand())...)
 	root.AddCommand(benchcmd.NewCommand(), clustercmd.NewCommand(admincmd.Service(), arkcmd.Service()), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand(), newManCmd())
 	addHelp(root)
 	checkUsage(root)

@@ -2,6 +2,12 @@ package admission
 
 import "time"
 
+// rateBurst is how much of an unused rate a subtree may save up.
+const rateBurst = time.Second
+
+// maxSelectorBytes bounds the name of a user in a Selector.
+const maxSelectorBytes = 1 << 10
+
 // Bounds under a memory limit.
 const (
 	// memoryHighPercent is the share of the data's or the heap's limit at which warnings begin, and memoryWarnEvery

@@ -12,25 +12,29 @@ import (
 	"gopherwood/zk"
 )
 
-// Quotas makes two decisions before a write is proposed: whether it may change a quota, and whether hard quotas
-// bind it. It judges by this server's state. Deciding in Apply would be exact, but replicas of different versions would
-// then disagree.
+// Quotas decides before a write is proposed whether it may change a quota, and whether hard quotas bind it. It also has
+// the limiters. It judges by this server's state. Deciding in Apply would be exact, but replicas of different versions
+// would then disagree.
 type Quotas struct {
 	// constant
 	Store       *state.Store
 	Enforce     bool // all hard quotas bind
 	IgnoreMarks bool // none does. With neither setting, those that are marked do
 
-	rules atomic.Pointer[tree.QuotaRules]
+	rules    atomic.Pointer[tree.QuotaRules]
+	limiters atomic.Pointer[tree.Subtrees[*Limiter]]
 }
 
 const QuotaRoot = "/zookeeper/quota"
 
-// Update is called under the tree's write lock after it has changed.
-func (g *Quotas) Update(t *tree.Tree) {
-	if rules := tree.QuotaRulesOf(t); rules != g.rules.Load() {
-		g.rules.Store(rules)
+// Update is called under the tree's write lock after it has changed. It reports whether the limiters have changed.
+func (g *Quotas) Update(t *tree.Tree) bool {
+	rules := tree.QuotaRulesOf(t)
+	if rules == g.rules.Load() {
+		return false
 	}
+	g.rules.Store(rules)
+	return g.updateLimiters(t)
 }
 
 // Enforces is the EnforceQuota of a command. unlock is called before the tree is read, which few commands need.

@@ -22,12 +22,15 @@ type Ticket struct {
 	large      *LargeRequests // that counts it with largeBytes
 	memory     *Memory        // that counts it with writing, or has given it the grant
 	grant      *reserveGrant
+	creating   []*Limiter // once for each ephemeral znode
 	largeBytes int
 	writing    int
 }
 
 // IsEmpty reports whether there is nothing to return.
-func (t *Ticket) IsEmpty() bool { return t.turn == nil && t.large == nil && t.memory == nil }
+func (t *Ticket) IsEmpty() bool {
+	return t.turn == nil && t.large == nil && t.memory == nil && t.creating == nil
+}
 
 // Return gives everything back, and empties the ticket. result is that of the applied write, in which case the caller
 // holds the tree's lock, or nil. No lock of a connection may be held.
@@ -42,5 +45,6 @@ func (t *Ticket) Return(result any) {
 	if t.turn != nil {
 		t.turn.Leave(1)
 	}
+	t.returnEphemerals()
 	*t = Ticket{}
 }

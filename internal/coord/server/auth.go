@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/sasl"
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
@@ -125,7 +126,13 @@ func (c *conn) addIdentities(ids []zk.ID) error {
 	}
 	c.mu.Lock()
 	c.auth = grown
+	if c.sasl != nil {
+		c.password = c.sasl.Password
+	}
 	c.mu.Unlock()
+	if c.srv.Blocks.Covers(grown) {
+		return admission.ErrBlocked
+	}
 	return nil
 }
 
@@ -250,7 +257,7 @@ func (r *run) failSASL(h *wire.RequestHeader, err error) {
 	security := &c.srv.cfg.Security
 	c.srv.stats.AuthFails.Add(1)
 	required := slices.Contains(security.Enforce, state.SchemeSASL)
-	if security.KeepFailedSASL && !required {
+	if security.KeepFailedSASL && !required && !errors.Is(err, admission.ErrBlocked) {
 		c.srv.noisy.warn("client SASL authentication failed; keeping the connection open (allowSaslFailedClients)", "client", c, "error", err)
 		r.answerSASL(h, zk.OK, nil, moreReplies)
 		return

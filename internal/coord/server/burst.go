@@ -67,6 +67,9 @@ func (r *run) all() (want int, err error) {
 		if frame == nil {
 			return size, c.srv.large.Expect(size)
 		}
+		if (c.srv.quotas.HasLimiters() || c.delay.served) && c.delay.begin(frame) {
+			return 0, nil
+		}
 		c.in.pos += size
 		r.received++
 		err = r.request(frame)

@@ -54,7 +54,8 @@ type conn struct {
 	sasl                *sasl.Exchange // nil before the client's first token
 	admitted            bool           // it has proved what Security.Enforce asks for
 
-	pace readingPace // owned by the reader
+	pace  readingPace // owned by the reader
+	delay delay       // likewise
 
 	sender sender // owned by the writer (out.go)
 
@@ -96,11 +97,12 @@ type conn struct {
 	pieces         int  // of the write that it proposes, under way
 	longReads      bool // the reply to its last read was long
 	reading        reading
-	pollDue        bool    // the reader is to look for pings
-	looked         int     // bytes that its last read has seen of a node, as ZooKeeper counts them; 0: already counted
-	auth           []zk.ID // immutable slice, replaced when it grows
-	session        int64   // 0 before the session is there
-	local          bool    // this server alone knows the session; written by the reader
+	pollDue        bool          // the reader is to look for pings
+	looked         int           // bytes that its last read has seen of a node, as ZooKeeper counts them; 0: already counted
+	auth           []zk.ID       // immutable slice, replaced when it grows
+	password       sasl.Password // with which it has logged in by SASL
+	session        int64         // 0 before the session is there
+	local          bool          // this server alone knows the session; written by the reader
 	timeoutMs      int32
 	turn           bool    // a turnstile has let it in
 	overdue        bool    // it was dead already when the housekeeper came by
@@ -159,7 +161,7 @@ type connStats struct {
 
 func (s *Server) newConn(nc net.Conn, g *guard) *conn {
 	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.Nanos(), handshakeLimit: s.cfg.HandshakeTimeout}
-	c.cond.L, c.sender.c = &c.mu, c
+	c.cond.L, c.sender.c, c.delay.c = &c.mu, c, c
 	c.random = uint64(c.acceptNs)<<1 | 1
 	if s.top == nil {
 		c.untilSample = math.MaxInt
@@ -184,6 +186,7 @@ func (s *Server) newConn(nc net.Conn, g *guard) *conn {
 
 // serve is the reader.
 func (c *conn) serve() {
+	defer endBlockedSession(c)
 	err := c.protect()
 	if err == nil {
 		err = c.handshake()
@@ -208,9 +211,13 @@ func (c *conn) requests() error {
 		if err != nil || c.stop {
 			return err
 		}
-		c.lease.listening.Store(true)
-		err = c.fill(want)
-		c.lease.listening.Store(false)
+		if c.delay.limiter != nil {
+			err = c.delay.await()
+		} else {
+			c.lease.listening.Store(true)
+			err = c.fill(want)
+			c.lease.listening.Store(false)
+		}
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,10 @@
 package server
 
-import "time"
+import (
+	"time"
+
+	"gopherwood/zk"
+)
 
 // Connection is what people and monitors see of a client's connection.
 type Connection struct {
@@ -8,6 +12,9 @@ type Connection struct {
 	Secure  bool   // it came with TLS
 	Sending bool   // something waits to be sent
 	Queued  int    // requests that are not answered
+
+	IDs         []zk.ID // its identities, which must not be changed or shown
+	OldPassword bool    // its SASL user has another password now
 
 	Received, Sent int64 // requests, and replies with events
 
@@ -47,6 +54,7 @@ func (c *conn) describe() Connection {
 	wall := func(ns int64) time.Time { return c.srv.Started.Add(time.Duration(ns)) }
 	return Connection{
 		Client: c.String(), Secure: c.guard != nil, Sending: c.writing || c.out != nil, Queued: c.queue.len, Received: st.received, Sent: st.sent,
+		IDs: c.auth, OldPassword: c.password.IsOld(c.srv.saslMechanisms()),
 		Session: c.session, TimeoutMs: c.timeoutMs, Accepted: wall(c.acceptNs),
 		Answered: st.answered, LastOp: opTable[slotOf(st.lastOp)].last, LastXid: st.lastXid, LastZxid: st.lastZxid, LastTime: wall(st.lastNs),
 		LastNs: st.lastLatNs, MinNs: st.minLatNs, AvgNs: st.sumLatNs / max(1, st.answered), MaxNs: st.maxLatNs,

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
+	"strings"
 
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
@@ -117,6 +119,11 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 			_, following := t.Following()
 			return c.srv.quotas.AppendEnforcement(b, following), zk.OK
 		}
+		if parent, asksKind := strings.CutSuffix(path, "/"+wire.KindName); code == zk.ErrNoNode && asksKind {
+			if kind := tree.KindOf(t, parent, auth); kind != "" {
+				return wire.AppendStat(wire.AppendString(b, kind), &zk.Stat{DataLength: int32(len(kind))}), zk.OK
+			}
+		}
 		if code != zk.OK {
 			return b, code
 		}
@@ -136,7 +143,7 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 			b = wire.AppendStat(b, &stat)
 			c.looked = statBytes
 		} else if code == zk.ErrNoNode && leave {
-			c.leave(watch.Data, path)
+			code = cmp.Or(c.leave(watch.Data, path), code)
 		}
 	default:
 		kind = watch.Child
@@ -146,7 +153,7 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 		}
 	}
 	if code == zk.OK && leave {
-		c.leave(kind, path)
+		code = c.leave(kind, path)
 	}
 	return b, code
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/migration"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
@@ -36,6 +37,10 @@ func (c *conn) handshake() error {
 		return &badRequest{"its first frame is not a ConnectRequest", err}
 	}
 	c.srv.stats.Received.Add(1)
+	if c.srv.Blocks.Covers(c.auth) {
+		c.srv.stats.Rejected.Add(1)
+		return c.refuse(admission.ErrBlocked.Error())
+	}
 	c.takesReadOnly, c.helloNs = req.ReadOnly, c.srv.Nanos()
 	if c.srv.cfg.KeeperExtensions && req.SessionID == 0 { // ClickHouse never resumes a session
 		c.dialect = dialectUndecided

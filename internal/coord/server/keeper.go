@@ -120,9 +120,9 @@ func (c *conn) filteredList(b []byte, path string, filter wire.ListFilter, leave
 		return b, code
 	}
 	if leave {
-		c.leave(watch.Child, path)
+		code = c.leave(watch.Child, path)
 	}
-	return wire.AppendStat(b, &stat), zk.OK
+	return wire.AppendStat(b, &stat), code
 }
 
 // readMember appends the result of one member of a multiRead.

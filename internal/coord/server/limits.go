@@ -119,6 +119,12 @@ const (
 	pingPollEvery = 250 * time.Millisecond
 	pingPollWait  = 5 * time.Millisecond
 
+	// A request that exceeds a rate waits for at least minDelay, and looks every delayPoll whether it still has to. Its
+	// client gets a reply at least once in an unreadPingDivisor-th of the session's timeout.
+	minDelay          = time.Millisecond
+	delayPoll         = 100 * time.Millisecond
+	unreadPingDivisor = 4
+
 	// revalidateTries is how often a handshake asks the leader about its session, if there is an election meanwhile.
 	revalidateTries = 2
 
@@ -301,6 +307,8 @@ const (
 	oversizedPatience = 200 * time.Millisecond
 	// limitNoticeLasts is how long a connection that was refused at a limit is reported.
 	limitNoticeLasts = time.Minute
+	// shedRest is how long a new connection is among the last to be shed.
+	shedRest = 10 * time.Second
 	// endSessionTimeout bounds the wait for a session's end.
 	endSessionTimeout = 10 * time.Second
 )

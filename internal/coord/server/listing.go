@@ -135,7 +135,7 @@ func (c *conn) page(b []byte, path string, leave bool, d *wire.Decoder, auth []z
 		}
 	}
 	if code == zk.OK && leave {
-		c.leave(watch.Child, path)
+		code = c.leave(watch.Child, path)
 	}
 	return b, code
 }

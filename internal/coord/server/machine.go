@@ -128,7 +128,14 @@ func (s *Server) treeChanged() {
 	publish(&s.sequences.high, tree.SequencesOf(s.Tree).AnyHigh())
 	publish(&s.atBaseLevel, !tree.BelowBaseLevel(s.Tree))
 	s.keeper.update(s.Tree)
-	s.quotas.Update(s.Tree)
+	if s.quotas.Update(s.Tree) {
+		s.watches.mu.Lock()
+		s.watches.table.CountWith(s.quotas.RestartWatchCounts())
+		s.watches.mu.Unlock()
+	}
+	if s.Blocks.Update(s.Tree) {
+		closeBlocked(s)
+	}
 	s.memory.Update(s.Tree)
 }
 

@@ -266,7 +266,7 @@ func sampleReply(c *conn, op zk.OpCode, body []byte, size int) {
 func showTalkers(c *conn, op zk.OpCode, body []byte, requests float64, bytes int) {
 	info := &opTable[slotOf(op)]
 	path, _ := requestPath(op, body)
-	r := metrics.Request{Client: c.remote.Addr(), Op: info.metric, Path: path, Bytes: bytes}
+	r := metrics.Request{Client: c.remote.Addr(), Users: Users(c.auth), Op: info.metric, Path: path, Bytes: bytes}
 	r.Write = info.class == classWrite
 	c.srv.top.Look(&r, c.srv.Nanos(), requests)
 }

@@ -170,7 +170,7 @@ func TestTopTalkersSeeLargeReplies(t *testing.T) {
 			}
 		}
 		top := s.top.Top(2, s.Nanos()).Prefixes
-		large := slices.IndexFunc(top, func(p metrics.Talker) bool { return p.Key == "/large" })
+		large := slices.IndexFunc(top, func(p metrics.Talker) bool { return p.String() == "/large" })
 		if large < 0 || top[large].Bytes < 11*100_000 || top[large].ByteShare < 0.9 {
 			t.Errorf("%+v", top)
 		}

@@ -17,9 +17,9 @@ func (c *conn) mayPingOvertakeLocked(nowNs int64) bool {
 	return head != nil && time.Duration(nowNs-head.startNs) > max(timeout/overduePingDivisor, minOverduePing)
 }
 
-func (c *conn) answerPingLocked(h *wire.RequestHeader) {
+func (c *conn) answerPingLocked(xid int64) {
 	out := c.outLocked()
-	b, mark := c.xids.beginReply(out.b, c.xids.of(h), c.srv.lastZxid(), zk.OK)
+	b, mark := c.xids.beginReply(out.b, xid, c.srv.lastZxid(), zk.OK)
 	out.b = endFrame(b, mark)
 	c.stats.sent++
 	c.srv.stats.Sent.Add(1)
@@ -65,7 +65,7 @@ func (c *conn) answerPings() (complete bool) {
 		if c.xids.decode(&d, &h); d.Err() == nil && h.Type == zk.OpPing {
 			c.stats.received++
 			c.srv.stats.Received.Add(1)
-			c.answerPingLocked(&h)
+			c.answerPingLocked(c.xids.of(&h))
 		} else {
 			kept = append(kept, rest[:size]...)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/zk"
 )
 
 // What a server says about quotas, which package tree keeps: lines in the log, and figures per namespace, the first
@@ -32,6 +33,61 @@ func (s *Server) tellQuotas(over []tree.QuotaExcess) {
 			s.noisy.warn("a soft quota is exceeded", "path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
 		}
 	}
+}
+
+// admitEphemerals returns the operation of the write that r has just encoded which would exceed a limit on ephemeral
+// znodes, or -1. The session's earlier writes may make room, so it waits for them before it refuses.
+func (r *run) admitEphemerals() (failed int) {
+	c, quotas, ops := r.c, &r.c.srv.quotas, r.enc.cmd.Ops
+	if !quotas.HasLimiters() || quotas.AdmitEphemerals(&r.ticket, ops, r.release) < 0 {
+		return -1
+	}
+	c.mu.Lock()
+	c.waitLocked(waitAlone)
+	c.mu.Unlock()
+	return quotas.AdmitEphemerals(&r.ticket, ops, r.release)
+}
+
+// refuseAtLimit counts and logs a refused request, and returns its code. That is not QUOTAEXCEEDED, with which older
+// clients lose their sessions or crash.
+func refuseAtLimit(c *conn, path, what string) zk.Code {
+	if l := c.srv.quotas.Limiter(path); l != nil {
+		l.Throttled.Add(1)
+	}
+	c.srv.noisy.warn("refused a request with SYSTEMERROR, because its quota allows no more "+what,
+		"client", c, "path", printable(path))
+	return zk.ErrSystem
+}
+
+// QuotaUse is one limit of a quota, and how much of it is used.
+type QuotaUse struct {
+	Path, Name  string // Name is that of the flag of quota set
+	Limit, Used int64  // for a rate, Used is the total since the limit was set
+	IsRate      bool
+}
+
+// QuotaUses returns the limits that are set, and how many requests each quota has delayed or refused.
+func QuotaUses(s *Server) (all []QuotaUse, throttled map[string]int64) {
+	throttled = map[string]int64{}
+	s.Mu.RLock()
+	defer s.Mu.RUnlock()
+	for q := range s.Tree.Quotas {
+		add := func(name string, limit, used int64, isRate bool) {
+			if limit >= 0 {
+				all = append(all, QuotaUse{q.Path, name, limit, used, isRate})
+			}
+		}
+		add("nodes", limitOf(q.CountLimit, q.CountHardLimit), q.Count, false)
+		add("bytes", limitOf(q.BytesLimit, q.BytesHardLimit), q.Bytes, false)
+		if l := s.quotas.Limiter(q.Path); l != nil && l.Path == q.Path {
+			add("request-rate", l.Limits.Requests, l.Requests.Load(), true)
+			add("byte-rate", l.Limits.Bytes, l.Bytes.Load(), true)
+			add("watches", l.Limits.Watches, l.Watches.Load(), false)
+			add("ephemerals", l.Limits.Ephemerals, tree.EphemeralsUnder(s.Tree, q.Path), false)
+			throttled[q.Path] = l.Throttled.Load()
+		}
+	}
+	return all, throttled
 }
 
 // namespaceOf is the first element of a path (PathUtils.getTopNamespace).

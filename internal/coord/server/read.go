@@ -94,7 +94,7 @@ func (r *run) queueRead(h *wire.RequestHeader, body *[]byte) (done bool, err err
 	case !c.waitLocked(waitRoom):
 		return false, errEnded
 	case h.Type == zk.OpPing && c.mayPingOvertakeLocked(r.startNs):
-		c.answerPingLocked(h)
+		c.answerPingLocked(c.xids.of(h))
 		return true, nil
 	case c.queue.head == nil:
 		return false, nil
@@ -169,6 +169,7 @@ func (r *run) answer(h *wire.RequestHeader, body []byte, mode readMode) bool {
 	if c.looked > 0 {
 		path, _ := requestPath(h.Type, body)
 		r.seen.Add(&c.srv.stats.Read, path, c.looked)
+		chargeReply(c, path)
 		c.looked = 0
 	}
 	c.note(h.Type, h.Xid, r.startNs, 0)

@@ -69,6 +69,7 @@ type Server struct {
 	returns   returns
 	sequences sequenceMonitor
 	quotas    admission.Quotas
+	Blocks    admission.Blocks // the clients that the ensemble refuses
 	overflows overflows
 	replies   replyMemory
 	gates     admission.Gates

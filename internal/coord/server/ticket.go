@@ -100,6 +100,10 @@ func (r *run) refuseEncoded(h *wire.RequestHeader) bool {
 		r.refuseOp(h, denied, zk.ErrNoAuth)
 		return true
 	}
+	if failed := r.admitEphemerals(); failed >= 0 {
+		r.refuseOp(h, failed, refuseAtLimit(r.c, cmd.Ops[failed].Path, "ephemeral znodes"))
+		return true
+	}
 	failed, usedUp := s.memory.AdmitWrite(&r.ticket, (*admittee)(r.c), cmd, r.release)
 	if failed < 0 {
 		return false

@@ -11,13 +11,22 @@ import (
 	"gopherwood/zk"
 )
 
-// leave registers watches. The caller holds the tree's lock and the connection's mu.
-func (c *conn) leave(k watch.Kind, paths ...string) {
-	s := c.srv
-	s.watches.mu.Lock()
-	err := cmp.Or(s.watches.table.Add(c.handle, k, paths...), s.watches.checkCapLocked(c))
-	s.watches.mu.Unlock()
-	if err != nil {
+// leave registers a watch, unless its quota has no room. The caller holds the tree's lock and the connection's mu.
+func (c *conn) leave(k watch.Kind, path string) zk.Code {
+	g, l := &c.srv.watches, c.srv.quotas.Limiter(path)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	isFull := l != nil && l.Limits.Watches >= 0 && l.Watches.Load() >= l.Limits.Watches
+	if isFull && !g.table.Has(c.handle, path, zk.WatcherAny) {
+		return refuseAtLimit(c, path, "watches")
+	}
+	g.addLocked(c, k, path)
+	return zk.OK
+}
+
+// addLocked registers watches regardless of quotas. The caller holds what leave needs, and g.mu.
+func (g *watchGuard) addLocked(c *conn, k watch.Kind, paths ...string) {
+	if err := cmp.Or(g.table.Add(c.handle, k, paths...), g.checkCapLocked(c)); err != nil {
 		c.killLocked(err.Error())
 	}
 }
@@ -42,13 +51,11 @@ func (c *conn) watches(b []byte, op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code
 	if op == zk.OpAddWatch {
 		switch zk.AddWatchMode(n) {
 		case zk.AddWatchPersistent:
-			c.leave(watch.Persistent, path)
+			return wire.AppendInt32(b, int32(zk.OK)), c.leave(watch.Persistent, path)
 		case zk.AddWatchPersistentRecursive:
-			c.leave(watch.Recursive, path)
-		default:
-			return b, zk.ErrMarshalling // WatcherMode.fromZooDef throws
+			return wire.AppendInt32(b, int32(zk.OK)), c.leave(watch.Recursive, path)
 		}
-		return wire.AppendInt32(b, int32(zk.OK)), zk.OK
+		return b, zk.ErrMarshalling // WatcherMode.fromZooDef throws
 	}
 	sel := zk.WatcherType(n)
 	if sel < zk.WatcherChildren || sel > zk.WatcherPersistentRecursive {
@@ -98,7 +105,10 @@ func (c *conn) setWatches(b []byte, op zk.OpCode, body []byte) ([]byte, zk.Code)
 	restore := func(paths []string, k watch.Kind, event func(path string) zk.EventType) {
 		for batch := range slices.Chunk(paths, watch.Batch) {
 			tree.Prefetch(t, batch)
-			c.leave(k, slices.DeleteFunc(batch, func(path string) bool { return missed(event(path), path) })...)
+			batch = slices.DeleteFunc(batch, func(path string) bool { return missed(event(path), path) })
+			c.srv.watches.mu.Lock()
+			c.srv.watches.addLocked(c, k, batch...)
+			c.srv.watches.mu.Unlock()
 		}
 	}
 	restore(req.DataWatches, watch.Data, func(path string) zk.EventType {

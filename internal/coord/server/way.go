@@ -150,6 +150,7 @@ func (c *conn) countLooked(path []byte) {
 	var one metrics.NamespaceSpan
 	one.Add(&c.srv.stats.Read, path, c.looked)
 	one.Flush(&c.srv.stats.Read)
+	chargeReply(c, path)
 	c.looked = 0
 }
 

@@ -8,7 +8,11 @@ import (
 
 // NewLogger writes to standard error through its queue, so a blocked reader does not block the caller.
 func NewLogger(atLeast, format string) (*slog.Logger, error) {
-	var level slog.Level
+	return NewLoggerWith(new(slog.LevelVar), atLeast, format)
+}
+
+// NewLoggerWith is NewLogger for a caller that may change the level later.
+func NewLoggerWith(level *slog.LevelVar, atLeast, format string) (*slog.Logger, error) {
 	if err := level.UnmarshalText([]byte(atLeast)); err != nil {
 		return nil, Usagef("--log-level %q: give debug, info, warn or error", atLeast)
 	}

@@ -42,7 +42,7 @@ func HasHungUp(fd uintptr) bool {
 
 // GiveUpAfter ends a connection when the other side has taken nothing of what was sent for d: it is out of reach, or it is
 // alive and does not read.
-func GiveUpAfter(c *net.TCPConn, d time.Duration) error {
+func GiveUpAfter(c syscall.Conn, d time.Duration) error {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ package sock
 
 import (
 	"net"
+	"syscall"
 	"time"
 )
 
@@ -11,7 +12,7 @@ import (
 func HasHungUp(uintptr) bool { return false }
 
 // GiveUpAfter does nothing here.
-func GiveUpAfter(*net.TCPConn, time.Duration) error { return nil }
+func GiveUpAfter(syscall.Conn, time.Duration) error { return nil }
 
 // Traffic is not known here.
 func Traffic(net.Conn) (sent, received uint64, ok bool) { return 0, 0, false }

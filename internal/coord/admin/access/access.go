@@ -64,7 +64,8 @@ type Policy struct {
 	Ports     []ClientPort // none: as one open port
 	Schemes   []string     // a client needs an identity of one of these, if there are any
 	SkipACL   bool
-	NoExports bool // only the owner may export
+	NoExports bool               // only the owner may export
+	Blocked   func([]zk.ID) bool // nil: nobody is
 
 	Builtin   tree.BuiltinACLs
 	Protected bool // what an export would contain has ACLs, apart from the built-in znodes
@@ -110,6 +111,9 @@ func Identities(c *Caller, p *Policy) []zk.ID {
 
 // admit returns nil if the caller could have a session on one of the client ports.
 func (p *Policy) admit(c *Caller) (refusal error) {
+	if p.Blocked != nil && p.Blocked(c.IDs) {
+		return errBlocked
+	}
 	for _, port := range p.Ports {
 		err := port.admit(c)
 		if err == nil {

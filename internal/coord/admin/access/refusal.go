@@ -27,5 +27,6 @@ var (
 		"run the command on the server's host, as root or as the server's user, with localhost in --admin"}
 	errProtected = &Refusal{text: "this export may contain what ACLs protect, so it needs an operator's credential: " +
 		operatorRemedy}
+	errBlocked    = &Refusal{text: "an operator has blocked this user or address (gopherwood cluster block)"}
 	errNoOperator = &Refusal{text: "this needs an operator's credential: " + operatorRemedy}
 )

@@ -49,6 +49,7 @@ func MetricCatalog() (groups []MetricGroup, zero []Metric) {
 	add("Storage and startup", o.files(a.Stats), startupSamples(meter.Progress{}))
 	add("History", historySamples(journal.Stats{}, 0, 0))
 	add("Quotas and throttling", quotas(&a.Quotas), throttles(a))
+	groups[len(groups)-1].Metrics = append(groups[len(groups)-1].Metrics, quotaLimit, quotaUsed, quotaSpent, quotaThrottled)
 	add("Limits and certificates", Resources{}.samples())
 	groups[len(groups)-1].Metrics = append(groups[len(groups)-1].Metrics, certificateMetric)
 	add("Migration", migrationSamples("", 0, 0), []sample{rivalSample(nil)}, standbySamples(0, 0, nil, nil, nil))

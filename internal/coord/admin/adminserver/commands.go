@@ -38,6 +38,7 @@ var commands = []command{
 	{names: []string{"ruok"}, serving: true, run: func(*Operator, *call) {}},
 	{names: []string{"server_stats", "srvr"}, serving: true, run: (*Operator).putSrvr},
 	{names: []string{"set_trace_mask", "stmk"}, run: (*Operator).setTraceMask},
+	{names: []string{"shed_connections", "shed"}, serving: true, run: shedConnections, post: true, action: access.Evict},
 	{names: []string{"snapshot", "snap"}, run: (*Operator).snapshot, action: access.Export}, // checks for a quorum itself
 	{names: []string{"stat_reset", "srst"}, serving: true, run: func(o *Operator, _ *call) { o.srv.ResetStats() }},
 	{names: []string{"stats", "stat"}, serving: true, run: (*Operator).putStat},

@@ -49,7 +49,8 @@ type Config struct {
 	// HistoryWaiting counts the readers that wait for changes; nil: none.
 	HistoryWaiting func() int
 
-	Log *slog.Logger // nil: slog.Default()
+	Log      *slog.Logger   // nil: slog.Default()
+	LogLevel *slog.LevelVar // of Log; nil: one without effect
 }
 
 // Figure is one of somebody else's.
@@ -73,6 +74,7 @@ func (c Config) withDefaults() Config {
 	c.ListenBacklog = cmp.Or(c.ListenBacklog, -1)
 	c.Version = cmp.Or(c.Version, "dev")
 	c.Log = cmp.Or(c.Log, slog.Default())
+	c.LogLevel = cmp.Or(c.LogLevel, new(slog.LevelVar))
 	if c.DirBytes == nil {
 		c.DirBytes = func(string) int64 { return 0 }
 	}

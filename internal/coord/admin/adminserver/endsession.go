@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gopherwood/internal/coord/server"
-	"gopherwood/internal/platform/adminhttp"
 )
 
 const (
@@ -39,14 +38,10 @@ func ParseSessionID(text string) (int64, error) {
 	return 0, fmt.Errorf("%q is not a session ID; write it as stat prints an ephemeralOwner, such as 0x1000a2b3c4d0001", short(text))
 }
 
-func (o *Operator) serveEndSession(w http.ResponseWriter, r *http.Request) {
-	if !hasAdminHeader(w, r) {
-		return
-	}
+func (o *Operator) endSession(r *http.Request) (any, error) {
 	id, err := ParseSessionID(r.URL.Query().Get("id"))
 	if err != nil {
-		sendError(w, http.StatusBadRequest, err.Error())
-		return
+		return nil, statusError{err, http.StatusBadRequest}
 	}
 	dryRun := r.URL.Path == EndSessionDryRunPath
 	if dryRun {
@@ -60,15 +55,12 @@ func (o *Operator) serveEndSession(w http.ResponseWriter, r *http.Request) {
 		log.Info("admin request to end a session")
 	}
 	switch {
-	case err == nil:
-		adminhttp.WriteJSON(w, http.StatusOK, EndedSession{hex(id), dryRun})
 	case errors.Is(err, server.ErrNoSession):
-		sendError(w, http.StatusGone, "there is no session "+hex(id)+"; it may have ended already")
+		err = statusError{errors.New("there is no session " + hex(id) + "; it may have ended already"), http.StatusGone}
 	case errors.Is(err, server.ErrNotOurState):
-		sendError(w, http.StatusConflict, err.Error())
-	case dryRun:
-		sendError(w, http.StatusServiceUnavailable, err.Error())
-	default:
-		sendError(w, http.StatusServiceUnavailable, err.Error()+"; the session may still end")
+		err = statusError{err, http.StatusConflict}
+	case err != nil && !dryRun:
+		err = fmt.Errorf("%w; the session may still end", err)
 	}
+	return EndedSession{hex(id), dryRun}, err
 }

@@ -38,7 +38,7 @@ func (g *Gate) policy() (p *access.Policy, protection tree.Protection) {
 	security := g.srv.Config().Security
 	return &access.Policy{
 		Ports: g.cfg.ClientPorts(), Schemes: security.Enforce, SkipACL: security.SkipACL, NoExports: g.cfg.NoSnapshot,
-		Builtin: protection.Builtin, Protected: protection.Now,
+		Builtin: protection.Builtin, Protected: protection.Now, Blocked: g.srv.Blocks.Covers,
 	}, protection
 }
 

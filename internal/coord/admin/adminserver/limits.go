@@ -69,3 +69,6 @@ const (
 	archiveAuditPeriod = time.Minute
 	maxArchivers       = 1000
 )
+
+// maxShedBodyBytes bounds the request of shed_connections.
+const maxShedBodyBytes = 4 << 10

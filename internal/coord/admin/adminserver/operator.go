@@ -59,11 +59,12 @@ func New(cfg Config, srv *server.Server) *Operator {
 //	/exposure             what the settings leave open, as JSON
 //	/settings             those that should be the same on all servers, as JSON
 //	/resources            how near the server is to its limits, as JSON
+//	/sessions, /blocks    clients, and those that are refused (clients.go)
 //	/sessions/end         POST: ends a session; /sessions/end/dry-run only checks
 //	/commands             the names of the commands (admin.commandURL)
 //	/commands/NAME        one of them, as JSON like ZooKeeper's AdminServer (server.admin.Commands)
 //
-// Only POST changes anything but counters. Guard must be in front of the handler.
+// Only POST and DELETE change anything but counters. Guard must be in front of the handler.
 func (o *Operator) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", o.serveIndex)
@@ -79,8 +80,12 @@ func (o *Operator) Handler() http.Handler {
 	mux.Handle("GET "+SettingsPath, jsonHandler(func(*http.Request) any { return SettingsOf(o) }))
 	mux.Handle("GET "+ResourcesPath, jsonHandler(func(*http.Request) any { return ResourcesOf(o) }))
 	mux.Handle("GET /migration", jsonHandler(func(*http.Request) any { return o.Migration() }))
-	mux.HandleFunc("POST "+EndSessionPath, o.serveEndSession)
-	mux.HandleFunc("POST "+EndSessionDryRunPath, o.serveEndSession)
+	mux.Handle("POST "+EndSessionPath, operation(o.endSession))
+	mux.Handle("POST "+EndSessionDryRunPath, operation(o.endSession))
+	mux.Handle("GET "+SessionsPath, operation(clientRoutes{o}.listSessions))
+	mux.Handle("POST "+ShedPath, operation(clientRoutes{o}.serveShed))
+	mux.Handle(BlocksPath, operation(clientRoutes{o}.serveBlocks))
+	mux.Handle("POST "+LogLevelPath, operation(clientRoutes{o}.serveLogLevel))
 	mux.HandleFunc("POST /migration/preflight", o.servePreflight)
 	mux.HandleFunc("POST /migration/switch", o.migrationStep(o.takeOver))
 	mux.HandleFunc("POST /migration/rest", o.migrationStep(o.takeOverRest))

@@ -50,6 +50,8 @@ func routes(commandURL string) map[string]route {
 		"POST /migration/join": manage, "POST /migration/switch": manage, "POST /migration/rest": manage,
 		"POST /migration/back": manage, "POST /migration/lead": manage, "POST /migration/finish": manage,
 		"POST /replica/authorize": dryRun, "POST /migration/preflight": dryRun,
+		"GET " + SessionsPath: status, "POST " + ShedPath: {action: access.Evict}, "POST " + LogLevelPath: manage,
+		"GET " + BlocksPath: dryRun, "POST " + BlocksPath: manage, "DELETE " + BlocksPath: manage,
 		"POST " + EndSessionDryRunPath: {action: access.Evict, dryRun: true},
 	}
 	if commandURL != "/history" { // else the commands have that path, and the history is not served

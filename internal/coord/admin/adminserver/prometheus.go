@@ -43,6 +43,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		collectSample(ch, &m)
 	}
 	c.o.collectSequences(ch)
+	collectQuotas(c.o, ch)
 	if rep, ok := c.o.srv.Replica().(*replica.Replica); ok {
 		collectCertificates(ch, rep.Certificates())
 	}

@@ -172,7 +172,7 @@ func (o *Operator) setTraceMask(c *call) {
 		return
 	}
 	c.put("tracemask", 0)
-	c.fail(0, "trace masks are not supported; start the server with --log-level debug for more detail in its log")
+	c.fail(0, "trace masks are not supported; gopherwood cluster log-level debug gives more detail in the log")
 }
 
 // times is the latency of all requests, in ms: the shortest rounded down and the longest up, so that the mean lies

@@ -53,7 +53,10 @@ func (c *Console) clients(v *visit) (any, error) {
 	find := v.find()
 	c.Server.Read(func(t *tree.Tree) { view.Sessions = t.SessionCount() })
 	for _, o := range all {
-		if strings.Contains(o.Client, find) || strings.Contains(sessionID(o.Session), find) {
+		if !v.paths.All {
+			o.Users = nil
+		}
+		if strings.Contains(o.Client+" "+strings.Join(o.Users, " "), find) || strings.Contains(sessionID(o.Session), find) {
 			view.Rows = append(view.Rows, o)
 			view.Rate += o.Rate
 		}

@@ -60,7 +60,8 @@ func (s said) keyed(name string) map[uint64]int64 {
 
 // connection is a line of cons.
 type connection struct {
-	Client       string // its address
+	Client       string   // its address
+	Users        []string // nil: it has none, or only its own server knows
 	Session      int64
 	Server       uint64
 	Received     int64
@@ -192,7 +193,7 @@ func (e *ensemble) own() (all []connection) {
 	for _, o := range e.srv.Connections() {
 		all = append(all, connection{
 			Client: o.Client, Session: o.Session, Server: e.srv.Config().ID, Received: o.Received, Queued: o.Queued, Watches: o.Watches, Since: o.Accepted,
-			Op: o.LastOp, AvgMs: o.AvgNs / 1e6, MaxMs: o.MaxNs / 1e6,
+			Users: server.Users(o.IDs), Op: o.LastOp, AvgMs: o.AvgNs / 1e6, MaxMs: o.MaxNs / 1e6,
 		})
 	}
 	return all

@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/coord/admin/adminserver"
 	checks "gopherwood/internal/coord/admin/health"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
@@ -50,7 +51,7 @@ func (e *ensemble) adminAddrs(figures map[uint64]answer[said]) map[uint64]string
 // health is what another member's admin port reports.
 type health struct {
 	doctor.Member
-	top *talkers // nil: not available
+	top *metrics.Top // nil: not available
 }
 
 // recordHealth fetches what the overview needs from another member. It sends no credentials.
@@ -99,6 +100,7 @@ func (s visibleSource) Fetch(ctx context.Context, path string, answer any) error
 		s.srv.Read(func(t *tree.Tree) {
 			hidden := func(path string) bool { return !s.v.paths.Shows(t, path) }
 			a.Excluded = slices.DeleteFunc(slices.Clone(a.Excluded), hidden)
+			a.Evicted = slices.DeleteFunc(slices.Clone(a.Evicted), hidden)
 		})
 	}
 	return err

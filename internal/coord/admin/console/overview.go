@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -39,9 +38,9 @@ type overviewView struct {
 	Account          *server.Account
 	Graphs           *graphsView
 	History          string   // how far back it reaches on this server
-	Observed         []uint64 // the servers that Clients and Paths cover
-	Clients          []talker
-	Paths            []talker
+	Observed         []uint64 // the servers that Top covers
+	Top              metrics.Top
+	Exists           map[string]bool // whether a prefix in Top is a znode; that of sequential ones is not
 	Slow             []slowRow
 }
 
@@ -63,23 +62,6 @@ type serverRow struct {
 	Connections int64
 	Version     string
 	Seen        *admin.Member // by this server
-}
-
-// talkers is the part of the admin command top that the overview shows.
-type talkers struct {
-	Clients []talker `json:"clients"`
-	Paths   []talker `json:"path_prefixes"`
-}
-
-type talker struct {
-	Client   string  `json:"client"`
-	Path     string  `json:"path"`
-	Requests float64 `json:"requests_per_second"`
-	Writes   float64 `json:"writes_per_second"`
-	Bytes    float64 `json:"bytes_per_second"`
-	Share    float64 `json:"share"` // of its server's requests
-	Server   uint64  `json:"-"`
-	Exists   bool    `json:"-"` // Path is a znode's; the prefix of sequential ones is not
 }
 
 type slowRow struct {
@@ -279,47 +261,25 @@ func consoleOf(r *http.Request, l member.Line, f said) string {
 // busiest is who asks most of the ensemble, for what, and which of this server's requests took long.
 func (c *Console) busiest(v *visit, view *overviewView, recorded map[uint64]answer[health]) {
 	if t := c.Server.Talkers(); t != nil {
-		top := t.Top(talkersShown, int64(c.Server.Age()))
-		view.addTalkers(c.Server.Config().ID, &talkers{talkersOf(top.Clients), talkersOf(top.Prefixes)})
+		view.Observed = append(view.Observed, c.Server.Config().ID)
+		view.Top.Add(t.Top(metrics.MaxTalkers, int64(c.Server.Age())))
 	}
 	for _, id := range slices.Sorted(maps.Keys(recorded)) {
 		if top := recorded[id].what.top; top != nil {
-			view.addTalkers(id, top)
+			view.Observed = append(view.Observed, id)
+			view.Top.Add(top)
 		}
 	}
+	adminserver.MaskTalkers(c.Server, &view.Top, v.paths)
+	view.Top.Rank("", talkersShown)
+	view.Exists = map[string]bool{}
 	slow := c.Server.SlowRequests()
 	c.Server.Read(func(t *tree.Tree) {
 		for _, s := range slow[:min(len(slow), talkersShown)] {
 			view.Slow = append(view.Slow, slowRow{s, !v.paths.Shows(t, s.Path)})
 		}
-		view.Paths = slices.DeleteFunc(view.Paths, func(p talker) bool { return !v.paths.Shows(t, p.Path) })
-		for i := range view.Paths {
-			_, _, _, view.Paths[i].Exists = t.WatchState(view.Paths[i].Path)
+		for _, p := range view.Top.Prefixes {
+			_, _, _, view.Exists[p.Path] = t.WatchState(p.Path)
 		}
 	})
-	view.Clients = view.Clients[:min(len(view.Clients), talkersShown)]
-	view.Paths = view.Paths[:min(len(view.Paths), talkersShown)]
-}
-
-func (view *overviewView) addTalkers(server uint64, top *talkers) {
-	add := func(all, more []talker) []talker {
-		for _, t := range more {
-			t.Server = server
-			all = append(all, t)
-		}
-		slices.SortStableFunc(all, func(a, b talker) int { return cmp.Compare(b.load(), a.load()) })
-		return all
-	}
-	view.Observed = append(view.Observed, server)
-	view.Clients, view.Paths = add(view.Clients, top.Clients), add(view.Paths, top.Paths)
-}
-
-// load compares talkers of different servers. A request costs a server about as much as 16 KiB do.
-func (t talker) load() float64 { return t.Requests + t.Bytes/(16<<10) }
-
-func talkersOf(own []metrics.Talker) (all []talker) {
-	for _, t := range own {
-		all = append(all, talker{Client: t.Key, Path: t.Key, Requests: t.Requests, Writes: t.Writes, Bytes: t.Bytes, Share: t.Share})
-	}
-	return all
 }

@@ -30,8 +30,13 @@ func Service() clustercmd.Service {
 		Doctor: func(ctx context.Context) doctor.Service {
 			return health.Service(func(m *adminserver.Migration) { health.ProbeUnwatched(ctx, m) })
 		},
-		Recovery:      treerecovery.Service(state.TreeOptions),
-		Commands:      []*cobra.Command{newEndSessionCmd(), newArchiveCmd()},
+		Recovery: treerecovery.Service(state.TreeOptions),
+		Commands: []*cobra.Command{
+			newSessionsCmd(), newEndSessionCmd(),
+			newBlockCmd(http.MethodPost, "block", "End the sessions of a user or an address, and refuse new ones", blockHelp),
+			newBlockCmd(http.MethodDelete, "unblock", "Admit a blocked user or address again", ""),
+			newRebalanceCmd(), newLogLevelCmd(), newArchiveCmd(),
+		},
 		PrepareLookup: prepareLookup,
 		ExtendRestore: restoreArchives,
 	}

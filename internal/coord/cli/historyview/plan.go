@@ -23,8 +23,11 @@ func (r *undoReport) writePlan(w io.Writer) {
 	if r.isDenied() {
 		totals = "nothing can be restored"
 	}
-	fmt.Fprintf(w, "Plan to undo the changes in %s%s after %s: %s\n",
-		cliutil.Printable(r.undo.Path), whose, r.point, totals)
+	format := "Plan to undo the changes in %s%s after %s: %s\n"
+	if r.undo.Import != nil {
+		format = "Plan to import %s%s from %q: %s\n"
+	}
+	fmt.Fprintf(w, format, cliutil.Printable(r.undo.Path), whose, r.point, totals)
 	if r.deletesTop() {
 		fmt.Fprintf(w, "Warning: %s did not exist then, so this deletes all of it. Check --to.\n", cliutil.Printable(r.undo.Path))
 	}

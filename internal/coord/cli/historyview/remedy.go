@@ -13,8 +13,7 @@ import (
 	"gopherwood/internal/platform/cliutil"
 )
 
-const scratchRemedy = `restore an archive or a backup into a scratch directory ("gopherwood cluster restore SOURCE --data-dir scratch --id 1"), ` +
-	"serve that, and copy the znodes back"
+const scratchRemedy = `take the subtree from a backup ("gopherwood subtree import PATH --from BACKUP")`
 
 // beginsWithRebuild reports whether a gap lies before the ensemble was rebuilt. Zxids follow the clock then.
 func (v *View) beginsWithRebuild(gap *change.GapError) bool {

@@ -28,6 +28,9 @@ type Undo struct {
 	Archive     string // the directory of Config.History.Archive, for suggested commands
 	Apply       bool
 	WidenAccess bool // see history.ApplyOptions
+
+	Import *history.Subtree // replaces To; nil: this is no import
+	Source []string         // the flags that name it, beginning with --from
 }
 
 // levelWarning is shown wherever the next undo would raise the feature level.
@@ -37,6 +40,9 @@ const levelWarning = "Warning: the first undo raises the ensemble's feature leve
 // undoCommand is the command line for u. It names a zxid, since "10m" means something else each time.
 func (v *View) undoCommand(u Undo, to int64) string {
 	args := []string{"undo", u.Path, "--to", cliutil.Hex(to)}
+	if u.Import != nil {
+		args = append([]string{"subtree", "import", u.Path}, u.Source...)
+	}
 	add := func(given bool, words ...string) {
 		if given {
 			args = append(args, words...)
@@ -59,17 +65,11 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 	if u.Into != "" {
 		o.Into = v.whole(u.Into)
 	}
-	plan, err := v.history.PlanUndo(ctx, o)
+	r := &undoReport{View: v, undo: u}
+	err := r.makePlan(ctx, o)
 	if err != nil {
 		return err
 	}
-	if err := v.checkTime(ctx, u, plan); err != nil {
-		return err
-	}
-	if err := v.checkSelection(ctx, u, plan); err != nil {
-		return err
-	}
-	r := &undoReport{View: v, undo: u, plan: plan, point: v.describePoint(ctx, plan.To, u.To)}
 	if !v.cfg.JSON {
 		if err := v.emit(nil, r.writePlan); err != nil {
 			return err
@@ -87,13 +87,29 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 	return errors.Join(err, v.emit(report, r.writeResult))
 }
 
+func (r *undoReport) makePlan(ctx context.Context, o history.UndoOptions) (err error) {
+	if u := r.undo; u.Import != nil {
+		r.point = u.Source[1]
+		r.plan, err = r.history.PlanImport(ctx, r.conn, u.Import, o)
+		return err
+	}
+	if r.plan, err = r.history.PlanUndo(ctx, o); err != nil {
+		return err
+	}
+	if err := r.checkTime(ctx, r.undo, r.plan); err != nil {
+		return err
+	}
+	r.point = r.describePoint(ctx, r.plan.To, r.undo.To)
+	return r.checkSelection(ctx, r.undo, r.plan)
+}
+
 // checkTime refuses a time between a deletion and an undo of it. That is what "10m" turns into when an interrupted undo is
 // repeated later: the plan would leave out what is still missing, and with --overwrite delete what is back.
 func (v *View) checkTime(ctx context.Context, u Undo, plan *history.Plan) error {
 	if len(plan.Revived) == 0 {
 		return nil
 	}
-	window, err := v.history.Window(ctx)
+	window, err := v.history.WindowOf(ctx, undoscope.DeletesIn(plan.Options.Path))
 	if err != nil {
 		return err
 	}
@@ -204,7 +220,7 @@ func (r *undoReport) deletesTop() bool {
 // intoCommand restores elsewhere what this plan can't put back in place; "" if there is nothing of that kind.
 func (r *undoReport) intoCommand() string {
 	u := r.undo
-	if u.Into != "" || !slices.ContainsFunc(r.plan.Skipped, isDisplaced) {
+	if u.Into != "" || u.Import != nil || !slices.ContainsFunc(r.plan.Skipped, isDisplaced) {
 		return ""
 	}
 	u.WidenAccess = false // that is another plan

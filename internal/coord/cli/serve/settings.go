@@ -215,7 +215,8 @@ func (s *settings) check() (err error) {
 	if err := s.checkFollow(); err != nil {
 		return err
 	}
-	if s.log, err = cliutil.NewLogger(s.LogLevel, s.LogFormat); err != nil {
+	s.Operator.LogLevel = new(slog.LevelVar)
+	if s.log, err = cliutil.NewLoggerWith(s.Operator.LogLevel, s.LogLevel, s.LogFormat); err != nil {
 		return err
 	}
 	if _, err := os.Stat(s.DataDir); s.DataDirMustExist && os.IsNotExist(err) {

@@ -97,7 +97,7 @@ func (s *Shell) previewQuotaDelete(
 		return plainError(err)
 	}
 	removed, text := map[string]int64{}, []string{}
-	for _, flag := range QuotaLimitFlags {
+	for _, flag := range quotaFlags {
 		if _, named := change[flag.Figure]; (named || len(change) == 0) && limits.get(flag.Figure) >= 0 {
 			removed[flag.name] = limits[flag.Figure]
 			text = append(text, fmt.Sprintf("--%s %d", flag.name, limits[flag.Figure]))

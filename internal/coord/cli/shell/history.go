@@ -127,26 +127,48 @@ that it prints: that has a zxid for --to, and --through, which protects later ch
 
 --plain uses ordinary writes, which also work during a migration.`
 
+// undoFlags are those that undo and subtree import have in common.
+type undoFlags struct {
+	historyview.Undo
+	through flags.Point
+}
+
+func (u *undoFlags) flags(cmd *cobra.Command, h *historyShell) {
+	f := cmd.Flags()
+	f.Var(&u.through, "through", "leave znodes alone that changed after this zxid, at which the plan was made")
+	f.BoolVar(&u.Overwrite, "overwrite", false, "also revert existing znodes, and delete those created since")
+	f.BoolVar(&u.Plain, "plain", false, "use only ZooKeeper's operations, which cannot restore sequence counters and versions")
+	f.BoolVar(&u.WidenAccess, "widen-access", false, "consent to the steps that the plan shows as widening access")
+	f.BoolVar(&u.Apply, "apply", false, "carry out the plan")
+	cliutil.DryRunVar(f, &h.dryRun, "print the plan even with --apply")
+}
+
+// complete sets the fields that follow from the flags.
+func (u *undoFlags) complete(h *historyShell, path string) error {
+	u.Path, u.Apply = path, u.Apply && !h.dryRun
+	if m := u.through.Moment; m != nil {
+		if u.Through = m.Zxid; m.IsTime || m.Zxid == 0 {
+			return cliutil.Usagef("--through needs the zxid that a plan has printed")
+		}
+	}
+	return checkPath(path)
+}
+
 func newUndoCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, needsSession: true}
-	var u historyview.Undo
-	var to, through flags.Point
+	var u undoFlags
+	var to flags.Point
 	var session string
 	cmd := h.command("undo PATH --to POINT", "Return a subtree to an earlier state", undoHelp+"\n\n"+momentHelp,
 		cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) (err error) {
 			if to.Moment == nil {
 				return cliutil.Usagef(`undo needs --to with a zxid or a time; "gopherwood history PATH" prints the command for a deletion`)
 			}
-			u.Path, u.To, u.Apply = args[0], *to.Moment, u.Apply && !h.dryRun
-			if m := through.Moment; m != nil {
-				if u.Through = m.Zxid; m.IsTime || m.Zxid == 0 {
-					return cliutil.Usagef("--through needs the zxid that a plan has printed")
-				}
-			}
+			u.To = *to.Moment
 			if u.Session, err = parseSession(session); err != nil {
 				return err
 			}
-			if err := checkPath(cmp.Or(u.Into, "/")); err != nil {
+			if err := cmp.Or(u.complete(h, args[0]), checkPath(cmp.Or(u.Into, "/"))); err != nil {
 				return err
 			}
 			if u.Archive != "" {
@@ -154,21 +176,14 @@ func newUndoCmd() *cobra.Command {
 					return cliutil.Usagef("--archive: %w", err)
 				}
 			}
-			return h.withPath(cmd, u.Path, func(ctx context.Context, v *historyview.View) error {
-				return v.Undo(ctx, u)
-			})
+			return h.with(cmd, func(ctx context.Context, v *historyview.View) error { return v.Undo(ctx, u.Undo) })
 		})
 	f := cmd.Flags()
 	f.Var(&to, "to", "the zxid or time to return to")
-	f.Var(&through, "through", "leave znodes alone that changed after this zxid, at which the plan was made")
 	f.Var(cliutil.Filter(&session), "session", "undo only what the session with this ID did")
-	f.BoolVar(&u.Overwrite, "overwrite", false, "also revert existing znodes, and delete those created since")
 	f.StringVar(&u.Into, "into", "", "restore the znodes that can't be put back in place below this new `path`")
 	f.StringVar(&u.Archive, "archive", "", `directory of "cluster archive", for history that the servers no longer have`)
-	f.BoolVar(&u.Plain, "plain", false, "use only ZooKeeper's operations, which cannot restore sequence counters and versions")
-	f.BoolVar(&u.WidenAccess, "widen-access", false, "consent to the steps that the plan shows as widening access")
-	f.BoolVar(&u.Apply, "apply", false, "carry out the plan")
-	cliutil.DryRunVar(f, &h.dryRun, "print the plan even with --apply")
+	u.flags(cmd, h)
 	return cmd
 }
 

@@ -29,3 +29,6 @@ const (
 
 // cursorInterval is the least time between two lines of history --cursors.
 const cursorInterval = 5 * time.Second
+
+// maxACLWrites bounds the znodes that acl replace works on at a time.
+const maxACLWrites = 64

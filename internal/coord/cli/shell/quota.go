@@ -36,6 +36,12 @@ const (
 	softBytes = "bytes"
 	hardCount = "countHardLimit"
 	hardBytes = "byteHardLimit"
+
+	// ZooKeeper keeps these, and ignores them.
+	requestRate = "requestsPerSecond"
+	byteRate    = "bytesPerSecond"
+	watches     = "watches"
+	ephemerals  = "ephemerals"
 )
 
 // QuotaFigures is the text of one of a quota's nodes. A name that is not in it is -1: no limit.
@@ -78,21 +84,33 @@ func (f QuotaFigures) String() string {
 	return s
 }
 
-// QuotaLimitFlags are the limits that a command names, with the flags of ZooKeeper's shell.
-var QuotaLimitFlags = [4]struct{ name, Short, Figure, set, remove string }{
-	{"nodes", "n", softCount, "soft limit on znodes, including PATH itself; exceeding it logs a warning", "remove the soft limit on znodes"},
-	{"bytes", "b", softBytes, "soft limit on bytes of data", "remove the soft limit on bytes"},
-	{"hard-nodes", "N", hardCount, "hard limit on znodes; writes beyond it fail", "remove the hard limit on znodes"},
-	{"hard-bytes", "B", hardBytes, "hard limit on bytes of data", "remove the hard limit on bytes"},
+// quotaFlags are the limits that a command names.
+var quotaFlags = [...]struct {
+	name, Short, Figure string
+	least               int64
+	what, more          string
+}{
+	{"nodes", "n", softCount, 1, "soft limit on znodes", ", including PATH itself; exceeding it logs a warning"},
+	{"bytes", "b", softBytes, 0, "soft limit on bytes", " of data"},
+	{"hard-nodes", "N", hardCount, 1, "hard limit on znodes", "; writes beyond it fail"},
+	{"hard-bytes", "B", hardBytes, 0, "hard limit on bytes", " of data"},
+	{"request-rate", "", requestRate, 1, "limit on requests per second", ", on each server; further ones wait"},
+	{"byte-rate", "", byteRate, 1, "limit on bytes per second", " of requests and replies, on each server"},
+	{"watches", "", watches, 0, "limit on watches", ", on each server; further ones fail"},
+	{"ephemerals", "", ephemerals, 0, "limit on ephemeral znodes", ", in the ensemble; further ones fail"},
 }
+
+// QuotaLimitFlags are those that ZooKeeper's shell has too.
+var QuotaLimitFlags = quotaFlags[:4]
 
 func newQuotaCmd() *cobra.Command {
 	parent := &cobra.Command{
 		Use:   "quota",
-		Short: "Manage quotas on the znodes and bytes of a subtree",
-		Long: `Manage quotas on the znodes and bytes of a subtree.
+		Short: "Limit the size of a subtree, and the load on it",
+		Long: `Limit the znodes and bytes of a subtree, its requests and bytes per second, its watches and its ephemeral znodes.
 
-These are ZooKeeper's quotas: setquota, listquota and delquota in zkCli.sh operate on the same ones.`,
+These are ZooKeeper's quotas: setquota, listquota and delquota in zkCli.sh operate on the same ones. Only Gopherwood
+applies the limits on rates, watches and ephemeral znodes.`,
 	}
 	parent.AddCommand(newQuotaListCmd(), newQuotaSetCmd(), newQuotaDeleteCmd())
 	return parent
@@ -128,6 +146,8 @@ type quota struct {
 	HardNodes int64  `json:"hardNodes"`
 	SoftBytes int64  `json:"softBytes"`
 	HardBytes int64  `json:"hardBytes"`
+
+	Usage map[string]int64 `json:"usageLimits,omitempty"` // by the names of their flags
 }
 
 func newQuotaListCmd() *cobra.Command {
@@ -174,8 +194,15 @@ func readQuotaOf(ctx context.Context, c *client.Client, errs io.Writer, path str
 		return quota{}, err
 	}
 	warnUnenforced(ctx, c, errs, path, limits)
+	usage := map[string]int64{}
+	for _, flag := range quotaFlags[len(QuotaLimitFlags):] {
+		if n := limits.get(flag.Figure); n >= 0 {
+			usage[flag.name] = n
+		}
+	}
 	return quota{
-		Path: path, Nodes: used.get(softCount), Bytes: used.get(softBytes),
+		Usage: usage,
+		Path:  path, Nodes: used.get(softCount), Bytes: used.get(softBytes),
 		SoftNodes: limits.get(softCount), HardNodes: limits.get(hardCount), SoftBytes: limits.get(softBytes), HardBytes: limits.get(hardBytes),
 	}, nil
 }
@@ -215,43 +242,52 @@ func writeQuotas(w io.Writer, all []quota) {
 	for _, q := range all {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", limit(q.Nodes), limit(q.SoftNodes), limit(q.HardNodes), limit(q.Bytes), limit(q.SoftBytes), limit(q.HardBytes), q.Path)
 	}
+	header := "\nREQUESTS/S\tBYTES/S\tWATCHES\tEPHEMERALS\tPATH\n"
+	for _, q := range all {
+		if u := QuotaFigures(q.Usage); len(u) > 0 {
+			fmt.Fprintf(t, "%s%s\t%s\t%s\t%s\t%s\n", header, limit(u.get("request-rate")), limit(u.get("byte-rate")),
+				limit(u.get("watches")), limit(u.get("ephemerals")), q.Path)
+			header = ""
+		}
+	}
 	t.Flush()
 }
 
 func newQuotaSetCmd() *cobra.Command {
 	s := &Shell{}
-	var limits [4]int64
+	var limits [len(quotaFlags)]int64
 	cmd := s.command("set PATH", "Set a quota on a subtree",
 		`Limits that are not given stay unchanged. Quotas cannot be nested. Setting a hard limit makes the servers enforce
-both hard limits of the quota, unless they have enforceQuota=false.`, cobra.ExactArgs(1),
+both hard limits of the quota, unless they have enforceQuota=false. The limits on rates, watches and ephemeral znodes
+always apply. A request beyond the last two fails with SYSTEMERROR.`, cobra.ExactArgs(1),
 		func(cmd *cobra.Command, args []string) error {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
 				return err
 			}
 			change := QuotaFigures{}
-			for i, flag := range QuotaLimitFlags {
+			for i, flag := range quotaFlags {
 				if !cmd.Flags().Changed(flag.name) {
 					continue
 				}
-				least := int64(1 - i%2) // the node itself counts, its data may be empty
-				if limits[i] < least {
-					return cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete removes a limit", flag.name, limits[i], least)
+				if limits[i] < flag.least {
+					return cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete removes a limit", flag.name, limits[i], flag.least)
 				}
 				change[flag.Figure] = limits[i]
 			}
 			if len(change) == 0 {
-				return cliutil.Usagef("name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes")
+				return cliutil.Usagef("name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes; " +
+					"or --request-rate, --byte-rate, --watches or --ephemerals")
 			}
 			return s.with(cmd, func(ctx context.Context, c *client.Client) error {
 				return SetQuota(ctx, c, cmd.ErrOrStderr(), args[0], change)
 			})
 		})
-	for i, flag := range QuotaLimitFlags {
-		if strings.HasSuffix(flag.name, "bytes") { // the command checks the range
+	for i, flag := range quotaFlags {
+		if strings.Contains(flag.name, "byte") { // the command checks the range
 			size := cliutil.Size{Bytes: &limits[i], Min: math.MinInt64, Max: math.MaxInt64}
-			cmd.Flags().VarP(size, flag.name, flag.Short, flag.set)
+			cmd.Flags().VarP(size, flag.name, flag.Short, flag.what+flag.more)
 		} else {
-			cmd.Flags().Int64VarP(&limits[i], flag.name, flag.Short, 0, flag.set)
+			cmd.Flags().Int64VarP(&limits[i], flag.name, flag.Short, 0, flag.what+flag.more)
 		}
 	}
 	return cmd
@@ -273,12 +309,14 @@ func (s *Shell) CheckQuotaPath(path string) error {
 
 // SetQuota sets or changes the quota of an existing znode. It refuses one above or below another quota.
 func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string, change QuotaFigures) error {
-	if _, err := statOf(ctx, c, "quota", path); err != nil {
-		return err
-	}
 	paths, err := quotaPaths(ctx, c)
 	if err != nil && !errors.Is(err, zk.ErrNoAuth) {
 		return err
+	}
+	if !slices.Contains(paths, path) { // under a rate, this would wait behind the subtree's clients
+		if _, err := statOf(ctx, c, "quota", path); err != nil {
+			return err
+		}
 	}
 	for _, other := range paths {
 		if strings.HasPrefix(path, other+"/") || strings.HasPrefix(other, path+"/") {
@@ -322,14 +360,14 @@ func warnOfQuota(errs io.Writer, path string, limits, used QuotaFigures) {
 
 func newQuotaDeleteCmd() *cobra.Command {
 	s := &Shell{}
-	var which [4]bool
+	var which [len(quotaFlags)]bool
 	cmd := s.command("delete PATH", "Remove the given limits, or the whole quota", "", cobra.ExactArgs(1),
 		func(cmd *cobra.Command, args []string) error {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
 				return err
 			}
 			change := QuotaFigures{}
-			for i, flag := range QuotaLimitFlags {
+			for i, flag := range quotaFlags {
 				if which[i] {
 					change[flag.Figure] = -1
 				}
@@ -345,8 +383,8 @@ func newQuotaDeleteCmd() *cobra.Command {
 				return DeleteQuota(ctx, c, args[0])
 			})
 		})
-	for i, flag := range QuotaLimitFlags {
-		cmd.Flags().BoolVarP(&which[i], flag.name, flag.Short, false, flag.remove)
+	for i, flag := range quotaFlags {
+		cmd.Flags().BoolVarP(&which[i], flag.name, flag.Short, false, "remove the "+flag.what)
 	}
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "show the limits that would be removed")
 	return cmd

@@ -16,6 +16,13 @@ import (
 
 func (f QuotaFigures) isHard() bool { return f.get(hardCount) >= 0 || f.get(hardBytes) >= 0 }
 
+// KeepZooKeeperFigures removes the figures that only Gopherwood knows.
+func KeepZooKeeperFigures(f QuotaFigures) {
+	for _, name := range []string{wire.QuotaMark, requestRate, byteRate, watches, ephemerals} {
+		delete(f, name)
+	}
+}
+
 // apply changes limits. Setting a hard limit marks the quota for enforcement, and removing the last one unmarks it.
 func (f QuotaFigures) apply(change QuotaFigures) {
 	maps.Copy(f, change)

@@ -31,8 +31,8 @@ const (
 func Commands() []*cobra.Command {
 	return []*cobra.Command{
 		newGetCmd(), newSetCmd(), newLsCmd(), newDuCmd(), newCreateCmd(), newDeleteCmd(), newDeleteAllCmd(), newStatCmd(), newWatchCmd(),
-		newACLCmd(), newSyncCmd(), newMultiCmd(), newWhoAmICmd(), newEphemeralsCmd(), newQuotaCmd(), newStatusCmd(), newTopCmd(),
-		newLockCmd(), newElectCmd(), newRegisterCmd(), newServicesCmd(), newHistoryCmd(), newDiffCmd(), newUndoCmd(),
+		newACLCmd(), newSyncCmd(), newMultiCmd(), newWhoAmICmd(), newEphemeralsCmd(), newQuotaCmd(), newStatusCmd(),
+		newLockCmd(), newElectCmd(), newRegisterCmd(), newServicesCmd(), newHistoryCmd(), newDiffCmd(), newUndoCmd(), newSubtreeCmd(),
 	}
 }
 

@@ -289,7 +289,7 @@ func newACLCmd() *cobra.Command {
 	setCmd.Flags().Int32Var(&version, "version", client.AnyVersion, "expected ACL version; -1 matches any")
 	cliutil.AtLeast(setCmd.Flags(), "version", int(client.AnyVersion))
 	cliutil.DryRunVar(setCmd.Flags(), &set.dryRun, "check the new ACL, show the present one")
-	parent.AddCommand(setCmd)
+	parent.AddCommand(setCmd, newACLReplaceCmd())
 	return parent
 }
 

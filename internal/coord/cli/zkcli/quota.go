@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"gopherwood/internal/coord/cli/shell"
-	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
 
@@ -117,7 +116,7 @@ func (z *zkCli) listQuota(ctx context.Context, a zkArgs) error {
 	case err != nil:
 		return err
 	default:
-		delete(limits, wire.QuotaMark) // scripts parse this line
+		shell.KeepZooKeeperFigures(limits) // scripts parse this line
 		fmt.Fprintf(z.out, "Output quota for %s %s\nOutput stat for %s %s\n", path, limits, path, used)
 	}
 	return nil

@@ -14,10 +14,10 @@ type sketch struct {
 
 // talker is a key with its faded counts.
 type talker struct {
-	key    string
-	count  float64
-	writes float64 // of count
-	error  float64 // by how much count may be too high
+	key   string
+	count float64
+	part  float64 // of count: the writes among requests, or the replies among bytes
+	error float64 // by how much count may be too high
 }
 
 func newSketch(size int) *sketch {
@@ -25,7 +25,7 @@ func newSketch(size int) *sketch {
 }
 
 // add adds to the counts of a key, which is copied if it is new.
-func (s *sketch) add(key []byte, weight, writes float64) {
+func (s *sketch) add(key []byte, weight, part float64) {
 	if weight == 0 {
 		return
 	}
@@ -35,7 +35,7 @@ func (s *sketch) add(key []byte, weight, writes float64) {
 	}
 	t := &s.talkers[i]
 	t.count += weight
-	t.writes += writes
+	t.part += part
 }
 
 // place makes room for a new key.
@@ -63,7 +63,7 @@ func (s *sketch) fade(f float64) {
 	for i := range s.talkers {
 		t := &s.talkers[i]
 		t.count *= f
-		t.writes *= f
+		t.part *= f
 		t.error *= f
 	}
 }

@@ -1,18 +1,17 @@
 package metrics
 
 import (
-	"cmp"
 	"maps"
 	"net/netip"
-	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 )
 
-// Talkers answers who asks for what: by client, by path prefix, by operation, and by the three together. It looks at a
+// Talkers answers who asks for what: by client, by user, by path prefix, by operation, and by all but the user. It looks at a
 // sample of the requests: all of them as long as there are few, and beyond topRate a second so many that no more than
 // that are looked at, each of which then counts for those that were not. Its memory is fixed: topKept keys in each of
-// eight sketches. A request counts for each prefix of its path, up to a depth. Counts fade, by half in topHalfLife.
+// ten sketches. A request counts for each prefix of its path, up to a depth. Counts fade, by half in topHalfLife.
 type Talkers struct {
 	depth int // a request counts for each prefix of its path that has so many elements or fewer
 
@@ -23,6 +22,7 @@ type Talkers struct {
 	beganNs  int64
 	fadedNs  int64 // when the counts were faded last
 	clients  ranking
+	users    ranking
 	prefixes ranking
 	ops      ranking
 	all      ranking
@@ -40,12 +40,17 @@ func newRanking() ranking { return ranking{newSketch(topKept), newSketch(topKept
 
 func (r ranking) add(key []byte, requests, bytes, writes float64) {
 	r.requests.add(key, requests, writes)
-	r.bytes.add(key, bytes, 0)
+	if requests == 0 { // a reply
+		r.bytes.add(key, bytes, bytes)
+	} else {
+		r.bytes.add(key, bytes, 0)
+	}
 }
 
 // Request is what Talkers want to know of one.
 type Request struct {
 	Client netip.Addr
+	Users  []string
 	Op     string
 	Path   []byte // empty: it has none
 	Bytes  int    // of all the requests or replies that it stands for
@@ -55,7 +60,7 @@ type Request struct {
 // NewTalkers looks at prefixes of up to depth elements.
 func NewTalkers(depth int, nowNs int64) *Talkers {
 	t := &Talkers{depth: depth, beganNs: nowNs, fadedNs: nowNs,
-		clients: newRanking(), prefixes: newRanking(), ops: newRanking(), all: newRanking()}
+		clients: newRanking(), users: newRanking(), prefixes: newRanking(), ops: newRanking(), all: newRanking()}
 	t.every.Store(1)
 	return t
 }
@@ -105,6 +110,10 @@ func (t *Talkers) Look(r *Request, nowNs int64, weight float64) {
 		t.every.Store(min(2*t.every.Load(), topEvery))
 	}
 	t.total, t.totalBytes = t.total+weight, t.totalBytes+bytes
+	for _, user := range r.Users {
+		t.key = append(t.key[:0], user[:min(len(user), maxPathBytes)]...)
+		t.users.add(t.key, weight, bytes, writes)
+	}
 	t.op = append(t.op[:0], r.Op...)
 	t.key = r.Client.AppendTo(t.key[:0])
 	t.clients.add(t.key, weight, bytes, writes)
@@ -139,30 +148,12 @@ func (t *Talkers) fadeLocked(nowNs int64) {
 		return
 	}
 	f := fadeFactor(gone, topHalfLife)
-	for _, r := range []ranking{t.clients, t.prefixes, t.ops, t.all} {
+	for _, r := range []ranking{t.clients, t.users, t.prefixes, t.ops, t.all} {
 		r.requests.fade(f)
 		r.bytes.fade(f)
 	}
 	t.total, t.totalBytes = t.total*f, t.totalBytes*f
 	t.fadedNs = nowNs
-}
-
-// Top is the heaviest talkers at one moment, per second.
-type Top struct {
-	HalfLifeSeconds   float64
-	LookedAtOneOf     int64
-	RequestsPerSecond float64
-	Clients, Prefixes []Talker
-	Operations        []Talker
-	Combinations      []Talker // Key is "client operation path"
-}
-
-// Talker is a client, a prefix or an operation with its rates.
-type Talker struct {
-	Key                       string
-	Requests, AtLeast, Writes float64 // per second; Requests may be too high, AtLeast is not
-	Bytes                     float64 // per second, of requests and of the replies to reads
-	Share, ByteShare          float64 // of all requests, and of all bytes
 }
 
 // Top lists the n heaviest of each kind, by the larger of their two shares. It leaves out those without a thousandth of
@@ -172,25 +163,33 @@ func (t *Talkers) Top(n int, nowNs int64) *Top {
 	defer t.mu.Unlock()
 	t.fadeLocked(nowNs)
 	seconds := max(1, fadedSeconds(float64(nowNs-t.beganNs)/1e9, topHalfLife))
-	total, totalBytes := max(t.total, 1e-9), max(t.totalBytes, 1e-9)
-	list := func(r ranking) (all []Talker) {
-		weights := map[string]float64{}
-		for _, k := range slices.Concat(r.requests.talkers, r.bytes.talkers) {
-			weights[k.key] = max(r.requests.of(k.key).certain()/total, r.bytes.of(k.key).certain()/totalBytes)
-		}
-		heavier := func(a, b string) int { return cmp.Or(cmp.Compare(weights[b], weights[a]), cmp.Compare(a, b)) }
-		for _, key := range slices.SortedFunc(maps.Keys(weights), heavier) {
-			k, bytes := r.requests.of(key), r.bytes.of(key).certain()
-			if len(all) < n && rounded(max(k.certain(), bytes/1024)/seconds) > 0 {
-				all = append(all, Talker{key, rounded(k.count / seconds), rounded(k.certain() / seconds), rounded(k.writes / seconds),
-					rounded(bytes / seconds), rounded(k.count / total), rounded(bytes / totalBytes)})
+	rate := func(count float64) float64 { return rounded(count / seconds) }
+	list := func(r ranking, name func(key string) Name) (all []Talker) {
+		keys := maps.Clone(r.requests.index)
+		maps.Copy(keys, r.bytes.index)
+		for key := range keys {
+			k, b := r.requests.of(key), r.bytes.of(key)
+			if rate(max(k.certain(), b.certain()/1024)) > 0 {
+				all = append(all, Talker{
+					Name: name(key), Requests: rate(k.count), AtLeast: rate(k.certain()), Writes: rate(k.part),
+					Bytes: rate(b.certain()), BytesOut: rate(b.part),
+				})
 			}
 		}
 		return all
 	}
-	return &Top{HalfLifeSeconds: topHalfLife, LookedAtOneOf: t.every.Load(), RequestsPerSecond: rounded(t.total / seconds),
-		Clients: list(t.clients), Prefixes: list(t.prefixes), Operations: list(t.ops), Combinations: list(t.all)}
+	top := &Top{
+		HalfLifeSeconds: topHalfLife, LookedAtOneOf: t.every.Load(),
+		RequestsPerSecond: rate(t.total), BytesPerSecond: rate(t.totalBytes),
+		Clients:    list(t.clients, func(key string) Name { return Name{Client: key} }),
+		Users:      list(t.users, func(key string) Name { return Name{User: key} }),
+		Prefixes:   list(t.prefixes, func(key string) Name { return Name{Path: key} }),
+		Operations: list(t.ops, func(key string) Name { return Name{Operation: key} }),
+		Combinations: list(t.all, func(key string) Name {
+			fields := strings.SplitN(key, " ", 3)
+			return Name{Client: fields[0], Operation: fields[1], Path: fields[2]}
+		}),
+	}
+	top.Rank("", n)
+	return top
 }
-
-// rounded keeps three digits behind the point.
-func rounded(v float64) float64 { return float64(int64(v*1000+0.5)) / 1000 }

@@ -50,7 +50,7 @@ func TestSketchFades(t *testing.T) {
 	s := newSketch(2)
 	s.add([]byte("a"), 100, 50)
 	s.fade(fadeFactor(60, 60))
-	if got := s.talkers[0]; got.count != 50 || got.writes != 25 {
+	if got := s.talkers[0]; got.count != 50 || got.part != 25 {
 		t.Errorf("%+v", got)
 	}
 	// a steady rate of 10 a second for 1000 seconds
@@ -92,8 +92,8 @@ func TestTopTalkers(t *testing.T) {
 		}{{most.Clients, "10.0.0.9"}, {most.Prefixes, "/hot"}, {most.Operations, "get_data"}, {most.Combinations, "10.0.0.9 create /hot"}} {
 			got := tc.list[0]
 			share := got.AtLeast / most.RequestsPerSecond
-			if got.Key != tc.want || share < 0.27 || share > 0.7 {
-				t.Errorf("one of %d: %s has %.2f, want %s", every, got.Key, share, tc.want)
+			if got.String() != tc.want || share < 0.27 || share > 0.7 {
+				t.Errorf("one of %d: %s has %.2f, want %s", every, got.String(), share, tc.want)
 			}
 			if !slices.IsSortedFunc(tc.list, func(a, b Talker) int { return cmp.Compare(b.AtLeast, a.AtLeast) }) {
 				t.Errorf("not in order: %v", tc.list)
@@ -117,7 +117,7 @@ func TestTopTalkersByBytes(t *testing.T) {
 		}
 	}
 	got := top.Top(2, 0).Clients
-	if got[0].Key != reader.String() || got[0].ByteShare != 0.75 || got[1].Key != poller.String() || got[1].Share != 0.5 {
+	if got[0].String() != reader.String() || got[0].ByteShare != 0.75 || got[1].String() != poller.String() || got[1].Share != 0.5 {
 		t.Errorf("%+v", got)
 	}
 }

@@ -34,6 +34,7 @@ type Quota struct {
 	CountLimit, BytesLimit         int64 // soft
 	CountHardLimit, BytesHardLimit int64
 	Marked                         bool // for enforcement; see QuotaRules
+	Usage                          UsageLimits
 }
 
 // Quotas gives yield every quota, in the order in which the nodes are linked, until it returns false. Paths last longer than the call. It is
@@ -55,7 +56,7 @@ func (t *Tree) Quotas(yield func(Quota) bool) {
 		q := Quota{Path: on, Count: -1, Bytes: -1}
 		limit := orNone(parseFigures(t.data(r)))
 		q.CountLimit, q.BytesLimit, q.CountHardLimit, q.BytesHardLimit = limit.count, limit.bytes, limit.countHard, limit.bytesHard
-		q.Marked = limit.marked
+		q.Marked, q.Usage = limit.marked, limit.usage
 		if at, d := t.quotas.covering(on); at == on && d.stats != 0 {
 			used := orNone(parseFigures(t.data(t.nodes.at(d.stats))))
 			q.Count, q.Bytes = used.count, used.bytes
@@ -70,11 +71,14 @@ func (t *Tree) Quotas(yield func(Quota) bool) {
 type figures struct {
 	count, bytes, countHard, bytesHard int64
 	marked                             bool
+	usage                              UsageLimits
 }
+
+var noFigures = figures{-1, -1, -1, -1, false, NoUsageLimits}
 
 func orNone(f figures, ok bool) figures {
 	if !ok {
-		return figures{-1, -1, -1, -1, false}
+		return noFigures
 	}
 	return f
 }
@@ -83,7 +87,7 @@ func orNone(f figures, ok bool) figures {
 // and what it likes: releases before 3.7 wrote "count=1,bytes=2=;..." to be read by still older ones. ok is false where Java's
 // StatsTrack would throw.
 func parseFigures(data []byte) (f figures, ok bool) {
-	f = figures{-1, -1, -1, -1, false}
+	f = noFigures
 	if len(bytes.Trim(data, ",;")) == 0 {
 		return f, true
 	}
@@ -117,6 +121,14 @@ func parseFigures(data []byte) (f figures, ok bool) {
 			f.bytesHard = n
 		case "enforce": // wire.QuotaMark
 			f.marked = n == 1
+		case "requestsPerSecond":
+			f.usage.Requests = n
+		case "bytesPerSecond":
+			f.usage.Bytes = n
+		case "watches":
+			f.usage.Watches = n
+		case "ephemerals":
+			f.usage.Ephemerals = n
 		}
 	}
 	return f, true

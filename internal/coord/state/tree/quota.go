@@ -26,6 +26,8 @@ type quotaTrie struct {
 	top   quotaDir
 	count int
 	rules *QuotaRules // a cache; nil after a change of any limits
+
+	ephemerals *Subtrees[*int64] // how many there are under each quota that limits them; as old as rules
 }
 
 // quotaDir is an element of such a path.

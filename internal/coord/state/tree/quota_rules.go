@@ -1,13 +1,9 @@
 package tree
 
-import (
-	"strings"
-)
-
 // QuotaRules says which hard quotas are marked for enforcement. The server that receives a write uses them to set
 // Command.EnforceQuota; Apply ignores the marks. They are immutable, so they can be read without the tree's lock.
 type QuotaRules struct {
-	byPath map[string]QuotaBinding // of all quotas; nil if none is marked
+	bindings *Subtrees[QuotaBinding] // of all quotas; nil if none is marked
 }
 
 // QuotaBinding is the set of the kinds of hard quotas that a write is under.
@@ -24,34 +20,31 @@ func QuotaRulesOf(t *Tree) *QuotaRules {
 	if t.quotas.rules != nil {
 		return t.quotas.rules
 	}
-	rules, byPath := new(QuotaRules), map[string]QuotaBinding{}
-	t.Quotas(func(q Quota) bool {
+	rules, bindings := new(QuotaRules), (*Subtrees[QuotaBinding])(nil)
+	for q := range t.Quotas {
 		switch {
 		case q.CountHardLimit < 0 && q.BytesHardLimit < 0:
-			byPath[q.Path] = 0
+			bindings = bindings.With(q.Path, 0)
 		case q.Marked:
-			byPath[q.Path], rules.byPath = QuotaMarked, byPath
+			bindings = bindings.With(q.Path, QuotaMarked)
+			rules.bindings = bindings
 		default:
-			byPath[q.Path] = QuotaUnmarked
+			bindings = bindings.With(q.Path, QuotaUnmarked)
 		}
-		return true
-	})
+	}
+	recountEphemerals(t)
 	t.quotas.rules = rules
 	return rules
 }
 
 // Binding says which kinds of hard quotas cover the operations. It is 0 if no quota is marked.
 func (r *QuotaRules) Binding(ops []Op) (all QuotaBinding) {
-	if r.byPath == nil {
+	if r.bindings == nil {
 		return 0
 	}
 	for i := range ops {
-		for path := chargedPath(&ops[i]); path != ""; path = path[:max(0, strings.LastIndexByte(path, '/'))] {
-			if binding, ok := r.byPath[path]; ok {
-				all |= binding
-				break
-			}
-		}
+		binding, _ := r.bindings.Covering(chargedPath(&ops[i]))
+		all |= binding
 	}
 	return all
 }

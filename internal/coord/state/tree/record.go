@@ -2,10 +2,12 @@ package tree
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/changelog"
+	"gopherwood/zk"
 )
 
 // Recorder collects the changes of a tree as history records (package changelog), one per zxid that changed nodes. It is
@@ -216,6 +218,26 @@ func fillImage(t *Tree, n *change.Node, id uint32) {
 	if r.kind() == ttl {
 		n.TTLMs = t.ownerValue(r)
 	}
+}
+
+// Images describes a znode and its descendants, by their paths. Their data aliases the tree.
+func Images(t *Tree, path string) map[string]*change.Node {
+	all, top := map[string]*change.Node{}, t.find(path)
+	for id := top; id != 0; id = t.after(id, top) {
+		n := new(change.Node)
+		fillImage(t, n, id)
+		all[orRoot(string(t.appendPath(nil, id)))] = n
+	}
+	return all
+}
+
+// KindOf returns the kind and the TTL of a container or a TTL znode that auth may read; otherwise "".
+func KindOf(t *Tree, path string, auth []zk.ID) string {
+	r, code := t.readable(path, zk.PermRead, auth)
+	if code != zk.OK || r.kind() != container && r.kind() != ttl {
+		return ""
+	}
+	return strconv.Itoa(int(imageKinds[r.kind()])) + " " + strconv.FormatInt(t.ownerValue(r), 10)
 }
 
 func countersOf(r *record) change.Counters {

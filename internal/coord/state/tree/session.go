@@ -72,6 +72,7 @@ func (st *sessionTable) own(t *Tree, sid int64, id uint32) {
 	}
 	s.tail = id
 	s.nodes++
+	countEphemeral(t, id, +1)
 }
 
 // disown takes the node out of its session's list; the node remembers its place, for reown.
@@ -79,6 +80,7 @@ func (st *sessionTable) disown(t *Tree, id uint32) {
 	r := *t.nodes.at(id)
 	s := st.edit(st.byID[r.owner])
 	s.nodes--
+	countEphemeral(t, id, -1)
 	if r.children != 0 {
 		t.nodes.edit(r.children).child = r.child
 	} else {
@@ -95,6 +97,7 @@ func (st *sessionTable) reown(t *Tree, id uint32) {
 	r := *t.nodes.at(id)
 	s := st.edit(st.byID[r.owner])
 	s.nodes++
+	countEphemeral(t, id, +1)
 	if r.children != 0 {
 		t.nodes.edit(r.children).child = id
 	} else {

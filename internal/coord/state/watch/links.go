@@ -25,6 +25,9 @@ func (t *Table) link(w Handle, p uint32, k Kind) {
 		t.watchers++
 	}
 	t.live++
+	if t.counter != nil {
+		t.counter(e.name, +1)
+	}
 	t.setKinds(&t.records[i], k)
 }
 
@@ -85,6 +88,9 @@ func (t *Table) unlink(r *record) {
 		t.watchers--
 	}
 	t.live--
+	if t.counter != nil {
+		t.counter(e.name, -1)
+	}
 	o.nameBytes -= int64(len(e.name))
 	if e.first == none {
 		t.dropEntry(r.path)

@@ -73,7 +73,8 @@ type owner struct {
 // Invariants: every live record is in its path's list and in its watcher's, and in keys unless it is the first of its
 // path; a path has an entry while it has records.
 type Table struct {
-	opts Options
+	opts    Options
+	counter func(path string, by int64) // see CountWith
 
 	seed    maphash.Seed
 	buckets []uint32 // of entries, by the hash of their names
@@ -209,6 +210,17 @@ func (t *Table) Forget(w Handle, n int) (more bool) {
 
 // Of is how many paths w watches.
 func (t *Table) Of(w Handle) int { return int(t.ownerOf(w).count) }
+
+// CountWith calls count with +1 for each pair of watcher and path, now and whenever one is added, and with -1 when one is
+// removed. nil ends that.
+func (t *Table) CountWith(count func(path string, by int64)) {
+	t.counter = count
+	for i := 0; i < len(t.records) && count != nil; i++ {
+		if r := &t.records[i]; r.kinds != 0 {
+			count(t.entries[r.path].name, +1)
+		}
+	}
+}
 
 // Counts sums a table up.
 type Counts struct {
