@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/storage/backup"
 	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/engine/datadir"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -78,19 +79,9 @@ const roomTimeout = 2 * time.Second
 
 // checkRoom returns an error if a disk is too full to be converted. It runs before the metadata is, so that the previous
 // version still starts afterward.
-func checkRoom(cfg *Config) (err error) {
-	results := make(chan error, len(cfg.Disks))
-	for _, dir := range cfg.Disks {
-		go func() { results <- chunkstore.CheckRoom(cfg.Env.fs(dir), dir) }()
-	}
-	late := time.After(roomTimeout)
-	for range cfg.Disks {
-		select {
-		case one := <-results:
-			err = errors.Join(err, one)
-		case <-late:
-			return err
-		}
-	}
-	return err
+func checkRoom(cfg *Config) error {
+	return errors.Join(concurrent.Map(cfg.Disks, func(dir string) error {
+		check := func() error { return chunkstore.CheckRoom(cfg.Env.fs(dir), dir) }
+		return concurrent.CallWithin(roomTimeout, nil, check)
+	})...)
 }

@@ -106,12 +106,13 @@ func newServer(cfg Config) *Server {
 	cfg.Access = cmp.Or(cfg.Access, &AccessKeeper{})
 	cfg.Quarantine = cmp.Or(cfg.Quarantine, leader.DefaultQuarantine)
 	s := &Server{
-		cfg: cfg, clock: leaseclock.New(), pool: workerpool.New(),
+		cfg: cfg, clock: leaseclock.New(),
 		writeBudget: semaphore.NewWeighted(cfg.budget(writeBytes, writeShare)),
 		uploads:     uploads{prefixes: make(map[wire.Prefix]keptPrefix)},
 		delegated:   semaphore.NewWeighted(maxDelegated),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.pool = workerpool.Until(s.ctx.Done())
 	s.heartbeater.init(s)
 	s.twins.s, s.backups.s = s, s
 	s.seq.Store(uint64(time.Now().UnixNano()))
@@ -228,7 +229,6 @@ func (s *Server) Close() error {
 
 func (s *Server) closeDisks() error {
 	s.cancel()
-	defer s.pool.Close()
 	opened := slices.DeleteFunc(slices.Clone(s.disks), func(d *disk) bool { return d.Disk == nil })
 	return errors.Join(concurrent.Map(opened, (*disk).Close)...)
 }

@@ -71,8 +71,9 @@ func (c *Conn) init() (err error) {
 // Serve serves requests until the kernel ends the connection. It does not wait for those that are still being handled.
 func (c *Conn) Serve() {
 	defer c.file.Close()
-	workers := workerpool.New()
-	defer workers.Close()
+	done := make(chan struct{})
+	defer close(done)
+	workers := workerpool.Until(done)
 	for {
 		r, err := c.await()
 		switch {

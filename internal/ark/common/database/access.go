@@ -18,7 +18,7 @@ func (db *DB) get(from pebble.Reader, key []byte) ([]byte, bool) {
 	if !db.acquire() {
 		return nil, false
 	}
-	defer db.release()
+	defer db.users.Done()
 	value, closer, err := from.Get(key)
 	if err != nil {
 		if !errors.Is(err, pebble.ErrNotFound) {
@@ -39,7 +39,7 @@ func (db *DB) scan(from pebble.Reader, ranges []kv.Range) iter.Seq2[[]byte, []by
 		if len(ranges) == 0 || !db.acquire() {
 			return
 		}
-		defer db.release()
+		defer db.users.Done()
 		it, err := from.NewIter(&pebble.IterOptions{LowerBound: ranges[0].From, UpperBound: ranges[len(ranges)-1].To})
 		if err != nil {
 			db.failRead(err)
@@ -84,7 +84,7 @@ func (s snapshot) Scan(ranges ...kv.Range) iter.Seq2[[]byte, []byte] {
 func (s snapshot) Close() {
 	if s.engine != nil {
 		go func() {
-			defer s.db.release()
+			defer s.db.users.Done()
 			s.db.Fail(s.engine.Close())
 		}()
 	}
@@ -111,7 +111,7 @@ func (b *batch) Clear(r kv.Range) {
 
 func (b *batch) Commit() error {
 	if b.db.acquire() {
-		defer b.db.release()
+		defer b.db.users.Done()
 		b.db.Fail(b.db.engine.Apply(&b.changes, pebble.NoSync))
 	}
 	b.changes.Reset()

@@ -30,11 +30,8 @@ func NewConversion(log *slog.Logger, what string) *Conversion {
 // Source adds a record of the snapshot.
 func (c *Conversion) Source(record any) { c.add(&c.source, record) }
 
-// ReadBack adds a record that was read from the database. It returns nil.
-func (c *Conversion) ReadBack(record any) error {
-	c.add(&c.result, record)
-	return nil
-}
+// ReadBack adds a record that was read from the database.
+func (c *Conversion) ReadBack(record any) { c.add(&c.result, record) }
 
 func (c *Conversion) add(d *digest, record any) {
 	c.scratch = codec.Append(c.scratch[:0], record)

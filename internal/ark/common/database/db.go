@@ -70,15 +70,13 @@ type DB struct {
 	options     *pebble.Options
 	compactions *compactions
 	engine      *pebble.DB
-	scrub       sync.WaitGroup
 
-	err    atomic.Pointer[error]
-	failed chan struct{} // closed when err is set
-	full   atomic.Bool   // the last flush or compaction has met a full disk
+	life context.Context // ends with the failure as its cause
+	end  context.CancelCauseFunc
+	full atomic.Bool // the last flush or compaction has met a full disk
 
-	mu    sync.Mutex
-	users int       // operations and snapshots that need the engine
-	idle  sync.Cond // on mu: users is 0
+	mu    sync.Mutex     // keeps users from growing once Close has begun
+	users sync.WaitGroup // the scrub, and the operations and snapshots that need the engine
 }
 
 // Open opens or creates a database. Until [DB.WaitForSpace], a full disk fails it.
@@ -86,14 +84,15 @@ func Open(cfg Config) (*DB, error) {
 	if cfg.ReadOnly {
 		cfg.FS = vfs.ReadOnly(cfg.FS)
 	}
-	db := &DB{cfg: cfg, failed: make(chan struct{})}
-	db.idle.L, db.files, db.compactions = &db.mu, &files{fs: cfg.FS, db: db}, newCompactions(db)
+	db := &DB{cfg: cfg}
+	db.life, db.end = context.WithCancelCause(context.Background())
+	db.files, db.compactions = &files{fs: cfg.FS, db: db}, newCompactions(db)
 	db.options = db.engineOptions()
 	if err := db.open(); err != nil {
 		return nil, fmt.Errorf("open %s: %w", cfg.Dir, err)
 	}
 	db.compactions.start()
-	db.scrub.Go(db.scrubPeriodically)
+	db.users.Go(db.scrubPeriodically)
 	return db, nil
 }
 
@@ -155,20 +154,15 @@ func (db *DB) backgroundError(err error) {
 func (db *DB) WaitForSpace(wait bool) { db.files.patient.Store(wait) }
 
 // Err implements kv.DB.
-func (db *DB) Err() error {
-	if err := db.err.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
+func (db *DB) Err() error { return context.Cause(db.life) }
 
 // Failed is closed when the database has failed or is being closed.
-func (db *DB) Failed() <-chan struct{} { return db.failed }
+func (db *DB) Failed() <-chan struct{} { return db.life.Done() }
 
 // Fail implements kv.DB.
 func (db *DB) Fail(err error) {
-	if err != nil && db.err.CompareAndSwap(nil, new(fmt.Errorf("%s: %w", db.cfg.Dir, err))) {
-		close(db.failed)
+	if err != nil {
+		db.end(fmt.Errorf("%s: %w", db.cfg.Dir, err))
 	}
 }
 
@@ -181,23 +175,15 @@ func (db *DB) failRead(err error) {
 	db.Fail(err)
 }
 
-// acquire keeps the engine open until release. It returns false if the database has failed.
+// acquire keeps the engine open until db.users.Done. It returns false if the database has failed.
 func (db *DB) acquire() bool {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if db.Err() != nil {
 		return false
 	}
-	db.users++
+	db.users.Add(1)
 	return true
-}
-
-func (db *DB) release() {
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	if db.users--; db.users == 0 {
-		db.idle.Broadcast()
-	}
 }
 
 // Flush makes all committed batches durable.
@@ -205,7 +191,7 @@ func (db *DB) Flush(ctx context.Context) error {
 	if done := db.StartFlush(); done != nil {
 		select {
 		case <-done:
-		case <-db.failed:
+		case <-db.Failed():
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -218,7 +204,7 @@ func (db *DB) StartFlush() <-chan struct{} {
 	if !db.acquire() {
 		return nil
 	}
-	defer db.release()
+	defer db.users.Done()
 	done, err := db.engine.AsyncFlush()
 	db.Fail(err)
 	return done
@@ -229,7 +215,7 @@ func (db *DB) Compact(ctx context.Context) error {
 	if !db.acquire() {
 		return db.Err()
 	}
-	defer db.release()
+	defer db.users.Done()
 	levels, err := db.engine.SSTables()
 	if db.failRead(err); err != nil {
 		return err
@@ -251,7 +237,7 @@ func (db *DB) Bytes() (total uint64) {
 	if !db.acquire() {
 		return 0
 	}
-	defer db.release()
+	defer db.users.Done()
 	levels, err := db.engine.SSTables()
 	db.failRead(err)
 	for _, tables := range levels {
@@ -264,13 +250,10 @@ func (db *DB) Bytes() (total uint64) {
 
 // Close closes the database without flushing it, once its snapshots are closed. It is called once.
 func (db *DB) Close() error {
-	db.Fail(errClosed)
-	db.scrub.Wait()
 	db.mu.Lock()
-	for db.users > 0 {
-		db.idle.Wait()
-	}
+	db.Fail(errClosed)
 	db.mu.Unlock()
+	db.users.Wait()
 	return db.engine.Close()
 }
 

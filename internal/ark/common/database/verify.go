@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -62,19 +63,9 @@ func (db *DB) verifyIfSuspect() {
 }
 
 func (db *DB) scrubPeriodically() {
-	for pause := minScrubPause; db.sleep(pause); {
+	for pause := minScrubPause; concurrent.Sleep(db.life, pause); {
 		db.verify(scrubRest)
 		pause = min(max(time.Duration(db.Bytes()/scrubRate)*time.Second, minScrubPause), maxScrubPause)
-	}
-}
-
-// sleep returns false if the database fails first.
-func (db *DB) sleep(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return db.Err() == nil
-	case <-db.failed:
-		return false
 	}
 }
 
@@ -90,7 +81,7 @@ func (db *DB) verify(rest time.Duration) {
 			if err := db.verifyTable(path.Join(db.cfg.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // or it has been compacted
 				db.failRead(fmt.Errorf("%s: %w", name, err))
 			}
-			if !db.sleep(min(rest*time.Since(began), maxScrubRest)) {
+			if !concurrent.Sleep(db.life, min(rest*time.Since(began), maxScrubRest)) {
 				return
 			}
 		}

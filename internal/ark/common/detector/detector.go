@@ -152,8 +152,8 @@ func sortedSet[T cmp.Ordered](all []T) []T {
 	return slices.Compact(all)
 }
 
-// median returns the lower median of a list, which it sorts; 0 if that is empty.
-func median(all []int64) int64 {
+// Median returns the lower median of a list, which it sorts; 0 if that is empty.
+func Median[T int64 | float64](all []T) T {
 	if slices.Sort(all); len(all) == 0 {
 		return 0
 	}

@@ -107,7 +107,7 @@ func (d *Detector) usualSilence(now int64, v View) int64 {
 		}
 	}
 	if len(gaps) >= 2 {
-		usual = max(usual, median(gaps))
+		usual = max(usual, Median(gaps))
 	}
 	return min(gapFactor*usual, d.times.MaxPatience)
 }

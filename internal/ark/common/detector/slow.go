@@ -60,7 +60,7 @@ func (d *Detector) slowDisks(live []uint16) (faults []Fault) {
 	for _, id := range live {
 		all = append(all, d.servers[id].SyncMs...)
 	}
-	limit := max(SlowSync, slowRatio*median(slices.DeleteFunc(all, func(ms int64) bool { return ms < 0 })))
+	limit := max(SlowSync, slowRatio*Median(slices.DeleteFunc(all, func(ms int64) bool { return ms < 0 })))
 	for _, id := range live {
 		for disk, ms := range d.servers[id].SyncMs {
 			if ms >= limit {
@@ -131,7 +131,7 @@ func (d *Detector) usualVitals(live []uint16, maxAge int64) Vitals {
 			uploads = append(uploads, s.UploadRate)
 		}
 	}
-	usual := Vitals{Received: median(received), Sent: median(sent)}
+	usual := Vitals{Received: Median(received), Sent: Median(sent)}
 	if slices.Sort(uploads); len(uploads) > 0 { // the upper median, as both ends of a slow link may be among few
 		usual.UploadRate = uploads[len(uploads)/2]
 	}
@@ -164,7 +164,7 @@ func (s *server) confirms(c Complaint, usual Vitals) bool {
 // SlowRoundTrips returns complaints of a kind about the servers whose round trip is much longer than that of the
 // others.
 func SlowRoundTrips(kind Kind, ms map[uint16]int64) (all []Complaint) {
-	limit := max(SlowRequest, slowRatio*median(slices.Collect(maps.Values(ms))))
+	limit := max(SlowRequest, slowRatio*Median(slices.Collect(maps.Values(ms))))
 	for _, id := range slices.Sorted(maps.Keys(ms)) {
 		if ms[id] >= limit {
 			all = append(all, Complaint{Kind: kind, Server: id})

@@ -41,13 +41,9 @@ func NewStore(db DB) *Store {
 }
 
 func newStore(db DB, c *cache) *Store {
-	return &Store{db: db, changes: btree.NewMap[string, change](changesDegree), cache: c, base: newSnapshot(db)}
-}
-
-func newSnapshot(db DB) *snapshot {
-	s := &snapshot{Snapshot: db.Snapshot()}
-	s.users.Store(1)
-	return s
+	base := &snapshot{Snapshot: db.Snapshot()}
+	base.users.Store(1)
+	return &Store{db: db, changes: btree.NewMap[string, change](changesDegree), cache: c, base: base}
 }
 
 // DB returns the store's database.

@@ -61,13 +61,7 @@ func New(masters []string, d *wire.Dialer) *Router {
 
 // Run watches the topology until ctx ends. It polls two metadata servers, because a partitioned one looks the same as
 // one without changes.
-func (c *Router) Run(ctx context.Context) {
-	var both sync.WaitGroup
-	for i := range 2 {
-		both.Go(func() { c.follow(ctx, i) })
-	}
-	both.Wait()
-}
+func (c *Router) Run(ctx context.Context) { concurrent.Each(2, 2, func(i int) { c.follow(ctx, i) }) }
 
 // follow polls one metadata server, and skips ahead by two when that fails.
 func (c *Router) follow(ctx context.Context, at int) {

@@ -172,10 +172,7 @@ func (s *Speeds) medianLocked(since time.Time, except uint16, value func(*speed)
 			all = append(all, value(one))
 		}
 	}
-	if slices.Sort(all); len(all) == 0 {
-		return 0
-	}
-	return all[(len(all)-1)/2]
+	return detector.Median(all)
 }
 
 // othersPaceLocked returns the median pace of the other servers that have just been measured; 0 if there are none.

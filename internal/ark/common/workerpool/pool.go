@@ -9,17 +9,12 @@ const maxIdle = 64
 type Pool struct {
 	tasks chan func() // received by idle goroutines
 	idle  chan struct{}
-	done  <-chan struct{} // may be nil
+	done  <-chan struct{}
 }
 
-// New returns an empty pool.
-func New() *Pool { return &Pool{tasks: make(chan func()), idle: make(chan struct{}, maxIdle)} }
-
-// Until returns an empty pool that needs no Close: its goroutines end when done is closed. It can still be used then.
+// Until returns an empty pool whose idle goroutines end when done is closed. It can still be used then.
 func Until(done <-chan struct{}) *Pool {
-	c := New()
-	c.done = done
-	return c
+	return &Pool{tasks: make(chan func()), idle: make(chan struct{}, maxIdle), done: done}
 }
 
 // Do runs a task on another goroutine.
@@ -32,7 +27,7 @@ func (c *Pool) Do(task func()) {
 }
 
 func (c *Pool) work(task func()) {
-	for ok := true; ok; {
+	for task != nil {
 		task()
 		task = nil // or it would keep its data from being collected
 		select {
@@ -41,13 +36,9 @@ func (c *Pool) work(task func()) {
 			return
 		}
 		select {
-		case task, ok = <-c.tasks:
+		case task = <-c.tasks:
 		case <-c.done:
-			ok = false
 		}
 		<-c.idle
 	}
 }
-
-// Close ends the idle goroutines. Do must not be called afterward.
-func (c *Pool) Close() { close(c.tasks) }

@@ -15,8 +15,9 @@ import (
 
 func TestPool(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	c := New()
-	defer c.Close()
+	done := make(chan struct{})
+	defer close(done)
+	c := Until(done)
 	var n atomic.Int64
 	var wg sync.WaitGroup
 	for range 10 * maxIdle {
@@ -32,8 +33,7 @@ func TestPool(t *testing.T) {
 // A task may refer to the data of a whole chunk.
 func TestIdleWorkerForgetsItsTask(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		c := New()
-		defer c.Close()
+		c := Until(t.Context().Done())
 		data := new([1 << 10]byte)
 		kept := weak.Make(data)
 		c.Do(func() { data[0]++ })

@@ -18,16 +18,12 @@ import (
 const dumpFormat = int(levelDatabase) + 1
 
 // writeParts passes a namespace to write, in that form.
-func writeParts(t *namespace.Tree, write func(any) error) error {
+func writeParts(t *namespace.Tree, write func(any)) error {
 	for id, r := range namespace.WrittenOf(t).All {
-		if err := write(wire.FileRange{Inode: id, Range: r}); err != nil {
-			return err
-		}
+		write(wire.FileRange{Inode: id, Range: r})
 	}
 	for p := range t.Parts {
-		if err := write(p); err != nil {
-			return err
-		}
+		write(p)
 	}
 	return t.Err()
 }

@@ -96,7 +96,7 @@ func TestLaterFormat(t *testing.T) {
 // parts returns a snapshot that lists the parts of the namespace, as formats below dumpFormat do.
 func parts(t *testing.T, s *State) []byte {
 	out, b := beginSnapshotOfLevel(t, s)
-	must(t, writeParts(s.names, out.Write))
+	must(t, writeParts(s.names, func(v any) { must(t, out.Write(v)) }))
 	return b.Bytes()
 }
 

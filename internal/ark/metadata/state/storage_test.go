@@ -41,7 +41,7 @@ func openState(t *testing.T, cfg database.Config) *State {
 // partBytes returns the size of the namespace in a snapshot of an old format.
 func partBytes(t *testing.T, s *State) int64 {
 	out := &codec.Writer{W: new(bytes.Buffer)}
-	must(t, writeParts(s.names, out.Write))
+	must(t, writeParts(s.names, func(v any) { must(t, out.Write(v)) }))
 	return out.N
 }
 

@@ -1,8 +1,10 @@
 package chunkstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"math/bits"
 	"path"
 	"slices"
@@ -47,8 +49,6 @@ type blocks struct {
 	reclaim func()        // closes allowed
 	allowed chan struct{} // closed when space may be returned to the file system
 	full    chan struct{} // a write has found the disk full, or it is nearly so
-	stop    func()        // closes stopped, which ends punch
-	stopped chan struct{}
 
 	mu       sync.Mutex
 	class    [classes]class
@@ -85,11 +85,10 @@ func openBlocks(fs vfs.FS, dir string, budget *semaphore.Weighted) (*blocks, err
 		return nil, err
 	}
 	b := &blocks{
-		fs: fs, dir: dir, budget: budget,
-		allowed: make(chan struct{}), full: make(chan struct{}, 1), stopped: make(chan struct{}),
+		fs: fs, dir: dir, budget: cmp.Or(budget, semaphore.NewWeighted(math.MaxInt64)),
+		allowed: make(chan struct{}), full: make(chan struct{}, 1),
 	}
 	b.reclaim = sync.OnceFunc(func() { close(b.allowed) })
-	b.stop = sync.OnceFunc(func() { close(b.stopped) })
 	for i := range b.class {
 		c := &b.class[i]
 		*c = class{size: smallestBlock << i, filesMu: make(concurrent.Semaphore, 1)}

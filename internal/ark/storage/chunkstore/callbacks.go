@@ -1,35 +1,27 @@
 package chunkstore
 
-import "sync"
+import (
+	"context"
+	"sync"
+
+	"gopherwood/internal/platform/concurrent"
+)
 
 // callbackQueue runs callbacks in order on its own goroutine, for callers that must not block.
 type callbackQueue struct {
-	mu      sync.Mutex
-	more    sync.Cond
-	list    []func()
-	stopped bool
-	done    chan struct{}
+	more chan struct{}
+	stop func() // waits for the running callbacks, and discards the others
+
+	mu   sync.Mutex
+	list []func()
 }
 
-func (c *callbackQueue) start() {
-	c.more.L, c.done = &c.mu, make(chan struct{})
-	go c.run()
-}
-
-func (c *callbackQueue) run() {
-	defer close(c.done)
+func (c *callbackQueue) run(ctx context.Context) {
 	var now []func()
-	for {
+	for concurrent.Await(ctx, c.more) == nil && ctx.Err() == nil {
 		c.mu.Lock()
-		for len(c.list) == 0 && !c.stopped {
-			c.more.Wait()
-		}
 		now, c.list = c.list, now[:0]
-		over := c.stopped
 		c.mu.Unlock()
-		if over {
-			return
-		}
 		for i, f := range now {
 			f()
 			now[i] = nil
@@ -41,14 +33,5 @@ func (c *callbackQueue) add(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.list = append(c.list, f)
-	c.more.Signal()
-}
-
-// stop waits for the running callbacks, and discards the others.
-func (c *callbackQueue) stop() {
-	c.mu.Lock()
-	c.stopped = true
-	c.more.Signal()
-	c.mu.Unlock()
-	<-c.done
+	concurrent.Notify(c.more)
 }

@@ -57,7 +57,7 @@ func (m machine) Restore(r io.Reader) error {
 	for k, value := range m.db.Scan(kv.Prefix([]byte{rowsTable})) {
 		s := m.decodeRow(keyOf(k), value)
 		s.Shared = false
-		_ = c.ReadBack(s)
+		c.ReadBack(s)
 	}
 	if err = errors.Join(err, m.db.Err()); err == nil {
 		err = c.Verify()

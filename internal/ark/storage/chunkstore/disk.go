@@ -96,9 +96,7 @@ func (d *Disk) NoteVerified(t topology.TargetID, id chain.ChunkID, version uint6
 func (d *Disk) Commit(t topology.TargetID, id chain.ChunkID, v chain.Version) {
 	e := d.table.hold(key{t, id})
 	defer d.table.release(e)
-	d.log.order.Lock()
-	defer d.log.order.Unlock()
-	d.log.add(e.change(commit, v), nil)
+	d.log.lockAndAdd(e.change(commit, v), nil)
 }
 
 // Drop discards a chunk's pending version.
@@ -151,9 +149,7 @@ func (d *Disk) Barrier(t topology.TargetID, since int64, done func()) {
 		for _, w := range before {
 			<-w.finished
 		}
-		d.log.order.Lock()
-		defer d.log.order.Unlock()
-		d.log.add(c, done)
+		d.log.lockAndAdd(c, done)
 	})
 }
 

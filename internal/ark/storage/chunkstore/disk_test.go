@@ -63,7 +63,7 @@ func persistIt(d *Disk, id chain.ChunkID, seq uint64, c chain.Change) bool {
 	select {
 	case <-done:
 		return true
-	case <-d.life.broken:
+	case <-d.life.broken.Done():
 		return false
 	}
 }
@@ -263,7 +263,7 @@ func runWorkload(t *testing.T, mem *vfstest.Mem) (durable, under map[chain.Chunk
 		case <-done:
 			durable[id] = next
 			delete(under, id)
-		case <-d.life.broken:
+		case <-d.life.broken.Done():
 			return durable, under, steps
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // that are open, and never fail for that.
 type handles struct {
 	open   func() (vfs.File, error)
-	budget *semaphore.Weighted // nil: unlimited
+	budget *semaphore.Weighted
 	first  chan vfs.File
 
 	writes, reads handlePool
@@ -62,12 +62,13 @@ func (hs *handles) take(p *handlePool) (vfs.File, chan vfs.File, error) {
 		return h, hs.first, nil
 	default:
 	}
-	if hs.budget == nil || hs.budget.TryAcquire(1) {
+	if hs.budget.TryAcquire(1) {
 		h, err := hs.open()
 		if err == nil {
 			return h, p.idle, nil
 		}
-		if hs.refund(); !vfs.IsOutOfDescriptors(err) {
+		hs.budget.Release(1)
+		if !vfs.IsOutOfDescriptors(err) {
 			return nil, nil, err
 		}
 	}
@@ -76,12 +77,6 @@ func (hs *handles) take(p *handlePool) (vfs.File, chan vfs.File, error) {
 		return h, p.idle, nil
 	case h := <-hs.first:
 		return h, hs.first, nil
-	}
-}
-
-func (hs *handles) refund() {
-	if hs.budget != nil {
-		hs.budget.Release(1)
 	}
 }
 
@@ -94,7 +89,7 @@ func (hs *handles) closeIdle(p *handlePool, keep int, g *errgroup.Group) {
 		select {
 		case h := <-p.idle:
 			g.Go(func() error {
-				defer hs.refund()
+				defer hs.budget.Release(1)
 				return h.Close()
 			})
 		default: // an operation has taken it

@@ -1,6 +1,7 @@
 package chunkstore
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -75,7 +76,8 @@ func TestSpareHandlesReturnToTheBudget(t *testing.T) {
 		}
 		var background sync.WaitGroup
 		b.reclaim()
-		background.Go(b.punch)
+		ctx, stop := context.WithCancel(t.Context())
+		background.Go(func() { b.punch(ctx) })
 		time.Sleep(time.Second / 2) // so that no read begins or ends just as handles are closed
 		var used sync.Map           // all handles that were ever lent
 		read := func(h vfs.File) error {
@@ -112,7 +114,7 @@ func TestSpareHandlesReturnToTheBudget(t *testing.T) {
 		for range used.Range {
 			opened++
 		}
-		b.stop()
+		stop()
 		background.Wait()
 		if err := b.close(); err != nil || opened != burst {
 			t.Errorf("%d handles were used, want %d, as none that is needed is closed; %v", opened, burst, err)

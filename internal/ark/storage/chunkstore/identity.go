@@ -181,10 +181,7 @@ func (s *identityStore) write(id Identity) error {
 	if file == s.file {
 		return nil
 	}
-	b, err := json.Marshal(file)
-	if err != nil {
-		return err
-	}
+	b, _ := json.Marshal(file) // it has only integers
 	name := path.Join(s.dir, identityName)
 	if err := vfs.WriteFile(s.fs, name, append(b, '\n')); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)

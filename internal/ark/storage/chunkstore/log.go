@@ -39,6 +39,13 @@ func (l *tableLog) add(c *change, done func()) {
 	}
 }
 
+// lockAndAdd is add for a caller that does not hold l.order.
+func (l *tableLog) lockAndAdd(c *change, done func()) {
+	l.order.Lock()
+	defer l.order.Unlock()
+	l.add(c, done)
+}
+
 // stage applies a change to the live table. It becomes durable together with the next one that is logged. l.order is
 // held, and so is the change's entry.
 func (l *tableLog) stage(c *change) {

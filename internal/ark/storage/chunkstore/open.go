@@ -17,6 +17,7 @@ import (
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -68,7 +69,7 @@ func open(ctx context.Context, cfg Config) (*Disk, error) {
 }
 
 func newDisk(cfg Config) *Disk {
-	life, mu, callbacks := newLifetime(), new(sync.Mutex), new(callbackQueue)
+	life, mu, callbacks := newLifetime(), new(sync.Mutex), &callbackQueue{more: make(chan struct{}, 1)}
 	images := newImageSet(life, mu)
 	table := newChunkTable(cfg, images)
 	return &Disk{
@@ -104,32 +105,31 @@ func (d *Disk) openTable(ctx context.Context) (err error) {
 
 // start recovers from a crash, starts the background tasks, and records that the disk has been opened.
 func (d *Disk) start(ctx context.Context) error {
-	d.sums, d.pool, d.log.flushTimer = newSumFiles(d.blocks), workerpool.New(), time.AfterFunc(time.Hour, d.log.flush)
+	d.sums, d.pool = newSumFiles(d.blocks), workerpool.Until(d.life.ctx.Done())
+	d.log.flushTimer = time.AfterFunc(time.Hour, d.log.flush)
 	slack := d.recoverBlocks()
-	d.callbacks.start()
+	d.callbacks.stop = concurrent.Start(d.callbacks.run)
 	d.tasks.Go(d.table.keepSaving)
 	d.tasks.Go(func() {
 		select {
 		case <-d.log.r.Done():
 		case <-d.table.db.Failed():
 		}
-		d.life.fail(cmp.Or(d.table.db.Err(), d.log.r.Err()))
+		d.life.fail(cmp.Or(d.table.db.Err(), d.log.r.Err(), replica.ErrClosed))
 	})
 	d.upgradeTable()
 	d.markTruncated()
 	d.dropTorn()
-	d.tasks.Go(d.blocks.punch)
+	d.tasks.Go(func() { d.blocks.punch(d.life.ctx) })
 	d.tasks.Go(d.images.flushSmall)
 	d.tasks.Go(merger{d.images}.run)
 	d.tasks.Go(func() { d.sums.run(d.life.ctx) })
 	d.tasks.Go(func() { d.findSlack(slack) })
 	opened := make(chan struct{})
-	d.log.order.Lock()
-	d.log.add(&change{Kind: begin}, func() { close(opened) })
-	d.log.order.Unlock()
+	d.log.lockAndAdd(&change{Kind: begin}, func() { close(opened) })
 	select {
 	case <-opened:
-	case <-d.life.broken:
+	case <-d.life.broken.Done():
 		return d.Err()
 	case <-ctx.Done():
 		return ctx.Err()
@@ -151,9 +151,7 @@ func (d *Disk) Close() error {
 	d.images.wake()
 	err := d.log.r.Close()
 	d.callbacks.stop() // a callback may start more writes
-	d.blocks.stop()
 	d.tasks.Wait()
 	d.log.flushTimer.Stop()
-	d.pool.Close()
 	return errors.Join(err, d.table.db.Close(), d.blocks.close())
 }

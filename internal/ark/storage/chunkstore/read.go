@@ -136,9 +136,7 @@ func (c *Chunk) reportCorrupt() {
 func (c *Chunk) mark() {
 	e := c.d.table.hold(c.key)
 	defer c.d.table.release(e)
-	c.d.log.order.Lock()
-	c.d.log.add(e.change(damage, c.item.Record.Version), nil)
-	c.d.log.order.Unlock()
+	c.d.log.lockAndAdd(e.change(damage, c.item.Record.Version), nil)
 }
 
 // read reads and verifies a range within the chunk, once. It takes over b, the span's buffer.

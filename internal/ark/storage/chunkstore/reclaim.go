@@ -1,6 +1,7 @@
 package chunkstore
 
 import (
+	"context"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -9,23 +10,20 @@ import (
 	"gopherwood/internal/platform/vfs"
 )
 
-// punch returns unused space to the file system, from reclaim until stop. A free block keeps its space while it is
+// punch returns unused space to the file system, from reclaim until ctx ends. A free block keeps its space while it is
 // likely to be reused: each round punches as many as were not needed during the round before. It also closes
 // spare handles.
 //
 // After an error the space stays where it is until the next round. A write that meets the same error reports it.
-func (b *blocks) punch() {
-	select {
-	case <-b.allowed:
-	case <-b.stopped:
+func (b *blocks) punch(ctx context.Context) {
+	if concurrent.Await(ctx, b.allowed) != nil {
 		return
 	}
 	round := time.NewTicker(reclaimEvery)
 	defer round.Stop()
 	spareHandles := time.NewTicker(spareHandlesEvery)
 	defer spareHandles.Stop()
-	b.markAllUnused()
-	b.beginRound()
+	b.beginRound(true)
 	for {
 		var more <-chan time.Time
 		if start := time.Now(); b.releaseSome() {
@@ -36,13 +34,12 @@ func (b *blocks) punch() {
 		select {
 		case <-more:
 		case <-round.C:
-			b.beginRound()
+			b.beginRound(false)
 		case <-spareHandles.C:
 			b.closeSpareHandles()
 		case <-b.full:
-			b.markAllUnused()
-			b.beginRound()
-		case <-b.stopped:
+			b.beginRound(true)
+		case <-ctx.Done():
 			return
 		}
 	}
@@ -62,19 +59,15 @@ func (b *blocks) closeSpareHandles() {
 // reclaimNow has all free blocks punched now: the disk is full, and blocks of another size need the space.
 func (b *blocks) reclaimNow() { concurrent.Notify(b.full) }
 
-func (b *blocks) markAllUnused() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for i := range b.class {
-		b.class[i].unused = b.class[i].free.count
-	}
-}
-
-func (b *blocks) beginRound() {
+// beginRound has the blocks punched that the last round did not need, or else all free ones.
+func (b *blocks) beginRound(all bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range b.class {
 		c := &b.class[i]
+		if all {
+			c.unused = c.free.count
+		}
 		c.surplus, c.unused = c.unused, c.free.count
 	}
 }

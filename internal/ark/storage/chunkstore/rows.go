@@ -1,7 +1,9 @@
 package chunkstore
 
 import (
+	"cmp"
 	"container/list"
+	"context"
 	"sync"
 
 	"github.com/tidwall/btree"
@@ -43,12 +45,7 @@ func newChunkTable(cfg Config, images *imageSet) *chunkTable {
 }
 
 // err returns why the disk has failed, or nil.
-func (t *chunkTable) err() error {
-	if err := t.life.failed.Load(); err != nil {
-		return *err
-	}
-	return t.db.Err()
-}
+func (t *chunkTable) err() error { return cmp.Or(context.Cause(t.life.broken), t.db.Err()) }
 
 // entry is a row that is in memory. It is active while the database lacks some of it, or while it is more than one
 // committed version in a block of its own. Otherwise it may be evicted, unless it is held. Guarded by Disk.mu.
