@@ -30,16 +30,17 @@ func (r *registration) arrange(f *topology.Cluster) error {
 			placed[p] = d
 		}
 	}
-	used, n := f.DisksInUse(s.cfg.Server), 0
+	disks, n := f.DisksInUse(), 0
+	used := func(place int) bool { return disks[topology.SlotOf(s.cfg.Server, uint8(place))] }
 	for _, inUse := range []bool{true, false} {
 		for p := range placed {
-			if placed[p] == nil && used[p] == inUse && len(others) > 0 {
+			if placed[p] == nil && used(p) == inUse && len(others) > 0 {
 				if err := r.checkReplacement(f, others[0], inUse); err != nil {
 					return err
 				}
 				placed[p], others = others[0], others[1:]
 			}
-			if placed[p] != nil || used[p] {
+			if placed[p] != nil || used(p) {
 				n = max(n, p+1)
 			}
 		}
@@ -52,12 +53,12 @@ func (r *registration) arrange(f *topology.Cluster) error {
 }
 
 // fillGaps substitutes a failed disk for each one without a directory, and assigns all slots.
-func (r *registration) fillGaps(f *topology.Cluster, placed []*disk, used [topology.MaxDisks]bool) error {
+func (r *registration) fillGaps(f *topology.Cluster, placed []*disk, used func(place int) bool) error {
 	s := r.s
 	me, _ := f.Server(s.cfg.Server)
 	for p := range placed {
 		if placed[p] == nil {
-			if later := slices.IndexFunc(placed[p:], func(d *disk) bool { return d != nil }); later > 0 && used[p] && me.UsageOf(p) == (topology.Usage{}) {
+			if later := slices.IndexFunc(placed[p:], func(d *disk) bool { return d != nil }); later > 0 && used(p) && me.UsageOf(p) == (topology.Usage{}) {
 				return fmt.Errorf("%s is disk %d of this server, and an earlier disk is missing: list the directories of all its disks, an empty one for a lost disk, or run gopherwood ark remove %d:%d first",
 					placed[p+later].dir, p+later, s.cfg.Server, p)
 			}

@@ -83,9 +83,7 @@ func (f *Cluster) Join(s Server) ([]uint64, error) {
 			s.Disks[i] = f.Disks
 		}
 	}
-	i, known := slices.BinarySearchFunc(f.Servers, s.ID, func(s Server, id uint16) int { return cmp.Compare(s.ID, id) })
-	if known {
-		old := f.Servers[i]
+	if old, known := f.Server(s.ID); known {
 		s.inherit(&old, staysRemoved && old.IsRemoved())
 		if s.Rev = old.Rev; old.Addr == s.Addr && old.Level == s.Level && slices.Equal(old.Disks, s.Disks) {
 			return s.Disks, nil
@@ -93,13 +91,18 @@ func (f *Cluster) Join(s Server) ([]uint64, error) {
 	}
 	f.Rev++
 	s.Rev = f.Rev
-	f.Servers = slices.Clone(f.Servers)
-	if known {
-		f.Servers[i] = s
-	} else {
-		f.Servers = slices.Insert(f.Servers, i, s)
-	}
+	f.Servers = putServer(slices.Clone(f.Servers), s)
 	return s.Disks, nil
+}
+
+// putServer adds or replaces a server in a sorted list.
+func putServer(all []Server, s Server) []Server {
+	i, known := slices.BinarySearchFunc(all, s.ID, func(s Server, id uint16) int { return cmp.Compare(s.ID, id) })
+	if known {
+		all[i] = s
+		return all
+	}
+	return slices.Insert(all, i, s)
 }
 
 // Bootstrap creates chains on the given disks, and a table of them. In each chain the first live disk serves alone, and
@@ -146,13 +149,12 @@ func (f *Cluster) InUse(s Slot) bool {
 	return slices.ContainsFunc(f.Chains, func(c Chain) bool { return c.index(TargetOf(c.ID, s)) >= 0 })
 }
 
-// DisksInUse reports which disks of a server are in any chain.
-func (f *Cluster) DisksInUse(server uint16) (used [MaxDisks]bool) {
+// DisksInUse returns the disks that are in any chain.
+func (f *Cluster) DisksInUse() map[Slot]bool {
+	used := make(map[Slot]bool)
 	for i := range f.Chains {
 		for _, m := range f.Chains[i].Members {
-			if s := m.Target.Slot(); s.Server() == server {
-				used[s.Disk()] = true
-			}
+			used[m.Target.Slot()] = true
 		}
 	}
 	return used
@@ -232,12 +234,7 @@ func (f *Cluster) Merge(n Cluster) {
 	}
 	servers, chains := slices.Clone(f.Servers), slices.Clone(f.Chains)
 	for _, s := range n.Servers {
-		i, known := slices.BinarySearchFunc(servers, s.ID, func(s Server, id uint16) int { return cmp.Compare(s.ID, id) })
-		if known {
-			servers[i] = s
-		} else {
-			servers = slices.Insert(servers, i, s)
-		}
+		servers = putServer(servers, s)
 	}
 	tables := slices.DeleteFunc(slices.Clone(n.Tables), func(t Table) bool { // after a restore the same table may be made again
 		return slices.ContainsFunc(f.Tables, func(o Table) bool { return slices.Equal(o.Chains, t.Chains) })

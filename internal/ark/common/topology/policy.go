@@ -122,11 +122,6 @@ func (s *Server) inherit(old *Server, staysRemoved bool) {
 // IsFull reports whether any disk that a chain writes to is full.
 func (f *Cluster) IsFull(c *Chain) bool { return f.writesTo(c, func(u Usage) bool { return u.Full }) }
 
-// IsAvoided reports whether any disk that a chain writes to is avoided.
-func (f *Cluster) IsAvoided(c *Chain) bool {
-	return f.writesTo(c, func(u Usage) bool { return u.Avoided })
-}
-
 // IsInOneRack reports whether a chain has several members, and their servers all have the same rack label.
 func (f *Cluster) IsInOneRack(c *Chain) bool {
 	racks := make([]string, len(c.Members))
@@ -155,7 +150,7 @@ func (f *Cluster) FitnessOf(c *Chain) Fitness {
 		return ChainUnwritable
 	case f.IsFull(c):
 		return ChainFull
-	case f.IsAvoided(c):
+	case f.writesTo(c, func(u Usage) bool { return u.Avoided }):
 		return ChainAvoided
 	}
 	return ChainFit
@@ -195,15 +190,9 @@ func (e *Edit) IsZero() bool {
 // Apply applies an edit. Servers and disks that don't exist are ignored.
 func (f *Cluster) Apply(e *Edit) {
 	f.Rev++
-	if e.Policy != nil {
-		f.Policy = *e.Policy
-	}
-	if e.MetadataFull != nil {
-		f.MetadataFull = *e.MetadataFull
-	}
-	if e.NoInline != nil {
-		f.NoInline = *e.NoInline
-	}
+	f.Policy = *cmp.Or(e.Policy, &f.Policy)
+	f.MetadataFull = *cmp.Or(e.MetadataFull, &f.MetadataFull)
+	f.NoInline = *cmp.Or(e.NoInline, &f.NoInline)
 	if e.Denied != nil {
 		f.Denied = &Denials{f.Rev, e.Denied.List, e.Denied.Cancelled}
 	}

@@ -87,7 +87,7 @@ func TestMoreAffectedFilesThanAreKept(t *testing.T) {
 // failing is a fake whose database fails while the disks are listed.
 type failing struct{ *fake }
 
-func (f failing) CurrentTopology() topology.Cluster {
+func (f failing) Cluster() topology.Cluster {
 	f.db.Fail(io.ErrClosedPipe)
 	return f.Topology
 }

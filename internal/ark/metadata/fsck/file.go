@@ -120,7 +120,7 @@ func (f *file) wasOnlyMoved(ctx context.Context, at location) bool {
 	if l.Length != int64(len(want)) {
 		return false
 	}
-	head := f.scan.cluster.CurrentTopology().Chains[at.chain].Head()
+	head := f.scan.cluster.Cluster().Chains[at.chain].Head()
 	got, answer := make([]byte, l.Length), &wire.FetchResponse{}
 	q := &wire.FetchRequest{Target: head, Chunk: l.Chunk, Version: l.Version, Bytes: len(got)}
 	_, err := f.scan.call(ctx, head, wire.KindFetch, q, nil, answer, got)

@@ -16,22 +16,18 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/settle"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
 )
 
-// Cluster is the running file system.
-type Cluster interface {
-	// Call sends a request to the server of a target; see wire.Link.Call.
-	Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error)
+// Backend is the running file system.
+type Backend interface {
+	settle.Backend
 	// Purge removes all chunks of the files from a chain.
 	Purge(ctx context.Context, chain uint32, files []namespace.Inode) error
-	// Do executes a command on the metadata servers.
-	Do(ctx context.Context, c *wire.Command) error
-	// CurrentTopology returns the latest topology.
-	CurrentTopology() topology.Cluster
 	// Named reports whether a file is still linked, and its Truncations are unchanged.
 	Named(id namespace.Inode, truncations uint64) bool
 }
@@ -66,7 +62,7 @@ type Options struct {
 type scan struct {
 	View
 	Options
-	cluster    Cluster
+	cluster    Backend
 	problems   map[namespace.Inode]wire.FileProblem
 	pathBytes  int // of the affected files so far
 	batchBegan time.Time
@@ -80,12 +76,12 @@ type scan struct {
 }
 
 // Run checks all files.
-func Run(ctx context.Context, c Cluster, v View, o Options) (wire.CheckReport, error) {
+func Run(ctx context.Context, c Backend, v View, o Options) (wire.CheckReport, error) {
 	return run(ctx, c, v, o, maxProblems)
 }
 
 // run looks up the paths of the affected files whenever it has found keep of them.
-func run(ctx context.Context, c Cluster, v View, o Options, keep int) (wire.CheckReport, error) {
+func run(ctx context.Context, c Backend, v View, o Options, keep int) (wire.CheckReport, error) {
 	s := &scan{
 		View: v, Options: o, cluster: c, problems: make(map[namespace.Inode]wire.FileProblem),
 		garbage: make(map[topology.TargetID][]chain.Listed), unchecked: make(map[topology.TargetID]bool),
@@ -194,7 +190,7 @@ func (s *scan) check(ctx context.Context, files []namespace.StoredFile, b *batch
 		return err
 	}
 	for some := range slices.Chunk(s.seen, wire.MaxRanges) {
-		if err := s.cluster.Do(ctx, &wire.Command{Op: wire.OpRecordWritten, Files: some}); err != nil {
+		if _, err := s.cluster.Do(ctx, &wire.Command{Op: wire.OpRecordWritten, Files: some}); err != nil {
 			return err
 		}
 	}

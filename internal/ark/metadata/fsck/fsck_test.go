@@ -100,12 +100,12 @@ func (f *fake) Purge(_ context.Context, _ uint32, files []namespace.Inode) error
 	return nil
 }
 
-func (f *fake) Do(_ context.Context, c *wire.Command) error {
+func (f *fake) Do(_ context.Context, c *wire.Command) (*wire.Result, error) {
 	f.commands = append(f.commands, c)
-	return nil
+	return &wire.Result{}, nil
 }
 
-func (f *fake) CurrentTopology() topology.Cluster  { return f.Topology }
+func (f *fake) Cluster() topology.Cluster          { return f.Topology }
 func (f *fake) Named(namespace.Inode, uint64) bool { return true }
 
 // run checks, and compares the problems of files.

@@ -59,7 +59,7 @@ func (s *scan) collect(ctx context.Context, from, to namespace.Inode) (*batch, e
 		var g errgroup.Group
 		g.SetLimit(s.listsAtOnce())
 		before := len(asked)
-		for _, c := range s.cluster.CurrentTopology().Chains[:len(s.Topology.Chains)] {
+		for _, c := range s.cluster.Cluster().Chains[:len(s.Topology.Chains)] {
 			for _, m := range c.Members {
 				wanted := (s.Sources == nil && m.Joining == 0) || s.Sources[c.ID] == m.Target
 				if wanted && !asked[m.Target] && ctx.Err() == nil {
@@ -139,7 +139,7 @@ func (s *scan) listReplica(ctx context.Context, b *batch, q *wire.ListRequest) e
 
 // hasLeft reports whether a replica has moved.
 func (s *scan) hasLeft(t topology.TargetID) bool {
-	_, member := s.cluster.CurrentTopology().Chains[t.Chain()].Member(t)
+	_, member := s.cluster.Cluster().Chains[t.Chain()].Member(t)
 	return !member
 }
 
@@ -190,7 +190,7 @@ var errNotServing = errors.New("the replica is not serving")
 
 func (s *scan) page(ctx context.Context, q *wire.ListRequest) (page *wire.Inventory, err error) {
 	for range listTries {
-		if m, ok := s.cluster.CurrentTopology().Chains[q.Target.Chain()].Member(q.Target); !ok || m.State != topology.Serving && s.Sources == nil {
+		if m, ok := s.cluster.Cluster().Chains[q.Target.Chain()].Member(q.Target); !ok || m.State != topology.Serving && s.Sources == nil {
 			break
 		}
 		page = &wire.Inventory{}

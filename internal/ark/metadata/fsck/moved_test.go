@@ -25,7 +25,7 @@ func (m *moving) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v a
 	return m.fake.Call(ctx, t, k, v, data, answer, into)
 }
 
-func (m *moving) CurrentTopology() topology.Cluster {
+func (m *moving) Cluster() topology.Cluster {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f := m.Topology

@@ -90,7 +90,7 @@ func (s *scan) reinstate(ctx context.Context, chunks map[location]*chunk) error 
 
 func (s *scan) dispose(ctx context.Context, adopt []namespace.Attr, purge map[uint32][]namespace.Inode) (err error) {
 	for some := range slices.Chunk(adopt, inodesAtOnce) {
-		if err := s.cluster.Do(ctx, &wire.Command{Op: wire.OpAdoptOrphans, Orphans: some}); err != nil {
+		if _, err := s.cluster.Do(ctx, &wire.Command{Op: wire.OpAdoptOrphans, Orphans: some}); err != nil {
 			return fmt.Errorf("salvage orphaned chunks: %w", err)
 		}
 	}

@@ -81,7 +81,7 @@ func (s *scan) putBack(ctx context.Context, q displaced, have chain.Version) err
 	if !got.OK || got.Sum != sum.Of(data) {
 		return errors.New("the quarantined copy is corrupt")
 	}
-	c, now, wrote := s.cluster.CurrentTopology().Chains[q.target.Chain()], time.Now().UnixMicro(), &wire.WriteResponse{}
+	c, now, wrote := s.cluster.Cluster().Chains[q.target.Chain()], time.Now().UnixMicro(), &wire.WriteResponse{}
 	_, err := s.call(ctx, c.Head(), wire.KindWrite, &wire.WriteRequest{
 		Request: chain.Request{Client: salvageClient, Seq: uint64(now), IssuedAt: now}, Chain: c.ID, Version: c.Version, Chunk: q.Chunk,
 		Change: chain.Change{Whole: true}, Sum: got.Sum, FileSystem: s.Topology.ID, IfVersion: &have,

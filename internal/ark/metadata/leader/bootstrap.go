@@ -31,7 +31,7 @@ func (l *Leader) bootstrap() {
 	if err == nil {
 		ctx, cancel := context.WithTimeout(l.ctx, requestTimeout)
 		defer cancel()
-		_, err = l.Commit(ctx, c)
+		_, err = l.Do(ctx, c)
 	}
 	if err != nil {
 		l.log.Warn("the first chains were not created; trying again", "err", err)

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/fsck"
 	"gopherwood/internal/ark/metadata/namespace"
@@ -17,7 +16,6 @@ import (
 // checks compares the namespace with the disks (package fsck), for operators and in the background, one at a time.
 // An operator's check cancels the one in the background.
 type checks struct {
-	Storage
 	*term
 	registry *registry
 	queue    chan *job
@@ -40,7 +38,7 @@ type job struct {
 
 func newChecks(r *registry) *checks {
 	return &checks{
-		Storage: r.cfg.Storage, term: r.term, registry: r, summary: r.state.Lineage().Checked,
+		term: r.term, registry: r, summary: r.state.Lineage().Checked,
 		queue: make(chan *job, maxChecks), jobs: make(map[uint64]*job), preempt: func() {},
 	}
 }
@@ -214,7 +212,7 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 		next = now.UnixMicro()
 	}
 	if next != since {
-		err = c.Do(ctx, &wire.Command{Op: wire.OpRecordOrphans, Until: next})
+		_, err = c.Do(ctx, &wire.Command{Op: wire.OpRecordOrphans, Until: next})
 	}
 	if s.OrphanChunks > 0 {
 		s.OrphansUntilMs = time.UnixMicro(next).Add(quarantine).UnixMilli()
@@ -236,26 +234,17 @@ func (c *checks) record(ctx context.Context, s *wire.CheckSummary) error {
 	if same && s.Overwritten == old.Overwritten && s.Epoch == old.Epoch {
 		return nil
 	}
-	return c.Do(ctx, &wire.Command{Op: wire.OpRecordCheck, Checked: s})
+	_, err := c.Do(ctx, &wire.Command{Op: wire.OpRecordCheck, Checked: s})
+	return err
 }
 
 // invalidateCaches makes clients drop their cached data, even after a check that was cancelled.
 func (c *checks) invalidateCaches(acceptOverwritten bool) error {
-	return c.Do(c.ctx, &wire.Command{Op: wire.OpInvalidateCaches, All: acceptOverwritten})
-}
-
-// Do implements fsck.Cluster.
-func (c *checks) Do(ctx context.Context, cmd *wire.Command) error {
-	_, err := c.Commit(ctx, cmd)
+	_, err := c.Do(c.ctx, &wire.Command{Op: wire.OpInvalidateCaches, All: acceptOverwritten})
 	return err
 }
 
-// CurrentTopology implements fsck.Cluster.
-func (c *checks) CurrentTopology() topology.Cluster {
-	return c.state.Cluster()
-}
-
-// Named implements fsck.Cluster.
+// Named implements fsck.Backend.
 func (c *checks) Named(id namespace.Inode, truncations uint64) bool {
 	v := c.state.Read()
 	defer v.Release()

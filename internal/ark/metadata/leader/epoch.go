@@ -83,7 +83,7 @@ func (l *Leader) beginEpoch() {
 	if access != nil {
 		begin.Edit = &topology.Edit{Access: access}
 	}
-	if _, err := l.Commit(l.ctx, begin); err != nil {
+	if _, err := l.Do(l.ctx, begin); err != nil {
 		return
 	}
 	l.log.Warn("the metadata was restored or is an old copy: sessions have ended, and chains restart from their newest replicas; run gopherwood ark fsck", "epoch", epoch)
@@ -143,7 +143,7 @@ func (l *Leader) mergeAccess() {
 		return
 	}
 	merge := &wire.Command{Op: wire.OpConfigure, Edit: &topology.Edit{Access: access}}
-	if _, err := l.Commit(l.ctx, merge); err == nil {
+	if _, err := l.Do(l.ctx, merge); err == nil {
 		l.logMergedAccess()
 	}
 }

@@ -57,14 +57,11 @@ func (s *faults) observe(now int64, o *wire.Observation) {
 	}
 }
 
-func serversInUse(f *topology.Cluster) []uint16 {
-	used := make(map[uint16]bool)
-	for i := range f.Chains {
-		for _, m := range f.Chains[i].Members {
-			used[m.Target.Slot().Server()] = true
-		}
+func serversInUse(f *topology.Cluster) (ids []uint16) {
+	for _, disk := range slices.Sorted(maps.Keys(f.DisksInUse())) {
+		ids = append(ids, disk.Server())
 	}
-	return slices.Sorted(maps.Keys(used))
+	return slices.Compact(ids)
 }
 
 // isDown reports whether a disk counts as down although its heartbeats arrive.

@@ -46,7 +46,7 @@ func (m *mover) grow(ctx context.Context, s *survey, stable bool) (due bool) {
 		}
 		c.Tables, c.All = [][][]topology.Slot{table}, forgotten
 	}
-	switch _, err := m.Commit(ctx, c); {
+	switch _, err := m.Do(ctx, c); {
 	case err != nil:
 	case size > 0:
 		m.log.Info("new chains created", "chains", size, "copies", s.policy.Copies)

@@ -46,7 +46,7 @@ type Leader struct {
 
 // New returns the leader of a term, which ends with ctx.
 func New(ctx context.Context, cfg Config) *Leader {
-	t := &term{ctx: ctx, cfg: cfg, state: cfg.State, log: cfg.Logger, began: time.Now()}
+	t := &term{Storage: cfg.Storage, ctx: ctx, cfg: cfg, state: cfg.State, log: cfg.Logger, began: time.Now()}
 	t.awake.read = t.began
 	t.rolledBack.Store(t.state.IsRestored(cfg.Ensemble))
 	r := &registry{term: t, seen: make(map[uint16]*serverReport), faults: faults{
@@ -85,7 +85,7 @@ func (l *Leader) Run() {
 	l.tasks.Go(func() { l.trash.run(l.ctx) })
 	l.tasks.Go(func() { l.backups.run(l.ctx) })
 	l.tasks.Go(func() { runCounter(l.ctx, l.term) })
-	l.tasks.Go(func() { settler{l.cfg.Storage, l.term}.run(l.ctx) })
+	l.tasks.Go(func() { settler{l.term}.run(l.ctx) })
 	l.tasks.Go(func() { l.checks.run(l.ctx, l.Status) })
 	l.tasks.Go(func() { l.mover.run(l.ctx) })
 	l.tasks.Go(func() { newGroup(l.registry).run(l.ctx) })
@@ -165,7 +165,7 @@ func runCounter(ctx context.Context, t *term) {
 			if c == nil {
 				break
 			}
-			if _, err := t.Commit(ctx, c); err != nil {
+			if _, err := t.Do(ctx, c); err != nil {
 				break
 			}
 		}

@@ -53,7 +53,7 @@ func (l *Leader) adaptLeases() {
 	if next == agreed {
 		return
 	}
-	if _, err := l.Commit(l.ctx, &wire.Command{Op: wire.OpExtendLeases, Until: next}); err != nil {
+	if _, err := l.Do(l.ctx, &wire.Command{Op: wire.OpExtendLeases, Until: next}); err != nil {
 		return
 	}
 	l.mu.Lock()

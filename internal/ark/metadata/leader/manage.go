@@ -57,7 +57,7 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 	if !q.DryRun && !c.edit.IsZero() {
 		ctx, cancel := context.WithTimeout(m.ctx, requestTimeout)
 		defer cancel()
-		if _, err := m.Commit(ctx, &wire.Command{Op: wire.OpConfigure, Edit: &c.edit}); err != nil {
+		if _, err := m.Do(ctx, &wire.Command{Op: wire.OpConfigure, Edit: &c.edit}); err != nil {
 			return nil, wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err)
 		}
 		auditDenial(m.log, q, by)
@@ -144,15 +144,9 @@ func (c *change) policy(now time.Time) (topology.Policy, error) {
 	if c.DefaultRate {
 		p.MoveRate = 0
 	}
-	if c.Inline != nil {
-		p.Inline = *c.Inline
-	}
-	if c.Paused != nil {
-		p.Paused = *c.Paused
-	}
-	if c.TrashMs != nil {
-		p.TrashMs = *c.TrashMs
-	}
+	p.Inline = *cmp.Or(c.Inline, &p.Inline)
+	p.Paused = *cmp.Or(c.Paused, &p.Paused)
+	p.TrashMs = *cmp.Or(c.TrashMs, &p.TrashMs)
 	if c.Roles != nil {
 		p.Roles = *c.Roles
 		if c.before.Level >= topology.LevelLeases { // even without a change: an absent disk may have the other value

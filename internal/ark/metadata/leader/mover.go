@@ -150,7 +150,7 @@ func (m *mover) outdated(s *survey) bool {
 
 // record commits what the survey has found.
 func (m *mover) record(ctx context.Context, s *survey, e *topology.Edit) {
-	if _, err := m.Commit(ctx, &wire.Command{Op: wire.OpConfigure, Edit: e}); err != nil {
+	if _, err := m.Do(ctx, &wire.Command{Op: wire.OpConfigure, Edit: e}); err != nil {
 		return
 	}
 	log := m.log

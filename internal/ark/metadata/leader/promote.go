@@ -69,7 +69,7 @@ func (c *checks) commitPromotion(next *topology.Chain) (bool, error) {
 		return false, nil
 	}
 	update := &wire.Command{Op: wire.OpUpdateChains, Next: []topology.Chain{*next}}
-	if _, err := c.Commit(c.ctx, update); err != nil {
+	if _, err := c.Do(c.ctx, update); err != nil {
 		return false, err
 	}
 	slot := next.Head().Slot()

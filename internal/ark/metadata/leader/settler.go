@@ -5,17 +5,12 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/settle"
-	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
 )
 
 // settler settles the files that no client will: those of dead writers, and those whose truncation was interrupted.
-type settler struct {
-	Storage
-	*term
-}
+type settler struct{ *term }
 
 func (s settler) run(ctx context.Context) {
 	for concurrent.Sleep(ctx, settleEvery) {
@@ -41,14 +36,4 @@ func (s settler) settle(ctx context.Context, a namespace.Attr) {
 	if _, err := settle.Step(ctx, s, a); err != nil {
 		s.log.Debug("a truncation or a length recovery is delayed", "inode", a.ID, "err", err)
 	}
-}
-
-// Cluster implements settle.Backend.
-func (s settler) Cluster() topology.Cluster {
-	return s.state.Cluster()
-}
-
-// Do implements settle.Backend.
-func (s settler) Do(ctx context.Context, c *wire.Command) (*wire.Result, error) {
-	return s.Commit(ctx, c)
 }

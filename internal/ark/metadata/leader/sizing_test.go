@@ -98,13 +98,13 @@ func (p planned) hoursToMove(t *testing.T, isLost func(topology.Slot) bool) floa
 
 // listing is a cluster whose replicas answer over loopback, from memory.
 type listing struct {
-	fsck.Cluster
+	fsck.Backend
 	cluster  topology.Cluster
 	links    []*wire.Link
 	requests atomic.Int64
 }
 
-func (l *listing) CurrentTopology() topology.Cluster { return l.cluster }
+func (l *listing) Cluster() topology.Cluster { return l.cluster }
 
 func (l *listing) Call(
 	ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte,

@@ -99,12 +99,7 @@ type surveyor struct {
 
 func (v *surveyor) survey(f topology.Cluster) *survey {
 	if v.rev != f.Rev {
-		v.rev, v.inUse = f.Rev, make(map[topology.Slot]bool, len(v.inUse))
-		for i := range f.Chains {
-			for _, m := range f.Chains[i].Members {
-				v.inUse[m.Target.Slot()] = true
-			}
-		}
+		v.rev, v.inUse = f.Rev, f.DisksInUse()
 	}
 	v.registry.mu.Lock()
 	policy := v.registry.settings(&f)
@@ -115,15 +110,12 @@ func (v *surveyor) survey(f topology.Cluster) *survey {
 	}
 	s.metadataLow, s.noInline = v.metadataLow(), v.noInline(&f, policy.Copies)
 	for _, server := range f.Servers {
-		used, unreachable, avoided := false, make([]bool, len(server.Disks)), make([]bool, len(server.Disks))
 		v.registry.mu.Lock()
-		seen := v.registry.seen[server.ID]
-		for i := range server.Disks {
-			slot := topology.SlotOf(server.ID, uint8(i))
-			used = used || v.inUse[slot]
-			unreachable[i], avoided[i] = v.registry.faults.isDown(slot), v.registry.faults.isAvoided(slot)
-		}
+		seen, used := v.registry.seen[server.ID], false
 		v.registry.mu.Unlock()
+		for i := range server.Disks {
+			used = used || v.inUse[topology.SlotOf(server.ID, uint8(i))]
+		}
 		if used || server.IsRemoved() || !seen.up() {
 			v.reach.forget(server.ID)
 		}
@@ -132,8 +124,7 @@ func (v *surveyor) survey(f topology.Cluster) *survey {
 		}
 		up := seen.up() && (used || server.IsRemoved() || v.reach.check(server))
 		for i := range server.Disks {
-			d := v.disk(&server, i, seen, up && !unreachable[i])
-			d.avoided = avoided[i]
+			d := v.disk(&server, i, seen, up)
 			s.index[d.Slot], s.disks = len(s.disks), append(s.disks, d)
 		}
 	}
@@ -183,14 +174,15 @@ func (v *surveyor) disk(server *topology.Server, i int, seen *serverReport, up b
 	if seen != nil && i < len(seen.Disks) {
 		space, d.rack = seen.Disks[i], seen.Rack
 	}
+	v.registry.mu.Lock()
+	spare := v.registry.pressure.spareOn(d.Slot)
+	up, d.avoided = up && !v.registry.faults.isDown(d.Slot), v.registry.faults.isAvoided(d.Slot)
+	v.registry.mu.Unlock()
 	d.Up, d.Capacity, d.inUse = up && space.Bad == "" && space.Disk == server.Disks[i], capacity(space), v.inUse[d.Slot]
 	d.Free = int64(min(space.Free, unknownFree)) - ReserveBytes
 	if space.Free == 0 && !space.Full { // not reported
 		d.Free = unknownFree
 	}
-	v.registry.mu.Lock()
-	spare := v.registry.pressure.spareOn(d.Slot)
-	v.registry.mu.Unlock()
 	d.Free, d.spare = d.Free+min(spare, borrowBytes), max(0, spare-borrowBytes) // moves may borrow as writes do
 	d.full = d.Full
 	if d.Up {
@@ -260,9 +252,12 @@ func (v *surveyor) planInput(s *survey) rebalance.Cluster {
 	return c
 }
 
-// edit returns the disk changes to commit: racks, lost and returned disks, and completed removals.
+// edit returns the disk changes to commit: racks, lost and returned disks, completed removals, and free space.
 func (s *survey) edit() *topology.Edit {
-	e := &topology.Edit{Racks: make(map[uint16]string), Modes: make(map[topology.Slot]topology.Mode), Lost: make(map[topology.Slot]bool)}
+	e := &topology.Edit{
+		Racks: make(map[uint16]string), Modes: make(map[topology.Slot]topology.Mode), Lost: make(map[topology.Slot]bool),
+		Full: make(map[topology.Slot]bool), Avoided: make(map[topology.Slot]bool),
+	}
 	for _, d := range s.disks {
 		if d.rack != d.Rack && topology.CheckRack(d.rack) == nil {
 			e.Racks[d.Slot.Server()] = d.rack
@@ -275,30 +270,11 @@ func (s *survey) edit() *topology.Edit {
 		case !d.Lost && !d.Up && d.Mode == topology.Active && d.down.Milliseconds() >= s.policy.HealAfterMs && !s.inMaintenance():
 			e.Lost[d.Slot] = true
 		}
-	}
-	s.editSpace(e)
-	for _, d := range s.disks {
-		if d.avoided != d.Avoided {
-			if e.Avoided == nil {
-				e.Avoided = make(map[topology.Slot]bool)
-			}
-			e.Avoided[d.Slot] = d.avoided
-		}
-	}
-	if p := s.cluster.Policy; p.MaintenanceUntilMs != 0 && !s.inMaintenance() {
-		p.MaintenanceUntilMs, e.Policy = 0, &p
-	} else if p.CopiesAtMs != s.policy.CopiesAtMs {
-		p.Copies, p.CopiesAtMs, e.Policy = s.policy.Copies, s.policy.CopiesAtMs, &p
-	}
-	return e
-}
-
-// editSpace adds the disks that have become full, or have free space again.
-func (s *survey) editSpace(e *topology.Edit) {
-	e.Full = make(map[topology.Slot]bool)
-	for _, d := range s.disks {
 		if d.full != d.Full {
 			e.Full[d.Slot] = d.full
+		}
+		if d.avoided != d.Avoided {
+			e.Avoided[d.Slot] = d.avoided
 		}
 	}
 	if s.metadataLow != s.cluster.MetadataFull {
@@ -307,6 +283,12 @@ func (s *survey) editSpace(e *topology.Edit) {
 	if refused := s.noInline != ""; refused != s.cluster.NoInline {
 		e.NoInline = &refused
 	}
+	if p := s.cluster.Policy; p.MaintenanceUntilMs != 0 && !s.inMaintenance() {
+		p.MaintenanceUntilMs, e.Policy = 0, &p
+	} else if p.CopiesAtMs != s.policy.CopiesAtMs {
+		p.Copies, p.CopiesAtMs, e.Policy = s.policy.Copies, s.policy.CopiesAtMs, &p
+	}
+	return e
 }
 
 // sameDisks reports whether two surveys have the same disks in the same states.

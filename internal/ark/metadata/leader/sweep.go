@@ -111,7 +111,7 @@ func (s *sweeper) purgeDirs(ctx context.Context, from namespace.Inode) (next nam
 	v.Release()
 	for _, id := range dirs {
 		s.state.PrefetchPurge(id)
-		d, err := s.Commit(ctx, &wire.Command{Op: wire.OpPurgeDir, Inode: id})
+		d, err := s.Do(ctx, &wire.Command{Op: wire.OpPurgeDir, Inode: id})
 		if err != nil || d.More {
 			return id, true, err
 		}
@@ -165,7 +165,7 @@ func (s *sweeper) collect(ctx context.Context, batch func(namespace.Inode) ([]na
 		return 0, err
 	}
 	if purged := s.purge(ctx, &f, files); len(purged) > 0 {
-		_, err = s.Commit(ctx, &wire.Command{Op: wire.OpDeleteInodes, Inodes: purged})
+		_, err = s.Do(ctx, &wire.Command{Op: wire.OpDeleteInodes, Inodes: purged})
 	}
 	return next, err
 }
@@ -181,7 +181,7 @@ func (s *sweeper) markForGC(ctx context.Context, files []namespace.Attr) ([]name
 	d := &wire.Result{}
 	if len(cmd.Inodes) > 0 {
 		var err error
-		if d, err = s.Commit(ctx, cmd); err != nil {
+		if d, err = s.Do(ctx, cmd); err != nil {
 			return nil, err
 		}
 	}

@@ -60,8 +60,10 @@ type Config struct {
 	KeepRemoved, Trash, Quarantine            time.Duration
 }
 
-// term is what all tasks of a leader share: the settings, the state, and the means to propose commands.
+// term is what all tasks of a leader share: the settings, the state, and the means to propose commands. It
+// implements settle.Backend.
 type term struct {
+	Storage
 	ctx   context.Context // ends with the term
 	cfg   Config
 	state *state.State
@@ -75,6 +77,9 @@ type term struct {
 
 // RolledBack reports whether the state is older than the disks, and awaits a new epoch.
 func (t *term) RolledBack() bool { return t.rolledBack.Load() }
+
+// Cluster returns the topology.
+func (t *term) Cluster() topology.Cluster { return t.state.Cluster() }
 
 // now returns the coordinator's time: milliseconds for which this leader has been running.
 func (t *term) now() int64 { return t.awake.now().Milliseconds() }
@@ -101,8 +106,8 @@ func (t *term) encode(c *wire.Command) ([]byte, error) {
 	return codec.Append(nil, c), nil
 }
 
-// Commit is like propose, but waits for the result.
-func (t *term) Commit(ctx context.Context, c *wire.Command) (*wire.Result, error) {
+// Do is like propose, but waits for the result.
+func (t *term) Do(ctx context.Context, c *wire.Command) (*wire.Result, error) {
 	data, err := t.encode(c)
 	if err != nil {
 		return nil, err

@@ -130,7 +130,7 @@ func (k *trashCollector) drop(ctx context.Context, items []wire.TrashItem, fate 
 		for some := range slices.Chunk(part, wire.MaxItems) {
 			c := &wire.Command{Op: wire.OpDropTrash, Items: some, Fate: fate}
 			c.All = some[0].ID.Seq <= k.aged
-			if _, err := k.Commit(ctx, c); err != nil {
+			if _, err := k.Do(ctx, c); err != nil {
 				return err
 			}
 		}

@@ -126,7 +126,7 @@ func (p *trimPlan) pass(ctx context.Context, rank int) (next int, err error) {
 		}
 		more = len(trees) > 0
 		if more {
-			_, err = p.Commit(ctx, &wire.Command{Op: wire.OpRestore, Items: trees})
+			_, err = p.Do(ctx, &wire.Command{Op: wire.OpRestore, Items: trees})
 			p.v.Release()
 			p.v = p.state.Read()
 		}

@@ -36,7 +36,7 @@ func (l *Leader) raiseLevel(f *topology.Cluster, level uint16) error {
 	if !l.rolledBack.Load() { // restored metadata has to remain recognizable until its new epoch
 		c.ID = l.cfg.Ensemble.ID
 	}
-	_, err := l.Commit(l.ctx, c)
+	_, err := l.Do(l.ctx, c)
 	return err
 }
 

@@ -98,7 +98,7 @@ func (r relocation) record(ctx context.Context, l *leader.Leader, id uint16, add
 	f := r.state.Cluster()
 	was, _ := f.Server(id)
 	s := topology.Server{ID: id, Addr: addr, Disks: was.Disks, Level: max(was.Level, f.Level)}
-	_, err := l.Commit(ctx, &wire.Command{Op: wire.OpRegisterServer, Server: &s})
+	_, err := l.Do(ctx, &wire.Command{Op: wire.OpRegisterServer, Server: &s})
 	return err
 }
 

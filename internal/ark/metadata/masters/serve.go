@@ -78,22 +78,8 @@ func (m *Master) serveQuery(r *wire.Request, q *wire.Query) error {
 			return err
 		}
 	}
-	m.lookUp(r, q.FileSystem, func() { m.answerQuery(r, q) })
+	m.lookUp(r, q.FileSystem, func() (any, *state.Obstacle) { return m.state.Query(q) })
 	return nil
-}
-
-func (m *Master) answerQuery(r *wire.Request, q *wire.Query) {
-	a, o := m.state.Query(q)
-	if o != nil {
-		m.obstacles.retryAfter(o, r, func() { m.answerQuery(r, q) })
-		return
-	}
-	gap := m.state.ExplainGap(q, a)
-	if err := cmp.Or(checkReads(m.state), gap); err != nil {
-		r.Refuse(err)
-		return
-	}
-	r.Reply(a, nil, nil)
 }
 
 // serveLookups serves many queries after one ReadIndex.
@@ -101,19 +87,30 @@ func (m *Master) serveLookups(r *wire.Request, batch *wire.LookupsRequest) error
 	if len(batch.Queries) > wire.MaxBatch {
 		return wire.Refused(wire.Invalid, "a batch has up to %d lookups, not %d", wire.MaxBatch, len(batch.Queries))
 	}
-	m.lookUp(r, batch.FileSystem, func() { m.answerLookups(r, batch.Queries) })
+	m.lookUp(r, batch.FileSystem, func() (any, *state.Obstacle) {
+		results, o := m.state.Lookups(batch.Queries)
+		return &wire.LookupsResponse{Results: results}, o
+	})
 	return nil
 }
 
-func (m *Master) answerLookups(r *wire.Request, queries []*wire.Query) {
-	results, o := m.state.Lookups(queries)
+// answerLookup replies with what find returns, once that meets no obstacle.
+func (m *Master) answerLookup(r *wire.Request, find func() (any, *state.Obstacle)) {
+	a, o := find()
 	if o != nil {
-		m.obstacles.retryAfter(o, r, func() { m.answerLookups(r, queries) })
-	} else if err := checkReads(m.state); err != nil {
-		r.Refuse(err)
-	} else {
-		r.Reply(&wire.LookupsResponse{Results: results}, nil, nil)
+		m.obstacles.retryAfter(o, r, func() { m.answerLookup(r, find) })
+		return
 	}
+	respond(r, a, checkReads(m.state))
+}
+
+// respond replies with an answer, unless there is an error.
+func respond(r *wire.Request, answer any, err error) {
+	if err != nil {
+		r.Refuse(err)
+		return
+	}
+	r.Reply(answer, nil, nil)
 }
 
 func (m *Master) serveTrash(r *wire.Request, q *wire.TrashRequest) error {
@@ -170,12 +167,9 @@ func checkReads(s *state.State) error {
 	return nil
 }
 
-// afterReadIndex calls do once this server has applied everything that was committed before the call. It refuses r on failure.
-func (m *Master) afterReadIndex(r *wire.Request, do func()) { m.r.ReadIndex(m.reader(r, do)) }
-
-// lookUp is afterReadIndex for a lookup in a file system. The leader answers under its lease, once all servers would
-// wait for that to end.
-func (m *Master) lookUp(r *wire.Request, fileSystem uint64, answer func()) {
+// lookUp is replyAfterReadIndex for a lookup in a file system. The leader answers under its lease, once all servers
+// would wait for that to end.
+func (m *Master) lookUp(r *wire.Request, fileSystem uint64, find func() (any, *state.Obstacle)) {
 	var w replica.Waiter = m.reader(r, func() {
 		if !m.readLeases.Load() && m.state.Cluster().Level >= topology.LevelLeases {
 			m.readLeases.Store(true)
@@ -184,7 +178,7 @@ func (m *Master) lookUp(r *wire.Request, fileSystem uint64, answer func()) {
 			r.Refuse(err)
 			return
 		}
-		answer()
+		m.answerLookup(r, find)
 	})
 	if m.readLeases.Load() {
 		w = node.Leased{Waiter: w}
@@ -203,15 +197,13 @@ func (m *Master) reader(r *wire.Request, do func()) node.Reader {
 	}
 }
 
-// replyAfterReadIndex is like afterReadIndex, and replies with what answer returns. It never refuses at once.
+// replyAfterReadIndex replies with what answer returns, once this server has applied everything that was committed
+// before the call. It never refuses at once.
 func (m *Master) replyAfterReadIndex(r *wire.Request, answer func() (any, error)) error {
-	m.afterReadIndex(r, func() {
-		if a, err := answer(); err != nil {
-			r.Refuse(err)
-		} else {
-			r.Reply(a, nil, nil)
-		}
-	})
+	m.r.ReadIndex(m.reader(r, func() {
+		a, err := answer()
+		respond(r, a, err)
+	}))
 	return nil
 }
 
@@ -253,17 +245,15 @@ func (m *Master) serveWatch(r *wire.Request, s *wire.WatchRequest) error {
 	if err := rejectForeign(new(m.state.Cluster()), s.FileSystem); err != nil {
 		return err
 	}
-	answer := func() {
+	answer := func() (any, error) {
 		f := m.state.Cluster()
 		if err := cmp.Or(requireMinLevel(&f), m.relocation.check(&f)); err != nil {
-			r.Refuse(err)
-			return
+			return nil, err
 		}
-		r.Reply(m.updates.since(f, s.Rev, m.members.get()), nil, nil)
+		return m.updates.since(f, s.Rev, m.members.get()), nil
 	}
 	if s.WaitMs == 0 {
-		m.afterReadIndex(r, answer)
-		return nil
+		return m.replyAfterReadIndex(r, answer)
 	}
 	go func() {
 		ctx, cancel := context.WithTimeout(m.ctx, min(time.Duration(s.WaitMs)*time.Millisecond, maxWatchWait))
@@ -274,7 +264,8 @@ func (m *Master) serveWatch(r *wire.Request, s *wire.WatchRequest) error {
 				break
 			}
 		}
-		answer()
+		a, err := answer()
+		respond(r, a, err)
 	}()
 	return nil
 }
@@ -363,9 +354,8 @@ func (m *Master) serveObserve(r *wire.Request, o *wire.Observation) error {
 	if err := m.requireOwn(o.FileSystem); err != nil {
 		return err
 	}
-	m.afterReadIndex(r, func() { // a server that is cut off from the leader must not swallow it
+	return m.replyAfterReadIndex(r, func() (any, error) { // a server that is cut off from the leader must not swallow it
 		m.r.ToLeader(codec.Append(nil, o))
-		r.Reply(nil, nil, nil)
+		return nil, nil
 	})
-	return nil
 }

@@ -1,5 +1,7 @@
 package namespace
 
+import "cmp"
+
 // Update is a change of an inode's attributes. A nil field leaves its attribute as it is.
 type Update struct {
 	Mode       *uint32 `cbor:"1,keyasint,omitempty"`
@@ -22,15 +24,9 @@ func (u *Update) Apply(a *Attr) {
 	if u == nil {
 		return
 	}
-	if u.Mode != nil {
-		a.Mode = *u.Mode
-	}
-	if u.UID != nil {
-		a.UID = *u.UID
-	}
-	if u.GID != nil {
-		a.GID = *u.GID
-	}
+	a.Mode = *cmp.Or(u.Mode, &a.Mode)
+	a.UID = *cmp.Or(u.UID, &a.UID)
+	a.GID = *cmp.Or(u.GID, &a.GID)
 	if u.Modified != nil {
 		a.Modified, a.ModifiedNs = *u.Modified, u.ModifiedNs
 	}

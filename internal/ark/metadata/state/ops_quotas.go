@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -31,12 +33,8 @@ func (t txn) setQuota(c *wire.Command) *wire.Result {
 	}
 	q, _ := t.quotas().Of(a.ID)
 	q.Dir = a.ID
-	if c.Quota.Bytes != nil {
-		q.Limit.Bytes = *c.Quota.Bytes
-	}
-	if c.Quota.Files != nil {
-		q.Limit.Files = *c.Quota.Files
-	}
+	q.Limit.Bytes = *cmp.Or(c.Quota.Bytes, &q.Limit.Bytes)
+	q.Limit.Files = *cmp.Or(c.Quota.Files, &q.Limit.Files)
 	if err = t.quotas().Set(q.Quota); err == nil && q.Limit != (namespace.Usage{}) {
 		namespace.CountsOf(t.names).Step(a.ID, countBatch)
 	}

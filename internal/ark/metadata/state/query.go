@@ -65,6 +65,11 @@ func (v *value) addDetails(q *wire.Query, r *wire.QueryResult) (err error) {
 	if q.Room {
 		r.Room = v.roomOf(r.Attr.ID)
 	}
+	// A client that has found no data in a range has to tell a hole from a loss.
+	if q.Range != nil && q.Inode != 0 && r.Attr.Kind == namespace.File {
+		r.WrittenTo = v.written().File(r.Attr.ID).WrittenEnd(*q.Range)
+		r.Mapped = r.Attr.Mapped || v.written().Has(r.Attr.ID)
+	}
 	switch xattrs := namespace.XattrsOf(v.names); {
 	case q.Xattr != "":
 		r.Value, err = xattrs.Get(r.Attr.ID, q.Xattr)
@@ -86,24 +91,4 @@ func (v *value) moved(via []namespace.Entry) (moved []namespace.Entry) {
 		}
 	}
 	return moved
-}
-
-// ExplainGap completes the answer to a client that has found no data in a file: it tells a hole from lost data.
-func (s *State) ExplainGap(q *wire.Query, a *wire.QueryResult) error {
-	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != namespace.File || q.Range == nil {
-		return nil
-	}
-	v := s.Read()
-	defer v.Release()
-	now, err := v.names.Stat(q.Inode)
-	if err != nil { // it has just been collected
-		a.Error = namespace.NotFound
-		return nil
-	}
-	if now.Inline {
-		return wire.Refused(wire.NotReady, "the file has just been rewritten")
-	}
-	a.WrittenTo = v.written().File(q.Inode).WrittenEnd(*q.Range)
-	a.Attr, a.Mapped = now, now.Mapped || v.written().Has(q.Inode)
-	return nil
 }
