@@ -218,8 +218,8 @@ func (w *world) cost() {
 			if err != nil {
 				w.Fatal(err)
 			}
-			w.Logf("%2d pages open: %.0f operations/s, %.1f µs of the servers' processors for each, 99 of 100 gets within %v", n, r.PerSecond(),
-				float64(r.ServerCPU().Microseconds())/float64(r.Operations()), r.Kinds[0].Latency.P99)
+			w.Logf("%2d pages open: %.0f operations/s, %.1f µs of the servers' processors for each, 99 of 100 gets within %.0f µs", n, r.PerSecond,
+				r.ServerCPUPerOp, r.Kinds[0].Latency.P99)
 		}
 	}
 }

@@ -61,10 +61,7 @@ func measured(t *testing.T, cfg Config) *Result {
 	defer enough()
 	go func() {
 		for ctx.Err() == nil {
-			r.mu.Lock()
-			phase := r.phase
-			r.mu.Unlock()
-			if ops, errs := r.rec.totals(); phase == "measure" && ops+errs >= 100 {
+			if p := r.rec.progress(); p.Phase == "measure" && p.Operations+p.Errors >= 100 {
 				enough()
 			}
 			time.Sleep(time.Millisecond)
@@ -91,7 +88,7 @@ func TestLoads(t *testing.T) {
 				cfg.Depth = 4
 			}
 			r := measured(t, cfg)
-			if r.Operations() == 0 || r.Failed() != 0 || r.Leftover != "" {
+			if r.Operations == 0 || r.Failed != 0 || r.Leftover != "" {
 				t.Errorf("%+v", r)
 			}
 			for _, k := range r.Kinds {
@@ -153,8 +150,8 @@ func TestErrorsAreCounted(t *testing.T) {
 		return v
 	})
 	r := measured(t, Config{Op: OpSet, Servers: []string{addr}, Connections: 2})
-	if r.Operations() != 0 || r.Errors[zk.ErrNoAuth] == 0 || len(r.Errors) != 1 {
-		t.Errorf("%d operations, errors %v", r.Operations(), r.Errors)
+	if r.Operations != 0 || r.Errors[zk.ErrNoAuth.String()] == 0 || len(r.Errors) != 1 {
+		t.Errorf("%d operations, errors %v", r.Operations, r.Errors)
 	}
 	var text bytes.Buffer
 	if err := r.WriteText(&text); err != nil || !strings.Contains(text.String(), "ERRORS: ") || !strings.Contains(text.String(), "not authorized") {
@@ -177,8 +174,8 @@ func TestLostConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if creates.Load() > 1000 && (r.Errors[zk.ErrConnectionLoss] == 0 || r.Operations() < 1000) {
-		t.Errorf("%d operations, errors %v", r.Operations(), r.Errors)
+	if creates.Load() > 1000 && (r.Errors[zk.ErrConnectionLoss.String()] == 0 || r.Operations < 1000) {
+		t.Errorf("%d operations, errors %v", r.Operations, r.Errors)
 	}
 	if s.Nodes() != before || r.Leftover != "" {
 		t.Errorf("%d nodes were %d: %s", s.Nodes(), before, r.Leftover)
@@ -236,8 +233,7 @@ func TestRefusedConfigs(t *testing.T) {
 
 // Making requests and taking answers allocates nothing.
 func TestNoAllocations(t *testing.T) {
-	w := newWorker(0, &Config{Servers: []string{"x"}, Depth: 16, SizeBytes: 100})
-	w.rec = newRecorders()
+	w := newWorker(0, &Config{Servers: []string{"x"}, Depth: 16, SizeBytes: 100}, newRecorder())
 	w.c = &conn{in: make([]byte, 64<<10)}
 	s := (&run{cfg: Config{Op: OpMixed, Keys: 1000, ReadRatio: 0.5}, dir: "/x", data: make([]byte, 100)}).source(w)
 	round := func() {
@@ -292,14 +288,17 @@ func TestProcessUsage(t *testing.T) {
 }
 
 func TestText(t *testing.T) {
-	l := Latency{Min: 50e3, Mean: 400e3, P50: 300e3, P90: 900e3, P95: 1e6, P99: 2500e3, P999: 12345e3, Max: 250e6}
+	l := Latency{Min: 50, Mean: 400, P50: 300, P90: 900, P95: 1e3, P99: 2500, P999: 12346, Max: 250e3}
 	r := &Result{
-		Op: OpMixed, Servers: []string{"a:1", "b:2"}, Connections: 64, Depth: 2, SizeBytes: 100, Keys: 1000, ReadRatio: 0.9, Duration: 2 * time.Second,
+		Config: Config{
+			Op: OpMixed, Servers: []string{"a:1", "b:2"}, Connections: 64, Depth: 2, SizeBytes: 100, Keys: 1000, ReadRatio: 0.9,
+		},
 		Kinds:     []Kind{{"get", 1_800_000, l}, {"set", 200_000, l}},
-		Errors:    map[zk.Code]uint64{zk.ErrConnectionLoss: 12, zk.ErrNoNode: 3456},
-		Processes: []Process{{Pid: 7, CPU: time.Second, RSSBytes: 100 << 20, RSSBytesBefore: 90 << 20}, {Pid: 8, Err: "gone"}},
-		BenchCPU:  500 * time.Millisecond, Interrupted: true, Leftover: "below /x: y",
+		Errors:    map[string]uint64{zk.ErrConnectionLoss.String(): 12, zk.ErrNoNode.String(): 3456},
+		Processes: []Process{{Pid: 7, CPU: 1, RSSBytes: 100 << 20, RSSBytesBefore: 90 << 20}, {Pid: 8, Err: "gone"}},
+		Seconds:   2, Interrupted: true, Leftover: "below /x: y",
 	}
+	r.addUp(500 * time.Millisecond)
 	want := `mixed: 64 connections × depth 2, 100 B, 1,000 keys, 90% reads on a:1,b:2
   1,000,000 op/s   2,000,000 operations in 2.0 s   ERRORS: 3,456 node does not exist, 12 connection lost
   get      p50 300 µs   p90 900 µs   p99 2.50 ms   p99.9 12.35 ms   max 250 ms   mean 400 µs   (1,800,000)
@@ -335,7 +334,7 @@ func TestFloor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Echo.P50 <= 0 || r.Append.P50 <= 0 || r.Both.P50 <= 0 || r.Write.P50 <= 0 || r.Ratio() <= 0 || r.SumRatio() <= 0 {
+	if r.Echo.P50 <= 0 || r.Append.P50 <= 0 || r.Both.P50 <= 0 || r.Write.P50 <= 0 || r.TimesBoth <= 0 || r.TimesSum <= 0 {
 		t.Errorf("%+v", r)
 	}
 	var b strings.Builder
@@ -362,7 +361,7 @@ func TestMinimalServer(t *testing.T) {
 	defer server.stop()
 	for _, op := range []Op{OpWatch, OpNotify, OpConnect} {
 		r := measured(t, Config{Op: op, Servers: []string{server.addr}, Connections: 3, SizeBytes: 1000})
-		if r.Operations() == 0 || r.Failed() != 0 || r.Leftover != "" {
+		if r.Operations == 0 || r.Failed != 0 || r.Leftover != "" {
 			t.Errorf("%s: %+v", op, r)
 		}
 	}
@@ -380,8 +379,8 @@ func TestRunWithFloor(t *testing.T) {
 	if f := r.Floor; f == nil || f.Servers[0] == addr || len(f.Processes) != 1 || f.Processes[0].Pid == os.Getpid() {
 		t.Fatalf("floor %+v", f)
 	}
-	r.Kinds[slotMain].Operations, r.Processes = 100, []Process{{CPU: 3 * time.Second}}
-	r.Floor.Kinds[slotMain].Operations, r.Floor.Processes[0].CPU = 50, time.Second
+	r.ServerCPUPerOp = 3
+	r.compareWith(&Result{ServerCPUPerOp: 2})
 	var b strings.Builder
 	if err := r.WriteText(&b); err != nil || !strings.Contains(b.String(), "1.50× its CPU time") {
 		t.Errorf("%v\n%s", err, b.String())
@@ -396,7 +395,7 @@ func TestRunWithFloor(t *testing.T) {
 func TestLargeWindow(t *testing.T) {
 	s, addr := fake(t)
 	r, err := Run(t.Context(), Config{Op: OpMixed, Servers: []string{addr}, Connections: 1, Depth: 64, SizeBytes: 300 << 10, Keys: 4, ReadRatio: 0.5, Duration: 300 * time.Millisecond})
-	if err != nil || r.Failed() != 0 || r.Leftover != "" {
+	if err != nil || r.Failed != 0 || r.Leftover != "" {
 		t.Errorf("%+v, %v, %d nodes", r, err, s.Nodes())
 	}
 }

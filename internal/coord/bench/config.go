@@ -33,22 +33,22 @@ func (op Op) pipelines() bool { return !op.fansOut() && op != OpConnect }
 
 // Config says what load to run. Zero fields that have a default get it.
 type Config struct {
-	Op          Op
-	Servers     []string      // "host:port"; connections are dealt to them in turn
-	Connections int           // default 64. With OpWatch and OpNotify one more sets
-	Depth       int           // requests in flight per connection, default 1; not with OpWatch, OpNotify and OpConnect
-	SizeBytes   int           // of a node's data; negative is 0
-	Keys        int           // nodes to set and get, default 1000
-	ReadRatio   float64       // share of gets in OpMixed, 0 to 1
-	Warmup      time.Duration // load that is not measured, before the measured one
-	Duration    time.Duration // measured, default 10 s
-	Pids        []int         // the servers' processes, for CPU per operation
-	Root        string        // parent of everything made, a valid path; default "/"
-	Progress    func(Progress)
+	Op          Op             `json:"op"`
+	Servers     []string       `json:"servers"`     // "host:port"; connections are dealt to them in turn
+	Connections int            `json:"connections"` // default 64. With OpWatch and OpNotify one more sets
+	Depth       int            `json:"depth"`       // requests in flight per connection, default 1; only if Op pipelines
+	SizeBytes   int            `json:"sizeBytes"`   // of a node's data; negative is 0
+	Keys        int            `json:"keys"`        // nodes to set and get, default 1000
+	ReadRatio   float64        `json:"readRatio"`   // share of gets in OpMixed, 0 to 1
+	Warmup      time.Duration  `json:"-"`           // load that is not measured, before the measured one
+	Duration    time.Duration  `json:"-"`           // measured, default 10 s
+	Pids        []int          `json:"-"`           // the servers' processes, for CPU per operation
+	Root        string         `json:"-"`           // parent of everything made, a valid path; default "/"
+	Progress    func(Progress) `json:"-"`
 
 	// FloorCommand starts a program that calls ServeMinimal. If it is set, the load is repeated on that server, for
 	// Result.Floor. Only with OpWatch, OpNotify and OpConnect.
-	FloorCommand []string
+	FloorCommand []string `json:"-"`
 }
 
 // Progress is how a run is getting on, given once a second.

@@ -31,8 +31,8 @@ type conn struct {
 	need     int64 // tryWrite waits until the kernel has the stream up to this byte
 	writeErr error // of tryWrite
 	xid      int32
-	expect   int32 // xid of the next reply
-	events   func(e *wire.WatcherEvent)
+	expect   int32     // xid of the next reply
+	events   func()    // is called for each watch event
 	deadline time.Time // as last set
 }
 
@@ -43,12 +43,7 @@ func dial(ctx context.Context, server string, bufferBytes int) (*conn, error) {
 		return nil, err
 	}
 	c := &conn{nc: sock.Wrap(nc), server: server, in: make([]byte, bufferBytes), expect: 1}
-	sc, ok := nc.(syscall.Conn)
-	if !ok {
-		_ = nc.Close()
-		return nil, fmt.Errorf("bench: %T is not a socket", nc)
-	}
-	if c.raw, err = sc.SyscallConn(); err == nil {
+	if c.raw, err = nc.(*net.TCPConn).SyscallConn(); err == nil {
 		err = c.handshake()
 	}
 	if err != nil {
@@ -66,10 +61,7 @@ func (c *conn) handshake() error {
 		return err
 	}
 	c.out = b
-	if err := c.flush(c.end()); err != nil {
-		return err
-	}
-	if err := c.touch(time.Now()); err != nil {
+	if err := c.send(c.end(), time.Now()); err != nil {
 		return err
 	}
 	frame, err := c.await()
@@ -88,8 +80,11 @@ func (c *conn) handshake() error {
 	return d.Err()
 }
 
-// touch moves the deadline for reads, now and then.
-func (c *conn) touch(now time.Time) error {
+// send is flush for a request whose answer is awaited. It moves the deadline for reads, now and then.
+func (c *conn) send(need int64, now time.Time) error {
+	if err := c.flush(need); err != nil {
+		return err
+	}
 	if d := now.Add(answerTimeout); d.Sub(c.deadline) > deadlineStep {
 		c.deadline = d
 		return c.nc.SetReadDeadline(d)
@@ -203,9 +198,7 @@ func (c *conn) reply() (code zk.Code, more bool, err error) {
 		switch h.Xid {
 		case zk.XidNotification:
 			if c.events != nil {
-				var e wire.WatcherEvent
-				e.Decode(&d)
-				c.events(&e)
+				c.events()
 			}
 			continue
 		case zk.XidPing:
@@ -220,36 +213,35 @@ func (c *conn) reply() (code zk.Code, more bool, err error) {
 }
 
 // call sends one request and waits for its answer. Answers that are still due to others before it are dropped.
-func (c *conn) call(op zk.OpCode, body wire.Record) (zk.Code, error) {
+func (c *conn) call(op zk.OpCode, body wire.Record) error {
 	c.frame(wire.AppendRequest(nil, 0, op, body))
-	if err := c.flush(c.end()); err != nil {
-		return 0, err
-	}
-	if err := c.touch(time.Now()); err != nil {
-		return 0, err
-	}
-	for {
-		code, ok, err := c.reply()
-		if err != nil {
-			return 0, err
-		}
-		if ok && c.expect > c.xid {
-			return code, nil
-		}
-		if ok {
-			continue
-		}
-		if err := c.read(); err != nil {
-			return 0, err
+	err := c.send(c.end(), time.Now())
+	for err == nil {
+		code, ok, failed := c.reply()
+		switch {
+		case failed != nil:
+			return failed
+		case !ok:
+			err = c.read()
+		case c.expect > c.xid:
+			return code.Err()
 		}
 	}
+	return err
+}
+
+// callOn is call with an error that names the request.
+func (c *conn) callOn(path string, op zk.OpCode, body wire.Record) error {
+	if err := c.call(op, body); err != nil {
+		return fmt.Errorf("bench: %v %s: %w", op, path, err)
+	}
+	return nil
 }
 
 // close ends the session, if the server still answers, and the connection. The reset spares the port its minute of waiting.
 func (c *conn) close() error {
-	_, err := c.call(zk.OpCloseSession, nil)
-	c.abort()
-	return err
+	defer c.abort()
+	return c.call(zk.OpCloseSession, nil)
 }
 
 // abort closes the connection at once.

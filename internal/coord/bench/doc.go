@@ -6,7 +6,7 @@
 //
 // It shares the machine with the servers that it measures, so it is made to be cheap: one goroutine per connection, requests
 // patched into prepared frames, all that one read brings answered with one write, two looks at the clock per burst, no
-// allocation per operation. What it takes itself is part of the report (Result.BenchCPU).
+// allocation per operation. What it takes itself is part of the report (Result.BenchCPUPerOp).
 //
 // The figure that other programs on the machine disturb least is the servers' CPU time per operation, read from /proc for
 // the processes in Config.Pids.

@@ -76,15 +76,10 @@ func (w *worker) rounds(ctx context.Context, path string, data []byte, o *round,
 		o.waiting.Store(watchers)
 		at := st.now()
 		o.sentAt.Store(at)
-		code, err := w.c.call(zk.OpSetData, set)
-		if err != nil {
-			return err
+		if err := w.c.call(zk.OpSetData, set); err != nil {
+			return fmt.Errorf("bench: set: %w", err)
 		}
-		w.burst = append(w.burst[:0], sample{slot: slotWrite, code: code, ns: st.now() - at})
-		w.rec.add(w.burst)
-		if code != zk.OK {
-			return fmt.Errorf("bench: set: %w", code)
-		}
+		w.rec.add(sample{slot: slotWrite, ns: st.now() - at})
 	}
 }
 
@@ -114,9 +109,8 @@ func (w *worker) watch(request []byte, fired func(), o *round, st *steer) error 
 	if err := w.c.nc.SetReadDeadline(time.Time{}); err != nil {
 		return err
 	}
-	w.c.events = func(*wire.WatcherEvent) {
-		w.burst = append(w.burst[:0], sample{slot: slotMain, ns: st.now() - o.sentAt.Load()})
-		w.rec.add(w.burst)
+	w.c.events = func() {
+		w.rec.add(sample{slot: slotMain, ns: st.now() - o.sentAt.Load()})
 		fired()
 	}
 	defer func() { w.c.events = nil }()
@@ -159,8 +153,7 @@ func (w *worker) sessions(ctx context.Context, st *steer) {
 		if err != nil {
 			code = zk.ErrConnectionLoss
 		}
-		w.burst = append(w.burst[:0], sample{code: code, ns: st.now() - at})
-		w.rec.add(w.burst)
+		w.rec.add(sample{code: code, ns: st.now() - at})
 		if err != nil {
 			concurrent.Sleep(ctx, reconnectPause)
 		}

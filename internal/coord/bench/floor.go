@@ -3,7 +3,6 @@ package bench
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -41,24 +40,18 @@ type FloorConfig struct {
 
 // FloorResult is what Floor measured.
 type FloorResult struct {
-	Echo    Latency // round trip to a process that sends back what it gets, over loopback TCP
-	Append  Latency // a write of 4 KiB into a zero-filled file, durable when it returns
-	Direct  bool    // the append went past the page cache (O_DIRECT|O_DSYNC); otherwise a write and an fdatasync
-	Both    Latency // round trip to a process that makes such an append before it answers, and does nothing else
-	Write   Latency // one client's set of 100 B, with nothing else going on; zero without servers
-	Dir     string
-	Servers []string
+	FloorConfig `json:"-"`
+	Echo        Latency `json:"echoMicros"`   // round trip over loopback TCP to a process that sends back what it gets
+	Append      Latency `json:"appendMicros"` // a write of 4 KiB into a zero-filled file, durable when it returns
+	Direct      bool    `json:"direct"`       // the append used O_DIRECT|O_DSYNC; otherwise a write and an fdatasync
+	// Sum is the median round trip plus the median append. Both together may take longer: a disk, or the host of a
+	// virtual machine, falls asleep between two appends that do not follow at once.
+	Sum       float64 `json:"sumMicros"`
+	Both      Latency `json:"bothMicros"`           // round trip to a process that only makes such an append first
+	Write     Latency `json:"writeMicros,omitzero"` // one client's set of 100 B, with nothing else going on
+	TimesBoth float64 `json:"timesBoth,omitempty"`  // the median write in terms of the median of Both
+	TimesSum  float64 `json:"timesSum,omitempty"`   // and in terms of Sum
 }
-
-// Sum is the median round trip plus the median append. Both together may take longer: a disk, or the host of a virtual machine, falls asleep between
-// two appends that do not follow at once.
-func (r *FloorResult) Sum() time.Duration { return r.Echo.P50 + r.Append.P50 }
-
-// Ratio is the median write in terms of the median of Both.
-func (r *FloorResult) Ratio() float64 { return float64(r.Write.P50) / float64(r.Both.P50) }
-
-// SumRatio is the median write in terms of Sum.
-func (r *FloorResult) SumRatio() float64 { return float64(r.Write.P50) / float64(r.Sum()) }
 
 // Floor measures what the machine itself takes for a round trip and for a durable write, and one client's writes at a server.
 func Floor(ctx context.Context, cfg FloorConfig) (*FloorResult, error) {
@@ -78,40 +71,42 @@ func Floor(ctx context.Context, cfg FloorConfig) (*FloorResult, error) {
 		return nil, err
 	}
 	defer both.stop()
-	probes := []*probe{newProbe(e.roundTrip), newProbe(a.append), newProbe(both.roundTrip)}
+	res := &FloorResult{FloorConfig: cfg, Direct: a.direct}
+	probes := []probe{
+		{e.roundTrip, newHistogram(), &res.Echo},
+		{a.append, newHistogram(), &res.Append},
+		{both.roundTrip, newHistogram(), &res.Both},
+	}
 	if len(cfg.Servers) > 0 {
-		s, err := startSetter(ctx, cfg.Servers[0])
+		c, err := dial(ctx, cfg.Servers[0], minBufferBytes)
 		if err != nil {
 			return nil, err
 		}
-		defer s.close()
-		probes = append(probes, newProbe(s.set))
-	}
-	for range floorRounds {
-		for _, p := range probes {
-			if err := p.run(ctx, cfg.Duration/floorRounds); err != nil {
-				return nil, err
-			}
+		defer c.close()
+		path := fmt.Sprintf("/gopherwood-bench-floor-%d", os.Getpid())
+		create := &wire.CreateRequest{Path: path, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral}
+		if err := c.callOn(path, zk.OpCreate, create); err != nil {
+			return nil, err
 		}
+		set := &wire.SetDataRequest{Path: path, Data: make([]byte, floorSet), Version: -1}
+		probes = append(probes, probe{func() error { return c.call(zk.OpSetData, set) }, newHistogram(), &res.Write})
 	}
-	res := &FloorResult{
-		Echo: latencyOf(probes[0].hist), Append: latencyOf(probes[1].hist), Both: latencyOf(probes[2].hist),
-		Direct: a.direct, Dir: cfg.Dir, Servers: cfg.Servers,
+	for _, p := range slices.Repeat(probes, floorRounds) {
+		if err := p.run(ctx, cfg.Duration/floorRounds); err != nil {
+			return nil, err
+		}
+		*p.result = latencyOf(p.hist)
 	}
-	if len(probes) > 3 {
-		res.Write = latencyOf(probes[3].hist)
-	}
+	res.Sum = res.Echo.P50 + res.Append.P50
+	res.TimesBoth, res.TimesSum = ratio(res.Write.P50, res.Both.P50), ratio(res.Write.P50, res.Sum)
 	return res, nil
 }
 
 // probe measures one thing over and over.
 type probe struct {
-	once func() error
-	hist *hdrhistogram.Histogram
-}
-
-func newProbe(once func() error) *probe {
-	return &probe{once: once, hist: hdrhistogram.New(1, int64(maxLatency), latencyDigits)}
+	once   func() error
+	hist   *hdrhistogram.Histogram
+	result *Latency
 }
 
 func (p *probe) run(ctx context.Context, d time.Duration) error {
@@ -217,12 +212,7 @@ func openAppender(dir string) (*appender, error) {
 	if a.f, a.direct, err = fs.OpenLog(a.name, true); err != nil {
 		return nil, fmt.Errorf("bench: append in %s: %w", dir, err)
 	}
-	zeros := vfs.AlignedBuffer(1 << 20)
-	for off := int64(0); off < appendFile; off += int64(len(zeros)) {
-		if _, err = a.f.WriteAt(zeros, off); err != nil {
-			break
-		}
-	}
+	_, err = a.f.WriteAt(vfs.AlignedBuffer(appendFile), 0)
 	if err == nil {
 		err = a.f.Sync()
 	}
@@ -251,41 +241,6 @@ func (a *appender) close() {
 	_ = vfs.OS().Remove(a.name)
 }
 
-// setter is one client alone.
-type setter struct {
-	c    *conn
-	path string
-	req  wire.SetDataRequest
-}
-
-func startSetter(ctx context.Context, server string) (*setter, error) {
-	c, err := dial(ctx, server, minBufferBytes)
-	if err != nil {
-		return nil, err
-	}
-	s := &setter{c: c, path: fmt.Sprintf("/gopherwood-bench-floor-%d", os.Getpid())}
-	s.req = wire.SetDataRequest{Path: s.path, Data: make([]byte, floorSet), Version: -1}
-	code, err := c.call(zk.OpCreate, &wire.CreateRequest{Path: s.path, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral})
-	if err == nil {
-		err = code.Err()
-	}
-	if err != nil {
-		c.abort()
-		return nil, fmt.Errorf("bench: create %s: %w", s.path, err)
-	}
-	return s, nil
-}
-
-func (s *setter) set() error {
-	code, err := s.c.call(zk.OpSetData, &s.req)
-	if err == nil {
-		err = code.Err()
-	}
-	return err
-}
-
-func (s *setter) close() { _ = s.c.close() }
-
 // WriteText prints the result for people.
 func (r *FloorResult) WriteText(w io.Writer) error {
 	var b strings.Builder
@@ -298,30 +253,12 @@ func (r *FloorResult) WriteText(w io.Writer) error {
 	}
 	line(fmt.Sprintf("loopback round trip, echo of %d B", echoBytes), r.Echo)
 	line(fmt.Sprintf("append of 4 KiB, %s, in %s", how, r.Dir), r.Append)
-	fmt.Fprintf(&b, "%-58s %9s\n", "the sum of these two", ms(r.Sum()))
+	fmt.Fprintf(&b, "%-58s %9s\n", "the sum of these two", ms(r.Sum))
 	line("a minimal server that only appends and responds", r.Both)
 	if len(r.Servers) > 0 {
 		line(fmt.Sprintf("one client's set of %d B at %s", floorSet, r.Servers[0]), r.Write)
-		fmt.Fprintf(&b, "%-58s %8.2f×   (%.2f× the sum)\n", "times that server's", r.Ratio(), r.SumRatio())
+		fmt.Fprintf(&b, "%-58s %8.2f×   (%.2f× the sum)\n", "times that server's", r.TimesBoth, r.TimesSum)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-// MarshalJSON puts units into the names.
-func (r *FloorResult) MarshalJSON() ([]byte, error) {
-	out := struct {
-		Echo   Latency  `json:"echoMicros"`
-		Append Latency  `json:"appendMicros"`
-		Direct bool     `json:"direct"`
-		Sum    float64  `json:"sumMicros"`
-		Both   Latency  `json:"bothMicros"`
-		Write  *Latency `json:"writeMicros,omitempty"`
-		Ratio  float64  `json:"timesBoth,omitempty"`
-		OfSum  float64  `json:"timesSum,omitempty"`
-	}{Echo: r.Echo, Append: r.Append, Direct: r.Direct, Sum: float64(r.Sum().Nanoseconds()) / 1e3, Both: r.Both}
-	if len(r.Servers) > 0 {
-		out.Write, out.Ratio, out.OfSum = &r.Write, r.Ratio(), r.SumRatio()
-	}
-	return json.Marshal(out)
 }

@@ -36,38 +36,24 @@ func ownCPU() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// meter reads the servers' processes at the start and at the end of the measured phase.
-type meter struct {
-	pids  []int
-	start []usage
-	own   time.Duration
-}
-
-func startMeter(pids []int) (*meter, error) {
-	m := &meter{pids: pids, own: ownCPU()}
-	for _, pid := range pids {
-		u, err := processUsage(pid)
-		if err != nil {
+// startMeter reads the servers' processes at the start of the measured phase. stop completes the result with what they
+// and this process have used since. A process that has ended meanwhile has Err.
+func startMeter(pids []int) (stop func(*Result), err error) {
+	own, start := ownCPU(), make([]usage, len(pids))
+	for i, pid := range pids {
+		if start[i], err = processUsage(pid); err != nil {
 			return nil, err
 		}
-		m.start = append(m.start, u)
 	}
-	return m, nil
-}
-
-// stop is what each process has used since, and this one. A process that has ended meanwhile has Err.
-func (m *meter) stop() ([]Process, time.Duration) {
-	own := ownCPU() - m.own
-	var out []Process
-	for i, pid := range m.pids {
-		p := Process{Pid: pid, RSSBytesBefore: m.start[i].rss}
-		u, err := processUsage(pid)
-		if err != nil {
-			p.Err = "gone"
-		} else {
-			p.CPU, p.RSSBytes = u.cpu-m.start[i].cpu, u.rss
+	return func(r *Result) {
+		own = ownCPU() - own
+		for i, pid := range pids {
+			p := Process{Pid: pid, RSSBytesBefore: start[i].rss, Err: "gone"}
+			if u, err := processUsage(pid); err == nil {
+				p.CPU, p.RSSBytes, p.Err = (u.cpu - start[i].cpu).Seconds(), u.rss, ""
+			}
+			r.Processes = append(r.Processes, p)
 		}
-		out = append(out, p)
-	}
-	return out, own
+		r.addUp(own)
+	}, nil
 }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"fmt"
 	"sync"
 	"time"
 
@@ -9,11 +10,14 @@ import (
 	"gopherwood/zk"
 )
 
-// recorder collects what all connections measure, for one kind of request. Connections come once per burst.
+// recorder collects what all connections measure in one phase. Connections come once per burst.
 type recorder struct {
-	mu   sync.Mutex
-	hist *hdrhistogram.Histogram // ns
-	errs map[zk.Code]uint64
+	mu    sync.Mutex
+	hists [slots]*hdrhistogram.Histogram // ns, for each kind of request
+	errs  map[zk.Code]uint64
+	phase string
+	since time.Time
+	of    time.Duration // how long the phase will take; 0 if not known
 }
 
 // sample is one answer.
@@ -23,82 +27,80 @@ type sample struct {
 	ns   int64
 }
 
-// recorders is those of a run.
-type recorders [slots]*recorder
+func newHistogram() *hdrhistogram.Histogram {
+	return hdrhistogram.New(1, int64(maxLatency), latencyDigits)
+}
 
-func newRecorders() *recorders {
-	var r recorders
-	for i := range r {
-		r[i] = &recorder{hist: hdrhistogram.New(1, int64(maxLatency), latencyDigits), errs: make(map[zk.Code]uint64)}
-	}
-	return &r
+func newRecorder() *recorder {
+	return &recorder{hists: [...]*hdrhistogram.Histogram{newHistogram(), newHistogram()}, errs: map[zk.Code]uint64{}}
 }
 
 // add takes a burst of answers. Errors have no latency.
-func (r *recorders) add(samples []sample) {
-	for slot, rec := range r {
-		locked := false
-		for i := range samples {
-			s := &samples[i]
-			if s.slot != slot {
-				continue
-			}
-			if !locked {
-				rec.mu.Lock()
-				locked = true
-			}
-			if s.code != zk.OK {
-				rec.errs[s.code]++
-				continue
-			}
-			_ = rec.hist.RecordValue(min(s.ns, int64(maxLatency)))
+func (r *recorder) add(samples ...sample) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range samples {
+		if s.code != zk.OK {
+			r.errs[s.code]++
+			continue
 		}
-		if locked {
-			rec.mu.Unlock()
-		}
+		_ = r.hists[s.slot].RecordValue(min(s.ns, int64(maxLatency)))
 	}
 }
 
-// reset starts over, for the measured phase.
-func (r *recorders) reset() {
-	for _, rec := range r {
-		rec.mu.Lock()
-		rec.hist.Reset()
-		clear(rec.errs)
-		rec.mu.Unlock()
+// enter starts over, for another phase.
+func (r *recorder) enter(phase string, of time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.phase, r.since, r.of = phase, time.Now(), of
+	for _, h := range r.hists {
+		h.Reset()
 	}
+	clear(r.errs)
 }
 
-// totals is the operations and errors so far.
-func (r *recorders) totals() (ops, errs uint64) {
-	for _, rec := range r {
-		rec.mu.Lock()
-		ops += uint64(rec.hist.TotalCount())
-		for _, n := range rec.errs {
-			errs += n
+// progress is how the phase is getting on.
+func (r *recorder) progress() Progress {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p, main := Progress{Phase: r.phase, Elapsed: time.Since(r.since), Of: r.of}, r.hists[slotMain]
+	p.P50, p.P99 = time.Duration(main.ValueAtQuantile(50)), time.Duration(main.ValueAtQuantile(99))
+	p.Operations = uint64(main.TotalCount() + r.hists[slotWrite].TotalCount())
+	for _, n := range r.errs {
+		p.Errors += n
+	}
+	return p
+}
+
+// refusal returns one of the errors so far, unless they only say that a node was made or removed twice.
+func (r *recorder) refusal() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for code := range r.errs {
+		if code != zk.ErrNoNode && code != zk.ErrNodeExists {
+			return fmt.Errorf("bench: %w", code)
 		}
-		rec.mu.Unlock()
 	}
-	return ops, errs
+	return nil
 }
 
-// quantile is one of the main kind of request so far.
-func (r *recorders) quantile(q float64) time.Duration {
-	rec := r[slotMain]
-	rec.mu.Lock()
-	defer rec.mu.Unlock()
-	return time.Duration(rec.hist.ValueAtQuantile(q))
-}
-
-// errors is the errors so far, by code.
-func (r *recorders) errors() map[zk.Code]uint64 {
-	all := make(map[zk.Code]uint64)
-	for _, rec := range r {
-		rec.mu.Lock()
-		for code, n := range rec.errs {
-			all[code] += n
-		}
-		rec.mu.Unlock()
+// result is what the phase has measured of a load.
+func (r *recorder) result(cfg Config) *Result {
+	names := []string{string(cfg.Op)}
+	switch cfg.Op {
+	case OpMixed:
+		names = []string{"get", "set"}
+	case OpWatch, OpNotify:
+		names = []string{"event", "set"}
 	}
-	return all
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	res := &Result{Config: cfg, Seconds: time.Since(r.since).Seconds(), Errors: map[string]uint64{}}
+	for code, n := range r.errs {
+		res.Errors[code.String()] = n
+	}
+	for slot, name := range names {
+		res.Kinds = append(res.Kinds, Kind{name, uint64(r.hists[slot].TotalCount()), latencyOf(r.hists[slot])})
+	}
+	return res
 }

@@ -3,6 +3,7 @@ package bench
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -18,16 +19,12 @@ import (
 // run is one run of a load.
 type run struct {
 	cfg     Config
-	rec     *recorders
+	rec     *recorder
 	workers []*worker // in a fan-out the last one sets
 	dir     string    // parent of all that the run makes
+	keys    int       // how many shared nodes there are
 	data    []byte
 	made    []int // nodes made by each worker's creates
-
-	mu    sync.Mutex // guards what progress shows
-	phase string
-	since time.Time
-	of    time.Duration
 }
 
 // Run carries out a load and measures it. When ctx ends, the load stops and the result is of the time until then, with
@@ -41,7 +38,9 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err != nil || res.Interrupted || len(cfg.FloorCommand) == 0 {
 		return res, err
 	}
-	if res.Floor, err = runFloor(ctx, cfg); err != nil && ctx.Err() == nil {
+	if floor, err := runFloor(ctx, cfg); err == nil {
+		res.compareWith(floor)
+	} else if ctx.Err() == nil {
 		return nil, fmt.Errorf("bench: minimal server: %w", err)
 	}
 	return res, nil
@@ -62,25 +61,24 @@ func newRun(cfg Config) (*run, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	r := &run{cfg: cfg, rec: newRecorders(), data: make([]byte, cfg.SizeBytes)}
+	r := &run{cfg: cfg, rec: newRecorder(), keys: cfg.Keys, data: make([]byte, cfg.SizeBytes)}
 	for i := range r.data {
 		r.data[i] = byte('a' + i%26)
 	}
 	r.dir = zk.Join(cfg.Root, fmt.Sprintf("gopherwood-bench-%08x", rand.Uint32()))
 	n := cfg.Connections
 	if cfg.Op.fansOut() {
-		n++
+		n, r.keys = n+1, 1
 	}
 	for i := range n {
-		r.workers = append(r.workers, newWorker(i, &cfg))
+		r.workers = append(r.workers, newWorker(i, &cfg, r.rec))
 	}
 	r.made = make([]int, n)
 	return r, nil
 }
 
 func (r *run) do(ctx context.Context) (*Result, error) {
-	stopProgress := r.startProgress()
-	defer stopProgress()
+	defer concurrent.Start(r.tellProgress)()
 	defer r.disconnect()
 	if r.cfg.Op == OpConnect {
 		if err := r.workers[0].connect(ctx); err != nil { // or the first error would be all there is to see
@@ -90,20 +88,20 @@ func (r *run) do(ctx context.Context) (*Result, error) {
 		r.workers[0].c = nil
 		return r.measure(ctx)
 	}
-	r.enter("connect", 0)
+	r.rec.enter("connect", 0)
 	if err := r.each(func(w *worker) error { return w.connect(ctx) }); err != nil {
 		return nil, err
 	}
-	r.enter("prepare", 0)
+	r.rec.enter("prepare", 0)
 	err := r.prepare(ctx)
-	if err == nil {
-		err = r.each(func(w *worker) error { return w.catchUp(r.dir) })
+	if err == nil { // each worker's server must have what was prepared through another
+		err = r.each(func(w *worker) error { return w.c.callOn(r.dir, zk.OpSync, &wire.PathRequest{Path: r.dir}) })
 	}
 	var res *Result
 	if err == nil {
 		res, err = r.measure(ctx)
 	}
-	r.enter("clean up", 0)
+	r.rec.enter("clean up", 0)
 	left := r.cleanUp(context.WithoutCancel(ctx))
 	if err != nil {
 		return nil, err
@@ -125,40 +123,24 @@ func (r *run) each(f func(w *worker) error) error {
 	return g.Wait()
 }
 
-// catchUp makes sure that the worker's server has what was prepared through another.
-func (w *worker) catchUp(path string) error {
-	code, err := w.c.call(zk.OpSync, &wire.PathRequest{Path: path})
-	if err == nil && code != zk.OK {
-		err = fmt.Errorf("bench: sync %s: %w", path, code)
-	}
-	return err
-}
-
 // prepare makes the nodes that the load needs.
 func (r *run) prepare(ctx context.Context) error {
 	if err := r.create(r.workers[0], r.dir); err != nil {
 		return err
 	}
-	switch r.cfg.Op {
-	case OpCreate:
+	if r.cfg.Op == OpCreate {
 		return r.each(func(w *worker) error { return r.create(w, r.own(w)) })
-	case OpWatch, OpNotify:
-		return r.create(r.workers[0], firstOf(r.key()))
 	}
-	return r.forAll(ctx, r.cfg.Keys, func() numbered { return createOf(r.key(), r.data) })
+	return r.forAll(ctx, createOf(r.key(), r.data))
 }
 
-// forAll deals the numbers below n to the workers' connections, as one request each. Codes other than OK and NoNode are errors.
-func (r *run) forAll(ctx context.Context, n int, request func() numbered) error {
-	return r.each(func(w *worker) error {
-		return w.through(ctx, func() source {
-			return &counted{numbered: request(), n: w.id, step: len(r.workers), to: n}
-		})
-	})
+// forAll deals the shared nodes to the workers' connections, as one request each.
+func (r *run) forAll(ctx context.Context, request numbered) error {
+	return r.each(func(w *worker) error { return w.through(ctx, counted{request, w.id, len(r.workers), r.keys}) })
 }
 
 // through runs a source to its end. If the connection is lost it begins again on another: making and removing can be done twice.
-func (w *worker) through(ctx context.Context, src func() source) error {
+func (w *worker) through(ctx context.Context, requests counted) error {
 	const attempts = 5
 	var err error
 	for range attempts {
@@ -167,8 +149,7 @@ func (w *worker) through(ctx context.Context, src func() source) error {
 				return err
 			}
 		}
-		w.rec = newRecorders()
-		if err = w.pump(ctx, src(), prepareDepth, newSteer()); err == nil {
+		if err = w.pump(ctx, new(requests), prepareDepth, newSteer()); err == nil {
 			break
 		}
 		w.c.abort()
@@ -177,20 +158,11 @@ func (w *worker) through(ctx context.Context, src func() source) error {
 			return ctx.Err()
 		}
 	}
-	for code := range w.rec.errors() {
-		if code != zk.ErrNoNode && code != zk.ErrNodeExists {
-			return fmt.Errorf("bench: %w", code)
-		}
-	}
-	return err
+	return cmp.Or(w.rec.refusal(), err)
 }
 
 func (r *run) create(w *worker, path string) error {
-	code, err := w.c.call(zk.OpCreate, &wire.CreateRequest{Path: path, Data: r.data, ACL: zk.OpenACL()})
-	if err == nil && code != zk.OK {
-		err = fmt.Errorf("bench: create %s: %w", path, code)
-	}
-	return err
+	return w.c.callOn(path, zk.OpCreate, &wire.CreateRequest{Path: path, Data: r.data, ACL: zk.OpenACL()})
 }
 
 // key is the paths of the shared nodes, without their number; own is the parent of one worker's.
@@ -202,9 +174,6 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	st := newSteer()
 	loadCtx, abort := context.WithCancel(context.WithoutCancel(ctx))
 	defer abort()
-	for _, w := range r.workers {
-		w.rec = r.rec
-	}
 	failed := make(chan error, 1)
 	var loading sync.WaitGroup
 	loading.Go(func() {
@@ -228,20 +197,19 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 			return false, err
 		}
 	}
-	r.enter("warm up", r.cfg.Warmup)
+	r.rec.enter("warm up", r.cfg.Warmup)
 	whole, err := wait(r.cfg.Warmup)
 	if err != nil || !whole {
 		return nil, cmp.Or(err, ctx.Err())
 	}
-	m, err := startMeter(r.cfg.Pids)
+	stopMeter, err := startMeter(r.cfg.Pids)
 	if err != nil {
 		return nil, err
 	}
-	r.rec.reset()
-	r.enter("measure", r.cfg.Duration)
-	start := time.Now()
+	r.rec.enter("measure", r.cfg.Duration)
 	whole, err = wait(r.cfg.Duration)
-	res := r.result(time.Since(start), m)
+	res := r.rec.result(r.cfg)
+	stopMeter(res)
 	res.Interrupted = !whole
 	return res, err
 }
@@ -259,7 +227,7 @@ func (r *run) load(ctx context.Context, st *steer) error {
 				return
 			}
 			src := r.source(w)
-			_ = w.persist(ctx, src, st) // only ctx ends it early
+			w.persist(ctx, src, st)
 			if s, ok := src.(*counted); ok {
 				r.made[w.id] = s.n
 			}
@@ -284,47 +252,19 @@ func (r *run) source(w *worker) source {
 	return s
 }
 
-func (r *run) result(d time.Duration, m *meter) *Result {
-	c := &r.cfg
-	res := &Result{
-		Op: c.Op, Servers: c.Servers, Connections: c.Connections, Depth: c.Depth, SizeBytes: c.SizeBytes, Keys: c.Keys, ReadRatio: c.ReadRatio,
-		Duration: d, Errors: r.rec.errors(),
-	}
-	res.Processes, res.BenchCPU = m.stop()
-	names := []string{string(c.Op)}
-	switch c.Op {
-	case OpMixed:
-		names = []string{"get", "set"}
-	case OpWatch, OpNotify:
-		names = []string{"event", "set"}
-	}
-	for slot, name := range names {
-		rec := r.rec[slot]
-		rec.mu.Lock()
-		res.Kinds = append(res.Kinds, Kind{Name: name, Operations: uint64(rec.hist.TotalCount()), Latency: latencyOf(rec.hist)})
-		rec.mu.Unlock()
-	}
-	return res
-}
-
 // cleanUp removes all that the run has made.
 func (r *run) cleanUp(ctx context.Context) error {
 	var err error
-	switch r.cfg.Op {
-	case OpCreate:
+	if r.cfg.Op == OpCreate {
 		err = r.each(func(w *worker) error {
-			err := w.through(ctx, func() source {
-				return &counted{numbered: deleteOf(r.own(w) + "/n"), step: 1, to: r.made[w.id]}
-			})
+			err := w.through(ctx, counted{numbered: deleteOf(r.own(w) + "/n"), step: 1, to: r.made[w.id]})
 			if err == nil {
 				err = r.remove(w, r.own(w))
 			}
 			return err
 		})
-	case OpWatch, OpNotify:
-		err = r.forAll(ctx, 1, func() numbered { return deleteOf(r.key()) })
-	default:
-		err = r.forAll(ctx, r.cfg.Keys, func() numbered { return deleteOf(r.key()) })
+	} else {
+		err = r.forAll(ctx, deleteOf(r.key()))
 	}
 	if err == nil {
 		err = r.remove(r.workers[0], r.dir)
@@ -336,11 +276,10 @@ func (r *run) cleanUp(ctx context.Context) error {
 }
 
 func (r *run) remove(w *worker, path string) error {
-	code, err := w.c.call(zk.OpDelete, &wire.DeleteRequest{Path: path, Version: -1})
-	if err == nil && code != zk.OK && code != zk.ErrNoNode {
-		err = code
+	if err := w.c.call(zk.OpDelete, &wire.DeleteRequest{Path: path, Version: -1}); !errors.Is(err, zk.ErrNoNode) {
+		return err
 	}
-	return err
+	return nil
 }
 
 // disconnect ends all sessions.
@@ -353,31 +292,9 @@ func (r *run) disconnect() {
 	})
 }
 
-func (r *run) enter(phase string, of time.Duration) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.phase, r.since, r.of = phase, time.Now(), of
-}
-
-// startProgress tells Config.Progress once a second, on a goroutine that the returned function ends.
-func (r *run) startProgress() (stop func()) {
-	if r.cfg.Progress == nil {
-		return func() {}
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var telling sync.WaitGroup
-	telling.Go(func() {
-		for concurrent.Sleep(ctx, time.Second) {
-			r.mu.Lock()
-			p := Progress{Phase: r.phase, Elapsed: time.Since(r.since), Of: r.of}
-			r.mu.Unlock()
-			p.Operations, p.Errors = r.rec.totals()
-			p.P50, p.P99 = r.rec.quantile(50), r.rec.quantile(99)
-			r.cfg.Progress(p)
-		}
-	})
-	return func() {
-		cancel()
-		telling.Wait()
+// tellProgress tells Config.Progress once a second, until ctx ends.
+func (r *run) tellProgress(ctx context.Context) {
+	for r.cfg.Progress != nil && concurrent.Sleep(ctx, time.Second) {
+		r.cfg.Progress(r.rec.progress())
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"gopherwood/zk"
 )
 
-// source makes a connection's requests. next appends one to c.out and says which recorder its answer is for; false means
+// source makes a connection's requests. next appends one to c.out and says which kind of request it is; false means
 // that there are no more.
 type source interface {
 	next(c *conn) (slot int, ok bool)
@@ -59,7 +59,7 @@ func deleteOf(path string) numbered {
 	return newNumbered(zk.OpDelete, path, &wire.DeleteRequest{Path: firstOf(path), Version: -1})
 }
 
-// The recorders of a run.
+// The kinds of request that a run tells apart.
 const (
 	slotMain  = iota // the operation itself; gets in OpMixed, events in OpWatch
 	slotWrite        // sets in OpMixed and OpWatch

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +20,7 @@ type worker struct {
 	c       *conn
 	depth   int
 	buffer  int // of a new connection
-	rec     *recorders
+	rec     *recorder
 	window  []sent   // ring of requests in flight, oldest at head
 	head    int      // of window
 	count   int      // in window
@@ -33,8 +34,8 @@ type sent struct {
 	end  int64 // of its bytes in the stream of requests
 }
 
-func newWorker(id int, cfg *Config) *worker {
-	w := &worker{id: id, depth: cfg.Depth}
+func newWorker(id int, cfg *Config, rec *recorder) *worker {
+	w := &worker{id: id, depth: cfg.Depth, rec: rec}
 	w.buffer = min(max(cfg.Depth*(cfg.SizeBytes+replyOverheadBytes), minBufferBytes), maxBufferBytes)
 	for i := range cfg.Servers {
 		w.servers = append(w.servers, cfg.Servers[(id+i)%len(cfg.Servers)])
@@ -89,10 +90,7 @@ func (w *worker) pump(ctx context.Context, src source, depth int, st *steer) err
 		if w.count == 0 {
 			return nil
 		}
-		if err := w.c.flush(w.window[w.head].end); err != nil {
-			return err
-		}
-		if err := w.c.touch(st.epoch.Add(time.Duration(now))); err != nil {
+		if err := w.c.send(w.window[w.head].end, st.epoch.Add(time.Duration(now))); err != nil {
 			return err
 		}
 		if err := w.c.read(); err != nil {
@@ -124,43 +122,19 @@ func (w *worker) answers(now int64) error {
 		w.count--
 		w.burst = append(w.burst, sample{slot: s.slot, code: code, ns: now - s.at})
 	}
-	if w.rec != nil {
-		w.rec.add(w.burst)
-	}
+	w.rec.add(w.burst...)
 	return nil
 }
 
 // persist is pump that opens a new connection when one is lost, until the run stops. Requests in flight then count as lost.
-func (w *worker) persist(ctx context.Context, src source, st *steer) error {
-	for {
-		err := w.pump(ctx, src, w.depth, st)
-		if err == nil || ctx.Err() != nil {
-			return ctx.Err()
-		}
+func (w *worker) persist(ctx context.Context, src source, st *steer) {
+	for w.pump(ctx, src, w.depth, st) != nil && ctx.Err() == nil {
 		w.c.abort()
-		w.lost()
-		for {
-			if st.stop.Load() {
-				return nil
-			}
-			if err := w.connect(ctx); err == nil {
-				break
-			}
+		w.rec.add(slices.Repeat([]sample{{code: zk.ErrConnectionLoss}}, w.count)...)
+		for !st.stop.Load() && w.connect(ctx) != nil {
 			if !concurrent.Sleep(ctx, reconnectPause) {
-				return ctx.Err()
+				return
 			}
 		}
 	}
-}
-
-func (w *worker) lost() {
-	w.burst = w.burst[:0]
-	for range w.count {
-		w.burst = append(w.burst, sample{slot: w.window[w.head].slot, code: zk.ErrConnectionLoss})
-		w.head = (w.head + 1) % len(w.window)
-	}
-	if len(w.burst) > 0 {
-		w.rec.add(w.burst)
-	}
-	w.count = 0
 }

@@ -109,8 +109,8 @@ func (f *benchFlags) run(cmd *cobra.Command, op bench.Op) error {
 		return err
 	}
 	err = cliutil.EmitData(cmd.OutOrStdout(), f.json, res, res.WriteText)
-	if err == nil && res.Failed() > 0 {
-		err = fmt.Errorf("%d operations failed", res.Failed())
+	if err == nil && res.Failed > 0 {
+		err = fmt.Errorf("%d operations failed", res.Failed)
 	}
 	return err
 }
