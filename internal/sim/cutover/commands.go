@@ -37,44 +37,47 @@ var (
 const exportDir = "/dev/null/export"
 
 func callSwitch(ctx context.Context, m *cutover.Migration, in *invocation) error {
-	_, err := m.Switch(ctx, cutover.SwitchOptions{DryRun: in.dryRun})
+	_, err := m.Switch(ctx)
 	return err
 }
 
 func callSwitchByStopping(ctx context.Context, m *cutover.Migration, in *invocation) error {
-	_, err := m.Switch(ctx, cutover.SwitchOptions{ByStopping: true, DryRun: in.dryRun, Stop: in.stopHook, Start: in.startHook, Timeout: commandTimeout / 4})
+	m.ByStopping, m.Stop, m.Start, m.Timeout = true, in.stopHook, in.startHook, commandTimeout/4
+	_, err := m.Switch(ctx)
 	return err
 }
 
 func callBack(ctx context.Context, m *cutover.Migration, in *invocation) error {
-	_, err := m.Back(ctx, cutover.BackOptions{DryRun: in.dryRun, Stop: in.stopHook, Start: in.startHook})
+	m.Stop, m.Start = in.stopHook, in.startHook
+	_, err := m.Back(ctx)
 	return err
 }
 
 func callBackByFiles(ctx context.Context, m *cutover.Migration, in *invocation) error {
 	version, err := migrate.ParseVersion(in.world.Version)
 	if err == nil {
-		in.exported, err = m.BackByFiles(ctx, cutover.FilesOptions{DryRun: in.dryRun, FS: in.files, Dir: exportDir, Version: version})
+		m.Files = cutover.ExportDir{FS: in.files, Dir: exportDir, Version: version}
+		in.exported, err = m.BackByFiles(ctx)
 	}
 	return err
 }
 
 func callUndo(ctx context.Context, m *cutover.Migration, in *invocation) error {
-	o := cutover.UndoOptions{DryRun: in.dryRun}
 	if in.world.countOld((*oldHost).isEnabled) == 0 {
-		o.Gone = cutover.AllGone
+		m.Gone = cutover.AllGone
 	}
-	_, err := m.Undo(ctx, o)
+	_, err := m.Undo(ctx)
 	return err
 }
 
 func callFinish(ctx context.Context, m *cutover.Migration, in *invocation) error {
-	_, err := m.Finish(ctx, cutover.FinishOptions{DryRun: in.dryRun})
+	_, err := m.Finish(ctx)
 	return err
 }
 
 func callFinishByForce(ctx context.Context, m *cutover.Migration, in *invocation) error {
-	_, err := m.Finish(ctx, cutover.FinishOptions{DryRun: in.dryRun, Force: true})
+	m.Force = true
+	_, err := m.Finish(ctx)
 	return err
 }
 

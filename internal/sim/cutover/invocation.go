@@ -152,6 +152,7 @@ func (in *invocation) run(command func(context.Context, *cutover.Migration) erro
 	ctx, cancel := context.WithTimeout(w.ctx, timeout)
 	defer cancel()
 	m := &cutover.Migration{Ensemble: ensemble{in}, ZooKeeper: zooKeeper{in}, Backups: backups{in}, Out: in}
+	m.DryRun = in.dryRun
 	done := make(chan error, 1)
 	w.Tasks.Go(func() { done <- command(ctx, m) })
 	due := in.due

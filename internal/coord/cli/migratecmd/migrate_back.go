@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/coord/migration/cutover"
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/vfs"
 )
 
 const backHelp = `The standby servers become the source of truth again, with everything written since the cutover, and this ensemble
@@ -33,47 +34,48 @@ It succeeds if the rollback is already done.`
 // backFlags are those of migrate back.
 type backFlags struct {
 	stepFlags
-	servers  serverFlags
-	byHand   bool
-	byFiles  string
-	version  string
-	noDigest bool
-	undo     bool
+	version string
+	undo    bool
 }
 
 func newBackCmd() *cobra.Command {
 	f := &backFlags{}
+	f.options.Files.FS = vfs.OS()
 	cmd := f.command("back", "Roll back: make ZooKeeper the source of truth again", backHelp, f.run)
 	f.allowManualSteps(cmd)
 	fs := cmd.Flags()
 	fs.StringVar(&f.backup.Path, "backup", "", "file for the backup; an existing one is kept, and a number added (default: a new file in the working directory)")
-	fs.StringVar(&f.servers.stop, "stop-command", "", "shell command that stops one old server")
-	fs.StringVar(&f.servers.start, "start-command", "", "shell command that restores one old server's original server.N lines and starts it")
-	fs.BoolVar(&f.byHand, "by-hand", false, "if the old servers need a restart, stop serving and prompt for it")
-	fs.StringVar(&f.byFiles, "by-files", "", "directory to write ZooKeeper's files to")
+	fs.StringVar(&f.stop, "stop-command", "", "shell command that stops one old server")
+	fs.StringVar(&f.start, "start-command", "", "shell command that restores one old server's original server.N lines and starts it")
+	fs.BoolVar(&f.options.ByHand, "by-hand", false, "if the old servers need a restart, stop serving and prompt for it")
+	fs.StringVar(&f.options.Files.Dir, "by-files", "", "directory to write ZooKeeper's files to")
 	fs.StringVar(&f.version, "for", "", "with --by-files: the version of ZooKeeper, such as 3.9.5")
-	fs.BoolVar(&f.noDigest, "no-digest", false, "with --by-files: omit the digest, which ZooKeeper 3.9 with digest.enabled=false cannot read")
+	fs.BoolVar(&f.options.Files.NoDigest, "no-digest", false, "with --by-files: omit the digest, which ZooKeeper 3.9 with digest.enabled=false cannot read")
 	fs.BoolVar(&f.undo, "undo", false, "abandon a rollback, and serve from this ensemble again")
-	fs.StringVar(&f.servers.gone, "gone", "", "IDs of old servers that are certainly not running, such as 2,3; with --undo or --by-files also: all")
-	fs.StringArrayVar(&f.servers.configs, "zookeeper-config", nil, configUsage)
+	fs.StringVar(&f.gone, "gone", "", "IDs of old servers that are certainly not running, such as 2,3; with --undo or --by-files also: all")
+	fs.StringArrayVar(&f.configs, "zookeeper-config", nil, configUsage)
 	cliutil.GroupFlags(fs, "Restart", "stop-command", "start-command", "by-hand")
 	cliutil.GroupFlags(fs, "Export", "by-files", "for", "no-digest")
 	return cmd
 }
 
-// validate refuses flags that contradict each other.
-func (f *backFlags) validate() error {
+// validate refuses flags that contradict each other, and reads --for.
+func (f *backFlags) validate() (err error) {
 	switch {
-	case f.undo && f.byFiles != "":
+	case f.undo && f.options.Files.Dir != "":
 		return cliutil.Usagef("--undo and --by-files exclude each other")
 	case f.undo:
 		return nil
-	case (f.servers.stop == "") != (f.servers.start == ""):
+	case (f.stop == "") != (f.start == ""):
 		return cliutil.Usagef("give --stop-command and --start-command together, or neither")
-	case f.byHand && f.servers.stop != "":
+	case f.options.ByHand && f.stop != "":
 		return cliutil.Usagef("--by-hand and --stop-command exclude each other")
-	case (f.byFiles == "") != (f.version == ""):
+	case (f.options.Files.Dir == "") != (f.version == ""):
 		return cliutil.Usagef("give --by-files, a directory to write, and --for, the version of ZooKeeper that will start, such as 3.9.5")
+	case f.version != "":
+		if f.options.Files.Version, err = migrate.ParseVersion(f.version); err != nil {
+			return cliutil.Usagef("--for: %w", err)
+		}
 	}
 	return nil
 }
@@ -82,30 +84,18 @@ func (f *backFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) err
 	if err := f.validate(); err != nil {
 		return err
 	}
-	old, err := f.servers.resolve(ctx, f.progress(cmd))
-	if err != nil {
-		return err
-	}
-	files := cutover.FilesOptions{Dir: f.byFiles, NoDigest: f.noDigest, Gone: old.gone, DryRun: f.dryRun}
-	if f.byFiles != "" {
-		if files.Version, err = migrate.ParseVersion(f.version); err != nil {
-			return cliutil.Usagef("--for: %w", err)
-		}
-	}
-	if f.undo || f.byFiles != "" {
+	if f.undo || f.options.Files.Dir != "" {
 		f.wrongState = cliutil.ExitRefused
 	}
 	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
 		switch {
 		case f.undo:
-			r.Migration, err = m.Undo(ctx, cutover.UndoOptions{Gone: old.gone, DryRun: f.dryRun})
-		case f.byFiles != "":
-			r.Exported, err = m.BackByFiles(ctx, files)
+			r.Migration, err = m.Undo(ctx)
+		case f.options.Files.Dir != "":
+			r.Exported, err = m.BackByFiles(ctx)
 			r.version = f.version
 		default:
-			r.Migration, err = m.Back(ctx, cutover.BackOptions{
-				Stop: old.stop, Start: old.start, ByHand: f.byHand, Gone: old.gone, Configs: old.configs, DryRun: f.dryRun,
-			})
+			r.Migration, err = m.Back(ctx)
 		}
 		return err
 	})

@@ -21,7 +21,10 @@ const switchTimeout = 10 * time.Minute
 // stepFlags is what switch, back and finish have in common: the connection to both sides, and the output.
 type stepFlags struct {
 	migrationClient
-	dryRun bool
+	options cutover.Options
+	// execute turns these flags into options.
+	stop, start, gone string
+	configs           []string
 
 	zooKeeper cutover.LiveZooKeeper
 	backup    cutover.BackupFile
@@ -32,7 +35,7 @@ type stepFlags struct {
 // command makes the command, with --dry-run.
 func (f *stepFlags) command(use, short, long string, run func(context.Context, *cobra.Command, []string) error) *cobra.Command {
 	cmd := f.Command(use, short, long, cobra.NoArgs, run)
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "run the preflight checks and change nothing; exit 1 if the command would be refused")
+	cmd.Flags().BoolVar(&f.options.DryRun, "dry-run", false, "run the preflight checks and change nothing; exit 1 if the command would be refused")
 	return cmd
 }
 
@@ -64,15 +67,18 @@ type result struct {
 
 // execute connects to both sides, has do fill in the result, and prints that.
 func (f *stepFlags) execute(ctx context.Context, cmd *cobra.Command, do func(*cutover.Migration, *result) error) error {
+	if err := f.resolve(ctx, f.progress(cmd)); err != nil {
+		return cliutil.UsageError{Err: err}
+	}
 	if err := f.Discover(ctx); err != nil {
 		return err
 	}
 	if err := f.CheckAllowed(ctx); err != nil {
 		return err
 	}
-	r := &result{Findings: []preflight.Finding{}, DryRun: f.dryRun}
+	r := &result{Findings: []preflight.Finding{}, DryRun: f.options.DryRun}
 	err := f.withExitCode(ctx, do(&cutover.Migration{
-		Ensemble: &f.migrationClient, ZooKeeper: f.zooKeeper, Backups: &f.backup, Out: f.progress(cmd),
+		Ensemble: &f.migrationClient, ZooKeeper: f.zooKeeper, Backups: &f.backup, Out: f.progress(cmd), Options: f.options,
 		OnFindings: func(found []preflight.Finding) { r.Findings = append(r.Findings, found...) },
 	}, r))
 	if r.Backup = f.backup.Saved; err != nil {
@@ -102,7 +108,7 @@ func (f *stepFlags) withExitCode(ctx context.Context, err error) error {
 			return missing
 		}
 		return &cliutil.CodeError{Code: cliutil.ExitNotLeader, Err: err}
-	case f.dryRun && errors.Is(err, cutover.ErrRefused):
+	case f.options.DryRun && errors.Is(err, cutover.ErrRefused):
 		return &cliutil.CodeError{Code: cliutil.ExitOther, Err: err}
 	case f.wrongState != 0 && errors.Is(err, cutover.ErrOutOfOrder):
 		return &cliutil.CodeError{Code: f.wrongState, Err: err}
@@ -110,29 +116,14 @@ func (f *stepFlags) withExitCode(ctx context.Context, err error) error {
 	return err
 }
 
-// serverFlags describe the old servers, and how to stop and start them.
-type serverFlags struct {
-	stop, start string
-	gone        string
-	configs     []string
-}
-
-// oldServers is what serverFlags say, validated.
-type oldServers struct {
-	stop, start cutover.Hook
-	gone        cutover.Gone
-	configs     []cutover.ZooKeeperConfig
-}
-
 const configUsage = "zoo.cfg of an old server, or a copy, for the preflight checks; repeat it for each"
 
-func (f *serverFlags) resolve(ctx context.Context, out io.Writer) (oldServers, error) {
-	gone, badGone := cutover.ParseGone(f.gone)
-	configs, badConfig := cutover.ReadConfigs(f.configs)
-	err := errors.Join(badGone, badConfig,
+// resolve validates what the flags say about the old servers, and completes the options. Hooks write to out.
+func (f *stepFlags) resolve(ctx context.Context, out io.Writer) error {
+	var badGone, badConfig error
+	f.options.Gone, badGone = cutover.ParseGone(f.gone)
+	f.options.Configs, badConfig = cutover.ReadConfigs(f.configs)
+	f.options.Stop, f.options.Start = cutover.ShellHook(f.stop, out), cutover.ShellHook(f.start, out)
+	return errors.Join(badGone, badConfig,
 		cutover.CheckShellSyntax(ctx, "--stop-command", f.stop), cutover.CheckShellSyntax(ctx, "--start-command", f.start))
-	if err != nil {
-		return oldServers{}, cliutil.UsageError{Err: err}
-	}
-	return oldServers{cutover.ShellHook(f.stop, out), cutover.ShellHook(f.start, out), gone, configs}, nil
 }

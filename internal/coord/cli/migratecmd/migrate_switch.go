@@ -28,10 +28,7 @@ interruption, repeat the command. It succeeds if the cutover is already done.`
 // switchFlags are those of migrate switch.
 type switchFlags struct {
 	stepFlags
-	servers    serverFlags
-	auth       authFlags
-	byStopping bool
-	log        string
+	auth authFlags
 }
 
 func newSwitchCmd() *cobra.Command {
@@ -40,32 +37,26 @@ func newSwitchCmd() *cobra.Command {
 	f.allowManualSteps(cmd)
 	fs := cmd.Flags()
 	f.auth.define(fs, "--auth or "+cliutil.AuthVariable)
-	fs.BoolVar(&f.byStopping, "by-stopping", false, "cut over by stopping the old servers, without a reconfig")
-	fs.StringVar(&f.servers.stop, "stop-command", "", `shell command that permanently stops one old server, such as: ssh "$ZK_HOST" sudo systemctl disable --now
+	fs.BoolVar(&f.options.ByStopping, "by-stopping", false, "cut over by stopping the old servers, without a reconfig")
+	fs.StringVar(&f.stop, "stop-command", "", `shell command that permanently stops one old server, such as: ssh "$ZK_HOST" sudo systemctl disable --now
 zookeeper`)
-	fs.StringVar(&f.servers.start, "start-command", "", `shell command that starts it again, such as: ssh "$ZK_HOST" sudo systemctl enable --now zookeeper`)
-	fs.StringVar(&f.log, "log", "", "dataDir or zoo.cfg of a single ZooKeeper server")
-	fs.StringVar(&f.servers.gone, "gone", "", "IDs of old servers that are certainly not running and will stay so, such as 2,3")
-	fs.StringArrayVar(&f.servers.configs, "zookeeper-config", nil, configUsage)
+	fs.StringVar(&f.start, "start-command", "", `shell command that starts it again, such as: ssh "$ZK_HOST" sudo systemctl enable --now zookeeper`)
+	fs.StringVar(&f.options.Log, "log", "", "dataDir or zoo.cfg of a single ZooKeeper server")
+	fs.StringVar(&f.gone, "gone", "", "IDs of old servers that are certainly not running and will stay so, such as 2,3")
+	fs.StringArrayVar(&f.configs, "zookeeper-config", nil, configUsage)
 	cliutil.GroupFlags(fs, "Cutover-by-stopping", "by-stopping", "stop-command", "start-command", "log")
 	return cmd
 }
 
-func (f *switchFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) error {
-	old, err := f.servers.resolve(ctx, f.progress(cmd))
-	if err != nil {
-		return err
-	}
-	if f.auth.given() || !f.byStopping { // otherwise ZooKeeper needs no credentials
+func (f *switchFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) (err error) {
+	if f.auth.given() || !f.options.ByStopping { // otherwise ZooKeeper needs no credentials
 		if f.zooKeeper.Auth, err = f.auth.resolve(f.Auth(), f.UsesTLS()); err != nil {
 			return err
 		}
 	}
+	f.options.Timeout = f.Timeout
 	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
-		r.Migration, err = m.Switch(ctx, cutover.SwitchOptions{
-			ByStopping: f.byStopping, DryRun: f.dryRun, Log: f.log, Timeout: f.Timeout,
-			Configs: old.configs, Gone: old.gone, Stop: old.stop, Start: old.start,
-		})
+		r.Migration, err = m.Switch(ctx)
 		return err
 	})
 }
@@ -77,14 +68,14 @@ Without --force the command is refused while an old server has clients, or there
 status" shows both. It succeeds if the migration is already finished.`
 
 func newFinishCmd() *cobra.Command {
-	f, force := &stepFlags{wrongState: cliutil.ExitRefused}, false
+	f := &stepFlags{wrongState: cliutil.ExitRefused}
 	cmd := f.command("finish", "Detach the ZooKeeper standby; ends live rollback", finishHelp,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
-				r.Migration, err = m.Finish(ctx, cutover.FinishOptions{Force: force, DryRun: f.dryRun})
+				r.Migration, err = m.Finish(ctx)
 				return err
 			})
 		})
-	cmd.Flags().BoolVar(&force, "force", false, "finish even if that cuts off clients of the old servers, or an old server leads")
+	cmd.Flags().BoolVar(&f.options.Force, "force", false, "finish even if that cuts off clients of the old servers, or an old server leads")
 	return cmd
 }

@@ -1,7 +1,6 @@
 package cutover
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -10,95 +9,75 @@ import (
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/vfs"
 )
-
-// FilesOptions say which files a rollback writes.
-type FilesOptions struct {
-	FS       vfs.FS          // that has Dir; nil: the machine's
-	Dir      string          // empty, absent, or the output of an earlier attempt
-	Version  migrate.Version // of the ZooKeeper that will start on them
-	NoDigest bool            // for a ZooKeeper with digest.enabled=false
-	Gone     Gone            // servers that can't be asked whether they run
-	DryRun   bool
-}
 
 // BackByFiles has the ensemble stop serving, and writes the files from which stock ZooKeepers start. It returns none
 // after a dry run, or if ZooKeeper has already taken over from the files in the directory.
-func (m *Migration) BackByFiles(ctx context.Context, o FilesOptions) (*migrate.Exported, error) {
-	o.FS = cmp.Or(o.FS, vfs.OS())
-	done, err := (&exporter{m, o, exportDir{o}}).run(ctx)
-	return result(ctx, m, o.DryRun, done, err)
+func (m *Migration) BackByFiles(ctx context.Context) (*migrate.Exported, error) {
+	return result(ctx, m, m.rollBackByFiles)
 }
 
-// exporter is one call of BackByFiles.
-type exporter struct {
-	*Migration
-	FilesOptions
-	dir exportDir
-}
-
-func (e *exporter) run(ctx context.Context) (*migrate.Exported, error) {
-	earlier, err := e.dir.inspect()
+func (m *Migration) rollBackByFiles(ctx context.Context) (*migrate.Exported, error) {
+	earlier, err := m.Files.inspect()
 	if err != nil {
 		return nil, err
 	}
-	s, err := e.statusAfterCutover(ctx)
+	s, err := m.statusAfterCutover(ctx)
 	if err == nil {
-		err = e.Gone.check(oldLines(s), true)
+		err = m.Gone.check(oldLines(s), true)
 	}
 	switch {
 	case err != nil:
 		return nil, err
 	case s.State == "following" && earlier != nil && !isPending(s) && !isCuttingOver(s):
-		e.sayf("the rollback is already done: ZooKeeper is the source of truth")
+		m.sayf("the rollback is already done: ZooKeeper is the source of truth")
 		return nil, nil
 	case s.State == "following" && !isPending(s):
 		return nil, outOfOrder("there is nothing to roll back", s, s.Next())
 	case earlier != nil && (s.State != "returned" || earlier.Zxid != parseZxid(s.Zxid)):
-		return nil, usagef("--by-files %q has the files of an earlier rollback, which lack later writes; specify another directory", e.Dir)
+		return nil, usagef("--by-files %q has the files of an earlier rollback, which lack later writes; specify another directory", m.Files.Dir)
 	case earlier != nil:
-		e.sayf("the files are already complete")
+		m.sayf("the files are already complete")
 		return earlier, nil
 	}
-	if err := e.check(ctx, s); err != nil {
+	if err := m.checkExport(ctx, s); err != nil {
 		return nil, err
 	}
-	if e.DryRun {
-		e.endDryRun("write a backup, stop all service, and write the files")
+	if m.DryRun {
+		m.endDryRun("write a backup, stop all service, and write the files")
 		return nil, nil
 	}
 	if s.State != "returned" {
-		if s, err = e.stop(ctx, s); err != nil {
+		if s, err = m.stopForExport(ctx, s); err != nil {
 			return nil, err
 		}
 	}
-	return e.export(ctx, s)
+	return m.export(ctx, s)
 }
 
-// check runs the preflight checks.
-func (e *exporter) check(ctx context.Context, s *adminserver.Migration) error {
+// checkExport runs the preflight checks.
+func (m *Migration) checkExport(ctx context.Context, s *adminserver.Migration) error {
 	f := &findings{}
-	e.checkBackups(f)
+	m.checkBackups(f)
 	checkKeeperExtensions(f, s)
-	if err := e.dir.checkWritable(); err != nil {
-		f.errorf("specify another directory", "--by-files %s can't be written: %v", e.Dir, err)
+	if err := m.Files.checkWritable(); err != nil {
+		f.errorf("specify another directory", "--by-files %s can't be written: %v", m.Files.Dir, err)
 	}
 	switch {
 	case s.State == "returned":
 	case s.Servers == "" && s.Former != "":
-		checkFormerStopped(f, e.look(ctx, &adminserver.Migration{Servers: s.Former}, ""))
+		checkFormerStopped(f, m.look(ctx, &adminserver.Migration{Servers: s.Former}, ""))
 	default:
-		checkAllStopped(f, e.look(ctx, s, e.Gone))
+		checkAllStopped(f, m.look(ctx, s, m.Gone))
 	}
 	if s.State != "returned" && s.CanFollow {
-		r, err := e.callRoll(ctx, s)
+		r, err := m.callRoll(ctx, s)
 		if err != nil {
 			return err
 		}
 		checkProvable(f, s, r)
 	}
-	return e.verdict(ctx, f)
+	return m.verdict(ctx, f)
 }
 
 // checkAllStopped reports the old servers that may still serve their own data.
@@ -129,31 +108,31 @@ func checkFormerStopped(f *findings, servers oldServers) {
 	}
 }
 
-// stop writes a backup, and has the ensemble stop serving.
-func (e *exporter) stop(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
-	size, err := e.backUp(ctx, s)
+// stopForExport writes a backup, and has the ensemble stop serving.
+func (m *Migration) stopForExport(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
+	size, err := m.backUp(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	if err := e.dir.checkSpace(size * int64(max(1, len(s.Members)))); err != nil {
+	if err := m.Files.checkSpace(size * int64(max(1, len(s.Members)))); err != nil {
 		return nil, err
 	}
-	switch s.State { // check has seen all old servers stopped, so the ensemble may lead
+	switch s.State { // checkExport has seen all old servers stopped, so the ensemble may lead
 	case "elected":
-		_, err = e.step(ctx, "/switch", switchQuery(electionWait, Gone(joinIDs(oldLines(s).IDs()))), isLeading)
+		_, err = m.step(ctx, "/switch", switchQuery(electionWait, Gone(joinIDs(oldLines(s).IDs()))), isLeading)
 	case "following": // a rollback by reconfig is pending
-		_, err = e.step(ctx, "/lead", nil, isLeading)
+		_, err = m.step(ctx, "/lead", nil, isLeading)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return e.stopServing(ctx)
+	return m.stopServing(ctx)
 }
 
 // export writes the final state, whose zxid s has, to the backup and to the files.
-func (e *exporter) export(ctx context.Context, s *adminserver.Migration) (*migrate.Exported, error) {
+func (m *Migration) export(ctx context.Context, s *adminserver.Migration) (*migrate.Exported, error) {
 	var t *tree.Tree
-	err := e.saveBackup(ctx, s, func(from Member, w io.Writer) (err error) {
+	err := m.saveBackup(ctx, s, func(from Member, w io.Writer) (err error) {
 		if t, err = readState(ctx, from, w); err == nil && t.LastZxid() != parseZxid(s.Zxid) {
 			err = fmt.Errorf("it ends with transaction 0x%x instead of %s", t.LastZxid(), s.Zxid)
 		}
@@ -162,7 +141,7 @@ func (e *exporter) export(ctx context.Context, s *adminserver.Migration) (*migra
 	if err != nil {
 		return nil, err
 	}
-	return e.dir.write(t)
+	return m.Files.write(t)
 }
 
 // readState loads a member's backup, and copies it to w on the way.

@@ -63,7 +63,7 @@ func backupAt(t *testing.T, zxid int64) []byte {
 func byFiles(w *world, dir string) command {
 	return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) {
 		version, _ := migrate.ParseVersion("3.8.0")
-		done, err := m.BackByFiles(ctx, FilesOptions{FS: w.fs, Dir: dir, Version: version, DryRun: w.dryRun})
+		done, err := m.with(Options{Files: ExportDir{FS: w.fs, Dir: dir, Version: version}, DryRun: w.dryRun}).BackByFiles(ctx)
 		if done == nil {
 			return nil, err
 		}

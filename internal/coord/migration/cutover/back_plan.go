@@ -26,18 +26,18 @@ func (p plan) String() string {
 }
 
 // plan chooses the method, and runs the preflight checks for it.
-func (b *rollback) plan(ctx context.Context, s *adminserver.Migration) (plan, error) {
-	r, err := b.callRoll(ctx, s)
+func (m *Migration) plan(ctx context.Context, s *adminserver.Migration) (plan, error) {
+	r, err := m.callRoll(ctx, s)
 	if err != nil {
 		return plan{}, err
 	}
-	f, servers := &findings{}, b.look(ctx, s, b.Gone)
+	f, servers := &findings{}, m.look(ctx, s, m.Gone)
 	p := plan{restart: needsRestart(s, servers, r)}
 	p.heirs = servers.where(func(z oldServer) bool { return z.isAtLeast(firstReconfigRollback) }).asGone()
 	r.check(f, preflight.Warning)
-	b.checkStandby(f, s, servers)
-	b.checkRestart(f, p, servers)
-	b.checkBackups(f)
+	m.checkStandby(f, s, servers)
+	m.checkRestart(f, p, servers)
+	m.checkBackups(f)
 	checkKeeperExtensions(f, s)
 	checkProvable(f, s, r)
 	for _, n := range r.servers {
@@ -45,10 +45,10 @@ func (b *rollback) plan(ctx context.Context, s *adminserver.Migration) (plan, er
 			f.errorf(addFollow, "new server %v runs without --follow (follow)", n)
 		}
 	}
-	if _, err := b.askMembers(ctx, f, r, "back", servers.where(func(z oldServer) bool { return !z.runs() }).asGone()); err != nil {
+	if _, err := m.askMembers(ctx, f, r, "back", servers.where(func(z oldServer) bool { return !z.runs() }).asGone()); err != nil {
 		return plan{}, err
 	}
-	return p, b.verdict(ctx, f)
+	return p, m.verdict(ctx, f)
 }
 
 // needsRestart says why ZooKeeper's servers must be restarted to lead; "" if they need not. One that runs and does not
@@ -85,15 +85,15 @@ func checkProvable(f *findings, s *adminserver.Migration, r roster) {
 }
 
 // checkStandby tests that a quorum of the old servers has the ensemble's data.
-func (b *rollback) checkStandby(f *findings, s *adminserver.Migration, servers oldServers) {
+func (m *Migration) checkStandby(f *findings, s *adminserver.Migration, servers oldServers) {
 	lines := oldLines(s)
-	if n := len(standbyVoters(s, b.Gone)); !isQuorum(n, lines) {
+	if n := len(standbyVoters(s, m.Gone)); !isQuorum(n, lines) {
 		f.errorf(`start them as a standby ("gopherwood migrate status" says how), or roll back with --by-files`,
 			"%d of ZooKeeper's %d voters are in sync as a standby, and a rollback needs a quorum", n, len(lines.Voters()))
 	}
 	for _, z := range servers {
 		switch {
-		case b.Gone.has(z.ID) && z.runs():
+		case m.Gone.has(z.ID) && z.runs():
 			f.errorf("stop it, or remove it from --gone", "old server %v is declared gone, but it runs", z)
 		case z.votes() && !z.standby:
 			f.errorf("stop it first", "old server %v is part of a second ensemble (%s), with data of its own", z, z.mode)
@@ -101,7 +101,7 @@ func (b *rollback) checkStandby(f *findings, s *adminserver.Migration, servers o
 			f.warnf("", "old server %v is not a standby, so ZooKeeper has less redundancy after the rollback", z)
 		}
 	}
-	for _, c := range b.Configs {
+	for _, c := range m.Configs {
 		if c.skipsObserverLog() {
 			f.errorf("roll back with --by-files", noLogWarning, c.Name)
 		}
@@ -109,23 +109,23 @@ func (b *rollback) checkStandby(f *findings, s *adminserver.Migration, servers o
 }
 
 // checkRestart tests that somebody can restart the old servers, if the plan needs that.
-func (b *rollback) checkRestart(f *findings, p plan, servers oldServers) {
+func (m *Migration) checkRestart(f *findings, p plan, servers oldServers) {
 	if p.restart == "" {
 		return
 	}
-	if b.Stop == nil && !b.ByHand {
+	if m.Stop == nil && !m.ByHand {
 		f.errorf("pass --stop-command and --start-command, or --by-hand to restart them yourself when told to",
 			"this rollback stops all service until the old servers are restarted, because %s", p.restart)
 	}
-	if len(b.Configs) == 0 {
+	if len(m.Configs) == 0 {
 		f.unverifiedf(giveConfigs, "whether the old servers have written their data to disk: with syncEnabled=false they have not")
 	}
-	b.checkHooks(f, servers)
+	m.checkHooks(f, servers)
 }
 
 // checkHooks reports the servers for which a hook would probably fail halfway.
-func (b *rollback) checkHooks(f *findings, servers oldServers) {
-	if b.Stop == nil {
+func (m *Migration) checkHooks(f *findings, servers oldServers) {
+	if m.Stop == nil {
 		return
 	}
 	f.unverifiedf("", "whether --stop-command and --start-command work")

@@ -17,66 +17,66 @@ func (m *Migration) stopServing(ctx context.Context) (*adminserver.Migration, er
 }
 
 // byRestart stops serving, and restarts ZooKeeper's servers with their original configuration.
-func (b *rollback) byRestart(ctx context.Context) (*adminserver.Migration, error) {
-	s, err := b.stopServing(ctx)
+func (m *Migration) byRestart(ctx context.Context) (*adminserver.Migration, error) {
+	s, err := m.stopServing(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := b.awaitCaughtUp(ctx); err != nil {
+	if err := m.awaitCaughtUp(ctx); err != nil {
 		return nil, err
 	}
 	flushed := time.Now().Add(flushWait)
-	if _, err := b.backUp(ctx, s); err != nil {
+	if _, err := m.backUp(ctx, s); err != nil {
 		if !s.Provable || ctx.Err() != nil {
 			return nil, err
 		}
-		b.sayf("warning: the backup lacks the last writes (%v); this ensemble keeps them until ZooKeeper has proved that it has them", err)
+		m.sayf("warning: the backup lacks the last writes (%v); this ensemble keeps them until ZooKeeper has proved that it has them", err)
 	}
 	if !concurrent.Sleep(ctx, time.Until(flushed)) {
 		return nil, ctx.Err()
 	}
-	return b.restart(ctx, s, b.look(ctx, s, b.Gone))
+	return m.restart(ctx, s, m.look(ctx, s, m.Gone))
 }
 
 // resumeRestart continues a rollback that has stopped serving.
-func (b *rollback) resumeRestart(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
-	servers := b.lookAfterElection(ctx, s)
+func (m *Migration) resumeRestart(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
+	servers := m.lookAfterElection(ctx, s)
 	tookOver, standingBy := len(servers.where(oldServer.votes)) > 0, servers.haveQuorum(func(z oldServer) bool { return z.standby })
 	f := &findings{}
-	b.checkBackups(f)
-	b.checkHooks(f, servers)
+	m.checkBackups(f)
+	m.checkHooks(f, servers)
 	switch {
-	case tookOver || standingBy || hadLastTransaction(s, b.Gone):
-	case b.Start != nil: // they would accept writes until the undo, which discards them
+	case tookOver || standingBy || hadLastTransaction(s, m.Gone):
+	case m.Start != nil: // they would accept writes until the undo, which discards them
 		f.errorf(`keep them stopped, and use "gopherwood migrate back --by-files", or "--undo" to serve here again`,
 			"no quorum of the old servers is known to have the last transaction, so they must not start on their own data")
 	default:
 		f.unverifiedf("if they were stopped before the rollback began, or need the files of --by-files, do not start them on their own data",
 			"whether the old servers have the last transaction: no quorum of them is a standby any more")
 	}
-	proceed, err := b.decide(ctx, f, b.DryRun, "write a backup, and resume the restart of the old servers")
+	proceed, err := m.decide(ctx, f, "write a backup, and resume the restart of the old servers")
 	if !proceed {
 		return nil, err
 	}
-	b.sayf("resuming the rollback")
-	if _, err := b.backUp(ctx, s); err != nil && !tookOver { // else the state has moved on, and is ZooKeeper's
+	m.sayf("resuming the rollback")
+	if _, err := m.backUp(ctx, s); err != nil && !tookOver { // else the state has moved on, and is ZooKeeper's
 		return nil, err
 	}
 	if standingBy {
-		if err := b.awaitCaughtUp(ctx); err != nil {
+		if err := m.awaitCaughtUp(ctx); err != nil {
 			return nil, err
 		}
 	}
 	if !tookOver && !concurrent.Sleep(ctx, flushWait) {
 		return nil, ctx.Err()
 	}
-	return b.restart(ctx, s, b.look(ctx, s, b.Gone))
+	return m.restart(ctx, s, m.look(ctx, s, m.Gone))
 }
 
 // lookAfterElection is look, after a quorum that has been restarted has had the time to elect a leader.
-func (b *rollback) lookAfterElection(ctx context.Context, s *adminserver.Migration) oldServers {
+func (m *Migration) lookAfterElection(ctx context.Context, s *adminserver.Migration) oldServers {
 	for until := time.Now().Add(electionWait); ; {
-		servers := b.look(ctx, s, b.Gone)
+		servers := m.look(ctx, s, m.Gone)
 		if !servers.haveQuorum(oldServer.isElecting) || time.Now().After(until) ||
 			!concurrent.Sleep(ctx, electionPollInterval) {
 			return servers
@@ -101,16 +101,16 @@ func hadLastTransaction(s *adminserver.Migration, gone Gone) bool {
 }
 
 // awaitCaughtUp waits until a quorum of the standby servers has the leader's last transaction.
-func (b *rollback) awaitCaughtUp(ctx context.Context) error {
+func (m *Migration) awaitCaughtUp(ctx context.Context) error {
 	n := 0
-	_, err := b.await(ctx, func(s *adminserver.Migration) bool {
+	_, err := m.await(ctx, func(s *adminserver.Migration) bool {
 		n = 0
-		for _, z := range standbyVoters(s, b.Gone) {
+		for _, z := range standbyVoters(s, m.Gone) {
 			if hasLast(s, z) {
 				n++
 			}
 		}
-		return isQuorum(n, oldLines(s)) || hadLastTransaction(s, b.Gone) // an interrupted stop command may still take effect
+		return isQuorum(n, oldLines(s)) || hadLastTransaction(s, m.Gone) // an interrupted stop command may still take effect
 	})
 	if err != nil {
 		return fmt.Errorf("waiting for a quorum of the old servers to get the last transaction, which only %d have (--by-files needs none): %w", n, err)
@@ -119,26 +119,26 @@ func (b *rollback) awaitCaughtUp(ctx context.Context) error {
 }
 
 // restart restarts the servers that have not taken over yet, and waits until the ensemble follows them.
-func (b *rollback) restart(ctx context.Context, s *adminserver.Migration, servers oldServers) (*adminserver.Migration, error) {
+func (m *Migration) restart(ctx context.Context, s *adminserver.Migration, servers oldServers) (*adminserver.Migration, error) {
 	tookOver := len(servers.where(oldServer.votes)) > 0
 	rest := servers.where(func(z oldServer) bool { return !z.gone && (!tookOver || z.standby && !z.votes() || z.down) })
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case b.Stop == nil && !tookOver:
-		b.sayf("The old servers can take over now. Stop all of them; then start each with these lines in place of its server.N lines:\n%s", indent(originalLines(s)))
+	case m.Stop == nil && !tookOver:
+		m.sayf("The old servers can take over now. Stop all of them; then start each with these lines in place of its server.N lines:\n%s", indent(originalLines(s)))
 		fallthrough
-	case b.Stop == nil:
-		return b.awaitZooKeeper(ctx)
+	case m.Stop == nil:
+		return m.awaitZooKeeper(ctx)
 	}
-	if err := b.stopServers(ctx, s, rest); err != nil { // a server that is still a standby would make the others one again
+	if err := m.stopServers(ctx, s, rest); err != nil { // a server that is still a standby would make the others one again
 		return nil, err
 	}
-	started, failed := b.startAll(ctx, s, rest)
+	started, failed := m.startOriginal(ctx, s, rest)
 	if failed != nil && !tookOver && !servers.haveQuorum(func(z oldServer) bool { return started.has(z.ID) }) {
 		return nil, failed
 	}
-	s, err := b.awaitZooKeeper(ctx)
+	s, err := m.awaitZooKeeper(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -147,20 +147,20 @@ func (b *rollback) restart(ctx context.Context, s *adminserver.Migration, server
 
 func hookEnv(s *adminserver.Migration) string { return "ZK_SERVERS=" + originalLines(s) }
 
-func (b *rollback) stopServers(ctx context.Context, s *adminserver.Migration, servers oldServers) error {
-	if err := b.stopAll(ctx, b.Stop, servers, hookEnv(s)); err != nil {
+func (m *Migration) stopServers(ctx context.Context, s *adminserver.Migration, servers oldServers) error {
+	if err := m.stopAll(ctx, m.Stop, servers, hookEnv(s)); err != nil {
 		return err
 	}
-	return b.awaitStopped(ctx, servers)
+	return m.awaitStopped(ctx, servers)
 }
 
-// startAll runs the start hook for each server. One that fails keeps no other from starting: a quorum restores service.
-func (b *rollback) startAll(ctx context.Context, s *adminserver.Migration, servers oldServers) (started Gone, err error) {
+// startOriginal runs the start hook for each server. One that fails keeps no other from starting: a quorum restores service.
+func (m *Migration) startOriginal(ctx context.Context, s *adminserver.Migration, servers oldServers) (started Gone, err error) {
 	for _, z := range servers {
 		if ctx.Err() != nil {
 			return started, ctx.Err()
 		}
-		if e := b.Start(ctx, z.Line, hookEnv(s)); e != nil {
+		if e := m.Start(ctx, z.Line, hookEnv(s)); e != nil {
 			err = errors.Join(err, fmt.Errorf("starting server %d failed: %w", z.ID, e))
 		} else {
 			started = started.with(z.ID)

@@ -13,12 +13,12 @@ func backTo(voters int, version string) method {
 	return method{
 		goal:    "following",
 		world:   func(t *testing.T) *world { return leading(t, voters, version) },
-		command: func(w *world) command { return back(BackOptions{Stop: w.stop, Start: w.start, DryRun: w.dryRun}) },
+		command: func(w *world) command { return back(Options{Stop: w.stop, Start: w.start, DryRun: w.dryRun}) },
 	}
 }
 
-func back(o BackOptions) command {
-	return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) { return m.Back(ctx, o) }
+func back(o Options) command {
+	return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) { return m.with(o).Back(ctx) }
 }
 
 // setLags gives each server its lag, from server 1 on.
@@ -112,7 +112,7 @@ func TestBackByRestart(t *testing.T) {
 
 func TestBackByHand(t *testing.T) {
 	m := backTo(3, "3.8.0")
-	m.command = func(*world) command { return back(BackOptions{ByHand: true}) }
+	m.command = func(*world) command { return back(Options{ByHand: true}) }
 	m.test(t, []scenario{{
 		name: "normal", sweep: true, prepare: setLags(never, 2*time.Second, 0), actions: "/back", state: "following",
 		output: []string{"  server.1=zk1:2888:3888:participant", "  server.3=zk3:2888:3888:participant"},
@@ -161,7 +161,7 @@ func TestBackLeavesGoneServers(t *testing.T) {
 	m := backTo(3, "3.8.0")
 	lost := func(w *world) { w.server(2).up, w.server(2).unreachable = false, true }
 	m.test(t, []scenario{{name: "not declared", prepare: lost, state: "leading", refused: true, errText: "--gone 2"}})
-	m.command = func(w *world) command { return back(BackOptions{Stop: w.stop, Start: w.start, Gone: "2"}) }
+	m.command = func(w *world) command { return back(Options{Stop: w.stop, Start: w.start, Gone: "2"}) }
 	m.test(t, []scenario{
 		{name: "declared", prepare: lost, actions: "/back, stop 1, stop 3, start 1, start 3", state: "following"},
 		{name: "declared, but it runs", state: "leading", refused: true, errText: "declared gone"},
@@ -170,7 +170,7 @@ func TestBackLeavesGoneServers(t *testing.T) {
 
 func TestBareBackStopsNoService(t *testing.T) {
 	m := backTo(3, "3.9.5")
-	m.command = func(*world) command { return back(BackOptions{}) }
+	m.command = func(*world) command { return back(Options{}) }
 	m.test(t, []scenario{
 		{name: "too old", prepare: func(w *world) { w.server(1).version = "3.8.0" }, state: "leading", refused: true, errText: "--by-hand"},
 		{name: "not provable", prepare: func(w *world) { w.provable, w.members[2].down = false, true }, state: "leading", refused: true, errText: "all new servers up"},
@@ -188,7 +188,7 @@ func TestBackToStaleZooKeeper(t *testing.T) {
 		name: "not without proof that it is stale", prepare: func(w *world) { w.lacksData, w.provable = true, false },
 		actions: "/back, " + restartThree, state: "returned", errText: "If ZooKeeper has all data",
 	}})
-	m.command = func(*world) command { return back(BackOptions{ByHand: true}) }
+	m.command = func(*world) command { return back(Options{ByHand: true}) }
 	m.test(t, []scenario{{name: "by hand", prepare: lacksData, actions: "/back", state: "returned", errText: "--undo"}})
 }
 

@@ -21,6 +21,24 @@ type Migration struct {
 	Out       io.Writer // progress, preflight findings, and instructions for the operator
 	// OnFindings, if set, also gets the preflight findings that are printed to Out.
 	OnFindings func([]preflight.Finding)
+	Options
+}
+
+// Options say how a command does its work. Each command ignores those that are for another.
+type Options struct {
+	DryRun  bool
+	Gone    Gone              // servers that are certainly not running, and are neither stopped nor started
+	Configs []ZooKeeperConfig // of the old servers, as far as the operator has given them
+	// Stop and Start are for Switch with ByStopping, where Start undoes Stop after a cutover that certainly failed, and
+	// for Back, where they get the original server.N lines as ZK_SERVERS.
+	Stop, Start Hook
+
+	ByStopping bool          // Switch stops ZooKeeper's servers instead of sending a reconfig
+	Log        string        // for that, the dataDir or zoo.cfg of a standalone ZooKeeper
+	Timeout    time.Duration // for that, how long the servers may take to stop
+	ByHand     bool          // Back tells the operator to restart the servers, if that is needed and there are no hooks
+	Force      bool          // Finish goes on even if that disconnects clients, or an old server leads
+	Files      ExportDir     // what BackByFiles writes
 }
 
 // Ensemble is the admin API of the Gopherwood servers. After an error a step may have been taken or not.

@@ -49,9 +49,10 @@ func outOfOrder(what string, s *adminserver.Migration, next string) error {
 	return &finalError{fmt.Sprintf("%s: %s. Next: %s", what, describe(s), next), []error{ErrRefused, ErrOutOfOrder}}
 }
 
-// result is what a command returns: nothing after a dry run, and an error as conclude words it.
-func result[T any](ctx context.Context, m *Migration, dryRun bool, v *T, err error) (*T, error) {
-	if err != nil || dryRun {
+// result runs a command. It returns nothing after a dry run, and an error as conclude words it.
+func result[T any](ctx context.Context, m *Migration, command func(context.Context) (*T, error)) (*T, error) {
+	v, err := command(ctx)
+	if err != nil || m.DryRun {
 		return nil, m.conclude(ctx, err)
 	}
 	return v, nil

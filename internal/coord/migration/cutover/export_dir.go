@@ -25,14 +25,19 @@ type manifest struct {
 	Files  *migrate.Exported `json:"files,omitempty"` // with relative Dirs; nil while they are incomplete
 }
 
-// exportDir is the directory of a rollback by files.
-type exportDir struct{ FilesOptions }
+// ExportDir is the directory of a rollback by files.
+type ExportDir struct {
+	FS       vfs.FS          // that has Dir
+	Dir      string          // empty, absent, or the output of an earlier attempt
+	Version  migrate.Version // of the ZooKeeper that will start on the files
+	NoDigest bool            // for a ZooKeeper with digest.enabled=false
+}
 
 // format tells the exports of one state apart.
-func (d exportDir) format() string { return fmt.Sprintf("%v, digest %v", d.Version, !d.NoDigest) }
+func (d ExportDir) format() string { return fmt.Sprintf("%v, digest %v", d.Version, !d.NoDigest) }
 
 // inspect returns the complete export that the directory has, or nil if one can be written there.
-func (d exportDir) inspect() (*migrate.Exported, error) {
+func (d ExportDir) inspect() (*migrate.Exported, error) {
 	names, err := withoutManifest{d.FS}.List(d.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, usagef("--by-files: %w", err)
@@ -55,7 +60,7 @@ func (d exportDir) inspect() (*migrate.Exported, error) {
 }
 
 // resolve completes m.Files, and reports whether their snapshots are still there.
-func (d exportDir) resolve(m *manifest) bool {
+func (d ExportDir) resolve(m *manifest) bool {
 	m.Files.Zxid = m.Zxid
 	for i, name := range m.Files.Dirs {
 		m.Files.Dirs[i] = filepath.Join(d.Dir, name)
@@ -74,7 +79,7 @@ var (
 
 // leftovers are the paths of an incomplete export, each before its directory. It fails if there is anything else, such
 // as the log of a ZooKeeper that has been started there.
-func (d exportDir) leftovers(dir string) (paths []string, err error) {
+func (d ExportDir) leftovers(dir string) (paths []string, err error) {
 	names, err := withoutManifest{d.FS}.List(dir)
 	if err != nil {
 		return nil, err
@@ -99,7 +104,7 @@ func (d exportDir) leftovers(dir string) (paths []string, err error) {
 }
 
 // nearest is the directory, or its closest ancestor that exists.
-func (d exportDir) nearest() string {
+func (d ExportDir) nearest() string {
 	for dir := filepath.Clean(d.Dir); ; dir = filepath.Dir(dir) {
 		if _, err := d.FS.List(dir); !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
 			return dir
@@ -108,7 +113,7 @@ func (d exportDir) nearest() string {
 }
 
 // checkWritable leaves nothing behind.
-func (d exportDir) checkWritable() error {
+func (d ExportDir) checkWritable() error {
 	name := filepath.Join(d.nearest(), manifestName+".probe")
 	f, err := d.FS.Create(name)
 	if err != nil {
@@ -119,7 +124,7 @@ func (d exportDir) checkWritable() error {
 }
 
 // checkSpace refuses a file system that is known to have less than size bytes free.
-func (d exportDir) checkSpace(size int64) error {
+func (d ExportDir) checkSpace(size int64) error {
 	if free, err := d.FS.Free(d.nearest()); err == nil && free < uint64(size) {
 		return refusef("--by-files %s has %d bytes free, and the files need about %d; specify another directory", d.Dir, free, size)
 	}
@@ -127,7 +132,7 @@ func (d exportDir) checkSpace(size int64) error {
 }
 
 // write replaces an incomplete export, if there is one, by that of t.
-func (d exportDir) write(t *tree.Tree) (*migrate.Exported, error) {
+func (d ExportDir) write(t *tree.Tree) (*migrate.Exported, error) {
 	if err := d.prepare(); err != nil {
 		return nil, err
 	}
@@ -144,7 +149,7 @@ func (d exportDir) write(t *tree.Tree) (*migrate.Exported, error) {
 	return done, d.writeManifest(manifest{d.format(), done.Zxid, &relative})
 }
 
-func (d exportDir) prepare() error {
+func (d ExportDir) prepare() error {
 	if err := d.FS.MkdirAll(d.Dir); err != nil {
 		return err
 	}
@@ -161,7 +166,7 @@ func (d exportDir) prepare() error {
 	return err
 }
 
-func (d exportDir) writeManifest(m manifest) error {
+func (d ExportDir) writeManifest(m manifest) error {
 	data, err := json.Marshal(m)
 	if err != nil {
 		return err

@@ -87,10 +87,10 @@ func (m *Migration) endDryRun(format string, args ...any) {
 }
 
 // decide gives the verdict, and reports whether the command goes on. A dry run ends here, and says what would follow.
-func (m *Migration) decide(ctx context.Context, f *findings, dryRun bool, next string) (proceed bool, err error) {
+func (m *Migration) decide(ctx context.Context, f *findings, next string) (proceed bool, err error) {
 	err = m.verdict(ctx, f)
-	if err == nil && dryRun {
+	if err == nil && m.DryRun {
 		m.endDryRun("%s", next)
 	}
-	return err == nil && !dryRun, err
+	return err == nil && !m.DryRun, err
 }

@@ -8,21 +8,14 @@ import (
 	"gopherwood/internal/coord/migration/preflight"
 )
 
-// FinishOptions say how to end a migration.
-type FinishOptions struct {
-	Force  bool // even if that disconnects clients, or an old server leads
-	DryRun bool
-}
-
 // Finish releases the standby servers, and returns the ensemble's status then. A dry run returns no status.
-func (m *Migration) Finish(ctx context.Context, o FinishOptions) (*adminserver.Migration, error) {
-	s, err := m.finish(ctx, o)
-	return result(ctx, m, o.DryRun, s, err)
+func (m *Migration) Finish(ctx context.Context) (*adminserver.Migration, error) {
+	return result(ctx, m, m.finish)
 }
 
 func isFinished(s *adminserver.Migration) bool { return isLeading(s) && !s.MayFollow }
 
-func (m *Migration) finish(ctx context.Context, o FinishOptions) (*adminserver.Migration, error) {
+func (m *Migration) finish(ctx context.Context) (*adminserver.Migration, error) {
 	s, err := m.leaderStatus(ctx)
 	switch {
 	case err != nil:
@@ -34,8 +27,8 @@ func (m *Migration) finish(ctx context.Context, o FinishOptions) (*adminserver.M
 		return nil, outOfOrder("the migration can't be finished", s, s.Next())
 	}
 	f := &findings{}
-	checkFinish(f, s, m.look(ctx, s, ""), o.Force)
-	if proceed, err := m.decide(ctx, f, o.DryRun, "release the standby servers"); !proceed {
+	checkFinish(f, s, m.look(ctx, s, ""), m.Force)
+	if proceed, err := m.decide(ctx, f, "release the standby servers"); !proceed {
 		return nil, err
 	}
 	return m.step(ctx, "/finish", nil, isFinished)

@@ -22,10 +22,10 @@ var commands = []struct {
 	{"back --by-files", func(w *world) command { return byFiles(w, "/out") }},
 	{"back --undo", func(w *world) command {
 		return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) {
-			return m.Undo(ctx, UndoOptions{DryRun: w.dryRun})
+			return m.with(Options{DryRun: w.dryRun}).Undo(ctx)
 		}
 	}},
-	{"finish", func(w *world) command { return finish(FinishOptions{DryRun: w.dryRun}) }},
+	{"finish", func(w *world) command { return finish(Options{DryRun: w.dryRun}) }},
 }
 
 // row is a state, and for each command the state after it. "-" is a refusal, and "!" precedes the state after a failure.

@@ -53,12 +53,12 @@ func TestPreflight(t *testing.T) {
 	} {
 		for _, dry := range []bool{true, false} {
 			virtualtime.Test(t, func(t *testing.T) {
-				var o SwitchOptions
+				var o Options
 				if key, value, ok := strings.Cut(tc.config, "="); ok {
 					o.Configs = []ZooKeeperConfig{{"zoo.cfg", map[string]string{"reconfigEnabled": "true"}}}
 					o.Configs[0].Values[key] = value
 				}
-				w, err := switchWith(3, func(*world) SwitchOptions { return o }).play(t, scenario{prepare: func(w *world) {
+				w, err := switchWith(3, func(*world) Options { return o }).play(t, scenario{prepare: func(w *world) {
 					if w.dryRun = dry; tc.prepare != nil {
 						tc.prepare(w)
 					}
@@ -126,7 +126,7 @@ func TestParseGone(t *testing.T) {
 	}
 	for _, gone := range []Gone{"4", AllGone} {
 		virtualtime.Test(t, func(t *testing.T) {
-			if _, err := switchByStopping(3, func(o *SwitchOptions) { o.Gone = gone }).play(t, scenario{}, nil); !isUsage(err) {
+			if _, err := switchByStopping(3, func(o *Options) { o.Gone = gone }).play(t, scenario{}, nil); !isUsage(err) {
 				t.Errorf("--gone %s: %v", gone, err)
 			}
 		})

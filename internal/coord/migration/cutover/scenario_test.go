@@ -164,3 +164,9 @@ func wantLeftVote(t *testing.T, w *world) {
 		t.Error("the new servers are left joining")
 	}
 }
+
+// with returns a copy of m that has these options.
+func (m Migration) with(o Options) *Migration {
+	m.Options = o
+	return &m
+}

@@ -19,16 +19,16 @@ func electedCauses(s *adminserver.Migration) string {
 }
 
 // awaitLeading waits for the end of a cutover whose reconfig has been committed.
-func (c *switcher) awaitLeading(ctx context.Context) (*adminserver.Migration, error) {
+func (m *Migration) awaitLeading(ctx context.Context) (*adminserver.Migration, error) {
 	soon, cancel := context.WithTimeout(ctx, promiseWait)
 	defer cancel()
-	s, err := c.await(soon, isLeading)
+	s, err := m.await(soon, isLeading)
 	if err != nil && ctx.Err() == nil {
 		if s != nil && s.State == "elected" {
-			c.sayf("%s.\nStill waiting; %s", electedCauses(s), electedExits)
+			m.sayf("%s.\nStill waiting; %s", electedCauses(s), electedExits)
 		}
 		var later *adminserver.Migration
-		if later, err = c.await(ctx, isLeading); later != nil {
+		if later, err = m.await(ctx, isLeading); later != nil {
 			s = later
 		}
 	}
@@ -42,25 +42,25 @@ func (c *switcher) awaitLeading(ctx context.Context) (*adminserver.Migration, er
 }
 
 // fromElected completes a cutover by stopping the old servers, which have handed over and can't connect.
-func (c *switcher) fromElected(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
-	f, servers := &findings{}, c.look(ctx, s, c.Gone)
+func (m *Migration) fromElected(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
+	f, servers := &findings{}, m.look(ctx, s, m.Gone)
 	checkAnswers(f, servers.where(oldServer.mayRun))
-	if proceed, err := c.decide(ctx, f, c.DryRun, "have all old servers stopped, and take over"); !proceed {
+	if proceed, err := m.decide(ctx, f, "have all old servers stopped, and take over"); !proceed {
 		return nil, err
 	}
 	gone := servers.where(func(z oldServer) bool { return !z.mayRun() }).asGone()
 	running := servers.where(oldServer.mayRun)
-	s, err := c.takeOver(ctx, gone, func(*adminserver.Migration) oldServers {
-		if c.Stop == nil && len(running) > 0 {
-			c.sayf("stop ZooKeeper's server %v, in any order, and keep them stopped", running)
+	s, err := m.takeOver(ctx, gone, func(*adminserver.Migration) oldServers {
+		if m.Stop == nil && len(running) > 0 {
+			m.sayf("stop ZooKeeper's server %v, in any order, and keep them stopped", running)
 		}
 		return running
 	})
 	if err != nil {
 		var unknown error
-		if s, unknown = c.settle(ctx); unknown != nil || !isLeading(s) {
+		if s, unknown = m.settle(ctx); unknown != nil || !isLeading(s) {
 			return nil, err
 		}
 	}
-	return c.stopLeftovers(ctx, s)
+	return m.stopLeftovers(ctx, s)
 }

@@ -16,42 +16,42 @@ import (
 )
 
 // byReconfig has ZooKeeper hand over by a change of its own members.
-func (c *switcher) byReconfig(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
-	j := c.newJoin(s)
+func (m *Migration) byReconfig(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
+	j := m.newJoin(s)
 	defer j.release()
 	if !isLinked(s) || s.InDoubt {
 		var err error
-		if s, err = c.resumeReconfig(ctx, j, s); err != nil || c.DryRun || isLeading(s) {
+		if s, err = m.resumeReconfig(ctx, j, s); err != nil || m.DryRun || isLeading(s) {
 			return s, err
 		}
 	}
 	if s.Lines == "" {
 		return nil, refusef("a single new server has no quorum port, so it can't vote at ZooKeeper" + orByStopping)
 	}
-	h := &handover{switcher: c, join: j, from: s, joined: s.Joining}
-	if err := h.prepare(ctx); err != nil || c.DryRun {
+	h := &handover{Migration: m, join: j, from: s, joined: s.Joining}
+	if err := h.prepare(ctx); err != nil || m.DryRun {
 		return h.abandon(ctx, err)
 	}
-	c.sayf("%d new servers are ready to vote", len(h.roster.servers)+h.roster.hidden)
+	m.sayf("%d new servers are ready to vote", len(h.roster.servers)+h.roster.hidden)
 	if ctx.Err() != nil {
 		return h.abandon(ctx, ctx.Err())
 	}
 	reply := h.reconfigure(ctx)
 	switch {
 	case reply == nil:
-		return c.awaitLeading(ctx)
+		return m.awaitLeading(ctx)
 	case client.OutcomeUnknown(reply):
 		j.expectReconfig()
-		c.sayf("ZooKeeper closed the connection, as it may when it hands over; waiting for the outcome")
+		m.sayf("ZooKeeper closed the connection, as it may when it hands over; waiting for the outcome")
 	case ctx.Err() != nil:
 		return h.abandon(ctx, reply)
 	}
-	return c.outcome(ctx, j, reply)
+	return m.outcome(ctx, j, reply)
 }
 
 // handover is one attempt at a reconfig.
 type handover struct {
-	*switcher
+	*Migration
 	join   *join
 	from   *adminserver.Migration
 	joined bool // the new servers may be joining

@@ -13,19 +13,19 @@ import (
 )
 
 // switchWith is Switch from a ZooKeeper of so many voters.
-func switchWith(voters int, options func(w *world) SwitchOptions) method {
+func switchWith(voters int, options func(w *world) Options) method {
 	return method{
 		goal:  "leading",
 		world: func(t *testing.T) *world { return following(t, voters) },
 		command: func(w *world) command {
 			o := options(w)
 			o.DryRun = w.dryRun
-			return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) { return m.Switch(ctx, o) }
+			return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) { return m.with(o).Switch(ctx) }
 		},
 	}
 }
 
-var switchByReconfig = switchWith(3, func(*world) SwitchOptions { return SwitchOptions{} })
+var switchByReconfig = switchWith(3, func(*world) Options { return Options{} })
 
 func TestSwitchByReconfig(t *testing.T) {
 	switchByReconfig.test(t, []scenario{{

@@ -13,54 +13,54 @@ import (
 
 // fromStandalone takes over from a standalone ZooKeeper. That one commits until it stops, and what it had not sent by
 // then is only in its log.
-func (c *switcher) fromStandalone(ctx context.Context, s *adminserver.Migration, servers oldServers, voter member.Line) (*adminserver.Migration, error) {
-	zxid, err := c.checkLog(s)
+func (m *Migration) fromStandalone(ctx context.Context, s *adminserver.Migration, servers oldServers, voter member.Line) (*adminserver.Migration, error) {
+	zxid, err := m.checkLog(s)
 	if err == nil {
-		err = c.checkStopping(ctx, s, servers, true)
+		err = m.checkStopping(ctx, s, servers, true)
 	}
 	if err != nil {
 		return nil, err
 	}
 	server := servers.where(func(z oldServer) bool { return z.ID == voter.ID })
-	if c.Stop == nil || c.DryRun {
-		c.sayf("stop ZooKeeper's server %v, and keep it stopped", server)
+	if m.Stop == nil || m.DryRun {
+		m.sayf("stop ZooKeeper's server %v, and keep it stopped", server)
 	}
-	if c.DryRun {
-		c.endDryRun("take over once it is stopped")
+	if m.DryRun {
+		m.endDryRun("take over once it is stopped")
 		return nil, nil
 	}
-	s, why := c.stopAndSendRest(ctx, server, zxid)
+	s, why := m.stopAndSendRest(ctx, server, zxid)
 	if why != nil {
-		if s, err = c.recoverFrom(ctx, why, server); err != nil {
+		if s, err = m.recoverFrom(ctx, why, server); err != nil {
 			return nil, err
 		}
 	}
 	if !isLeading(s) {
 		return nil, errRestored(why)
 	}
-	return c.stopLeftovers(ctx, s)
+	return m.stopLeftovers(ctx, s)
 }
 
-func (c *switcher) stopAndSendRest(ctx context.Context, server oldServers, zxid int64) (*adminserver.Migration, error) {
-	if c.Stop != nil {
-		if err := c.stopAll(ctx, c.Stop, server.where(oldServer.mayRun)); err != nil {
+func (m *Migration) stopAndSendRest(ctx context.Context, server oldServers, zxid int64) (*adminserver.Migration, error) {
+	if m.Stop != nil {
+		if err := m.stopAll(ctx, m.Stop, server.where(oldServer.mayRun)); err != nil {
 			return nil, err
 		}
 	}
-	if err := c.awaitDown(ctx, server[0].Line); err != nil {
+	if err := m.awaitDown(ctx, server[0].Line); err != nil {
 		return nil, err
 	}
-	return c.sendRest(ctx, zxid)
+	return m.sendRest(ctx, zxid)
 }
 
 // checkLog returns the ensemble's last zxid, if the log reaches that far.
-func (c *switcher) checkLog(s *adminserver.Migration) (int64, error) {
-	if c.Log == "" {
+func (m *Migration) checkLog(s *adminserver.Migration) (int64, error) {
+	if m.Log == "" {
 		return 0, usagef("this ZooKeeper is a single server, so only its log has its last transactions: run the command where its files are, " +
 			`with --log DATADIR (or its zoo.cfg); or stop it and use "gopherwood migrate import"`)
 	}
 	zxid, last := parseZxid(s.Zxid), int64(0)
-	log, err := c.ZooKeeper.OpenLog(c.Log)
+	log, err := m.ZooKeeper.OpenLog(m.Log)
 	if err == nil {
 		last, err = log(zxid, io.Discard)
 	}
@@ -68,16 +68,16 @@ func (c *switcher) checkLog(s *adminserver.Migration) (int64, error) {
 	case err != nil:
 		return 0, &finalError{"--log: " + err.Error(), []error{err, ErrRefused}}
 	case last < zxid:
-		return 0, refusef("%s ends with transaction 0x%x, but this ensemble has followed ZooKeeper up to %s: pass that server's log", c.Log, last, s.Zxid)
+		return 0, refusef("%s ends with transaction 0x%x, but this ensemble has followed ZooKeeper up to %s: pass that server's log", m.Log, last, s.Zxid)
 	}
 	return zxid, nil
 }
 
 // awaitDown waits until a server has stopped.
-func (c *switcher) awaitDown(ctx context.Context, server member.Line) error {
-	for until := time.Now().Add(c.Timeout); !c.ZooKeeper.IsDown(server); {
+func (m *Migration) awaitDown(ctx context.Context, server member.Line) error {
+	for until := time.Now().Add(m.Timeout); !m.ZooKeeper.IsDown(server); {
 		if time.Now().After(until) {
-			return fmt.Errorf("ZooKeeper's server %d still runs after %v", server.ID, c.Timeout)
+			return fmt.Errorf("ZooKeeper's server %d still runs after %v", server.ID, m.Timeout)
 		}
 		if !concurrent.Sleep(ctx, downPollInterval) {
 			return fmt.Errorf("waiting for ZooKeeper's server %d to stop: %w", server.ID, ctx.Err())
@@ -87,12 +87,12 @@ func (c *switcher) awaitDown(ctx context.Context, server member.Line) error {
 }
 
 // sendRest sends the log from a zxid on to the leader, which takes over.
-func (c *switcher) sendRest(ctx context.Context, from int64) (*adminserver.Migration, error) {
-	log, err := c.ZooKeeper.OpenLog(c.Log) // there may be a new file
+func (m *Migration) sendRest(ctx context.Context, from int64) (*adminserver.Migration, error) {
+	log, err := m.ZooKeeper.OpenLog(m.Log) // there may be a new file
 	if err != nil {
 		return nil, err
 	}
-	return c.Ensemble.SendRest(ctx, func(w io.Writer) error {
+	return m.Ensemble.SendRest(ctx, func(w io.Writer) error {
 		_, err := log(from, w)
 		return err
 	})

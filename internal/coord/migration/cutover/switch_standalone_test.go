@@ -7,7 +7,7 @@ import (
 	"gopherwood/internal/platform/test/virtualtime"
 )
 
-func withLog(o *SwitchOptions) { o.Log = "/var/lib/zookeeper" }
+func withLog(o *Options) { o.Log = "/var/lib/zookeeper" }
 
 func TestSwitchFromStandalone(t *testing.T) {
 	switchByStopping(1, withLog).test(t, []scenario{

@@ -8,9 +8,9 @@ import (
 )
 
 // switchByStopping is Switch with both hooks, and with changes to these options.
-func switchByStopping(voters int, changes ...func(*SwitchOptions)) method {
-	return switchWith(voters, func(w *world) SwitchOptions {
-		o := SwitchOptions{ByStopping: true, Stop: w.stop, Start: w.start, Timeout: 5 * time.Second}
+func switchByStopping(voters int, changes ...func(*Options)) method {
+	return switchWith(voters, func(w *world) Options {
+		o := Options{ByStopping: true, Stop: w.stop, Start: w.start, Timeout: 5 * time.Second}
 		for _, change := range changes {
 			change(&o)
 		}
@@ -18,8 +18,8 @@ func switchByStopping(voters int, changes ...func(*SwitchOptions)) method {
 	})
 }
 
-func withoutHooks(o *SwitchOptions)     { o.Stop, o.Start = nil, nil }
-func withoutStartHook(o *SwitchOptions) { o.Start = nil }
+func withoutHooks(o *Options)     { o.Stop, o.Start = nil, nil }
+func withoutStartHook(o *Options) { o.Start = nil }
 
 func wantAllStopped(t *testing.T, w *world) {
 	for _, z := range w.servers {
@@ -61,7 +61,7 @@ func TestSwitchByStopping(t *testing.T) {
 		name: "by hand", sweep: true, actions: "/switch", state: "leading",
 		output: []string{"1 (zk1), then 2 (zk2)", "leave server 3 (zk3) running"},
 	}})
-	switchByStopping(3, func(o *SwitchOptions) { o.Gone = "1" }).test(t, []scenario{{
+	switchByStopping(3, func(o *Options) { o.Gone = "1" }).test(t, []scenario{{
 		name: "one is gone", sweep: true,
 		prepare: func(w *world) { w.server(1).up, w.server(1).unreachable = false, true },
 		actions: "/switch, stop 2, stop 3", state: "leading",

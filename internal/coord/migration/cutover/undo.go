@@ -6,23 +6,16 @@ import (
 	"gopherwood/internal/coord/admin/adminserver"
 )
 
-// UndoOptions say how to undo a rollback.
-type UndoOptions struct {
-	Gone   Gone // servers that can't be asked whether they run
-	DryRun bool
-}
-
 // Undo has an ensemble that stopped serving for a rollback serve again, unless a ZooKeeper may have taken over. A dry
 // run returns no status.
-func (m *Migration) Undo(ctx context.Context, o UndoOptions) (*adminserver.Migration, error) {
-	s, err := m.undo(ctx, o)
-	return result(ctx, m, o.DryRun, s, err)
+func (m *Migration) Undo(ctx context.Context) (*adminserver.Migration, error) {
+	return result(ctx, m, m.undo)
 }
 
-func (m *Migration) undo(ctx context.Context, o UndoOptions) (*adminserver.Migration, error) {
+func (m *Migration) undo(ctx context.Context) (*adminserver.Migration, error) {
 	s, err := m.leaderStatus(ctx)
 	if err == nil {
-		err = o.Gone.check(oldLines(s), true)
+		err = m.Gone.check(oldLines(s), true)
 	}
 	switch {
 	case err != nil:
@@ -34,9 +27,9 @@ func (m *Migration) undo(ctx context.Context, o UndoOptions) (*adminserver.Migra
 		return nil, outOfOrder("there is no rollback to undo", s, s.Next())
 	}
 	f := &findings{}
-	checkNobodyLeads(f, s, m.look(ctx, s, o.Gone), o.Gone)
+	checkNobodyLeads(f, s, m.look(ctx, s, m.Gone), m.Gone)
 	f.unverifiedf("", "whether ZooKeeper has accepted writes since the rollback began; undoing it discards those")
-	if proceed, err := m.decide(ctx, f, o.DryRun, "have this ensemble serve again"); !proceed {
+	if proceed, err := m.decide(ctx, f, "have this ensemble serve again"); !proceed {
 		return nil, err
 	}
 	return m.step(ctx, "/lead", nil, isLeading)

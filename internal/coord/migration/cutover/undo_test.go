@@ -13,7 +13,7 @@ func undoWith(gone Gone) method {
 		world: returned,
 		command: func(*world) command {
 			return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) {
-				return m.Undo(ctx, UndoOptions{Gone: gone})
+				return m.with(Options{Gone: gone}).Undo(ctx)
 			}
 		},
 	}
