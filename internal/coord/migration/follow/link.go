@@ -91,14 +91,8 @@ func (l *link) run() error {
 	l.f.unlink(l)
 	l.queue.close(l.e)
 	l.e.Notify(l.signal)
-	return errors.Join(failed, err, ignoreClosed(l.nc.Close()))
-}
-
-func ignoreClosed(err error) error {
-	if errors.Is(err, net.ErrClosed) {
-		return nil
-	}
-	return err
+	_ = l.nc.Close() // failed or err has the cause
+	return errors.Join(failed, err)
 }
 
 func (l *link) read() error {

@@ -22,7 +22,13 @@ func request(c *tree.Command) (op zk.OpCode, body []byte, err error) {
 		}
 		return zk.OpMulti, m.Append(nil), nil
 	case tree.KindWrite:
-		return write(&c.Ops[0])
+		switch o := &c.Ops[0]; o.Code {
+		case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpDelete, zk.OpCheck, zk.OpSetData:
+			return o.Code, wireOp(o).AppendRequest(nil), nil
+		case zk.OpSetACL:
+			return o.Code, (&wire.SetACLRequest{Path: o.Path, ACL: o.ACL, Version: o.Version}).Append(nil), nil
+		}
+		return 0, nil, fmt.Errorf("the operation %v cannot be forwarded to ZooKeeper", c.Ops[0].Code)
 	}
 	return 0, nil, fmt.Errorf("a command of kind %d cannot be forwarded to ZooKeeper", c.Kind)
 }
@@ -38,17 +44,6 @@ func toLegacy(c *tree.Command) bool {
 		}
 	}
 	return true
-}
-
-func write(o *tree.Op) (op zk.OpCode, body []byte, err error) {
-	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpDelete, zk.OpCheck, zk.OpSetData:
-		return o.Code, wireOp(o).AppendRequest(nil), nil
-	case zk.OpSetACL:
-		r := wire.SetACLRequest{Path: o.Path, ACL: o.ACL, Version: o.Version}
-		return o.Code, r.Append(nil), nil
-	}
-	return 0, nil, fmt.Errorf("the operation %v cannot be forwarded to ZooKeeper", o.Code)
 }
 
 func wireOp(o *tree.Op) *wire.Op {

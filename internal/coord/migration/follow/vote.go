@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/coord/migration/zab"
 	"gopherwood/internal/coord/migration/zkdata"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
@@ -31,7 +32,8 @@ type voter struct {
 	dec            zkdata.TxnDecoder
 	txn            tree.Txn
 	last           int64         // the last zxid received
-	epoch          int64         // of the leader
+	epoch          int64         // of the leader; 0 before NEWLEADER
+	config         string        // from NEWLEADER
 	pingedAt       time.Time     // when the last ping arrived
 	timeout        time.Duration // for reads
 	upToDate       bool          // UPTODATE has arrived: further proposals are new
@@ -42,7 +44,6 @@ type voter struct {
 
 	mu sync.Mutex
 	// guarded by mu
-	v       *zab.Voter
 	out     []byte
 	pending []pendingAck
 	closed  bool
@@ -104,16 +105,13 @@ func (f *Follower) state() (s tree.Following, zxid int64) {
 }
 
 func (v *voter) run(o zab.Options) error {
-	v.mu.Lock()
-	v.v = zab.JoinToVote(o, v)
-	v.mu.Unlock()
 	over := NewSignal()
 	v.e.Go(func() {
 		v.send()
 		_ = v.nc.Close() // the reader reports the error
 		v.e.Notify(over)
 	})
-	err := v.read()
+	err := v.read(o)
 	v.mu.Lock()
 	v.closed = true
 	v.mu.Unlock()
@@ -123,41 +121,99 @@ func (v *voter) run(o zab.Options) error {
 	return err
 }
 
-func (v *voter) read() error {
+// read joins the leader, and then handles its packets until the link ends.
+func (v *voter) read(o zab.Options) error {
 	r := zab.NewReader(v.nc)
-	for {
-		if err := v.nc.SetReadDeadline(v.e.Now().Add(v.timeout)); err != nil {
-			return err
-		}
+	err := v.join(r, o)
+	for err == nil {
 		var p zab.Packet
-		if err := r.Read(&p); err != nil {
+		if err = v.next(r, &p); err == nil {
+			err = v.receive(&p)
+		}
+	}
+	return err
+}
+
+func (v *voter) next(r *zab.Reader, p *zab.Packet) error {
+	if err := v.nc.SetReadDeadline(v.e.Now().Add(v.timeout)); err != nil {
+		return err
+	}
+	return r.Read(p)
+}
+
+// join makes the handshake, up to DIFF, TRUNC or SNAP. The sender has nothing to write before that.
+func (v *voter) join(r *zab.Reader, o zab.Options) error {
+	var p zab.Packet
+	exchange := func(question *zab.Packet) error {
+		if _, err := v.nc.Write(question.Append(nil)); err != nil {
 			return err
 		}
-		if p.Kind == zab.KindPing {
-			v.timeout, v.pingedAt = readTimeoutAt(v.pingedAt, v.e.Now(), v.timeout), v.e.Now()
-		}
-		v.mu.Lock()
-		err := v.v.Receive(&p)
-		loads := v.v.Loads()
-		v.mu.Unlock()
-		if err != nil {
-			return err
-		}
-		if !loads {
-			continue
-		}
+		return v.next(r, &p)
+	}
+	if err := exchange(o.Info(zab.KindFollowerInfo)); err != nil {
+		return err
+	}
+	if p.Kind != zab.KindLeaderInfo || p.Zxid>>32 < o.Epoch {
+		return zab.Unexpected(&p, "the epoch of a leader")
+	}
+	// The epoch does not count: the leader has a majority without this server.
+	if err := exchange(&zab.Packet{Kind: zab.KindAckEpoch, Zxid: o.Zxid, Data: wire.AppendInt32(nil, -1)}); err != nil {
+		return err
+	}
+	switch p.Kind {
+	case zab.KindDiff:
+		return nil
+	case zab.KindTrunc: // the leader has none of the later proposals
+		v.last = p.Zxid
+		return v.e.Propose((&tree.Command{Kind: tree.KindPropose, Offset: uint64(p.Zxid)}).Append(nil), nil)
+	case zab.KindSnap:
 		if s, _ := v.f.state(); s.Change != 0 {
 			return errInDoubt
 		}
-		discard := tree.NodeSink(func(*tree.Foreign) {}) // our leader's link loads it
-		if err := errors.Join(zkdata.ReadState(r.Reader, discard), zab.EndOfState(r.Reader)); err != nil {
-			return err
-		}
-		v.mu.Lock()
 		v.last = p.Zxid
-		v.v.Loaded()
-		v.mu.Unlock()
+		discard := tree.NodeSink(func(*tree.Foreign) {}) // our leader's link loads it
+		return errors.Join(zkdata.ReadState(r.Reader, discard), zab.EndOfState(r.Reader))
 	}
+	return zab.Unexpected(&p, "a sync packet (DIFF, TRUNC or SNAP)")
+}
+
+// receive handles a packet that comes after the handshake.
+func (v *voter) receive(p *zab.Packet) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch p.Kind {
+	case zab.KindProposal:
+		v.proposed(p.Zxid, p.Data)
+	case zab.KindCommit: // during the sync, one follows each proposal that is already committed
+		if n := len(v.uncommitted) - 1; !v.upToDate && n >= 0 && v.uncommitted[n] == p.Zxid {
+			if v.uncommitted = v.uncommitted[:n]; v.lastIsReconfig {
+				v.reconfigZxid = p.Zxid
+			}
+		}
+	case zab.KindNewLeader: // it is acknowledged once everything before it is logged
+		v.epoch, v.config = p.Zxid>>32, string(p.Data)
+		v.pending = append(v.pending, pendingAck{zxid: v.last, ack: p.Zxid})
+		v.e.Notify(v.signal)
+	case zab.KindUpToDate:
+		if v.epoch == 0 || v.upToDate {
+			return zab.Unexpected(p, "a transaction")
+		}
+		v.beginVoting()
+	case zab.KindActivate:
+		if len(p.Data) < 8 {
+			return zab.Unexpected(p, "the next leader")
+		}
+		v.activated(p.Zxid)
+	case zab.KindPing:
+		v.timeout, v.pingedAt = readTimeoutAt(v.pingedAt, v.e.Now(), v.timeout), v.e.Now()
+		if v.upToDate { // the leader drops a connection whose first packet after the sync is not the ACK of NEWLEADER
+			v.queue(&zab.Packet{Kind: zab.KindPing, Zxid: p.Zxid, Data: []byte{}}) // null would be an error
+		}
+	case zab.KindSync, zab.KindRevalidate:
+	default:
+		return fmt.Errorf("zab: the leader sent a packet of kind %d to a voter", p.Kind)
+	}
+	return nil
 }
 
 // send writes buffered packets, and gets pending proposals logged and acknowledged, until the link ends.
@@ -170,7 +226,7 @@ func (v *voter) send() {
 		v.mu.Lock()
 		for len(v.pending) > 0 && max(zxid, s.Proposed) >= v.pending[0].zxid {
 			if ack := v.pending[0].ack; ack != 0 {
-				v.v.Ack(ack)
+				v.queue(&zab.Packet{Kind: zab.KindAck, Zxid: ack})
 			}
 			v.pending = v.pending[1:]
 		}
@@ -201,14 +257,14 @@ func (v *voter) send() {
 	}
 }
 
-// Send implements zab.VoterHost.
-func (v *voter) Send(p *zab.Packet) {
+// queue gives a packet to the sender. The caller holds mu.
+func (v *voter) queue(p *zab.Packet) {
 	v.out = p.Append(v.out)
 	v.e.Notify(v.signal)
 }
 
-// Proposed implements zab.VoterHost.
-func (v *voter) Proposed(zxid int64, data []byte) {
+// proposed has the sender acknowledge a proposal once it is logged.
+func (v *voter) proposed(zxid int64, data []byte) {
 	c := pendingAck{zxid: zxid, after: v.last, ack: zxid, at: v.e.Now().Add(linkGrace)}
 	change := false
 	if err := v.dec.Decode(&v.txn, data); err == nil {
@@ -232,30 +288,9 @@ func (v *voter) Proposed(zxid int64, data []byte) {
 	v.e.Notify(v.signal)
 }
 
-// Committed implements zab.VoterHost.
-func (v *voter) Committed(zxid int64) {
-	if !v.upToDate && len(v.uncommitted) > 0 && v.uncommitted[len(v.uncommitted)-1] == zxid {
-		if v.uncommitted = v.uncommitted[:len(v.uncommitted)-1]; v.lastIsReconfig {
-			v.reconfigZxid = zxid
-		}
-	}
-}
-
-// Truncate implements zab.VoterHost.
-func (v *voter) Truncate(zxid int64) {
-	v.last = zxid
-	_ = v.e.Propose((&tree.Command{Kind: tree.KindPropose, Offset: uint64(zxid)}).Append(nil), nil) // a closed server notices by itself
-}
-
-// NewLeader implements zab.VoterHost.
-func (v *voter) NewLeader(zxid int64) {
-	v.epoch = zxid >> 32
-	v.pending = append(v.pending, pendingAck{zxid: v.last, ack: zxid})
-	v.e.Notify(v.signal)
-}
-
-// UpToDate implements zab.VoterHost.
-func (v *voter) UpToDate(config string) {
+// beginVoting handles UPTODATE: a quorum has acknowledged NEWLEADER, and agreed to the members in it.
+func (v *voter) beginVoting() {
+	v.queue(&zab.Packet{Kind: zab.KindAck, Zxid: v.epoch << 32})
 	v.upToDate = true
 	v.f.updateStatus(func(a *Status) { a.Votes = true })
 	v.f.o.Log.Info("this server now votes in the ZooKeeper ensemble", "leader", v.nc.RemoteAddr())
@@ -264,13 +299,13 @@ func (v *voter) UpToDate(config string) {
 	}
 	// The leader has found the reconfig in its log, and a quorum has accepted its history. A leader that was restarted
 	// with its original zoo.cfg commits the transaction, too, but keeps its members.
-	if now, _ := member.ParseConfig(config); v.reconfigZxid != 0 && v.lines.ReplacedBy(now) {
-		v.Activated(v.reconfigZxid)
+	if now, _ := member.ParseConfig(v.config); v.reconfigZxid != 0 && v.lines.ReplacedBy(now) {
+		v.activated(v.reconfigZxid)
 	}
 }
 
-// Activated implements zab.VoterHost.
-func (v *voter) Activated(zxid int64) {
+// activated records that the reconfig is committed.
+func (v *voter) activated(zxid int64) {
 	v.f.handover.Store(v.epoch)
 	for i := range v.pending { // the old voters have these, too: log them so that the histories match
 		if c := v.pending[i].command; c != nil {
@@ -279,8 +314,6 @@ func (v *voter) Activated(zxid int64) {
 	}
 	_ = v.e.Propose((&tree.Command{Kind: tree.KindElect, Offset: uint64(zxid)}).Append(nil), nil) // a closed server notices by itself
 }
-
-var _ zab.VoterHost = (*voter)(nil)
 
 // Committed takes the configuration that a ZooKeeper server reports. If it has the new members, the reconfig was
 // committed, and that is recorded.

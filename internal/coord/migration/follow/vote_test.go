@@ -2,9 +2,11 @@ package follow
 
 import (
 	"bytes"
+	"net"
 	"testing"
 	"time"
 
+	"gopherwood/internal/coord/migration/zab"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
@@ -17,6 +19,7 @@ type oneRound struct {
 
 func (e oneRound) Read(do func(*tree.Tree))      { do(e.t) }
 func (oneRound) Wait(Signal, time.Duration) bool { return false }
+func (oneRound) Notify(Signal)                   {}
 func (oneRound) Now() time.Time                  { return time.Time{} }
 
 func (e oneRound) Propose(command []byte, _ func(zk.Code, error)) error {
@@ -74,5 +77,26 @@ func TestVoterLeavesNoGapBeforeAnEpoch(t *testing.T) {
 		if s, _ := e.t.Following(); (s.Proposed == first) != c.logged {
 			t.Errorf("at %#x in epoch %d, after %#x: proposed is %#x", c.zxid, c.epoch, c.after, s.Proposed)
 		}
+	}
+}
+
+// anyPeer is a connection that only has an address.
+type anyPeer struct{ net.Conn }
+
+func (anyPeer) RemoteAddr() net.Addr { return &net.TCPAddr{} }
+
+// ZooKeeper pings a follower during its sync, but accepts only the ACK of NEWLEADER as its next packet.
+func TestVoterAnswersNoPingBeforeItIsUpToDate(t *testing.T) {
+	const epoch = 1 << 32
+	v := voter{f: New(Options{}, oneRound{}), e: oneRound{}, nc: anyPeer{}}
+	for _, kind := range []zab.Kind{zab.KindNewLeader, zab.KindPing, zab.KindUpToDate, zab.KindPing} {
+		if err := v.receive(&zab.Packet{Kind: kind, Zxid: epoch}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := (&zab.Packet{Kind: zab.KindAck, Zxid: epoch}).Append(nil)
+	want = (&zab.Packet{Kind: zab.KindPing, Zxid: epoch, Data: []byte{}}).Append(want)
+	if !bytes.Equal(v.out, want) || len(v.pending) != 1 || v.pending[0].ack != epoch {
+		t.Errorf("sent %x, want %x; pending: %v", v.out, want, v.pending)
 	}
 }

@@ -49,7 +49,7 @@ var ErrOldEpoch = errors.New("zab: the leader is outdated")
 type phase uint8
 
 const (
-	phaseJoining       phase = iota // has sent OBSERVERINFO or FOLLOWERINFO
+	phaseJoining       phase = iota // has sent OBSERVERINFO
 	phaseSyncing                    // has sent ACKEPOCH
 	phaseLoading                    // the caller is reading the leader's snapshot
 	phaseCatching                   // receives the missing transactions
@@ -62,8 +62,11 @@ const (
 //	joining ─LEADERINFO▶ syncing ─DIFF▶ catching ─NEWLEADER▶ awaitUpToDate ─UPTODATE▶ follows
 //	                         └─SNAP▶ loading ─Loaded▶ ┘
 type Learner struct {
-	progress
+	o        Options
 	host     Host
+	phase    phase
+	epoch    int64
+	config   string     // from NEWLEADER
 	proposed []proposal // received during the sync; committed one by one
 }
 
@@ -74,20 +77,12 @@ type proposal struct {
 
 // Join sends OBSERVERINFO, and returns the Learner for the connection.
 func Join(o Options, host Host) *Learner {
-	host.Send(o.info(KindObserverInfo))
-	return &Learner{progress: progress{o: o}, host: host}
+	host.Send(o.Info(KindObserverInfo))
+	return &Learner{o: o, host: host}
 }
 
-// progress is how far an observer or a follower has come on its connection.
-type progress struct {
-	o      Options
-	phase  phase
-	epoch  int64
-	config string // from NEWLEADER
-}
-
-// info returns the first packet of a connection.
-func (o Options) info(kind Kind) *Packet {
+// Info returns the first packet of a connection.
+func (o Options) Info(kind Kind) *Packet {
 	info := wire.AppendInt32(wire.AppendInt64(nil, o.SID), protocolVersion)
 	info = wire.AppendInt64(info, 0) // the version of the configuration
 	return &Packet{Kind: kind, Zxid: o.Epoch << 32, Data: info}
@@ -101,7 +96,7 @@ func (l *Learner) Epoch() int64 { return l.epoch }
 
 // Loads reports whether a snapshot follows instead of packets. Read it with zkdata.ReadState and EndOfState, and then
 // call Loaded.
-func (l *progress) Loads() bool { return l.phase == phaseLoading }
+func (l *Learner) Loads() bool { return l.phase == phaseLoading }
 
 // EndOfState reads the signature that follows a snapshot.
 func EndOfState(r *bufio.Reader) error {
@@ -118,7 +113,7 @@ func EndOfState(r *bufio.Reader) error {
 const endOfState = "BenWasHere"
 
 // Loaded records that the snapshot was read.
-func (l *progress) Loaded() { l.phase = phaseCatching }
+func (l *Learner) Loaded() { l.phase = phaseCatching }
 
 // Receive handles a packet from the leader. After an error the connection must be closed.
 func (l *Learner) Receive(p *Packet) error {
@@ -147,7 +142,7 @@ func (l *Learner) Receive(p *Packet) error {
 // leaderInfo answers LEADERINFO with ACKEPOCH.
 func (l *Learner) leaderInfo(p *Packet) error {
 	if p.Kind != KindLeaderInfo || len(p.Data) != 4 {
-		return unexpected(p, "the leader's epoch")
+		return Unexpected(p, "the leader's epoch")
 	}
 	if v := binary.BigEndian.Uint32(p.Data); v != protocolVersion {
 		return fmt.Errorf("zab: the leader uses protocol version 0x%x; 0x%x is supported", v, protocolVersion)
@@ -163,7 +158,7 @@ func (l *Learner) leaderInfo(p *Packet) error {
 }
 
 // sync handles DIFF, SNAP or TRUNC.
-func (l *progress) sync(p *Packet) error {
+func (l *Learner) sync(p *Packet) error {
 	switch p.Kind {
 	case KindDiff:
 		l.phase = phaseCatching
@@ -172,7 +167,7 @@ func (l *progress) sync(p *Packet) error {
 	case KindTrunc:
 		return ErrTrunc
 	default:
-		return unexpected(p, "a sync packet (DIFF, TRUNC or SNAP)")
+		return Unexpected(p, "a sync packet (DIFF, TRUNC or SNAP)")
 	}
 	return nil
 }
@@ -196,7 +191,7 @@ func (l *Learner) follow(p *Packet) error {
 		return l.host.Txn(p.Zxid, p.Data)
 	case KindInformActive:
 		if len(p.Data) < 8 { // the leader's server ID
-			return unexpected(p, "a reconfig")
+			return Unexpected(p, "a reconfig")
 		}
 		return l.host.Txn(p.Zxid, p.Data[8:])
 	case KindPing:
@@ -207,18 +202,19 @@ func (l *Learner) follow(p *Packet) error {
 		l.host.Send(&Packet{Kind: KindPing, Zxid: p.Zxid, Data: heard})
 	case KindRevalidate:
 		if len(p.Data) < 9 {
-			return unexpected(p, "a session revalidation")
+			return Unexpected(p, "a session revalidation")
 		}
 		l.host.Revalidated(int64(binary.BigEndian.Uint64(p.Data)), p.Data[8] != 0)
 	case KindSync:
 		l.host.Synced()
 	default:
-		return unexpected(p, "a transaction")
+		return Unexpected(p, "a transaction")
 	}
 	return nil
 }
 
-func unexpected(p *Packet, want string) error {
+// Unexpected is the error for a packet from the leader that is not what was wanted.
+func Unexpected(p *Packet, want string) error {
 	return fmt.Errorf("zab: the leader sent a packet of kind %d with %d bytes instead of %s", p.Kind, len(p.Data), want)
 }
 
