@@ -18,8 +18,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/platform/sock/socktest"
 	"gopherwood/internal/platform/test/poll"
 )
@@ -70,7 +70,7 @@ func pointInTime(t *testing.T, book *runbook) {
 	if code, stdout, stderr := runTool(t, "cluster", "restore", archive, "--at", fmt.Sprint(zxid), "--data-dir", byZxid, "--id", "1"); code != 0 {
 		t.Fatalf("restore to zxid %#x: exit code %d\n%s%s", zxid, code, stdout, stderr)
 	}
-	state, err := migrate.ReadData(byZxid, tree.Options{})
+	state, err := treerecovery.ReadData(byZxid, tree.Options{})
 	noError(t, err)
 	record.compare(func(s *zk.Stat) bool { return s.Mzxid <= zxid }, func(path string) ([]byte, int64) {
 		data, stat, _ := state.Get(path, nil)

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"gopherwood/internal/cluster/recovery"
-	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/offline"
@@ -72,7 +71,7 @@ func TestRecoverEndsSessionsAndKeepsData(t *testing.T) {
 	if _, err := recovery.Recover(recovery.Options{Services: services, Dir: dir}, from); err != nil {
 		t.Fatal(err)
 	}
-	state, err := migrate.ReadData(dir, tree.Options{})
+	state, err := ReadData(dir, tree.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

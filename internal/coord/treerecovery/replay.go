@@ -2,6 +2,7 @@ package treerecovery
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/lineage"
+	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/engine/replica"
 )
 
@@ -78,4 +80,18 @@ func (r *replayer) View() (replica.View, error) {
 	sessions := tree.BeginHistory(r.tree, zxidFloor(last, r.lastWrite, time.Now()))
 	r.summary = recovery.TreeSummary{LastZxid: fmt.Sprintf("%#x", last), Znodes: r.tree.NodeCount(), SessionsEnded: sessions}
 	return r.tree.View(), nil
+}
+
+// ReadData returns the tree in the data directory of a stopped server.
+func ReadData(dir string, o tree.Options) (*tree.Tree, error) {
+	r := &replayer{tree: tree.New(o), ours: true}
+	_, err := offline.Read(dir, r)
+	return r.tree, cmp.Or(r.err, err)
+}
+
+// ReadBackup is LoadTree that also takes old backups, which do not name their service.
+func ReadBackup(backup io.Reader, o tree.Options) (*tree.Tree, error) {
+	r := &replayer{tree: tree.New(o), ours: true}
+	_, err := offline.ReadBackup(backup, r)
+	return r.tree, err
 }

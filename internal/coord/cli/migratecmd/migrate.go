@@ -17,6 +17,7 @@ import (
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/treerecovery"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/cliutil"
 	numbers "gopherwood/internal/platform/member"
@@ -246,12 +247,12 @@ func (f *exportFlags) run(cmd *cobra.Command, out string) error {
 // read is the state that is to be written.
 func (f *exportFlags) read() (*tree.Tree, error) {
 	if f.dir != "" {
-		return migrate.ReadData(f.dir, state.TreeOptions)
+		return treerecovery.ReadData(f.dir, state.TreeOptions)
 	}
 	b, err := os.Open(f.backup)
 	if err != nil {
 		return nil, cliutil.UsageError{Err: err}
 	}
 	defer b.Close()
-	return migrate.ReadBackup(b, state.TreeOptions)
+	return treerecovery.ReadBackup(b, state.TreeOptions)
 }

@@ -78,7 +78,8 @@ func (f *stepFlags) execute(ctx context.Context, cmd *cobra.Command, do func(*cu
 	}
 	r := &result{Findings: []preflight.Finding{}, DryRun: f.options.DryRun}
 	err := f.withExitCode(ctx, do(&cutover.Migration{
-		Ensemble: &f.migrationClient, ZooKeeper: f.zooKeeper, Backups: &f.backup, Out: f.progress(cmd), Options: f.options,
+		Ensemble: &f.migrationClient, ZooKeeper: f.zooKeeper, Backups: &f.backup, Out: f.progress(cmd),
+		Options:    f.options,
 		OnFindings: func(found []preflight.Finding) { r.Findings = append(r.Findings, found...) },
 	}, r))
 	if r.Backup = f.backup.Saved; err != nil {

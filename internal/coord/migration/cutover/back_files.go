@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/treerecovery"
 )
 
 // BackByFiles has the ensemble stop serving, and writes the files from which stock ZooKeepers start. It returns none
@@ -153,7 +154,7 @@ func readState(ctx context.Context, from Member, w io.Writer) (*tree.Tree, error
 		pw.CloseWithError(err)
 		fetched <- err
 	}()
-	t, err := migrate.ReadBackup(pr, state.TreeOptions)
+	t, err := treerecovery.ReadBackup(pr, state.TreeOptions)
 	if err == nil {
 		_, err = io.Copy(io.Discard, pr)
 	}

@@ -154,7 +154,8 @@ func (m *Migration) stopServers(ctx context.Context, s *adminserver.Migration, s
 	return m.awaitStopped(ctx, servers)
 }
 
-// startOriginal runs the start hook for each server. One that fails keeps no other from starting: a quorum restores service.
+// startOriginal runs the start hook for each server. One that fails keeps no other from starting: a quorum restores
+// service.
 func (m *Migration) startOriginal(ctx context.Context, s *adminserver.Migration, servers oldServers) (started Gone, err error) {
 	for _, z := range servers {
 		if ctx.Err() != nil {

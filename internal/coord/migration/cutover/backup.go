@@ -18,9 +18,8 @@ func (m *Migration) checkBackups(f *findings) {
 // backUp saves a state that is at least as new as s, and returns its size in bytes.
 func (m *Migration) backUp(ctx context.Context, s *adminserver.Migration) (size int64, err error) {
 	err = m.saveBackup(ctx, s, func(from Member, w io.Writer) error {
-		c := &countingWriter{to: w}
-		defer func() { size = c.n }()
-		return from.Backup(ctx, c)
+		size = 0
+		return from.Backup(ctx, io.MultiWriter(w, (*byteCount)(&size)))
 	})
 	return size, err
 }
@@ -49,13 +48,10 @@ func (m *Migration) saveBackup(ctx context.Context, s *adminserver.Migration, fe
 	return fmt.Errorf("writing the backup: %w", err)
 }
 
-type countingWriter struct {
-	to io.Writer
-	n  int64
-}
+// byteCount counts what is written to it.
+type byteCount int64
 
-func (c *countingWriter) Write(p []byte) (int, error) {
-	n, err := c.to.Write(p)
-	c.n += int64(n)
-	return n, err
+func (c *byteCount) Write(p []byte) (int, error) {
+	*c += byteCount(len(p))
+	return len(p), nil
 }

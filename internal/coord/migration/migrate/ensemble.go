@@ -45,29 +45,22 @@ func Read(sources []*Source, cfg Config) (*tree.Tree, *Summary, error) {
 // members are the directories of one ensemble. Only one has its tree in memory at a time, as long as they don't differ.
 type members struct {
 	cfg   *Config
-	all   []*memberState
+	all   []*reading
 	notes []string
-}
-
-// memberState is one member's state, with a digest that remains after its tree is dropped.
-type memberState struct {
-	*reading
-	digest uint64
 }
 
 // add keeps a state, and its tree if it is the first.
 func (m *members) add(r *reading) {
-	c := &memberState{reading: r, digest: r.tree.Digest()}
 	if len(m.all) > 0 {
-		c.drop()
+		r.drop()
 	}
-	m.all = append(m.all, c)
+	m.all = append(m.all, r)
 }
 
-func (c *memberState) drop() { c.tree, c.im = nil, nil }
+func (r *reading) drop() { r.tree, r.im = nil, nil }
 
 // ensureLoaded makes sure that c has its tree, up to a transaction.
-func (m *members) ensureLoaded(c *memberState, upTo int64) error {
+func (m *members) ensureLoaded(c *reading, upTo int64) error {
 	if c.tree != nil && c.last <= upTo {
 		return nil
 	}
@@ -75,14 +68,14 @@ func (m *members) ensureLoaded(c *memberState, upTo int64) error {
 	if err != nil {
 		return err
 	}
-	c.reading, c.digest = r, r.tree.Digest()
+	*c = *r
 	return nil
 }
 
 // agree finds the state that a majority has. given is how many directories there were, readable or not.
-func (m *members) agree(given int) (*memberState, error) {
+func (m *members) agree(given int) (*reading, error) {
 	upTo := m.confirmed(given)
-	groups := map[uint64][]*memberState{}
+	groups := map[uint64][]*reading{}
 	for _, c := range m.all {
 		switch {
 		case c.last < upTo:
@@ -100,7 +93,7 @@ func (m *members) agree(given int) (*memberState, error) {
 			c.drop()
 		}
 	}
-	var most []*memberState
+	var most []*reading
 	for _, c := range m.all { // in order, so that the first of equally large groups wins
 		if g := groups[c.digest]; c.last >= upTo && len(g) > len(most) {
 			most = g
@@ -132,7 +125,7 @@ func (m *members) agree(given int) (*memberState, error) {
 	return best, nil
 }
 
-func (m *members) note(c *memberState, format string, args ...any) {
+func (m *members) note(c *reading, format string, args ...any) {
 	m.notes = append(m.notes, c.src.Name+" "+fmt.Sprintf(format, args...))
 }
 

@@ -38,8 +38,9 @@ type reading struct {
 	notes  []string
 	end    zkdata.SnapshotEnd
 	log    zkdata.LogEnd
-	last   int64 // transaction in the tree
-	voters int   // that /zookeeper/config names
+	last   int64  // transaction in the tree
+	voters int    // that /zookeeper/config names
+	digest uint64 // of the tree; it remains after that is dropped
 }
 
 // errEnough ends the reading of a log.
@@ -90,6 +91,7 @@ func load(src *Source, cfg *Config, upTo int64) (*reading, error) {
 	if n := r.im.Strangers(); n > 0 {
 		r.note("%d sessions own ephemeral nodes but are not in the session table; they expire after startup, as they would in ZooKeeper", n)
 	}
+	r.digest = r.tree.Digest()
 	return r, nil
 }
 

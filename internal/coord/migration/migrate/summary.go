@@ -26,7 +26,7 @@ type Summary struct {
 }
 
 // summarize counts what is in a tree.
-func summarize(c *memberState, notes []string) *Summary {
+func summarize(c *reading, notes []string) *Summary {
 	s := &Summary{
 		From: c.src.Name, Zxid: c.last, Transactions: c.txns, Digest: c.im.Exact(), Schemes: map[string]int{}, Notes: append(notes, c.notes...),
 	}

@@ -81,7 +81,8 @@ func Try(lines member.Lines, dial func(addr string) (net.Conn, error), stay time
 		if err != nil {
 			return nil, line, explainLink(err)
 		}
-		s := summarize(&memberState{reading: &reading{src: &Source{Name: line.PeerAddr()}, tree: t.tree, im: t.im, last: t.tree.LastZxid(), txns: t.txns}}, nil)
+		src := &Source{Name: line.PeerAddr()}
+		s := summarize(&reading{src: src, tree: t.tree, im: t.im, last: t.tree.LastZxid(), txns: t.txns}, nil)
 		s.LoadMs = t.load.Milliseconds()
 		_, err = t.im.Settle()
 		return s, line, err

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strconv"
-	"strings"
 
 	"gopherwood/internal/coord/migration/zkdata"
 	"gopherwood/internal/coord/state/tree"
@@ -17,22 +17,16 @@ import (
 // Version is a ZooKeeper version, such as 3.9.5.
 type Version struct{ minor, patch int }
 
+var versionText = regexp.MustCompile(`^3\.([4-9]|[1-9]\d)(?:\.(\d{1,9}))?$`)
+
 // ParseVersion reads "3.9.5" or "3.9", which stands for the last of that line.
 func ParseVersion(s string) (v Version, err error) {
-	parts := strings.Split(s, ".")
-	v.patch = anyPatch
-	ok := (len(parts) == 2 || len(parts) == 3) && parts[0] == "3"
-	if ok {
-		v.minor, err = strconv.Atoi(parts[1])
-		ok = err == nil && v.minor >= 4
-	}
-	if ok && len(parts) == 3 {
-		v.patch, err = strconv.Atoi(parts[2])
-		ok = err == nil && v.patch >= 0
-	}
-	if !ok {
+	match := versionText.FindStringSubmatch(s)
+	if match == nil {
 		return v, fmt.Errorf("%q is not a supported ZooKeeper version: specify 3.4 or later, such as 3.9.5", s)
 	}
+	v.minor, _ = strconv.Atoi(match[1]) // versionText has checked both
+	v.patch, _ = strconv.Atoi(cmp.Or(match[2], strconv.Itoa(anyPatch)))
 	return v, nil
 }
 
@@ -59,11 +53,11 @@ type Exported struct {
 // out/server.N for each member. noDigest omits the digest, which a 3.9 with digest.enabled=false can't read.
 func Write(fsys vfs.FS, t *tree.Tree, v Version, out string, noDigest bool) (*Exported, error) {
 	e := export{tree: t, version: v}
-	s := zkdata.Snapshot{Zxid: t.LastZxid(), HasDigest: v.since(6, 0) && !noDigest}
-	if err := t.Foreign(&converter{export: &e, to: &counter{&e, &s.Digest}}); err != nil {
+	if err := t.Foreign(&e); err != nil {
 		return nil, err
 	}
-	s.State = func(sink tree.ForeignSink) error { return t.Foreign(&converter{export: &e, to: sink}) }
+	s := zkdata.Snapshot{Zxid: t.LastZxid(), HasDigest: v.since(6, 0) && !noDigest, Digest: e.digest}
+	s.State = func(sink tree.ForeignSink) error { return t.Foreign(&export{version: v, to: sink}) }
 	done := &Exported{Zxid: s.Zxid, Nodes: e.nodes, Notes: e.notes()}
 	servers := serversIn(t)
 	if len(servers) < 2 {
@@ -94,69 +88,54 @@ func serversIn(t *tree.Tree) []uint64 {
 
 const configPath = "/zookeeper/config"
 
-// export is a state that is being exported.
+// export is a tree.ForeignSink that adapts nodes to what the version supports, and passes them on or counts them.
 type export struct {
 	tree    *tree.Tree
 	version Version
+	to      tree.ForeignSink // nil: it counts
 
+	digest             uint64
 	nodes, large, ttls int
 	plain              int // containers and TTL nodes that become persistent
 	lost               int // sessions whose clients can't reconnect
 }
 
-// counter is a tree.ForeignSink that counts nodes and sessions, and computes the digest.
-type counter struct {
-	*export
-	digest *uint64
-}
-
 // Session implements tree.ForeignSink.
-func (c *counter) Session(id int64, _ int32) error {
-	if !c.tree.HasForeignPassword(id) {
-		c.lost++
+func (e *export) Session(id int64, timeoutMs int32) error {
+	if e.to != nil {
+		return e.to.Session(id, timeoutMs)
+	}
+	if !e.tree.HasForeignPassword(id) {
+		e.lost++
 	}
 	return nil
 }
 
 // Node implements tree.ForeignSink.
-func (c *counter) Node(n *tree.Foreign) error {
-	c.nodes++
-	*c.digest += tree.ForeignDigest(n)
-	if len(n.Path)+len(n.Data) > defaultMaxBuffer {
-		c.large++
-	}
-	if tree.ForeignOwner(n.Stat.EphemeralOwner).TTL() != 0 {
-		c.ttls++
-	}
-	return nil
-}
-
-// converter adapts nodes to what the version supports.
-type converter struct {
-	*export
-	to tree.ForeignSink
-}
-
-// Session implements tree.ForeignSink.
-func (c *converter) Session(id int64, timeoutMs int32) error { return c.to.Session(id, timeoutMs) }
-
-// Node implements tree.ForeignSink.
-func (c *converter) Node(n *tree.Foreign) error {
+func (e *export) Node(n *tree.Foreign) error {
 	if n.Path == configPath {
-		if !c.version.since(5, 0) {
+		if !e.version.since(5, 0) {
 			return nil
 		}
 		n.Data = []byte{} // each server writes its own
 		n.Stat = zk.Stat{Version: n.Stat.Version, Aversion: n.Stat.Aversion}
 	}
-	owner := tree.ForeignOwner(n.Stat.EphemeralOwner)
-	if owner.Container() && !c.version.since(5, 0) || owner.TTL() != 0 && !c.version.since(5, 4) {
+	switch owner := tree.ForeignOwner(n.Stat.EphemeralOwner); {
+	case owner.Container() && !e.version.since(5, 0), owner.TTL() != 0 && !e.version.since(5, 4):
 		n.Stat.EphemeralOwner = 0
-		if _, first := c.to.(*counter); first {
-			c.plain++
-		}
+		e.plain++
+	case owner.TTL() != 0:
+		e.ttls++
 	}
-	return c.to.Node(n)
+	if e.to != nil {
+		return e.to.Node(n)
+	}
+	e.nodes++
+	e.digest += tree.ForeignDigest(n)
+	if len(n.Path)+len(n.Data) > defaultMaxBuffer {
+		e.large++
+	}
+	return nil
 }
 
 // notes returns what the version does not support, and which settings it needs.

@@ -1,4 +1,4 @@
-package migrate
+package treerecovery
 
 import (
 	"bytes"
@@ -46,11 +46,16 @@ func proposed(x tree.Txn) tree.Command {
 	return tree.Command{Kind: tree.KindPropose, Offset: uint64(x.Zxid - 1), Data: c.Append(nil)}
 }
 
+// runningServer is a replayer whose snapshots begin no new history.
+type runningServer struct{ replayer }
+
+func (s *runningServer) View() (replica.View, error) { return s.tree.View(), nil }
+
 // afterCutover reads the directory of a server whose log has a cutover.
 func afterCutover(t *testing.T, cutover func(term uint64) []tree.Command) *tree.Tree {
 	t.Helper()
 	dir := t.TempDir()
-	r, err := replica.Start(replica.Config{Dir: dir, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}, &machine{tree: tree.New(tree.Options{})})
+	r, err := replica.Start(replica.Config{Dir: dir, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}, &runningServer{replayer{tree: tree.New(tree.Options{}), ours: true}})
 	if err != nil {
 		t.Fatal(err)
 	}
