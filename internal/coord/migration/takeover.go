@@ -100,25 +100,21 @@ func (m *Migration) LeadAgain() error {
 
 // proposeAsLeader proposes what only a leader may decide, and waits for what comes of it.
 func (m *Migration) proposeAsLeader(c *tree.Command) error {
-	type result struct {
-		code zk.Code
-		err  error
-	}
 	if c.Term = m.cfg.Readiness.LeaderTerm.Load(); c.Term == 0 {
 		return ErrNotLeader
 	}
-	done := make(chan result, 1)
-	err := m.cfg.Ensemble.Propose(c.Append(nil), outcome(func(code zk.Code, err error) { task.Post(m.cfg.Runner, done, result{code, err}) }))
+	done := make(chan error, 1)
+	err := m.cfg.Ensemble.Propose(c.Append(nil), outcome(func(code zk.Code, err error) {
+		if err == nil && code != zk.OK {
+			err = errors.New("not allowed in the current migration state; see migrate status")
+		}
+		task.Post(m.cfg.Runner, done, err)
+	}))
 	if err != nil {
 		return err
 	}
-	switch r, ok := task.Receive(m.cfg.Runner, done, m.cfg.HandshakeTimeout); {
-	case !ok:
-		return errors.New("timed out waiting for a quorum; check migrate status before retrying")
-	case r.err != nil:
-		return r.err
-	case r.code != zk.OK:
-		return errors.New("not allowed in the current migration state; see migrate status")
+	if err, ok := task.Receive(m.cfg.Runner, done, m.cfg.HandshakeTimeout); ok {
+		return err
 	}
-	return nil
+	return errors.New("timed out waiting for a quorum; check migrate status before retrying")
 }

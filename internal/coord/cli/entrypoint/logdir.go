@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/coord/config"
+	"gopherwood/internal/platform/fstab"
 )
 
 // The Raft log is the only copy of the latest writes, so it goes to a log directory only if that outlives the container. An
@@ -46,14 +47,13 @@ func (c *call) mountOf(dir string) (found mount) {
 		dir = target
 	}
 	text, _ := os.ReadFile(c.root + "/proc/self/mountinfo") // without it nothing is known to be mounted
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	for line := range strings.Lines(string(text)) {
 		before, after, _ := strings.Cut(line, " - ")
 		fields := strings.Fields(before)
 		if len(fields) < 5 {
 			continue
 		}
-		m := mount{root: fields[3], point: unescape.Replace(fields[4])}
+		m := mount{root: fields[3], point: fstab.Unescape(fields[4])}
 		m.kind, _, _ = strings.Cut(after, " ")
 		if strings.HasPrefix(dir+"/", strings.TrimSuffix(m.point, "/")+"/") && len(m.point) >= len(found.point) {
 			found = m

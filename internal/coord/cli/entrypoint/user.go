@@ -1,6 +1,7 @@
 package entrypoint
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,14 +20,8 @@ func becomeUser(id int, folders ...string) error {
 			return fmt.Errorf("%s can't be given to user %d (%w); start the container as the user that it belongs to", dir, id, err)
 		}
 	}
-	for _, step := range []func() error{
-		func() error { return syscall.Setgroups([]int{id}) },
-		func() error { return syscall.Setgid(id) },
-		func() error { return syscall.Setuid(id) },
-	} {
-		if err := step(); err != nil {
-			return fmt.Errorf("root may not become user %d here (%w); start the container as that user", id, err)
-		}
+	if err := cmp.Or(syscall.Setgroups([]int{id}), syscall.Setgid(id), syscall.Setuid(id)); err != nil {
+		return fmt.Errorf("root may not become user %d here (%w); start the container as that user", id, err)
 	}
 	return nil
 }

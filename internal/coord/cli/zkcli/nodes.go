@@ -196,18 +196,16 @@ func (z *zkCli) statIf(a zkArgs, stat zk.Stat, err error) error {
 
 // hexTable is the table of get -x.
 func hexTable(data []byte) string {
-	const perRow = 16
+	const (
+		perRow = 16
+		rule   = "+--------+-------------------------------------------------+----------------+"
+		head   = "         +-------------------------------------------------+\n" +
+			"         |  0  1  2  3  4  5  6  7  8  9  a  b  c  d  e  f |\n" + rule + "\n"
+	)
 	if len(data) == 0 {
 		return ""
 	}
-	bytesRule, indent := strings.Repeat("-", 3*perRow+1), strings.Repeat(" ", 9)
-	rule := "+--------+" + bytesRule + "+" + strings.Repeat("-", perRow) + "+"
 	var b strings.Builder
-	b.WriteString(indent + "+" + bytesRule + "+\n" + indent + "|")
-	for i := range perRow {
-		fmt.Fprintf(&b, "%3x", i)
-	}
-	b.WriteString(" |\n" + rule + "\n")
 	for at := 0; at < len(data); at += perRow {
 		row := data[at:min(at+perRow, len(data))]
 		text := make([]byte, len(row))
@@ -218,5 +216,5 @@ func hexTable(data []byte) string {
 		}
 		fmt.Fprintf(&b, "|%08x| %-*s|%-*s|\n", at, 3*perRow, fmt.Sprintf("% x", row), perRow, text)
 	}
-	return b.String() + rule
+	return head + b.String() + rule
 }

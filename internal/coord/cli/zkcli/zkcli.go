@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -202,26 +203,15 @@ func (z *zkCli) line(ctx context.Context, text string) {
 	}
 }
 
+var zkWord = regexp.MustCompile(`"([^"]*)"|'([^']*)'|([^ \t\r]+)`)
+
 // zkWords splits a line at spaces outside of quotes. A quote counts at the beginning of a word only, and there are no
 // escapes (ARGS_PATTERN).
 func zkWords(line string) (words []string) {
-	for {
-		line = strings.TrimLeft(line, " \t\r")
-		if line == "" {
-			return words
-		}
-		if quote := line[0]; quote == '"' || quote == '\'' {
-			if end := strings.IndexByte(line[1:], quote); end >= 0 {
-				words, line = append(words, line[1:1+end]), line[end+2:]
-				continue
-			}
-		}
-		end := strings.IndexAny(line, " \t\r")
-		if end < 0 {
-			end = len(line)
-		}
-		words, line = append(words, line[:end]), line[end:]
+	for _, match := range zkWord.FindAllStringSubmatch(line, -1) {
+		words = append(words, cmp.Or(match[1:]...))
 	}
+	return words
 }
 
 // finish says what went wrong with a command, and notes its exit code. quit leaves that of the command before it.

@@ -42,8 +42,8 @@ func (s *Standby) oldServers() member.Lines {
 }
 
 // oldServer returns the configuration line of the old server with ID sid.
-func (s *Standby) oldServer(sid int64) (member.Line, error) {
-	line, known := s.oldServers()[uint64(sid)]
+func oldServer(old member.Lines, sid int64) (member.Line, error) {
+	line, known := old[uint64(sid)]
 	if !known {
 		return line, fmt.Errorf("a ZooKeeper server with myid %d is refused: %w", sid, errUnknown)
 	}

@@ -19,7 +19,7 @@ func (s *Standby) elect(nc net.Conn, r *bufio.Reader) error {
 	if err != nil {
 		return err
 	}
-	line, err := s.oldServer(g.SID)
+	line, err := oldServer(s.oldServers(), g.SID)
 	if err != nil || s.completeCallback(g.SID, nc.RemoteAddr()) {
 		return err
 	}
@@ -59,7 +59,7 @@ func (s *Standby) answer(id uint64, nc net.Conn, r *bufio.Reader, unasked bool) 
 	s.voters[signal] = true
 	s.mu.Unlock()
 	s.e.Go(func() {
-		if a, known := s.currentVote(); !unasked || known && s.write(nc, a.AppendBare(nil)) {
+		if a, known := s.currentVote(); !unasked || known && s.write(nc, a.AppendBare(nil)) == nil {
 			s.sendVotes(nc, asked, signal)
 		}
 		_ = nc.Close() // the reader reports the error
@@ -129,7 +129,7 @@ func (s *Standby) sendVotes(nc net.Conn, asked <-chan zab.Vote, signal chan stru
 				a.Config = question.Config
 			}
 			if !outdated || a.Config != nil {
-				if told = a; !s.write(nc, a.Append(nil)) {
+				if told = a; s.write(nc, a.Append(nil)) != nil {
 					return
 				}
 			}
@@ -154,12 +154,13 @@ func isSameVote(a, b *zab.Vote) bool {
 	return a.Role == b.Role && a.Leader == b.Leader && a.Round == b.Round && a.Zxid == b.Zxid
 }
 
-func (s *Standby) write(nc net.Conn, b []byte) bool {
+// write has a timeout, in case the old server stops reading.
+func (s *Standby) write(nc net.Conn, b []byte) error {
 	err := nc.SetWriteDeadline(s.e.Now().Add(s.o.InitTimeout()))
 	if err == nil {
 		_, err = nc.Write(b)
 	}
-	return err == nil
+	return err
 }
 
 // observeVote takes part in a ZooKeeper election.

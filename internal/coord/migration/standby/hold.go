@@ -22,14 +22,12 @@ func (s *Standby) noteReturned(number uint8) {
 
 // Returning returns the old servers whose clients' sessions must not expire now. A server that fails to join is listed
 // for the duration of two attempts.
-func (s *Standby) Returning() (numbers map[uint8]bool) {
+func (s *Standby) Returning() map[uint8]bool {
+	numbers := map[uint8]bool{}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for number, since := range s.returning {
 		if s.e.Now().Sub(since) < 2*s.o.InitTimeout() {
-			if numbers == nil {
-				numbers = map[uint8]bool{}
-			}
 			numbers[number] = true
 		}
 	}

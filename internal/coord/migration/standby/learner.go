@@ -23,11 +23,10 @@ func (l *link) Joins(sid, epoch int64) (offer int64, err error) {
 	if sid < 1 || sid > maxServerID {
 		return 0, fmt.Errorf("a ZooKeeper server with myid %d can't be a standby: the ID must be from 1 to %d", sid, maxServerID)
 	}
-	line, known := l.old[uint64(sid)]
-	if !known {
-		return 0, fmt.Errorf("a ZooKeeper server with myid %d is refused: %w", sid, errUnknown)
+	if l.line, err = oldServer(l.old, sid); err != nil {
+		return 0, err
 	}
-	l.number, l.line = uint8(sid), line
+	l.number = uint8(sid)
 	if epoch > l.epoch {
 		l.peerEpoch = epoch
 	}

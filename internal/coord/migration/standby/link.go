@@ -177,20 +177,14 @@ func (l *link) flush() error {
 	if len(b) == 0 {
 		return nil
 	}
-	_, err := (*deadlineWriter)(l).Write(b)
-	return err
+	return l.s.write(l.nc, b)
 }
 
-// deadlineWriter writes to a link with a timeout, in case the learner stops reading.
+// deadlineWriter is a link as an io.Writer. After an error its count means nothing.
 type deadlineWriter link
 
 // Write implements io.Writer.
-func (l *deadlineWriter) Write(b []byte) (int, error) {
-	if err := l.nc.SetWriteDeadline(l.e.Now().Add(l.s.o.InitTimeout())); err != nil {
-		return 0, err
-	}
-	return l.nc.Write(b)
-}
+func (l *deadlineWriter) Write(b []byte) (int, error) { return len(b), l.s.write(l.nc, b) }
 
 // syncLearner brings a learner whose last transaction is zxid up to date, by DIFF or else by SNAP.
 func (l *link) syncLearner(zxid int64) error {
@@ -238,13 +232,11 @@ func (l *link) snapshot() error {
 	if err := l.flush(); err != nil {
 		return err
 	}
-	w := (*deadlineWriter)(l)
-	if err := zkdata.WriteState(w, v.Foreign); err != nil {
+	if err := zkdata.WriteState((*deadlineWriter)(l), v.Foreign); err != nil {
 		return err
 	}
 	l.sentZxid = v.Zxid()
-	_, err := w.Write(zab.AppendEndOfState(nil))
-	return err
+	return l.s.write(l.nc, zab.AppendEndOfState(nil))
 }
 
 // advance sends a batch of new transactions, and the responses that follow them. It reports whether there may be more.

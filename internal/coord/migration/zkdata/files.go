@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"gopherwood/internal/platform/textfile"
 )
 
 // Absent is the value of a number whose file is not there.
@@ -160,17 +161,12 @@ func escaped(dir string) string {
 
 // readNumber returns the decimal number that a file holds, or Absent.
 func readNumber(path string) (int64, error) {
-	f, err := os.Open(path)
+	text, err := textfile.ReadBytes(path, maxSmallFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Absent, nil
 	}
 	if err != nil {
-		return Absent, fmt.Errorf("cannot read ZooKeeper's files: %w", err)
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxSmallFile))
-	if err != nil {
-		return Absent, fmt.Errorf("cannot read ZooKeeper's files: %w", err)
+		return Absent, fmt.Errorf("cannot read ZooKeeper's file %s: %w", path, err)
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 	if err != nil || n < 0 {

@@ -127,12 +127,8 @@ func inputAt(f io.ReaderAt, path string, offset int64) *input {
 
 // record reads the next record; nil if no whole one is there. f is the file that in reads.
 func (in *input) record(f io.ReaderAt) ([]byte, error) {
-	const what = "a transaction"
 	if err := in.need(recordHead); err != nil {
-		if isShort(err) {
-			return nil, nil
-		}
-		return nil, in.failed(err, what)
+		return nil, in.unlessShort(err)
 	}
 	sum, n := binary.BigEndian.Uint64(in.window[in.at:]), in.peekInt32(8)
 	if n <= 0 || n > MaxRecordBytes {
@@ -141,24 +137,26 @@ func (in *input) record(f io.ReaderAt) ([]byte, error) {
 	if n > bufferBytes {
 		// The length may be corrupt: check for the end mark before reading that much.
 		var end [1]byte
-		if _, err := f.ReadAt(end[:], in.offset()+recordHead+int64(n)); err != nil && err != io.EOF {
-			return nil, in.failed(err, what)
-		}
-		if end[0] != recordEnd {
-			return nil, nil
+		if _, err := f.ReadAt(end[:], in.offset()+recordHead+int64(n)); end[0] != recordEnd {
+			return nil, in.unlessShort(err)
 		}
 	}
 	if err := in.need(recordHead + n + 1); err != nil {
-		if isShort(err) {
-			return nil, nil
-		}
-		return nil, in.failed(err, what)
+		return nil, in.unlessShort(err)
 	}
 	b := in.window[in.at+recordHead:]
 	if b[n] != recordEnd || uint64(adler32.Checksum(b[:n])) != sum {
 		return nil, nil
 	}
 	return in.take(recordHead + n + 1)[recordHead : recordHead+n], nil
+}
+
+// unlessShort returns the error for a failure to read a record; nil if there is none, or the log only ends there.
+func (in *input) unlessShort(err error) error {
+	if err == nil || isShort(err) {
+		return nil
+	}
+	return in.failed(err, "a transaction")
 }
 
 // deliver passes a transaction to each, unless the state has it already.

@@ -1,9 +1,10 @@
 package zkdata
 
 import (
+	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
-	"hash"
 	"hash/adler32"
 	"io"
 
@@ -33,93 +34,47 @@ type Snapshot struct {
 // WriteSnapshot writes a snapshot file that ZooKeeper 3.4 to 3.9 start from. It needs memory for one znode and for the
 // ACL lists that differ.
 func WriteSnapshot(w io.Writer, s *Snapshot) error {
-	out := output{w: w, sum: adler32.New()}
-	out.b = wire.AppendInt32(out.b, snapshotMagic)
-	out.b = wire.AppendInt32(out.b, fileVersion)
-	out.b = wire.AppendInt64(out.b, -1) // the unused ID
-	if err := out.state(s.State); err != nil {
+	sum := adler32.New()
+	out := bufio.NewWriterSize(io.MultiWriter(sum, w), bufferBytes) // its errors stick, so Flush returns them
+	seal := func() {
+		_ = out.Flush()
+		_, _ = out.Write(wire.AppendString(wire.AppendInt64(nil, int64(sum.Sum32())), "/"))
+	}
+	header := wire.AppendInt32(wire.AppendInt32(nil, snapshotMagic), fileVersion)
+	_, _ = out.Write(wire.AppendInt64(header, -1)) // the unused ID
+	if err := WriteState(out, s.State); err != nil {
 		return err
 	}
-	out.seal()
+	seal()
 	if s.HasDigest {
-		out.b = wire.AppendInt64(out.b, s.Zxid)
-		out.b = wire.AppendInt32(out.b, digestVersion)
-		out.b = wire.AppendInt64(out.b, int64(s.Digest))
-		out.seal()
+		digest := wire.AppendInt32(wire.AppendInt64(nil, s.Zxid), digestVersion)
+		_, _ = out.Write(wire.AppendInt64(digest, int64(s.Digest)))
+		seal()
 	}
-	return out.flush()
+	return out.Flush()
 }
 
 // WriteState writes what ReadState reads. state has the contract of Snapshot.State.
-func WriteState(w io.Writer, state func(tree.ForeignSink) error) error {
-	out := output{w: w}
-	if err := out.state(state); err != nil {
+func WriteState(to io.Writer, state func(tree.ForeignSink) error) error {
+	w := stateWriter{census: census{keys: map[string]int64{}}, out: bufio.NewWriterSize(to, bufferBytes)}
+	if err := state(&w.census); err != nil {
 		return err
 	}
-	return out.flush()
-}
-
-// output buffers writes. After an error it writes no more.
-type output struct {
-	w   io.Writer
-	b   []byte      // not written yet
-	sum hash.Hash32 // Adler-32 of all that was written; nil: not wanted
-	err error
-}
-
-// flush writes the buffer.
-func (o *output) flush() error {
-	if o.err == nil {
-		if o.sum != nil {
-			_, _ = o.sum.Write(o.b)
-		}
-		_, o.err = o.w.Write(o.b)
-	}
-	o.b = o.b[:0]
-	return o.err
-}
-
-// flushFull flushes the buffer if it is full.
-func (o *output) flushFull() error {
-	if len(o.b) < bufferBytes {
-		return o.err
-	}
-	return o.flush()
-}
-
-// end appends the "/" that ends the nodes, and each checksum.
-func (o *output) end() { o.b = wire.AppendString(o.b, "/") }
-
-// seal appends the checksum of everything before it.
-func (o *output) seal() {
-	_ = o.flush() // the next flush returns the error
-	o.b = wire.AppendInt64(o.b, int64(o.sum.Sum32()))
-	o.end()
-}
-
-// state writes what WriteState does.
-func (o *output) state(state func(tree.ForeignSink) error) error {
-	var c census
-	if err := state(&c); err != nil {
-		return err
-	}
-	o.b = wire.AppendInt32(o.b, int32(c.sessions))
-	w := stateWriter{out: o, census: c}
+	_ = w.write(wire.AppendInt32(nil, int32(w.sessions))) // the next write returns the error
 	if err := state(&w); err != nil {
 		return err
 	}
 	if err := w.table(); err != nil { // if there was no znode
 		return err
 	}
-	o.end()
-	return o.err
+	return cmp.Or(w.write(wire.AppendString(nil, "/")), w.out.Flush())
 }
 
 // census is the sink of the first pass: it counts sessions and collects ACL lists.
 type census struct {
 	sessions int
-	lists    []string         // each encoded; the key of lists[i] is i+1
-	keys     map[string]int64 // of lists
+	lists    []byte           // encoded, each after its key
+	keys     map[string]int64 // of the encoded lists
 
 	// The last list and its key are cached, because neighbors mostly share them.
 	last    []byte
@@ -137,13 +92,9 @@ func (c *census) Node(n *tree.Foreign) error {
 	if err != nil || key != 0 {
 		return err
 	}
-	if c.keys == nil {
-		c.keys = map[string]int64{}
-	}
-	list := string(c.scratch)
-	c.lists = append(c.lists, list)
-	c.lastKey = int64(len(c.lists))
-	c.keys[list] = c.lastKey
+	c.lastKey = int64(len(c.keys) + 1)
+	c.keys[string(c.scratch)] = c.lastKey
+	c.lists = append(wire.AppendInt64(c.lists, c.lastKey), c.scratch...)
 	return nil
 }
 
@@ -171,17 +122,22 @@ var errChanged = errors.New("zkdata: the state changed while it was being writte
 // stateWriter is the sink of the second pass.
 type stateWriter struct {
 	census // of the first pass; sessions counts those still to come
-	out    *output
+	out    *bufio.Writer
 	tabled bool // the ACL lists are written
+}
+
+// write writes b, and keeps its array for the next record.
+func (w *stateWriter) write(b []byte) error {
+	w.scratch = b[:0]
+	_, err := w.out.Write(b)
+	return err
 }
 
 func (w *stateWriter) Session(id int64, timeoutMs int32) error {
 	if w.sessions--; w.sessions < 0 {
 		return errChanged
 	}
-	w.out.b = wire.AppendInt64(w.out.b, id)
-	w.out.b = wire.AppendInt32(w.out.b, timeoutMs)
-	return w.out.flushFull()
+	return w.write(wire.AppendInt32(wire.AppendInt64(w.scratch[:0], id), timeoutMs))
 }
 
 // table writes the ACL lists, which come between the sessions and the nodes.
@@ -193,15 +149,7 @@ func (w *stateWriter) table() error {
 		return errChanged
 	}
 	w.tabled = true
-	w.out.b = wire.AppendInt32(w.out.b, int32(len(w.lists)))
-	for i, list := range w.lists {
-		w.out.b = wire.AppendInt64(w.out.b, int64(i+1))
-		w.out.b = append(w.out.b, list...)
-		if err := w.out.flushFull(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return w.write(append(wire.AppendInt32(nil, int32(len(w.keys))), w.lists...))
 }
 
 func (w *stateWriter) Node(n *tree.Foreign) error {
@@ -219,11 +167,10 @@ func (w *stateWriter) Node(n *tree.Foreign) error {
 	if path == "/" { // which would be the end
 		path = ""
 	}
-	b := wire.AppendString(w.out.b, path)
+	b := wire.AppendString(w.scratch[:0], path)
 	b = wire.AppendBuffer(b, n.Data)
 	b = wire.AppendInt64(b, key)
-	w.out.b = appendStat(b, &n.Stat)
-	return w.out.flushFull()
+	return w.write(appendStat(b, &n.Stat))
 }
 
 // appendStat appends what decodeStat reads.

@@ -3,8 +3,6 @@ package krb5
 import (
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -12,6 +10,8 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
+
+	"gopherwood/internal/platform/textfile"
 )
 
 // Keys are the AES keys of one principal.
@@ -24,14 +24,9 @@ type Keys struct {
 
 // LoadKeys is ParseKeys for a file.
 func LoadKeys(file, principal string, realms Realms) (*Keys, error) {
-	f, err := os.Open(file)
+	b, err := textfile.ReadBytes(file, maxKeytabBytes)
 	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxKeytabBytes+1))
-	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	k, err := ParseKeys(b, principal, realms)
 	if err != nil {
