@@ -22,18 +22,15 @@ func startChild(command []string) (*child, error) {
 		return nil, errors.New("no command to start it")
 	}
 	c := &child{cmd: exec.Command(command[0], command[1:]...)}
-	stdin, err := c.cmd.StdinPipe()
-	if err != nil {
-		return nil, err
-	}
-	c.stdin = stdin
-	stdout, err := c.cmd.StdoutPipe()
-	if err != nil {
+	stdin, noInput := c.cmd.StdinPipe()
+	stdout, noOutput := c.cmd.StdoutPipe()
+	if err := errors.Join(noInput, noOutput); err != nil {
 		return nil, err
 	}
 	if err := c.cmd.Start(); err != nil {
 		return nil, err
 	}
+	c.stdin = stdin
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	if err != nil {
 		c.stop()

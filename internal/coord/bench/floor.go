@@ -61,21 +61,21 @@ func Floor(ctx context.Context, cfg FloorConfig) (*FloorResult, error) {
 		return nil, err
 	}
 	defer a.close()
-	e, err := startEcho(ctx, cfg.EchoCommand)
+	echo, stopEcho, err := startEcho(ctx, cfg.EchoCommand)
 	if err != nil {
 		return nil, err
 	}
-	defer e.stop()
-	both, err := startEcho(ctx, append(slices.Clone(cfg.EchoCommand), cfg.Dir))
+	defer stopEcho()
+	both, stopBoth, err := startEcho(ctx, append(slices.Clone(cfg.EchoCommand), cfg.Dir))
 	if err != nil {
 		return nil, err
 	}
-	defer both.stop()
+	defer stopBoth()
 	res := &FloorResult{FloorConfig: cfg, Direct: a.direct}
 	probes := []probe{
-		{e.roundTrip, newHistogram(), &res.Echo},
+		{echo, newHistogram(), &res.Echo},
 		{a.append, newHistogram(), &res.Append},
-		{both.roundTrip, newHistogram(), &res.Both},
+		{both, newHistogram(), &res.Both},
 	}
 	if len(cfg.Servers) > 0 {
 		c, err := dial(ctx, cfg.Servers[0], minBufferBytes)
@@ -125,37 +125,29 @@ func (p *probe) run(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// echo is the other process and a connection to it.
-type echo struct {
-	server *child
-	nc     net.Conn
-	buf    []byte
-}
-
-func startEcho(ctx context.Context, command []string) (*echo, error) {
+// startEcho starts an echo server in another process, and connects to it.
+func startEcho(ctx context.Context, command []string) (roundTrip func() error, stop func(), err error) {
 	server, err := startChild(command)
 	if err != nil {
-		return nil, fmt.Errorf("bench: echo server: %w", err)
+		return nil, nil, fmt.Errorf("bench: echo server: %w", err)
 	}
 	nc, err := new(net.Dialer).DialContext(ctx, "tcp", server.addr)
 	if err != nil {
 		server.stop()
-		return nil, fmt.Errorf("bench: echo server: %w", err)
+		return nil, nil, fmt.Errorf("bench: echo server: %w", err)
 	}
-	return &echo{server: server, nc: nc, buf: make([]byte, echoBytes)}, nil
-}
-
-func (e *echo) roundTrip() error {
-	if _, err := e.nc.Write(e.buf); err != nil {
+	buf := make([]byte, echoBytes)
+	roundTrip = func() error {
+		if _, err := nc.Write(buf); err != nil {
+			return err
+		}
+		_, err := io.ReadFull(nc, buf)
 		return err
 	}
-	_, err := io.ReadFull(e.nc, e.buf)
-	return err
-}
-
-func (e *echo) stop() {
-	_ = e.nc.Close()
-	e.server.stop()
+	return roundTrip, func() {
+		_ = nc.Close()
+		server.stop()
+	}, nil
 }
 
 // ServeEcho is the echo server's main: it prints its address to out and sends back what it gets, to one client at a time, until in ends. With a dir it first

@@ -59,8 +59,8 @@ func (z zooKeeper) IsDown(server member.Line) bool {
 	return migrate.Network{Dial: z.in.sockets.Dial, Lookup: lookup}.IsDown(server)
 }
 
-// OpenLog implements cutover.ZooKeeper. No ZooKeeper is standalone here.
-func (zooKeeper) OpenLog(string) (cutover.Log, error) { return nil, errors.ErrUnsupported }
+// ReadLog implements cutover.ZooKeeper. No ZooKeeper is standalone here.
+func (zooKeeper) ReadLog(string, int64, io.Writer) (int64, error) { return 0, errors.ErrUnsupported }
 
 // Inspect implements cutover.ZooKeeper. It reads the model's settings.
 func (z zooKeeper) Inspect(_ context.Context, server member.Line, _ time.Duration) (cutover.Inspection, error) {

@@ -74,8 +74,8 @@ type ZooKeeper interface {
 	Srvr(ctx context.Context, server member.Line) string
 	// IsDown reports whether a server is certainly not running. An unreachable one is not down.
 	IsDown(server member.Line) bool
-	// OpenLog opens the transaction log of a standalone server, by its dataDir or zoo.cfg.
-	OpenLog(path string) (Log, error)
+	// ReadLog writes the log of a standalone server, given its dataDir or zoo.cfg, from a zxid on. It returns the last.
+	ReadLog(path string, from int64, w io.Writer) (last int64, err error)
 	// Inspect opens a session on one server, asking for a session timeout, and closes it again.
 	Inspect(ctx context.Context, server member.Line, sessionTimeout time.Duration) (Inspection, error)
 	// Access tests what Reconfig would be allowed to do, with requests that can't succeed.
@@ -98,9 +98,6 @@ type Access struct {
 	// SkipACL is true if the leader ignores ACLs. SkipACLUnknown is true if the ACL of /zookeeper/config hides that.
 	SkipACL, SkipACLUnknown bool
 }
-
-// Log writes the transactions from a zxid on, and returns the last zxid in the log.
-type Log func(from int64, w io.Writer) (last int64, err error)
 
 // Hook stops or starts one of ZooKeeper's servers. env has further variables for it, as NAME=value. Where a Hook is
 // nil, the operator does that by hand.

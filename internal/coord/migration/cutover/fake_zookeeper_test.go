@@ -193,18 +193,15 @@ func (w *world) IsDown(l member.Line) (down bool) {
 	return down && err == nil
 }
 
-// OpenLog sees the log files that exist now, as the real one does.
-func (w *world) OpenLog(string) (Log, error) {
-	var last int64
+// ReadLog sees the log files that exist now, as the real one does.
+func (w *world) ReadLog(_ string, from int64, out io.Writer) (last int64, err error) {
 	if err := w.call(context.Background(), "open log", func(fault) error { last = w.logEnd; return nil }); err != nil {
-		return nil, err
+		return 0, err
 	}
-	return func(from int64, out io.Writer) (int64, error) {
-		return last, w.call(context.Background(), "read log", func(fault) error {
-			_, err := io.WriteString(out, logText(from, last))
-			return err
-		})
-	}, nil
+	return last, w.call(context.Background(), "read log", func(fault) error {
+		_, err := io.WriteString(out, logText(from, last))
+		return err
+	})
 }
 
 func logText(from, to int64) string { return fmt.Sprintf("%#x to %#x", from, to) }

@@ -41,6 +41,7 @@ func (m *Migration) fromStandalone(ctx context.Context, s *adminserver.Migration
 	return m.stopLeftovers(ctx, s)
 }
 
+// stopAndSendRest stops the server, and sends its log from a zxid on to the leader, which takes over.
 func (m *Migration) stopAndSendRest(ctx context.Context, server oldServers, zxid int64) (*adminserver.Migration, error) {
 	if m.Stop != nil {
 		if err := m.stopAll(ctx, m.Stop, server.where(oldServer.mayRun)); err != nil {
@@ -50,7 +51,10 @@ func (m *Migration) stopAndSendRest(ctx context.Context, server oldServers, zxid
 	if err := m.awaitDown(ctx, server[0].Line); err != nil {
 		return nil, err
 	}
-	return m.sendRest(ctx, zxid)
+	return m.Ensemble.SendRest(ctx, func(w io.Writer) error {
+		_, err := m.ZooKeeper.ReadLog(m.Log, zxid, w)
+		return err
+	})
 }
 
 // checkLog returns the ensemble's last zxid, if the log reaches that far.
@@ -59,11 +63,8 @@ func (m *Migration) checkLog(s *adminserver.Migration) (int64, error) {
 		return 0, usagef("this ZooKeeper is a single server, so only its log has its last transactions: run the command where its files are, " +
 			`with --log DATADIR (or its zoo.cfg); or stop it and use "gopherwood migrate import"`)
 	}
-	zxid, last := parseZxid(s.Zxid), int64(0)
-	log, err := m.ZooKeeper.OpenLog(m.Log)
-	if err == nil {
-		last, err = log(zxid, io.Discard)
-	}
+	zxid := parseZxid(s.Zxid)
+	last, err := m.ZooKeeper.ReadLog(m.Log, zxid, io.Discard)
 	switch {
 	case err != nil:
 		return 0, &finalError{"--log: " + err.Error(), []error{err, ErrRefused}}
@@ -84,16 +85,4 @@ func (m *Migration) awaitDown(ctx context.Context, server member.Line) error {
 		}
 	}
 	return nil
-}
-
-// sendRest sends the log from a zxid on to the leader, which takes over.
-func (m *Migration) sendRest(ctx context.Context, from int64) (*adminserver.Migration, error) {
-	log, err := m.ZooKeeper.OpenLog(m.Log) // there may be a new file
-	if err != nil {
-		return nil, err
-	}
-	return m.Ensemble.SendRest(ctx, func(w io.Writer) error {
-		_, err := log(from, w)
-		return err
-	})
 }

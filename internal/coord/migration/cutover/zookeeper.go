@@ -131,11 +131,11 @@ func (LiveZooKeeper) Srvr(ctx context.Context, server member.Line) string {
 // IsDown implements ZooKeeper.
 func (LiveZooKeeper) IsDown(server member.Line) bool { return migrate.Network{}.IsDown(server) }
 
-// OpenLog implements ZooKeeper.
-func (LiveZooKeeper) OpenLog(path string) (Log, error) {
+// ReadLog implements ZooKeeper.
+func (LiveZooKeeper) ReadLog(path string, from int64, w io.Writer) (int64, error) {
 	src, err := migrate.Open(path)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	return func(from int64, w io.Writer) (int64, error) { return migrate.WriteLogTail(src, from, w) }, nil
+	return migrate.WriteLogTail(src, from, w)
 }

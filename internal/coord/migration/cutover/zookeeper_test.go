@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/adler32"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -119,9 +120,9 @@ func transactionLog(last int64) []byte {
 	return append(b, make([]byte, 64)...)
 }
 
-func TestLiveOpenLog(t *testing.T) {
+func TestLiveReadLog(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := (LiveZooKeeper{}).OpenLog(filepath.Join(dir, "absent")); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := (LiveZooKeeper{}).ReadLog(filepath.Join(dir, "absent"), 1, io.Discard); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("error = %v, want %v", err, fs.ErrNotExist)
 	}
 	if err := os.Mkdir(filepath.Join(dir, "version-2"), 0o755); err != nil {
@@ -130,13 +131,9 @@ func TestLiveOpenLog(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "version-2", "log.1"), transactionLog(5), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	log, err := LiveZooKeeper{}.OpenLog(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
 	var all, tail bytes.Buffer
 	for from, w := range map[int64]*bytes.Buffer{1: &all, 4: &tail} {
-		if last, err := log(from, w); last != 5 || err != nil {
+		if last, err := (LiveZooKeeper{}).ReadLog(dir, from, w); last != 5 || err != nil {
 			t.Errorf("from %d: last = %d, %v; want 5", from, last, err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
@@ -150,7 +151,7 @@ func (m *members) confirmed(given int) int64 {
 
 // votersIn returns how many voters /zookeeper/config lists; 0 before ZooKeeper 3.5.
 func votersIn(t *tree.Tree) int {
-	data, _, _ := t.Get("/zookeeper/config", superuser)
+	data, _, _ := t.Get(leadership.ConfigPath, superuser)
 	lines, _ := member.ParseConfig(string(data))
 	return len(lines.Voters())
 }

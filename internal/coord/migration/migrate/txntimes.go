@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
@@ -29,7 +30,7 @@ func (all txnTimes) conflict(t *tree.Tree) (bad int64) {
 func eachTime(t *tree.Tree, see func(zxid, ms int64)) {
 	eachNode(t, func(n *tree.Foreign) {
 		for _, at := range [...]struct{ zxid, ms int64 }{{n.Stat.Czxid, n.Stat.Ctime}, {n.Stat.Mzxid, n.Stat.Mtime}} {
-			if at.zxid != 0 && n.Path != configPath && n.Path != zk.Root {
+			if at.zxid != 0 && n.Path != leadership.ConfigPath && n.Path != zk.Root {
 				see(at.zxid, at.ms)
 			}
 		}

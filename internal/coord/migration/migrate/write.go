@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"gopherwood/internal/coord/migration/zkdata"
+	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/vfs"
@@ -79,14 +80,12 @@ func Write(fsys vfs.FS, t *tree.Tree, v Version, out string, noDigest bool) (*Ex
 
 // serversIn returns the IDs of the ZooKeepers that a state was migrated from, or else of those in /zookeeper/config.
 func serversIn(t *tree.Tree) []uint64 {
-	data, _, _ := t.Get(configPath, superuser)
+	data, _, _ := t.Get(leadership.ConfigPath, superuser)
 	source, _ := t.Standby()
 	following, _ := t.Following()
 	lines, _ := member.ParseConfig(cmp.Or(source, following.Source, string(data)))
 	return lines.IDs()
 }
-
-const configPath = "/zookeeper/config"
 
 // export is a tree.ForeignSink that adapts nodes to what the version supports, and passes them on or counts them.
 type export struct {
@@ -113,7 +112,7 @@ func (e *export) Session(id int64, timeoutMs int32) error {
 
 // Node implements tree.ForeignSink.
 func (e *export) Node(n *tree.Foreign) error {
-	if n.Path == configPath {
+	if n.Path == leadership.ConfigPath {
 		if !e.version.since(5, 0) {
 			return nil
 		}

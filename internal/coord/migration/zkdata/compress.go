@@ -39,6 +39,13 @@ func decompressed(r *bufio.Reader) (*bufio.Reader, error) {
 		}
 		return bufio.NewReaderSize(z, bufferBytes), nil
 	case string(head) == snappyMagic:
+		var header [len(snappyMagic) + 8]byte
+		if _, err := io.ReadFull(r, header[:]); err != nil {
+			return nil, err
+		}
+		if v := binary.BigEndian.Uint32(header[len(snappyMagic)+4:]); v != 1 {
+			return nil, &decompressError{fmt.Errorf("snappy framing of version %d, only version 1 is supported", v)}
+		}
 		return bufio.NewReaderSize(&snappyReader{r: r}, bufferBytes), nil
 	}
 	return r, nil
@@ -49,7 +56,6 @@ func decompressed(r *bufio.Reader) (*bufio.Reader, error) {
 //	82 'SNAPPY' 00 │ int version │ int oldest version that reads it │ blocks, each: int length, a raw snappy block
 type snappyReader struct {
 	r          *bufio.Reader
-	begun      bool
 	compressed []byte
 	block      []byte
 	rest       []byte // of block, not read yet
@@ -68,17 +74,8 @@ func (s *snappyReader) Read(p []byte) (int, error) {
 
 // next decompresses the next block; io.EOF if there is none.
 func (s *snappyReader) next() error {
-	var head [len(snappyMagic) + 8]byte
-	if !s.begun {
-		if _, err := io.ReadFull(s.r, head[:]); err != nil {
-			return io.ErrUnexpectedEOF
-		}
-		if v := binary.BigEndian.Uint32(head[len(snappyMagic)+4:]); v != 1 {
-			return &decompressError{fmt.Errorf("snappy framing of version %d, only version 1 is supported", v)}
-		}
-		s.begun = true
-	}
-	if _, err := io.ReadFull(s.r, head[:4]); err != nil {
+	var head [4]byte
+	if _, err := io.ReadFull(s.r, head[:]); err != nil {
 		return err
 	}
 	n := binary.BigEndian.Uint32(head[:])

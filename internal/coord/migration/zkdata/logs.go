@@ -85,7 +85,7 @@ func (l *logReader) read(path string) error {
 		return fmt.Errorf("cannot read ZooKeeper's log: %w", err)
 	}
 	defer f.Close()
-	l.end.File, l.end.Offset, l.end.Torn, l.end.Abrupt = path, 0, 0, false
+	l.end = LogEnd{Zxid: l.end.Zxid, File: path}
 	in := inputAt(f, path, 0)
 	if _, err := in.r.Peek(1); err == io.EOF {
 		l.end.Abrupt = true // the server was killed before it wrote the header
