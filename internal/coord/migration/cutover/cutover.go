@@ -21,6 +21,24 @@ type Migration struct {
 	Out       io.Writer // progress, preflight findings, and instructions for the operator
 	// OnFindings, if set, also gets the preflight findings that are printed to Out.
 	OnFindings func([]preflight.Finding)
+	Options
+}
+
+// Options say how a command does its work. Each command ignores those that are for another.
+type Options struct {
+	DryRun  bool
+	Gone    Gone              // servers that are certainly not running, and are neither stopped nor started
+	Configs []ZooKeeperConfig // of the old servers, as far as the operator has given them
+	// Stop and Start are for Switch with ByStopping, where Start undoes Stop after a cutover that certainly failed, and
+	// for Back, where they get the original server.N lines as ZK_SERVERS.
+	Stop, Start Hook
+
+	ByStopping bool          // Switch stops ZooKeeper's servers instead of sending a reconfig
+	Log        string        // for that, the dataDir or zoo.cfg of a standalone ZooKeeper
+	Timeout    time.Duration // for that, how long the servers may take to stop
+	ByHand     bool          // Back tells the operator to restart the servers, if that is needed and there are no hooks
+	Force      bool          // Finish goes on even if that disconnects clients, or an old server leads
+	Files      ExportDir     // what BackByFiles writes
 }
 
 // Ensemble is the admin API of the Gopherwood servers. After an error a step may have been taken or not.
@@ -56,8 +74,8 @@ type ZooKeeper interface {
 	Srvr(ctx context.Context, server member.Line) string
 	// IsDown reports whether a server is certainly not running. An unreachable one is not down.
 	IsDown(server member.Line) bool
-	// OpenLog opens the transaction log of a standalone server, by its dataDir or zoo.cfg.
-	OpenLog(path string) (Log, error)
+	// ReadLog writes the log of a standalone server, given its dataDir or zoo.cfg, from a zxid on. It returns the last.
+	ReadLog(path string, from int64, w io.Writer) (last int64, err error)
 	// Inspect opens a session on one server, asking for a session timeout, and closes it again.
 	Inspect(ctx context.Context, server member.Line, sessionTimeout time.Duration) (Inspection, error)
 	// Access tests what Reconfig would be allowed to do, with requests that can't succeed.
@@ -80,9 +98,6 @@ type Access struct {
 	// SkipACL is true if the leader ignores ACLs. SkipACLUnknown is true if the ACL of /zookeeper/config hides that.
 	SkipACL, SkipACLUnknown bool
 }
-
-// Log writes the transactions from a zxid on, and returns the last zxid in the log.
-type Log func(from int64, w io.Writer) (last int64, err error)
 
 // Hook stops or starts one of ZooKeeper's servers. env has further variables for it, as NAME=value. Where a Hook is
 // nil, the operator does that by hand.
