@@ -82,9 +82,7 @@ type Source struct {
 	loading sync.Mutex       // held while the files are read
 	stamps  filewatch.Stamps // guarded by loading
 
-	quit    chan struct{}
-	closing sync.Once
-	wg      sync.WaitGroup // the watcher
+	stop func() // ends the watcher
 }
 
 // material is what one reading of the files gave. It is never changed.
@@ -105,7 +103,7 @@ func Open(o Options) (*Source, error) {
 	if o.KeyStores == nil {
 		o.KeyStores = onlyPEM{}
 	}
-	s := &Source{opts: o, log: o.Log, quit: make(chan struct{}), live: liveConns{told: make(map[string]bool)}}
+	s := &Source{opts: o, log: o.Log, stop: func() {}, live: liveConns{told: make(map[string]bool)}}
 	s.files = slices.Compact(slices.Sorted(slices.Values(append(o.Key.files(), o.Trust.files()...))))
 	s.stamps.Add(s.files...)
 	m, err := s.load(nil)
@@ -119,20 +117,18 @@ func Open(o Options) (*Source, error) {
 	return s, nil
 }
 
-// Watch starts the goroutine that reads the files again when they change, until Close.
+// Watch starts the goroutine that reads the files again when they change, until Close. The owner calls it once,
+// before it shares the source.
 func (s *Source) Watch() {
 	if !s.opts.Fixed && len(s.files) > 0 {
-		s.wg.Go(s.watch)
+		s.stop = concurrent.Start(s.watch)
 	}
 }
 
 // Close ends the watching. The material stays usable. It is idempotent.
-func (s *Source) Close() {
-	s.closing.Do(func() { close(s.quit) })
-	s.wg.Wait()
-}
+func (s *Source) Close() { s.stop() }
 
-func (s *Source) watch() {
+func (s *Source) watch(ctx context.Context) {
 	daily := time.Tick(expiryWarnEvery)
 	for {
 		select {
@@ -141,7 +137,7 @@ func (s *Source) watch() {
 		case <-concurrent.NextTick(WatchInterval):
 			s.refresh()
 			s.endDenied()
-		case <-s.quit:
+		case <-ctx.Done():
 			return
 		}
 	}

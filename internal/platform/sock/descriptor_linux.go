@@ -60,7 +60,11 @@ func (d *descriptor) Control(f func(fd uintptr)) error {
 	if d.closed.Load() {
 		return net.ErrClosed
 	}
-	return d.explain(d.raw.Control(f))
+	err := d.raw.Control(f)
+	if err != nil && d.closed.Load() {
+		return net.ErrClosed
+	}
+	return err
 }
 
 // control makes the system call op.
@@ -70,11 +74,4 @@ func (d *descriptor) control(op string, call func(fd uintptr) error) error {
 		return err
 	}
 	return os.NewSyscallError(op, failed)
-}
-
-func (d *descriptor) explain(err error) error {
-	if err != nil && d.closed.Load() {
-		return net.ErrClosed
-	}
-	return err
 }
