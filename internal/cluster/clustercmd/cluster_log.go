@@ -3,9 +3,9 @@ package clustercmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -58,7 +58,7 @@ func (c *Client) logDump() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.Emit(cmd, part, func(w io.Writer) error { return writeLog(w, part, shown) })
+			return c.print(cmd, part, logText(part, shown))
 		})
 	cmd.Flags().Uint64Var(&from, "from", 0, "index of the first entry (default: show the end of the log)")
 	cmd.Flags().IntVarP(&count, "count", "n", 20, "number of entries")
@@ -104,7 +104,8 @@ func (read logReader) Command(id replica.CommandID) (*replica.Log, error) {
 		"check the ID, or try another member", part.First, part.Last, id)
 }
 
-func writeLog(w io.Writer, part *replica.Log, maxBytes int) error {
+func logText(part *replica.Log, maxBytes int) string {
+	var b strings.Builder
 	for _, e := range part.Entries {
 		what := e.Members
 		if e.TimeMs != 0 {
@@ -113,25 +114,15 @@ func writeLog(w io.Writer, part *replica.Log, maxBytes int) error {
 		if e.Uncommitted {
 			what += "  (not known to be committed)"
 		}
-		if _, err := fmt.Fprintf(w, "%d  term %d  %s  %d bytes  %s\n", e.Index, e.Term, e.Kind, e.Bytes, what); err != nil {
-			return err
-		}
+		fmt.Fprintf(&b, "%d  term %d  %s  %d bytes  %s\n", e.Index, e.Term, e.Kind, e.Bytes, what)
 		for _, cmd := range e.Commands {
 			shown, more := cmd.Data, ""
 			if len(shown) > maxBytes {
 				shown, more = shown[:maxBytes], " …"
 			}
-			id := ""
-			if cmd.ID.Number != 0 { // older servers do not send it
-				id = ", ID " + cmd.ID.String()
-			}
-			_, err := fmt.Fprintf(w, "    server %d, number %d: %q%s (%d bytes)%s\n",
-				numbers.ID(cmd.Origin).Number(), cmd.Number, shown, more, len(cmd.Data), id)
-			if err != nil {
-				return err
-			}
+			fmt.Fprintf(&b, "    server %d, number %d: %q%s (%d bytes), ID %v\n",
+				numbers.ID(cmd.Origin).Number(), cmd.Number, shown, more, len(cmd.Data), cmd.ID)
 		}
 	}
-	_, err := fmt.Fprintf(w, "the log has the entries from %d to %d\n", part.First, part.Last)
-	return err
+	return b.String() + fmt.Sprintf("the log has the entries from %d to %d\n", part.First, part.Last)
 }
