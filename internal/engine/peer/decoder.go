@@ -26,35 +26,25 @@ func (d *decoder) fail(format string, args ...any) {
 	}
 }
 
-func (d *decoder) uint8() uint8 {
-	if len(d.b) < 1 {
+// zeros stands in for a number that is cut off.
+var zeros [8]byte
+
+// take reads the n bytes of a number.
+func (d *decoder) take(n int) []byte {
+	b := d.b
+	if len(b) < n {
 		d.fail("truncated")
-		return 0
+		return zeros[:]
 	}
-	v := d.b[0]
-	d.b = d.b[1:]
-	return v
+	d.b = b[n:]
+	return b
 }
 
-func (d *decoder) uint16() uint16 {
-	if len(d.b) < 2 {
-		d.fail("truncated")
-		return 0
-	}
-	v := binary.LittleEndian.Uint16(d.b)
-	d.b = d.b[2:]
-	return v
-}
+func (d *decoder) uint8() uint8 { return d.take(1)[0] }
 
-func (d *decoder) uint64() uint64 {
-	if len(d.b) < 8 {
-		d.fail("truncated")
-		return 0
-	}
-	v := binary.LittleEndian.Uint64(d.b)
-	d.b = d.b[8:]
-	return v
-}
+func (d *decoder) uint16() uint16 { return binary.LittleEndian.Uint16(d.take(2)) }
+
+func (d *decoder) uint64() uint64 { return binary.LittleEndian.Uint64(d.take(8)) }
 
 func (d *decoder) id() member.ID { return member.ID(d.uint64()) }
 

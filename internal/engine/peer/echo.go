@@ -15,7 +15,7 @@ func (t *Transport) LosesLargePackets(ctx context.Context, server uint16) bool {
 		return true
 	}
 	r := p.whereabouts()
-	h := p.sideHello(purposeEcho, r)
+	h := p.hello(purposeEcho, r)
 	ctx, cancel := context.WithTimeout(ctx, 2*t.cfg.HandshakeTimeout)
 	defer cancel()
 	conn, release, err := p.openSide(ctx, r, stalledTimeout)

@@ -112,9 +112,7 @@ func (t *Transport) serveInbound(conn net.Conn) {
 		h, err = t.answerVersionQuery(conn, h)
 	}
 	if err == nil {
-		if refused := t.checkName(conn, h); refused != nil {
-			err = refused
-		}
+		err = t.checkName(conn, h)
 	}
 	if err == nil {
 		err = t.checkHello(h)

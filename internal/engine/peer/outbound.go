@@ -226,9 +226,9 @@ func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 }
 
 // hello returns the hello for a route.
-func (p *outbound) hello(purpose purpose, r route, own identity) hello {
+func (p *outbound) hello(purpose purpose, r route) hello {
 	cfg := &p.t.cfg
-	h := hello{purpose: purpose, from: cfg.ServerID, to: p.server, identity: own}
+	h := hello{purpose: purpose, from: cfg.ServerID, to: p.server, identity: *p.t.own.Load()}
 	if !r.ip.IsValid() { // a stranger at a guessed IP address is told nothing that it might act on
 		h.service, h.member, h.lineage = cfg.Service, p.t.hasMemberOn(p.server), p.t.lineage()
 	}
@@ -237,17 +237,14 @@ func (p *outbound) hello(purpose purpose, r route, own identity) hello {
 	return h
 }
 
-// sideHello is the hello of a connection beside the main one.
-func (p *outbound) sideHello(purpose purpose, r route) hello {
-	return p.hello(purpose, r, *p.t.own.Load())
-}
-
 // greet does the handshake of the main connection, and returns the instance that has answered.
 func (p *outbound) greet(conn net.Conn, r route, own identity) (instance uint64, err error) {
 	if err := p.checkVersion(conn); err != nil {
 		return 0, err
 	}
-	a, err := exchange(conn, p.hello(purposeMessages, r, own), p.t.cfg.HandshakeTimeout)
+	h := p.hello(purposeMessages, r)
+	h.identity = own // shake finds out whether it has changed since
+	a, err := exchange(conn, h, p.t.cfg.HandshakeTimeout)
 	if refusalOf(err) == RefusedVersion { // it was downgraded
 		p.current = false
 	}

@@ -108,7 +108,7 @@ func (p *outbound) openReverse() error {
 	first := make([]byte, 1)
 	_, used := p.closeIfUnused(conn)
 	defer used()
-	if err = greet(conn, p.hello(purposeReverse, r, *t.own.Load()), t.cfg.HandshakeTimeout); err == nil {
+	if err = greet(conn, p.hello(purposeReverse, r), t.cfg.HandshakeTimeout); err == nil {
 		_ = conn.SetReadDeadline(time.Now().Add(reverseLifetime + stalledTimeout)) // or else the read fails too
 		if _, err = io.ReadFull(conn, first); err == nil {
 			t.accept(&reverseConn{sock.Unread(conn, first), release, t.cfg.Instance.ID, used})
@@ -227,7 +227,7 @@ func (p *outbound) instanceAtAddress(ctx context.Context) uint64 {
 		return 0
 	}
 	// Any server answers that query, and an address behind a NAT may lead to a different one. A hello names the peer.
-	err = greet(conn, p.hello(purposeEcho, r, *p.t.own.Load()), p.t.cfg.HandshakeTimeout)
+	err = greet(conn, p.hello(purposeEcho, r), p.t.cfg.HandshakeTimeout)
 	if err != nil && refusalOf(err) != RefusedInstance {
 		return 0
 	}

@@ -235,3 +235,10 @@ func testContext(t *testing.T) context.Context {
 
 // rawInstance is the instance of callers that a test plays by hand.
 var rawInstance = Instance{ID: 0x7a}
+
+// Addr is the address that the transport listens on.
+func (t *Transport) Addr() net.Addr {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.listener.Addr()
+}

@@ -72,7 +72,7 @@ func (t *Transport) dialAndSend(ctx context.Context, to uint16, h SnapshotHeader
 		return err
 	}
 	defer release()
-	if err := greet(conn, p.sideHello(purposeSnapshot, r), t.cfg.HandshakeTimeout); err != nil {
+	if err := greet(conn, p.hello(purposeSnapshot, r), t.cfg.HandshakeTimeout); err != nil {
 		return err
 	}
 	return t.sendSnapshot(ctx, conn, h, src, bytesPerSecond)
@@ -86,24 +86,19 @@ type SnapshotError struct {
 // Error is the reason in words.
 func (e *SnapshotError) Error() string { return "the receiver did not store it: " + e.Reason }
 
-// verdict is the receiver's answer, on its way. err is valid when done is closed.
-type verdict struct {
-	done chan struct{}
-	err  error // nil: stored
-}
-
 // sendSnapshot sends the file and waits for the verdict, which may come before the file's end.
 func (t *Transport) sendSnapshot(ctx context.Context, conn net.Conn, h SnapshotHeader, src io.Reader, bytesPerSecond int64) error {
-	v := &verdict{done: make(chan struct{})}
+	var verdict error // valid once done is closed; nil: the file is stored
+	done := make(chan struct{})
 	go func() {
-		defer close(v.done)
-		v.err = readVerdict(conn)
+		defer close(done)
+		verdict = readVerdict(conn)
 	}()
 	defer func() {
 		conn.Close()
-		<-v.done
+		<-done
 	}()
-	sent := t.sendFile(ctx, conn, h, src, bytesPerSecond, v.done)
+	sent := t.sendFile(ctx, conn, h, src, bytesPerSecond, done)
 	if errors.Is(sent, errSource) {
 		return sent
 	}
@@ -112,9 +107,9 @@ func (t *Transport) sendSnapshot(ctx context.Context, conn net.Conn, h SnapshotH
 		patience = lingerTimeout // if the receiver ended it, its reason may be here already
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(patience)) // fails on a closed connection, as the read then does
-	<-v.done
-	if _, told := errors.AsType[*SnapshotError](v.err); v.err == nil || told || sent == nil {
-		return v.err
+	<-done
+	if _, told := errors.AsType[*SnapshotError](verdict); verdict == nil || told || sent == nil {
+		return verdict
 	}
 	return sent
 }

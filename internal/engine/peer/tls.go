@@ -60,7 +60,7 @@ func (t *Transport) protect(conn net.Conn) (net.Conn, error) {
 }
 
 // checkName says why the certificate that conn has shown is not that of the server that h says; nil if it is.
-func (t *Transport) checkName(conn net.Conn, h hello) *RefusedError {
+func (t *Transport) checkName(conn net.Conn, h hello) error {
 	c, ok := conn.(*certs.Conn)
 	if !ok {
 		return nil

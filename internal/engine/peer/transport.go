@@ -134,19 +134,13 @@ func (c *Config) setDefaults() {
 	}
 	c.Instance.ID = cmp.Or(c.Instance.ID, rand.Uint64()|1)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
-	setDefault(&c.MaxPendingBytes, defaultMaxPendingBytes)
-	setDefault(&c.MaxInbound, defaultMaxInbound)
-	setDefault(&c.MaxSnapshots, defaultMaxSnapshots)
-	setDefault(&c.WriteTimeout, defaultWriteTimeout)
-	setDefault(&c.HandshakeTimeout, defaultHandshakeTimeout)
-	setDefault(&c.SnapshotIdle, defaultSnapshotIdle)
-	setDefault(&c.SnapshotStore, defaultSnapshotStore)
-}
-
-func setDefault[T int | time.Duration](v *T, value T) {
-	if *v <= 0 {
-		*v = value
-	}
+	c.MaxPendingBytes = cmp.Or(c.MaxPendingBytes, defaultMaxPendingBytes)
+	c.MaxInbound = cmp.Or(c.MaxInbound, defaultMaxInbound)
+	c.MaxSnapshots = cmp.Or(c.MaxSnapshots, defaultMaxSnapshots)
+	c.WriteTimeout = cmp.Or(c.WriteTimeout, defaultWriteTimeout)
+	c.HandshakeTimeout = cmp.Or(c.HandshakeTimeout, defaultHandshakeTimeout)
+	c.SnapshotIdle = cmp.Or(c.SnapshotIdle, defaultSnapshotIdle)
+	c.SnapshotStore = cmp.Or(c.SnapshotStore, defaultSnapshotStore)
 }
 
 // ErrClosed is returned by what a closed Transport cannot do any more.
@@ -222,13 +216,6 @@ func New(cfg Config) (*Transport, error) {
 	t.peers.Store(&map[uint16]*outbound{})
 	t.own.Store(&identity{raftID: cfg.RaftID, clusterID: cfg.ClusterID})
 	return t, nil
-}
-
-// Addr is the address that it listens on.
-func (t *Transport) Addr() net.Addr {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.listener.Addr()
 }
 
 // Relisten accepts peers on another address from now on, and no more on the one before. What is connected stays. On an

@@ -45,7 +45,7 @@ func (p *outbound) serveUrgent(ctx context.Context, r route) error {
 		return err
 	}
 	defer release()
-	h := p.sideHello(purposeUrgent, r)
+	h := p.hello(purposeUrgent, r)
 	if err := greet(conn, h, p.t.cfg.HandshakeTimeout); err != nil {
 		return err
 	}
