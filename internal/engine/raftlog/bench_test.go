@@ -294,7 +294,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	b.Run("verify", func(b *testing.B) {
 		b.SetBytes(int64(len(payload)))
 		for range b.N {
-			if _, err := l.snaps.verify(5); err != nil {
+			if _, err := l.snaps.verify(l.snaps.path(5), 5); err != nil {
 				b.Fatal(err)
 			}
 		}

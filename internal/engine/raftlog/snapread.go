@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -32,10 +34,9 @@ type SnapshotReader struct {
 
 // prefetch is a goroutine that reads and uncompresses up to prefetchChunks chunks before they are wanted.
 type prefetch struct {
-	chunks chan chunk    // in order; the one with an error is the last
-	free   chan []byte   // buffers to be filled
-	stop   chan struct{} // closed by Close
-	done   chan struct{} // closed at the goroutine's end
+	chunks chan chunk  // in order; the one with an error is the last
+	free   chan []byte // buffers to be filled
+	stop   func()      // ends the goroutine
 }
 
 type chunk struct {
@@ -46,12 +47,11 @@ type chunk struct {
 // OpenSnapshot opens the snapshot at index; the error matches fs.ErrNotExist if there is none. Any goroutine. Removing the snapshot does not disturb
 // the reader.
 func (l *Log) OpenSnapshot(index uint64) (*SnapshotReader, error) {
-	name := l.snaps.path(index)
-	f, err := l.snaps.fs.Open(name)
+	f, err := l.OpenSnapshotRaw(index)
 	if err != nil {
-		return nil, fmt.Errorf("raftlog: open snapshot: %w", err)
+		return nil, err
 	}
-	r, err := ReadSnapshot(f, name)
+	r, err := ReadSnapshot(f, l.snaps.path(index))
 	if err != nil {
 		f.Close()
 		return nil, err
@@ -84,18 +84,12 @@ func (r *SnapshotReader) Offset() int64 { return r.off.Load() }
 
 // Prefetch reads and uncompresses ahead on a goroutine that ends with Close. It is called before the first Read.
 func (r *SnapshotReader) Prefetch() {
-	p := &prefetch{
-		chunks: make(chan chunk, prefetchChunks),
-		free:   make(chan []byte, prefetchChunks),
-		stop:   make(chan struct{}),
-		done:   make(chan struct{}),
-	}
+	p := &prefetch{chunks: make(chan chunk, prefetchChunks), free: make(chan []byte, prefetchChunks)}
 	for range prefetchChunks {
 		p.free <- nil
 	}
 	r.ahead = p
-	go func() {
-		defer close(p.done)
+	p.stop = concurrent.Start(func(ctx context.Context) {
 		for {
 			select {
 			case b := <-p.free:
@@ -104,11 +98,11 @@ func (r *SnapshotReader) Prefetch() {
 				if err != nil {
 					return
 				}
-			case <-p.stop:
+			case <-ctx.Done():
 				return
 			}
 		}
-	}()
+	})
 }
 
 // Read implements io.Reader. Every byte it returns is verified; io.EOF means that the snapshot is whole, and a *CorruptError that it isn't.
@@ -162,8 +156,7 @@ func (r *SnapshotReader) decode(buf []byte) ([]byte, error) {
 // Close closes the file.
 func (r *SnapshotReader) Close() error {
 	if r.ahead != nil {
-		close(r.ahead.stop)
-		<-r.ahead.done
+		r.ahead.stop()
 	}
 	r.dec.Close()
 	r.err = ErrClosed

@@ -115,7 +115,7 @@ func (s *snapshots) load(l *Log) (found bool, unread, err error) {
 			break // too old to go on from
 		}
 		if index > l.terms.last && l.report.Corrupt != nil { // it has more than what is left of the log
-			if m, err := s.verify(index); err == nil {
+			if m, err := s.verify(s.path(index), index); err == nil {
 				l.restart(m)
 				l.terms.reset(position{index, m.GetTerm()})
 				return true, unread, nil
@@ -127,7 +127,7 @@ func (s *snapshots) load(l *Log) (found bool, unread, err error) {
 			}
 			continue
 		}
-		m, err := s.verify(index)
+		m, err := s.verify(s.path(index), index)
 		if corrupt := (*CorruptError)(nil); errors.As(err, &corrupt) {
 			l.report.fellBack(corrupt.File + badSuffix)
 			if err := s.setAside(index); err != nil {
@@ -156,15 +156,16 @@ func (s *snapshots) load(l *Log) (found bool, unread, err error) {
 	return l.first == 1 || l.first == 2 && l.snapshot.GetIndex() == 1, unread, nil
 }
 
-func (s *snapshots) verify(index uint64) (*pb.SnapshotMetadata, error) {
-	f, err := s.fs.Open(s.path(index))
+// verify reads a whole file, which has to be the snapshot at index.
+func (s *snapshots) verify(name string, index uint64) (*pb.SnapshotMetadata, error) {
+	f, err := s.fs.Open(name)
 	if err != nil {
 		return nil, fmt.Errorf("raftlog: open snapshot: %w", err)
 	}
 	defer f.Close()
-	m, err := verifySnapshot(f, s.path(index))
+	m, err := verifySnapshot(f, name)
 	if err == nil && m.GetIndex() != index {
-		err = &CorruptError{File: s.path(index), Reason: fmt.Sprintf("it is the snapshot at %d", m.GetIndex())}
+		err = &CorruptError{File: name, Reason: fmt.Sprintf("it is the snapshot at %d, not at %d", m.GetIndex(), index)}
 	}
 	return m, err
 }

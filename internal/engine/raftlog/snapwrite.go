@@ -297,20 +297,11 @@ func (w *RawSnapshotWriter) Commit() error {
 }
 
 func (w *RawSnapshotWriter) verify() error {
-	f, err := w.file.snaps.fs.Open(w.file.name)
-	if err != nil {
-		return fmt.Errorf("raftlog: open received snapshot: %w", err)
+	meta, err := w.file.snaps.verify(w.file.name, w.file.index)
+	if err == nil && meta.GetTerm() != w.term {
+		return &CorruptError{File: w.file.name, Reason: fmt.Sprintf("its term is %d, not %d", meta.GetTerm(), w.term)}
 	}
-	defer f.Close()
-	meta, err := verifySnapshot(f, w.file.name)
-	if err != nil {
-		return err
-	}
-	if meta.GetIndex() != w.file.index || meta.GetTerm() != w.term {
-		return &CorruptError{File: w.file.name, Reason: fmt.Sprintf("it is the snapshot at %d of term %d, not at %d of term %d",
-			meta.GetIndex(), meta.GetTerm(), w.file.index, w.term)}
-	}
-	return nil
+	return err
 }
 
 // Abort removes what was written. After Commit it does nothing.
