@@ -3,7 +3,6 @@
 package recovery
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,39 +12,25 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/vfs"
 )
 
-// Options say where the new data directory goes.
+// Options say where the new data directory goes. For Recover, a ServerID of 0 is the one in Dir/myid, or else that of
+// the only survivor.
 type Options struct {
-	FS            vfs.FS // nil: the operating system's
-	Dir           string
-	ServerID      uint16   // as in package replica. For Recover 0 is the one in Dir/myid, or else that of the only survivor
-	LogDirs       []string // offline.RestoreConfig.LogDirs
-	DryRun        bool
-	AllowDataLoss bool
-	RollsBack     bool // AllowDataLoss, for later writes of the same ensemble only
-	Services      []Service
-	Name          string          // offline.RestoreConfig.Name
-	Skip          []fsm.CommandID // offline.RestoreConfig.Skip
+	offline.RestoreConfig
+	Services []Service
 }
 
 // myIDFile is where a server with a zoo.cfg finds its number.
 const myIDFile = "myid"
 
-// Disk is FS, or its default.
-func (o *Options) Disk() vfs.FS { return cmp.Or(o.FS, vfs.OS()) }
-
 // Config is what package replica needs. It lets the sources lie inside the target, which may be the mount point of the only volume.
 func (o *Options) Config(sources ...string) offline.RestoreConfig {
-	c := offline.RestoreConfig{
-		Dir: o.Dir, LogDirs: o.LogDirs, ServerID: o.ServerID, Keep: append(o.databases(), myIDFile), DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
-	}
-	c.Name, c.Skip = o.Name, o.Skip
-	c.FS, c.RollsBack = o.Disk(), o.RollsBack
+	c := o.RestoreConfig
+	c.FS, c.Keep, c.Logger = o.Disk(), append(o.databases(), myIDFile), slog.New(slog.DiscardHandler)
 	for _, source := range sources {
 		if top := topInside(o.Dir, source); top != "" && top != "log" { // the new log would take that one's place
 			c.Keep = append(c.Keep, top)

@@ -167,10 +167,7 @@ func ReadLog(dir string, index uint64, limit int) (_ Log, err error) {
 		return Log{}, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	hard, _, err := s.Log.InitialState()
-	if err != nil {
-		return Log{}, err
-	}
+	hard, _, _ := s.Log.InitialState() // it never fails
 	entries, first, last, err := node.ReadLog(s.Log, index, max(1, min(limit, MaxLogEntries)))
 	return Log{s.Cluster, hard.GetCommit(), first, last, entries}, err
 }

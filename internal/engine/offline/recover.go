@@ -86,14 +86,14 @@ type recovery struct {
 
 // openSource keeps the survivor's server from starting meanwhile. A mere comparison also reads the log of one that runs.
 func (c *RestoreConfig) openSource(from string) (*recovery, error) {
-	s, err := datadir.LockSource(c.disk(), from, c.LogDirs...)
+	s, err := datadir.LockSource(c.Disk(), from, c.LogDirs...)
 	if !errors.Is(err, vfs.ErrLocked) {
 		return &recovery{Source: s}, err
 	}
 	if !c.DryRun || c.Dir != "" {
 		return nil, fmt.Errorf("%w; stop that server first", err)
 	}
-	if s, err = datadir.PeekSource(c.disk(), from, c.LogDirs...); err == nil {
+	if s, err = datadir.PeekSource(c.Disk(), from, c.LogDirs...); err == nil {
 		s.Running = true
 	}
 	return &recovery{Source: s}, err

@@ -47,7 +47,8 @@ type RestoreConfig struct {
 	LeftBehind func(datadir.LeftBehind)
 }
 
-func (c *RestoreConfig) disk() vfs.FS { return cmp.Or(c.FS, vfs.OS()) }
+// Disk is FS, or its default.
+func (c *RestoreConfig) Disk() vfs.FS { return cmp.Or(c.FS, vfs.OS()) }
 
 // sourceLineage is the lineage that a rebuilt ensemble records for its source.
 func (c *RestoreConfig) sourceLineage(source lineage.Lineage) func() lineage.Lineage {
@@ -90,7 +91,7 @@ func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*datad
 	}
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	d := datadir.New(datadir.Config{
-		FS: c.disk(), Path: c.Dir, Server: c.ServerID, Name: c.Name, Alone: true, DryRun: c.DryRun, Logger: c.Logger,
+		FS: c.Disk(), Path: c.Dir, Server: c.ServerID, Name: c.Name, Alone: true, DryRun: c.DryRun, Logger: c.Logger,
 	})
 	if c.Dir == "" {
 		return d, nil
@@ -126,13 +127,13 @@ func Restore(c RestoreConfig, backup io.Reader) (BackupInfo, error) {
 // RestoreFile is Restore from a backup file, or from a snapshot file that a server has retained
 // (Config.RetainSnapshots).
 func RestoreFile(c RestoreConfig, name string) (BackupInfo, error) {
-	f, err := vfs.ReadOnly(c.disk()).Open(name)
+	f, err := vfs.ReadOnly(c.Disk()).Open(name)
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
 	}
 	defer f.Close()
-	owner, _ := raftlog.Owner(c.disk(), filepath.Dir(name)) // zero outside a log directory
-	local, _ := datadir.ReadLocal(vfs.ReadOnly(c.disk()), filepath.Join(name, "..", ".."))
+	owner, _ := raftlog.Owner(c.Disk(), filepath.Dir(name)) // zero outside a log directory
+	local, _ := datadir.ReadLocal(vfs.ReadOnly(c.Disk()), filepath.Join(name, "..", ".."))
 	return restore(c, f, owner, local)
 }
 
@@ -217,8 +218,8 @@ func Seed(c RestoreConfig, state func(io.Writer) error) error {
 // checkSetAside refuses to rebuild an ensemble from source beside data that source lacks, unless its loss is accepted.
 func (c *RestoreConfig) checkSetAside(source lineage.Lineage) error {
 	var refusals []string
-	for _, a := range datadir.LogsSetAside(c.disk(), c.Dir) {
-		left, v, found := a.Surplus(c.disk(), source)
+	for _, a := range datadir.LogsSetAside(c.Disk(), c.Dir) {
+		left, v, found := a.Surplus(c.Disk(), source)
 		left.ServerID = c.ServerID
 		if found && c.LeftBehind != nil {
 			c.LeftBehind(left)
