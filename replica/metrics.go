@@ -77,13 +77,18 @@ type Bucket struct {
 
 // Metrics returns the member's measurements. It never blocks. Package admin serves them to Prometheus.
 func (r *Replica) Metrics() Metrics {
-	m := r.runtime().Metrics()
+	m, staleness := r.runtime().Meters()
 	return Metrics{
-		Elections: m.Elections, Staleness: m.Staleness, Command: histogramOf(m.Command), Sync: histogramOf(m.Sync),
-		LogWrite: histogramOf(m.LogWrite), Apply: histogramOf(m.Apply),
+		Elections: m.Elections.Load(), Staleness: staleness, Command: histogramOf(&m.Command),
+		Sync: histogramOf(&m.Sync), LogWrite: histogramOf(&m.LogWrite), Apply: histogramOf(&m.Apply),
 	}
 }
 
-func histogramOf(h meter.Histogram) Histogram {
-	return Histogram{convert(h.Buckets, func(b meter.Bucket) Bucket { return Bucket(b) }), h.Count, h.Seconds}
+func histogramOf(r *meter.Recorder) Histogram {
+	counts, seconds := r.Read()
+	h := Histogram{Count: counts[len(counts)-1], Seconds: seconds}
+	for i, limit := range meter.BucketLimits {
+		h.Buckets = append(h.Buckets, Bucket{limit, counts[i]})
+	}
+	return h
 }

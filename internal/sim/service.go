@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"io"
 	"time"
 
@@ -319,11 +318,7 @@ func (sv *service) BeginReconfigure(want []replica.Member, done func(error)) {
 			done(replica.ErrNotLeader)
 			return
 		}
-		err := sv.p.Node.Reconfigure(target)
-		if absent, ok := errors.AsType[*node.NotSyncedError](err); ok { // as package replica says it
-			err = &replica.NotSyncedError{Servers: absent.Servers}
-		}
-		done(err)
+		done(sv.p.Node.Reconfigure(target))
 	})
 }
 

@@ -25,7 +25,7 @@ const DatabaseHint = `start with the database and the data directory that belong
 func (d *Dir) Stored(mark []byte) (*node.Stored, error) {
 	s := &node.Stored{Mark: mark, Ensemble: d.ID.ClusterID, Unread: d.Log.Recovered().Unread}
 	var err error
-	if s.Base, err = newestState(d.Log); err == nil {
+	if s.Base, err = NewestState(d.Log); err == nil {
 		s.Predecessors, err = d.predecessors()
 	}
 	return s, err

@@ -31,7 +31,7 @@ func endOfWrites(log *raftlog.Log) lineage.Point {
 	if end.TimeMs != 0 {
 		return end
 	}
-	if state, _ := newestState(log); state != nil { // without it the time stays open
+	if state, _ := NewestState(log); state != nil { // without it the time stays open
 		end.TimeMs = state.TimeMs()
 	}
 	return end
@@ -63,8 +63,8 @@ func WritesAfter(log *raftlog.Log, fork lineage.Point) (writes int) {
 	return writes
 }
 
-// newestState reads the replicas' part of the log's newest snapshot; nil if that has no file.
-func newestState(log *raftlog.Log) (*node.State, error) {
+// NewestState reads the replicas' part of the log's newest snapshot; nil if that has no file.
+func NewestState(log *raftlog.Log) (*node.State, error) {
 	if log.SnapshotIndex() <= node.BootstrapIndex {
 		return nil, nil
 	}

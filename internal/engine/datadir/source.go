@@ -166,7 +166,7 @@ func (s *Source) readLog() (err error) {
 		return err
 	}
 	s.Base, s.Commit, s.CurrentTerm = snap.GetMetadata(), min(hard.GetCommit(), s.Index), max(hard.GetTerm(), s.Term)
-	if s.BaseState, err = newestState(s.Log); err != nil {
+	if s.BaseState, err = NewestState(s.Log); err != nil {
 		return err
 	}
 	if s.BaseState != nil {

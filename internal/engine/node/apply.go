@@ -146,15 +146,7 @@ func (n *Node) awaitForChanges() {
 func (n *Node) applyConfChange(e *pb.Entry) {
 	n.changePending = false
 	n.awaitForChanges()
-	var cc pb.ConfChangeV2
-	if e.GetType() == pb.EntryConfChange {
-		var old pb.ConfChange
-		if err := proto.Unmarshal(e.GetData(), &old); err != nil {
-			panic(invariant("conf change at %d: %v", e.GetIndex(), err))
-		}
-		n.confState = n.raw.ApplyConfChange(old.AsV2())
-		return
-	}
+	var cc pb.ConfChangeV2 // no release has proposed the older kind
 	if err := proto.Unmarshal(e.GetData(), &cc); err != nil {
 		panic(invariant("conf change at %d: %v", e.GetIndex(), err))
 	}

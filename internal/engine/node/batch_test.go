@@ -102,7 +102,7 @@ func FuzzBatch(f *testing.F) {
 	})
 }
 
-func stateOf(b []byte) (*State, error) { return readState(&sliceReader{b}) }
+func stateOf(b []byte) (*State, error) { return ReadState(&sliceReader{b}) }
 
 type sliceReader struct{ b []byte }
 

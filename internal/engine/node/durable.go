@@ -77,10 +77,7 @@ func (s *Stored) inherits(m *Mark) bool {
 // Resume returns Config.Resume: nil if the state machine starts empty, or waits for a snapshot as a new member. The
 // error may be a *MarkError.
 func (s *Stored) Resume(log Log) (*Mark, error) {
-	snap, err := log.Snapshot()
-	if err != nil {
-		return nil, fmt.Errorf("node: %w", err)
-	}
+	snap, _ := log.Snapshot()
 	base := snap.GetMetadata()
 	if s.Unread != nil {
 		if m, err := s.resume(log, base); err == nil && !s.hasFullBase() {
@@ -121,10 +118,7 @@ func (s *Stored) resume(log Log, base *pb.SnapshotMetadata) (*Mark, error) {
 		m.conf = base.GetConfState() // a recovered log has no membership changes
 		m.state.members = bootstrapState(m.conf).members
 	}
-	last, err := log.LastIndex()
-	if err != nil {
-		return nil, fmt.Errorf("node: %w", err)
-	}
+	last, _ := log.LastIndex()
 	switch term, err := log.Term(m.index); {
 	case m.index < base.GetIndex():
 		return nil, &MarkError{fmt.Sprintf("it is at index %d, but was flushed up to index %d; it may be an old copy", m.index, base.GetIndex())}

@@ -96,10 +96,7 @@ func (n *Node) ExportRefused(by member.ID, err error) {
 // neededByMembers lowers a compaction index to what the other members have reported as applied, within limits. Followers
 // keep that log too: one of them may be the next leader, and the alternative is to transfer a whole database.
 func (n *Node) neededByMembers(to uint64) uint64 {
-	first, err := n.storage.FirstIndex()
-	if err != nil {
-		return to
-	}
+	first, _ := n.storage.FirstIndex()
 	for _, m := range n.state.members {
 		from, keep := n.reports.from[m.RaftID].applied.index, n.cfg.KeepBytes
 		if n.measured.connected[m.RaftID] {

@@ -1,11 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"strings"
 
-	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -45,20 +45,14 @@ type Entry struct {
 	Commands    []EntryCommand
 }
 
-// Log reads up to limit entries from index on, or from the first one that there is, for people. first and last are what
-// the log holds.
-func (n *Node) Log(index uint64, limit int) (entries []Entry, first, last uint64, err error) {
-	return ReadLog(n.storage, index, limit)
-}
-
-// ReadLog is Node.Log without a node.
-func ReadLog(log raft.Storage, index uint64, limit int) (entries []Entry, first, last uint64, err error) {
-	if first, err = log.FirstIndex(); err == nil {
-		last, err = log.LastIndex()
-	}
+// ReadLog reads up to limit entries from index on, or from the first one that there is, for people. first and last are
+// what the log holds.
+func ReadLog(log Log, index uint64, limit int) (entries []Entry, first, last uint64, err error) {
+	first, _ = log.FirstIndex()
+	last, _ = log.LastIndex()
 	index = max(index, first)
-	if err != nil || index > last {
-		return nil, first, last, err
+	if index > last {
+		return nil, first, last, nil
 	}
 	raw, err := log.Entries(index, min(last+1, index+uint64(limit)), maxInspectBytes)
 	if err != nil {
@@ -77,25 +71,15 @@ func ReadLog(log raft.Storage, index uint64, limit int) (entries []Entry, first,
 // describeChange says what a change of members changes.
 func (x *Entry) describeChange(e *pb.Entry) error {
 	cc := &pb.ConfChangeV2{}
-	if e.GetType() == pb.EntryConfChange {
-		var old pb.ConfChange
-		if err := proto.Unmarshal(e.GetData(), &old); err != nil {
-			return err
-		}
-		cc = old.AsV2()
-	} else if err := proto.Unmarshal(e.GetData(), cc); err != nil {
+	if err := proto.Unmarshal(e.GetData(), cc); err != nil {
 		return err
 	}
-	var b strings.Builder
-	for i, c := range cc.GetChanges() {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		fmt.Fprintf(&b, "%s %s", strings.TrimPrefix(c.GetType().String(), "ConfChange"), member.ID(c.GetNodeId()))
+	var changes []string
+	for _, c := range cc.GetChanges() {
+		kind := strings.TrimPrefix(c.GetType().String(), "ConfChange")
+		changes = append(changes, kind+" "+member.ID(c.GetNodeId()).String())
 	}
-	if x.Members = b.String(); x.Members == "" {
-		x.Members = "leave the joint configuration"
-	}
+	x.Members = cmp.Or(strings.Join(changes, ", "), "leave the joint configuration")
 	return nil
 }
 

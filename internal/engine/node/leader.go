@@ -152,10 +152,7 @@ type Status struct {
 // Status makes an account of the replica. It allocates; call it for people, not per request.
 func (n *Node) Status() Status {
 	s, now := n.raw.Status(), n.now()
-	last, err := n.storage.LastIndex()
-	if err != nil {
-		n.log.Error("cannot read the last log index", "error", err)
-	}
+	last, _ := n.storage.LastIndex()
 	st := Status{
 		RaftID: n.cfg.RaftID, Origin: n.cfg.Origin, Leadership: n.Leadership(), Role: now.role(s.RaftState),
 		Applied: n.applied.index, Commit: s.GetCommit(), LastIndex: last, SnapshotIndex: n.snap.index,

@@ -49,11 +49,7 @@ func (m *Mark) encode() []byte {
 			b = binary.LittleEndian.AppendUint64(b, id)
 		}
 	}
-	autoLeave := byte(0)
-	if m.conf.GetAutoLeave() {
-		autoLeave = 1
-	}
-	b = m.state.append(append(b, autoLeave))
+	b = m.state.append(append(b, byte(flagIf(m.conf.GetAutoLeave(), 1))))
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, markTable))
 }
 
@@ -75,7 +71,7 @@ func decodeMark(b []byte) (*Mark, error) {
 	}
 	m.conf.AutoLeave = new(d.uvarint() == 1)
 	var err error
-	if m.state, err = readState(bytes.NewReader(d.b)); err != nil || d.bad {
+	if m.state, err = ReadState(bytes.NewReader(d.b)); err != nil || d.bad {
 		return nil, errMarkCorrupt
 	}
 	return m, nil

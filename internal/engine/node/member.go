@@ -235,10 +235,7 @@ func (n *Node) rivals(of member.ID) (others []member.ID, active bool) {
 }
 
 func (n *Node) caughtUp(id member.ID) bool {
-	last, err := n.storage.LastIndex()
-	if err != nil {
-		return false
-	}
+	last, _ := n.storage.LastIndex()
 	pr, ok := n.raw.Status().Progress[uint64(id)]
 	return ok && pr.State == tracker.StateReplicate && pr.RecentActive && pr.Match+joinCatchUpEntries >= last
 }

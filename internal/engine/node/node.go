@@ -38,7 +38,8 @@ type Host interface {
 	Diverged(err *DivergedError)
 }
 
-// Log is the durable log as the node needs it; raftlog.Log is one. Its owner is the node's owner.
+// Log is the durable log as the node needs it; raftlog.Log is one. Its owner is the node's owner. InitialState,
+// FirstIndex, LastIndex and Snapshot answer from memory, and never fail.
 type Log interface {
 	raft.Storage
 	// Stable makes a durable record visible to raft.Storage, in the order of writing.
@@ -133,14 +134,8 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 	if err := cfg.fill(); err != nil {
 		return nil, err
 	}
-	hard, conf, err := log.InitialState()
-	if err != nil {
-		return nil, fmt.Errorf("node: %w", err)
-	}
-	snap, err := log.Snapshot()
-	if err != nil {
-		return nil, fmt.Errorf("node: %w", err)
-	}
+	hard, conf, _ := log.InitialState()
+	snap, _ := log.Snapshot()
 	n := &Node{
 		cfg: cfg, own: uint64(cfg.RaftID), log: cfg.Logger, host: host, callbacks: callbacksOf(sm, cfg.Durable, cfg.Background), storage: log,
 		confState: conf, hard: hard, state: state,
@@ -156,9 +151,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 	n.startup, n.restoring = startup{active: cfg.Loading, loading: cfg.Loading}, cfg.Loading
 	if m := cfg.Resume; m != nil {
 		log = resumedLog{log, m}
-		if n.hard, n.confState, err = log.InitialState(); err != nil {
-			return nil, fmt.Errorf("node: %w", err)
-		}
+		n.hard, n.confState, _ = log.InitialState()
 		n.applied, n.state, n.commitRaised = m.position, m.state, hard.GetCommit() < m.index
 	}
 	n.ahead.stored = n.applied
@@ -175,6 +168,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 	n.held = cfg.Hold
 	n.reviewHold()
 	n.intake.reset()
+	var err error
 	if n.raw, err = raft.NewRawNode(n.raftConfig(log)); err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}

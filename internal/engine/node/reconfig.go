@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,7 +29,7 @@ type NotSyncedError struct{ Servers []uint16 }
 
 // Error names them.
 func (e *NotSyncedError) Error() string {
-	return fmt.Sprintf("node: servers %d are not connected or not up to date; start them and let them catch up first", member.Numbers(e.Servers))
+	return fmt.Sprintf("replica: servers %d are not connected or not up to date; start them and let them catch up first", member.Numbers(e.Servers))
 }
 
 // Reconfigure begins to make target the ensemble, all of it: a server that is a member and not named leaves, except for
@@ -114,12 +115,7 @@ func (n *Node) incarnations(target []peer.Member) ([]peer.Member, error) {
 			continue
 		}
 		m.Observer, m.Learner = t.Observer, t.Observer
-		if t.PeerAddr != "" {
-			m.PeerAddr = t.PeerAddr
-		}
-		if t.ClientAddr != "" {
-			m.ClientAddr = t.ClientAddr
-		}
+		m.PeerAddr, m.ClientAddr = cmp.Or(t.PeerAddr, m.PeerAddr), cmp.Or(t.ClientAddr, m.ClientAddr)
 		next = append(next, m)
 		if !m.Observer {
 			voters++

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 
@@ -13,22 +14,10 @@ import (
 // What is durable in one member's log and was never committed is applied, too: no client has been told how that ended, and a
 // majority could have made it count at any time.
 func Replay(log Log, state *State, sm StateMachine) (last uint64, err error) {
-	_, conf, err := log.InitialState()
-	if err != nil {
-		return 0, fmt.Errorf("node: %w", err)
-	}
-	if state == nil {
-		state = bootstrapState(conf)
-	}
-	n := &Node{callbacks: callbacks{sm: sm}, state: state, log: slog.New(slog.DiscardHandler)}
+	n := &Node{callbacks: callbacks{sm: sm}, state: cmp.Or(state, &State{}), log: slog.New(slog.DiscardHandler)}
 	n.batcher, _ = sm.(Batcher)
-	snap, err := log.Snapshot()
-	if err != nil {
-		return 0, fmt.Errorf("node: %w", err)
-	}
-	if last, err = log.LastIndex(); err != nil {
-		return 0, fmt.Errorf("node: %w", err)
-	}
+	snap, _ := log.Snapshot()
+	last, _ = log.LastIndex()
 	for next := snap.GetMetadata().GetIndex() + 1; next <= last; {
 		entries, err := log.Entries(next, last+1, raftMaxApplyBytes)
 		if err != nil {

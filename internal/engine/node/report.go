@@ -51,26 +51,17 @@ const (
 	reportReadLeases  = 32
 )
 
+func flagIf(set bool, flag uint64) uint64 {
+	if set {
+		return flag
+	}
+	return 0
+}
+
 func (r *report) append(b []byte) []byte {
-	flags := uint64(0)
-	if r.wantsCheck {
-		flags |= reportWantsCheck
-	}
-	if r.busy {
-		flags |= reportBusy
-	}
-	if r.isolated {
-		flags |= reportIsolated
-	}
-	if len(r.unreached) > 0 {
-		flags |= reportUnreached
-	}
-	if r.application != (Application{}) {
-		flags |= reportApplication
-	}
-	if r.readLeases {
-		flags |= reportReadLeases
-	}
+	flags := flagIf(r.wantsCheck, reportWantsCheck) | flagIf(r.busy, reportBusy) | flagIf(r.isolated, reportIsolated) |
+		flagIf(len(r.unreached) > 0, reportUnreached) | flagIf(r.application != Application{}, reportApplication) |
+		flagIf(r.readLeases, reportReadLeases)
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.to))
 	for _, v := range []uint64{r.applied.index, r.applied.term, r.commit, r.witnessed, flags, uint64(len(r.digests))} {
 		b = binary.AppendUvarint(b, v)

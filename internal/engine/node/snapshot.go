@@ -73,7 +73,7 @@ func Load(r io.Reader, sm StateMachine) (*State, error) {
 
 // load calls prepare once the payload is known to hold a state, before the state machine is changed.
 func load(r io.Reader, sm StateMachine, prepare func() error) (*State, error) {
-	s, err := readState(r)
+	s, err := ReadState(r)
 	if err != nil {
 		return nil, err
 	}

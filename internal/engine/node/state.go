@@ -140,8 +140,8 @@ func (s *State) append(b []byte) []byte {
 	return b
 }
 
-// readState takes the state off the front of a snapshot's payload.
-func readState(r io.Reader) (*State, error) {
+// ReadState takes the replica's part off the front of a snapshot's payload; what follows is the state machine's.
+func ReadState(r io.Reader) (*State, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
 		return nil, fmt.Errorf("node: read replica state: %w", err)
@@ -171,9 +171,6 @@ func readState(r io.Reader) (*State, error) {
 	return s, nil
 }
 
-// ReadState takes the replica's part off the front of a snapshot's payload; what follows is the state machine's.
-func ReadState(r io.Reader) (*State, error) { return readState(r) }
-
 // Refound makes a lone voter the only member, as the founder of another ensemble with the same state, and returns the
 // replica's part of a snapshot that says so.
 func (s *State) Refound(raftID member.ID) []byte {
@@ -190,14 +187,7 @@ const (
 
 func appendMember(b []byte, m peer.Member) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.RaftID))
-	kind := byte(0)
-	if m.Learner {
-		kind |= kindLearner
-	}
-	if m.Observer {
-		kind |= kindObserver
-	}
-	b = append(b, kind)
+	b = append(b, byte(flagIf(m.Learner, kindLearner)|flagIf(m.Observer, kindObserver)))
 	for _, s := range []string{m.PeerAddr, m.ClientAddr} {
 		b = binary.AppendUvarint(b, uint64(len(s)))
 		b = append(b, s...)

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"io"
 	"runtime/debug"
 	"slices"
@@ -48,6 +49,13 @@ func (m *machine) core() node.StateMachine {
 	return m
 }
 
+// call runs a method of the user's, so that guard can name it after a panic.
+func (m *machine) call(method string, f func()) {
+	m.running = method
+	f()
+	m.running = ""
+}
+
 func (m *machine) Apply(c node.Command) any {
 	m.running, m.term, m.applied = "Apply", c.Term, true
 	m.applying.begin(&c)
@@ -57,10 +65,8 @@ func (m *machine) Apply(c node.Command) any {
 	return result
 }
 
-func (d *digesting) Digest() uint64 {
-	d.running = "Digest"
-	digest := d.sm.Digester.Digest()
-	d.running = ""
+func (d *digesting) Digest() (digest uint64) {
+	d.call("Digest", func() { digest = d.sm.Digester.Digest() })
 	return digest
 }
 
@@ -70,17 +76,13 @@ func (m *machine) BeginBatch() {
 		m.r.published.inBatch.Store(true)
 	}
 	if m.sm.Batcher != nil && !m.broken {
-		m.running = "BeginBatch"
-		m.sm.Batcher.BeginBatch()
-		m.running = ""
+		m.call("BeginBatch", m.sm.Batcher.BeginBatch)
 	}
 }
 
 func (m *machine) EndBatch() {
 	if m.sm.Batcher != nil && !m.broken {
-		m.running = "EndBatch"
-		m.sm.Batcher.EndBatch()
-		m.running = ""
+		m.call("EndBatch", m.sm.Batcher.EndBatch)
 		for _, o := range m.held {
 			o.to <- outcome{result: o.result}
 		}
@@ -106,25 +108,19 @@ func (m *machine) Open() (mark []byte, err error) {
 	return slices.Clone(mark), err
 }
 
-func (m *machine) Commit(mark []byte) error {
-	m.running = "Commit"
-	err := m.sm.Durable.Commit(slices.Clone(mark))
-	m.running = ""
+func (m *machine) Commit(mark []byte) (err error) {
+	m.call("Commit", func() { err = m.sm.Durable.Commit(slices.Clone(mark)) })
 	return m.failed("Commit", err)
 }
 
-func (m *machine) Flush() error {
-	m.running = "Flush"
-	err := m.sm.Durable.Flush()
-	m.running = ""
+func (m *machine) Flush() (err error) {
+	m.call("Flush", func() { err = m.sm.Durable.Flush() })
 	return m.failed("Flush", err)
 }
 
 func (m *machine) LeaderChanged(l node.Leadership) {
 	if m.sm.LeaderObserver != nil {
-		m.running = "LeaderChanged"
-		m.sm.LeaderObserver.LeaderChanged(l)
-		m.running = ""
+		m.call("LeaderChanged", func() { m.sm.LeaderObserver.LeaderChanged(l) })
 	}
 	if !m.r.cfg.AsyncApply {
 		m.r.leaderChanged(l)
@@ -133,38 +129,26 @@ func (m *machine) LeaderChanged(l node.Leadership) {
 
 func (m *machine) Tick(nowMs int64) {
 	if m.sm.Ticker != nil {
-		m.running = "Tick"
-		m.sm.Ticker.Tick(nowMs)
-		m.running = ""
+		m.call("Tick", func() { m.sm.Ticker.Tick(nowMs) })
 	}
 }
 
 func (m *machine) Message(from member.ID, data []byte) {
 	if m.sm.MessageHandler != nil {
-		m.running = "Message"
-		m.sm.MessageHandler.Message(from, data)
-		m.running = ""
+		m.call("Message", func() { m.sm.MessageHandler.Message(from, data) })
 	}
 }
 
 func (m *machine) MembersChanged(members []peer.Member, joint bool) {
-	if m.sm.MembersObserver == nil {
-		return
+	if m.sm.MembersObserver != nil {
+		m.call("MembersChanged", func() { m.sm.MembersObserver.MembersChanged(members, joint) })
 	}
-	m.running = "MembersChanged"
-	m.sm.MembersObserver.MembersChanged(members, joint)
-	m.running = ""
 }
 
-func (m *machine) View() (node.View, error) {
-	m.running = "View"
-	v, err := m.sm.View()
-	m.running = ""
-	if err != nil {
-		return nil, m.failed("View", err)
-	}
-	if v == nil {
-		return nil, m.failed("View", fsm.ErrNilView)
+func (m *machine) View() (v node.View, err error) {
+	m.call("View", func() { v, err = m.sm.View() })
+	if err != nil || v == nil {
+		return nil, m.failed("View", cmp.Or(err, fsm.ErrNilView))
 	}
 	return &view{View: v, m: m}, nil
 }
@@ -177,11 +161,7 @@ type view struct {
 
 func (v *view) WriteTo(w io.Writer) (n int64, err error) {
 	err = v.m.protect("View.WriteTo", func() (err error) {
-		if s, ok := w.(*snapshotWriter); ok {
-			n, err = s.writeView(v.View)
-		} else {
-			n, err = fsm.WriteChecked(w, nil, v.View.WriteTo)
-		}
+		n, err = w.(*snapshotWriter).writeView(v.View) // node.Snapshot.Write passes on what it was given
 		return err
 	})
 	return n, err
@@ -198,9 +178,7 @@ func (v *view) Close() {
 		}
 		return
 	}
-	v.m.running = "View.Close"
-	v.View.Close()
-	v.m.running = ""
+	v.m.call("View.Close", v.View.Close)
 }
 
 func (m *machine) Restore(r io.Reader) error {

@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -12,6 +14,7 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/buffer"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // ErrTooLarge says that a command is over MaxCommandBytes.
@@ -373,18 +376,31 @@ func (r *Replica) SyncProposals(ctx context.Context) error {
 
 // ask runs f on the loop goroutine and returns what it returns. f may still run after ctx has ended: it must not write
 // to what the caller has.
-func ask[T any](ctx context.Context, r *Replica, f func() T) (T, error) {
-	got, closed := make(chan T, 1), make(chan struct{})
-	r.call(func() { got <- f() }, func() { close(closed) })
-	var none T
+func ask[T any](ctx context.Context, r *Replica, f func() T) (none T, _ error) {
+	got := make(chan T, 1)
+	r.call(func() { got <- f() }, nil)
 	select {
 	case v := <-got:
 		return v, nil
-	case <-closed:
-		return none, ErrClosed
 	case <-r.ctx.Done():
 		return none, ErrClosed
 	case <-ctx.Done():
 		return none, ctx.Err()
+	}
+}
+
+// errNotYet makes poll try again.
+var errNotYet = errors.New("replica: not yet")
+
+// poll asks the loop to run step, and again after each tick for as long as that returns errNotYet.
+func (r *Replica) poll(ctx context.Context, step func() error) error {
+	for {
+		outcome, err := ask(ctx, r, step)
+		if outcome != errNotYet {
+			return cmp.Or(err, outcome)
+		}
+		if !concurrent.Sleep(ctx, r.cfg.Tick) {
+			return ctx.Err()
+		}
 	}
 }

@@ -19,10 +19,6 @@ type applier struct {
 	excusedTicks     int    // since the last progress, in which only an export has moved
 }
 
-func newApplier(r *Replica) *applier {
-	return &applier{r: r, jobs: make(chan *node.Job, 1), exporter: &r.exporter}
-}
-
 func (a *applier) Apply(j *node.Job) { a.jobs <- j }
 
 func (a *applier) LeaderChanged(l node.Leadership) { a.r.leaderChanged(l) }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/datadir"
-	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/member"
 )
 
@@ -30,26 +29,12 @@ func (r *Replica) awaitRejoin() error {
 
 // awaitLeader returns when another member has led for longer than a leader can without a quorum.
 func (r *Replica) awaitLeader() error {
-	ask := time.NewTicker(formEvery)
-	defer ask.Stop()
-	var work batchOfEvents
 	var leader member.ID
 	var since time.Time
-	for {
-		select {
-		case <-ask.C:
-			r.probe()
-		case <-r.inbox.wake:
-		case <-r.ctx.Done():
-			return ErrClosed
-		}
-		r.inbox.take(&work)
-		for _, c := range work.calls {
-			c.run()
-		}
-		for _, m := range work.messages {
+	for replies := range r.probing {
+		for _, m := range replies {
 			switch leads := m.Probe.Leader == m.From; {
-			case m.Kind != peer.KindProbeReply || m.Probe.ClusterID != r.dir.ID.ClusterID:
+			case m.Probe.ClusterID != r.dir.ID.ClusterID:
 			case !leads && m.From == leader:
 				leader = 0
 			case leads && m.From != leader:
@@ -59,4 +44,5 @@ func (r *Replica) awaitLeader() error {
 			}
 		}
 	}
+	return ErrClosed
 }

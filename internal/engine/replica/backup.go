@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -57,8 +58,8 @@ func (r *Replica) syncOrGiveUp(ctx context.Context) error {
 	}
 }
 
-// backup writes the state as of now. Of promise, Complete, Stale and Began count.
-func (r *Replica) backup(ctx context.Context, w io.Writer, promise offline.BackupInfo) (offline.BackupInfo, error) {
+// backup writes the state as of now. Of info, Complete, Stale and Began count.
+func (r *Replica) backup(ctx context.Context, w io.Writer, info offline.BackupInfo) (offline.BackupInfo, error) {
 	f, err := r.openBackup(ctx)
 	if errors.Is(err, ErrClosed) {
 		return offline.BackupInfo{}, fmt.Errorf("replica: no backup was made, because this server has stopped; try another one (%w)", err)
@@ -67,20 +68,12 @@ func (r *Replica) backup(ctx context.Context, w io.Writer, promise offline.Backu
 		return offline.BackupInfo{}, err
 	}
 	defer f.Close()
-	info, err := r.describeBackup(f)
+	head, err := r.describeBackup(f, &info)
 	if err != nil {
 		return offline.BackupInfo{}, fmt.Errorf("replica: backup: %w", err)
 	}
-	info.Complete, info.Stale = promise.Complete, promise.Stale
-	info.Began = promise.Began.UTC().Truncate(time.Millisecond)
-	head, err := info.Header()
-	if err != nil {
-		return offline.BackupInfo{}, fmt.Errorf("replica: backup: %w", err)
-	}
-	if _, err := w.Write(head); err != nil {
-		return offline.BackupInfo{}, fmt.Errorf("replica: write the backup: %w", err)
-	}
-	if _, err := io.Copy(&contextWriter{ctx, w}, io.NewSectionReader(f, 0, info.Size)); err != nil {
+	file := io.MultiReader(bytes.NewReader(head), io.NewSectionReader(f, 0, info.Size))
+	if _, err := io.Copy(&contextWriter{ctx, w}, file); err != nil {
 		return offline.BackupInfo{}, fmt.Errorf("replica: write the backup: %w", err)
 	}
 	return info, nil
@@ -124,22 +117,21 @@ func (r *Replica) openNewestSnapshot(ctx context.Context) (vfs.File, error) {
 	return f, nil
 }
 
-// describeBackup is the header for a snapshot file.
-func (r *Replica) describeBackup(f vfs.File) (offline.BackupInfo, error) {
-	size, err := f.Size()
-	if err != nil {
-		return offline.BackupInfo{}, err
+// describeBackup completes info for a snapshot file, and returns its header.
+func (r *Replica) describeBackup(f vfs.File, info *offline.BackupInfo) (head []byte, err error) {
+	if info.Size, err = f.Size(); err != nil {
+		return nil, err
 	}
-	s, err := raftlog.ReadSnapshot(io.NewSectionReader(f, 0, size), "the snapshot")
+	s, err := raftlog.ReadSnapshot(io.NewSectionReader(f, 0, info.Size), "the snapshot")
 	if err != nil {
-		return offline.BackupInfo{}, err
+		return nil, err
 	}
 	defer s.Close()
-	return offline.BackupInfo{
-		Index: s.Meta().GetIndex(), Term: s.Meta().GetTerm(), Ensemble: fmt.Sprintf("%016x", r.dir.ID.ClusterID), Server: r.cfg.ServerID,
-		Name:    r.cfg.Name,
-		Machine: r.machine.sm.Name, Time: time.Now().UTC().Truncate(time.Millisecond), Size: size, Ancestors: r.lineage.Own().Ancestors().String(),
-	}, nil
+	info.Index, info.Term = s.Meta().GetIndex(), s.Meta().GetTerm()
+	info.Ensemble, info.Ancestors = fmt.Sprintf("%016x", r.dir.ID.ClusterID), r.lineage.Own().Ancestors().String()
+	info.Server, info.Name, info.Machine = r.cfg.ServerID, r.cfg.Name, r.machine.sm.Name
+	info.Began, info.Time = info.Began.UTC().Truncate(time.Millisecond), time.Now().UTC().Truncate(time.Millisecond)
+	return info.Header()
 }
 
 // contextWriter stops writing when ctx ends.

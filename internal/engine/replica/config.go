@@ -30,12 +30,7 @@ var (
 )
 
 // NotSyncedError says which servers of a new ensemble are not there, or not up to date.
-type NotSyncedError struct{ Servers []uint16 }
-
-// Error names them.
-func (e *NotSyncedError) Error() string {
-	return fmt.Sprintf("replica: servers %d are not connected or not up to date; start them and let them catch up first", member.Numbers(e.Servers))
-}
+type NotSyncedError = node.NotSyncedError
 
 // Config describes a member. The public replica.Config documents the fields of the first group.
 type Config struct {

@@ -2,18 +2,14 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"sync"
-	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/engine/raftlog"
 )
 
 // database brings a Durable state machine and the log together at a start. It belongs to whoever drives the replica.
@@ -61,25 +57,6 @@ func (db *database) load(newest uint64) (mark *node.Mark, state *node.State, err
 	return mark, nil, nil
 }
 
-// received offers a complete file to the node, and removes it if that is no longer interested: it is as large as the
-// database, and no later snapshot would take its place. It runs on a goroutine of the transport.
-func (db *database) received(file *raftlog.RawSnapshotWriter, h peer.SnapshotHeader) error {
-	r := db.r
-	db.receiving.Lock()
-	defer db.receiving.Unlock()
-	if err := file.Commit(); err != nil {
-		return err
-	}
-	r.log.Info("snapshot received", "index", h.Index, "bytes", h.Size, "from", h.From.Number())
-	discarding, err := ask(r.ctx, r, func() error {
-		if r.node.SnapshotReceived(h.Raft) {
-			return r.dir.Log.DiscardSnapshot(h.Index)
-		}
-		return nil
-	})
-	return errors.Join(err, discarding)
-}
-
 // install restores a snapshot into the database, and replaces its file by a checkpoint. No job runs meanwhile.
 func (db *database) install(snapshot io.Reader, meta *pb.SnapshotMetadata) (state *node.State, err error) {
 	r := db.r
@@ -98,19 +75,16 @@ func (db *database) install(snapshot io.Reader, meta *pb.SnapshotMetadata) (stat
 func (db *database) awaitLog(ctx context.Context) error {
 	r := db.r
 	var applied uint64 // when the loop was first asked
-	for {
-		logged, err := ask(ctx, r, func() bool {
-			if r.node == nil {
-				return true
-			}
-			if applied == 0 {
-				applied, _ = r.node.Applied()
-			}
-			return r.node.Logged() >= applied
-		})
-		if logged || err != nil {
-			return err
+	return r.poll(ctx, func() error {
+		if r.node == nil {
+			return nil
 		}
-		time.Sleep(r.cfg.Tick)
-	}
+		if applied == 0 {
+			applied, _ = r.node.Applied()
+		}
+		if r.node.Logged() < applied {
+			return errNotYet
+		}
+		return nil
+	})
 }

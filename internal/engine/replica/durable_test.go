@@ -267,8 +267,8 @@ func TestIgnoredSnapshotIsRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	info, err := ahead.r.describeBackup(file)
-	if err != nil {
+	var info offline.BackupInfo
+	if _, err := ahead.r.describeBackup(file, &info); err != nil {
 		t.Fatal(err)
 	}
 	to, deposed := s.r.Status().RaftID, uint64(1)

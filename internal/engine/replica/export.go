@@ -38,7 +38,7 @@ func (e *exporter) open(ctx context.Context) (vfs.File, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	request := &exportRequest{ctx: ctx, got: make(chan exportResult)}
-	refusal, err := ask(ctx, r, func() error {
+	err := r.poll(ctx, func() error {
 		if r.node == nil {
 			return errNotFormed
 		}
@@ -49,7 +49,7 @@ func (e *exporter) open(ctx context.Context) (vfs.File, error) {
 		e.request()
 		return nil
 	})
-	if err = errors.Join(err, refusal); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	select {

@@ -40,35 +40,18 @@ func (r *Replica) formAlone() error {
 
 // form finds the ensemble.
 func (r *Replica) form() error {
-	ask := time.NewTicker(formEvery)
-	defer ask.Stop()
-	var work batchOfEvents
 	known := make(map[uint16]peer.Probe)
 	var lastLog time.Time
 	toldOfEnsemble, toldOfServices, began := false, 0, time.Now()
-	for {
-		select {
-		case <-ask.C:
-			r.probe()
-			if time.Since(lastLog) > formLogEvery || r.info.Load().Established && !toldOfEnsemble || len(r.refusals.otherServices()) != toldOfServices {
-				toldOfServices = len(r.refusals.otherServices())
-				toldOfEnsemble = r.info.Load().Established
-				lastLog = time.Now()
-				r.waitsFor(known)
-			}
-		case <-r.inbox.wake:
-		case <-r.ctx.Done():
-			return ErrClosed
+	for replies, probed := range r.probing {
+		established, services := r.info.Load().Established, len(r.refusals.otherServices())
+		if probed && (time.Since(lastLog) > formLogEvery || established && !toldOfEnsemble || services != toldOfServices) {
+			toldOfEnsemble, toldOfServices, lastLog = established, services, time.Now()
+			r.waitsFor(known)
 		}
-		r.inbox.take(&work)
-		for _, c := range work.calls {
-			c.run()
-		}
-		for _, m := range work.messages {
-			if m.Kind == peer.KindProbeReply {
-				known[m.From.Server()] = m.Probe
-				r.hear(m.Probe.Members)
-			}
+		for _, m := range replies {
+			known[m.From.Server()] = m.Probe
+			r.hear(m.Probe.Members)
 		}
 		s := r.survey(known, time.Since(began))
 		r.dir.Findings.Peers, r.dir.Findings.PeerEvidence = s.peers, s.conflict
@@ -81,13 +64,38 @@ func (r *Replica) form() error {
 			return r.admit(func() error { return r.dir.Join(s.ensemble) })
 		}
 	}
+	return ErrClosed
 }
 
-func (r *Replica) probe() {
-	for server := range r.peers() {
-		if server != r.cfg.ServerID {
-			r.transport.Send(server, &peer.Message{Kind: peer.KindProbe, From: r.dir.ID.RaftID, Probe: *r.info.Load()})
+// probing runs the loop's calls while there is no node, and probes the other servers at intervals. It yields their
+// replies, and whether it has just probed, until the replica stops.
+func (r *Replica) probing(yield func(replies []*peer.Message, probed bool) bool) {
+	var work batchOfEvents
+	for ask := time.Tick(formEvery); ; {
+		probed := false
+		select {
+		case <-ask:
+			r.broadcast(&peer.Message{Kind: peer.KindProbe, From: r.dir.ID.RaftID, Probe: *r.info.Load()})
+			probed = true
+		case <-r.inbox.wake:
+		case <-r.ctx.Done():
+			return
 		}
+		r.inbox.take(&work)
+		for _, c := range work.calls {
+			c.run()
+		}
+		replies := slices.DeleteFunc(work.messages, func(m *peer.Message) bool { return m.Kind != peer.KindProbeReply })
+		if !yield(replies, probed) {
+			return
+		}
+	}
+}
+
+// broadcast sends a message to all other servers that are known.
+func (r *Replica) broadcast(m *peer.Message) {
+	for server := range r.peers() {
+		r.transport.Send(server, m) // it drops one to this server
 	}
 }
 
@@ -205,12 +213,4 @@ func (r *Replica) admit(store func() error) error {
 	r.lineage.SetEnsemble(r.dir.ID.ClusterID)
 	r.transport.SetIdentity(r.dir.ID.RaftID, r.dir.ID.ClusterID)
 	return nil
-}
-
-func membersOf(ids []member.ID) []peer.Member {
-	var members []peer.Member
-	for _, id := range ids {
-		members = append(members, peer.Member{RaftID: id, ServerID: id.Server()})
-	}
-	return members
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/platform/test/poll"
 )
 
@@ -125,9 +126,15 @@ func TestMetrics(t *testing.T) {
 	if err := s.r.Sync(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	poll.Until(t, "all commands are counted", func() bool { return s.r.Metrics().Command.Count == 3 })
-	m := s.r.Metrics()
-	if m.Elections != 1 || m.Sync.Count != 1 || m.Apply.Count != 3 || m.LogWrite.Count < 3 || m.Command.Seconds == 0 || m.Command.Buckets[len(m.Command.Buckets)-1].Count != 3 {
+	m, _ := s.r.Meters()
+	count := func(h *meter.Recorder) uint64 {
+		counts, _ := h.Read()
+		return counts[len(counts)-1]
+	}
+	poll.Until(t, "all commands are counted", func() bool { return count(&m.Command) == 3 })
+	commands, seconds := m.Command.Read()
+	if m.Elections.Load() != 1 || count(&m.Sync) != 1 || count(&m.Apply) != 3 || count(&m.LogWrite) < 3 ||
+		seconds == 0 || commands[len(meter.BucketLimits)-1] != 3 {
 		t.Errorf("%+v", m)
 	}
 }

@@ -6,13 +6,9 @@ import (
 	"gopherwood/internal/engine/meter"
 )
 
-// Metrics returns the member's measurements. It never blocks. Package admin serves them to Prometheus.
-func (r *Replica) Metrics() meter.Metrics {
-	m := &r.meters
-	return meter.Metrics{
-		Elections: m.Elections.Load(), Staleness: r.freshness.staleness(r.published.now()),
-		Command: m.Command.Read(), Sync: m.Sync.Read(), LogWrite: m.LogWrite.Read(), Apply: m.Apply.Read(),
-	}
+// Meters returns the member's measurements, and its staleness without making it ask the leader more often.
+func (r *Replica) Meters() (_ *meter.Recorders, staleness time.Duration) {
+	return &r.meters, r.freshness.staleness(r.published.now())
 }
 
 // Times returns the times of the entry with that index. It may be called on the loop goroutine alone, and is empty

@@ -42,10 +42,9 @@ func (r *Replica) introduction() []peer.Member {
 }
 
 // founders are those who formed the ensemble, and where they are for this server.
-func (r *Replica) founders() []peer.Member {
-	members := membersOf(r.dir.ID.Bootstrap)
-	for i := range members {
-		members[i].PeerAddr = r.cfg.Peers[members[i].ServerID]
+func (r *Replica) founders() (members []peer.Member) {
+	for _, id := range r.dir.ID.Bootstrap {
+		members = append(members, peer.Member{RaftID: id, ServerID: id.Server(), PeerAddr: r.cfg.Peers[id.Server()]})
 	}
 	return members
 }
@@ -206,11 +205,7 @@ func (r *Replica) askToJoin() {
 		// One that has followed the ensemble and is no member now was removed: it goes on as a guest.
 		Observer: r.cfg.observes(r.cfg.ServerID) && applied <= node.BootstrapIndex,
 	}
-	for server := range r.peers() {
-		if server != r.cfg.ServerID {
-			r.transport.Send(server, &peer.Message{Kind: peer.KindJoin, From: r.dir.ID.RaftID, Join: peer.Join{Member: me}})
-		}
-	}
+	r.broadcast(&peer.Message{Kind: peer.KindJoin, From: r.dir.ID.RaftID, Join: peer.Join{Member: me}})
 }
 
 // warnOfNoQuorum says what to do when there has been no leader for long.

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"gopherwood/internal/engine/raftlog"
 )
 
 // ErrCopiesLeft says that PurgeLog has done its part, and that the data directory has other copies of the log.
@@ -20,7 +18,7 @@ func (r *Replica) PurgeLog(ctx context.Context) error {
 		return fmt.Errorf("replica: nothing was purged: %w", err)
 	}
 	done := make(chan error, 1)
-	r.call(func() { r.tasks.Go(func() { done <- purge{r, r.dir.Log}.run(ctx) }) }, func() { done <- ErrClosed })
+	r.call(func() { r.tasks.Go(func() { done <- r.purge(ctx) }) }, func() { done <- ErrClosed })
 	if err := <-done; err != nil {
 		return fmt.Errorf("replica: the purge is incomplete: %w", err)
 	}
@@ -31,33 +29,35 @@ func (r *Replica) PurgeLog(ctx context.Context) error {
 }
 
 // purge takes the steps that package raftlog describes. It is one of the replica's tasks, so the log stays open.
-type purge struct {
-	r   *Replica
-	log *raftlog.Log
-}
-
-func (p purge) run(ctx context.Context) error {
-	end, err := p.log.BeginPurge()
+func (r *Replica) purge(ctx context.Context) error {
+	end, err := r.dir.Log.BeginPurge()
 	if err != nil {
 		return err
 	}
 	defer end()
-	segment, err := p.roll(ctx)
-	if err != nil {
-		return err
+	var roll rolled
+	select {
+	case roll = <-r.writer.requestRoll():
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-r.ctx.Done():
+		return ErrClosed
+	}
+	if roll.err != nil {
+		return roll.err
 	}
 	for {
-		if err := p.r.Snapshot(ctx); err != nil {
+		if err := r.Snapshot(ctx); err != nil {
 			return err
 		}
-		dropped, err := ask(ctx, p.r, func() bool { return p.log.DropBefore(segment) })
+		dropped, err := ask(ctx, r, func() bool { return r.dir.Log.DropBefore(roll.segment) })
 		if err != nil {
 			return err
 		}
 		if dropped {
-			return p.log.FinishPurge(segment)
+			return r.dir.Log.FinishPurge(roll.segment)
 		}
-		time.Sleep(p.r.cfg.Tick) // the last entries before the roll may not be committed yet
+		time.Sleep(r.cfg.Tick) // the last entries before the roll may not be committed yet
 	}
 }
 
@@ -65,15 +65,4 @@ func (p purge) run(ctx context.Context) error {
 type rolled struct {
 	segment uint64
 	err     error
-}
-
-func (p purge) roll(ctx context.Context) (segment uint64, err error) {
-	select {
-	case o := <-p.r.writer.requestRoll():
-		return o.segment, o.err
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	case <-p.r.ctx.Done():
-		return 0, ErrClosed
-	}
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +28,8 @@ func (r *Replica) ChangeMembers(ctx context.Context, change func(present []Membe
 		case err != nil:
 			return err
 		case try.err == nil:
-			return r.awaitChange(ctx, listOfMembers(try.target))
+			want := listOfMembers(try.target)
+			return r.poll(ctx, func() error { return r.changeOutcome(want) })
 		case !try.mayPass || time.Now().After(until):
 			return try.err
 		}
@@ -61,29 +61,16 @@ func (r *Replica) attemptChange(change func([]Member) ([]Member, error)) (a atte
 	return a
 }
 
-// awaitChange waits until a change of members that has begun is complete.
-func (r *Replica) awaitChange(ctx context.Context, want membership.List) error {
-	for {
-		outcome, err := ask(ctx, r, func() error { return r.changeOutcome(want) })
-		if err != nil || outcome != ErrReconfigInProgress {
-			return cmp.Or(err, outcome)
-		}
-		if !concurrent.Sleep(ctx, r.cfg.Tick) {
-			return ctx.Err()
-		}
-	}
-}
-
-// changeOutcome is ErrReconfigInProgress while the last change is open. A leader that is deposed may lose the change that
+// changeOutcome is errNotYet while the last change is open. A leader that is deposed may lose the change that
 // it has proposed. Loop goroutine.
 func (r *Replica) changeOutcome(want membership.List) error {
 	switch l := r.node.Leadership(); {
 	case !r.node.Changed():
-		return ErrReconfigInProgress
+		return errNotYet
 	case l.Mine && l.Term == r.shapedIn, want.SameRoles(r.lists.members):
 		return nil
 	case !r.node.Current():
-		return ErrReconfigInProgress
+		return errNotYet
 	}
 	return r.notLeader()
 }
@@ -105,10 +92,13 @@ func (r *Replica) BeginReconfigure(target []Member, done func(error)) {
 // does so by itself (reform).
 func (r *Replica) reconfigure(target []Member) error {
 	err := r.proposeMembers(slices.Clone(target))
-	if err == nil {
+	switch err {
+	case nil:
 		r.shapedIn = r.node.Leadership().Term
+	case ErrNotLeader:
+		return r.notLeader()
 	}
-	return r.explained(err)
+	return err
 }
 
 // proposeMembers is node.Reconfigure, but makes no voter of a server that the leader cannot connect to.

@@ -36,8 +36,7 @@ type Replica struct {
 	cancel   context.CancelCauseFunc
 	tasks    sync.WaitGroup // every goroutine
 	callers  sync.WaitGroup // those besides the loop that call the state machine: the applier, and a restore
-	stopped  chan struct{}  // closed when all is quiet
-	stopOnce sync.Once
+	stopOnce sync.Once      // all callers of Close wait for the first
 
 	proposals proposals
 	inbox     inbox
@@ -98,13 +97,13 @@ func Start(cfg Config, state StateMachine) (*Replica, error) {
 	if err := sm.CheckNearlyDurable(cfg.Logger); err != nil {
 		return nil, err
 	}
-	r := &Replica{cfg: cfg, log: cfg.Logger, stopped: make(chan struct{}), up: make(map[member.ID]bool)}
+	r := &Replica{cfg: cfg, log: cfg.Logger, up: make(map[member.ID]bool)}
 	r.machine = &machine{sm: *sm, r: r}
 	if r.machine.sm.Durable != nil {
 		r.cfg.AsyncApply, r.database = true, &database{r: r}
 	}
 	if r.cfg.AsyncApply {
-		r.applier = newApplier(r)
+		r.applier = &applier{r: r, jobs: make(chan *node.Job, 1), exporter: &r.exporter}
 	}
 	r.dir = datadir.New(datadir.Config{
 		FS: cfg.FS, Path: cfg.Dir, LogDir: cfg.LogDir, Server: cfg.ServerID, Name: cfg.Name, Logger: cfg.Logger,
@@ -355,7 +354,7 @@ func (r *Replica) start(v datadir.Verdict) error {
 
 // loaded is called when the state machine has the state that the node begins with.
 func (r *Replica) loaded(bytes int64) {
-	if last, err := r.dir.Log.LastIndex(); err != nil || last > 0 { // otherwise it is still to be let in
+	if last, _ := r.dir.Log.LastIndex(); last > 0 { // otherwise it is still to be let in
 		r.beginReplay(last)
 	}
 	r.published.loading.Store(false)
@@ -390,11 +389,10 @@ func (r *Replica) load(cfg *node.Config) (state *node.State, err error) {
 	r.published.store(s)
 	r.published.loading.Store(true)
 	cfg.Loading = r.database == nil
-	switch {
-	case r.database != nil:
+	if r.database != nil {
 		cfg.Resume, state, err = r.database.load(index)
-	case index > node.BootstrapIndex:
-		state, err = readNodeState(r.dir.Log, index)
+	} else if state, err = datadir.NewestState(r.dir.Log); err != nil {
+		err = fmt.Errorf("replica: load snapshot %d: %w", index, err)
 	}
 	return state, err
 }
@@ -449,7 +447,6 @@ func (r *Replica) Err() error { return context.Cause(r.ctx) }
 func (r *Replica) Close() error {
 	r.cancel(ErrClosed)
 	r.stopOnce.Do(func() {
-		defer close(r.stopped)
 		if r.transport != nil {
 			r.inbox.close() // so that no delivery waits
 			if err := r.transport.Close(); err != nil {
@@ -470,7 +467,6 @@ func (r *Replica) Close() error {
 			r.log.Warn("failed to release the data directory lock", "error", err)
 		}
 	})
-	<-r.stopped
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,62 +23,36 @@ import (
 
 // Snapshot makes a snapshot of the present state, or of a later one, and waits until it is written.
 func (r *Replica) Snapshot(ctx context.Context) error {
-	s := snapshotRequest{}
-	for {
-		var err error
-		before := s // the loop may read it after ask has given up
-		if s, err = ask(ctx, r, func() snapshotRequest { return r.advance(before) }); err != nil {
+	index, started := uint64(0), false // the loop's: the index that the snapshot has to reach
+	return r.poll(ctx, func() error {
+		if r.node == nil {
+			return errNotFormed
+		}
+		if r.published.loading.Load() {
+			return errNotYet
+		}
+		if index == 0 {
+			index, _ = r.node.Applied()
+		}
+		switch newest, writing, err := r.node.SnapshotStatus(); {
+		case newest >= index:
+			return nil
+		case r.node.SnapshotAwaitsLog() && r.writer.noSpace.Load():
+			return fmt.Errorf("replica: snapshot: the Raft log can't be written: %w", raftlog.ErrNoSpace)
+		case r.files.gone.Load():
+			return fmt.Errorf("replica: snapshot: the Raft log has been deleted: %w", fs.ErrNotExist)
+		case writing: // one that was under way already is too old
+			return errNotYet
+		case started && err != nil:
 			return err
 		}
-		if s.done || s.err != nil {
-			return s.err
-		}
-		if !concurrent.Sleep(ctx, r.cfg.Tick) {
-			return ctx.Err()
-		}
-	}
-}
-
-// snapshotRequest is how far a call of Snapshot is.
-type snapshotRequest struct {
-	index   uint64 // that the snapshot has to reach; 0 at first
-	started bool
-	done    bool
-	err     error
+		started = true
+		return cmp.Or(r.node.TakeSnapshot(), errNotYet)
+	})
 }
 
 // errNotFormed says that there is no ensemble yet.
 var errNotFormed = errors.New("replica: the ensemble is not bootstrapped yet")
-
-// advance starts a snapshot when none is being written, for one that was under way already is too old.
-func (r *Replica) advance(s snapshotRequest) snapshotRequest {
-	if r.node == nil {
-		s.err = errNotFormed
-		return s
-	}
-	if r.published.loading.Load() {
-		return s
-	}
-	if s.index == 0 {
-		s.index, _ = r.node.Applied()
-	}
-	newest, writing, err := r.node.SnapshotStatus()
-	switch {
-	case newest >= s.index:
-		s.done = true
-	case r.node.SnapshotAwaitsLog() && r.writer.noSpace.Load():
-		s.err = fmt.Errorf("replica: snapshot: the Raft log can't be written: %w", raftlog.ErrNoSpace)
-	case r.files.gone.Load():
-		s.err = fmt.Errorf("replica: snapshot: the Raft log has been deleted: %w", fs.ErrNotExist)
-	case writing:
-	case s.started && err != nil:
-		s.err = err
-	default:
-		s.started = true
-		s.err = r.node.TakeSnapshot()
-	}
-	return s
-}
 
 // TakeSnapshot writes the snapshot beside the running loop.
 func (h *host) TakeSnapshot(s *node.Snapshot) {
@@ -188,14 +163,20 @@ func (p *peerHandler) receiveSnapshot(h peer.SnapshotHeader, src io.Reader) erro
 		return errors.Join(err, file.Abort())
 	}
 	if r.database != nil {
-		return r.database.received(file, h)
+		r.database.receiving.Lock()
+		defer r.database.receiving.Unlock()
 	}
 	if err := file.Commit(); err != nil {
 		return err
 	}
 	r.log.Info("snapshot received", "index", h.Index, "bytes", h.Size, "from", h.From.Number())
-	r.call(func() { r.node.SnapshotReceived(h.Raft) }, nil)
-	return nil
+	return r.poll(r.ctx, func() error {
+		if r.node.SnapshotReceived(h.Raft) && r.database != nil {
+			// The file is as large as the database, and no later snapshot would take its place.
+			return r.dir.Log.DiscardSnapshot(h.Index)
+		}
+		return nil
+	})
 }
 
 // Restore loads a snapshot into the state machine beside the running loop, which applies nothing meanwhile.
@@ -222,20 +203,6 @@ func (r *Replica) restore(index uint64, done func(state *node.State, bytes int64
 		r.log.Info("snapshot loaded", "index", index, "took", time.Since(start).Round(time.Millisecond))
 		r.call(func() { done(state, bytes) }, nil)
 	})
-}
-
-// readNodeState reads the replica's part of a snapshot.
-func readNodeState(log *raftlog.Log, index uint64) (*node.State, error) {
-	f, err := log.OpenSnapshot(index)
-	if err != nil {
-		return nil, fmt.Errorf("replica: open snapshot %d: %w", index, err)
-	}
-	defer f.Close()
-	state, err := node.ReadState(f)
-	if err != nil {
-		return nil, fmt.Errorf("replica: load snapshot %d: %w", index, err)
-	}
-	return state, nil
 }
 
 // loadSnapshot reads a snapshot file into the state machine and returns the replica's part and the payload's size.

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"io"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
@@ -21,13 +19,7 @@ import (
 // step for a multiple of the time that the step took, unless times are calm: a snapshot must not cost more than a part of a
 // core.
 type snapshotWriter struct {
-	ctx     context.Context // the replica's
-	tick    time.Duration
-	calm    *atomic.Bool
-	current *atomic.Uint64 // Replica.viewEpoch
-	dir     *datadir.Dir
-	fail    func(error) // stops the replica for an error of the view
-
+	r      *Replica
 	epoch  uint64 // Replica.viewEpoch when the view was taken
 	paced  bool
 	wanted func() bool // nil: always
@@ -48,11 +40,7 @@ var (
 )
 
 func (r *Replica) snapshotWriter() *snapshotWriter {
-	return &snapshotWriter{
-		ctx: r.ctx, tick: r.cfg.Tick, calm: &r.calm, current: &r.viewEpoch, dir: r.dir,
-		fail:  func(err error) { r.fatal(r.machine.failed("View.WriteTo", err)) },
-		epoch: r.viewEpoch.Load(), paced: true,
-	}
+	return &snapshotWriter{r: r, epoch: r.viewEpoch.Load(), paced: true}
 }
 
 // write returns a file with the snapshot's payload, for the caller to commit or detach. It closes the view if that is this
@@ -77,8 +65,8 @@ func (p *snapshotWriter) write(
 func (p *snapshotWriter) writeView(v View) (int64, error) {
 	before := p.written
 	n, err := fsm.WriteChecked(p, p.spoil, v.WriteTo)
-	if err == nil && p.written == before && !concurrent.Sleep(p.ctx, emptyViewTicks*p.tick) {
-		err = context.Cause(p.ctx)
+	if err == nil && p.written == before && !concurrent.Sleep(p.r.ctx, emptyViewTicks*p.r.cfg.Tick) {
+		err = context.Cause(p.r.ctx)
 	}
 	return n, err
 }
@@ -103,20 +91,20 @@ func (p *snapshotWriter) spoil() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.spoiled = true
-	p.fail(fsm.ErrUsedAfterReturn)
+	p.r.fatal(p.r.machine.failed("View.WriteTo", fsm.ErrUsedAfterReturn))
 	if p.committed == 0 {
 		return
 	}
-	if err := p.dir.Log.SetSnapshotAside(p.committed); err != nil {
-		p.dir.Logger.Error("a snapshot is incomplete and could not be set aside; move its file out of the data directory before the next start", "index", p.committed, "error", err)
+	if err := p.r.dir.Log.SetSnapshotAside(p.committed); err != nil {
+		p.r.log.Error("a snapshot is incomplete and could not be set aside; move its file out of the data directory before the next start", "index", p.committed, "error", err)
 	}
 }
 
 func (p *snapshotWriter) Write(b []byte) (int, error) {
 	switch {
-	case p.ctx.Err() != nil:
+	case p.r.ctx.Err() != nil:
 		return 0, ErrClosed
-	case p.current.Load() != p.epoch:
+	case p.r.viewEpoch.Load() != p.epoch:
 		return 0, errViewReplaced
 	case p.wanted != nil && !p.wanted():
 		return 0, errViewUnwanted
@@ -129,10 +117,10 @@ func (p *snapshotWriter) Write(b []byte) (int, error) {
 	}
 	p.step = 0
 	rest := min(snapshotSleep*time.Since(p.began), 100*time.Millisecond)
-	if p.calm.Load() {
+	if p.r.calm.Load() {
 		rest = 0
 	}
-	if !concurrent.Sleep(p.ctx, rest) {
+	if !concurrent.Sleep(p.r.ctx, rest) {
 		return n, ErrClosed
 	}
 	p.began = time.Now()

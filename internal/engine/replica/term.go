@@ -192,15 +192,3 @@ func (r *Replica) notLeader() error {
 	}
 	return e
 }
-
-// explained is an error of the node as this package says it. Loop goroutine.
-func (r *Replica) explained(err error) error {
-	var absent *node.NotSyncedError
-	switch {
-	case err == ErrNotLeader:
-		return r.notLeader()
-	case errors.As(err, &absent):
-		return &NotSyncedError{Servers: absent.Servers}
-	}
-	return err
-}
