@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 
 	"gopherwood/internal/engine/datadir"
 	"gopherwood/internal/engine/fsm"
@@ -115,13 +116,5 @@ func exported(err error) error {
 	case err:
 		return public
 	}
-	return &wrappedError{err, public}
+	return fmt.Errorf("%.0w%w", public, err) // the text is that of err, and errors.As also finds public
 }
-
-// wrappedError is an error of the runtime, in which errors.As also finds the public form of its cause.
-type wrappedError struct {
-	error
-	cause error
-}
-
-func (e *wrappedError) Unwrap() []error { return []error{e.cause, e.error} }

@@ -130,9 +130,8 @@ func (h *handler) change(do func(ctx context.Context, req *http.Request) error) 
 	return func(w http.ResponseWriter, req *http.Request) {
 		ctx, cancel := context.WithTimeout(req.Context(), h.o.Timeout)
 		defer cancel()
-		if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(h.o.Timeout + time.Second)); err != nil && !errors.Is(err, http.ErrNotSupported) {
-			h.o.Logger.Debug("failed to set the response deadline", "error", err)
-		}
+		deadline := time.Now().Add(h.o.Timeout + time.Second)
+		_ = http.NewResponseController(w).SetWriteDeadline(deadline) // a wrapped writer may not support it
 		err := do(ctx, req)
 		h.o.Logger.Info("admin request received", "what", req.URL.RequestURI(), "client", req.RemoteAddr, "error", err)
 		if err != nil {
@@ -218,9 +217,7 @@ func (h *handler) log(w http.ResponseWriter, req *http.Request) {
 }
 
 func (h *handler) backup(w http.ResponseWriter, req *http.Request) {
-	if err := http.NewResponseController(w).SetWriteDeadline(time.Time{}); err != nil && !errors.Is(err, http.ErrNotSupported) { // no deadline: the client may read slowly
-		h.o.Logger.Debug("failed to set the backup deadline", "error", err)
-	}
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the client may read slowly
 	backup := h.r.Backup
 	if stale, err := strconv.ParseBool(cmp.Or(req.URL.Query().Get("stale"), "false")); err != nil {
 		fail(w, badf("stale must be true or false"))

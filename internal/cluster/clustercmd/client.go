@@ -3,6 +3,7 @@ package clustercmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -63,13 +64,5 @@ func PlainError(ctx context.Context, err error) error {
 	if u, err := url.Parse(e.URL); err == nil {
 		host = u.Host
 	}
-	return &requestError{host, e}
+	return fmt.Errorf("admin port %s: %v%.0w", host, e.Err, e) // %.0w wraps e without its text
 }
-
-type requestError struct {
-	host  string
-	cause *url.Error
-}
-
-func (e *requestError) Error() string { return "admin port " + e.host + ": " + e.cause.Err.Error() }
-func (e *requestError) Unwrap() error { return e.cause }

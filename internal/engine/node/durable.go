@@ -144,9 +144,6 @@ func Install(r io.Reader, meta *pb.SnapshotMetadata, ensemble uint64, sm StateMa
 		}
 		return d.Flush()
 	})
-	if err == nil {
-		_, err = io.Copy(io.Discard, r) // the end of the file verifies the whole
-	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -86,6 +86,9 @@ func load(r io.Reader, sm StateMachine, prepare func() error) (*State, error) {
 	if err := sm.Restore(r); err != nil {
 		return nil, fmt.Errorf("node: restore state machine: %w", err)
 	}
+	if _, err := io.Copy(io.Discard, r); err != nil { // the end of the file verifies the whole
+		return nil, err
+	}
 	return s, nil
 }
 

@@ -49,7 +49,7 @@ func loadNewest(log *raftlog.Log, sm *reader) (*node.State, error) {
 		return nil, fmt.Errorf("replica: open snapshot %d: %w", at, err)
 	}
 	defer f.Close()
-	state, err := sm.load(f)
+	state, err := node.Load(f, sm)
 	if err != nil {
 		return nil, fmt.Errorf("replica: load snapshot %d: %w", at, err)
 	}
@@ -73,7 +73,7 @@ func ReadBackup(backup io.Reader, sm node.StateMachine) (BackupInfo, error) {
 			return info, fmt.Errorf("replica: read the backup: %w", err)
 		}
 	} else {
-		_, err = newReader(sm).load(s)
+		_, err = node.Load(s, newReader(sm))
 	}
 	if errors.Is(err, node.ErrCheckpoint) {
 		return info, errCheckpointFile
@@ -106,15 +106,6 @@ func (r *reader) EndBatch() {
 	if r.sm.Batcher != nil {
 		r.sm.Batcher.EndBatch()
 	}
-}
-
-// load reads a snapshot to its end, whose mark carries the check of the whole.
-func (r *reader) load(snapshot io.Reader) (*node.State, error) {
-	state, err := node.Load(snapshot, r)
-	if err == nil {
-		_, err = io.Copy(io.Discard, snapshot)
-	}
-	return state, err
 }
 
 // replay is node.Replay, in which a panic of Apply becomes a *fsm.Error.

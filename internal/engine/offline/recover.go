@@ -131,10 +131,9 @@ func (s *recovery) suits(sm *fsm.Machine) error {
 
 // replayTo initializes d with a snapshot of the state at the end of the log.
 func (s *recovery) replayTo(d *datadir.Dir, c *RestoreConfig, sm *fsm.Machine, from func() lineage.Lineage) error {
-	replicas, err := loadNewest(s.Log, newReader(sm))
+	reader := &reader{sm: sm, ensemble: s.Cluster, skips: s.skipped}
+	replicas, err := loadNewest(s.Log, reader)
 	if err == nil {
-		reader := newReader(sm)
-		reader.ensemble, reader.skips = s.Cluster, s.skipped
 		_, err = reader.replay(s.Log, replicas)
 	}
 	if err != nil {

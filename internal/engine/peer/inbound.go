@@ -68,7 +68,7 @@ func (t *Transport) accept(conn net.Conn) {
 func (t *Transport) admit(conn net.Conn) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed {
+	if t.ctx.Err() != nil {
 		return ErrClosed
 	}
 	if len(t.accepted) >= t.cfg.MaxInbound {

@@ -29,7 +29,7 @@ const maxSnapshotHeaderBytes = 64 << 10
 func (t *Transport) SendSnapshot(ctx context.Context, to uint16, h SnapshotHeader, src io.Reader, size, bytesPerSecond int64) error {
 	h.Size = size
 	t.mu.Lock()
-	if t.closed {
+	if t.ctx.Err() != nil {
 		t.mu.Unlock()
 		return ErrClosed
 	}

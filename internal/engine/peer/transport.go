@@ -156,7 +156,7 @@ type Transport struct {
 	// Constant after New.
 	cfg       Config
 	log       *slog.Logger
-	ctx       context.Context // ends with Close
+	ctx       context.Context // ends with Close, under mu
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup // every goroutine, and every SendSnapshot
 	sending   chan struct{}  // a token for each snapshot being sent to a voter
@@ -177,7 +177,6 @@ type Transport struct {
 	mu       sync.Mutex
 	listener net.Listener
 	started  bool // acceptLoop runs
-	closed   bool
 	accepted map[net.Conn]struct{}
 	inbound  map[uint16]*inbound // the messages connection from each server
 	refusals map[refusalKey]time.Time
@@ -227,7 +226,7 @@ func (t *Transport) Relisten(addr string) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed {
+	if t.ctx.Err() != nil {
 		l.Close()
 		return ErrClosed
 	}
@@ -266,7 +265,7 @@ func (t *Transport) hasMemberOn(server uint16) bool {
 func (t *Transport) SetPeers(peers map[uint16]string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed {
+	if t.ctx.Err() != nil {
 		return
 	}
 	if !t.started {
@@ -356,7 +355,6 @@ func (t *Transport) Connected(server uint16) bool {
 // Close ends all connections and returns when no goroutine is left and no more callbacks come. It is idempotent.
 func (t *Transport) Close() error {
 	t.mu.Lock()
-	t.closed = true
 	t.cancel()
 	t.listener.Close()
 	for conn := range t.accepted {

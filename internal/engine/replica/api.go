@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
@@ -47,9 +46,6 @@ type proposals struct {
 
 	waiting   list.List // of those who wait for room, oldest first: a chan struct{} that wakes each
 	overtaken int       // bytes that TryPropose has put ahead of the first of them
-
-	observed bool      // constant: first is kept
-	first    time.Time // when the oldest command of full and open came
 }
 
 // Propose appends a command to this server's origin stream.
@@ -79,9 +75,6 @@ func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
 		return err
 	}
 	if p.open == nil {
-		if p.observed && len(p.full) == 0 {
-			p.first = time.Now()
-		}
 		p.open = p.take()
 		p.open.BeganNs = int64(r.published.now())
 	}

@@ -45,7 +45,8 @@ func (r *Replica) form() error {
 	toldOfEnsemble, toldOfServices, began := false, 0, time.Now()
 	for replies, probed := range r.probing {
 		established, services := r.info.Load().Established, len(r.refusals.otherServices())
-		if probed && (time.Since(lastLog) > formLogEvery || established && !toldOfEnsemble || services != toldOfServices) {
+		news := established && !toldOfEnsemble || services != toldOfServices
+		if probed && (news || time.Since(lastLog) > formLogEvery) {
 			toldOfEnsemble, toldOfServices, lastLog = established, services, time.Now()
 			r.waitsFor(known)
 		}

@@ -193,19 +193,12 @@ func (r *Replica) prepareLog() {
 			return
 		}
 		if err == nil && r.dir.Log.NeedsPrepare() { // also if a compaction left something to remove
-			err = r.prepare()
+			err = r.dir.Log.Prepare()
 		}
-		if err != nil && r.ctx.Err() == nil && !r.files.check() {
+		// Where there is no space for the next segment, the writer says so when it matters.
+		if err != nil && !errors.Is(err, raftlog.ErrNoSpace) && r.ctx.Err() == nil && !r.files.check() {
 			r.fatal(err)
 			return
 		}
 	}
-}
-
-// prepare makes the next segment ready. Where there is no space for it, the writer says so when it matters.
-func (r *Replica) prepare() error {
-	if err := r.dir.Log.Prepare(); !errors.Is(err, raftlog.ErrNoSpace) {
-		return err
-	}
-	return nil
 }

@@ -114,7 +114,6 @@ func (r *Replica) takeChunks(chunks []*node.Chunk, passes []pass) ([]*node.Chunk
 	chunks, passes = chunks[:0], passes[:0]
 	p := &r.proposals
 	p.mu.Lock()
-	first := p.first
 	chunks = append(chunks, p.full...)
 	clear(p.full)
 	p.full = p.full[:0]
@@ -125,19 +124,17 @@ func (r *Replica) takeChunks(chunks []*node.Chunk, passes []pass) ([]*node.Chunk
 	p.passes, passes = passes, p.passes
 	p.mu.Unlock()
 	if r.cfg.Observer != nil && len(chunks) > 0 {
-		r.observeTaken(chunks, first)
+		r.observeTaken(chunks)
 	}
 	return chunks, passes
 }
 
-// observeTaken notes that chunks were taken, the first of whose commands was proposed at first.
-func (r *Replica) observeTaken(chunks []*node.Chunk, first time.Time) {
+// observeTaken notes that chunks were taken.
+func (r *Replica) observeTaken(chunks []*node.Chunk) {
 	count := 0
 	for _, c := range chunks {
-		if len(c.Waiters) > 0 { // as Submit
-			count += len(c.Waiters)
-			r.timing.Submitted()
-		}
+		count += len(c.Waiters)
+		r.timing.Submitted()
 	}
-	r.cfg.Observer.Taken(count, r.timing.Now.Sub(first))
+	r.cfg.Observer.Taken(count, r.timing.Now.Sub(r.published.base)-time.Duration(chunks[0].BeganNs))
 }

@@ -119,7 +119,8 @@ func Start(cfg Config, state StateMachine) (*Replica, error) {
 		cfg: &r.cfg, dir: r.dir, lineage: &r.lineage, refusals: &r.refusals, info: &r.info, forming: &r.forming,
 		fatal: r.fatal,
 	}
-	r.terms.ch = make(chan *Term, 1)
+	r.terms.ch, r.terms.watchdog = make(chan *Term, 1), time.AfterFunc(time.Hour, r.terms.expire)
+	r.terms.watchdog.Stop() // until the first term
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.terms.ctx, r.published.base = r.ctx, time.Now()
 	r.freshness.next.Store(&syncRound{done: make(chan struct{})})
@@ -127,7 +128,6 @@ func Start(cfg Config, state StateMachine) (*Replica, error) {
 	r.writer.init()
 	if cfg.Observer != nil {
 		r.timing.Init()
-		r.proposals.observed = true
 		r.following.Init(cfg.Observer)
 	}
 	if err := r.open(); err != nil {

@@ -84,10 +84,7 @@ func (r *Replica) writeSnapshot(s *node.Snapshot, w *snapshotWriter) (int64, err
 	if err != nil {
 		return 0, err
 	}
-	if err := w.commit(file, s.Meta.GetIndex()); err != nil {
-		return 0, err
-	}
-	return w.written, nil
+	return w.written, w.commit(file, s.Meta.GetIndex())
 }
 
 // SendSnapshot streams a snapshot file to a member.
@@ -222,8 +219,8 @@ func (r *Replica) loadSnapshot(index uint64) (*node.State, int64, error) {
 	var state *node.State
 	if r.database != nil {
 		state, err = r.database.install(c, f.Meta())
-	} else if state, err = node.Load(c, r.machine); err == nil {
-		_, err = io.Copy(io.Discard, c) // the end mark carries the check of the whole
+	} else {
+		state, err = node.Load(c, r.machine)
 	}
 	if errors.Is(err, node.ErrCheckpoint) {
 		err = fmt.Errorf("%w; %s is not Durable, so start the version that is, or start with an empty data directory if other members have the state", err, r.machine.sm.Name)

@@ -38,9 +38,9 @@ type terms struct {
 	now *Term // nil while this member does not lead
 
 	// A loop that hangs sends no heartbeats, and would not learn that it has been replaced.
-	watchdog  *time.Timer // nil until the first term
-	expired   bool        // it has ended a term; the next one needs a quorum's confirmation
-	verifying bool        // that was asked for; the loop's
+	watchdog  *time.Timer
+	expired   bool // it has ended a term; the next one needs a quorum's confirmation
+	verifying bool // that was asked for; the loop's
 }
 
 // Terms is a channel of the terms in which this member leads.
@@ -84,21 +84,12 @@ func (confirmation) Done(any, error) {}
 func (t *terms) keepAlive(timeout time.Duration, sole bool) (verify bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch {
-	case t.now == nil || sole:
-		t.stopWatchdogLocked()
-	case t.watchdog == nil:
-		t.watchdog = time.AfterFunc(timeout, t.expire)
-	default:
+	if t.now == nil || sole {
+		t.watchdog.Stop()
+	} else {
 		t.watchdog.Reset(timeout)
 	}
 	return t.expired && !t.verifying
-}
-
-func (t *terms) stopWatchdogLocked() {
-	if t.watchdog != nil {
-		t.watchdog.Stop()
-	}
 }
 
 func (t *terms) isExpired() bool {
@@ -149,7 +140,7 @@ func (t *terms) close(why error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.endLocked(why)
-	t.stopWatchdogLocked()
+	t.watchdog.Stop()
 	close(t.ch)
 }
 
