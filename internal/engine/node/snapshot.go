@@ -73,7 +73,7 @@ func Load(r io.Reader, sm StateMachine) (*State, error) {
 
 // load calls prepare once the payload is known to hold a state, before the state machine is changed.
 func load(r io.Reader, sm StateMachine, prepare func() error) (*State, error) {
-	s, err := readState(r)
+	s, err := ReadState(r)
 	if err != nil {
 		return nil, err
 	}
@@ -85,6 +85,9 @@ func load(r io.Reader, sm StateMachine, prepare func() error) (*State, error) {
 	}
 	if err := sm.Restore(r); err != nil {
 		return nil, fmt.Errorf("node: restore state machine: %w", err)
+	}
+	if _, err := io.Copy(io.Discard, r); err != nil { // the end of the file verifies the whole
+		return nil, err
 	}
 	return s, nil
 }

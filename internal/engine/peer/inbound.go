@@ -68,7 +68,7 @@ func (t *Transport) accept(conn net.Conn) {
 func (t *Transport) admit(conn net.Conn) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed {
+	if t.ctx.Err() != nil {
 		return ErrClosed
 	}
 	if len(t.accepted) >= t.cfg.MaxInbound {
@@ -112,9 +112,7 @@ func (t *Transport) serveInbound(conn net.Conn) {
 		h, err = t.answerVersionQuery(conn, h)
 	}
 	if err == nil {
-		if refused := t.checkName(conn, h); refused != nil {
-			err = refused
-		}
+		err = t.checkName(conn, h)
 	}
 	if err == nil {
 		err = t.checkHello(h)

@@ -134,19 +134,13 @@ func (c *Config) setDefaults() {
 	}
 	c.Instance.ID = cmp.Or(c.Instance.ID, rand.Uint64()|1)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
-	setDefault(&c.MaxPendingBytes, defaultMaxPendingBytes)
-	setDefault(&c.MaxInbound, defaultMaxInbound)
-	setDefault(&c.MaxSnapshots, defaultMaxSnapshots)
-	setDefault(&c.WriteTimeout, defaultWriteTimeout)
-	setDefault(&c.HandshakeTimeout, defaultHandshakeTimeout)
-	setDefault(&c.SnapshotIdle, defaultSnapshotIdle)
-	setDefault(&c.SnapshotStore, defaultSnapshotStore)
-}
-
-func setDefault[T int | time.Duration](v *T, value T) {
-	if *v <= 0 {
-		*v = value
-	}
+	c.MaxPendingBytes = cmp.Or(c.MaxPendingBytes, defaultMaxPendingBytes)
+	c.MaxInbound = cmp.Or(c.MaxInbound, defaultMaxInbound)
+	c.MaxSnapshots = cmp.Or(c.MaxSnapshots, defaultMaxSnapshots)
+	c.WriteTimeout = cmp.Or(c.WriteTimeout, defaultWriteTimeout)
+	c.HandshakeTimeout = cmp.Or(c.HandshakeTimeout, defaultHandshakeTimeout)
+	c.SnapshotIdle = cmp.Or(c.SnapshotIdle, defaultSnapshotIdle)
+	c.SnapshotStore = cmp.Or(c.SnapshotStore, defaultSnapshotStore)
 }
 
 // ErrClosed is returned by what a closed Transport cannot do any more.
@@ -162,7 +156,7 @@ type Transport struct {
 	// Constant after New.
 	cfg       Config
 	log       *slog.Logger
-	ctx       context.Context // ends with Close
+	ctx       context.Context // ends with Close, under mu
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup // every goroutine, and every SendSnapshot
 	sending   chan struct{}  // a token for each snapshot being sent to a voter
@@ -183,7 +177,6 @@ type Transport struct {
 	mu       sync.Mutex
 	listener net.Listener
 	started  bool // acceptLoop runs
-	closed   bool
 	accepted map[net.Conn]struct{}
 	inbound  map[uint16]*inbound // the messages connection from each server
 	refusals map[refusalKey]time.Time
@@ -224,13 +217,6 @@ func New(cfg Config) (*Transport, error) {
 	return t, nil
 }
 
-// Addr is the address that it listens on.
-func (t *Transport) Addr() net.Addr {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.listener.Addr()
-}
-
 // Relisten accepts peers on another address from now on, and no more on the one before. What is connected stays. On an
 // error nothing has changed.
 func (t *Transport) Relisten(addr string) error {
@@ -240,7 +226,7 @@ func (t *Transport) Relisten(addr string) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed {
+	if t.ctx.Err() != nil {
 		l.Close()
 		return ErrClosed
 	}
@@ -279,7 +265,7 @@ func (t *Transport) hasMemberOn(server uint16) bool {
 func (t *Transport) SetPeers(peers map[uint16]string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed {
+	if t.ctx.Err() != nil {
 		return
 	}
 	if !t.started {
@@ -369,7 +355,6 @@ func (t *Transport) Connected(server uint16) bool {
 // Close ends all connections and returns when no goroutine is left and no more callbacks come. It is idempotent.
 func (t *Transport) Close() error {
 	t.mu.Lock()
-	t.closed = true
 	t.cancel()
 	t.listener.Close()
 	for conn := range t.accepted {

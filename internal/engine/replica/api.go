@@ -1,17 +1,19 @@
 package replica
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/buffer"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // ErrTooLarge says that a command is over MaxCommandBytes.
@@ -44,9 +46,6 @@ type proposals struct {
 
 	waiting   list.List // of those who wait for room, oldest first: a chan struct{} that wakes each
 	overtaken int       // bytes that TryPropose has put ahead of the first of them
-
-	observed bool      // constant: first is kept
-	first    time.Time // when the oldest command of full and open came
 }
 
 // Propose appends a command to this server's origin stream.
@@ -76,9 +75,6 @@ func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
 		return err
 	}
 	if p.open == nil {
-		if p.observed && len(p.full) == 0 {
-			p.first = time.Now()
-		}
 		p.open = p.take()
 		p.open.BeganNs = int64(r.published.now())
 	}
@@ -373,18 +369,31 @@ func (r *Replica) SyncProposals(ctx context.Context) error {
 
 // ask runs f on the loop goroutine and returns what it returns. f may still run after ctx has ended: it must not write
 // to what the caller has.
-func ask[T any](ctx context.Context, r *Replica, f func() T) (T, error) {
-	got, closed := make(chan T, 1), make(chan struct{})
-	r.call(func() { got <- f() }, func() { close(closed) })
-	var none T
+func ask[T any](ctx context.Context, r *Replica, f func() T) (none T, _ error) {
+	got := make(chan T, 1)
+	r.call(func() { got <- f() }, nil)
 	select {
 	case v := <-got:
 		return v, nil
-	case <-closed:
-		return none, ErrClosed
 	case <-r.ctx.Done():
 		return none, ErrClosed
 	case <-ctx.Done():
 		return none, ctx.Err()
+	}
+}
+
+// errNotYet makes poll try again.
+var errNotYet = errors.New("replica: not yet")
+
+// poll asks the loop to run step, and again after each tick for as long as that returns errNotYet.
+func (r *Replica) poll(ctx context.Context, step func() error) error {
+	for {
+		outcome, err := ask(ctx, r, step)
+		if outcome != errNotYet {
+			return cmp.Or(err, outcome)
+		}
+		if !concurrent.Sleep(ctx, r.cfg.Tick) {
+			return ctx.Err()
+		}
 	}
 }
