@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/errclass"
 )
 
 // Admin controls data placement: draining, the replication factor and rebalancing. Changes are stored in the metadata
@@ -59,6 +60,9 @@ type RefusedError struct{ Reason string }
 
 // Error implements error.
 func (e *RefusedError) Error() string { return e.Reason }
+
+// Is reports the error's class.
+func (*RefusedError) Is(target error) bool { return target == errclass.Refused }
 
 // Estimate describes the data movement that remains after a change.
 type Estimate struct {

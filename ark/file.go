@@ -3,7 +3,6 @@ package ark
 import (
 	"cmp"
 	"context"
-	"io"
 	"io/fs"
 	"path"
 	"runtime"
@@ -26,7 +25,8 @@ type File struct {
 	core    *client.File
 	buffer  *filecache.Buffer
 	ctx     context.Context
-	access  openMode
+	access  uint32 // unixmode.Read and unixmode.Write, as it was opened
+	appends bool
 	owner   uint64          // of its locks
 	cleanup runtime.Cleanup // releases a read-only file that was never closed
 
@@ -34,26 +34,12 @@ type File struct {
 	offset int64 // of Read, Write and Seek
 }
 
-// openMode is the mode in which a file was opened.
-type openMode struct{ reads, writes, appends bool }
+const readWrite = unixmode.Read | unixmode.Write
 
-var readOnly, readWrite = openMode{reads: true}, openMode{reads: true, writes: true}
-
-// needs returns the permissions that opening a file in this mode needs.
-func (m openMode) needs() (need uint32) {
-	if m.reads {
-		need |= unixmode.Read
-	}
-	if m.writes {
-		need |= unixmode.Write
-	}
-	return need
-}
-
-func (c *Client) file(name string, core *client.File, how openMode) *File {
-	f := &File{c: c, name: name, core: core, buffer: c.buffers.NewBuffer(core), ctx: c.ctx, access: how}
+func (c *Client) file(name string, core *client.File, access uint32) *File {
+	f := &File{c: c, name: name, core: core, buffer: c.buffers.NewBuffer(core), ctx: c.ctx, access: access}
 	f.owner = c.owners.Add(1)
-	if !how.writes {
+	if !f.writes() {
 		f.cleanup = runtime.AddCleanup(f, (*client.File).Unpin, core)
 	}
 	return f
@@ -74,12 +60,14 @@ func (f *File) Stat() (fs.FileInfo, error) {
 }
 
 // readable and writable return an error unless the file is open for that kind of access.
-func (f *File) readable() error { return f.allowed("read", f.access.reads) }
-func (f *File) writable() error { return f.allowed("write", f.access.writes) }
+func (f *File) readable() error { return f.allowed("read", unixmode.Read) }
+func (f *File) writable() error { return f.allowed("write", unixmode.Write) }
 
-func (f *File) allowed(op string, opened bool) error {
+func (f *File) writes() bool { return f.access&unixmode.Write != 0 }
+
+func (f *File) allowed(op string, need uint32) error {
 	err := f.usable()
-	if err == nil && !opened {
+	if err == nil && f.access&need == 0 {
 		err = fs.ErrInvalid
 	}
 	return pathError(op, f.name, err)
@@ -169,7 +157,7 @@ func (f *File) prepareRead(ranges []Range) error {
 	if err := f.check("read", ranges, func(r *Range) bool { return r.Offset >= 0 }); err != nil {
 		return err
 	}
-	if f.access.writes {
+	if f.writes() {
 		return pathError("write", f.name, f.buffer.Flush())
 	}
 	return nil
@@ -178,18 +166,13 @@ func (f *File) prepareRead(ranges []Range) error {
 // readRange reads a range. It returns any error except io.EOF.
 func (f *File) readRange(ctx context.Context, r *Range) error {
 	a := f.buffer.Attr()
-	want := int(max(0, min(int64(len(r.Data)), a.Length-r.Offset)))
-	r.N, r.Err = f.read(ctx, r.Data[:want], r.Offset)
-	if r.Err != nil {
-		return pathError("read", f.name, r.Err)
-	}
-	if f.truncatedSince(&a) {
+	read := r.within(f.core, a.Length)
+	read.N, read.Err = f.read(ctx, read.Data, read.Offset)
+	if read.Err == nil && f.truncatedSince(&a) {
 		return f.readRange(ctx, r)
 	}
-	if want < len(r.Data) {
-		r.Err = io.EOF
-	}
-	return nil
+	r.finish(&read)
+	return pathError("read", f.name, read.Err)
 }
 
 // truncatedSince reports whether a read has detected a truncation. It has then read the removed part as a hole.
@@ -242,7 +225,7 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 		return err
 	}
 	fits := func(r *Range) bool {
-		return !f.access.appends && r.Offset >= 0 && r.Offset <= f.maxLength()-int64(len(r.Data))
+		return !f.appends && r.Offset >= 0 && r.Offset <= f.maxLength()-int64(len(r.Data))
 	}
 	if err := f.check("write", ranges, fits); err != nil {
 		return err

@@ -44,7 +44,7 @@ func (d dirFS) Open(name string) (fs.File, error) {
 	if !i.Mode().IsRegular() {
 		return nil, pathError("open", name, namespace.NotRegular)
 	}
-	return d.c.file(name, d.c.core.Reader(i.attr), readOnly), nil
+	return d.c.file(name, d.c.core.Reader(i.attr), unixmode.Read), nil
 }
 
 // ReadDir implements fs.ReadDirFS.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"math"
 
+	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/metadata/namespace"
 )
 
@@ -64,14 +65,12 @@ func (f *File) lockOf(l Lock) namespace.Lock {
 
 // checkLock refuses a byte-range lock for which the caller could not have opened the file, as fcntl(2) requires.
 func (f *File) checkLock(want namespace.Lock) error {
-	lacks := openMode{
-		reads:  want.Mode == namespace.Shared && !f.access.reads,
-		writes: want.Mode == namespace.Exclusive && !f.access.writes,
-	}
-	if want.Flock || lacks.needs() == 0 {
+	needs := [...]uint32{namespace.Unlocked: 0, namespace.Shared: unixmode.Read, namespace.Exclusive: unixmode.Write}
+	lacks := needs[want.Mode] &^ f.access
+	if want.Flock || lacks == 0 {
 		return nil
 	}
-	return f.c.user().Check(new(f.core.Attr()), lacks.needs())
+	return f.c.user().Check(new(f.core.Attr()), lacks)
 }
 
 func (f *File) setLock(ctx context.Context, want namespace.Lock) error {

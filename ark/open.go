@@ -51,9 +51,9 @@ func (c *Client) Edit(ctx context.Context, name string) (*File, error) {
 }
 
 // writer opens an existing file for writing.
-func (c *Client) writer(ctx context.Context, name string, how openMode) (*client.File, error) {
+func (c *Client) writer(ctx context.Context, name string, need uint32) (*client.File, error) {
 	if who := c.user(); !who.Privileged() {
-		if _, err := who.Ask(ctx, &wire.Query{Path: clean(name)}, how.needs()); err != nil {
+		if _, err := who.Ask(ctx, &wire.Query{Path: clean(name)}, need); err != nil {
 			return nil, err
 		}
 	}
@@ -83,23 +83,26 @@ func (c *Client) dropPrivileges(ctx context.Context, f *client.File) (err error)
 // With O_APPEND, each Write reserves its own range at the end of the file, so appenders on different hosts never
 // overwrite each other. Such a Write is unbuffered and costs two metadata commands, so write records in batches.
 func (c *Client) OpenFile(ctx context.Context, name string, flag int, perm fs.FileMode) (*File, error) {
-	mode := flag & (os.O_WRONLY | os.O_RDWR)
-	how := openMode{reads: mode != os.O_WRONLY, writes: mode != os.O_RDONLY, appends: flag&os.O_APPEND != 0}
-	if flag&^(mode|os.O_CREATE|os.O_EXCL|os.O_TRUNC|os.O_APPEND) != 0 || mode == os.O_WRONLY|os.O_RDWR || flag&os.O_TRUNC != 0 && !how.writes {
+	const modes, others = os.O_WRONLY | os.O_RDWR, os.O_CREATE | os.O_EXCL | os.O_TRUNC | os.O_APPEND
+	byMode := [modes + 1]uint32{os.O_RDONLY: unixmode.Read, os.O_WRONLY: unixmode.Write, os.O_RDWR: readWrite}
+	access := byMode[flag&modes]
+	if flag&^(modes|others) != 0 || access == 0 || flag&os.O_TRUNC != 0 && access == unixmode.Read {
 		return nil, pathError("open", name, fs.ErrInvalid)
 	}
-	core, err := c.openFile(ctx, name, flag, perm, how)
+	core, err := c.openFile(ctx, name, flag, perm, access)
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}
-	if !how.writes {
+	if access == unixmode.Read {
 		core.StopWriting()
 	}
-	return c.file(name, core, how), nil
+	f := c.file(name, core, access)
+	f.appends = flag&os.O_APPEND != 0
+	return f, nil
 }
 
 func (c *Client) openFile(
-	ctx context.Context, name string, flag int, perm fs.FileMode, how openMode,
+	ctx context.Context, name string, flag int, perm fs.FileMode, access uint32,
 ) (core *client.File, err error) {
 	creates := flag&os.O_CREATE != 0
 	for range openTries {
@@ -108,8 +111,8 @@ func (c *Client) openFile(
 				return core, err
 			}
 		}
-		if how.writes {
-			core, err = c.writer(ctx, name, how)
+		if access&unixmode.Write != 0 {
+			core, err = c.writer(ctx, name, access)
 		} else {
 			core, err = c.reader(ctx, name, unixmode.Read)
 		}
@@ -135,13 +138,13 @@ func (c *Client) createNew(ctx context.Context, name string, perm fs.FileMode) (
 	if err != nil {
 		return nil, err
 	}
-	user := c.user()
-	set := &namespace.Update{Mode: new(unixmode.Bits(perm) &^ unixmode.Umask()), UID: &user.UID, GID: &user.GID}
-	creation := &wire.Command{Op: wire.OpMknod, Path: clean(name), Set: set, Flags: wire.InheritsGroup}
-	if err := c.user().Permit(ctx, creation); err != nil {
+	creation := &wire.Command{Op: wire.OpMknod, Path: clean(name)}
+	if err := c.prepareCreation(ctx, creation, perm); err != nil {
 		return nil, err
 	}
-	core, _, err := c.core.Writer(ctx, &wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: base, Node: &wire.Node{}, Set: set, Flags: wire.Opens})
+	cmd := &wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: base, Node: &wire.Node{}, Flags: wire.Opens}
+	cmd.Set = creation.Set
+	core, _, err := c.core.Writer(ctx, cmd)
 	return core, err
 }
 

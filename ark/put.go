@@ -115,12 +115,12 @@ func (c *Client) ReadFile(ctx context.Context, name string) ([]byte, error) {
 	return all.Data[:all.N], err
 }
 
-// publish has write fill an unnamed file and return its length, and then gives the file its name, if the caller may.
+// filler writes the data of an unnamed file, and returns its length.
+type filler func(context.Context, *client.File) (int64, error)
+
+// publish has w fill an unnamed file, and then gives the file its name, if the caller may.
 // Unless set has a mode or an owner, the file keeps those of one that it replaces. For restart, see writeTemp.
-func (c *Client) publish(
-	ctx context.Context, name string, set *namespace.Update, restart func() bool,
-	write func(context.Context, *client.File) (int64, error),
-) error {
+func (c *Client) publish(ctx context.Context, name string, set *namespace.Update, restart func() bool, w filler) error {
 	cmd := &wire.Command{Op: wire.OpLinkTemp, Path: clean(name), Set: set}
 	if !set.ChangesAccess() {
 		cmd.Flags |= wire.KeepsAccess
@@ -134,11 +134,7 @@ func (c *Client) publish(
 		return err
 	}
 	defer temp.Release()
-	var length int64
-	err = c.writeTemp(ctx, temp, restart, func(ctx context.Context) (err error) {
-		length, err = write(ctx, temp)
-		return err
-	})
+	length, err := c.writeTemp(ctx, temp, restart, w)
 	if err == nil && time.Since(checked) > recheckAfter {
 		err = c.user().Permit(ctx, cmd)
 	}
@@ -154,7 +150,7 @@ var errRelocate = errors.New("the file's chains are not writable")
 
 // writeTemp runs write. If that takes long, and other chains are more suitable, it returns errRelocate instead of
 // waiting, provided that restart reports that the data can be written again.
-func (c *Client) writeTemp(parent context.Context, f *client.File, restart func() bool, write func(context.Context) error) error {
+func (c *Client) writeTemp(parent context.Context, f *client.File, restart func() bool, write filler) (int64, error) {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	wait := min(relocateAfter, c.core.Timeout()/2)
@@ -166,11 +162,11 @@ func (c *Client) writeTemp(parent context.Context, f *client.File, restart func(
 			concurrent.Sleep(ctx, wait)
 		}
 	}).Stop()
-	err := write(ctx)
+	length, err := write(ctx, f)
 	if err != nil && errors.Is(context.Cause(ctx), errRelocate) {
-		return errRelocate
+		return 0, errRelocate
 	}
-	return err
+	return length, err
 }
 
 // replay is a reader that can be rewound as long as it has read at most replayBytes.

@@ -31,7 +31,7 @@ func (f *File) Write(p []byte) (int, error) {
 	if err := f.writable(); err != nil {
 		return 0, err
 	}
-	if f.access.appends && len(p) > 0 {
+	if f.appends && len(p) > 0 {
 		at, n, err := f.buffer.Append(p)
 		if n > 0 {
 			f.offset = at + int64(n)
@@ -48,7 +48,7 @@ func (f *File) ReadFrom(r io.Reader) (int64, error) {
 	if err := f.writable(); err != nil {
 		return 0, err
 	}
-	if f.access.appends {
+	if f.appends {
 		return io.CopyBuffer(struct{ io.Writer }{f}, struct{ io.Reader }{r}, make([]byte, pieceBytes))
 	}
 	n, err := f.buffer.WriteFrom(r, f.offset)
@@ -98,7 +98,7 @@ func (f *File) Seek(off int64, whence int) (int64, error) {
 
 // Sync waits until all written data is durable on all replicas, and reports the file's length to the metadata servers.
 func (f *File) Sync() error {
-	if !f.access.writes {
+	if !f.writes() {
 		return nil
 	}
 	return pathError("sync", f.name, f.buffer.Sync(f.ctx))
@@ -135,7 +135,7 @@ func (f *File) Close() error {
 	f.cleanup.Stop()
 	f.buffer.Drop()
 	err := f.buffer.Flush()
-	if f.access.writes {
+	if f.writes() {
 		err = cmp.Or(err, f.core.Close(f.ctx))
 	}
 	f.core.Release()

@@ -52,20 +52,14 @@ func checkRestart(ctx context.Context, plan doctor.Restart, members []doctor.Mem
 		r.Add("error", 0, "repair that first: gopherwood cluster doctor", "no leader reports which servers hold data")
 		return
 	}
-	for _, f := range (Restart{Keep: plan.Keep, Descending: plan.Descending}).Examine(health.Status) {
+	for _, f := range examineRestart(plan, health.Status) {
 		r.Add(f.Level, 0, f.Do, "%s", f.What)
 	}
 }
 
-// Restart is a rolling restart, before which some servers may leave the cluster.
-type Restart struct {
-	Keep       []uint // the IDs of the servers that stay; empty: all
-	Descending bool   // the highest ID restarts first, and the next one only once the redundancy is full
-}
-
-// Examine returns an error for each reason why the restart would abandon data, or take a further replica from chains
-// that lack one.
-func (r Restart) Examine(s *ark.Status) []Finding {
+// examineRestart returns an error for each reason why a restart would abandon data, or take a further replica from
+// chains that lack one.
+func examineRestart(r doctor.Restart, s *ark.Status) []Finding {
 	var first uint16
 	var leaving []string
 	for _, one := range s.Servers {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/platform/test/virtualtime"
 )
 
@@ -35,16 +36,16 @@ func TestRestart(t *testing.T) {
 	modes := func(id int, first, second string) change {
 		return func(s *ark.Status) { s.Servers[id-1].Disks = []ark.DiskStatus{{Mode: first}, {Mode: second}} }
 	}
-	rollout, shrink := Restart{Descending: true}, Restart{Keep: []uint{1, 2, 3}, Descending: true}
+	rollout, shrink := doctor.Restart{Descending: true}, doctor.Restart{Keep: []uint{1, 2, 3}, Descending: true}
 	for name, c := range map[string]struct {
-		plan    Restart
+		plan    doctor.Restart
 		changes []change
 		want    string // in the only finding; empty: there is none
 	}{
 		"healthy":                   {rollout, nil, ""},
 		"a server is down":          {rollout, []change{down(4)}, "on server 4"},
 		"the first to restart is":   {rollout, []change{down(5)}, ""},
-		"but the order is unknown":  {Restart{}, []change{down(5)}, "on server 5"},
+		"but the order is unknown":  {doctor.Restart{}, []change{down(5)}, "on server 5"},
 		"and so is another":         {rollout, []change{down(5), down(1)}, "on server 1"},
 		"its chains have not moved": {rollout, []change{func(s *ark.Status) { s.Servers[0].AgoMs = -1 }}, "1 is down"},
 		"its data has been healed": {
@@ -64,7 +65,7 @@ func TestRestart(t *testing.T) {
 		for _, apply := range c.changes {
 			apply(s)
 		}
-		got := c.plan.Examine(s)
+		got := examineRestart(c.plan, s)
 		if len(got) != min(1, len(c.want)) || !strings.Contains(fmt.Sprint(got), c.want) {
 			t.Errorf("%s: %v, want %q", name, got, c.want)
 		}

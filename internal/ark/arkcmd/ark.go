@@ -103,13 +103,7 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 
 // adminCommand makes a command that uses [ark.Admin].
 func (s *arkShell) adminCommand(use, short, long string, args cobra.PositionalArgs, run arkRun) *cobra.Command {
-	cmd := s.command(use, short, long, args, func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
-		err := run(ctx, cmd, c, args)
-		if _, refused := errors.AsType[*ark.RefusedError](err); refused {
-			return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: err}
-		}
-		return err
-	})
+	cmd := s.command(use, short, long, args, run)
 	cmd.Long = strings.TrimSuffix(cmd.Long, arkHelp) + arkAdminHelp
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd

@@ -113,13 +113,10 @@ func (s *arkCopy) run(cmd *cobra.Command, copyFiles func(transfer.Options) error
 	return copyOutcome(copyFiles(o))
 }
 
-// copyOutcome gives the error of a copy its exit code. A single failure has been printed, and needs no summary.
+// copyOutcome returns the command's error. A single failure has been printed, and needs no summary.
 func copyOutcome(err error) error {
 	if e, ok := errors.AsType[*transfer.IncompleteError](err); ok && e.Failures == 1 && !e.Stopped {
-		err = fmt.Errorf("%w: %w", cliutil.ErrReported, err)
-	}
-	if _, ok := errors.AsType[transfer.UsageError](err); ok {
-		return cliutil.UsageError{Err: err}
+		return fmt.Errorf("%w: %w", cliutil.ErrReported, err)
 	}
 	return err
 }

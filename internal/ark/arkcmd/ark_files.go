@@ -52,18 +52,9 @@ func arkRm() *cobra.Command {
 }
 
 func previewRemovals(ctx context.Context, w io.Writer, c *ark.Client, names []string, recursive bool) error {
-	preview := transfer.RemovalPreview{Client: c, Recursive: recursive}
-	for _, name := range names {
-		r, err := preview.Remove(ctx, name)
-		if err == nil {
-			err = c.CheckRemoveAll(ctx, r.Path)
-		}
-		if err != nil {
-			return err
-		}
+	return transfer.PreviewRemovals(ctx, c, names, recursive, func(r transfer.Removal) {
 		fmt.Fprintf(w, "would remove %s: %s, %s\n", cliutil.Printable(r.Path), filesOf(r.Files, false), bytesOf(r.Bytes))
-	}
-	return nil
+	})
 }
 
 func arkMkdir() *cobra.Command {

@@ -22,41 +22,42 @@ type mountedCluster struct {
 	fs     *fusefs.FS
 }
 
-func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster, err error) {
-	c = &mountedCluster{}
-	if c.client, err = m.newClient("mount "+dir, m.inherited, log); err != nil {
+func (m *mountFlags) newCluster(dir string, log *slog.Logger) (*mountedCluster, error) {
+	c, err := m.newClient("mount "+dir, m.inherited, log)
+	if err != nil {
 		return nil, err
 	}
-	settings := fusefs.Config{
+	return &mountedCluster{c, fusefs.New(c, fusefs.Config{
 		Memory: m.memory, CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Subdir: m.subdir, Logger: log,
-	}
-	if c.fs, err = fusefs.New(c.client, settings); err != nil {
-		closeSession(context.Background(), c.client)
-	}
-	return c, err
+	})}, nil
 }
 
-// mountAPIConfig describes the local API. The default socket admits nobody who could not reach the mount.
-func (m *mountFlags) mountAPIConfig(c *mountedCluster, dir string, log *slog.Logger) (localapi.Config, error) {
+// serveAPI starts the local API. The default socket admits nobody who could not reach the mount. With readOnlyVolume,
+// it adds that volume to a mount that is ready, and serves its socket instead.
+func (m *mountFlags) serveAPI(
+	c *mountedCluster, dir string, readOnlyVolume bool, log *slog.Logger,
+) (api *localapi.Server, err error) {
 	cfg, err := m.apiConfig(dir, log)
+	if err != nil {
+		return nil, err
+	}
 	cfg.AllowOther = cfg.AllowOther && (m.socket != "" || localapi.ReachableByAll(dir))
 	cfg.AwaitConnection = c.fs.AwaitConnection
 	if path.Clean("/"+m.subdir) != "/" {
 		cfg.Root = c.fs.Root
 	}
-	return cfg, err
-}
-
-// serveAPI starts the local API.
-func (m *mountFlags) serveAPI(c *mountedCluster, dir string, log *slog.Logger) (*localapi.Server, error) {
-	cfg, err := m.mountAPIConfig(c, dir, log)
-	if err != nil {
-		return nil, err
+	if !m.forContainers {
+		return localapi.Listen(c.client, cfg)
 	}
-	if m.forContainers {
-		return listenInVolume(c, mount.Volume{Socket: m.socket}, cfg)
+	volume := mount.Volume{MountPoint: dir, Socket: m.socket}
+	if readOnlyVolume {
+		if volume, err = volume.AddReadOnly(); err != nil {
+			return nil, err
+		}
+		cfg.Socket, cfg.ReadOnly = volume.Socket, true
 	}
-	return localapi.Listen(c.client, cfg)
+	remounted := volume.ReplaceSocket(func() { api, err = localapi.Listen(c.client, cfg) })
+	return api, cmp.Or(err, remounted)
 }
 
 // connectFirst connects before mounting. A background mount without a timeout goes on if the servers are only late.
@@ -120,25 +121,4 @@ func (c *mountedCluster) keepConnecting(ctx context.Context, log *slog.Logger) e
 			return err
 		}
 	}
-}
-
-// listenInVolume starts a local API on the socket of a volume.
-func listenInVolume(c *mountedCluster, v mount.Volume, cfg localapi.Config) (api *localapi.Server, err error) {
-	cfg.Socket = v.Socket
-	remounted := v.ReplaceSocket(func() { api, err = localapi.Listen(c.client, cfg) })
-	return api, cmp.Or(err, remounted)
-}
-
-// serveReadOnlyVolume provides the read-only volume of a mount that is ready.
-func (m *mountFlags) serveReadOnlyVolume(c *mountedCluster, dir string, log *slog.Logger) (*localapi.Server, error) {
-	cfg, err := m.mountAPIConfig(c, dir, log)
-	if err != nil {
-		return nil, err
-	}
-	volume, err := mount.Volume{MountPoint: dir}.AddReadOnly()
-	if err != nil {
-		return nil, err
-	}
-	cfg.ReadOnly = true
-	return listenInVolume(c, volume, cfg)
 }

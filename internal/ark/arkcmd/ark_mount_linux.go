@@ -97,7 +97,7 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 		return err
 	}
 	closeAPI := func() error { return nil }
-	if api, err := m.serveAPI(cluster, dir, log); err == nil {
+	if api, err := m.serveAPI(cluster, dir, false, log); err == nil {
 		closeAPI = func() error { return api.Close(signals.GiveUp) }
 		defer func() { _ = closeAPI() }() // after an early failure, which is the one to report
 	} else if m.socket != "" && m.replaces == "" {
@@ -115,7 +115,7 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 	stop, abort := context.WithCancel(signals.Stop)
 	defer abort()
 	if m.forContainers {
-		if api, err := m.serveReadOnlyVolume(cluster, dir, log); err == nil {
+		if api, err := m.serveAPI(cluster, dir, true, log); err == nil {
 			closeReadOnly := func() { _ = api.Close(signals.GiveUp) } // it has nothing to write back
 			defer closeReadOnly()
 			defer context.AfterFunc(stop, closeReadOnly)()

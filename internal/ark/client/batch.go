@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
@@ -103,15 +101,8 @@ func (c *Client) sendBatches(ctx context.Context, pieces []piece) {
 		pieces []*piece
 		bytes  int
 	}
-	var g errgroup.Group
-	g.SetLimit(c.Parallelism())
-	send := func(b batch) {
-		g.Go(func() error {
-			c.readBatch(ctx, b.pieces)
-			return nil
-		})
-	}
-	open := make(map[uint16]batch)
+	var all []*batch
+	open := make(map[uint16]*batch)
 	for i := range pieces {
 		p := &pieces[i]
 		if p.target == 0 {
@@ -119,16 +110,13 @@ func (c *Client) sendBatches(ctx context.Context, pieces []piece) {
 		}
 		server := p.target.Slot().Server()
 		b := open[server]
-		if len(b.pieces) == wire.MaxBatch || b.bytes+len(p.data) > wire.MaxBatchBytes {
-			send(b)
-			b = batch{}
+		if b == nil || len(b.pieces) == wire.MaxBatch || b.bytes+len(p.data) > wire.MaxBatchBytes {
+			b = &batch{}
+			open[server], all = b, append(all, b)
 		}
-		open[server] = batch{append(b.pieces, p), b.bytes + len(p.data)}
+		b.pieces, b.bytes = append(b.pieces, p), b.bytes+len(p.data)
 	}
-	for _, b := range open {
-		send(b)
-	}
-	_ = g.Wait() // the results are in the pieces
+	concurrent.Each(len(all), c.Parallelism(), func(i int) { c.readBatch(ctx, all[i].pieces) })
 }
 
 // readBatch reads pieces from the server of their targets. It asks again for postponed ones while there is progress.
@@ -217,21 +205,16 @@ func readRest(ctx context.Context, pieces []piece) {
 		rest[0].err = rest[0].readAlone(ctx)
 		return
 	}
-	inParallel(len(rest), func(i int, timedOut error) error {
-		if rest[i].err = timedOut; timedOut == nil {
-			rest[i].err = rest[i].readAlone(ctx)
+	var timedOut atomic.Pointer[error]
+	concurrent.Each(len(rest), singlesAtOnce, func(i int) {
+		p := rest[i]
+		if err := timedOut.Load(); err != nil {
+			p.err = *err
+			return
 		}
-		return rest[i].err
-	})
-}
-
-// inParallel calls do for 0 to n-1, singlesAtOnce at a time. Once a call has timed out, the later ones get its error.
-func inParallel(n int, do func(i int, timedOut error) error) {
-	var first atomic.Pointer[error]
-	first.Store(new(error))
-	concurrent.Each(n, singlesAtOnce, func(i int) {
-		if err := do(i, *first.Load()); errors.Is(err, ErrUnknown) || errors.Is(err, context.DeadlineExceeded) {
-			first.Store(&err)
+		p.err = p.readAlone(ctx)
+		if errors.Is(p.err, ErrUnknown) || errors.Is(p.err, context.DeadlineExceeded) {
+			timedOut.Store(&p.err)
 		}
 	})
 }

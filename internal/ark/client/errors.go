@@ -20,12 +20,12 @@ var (
 	ErrMissing     = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
 	ErrOverwritten = errors.New("the file was changed after the restored backup of the metadata, and may be " +
 		"incomplete: replace it, remove it, or accept it with gopherwood ark fsck --salvage")
-	ErrRemoved             = errors.New("the file was removed or replaced, and its data have been deleted")
-	ErrSession             = errors.New("this client's session expired: its locks are released, files that it was writing are closed, and unnamed ones are deleted")
-	ErrNoDisks             = errclass.Unavailable.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
-	ErrUpgradeNeeded       = fmt.Errorf("%w until all servers of the cluster are upgraded; gopherwood ark status lists those that remain", errors.ErrUnsupported)
-	ErrQuota               = fmt.Errorf("%w: remove files, or see gopherwood ark quota", syscall.EDQUOT)
-	ErrEvicted       error = evictedError{}
+	ErrRemoved       = errors.New("the file was removed or replaced, and its data have been deleted")
+	ErrSession       = errors.New("this client's session expired: its locks are released, files that it was writing are closed, and unnamed ones are deleted")
+	ErrNoDisks       = errclass.Unavailable.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
+	ErrUpgradeNeeded = fmt.Errorf("%w until all servers of the cluster are upgraded; gopherwood ark status lists those that remain", errors.ErrUnsupported)
+	ErrQuota         = fmt.Errorf("%w: remove files, or see gopherwood ark quota", syscall.EDQUOT)
+	ErrEvicted       = fmt.Errorf("an operator has evicted this client: start it again, or mount again%.0w", ErrSession)
 
 	ErrLocked      error = namespace.Locked
 	ErrNoAttribute error = namespace.NoAttribute
@@ -38,13 +38,6 @@ var (
 	ErrClosed = errors.New("the client is closed")
 	errNoFile = errors.New("the metadata service's reply names no file; try again with a new client")
 )
-
-type evictedError struct{}
-
-func (evictedError) Error() string {
-	return "an operator has evicted this client: start it again, or mount again"
-}
-func (evictedError) Unwrap() error { return ErrSession }
 
 // fileReplyOps are the commands whose replies describe at least one file.
 var fileReplyOps = []wire.Op{wire.OpOpen, wire.OpCreate, wire.OpCreateTemp, wire.OpCreateAt, wire.OpSync, wire.OpReserveAppend, wire.OpTruncate, wire.OpDiscardUnsynced}
@@ -77,42 +70,4 @@ var equivalents = map[namespace.Error]error{
 	0: nil, namespace.NotFound: fs.ErrNotExist, namespace.Stale: ErrStale, namespace.Exists: fs.ErrExist,
 	namespace.NotDir: syscall.ENOTDIR, namespace.IsDir: syscall.EISDIR, namespace.NotEmpty: syscall.ENOTEMPTY,
 	namespace.Loop: syscall.ELOOP, namespace.NoSpace: ErrNoSpace, namespace.OverQuota: ErrQuota,
-}
-
-// errnos are in the order in which they are tried. Any other error is EIO.
-var errnos = []struct {
-	err   error
-	errno syscall.Errno
-}{
-	{ErrUnknown, syscall.EIO},
-	{ErrStale, syscall.ESTALE},
-	{ErrRemoved, syscall.ESTALE},
-	{ErrNoSpace, syscall.ENOSPC},
-	{ErrQuota, syscall.EDQUOT},
-	{wire.ErrForbidden, syscall.EACCES},
-	{namespace.Outside, syscall.EACCES},
-	{ErrLocked, syscall.EAGAIN},
-	{namespace.MappedElsewhere, syscall.ENOLCK},
-	{ErrNoAttribute, errnoNoAttribute},
-	{fs.ErrNotExist, syscall.ENOENT},
-	{fs.ErrExist, syscall.EEXIST},
-	{fs.ErrInvalid, syscall.EINVAL},
-	{namespace.Invalid, syscall.EINVAL},
-	{namespace.NotRegular, syscall.EINVAL},
-	{namespace.TooLong, syscall.ENAMETOOLONG},
-	{namespace.TooLarge, syscall.EFBIG},
-	{namespace.TooMany, syscall.ENOSPC},
-}
-
-// Errno returns the errno that programs get for an error.
-func Errno(err error) syscall.Errno {
-	if errno, ok := err.(syscall.Errno); ok { // a wrapped errno comes from the network
-		return errno
-	}
-	for _, e := range errnos {
-		if errors.Is(err, e.err) {
-			return e.errno
-		}
-	}
-	return syscall.EIO
 }

@@ -195,11 +195,12 @@ func (f *File) Unchanged(edits uint64) bool {
 	return f.since <= edits && edits <= f.attr.Edits
 }
 
-// Refresh fetches the attributes.
+// Refresh fetches the attributes, and any inline data.
 func (f *File) Refresh(ctx context.Context) error {
-	a, err := f.c.Stat(ctx, f.id)
+	r, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Data: true})
 	if err == nil {
-		f.Observe(a)
+		f.Observe(r.Attr)
+		f.Preload(r)
 	}
 	return err
 }

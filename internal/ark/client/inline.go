@@ -28,16 +28,6 @@ func (f *File) Preload(r *wire.QueryResult) {
 	}
 }
 
-// RefreshWithData is Refresh that also fetches inline data.
-func (f *File) RefreshWithData(ctx context.Context) error {
-	r, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Data: true, POSIX: true})
-	if err == nil {
-		f.Observe(r.Attr)
-		f.Preload(r)
-	}
-	return err
-}
-
 // loaded returns the inline data for a value of Attr.Edits; nil unless they are in memory.
 func (f *File) loaded(edits uint64) []byte {
 	if have := f.inline.Load(); have != nil && have.edits == edits {

@@ -55,7 +55,7 @@ func (r *retry) backoff(ctx context.Context, changed <-chan struct{}, why error)
 	r.logWait()
 	r.wait = min(max(2*r.wait, firstWait), max(longWait, r.spent/8), longestWait)
 	// Other errors leave the topology unchanged.
-	if r.wait >= longWait && errors.Is(r.c.refresher.refresh(ctx, r.c.router), routing.ErrReplaced) {
+	if r.wait >= longWait && r.c.refresher.refresh(ctx, r.c.router) {
 		return routing.ErrReplaced
 	}
 	select {
@@ -107,15 +107,13 @@ type refresher struct {
 	replaced atomic.Bool // the last refresh has returned routing.ErrReplaced
 }
 
-// refresh refreshes the topology, unless another operation is doing that or has just done it.
-func (f *refresher) refresh(ctx context.Context, router *routing.Router) error {
+// refresh refreshes the topology, unless another operation is doing that or has just done it. It reports whether
+// the cluster has been replaced.
+func (f *refresher) refresh(ctx context.Context, router *routing.Router) (replaced bool) {
 	if at := f.ended.Load(); (at == nil || time.Since(*at) >= longWait) && f.running.CompareAndSwap(false, true) {
 		f.replaced.Store(errors.Is(router.Refresh(ctx), routing.ErrReplaced))
 		f.ended.Store(new(time.Now()))
 		f.running.Store(false)
 	}
-	if f.replaced.Load() {
-		return routing.ErrReplaced
-	}
-	return nil
+	return f.replaced.Load()
 }

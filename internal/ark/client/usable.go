@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/platform/concurrent"
@@ -30,7 +31,8 @@ func (c *Client) AwaitUsable(ctx context.Context) error {
 	ctx, cancel = context.WithTimeout(ctx, upgradeWait)
 	defer cancel()
 	if !c.awaitCluster(ctx, func(f *topology.Cluster) bool { return f.Level >= topology.MinLevel }) {
-		return errOldCluster{}
+		return fmt.Errorf("the cluster has servers older than 0.5.0; %s%.0w",
+			topology.OldServersRemedy, ErrUpgradeNeeded)
 	}
 	return nil
 }
@@ -60,12 +62,3 @@ func (c *Client) Require(ctx context.Context, level uint16) error {
 	}
 	return ErrUpgradeNeeded
 }
-
-// errOldCluster is ErrUpgradeNeeded for a cluster that a rolling upgrade cannot bring to this version.
-type errOldCluster struct{}
-
-func (errOldCluster) Error() string {
-	return "the cluster has servers older than 0.5.0; " + topology.OldServersRemedy
-}
-
-func (errOldCluster) Unwrap() error { return ErrUpgradeNeeded }

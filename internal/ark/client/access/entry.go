@@ -31,18 +31,15 @@ type Entry struct {
 // symbolic link in between therefore can't have one directory checked and another one changed.
 func (c *Caller) Entries(ctx context.Context, paths []string) ([]*Entry, []error) {
 	entries, errs := make([]*Entry, len(paths)), make([]error, len(paths))
-	var parents, names []client.Lookup
-	parentOf := make(map[string]int)
-	for _, p := range paths {
-		if _, known := parentOf[path.Dir(p)]; !known {
-			parentOf[path.Dir(p)] = len(parents)
-			parents = append(parents, lookupOf(path.Dir(p)))
-		}
+	dirs := make([]string, len(paths))
+	for i, p := range paths {
+		dirs[i] = path.Dir(p)
 	}
-	c.LookupAll(ctx, parents, 0)
+	parents, parentOf := c.lookupDistinct(ctx, dirs, wire.Query{Special: true}, 0)
+	var names []client.Lookup
 	var found []int
 	for i, p := range paths {
-		if entries[i], errs[i] = c.entry(p, &parents[parentOf[path.Dir(p)]]); errs[i] == nil {
+		if entries[i], errs[i] = c.entry(p, &parents[parentOf[dirs[i]]]); errs[i] == nil {
 			found = append(found, i)
 			names = append(names, client.Lookup{Query: wire.Query{Inode: entries[i].Dir.ID, Name: entries[i].Name}})
 		}

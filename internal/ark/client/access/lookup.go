@@ -36,12 +36,52 @@ func (c *Caller) LookupAll(ctx context.Context, all []client.Lookup, need uint32
 	}
 }
 
-// Readers is [client.Client.Readers] for the files that the caller may read.
-func (c *Caller) Readers(ctx context.Context, paths []string) (files []client.Opened, release func()) {
-	if c.Privileged() {
-		return c.Client.Readers(ctx, paths, nil)
+// lookupDistinct sends q once for each distinct path. index has the position of each path's lookup.
+func (c *Caller) lookupDistinct(
+	ctx context.Context, paths []string, q wire.Query, need uint32,
+) (lookups []client.Lookup, index map[string]int) {
+	index = make(map[string]int)
+	for _, q.Path = range paths {
+		if _, known := index[q.Path]; !known {
+			index[q.Path], lookups = len(lookups), append(lookups, client.Lookup{Query: q})
+		}
 	}
-	return c.Client.Readers(ctx, paths, func(l *client.Lookup) error { return c.checkLookup(l, unixmode.Read) })
+	c.LookupAll(ctx, lookups, need)
+	return lookups, index
+}
+
+// Opened is a file of a batch, or why it could not be opened.
+type Opened struct {
+	File *client.File
+	Err  error
+}
+
+// Readers opens the regular files at some clean paths for reading, with one batch of lookups. Equal paths share a File.
+// The caller must call release.
+func (c *Caller) Readers(ctx context.Context, paths []string) (files []Opened, release func()) {
+	lookups, index := c.lookupDistinct(ctx, paths, wire.Query{Data: true}, unixmode.Read)
+	distinct := make([]Opened, len(lookups))
+	for i := range lookups {
+		switch l := &lookups[i]; {
+		case l.Err != nil:
+			distinct[i].Err = l.Err
+		case l.Result.Attr.Kind == namespace.Dir:
+			distinct[i].Err = syscall.EISDIR
+		default:
+			distinct[i].File = c.Client.ReaderOf(l.Result)
+		}
+	}
+	files = make([]Opened, len(paths))
+	for i, p := range paths {
+		files[i] = distinct[index[p]]
+	}
+	return files, func() {
+		for _, o := range distinct {
+			if o.File != nil {
+				o.File.Unpin()
+			}
+		}
+	}
 }
 
 // checkLookup returns the error of a lookup with guards, or EACCES if the caller may not know it or lacks a permission
@@ -66,17 +106,11 @@ func (c *Caller) Redact[T any](ctx context.Context, items []T, pathOf func(*T) *
 	if c.Privileged() {
 		return
 	}
-	var dirs []client.Lookup
-	index := make(map[string]int)
+	var above []string
 	for i := range items {
-		for _, dir := range namespace.Above(*pathOf(&items[i])) {
-			if _, known := index[dir]; !known {
-				index[dir] = len(dirs)
-				dirs = append(dirs, lookupOf(dir))
-			}
-		}
+		above = append(above, namespace.Above(*pathOf(&items[i]))...)
 	}
-	c.LookupAll(ctx, dirs, ToList)
+	dirs, index := c.lookupDistinct(ctx, above, wire.Query{Special: true}, ToList)
 	for i := range items {
 		p := pathOf(&items[i])
 		for _, dir := range namespace.Above(*p) {

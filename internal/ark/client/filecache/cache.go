@@ -96,34 +96,21 @@ func (c *Cache) Open(ctx context.Context, id namespace.Inode, how Access) (*Hand
 
 // OpenWithAttr is Open with attributes that were just fetched.
 func (c *Cache) OpenWithAttr(ctx context.Context, a namespace.Attr, how Access) (*Handle, error) {
-	for {
-		if f := c.acquire(a.ID); f != nil {
-			if err := f.reopen(ctx, a, how.Writes); err != nil {
-				c.release(f)
-				return nil, err
-			}
-			return c.newHandle(f, how), nil
-		}
-		core, err := c.openFirst(ctx, a, how.Writes)
-		if err != nil {
-			return nil, err
-		}
-		if f := c.add(core, how.Writes); f != nil {
-			return c.newHandle(f, how), nil
-		}
-		core.Release() // another handle was opened meanwhile
-	}
-}
-
-func (c *Cache) openFirst(ctx context.Context, a namespace.Attr, writes bool) (*client.File, error) {
-	if writes {
-		core, _, err := c.client.Writer(ctx, &wire.Command{Op: wire.OpOpen, Inode: a.ID, Flags: wire.Buffered})
-		return core, err
-	}
 	if a.Kind != namespace.File {
 		return nil, namespace.NotRegular
 	}
-	return c.client.Reader(a), nil
+	c.mu.Lock()
+	f := c.acquireLocked(a.ID)
+	if f == nil {
+		f = newFile(c, c.client.Reader(a), false)
+		c.files[f.id] = f
+	}
+	c.mu.Unlock()
+	if err := f.reopen(ctx, a, how.Writes); err != nil {
+		c.release(f)
+		return nil, err
+	}
+	return c.newHandle(f, how), nil
 }
 
 // Create executes a wire.OpCreateAt that opens the file. It also returns the other inodes that it has changed.
@@ -148,6 +135,10 @@ func (c *Cache) Create(ctx context.Context, cmd *wire.Command, how Access) (*Han
 func (c *Cache) acquire(id namespace.Inode) *file {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.acquireLocked(id)
+}
+
+func (c *Cache) acquireLocked(id namespace.Inode) *file {
 	f := c.files[id]
 	if f == nil || f.core.Obsolete() {
 		return nil

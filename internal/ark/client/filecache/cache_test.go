@@ -273,7 +273,7 @@ func TestLocksHandOverData(t *testing.T) {
 		stop := make(chan struct{})
 		close(stop)
 		c.fails(second.AwaitLock(c.ctx, lock, stop), context.Canceled)
-		c.must(errors.Join(first.UnlockAll(c.ctx, lock.Owner), second.AwaitLock(c.ctx, lock, nil), second.Lock(c.ctx, lock)))
+		c.must(errors.Join(first.Unlock(c.ctx, client.LockOwner{ID: lock.Owner}.All()), second.AwaitLock(c.ctx, lock, nil), second.Lock(c.ctx, lock)))
 		finds(second, "a")
 
 		c.must(second.Write(c.ctx, []byte("b"), 1))

@@ -117,13 +117,6 @@ func (f *file) placed() namespace.Attr {
 	return a
 }
 
-// unchanged reports whether only successful local writes have changed the data since Attr.Edits was edits.
-func (f *file) unchanged(edits uint64) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.failures == 0 && f.core.Unchanged(edits)
-}
-
 // current reports whether nothing is known to have changed the data since file.edits and Attr.Edits had these values.
 func (f *file) current(edits [2]uint64) bool {
 	return f.edits.Load() == edits[0] && f.core.Unchanged(edits[1])

@@ -57,8 +57,12 @@ func (h *Handle) Preload(r *wire.QueryResult) { h.f.core.Preload(r) }
 // WillReplace is [client.File.WillReplace].
 func (h *Handle) WillReplace(length int64) { h.f.core.WillReplace(length) }
 
-// Unchanged reports whether only this cache has changed the file's data since Attr.Edits was edits.
-func (h *Handle) Unchanged(edits uint64) bool { return h.f.unchanged(edits) }
+// Unchanged reports whether only successful local writes have changed the data since Attr.Edits was edits.
+func (h *Handle) Unchanged(edits uint64) bool {
+	h.f.mu.Lock()
+	defer h.f.mu.Unlock()
+	return h.f.failures == 0 && h.f.core.Unchanged(edits)
+}
 
 // lost returns client.ErrSession if the handle depends on a session that has ended.
 func (h *Handle) lost() error {
@@ -110,7 +114,7 @@ func (h *Handle) View(ctx context.Context, p []byte, off int64) (View, error) {
 // ViewDirect is like View, but sees all that other clients have synced.
 func (h *Handle) ViewDirect(ctx context.Context, p []byte, off int64) (View, error) {
 	if a := h.f.placed(); a.Inline || off+int64(len(p)) > a.Length { // otherwise the chunks reveal any change
-		if err := h.f.core.RefreshWithData(ctx); err != nil {
+		if err := h.f.core.Refresh(ctx); err != nil {
 			return View{}, err
 		}
 	}

@@ -54,11 +54,6 @@ func (h *Handle) AwaitLock(ctx context.Context, l namespace.Lock, stop <-chan st
 	return nil
 }
 
-// TestLock returns another owner's lock that conflicts with l, or nil.
-func (h *Handle) TestLock(ctx context.Context, l namespace.Lock) (*namespace.Lock, error) {
-	return h.f.core.Locks().Test(ctx, l)
-}
-
 // Unlock syncs the file and then releases a range, if the owner has any lock. Both continue if ctx ends.
 func (h *Handle) Unlock(ctx context.Context, l namespace.Lock) error {
 	f := h.f
@@ -73,11 +68,6 @@ func (h *Handle) Unlock(ctx context.Context, l namespace.Lock) error {
 		defer f.locking.Unlock()
 		return f.unlock(l)
 	})
-}
-
-// UnlockAll releases all the ranges that an owner has locked as by fcntl(2).
-func (h *Handle) UnlockAll(ctx context.Context, owner uint64) error {
-	return h.Unlock(ctx, client.LockOwner{ID: owner}.All())
 }
 
 // unlock requires file.locking. It syncs first, so that the next holder sees all written data.

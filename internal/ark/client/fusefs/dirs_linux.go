@@ -20,7 +20,7 @@ type dirs struct{ m *mount }
 // listing is an open directory. It holds one page of entries, and a cursor for each page before it. An offset is a
 // position in the listing: "." and ".." are 0 and 1, and the names follow in order.
 type listing struct {
-	dir namespace.Attr // as cached when it was opened; may be zero
+	dir namespace.Inode // its record is pinned, so that it keeps its attributes if it is removed
 
 	mu     sync.Mutex
 	start  uint64            // position of the page
@@ -38,11 +38,17 @@ const dots = 2
 
 // OpenDir asks nothing: the lookups of its path were current, and reading fetches the entries.
 func (d dirs) OpenDir(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	out.Fh = d.m.listing.add(&listing{dir: d.m.inodes.get(d.m.inode(node(&in.InHeader))).attr})
+	l := &listing{dir: d.m.inode(node(&in.InHeader))}
+	d.m.inodes.pin(l.dir)
+	out.Fh = d.m.listing.add(l)
 	return fuse.OK
 }
 
-func (d dirs) ReleaseDir(in *fuse.ReleaseIn) { d.m.listing.remove(in.Fh) }
+func (d dirs) ReleaseDir(in *fuse.ReleaseIn) {
+	if l := d.m.listing.remove(in.Fh); l != nil {
+		d.m.inodes.unpin(l.dir)
+	}
+}
 
 // FsyncDir has nothing to do: a change of a name is durable when it returns.
 func (d dirs) FsyncDir(<-chan struct{}, *fuse.FsyncIn) fuse.Status { return fuse.OK }

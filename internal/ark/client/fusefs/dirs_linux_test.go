@@ -37,11 +37,8 @@ func inMemory(t *testing.T, disk *vfstest.Mem, log *slog.Logger) *FS {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	fs, err := New(c, Config{CacheTimeout: DefaultCacheTimeout, Logger: log})
-	if err == nil {
-		err = fs.Connect(t.Context())
-	}
-	if err != nil {
+	fs := New(c, Config{CacheTimeout: DefaultCacheTimeout, Logger: log})
+	if err := fs.Connect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	fs.m.kernel = fakeKernel(t, fs)

@@ -3,6 +3,7 @@ package fusefs
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -91,13 +92,7 @@ func (r *readResult) Size() (n int) {
 	return n
 }
 
-func (r *readResult) Bytes(buf []byte) ([]byte, fuse.Status) {
-	buf = buf[:0]
-	for _, part := range r.Parts {
-		buf = append(buf, part...)
-	}
-	return buf, fuse.OK
-}
+func (r *readResult) Bytes([]byte) ([]byte, fuse.Status) { return slices.Concat(r.Parts...), fuse.OK }
 
 // Write copies data into the file cache. They are durable after Fsync or Flush, or on return if needsSync.
 func (f files) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
@@ -220,10 +215,11 @@ func (f files) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 		if h.Access().Writes {
 			err = f.sync(ctx, h)
 		}
-		if h.Locks().Holds(client.LockOwner{ID: in.LockOwner}) {
+		owner := client.LockOwner{ID: in.LockOwner}
+		if h.Locks().Holds(owner) {
 			f.m.syncDatabase(ctx, h)
 		}
-		if err = cmp.Or(err, h.UnlockAll(ctx, in.LockOwner)); err != nil && ctx.Err() != nil {
+		if err = cmp.Or(err, h.Unlock(ctx, owner.All())); err != nil && ctx.Err() != nil {
 			return syscall.EINTR
 		}
 		return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -59,10 +58,8 @@ type mount struct {
 
 // New returns the file system of a client, which need not be connected. Requests wait for Connect, except those that
 // mountPoint answers.
-func New(c *client.Client, cfg Config) (*FS, error) {
-	if cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory); cfg.Memory < MinMemory {
-		return nil, fmt.Errorf("a mount needs at least %d MiB of memory", MinMemory>>20)
-	}
+func New(c *client.Client, cfg Config) *FS {
+	cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	m := &mount{cfg: cfg, client: c, connected: make(chan struct{})}
 	spare := cfg.Memory - baseMemory
@@ -70,7 +67,7 @@ func New(c *client.Client, cfg Config) (*FS, error) {
 	m.nodes.init()
 	m.point.space.Store(&cachedSpace{})
 	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger, Path: m.inodes.path})
-	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}, nil
+	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}
 }
 
 // Connect waits for the servers, and for a new cluster to bootstrap. It may be repeated, but not concurrently.
@@ -86,6 +83,7 @@ func (fs *FS) Connect(ctx context.Context) error {
 			return err
 		}
 	}
+	m.inodes.pin(m.inodes.rootID()) // for mountPoint, during an outage
 	close(m.connected)
 	return nil
 }
@@ -155,17 +153,6 @@ func (t *table[T]) get(n uint64) T {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.all[n]
-}
-
-func (t *table[T]) find(matches func(T) bool) (v T, found bool) {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	for _, one := range t.all {
-		if matches(one) {
-			return one, true
-		}
-	}
-	return v, false
 }
 
 func (t *table[T]) len() int {

@@ -35,7 +35,7 @@ func lockOf(in *fuse.LkIn) namespace.Lock {
 func (l locks) GetLk(cancel <-chan struct{}, in *fuse.LkIn, out *fuse.LkOut) fuse.Status {
 	return l.m.withHandle(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
 		out.Lk = fuse.FileLock{Typ: syscall.F_UNLCK}
-		other, err := h.TestLock(ctx, lockOf(in))
+		other, err := h.Locks().Test(ctx, lockOf(in))
 		if other != nil {
 			out.Lk = fuse.FileLock{Start: uint64(other.Start), End: uint64(other.End - 1), Typ: lockTypes[other.Mode], Pid: other.PID}
 			if other.End == math.MaxInt64 {
@@ -60,18 +60,14 @@ func (l locks) SetLk(cancel <-chan struct{}, in *fuse.LkIn) fuse.Status {
 // SetLkw ends with any signal, as on a local file system. The kernel restarts it if the handler asks for that.
 func (l locks) SetLkw(signaled <-chan struct{}, in *fuse.LkIn) fuse.Status {
 	return l.set(signaled, in, func(ctx context.Context, h *handle, want namespace.Lock) error {
-		if err := h.Lock(ctx, want); !errors.Is(err, client.ErrLocked) {
-			return err
-		}
 		for {
-			err := h.AwaitLock(ctx, want, signaled)
-			if errors.Is(err, context.Canceled) {
+			if err := h.Lock(ctx, want); !errors.Is(err, client.ErrLocked) {
+				return err
+			}
+			switch err := h.AwaitLock(ctx, want, signaled); {
+			case errors.Is(err, context.Canceled):
 				return syscall.EINTR
-			}
-			if err == nil {
-				err = h.Lock(ctx, want)
-			}
-			if !errors.Is(err, client.ErrLocked) {
+			case err != nil:
 				return err
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/metadata/namespace"
@@ -18,10 +19,11 @@ import (
 // shared lock on a single byte, and modifies that byte's page through a map. That can't work between hosts, so the
 // mount then claims the file, and other hosts get no lock on it.
 type mappedLocks struct {
+	logged atomic.Bool // another host's claim
+
 	mu      sync.Mutex
 	owners  map[client.LockOwner]lockedRanges
 	written namespace.Range // encloses the pages that were written back while there have been owners
-	logged  bool            // another host's claim
 }
 
 // lockedRanges encloses what an owner has locked since it last had no lock.
@@ -160,15 +162,7 @@ func (m *mount) writeBackMapped(ctx context.Context, h *handle, r namespace.Rang
 
 // explainClaim logs once why a file's locks are refused, as programs show only the errno. It returns err.
 func (m *mount) explainClaim(h *handle, err error) error {
-	if !errors.Is(err, namespace.MappedElsewhere) {
-		return err
-	}
-	ml := &h.file.maps
-	ml.mu.Lock()
-	logged := ml.logged
-	ml.logged = true
-	ml.mu.Unlock()
-	if !logged {
+	if errors.Is(err, namespace.MappedElsewhere) && !h.file.maps.logged.Swap(true) {
 		m.cache.LoggerOf(h.id).Warn("refusing a lock: another host uses the file as shared memory, as SQLite in " +
 			"WAL mode and LMDB do. Use such a database from one host at a time, or SQLite with a rollback journal")
 	}

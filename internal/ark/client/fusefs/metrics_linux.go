@@ -1,7 +1,7 @@
 package fusefs
 
 import (
-	"sync"
+	"math"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -19,9 +19,7 @@ var opNames = [...]string{
 // counters are a mount's statistics.
 type counters struct {
 	requests [len(opNames)]struct{ count, nanoseconds atomic.Int64 }
-
-	mu     sync.Mutex
-	errors map[syscall.Errno]int64
+	errors   [math.MaxUint8 + 1]atomic.Int64 // by errno
 }
 
 func (c *counters) noteRequest(opcode uint32, began time.Time) {
@@ -29,15 +27,6 @@ func (c *counters) noteRequest(opcode uint32, began time.Time) {
 		c.requests[opcode].count.Add(1)
 		c.requests[opcode].nanoseconds.Add(int64(time.Since(began)))
 	}
-}
-
-func (c *counters) noteError(errno syscall.Errno) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.errors == nil {
-		c.errors = make(map[syscall.Errno]int64)
-	}
-	c.errors[errno]++
 }
 
 // Stats returns the mount's statistics. It does not wait for the servers.
@@ -48,15 +37,15 @@ func (fs *FS) Stats() Stats {
 		OpenFiles: m.open.len(), DirtyBytes: m.cache.Dirty(),
 	}
 	s.ReadBytes, s.WrittenBytes = m.client.Traffic()
-	m.counters.mu.Lock()
-	defer m.counters.mu.Unlock()
 	for opcode, op := range opNames {
 		if r, sum := &m.counters.requests[opcode], s.Requests[op]; op != "" {
 			s.Requests[op] = Requests{sum.Count + r.count.Load(), sum.Time + time.Duration(r.nanoseconds.Load())}
 		}
 	}
-	for errno, n := range m.counters.errors {
-		s.Errors[unix.ErrnoName(errno)] = n
+	for errno := range m.counters.errors {
+		if n := m.counters.errors[errno].Load(); n > 0 {
+			s.Errors[unix.ErrnoName(syscall.Errno(errno))] = n
+		}
 	}
 	return s
 }

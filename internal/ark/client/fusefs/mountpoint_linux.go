@@ -21,7 +21,6 @@ import (
 type mountPoint struct {
 	m                         *mount
 	rootRefresh, spaceRefresh refresher
-	root                      atomic.Pointer[namespace.Attr] // in case the inode cache evicts it
 	space                     atomic.Pointer[cachedSpace]
 }
 
@@ -82,7 +81,7 @@ func (p *mountPoint) fetchRoot(ctx context.Context) error {
 	requested := time.Now()
 	a, err := p.m.client.Stat(ctx, p.m.inodes.rootID())
 	if err == nil {
-		p.root.Store(new(p.m.inodes.fetched(a, requested)))
+		p.m.inodes.fetched(a, requested)
 	}
 	return err
 }
@@ -110,9 +109,6 @@ func (p *mountPoint) attr() (namespace.Attr, time.Time) {
 	}
 	if i := p.m.inodes.get(p.m.inodes.rootID()); i.attr.ID != 0 {
 		return i.attr, i.fetched
-	}
-	if a := p.root.Load(); a != nil {
-		return *a, time.Time{}
 	}
 	return namespace.Attr{ID: namespace.Root, Kind: namespace.Dir, Mode: 0o755}, time.Time{}
 }

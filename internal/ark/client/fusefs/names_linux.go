@@ -66,11 +66,7 @@ func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.Att
 func (m *mount) removed(id namespace.Inode) (namespace.Attr, error) {
 	a := m.inodes.get(id).attr
 	if a.ID == 0 {
-		l, open := m.listing.find(func(l *listing) bool { return l.dir.ID == id })
-		if !open {
-			return a, syscall.ENOENT
-		}
-		a = l.dir
+		return a, syscall.ENOENT
 	}
 	a.Nlink = 0
 	return m.current(a), nil

@@ -3,6 +3,7 @@ package fusefs
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -120,22 +121,14 @@ func (m *mount) refresh() {
 
 // fetchOldest fetches the attributes of those files whose time is half over, up to maxRefreshed.
 func (m *mount) fetchOldest(ctx context.Context, files []*openFile) {
-	type dueFile struct {
-		*openFile
-		since time.Time
-	}
-	var due []dueFile
+	due := make(map[*openFile]time.Time)
 	for _, f := range files {
 		if since := f.state().refreshed; time.Since(since) >= max(m.cfg.CacheTimeout/2, refreshEvery/2) {
-			due = append(due, dueFile{f, since})
+			due[f] = since
 		}
 	}
-	slices.SortFunc(due, func(a, b dueFile) int { return a.since.Compare(b.since) })
-	oldest := make([]*openFile, min(len(due), maxRefreshed))
-	for i := range oldest {
-		oldest[i] = due[i].openFile
-	}
-	_ = m.fetch(ctx, oldest) // programs get an error from their own requests
+	oldest := slices.SortedFunc(maps.Keys(due), func(a, b *openFile) int { return due[a].Compare(due[b]) })
+	_ = m.fetch(ctx, oldest[:min(len(oldest), maxRefreshed)]) // programs get an error from their own requests
 }
 
 // fetch fetches the attributes of open files. It ignores those that no longer exist.

@@ -42,7 +42,7 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 		return fuse.EINTR
 	}
 	errno := client.Errno(err)
-	m.counters.noteError(errno)
+	m.counters.errors[uint8(errno)].Add(1)
 	if errno == syscall.EIO {
 		m.cache.LoggerOf(node(in)).Warn("a request failed with EIO", "pid", pid, "err", err)
 	}

@@ -89,7 +89,8 @@ func (m *mount) collectMappedPages(ctx context.Context) {
 		var all errgroup.Group
 		all.SetLimit(maxBackground)
 		for _, f := range writable {
-			all.Go(func() error { return m.invalidateUntil(ctx, f.id) })
+			invalidate := func() error { return m.invalidate(ctx, f.id, 0, 0) }
+			all.Go(func() error { return concurrent.Call(ctx, invalidate) }) // it stops waiting when ctx ends
 		}
 		if all.Wait() != nil {
 			break
@@ -104,11 +105,6 @@ func (m *mount) collectMappedPages(ctx context.Context) {
 	for _, f := range writable {
 		m.stop.noteLost(f.id, ctx.Err())
 	}
-}
-
-// invalidateUntil invalidates a file's pages, and stops waiting for that when ctx ends.
-func (m *mount) invalidateUntil(ctx context.Context, id namespace.Inode) error {
-	return concurrent.Call(ctx, func() error { return m.invalidate(ctx, id, 0, 0) })
 }
 
 // check refuses an access that could modify pages after they have been collected.

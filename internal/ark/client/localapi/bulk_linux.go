@@ -8,14 +8,15 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gopherwood/internal/ark/client/access"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
 
 // changeAll makes a change for each path, several at a time so that they share commits. It starts no more after a
 // failure. The last one waits for all others, so it can mark them as complete.
-func changeAll(ctx context.Context, c *conn, paths []string, r *response, change func(int, *entry) error) {
-	entries, errs := findEntries(ctx, c, paths)
+func (c *conn) changeAll(ctx context.Context, paths []string, r *response, change func(int, *access.Entry) error) {
+	entries, errs := c.caller.Entries(ctx, paths)
 	var failed atomic.Bool
 	var g errgroup.Group
 	g.SetLimit(changesAtOnce)
@@ -57,8 +58,8 @@ func servePut(ctx context.Context, c *conn, q *request, r *response) error {
 		}
 		data[i], rest = rest[:size], rest[size:]
 	}
-	changeAll(ctx, c, q.names, r, func(i int, e *entry) error {
-		w, err := openUnnamed(ctx, e, q)
+	c.changeAll(ctx, q.names, r, func(i int, e *access.Entry) error {
+		w, err := openUnnamed(ctx, c, e, q)
 		if err != nil {
 			return err
 		}
@@ -66,13 +67,13 @@ func servePut(ctx context.Context, c *conn, q *request, r *response) error {
 		if err := w.write(ctx, c, data[i], nil); err != nil {
 			return err
 		}
-		return w.commit(ctx)
+		return w.commit(ctx, c)
 	})
 	return nil
 }
 
 func serveUnlinkAll(ctx context.Context, c *conn, q *request, r *response) error {
-	changeAll(ctx, c, q.names, r, func(_ int, e *entry) error { return e.remove(ctx, 0) })
+	c.changeAll(ctx, q.names, r, func(_ int, e *access.Entry) error { return c.remove(ctx, e, 0) })
 	return nil
 }
 
@@ -83,7 +84,7 @@ var errRemoveSingly = refuse(syscall.ENOTSUP, "this user has to remove the entri
 // Between the check and that command, the caller could move a protected directory into the tree. So this is only for
 // root and for this process's own user, who could send the command themselves.
 func serveRemoveTree(ctx context.Context, c *conn, q *request, _ *response) error {
-	e, err := findEntry(ctx, c, q.names[0])
+	e, err := c.findEntry(ctx, q.names[0])
 	if err == nil {
 		err = e.CheckRemoval()
 	}

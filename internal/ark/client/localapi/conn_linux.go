@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
-
-	"golang.org/x/sys/unix"
 )
 
 // conn is a caller's connection. One goroutine owns it.
@@ -128,6 +128,11 @@ func (c *conn) dispatch(ctx context.Context, q *request, r *response) error {
 	case op.changes && c.s.cfg.ReadOnly:
 		return errReadOnly
 	}
+	for i, name := range q.names {
+		if q.Op != "list" || i == 0 { // the other name of a listing is no path
+			q.names[i] = clean(name)
+		}
+	}
 	if err := c.s.ready(ctx); err != nil {
 		return err
 	}
@@ -174,12 +179,4 @@ func clean(p string) string {
 		p = "/" + p
 	}
 	return path.Clean(p)
-}
-
-func cleanAll(names []string) []string {
-	paths := make([]string, len(names))
-	for i, name := range names {
-		paths[i] = clean(name)
-	}
-	return paths
 }

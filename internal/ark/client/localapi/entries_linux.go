@@ -13,39 +13,24 @@ import (
 	"gopherwood/internal/ark/metadata/namespace"
 )
 
-// entry is a name that a connection may change.
-type entry struct {
-	*access.Entry
-	c *conn
-}
-
-func findEntry(ctx context.Context, c *conn, p string) (*entry, error) {
-	entries, errs := findEntries(ctx, c, []string{p})
+func (c *conn) findEntry(ctx context.Context, p string) (*access.Entry, error) {
+	entries, errs := c.caller.Entries(ctx, []string{p})
 	return entries[0], errs[0]
 }
 
-func findEntries(ctx context.Context, c *conn, names []string) ([]*entry, []error) {
-	found, errs := c.caller.Entries(ctx, cleanAll(names))
-	entries := make([]*entry, len(names))
-	for i, e := range found {
-		entries[i] = &entry{e, c}
-	}
-	return entries, errs
-}
-
-// creation returns the command that creates the entry for the caller.
-func (e *entry) creation(kind namespace.Kind, perm uint32) *wire.Command {
-	set := &namespace.Update{Mode: new(perm & uint32(fs.ModePerm)), UID: new(e.c.caller.UID), GID: new(e.c.caller.GID)}
+// creation returns the command that creates an entry for the caller.
+func (c *conn) creation(e *access.Entry, kind namespace.Kind, perm uint32) *wire.Command {
+	set := &namespace.Update{Mode: new(perm & uint32(fs.ModePerm)), UID: new(c.caller.UID), GID: new(c.caller.GID)}
 	return &wire.Command{Op: wire.OpCreateAt, Dir: e.Dir.ID, Name: e.Name, Node: &wire.Node{Kind: kind}, Set: set}
 }
 
 func serveMkdir(ctx context.Context, c *conn, q *request, _ *response) error {
-	e, err := findEntry(ctx, c, q.names[0])
+	e, err := c.findEntry(ctx, q.names[0])
 	if err == nil {
 		err = e.CheckCreation()
 	}
 	if err == nil {
-		_, err = c.s.client.Change(ctx, e.creation(namespace.Dir, q.Perm))
+		_, err = c.s.client.Change(ctx, c.creation(e, namespace.Dir, q.Perm))
 	}
 	return err
 }
@@ -53,37 +38,37 @@ func serveMkdir(ctx context.Context, c *conn, q *request, _ *response) error {
 // serveRemove serves unlink, and with wire.IsDir rmdir.
 func serveRemove(flags wire.Flags) func(context.Context, *conn, *request, *response) error {
 	return func(ctx context.Context, c *conn, q *request, _ *response) error {
-		e, err := findEntry(ctx, c, q.names[0])
+		e, err := c.findEntry(ctx, q.names[0])
 		if err != nil {
 			return err
 		}
-		return e.remove(ctx, flags)
+		return c.remove(ctx, e, flags)
 	}
 }
 
-func (e *entry) remove(ctx context.Context, flags wire.Flags) error {
+func (c *conn) remove(ctx context.Context, e *access.Entry, flags wire.Flags) error {
 	if err := e.CheckRemoval(); err != nil {
 		return err
 	}
-	cmd := &wire.Command{Op: wire.OpUnlinkAt, Dir: e.Dir.ID, Name: e.Name, Flags: flags, By: e.c.remover()}
-	_, err := e.c.s.client.Change(ctx, cmd)
+	cmd := &wire.Command{Op: wire.OpUnlinkAt, Dir: e.Dir.ID, Name: e.Name, Flags: flags, By: c.remover()}
+	_, err := c.s.client.Change(ctx, cmd)
 	return err
 }
 
 func serveRename(ctx context.Context, c *conn, q *request, _ *response) error {
-	from, err := findEntry(ctx, c, q.names[0])
+	from, err := c.findEntry(ctx, q.names[0])
 	if err != nil {
 		return err
 	}
 	if err := from.CheckRemoval(); err != nil {
 		return err
 	}
-	to, err := findEntry(ctx, c, q.names[1])
+	to, err := c.findEntry(ctx, q.names[1])
 	if err != nil {
 		return err
 	}
-	check := func() error { return from.CheckMove(to.Entry) }
-	return to.place(ctx, check, func(replace bool) error {
+	check := func() error { return from.CheckMove(to) }
+	return place(ctx, to, check, func(replace bool) error {
 		cmd := &wire.Command{Op: wire.OpRenameAt, Dir: from.Dir.ID, Name: from.Name, ToDir: to.Dir.ID, ToName: to.Name, By: c.remover()}
 		if !replace {
 			cmd.Flags = wire.NoReplace
@@ -95,7 +80,7 @@ func serveRename(ctx context.Context, c *conn, q *request, _ *response) error {
 
 // place calls put once check has passed. put may replace only what has been checked: if the name was free and another
 // client takes it, both are repeated.
-func (e *entry) place(ctx context.Context, check func() error, put func(replace bool) error) error {
+func place(ctx context.Context, e *access.Entry, check func() error, put func(replace bool) error) error {
 	for try := 1; ; try++ {
 		if err := check(); err != nil {
 			return err
@@ -110,22 +95,22 @@ func (e *entry) place(ctx context.Context, check func() error, put func(replace 
 }
 
 // target returns the entry that a write to e changes: e, or the end of its symbolic links, which may be a free name.
-func (e *entry) target(ctx context.Context) (*entry, error) {
-	if !e.isLink() {
+func (c *conn) target(ctx context.Context, e *access.Entry) (*access.Entry, error) {
+	if !isLink(e) {
 		return e, nil
 	}
 	// This checks every directory on the way. The walk below can't see those above a mounted subdirectory.
-	_, err := e.c.lookup(ctx, wire.Query{Path: e.Path, Special: true}, 0)
+	_, err := c.caller.Ask(ctx, &wire.Query{Path: e.Path, Special: true}, 0)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	dir, rest := "/", strings.Split(e.Path, "/")[1:]
 	for links := 0; links <= maxLinks; {
 		p := path.Join(dir, rest[0])
-		next, err := findEntry(ctx, e.c, p)
+		next, err := c.findEntry(ctx, p)
 		switch rest = rest[1:]; {
-		case err == nil && next.isLink():
-			if len(rest) == 0 && next.isProtected() {
+		case err == nil && isLink(next):
+			if len(rest) == 0 && c.isProtected(next) {
 				return nil, refuse(syscall.EACCES, "%s is another user's link in a shared directory", p)
 			}
 			if path.IsAbs(next.Existing.Target) {
@@ -146,10 +131,10 @@ func (e *entry) target(ctx context.Context) (*entry, error) {
 	return nil, syscall.ELOOP
 }
 
-func (e *entry) isLink() bool { return e.Existing != nil && e.Existing.Kind == namespace.Link }
+func isLink(e *access.Entry) bool { return e.Existing != nil && e.Existing.Kind == namespace.Link }
 
-// isProtected reports whether Linux would refuse to follow the link, with fs.protected_symlinks.
-func (e *entry) isProtected() bool {
+// isProtected reports whether Linux would refuse to follow a link, with fs.protected_symlinks.
+func (c *conn) isProtected(e *access.Entry) bool {
 	const shared = syscall.S_ISVTX | syscall.S_IWOTH
-	return e.Dir.Mode&shared == shared && e.Existing.UID != e.c.caller.UID && e.Existing.UID != e.Dir.UID
+	return e.Dir.Mode&shared == shared && e.Existing.UID != c.caller.UID && e.Existing.UID != e.Dir.UID
 }

@@ -163,7 +163,7 @@ func serveOpen(ctx context.Context, c *conn, q *request, r *response) error {
 func open(ctx context.Context, c *conn, q *request) (handle, error) {
 	switch {
 	case q.Mode == "r":
-		files, _ := c.caller.Readers(ctx, cleanAll(q.names)) // closing the handle releases the file
+		files, _ := c.caller.Readers(ctx, q.names) // closing the handle releases the file
 		if files[0].Err != nil {
 			return nil, files[0].Err
 		}
@@ -175,11 +175,11 @@ func open(ctx context.Context, c *conn, q *request) (handle, error) {
 	case q.Mode == "a":
 		return openAppender(ctx, c, q)
 	}
-	e, err := findEntry(ctx, c, q.names[0])
+	e, err := c.findEntry(ctx, q.names[0])
 	if err != nil {
 		return nil, err
 	}
-	return openUnnamed(ctx, e, q)
+	return openUnnamed(ctx, c, e, q)
 }
 
 func serveClose(ctx context.Context, c *conn, q *request, _ *response) error {
@@ -193,7 +193,7 @@ func serveClose(ctx context.Context, c *conn, q *request, _ *response) error {
 	}
 	defer all.release(h)
 	if w, ok := h.(*writer); ok && q.Commit {
-		return w.commit(ctx)
+		return w.commit(ctx, c)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 func serveStat(ctx context.Context, c *conn, q *request, r *response) error {
 	lookups := make([]client.Lookup, len(q.names))
 	for i, name := range q.names {
-		lookups[i].Query = wire.Query{Path: clean(name), NoFollow: q.NoFollow, Special: true}
+		lookups[i].Query = wire.Query{Path: name, NoFollow: q.NoFollow, Special: true}
 	}
 	c.caller.LookupAll(ctx, lookups, 0)
 	r.Attrs = make([]*attributes, len(lookups))
@@ -29,16 +29,10 @@ func serveStat(ctx context.Context, c *conn, q *request, r *response) error {
 	return nil
 }
 
-// lookup runs one query by path, and checks the caller's permissions for it.
-func (c *conn) lookup(ctx context.Context, q wire.Query, need uint32) (*wire.QueryResult, error) {
-	q.Path = clean(q.Path)
-	return c.caller.Ask(ctx, &q, need)
-}
-
 func serveList(ctx context.Context, c *conn, q *request, r *response) error {
-	page := wire.Query{Path: q.names[0], List: true, After: q.names[1], Count: maxItems, NamesOnly: q.NoAttrs}
+	page := &wire.Query{Path: q.names[0], List: true, After: q.names[1], Count: maxItems, NamesOnly: q.NoAttrs}
 	page.NamesOnly = page.NamesOnly || q.Kinds
-	list, err := c.lookup(ctx, page, access.ToList)
+	list, err := c.caller.Ask(ctx, page, access.ToList)
 	if err != nil {
 		return err
 	}
@@ -67,14 +61,14 @@ func serveRead(ctx context.Context, c *conn, q *request, r *response) error {
 		return err
 	}
 	if q.Handle == 0 {
-		files, release := c.caller.Readers(ctx, cleanAll(q.names))
+		files, release := c.caller.Readers(ctx, q.names)
 		defer release()
 		c.readRanges(ctx, c.s.client.ReadRanges, files, q, r)
 		return nil
 	}
 	h, err := handleAs[reader](c, q)
 	if err == nil {
-		c.readRanges(ctx, h.ReadRanges, []client.Opened{{File: h.File()}}, q, r)
+		c.readRanges(ctx, h.ReadRanges, []access.Opened{{File: h.File()}}, q, r)
 	}
 	return err
 }
@@ -101,7 +95,7 @@ func (q *request) completeRanges() error {
 
 // readRanges reads as many ranges as fit into the buffer.
 func (c *conn) readRanges(
-	ctx context.Context, read func(context.Context, []client.Range), files []client.Opened, q *request, r *response,
+	ctx context.Context, read func(context.Context, []client.Range), files []access.Opened, q *request, r *response,
 ) {
 	reads, indexes, used := make([]client.Range, 0, len(q.Files)), make([]int, 0, len(q.Files)), 0
 	for i, file := range q.Files {

@@ -241,7 +241,7 @@ func (c *conn) sayFarewell(ctx context.Context) {
 	}
 	last := farewell{failure{syscall.ESHUTDOWN, "the mount or agent has stopped"}, make(map[uint64]int64)}
 	for number, w := range c.handles.writers() {
-		if w.entry == nil && w.commit(ctx) == nil {
+		if w.entry == nil && w.commit(ctx, c) == nil {
 			last.Appended[number] = w.offset.Load()
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"gopherwood/internal/ark/client/access"
 	"gopherwood/internal/ark/client/filecache"
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/common/wire"
@@ -20,7 +21,7 @@ import (
 // writer is a file that is open for sequential writing.
 type writer struct {
 	file      *filecache.Handle
-	entry     *entry // where commit links it; nil for an appender
+	entry     *access.Entry // where commit links it; nil for an appender
 	exclusive bool
 	sparse    bool // runs of zeros become holes
 
@@ -29,7 +30,7 @@ type writer struct {
 	failed error               // guarded by busy: it is closed, or a new file would have a gap
 }
 
-func newWriter(e *entry) *writer { return &writer{entry: e, busy: semaphore.NewWeighted(1)} }
+func newWriter(e *access.Entry) *writer { return &writer{entry: e, busy: semaphore.NewWeighted(1)} }
 
 func (w *writer) attr() namespace.Attr { return w.file.Attr() }
 
@@ -41,9 +42,9 @@ func (w *writer) close() {
 }
 
 // openUnnamed creates a file that gets its name at commit.
-func openUnnamed(ctx context.Context, e *entry, q *request) (w *writer, err error) {
+func openUnnamed(ctx context.Context, c *conn, e *access.Entry, q *request) (w *writer, err error) {
 	if q.Mode == "w" {
-		if e, err = e.target(ctx); err != nil {
+		if e, err = c.target(ctx, e); err != nil {
 			return nil, err
 		}
 	}
@@ -52,14 +53,14 @@ func openUnnamed(ctx context.Context, e *entry, q *request) (w *writer, err erro
 	if err := w.checkName(); err != nil {
 		return nil, err
 	}
-	cmd, how := e.creation(namespace.File, q.Perm), filecache.Access{Writes: true}
+	cmd, how := c.creation(e, namespace.File, q.Perm), filecache.Access{Writes: true}
 	cmd.Name, cmd.Flags = "", wire.Opens
 	old := e.Existing
 	replaces := old != nil && old.Kind == namespace.File
 	if replaces { // like writing in place, which the caller may do
 		*cmd.Set.Mode, *cmd.Set.UID, *cmd.Set.GID = old.Mode&uint32(fs.ModePerm), old.UID, old.GID
 	}
-	if w.file, _, err = e.c.s.cache.Create(ctx, cmd, how); err == nil && replaces {
+	if w.file, _, err = c.s.cache.Create(ctx, cmd, how); err == nil && replaces {
 		w.file.WillReplace(old.Length)
 	}
 	return w, err
@@ -77,7 +78,7 @@ func (w *writer) checkName() error {
 func openAppender(ctx context.Context, c *conn, q *request) (handle, error) {
 	w, how := newWriter(nil), filecache.Access{Writes: true, Appends: true}
 	for try := 1; ; try++ {
-		found, err := c.lookup(ctx, wire.Query{Path: q.names[0]}, unixmode.Write)
+		found, err := c.caller.Ask(ctx, &wire.Query{Path: q.names[0]}, unixmode.Write)
 		switch {
 		case err == nil && found.Attr.Kind == namespace.Dir:
 			return nil, syscall.EISDIR
@@ -87,15 +88,15 @@ func openAppender(ctx context.Context, c *conn, q *request) (handle, error) {
 		case !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		}
-		e, err := findEntry(ctx, c, q.names[0])
+		e, err := c.findEntry(ctx, q.names[0])
 		if err == nil {
-			e, err = e.target(ctx)
+			e, err = c.target(ctx, e)
 		}
 		if err == nil {
 			err = e.CheckCreation()
 		}
 		if err == nil {
-			cmd := e.creation(namespace.File, q.Perm)
+			cmd := c.creation(e, namespace.File, q.Perm)
 			cmd.Flags = wire.Opens
 			w.file, _, err = c.s.cache.Create(ctx, cmd, how)
 		}
@@ -182,7 +183,7 @@ func dropPrivileges(ctx context.Context, c *conn, id namespace.Inode) error {
 }
 
 // commit makes the data durable, and gives an unnamed file its name.
-func (w *writer) commit(ctx context.Context) error {
+func (w *writer) commit(ctx context.Context, c *conn) error {
 	if err := w.busy.Acquire(ctx, 1); err != nil {
 		return err
 	}
@@ -204,8 +205,8 @@ func (w *writer) commit(ctx context.Context) error {
 			return err
 		}
 	}
-	return e.place(ctx, w.checkName, func(replace bool) error {
-		_, err := e.c.s.client.Do(ctx, &wire.Command{Op: wire.OpLinkAt, Inode: w.attr().ID, Dir: e.Dir.ID, Name: e.Name, Replace: replace, By: e.c.remover()})
+	return place(ctx, e, w.checkName, func(replace bool) error {
+		_, err := c.s.client.Do(ctx, &wire.Command{Op: wire.OpLinkAt, Inode: w.attr().ID, Dir: e.Dir.ID, Name: e.Name, Replace: replace, By: c.remover()})
 		return err
 	})
 }

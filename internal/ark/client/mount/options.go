@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -70,16 +71,7 @@ func ParseOptions(list string) (Options, error) {
 
 // splitOptions splits at the commas that are outside double quotes, as mount(8) does.
 func splitOptions(list string) []string {
-	var options []string
-	quoted, start := false, 0
-	for i, r := range list {
-		if r == '"' {
-			quoted = !quoted
-		} else if r == ',' && !quoted {
-			options, start = append(options, list[start:i]), i+1
-		}
-	}
-	return slices.DeleteFunc(append(options, list[start:]), func(o string) bool { return o == "" })
+	return regexp.MustCompile(`("[^"]*"?|[^",])+`).FindAllString(list, -1)
 }
 
 func isKnown(option string) bool {

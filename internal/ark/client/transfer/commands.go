@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/metadata/namespace"
 )
 
 var (
@@ -214,48 +216,42 @@ type Removal struct {
 	Files, Bytes int64 // every name counts as a file
 }
 
-// RemovalPreview predicts a series of calls to Remove, and changes nothing.
-type RemovalPreview struct {
-	Client    *ark.Client
-	Recursive bool
-
-	removed map[string]bool // by the earlier calls
-}
-
-// Remove counts what Remove would take away after the earlier removals.
-func (p *RemovalPreview) Remove(ctx context.Context, name string) (r Removal, err error) {
-	if r.Path, err = resolveEntry(ctx, p.Client, "remove", name); err != nil {
-		return r, err
-	}
-	r.Path = path.Clean("/" + r.Path)
-	for above := r.Path; above != "/"; above = path.Dir(above) {
-		if p.removed[above] {
-			return r, &fs.PathError{Op: "remove", Path: name, Err: fs.ErrNotExist}
+// PreviewRemovals predicts a series of calls to Remove, and changes nothing. It calls visit with what each would take
+// away after the earlier ones, until one would fail.
+func PreviewRemovals(ctx context.Context, c *ark.Client, names []string, recursive bool, visit func(Removal)) error {
+	removed := make(map[string]bool)
+	for _, name := range names {
+		resolved, err := resolveEntry(ctx, c, "remove", name)
+		if err != nil {
+			return err
 		}
+		r := Removal{Path: path.Clean("/" + resolved)}
+		if slices.ContainsFunc(append(namespace.Above(r.Path), r.Path), func(p string) bool { return removed[p] }) {
+			return &fs.PathError{Op: "remove", Path: name, Err: fs.ErrNotExist}
+		}
+		if err := r.count(ctx, c, recursive, removed); err != nil {
+			return err
+		}
+		removed[r.Path] = true
+		visit(r)
 	}
-	top := entry{from: r.Path}
-	top.metadata, err = arkMetadata(p.Client.Lstat(ctx, r.Path))
-	if err == nil {
-		err = p.count(ctx, &r, &top)
-	}
-	if err != nil {
-		return r, err
-	}
-	if p.removed == nil {
-		p.removed = map[string]bool{}
-	}
-	p.removed[r.Path] = true
-	return r, nil
+	return nil
 }
 
-func (p *RemovalPreview) count(ctx context.Context, r *Removal, top *entry) error {
+// count adds up what is left at the removal's path, and checks that the caller may remove that.
+func (r *Removal) count(ctx context.Context, client *ark.Client, recursive bool, removed map[string]bool) error {
+	m, err := arkMetadata(client.Lstat(ctx, r.Path))
+	if err != nil {
+		return err
+	}
+	top := &entry{metadata: m, from: r.Path}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	visit := func(e *entry) bool {
-		if p.removed[e.from] {
+		if removed[e.from] {
 			return false
 		}
-		if e != top && !p.Recursive {
+		if e != top && !recursive {
 			stop(&fs.PathError{Op: "remove", Path: top.from, Err: syscall.ENOTEMPTY})
 		}
 		r.Files, r.Bytes = r.Files+1, r.Bytes+e.size
@@ -266,6 +262,9 @@ func (p *RemovalPreview) count(ctx context.Context, r *Removal, top *entry) erro
 			stop(err)
 		}
 	}
-	walker{source: arkSource{p.Client}, visit: visit, fail: fail}.walk(ctx, top, nil)
-	return context.Cause(ctx)
+	walker{source: arkSource{client}, visit: visit, fail: fail}.walk(ctx, top, nil)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return client.CheckRemoveAll(ctx, r.Path)
 }

@@ -35,7 +35,7 @@ func Get(ctx context.Context, client *ark.Client, from, to string, stdout io.Wri
 	// Creating the missing directory of "missing/../old" would turn a new destination into an existing one.
 	if dir := throughLastDotDot(to); dir != "" {
 		if _, err := os.Stat(dir); err != nil {
-			return UsageError{err}
+			return usagef("%w", err)
 		}
 	}
 	ctx, c := newCopier(ctx, client, arkSource{client}, localSource{}, o)
@@ -154,7 +154,7 @@ func (d *localDestination) create(ctx context.Context, e *entry) error {
 		defer from.Close()
 		f, err := temp.open(unix.O_WRONLY | unix.O_CREAT | unix.O_EXCL)
 		if err != nil {
-			return UsageError{err}
+			return usagef("%w", err)
 		}
 		if err = (&sparseWriter{file: f}).fill(from, meter{ctx, d.report.progress}); err == nil {
 			attrErr = d.applyAll(ctx, openFile{temp, f}, e.with(from.metadata), false)

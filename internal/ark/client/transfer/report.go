@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"gopherwood/ark"
+	"gopherwood/internal/platform/errclass"
 )
 
 // report collects the failures of a copy, and stops it when the cluster is unavailable.
@@ -90,8 +91,7 @@ func timedOut(err error) bool {
 
 // withPath adds the source file's name to an error, unless it has it already.
 func withPath(name string, err error) error {
-	_, usage := errors.AsType[UsageError](err)
-	if e, ok := errors.AsType[*fs.PathError](err); usage || ok && e.Path == name {
+	if e, ok := errors.AsType[*fs.PathError](err); errors.Is(err, errclass.Invalid) || ok && e.Path == name {
 		return err
 	}
 	return fmt.Errorf("%s: %w", name, err)

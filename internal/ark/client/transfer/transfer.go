@@ -15,6 +15,8 @@ package transfer
 import (
 	"fmt"
 	"sync/atomic"
+
+	"gopherwood/internal/platform/errclass"
 )
 
 // Follow selects which symbolic links of the source are dereferenced.
@@ -54,13 +56,10 @@ type Progress struct {
 	TotalFiles, TotalBytes atomic.Int64 // 0 until they are known
 }
 
-// UsageError is a mistake in the arguments of a copy.
-type UsageError struct{ error }
-
-// Unwrap returns the cause.
-func (e UsageError) Unwrap() error { return e.error }
-
-func usagef(format string, args ...any) error { return UsageError{fmt.Errorf(format, args...)} }
+// usagef returns the error for a mistake in the arguments of a copy.
+func usagef(format string, args ...any) error {
+	return fmt.Errorf("%w%.0w", fmt.Errorf(format, args...), errclass.Invalid)
+}
 
 // IncompleteError is the result of a copy with failures. [Options.Failed] has been called for each.
 type IncompleteError struct {

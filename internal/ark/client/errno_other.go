@@ -1,8 +1,0 @@
-//go:build !(darwin || dragonfly || freebsd || netbsd || openbsd)
-
-package client
-
-import "syscall"
-
-// errnoNoAttribute is the system's error for a missing extended attribute.
-const errnoNoAttribute = syscall.ENODATA
