@@ -77,28 +77,23 @@ func (c *Client) readNamed(ctx context.Context, ranges []FileRange, prepare func
 			r.Err = pathError("read", r.Name, fs.ErrInvalid)
 		}
 		if r.Err == nil {
-			length := f.File.Attr().Length
-			prepare(&r.Range, length)
-			reads, of = append(reads, r.within(f.File, length)), append(of, r)
+			prepare(&r.Range, f.File.Attr().Length)
+			reads, of = append(reads, client.Range{File: f.File, Offset: r.Offset, Data: r.Data}), append(of, r)
 		}
 	}
 	c.core.ReadRanges(ctx, reads)
 	for i, r := range of {
-		r.finish(&reads[i])
+		r.finish(reads[i].N, reads[i].Err)
 		if r.Err != io.EOF {
 			r.Err = pathError("read", r.Name, r.Err)
 		}
 	}
 }
 
-// within returns the read for the part of the range that a file of some length has.
-func (r *Range) within(f *client.File, length int64) client.Range {
-	return client.Range{File: f, Offset: r.Offset, Data: r.Data[:max(0, min(int64(len(r.Data)), length-r.Offset))]}
-}
-
-// finish takes the outcome of that read.
-func (r *Range) finish(read *client.Range) {
-	if r.N, r.Err = read.N, read.Err; r.Err == nil && r.N < len(r.Data) {
+// finish takes the outcome of a read of the part of the range that the file has.
+func (r *Range) finish(n int, err error) {
+	r.N, r.Err = n, err
+	if err == nil && n < len(r.Data) {
 		r.Err = io.EOF
 	}
 }

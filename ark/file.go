@@ -14,7 +14,6 @@ import (
 	"gopherwood/internal/ark/client/filecache"
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
 )
 
@@ -131,22 +130,16 @@ func (f *File) ReadRanges(ctx context.Context, ranges []Range) error {
 	if err := f.prepareRead(ranges); err != nil {
 		return err
 	}
-	reads := make([]client.Range, len(ranges))
-	for {
-		a := f.buffer.Attr()
-		for i := range ranges {
-			reads[i] = ranges[i].within(f.core, a.Length)
-		}
-		f.c.core.ReadRanges(ctx, reads)
-		var failed error
-		for i := range ranges {
-			ranges[i].finish(&reads[i])
-			failed = cmp.Or(failed, reads[i].Err)
-		}
-		if failed != nil || !f.truncatedSince(&a) {
-			return pathError("read", f.name, failed)
-		}
+	reads := convert(ranges, func(r Range) client.Range {
+		return client.Range{File: f.core, Offset: r.Offset, Data: r.Data}
+	})
+	f.c.core.ReadRanges(ctx, reads)
+	var failed error
+	for i, read := range reads {
+		ranges[i].finish(read.N, read.Err)
+		failed = cmp.Or(failed, read.Err)
 	}
+	return pathError("read", f.name, failed)
 }
 
 // prepareRead validates the ranges, and flushes buffered writes so that the read sees them.
@@ -166,18 +159,12 @@ func (f *File) prepareRead(ranges []Range) error {
 // readRange reads a range. It returns any error except io.EOF.
 func (f *File) readRange(ctx context.Context, r *Range) error {
 	a := f.buffer.Attr()
-	read := r.within(f.core, a.Length)
-	read.N, read.Err = f.read(ctx, read.Data, read.Offset)
-	if read.Err == nil && f.truncatedSince(&a) {
+	n, err := f.read(ctx, r.Data[:max(0, min(int64(len(r.Data)), a.Length-r.Offset))], r.Offset)
+	if err == nil && f.core.Attr().Truncations != a.Truncations { // the removed part was read as a hole
 		return f.readRange(ctx, r)
 	}
-	r.finish(&read)
-	return pathError("read", f.name, read.Err)
-}
-
-// truncatedSince reports whether a read has detected a truncation. It has then read the removed part as a hole.
-func (f *File) truncatedSince(a *namespace.Attr) bool {
-	return f.core.Attr().Truncations != a.Truncations
+	r.finish(n, err)
+	return pathError("read", f.name, err)
 }
 
 // read fills p, which must lie within the file.

@@ -20,9 +20,9 @@ import (
 type Range struct {
 	File   *File
 	Offset int64
-	Data   []byte // within the file
+	Data   []byte // the call shortens it to what the file has
 
-	N   int // bytes read; fewer than Data has after an error, or if the file turns out to be truncated
+	N   int // bytes read; fewer than Data has after an error
 	Err error
 }
 
@@ -44,23 +44,16 @@ type piece struct {
 // ReadRanges reads ranges of any files, with one request for each server and wire.MaxBatchBytes.
 func (c *Client) ReadRanges(ctx context.Context, ranges []Range) {
 	truncations := make([]uint64, len(ranges))
-	for i, r := range ranges {
-		truncations[i] = r.File.Reported().Truncations
-	}
-	c.readRangesOnce(ctx, ranges)
-	var again []Range
-	var of []*Range
-	for i, r := range ranges {
-		if a := r.File.Attr(); r.Err == nil && a.Truncations != truncations[i] { // the removed part was read as a hole
-			r.Data = r.Data[:max(0, min(int64(len(r.Data)), a.Length-r.Offset))]
-			again, of = append(again, r), append(of, &ranges[i])
+	for again := true; again; {
+		for i := range ranges {
+			r, a := &ranges[i], ranges[i].File.Attr()
+			r.Data, truncations[i] = r.Data[:max(0, min(int64(len(r.Data)), a.Length-r.Offset))], a.Truncations
 		}
-	}
-	if len(again) > 0 {
-		c.ReadRanges(ctx, again)
-	}
-	for i, r := range of {
-		r.N, r.Err = again[i].N, again[i].Err
+		c.readRangesOnce(ctx, ranges)
+		again = false
+		for i, r := range ranges { // what a truncation has removed was read as a hole
+			again = again || r.Err == nil && r.File.Reported().Truncations != truncations[i]
+		}
 	}
 }
 

@@ -37,6 +37,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Path returns a file's path for the log, or "". It is called with the file locked, and may be nil.
 	Path func(namespace.Inode) string
+	// Collect, if not nil, makes the last writes that Close accepts.
+	Collect func(context.Context)
 }
 
 // Cache holds the open files of a client.
@@ -57,12 +59,14 @@ type Cache struct {
 	mu      sync.Mutex // guards the fields below, and file.handles
 	files   map[namespace.Inode]*file
 	handles map[*Handle]struct{}
+	lost    map[namespace.Inode]error // see NoteLost
 }
 
 // New returns a cache, which works until the client is closed.
 func New(c *client.Client, cfg Config) *Cache {
 	cache := newCache(c, cfg)
 	cache.files, cache.handles = make(map[namespace.Inode]*file), make(map[*Handle]struct{})
+	cache.lost = make(map[namespace.Inode]error)
 	go cache.run()
 	return cache
 }

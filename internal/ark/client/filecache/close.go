@@ -16,41 +16,37 @@ import (
 // Close refuses further writes, and syncs all files. Its error names the files that have lost data, also earlier while
 // they were open. It gives up after CloseWait without progress.
 func (c *Cache) Close(parent context.Context) error {
-	ctx, cancel := c.WhileClosing(parent)
+	ctx, cancel := c.client.WhileWriting(parent, CloseWait)
 	defer cancel()
-	return c.Explain(ctx, c.Shutdown(ctx))
-}
-
-// WhileClosing returns a context that ends after CloseWait without progress.
-func (c *Cache) WhileClosing(parent context.Context) (context.Context, context.CancelFunc) {
-	return c.client.WhileWriting(parent, CloseWait)
-}
-
-// Shutdown is Close without a timeout of its own. It returns the error of each file that has lost data.
-func (c *Cache) Shutdown(ctx context.Context) map[namespace.Inode]error {
+	if c.cfg.Collect != nil {
+		c.cfg.Collect(ctx)
+	}
 	c.closed.Store(true)
-	var mu sync.Mutex
 	var syncs sync.WaitGroup
-	lost := make(map[namespace.Inode]error)
 	for _, h := range c.openHandles() {
-		if !h.how.Writes {
-			continue
+		if h.how.Writes {
+			syncs.Go(func() { c.NoteLost(h.f.id, h.Sync(ctx)) })
 		}
-		syncs.Go(func() {
-			if err := h.Sync(ctx); err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				lost[h.f.id] = err
-			}
-		})
 	}
 	syncs.Wait()
-	return lost
+	return c.explain(ctx)
 }
 
-// Explain returns one error for the files that have lost data within a context of WhileClosing; nil if there are none.
-// It logs each file, and names the first ones.
-func (c *Cache) Explain(ctx context.Context, lost map[namespace.Inode]error) error {
+// NoteLost adds a file to the error of Close, unless err is nil.
+func (c *Cache) NoteLost(id namespace.Inode, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err != nil && c.lost[id] == nil {
+		c.lost[id] = err
+	}
+}
+
+// explain returns one error for the files that have lost data; nil if there are none. It logs each file, and names the
+// first ones.
+func (c *Cache) explain(ctx context.Context) error {
+	c.mu.Lock()
+	lost := maps.Clone(c.lost)
+	c.mu.Unlock()
 	if len(lost) == 0 {
 		return nil
 	}

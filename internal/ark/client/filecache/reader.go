@@ -50,16 +50,13 @@ func (r *Reader) advance(off, end int64) bool {
 
 // ReadRanges is client.Client.ReadRanges for ranges of the file.
 func (r *Reader) ReadRanges(ctx context.Context, ranges []client.Range) {
-	truncations := r.File().Reported().Truncations
 	if len(ranges) != 1 || !r.advance(ranges[0].Offset, ranges[0].Offset+int64(len(ranges[0].Data))) {
 		r.stream.f.c.client.ReadRanges(ctx, ranges)
 		return
 	}
 	one := &ranges[0]
 	r.read(ctx, one)
-	if a := r.File().Attr(); a.Truncations != truncations { // the removed part was read as a hole
-		one.N = int(max(0, min(int64(one.N), a.Length-one.Offset)))
-	}
+	one.N = int(max(0, min(int64(one.N), r.File().Attr().Length-one.Offset))) // a truncated part was read as a hole
 }
 
 // read takes what has been read ahead, and fetches the rest in one batch.

@@ -132,8 +132,14 @@ func (f files) write(ctx context.Context, h *handle, in *fuse.WriteIn, data []by
 
 // writeBack takes pages that have been modified through a map.
 func (f files) writeBack(ctx context.Context, h *handle, data []byte, off int64) (err error) {
-	end := f.m.stop.beginWriteBack(h.id)
-	defer func() { end(err) }()
+	f.m.stop.writeBacks.Add(1)
+	f.m.stop.inFlight.Add(1)
+	defer func() {
+		if f.m.stop.begun.Load() {
+			f.m.cache.NoteLost(h.id, err)
+		}
+		f.m.stop.inFlight.Add(-1)
+	}()
 	if h.file.maps.noteWriteBack(h, namespace.Range{Start: off, End: off + int64(len(data))}) {
 		if err := h.Locks().Claim(ctx); err != nil {
 			return f.m.explainClaim(h, err)

@@ -66,7 +66,10 @@ func New(c *client.Client, cfg Config) *FS {
 	m.inodes.all.Limit, m.point.m = int(spare/inodeCacheShare), m
 	m.nodes.init()
 	m.point.space.Store(&cachedSpace{})
-	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger, Path: m.inodes.path})
+	m.cache = filecache.New(c, filecache.Config{
+		Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger, Path: m.inodes.path,
+		Collect: m.collectMappedPages,
+	})
 	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}
 }
 

@@ -3,16 +3,13 @@ package fusefs
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/client/filecache"
-	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
 )
 
@@ -24,36 +21,12 @@ type stopping struct {
 
 	writeBacks atomic.Int64 // of mapped pages, that have begun
 	inFlight   atomic.Int64 // those that have not ended
-
-	mu   sync.Mutex
-	lost map[namespace.Inode]error // files whose mapped pages have not been accepted since it has begun
-}
-
-// beginWriteBack counts the write-back of mapped pages until end is called with its result.
-func (s *stopping) beginWriteBack(id namespace.Inode) (end func(error)) {
-	s.writeBacks.Add(1)
-	s.inFlight.Add(1)
-	return func(err error) {
-		if err != nil && s.begun.Load() {
-			s.noteLost(id, err)
-		}
-		s.inFlight.Add(-1)
-	}
-}
-
-func (s *stopping) noteLost(id namespace.Inode, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.lost == nil {
-		s.lost = make(map[namespace.Inode]error)
-	}
-	s.lost[id] = err
 }
 
 // Aborted precedes Close if the kernel has ended the connection without writing back its mapped pages.
 func (fs *FS) Aborted() {
 	for _, f := range fs.m.writableFiles() {
-		fs.m.stop.noteLost(f.id, errAborted)
+		fs.m.cache.NoteLost(f.id, errAborted)
 	}
 }
 
@@ -64,17 +37,9 @@ func (m *mount) writableFiles() []*openFile {
 // Close writes back all that is dirty, including the pages of memory maps, and refuses further writes. Its error names
 // the files that have lost data, also earlier while they were open. It gives up when ctx ends, or after
 // filecache.CloseWait without progress. Files and locks are released when the client is closed.
-func (fs *FS) Close(parent context.Context) error {
-	m := fs.m
-	m.stop.begun.Store(true)
-	ctx, cancel := m.cache.WhileClosing(parent)
-	defer cancel()
-	m.collectMappedPages(ctx)
-	lost := m.cache.Shutdown(ctx)
-	m.stop.mu.Lock()
-	defer m.stop.mu.Unlock()
-	maps.Copy(lost, m.stop.lost)
-	return m.cache.Explain(ctx, lost)
+func (fs *FS) Close(ctx context.Context) error {
+	fs.m.stop.begun.Store(true)
+	return fs.m.cache.Close(ctx)
 }
 
 // collectMappedPages takes all modified pages from the kernel. Invalidating a page writes it back, and as no further
@@ -103,7 +68,7 @@ func (m *mount) collectMappedPages(ctx context.Context) {
 		}
 	}
 	for _, f := range writable {
-		m.stop.noteLost(f.id, ctx.Err())
+		m.cache.NoteLost(f.id, ctx.Err())
 	}
 }
 
