@@ -35,7 +35,7 @@ def sockets(monkeypatch):
         monkeypatch.setattr(_discovery, "_SYSTEM_DIRECTORY", f"{directory}/system")
         monkeypatch.setattr(_client, "_reached", set())
         monkeypatch.setattr(_channel, "_abandoned", {})
-        monkeypatch.setattr(_pool, "_pools", {})
+        _pool._pools.clear()
         monkeypatch.delenv(_discovery.VARIABLE, raising=False)
         yield Path(directory)
     ArkFileSystem.clear_instance_cache()

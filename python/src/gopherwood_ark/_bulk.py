@@ -41,20 +41,10 @@ def unlink_all(client: Client, names: Sequence[bytes], *, missing_ok: bool = Fal
     start = 0
     while batch := _entries.next_batch(names, start):
         start += len(batch)
-        while batch:
-            batch = _unlink_some(client, batch, missing_ok)
-
-
-def _unlink_some(client: Client, names: Sequence[bytes], missing_ok: bool) -> list[bytes]:
-    """Return the names that a tolerated failure has kept from being tried."""
-    try:
-        response = client.change({"op": "unlink_all" if len(names) > 1 else "unlink"}, *names)
-    except FileNotFoundError:
-        if not missing_ok:
-            raise
-        return []
-    _raise_first(response, names, [errno.ENOENT] if missing_ok else [])
-    return [names[item["index"]] for item in response.get("errors", ()) if item["errno"] == errno.ECANCELED]
+        while batch:  # a tolerated failure keeps the later names from being tried
+            response = client.change({"op": "unlink_all"}, *batch)
+            _raise_first(response, batch, [errno.ENOENT] if missing_ok else [])
+            batch = [batch[item["index"]] for item in response.get("errors", ()) if item["errno"] == errno.ECANCELED]
 
 
 def _raise_first(response: Head, names: Sequence[bytes], tolerated: Iterable[int] = ()) -> None:

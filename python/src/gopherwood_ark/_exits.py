@@ -1,11 +1,9 @@
 """How a with block is being left."""
 
 import enum
-import inspect
 import sys
-from collections.abc import Iterator
 from itertools import pairwise
-from types import FrameType, TracebackType
+from traceback import walk_stack, walk_tb
 
 
 class Exit(enum.Enum):
@@ -33,12 +31,12 @@ def leaving_exception(handled_at_open: BaseException | None) -> BaseException | 
     exception = sys.exc_info()[1]
     if exception is None:
         return None
-    frames = set(callers())
+    lines = dict(walk_stack(None))  # at which the callers are
     seen = {id(handled_at_open)}
     while exception is not None and id(exception) not in seen:  # a cleanup may have failed in turn
         seen.add(id(exception))
-        for step in _steps(exception):
-            if step.tb_frame in frames and (step.tb_frame.f_lineno or 0) <= (step.tb_lineno or 0):
+        for frame, failed_line in walk_tb(exception.__traceback__):
+            if frame in lines and (lines[frame] or 0) <= (failed_line or 0):
                 return exception
         exception = exception.__context__
     return None
@@ -46,22 +44,8 @@ def leaving_exception(handled_at_open: BaseException | None) -> BaseException | 
 
 def _is_from_signal_handler(exception: BaseException) -> bool:
     """A handler is called with the frame that it interrupts."""
-    for caller, callee in pairwise(_steps(exception)):
-        for value in callee.tb_frame.f_locals.values():
-            if any(item is caller.tb_frame for item in (value if type(value) is tuple else [value])):
+    for (caller, _), (callee, _) in pairwise(walk_tb(exception.__traceback__)):
+        for value in callee.f_locals.values():
+            if any(item is caller for item in (value if type(value) is tuple else [value])):
                 return True
     return False
-
-
-def callers() -> Iterator[FrameType]:
-    frame = inspect.currentframe()
-    while frame:
-        yield frame
-        frame = frame.f_back
-
-
-def _steps(exception: BaseException) -> Iterator[TracebackType]:
-    step = exception.__traceback__
-    while step:
-        yield step
-        step = step.tb_next

@@ -64,7 +64,7 @@ class Handle:
             owner.channel.check_open()
             return owner.pool.use(owner.pool.take(), action)
         except LostError, UnreachableError:
-            if owner.ended:
+            if owner.channel.ended():
                 raise HandleLostError from None
             raise
 
@@ -86,7 +86,7 @@ class Handle:
         """Close it without commit, before the next request."""
         number, self._number = self._number, 0
         if number:
-            self._owner.release_later(number)
+            self._owner.unwanted.append(number)
 
     def release(self) -> None:
         """Close it without commit."""

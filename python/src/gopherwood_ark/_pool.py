@@ -21,16 +21,12 @@ class Owner:
         self.pool = pool
         self.channel = channel
         self.numbers = count(1)  # for handles
-        self._unwanted: deque[int] = deque()  # handles
-
-    def release_later(self, handle: int) -> None:
-        """Close a handle without commit, before the next request. This never waits."""
-        self._unwanted.append(handle)
+        self.unwanted: deque[int] = deque()  # handles that are closed without commit before the next request
 
     def close_unwanted(self, channel: Channel) -> None:
-        while self._unwanted:
+        while self.unwanted:
             try:
-                handle = self._unwanted.popleft()
+                handle = self.unwanted.popleft()
             except IndexError:  # another thread was faster
                 return
             try:
@@ -39,10 +35,6 @@ class Owner:
                 if not error.errno:  # a signal handler has raised it
                     raise
             channel.check_open()
-
-    @property
-    def ended(self) -> bool:
-        return self.channel.ended()
 
 
 class Pool:
@@ -83,7 +75,7 @@ class Pool:
     def owner(self, channel: Channel) -> Owner:
         """Return the owner for a file. The connection that was taken becomes the owner if there is none."""
         owner = self._owner
-        if owner and not owner.ended:
+        if owner and not owner.channel.ended():
             self.give_back(channel)
             return owner
         new = Owner(self, channel)
@@ -96,10 +88,6 @@ class Pool:
         if self._owner is owner:
             self._owner = None
 
-    def forget(self) -> None:
-        self._idle.clear()
-        self._owner = None
-
 
 # These belong to the process, because fsspec makes a file system object for each thread, and keeps it for ever.
 _pools: dict[tuple[object, ...], Pool] = {}
@@ -110,9 +98,4 @@ def pool_of(path: str, *, trusted_only: bool) -> Pool:
     return _pools.get(key) or _pools.setdefault(key, Pool(path, trusted_only=trusted_only))
 
 
-def _forget_inherited() -> None:
-    for pool in _pools.values():
-        pool.forget()
-
-
-os.register_at_fork(after_in_child=_forget_inherited)
+os.register_at_fork(after_in_child=_pools.clear)

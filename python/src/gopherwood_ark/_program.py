@@ -9,10 +9,11 @@ import sys
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from traceback import walk_stack
 from types import FrameType
 from typing import Any
 
-from ._exits import Exit, callers, exit_by
+from ._exits import Exit, exit_by
 
 _outermost: FrameType | None = None  # of the main thread; in a child of multiprocessing, the frame that runs its target
 _hooked = 0, False  # the process, and whether it had begun to run as a child of multiprocessing
@@ -105,7 +106,7 @@ def judge_drop(verdict: Callable[[bool], None]) -> None:
     Python hides that exception. Either a handler is just letting go of its traceback, or the frame's next step shows
     that it is being unwound. Tracing that one step also lets the finalizers of a file's wrappers run first.
     """
-    frame = next((f for f in callers() if f.f_globals.get("__package__") != __package__), None)
+    frame = next((f for f, _ in walk_stack(None) if f.f_globals.get("__package__") != __package__), None)
     if frame is None or (frame is _outermost and _child()):
         verdict(False)
     elif _operation(frame) == "POP_EXCEPT" or (_operation(frame, -2), _operation(frame, 1)[:6]) == _END_OF_EXCEPT_AS:

@@ -7,32 +7,22 @@ import stat
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from glob import has_magic
-from typing import Any, BinaryIO, Protocol
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 from fsspec import AbstractFileSystem
 from fsspec.utils import other_paths
 
 from . import _batch, _bulk, _entries, _modes
-from ._client import Client, HasClient
+from ._client import Client
 from ._errors import path_error
 from ._limits import BLOCK_BYTES, HOLE_BYTES, MAX_BUFFER_BYTES, MAX_ITEMS, SMALL_FILE_BYTES
 from ._modes import Original
 from ._paths import encode, encode_all, is_single, normalize
 
+if TYPE_CHECKING:
+    from ._filesystem import ArkFileSystem
+
 Pairs = list[tuple[str, str]]  # sources and their targets
-
-
-class FileSystem(HasClient, Protocol):
-    """What is not batched goes through these methods, which a subclass may have overridden."""
-
-    auto_mkdir: bool
-    _intrans: bool
-
-    def exists(self, path: str) -> bool: ...
-    def pipe_file(self, path: str, value: Any, **options: Any) -> None: ...
-    def put_file(self, lpath: str, rpath: str, **options: Any) -> None: ...
-    def get_file(self, rpath: str, lpath: str, **options: Any) -> None: ...
-    def cp_file(self, path1: str, path2: str, **options: Any) -> None: ...
 
 
 def plan(
@@ -173,7 +163,7 @@ class Publisher:
             self.flush()
 
 
-def pipe(fs: FileSystem, files: Iterable[tuple[Any, Any]], **options: Any) -> None:
+def pipe(fs: ArkFileSystem, files: Iterable[tuple[Any, Any]], **options: Any) -> None:
     with Publisher(fs._client, options.get("mode", "overwrite"), makes_parents=fs.auto_mkdir) as publisher:
         batches = not fs._intrans and options.keys() <= {"mode"} and _is_inherited(fs, "pipe_file")
         for path, value in files:
@@ -184,7 +174,7 @@ def pipe(fs: FileSystem, files: Iterable[tuple[Any, Any]], **options: Any) -> No
                 fs.pipe_file(normalize(path), value, **options)
 
 
-def put(fs: FileSystem, pairs: Pairs, callback: Any, **options: Any) -> None:
+def put(fs: ArkFileSystem, pairs: Pairs, callback: Any, **options: Any) -> None:
     with Publisher(fs._client, options.get("mode", "overwrite"), makes_parents=True) as publisher:
         batches = not fs._intrans and _is_inherited(fs, "put_file")
         for source, target, progress in _with_progress(pairs, callback):
@@ -208,7 +198,7 @@ def _read_small(path: str, status: os.stat_result) -> bytes | None:
     return data if len(data) <= status.st_size else None  # it is growing, or in /proc
 
 
-def get(fs: FileSystem, pairs: Pairs, callback: Any, **options: Any) -> None:
+def get(fs: ArkFileSystem, pairs: Pairs, callback: Any, **options: Any) -> None:
     contents = _small_contents(fs._client, pairs if _is_inherited(fs, "get_file") and not options else [])
     parents = set()
     for source, target, progress in _with_progress(pairs, callback):
@@ -224,7 +214,7 @@ def get(fs: FileSystem, pairs: Pairs, callback: Any, **options: Any) -> None:
         _report(progress, data)
 
 
-def copy(fs: FileSystem, pairs: Pairs, *, missing_ok: bool, **options: Any) -> None:
+def copy(fs: ArkFileSystem, pairs: Pairs, *, missing_ok: bool, **options: Any) -> None:
     with Publisher(fs._client, "overwrite", makes_parents=fs.auto_mkdir) as publisher:
         independent = {source for source, _ in pairs}.isdisjoint(target for _, target in pairs)
         batches = not fs._intrans and independent and _is_inherited(fs, "cp_file")
@@ -283,7 +273,7 @@ def _report(progress: Any, data: bytes) -> None:
     progress.relative_update(len(data))
 
 
-def _is_inherited(fs: FileSystem, method: str) -> bool:
+def _is_inherited(fs: ArkFileSystem, method: str) -> bool:
     """A batch would bypass a method that a subclass has overridden."""
     defined: Callable[..., object] = getattr(type(fs), method)
     return defined.__module__.startswith(("gopherwood_ark.", "fsspec."))
