@@ -41,6 +41,8 @@ var (
 	}
 )
 
+var errUnknownOption = errors.New("unknown mount option")
+
 // ParseOptions parses a comma-separated list. Hyphens and underscores in the names of Ark's options are equivalent.
 func ParseOptions(list string) (Options, error) {
 	var o Options
@@ -48,16 +50,16 @@ func ParseOptions(list string) (Options, error) {
 		name, value, hasValue := strings.Cut(option, "=")
 		name = strings.ReplaceAll(name, "-", "_")
 		switch {
-		case !isKnown(option):
-			return o, fmt.Errorf("unknown mount option %q; Ark's options are ro, allow_other, %s",
-				option, strings.Join(slices.Sorted(maps.Keys(valued)), ", "))
 		case name == "remount":
 			return o, fmt.Errorf("mount option %q is not supported; unmount, and mount again with the new options", name)
 		case valued[name] != "" && value == "":
 			return o, fmt.Errorf("mount option %q needs a value, as in %s=%s", name, name, valued[name])
 		case valued[name] != "":
 			o.Settings = append(o.Settings, Setting{strings.ReplaceAll(name, "_", "-"), value})
-		case isIgnored(name):
+		case slices.Contains(ignored, name) || strings.HasPrefix(strings.ToLower(name), "x_"):
+		case switches[name] == Setting{} && !slices.Contains(kernelFlags, name):
+			return o, fmt.Errorf("%w %q; Ark's options are ro, allow_other, %s",
+				errUnknownOption, option, strings.Join(slices.Sorted(maps.Keys(valued)), ", "))
 		case hasValue:
 			return o, fmt.Errorf("mount option %q takes no value", name)
 		case slices.Contains(kernelFlags, name):
@@ -72,17 +74,6 @@ func ParseOptions(list string) (Options, error) {
 // splitOptions splits at the commas that are outside double quotes, as mount(8) does.
 func splitOptions(list string) []string {
 	return regexp.MustCompile(`("[^"]*"?|[^",])+`).FindAllString(list, -1)
-}
-
-func isKnown(option string) bool {
-	name, _, _ := strings.Cut(option, "=")
-	name = strings.ReplaceAll(name, "-", "_")
-	_, isSwitch := switches[name]
-	return isSwitch || valued[name] != "" || name == "remount" || isIgnored(name) || slices.Contains(kernelFlags, name)
-}
-
-func isIgnored(name string) bool {
-	return slices.Contains(ignored, name) || strings.HasPrefix(strings.ToLower(name), "x_")
 }
 
 // HelperName is the name under which mount(8) runs the program for the file system type "ark".
@@ -128,7 +119,10 @@ func ParseCall(args []string) (Call, error) {
 		return c, errors.New(usage)
 	}
 	if sloppy {
-		options = slices.DeleteFunc(options, func(o string) bool { return !isKnown(o) })
+		options = slices.DeleteFunc(options, func(o string) bool {
+			_, err := ParseOptions(o)
+			return errors.Is(err, errUnknownOption)
+		})
 	}
 	c.Source, c.Dir, c.Options = operands[0], operands[1], strings.Join(options, ",")
 	return c, nil
