@@ -3,7 +3,6 @@ package ark
 import (
 	"cmp"
 	"context"
-	"io"
 	"io/fs"
 	"path"
 	"runtime"
@@ -15,7 +14,6 @@ import (
 	"gopherwood/internal/ark/client/filecache"
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/common/chain"
-	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
 )
 
@@ -26,7 +24,8 @@ type File struct {
 	core    *client.File
 	buffer  *filecache.Buffer
 	ctx     context.Context
-	access  openMode
+	access  uint32 // unixmode.Read and unixmode.Write, as it was opened
+	appends bool
 	owner   uint64          // of its locks
 	cleanup runtime.Cleanup // releases a read-only file that was never closed
 
@@ -34,26 +33,12 @@ type File struct {
 	offset int64 // of Read, Write and Seek
 }
 
-// openMode is the mode in which a file was opened.
-type openMode struct{ reads, writes, appends bool }
+const readWrite = unixmode.Read | unixmode.Write
 
-var readOnly, readWrite = openMode{reads: true}, openMode{reads: true, writes: true}
-
-// needs returns the permissions that opening a file in this mode needs.
-func (m openMode) needs() (need uint32) {
-	if m.reads {
-		need |= unixmode.Read
-	}
-	if m.writes {
-		need |= unixmode.Write
-	}
-	return need
-}
-
-func (c *Client) file(name string, core *client.File, how openMode) *File {
-	f := &File{c: c, name: name, core: core, buffer: c.buffers.NewBuffer(core), ctx: c.ctx, access: how}
+func (c *Client) file(name string, core *client.File, access uint32) *File {
+	f := &File{c: c, name: name, core: core, buffer: c.buffers.NewBuffer(core), ctx: c.ctx, access: access}
 	f.owner = c.owners.Add(1)
-	if !how.writes {
+	if !f.writes() {
 		f.cleanup = runtime.AddCleanup(f, (*client.File).Unpin, core)
 	}
 	return f
@@ -74,12 +59,14 @@ func (f *File) Stat() (fs.FileInfo, error) {
 }
 
 // readable and writable return an error unless the file is open for that kind of access.
-func (f *File) readable() error { return f.allowed("read", f.access.reads) }
-func (f *File) writable() error { return f.allowed("write", f.access.writes) }
+func (f *File) readable() error { return f.allowed("read", unixmode.Read) }
+func (f *File) writable() error { return f.allowed("write", unixmode.Write) }
 
-func (f *File) allowed(op string, opened bool) error {
+func (f *File) writes() bool { return f.access&unixmode.Write != 0 }
+
+func (f *File) allowed(op string, need uint32) error {
 	err := f.usable()
-	if err == nil && !opened {
+	if err == nil && f.access&need == 0 {
 		err = fs.ErrInvalid
 	}
 	return pathError(op, f.name, err)
@@ -143,22 +130,16 @@ func (f *File) ReadRanges(ctx context.Context, ranges []Range) error {
 	if err := f.prepareRead(ranges); err != nil {
 		return err
 	}
-	reads := make([]client.Range, len(ranges))
-	for {
-		a := f.buffer.Attr()
-		for i := range ranges {
-			reads[i] = ranges[i].within(f.core, a.Length)
-		}
-		f.c.core.ReadRanges(ctx, reads)
-		var failed error
-		for i := range ranges {
-			ranges[i].finish(&reads[i])
-			failed = cmp.Or(failed, reads[i].Err)
-		}
-		if failed != nil || !f.truncatedSince(&a) {
-			return pathError("read", f.name, failed)
-		}
+	reads := convert(ranges, func(r Range) client.Range {
+		return client.Range{File: f.core, Offset: r.Offset, Data: r.Data}
+	})
+	f.c.core.ReadRanges(ctx, reads)
+	var failed error
+	for i, read := range reads {
+		ranges[i].finish(read.N, read.Err)
+		failed = cmp.Or(failed, read.Err)
 	}
+	return pathError("read", f.name, failed)
 }
 
 // prepareRead validates the ranges, and flushes buffered writes so that the read sees them.
@@ -169,7 +150,7 @@ func (f *File) prepareRead(ranges []Range) error {
 	if err := f.check("read", ranges, func(r *Range) bool { return r.Offset >= 0 }); err != nil {
 		return err
 	}
-	if f.access.writes {
+	if f.writes() {
 		return pathError("write", f.name, f.buffer.Flush())
 	}
 	return nil
@@ -178,23 +159,12 @@ func (f *File) prepareRead(ranges []Range) error {
 // readRange reads a range. It returns any error except io.EOF.
 func (f *File) readRange(ctx context.Context, r *Range) error {
 	a := f.buffer.Attr()
-	want := int(max(0, min(int64(len(r.Data)), a.Length-r.Offset)))
-	r.N, r.Err = f.read(ctx, r.Data[:want], r.Offset)
-	if r.Err != nil {
-		return pathError("read", f.name, r.Err)
-	}
-	if f.truncatedSince(&a) {
+	n, err := f.read(ctx, r.Data[:max(0, min(int64(len(r.Data)), a.Length-r.Offset))], r.Offset)
+	if err == nil && f.core.Attr().Truncations != a.Truncations { // the removed part was read as a hole
 		return f.readRange(ctx, r)
 	}
-	if want < len(r.Data) {
-		r.Err = io.EOF
-	}
-	return nil
-}
-
-// truncatedSince reports whether a read has detected a truncation. It has then read the removed part as a hole.
-func (f *File) truncatedSince(a *namespace.Attr) bool {
-	return f.core.Attr().Truncations != a.Truncations
+	r.finish(n, err)
+	return pathError("read", f.name, err)
 }
 
 // read fills p, which must lie within the file.
@@ -242,7 +212,7 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 		return err
 	}
 	fits := func(r *Range) bool {
-		return !f.access.appends && r.Offset >= 0 && r.Offset <= f.maxLength()-int64(len(r.Data))
+		return !f.appends && r.Offset >= 0 && r.Offset <= f.maxLength()-int64(len(r.Data))
 	}
 	if err := f.check("write", ranges, fits); err != nil {
 		return err

@@ -37,6 +37,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Path returns a file's path for the log, or "". It is called with the file locked, and may be nil.
 	Path func(namespace.Inode) string
+	// Collect, if not nil, makes the last writes that Close accepts.
+	Collect func(context.Context)
 }
 
 // Cache holds the open files of a client.
@@ -57,12 +59,14 @@ type Cache struct {
 	mu      sync.Mutex // guards the fields below, and file.handles
 	files   map[namespace.Inode]*file
 	handles map[*Handle]struct{}
+	lost    map[namespace.Inode]error // see NoteLost
 }
 
 // New returns a cache, which works until the client is closed.
 func New(c *client.Client, cfg Config) *Cache {
 	cache := newCache(c, cfg)
 	cache.files, cache.handles = make(map[namespace.Inode]*file), make(map[*Handle]struct{})
+	cache.lost = make(map[namespace.Inode]error)
 	go cache.run()
 	return cache
 }
@@ -96,34 +100,21 @@ func (c *Cache) Open(ctx context.Context, id namespace.Inode, how Access) (*Hand
 
 // OpenWithAttr is Open with attributes that were just fetched.
 func (c *Cache) OpenWithAttr(ctx context.Context, a namespace.Attr, how Access) (*Handle, error) {
-	for {
-		if f := c.acquire(a.ID); f != nil {
-			if err := f.reopen(ctx, a, how.Writes); err != nil {
-				c.release(f)
-				return nil, err
-			}
-			return c.newHandle(f, how), nil
-		}
-		core, err := c.openFirst(ctx, a, how.Writes)
-		if err != nil {
-			return nil, err
-		}
-		if f := c.add(core, how.Writes); f != nil {
-			return c.newHandle(f, how), nil
-		}
-		core.Release() // another handle was opened meanwhile
-	}
-}
-
-func (c *Cache) openFirst(ctx context.Context, a namespace.Attr, writes bool) (*client.File, error) {
-	if writes {
-		core, _, err := c.client.Writer(ctx, &wire.Command{Op: wire.OpOpen, Inode: a.ID, Flags: wire.Buffered})
-		return core, err
-	}
 	if a.Kind != namespace.File {
 		return nil, namespace.NotRegular
 	}
-	return c.client.Reader(a), nil
+	c.mu.Lock()
+	f := c.acquireLocked(a.ID)
+	if f == nil {
+		f = newFile(c, c.client.Reader(a), false)
+		c.files[f.id] = f
+	}
+	c.mu.Unlock()
+	if err := f.reopen(ctx, a, how.Writes); err != nil {
+		c.release(f)
+		return nil, err
+	}
+	return c.newHandle(f, how), nil
 }
 
 // Create executes a wire.OpCreateAt that opens the file. It also returns the other inodes that it has changed.
@@ -148,6 +139,10 @@ func (c *Cache) Create(ctx context.Context, cmd *wire.Command, how Access) (*Han
 func (c *Cache) acquire(id namespace.Inode) *file {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.acquireLocked(id)
+}
+
+func (c *Cache) acquireLocked(id namespace.Inode) *file {
 	f := c.files[id]
 	if f == nil || f.core.Obsolete() {
 		return nil

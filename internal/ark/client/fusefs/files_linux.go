@@ -3,6 +3,7 @@ package fusefs
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -91,13 +92,7 @@ func (r *readResult) Size() (n int) {
 	return n
 }
 
-func (r *readResult) Bytes(buf []byte) ([]byte, fuse.Status) {
-	buf = buf[:0]
-	for _, part := range r.Parts {
-		buf = append(buf, part...)
-	}
-	return buf, fuse.OK
-}
+func (r *readResult) Bytes([]byte) ([]byte, fuse.Status) { return slices.Concat(r.Parts...), fuse.OK }
 
 // Write copies data into the file cache. They are durable after Fsync or Flush, or on return if needsSync.
 func (f files) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
@@ -137,8 +132,14 @@ func (f files) write(ctx context.Context, h *handle, in *fuse.WriteIn, data []by
 
 // writeBack takes pages that have been modified through a map.
 func (f files) writeBack(ctx context.Context, h *handle, data []byte, off int64) (err error) {
-	end := f.m.stop.beginWriteBack(h.id)
-	defer func() { end(err) }()
+	f.m.stop.writeBacks.Add(1)
+	f.m.stop.inFlight.Add(1)
+	defer func() {
+		if f.m.stop.begun.Load() {
+			f.m.cache.NoteLost(h.id, err)
+		}
+		f.m.stop.inFlight.Add(-1)
+	}()
 	if h.file.maps.noteWriteBack(h, namespace.Range{Start: off, End: off + int64(len(data))}) {
 		if err := h.Locks().Claim(ctx); err != nil {
 			return f.m.explainClaim(h, err)
@@ -220,10 +221,11 @@ func (f files) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 		if h.Access().Writes {
 			err = f.sync(ctx, h)
 		}
-		if h.Locks().Holds(client.LockOwner{ID: in.LockOwner}) {
+		owner := client.LockOwner{ID: in.LockOwner}
+		if h.Locks().Holds(owner) {
 			f.m.syncDatabase(ctx, h)
 		}
-		if err = cmp.Or(err, h.UnlockAll(ctx, in.LockOwner)); err != nil && ctx.Err() != nil {
+		if err = cmp.Or(err, h.Unlock(ctx, owner.All())); err != nil && ctx.Err() != nil {
 			return syscall.EINTR
 		}
 		return err
