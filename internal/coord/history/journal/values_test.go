@@ -108,7 +108,14 @@ func TestValuesOutliveTheirSegment(t *testing.T) {
 			o.open()
 			o.Step()
 		}
-		held := o.zxid - o.wantAll()
+		o.wantAll()
+		held := int64(0)
+		for i := range o.current { // they are evicted at different times
+			f := change.Filter{Path: fmt.Sprint("/n", i)}
+			p, err := o.Read(t.Context(), o.Intervals(f)[0].After, 0, f)
+			o.must(err)
+			held += int64(len(p.Transactions))
+		}
 		if size := o.diskBytes(); size > limit || size != o.Stats().Bytes || held < min(o.zxid, 200) {
 			t.Fatalf("%d writes in %d bytes; %+v", held, size, o.Stats())
 		}
