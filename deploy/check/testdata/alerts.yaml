@@ -158,6 +158,21 @@ tests:
       - {expr: *firing, eval_time: 3m}
       - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="GopherwoodFilesLow", job="j", instance="bad"}', value: 1}]}
 
+  - name: GopherwoodQuotaHigh
+    interval: 15s
+    input_series:
+      - {series: 'quota_limit{job="bad", instance="a", path="/app", limit="watches"}', values: 100x60}
+      - {series: 'quota_used{job="bad", instance="a", path="/app", limit="watches"}', values: 80x60}
+      - {series: 'quota_limit{job="bad", instance="a", path="/app", limit="request-rate"}', values: 100x60}
+      - {series: 'quota_spent_total{job="bad", instance="a", path="/app", limit="request-rate"}', values: 0+1500x60}
+      - {series: 'quota_limit{job="j", instance="a", path="/app", limit="request-rate"}', values: 100x60}
+      - {series: 'quota_spent_total{job="j", instance="a", path="/app", limit="request-rate"}', values: 0+1000x60}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - expr: *firing
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="GopherwoodQuotaHigh", job="bad"}', value: 2}]
+
   - name: GopherwoodSequenceHigh
     interval: 15s
     input_series:

@@ -204,6 +204,15 @@ groups:
             New connections that depend on it fail once it has expired. Renew it, or remove a CA that is no longer
             needed; the server reloads the file by itself.
 
+      - alert: GopherwoodQuotaHigh
+        expr: max by (job, path, limit) ((quota_used or rate(quota_spent_total[5m])) / (quota_limit > 0)) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.path }} in {{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}."
+          description: >-
+            At the limit its requests wait or fail. Find the client with gopherwood top, or raise the limit with gopherwood quota set.
+
       - alert: GopherwoodSequenceHigh
         # A znode has 2^31 sequence numbers. Every create of a child uses one, sequential or not.
         expr: max by (job, path) (sequence_counter) / 2^31 >= 0.75 < 0.99
