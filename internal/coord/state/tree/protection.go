@@ -40,16 +40,24 @@ type Protection struct {
 // ProtectionOf examines a tree's ACLs. Its time does not depend on the number of znodes.
 func ProtectionOf(t *Tree) Protection {
 	p, builtin := Protection{Earlier: t.acls.lifted, Loaded: t.acls.loaded}, map[uint32]uint32{}
+	public := []zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}}
 	aclOf := func(path string) []zk.ACL {
 		id := t.find(path)
 		if id == 0 {
-			return []zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}} // a tree from ZooKeeper 3.4 may lack one
+			return public // a tree from ZooKeeper 3.4 may lack one
 		}
 		l := t.acls.at(t.nodes.at(id).acl)
 		builtin[l.id]++
 		return l.list
 	}
 	p.Builtin = BuiltinACLs{aclOf(zk.Root), aclOf(zookeeperPath), aclOf(quotaPath), aclOf(configPath)}
+	if config := t.find(configPath); config != 0 {
+		for id := t.nodes.at(config).child; id != 0; id = t.nodes.at(id).next {
+			if l := t.acls.at(t.nodes.at(id).acl); slices.Equal(l.list, public) { // as the servers' blocks are
+				builtin[l.id]++
+			}
+		}
+	}
 	p.Now = slices.ContainsFunc(t.acls.lists, func(l *aclList) bool {
 		return l != nil && l.id != openID && l.refs > builtin[l.id] && IsRestrictive(l.list)
 	})
