@@ -45,6 +45,9 @@ gopherwood history /app -R --follow --json --after 0x1f`,
 	"gopherwood diff": `
 gopherwood diff /app --from 10m
 gopherwood diff /app/config --from 14:00 --to 14:30`,
+	"gopherwood subtree":        `gopherwood subtree export /app app.jsonl`,
+	"gopherwood subtree export": `gopherwood subtree export /app app.jsonl --server zk1:2181`,
+	"gopherwood subtree import": `gopherwood subtree import /app --from nightly.backup --apply`,
 	"gopherwood undo": `
 # see what was deleted in the last ten minutes, then restore it
 gopherwood undo /app --to 10m
@@ -87,8 +90,9 @@ gopherwood bench mixed --read-ratio 0.9 --server gw1:2181`,
 	"gopherwood acl": `
 gopherwood acl get /app
 gopherwood acl set /app world:anyone:r`,
-	"gopherwood acl get": `gopherwood acl get /app`,
-	"gopherwood acl set": `gopherwood acl set /app auth::cdrwa,world:anyone:r --auth digest:bob:secret`,
+	"gopherwood acl get":     `gopherwood acl get /app`,
+	"gopherwood acl set":     `gopherwood acl set /app auth::cdrwa,world:anyone:r --auth digest:bob:secret`,
+	"gopherwood acl replace": `gopherwood acl replace /app sasl:bob sasl:billing --keep`,
 	"gopherwood acl-digest": `
 id=$(gopherwood acl-digest bob <password-file)
 gopherwood create /secret --acl "digest:$id:cdrwa"`,
@@ -130,6 +134,11 @@ gopherwood cluster recover --dry-run /mnt/server1 /mnt/server4
 gopherwood cluster recover /mnt/server1 --data-dir /var/lib/gopherwood`,
 	"gopherwood cluster move-log":      `gopherwood cluster move-log --data-dir /var/lib/gopherwood --to /datalog`,
 	"gopherwood cluster end-session":   `gopherwood cluster end-session 0x1000a2b3c4d0001`,
+	"gopherwood cluster sessions":      `gopherwood cluster sessions --user bob`,
+	"gopherwood cluster block":         `gopherwood cluster block --address 192.0.2.0/24 --dry-run`,
+	"gopherwood cluster unblock":       `gopherwood cluster unblock --user bob`,
+	"gopherwood cluster rebalance":     `gopherwood cluster rebalance --rate 20`,
+	"gopherwood cluster log-level":     `gopherwood cluster log-level debug --admin gw1:8080`,
 	"gopherwood cluster doctor":        `gopherwood cluster doctor --admin gw1:8080,gw2:8080,gw3:8080`,
 	"gopherwood cluster check-restart": `gopherwood cluster check-restart --admin gw1:8080,gw2:8080,gw3:8080`,
 	"gopherwood cluster log":           `gopherwood cluster log dump`,

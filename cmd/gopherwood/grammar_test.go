@@ -56,6 +56,10 @@ func TestNoFlagAvoidsTheGrammar(t *testing.T) {
 		if f.Name == "history-bytes" { // like --history, it is parsed together with its key in zoo.cfg, and tested there
 			return
 		}
+		if name := command + " --" + f.Name; name == "gopherwood cluster rebalance --rate" ||
+			name == "gopherwood quota set --request-rate" { // they count connections and requests, which have no unit
+			return
+		}
 		if kind := f.Value.Type(); quantity.MatchString(f.Name) &&
 			!slices.Contains([]string{"bool", "duration", "size", "time", "point"}, kind) {
 			t.Errorf("%s --%s is a %s; declare it with cliutil's grammar.go", command, f.Name, kind)
@@ -79,6 +83,7 @@ func TestDestructiveCommandsHaveDryRun(t *testing.T) {
 		"stat,status,sync,top,version,watch,whoami,zkcli,help,migrate check,migrate export,migrate status,"+
 		"cluster add,cluster archive,cluster backup,cluster check-restart,cluster doctor,cluster log dump,"+
 		"cluster members,cluster move-log,cluster promote,cluster transfer,"+
+		"cluster log-level,cluster sessions,subtree export,"+
 		"ark agent,ark cat,ark certs,ark clients,ark cp,ark dev,ark ls,ark maintenance,ark mkdir,ark mount,ark mv,"+
 		"ark quota,ark rebalance,ark stat,ark status,ark trash list,ark trash restore,ark trash off,"+
 		"ark trash on,ark bench", ",")

@@ -17,7 +17,7 @@ var sections = map[string][]struct{ title, commands string }{
 	"gopherwood": {
 		{"Servers", "serve dev"},
 		{"Znodes", "get set create delete deleteall ls du stat watch multi sync ephemerals quota zkcli"},
-		{"History", "history diff undo"},
+		{"History", "history diff undo subtree"},
 		{"Coordination and service discovery", "lock elect register services"},
 		{"Operations", "status top cluster migrate bench"},
 		{"Security", "acl acl-digest sasl-user whoami"},
@@ -27,7 +27,8 @@ var sections = map[string][]struct{ title, commands string }{
 	"gopherwood cluster": {
 		{"Membership", "members add promote remove transfer"},
 		{"Backup and recovery", "backup archive restore recover snapshot move-log"},
-		{"Diagnostics", "doctor check-restart log end-session"},
+		{"Diagnostics", "doctor check-restart log log-level"},
+		{"Clients", "sessions end-session block unblock rebalance"},
 	},
 	"gopherwood migrate": {
 		{"Live migration", "check status switch back finish"},

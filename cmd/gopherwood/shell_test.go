@@ -185,7 +185,8 @@ func TestShell(t *testing.T) {
 		{args: "quota list", out: "NODES  SOFT  HARD  BYTES  SOFT  HARD  PATH\n"},
 		{args: "quota list /m", err: "/m has no quota: node does not exist", code: cliutil.ExitNoNode},
 		{args: "quota delete /m", err: "/m has no quota: node does not exist", code: cliutil.ExitNoNode},
-		{args: "quota set /m", err: "name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes", code: cliutil.ExitUsage},
+		{args: "quota set /m", code: cliutil.ExitUsage, err: "name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes; " +
+			"or --request-rate, --byte-rate, --watches or --ephemerals"},
 		{args: "quota set /m -n 0", err: "--nodes 0: must be at least 1; gopherwood quota delete removes a limit", code: cliutil.ExitUsage},
 		{args: "quota set /none -n 5", err: "quota /none: node does not exist", code: cliutil.ExitNoNode},
 		{args: "quota set / -n 5", err: "/ can't have a quota; name another node", code: cliutil.ExitUsage},

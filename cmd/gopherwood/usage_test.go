@@ -52,7 +52,8 @@ func TestNumericFlagsAreChecked(t *testing.T) {
 		"serve": "id client-port secure-client-port admin-port dns-port dns-ttl names-max-stale tick-ms max-client-cnxns slow-request " +
 			"election-timeout leader-priority min-session-timeout-ms max-session-timeout-ms",
 		"dev": "servers", "ark dev": "servers", "ark serve": "id min-copies scrub-rate quarantine",
-		"create": "ttl", "quota set": "nodes bytes hard-nodes hard-bytes", "cluster log dump": "count from",
+		"create": "ttl", "cluster log dump": "count from",
+		"quota set": "nodes bytes hard-nodes hard-bytes request-rate watches ephemerals",
 	}
 	numeric := regexp.MustCompile(`^(u?int|float|duration)`)
 	walk(newRootCmd(), func(cmd *cobra.Command) {

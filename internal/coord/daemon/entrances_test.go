@@ -75,6 +75,17 @@ func entrances() map[string]entrance {
 		"POST /history/revive": {need: session, body: "{}"},
 		"GET /history/export":  {need: operatorRight, target: "GET /history/export" + wholeTree, shows: earlierValue},
 
+		"GET /sessions":       {shows: "digest:" + owner.name},
+		"POST /sessions/shed": {need: operatorRight, target: "POST /sessions/shed?count=0", shows: `"movable"`},
+		"command shed_connections": {
+			need: operatorRight, target: "POST /commands/shed_connections", body: `{"percentage": 0}`,
+			shows: "connections_shed",
+		},
+		"GET /blocks":     {need: manageRight, shows: "["},
+		"POST /blocks":    {need: manageRight, target: "POST /blocks?who=user:intruder", shows: "user:intruder"},
+		"DELETE /blocks":  {need: manageRight, target: "DELETE /blocks?who=user:guest", shows: "["},
+		"POST /log-level": {need: manageRight, target: "POST /log-level?level=warn", shows: `"warn"`},
+
 		"POST /migration/back":     {need: manageRight, target: "POST /migration/back?heir=invalid"}, // or clients are cut off
 		"GET /replica/backup":      {need: exportRight, shows: presentValue},
 		"GET /replica/log":         {need: exportRight, target: "GET /replica/log?n=100"},
@@ -136,6 +147,7 @@ func TestEntrances(t *testing.T) {
 					t.Fatalf("%+v reads through the client port: %v", who, got)
 				}
 				tryEntrances(r, who, has, c.acls)
+				checkUsersAreShown(r, who, has.exports)
 				if text := crawlConsole(r, who); strings.Contains(text, presentValue) != has.reads || !has.reads && leak(text) != "" {
 					t.Errorf("the console shows %q to %+v", leak(text), who)
 				}
@@ -192,6 +204,19 @@ func tryEntrances(r *rig, who caller, has rights, acls bool) {
 		complete := has.operator && has.session && !isWord || has.host && has.session && e.need != session
 		if complete && !contains(text, e.shows) {
 			r.t.Errorf("%s does not give %q to %+v: %.200s", name, e.shows, who, text)
+		}
+	}
+}
+
+// checkUsersAreShown checks that only a caller who could take a backup learns who is connected.
+func checkUsersAreShown(r *rig, who caller, want bool) {
+	for _, request := range []string{"GET /sessions", "GET /sessions?who=user:" + owner.name, "GET /commands/top"} {
+		status, text := r.request(who, request, "")
+		if strings.Contains(text, "digest:"+owner.name) != want {
+			r.t.Errorf("%s answers %+v with %d: %.300s", request, who, status, text)
+		}
+		if selects := strings.Contains(request, "who="); (status == http.StatusForbidden) != (selects && !want) {
+			r.t.Errorf("%s answers %+v with %d", request, who, status)
 		}
 	}
 }

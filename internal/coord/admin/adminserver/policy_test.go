@@ -23,6 +23,7 @@ func patternOf(e ast.Expr) string {
 	known := map[string]string{
 		"Prefix": admin.Prefix, "CommandURL": "/commands", "SequencesPath": SequencesPath, "ListingsPath": ListingsPath, "ExposurePath": ExposurePath, "LogTimePath": LogTimePath, "SettingsPath": SettingsPath, "pattern": "page",
 		"ResourcesPath": ResourcesPath, "EndSessionPath": EndSessionPath, "EndSessionDryRunPath": EndSessionDryRunPath,
+		"SessionsPath": SessionsPath, "ShedPath": ShedPath, "BlocksPath": BlocksPath, "LogLevelPath": LogLevelPath,
 		"PathChanges": historywire.PathChanges, "PathExport": historywire.PathExport, "PathZxid": historywire.PathZxid, "PathStatus": historywire.PathStatus,
 		"PathACL": historywire.PathACL, "PathSession": historywire.PathSession, "PathPurge": historywire.PathPurge, "PathRevive": historywire.PathRevive,
 	}

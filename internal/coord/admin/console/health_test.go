@@ -39,7 +39,7 @@ func TestOverviewChecksTheOtherServers(t *testing.T) {
 	busy := r.Client(other.Member, client.Options{})
 	poll.Until(t, "the overview has the other server's paths", func() bool {
 		_, _, _ = busy.Exists(t.Context(), "/flooded")
-		return strings.Contains(s.browser(t).get("").main(), "/flooded 2 ")
+		return strings.Contains(s.browser(t).get("").main(), "/flooded ") // only server 2 has heard of it
 	})
 	poll.Until(t, "the overview compares the settings", func() bool {
 		page := s.browser(t).get("").main()
