@@ -109,7 +109,8 @@ func (c *command) parse(args []string) error {
 		"degraded (slow disks, slow links and wrong clocks only, with production's timeouts), "+
 		"stalls (of a server's goroutines),\n"+
 		"priority (leader priorities, likewise), pairs (two overlapping or repeated faults, likewise),\n"+
-		"leases (all, with reads under the leader's lease), or loading (all, with slow starts)")
+		"leases (all, with reads under the leader's lease), loading (all, with slow starts),\n"+
+		"or limits (none, all or stalls, with quotas on rates, watches and ephemeral znodes)")
 	f.StringVar(&c.o.Workload, "workload", "", strings.Join(engine.Workloads(), " or ")+"; drawn from the seed if empty")
 	f.IntVar(&c.o.Servers, "servers", 0, "number of servers; drawn from the seed if 0")
 	f.StringVar(&c.script, "script", "", "run this script `file` instead of a seed")

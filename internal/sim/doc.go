@@ -34,6 +34,13 @@
 // The profile Stalls stops each kind of a server's goroutines in turn, and then several at once, for longer than a
 // session (stalls.go). No session may expire, and no lock may pass on, while its client still trusts its connection.
 //
+// # Limits
+//
+// In the profile Limits, an operator sets, changes and removes quotas on rates, watches and ephemeral znodes while the
+// clients run (zkquota.go). Its seeds take turns: no faults, all faults, and stalls. All checks above still apply. Only
+// a new watch or an ephemeral znode under such a quota may be refused, and then has no effect. Without faults, no
+// session may expire, and no client may give up its connection.
+//
 // # Pairs of faults
 //
 // The profile Pairs has production's timeouts, 3 to 5 servers, and two overlapping faults (engine.FaultPair): a crash, power

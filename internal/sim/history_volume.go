@@ -29,7 +29,7 @@ func drawHistory(r engine.Random, o *engine.Options) historyParams {
 	if p.bounded {
 		j.MaxBytes, j.QueueBytes, j.MaxAge = int64(4*j.SegmentBytes), 4*j.BlockBytes, time.Duration(r.Between(1, 8))*time.Second
 	}
-	if r.Chance(0.3) && o.Profile != engine.Calm {
+	if r.Chance(0.3) && o.Faults() != engine.Calm {
 		p.trouble = r.Float64() * 0.005
 	}
 	return p

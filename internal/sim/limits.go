@@ -16,6 +16,10 @@ const (
 	// stallSessionMs is the timeout of sessions in the profile Stalls.
 	stallSessionMs = 3000
 
+	// limitedSessionMs is the least timeout of sessions in the seeds of the profile Limits that have no faults. A server
+	// looks after a delayed connection only a few times a second.
+	limitedSessionMs = 2000
+
 	// deathAt is when some clients die in the profile Pairs.
 	deathAt = engine.EpisodeStart - second
 	// pairCheckUs is how often that profile's checks run, and monitorWriteUs how often each server gets a write.

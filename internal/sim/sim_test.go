@@ -21,7 +21,7 @@ const (
 var (
 	seeds    = flag.Uint64("sim.seeds", envUint("GOPHERWOOD_SIM_SEEDS", defaultSeeds), "how many seeds to run")
 	start    = flag.Uint64("sim.start", envUint("GOPHERWOOD_SIM_START", 1), "the first seed")
-	profile  = flag.String("sim.profile", os.Getenv("GOPHERWOOD_SIM_PROFILE"), "what may go wrong: empty (everything), power, calm, degraded, stalls, priority, pairs, async, durable or slow")
+	profile  = flag.String("sim.profile", os.Getenv("GOPHERWOOD_SIM_PROFILE"), "what may go wrong: empty (everything), power, calm, degraded, stalls, priority, pairs, limits, async, durable or slow")
 	mode     = flag.String("sim.mode", os.Getenv("GOPHERWOOD_SIM_MODE"), "safe (within the fault budget; the default) or beyond")
 	workload = flag.String("sim.workload", "", "ledger, tree or server; empty: drawn from the seed")
 	keep     = flag.Bool("sim.keep", false, "go on after a failure")

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 
@@ -21,6 +22,7 @@ type swarm struct {
 	sessions  map[int64]*zkSession
 	holder    holder // the last one
 	feeds     []*feed
+	operator  *operator // nil but in the profile Limits
 }
 
 // serviceParams are what a seed draws for the workload "server" beyond params.
@@ -69,6 +71,9 @@ func (s *world) drawService() {
 	if s.Params.Stalls {
 		s.sp.stallEach()
 	}
+	if s.isOnlyLimited() {
+		s.sp.sessionMs = max(s.sp.sessionMs, limitedSessionMs)
+	}
 	s.taskRand, s.lineRand, s.zkRand = s.NewRandom(engine.StreamTask, 0), s.NewRandom(engine.StreamLine, 0), s.NewRandom(engine.StreamSwarm, 0)
 }
 
@@ -106,7 +111,7 @@ func newServiceParams(r engine.Random, o *engine.Options) serviceParams {
 			p.weights[i] = int(r.Between(1, 10))
 		}
 	}
-	if o.Profile == engine.Calm {
+	if o.Faults() == engine.Calm {
 		p.trouble = 0
 	}
 	return p
@@ -126,6 +131,7 @@ type SwarmStats struct {
 	Troubles                                                                                                                                                                                        [troubles]int
 
 	History HistoryStats
+	Limits  LimitStats
 
 	KeeperReads, KeeperWrites, Subtrees int // Subtrees: recursive removals of more than one node
 }
@@ -146,7 +152,7 @@ func (s *SwarmStats) fields() []engine.StatField {
 	for i := range s.Troubles {
 		f = append(f, engine.StatField{Name: troubleNames[i], N: &s.Troubles[i]})
 	}
-	return append(f, s.History.fields()...)
+	return slices.Concat(f, s.History.fields(), s.Limits.fields())
 }
 
 // Add adds up.
@@ -201,13 +207,20 @@ func (w *swarm) applied(cmd *tree.Command, done *written) {
 		k.fail("has sent %d writes, and another is applied: %s", len(k.issued), opsText(cmd.Ops))
 	}
 	// A write in pieces is none before it is whole. If its session has moved or ended meanwhile it never is, nor does anything come of what was sent after it.
-	for refused := done.code == zk.ErrSessionMoved || done.code == zk.ErrSessionExpired; refused && k.issued[k.applied].long && k.applied+1 < len(k.issued) && !sameOps(k.issued[k.applied].ops, cmd.Ops); {
+	gone := done.code == zk.ErrSessionMoved || done.code == zk.ErrSessionExpired
+	for gone && (k.issued[k.applied].long || k.mayBeRefused(k.issued[k.applied])) &&
+		k.applied+1 < len(k.issued) && !sameOps(k.issued[k.applied].ops, cmd.Ops); {
 		k.applied++
 	}
+	k.skipRefused(cmd.Ops)
 	call := k.issued[k.applied]
 	if !sameOps(call.ops, cmd.Ops) {
 		k.fail("has sent as write %d %s, and applied is %s", k.applied, opsText(call.ops), opsText(cmd.Ops))
 	}
+	if call.refused {
+		k.fail("was told that a quota refuses write %d, and it is applied: %s", k.applied, opsText(cmd.Ops))
+	}
+	call.applied = true
 	done.link, done.number = k, k.applied
 	k.applied++
 	if e := k.session.established; e != nil && e.number > k.number && done.code != zk.ErrSessionMoved && done.code != zk.ErrSessionExpired {
@@ -249,6 +262,9 @@ func (w *swarm) sessionEnded(id int64, l *life) {
 	}
 	if se == nil {
 		return
+	}
+	if w.sim.isOnlyLimited() {
+		w.sim.Fail("session %x of client %d expires, and nothing but a quota has held it up", id, se.client.id)
 	}
 	k := se.client.link
 	if k == nil || k.session != se || !k.established {

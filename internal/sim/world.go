@@ -69,6 +69,9 @@ func (s *world) Begin() {
 	if s.Params.Stalls {
 		s.scheduleStalls()
 	}
+	if s.Params.Limits {
+		s.swarm.operator = newOperator(s)
+	}
 	if s.pairs != nil {
 		s.pairs.schedule()
 	}

@@ -32,7 +32,7 @@ func (k *zkLink) reply(frame []byte) {
 		k.event(&h, &d)
 		return
 	}
-	if h.Xid == zk.XidPing && k.overtakingPing() {
+	if h.Xid == zk.XidPing && (k.delayedPing() || k.overtakingPing()) {
 		return
 	}
 	if h.Xid != zk.XidPing {
@@ -60,8 +60,15 @@ func (k *zkLink) reply(frame []byte) {
 	if call.op == zk.OpSetWatches || call.op == zk.OpSetWatches2 {
 		k.rearmedReply(call, h.Zxid)
 	}
-	k.advance(call, h.Zxid)
-	k.outcome(call, r, &d)
+	switch {
+	case !k.takeRefusal(call, r, &d):
+		k.advance(call, h.Zxid)
+		k.outcome(call, r, &d)
+	case call.ops == nil:
+		k.advance(call, h.Zxid)
+	case h.Zxid != 0: // a write that is never proposed has none, and libraries ignore a zero
+		k.fail("has write %d refused at zxid %x", call.number, h.Zxid)
+	}
 	if d.Err() != nil || d.Remaining() > 0 {
 		k.fail("gets a reply to operation %d that does not decode: %v, %d bytes left", call.op, d.Err(), d.Remaining())
 	}

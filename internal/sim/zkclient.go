@@ -100,6 +100,8 @@ type zkCall struct {
 	floor  int64          // zxid that was applied somewhere when it was sent
 	then   func(*zkReply) // nil: nothing
 	last   bool           // the client's last one
+
+	applied, refused bool // of a write; it is refused by a quota
 }
 
 // rearmed is one watch in a setWatches.
@@ -163,6 +165,9 @@ func (c *zkClient) tick() {
 		}
 	case c.stalled > s.Now:
 	case s.Now-k.lastHeard > c.timeout()*2/3:
+		if s.isOnlyLimited() {
+			k.fail("hears nothing for %d ms, and nothing but a quota holds it up", (s.Now-k.lastHeard)/millisecond)
+		}
 		c.drop("hears nothing")
 	case s.Now-k.lastSent > c.timeout()/3 && k.session.closing != k:
 		k.request(&zkCall{op: zk.OpPing}, nil)

@@ -55,6 +55,9 @@ func (c *zkClient) finish() {
 	}
 	c.final = true
 	k := c.link
+	if o := c.sim.swarm.operator; o != nil && o.client == c {
+		o.removeAll()
+	}
 	for range min(2*c.sim.sp.config.MaxOutstanding, maxCalls/2) >> c.finals {
 		k.single(&tree.Op{Code: zk.OpSetData, Path: "/a", Data: c.something(), Version: -1}, nil)
 	}

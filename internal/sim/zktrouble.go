@@ -59,4 +59,4 @@ func (c *zkClient) misfortune() {
 }
 
 // peaceful says whether nothing goes wrong any more.
-func (s *world) peaceful() bool { return s.Calm || s.Options.Profile == engine.Calm }
+func (s *world) peaceful() bool { return s.Calm || s.Options.Faults() == engine.Calm }

@@ -59,6 +59,9 @@ sim-loading: ## simulate servers that vote and accept entries while they load th
 sim-leases: ## simulate reads under the leader's lease, with fast elections (three minutes); SEEDS, START
 	$(call simulate,sim,-sim.profile leases,700)
 
+sim-limits: ## simulate quotas on rates, watches and ephemeral znodes that change under load (five minutes); SEEDS, START
+	$(call simulate,sim,-sim.profile limits,1000)
+
 sim-pairs: ## simulate pairs of lasting or repeated faults, and check service and readiness (ten minutes); SEEDS, START
 	$(call simulate,sim,-sim.profile pairs)
 

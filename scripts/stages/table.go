@@ -111,6 +111,7 @@ func simulations() []stage {
 			sim("sim-loading", 700, 3),
 			sim("sim-apply", 1000, 3),
 			sim("sim-faults", 1000, 4),
+			sim("sim-limits", 1000, 5),
 			sim("sim-pairs", 1000, 5),
 			sim("sim-race", 0, 6),
 			planted("raft", 3, "./internal/sim"),

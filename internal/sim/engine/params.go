@@ -39,7 +39,18 @@ const (
 	Leases Profile = "leases"
 	// Loading has the faults of Mixed, and servers that take up to seconds to load their state at a start.
 	Loading Profile = "loading"
+	// Limits has the workload "server", and an operator who sets, changes and removes quotas on rates, watches and
+	// ephemeral znodes. Its seeds take turns with the faults of Calm, Mixed and Stalls.
+	Limits Profile = "limits"
 )
+
+// Faults returns the profile whose faults a run has.
+func (o *Options) Faults() Profile {
+	if o.Profile == Limits {
+		return [...]Profile{Calm, Mixed, Stalls}[o.Seed%3]
+	}
+	return o.Profile
+}
 
 // Mode says how much may go wrong at a time.
 type Mode string
@@ -92,6 +103,7 @@ type Params struct {
 	Degraded bool // see episode
 	Stalls   bool // a Service stalls its goroutines
 	Pairs    bool // see FaultPair
+	Limits   bool // a Service's quotas change
 
 	leases     bool // see leaseReads
 	leaderOnly bool // clients use only a server that leads, as far as it knows
@@ -134,7 +146,7 @@ func drawParams(r Random, o *Options) Params {
 	if o.Profile == Degraded {
 		p.degrade(newRandom(o.Seed, StreamSlowness, 3), o)
 	}
-	if o.Profile == Stalls {
+	if o.Faults() == Stalls {
 		p.stallEach(newRandom(o.Seed, StreamSlowness, 3), o)
 	}
 	if o.Profile == Pairs {
@@ -184,7 +196,10 @@ func (p *Params) narrow(o *Options) {
 	if o.Workload != "" {
 		p.Workload = o.Workload
 	}
-	switch o.Profile {
+	if o.Profile == Limits {
+		p.Limits, p.Workload, p.FaultPhase = true, "server", 2*p.FaultPhase
+	}
+	switch o.Faults() {
 	case PowerLoss:
 		p.weights = [faultKinds]int{faultKill: 2, faultPower: 6, faultPowerAll: 6, faultTornWrite: 8, faultStop: 1, faultSnapshot: 2, faultBreakLink: 1, faultRot: 1}
 		p.FaultUs, p.downUs = min(p.FaultUs, 400*millisecond), min(p.downUs, 300*millisecond)
@@ -232,6 +247,7 @@ func (p *Params) fields() []paramField {
 		{"clients", &p.Clients}, {"submit-us", &p.SubmitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.Bulk}, {"expiry-tick", &p.expiryTick},
 		{"fault-phase", &p.FaultPhase}, {"down-us", &p.downUs}, {"degraded", &p.Degraded}, {"priorities", &p.priorities}, {"contest", &p.contest},
 		{"stalls", &p.Stalls}, {"pairs", &p.Pairs}, {"leases", &p.leases}, {"leader-only", &p.leaderOnly},
+		{"limits", &p.Limits},
 	}, p.applyParams.fields()...)
 }
 

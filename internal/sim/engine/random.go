@@ -37,6 +37,7 @@ const (
 	streamPriority
 	streamPairs
 	streamLeases
+	StreamLimits
 )
 
 func newRandom(seed, kind, n uint64) Random {

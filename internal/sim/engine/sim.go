@@ -41,7 +41,7 @@ var (
 
 // Validate refuses what there is not.
 func (o *Options) Validate() error {
-	profiles := []Profile{PowerLoss, Calm, Degraded, Stalls, Priority, Pairs, Leases, Loading, Async, Durable, Slow}
+	profiles := []Profile{PowerLoss, Calm, Degraded, Stalls, Priority, Pairs, Leases, Loading, Limits, Async, Durable, Slow}
 	switch {
 	case o.Mode != "" && o.Mode != Safe && o.Mode != Beyond:
 		return fmt.Errorf("sim: mode %q; there are %s and %s", o.Mode, Safe, Beyond)
@@ -50,6 +50,8 @@ func (o *Options) Validate() error {
 	case o.Profile == Pairs && o.Servers != 0 && o.Servers < minPairServers,
 		o.Profile == Pairs && o.Workload != "" && o.Workload != "server":
 		return errPairsNeedEnsemble
+	case o.Profile == Limits && o.Workload != "" && o.Workload != "server":
+		return errors.New("sim: the profile limits needs the workload server")
 	case o.Profile.appliesAsync() && o.Workload == "server":
 		return errServerIsSynchronous
 	case o.Workload != "" && !slices.Contains(Workloads(), o.Workload):
