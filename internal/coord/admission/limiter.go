@@ -111,11 +111,13 @@ func (g *Quotas) AdmitEphemerals(ticket *Ticket, ops []tree.Op, unlock func()) (
 		}
 		unlock()
 		g.Store.Read(func(t *tree.Tree) {
-			stat, code := t.Exists(op.Path, []zk.ID{{Scheme: tree.SchemeSuper}})
+			stat, _ := t.Exists(op.Path, []zk.ID{{Scheme: tree.SchemeSuper}})
 			switch {
 			case frees && stat.EphemeralOwner != 0:
 				freed[l]++
-			case creates && (code != zk.OK || op.Mode.IsSequential()): // otherwise it fails, or replaces that znode
+			case creates && stat.EphemeralOwner != 0 && !op.Mode.IsSequential(): // it fails, or replaces that znode
+				freed[l] = max(0, freed[l]-1)
+			case creates:
 				ticket.creating = append(ticket.creating, l)
 				if tree.EphemeralsUnder(t, l.Path)+l.creating.Add(1)-freed[l] > l.Limits.Ephemerals {
 					failed = i
