@@ -1,0 +1,43 @@
+package daemon
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gopherwood/client"
+	"gopherwood/internal/coord/admission"
+	"gopherwood/zk"
+)
+
+func TestQuotaMetrics(t *testing.T) {
+	r, ctx := newRig(t, func(*rig, *Config) {}), t.Context()
+	c, err := r.connect(owner)
+	r.must(nil, err)
+	r.must(c.Create(ctx, "/team", nil, client.CreateOptions{}))
+	r.must(c.Create(ctx, admission.QuotaRoot+"/team", nil, client.CreateOptions{}))
+	limits := []byte("count=9,countHardLimit=12,requestsPerSecond=1000,watches=1,ephemerals=1")
+	r.must(c.Create(ctx, admission.QuotaRoot+"/team/zookeeper_limits", limits, client.CreateOptions{}))
+	for _, path := range []string{"/team/admitted", "/team/refused"} {
+		_, _ = c.Create(ctx, path, nil, client.CreateOptions{Mode: zk.ModeEphemeral})
+		_, _, _, _ = c.ExistsW(ctx, path)
+	}
+	text := r.wantStatus(http.StatusOK, stranger, "GET /metrics", "")
+	for _, line := range []string{
+		`quota_limit{limit="request-rate",path="/team"} 1000`, `quota_limit{limit="nodes",path="/team"} 12`,
+		`quota_used{limit="watches",path="/team"} 1`, `quota_used{limit="ephemerals",path="/team"} 1`,
+		`quota_spent_total{limit="request-rate",path="/team"} 4`, `quota_throttled_total{path="/team"} 2`,
+	} {
+		if !strings.Contains(text, line+"\n") {
+			t.Errorf("no %s among %q", line, regexp.MustCompile(`(?m)^quota_.*`).FindAllString(text, -1))
+		}
+	}
+
+	// The metrics name only the quotas that anybody could list.
+	private := []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "auth"}}}
+	r.must(c.SetACL(ctx, admission.QuotaRoot, private, client.AnyVersion))
+	if text := r.wantStatus(http.StatusOK, stranger, "GET /metrics", ""); strings.Contains(text, `path="/team"`) {
+		t.Error("the metrics show a hidden quota")
+	}
+}
