@@ -209,7 +209,7 @@ func (w *swarm) applied(cmd *tree.Command, done *written) {
 	// A write in pieces is none before it is whole. If its session has moved or ended meanwhile it never is, nor does anything come of what was sent after it.
 	gone := done.code == zk.ErrSessionMoved || done.code == zk.ErrSessionExpired
 	for gone && (k.issued[k.applied].long || k.mayBeRefused(k.issued[k.applied])) &&
-		k.applied+1 < len(k.issued) && !sameOps(k.issued[k.applied].ops, cmd.Ops); {
+		k.applied+1 < len(k.issued) && !sameOps(k.issued[k.applied].ops, cmd.Ops) {
 		k.applied++
 	}
 	k.skipRefused(cmd.Ops)
