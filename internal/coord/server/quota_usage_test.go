@@ -160,7 +160,8 @@ func TestLimitsAfterASnapshot(t *testing.T) {
 	c.must(zk.OpExists, watchReq("/team"))
 
 	// A server that starts has no limiters yet, and one that installs a snapshot keeps its own.
-	for _, e := range []*ensemble{newEnsemble(t, 1, nil), e} {
+	starting := newEnsemble(t, 1, func(c *Config) { c.ID = 2 }) // or its sessions could get the same IDs
+	for _, e := range []*ensemble{starting, e} {
 		e.do(func() {
 			if err := e.members[0].server.Restore(bytes.NewReader(snapshot)); err != nil {
 				t.Error(err)
