@@ -177,6 +177,11 @@ func (b *block) absorb(next *block, blockBytes int) bool {
 		len(evicted) > maxEvictedPaths/2 {
 		return false
 	}
+	for record := range changelog.All(next.records) {
+		if b.lacks(change.Filter{Path: ownerOf(record)}) { // an earlier eviction would spread to it
+			return false
+		}
+	}
 	b.records, b.values, b.evicted = append(b.records, next.records...), append(b.values, next.values...), evicted
 	b.through, b.index, b.timeMs, b.untilMs = next.through, next.index, next.timeMs, next.untilMs
 	return b.note(next.records)

@@ -366,3 +366,15 @@ func TestEvictionFromFormat1(t *testing.T) {
 		t.Errorf("the segments have the versions %v, and %d bytes", got, m.diskBytes())
 	}
 }
+
+func TestEvictionDoesNotSpreadToMergedBlocks(t *testing.T) {
+	evicted := &block{through: 1, evicted: []string{"/a"}}
+	for path, merges := range map[string]bool{"/a/x": false, "/b/x": true} {
+		var b Batch
+		addDetached(&b, transaction(2, 2, changeOf(change.OpSetData, path, "")))
+		first, next := *evicted, &block{after: 1, through: 2, records: b.Records}
+		if first.absorb(next, 1<<20) != merges {
+			t.Errorf("a block without /a takes in a change of %s: %v", path, !merges)
+		}
+	}
+}

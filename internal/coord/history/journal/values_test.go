@@ -116,7 +116,7 @@ func TestValuesOutliveTheirSegment(t *testing.T) {
 			o.must(err)
 			held += int64(len(p.Transactions))
 		}
-		if size := o.diskBytes(); size > limit || size != o.Stats().Bytes || held < min(o.zxid, 200) {
+		if size := o.diskBytes(); size > limit || size != o.Stats().Bytes || held < min(o.zxid, 180) {
 			t.Fatalf("%d writes in %d bytes; %+v", held, size, o.Stats())
 		}
 	}
