@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -34,10 +35,18 @@ func TestQuotaMetrics(t *testing.T) {
 		}
 	}
 
-	// The metrics name only the quotas that anybody could list.
+	// Below the top level, the metrics name only the quotas that anybody could list.
+	for _, team := range []string{"/teams", "/teams/hidden", "/teams/secret"} {
+		r.must(c.Create(ctx, admission.QuotaRoot+team, nil, client.CreateOptions{}))
+	}
+	for _, team := range []string{"/teams/hidden", "/teams/secret"} {
+		r.must(c.Create(ctx, admission.QuotaRoot+team+"/zookeeper_limits", limits, client.CreateOptions{}))
+	}
 	private := []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "auth"}}}
 	r.must(c.SetACL(ctx, admission.QuotaRoot, private, client.AnyVersion))
-	if text := r.wantStatus(http.StatusOK, stranger, "GET /metrics", ""); strings.Contains(text, `path="/team"`) {
-		t.Error("the metrics show a hidden quota")
+	text = r.wantStatus(http.StatusOK, stranger, "GET /metrics", "")
+	got := regexp.MustCompile(`quota_throttled_total\{.*`).FindAllString(text, -1)
+	if len(got) != 3 || strings.Contains(text, "/teams/secret") || strings.Count(fmt.Sprint(got), "/teams/* 0x") != 2 {
+		t.Errorf("with hidden quotas, the metrics are %q", got)
 	}
 }

@@ -1,6 +1,8 @@
 package adminserver
 
 import (
+	"strings"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gopherwood/internal/coord/admin/access"
@@ -23,27 +25,35 @@ var (
 	}
 )
 
-// collectQuotas sends the figures of the quotas that anybody could list.
-func collectQuotas(o *Operator, ch chan<- prometheus.Metric) {
+// quotaName returns the path of a quota if anybody could list it. Otherwise it has only the top-level znode, which
+// ZooKeeper's metrics name too, and the czxid of the quota's own znode.
+func quotaName(o *Operator, path string) string {
 	shown := access.ClientPaths(&access.Caller{IDs: []zk.ID{zk.WorldAnyone}}, o.Gate.Policy())
-	send := func(m Metric, kind prometheus.ValueType, value int64, labels ...string) {
-		visible := false
-		o.srv.Read(func(t *tree.Tree) { visible = shown.Shows(t, admission.QuotaRoot+labels[0]) })
-		if visible {
-			desc := prometheus.NewDesc(m.Name, m.Help, m.Labels, nil)
-			ch <- prometheus.MustNewConstMetric(desc, kind, float64(value), labels...)
+	o.srv.Read(func(t *tree.Tree) {
+		top, _, isBelow := strings.Cut(path[1:], "/")
+		if own := admission.QuotaRoot + path; isBelow && !shown.Shows(t, own) {
+			_, czxid, _ := tree.ACLOf(t, own)
+			path = "/" + top + "/* " + hex(czxid)
 		}
+	})
+	return label(path)
+}
+
+func collectQuotas(o *Operator, ch chan<- prometheus.Metric) {
+	send := func(m Metric, kind prometheus.ValueType, value int64, path string, limit ...string) {
+		desc := prometheus.NewDesc(m.Name, m.Help, m.Labels, nil)
+		ch <- prometheus.MustNewConstMetric(desc, kind, float64(value), append([]string{quotaName(o, path)}, limit...)...)
 	}
 	all, throttled := server.QuotaUses(o.srv)
 	for _, q := range all {
-		send(quotaLimit, prometheus.GaugeValue, q.Limit, label(q.Path), q.Name)
+		send(quotaLimit, prometheus.GaugeValue, q.Limit, q.Path, q.Name)
 		if q.IsRate {
-			send(quotaSpent, prometheus.CounterValue, q.Used, label(q.Path), q.Name)
+			send(quotaSpent, prometheus.CounterValue, q.Used, q.Path, q.Name)
 		} else {
-			send(quotaUsed, prometheus.GaugeValue, q.Used, label(q.Path), q.Name)
+			send(quotaUsed, prometheus.GaugeValue, q.Used, q.Path, q.Name)
 		}
 	}
 	for path, n := range throttled {
-		send(quotaThrottled, prometheus.CounterValue, n, label(path))
+		send(quotaThrottled, prometheus.CounterValue, n, path)
 	}
 }
