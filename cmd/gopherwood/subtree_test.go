@@ -36,8 +36,8 @@ func digestLogin(login string) client.Options {
 }
 
 // newTeamServer starts a server whose /team has one znode of each kind.
-func newTeamServer(t *testing.T) *historyServer {
-	s := newHistoryServer(t, "--config", clitest.ZooCfg(t, "extendedTypesEnabled=true", ""))
+func newTeamServer(t *testing.T, flags ...string) *historyServer {
+	s := newHistoryServer(t, append(flags, "--config", clitest.ZooCfg(t, "extendedTypesEnabled=true", ""))...)
 	s.do("create -p /team/config v1", "set /team/config v2", "create /team/queue", "create -s /team/queue/n-",
 		"create -s /team/queue/n-", "delete /team/queue/n-0000000001", "create /team/key k --acl auth::cdrwa"+asBob,
 		"create /other untouched")
@@ -74,7 +74,8 @@ func describeSubtree(t *testing.T, server, top string) string {
 }
 
 func TestSubtreeIsCopiedFromEachSource(t *testing.T) {
-	source, dir := newTeamServer(t), t.TempDir()
+	dir, data := t.TempDir(), t.TempDir()
+	source := newTeamServer(t, "--data-dir", data)
 	file, backup := filepath.Join(dir, "export"), filepath.Join(dir, "backup")
 	want := describeSubtree(t, source.client, "/team")
 	for _, part := range []string{
@@ -90,6 +91,7 @@ func TestSubtreeIsCopiedFromEachSource(t *testing.T) {
 	source.expect(0, "subtree export /team "+file+asBob, "exported 7 znodes")
 	source.expect(cliutil.ExitExists, "subtree export /other "+file, "exists")
 	source.do("cluster backup " + backup + " --admin " + source.admin)
+	snapshots, _ := filepath.Glob(filepath.Join(data, "log", "*.snap")) // the backup has left one
 
 	target := newHistoryServer(t, "--config", clitest.ZooCfg(t, "extendedTypesEnabled=true", ""))
 	target.do("create /jail")
@@ -97,6 +99,7 @@ func TestSubtreeIsCopiedFromEachSource(t *testing.T) {
 		"/team":        "/team --from " + backup,
 		"/file":        "/file --from " + file,
 		"/backup":      "/backup --source-path /team --from " + backup,
+		"/snapshot":    "/snapshot --source-path /team --from " + snapshots[len(snapshots)-1],
 		"/live":        "/live --source-path /team --from-auth digest:bob:secret --from " + source.client,
 		"/live-chroot": "/live-chroot --source-path / --from-auth digest:bob:secret --from " + source.client + "/team",
 		"/jail/team":   "/team --from " + file + " --server " + target.client + "/jail",
@@ -242,6 +245,7 @@ func TestImportOfEditedFiles(t *testing.T) {
 		"orphan":        {header + top + b + a, "without its parent"},
 		"bad-path":      {header + top + a + strings.Replace(b, "/team/a/b", "/team/a/..", 1), "malformed"},
 		"stray-path":    {header + top + a + strings.Replace(b, "/team/a/b", "/taem/a/b", 1), "malformed"},
+		"stray-key":     {header + top + a + strings.Replace(b, `"data"`, `"dtaa"`, 1), "malformed"},
 		"no-node":       {header + top + a + `{"path":"/team/a/b"}`, "malformed"},
 		"newer":         {strings.Replace(whole, `"version":1`, `"version":2`, 1), "newer Gopherwood"},
 	} {

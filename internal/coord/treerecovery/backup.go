@@ -29,7 +29,7 @@ func LastZxid(backup io.Reader) (zxid int64, err error) {
 
 func readState(backup io.Reader, read func(io.Reader) error) (offline.BackupInfo, error) {
 	return recovery.ReadState(backup, func(info offline.BackupInfo, state io.Reader) error {
-		if info.Machine != machine.Coordination {
+		if info.Machine != machine.Coordination && info.Machine != "" { // a snapshot file does not name its service
 			return recovery.ErrOtherService
 		}
 		return read(state)

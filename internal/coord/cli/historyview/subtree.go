@@ -78,6 +78,7 @@ func loadExport(lines *json.Decoder, header exportHeader, top string) (*history.
 				header.Znodes, read, cmp.Or(err, errors.New("more follow")))
 		case !change.Within(l.Path, top) && change.Within(l.Path, header.Path):
 		case zk.ValidatePath(l.Path) != nil || l.Node == nil || l.Node.Kind == 0 || len(l.Node.ACL) == 0 ||
+			l.Node.Data == nil && l.Node.Stat.DataLength > 0 ||
 			s.Nodes[l.Path] != nil || l.Path != top && s.Nodes[zk.Parent(l.Path)] == nil:
 			return nil, fmt.Errorf("its znode %q is malformed, listed twice, or without its parent", l.Path)
 		default:
