@@ -1,6 +1,6 @@
 # Benchmarks. They need an idle machine and give no verdict, so no test tier runs them.
 
-.PHONY: bench compare restart-time observe-cost history-cost replica-compare from-zookeeper ark-compare \
+.PHONY: bench compare restart-time observe-cost history-cost neighbors replica-compare from-zookeeper ark-compare \
 	ark-links sim-ark-scale sim-ark-sizing
 
 bench: ## Go benchmarks of every package, or of PACKAGES
@@ -19,6 +19,9 @@ observe-cost: ## what metrics, slow log and top talkers cost (five minutes; on a
 
 history-cost: ## what recording the history costs (five minutes; on a machine that does nothing else)
 	scripts/observe-cost -H -t 2 -n 11 -l 'set:63:1 set:15:32 create:15:32'
+
+neighbors: $(JAVA)/lib.stamp ## a quiet team's latency beside floods, with and without limits, and on ZooKeeper (seven minutes)
+	GOPHERWOOD_E2E=1 $(GO) test -pgo=off -run '^$$' -bench . -benchtime 1x -timeout 30m ./e2e/neighbors
 
 replica-compare: ## benchmark the replica library, hashicorp/raft and dragonboat in turns (four minutes): ARGS='-help' lists the flags
 	go -C replica/compare run . $(ARGS)
