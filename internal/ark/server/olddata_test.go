@@ -1,11 +1,14 @@
 package server
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"gopherwood/internal/ark/storage/chunkstore"
+	"gopherwood/internal/platform/test/virtualtime"
+	"gopherwood/internal/platform/vfs"
 )
 
 func TestFindOldData(t *testing.T) {
@@ -29,4 +32,26 @@ func TestFindOldData(t *testing.T) {
 			t.Errorf("with %s: %+v", file, found)
 		}
 	}
+}
+
+// hungDisk answers no listing until done is closed.
+type hungDisk struct {
+	vfs.FS
+	done <-chan struct{}
+}
+
+func (d hungDisk) List(string) ([]string, error) {
+	<-d.done
+	return nil, fs.ErrNotExist
+}
+
+// A server starts with its other disks if one of them hangs.
+func TestCheckRoomIgnoresHungDisk(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		cfg := &Config{Disks: []string{t.TempDir()}}
+		cfg.Env.FS = func(string) vfs.FS { return hungDisk{vfs.OS(), t.Context().Done()} }
+		if err := checkRoom(cfg); err != nil {
+			t.Error(err)
+		}
+	})
 }

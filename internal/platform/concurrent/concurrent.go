@@ -57,11 +57,14 @@ func Call(ctx context.Context, f func() error) error {
 	}
 }
 
-// CallWithin returns what f returns, or late if that takes longer than d. In that case f goes on.
+// CallWithin returns what f returns, or late, which may be nil, if that takes longer than d. In that case f goes on.
 func CallWithin(d time.Duration, late error, f func() error) error {
-	ctx, cancel := context.WithTimeoutCause(context.Background(), d, late)
+	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
-	return Call(ctx, f)
+	if err := Call(ctx, f); err == nil || err != ctx.Err() {
+		return err
+	}
+	return late
 }
 
 // Start calls f on a goroutine of its own. stop ends f's context, and waits until f has returned.

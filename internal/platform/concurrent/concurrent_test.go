@@ -85,5 +85,8 @@ func TestCallWithinGivesUp(t *testing.T) {
 		if err := CallWithin(time.Second, late, func() error { return <-blocked }); !errors.Is(err, late) {
 			t.Errorf("a blocked call has returned %v", err)
 		}
+		if err := CallWithin(time.Second, nil, func() error { return <-blocked }); err != nil {
+			t.Errorf("a blocked call that may be late has returned %v", err)
+		}
 	})
 }
