@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 
 	"gopherwood/client"
@@ -35,6 +36,9 @@ func entry[T any](c *Codec[T], data []byte, stat zk.Stat) Entry[T] {
 // a member of that name, Join replaces it, so that a restarted process need not wait for its old session to expire. If
 // the replaced member is still running, its context is canceled with [ErrRemoved].
 func (g *Group[T]) Join(ctx context.Context, name string, value T) (*Held, error) {
+	if zk.Base(name) != name {
+		return nil, fmt.Errorf("recipe: %w: the member's name %q has a slash", zk.ErrBadArguments, name)
+	}
 	data, err := g.Codec.encode(value)
 	if err != nil {
 		return nil, err

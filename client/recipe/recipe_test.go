@@ -498,6 +498,18 @@ func TestValue(t *testing.T) {
 	})
 }
 
+// A name with a slash would leave a container in the group, which would look like a member.
+func TestGroupRefusesNameWithSlash(t *testing.T) {
+	bubble(t, func(r *rig) {
+		g := Group[string]{Client: r.client(), Path: "/g"}
+		_, err := g.Join(r.ctx, "rack/host", "here")
+		r.want(err, zk.ErrBadArguments)
+		if members, err := g.Members(r.ctx); err != nil || len(members) != 0 {
+			t.Errorf("members: %+v, %v", members, err)
+		}
+	})
+}
+
 func TestGroup(t *testing.T) {
 	bubble(t, func(r *rig) {
 		a, b := r.client(), r.client()
