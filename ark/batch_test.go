@@ -470,3 +470,26 @@ func TestBatchMeetsTruncation(t *testing.T) {
 		}
 	})
 }
+
+// TestTruncationSparesRestOfBatch: the other files of a batch are not read again.
+func TestTruncationSparesRestOfBatch(t *testing.T) {
+	withBatchTest(t, 1, func(b *batchTest) {
+		const name = "/changing"
+		b.must(b.other.WriteFile(b.ctx, name, some(1, 2*batchChunk)))
+		w := b.open(b.other, name, os.O_WRONLY)
+		var batches atomic.Int64
+		c := b.tapped(&tap{before: func(k wire.Kind) {
+			if k != wire.KindReads || batches.Add(1) > 1 {
+				return
+			}
+			if err := w.Truncate(0); err != nil {
+				b.Error(err)
+			}
+		}})
+		got := c.ReadFiles(b.ctx, []string{name, large})
+		b.must(errors.Join(got[0].Err, got[1].Err, w.Close()))
+		if len(got[0].Value) != 0 || !bytes.Equal(got[1].Value, b.want[large]) || batches.Load() != 1 {
+			b.Errorf("%d and %d bytes in %d batches", len(got[0].Value), len(got[1].Value), batches.Load())
+		}
+	})
+}

@@ -20,10 +20,11 @@ import (
 type Range struct {
 	File   *File
 	Offset int64
-	Data   []byte // the call shortens it to what the file has
+	Data   []byte
 
-	N   int // bytes read; fewer than Data has after an error
-	Err error
+	N           int // bytes read; fewer than Data has after an error, or at the end of the file
+	Err         error
+	truncations uint64 // of the file, before the last attempt
 }
 
 // piece is a read within one chunk.
@@ -43,26 +44,25 @@ type piece struct {
 
 // ReadRanges reads ranges of any files, with one request for each server and wire.MaxBatchBytes.
 func (c *Client) ReadRanges(ctx context.Context, ranges []Range) {
-	truncations := make([]uint64, len(ranges))
-	for again := true; again; {
-		for i := range ranges {
-			r, a := &ranges[i], ranges[i].File.Attr()
-			r.Data, truncations[i] = r.Data[:max(0, min(int64(len(r.Data)), a.Length-r.Offset))], a.Truncations
-		}
-		c.readRangesOnce(ctx, ranges)
-		again = false
-		for i, r := range ranges { // what a truncation has removed was read as a hole
-			again = again || r.Err == nil && r.File.Reported().Truncations != truncations[i]
-		}
+	unread := make([]*Range, len(ranges))
+	for i := range ranges {
+		unread[i] = &ranges[i]
+	}
+	for len(unread) > 0 {
+		c.readRangesOnce(ctx, unread)
+		unread = slices.DeleteFunc(unread, func(r *Range) bool { // what a truncation has removed was read as a hole
+			return r.Err != nil || r.File.Reported().Truncations == r.truncations
+		})
 	}
 }
 
-func (c *Client) readRangesOnce(ctx context.Context, ranges []Range) {
+func (c *Client) readRangesOnce(ctx context.Context, ranges []*Range) {
 	pieces, replicas := make([]piece, 0, len(ranges)), c.replicas()
 	for _, r := range ranges {
-		a := r.File.Reported()
+		a := r.File.Attr()
+		r.N, r.truncations = int(max(0, min(int64(len(r.Data)), a.Length-r.Offset))), a.Truncations
 		loaded := a.Inline && r.File.loaded(a.Edits) != nil
-		for p, off, size := r.Data, r.Offset, r.File.ChunkBytes(); len(p) > 0; {
+		for p, off, size := r.Data[:r.N], r.Offset, r.File.ChunkBytes(); len(p) > 0; {
 			n := min(int64(len(p)), size-off%size, pieceBytes)
 			pieces = append(pieces, piece{file: r.File, index: uint32(off / size), off: off % size, data: p[:n]})
 			if one := &pieces[len(pieces)-1]; loaded {
@@ -77,10 +77,9 @@ func (c *Client) readRangesOnce(ctx context.Context, ranges []Range) {
 		c.sendBatches(ctx, pieces)
 	}
 	readRest(ctx, pieces)
-	for i := range ranges {
-		r := &ranges[i]
-		r.N, r.Err = 0, nil
-		for left := len(r.Data); left > 0; left, pieces = left-len(pieces[0].data), pieces[1:] {
+	for _, r := range ranges {
+		left := r.N
+		for r.N, r.Err = 0, nil; left > 0; left, pieces = left-len(pieces[0].data), pieces[1:] {
 			if r.Err = cmp.Or(r.Err, pieces[0].err); r.Err == nil {
 				r.N += len(pieces[0].data)
 			}

@@ -77,7 +77,7 @@ func (r *Reader) read(ctx context.Context, all *client.Range) {
 	s.f.c.client.ReadRanges(ctx, missing)
 	all.N, all.Err = len(all.Data), nil
 	for _, m := range missing {
-		if m.Err != nil {
+		if m.Err != nil || m.N < len(m.Data) {
 			all.N, all.Err = int(m.Offset-all.Offset)+m.N, m.Err
 			return
 		}
