@@ -333,6 +333,9 @@ func TestDivergedSnapshotIsReplaced(t *testing.T) {
 	}
 	s := servers[0]
 	s.add(1)
+	for _, o := range servers { // one that lags would be sent the diverged snapshot
+		o.wantSum(1, 1)
+	}
 	s.sm.Apply(Command{Data: number(100)})
 	if err := s.r.Snapshot(within(t)); err != nil {
 		t.Fatal(err)
