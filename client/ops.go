@@ -83,9 +83,9 @@ func (c *Client) getOp(path string, w *Watch) op[Node] {
 }
 
 func dataAndStat(d *wire.Decoder) Node {
-	var r wire.GetDataResponse
-	r.Decode(d)
-	return Node(r)
+	n := Node{Data: d.Buffer()}
+	d.Stat(&n.Stat)
+	return n
 }
 
 // Exists is a node's Stat, and whether there is one; a node that is missing is no error.
@@ -184,13 +184,5 @@ func (c *Client) syncOp(path string) op[struct{}] {
 func (c *Client) WhoAmI(ctx context.Context) ([]zk.ID, error) {
 	k := newCall(zk.OpWhoAmI, "", nil, 0)
 	k.again = true
-	return run(ctx, c, op[[]zk.ID]{k, func(d *wire.Decoder) []zk.ID {
-		var r wire.WhoAmIResponse
-		r.Decode(d)
-		ids := make([]zk.ID, len(r.ClientInfo))
-		for i, info := range r.ClientInfo {
-			ids[i] = zk.ID{Scheme: info.AuthScheme, ID: info.User}
-		}
-		return ids
-	}})
+	return run(ctx, c, op[[]zk.ID]{k, (*wire.Decoder).IDs})
 }

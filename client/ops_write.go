@@ -64,11 +64,7 @@ func createCode(code zk.OpCode, mode zk.CreateMode) zk.OpCode {
 
 func (c *Client) createOp(code zk.OpCode, path string, data []byte, o *CreateOptions) op[Created] {
 	code = createCode(code, o.Mode)
-	create := &wire.CreateRequest{Path: c.full(path), Data: data, ACL: o.acl(), Flags: o.Mode}
-	var body wire.Record = create
-	if code == zk.OpCreateTTL {
-		body = &wire.CreateTTLRequest{CreateRequest: *create, TTL: o.TTL.Milliseconds()}
-	}
+	body := &wire.Op{Type: code, Path: c.full(path), Data: data, ACL: o.acl(), Flags: o.Mode, TTL: o.TTL.Milliseconds()}
 	k := newCall(code, path, body, len(c.chroot)+len(data)+64)
 	k.invalid = o.check(path)
 	return op[Created]{k, func(d *wire.Decoder) (r Created) {
@@ -86,7 +82,7 @@ func (c *Client) Set(ctx context.Context, path string, data []byte, version int3
 }
 
 func (c *Client) setOp(path string, data []byte, version int32) op[zk.Stat] {
-	body := &wire.SetDataRequest{Path: c.full(path), Data: data, Version: version}
+	body := &wire.Op{Type: zk.OpSetData, Path: c.full(path), Data: data, Version: version}
 	return op[zk.Stat]{c.request(zk.OpSetData, path, body, len(c.chroot)+len(data)), statOnly}
 }
 
@@ -97,7 +93,7 @@ func (c *Client) Delete(ctx context.Context, path string, version int32) error {
 }
 
 func (c *Client) deleteOp(path string, version int32) op[struct{}] {
-	body := &wire.DeleteRequest{Path: c.full(path), Version: version}
+	body := &wire.Op{Type: zk.OpDelete, Path: c.full(path), Version: version}
 	return op[struct{}]{c.request(zk.OpDelete, path, body, len(c.chroot)), nothing}
 }
 
@@ -105,16 +101,21 @@ func (c *Client) deleteOp(path string, version int32) op[struct{}] {
 func (c *Client) ACL(ctx context.Context, path string) ([]zk.ACL, zk.Stat, error) {
 	k := c.request(zk.OpGetACL, path, &wire.PathRequest{Path: c.full(path)}, len(c.chroot))
 	k.again = true
-	r, err := run(ctx, c, op[wire.GetACLResponse]{k, func(d *wire.Decoder) (r wire.GetACLResponse) {
-		r.Decode(d)
+	type reply struct {
+		acl  []zk.ACL
+		stat zk.Stat
+	}
+	r, err := run(ctx, c, op[reply]{k, func(d *wire.Decoder) (r reply) {
+		r.acl = d.ACLs(nil)
+		d.Stat(&r.stat)
 		return r
 	}})
-	return r.ACL, r.Stat, err
+	return r.acl, r.stat, err
 }
 
 // SetACL replaces a node's ACL if its Aversion is the given one, or AnyVersion, and returns the new Stat.
 func (c *Client) SetACL(ctx context.Context, path string, acl []zk.ACL, version int32) (zk.Stat, error) {
-	body := &wire.SetACLRequest{Path: c.full(path), ACL: acl, Version: version}
+	body := &wire.Op{Type: zk.OpSetACL, Path: c.full(path), ACL: acl, Version: version}
 	k := c.request(zk.OpSetACL, path, body, len(c.chroot)+48*len(acl))
 	return run(ctx, c, op[zk.Stat]{k, statOnly})
 }

@@ -105,11 +105,9 @@ func skip(d *wire.Decoder) int {
 }
 
 func whoAmI(d *wire.Decoder) string {
-	var r wire.WhoAmIResponse
-	r.Decode(d)
-	ids := make([]string, len(r.ClientInfo))
-	for i, c := range r.ClientInfo {
-		ids[i] = c.AuthScheme + ":" + c.User
+	var ids []string
+	for _, id := range d.IDs() {
+		ids = append(ids, id.Scheme+":"+id.ID)
 	}
 	slices.Sort(ids) // ruleSet: ZooKeeper keeps identities in a hash set
 	return "ids=" + quoted(strings.Join(ids, ","))

@@ -24,10 +24,8 @@ func (k keeperLink) flags(r *zkReply, d *wire.Decoder) {
 	if r.code == zk.ErrNoNode {
 		return
 	}
-	var reply wire.GetDataResponse
-	reply.Decode(d)
-	if r.code != zk.OK || string(reply.Data) != "\xf8\x00" {
-		k.fail("reads the feature flags and gets %v %x", r.code, reply.Data)
+	if flags := d.Buffer(); r.code != zk.OK || string(flags) != "\xf8\x00" {
+		k.fail("reads the feature flags and gets %v %x", r.code, flags)
 	}
 	k.keeper, k.session.keeper = true, true
 }
@@ -37,7 +35,7 @@ func (k keeperLink) operation() {
 	c, r := k.client, k.client.sim.zkRand
 	switch o, n := k.member(), r.IntN(10); {
 	case n < 3 && o.Code == zk.OpCheckNotExists:
-		k.request(&zkCall{op: o.Code, path: o.Path, kind: o.Version}, &wire.DeleteRequest{Path: o.Path, Version: o.Version})
+		k.request(&zkCall{op: o.Code, path: o.Path, kind: o.Version}, &wire.Op{Type: zk.OpDelete, Path: o.Path, Version: o.Version})
 	case n < 3:
 		k.single(&o, nil)
 	case n < 6:
@@ -48,7 +46,7 @@ func (k keeperLink) operation() {
 			return k.member()
 		})
 	case n < 8 || !k.keeper:
-		req := &wire.FilteredListRequest{Path: o.Path, Watch: r.Chance(0.4), Filter: wire.ListFilter(r.IntN(3))}
+		req := &wire.Op{Type: zk.OpFilteredList, Path: o.Path, Watch: r.Chance(0.4), Filter: wire.ListFilter(r.IntN(3))}
 		k.request(&zkCall{op: zk.OpFilteredList, path: req.Path, left: req.Watch, kind: int32(req.Filter)}, req)
 	default:
 		m, types := &wire.MultiRequest{}, [...]zk.OpCode{zk.OpGetData, zk.OpExists, zk.OpGetChildren, zk.OpGetChildren2, zk.OpFilteredList}

@@ -187,23 +187,7 @@ func (c *zkClient) multi(member func() tree.Op) {
 // single sends one write.
 func (k *zkLink) single(o *tree.Op, then func(*zkReply)) {
 	call := &zkCall{op: o.Code, path: o.Path, ops: []tree.Op{*o}, then: then}
-	var req wireRecord
-	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateIfNotExists:
-		req = &wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
-	case zk.OpCreateTTL:
-		req = &wire.CreateTTLRequest{
-			CreateRequest: wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode},
-			TTL:           o.TTL,
-		}
-	case zk.OpDelete, zk.OpRemoveRecursive:
-		req = &wire.DeleteRequest{Path: o.Path, Version: o.Version}
-	case zk.OpSetData:
-		req = &wire.SetDataRequest{Path: o.Path, Data: o.Data, Version: o.Version}
-	case zk.OpSetACL:
-		req = &wire.SetACLRequest{Path: o.Path, ACL: o.ACL, Version: o.Version}
-	}
-	k.request(call, req)
+	k.request(call, &wire.Op{Type: o.Code, Version: o.Version, Flags: o.Mode, TTL: o.TTL, Path: o.Path, Data: o.Data, ACL: o.ACL})
 }
 
 func (c *zkClient) read() {

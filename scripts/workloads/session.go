@@ -138,11 +138,11 @@ func (s *session) sync() error { return s.call(zk.OpSync, &wire.PathRequest{Path
 
 // expectValue reads a znode, and fails unless it has the given value.
 func (s *session) expectValue(path string, want []byte) error {
-	var reply wire.GetDataResponse
-	if err := s.call(zk.OpGetData, &wire.ReadRequest{Path: path}, reply.Decode); err != nil {
+	var data []byte
+	if err := s.call(zk.OpGetData, &wire.ReadRequest{Path: path}, func(d *wire.Decoder) { data = d.Buffer() }); err != nil {
 		return err
 	}
-	if !bytes.Equal(reply.Data, want) {
+	if !bytes.Equal(data, want) {
 		return fmt.Errorf("%s has the wrong value", path)
 	}
 	return nil

@@ -59,7 +59,7 @@ func (w *writer) set() error {
 	w.sets++
 	_, _ = w.random.Read(w.value) // it never fails
 	var stat zk.Stat
-	request := &wire.SetDataRequest{Path: path, Data: w.value, Version: -1}
+	request := &wire.Op{Type: zk.OpSetData, Path: path, Data: w.value, Version: -1}
 	if err := w.session.call(zk.OpSetData, request, func(d *wire.Decoder) { d.Stat(&stat) }); err != nil {
 		return err
 	}

@@ -269,7 +269,7 @@ func TestNumbered(t *testing.T) {
 	}
 	d := wire.NewDecoder(frame)
 	var h wire.RequestHeader
-	var r wire.SetDataRequest
+	r := wire.Op{Type: zk.OpSetData}
 	h.Decode(&d)
 	r.Decode(&d)
 	if d.Err() != nil || h.Xid != 1 || r.Path != "/d/k000001234" || string(r.Data) != "v" || r.Version != -1 {

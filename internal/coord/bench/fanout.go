@@ -63,7 +63,7 @@ func (r *run) fanOut(ctx context.Context, st *steer) error {
 
 // rounds sets and waits for the watchers, again and again.
 func (w *worker) rounds(ctx context.Context, path string, data []byte, o *round, watchers int64, st *steer) error {
-	set := &wire.SetDataRequest{Path: path, Data: data, Version: -1}
+	set := &wire.Op{Type: zk.OpSetData, Path: path, Data: data, Version: -1}
 	for {
 		select {
 		case <-o.all:

@@ -84,11 +84,11 @@ func Floor(ctx context.Context, cfg FloorConfig) (*FloorResult, error) {
 		}
 		defer c.close()
 		path := fmt.Sprintf("/gopherwood-bench-floor-%d", os.Getpid())
-		create := &wire.CreateRequest{Path: path, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral}
+		create := &wire.Op{Type: zk.OpCreate, Path: path, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral}
 		if err := c.callOn(path, zk.OpCreate, create); err != nil {
 			return nil, err
 		}
-		set := &wire.SetDataRequest{Path: path, Data: make([]byte, floorSet), Version: -1}
+		set := &wire.Op{Type: zk.OpSetData, Path: path, Data: make([]byte, floorSet), Version: -1}
 		probes = append(probes, probe{func() error { return c.call(zk.OpSetData, set) }, newHistogram(), &res.Write})
 	}
 	for _, p := range slices.Repeat(probes, floorRounds) {

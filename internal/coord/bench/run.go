@@ -162,7 +162,7 @@ func (w *worker) through(ctx context.Context, requests counted) error {
 }
 
 func (r *run) create(w *worker, path string) error {
-	return w.c.callOn(path, zk.OpCreate, &wire.CreateRequest{Path: path, Data: r.data, ACL: zk.OpenACL()})
+	return w.c.callOn(path, zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: path, Data: r.data, ACL: zk.OpenACL()})
 }
 
 // key is the paths of the shared nodes, without their number; own is the parent of one worker's.
@@ -276,7 +276,7 @@ func (r *run) cleanUp(ctx context.Context) error {
 }
 
 func (r *run) remove(w *worker, path string) error {
-	if err := w.c.call(zk.OpDelete, &wire.DeleteRequest{Path: path, Version: -1}); !errors.Is(err, zk.ErrNoNode) {
+	if err := w.c.call(zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: path, Version: -1}); !errors.Is(err, zk.ErrNoNode) {
 		return err
 	}
 	return nil

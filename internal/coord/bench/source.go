@@ -44,7 +44,7 @@ func (t *numbered) put(c *conn, n int) []byte {
 }
 
 func setOf(path string, data []byte) numbered {
-	return newNumbered(zk.OpSetData, path, &wire.SetDataRequest{Path: firstOf(path), Data: data, Version: -1})
+	return newNumbered(zk.OpSetData, path, &wire.Op{Type: zk.OpSetData, Path: firstOf(path), Data: data, Version: -1})
 }
 
 func getOf(path string) numbered {
@@ -52,11 +52,11 @@ func getOf(path string) numbered {
 }
 
 func createOf(path string, data []byte) numbered {
-	return newNumbered(zk.OpCreate, path, &wire.CreateRequest{Path: firstOf(path), Data: data, ACL: zk.OpenACL()})
+	return newNumbered(zk.OpCreate, path, &wire.Op{Type: zk.OpCreate, Path: firstOf(path), Data: data, ACL: zk.OpenACL()})
 }
 
 func deleteOf(path string) numbered {
-	return newNumbered(zk.OpDelete, path, &wire.DeleteRequest{Path: firstOf(path), Version: -1})
+	return newNumbered(zk.OpDelete, path, &wire.Op{Type: zk.OpDelete, Path: firstOf(path), Version: -1})
 }
 
 // The kinds of request that a run tells apart.

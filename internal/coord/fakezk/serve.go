@@ -90,11 +90,7 @@ func (c *conn) carryOut(h *wire.RequestHeader, d *wire.Decoder) ([]byte, zk.Code
 		c.ids = append(c.ids, zk.ID{Scheme: a.Scheme, ID: string(a.Auth)})
 		return nil, zk.OK
 	case zk.OpWhoAmI:
-		var w wire.WhoAmIResponse
-		for _, id := range c.ids {
-			w.ClientInfo = append(w.ClientInfo, wire.ClientInfo{AuthScheme: id.Scheme, User: id.ID})
-		}
-		return w.Append(nil), zk.OK
+		return wire.AppendIDs(nil, c.ids), zk.OK
 	case zk.OpCloseSession:
 		c.s.zxid++
 		c.s.endSession(c.session)
@@ -131,7 +127,7 @@ func (c *conn) readOp(op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code) {
 	}
 	switch op {
 	case zk.OpGetData:
-		return (&wire.GetDataResponse{Data: n.data, Stat: n.stat}).Append(nil), zk.OK
+		return wire.AppendStat(wire.AppendBuffer(nil, n.data), &n.stat), zk.OK
 	case zk.OpExists:
 		return wire.AppendStat(nil, &n.stat), zk.OK
 	case zk.OpGetChildren:
@@ -139,7 +135,7 @@ func (c *conn) readOp(op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code) {
 	case zk.OpGetChildren2:
 		return wire.AppendStat(wire.AppendStrings(nil, c.s.tree.children(path)), &n.stat), zk.OK
 	case zk.OpGetACL:
-		return (&wire.GetACLResponse{ACL: n.acl, Stat: n.stat}).Append(nil), zk.OK
+		return wire.AppendStat(wire.AppendACLs(nil, n.acl), &n.stat), zk.OK
 	}
 	all := c.s.tree.below(path, func(*node) bool { return true })
 	return wire.AppendInt32(nil, int32(len(all)-1)), zk.OK
@@ -148,21 +144,8 @@ func (c *conn) readOp(op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code) {
 // single carries out one write outside a multi.
 func (c *conn) single(op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code) {
 	c.s.zxid++
-	o := wire.Op{Type: op, Path: d.String()}
-	switch op {
-	case zk.OpDelete:
-		o.Version = d.Int32()
-	case zk.OpSetData:
-		o.Data, o.Version = d.Buffer(), d.Int32()
-	case zk.OpSetACL:
-		o.ACL, o.Version = d.ACLs(nil), d.Int32()
-	default:
-		o.Data, o.ACL, o.Flags = d.Buffer(), d.ACLs(nil), zk.CreateMode(d.Int32())
-		if op == zk.OpCreateTTL {
-			o.TTL = d.Int64()
-		}
-	}
-	if d.Err() != nil {
+	o := wire.Op{Type: op}
+	if o.Decode(d); d.Err() != nil {
 		return nil, zk.ErrMarshalling
 	}
 	r, code := c.s.write(c.session, &o)
@@ -200,14 +183,23 @@ func (c *conn) multi(d *wire.Decoder) ([]byte, zk.Code) {
 				}
 				resp.Results = append(resp.Results, m)
 			}
-			return resp.Append(nil), zk.OK
+			return multiReply(resp.Results), zk.OK
 		}
 		resp.Results = append(resp.Results, r)
 	}
 	for _, f := range held {
 		f()
 	}
-	return resp.Append(nil), zk.OK
+	return multiReply(resp.Results), zk.OK
+}
+
+// multiReply encodes the reply to a multi or multiRead.
+func multiReply(results []wire.MultiResult) []byte {
+	var b []byte
+	for i := range results {
+		b = results[i].Append(b)
+	}
+	return wire.AppendMultiEnd(b)
 }
 
 func (c *conn) multiRead(d *wire.Decoder) ([]byte, zk.Code) {
@@ -227,7 +219,7 @@ func (c *conn) multiRead(d *wire.Decoder) ([]byte, zk.Code) {
 		}
 		resp.Results = append(resp.Results, m)
 	}
-	return resp.Append(nil), zk.OK
+	return multiReply(resp.Results), zk.OK
 }
 
 func (s *Server) endSession(ss *session) {

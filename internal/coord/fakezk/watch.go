@@ -69,9 +69,8 @@ func (c *conn) event(t zk.EventType, path string, zxid int64) {
 func (c *conn) watchOp(op zk.OpCode, d *wire.Decoder) ([]byte, zk.Code) {
 	switch op {
 	case zk.OpAddWatch:
-		var r wire.AddWatchRequest
-		r.Decode(d)
-		c.watches.add(persistentWatch+watchKind(r.Mode), r.Path)
+		path, mode := d.String(), d.Int32()
+		c.watches.add(persistentWatch+watchKind(mode), path)
 		return wire.AppendInt32(nil, int32(zk.OK)), zk.OK
 	case zk.OpSetWatches:
 		var r wire.SetWatches2

@@ -31,10 +31,10 @@ func TestAudit(t *testing.T) {
 	bob.must(zk.OpSetData, setReq("/a", "x"))
 	bob.get("/a", false)
 	digest := zk.ACL{Perms: zk.PermRead | zk.PermAdmin, ID: zk.ID{Scheme: "digest", ID: (&Config{}).digestIdentities("joe:" + bobSecret)[0].ID}}
-	bob.must(zk.OpSetACL, &wire.SetACLRequest{Path: "/a", ACL: []zk.ACL{saslACL("bob"), digest}, Version: -1})
+	bob.must(zk.OpSetACL, &wire.Op{Type: zk.OpSetACL, Path: "/a", ACL: []zk.ACL{saslACL("bob"), digest}, Version: -1})
 	bob.must(zk.OpMulti, &wire.MultiRequest{Ops: []wire.Op{{Type: zk.OpCheck, Path: "/a", Version: -1}, {Type: zk.OpCreate, Path: "/m", ACL: zk.OpenACL()}, {Type: zk.OpDelete, Path: "/m", Version: -1}}})
 	bob.call(zk.OpMulti, &wire.MultiRequest{Ops: []wire.Op{{Type: zk.OpDelete, Path: "/none", Version: -1}}})
-	bob.call(zk.OpDelete, &wire.DeleteRequest{Path: "/no\nne", Version: -1})
+	bob.call(zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: "/no\nne", Version: -1})
 	e.client(1).call(zk.OpSetData, setReq("/a", "x"))
 	bob.must(zk.OpCloseSession, nil)
 	bob.ended()

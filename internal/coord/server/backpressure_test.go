@@ -128,7 +128,7 @@ func TestHerdSharesValues(t *testing.T) {
 		}
 		expectTotal(0)
 		writer.must(zk.OpSetData, setReq("/0", largeValue(9)))
-		writer.must(zk.OpDelete, &wire.DeleteRequest{Path: "/1", Version: -1})
+		writer.must(zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: "/1", Version: -1})
 		expectTotal(2)
 		limit.live.Store(limit.Plan().Heap) // but only with the replies
 		for range 2 * admission.MemoryPatience / time.Second {
@@ -255,7 +255,7 @@ func TestSharedListing(t *testing.T) {
 			t.Errorf("got the events %v, want one", second.events)
 		}
 		acl := []zk.ACL{{Perms: zk.PermAdmin, ID: zk.OpenACL()[0].ID}}
-		first.must(zk.OpSetACL, &wire.SetACLRequest{Path: "/wide", ACL: acl, Version: -1})
+		first.must(zk.OpSetACL, &wire.Op{Type: zk.OpSetACL, Path: "/wide", ACL: acl, Version: -1})
 		if h, _ := second.call(zk.OpGetChildren2, request); h.Err != zk.ErrNoAuth {
 			t.Errorf("listing without the permission: %v", h.Err)
 		}

@@ -173,12 +173,12 @@ func (c *rawClient) create(path, data string, mode zk.CreateMode) {
 	c.must(zk.OpCreate, createReq(path, data, mode))
 }
 
-func createReq(path, data string, mode zk.CreateMode) *wire.CreateRequest {
-	return &wire.CreateRequest{Path: path, Data: []byte(data), ACL: zk.OpenACL(), Flags: mode}
+func createReq(path, data string, mode zk.CreateMode) *wire.Op {
+	return &wire.Op{Type: zk.OpCreate, Path: path, Data: []byte(data), ACL: zk.OpenACL(), Flags: mode}
 }
 
-func setReq(path, data string) *wire.SetDataRequest {
-	return &wire.SetDataRequest{Path: path, Data: []byte(data), Version: -1}
+func setReq(path, data string) *wire.Op {
+	return &wire.Op{Type: zk.OpSetData, Path: path, Data: []byte(data), Version: -1}
 }
 
 func (c *rawClient) get(path string, watch bool) (string, zk.Stat, zk.Code) {
@@ -191,9 +191,10 @@ func getReply(h wire.ReplyHeader, d *wire.Decoder) (string, zk.Stat, zk.Code) {
 	if h.Err != zk.OK {
 		return "", zk.Stat{}, h.Err
 	}
-	var r wire.GetDataResponse
-	r.Decode(d)
-	return string(r.Data), r.Stat, h.Err
+	var stat zk.Stat
+	data := d.Buffer()
+	d.Stat(&stat)
+	return string(data), stat, h.Err
 }
 
 // seen waits for a ping's reply and returns the events that have come until then.

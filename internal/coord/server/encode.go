@@ -10,11 +10,10 @@ import (
 
 // encoder turns write requests into commands. It is pooled: a burst takes one.
 type encoder struct {
-	cmd    tree.Command
-	buf    []byte
-	create wire.CreateRequest
-	setACL wire.SetACLRequest
-	multi  wire.MultiRequest
+	cmd   tree.Command
+	buf   []byte
+	acl   []zk.ACL // space for the ACL of a single write
+	multi wire.MultiRequest
 }
 
 var (
@@ -66,24 +65,16 @@ func (e *encoder) command(s *Server, who asker, op zk.OpCode, body []byte, unloc
 
 // one decodes a single write.
 func (e *encoder) one(d *wire.Decoder, op zk.OpCode) {
-	o := tree.Op{Code: op}
-	switch tree.EffectOf(op) {
-	case tree.Creates:
-		r := &e.create
-		r.Decode(d)
-		if op == zk.OpCreateTTL {
-			o.TTL = d.Int64()
-		}
-		o.Path, o.Data, o.ACL, o.Mode = r.Path, r.Data, r.ACL, r.Flags
-	case tree.Deletes:
-		o.Path, o.Version = d.String(), d.Int32()
-	case tree.SetsData:
-		o.Path, o.Data, o.Version = d.String(), d.Buffer(), d.Int32()
-	case tree.SetsACL:
-		e.setACL.Decode(d)
-		o.Path, o.ACL, o.Version = e.setACL.Path, e.setACL.ACL, e.setACL.Version
+	o := wire.Op{Type: op, ACL: e.acl}
+	o.Decode(d)
+	if o.ACL != nil {
+		e.acl = o.ACL
 	}
-	e.cmd.Ops = append(e.cmd.Ops, o)
+	e.cmd.Ops = append(e.cmd.Ops, treeOp(&o))
+}
+
+func treeOp(o *wire.Op) tree.Op {
+	return tree.Op{Code: o.Type, Path: o.Path, Data: o.Data, ACL: o.ACL, Mode: o.Flags, TTL: o.TTL, Version: o.Version}
 }
 
 // members decodes a multi.
@@ -97,7 +88,7 @@ func (e *encoder) members(d *wire.Decoder, keeper bool) error {
 		if m.IsRead() {
 			return errWritesOnly
 		}
-		o := tree.Op{Code: m.Type, Path: m.Path, Data: m.Data, ACL: m.ACL, Mode: m.Flags, TTL: m.TTL, Version: m.Version}
+		o := treeOp(m)
 		if isCreate(m.Type) && m.ACL == nil {
 			o.Mode = unreadable
 		}

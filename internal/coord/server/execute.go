@@ -231,14 +231,14 @@ func (c *conn) multiRead(b []byte, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Co
 
 // appendWhoAmI appends the connection's identities, digests without their hash (AuthUtil.getClientInfos).
 func appendWhoAmI(b []byte, auth []zk.ID) []byte {
-	r := wire.WhoAmIResponse{ClientInfo: make([]wire.ClientInfo, 0, len(auth))}
+	shown := make([]zk.ID, 0, len(auth))
 	for _, id := range auth {
 		if id.Scheme == schemeAnySASL {
 			continue // says nothing about who it is
 		}
-		r.ClientInfo = append(r.ClientInfo, wire.ClientInfo{AuthScheme: id.Scheme, User: state.UserOf(id)})
+		shown = append(shown, zk.ID{Scheme: id.Scheme, ID: state.UserOf(id)})
 	}
-	return r.Append(b)
+	return wire.AppendIDs(b, shown)
 }
 
 // malformedLocked is what a record is answered that is none of its operation's. The connection ends after it.

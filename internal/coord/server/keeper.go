@@ -99,16 +99,12 @@ func (k *keeper) virtualNode(t *tree.Tree, b []byte, d dialect, path string) (_ 
 
 // keeperRead executes a filtered list, or a checkNotExists outside a multi.
 func (c *conn) keeperRead(b []byte, op zk.OpCode, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Code) {
-	if op == zk.OpCheckNotExists {
-		path, version := d.String(), d.Int32()
-		if d.Err() != nil {
-			return b, c.malformedLocked(op, d.Err())
-		}
-		return b, tree.CheckNotExists(c.srv.Tree, path, version, auth)
-	}
-	var req wire.FilteredListRequest
+	req := wire.Op{Type: op}
 	if req.Decode(d); d.Err() != nil {
 		return b, c.malformedLocked(op, d.Err())
+	}
+	if op == zk.OpCheckNotExists {
+		return b, tree.CheckNotExists(c.srv.Tree, req.Path, req.Version, auth)
 	}
 	return c.filteredList(b, req.Path, req.Filter, req.Watch, auth)
 }

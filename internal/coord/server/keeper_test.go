@@ -50,7 +50,9 @@ func pruneOp(path string) wire.Op {
 func multiOf(ops ...wire.Op) record { return &wire.MultiRequest{Ops: ops} }
 
 // pathAndNumber is the request of checkNotExists and removeRecursive.
-func pathAndNumber(path string, n int32) record { return &wire.DeleteRequest{Path: path, Version: n} }
+func pathAndNumber(path string, n int32) record {
+	return &wire.Op{Type: zk.OpDelete, Path: path, Version: n}
+}
 
 func (c *rawClient) wantCode(want zk.Code, op zk.OpCode, r record) {
 	c.t.Helper()
@@ -61,7 +63,7 @@ func (c *rawClient) wantCode(want zk.Code, op zk.OpCode, r record) {
 
 func (c *rawClient) wantList(want, path string, filter wire.ListFilter) {
 	c.t.Helper()
-	d := c.must(zk.OpFilteredList, &wire.FilteredListRequest{Path: path, Filter: filter})
+	d := c.must(zk.OpFilteredList, &wire.Op{Type: zk.OpFilteredList, Path: path, Filter: filter})
 	names := d.Strings(nil)
 	var stat zk.Stat
 	d.Stat(&stat)
@@ -99,7 +101,7 @@ func TestKeeperOperations(t *testing.T) {
 	c.wantList("[c] of 2", "/a", wire.ListPersistent)
 	c.wantList("[e] of 2", "/a", wire.ListEphemeral)
 	c.wantList("[] of 0", "/a/e", wire.ListEphemeral)
-	c.wantCode(zk.ErrNoNode, zk.OpFilteredList, &wire.FilteredListRequest{Path: "/b", Filter: wire.ListEphemeral})
+	c.wantCode(zk.ErrNoNode, zk.OpFilteredList, &wire.Op{Type: zk.OpFilteredList, Path: "/b", Filter: wire.ListEphemeral})
 	c.wantCode(zk.ErrNodeExists, zk.OpCheckNotExists, pathAndNumber("/a", -1))
 	c.wantCode(zk.OK, zk.OpCheckNotExists, pathAndNumber("/a", 7))
 	c.wantCode(zk.ErrNotEmpty, zk.OpRemoveRecursive, pathAndNumber("/a", 2))
@@ -117,7 +119,7 @@ func TestKeeperOperations(t *testing.T) {
 	c.wantCode(zk.OK, zk.OpRemoveRecursive, pathAndNumber("/a", 1))
 	c.wantCode(zk.OK, zk.OpCheckNotExists, pathAndNumber("/a", -1))
 
-	c.wantCode(zk.ErrMarshalling, zk.OpFilteredList, &wire.FilteredListRequest{Path: "/", Filter: 3})
+	c.wantCode(zk.ErrMarshalling, zk.OpFilteredList, &wire.Op{Type: zk.OpFilteredList, Path: "/", Filter: 3})
 	c.ended()
 }
 
@@ -125,7 +127,7 @@ func TestKeeperMultiRead(t *testing.T) {
 	c := withKeeper(t, 1, nil).greeted(0, advertised)
 	c.must(zk.OpMulti, multiOf(ensureOp("/a"), ensureOp("/a/p")))
 	c.create("/a/e", "", zk.ModeEphemeral)
-	c.must(zk.OpCreate, &wire.CreateRequest{Path: "/closed", ACL: []zk.ACL{{Perms: zk.PermCreate, ID: zk.WorldAnyone}}})
+	c.must(zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: "/closed", ACL: []zk.ACL{{Perms: zk.PermCreate, ID: zk.WorldAnyone}}})
 	var ops []wire.Op
 	for _, op := range []zk.OpCode{zk.OpGetData, zk.OpExists, zk.OpGetChildren, zk.OpGetChildren2, zk.OpFilteredList} {
 		for _, path := range []string{"/missing", "/closed", "/a"} {
@@ -136,7 +138,7 @@ func TestKeeperMultiRead(t *testing.T) {
 	for _, o := range ops {
 		var alone record = &wire.ReadRequest{Path: o.Path}
 		if o.Type == zk.OpFilteredList {
-			alone = &wire.FilteredListRequest{Path: o.Path, Filter: o.Filter}
+			alone = &wire.Op{Type: zk.OpFilteredList, Path: o.Path, Filter: o.Filter}
 		}
 		c.send(o.Type, alone)
 		frame := c.frame()
@@ -189,7 +191,7 @@ func TestKeeperWatches(t *testing.T) {
 	lister.must(zk.OpSync, &wire.PathRequest{Path: "/"})
 	lister.create("/a/b/e", "", zk.ModeEphemeral)
 	lister.get("/a/b/e", true)
-	lister.must(zk.OpFilteredList, &wire.FilteredListRequest{Path: "/a", Watch: true, Filter: wire.ListEphemeral})
+	lister.must(zk.OpFilteredList, &wire.Op{Type: zk.OpFilteredList, Path: "/a", Watch: true, Filter: wire.ListEphemeral})
 	recursive.must(zk.OpAddWatch, &wire.AddWatchRequest{Path: "/a", Mode: 1})
 	c.must(zk.OpCreateIfNotExists, createReq("/a/b", "", zk.ModePersistent))
 	c.must(zk.OpMulti, multiOf(pruneOp("/a"), ensureOp("/a/b"))) // fails
@@ -297,7 +299,7 @@ func TestKeeperExtensionsAreOffByDefault(t *testing.T) {
 	if e.greeted(0, "").failsAsKeeper() {
 		t.Error("Keeper's form of a multiRead")
 	}
-	e.client(0).wantCode(zk.ErrUnimplemented, zk.OpFilteredList, &wire.FilteredListRequest{Path: "/"})
+	e.client(0).wantCode(zk.ErrUnimplemented, zk.OpFilteredList, &wire.Op{Type: zk.OpFilteredList, Path: "/"})
 	e.client(0).wantCode(zk.ErrUnimplemented, zk.OpCheckNotExists, pathAndNumber("/", -1))
 	e.client(0).wantCode(zk.ErrMarshalling, zk.OpMultiRead, multiOf(wire.Op{Type: zk.OpExists, Path: "/"}))
 	c := e.client(0)
@@ -377,7 +379,7 @@ func TestKeeperWriteInPieces(t *testing.T) {
 }
 
 func TestKeeperReadsAreLinearizable(t *testing.T) {
-	for op, r := range map[zk.OpCode]record{zk.OpFilteredList: &wire.FilteredListRequest{Path: "/"}, zk.OpCheckNotExists: pathAndNumber("/a", -1)} {
+	for op, r := range map[zk.OpCode]record{zk.OpFilteredList: &wire.Op{Type: zk.OpFilteredList, Path: "/"}, zk.OpCheckNotExists: pathAndNumber("/a", -1)} {
 		e := withKeeper(t, 1, func(c *Config) { c.LinearizableReads = true })
 		c := e.greeted(0, advertised)
 		e.hold()

@@ -49,16 +49,13 @@ func TestReaping(t *testing.T) {
 	e := newEnsemble(t, 1, nil)
 	c := e.client(0)
 	e.tick(50)
-	container := &wire.CreateRequest{Path: "/c", ACL: zk.OpenACL(), Flags: zk.ModeContainer}
+	container := &wire.Op{Type: zk.OpCreate, Path: "/c", ACL: zk.OpenACL(), Flags: zk.ModeContainer}
 	c.must(zk.OpCreateContainer, container)
 	container.Path = "/never"
 	c.must(zk.OpCreateContainer, container)
 	c.create("/c/x", "", 0)
-	c.must(zk.OpDelete, &wire.DeleteRequest{Path: "/c/x", Version: -1})
-	c.must(zk.OpCreateTTL, &wire.CreateTTLRequest{
-		CreateRequest: wire.CreateRequest{Path: "/t", ACL: zk.OpenACL(), Flags: zk.ModeTTL},
-		TTL:           1000,
-	})
+	c.must(zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: "/c/x", Version: -1})
+	c.must(zk.OpCreateTTL, &wire.Op{Type: zk.OpCreateTTL, Path: "/t", ACL: zk.OpenACL(), Flags: zk.ModeTTL, TTL: 1000})
 	there := func(path string) bool {
 		e.quiet()
 		h, _ := c.call(zk.OpExists, &wire.ReadRequest{Path: path})

@@ -30,7 +30,7 @@ func TestLocalSessions(t *testing.T) {
 	}
 	c.create("/a", "x", zk.ModePersistent)
 	c.must(zk.OpSetData, setReq("/a", "y"))
-	c.send(zk.OpCreate, &wire.CreateRequest{Path: "/e", ACL: zk.OpenACL(), Flags: zk.ModeEphemeral})
+	c.send(zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: "/e", ACL: zk.OpenACL(), Flags: zk.ModeEphemeral})
 	if h, _ := c.reply(); h.Err != zk.ErrEphemeralOnLocalSession {
 		t.Errorf("an ephemeral node: %v", h.Err)
 	}

@@ -72,7 +72,7 @@ func (e *ensemble) memoryOf(i int) admission.MemoryStatus {
 	return e.members[i].server.Memory().Status()
 }
 
-func deleteReq(path string) record { return &wire.DeleteRequest{Path: path, Version: -1} }
+func deleteReq(path string) record { return &wire.Op{Type: zk.OpDelete, Path: path, Version: -1} }
 
 func TestMemoryFullRefusesOnlyGrowth(t *testing.T) {
 	e, _ := withMemory(t, fakeRoom)
@@ -96,7 +96,7 @@ func TestMemoryFullRefusesOnlyGrowth(t *testing.T) {
 		{zk.OpCreate, createReq("/new", "x", zk.ModePersistent), refused, nil},
 		{zk.OpGetData, &wire.ReadRequest{Path: "/a"}, zk.OK, nil},
 		{zk.OpSetData, setReq("/a", "longer"), refused, nil},
-		{zk.OpSetACL, &wire.SetACLRequest{Path: "/a", ACL: zk.OpenACL(), Version: -1}, zk.OK, nil},
+		{zk.OpSetACL, &wire.Op{Type: zk.OpSetACL, Path: "/a", ACL: zk.OpenACL(), Version: -1}, zk.OK, nil},
 		{zk.OpCreate2, createReq("/new", filler, zk.ModeEphemeral), refused, nil},
 		{zk.OpCreateContainer, createReq("/new", filler, zk.ModeContainer), refused, nil},
 		{zk.OpCreate, createReq("/a", "", zk.ModePersistent), zk.ErrNodeExists, nil},

@@ -160,7 +160,7 @@ func TestTopTalkersSeeLargeReplies(t *testing.T) {
 		e, _ := withMemory(t, 0)
 		c, s := e.piped(0), e.members[0].server
 		for path, size := range map[string]int{"/large": 100_000, "/small": 10} {
-			c.must(zk.OpCreate, &wire.CreateRequest{Path: path, Data: make([]byte, size), ACL: zk.OpenACL()})
+			c.must(zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: path, Data: make([]byte, size), ACL: zk.OpenACL()})
 		}
 		s.top.Pace(1_000_000/50, 1) // one request of 80 is looked at
 		for i := range 500 {

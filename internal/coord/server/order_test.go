@@ -113,7 +113,7 @@ func TestAuthInPipeline(t *testing.T) {
 	e := newEnsemble(t, 1, nil)
 	admin := e.client(0)
 	id := e.members[0].server.cfg.digestIdentities("joe:secret")[0]
-	admin.must(zk.OpCreate, &wire.CreateRequest{Path: "/s", Data: []byte("x"), ACL: []zk.ACL{{Perms: zk.PermAll, ID: id}}})
+	admin.must(zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: "/s", Data: []byte("x"), ACL: []zk.ACL{{Perms: zk.PermAll, ID: id}}})
 	admin.create("/other", "", zk.ModePersistent)
 
 	c := e.client(0)

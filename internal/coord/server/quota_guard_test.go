@@ -18,13 +18,13 @@ func TestQuotaGuardOfForwardedWrites(t *testing.T) {
 	c.create(dir, "", zk.ModePersistent)
 	c.create(leaf, "", zk.ModePersistent)
 	readOnly := []zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}}
-	c.must(zk.OpSetACL, &wire.SetACLRequest{Path: admission.QuotaRoot, ACL: readOnly, Version: -1})
+	c.must(zk.OpSetACL, &wire.Op{Type: zk.OpSetACL, Path: admission.QuotaRoot, ACL: readOnly, Version: -1})
 	e.quiet()
 	for op, request := range map[zk.OpCode]record{
 		zk.OpCreate:  createReq(dir+"/x", "", zk.ModePersistentSequential),
 		zk.OpSetData: setReq(leaf, "x"),
-		zk.OpSetACL:  &wire.SetACLRequest{Path: leaf, ACL: readOnly, Version: -1},
-		zk.OpDelete:  &wire.DeleteRequest{Path: leaf, Version: -1},
+		zk.OpSetACL:  &wire.Op{Type: zk.OpSetACL, Path: leaf, ACL: readOnly, Version: -1},
+		zk.OpDelete:  &wire.Op{Type: zk.OpDelete, Path: leaf, Version: -1},
 	} {
 		data, err := (*clientHost)(s).command(new(encoder), &standby.Request{Session: c.session, Op: op, Body: request.Append(nil)})
 		if err != nil {

@@ -58,7 +58,7 @@ func TestStateReplaced(t *testing.T) {
 	keeps.create("/a", "then", zk.ModePersistent)
 	keeps.create("/mine", "", zk.ModeEphemeral)
 	b := e.snapshotOf(1)
-	keeps.must(zk.OpSetData, &wire.SetDataRequest{Path: "/a", Data: []byte("now"), Version: -1})
+	keeps.must(zk.OpSetData, &wire.Op{Type: zk.OpSetData, Path: "/a", Data: []byte("now"), Version: -1})
 	loses.create("/lock", "", zk.ModeEphemeral)
 	e.quiet()
 	before := e.members[0].server.zxid.Load()

@@ -154,7 +154,7 @@ func (s *script) request(name string, f []string) (zk.OpCode, record, func(*wire
 		acl = parseACL(a)
 	}
 	path, watch := word(0), word(len(words)-1) == "-"
-	create := wire.CreateRequest{Path: path, Data: []byte(word(1)), ACL: acl, Flags: modes[opts["mode"]]}
+	create := wire.Op{Type: zk.OpCreate, Path: path, Data: []byte(word(1)), ACL: acl, Flags: modes[opts["mode"]]}
 	list := func(k string) []string {
 		if opts[k] == "" {
 			return nil
@@ -170,14 +170,11 @@ func (s *script) request(name string, f []string) (zk.OpCode, record, func(*wire
 		create.Flags = zk.ModeContainer
 		return zk.OpCreateContainer, &create, showPathStat
 	case "createttl":
-		return zk.OpCreateTTL, &wire.CreateTTLRequest{
-			CreateRequest: wire.CreateRequest{Path: path, Data: create.Data, ACL: acl, Flags: zk.ModeTTL},
-			TTL:           num(opts["ttl"], 1000),
-		}, showPathStat
+		return zk.OpCreateTTL, &wire.Op{Type: zk.OpCreateTTL, Path: path, Data: create.Data, ACL: acl, Flags: zk.ModeTTL, TTL: num(opts["ttl"], 1000)}, showPathStat
 	case "delete":
-		return zk.OpDelete, &wire.DeleteRequest{Path: path, Version: int32(num(word(1), -1))}, nil
+		return zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: path, Version: int32(num(word(1), -1))}, nil
 	case "set":
-		return zk.OpSetData, &wire.SetDataRequest{Path: path, Data: []byte(word(1)), Version: int32(num(word(2), -1))}, showStat
+		return zk.OpSetData, &wire.Op{Type: zk.OpSetData, Path: path, Data: []byte(word(1)), Version: int32(num(word(2), -1))}, showStat
 	case "get":
 		return zk.OpGetData, &wire.ReadRequest{Path: path, Watch: watch}, func(d *wire.Decoder) string { return fmt.Sprintf("%q ", d.Buffer()) + showStat(d) }
 	case "exists":
@@ -189,7 +186,7 @@ func (s *script) request(name string, f []string) (zk.OpCode, record, func(*wire
 	case "getacl":
 		return zk.OpGetACL, &wire.PathRequest{Path: path}, func(d *wire.Decoder) string { return fmt.Sprint(d.ACLs(nil), " ") + showStat(d) }
 	case "setacl":
-		return zk.OpSetACL, &wire.SetACLRequest{Path: path, ACL: acl, Version: int32(num(word(1), -1))}, showStat
+		return zk.OpSetACL, &wire.Op{Type: zk.OpSetACL, Path: path, ACL: acl, Version: int32(num(word(1), -1))}, showStat
 	case "count":
 		return zk.OpGetAllChildrenNumber, &wire.PathRequest{Path: path}, func(d *wire.Decoder) string { return fmt.Sprint(d.Int32()) }
 	case "ephemerals":
@@ -202,9 +199,7 @@ func (s *script) request(name string, f []string) (zk.OpCode, record, func(*wire
 		return zk.OpAuth, &wire.AuthPacket{Scheme: path, Auth: []byte(word(1))}, nil
 	case "whoami":
 		return zk.OpWhoAmI, nil, func(d *wire.Decoder) string {
-			var r wire.WhoAmIResponse
-			r.Decode(d)
-			return fmt.Sprint(r.ClientInfo)
+			return fmt.Sprint(d.IDs())
 		}
 	case "ping":
 		return zk.OpPing, nil, nil

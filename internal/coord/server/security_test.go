@@ -78,18 +78,16 @@ func (e *ensemble) saslClient(i int, user string) *rawClient {
 
 func (c *rawClient) whoAmI() string {
 	c.t.Helper()
-	var r wire.WhoAmIResponse
-	r.Decode(c.must(zk.OpWhoAmI, nil))
 	var all []string
-	for _, i := range r.ClientInfo {
-		all = append(all, i.AuthScheme+":"+i.User)
+	for _, id := range c.must(zk.OpWhoAmI, nil).IDs() {
+		all = append(all, id.Scheme+":"+id.ID)
 	}
 	return strings.Join(all, " ")
 }
 
 func (c *rawClient) createWith(path string, acl ...zk.ACL) zk.Code {
 	c.t.Helper()
-	h, _ := c.call(zk.OpCreate, &wire.CreateRequest{Path: path, ACL: acl})
+	h, _ := c.call(zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: path, ACL: acl})
 	return h.Err
 }
 
@@ -115,10 +113,9 @@ func TestSASL(t *testing.T) {
 	if code := bob.createWith("/auth", zk.ACL{Perms: zk.PermAll, ID: zk.ID{Scheme: "auth"}}); code != zk.OK {
 		t.Fatal(code)
 	}
-	var acl wire.GetACLResponse
-	acl.Decode(bob.must(zk.OpGetACL, &wire.PathRequest{Path: "/auth"}))
-	if !slices.Equal(acl.ACL, []zk.ACL{saslACL("bob")}) {
-		t.Errorf("auth became %v", acl.ACL)
+	acl := bob.must(zk.OpGetACL, &wire.PathRequest{Path: "/auth"}).ACLs(nil)
+	if !slices.Equal(acl, []zk.ACL{saslACL("bob")}) {
+		t.Errorf("auth became %v", acl)
 	}
 	for name, c := range map[string]struct {
 		c    *rawClient

@@ -27,7 +27,7 @@ func withCounter(t *testing.T, counter int32) (*ensemble, *Server, *rawClient) {
 	return e, s, c
 }
 
-func enqueueReq() *wire.CreateRequest { return createReq("/q/n", "", zk.ModePersistentSequential) }
+func enqueueReq() *wire.Op { return createReq("/q/n", "", zk.ModePersistentSequential) }
 
 // The snapshot has level 0, at which the last two creates would get negative names.
 func TestExhaustedCounterOfAnOldSnapshot(t *testing.T) {

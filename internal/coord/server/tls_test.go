@@ -153,9 +153,9 @@ func TestX509(t *testing.T) {
 		return c
 	}
 	alice, bob, root, nobody := as("alice"), as("bob"), as("root"), as("")
-	mine := &wire.CreateRequest{Path: "/mine", Data: []byte("hers"), ACL: []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "auth"}}}}
+	mine := &wire.Op{Type: zk.OpCreate, Path: "/mine", Data: []byte("hers"), ACL: []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "auth"}}}}
 	alice.must(zk.OpCreate, mine)
-	bobs := &wire.CreateRequest{Path: "/bobs", Data: []byte("his"), ACL: []zk.ACL{{Perms: zk.PermRead, ID: zk.ID{Scheme: "x509", ID: "CN=bob"}}}}
+	bobs := &wire.Op{Type: zk.OpCreate, Path: "/bobs", Data: []byte("his"), ACL: []zk.ACL{{Perms: zk.PermRead, ID: zk.ID{Scheme: "x509", ID: "CN=bob"}}}}
 	nobody.must(zk.OpCreate, bobs)
 	for _, c := range []struct {
 		who  string
@@ -171,16 +171,14 @@ func TestX509(t *testing.T) {
 		}
 	}
 	d := alice.must(zk.OpWhoAmI, nil)
-	var who wire.WhoAmIResponse
-	who.Decode(d)
-	if len(who.ClientInfo) != 2 || who.ClientInfo[0].AuthScheme != "ip" || who.ClientInfo[1] != (wire.ClientInfo{AuthScheme: "x509", User: "CN=alice"}) {
-		t.Errorf("alice is %+v", who.ClientInfo)
+	if who := d.IDs(); len(who) != 2 || who[0].Scheme != "ip" || who[1] != (zk.ID{Scheme: "x509", ID: "CN=alice"}) {
+		t.Errorf("alice is %+v", who)
 	}
 	alice.must(zk.OpAuth, &wire.AuthPacket{Scheme: "x509"}) // says again what is known
 	if h, _ := nobody.call(zk.OpAuth, &wire.AuthPacket{Scheme: "x509", Auth: []byte("CN=alice")}); h.Err != zk.ErrAuthFailed {
 		t.Errorf("an identity without a certificate: %v", h.Err)
 	}
-	bad := &wire.CreateRequest{Path: "/bad", ACL: []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "x509", ID: "bob"}}}}
+	bad := &wire.Op{Type: zk.OpCreate, Path: "/bad", ACL: []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "x509", ID: "bob"}}}}
 	if h, _ := bob.call(zk.OpCreate, bad); h.Err != zk.ErrInvalidACL {
 		t.Errorf("an entry that is no name: %v", h.Err)
 	}

@@ -88,7 +88,7 @@ func TestXid64(t *testing.T) {
 			c.expect(xid+2, zk.OK)
 
 			other.get("/a", true) // one event goes to connections of both widths
-			other.must(zk.OpDelete, &wire.DeleteRequest{Path: "/a", Version: -1})
+			other.must(zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: "/a", Version: -1})
 			c.expectEvent(zk.EventNodeDeleted)
 			if got := other.seen(); !strings.HasPrefix(got, "NodeDeleted /a @") {
 				t.Errorf("the other client got %q", got)

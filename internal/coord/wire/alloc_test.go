@@ -13,8 +13,8 @@ type conn struct {
 	d        wire.Decoder
 	header   wire.RequestHeader
 	get      wire.ReadRequest
-	set      wire.SetDataRequest
-	create   wire.CreateRequest
+	set      wire.Op
+	create   wire.Op
 	exists   wire.ReadRequest
 	children wire.ReadRequest
 	multi    wire.MultiRequest
@@ -28,8 +28,10 @@ func (c *conn) decode(frame []byte) error {
 	case zk.OpGetData:
 		c.get.Decode(&c.d)
 	case zk.OpSetData:
+		c.set.Type = c.header.Type
 		c.set.Decode(&c.d)
 	case zk.OpCreate:
+		c.create.Type = c.header.Type
 		c.create.Decode(&c.d)
 	case zk.OpExists:
 		c.exists.Decode(&c.d)
@@ -50,8 +52,8 @@ var hot = []struct {
 	r    record
 }{
 	{"getData", zk.OpGetData, &wire.ReadRequest{Path: "/app/members/m0000000042", Watch: true}},
-	{"setData", zk.OpSetData, &wire.SetDataRequest{Path: "/app/members/m0000000042", Data: value, Version: -1}},
-	{"create", zk.OpCreate, &wire.CreateRequest{Path: "/app/members/m", Data: value, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral}},
+	{"setData", zk.OpSetData, &wire.Op{Type: zk.OpSetData, Path: "/app/members/m0000000042", Data: value, Version: -1}},
+	{"create", zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: "/app/members/m", Data: value, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral}},
 	{"exists", zk.OpExists, &wire.ReadRequest{Path: "/app/members/m0000000042", Watch: true}},
 	{"getChildren2", zk.OpGetChildren2, &wire.ReadRequest{Path: "/app/members"}},
 	{"multi", zk.OpMulti, &wire.MultiRequest{Ops: []wire.Op{
@@ -94,7 +96,7 @@ var replies = []struct {
 	f    func(b []byte) []byte
 }{
 	{"getData", func(b []byte) []byte {
-		r := wire.GetDataResponse{Data: value, Stat: stat}
+		r := GetDataResponse{Data: value, Stat: stat}
 		return r.Append(b)
 	}},
 	{"setData", func(b []byte) []byte {

@@ -69,6 +69,19 @@ func AppendACLs(b []byte, v []zk.ACL) []byte {
 	return b
 }
 
+// AppendIDs appends a vector of identities, nil as null.
+func AppendIDs(b []byte, v []zk.ID) []byte {
+	if v == nil {
+		return AppendInt32(b, -1)
+	}
+	b = AppendInt32(b, int32(len(v)))
+	for _, id := range v {
+		b = AppendString(b, id.Scheme)
+		b = AppendString(b, id.ID)
+	}
+	return b
+}
+
 // StatSize is the length of a Stat, in bytes.
 const StatSize = 68
 

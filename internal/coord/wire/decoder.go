@@ -158,6 +158,19 @@ func (d *Decoder) ACLs(into []zk.ACL) []zk.ACL {
 	return into
 }
 
+// IDs reads a vector of identities, null as nil.
+func (d *Decoder) IDs() []zk.ID {
+	n := d.Count(minID)
+	if n < 0 {
+		return nil
+	}
+	ids := make([]zk.ID, n)
+	for i := range ids {
+		ids[i] = zk.ID{Scheme: d.String(), ID: d.String()}
+	}
+	return ids
+}
+
 // Stat reads a Stat.
 func (d *Decoder) Stat(s *zk.Stat) {
 	if d.Remaining() < StatSize {

@@ -1,8 +1,8 @@
 // Package wire is the bytes of ZooKeeper's client protocol, version 3.9: jute's primitives, the records that a client
 // and a server send each other, and the frames around them. Records and fields have ZooKeeper's names (zookeeper.jute),
-// except that records with the same fields share a type. All of them go both ways: the server decodes requests and
-// appends replies, the client does the reverse. The simplest replies have no type, and are written and read as
-// primitives.
+// except that records with the same fields share a type, and all writes share Op. The server decodes requests and
+// appends replies, the client does the reverse. The simplest records are written or read as primitives, and so have no
+// type, or only one of the methods Append and Decode.
 //
 // # Frames
 //
@@ -26,29 +26,29 @@
 //
 // # Which record belongs to which operation
 //
-//	create                          CreateRequest                 path
-//	create2, createContainer        CreateRequest                 path, Stat
-//	createTTL                       CreateTTLRequest              path, Stat
-//	delete                          DeleteRequest                 -
+//	create                          Op                            path
+//	create2, createContainer        Op                            path, Stat
+//	createTTL                       Op                            path, Stat
+//	delete                          Op                            -
 //	exists                          ReadRequest                   Stat
-//	getData                         ReadRequest                   GetDataResponse
-//	setData                         SetDataRequest                Stat
-//	getACL                          PathRequest                   GetACLResponse
-//	setACL                          SetACLRequest                 Stat
+//	getData                         ReadRequest                   buffer, Stat
+//	setData                         Op                            Stat
+//	getACL                          PathRequest                   vector of ACLs, Stat
+//	setACL                          Op                            Stat
 //	getChildren                     ReadRequest                   vector of names, in no order
 //	getChildren2                    ReadRequest                   vector of names, Stat
 //	getAllChildrenNumber            PathRequest                   int: the nodes below, at any depth
 //	getEphemerals                   PathRequest                   vector of full paths, in no order
 //	sync                            PathRequest                   the request's path
-//	check (only inside multi)       as DeleteRequest              -
+//	check (only inside multi)       Op                            -
 //	multi, multiRead                MultiRequest                  MultiResponse
 //	setWatches, setWatches2         SetWatches, SetWatches2       -
 //	addWatch                        AddWatchRequest               the error code 0
 //	checkWatches, removeWatches     WatchesRequest                -
 //	auth                            AuthPacket                    -
 //	sasl                            SASLToken                     SASLToken
-//	reconfig                        ReconfigRequest               GetDataResponse
-//	whoAmI                          -                             WhoAmIResponse
+//	reconfig                        ReconfigRequest               buffer, Stat
+//	whoAmI                          -                             vector of identities, digests without their hash
 //	ping, closeSession              -                             -
 //
 // A getChildren2 may be followed by a PageRequest, and its reply then by a PageResponse (page.go).

@@ -84,7 +84,8 @@ func TestVector(t *testing.T) {
 // TestAppendRefuses: an operation or result that has no form in a multi is the caller's mistake.
 func TestAppendRefuses(t *testing.T) {
 	for name, f := range map[string]func(){
-		"operation": func() { (&wire.Op{Type: zk.OpSetACL}).Append(nil) },
+		"operation": func() { (&wire.MultiRequest{Ops: []wire.Op{{Type: zk.OpSetACL}}}).Append(nil) },
+		"request":   func() { (&wire.Op{Type: zk.OpPing}).Append(nil) },
 		"result":    func() { (&wire.MultiResult{Type: zk.OpCreateTTL}).Append(nil) },
 	} {
 		func() {

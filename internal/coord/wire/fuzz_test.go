@@ -19,24 +19,34 @@ func fuzz[T any](f *testing.F) {
 	f.Fuzz(func(t *testing.T, frame []byte) { checkBytes(t, newRecord[name], frame) })
 }
 
+// fuzzNamed is fuzz for one of the records that share wire.Op.
+func fuzzNamed(f *testing.F, name string) {
+	for _, g := range readGolden(f) {
+		if g.kind == name {
+			f.Add(g.bytes)
+		}
+	}
+	f.Fuzz(func(t *testing.T, frame []byte) { checkBytes(t, newRecord[name], frame) })
+}
+
 func FuzzConnectRequest(f *testing.F)   { fuzz[wire.ConnectRequest](f) }
 func FuzzRequestHeader(f *testing.F)    { fuzz[wire.RequestHeader](f) }
-func FuzzCreateRequest(f *testing.F)    { fuzz[wire.CreateRequest](f) }
-func FuzzCreateTTLRequest(f *testing.F) { fuzz[wire.CreateTTLRequest](f) }
-func FuzzDeleteRequest(f *testing.F)    { fuzz[wire.DeleteRequest](f) }
+func FuzzCreateRequest(f *testing.F)    { fuzzNamed(f, "CreateRequest") }
+func FuzzCreateTTLRequest(f *testing.F) { fuzzNamed(f, "CreateTTLRequest") }
+func FuzzDeleteRequest(f *testing.F)    { fuzzNamed(f, "DeleteRequest") }
 func FuzzReadRequest(f *testing.F)      { fuzz[wire.ReadRequest](f) }
-func FuzzSetDataRequest(f *testing.F)   { fuzz[wire.SetDataRequest](f) }
-func FuzzSetACLRequest(f *testing.F)    { fuzz[wire.SetACLRequest](f) }
+func FuzzSetDataRequest(f *testing.F)   { fuzzNamed(f, "SetDataRequest") }
+func FuzzSetACLRequest(f *testing.F)    { fuzzNamed(f, "SetACLRequest") }
 func FuzzPathRequest(f *testing.F)      { fuzz[wire.PathRequest](f) }
 func FuzzReconfigRequest(f *testing.F)  { fuzz[wire.ReconfigRequest](f) }
 func FuzzSetWatches(f *testing.F)       { fuzz[wire.SetWatches](f) }
 func FuzzSetWatches2(f *testing.F)      { fuzz[wire.SetWatches2](f) }
-func FuzzAddWatchRequest(f *testing.F)  { fuzz[wire.AddWatchRequest](f) }
-func FuzzWatchesRequest(f *testing.F)   { fuzz[wire.WatchesRequest](f) }
+func FuzzAddWatchRequest(f *testing.F)  { fuzz[AddWatchRequest](f) }
+func FuzzWatchesRequest(f *testing.F)   { fuzz[WatchesRequest](f) }
 func FuzzAuthPacket(f *testing.F)       { fuzz[wire.AuthPacket](f) }
 func FuzzSASLToken(f *testing.F)        { fuzz[wire.SASLToken](f) }
 func FuzzMultiRequest(f *testing.F)     { fuzz[wire.MultiRequest](f) }
-func FuzzMultiResponse(f *testing.F)    { fuzz[wire.MultiResponse](f) }
+func FuzzMultiResponse(f *testing.F)    { fuzz[MultiResponse](f) }
 
 // FuzzReply tries one frame on every record: those of replies have no target of their own.
 func FuzzReply(f *testing.F) {

@@ -34,23 +34,6 @@ func (d *Decoder) ListFilter() ListFilter {
 	return f
 }
 
-// FilteredListRequest is the request of filteredList; its reply is that of getChildren2.
-type FilteredListRequest struct {
-	Path   string
-	Watch  bool
-	Filter ListFilter
-}
-
-// Append appends the record to b.
-func (r *FilteredListRequest) Append(b []byte) []byte {
-	return append(AppendBool(AppendString(b, r.Path), r.Watch), byte(r.Filter))
-}
-
-// Decode reads the record.
-func (r *FilteredListRequest) Decode(d *Decoder) {
-	r.Path, r.Watch, r.Filter = d.String(), d.Bool(), d.ListFilter()
-}
-
 // AsksXid64 reports whether the first frame of a connection, without its length, has the version ProtocolXid64. Such a
 // request has one more byte than its length says.
 func AsksXid64(frame []byte) bool {
@@ -67,23 +50,4 @@ func SplitXid64(frame []byte) (request []byte, compression bool) {
 func AppendWideEvent(b, frame []byte) []byte {
 	b = AppendInt32(AppendInt32(b, int32(len(frame))), zk.XidNotification)
 	return append(b, frame[FrameHeaderSize:]...)
-}
-
-// decodeKeeper is decode for the members that only Keeper has, and reports whether t is one.
-func (o *Op) decodeKeeper(d *Decoder, t zk.OpCode) bool {
-	switch t {
-	case zk.OpCreateIfNotExists:
-		o.decode(d, zk.OpCreate)
-	case zk.OpCheckNotExists, zk.OpRemoveRecursive:
-		o.decode(d, zk.OpCheck)
-	case zk.OpExists, zk.OpGetChildren2:
-		o.decode(d, zk.OpGetData)
-	case zk.OpFilteredList:
-		o.decode(d, zk.OpGetData)
-		o.Filter = d.ListFilter()
-	default:
-		return false
-	}
-	o.Type = t
-	return true
 }

@@ -16,9 +16,9 @@ const (
 // The fewest bytes that an element of each vector takes. A count is believed only if the rest of the frame can hold that many
 // elements of this size: that bounds what is allocated before the elements themselves are read.
 const (
-	minString     = 4
-	minACL        = 4 + minString + minString
-	minClientInfo = minString + minString
+	minString = 4
+	minACL    = 4 + minString + minString
+	minID     = minString + minString
 )
 
 // Likewise the fewest bytes of a multi's members, headers included. A multi states no count, so these only bound how far its

@@ -39,21 +39,23 @@ func AppendMultiEnd(b []byte) []byte {
 	return h.Append(b)
 }
 
-// Op is one member of a multi or multiRead. Type says which fields count:
+// Op is the request of a write, or one member of a multi or multiRead. Type is not part of the record: it comes from the
+// header, and says which fields count.
 //
 //	create, create2, createContainer  Path Data ACL Flags
 //	createTTL                         Path Data ACL Flags TTL
-//	delete, check                     Path Version
+//	delete, check                     Path Version; -1 matches any
 //	setData                           Path Data Version
-//	getData, getChildren              Path; no watch can be left (its flag is read and ignored, as ZooKeeper does)
+//	setACL                            Path ACL Version, which is compared with the node's Aversion; not in a multi
+//	getData, getChildren              Path Watch; a member of a multi leaves no watch, as in ZooKeeper
 //
-// Keeper's members, which only DecodeKeeper accepts:
+// Keeper's members, which only DecodeWith accepts:
 //
 //	createIfNotExists                 as create
 //	checkNotExists                    Path Version
 //	removeRecursive                   Path Version, which is the limit of nodes
-//	exists, getChildren2              Path
-//	filteredList                      Path Filter
+//	exists, getChildren2              Path Watch
+//	filteredList                      Path Watch Filter
 type Op struct {
 	Type    zk.OpCode
 	Version int32
@@ -62,6 +64,7 @@ type Op struct {
 	Path    string
 	Data    []byte
 	ACL     []zk.ACL
+	Watch   bool
 	Filter  ListFilter
 }
 
@@ -74,14 +77,20 @@ func (o *Op) IsRead() bool {
 	return false
 }
 
-// Append appends the operation and its header to b. An operation that a multi cannot hold is a mistake of the caller: panic.
-func (o *Op) Append(b []byte) []byte {
-	h := MultiHeader{Type: o.Type, Err: -1}
-	return o.AppendRequest(h.Append(b))
+// isMember reports whether a multi or multiRead can hold an operation. With keeper, that includes Keeper's operations.
+func isMember(t zk.OpCode, keeper bool) bool {
+	switch t {
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpDelete, zk.OpCheck, zk.OpSetData,
+		zk.OpGetData, zk.OpGetChildren:
+		return true
+	case zk.OpCreateIfNotExists, zk.OpCheckNotExists, zk.OpRemoveRecursive, zk.OpExists, zk.OpGetChildren2, zk.OpFilteredList:
+		return keeper
+	}
+	return false
 }
 
-// AppendRequest is Append without the header. For a write, that is also the request of the operation on its own.
-func (o *Op) AppendRequest(b []byte) []byte {
+// Append appends the record to b. A Type that is not listed above is a mistake of the caller: panic.
+func (o *Op) Append(b []byte) []byte {
 	b = AppendString(b, o.Path)
 	switch o.Type {
 	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateIfNotExists:
@@ -98,33 +107,38 @@ func (o *Op) AppendRequest(b []byte) []byte {
 	case zk.OpSetData:
 		b = AppendBuffer(b, o.Data)
 		return AppendInt32(b, o.Version)
+	case zk.OpSetACL:
+		b = AppendACLs(b, o.ACL)
+		return AppendInt32(b, o.Version)
 	case zk.OpGetData, zk.OpGetChildren, zk.OpExists, zk.OpGetChildren2:
-		return AppendBool(b, false)
+		return AppendBool(b, o.Watch)
 	case zk.OpFilteredList:
-		return append(AppendBool(b, false), byte(o.Filter))
+		return append(AppendBool(b, o.Watch), byte(o.Filter))
 	}
-	panic(badMember("operation", o.Type))
+	panic("wire: no request of type " + o.Type.String())
 }
 
-// decode reads the operation that follows a header of type t; ACL's space is used again.
-func (o *Op) decode(d *Decoder, t zk.OpCode) {
+// Decode reads the record of o.Type, which the caller has set; ACL's space is used again.
+func (o *Op) Decode(d *Decoder) {
 	acl := o.ACL
-	*o = Op{Type: t}
-	switch t {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer:
-		o.Path, o.Data, o.ACL, o.Flags = d.String(), d.Buffer(), d.ACLs(acl), zk.CreateMode(d.Int32())
+	*o = Op{Type: o.Type, Path: d.String()}
+	switch o.Type {
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateIfNotExists:
+		o.Data, o.ACL, o.Flags = d.Buffer(), d.ACLs(acl), zk.CreateMode(d.Int32())
 	case zk.OpCreateTTL:
-		o.Path, o.Data, o.ACL, o.Flags = d.String(), d.Buffer(), d.ACLs(acl), zk.CreateMode(d.Int32())
-		o.TTL = d.Int64()
-	case zk.OpDelete, zk.OpCheck:
-		o.Path, o.Version = d.String(), d.Int32()
+		o.Data, o.ACL, o.Flags, o.TTL = d.Buffer(), d.ACLs(acl), zk.CreateMode(d.Int32()), d.Int64()
+	case zk.OpDelete, zk.OpCheck, zk.OpCheckNotExists, zk.OpRemoveRecursive:
+		o.Version = d.Int32()
 	case zk.OpSetData:
-		o.Path, o.Data, o.Version = d.String(), d.Buffer(), d.Int32()
-	case zk.OpGetData, zk.OpGetChildren:
-		o.Path = d.String()
-		d.Bool()
+		o.Data, o.Version = d.Buffer(), d.Int32()
+	case zk.OpSetACL:
+		o.ACL, o.Version = d.ACLs(acl), d.Int32()
+	case zk.OpGetData, zk.OpGetChildren, zk.OpExists, zk.OpGetChildren2:
+		o.Watch = d.Bool()
+	case zk.OpFilteredList:
+		o.Watch, o.Filter = d.Bool(), d.ListFilter()
 	default:
-		d.failf("%s", badMember("operation", t))
+		d.failf("a request of type %d", o.Type)
 	}
 }
 
@@ -134,10 +148,14 @@ type MultiRequest struct {
 	Ops []Op
 }
 
-// Append appends the record to b.
+// Append appends the record to b. An operation that a multi cannot hold is a mistake of the caller: panic.
 func (r *MultiRequest) Append(b []byte) []byte {
 	for i := range r.Ops {
-		b = r.Ops[i].Append(b)
+		h := MultiHeader{Type: r.Ops[i].Type, Err: -1}
+		if !isMember(h.Type, true) {
+			panic(badMember("operation", h.Type))
+		}
+		b = r.Ops[i].Append(h.Append(b))
 	}
 	return AppendMultiEnd(b)
 }
@@ -154,11 +172,14 @@ func (r *MultiRequest) DecodeWith(d *Decoder, keeper bool) {
 		if h.Done || d.err != nil {
 			return
 		}
+		if !isMember(h.Type, keeper) {
+			d.failf("%s", badMember("operation", h.Type))
+			return
+		}
 		var o *Op
 		r.Ops, o = extend(r.Ops, 1+d.Remaining()/minOp)
-		if !keeper || !o.decodeKeeper(d, h.Type) {
-			o.decode(d, h.Type)
-		}
+		o.Type = h.Type
+		o.Decode(d)
 		if o.IsRead() != r.Ops[0].IsRead() {
 			d.failf("a multi that mixes reads and writes")
 			return
@@ -235,17 +256,9 @@ func (m *MultiResult) decode(d *Decoder, t zk.OpCode) {
 	}
 }
 
-// MultiResponse answers multi and multiRead. A server may append it member by member, then AppendMultiEnd.
+// MultiResponse answers multi and multiRead. A server appends it member by member, then AppendMultiEnd.
 type MultiResponse struct {
 	Results []MultiResult
-}
-
-// Append appends the record to b.
-func (r *MultiResponse) Append(b []byte) []byte {
-	for i := range r.Results {
-		b = r.Results[i].Append(b)
-	}
-	return AppendMultiEnd(b)
 }
 
 // Decode reads the record; Results and their Children use their space again.

@@ -36,32 +36,36 @@ func register[T any, P interface {
 	}
 }
 
+// operations are ZooKeeper's records that wire.Op stands for.
+var operations = map[string]zk.OpCode{
+	"CreateRequest": zk.OpCreate, "CreateTTLRequest": zk.OpCreateTTL, "DeleteRequest": zk.OpDelete,
+	"SetDataRequest": zk.OpSetData, "SetACLRequest": zk.OpSetACL,
+}
+
 func init() {
+	for name, op := range operations {
+		newRecord[name] = func() record { return &wire.Op{Type: op} }
+	}
 	register[wire.RequestHeader]()
 	register[wire.ReplyHeader]()
 	register[wire.ConnectRequest]()
 	register[wire.ConnectResponse]()
-	register[wire.CreateRequest]()
-	register[wire.CreateTTLRequest]()
-	register[wire.DeleteRequest]()
 	register[wire.ReadRequest]("GetDataRequest", "ExistsRequest", "GetChildrenRequest", "GetChildren2Request")
-	register[wire.GetDataResponse]()
-	register[wire.SetDataRequest]()
-	register[wire.GetACLResponse]()
-	register[wire.SetACLRequest]()
+	register[GetDataResponse]()
+	register[GetACLResponse]()
 	register[wire.PathRequest]("SyncRequest", "GetACLRequest", "GetAllChildrenNumberRequest", "GetEphemeralsRequest")
 	register[wire.ReconfigRequest]()
 	register[wire.SetWatches]()
 	register[wire.SetWatches2]()
-	register[wire.AddWatchRequest]()
-	register[wire.WatchesRequest]("CheckWatchesRequest", "RemoveWatchesRequest")
+	register[AddWatchRequest]()
+	register[WatchesRequest]("CheckWatchesRequest", "RemoveWatchesRequest")
 	register[wire.WatcherEvent]()
 	register[wire.AuthPacket]()
-	register[wire.WhoAmIResponse]()
+	register[WhoAmIResponse]()
 	register[wire.SASLToken]("GetSASLRequest", "SetSASLResponse")
 	register[wire.MultiHeader]()
 	register[wire.MultiRequest]()
-	register[wire.MultiResponse]()
+	register[MultiResponse]()
 }
 
 // draw fills the value that v points to with anything that survives its encoding. Going by reflection, it misses no field.
@@ -79,7 +83,8 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 	case *[]wire.Op: // never null, and of one kind
 		*p = (*p)[:0]
 		for range rapid.IntRange(0, 5).Draw(t, name) {
-			var o wire.Op
+			o := wire.Op{Type: rapid.SampledFrom([]zk.OpCode{zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer,
+				zk.OpCreateTTL, zk.OpDelete, zk.OpCheck, zk.OpSetData, zk.OpGetData, zk.OpGetChildren}).Draw(t, "op")}
 			drawOp(t, &o)
 			if len(*p) == 0 || o.IsRead() == (*p)[0].IsRead() {
 				*p = append(*p, o)
@@ -133,10 +138,15 @@ func drawSlice[T any](t *rapid.T, elem *rapid.Generator[T], name string) []T {
 	return s
 }
 
+// drawOp fills the fields that count for o.Type.
 func drawOp(t *rapid.T, o *wire.Op) {
-	*o = wire.Op{Path: drawString(t, "path"), Type: rapid.SampledFrom([]zk.OpCode{zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer,
-		zk.OpCreateTTL, zk.OpDelete, zk.OpCheck, zk.OpSetData, zk.OpGetData, zk.OpGetChildren}).Draw(t, "op")}
+	*o = wire.Op{Type: o.Type, Path: drawString(t, "path")}
 	switch o.Type {
+	case zk.OpGetData, zk.OpGetChildren:
+		o.Watch = rapid.Bool().Draw(t, "watch")
+	case zk.OpSetACL:
+		draw(t, reflect.ValueOf(&o.ACL).Elem(), "acl")
+		o.Version = rapid.Int32().Draw(t, "version")
 	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL:
 		draw(t, reflect.ValueOf(&o.Data).Elem(), "data")
 		draw(t, reflect.ValueOf(&o.ACL).Elem(), "acl")
@@ -272,8 +282,8 @@ func equal(a, b record) bool {
 	case *wire.MultiRequest:
 		b := b.(*wire.MultiRequest)
 		return len(a.Ops)+len(b.Ops) == 0 || reflect.DeepEqual(a, b)
-	case *wire.MultiResponse:
-		b := b.(*wire.MultiResponse)
+	case *MultiResponse:
+		b := b.(*MultiResponse)
 		return len(a.Results)+len(b.Results) == 0 || reflect.DeepEqual(a, b)
 	}
 	return reflect.DeepEqual(a, b)
@@ -299,7 +309,7 @@ func checkBytes(t testing.TB, make func() record, frame []byte) {
 		t.Fatalf("%d bytes decoded, %d encoded\n%x\n%x", len(raw), len(enc), raw, enc)
 	}
 	switch r.(type) {
-	case *wire.MultiRequest, *wire.MultiResponse: // headers have fields without a meaning
+	case *wire.MultiRequest, *MultiResponse: // headers have fields without a meaning
 	default:
 		if i := differs(raw, enc); i >= 0 {
 			t.Fatalf("not the same from byte %d\n%x\n%x", i, raw, enc)

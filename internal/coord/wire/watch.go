@@ -60,12 +60,6 @@ func (r *AddWatchRequest) Append(b []byte) []byte {
 	return AppendInt32(b, int32(r.Mode))
 }
 
-// Decode reads the record.
-func (r *AddWatchRequest) Decode(d *Decoder) {
-	r.Path = d.String()
-	r.Mode = zk.AddWatchMode(d.Int32())
-}
-
 // WatchesRequest asks for checkWatches and removeWatches.
 type WatchesRequest struct {
 	Path string
@@ -76,12 +70,6 @@ type WatchesRequest struct {
 func (r *WatchesRequest) Append(b []byte) []byte {
 	b = AppendString(b, r.Path)
 	return AppendInt32(b, int32(r.Type))
-}
-
-// Decode reads the record.
-func (r *WatchesRequest) Decode(d *Decoder) {
-	r.Path = d.String()
-	r.Type = zk.WatcherType(d.Int32())
 }
 
 // WatcherEvent tells a client that a watch fired. AppendEventFrame puts it into its frame.

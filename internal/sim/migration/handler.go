@@ -121,7 +121,7 @@ func (h *handler) request(session int64, cxid int32, op zk.OpCode, body []byte) 
 	}
 	r := request{session: session, cxid: cxid, op: op, owner: h}
 	r.body = func(x *tree.Txn) zk.Code {
-		var c wire.CreateRequest
+		c := wire.Op{Type: zk.OpCreate}
 		d := wire.NewDecoder(body)
 		if c.Decode(&d); d.Err() != nil || op != zk.OpCreate {
 			return zk.ErrMarshalling

@@ -23,10 +23,8 @@ func request(c *tree.Command) (op zk.OpCode, body []byte, err error) {
 		return zk.OpMulti, m.Append(nil), nil
 	case tree.KindWrite:
 		switch o := &c.Ops[0]; o.Code {
-		case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpDelete, zk.OpCheck, zk.OpSetData:
-			return o.Code, wireOp(o).AppendRequest(nil), nil
-		case zk.OpSetACL:
-			return o.Code, (&wire.SetACLRequest{Path: o.Path, ACL: o.ACL, Version: o.Version}).Append(nil), nil
+		case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpDelete, zk.OpCheck, zk.OpSetData, zk.OpSetACL:
+			return o.Code, wireOp(o).Append(nil), nil
 		}
 		return 0, nil, fmt.Errorf("the operation %v cannot be forwarded to ZooKeeper", c.Ops[0].Code)
 	}

@@ -51,14 +51,7 @@ func (p *Packet) Append(b []byte) []byte {
 	b = wire.AppendInt32(b, int32(p.Kind))
 	b = wire.AppendInt64(b, p.Zxid)
 	b = wire.AppendBuffer(b, p.Data)
-	if p.Auth == nil {
-		return wire.AppendInt32(b, -1)
-	}
-	b = wire.AppendInt32(b, int32(len(p.Auth)))
-	for i := range p.Auth {
-		b = wire.AppendString(wire.AppendString(b, p.Auth[i].Scheme), p.Auth[i].ID)
-	}
-	return b
+	return wire.AppendIDs(b, p.Auth)
 }
 
 // A Reader reads packets, one after the other.

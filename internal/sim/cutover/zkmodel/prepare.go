@@ -96,7 +96,7 @@ func (l *leader) prepare(x *tree.Txn, r *request, from *handler) (code zk.Code) 
 }
 
 func (l *leader) prepareCreate(op *tree.TxnOp, d *wire.Decoder) zk.Code {
-	var r wire.CreateRequest
+	r := wire.Op{Type: zk.OpCreate}
 	r.Decode(d)
 	parent, ok := l.ahead.nodes[path.Dir(r.Path)]
 	switch {
@@ -111,7 +111,7 @@ func (l *leader) prepareCreate(op *tree.TxnOp, d *wire.Decoder) zk.Code {
 }
 
 func (l *leader) prepareSetData(op *tree.TxnOp, d *wire.Decoder, super bool) zk.Code {
-	var r wire.SetDataRequest
+	r := wire.Op{Type: zk.OpSetData}
 	r.Decode(d)
 	n, ok := l.ahead.nodes[r.Path]
 	switch {
