@@ -37,11 +37,11 @@ type keeper struct {
 
 // pupil is a ZooKeeper that observes.
 type pupil struct {
-	k   *keeper
-	nc  net.Conn
-	h   *zab.Handler
-	sid int64
-	out *bufio.Writer
+	k       *keeper
+	nc      net.Conn
+	sid     int64
+	serving bool
+	out     *bufio.Writer
 }
 
 // keeperEpoch is above all that the servers have seen.
@@ -134,7 +134,6 @@ func (k *keeper) elect(nc net.Conn) error {
 // lead serves a ZooKeeper that follows.
 func (k *keeper) lead(nc net.Conn) error {
 	p := &pupil{k: k, nc: nc, out: bufio.NewWriter(nc)}
-	p.h = zab.Handle(p)
 	r := zab.NewReader(nc)
 	for {
 		var q zab.Packet
@@ -142,7 +141,7 @@ func (k *keeper) lead(nc net.Conn) error {
 			return fmt.Errorf("from server %d: %w", p.sid, err)
 		}
 		k.mu.Lock()
-		err := errors.Join(p.h.Receive(&q), p.out.Flush())
+		err := errors.Join(p.receive(&q), p.out.Flush())
 		k.mu.Unlock()
 		if err != nil {
 			return fmt.Errorf("from server %d: %w", p.sid, err)
@@ -154,7 +153,9 @@ func (k *keeper) ping() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, p := range k.pupils {
-		p.h.Ping(k.tree.LastZxid())
+		if p.serving {
+			p.send(zab.KindPing, k.tree.LastZxid(), nil)
+		}
 		_ = p.out.Flush() // its reader says what is wrong
 	}
 	return !k.closed
@@ -169,7 +170,12 @@ func (k *keeper) commit(x *tree.Txn) {
 	x.HasDigest, x.Digest = true, k.im.Sum()
 	data := zkdata.AppendTxn(nil, x)
 	for _, p := range k.pupils {
-		p.h.Txn(x.Zxid, data)
+		if p.serving {
+			p.send(zab.KindInform, x.Zxid, data)
+		} else {
+			p.send(zab.KindProposal, x.Zxid, data)
+			p.send(zab.KindCommit, x.Zxid, nil)
+		}
 		_ = p.out.Flush() // its reader says what is wrong
 	}
 }
@@ -181,18 +187,40 @@ func (k *keeper) create(path string) {
 	k.commit(&tree.Txn{Session: 1, Type: zk.OpCreate, Ops: []tree.TxnOp{{Type: zk.OpCreate, Path: path, Data: []byte("from the leader"), ACL: zk.OpenACL(), ParentCversion: -1}}})
 }
 
-// Send implements zab.Leader.
-func (p *pupil) Send(q *zab.Packet) { _, _ = p.out.Write(q.Append(nil)) } // Flush says what is wrong
-
-// Joins implements zab.Leader.
-func (p *pupil) Joins(sid, _ int64) (epoch int64, err error) {
-	p.sid = sid
-	return keeperEpoch, nil
+func (p *pupil) send(kind zab.Kind, zxid int64, data []byte) {
+	q := zab.Packet{Kind: kind, Zxid: zxid, Data: data}
+	_, _ = p.out.Write(q.Append(nil)) // Flush says what is wrong
 }
 
-// AckEpoch implements zab.Leader.
-func (p *pupil) AckEpoch(int64) error {
-	p.h.Snap(p.k.tree.LastZxid())
+// receive handles a packet from the observer.
+func (p *pupil) receive(q *zab.Packet) error {
+	switch d := wire.NewDecoder(q.Data); q.Kind {
+	case zab.KindObserverInfo:
+		p.sid = d.Int64()
+		p.send(zab.KindLeaderInfo, keeperEpoch<<32, wire.AppendInt32(nil, zab.ProtocolVersion))
+	case zab.KindAckEpoch:
+		return p.snapshot()
+	case zab.KindAck:
+		if !p.serving && q.Zxid == keeperEpoch<<32 {
+			p.serving = true
+			p.send(zab.KindUpToDate, -1, nil)
+		}
+	case zab.KindPing:
+	case zab.KindRevalidate:
+		session := d.Int64()
+		p.send(zab.KindRevalidate, -1, wire.AppendBool(wire.AppendInt64(nil, session), p.k.sessions[session]))
+	case zab.KindRequest:
+		session, cxid, op := d.Int64(), d.Int32(), zk.OpCode(d.Int32())
+		return p.request(session, cxid, op, q.Data[d.Offset():])
+	default:
+		return fmt.Errorf("a packet of kind %d", q.Kind)
+	}
+	return nil
+}
+
+// snapshot sends the whole state, and NEWLEADER.
+func (p *pupil) snapshot() error {
+	p.send(zab.KindSnap, p.k.tree.LastZxid(), nil)
 	if err := zkdata.WriteState(p.out, func(s tree.ForeignSink) error { return p.k.tree.Foreign(s) }); err != nil {
 		return err
 	}
@@ -200,33 +228,25 @@ func (p *pupil) AckEpoch(int64) error {
 		return err
 	}
 	p.k.pupils = append(p.k.pupils, p)
-	return p.h.CaughtUp(p.k.config)
+	p.send(zab.KindNewLeader, keeperEpoch<<32, []byte(p.k.config))
+	return nil
 }
 
-// Follows implements zab.Leader.
-func (p *pupil) Follows() {}
-
-// Alive implements zab.Leader.
-func (p *pupil) Alive(int64) {}
-
-// Heard implements zab.Leader.
-func (p *pupil) Heard(int64, int32) {}
-
-// Revalidate implements zab.Leader.
-func (p *pupil) Revalidate(session int64, _ int32) { p.h.Revalidated(session, p.k.sessions[session]) }
-
-// Request implements zab.Leader.
-func (p *pupil) Request(session int64, cxid int32, op zk.OpCode, body []byte, _ []zk.ID) error {
+// request carries out a client's request.
+func (p *pupil) request(session int64, cxid int32, op zk.OpCode, body []byte) error {
 	x := &tree.Txn{Session: session, Cxid: cxid, Type: op}
 	d := wire.NewDecoder(body)
 	switch op {
+	case zk.OpSync:
+		p.send(zab.KindSync, 0, nil)
+		return nil
 	case zk.OpCreateSession:
 		x.Timeout = d.Int32()
 		p.k.sessions[session] = true
 	case zk.OpCloseSession:
 		delete(p.k.sessions, session)
 	case zk.OpCreate, zk.OpCreate2:
-		var r wire.CreateRequest
+		r := wire.Op{Type: zk.OpCreate}
 		r.Decode(&d)
 		x.Ops = []tree.TxnOp{{Type: op, Path: strings.Clone(r.Path), Data: slices.Clone(r.Data), ACL: slices.Clone(r.ACL), Ephemeral: r.Flags == zk.ModeEphemeral, ParentCversion: -1}}
 	default:
@@ -238,11 +258,6 @@ func (p *pupil) Request(session int64, cxid int32, op zk.OpCode, body []byte, _ 
 	p.k.commit(x)
 	return nil
 }
-
-// Sync implements zab.Leader.
-func (p *pupil) Sync() { p.h.Synced() }
-
-var _ zab.Leader = (*pupil)(nil)
 
 // TestLeadStockServers has ZooKeepers observe a leader that is none of theirs, and clients work with them.
 func TestLeadStockServers(t *testing.T) {

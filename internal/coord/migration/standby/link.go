@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"gopherwood/internal/coord/migration/zab"
 	"gopherwood/internal/coord/migration/zkdata"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/member"
 )
 
@@ -23,22 +25,20 @@ type link struct {
 	old    member.Lines  // the servers that may join; constant
 
 	// owned by the reader
-	deferred func() error // work that a packet has deferred until mu is released
-	number   uint8
-	line     member.Line
+	number  uint8
+	line    member.Line
+	offered int64 // the epoch in LEADERINFO: this ensemble's, or the learner's if that is higher
 
 	// owned by the writer
 	sentZxid int64 // the last transaction that was sent
-	synced   bool  // the DIFF or SNAP was sent
 	pingedAt time.Time
 
 	mu sync.Mutex
 	// guarded by mu
-	h         *zab.Handler
+	phase     phase
+	votes     bool // it joined as a follower, so it gets PROPOSAL and COMMIT instead of INFORM
 	out       []byte
-	peerZxid  int64 // the learner's last zxid
-	wantsSync bool  // peerZxid is known
-	peerEpoch int64 // the learner's accepted epoch, if that is above this ensemble's
+	peerZxid  int64 // the learner's last zxid, from the phase syncing on
 	responses []response
 	status    Follower
 	failed    error
@@ -48,8 +48,8 @@ type link struct {
 // response must be sent after transaction zxid, and before the next. Up to 3.5 a ZooKeeper has one queue for the
 // requests of all its clients: a response that overtakes that to an earlier request is dropped, and the server hangs.
 type response struct {
-	zxid int64
-	send func(*zab.Handler)
+	zxid   int64
+	packet zab.Packet
 }
 
 var (
@@ -65,7 +65,6 @@ var (
 func (s *Standby) lead(nc net.Conn, r *zab.Reader) error {
 	l := &link{s: s, e: s.e, nc: nc, old: s.oldServers(), signal: make(chan struct{}, 1)}
 	l.e.Read(func(t *tree.Tree, _ *History) { l.epoch = t.LastZxid() >> 32 })
-	l.h = zab.Handle(l)
 	over := make(chan struct{}, 1)
 	l.e.Go(func() {
 		if err := l.write(); err != nil {
@@ -112,21 +111,11 @@ func (l *link) read(r *zab.Reader) error {
 		if err := r.Read(&p); err != nil {
 			return err
 		}
-		now := l.e.Now()
-		l.mu.Lock()
-		l.status.HeardAt = now
-		err := l.h.Receive(&p)
-		then, follows := l.deferred, l.status.Follows
-		l.deferred = nil
-		l.mu.Unlock()
-		if then != nil {
-			err = errors.Join(err, then())
-		}
-		if err != nil {
+		if err := l.receive(&p); err != nil {
 			return err
 		}
 		timeout := max(loadTimeout, l.s.o.InitTimeout())
-		if follows {
+		if l.status.Follows { // only this goroutine sets it
 			timeout = l.s.o.syncTimeout()
 		}
 		if err := l.nc.SetReadDeadline(l.e.Now().Add(timeout)); err != nil {
@@ -139,18 +128,18 @@ func (l *link) read(r *zab.Reader) error {
 func (l *link) write() error {
 	for {
 		l.mu.Lock()
-		closed, wantsSync, peerZxid := l.closed, l.wantsSync, l.peerZxid
+		closed, phase, peerZxid := l.closed, l.phase, l.peerZxid
 		l.mu.Unlock()
 		switch {
 		case closed:
 			return nil
-		case wantsSync && !l.synced:
+		case phase == syncing:
 			if err := l.syncLearner(peerZxid); err != nil {
 				return err
 			}
 		}
 		more, err := false, error(nil)
-		if l.synced {
+		if phase >= syncing {
 			more, err = l.advance()
 		}
 		if err == nil {
@@ -166,6 +155,12 @@ func (l *link) write() error {
 			return net.ErrClosed
 		}
 	}
+}
+
+// sendLocked buffers a packet for the writer.
+func (l *link) sendLocked(p zab.Packet) {
+	l.out = p.Append(l.out)
+	l.e.Notify(l.signal)
 }
 
 // flush writes the buffered packets.
@@ -193,7 +188,7 @@ func (l *link) syncLearner(zxid int64) error {
 	if known {
 		l.sentZxid = zxid
 		l.mu.Lock()
-		l.h.Diff(last)
+		l.sendLocked(zab.Packet{Kind: zab.KindDiff, Zxid: last})
 		l.mu.Unlock()
 	} else if err := l.snapshot(); err != nil {
 		return err
@@ -210,7 +205,6 @@ func (l *link) syncLearner(zxid int64) error {
 			break
 		}
 	}
-	l.synced = true
 	config := l.e.Config()
 	l.e.Read(func(t *tree.Tree, _ *History) {
 		if handed, _, zxid := t.Handed(); handed != "" && l.sentZxid >= zxid { // else it would vote before it has logged the missing transactions
@@ -219,15 +213,16 @@ func (l *link) syncLearner(zxid int64) error {
 	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.status.Whole = !known
-	return l.h.CaughtUp(config)
+	l.phase, l.status.Whole = awaitAck, !known
+	l.sendLocked(zab.Packet{Kind: zab.KindNewLeader, Zxid: l.epoch << 32, Data: []byte(config)})
+	return nil
 }
 
 func (l *link) snapshot() error {
 	v, done := l.e.View()
 	defer done()
 	l.mu.Lock()
-	l.h.Snap(v.Zxid())
+	l.sendLocked(zab.Packet{Kind: zab.KindSnap, Zxid: v.Zxid()})
 	l.mu.Unlock()
 	if err := l.flush(); err != nil {
 		return err
@@ -272,12 +267,8 @@ func (l *link) advance() (more bool, err error) {
 			break
 		}
 		l.sendResponses(txns[i].zxid - 1)
-		switch {
-		case txns[i].data == nil:
-		case txns[i].rollback:
-			l.h.Activate(txns[i].zxid, txns[i].data, int64(nextLeader))
-		default:
-			l.h.Txn(txns[i].zxid, txns[i].data)
+		if txns[i].data != nil {
+			l.sendTxn(&txns[i], nextLeader)
 		}
 		l.sentZxid = txns[i].zxid
 	}
@@ -285,10 +276,27 @@ func (l *link) advance() (more bool, err error) {
 	return len(txns) > 0, nil
 }
 
+// sendTxn sends a committed transaction. The rollback is a reconfig, and names the next leader; a learner that becomes
+// a voter by it disconnects.
+func (l *link) sendTxn(x *txn, nextLeader uint8) {
+	inform := zab.Packet{Kind: zab.KindInform, Zxid: x.zxid, Data: x.data}
+	commit := zab.Packet{Kind: zab.KindCommit, Zxid: x.zxid}
+	if x.rollback {
+		commit.Kind, commit.Data = zab.KindActivate, wire.AppendInt64(nil, int64(nextLeader))
+		inform.Kind, inform.Data = zab.KindInformActive, slices.Concat(commit.Data, x.data)
+	}
+	if l.phase == serving && !l.votes {
+		l.sendLocked(inform)
+		return
+	}
+	l.sendLocked(zab.Packet{Kind: zab.KindProposal, Zxid: x.zxid, Data: x.data})
+	l.sendLocked(commit)
+}
+
 // sendResponses sends the responses that must precede all transactions after zxid.
 func (l *link) sendResponses(zxid int64) {
 	for len(l.responses) > 0 && l.responses[0].zxid <= zxid {
-		l.responses[0].send(l.h)
+		l.sendLocked(l.responses[0].packet)
 		l.responses = l.responses[1:]
 	}
 }
@@ -305,14 +313,16 @@ func (l *link) ping() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.h.Ping(l.sentZxid)
+	if l.phase == serving { // it responds with its active sessions
+		l.sendLocked(zab.Packet{Kind: zab.KindPing, Zxid: l.sentZxid})
+	}
 	return nil
 }
 
 // respondAfter queues a response to be sent after transaction zxid.
-func (l *link) respondAfter(zxid int64, give func(*zab.Handler)) {
+func (l *link) respondAfter(zxid int64, p zab.Packet) {
 	l.mu.Lock()
-	l.responses = append(l.responses, response{zxid, give})
+	l.responses = append(l.responses, response{zxid, p})
 	l.mu.Unlock()
 	l.e.Notify(l.signal)
 }

@@ -1,12 +1,11 @@
 // Package zab speaks ZooKeeper's own replication protocol with ZooKeeper's servers, 3.4 to 3.9.
 //
 // A Learner is an observer: it receives everything that a ZooKeeper ensemble commits from the leader, and forwards its
-// own clients' writes. A leader accepts unlisted observers, which never count toward a quorum. A Handler is the
-// leader's side, for ZooKeepers that follow this ensemble.
+// own clients' writes. A leader accepts unlisted observers, which never count toward a quorum. The leader's side, for
+// ZooKeepers that follow this ensemble, is in package standby.
 //
 //	Packet, Reader    the encoding of quorum packets
 //	Learner           a state machine for one connection to a leader: packets in; packets and ordered transactions out
-//	Handler           likewise for one connection from a learner
 //	Greeting, Vote    the messages on the election port
 //
 // The package has no sockets, clocks or goroutines: the owner of the connection reads packets, and calls Receive.

@@ -83,13 +83,13 @@ func Join(o Options, host Host) *Learner {
 
 // Info returns the first packet of a connection.
 func (o Options) Info(kind Kind) *Packet {
-	info := wire.AppendInt32(wire.AppendInt64(nil, o.SID), protocolVersion)
+	info := wire.AppendInt32(wire.AppendInt64(nil, o.SID), ProtocolVersion)
 	info = wire.AppendInt64(info, 0) // the version of the configuration
 	return &Packet{Kind: kind, Zxid: o.Epoch << 32, Data: info}
 }
 
-// protocolVersion is the version since ZooKeeper 3.4.
-const protocolVersion = 0x10000
+// ProtocolVersion is the version since ZooKeeper 3.4.
+const ProtocolVersion = 0x10000
 
 // Epoch returns the leader's epoch.
 func (l *Learner) Epoch() int64 { return l.epoch }
@@ -111,6 +111,9 @@ func EndOfState(r *bufio.Reader) error {
 }
 
 const endOfState = "BenWasHere"
+
+// AppendEndOfState appends the signature that follows a snapshot.
+func AppendEndOfState(b []byte) []byte { return wire.AppendString(b, endOfState) }
 
 // Loaded records that the snapshot was read.
 func (l *Learner) Loaded() { l.phase = phaseCatching }
@@ -144,8 +147,8 @@ func (l *Learner) leaderInfo(p *Packet) error {
 	if p.Kind != KindLeaderInfo || len(p.Data) != 4 {
 		return Unexpected(p, "the leader's epoch")
 	}
-	if v := binary.BigEndian.Uint32(p.Data); v != protocolVersion {
-		return fmt.Errorf("zab: the leader uses protocol version 0x%x; 0x%x is supported", v, protocolVersion)
+	if v := binary.BigEndian.Uint32(p.Data); v != ProtocolVersion {
+		return fmt.Errorf("zab: the leader uses protocol version 0x%x; 0x%x is supported", v, ProtocolVersion)
 	}
 	l.epoch = p.Zxid >> 32
 	if l.epoch < l.o.Epoch {
