@@ -43,11 +43,7 @@ type following struct {
 
 // digest is the term of the tree's digest, without those of the asks.
 func (f *following) digest() uint64 {
-	returned := uint64(0)
-	if f.returned {
-		returned = 1
-	}
-	return f.joinDigest() + uint64(digester(digestFollowing).add(returned).add(uint64(f.link)).add(f.term).add(uint64(f.epoch)).add(uint64(f.wrong)).add(f.next).
+	return f.joinDigest() + uint64(digester(digestFollowing).add(bit[uint64](f.returned)).add(uint64(f.link)).add(f.term).add(uint64(f.epoch)).add(uint64(f.wrong)).add(f.next).
 		add(xxhash.Sum64String(f.source)))
 }
 
@@ -146,45 +142,24 @@ func (t *Tree) follow(x *txn, c *Command) {
 
 // adopt makes what is staged the state. Sessions of clients that are here stay theirs, if ZooKeeper still has them.
 func (t *Tree) adopt(x *txn, c *Command) bool {
-	s := t.staged
-	if s == nil || s.id != c.Stage || uint64(s.size) != c.Offset {
-		x.r.Code = zk.ErrBadArguments
+	old := t.switchToStaged(x, c, func(*Tree) bool { return t.level == 0 && t.follows == nil })
+	if old == nil {
 		return false
 	}
-	t.unstage()
-	old := *t
-	if err := t.takeOver(s.reader()); err != nil || t.level != 0 || t.follows != nil {
-		*t = old
-		x.r.Code = zk.ErrMarshalling
-		return false
-	}
-	t.unstage()
-	t.keepPieces(&old)
 	t.follows = &following{next: 1}
 	if f := old.follows; f != nil {
 		t.follows.link, t.follows.epoch, t.follows.next = f.link, f.epoch, f.next
 	}
 	t.sum.digest += t.follows.digest()
-	for _, id := range old.sessions.ids() {
-		owner := old.sessions.at(old.sessions.byID[id]).owner
+	for id, slot := range old.sessions.byID { // in any order
 		if t.sessions.byID[id] != 0 {
-			t.ownSession(id, owner)
-			continue
+			t.editSession(id, func(s *session) { s.owner = old.sessions.at(slot).owner })
 		}
-		t.forgetPieces(id)
-		x.r.Closed = append(x.r.Closed, ClosedSession{ID: id, Owner: owner})
 	}
+	t.reportLost(x, old)
 	x.r.Zxid = t.zxid
 	t.options.Recorder.reset(old.zxid, t.zxid, x.env.TimeMs)
 	return true
-}
-
-// ownSession gives a session to a server.
-func (t *Tree) ownSession(id int64, origin uint64) {
-	s := t.sessions.edit(t.sessions.byID[id])
-	t.sum.digest -= sessionDigest(s)
-	s.owner = origin
-	t.sum.digest += sessionDigest(s)
 }
 
 // others takes the commands that mean something else while ZooKeeper has the say: those of clients are asked, and nothing

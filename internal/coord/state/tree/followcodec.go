@@ -118,11 +118,7 @@ func (o *TxnOp) append(b []byte) []byte {
 	b = fields.AppendString(b, o.Path)
 	b = fields.AppendData(b, o.Data)
 	b = appendACL(b, o.ACL)
-	flags := byte(0)
-	if o.Ephemeral {
-		flags = 1
-	}
-	b = binary.AppendVarint(append(b, flags), o.TTL)
+	b = binary.AppendVarint(append(b, bit[byte](o.Ephemeral)), o.TTL)
 	b = binary.AppendVarint(b, int64(o.ParentCversion))
 	return binary.AppendVarint(b, int64(o.Version))
 }
@@ -172,17 +168,10 @@ const (
 
 // foreign writes what only a snapshot of version 4 has.
 func (e *encoder) foreign(f *following, s *standby) {
-	flags := byte(0)
+	flags := hasStandby * bit[byte](s != nil)
 	if f != nil {
-		flags |= hasFollowing
-		for flag, is := range map[byte]bool{isReturned: f.returned, isJoining: f.joining, isElected: f.elected} { // in any order
-			if is {
-				flags |= flag
-			}
-		}
-	}
-	if s != nil {
-		flags |= hasStandby
+		flags |= hasFollowing | isReturned*bit[byte](f.returned)
+		flags |= isJoining*bit[byte](f.joining) | isElected*bit[byte](f.elected)
 	}
 	e.w.Write(binary.LittleEndian.AppendUint64(append(e.b[:0], flags), e.v.sum.foreign))
 	if f != nil {

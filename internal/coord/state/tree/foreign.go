@@ -101,14 +101,6 @@ func (o ForeignOwner) Session() int64 {
 	return int64(o)
 }
 
-// foreignOwner is what ZooKeeper writes for a node.
-func (t *Tree) foreignOwner(r *record) int64 {
-	if r.kind() == ttl {
-		return r.foreignOwner(t.reap.at(uint32(r.owner)).ttl)
-	}
-	return r.foreignOwner(0)
-}
-
 // foreignOwner is what ZooKeeper writes for a node, with its TTL if it has one.
 func (r *record) foreignOwner(left int64) int64 {
 	switch r.kind() {
@@ -187,7 +179,7 @@ func (t *Tree) Foreign(to ForeignSink) error { return t.present().Foreign(to) }
 // fillForeign is the node id at path as ZooKeeper stores it.
 func (t *Tree) fillForeign(n *Foreign, id uint32, path string) {
 	r := t.nodes.at(id)
-	n.fill(path, r, t.data(r), t.acls.at(r.acl).list, t.foreignOwner(r))
+	n.fill(path, r, t.data(r), t.acls.at(r.acl).list, r.foreignOwner(t.ownerValue(r)))
 }
 
 func (n *Foreign) fill(path string, r *record, data []byte, acl []zk.ACL, owner int64) {

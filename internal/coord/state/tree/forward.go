@@ -126,10 +126,8 @@ func (f *Forward) create(x *txn, c *change.Change) error {
 		return errParentDiffers
 	}
 	if x.session = n.Stat.EphemeralOwner; x.session != 0 && t.sessions.byID[x.session] == 0 {
-		s := session{id: x.session, timeoutMs: strangerTimeoutMs}
-		t.sessions.add(s)
-		t.sum.digest += sessionDigest(&s)
-		f.placeholders[s.id] = true
+		t.addSession(session{id: x.session, timeoutMs: strangerTimeoutMs})
+		f.placeholders[x.session] = true
 	}
 	id := t.insert(x, newNode{
 		path: c.Path, name: name, parentPath: parentPath, tag: tag, parent: parent,

@@ -121,7 +121,7 @@ func (im *Importer) add(parent uint32, path, name string, s *zk.Stat, data []byt
 	case owner.TTL() != 0:
 		r.setKind(ttl)
 		t.addReap(id, owner.TTL())
-		if t.foreignOwner(t.nodes.at(id)) != int64(owner) {
+		if r.foreignOwner(owner.TTL()) != int64(owner) {
 			im.odd[id] = int64(owner)
 		}
 	case sid != 0:

@@ -70,13 +70,7 @@ func (f *following) joinDigest() uint64 {
 		return 0
 	}
 	d := digester(digestJoin).add(uint64(f.handed)).add(uint64(f.heir))
-	for _, is := range []bool{f.joining, f.elected} {
-		if is {
-			d = d.add(1)
-		} else {
-			d = d.add(2)
-		}
-	}
+	d = d.add(2 - bit[uint64](f.joining)).add(2 - bit[uint64](f.elected))
 	for i := range f.proposed {
 		d = d.add(xxhash.Sum64(f.proposed[i].command))
 	}
@@ -180,23 +174,19 @@ func (t *Tree) promise(x *txn, c *Command) {
 		return
 	}
 	lines, _ := hosts.ParseConfig(f.source) // it was written here
-	voters, promised := 0, 0
 	if l, there := lines[uint64(c.Via)]; there && !l.Observer && !slices.Contains(f.promised, c.Via) {
 		t.changeFollowing(func(f *following) {
 			f.promised = append(slices.Clone(f.promised), c.Via)
 			slices.Sort(f.promised)
 		})
 	}
-	for id, l := range lines { // only counted
-		if l.Observer {
-			continue
-		}
-		voters++
-		if slices.Contains(f.promised, uint8(id)) {
+	voters, promised := lines.Voters(), 0
+	for _, l := range voters {
+		if slices.Contains(f.promised, uint8(l.ID)) {
 			promised++
 		}
 	}
-	if 2*promised > voters {
+	if 2*promised > len(voters) {
 		t.takeLead(x)
 	}
 }

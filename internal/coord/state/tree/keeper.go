@@ -22,12 +22,7 @@ func isKeeperWrite(op zk.OpCode) bool {
 
 // hasKeeperWrites reports whether c has such an operation.
 func hasKeeperWrites(c *Command) bool {
-	for i := range c.Ops {
-		if isKeeperWrite(c.Ops[i].Code) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Ops, func(o Op) bool { return isKeeperWrite(o.Code) })
 }
 
 // CheckNotExists is the outcome of that operation: NODEEXISTS if the node exists and version is -1 or its own. As in

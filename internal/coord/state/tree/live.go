@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"slices"
 
 	hosts "gopherwood/internal/platform/member" // member is a function here
@@ -58,7 +59,7 @@ func (t *Tree) importTxn(x *txn, c *Command) {
 // unstageTxn makes the KindImport of c whose bytes are staged.
 func (t *Tree) unstageTxn(x *txn, c *Command) bool {
 	s := t.staged
-	if t.follows == nil || s == nil || s.id != c.Stage || uint64(s.size) != c.Offset || s.size > MaxPiecesBytes {
+	if t.follows == nil || !s.isAllOf(c) || s.size > MaxPiecesBytes {
 		x.r.Code = zk.ErrBadArguments
 		return false
 	}
@@ -87,19 +88,10 @@ func (x *txn) refused(in *Txn) {
 }
 
 func (t *Tree) importSession(id int64, timeoutMs int32, origin uint64) SessionInfo {
-	slot := t.sessions.byID[id]
-	if slot == 0 {
-		slot = t.sessions.add(session{id: id, passwd: ForeignPassword(id)})
-	} else {
-		t.sum.digest -= sessionDigest(t.sessions.at(slot))
+	if t.sessions.byID[id] == 0 {
+		t.addSession(session{id: id, passwd: ForeignPassword(id)})
 	}
-	s := t.sessions.edit(slot)
-	s.timeoutMs = timeoutMs
-	if origin != 0 {
-		s.owner = origin
-	}
-	t.sum.digest += sessionDigest(s)
-	return SessionInfo{ID: s.id, TimeoutMs: s.timeoutMs, Owner: s.owner}
+	return t.editSession(id, func(s *session) { s.timeoutMs, s.owner = timeoutMs, cmp.Or(origin, s.owner) })
 }
 
 // importClose ends a session with its nodes. ZooKeeper may list them, and then lists all.

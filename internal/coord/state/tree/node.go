@@ -186,31 +186,24 @@ func (t *Tree) link(id, parent uint32) {
 
 // unlink takes id out of its siblings but lets it remember its place: relink puts it back, if all that came after is undone first.
 func (t *Tree) unlink(id uint32) {
-	r := *t.nodes.at(id)
-	p := t.nodes.edit(r.parent)
-	p.children--
-	if r.prev != 0 {
-		t.nodes.edit(r.prev).next = r.next
-	} else {
-		p.child = r.next
-	}
-	if r.next != 0 {
-		t.nodes.edit(r.next).prev = r.prev
-	}
+	r := t.nodes.at(id)
+	t.splice(*r, r.next, r.prev).children--
 }
 
-func (t *Tree) relink(id uint32) {
-	r := *t.nodes.at(id)
-	p := t.nodes.edit(r.parent)
-	p.children++
+func (t *Tree) relink(id uint32) { t.splice(*t.nodes.at(id), id, id).children++ }
+
+// splice points the sibling before r to next, and the one after r to prev. It returns their parent, for writing.
+func (t *Tree) splice(r record, next, prev uint32) (parent *record) {
+	parent = t.nodes.edit(r.parent)
 	if r.prev != 0 {
-		t.nodes.edit(r.prev).next = id
+		t.nodes.edit(r.prev).next = next
 	} else {
-		p.child = id
+		parent.child = next
 	}
 	if r.next != 0 {
-		t.nodes.edit(r.next).prev = id
+		t.nodes.edit(r.next).prev = prev
 	}
+	return parent
 }
 
 // putBlob stores name and data and points the record at them. The old blob is the caller's to release.

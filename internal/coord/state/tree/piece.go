@@ -46,11 +46,7 @@ func (g *gathering) add(piece []byte) {
 
 // digest is the term of the tree's digest.
 func (g *gathering) digest() uint64 {
-	local := uint64(0)
-	if g.local {
-		local = 1
-	}
-	return uint64(digester(g.origin ^ digestPieces).add(uint64(g.session)).add(local).add(uint64(g.timeMs)).
+	return uint64(digester(g.origin ^ digestPieces).add(uint64(g.session)).add(bit[uint64](g.local)).add(uint64(g.timeMs)).
 		add(uint64(g.size)).add(uint64(len(g.data))).add(g.sum.Sum64()))
 }
 

@@ -21,8 +21,12 @@ func (b *BuiltinACLs) HideNothing(o *Options, auth []zk.ID) bool {
 
 // GrantsAll reports whether list gives the identities every permission.
 func (o *Options) GrantsAll(list []zk.ACL, auth []zk.ID) bool {
-	for perm := zk.Perms(1); perm <= zk.PermAll; perm <<= 1 {
-		if !o.Grants(list, perm, auth) {
+	return o.grantsEach(list, zk.PermAll, auth)
+}
+
+func (o *Options) grantsEach(list []zk.ACL, perms zk.Perms, auth []zk.ID) bool {
+	for perm := zk.Perms(1); perm <= perms; perm <<= 1 {
+		if perms&perm != 0 && !o.Grants(list, perm, auth) {
 			return false
 		}
 	}

@@ -135,17 +135,8 @@ func (t *Tree) HasRights(ids []zk.ID) bool {
 
 // Permits says whether auth has all of perms on a node; false if there is no such node.
 func (t *Tree) Permits(path string, perms zk.Perms, auth []zk.ID) bool {
-	id := t.find(path)
-	if id == 0 {
-		return false
-	}
-	acl := t.nodes.at(id).acl
-	for p := zk.Perms(1); p <= perms; p <<= 1 {
-		if perms&p != 0 && !t.allowed(acl, p, auth) {
-			return false
-		}
-	}
-	return true
+	acl, _, exists := ACLOf(t, path)
+	return exists && t.options.grantsEach(acl, perms, auth)
 }
 
 // WatchState is what setWatches compares with the zxid that a client has seen. Whoever has seen less than the last KindRestore has seen another history:
@@ -184,8 +175,7 @@ func (t *Tree) Session(id int64) (s SessionInfo, exists bool) {
 	if slot == 0 {
 		return SessionInfo{}, false
 	}
-	e := t.sessions.at(slot)
-	return SessionInfo{ID: id, TimeoutMs: e.timeoutMs, Owner: e.owner}, true
+	return t.sessions.at(slot).info(), true
 }
 
 // SessionTimeout is the timeout in ms of the session with that password; false if there is none.
@@ -201,7 +191,7 @@ func (t *Tree) SessionTimeout(id int64, passwd [16]byte) (timeoutMs int32, ok bo
 func (t *Tree) Sessions(yield func(SessionInfo) bool) {
 	for slot := uint32(1); slot < t.sessions.next; slot++ {
 		s := t.sessions.at(slot)
-		if s.id != 0 && !yield(SessionInfo{ID: s.id, TimeoutMs: s.timeoutMs, Owner: s.owner}) {
+		if s.id != 0 && !yield(s.info()) {
 			return
 		}
 	}

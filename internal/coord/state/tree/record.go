@@ -68,23 +68,16 @@ func (r *Recorder) Take() Recording {
 	return taken
 }
 
-// causeOf is the cause of a command's changes; 0 if they are not recorded.
-func causeOf(k Kind) change.Cause {
-	switch k {
-	case KindWrite, KindMulti:
-		return change.CauseClient
-	case KindCloseSession:
-		return change.CauseClose
-	case KindExpire:
-		return change.CauseExpiry
-	case KindReap:
-		return change.CauseReap
-	case KindImport, KindReturn:
-		return change.CauseZooKeeper
-	case KindRevive:
-		return change.CauseUndo
-	}
-	return 0
+// causes has the cause of a command's changes, by its Kind; 0 if they are not recorded.
+var causes = [1 << 8]change.Cause{
+	KindWrite:        change.CauseClient,
+	KindMulti:        change.CauseClient,
+	KindCloseSession: change.CauseClose,
+	KindExpire:       change.CauseExpiry,
+	KindReap:         change.CauseReap,
+	KindImport:       change.CauseZooKeeper,
+	KindReturn:       change.CauseZooKeeper,
+	KindRevive:       change.CauseUndo,
 }
 
 func (r *Recorder) isOn() bool { return r != nil && !r.Paused && !r.lost }

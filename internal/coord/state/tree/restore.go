@@ -236,8 +236,7 @@ func (d *loader) session() error {
 	if s.id == 0 || d.t.sessions.byID[s.id] != 0 {
 		return d.in.corrupt("session 0x%x is zero or duplicated", s.id)
 	}
-	d.t.sum.digest += sessionDigest(&s)
-	d.t.sessions.add(s)
+	d.t.addSession(s)
 	return nil
 }
 

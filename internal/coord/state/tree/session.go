@@ -41,7 +41,7 @@ func (st *sessionTable) check(id int64, origin uint64) zk.Code {
 	return zk.OK
 }
 
-func (st *sessionTable) add(s session) uint32 {
+func (st *sessionTable) add(s session) {
 	slot := st.free
 	if slot != 0 {
 		st.free = st.at(slot).head
@@ -50,7 +50,6 @@ func (st *sessionTable) add(s session) uint32 {
 	}
 	*st.edit(slot) = s
 	st.byID[s.id] = slot
-	return slot
 }
 
 func (st *sessionTable) drop(id int64) {
@@ -77,37 +76,49 @@ func (st *sessionTable) own(t *Tree, sid int64, id uint32) {
 
 // disown takes the node out of its session's list; the node remembers its place, for reown.
 func (st *sessionTable) disown(t *Tree, id uint32) {
-	r := *t.nodes.at(id)
-	s := st.edit(st.byID[r.owner])
-	s.nodes--
+	r := t.nodes.at(id)
+	st.splice(t, *r, r.child, r.children).nodes--
 	countEphemeral(t, id, -1)
-	if r.children != 0 {
-		t.nodes.edit(r.children).child = r.child
-	} else {
-		s.head = r.child
-	}
-	if r.child != 0 {
-		t.nodes.edit(r.child).children = r.children
-	} else {
-		s.tail = r.children
-	}
 }
 
 func (st *sessionTable) reown(t *Tree, id uint32) {
-	r := *t.nodes.at(id)
-	s := st.edit(st.byID[r.owner])
-	s.nodes++
+	st.splice(t, *t.nodes.at(id), id, id).nodes++
 	countEphemeral(t, id, +1)
+}
+
+// splice points the session's node before r to next, and the one after r to prev. It returns the session, for writing.
+func (st *sessionTable) splice(t *Tree, r record, next, prev uint32) *session {
+	s := st.edit(st.byID[r.owner])
 	if r.children != 0 {
-		t.nodes.edit(r.children).child = id
+		t.nodes.edit(r.children).child = next
 	} else {
-		s.head = id
+		s.head = next
 	}
 	if r.child != 0 {
-		t.nodes.edit(r.child).children = id
+		t.nodes.edit(r.child).children = prev
 	} else {
-		s.tail = id
+		s.tail = prev
 	}
+	return s
+}
+
+func (s *session) info() SessionInfo {
+	return SessionInfo{ID: s.id, TimeoutMs: s.timeoutMs, Owner: s.owner}
+}
+
+// addSession enters a session into the table and the digest.
+func (t *Tree) addSession(s session) {
+	t.sessions.add(s)
+	t.sum.digest += sessionDigest(&s)
+}
+
+// editSession lets do change a session that exists, and keeps the digest right.
+func (t *Tree) editSession(id int64, do func(s *session)) SessionInfo {
+	s := t.sessions.edit(t.sessions.byID[id])
+	t.sum.digest -= sessionDigest(s)
+	do(s)
+	t.sum.digest += sessionDigest(s)
+	return s.info()
 }
 
 func (t *Tree) createSession(x *txn, c *Command) {
@@ -124,9 +135,8 @@ func (t *Tree) createSession(x *txn, c *Command) {
 	}
 	t.begin(x)
 	s := session{id: c.Session, owner: x.env.Origin, passwd: c.Passwd, timeoutMs: c.Timeout}
-	t.sessions.add(s)
-	t.sum.digest += sessionDigest(&s)
-	x.r.Session = SessionInfo{ID: s.id, TimeoutMs: s.timeoutMs, Owner: s.owner}
+	t.addSession(s)
+	x.r.Session = s.info()
 }
 
 // attachSession gives a session to the server that sends the command. It takes no zxid.
@@ -141,15 +151,14 @@ func (t *Tree) attachSession(x *txn, c *Command) {
 		return
 	}
 	t.forgetPieces(c.Session)
-	s := t.sessions.edit(slot)
-	previous := s.owner
-	t.sum.digest -= sessionDigest(s)
-	s.owner = x.env.Origin
-	if c.Timeout > 0 {
-		s.timeoutMs = c.Timeout
-	}
-	t.sum.digest += sessionDigest(s)
-	x.r.Session = SessionInfo{ID: s.id, TimeoutMs: s.timeoutMs, Owner: s.owner, PreviousOwner: previous}
+	previous := t.sessions.at(slot).owner
+	x.r.Session = t.editSession(c.Session, func(s *session) {
+		s.owner = x.env.Origin
+		if c.Timeout > 0 {
+			s.timeoutMs = c.Timeout
+		}
+	})
+	x.r.Session.PreviousOwner = previous
 }
 
 func (t *Tree) closeSession(x *txn, c *Command) {

@@ -54,6 +54,11 @@ func (s *staged) add(chunk []byte) {
 	_, _ = s.sum.Write(chunk) // never fails
 }
 
+// isAllOf reports whether these are the bytes that c names, and none is missing. s may be nil.
+func (s *staged) isAllOf(c *Command) bool {
+	return s != nil && s.id == c.Stage && uint64(s.size) == c.Offset
+}
+
 // reader reads the bytes from the first.
 func (s *staged) reader() io.Reader {
 	all := make([]io.Reader, len(s.chunks))
@@ -104,27 +109,38 @@ func (t *Tree) forgetStaged(nowMs int64) {
 // restoreStaged makes what is staged the state, if it is complete and a snapshot. It takes a zxid. No watch is told: whoever has watches has to leave
 // them again.
 func (t *Tree) restoreStaged(x *txn, c *Command) {
-	s := t.staged
-	if s == nil || s.id != c.Stage || uint64(s.size) != c.Offset {
-		x.r.Code = zk.ErrBadArguments
+	// A member that does not know the level could not read it.
+	old := t.switchToStaged(x, c, func(old *Tree) bool { return t.level <= old.level })
+	if old == nil {
 		return
 	}
-	t.unstage()
-	old := *t                                                             // to be read only, or put back: its pages count on the Tree that they are of
-	if err := t.takeOver(s.reader()); err != nil || t.level > old.level { // a member that does not know the level could not read it
-		*t = old
-		x.r.Code = zk.ErrMarshalling
-		return
-	}
-	t.unstage() // what the snapshot had staged
-	t.keepPieces(&old)
 	t.zxid = max(t.zxid, old.zxid)
 	t.begin(x)
 	t.setReplaced(t.zxid)
-	t.keepConfig(&old)
-	t.settleSessions(x, &old)
+	t.keepConfig(old)
+	t.settleSessions(x, old)
 	x.r.Events = x.r.Events[:0]
 	t.options.Recorder.reset(old.zxid, t.zxid, x.env.TimeMs)
+}
+
+// switchToStaged loads the snapshot that c names, and returns the state before it. If that fails, or fits rejects the
+// loaded tree, it returns nil, and the result has the code.
+func (t *Tree) switchToStaged(x *txn, c *Command, fits func(old *Tree) bool) *Tree {
+	s := t.staged
+	if !s.isAllOf(c) {
+		x.r.Code = zk.ErrBadArguments
+		return nil
+	}
+	t.unstage()
+	old := *t // to be read only, or put back: its pages count on the Tree that they are of
+	if err := t.takeOver(s.reader()); err != nil || !fits(&old) {
+		*t = old
+		x.r.Code = zk.ErrMarshalling
+		return nil
+	}
+	t.unstage() // what the snapshot had staged
+	t.keepPieces(&old)
+	return &old
 }
 
 // takeOver is Restore of a state that clients can live with.
@@ -198,11 +214,13 @@ func (t *Tree) settleSessions(x *txn, old *Tree) {
 			t.dropSession(x, id)
 			continue
 		}
-		s := t.sessions.edit(t.sessions.byID[id])
-		t.sum.digest -= sessionDigest(s)
-		s.owner, s.timeoutMs = was.owner, was.timeoutMs
-		t.sum.digest += sessionDigest(s)
+		t.editSession(id, func(s *session) { s.owner, s.timeoutMs = was.owner, was.timeoutMs })
 	}
+	t.reportLost(x, old)
+}
+
+// reportLost makes the closed sessions of the result those that only old has, in the order of their ids.
+func (t *Tree) reportLost(x *txn, old *Tree) {
 	x.r.Closed = x.r.Closed[:0]
 	for _, id := range old.sessions.ids() {
 		if t.sessions.byID[id] == 0 {

@@ -87,12 +87,10 @@ func (t *Tree) ForeignSum() uint64 { return t.sum.foreign }
 // standBy ends the standby, or sees to it that the next transaction has at least an epoch.
 func (t *Tree) standBy(x *txn, c *Command) {
 	switch {
-	case t.standby == nil || c.Term != x.env.Term:
+	case t.standby == nil || c.Term != x.env.Term || c.Epoch > maxRestoredZxid>>32:
 		x.r.Code = zk.ErrBadArguments
 	case c.Epoch == 0:
 		t.setStandby(nil)
-	case c.Epoch > maxRestoredZxid>>32:
-		x.r.Code = zk.ErrBadArguments
 	default:
 		t.zxid = max(t.zxid, c.Epoch<<32)
 	}

@@ -147,7 +147,7 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 	if t.follows != nil && t.others(env, c, r) {
 		return
 	}
-	x := txn{env: env, session: c.Session, auth: c.Auth, enforce: c.EnforceQuota, local: c.Local, cause: causeOf(c.Kind), r: r}
+	x := txn{env: env, session: c.Session, auth: c.Auth, enforce: c.EnforceQuota, local: c.Local, cause: causes[c.Kind], r: r}
 	switch c.Kind {
 	case KindWrite:
 		t.applyWrite(&x, c)

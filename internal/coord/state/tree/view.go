@@ -198,12 +198,7 @@ func (e *encoder) pieces() {
 		b = binary.LittleEndian.AppendUint64(b, uint64(g.timeMs))
 		b = binary.LittleEndian.AppendUint32(b, uint32(g.size))
 		b = binary.LittleEndian.AppendUint32(b, uint32(len(g.data)))
-		if g.local {
-			b = append(b, 1)
-		} else {
-			b = append(b, 0)
-		}
-		e.w.Write(b)
+		e.w.Write(append(b, bit[byte](g.local)))
 		e.w.Write(g.data)
 	}
 	if !lacksClock(e.v.level) {

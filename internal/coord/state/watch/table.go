@@ -167,34 +167,26 @@ func (t *Table) add(w Handle, path string, hash uint32, k Kind) error {
 // Has says whether w has a watch that t selects on path: checkWatches (DataTree.containsWatcher).
 func (t *Table) Has(w Handle, path string, sel zk.WatcherType) bool {
 	i := t.find(w, path)
-	return i != none && t.records[i].kinds&selected(sel) != 0
+	return i != none && t.records[i].kinds&selected[sel] != 0
 }
 
 // Remove takes back w's watches on path that t selects and says whether there were any: removeWatches (DataTree.removeWatch).
 func (t *Table) Remove(w Handle, path string, sel zk.WatcherType) bool {
 	i := t.find(w, path)
-	if i == none || t.records[i].kinds&selected(sel) == 0 {
+	if i == none || t.records[i].kinds&selected[sel] == 0 {
 		return false
 	}
-	t.keep(i, t.records[i].kinds&^selected(sel))
+	t.keep(i, t.records[i].kinds&^selected[sel])
 	return true
 }
 
 // selected is the kinds that a WatcherType means; nothing for an unknown one.
-func selected(sel zk.WatcherType) Kind {
-	switch sel {
-	case zk.WatcherChildren:
-		return Child
-	case zk.WatcherData:
-		return Data
-	case zk.WatcherPersistent:
-		return Persistent
-	case zk.WatcherPersistentRecursive:
-		return Recursive
-	case zk.WatcherAny:
-		return all
-	}
-	return 0
+var selected = map[zk.WatcherType]Kind{
+	zk.WatcherChildren:            Child,
+	zk.WatcherData:                Data,
+	zk.WatcherPersistent:          Persistent,
+	zk.WatcherPersistentRecursive: Recursive,
+	zk.WatcherAny:                 all,
 }
 
 // Forget removes up to n of w's paths and says whether it has more: an owner of the table who has others waiting for it lets them in between.
