@@ -87,7 +87,7 @@ func (c *conn) result(b []byte, op zk.OpCode, body []byte, auth []zk.ID) ([]byte
 		if op == zk.OpGetChildren2 && wire.HasPage(d) {
 			return c.page(b, path, left, &d, auth)
 		}
-		return c.look(b, op, path, left, auth)
+		return c.look(b, op, path, wire.ListAll, left, auth)
 	case zk.OpFilteredList, zk.OpCheckNotExists:
 		return c.keeperRead(b, op, &d, auth)
 	case zk.OpGetACL, zk.OpGetAllChildrenNumber, zk.OpGetEphemerals:
@@ -102,8 +102,10 @@ func (c *conn) result(b []byte, op zk.OpCode, body []byte, auth []zk.ID) ([]byte
 	return c.watches(b, op, &d)
 }
 
-// look executes the reads that can leave a watch.
-func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.ID) ([]byte, zk.Code) {
+// look executes the reads that can leave a watch. The filter selects the children in a list.
+func (c *conn) look(
+	b []byte, op zk.OpCode, path string, filter wire.ListFilter, leave bool, auth []zk.ID,
+) ([]byte, zk.Code) {
 	t := c.srv.Tree
 	if path == "" { // ZooKeeper's tree has the root under both names
 		path = zk.Root
@@ -148,7 +150,7 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 	default:
 		kind = watch.Child
 		var stat zk.Stat
-		if b, stat, code = c.children(b, path, wire.ListAll, auth); code == zk.OK && op == zk.OpGetChildren2 {
+		if b, stat, code = c.children(b, path, filter, auth); code == zk.OK && op != zk.OpGetChildren {
 			b = wire.AppendStat(b, &stat)
 		}
 	}

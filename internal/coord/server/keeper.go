@@ -1,12 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"log/slog"
 	"sync/atomic"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
@@ -106,29 +104,13 @@ func (c *conn) keeperRead(b []byte, op zk.OpCode, d *wire.Decoder, auth []zk.ID)
 	if op == zk.OpCheckNotExists {
 		return b, tree.CheckNotExists(c.srv.Tree, req.Path, req.Version, auth)
 	}
-	return c.filteredList(b, req.Path, req.Filter, req.Watch, auth)
-}
-
-func (c *conn) filteredList(b []byte, path string, filter wire.ListFilter, leave bool, auth []zk.ID) ([]byte, zk.Code) {
-	path = cmp.Or(path, zk.Root)
-	b, stat, code := c.children(b, path, filter, auth)
-	if code != zk.OK {
-		return b, code
-	}
-	if leave {
-		code = c.leave(watch.Child, path)
-	}
-	return wire.AppendStat(b, &stat), code
+	return c.look(b, op, req.Path, req.Filter, req.Watch, auth)
 }
 
 // readMember appends the result of one member of a multiRead.
 func (c *conn) readMember(b []byte, o *wire.Op, auth []zk.ID) ([]byte, zk.Code) {
 	mark, h := len(b), wire.MultiHeader{Type: o.Type}
-	if o.Type == zk.OpFilteredList {
-		b, h.Err = c.filteredList(h.Append(b), o.Path, o.Filter, false, auth)
-	} else {
-		b, h.Err = c.look(h.Append(b), o.Type, o.Path, false, auth)
-	}
+	b, h.Err = c.look(h.Append(b), o.Type, o.Path, o.Filter, false, auth)
 	switch {
 	case h.Err == zk.OK:
 		return b, zk.OK

@@ -1,6 +1,7 @@
 package adminserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,27 +43,15 @@ func (o *Operator) restore(c *call) {
 	zxid, err := o.restoreFrom(c)
 	if err != nil {
 		o.restoreErrors.Add(1)
-		status := http.StatusInternalServerError
-		if e, ok := errors.AsType[*restoreError](err); ok {
-			status = e.status
-		}
+		refusal, _ := errors.AsType[statusError](err)
 		o.cfg.Log.Warn("a restore over the admin port failed", "client", c.request.RemoteAddr, "error", err)
-		c.fail(status, err.Error())
+		c.fail(cmp.Or(refusal.status, http.StatusInternalServerError), err.Error())
 		return
 	}
 	o.restoreTimes.Add(1, time.Since(began))
 	o.cfg.Log.Warn("the state of the ensemble was replaced over the admin port", "client", c.request.RemoteAddr, "zxid", hex(zxid))
 	c.put("last_zxid", hex(zxid))
 }
-
-// restoreError is why a restore failed, with a status of its own.
-type restoreError struct {
-	status int
-	text   string
-}
-
-// Error implements error.
-func (e *restoreError) Error() string { return e.text }
 
 // restoreFrom is restore up to its answer.
 func (o *Operator) restoreFrom(c *call) (zxid int64, err error) {
@@ -81,9 +70,9 @@ func (o *Operator) restoreFrom(c *call) (zxid int64, err error) {
 	case err != nil:
 		return 0, fmt.Errorf("the snapshot upload is incomplete: %w; nothing was changed", err)
 	case size > tree.MaxStagedBytes:
-		return 0, &restoreError{http.StatusRequestEntityTooLarge, fmt.Sprintf("the snapshot has more than %d bytes; nothing was changed", int64(tree.MaxStagedBytes))}
+		return 0, statusError{fmt.Errorf("the snapshot has more than %d bytes; nothing was changed", int64(tree.MaxStagedBytes)), http.StatusRequestEntityTooLarge}
 	case o.srv.Memory().Admit(restoreMemoryFactor*size) != nil:
-		return 0, &restoreError{http.StatusRequestEntityTooLarge, "the snapshot does not fit into the servers' memory limit beside the present data; raise the limit, or use gopherwood cluster restore; nothing was changed"}
+		return 0, statusError{errors.New("the snapshot does not fit into the servers' memory limit beside the present data; raise the limit, or use gopherwood cluster restore; nothing was changed"), http.StatusRequestEntityTooLarge}
 	}
 	if err := trySnapshot(io.NewSectionReader(f, 0, size)); err != nil {
 		return 0, err
@@ -143,7 +132,7 @@ func stageAndRestore(ctx context.Context, rep server.Replicator, r io.Reader, si
 	if err := st.wait(ctx); errors.Is(err, errStaging) {
 		return 0, fmt.Errorf("%w; nothing was changed", err)
 	} else if err != nil {
-		return 0, &restoreError{http.StatusServiceUnavailable, err.Error() + "; it is unknown whether the state was replaced: check before retrying"}
+		return 0, statusError{fmt.Errorf("%w; it is unknown whether the state was replaced: check before retrying", err), http.StatusServiceUnavailable}
 	}
 	return st.zxid, nil
 }
@@ -206,8 +195,8 @@ func (st *stager) propose(ctx context.Context, cmd *tree.Command) error {
 }
 
 var (
-	errRestoreStalled = &restoreError{http.StatusServiceUnavailable, "the ensemble accepts no writes: no quorum, or no leader"}
-	errRestoreLeft    = &restoreError{http.StatusServiceUnavailable, "the client disconnected"}
+	errRestoreStalled = statusError{errors.New("the ensemble accepts no writes: no quorum, or no leader"), http.StatusServiceUnavailable}
+	errRestoreLeft    = statusError{errors.New("the client disconnected"), http.StatusServiceUnavailable}
 )
 
 // wait takes one outcome.

@@ -130,7 +130,8 @@ func withInterimACLs(ids []zk.ID, batch []change.Revival) (adjusted []change.Rev
 
 // propose waits for the outcome of a KindRevive.
 func (h *History) propose(ctx context.Context, data []byte) (Result, error) {
-	w := &reviveWaiter{runner: h.cfg.Runner, done: make(chan reviveOutcome, 1)}
+	done := make(chan reviveOutcome, 1)
+	w := replica.WaiterFunc(func(result any, err error) { task.Post(h.cfg.Runner, done, outcomeOfRevive(result, err)) })
 	proposed := false
 	for until := h.cfg.Runner.Nanos() + int64(reviveTimeout); h.cfg.Runner.Nanos() < until && ctx.Err() == nil; {
 		if !proposed {
@@ -139,7 +140,7 @@ func (h *History) propose(ctx context.Context, data []byte) (Result, error) {
 				return Result{}, err
 			}
 		}
-		if outcome, ok := task.Receive(h.cfg.Runner, w.done, reviveRetry); ok {
+		if outcome, ok := task.Receive(h.cfg.Runner, done, reviveRetry); ok {
 			return outcome.result, outcome.err
 		}
 		if h.cfg.Runner.Closed() {
@@ -149,18 +150,13 @@ func (h *History) propose(ctx context.Context, data []byte) (Result, error) {
 	return Result{}, errors.New("timed out waiting for a quorum; the writes may still be applied")
 }
 
-type reviveWaiter struct {
-	runner *task.Runner
-	done   chan reviveOutcome
-}
-
 type reviveOutcome struct {
 	result Result
 	err    error
 }
 
-// Done implements replica.Waiter.
-func (w *reviveWaiter) Done(result any, err error) {
+// outcomeOfRevive copies what the caller needs from the result that a replica.Waiter is given.
+func outcomeOfRevive(result any, err error) reviveOutcome {
 	o := reviveOutcome{err: err}
 	if res, ok := result.(*tree.Result); err == nil && ok && res.Code == zk.OK {
 		o.result.Zxid = change.Hex(res.Zxid)
@@ -170,5 +166,5 @@ func (w *reviveWaiter) Done(result any, err error) {
 	} else if err == nil {
 		o.err = ErrMigrating
 	}
-	task.Post(w.runner, w.done, o)
+	return o
 }
