@@ -12,11 +12,11 @@ import (
 type conn struct {
 	d        wire.Decoder
 	header   wire.RequestHeader
-	get      wire.ReadRequest
+	get      ReadRequest
 	set      wire.Op
 	create   wire.Op
-	exists   wire.ReadRequest
-	children wire.ReadRequest
+	exists   ReadRequest
+	children ReadRequest
 	multi    wire.MultiRequest
 	out      []byte
 }
@@ -51,11 +51,11 @@ var hot = []struct {
 	op   zk.OpCode
 	r    record
 }{
-	{"getData", zk.OpGetData, &wire.ReadRequest{Path: "/app/members/m0000000042", Watch: true}},
+	{"getData", zk.OpGetData, &ReadRequest{Path: "/app/members/m0000000042", Watch: true}},
 	{"setData", zk.OpSetData, &wire.Op{Type: zk.OpSetData, Path: "/app/members/m0000000042", Data: value, Version: -1}},
 	{"create", zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: "/app/members/m", Data: value, ACL: zk.OpenACL(), Flags: zk.ModeEphemeral}},
-	{"exists", zk.OpExists, &wire.ReadRequest{Path: "/app/members/m0000000042", Watch: true}},
-	{"getChildren2", zk.OpGetChildren2, &wire.ReadRequest{Path: "/app/members"}},
+	{"exists", zk.OpExists, &ReadRequest{Path: "/app/members/m0000000042", Watch: true}},
+	{"getChildren2", zk.OpGetChildren2, &ReadRequest{Path: "/app/members"}},
 	{"multi", zk.OpMulti, &wire.MultiRequest{Ops: []wire.Op{
 		{Type: zk.OpCheck, Path: "/app", Version: 3},
 		{Type: zk.OpSetData, Path: "/app/a", Data: value, Version: -1},

@@ -34,7 +34,7 @@ func FuzzRequestHeader(f *testing.F)    { fuzz[wire.RequestHeader](f) }
 func FuzzCreateRequest(f *testing.F)    { fuzzNamed(f, "CreateRequest") }
 func FuzzCreateTTLRequest(f *testing.F) { fuzzNamed(f, "CreateTTLRequest") }
 func FuzzDeleteRequest(f *testing.F)    { fuzzNamed(f, "DeleteRequest") }
-func FuzzReadRequest(f *testing.F)      { fuzz[wire.ReadRequest](f) }
+func FuzzReadRequest(f *testing.F)      { fuzz[ReadRequest](f) }
 func FuzzSetDataRequest(f *testing.F)   { fuzzNamed(f, "SetDataRequest") }
 func FuzzSetACLRequest(f *testing.F)    { fuzzNamed(f, "SetACLRequest") }
 func FuzzPathRequest(f *testing.F)      { fuzz[wire.PathRequest](f) }

@@ -25,9 +25,3 @@ func (r *ReadRequest) Append(b []byte) []byte {
 	b = AppendString(b, r.Path)
 	return AppendBool(b, r.Watch)
 }
-
-// Decode reads the record.
-func (r *ReadRequest) Decode(d *Decoder) {
-	r.Path = d.String()
-	r.Watch = d.Bool()
-}

@@ -48,6 +48,15 @@ func (r *AddWatchRequest) Decode(d *wire.Decoder) {
 	r.Path, r.Mode = d.String(), zk.AddWatchMode(d.Int32())
 }
 
+type ReadRequest wire.ReadRequest
+
+func (r *ReadRequest) Append(b []byte) []byte { return (*wire.ReadRequest)(r).Append(b) }
+func (r *ReadRequest) Decode(d *wire.Decoder) {
+	o := wire.Op{Type: zk.OpGetData}
+	o.Decode(d)
+	r.Path, r.Watch = o.Path, o.Watch
+}
+
 type WatchesRequest wire.WatchesRequest
 
 func (r *WatchesRequest) Append(b []byte) []byte { return (*wire.WatchesRequest)(r).Append(b) }

@@ -50,7 +50,7 @@ func init() {
 	register[wire.ReplyHeader]()
 	register[wire.ConnectRequest]()
 	register[wire.ConnectResponse]()
-	register[wire.ReadRequest]("GetDataRequest", "ExistsRequest", "GetChildrenRequest", "GetChildren2Request")
+	register[ReadRequest]("GetDataRequest", "ExistsRequest", "GetChildrenRequest", "GetChildren2Request")
 	register[GetDataResponse]()
 	register[GetACLResponse]()
 	register[wire.PathRequest]("SyncRequest", "GetACLRequest", "GetAllChildrenNumberRequest", "GetEphemeralsRequest")
@@ -353,13 +353,11 @@ func ExampleDecoder() {
 	if err != nil || frame == nil {
 		panic("not a whole frame")
 	}
-	var (
-		h wire.RequestHeader
-		r wire.ReadRequest
-	)
+	var h wire.RequestHeader
 	d := wire.NewDecoder(frame)
 	h.Decode(&d)
+	r := wire.Op{Type: h.Type}
 	r.Decode(&d)
-	fmt.Println(size, h, r, d.Err())
-	// Output: 28 {7 getData} {/app/config true} <nil>
+	fmt.Println(size, h, r.Path, r.Watch, d.Err())
+	// Output: 28 {7 getData} /app/config true <nil>
 }
