@@ -1,12 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"log/slog"
 	"sync/atomic"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
 )
@@ -99,40 +97,20 @@ func (k *keeper) virtualNode(t *tree.Tree, b []byte, d dialect, path string) (_ 
 
 // keeperRead executes a filtered list, or a checkNotExists outside a multi.
 func (c *conn) keeperRead(b []byte, op zk.OpCode, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Code) {
-	if op == zk.OpCheckNotExists {
-		path, version := d.String(), d.Int32()
-		if d.Err() != nil {
-			return b, c.malformedLocked(op, d.Err())
-		}
-		return b, tree.CheckNotExists(c.srv.Tree, path, version, auth)
-	}
-	var req wire.FilteredListRequest
+	req := wire.Op{Type: op}
 	if req.Decode(d); d.Err() != nil {
 		return b, c.malformedLocked(op, d.Err())
 	}
-	return c.filteredList(b, req.Path, req.Filter, req.Watch, auth)
-}
-
-func (c *conn) filteredList(b []byte, path string, filter wire.ListFilter, leave bool, auth []zk.ID) ([]byte, zk.Code) {
-	path = cmp.Or(path, zk.Root)
-	b, stat, code := c.children(b, path, filter, auth)
-	if code != zk.OK {
-		return b, code
+	if op == zk.OpCheckNotExists {
+		return b, tree.CheckNotExists(c.srv.Tree, req.Path, req.Version, auth)
 	}
-	if leave {
-		code = c.leave(watch.Child, path)
-	}
-	return wire.AppendStat(b, &stat), code
+	return c.look(b, op, req.Path, req.Filter, req.Watch, auth)
 }
 
 // readMember appends the result of one member of a multiRead.
 func (c *conn) readMember(b []byte, o *wire.Op, auth []zk.ID) ([]byte, zk.Code) {
 	mark, h := len(b), wire.MultiHeader{Type: o.Type}
-	if o.Type == zk.OpFilteredList {
-		b, h.Err = c.filteredList(h.Append(b), o.Path, o.Filter, false, auth)
-	} else {
-		b, h.Err = c.look(h.Append(b), o.Type, o.Path, false, auth)
-	}
+	b, h.Err = c.look(h.Append(b), o.Type, o.Path, o.Filter, false, auth)
 	switch {
 	case h.Err == zk.OK:
 		return b, zk.OK
