@@ -3,6 +3,7 @@ package journal
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -196,7 +197,10 @@ func (h *holdings) blocksOf(s *segment) []*block {
 func (h *holdings) noteEviction(subtrees []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.stats.Evicted = subtrees
+	h.stats.Evicted = nil
+	for _, top := range subtrees {
+		h.stats.Evicted = append(h.stats.Evicted, strings.Replace(top, anyNumber, "*", 1))
+	}
 }
 
 // dropSegment drops the blocks of a segment.

@@ -13,14 +13,37 @@ import (
 // A full journal evicts the oldest records of the subtrees that take the most room, and keeps those of all others. A
 // block names the subtrees that were evicted from it. For a reader of one of those, history begins after that block.
 
+// anyNumber ends a path that stands for a family of siblings, such as job, job7 and job8-x: their names are the same up
+// to the first digit. No znode has it in its name.
+const anyNumber = "\x01"
+
+// familyOf returns the family of a znode other than the root.
+func familyOf(path string) string {
+	name := strings.LastIndexByte(path, '/') + 1
+	if digit := strings.IndexAny(path[name:], "0123456789"+anyNumber); digit >= 0 {
+		path = path[:name+digit]
+	}
+	return path + anyNumber
+}
+
+// covers is change.Within for a top that may be a family.
+func covers(top, path string) bool {
+	stem, isFamily := strings.CutSuffix(top, anyNumber)
+	if !isFamily {
+		return change.Within(path, top)
+	}
+	rest, found := strings.CutPrefix(path, stem)
+	return found && path != "/" && (rest == "" || strings.ContainsAny(rest[:1], "/0123456789"+anyNumber))
+}
+
 // ownerOf returns the subtree that a record is charged to, and evicted with. Only a new value belongs to the znode
-// itself: its other changes belong to its parent, since the readers of the parent need them.
+// itself: its other changes belong to its family, since the readers of the parent's children need them.
 func ownerOf(r changelog.Record) (owner string) {
 	_ = r.Paths(func(op change.Op, path string) bool { // a malformed record is left for its reader to report
-		if op != change.OpSetData {
-			path = cmp.Or(parentOf(path), "/")
+		if op != change.OpSetData && path != "/" {
+			path = familyOf(path)
 		}
-		for owner = cmp.Or(owner, path); !change.Within(path, owner); {
+		for owner = cmp.Or(owner, path); !covers(owner, path); {
 			owner = parentOf(owner)
 		}
 		return owner != "/"
@@ -31,14 +54,18 @@ func ownerOf(r changelog.Record) (owner string) {
 // lacks reports whether changes that a filter selects may have been evicted from b.
 func (b *block) lacks(f change.Filter) bool {
 	return f.Path != "" && slices.ContainsFunc(b.evicted, func(top string) bool {
-		return change.Within(f.Path, top) || f.Scope == change.ScopeSubtree && change.Within(top, f.Path)
+		return covers(top, f.Path) || f.Scope == change.ScopeSubtree && change.Within(top, f.Path) ||
+			f.Scope == change.ScopeChildren && strings.HasSuffix(top, anyNumber) && parentOf(top) == f.Path
 	})
 }
 
 // mayHave reports whether evicting a subtree could remove records from b.
 func (b *block) mayHave(top string) bool {
-	return b.rawBytes > 0 && !b.lacks(change.Filter{Path: top}) &&
-		b.filter.mayMatch(change.Filter{Path: top, Scope: change.ScopeSubtree})
+	f := change.Filter{Path: top, Scope: change.ScopeSubtree}
+	if strings.HasSuffix(top, anyNumber) {
+		f.Path = parentOf(top)
+	}
+	return b.rawBytes > 0 && !b.lacks(change.Filter{Path: top}) && b.filter.mayMatch(f)
 }
 
 // narrow leaves out the blocks up to the last one that lacks what a filter selects, if that ends after a zxid.
@@ -87,7 +114,7 @@ func (w *writer) sample(stored []*block) (charges []charge) {
 }
 
 // heaviest returns the subtrees to evict among the charges of one. It descends into the children that have at least half
-// as much as the largest, unless they are only a small part of the whole.
+// as much as the largest, unless they are only a small part of the whole. Small children count as their family.
 func heaviest(top string, charges []charge) (subtrees []string) {
 	below, bytes := map[string][]charge{}, map[string]float64{}
 	var total, largest, chosen float64
@@ -99,6 +126,12 @@ func heaviest(top string, charges []charge) (subtrees []string) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(below)) {
+		if family := familyOf(name); bytes[name] < minEvictedSamples && name != family {
+			bytes[family] += bytes[name]
+			largest = max(largest, bytes[family])
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(bytes)) {
 		if bytes[name] >= max(largest/2, minEvictedSamples) && len(top)+len(name) < maxEvictedPath {
 			chosen += bytes[name]
 			subtrees = append(subtrees, heaviest(strings.TrimSuffix(top, "/")+"/"+name, below[name])...)

@@ -158,6 +158,18 @@ func TestQuietSubtreeKeepsItsPast(t *testing.T) {
 					m.change(change.OpCreate, "/teams/loud/b/y", 1000))
 			}
 		}},
+		"in siblings": {"/teams/quiet", "/teams/job7", 100, func(m *teams) {
+			for i := range 4 {
+				m.commit(m.change(change.OpCreate, fmt.Sprint("/teams/job", m.zxid), 2000))
+				m.commit(m.change(change.OpDelete, fmt.Sprint("/teams/job", i), 0))
+				m.set(fmt.Sprint("/teams/job", m.zxid), 1000)
+			}
+		}},
+		"over many top-level znodes": {"/quiet", "/t7", 100, func(m *teams) {
+			for range 20 {
+				m.set(fmt.Sprint("/t", m.rng.IntN(500), "/state"), 500)
+			}
+		}},
 		"two floods": {"/quiet", "/loud", 100, func(m *teams) {
 			for range 4 {
 				m.set("/loud/blob", 2000)
@@ -191,7 +203,9 @@ func TestQuietSubtreeKeepsItsPast(t *testing.T) {
 	}
 }
 
-var teamPaths = []string{"/", "/a", "/a/b", "/a/b/c", "/a/b/d", "/a/c", "/ab", "/d", "/d/e", "/d/e/f"}
+var teamPaths = []string{
+	"/", "/a", "/a/b", "/a/b/c", "/a/b/d", "/a/c", "/ab", "/d", "/d/e", "/d/e/f", "/a1", "/a/b2", "/a/b2/c", "/7", "/d/8",
+}
 
 func (m *teams) anyPath() string { return teamPaths[m.rng.IntN(len(teamPaths))] }
 
