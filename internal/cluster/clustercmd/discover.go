@@ -43,7 +43,7 @@ func (c *Client) askMembers(ctx context.Context) (all []*Answer, missing []admin
 		if err != nil {
 			reason = cliutil.Explain(err)
 		} else {
-			a, reason = askFound(ctx, found, member.Number(server), from.Client)
+			a, reason = c.askFound(ctx, found, member.Number(server), from.Client)
 		}
 		if a != nil {
 			all = append(all, a)
@@ -55,7 +55,9 @@ func (c *Client) askMembers(ctx context.Context) (all []*Answer, missing []admin
 }
 
 // askFound asks a member like the one that was given, or says why that is not possible.
-func askFound(ctx context.Context, found *adminlookup.Ensemble, server uint64, like *admin.Client) (a *Answer, reason string) {
+func (c *Client) askFound(
+	ctx context.Context, found *adminlookup.Ensemble, server uint64, like *admin.Client,
+) (a *Answer, reason string) {
 	if i := slices.IndexFunc(found.Missing, func(m adminlookup.Missing) bool { return m.Server == server }); i >= 0 {
 		return nil, found.Missing[i].Reason
 	}
@@ -64,18 +66,15 @@ func askFound(ctx context.Context, found *adminlookup.Ensemble, server uint64, l
 		return nil, "it has left the ensemble"
 	}
 	client := *like
-	if client.Addr = found.Ports[i].URL; needsTLS(like) && !strings.HasPrefix(client.Addr, "https://") {
-		client.Authorization = "" // it is meant for TLS
+	client.Addr = found.Ports[i].URL
+	config, _ := c.tls.Config() // Clients has checked it
+	needsTLS := config != nil || strings.HasPrefix(like.Addr, "https://") || strings.HasPrefix(like.Authorization, "sasl ")
+	if needsTLS && !strings.HasPrefix(client.Addr, "https://") { // only --admin can name a plain port for such credentials
+		client.Authorization = ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
 	defer cancel()
 	return askStatus(ctx, &client), ""
-}
-
-// needsTLS reports whether a client's credentials may go to a member that --admin does not list only over TLS.
-func needsTLS(c *admin.Client) bool {
-	config := c.HTTP.Transport.(*http.Transport).TLSClientConfig
-	return config != nil || strings.HasPrefix(c.Addr, "https://") || strings.HasPrefix(c.Authorization, "sasl ")
 }
 
 // discoverTimeout is how long a member that --admin leaves out may take to answer.
