@@ -101,7 +101,10 @@ func newSessionsCmd() *cobra.Command {
 			}
 			reached, unreached := members(ctx, c)
 			all, failed := listSessions(ctx, reached, query)
-			all = slices.DeleteFunc(all, func(s adminserver.Session) bool { return old && !s.OldPassword && s.Users != nil })
+			if old && slices.ContainsFunc(all, func(s adminserver.Session) bool { return s.Users == nil }) {
+				return &cliutil.CodeError{Code: cliutil.ExitNoAuth, Err: errors.New("--old-password needs an operator's --auth")}
+			}
+			all = slices.DeleteFunc(all, func(s adminserver.Session) bool { return old && !s.OldPassword })
 			if len(reached) > 0 {
 				err = cliutil.EmitText(cmd.OutOrStdout(), c.JSON(), all, func(w io.Writer) { writeSessions(w, all) })
 			}
