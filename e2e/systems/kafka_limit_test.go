@@ -17,7 +17,6 @@ import (
 
 // limitKafka returns a stage whose /kafka has a limit on requests per second.
 func limitKafka(t *testing.T, rate int) *stage {
-	need(t)
 	b := stageOn(t, ensemble.Start(t, ensemble.Options{Servers: 3, TickMs: 2000}))
 	program, err := ensemble.Binary(ensemble.Gopherwood)
 	if err == nil {
@@ -38,7 +37,8 @@ func (b *stage) highest(metric string) (value int) {
 	for _, s := range b.servers.Servers {
 		reply, err := http.Get(s.AdminURL() + "/metrics")
 		if err != nil {
-			b.Fatal(err)
+			b.Error(err)
+			return 0
 		}
 		text, _ := io.ReadAll(reply.Body)
 		_ = reply.Body.Close()
@@ -50,22 +50,36 @@ func (b *stage) highest(metric string) (value int) {
 	return value
 }
 
-// TestKafkaLimited gives Kafka a tenth of the rate that its busiest server sees from the first broker's first write
-// until a topic takes messages.
-func TestKafkaLimited(t *testing.T) {
-	var rate float64
-	t.Run("measure", func(t *testing.T) {
-		b := limitKafka(t, 1_000_000)
-		startKafka(b, b.servers.Connect())
-		_, first, err := b.client.Exists("/kafka/consumers")
-		if err != nil {
-			t.Fatal(err)
+// startupRate starts Kafka, and returns the most requests that it sends to one server in a second.
+func startupRate(t *testing.T) int {
+	b := limitKafka(t, 1_000_000)
+	started, peak := make(chan struct{}), make(chan int, 1)
+	go func() {
+		most, last := 0, 0
+		for tick := time.Tick(time.Second); ; {
+			select {
+			case <-tick:
+				now := b.highest("quota_spent_total")
+				most, last = max(most, now-last), now
+			case <-started:
+				peak <- most
+				return
+			}
 		}
-		requests, seconds := b.highest("quota_spent_total"), time.Since(time.UnixMilli(first.Ctime)).Seconds()
-		rate = float64(requests) / seconds
-		t.Logf("%d requests in %.1f s", requests, seconds)
-	})
-	b := limitKafka(t, max(1, int(rate/10)))
+	}()
+	func() {
+		defer close(started)
+		startKafka(b, b.servers.Connect())
+	}()
+	return <-peak
+}
+
+func TestKafkaLimited(t *testing.T) {
+	var rate int
+	need(t)
+	t.Run("measure", func(t *testing.T) { rate = startupRate(t) })
+	t.Logf("Kafka starts with up to %d requests a second", rate)
+	b := limitKafka(t, rate/10)
 	k := startKafka(b, b.servers.Connect())
 	t.Logf("%d requests were delayed, at %d a second", b.highest("quota_throttled_total"), b.highest("quota_limit"))
 	if b.highest("quota_throttled_total") == 0 {

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -45,8 +47,14 @@ zookeeper.ssl.truststore.location=%s`, b.keys.own, b.keys.ca)
 		k.brokers[id] = b.run("broker"+id, b.java("kafka", "kafka.Kafka", config))
 	}
 	b.until("three brokers and a controller", func() bool { return len(b.children("/kafka/brokers/ids")) == 3 && k.controller() != "" })
+	b.until("the brokers' ports", func() bool { return !slices.ContainsFunc(addrs, isClosed) })
 	k.load = b.load(b.java("kafka", "Load", strings.Join(addrs, ",")))
 	return k
+}
+
+func isClosed(addr string) bool {
+	conn, err := net.DialTimeout("tcp", addr, time.Second)
+	return err != nil || conn.Close() != nil
 }
 
 func (k *kafka) controller() (id string) {

@@ -23,6 +23,9 @@ class Load {
   public static void main(String[] args) throws Exception {
     Map<String, Object> conf = Map.of("bootstrap.servers", args[0], "acks", "all", "linger.ms", "5");
     try (Admin admin = Admin.create(conf)) {
+      while (admin.describeCluster().nodes().get().size() < 3) {
+        Thread.sleep(100);
+      }
       admin.createTopics(List.of(new NewTopic("load", PARTITIONS, (short) 3))).all().get();
     }
     AtomicLong acked = new AtomicLong();

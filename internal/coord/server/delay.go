@@ -23,7 +23,7 @@ type delay struct {
 	served   bool  // it has waited, and must not be charged again
 
 	attendNs int64 // when the reader next looks for pings; 0: no request has waited yet
-	pingedNs int64 // when it last answered a ping that it could not read
+	pingedNs int64 // guarded by c.mu: when it last sent a ping's reply
 }
 
 // begin charges a request to the quotas of its paths, and reports whether it has to wait. Each operation of a multi
@@ -106,19 +106,18 @@ func (w *delay) await() error {
 	return nil
 }
 
-// attend answers the client's pings, and reports whether it is still there. If they are behind more
-// requests than the inbox takes, it answers one unread: clients accept a ping's reply at any time.
+// attend answers the client's pings, and reports whether it is still there. It also sends a ping's reply unasked, which
+// clients accept at any time: pings may be behind more requests than the inbox takes, and the C client sends none while
+// it waits for a reply.
 func (w *delay) attend(nowNs int64) bool {
 	c := w.c
 	w.attendNs = nowNs + int64(pingPollEvery)
-	if !c.answerPings() {
-		c.mu.Lock()
-		if time.Duration(nowNs-max(w.pingedNs, c.stats.lastNs)) > ms(c.timeoutMs)/unreadPingDivisor && !c.closing {
-			w.pingedNs = nowNs
-			c.answerPingLocked(int64(zk.XidPing))
-		}
-		c.mu.Unlock()
-		c.flushNow()
+	c.answerPings()
+	c.mu.Lock()
+	if time.Duration(nowNs-max(w.pingedNs, c.stats.lastNs)) > ms(c.timeoutMs)/unreadPingDivisor && !c.closing {
+		c.answerPingLocked(int64(zk.XidPing))
 	}
+	c.mu.Unlock()
+	c.flushNow()
 	return !c.hasGivenUp()
 }

@@ -22,6 +22,7 @@ func (c *conn) answerPingLocked(xid int64) {
 	b, mark := c.xids.beginReply(out.b, xid, c.srv.lastZxid(), zk.OK)
 	out.b = endFrame(b, mark)
 	c.stats.sent++
+	c.delay.pingedNs = c.srv.Nanos()
 	c.srv.stats.Sent.Add(1)
 }
 
@@ -38,11 +39,10 @@ func (r *run) pollPing() {
 }
 
 // answerPings reads what fits the inbox, and answers the pings in it. Other requests stay there, but their bytes move.
-// It reports whether it could read all that the client has sent.
-func (c *conn) answerPings() (complete bool) {
+func (c *conn) answerPings() {
 	in := &c.in
 	if c.srv.Runtime != nil { // a simulated read cannot time out
-		return false
+		return
 	}
 	if (c.raw == nil || c.hasUnread()) && c.setReadDeadline(time.Now().Add(pingPollWait)) {
 		for in.mayReadAhead(c.srv) && c.fill(2*len(in.buf)) == nil { // the next read finds a broken connection, too
@@ -72,7 +72,6 @@ func (c *conn) answerPings() (complete bool) {
 		rest = rest[size:]
 	}
 	in.end = len(append(kept, rest...))
-	return in.mayReadAhead(c.srv)
 }
 
 // setReadDeadline does nothing on a connection that is ending, whose deadline is there to wake the reader.

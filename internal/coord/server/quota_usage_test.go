@@ -339,6 +339,20 @@ func TestDelayedClientStaysConnected(t *testing.T) {
 	})
 }
 
+// The C client sends no ping while it waits for a reply, and gives up on a silent server.
+func TestSilentClientHearsFromItsServer(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := newEnsemble(t, 1, nil)
+		team := pipedClient(e)
+		limitTeam(e, team, "bytesPerSecond=100")
+		team.must(zk.OpSetData, setReq("/team", strings.Repeat("x", 10_000)))
+		team.sendAll(backlog(2, 10)...)
+		if silence := awaitBacklog(team, 2); silence > ms(team.timeout)/3 {
+			t.Errorf("the server was silent for %v", silence)
+		}
+	})
+}
+
 // The pings behind a backlog that does not fit the inbox cannot be read, and are answered all the same.
 func TestPingsBehindALongBacklog(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
