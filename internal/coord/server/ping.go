@@ -39,10 +39,11 @@ func (r *run) pollPing() {
 }
 
 // answerPings reads what fits the inbox, and answers the pings in it. Other requests stay there, but their bytes move.
-func (c *conn) answerPings() {
+// It reports whether it could read all that the client has sent.
+func (c *conn) answerPings() (complete bool) {
 	in := &c.in
 	if c.srv.Runtime != nil { // a simulated read cannot time out
-		return
+		return false
 	}
 	if (c.raw == nil || c.hasUnread()) && c.setReadDeadline(time.Now().Add(pingPollWait)) {
 		for in.mayReadAhead(c.srv) && c.fill(2*len(in.buf)) == nil { // the next read finds a broken connection, too
@@ -72,6 +73,7 @@ func (c *conn) answerPings() {
 		rest = rest[size:]
 	}
 	in.end = len(append(kept, rest...))
+	return in.mayReadAhead(c.srv)
 }
 
 // setReadDeadline does nothing on a connection that is ending, whose deadline is there to wake the reader.

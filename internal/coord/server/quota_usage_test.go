@@ -112,7 +112,7 @@ func TestEphemeralLimit(t *testing.T) {
 
 	// A delete that is still under way makes room for the session's next create.
 	e.hold()
-	c.send(zk.OpDelete, &wire.DeleteRequest{Path: "/team/b", Version: -1})
+	c.send(zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: "/team/b", Version: -1})
 	c.send(zk.OpCreate, createReq("/team/c", "", zk.ModeEphemeral))
 	e.await(1)
 	e.release()
@@ -130,10 +130,10 @@ func TestEphemeralLimit(t *testing.T) {
 
 	// Above a lowered limit, deletes still work.
 	c.must(zk.OpSetData, setReq(teamLimits, "ephemerals=0"))
-	c.must(zk.OpDelete, &wire.DeleteRequest{Path: "/team/d", Version: -1})
+	c.must(zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: "/team/d", Version: -1})
 	wantUsed(e, 2, "ephemerals", 2)
 	refused(c)
-	c.must(zk.OpDelete, &wire.DeleteRequest{Path: teamLimits, Version: -1})
+	c.must(zk.OpDelete, &wire.Op{Type: zk.OpDelete, Path: teamLimits, Version: -1})
 	c.create("/team/more", "", zk.ModeEphemeral)
 }
 
