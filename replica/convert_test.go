@@ -5,7 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"go/ast"
+	"go/doc"
+	"go/parser"
+	"go/token"
 	"maps"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"testing"
@@ -60,7 +65,7 @@ func TestLogKeepsEveryField(t *testing.T) {
 	log.Commit = log.Entries[0].Index
 	publicLog, _ := logOf(log, nil)
 	entry := log.Entries[0]
-	if got, want := publicLog.Entries[0].Commands[0].ID, log.IDOf(entry.Index, entry.Commands[0]); got != CommandID(want) {
+	if got, want := publicLog.Entries[0].Commands[0].ID, log.IDOf(entry.Index, entry.Commands[0]); got != want {
 		t.Errorf("the first command has ID %v, want %v", got, want)
 	}
 	for _, e := range publicLog.Entries {
@@ -144,11 +149,58 @@ func TestConstantsAreTheRuntimes(t *testing.T) {
 	}
 }
 
+// go doc shows neither the fields nor the methods of an alias, so its comment has to.
+func TestAliasesAreDocumented(t *testing.T) {
+	aliases := map[string]any{
+		"BackupInfo": &BackupInfo{}, "Certificate": &Certificate{}, "CommandID": &CommandID{},
+		"MachineError": &MachineError{}, "NotSyncedError": &NotSyncedError{}, "Survivor": &Survivor{}, "Term": &Term{},
+	}
+	comments := typeComments(t)
+	for name, value := range aliases {
+		var members []string
+		for field := range reflect.TypeOf(value).Elem().Fields() {
+			members = append(members, field.Name)
+		}
+		for method := range reflect.TypeOf(value).Methods() {
+			members = append(members, method.Name)
+		}
+		for _, member := range members {
+			named := regexp.MustCompile(`\b` + member + `\b`).MatchString(comments[name])
+			if !named && token.IsExported(member) && member != "Error" {
+				t.Errorf("the comment of %s does not name %s", name, member)
+			}
+		}
+	}
+}
+
+// typeComments returns the comments of this package's types, by name.
+func typeComments(t *testing.T) map[string]string {
+	names, _ := filepath.Glob("*.go") // the pattern is valid
+	positions := token.NewFileSet()
+	var files []*ast.File
+	for _, name := range names {
+		file, err := parser.ParseFile(positions, name, nil, parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, file)
+	}
+	docs, err := doc.NewFromFiles(positions, files, "replica")
+	if err != nil {
+		t.Fatal(err)
+	}
+	comments := map[string]string{}
+	for _, described := range docs.Types {
+		comments[described.Name] = described.Doc
+	}
+	return comments
+}
+
 func TestErrorsHavePublicTypes(t *testing.T) {
 	cause := errors.New("the cause")
 	checkExported(t, &fsm.Error{Method: "View", Err: cause}, &MachineError{Method: "View", Err: cause})
 	checkExported(t, &engine.NotLeaderError{Leader: engine.Member{ServerID: 2}}, &NotLeaderError{Member{ServerID: 2}})
-	checkExported(t, &engine.NotSyncedError{Servers: []uint16{3}}, &NotSyncedError{[]uint16{3}})
+	checkExported(t, &engine.NotSyncedError{Servers: []uint16{3}}, &NotSyncedError{Servers: []uint16{3}})
 	if err := exported(ErrClosed); err != ErrClosed {
 		t.Errorf("ErrClosed becomes %#v", err)
 	}

@@ -65,55 +65,33 @@ func (e *NotLeaderError) Error() string {
 // Is makes it an ErrNotLeader.
 func (e *NotLeaderError) Is(target error) bool { return target == ErrNotLeader }
 
-// NotSyncedError says which servers of a new ensemble are not there, or not up to date.
-type NotSyncedError struct{ Servers []uint16 }
+// NotSyncedError says which servers of a new ensemble are not there, or not up to date. Its field Servers, a []uint16,
+// has their IDs. The error is a pointer to it.
+type NotSyncedError = node.NotSyncedError
 
-// Error names them.
-func (e *NotSyncedError) Error() string { return (*engine.NotSyncedError)(e).Error() }
+// MachineError says that a state machine has panicked, or could not write, store or restore its state:
+//
+//	Machine string    // its Go type
+//	Method  string    // of StateMachine, View, or an interface beside them
+//	Index   uint64    // of the entry that was being applied; 0 unless Apply panicked
+//	Term    uint64
+//	Err     error     // what the method returned; nil if it panicked
+//	Panic   any       // what it panicked with; a string after runtime.Goexit
+//	Stack   []byte    // where
+//	Command CommandID // the one that Apply panicked on, for ReadLog and RestoreConfig.Skip
+//
+// The error is a pointer to it. Its text names the state machine, the method and the place, and Unwrap returns Err.
+type MachineError = fsm.Error
 
-// MachineError says that a state machine has panicked, or could not write, store or restore its state.
-type MachineError struct {
-	Machine string // its Go type
-	Method  string // of StateMachine, View, or an interface beside them
-	Index   uint64 // of the entry that was being applied; 0 unless Apply panicked
-	Term    uint64
-	Err     error  // what the method returned; nil if it panicked
-	Panic   any    // what it panicked with; a string after runtime.Goexit
-	Stack   []byte // where
-
-	// Command is the one that Apply panicked on, for ReadLog and RestoreConfig.Skip.
-	Command CommandID
-}
-
-// Error names the state machine, the method and the place.
-func (e *MachineError) Error() string {
-	return (&fsm.Error{
-		Machine: e.Machine, Method: e.Method, Index: e.Index, Term: e.Term, Err: e.Err, Panic: e.Panic,
-		Stack: e.Stack, Command: fsm.CommandID(e.Command),
-	}).Error()
-}
-
-// Unwrap is the error of the method.
-func (e *MachineError) Unwrap() error { return e.Err }
-
-// exported gives the runtime's typed errors this package's types, also where they are wrapped.
+// exported gives the runtime's NotLeaderError this package's type, also where it is wrapped. Only a change of the
+// members or of the leader returns one.
 func exported(err error) error {
-	if err == nil {
-		return nil
-	}
-	var internal, public error
-	if e, ok := errors.AsType[*fsm.Error](err); ok {
-		internal = e
-		public = &MachineError{e.Machine, e.Method, e.Index, e.Term, e.Err, e.Panic, e.Stack, CommandID(e.Command)}
-	} else if e, ok := errors.AsType[*engine.NotLeaderError](err); ok {
-		internal, public = e, &NotLeaderError{memberOf(e.Leader)}
-	} else if e, ok := errors.AsType[*engine.NotSyncedError](err); ok {
-		internal, public = e, (*NotSyncedError)(e)
-	}
-	switch internal {
-	case nil:
+	internal, ok := errors.AsType[*engine.NotLeaderError](err)
+	if !ok {
 		return err
-	case err:
+	}
+	public := &NotLeaderError{memberOf(internal.Leader)}
+	if err == error(internal) {
 		return public
 	}
 	return fmt.Errorf("%.0w%w", public, err) // the text is that of err, and errors.As also finds public

@@ -39,24 +39,15 @@ type LogCommand struct {
 	ID     CommandID `json:",omitzero"`
 }
 
-// CommandID names a command in the log. It is the same on all members, and says nothing of the command's contents.
-type CommandID struct {
-	Index  uint64 // of its entry
-	Server uint16 // that has proposed it
-	Number uint64 // among the commands of that server since its start
-	Tag    uint16 // of the ensemble. A recovery can renumber commands, so it refuses the IDs from before another one
-}
-
-// String returns the form INDEX:SERVER:NUMBER:TAG.
-func (id CommandID) String() string { return fsm.CommandID(id).String() }
-
-// MarshalText implements encoding.TextMarshaler.
-func (id CommandID) MarshalText() ([]byte, error) { return fsm.CommandID(id).MarshalText() }
-
-// UnmarshalText reads what String returns.
-func (id *CommandID) UnmarshalText(text []byte) error {
-	return (*fsm.CommandID)(id).UnmarshalText(text)
-}
+// CommandID names a command in the log. It is the same on all members, and says nothing of the command's contents:
+//
+//	Index  uint64 // of its entry
+//	Server uint16 // that has proposed it
+//	Number uint64 // among the commands of that server since its start
+//	Tag    uint16 // of the ensemble. A recovery can renumber commands, so it refuses the IDs from before another one
+//
+// Its methods String, MarshalText and UnmarshalText use the form INDEX:SERVER:NUMBER:TAG.
+type CommandID = fsm.CommandID
 
 // Log reads up to MaxLogEntries entries of this member's log from index on, or from the first one that there is. It
 // is for diagnosis, and includes uncommitted and repeated commands. Package service has a feed of committed changes.
@@ -74,7 +65,7 @@ func logOf(l offline.Log, err error) (Log, error) {
 	for _, e := range l.Entries {
 		var commands []LogCommand
 		for _, c := range e.Commands {
-			commands = append(commands, LogCommand{uint64(c.Origin), c.Number, c.Data, CommandID(l.IDOf(e.Index, c))})
+			commands = append(commands, LogCommand{uint64(c.Origin), c.Number, c.Data, l.IDOf(e.Index, c)})
 		}
 		entry := LogEntry{e.Index, e.Term, string(e.Kind), e.TimeMs, e.Bytes, e.Members, commands, e.Index > l.Commit}
 		log.Entries = append(log.Entries, entry)
@@ -88,7 +79,7 @@ func logOf(l offline.Log, err error) (Log, error) {
 //
 // Files are deleted, not overwritten. A Durable state machine's database is not touched, and neither are logs that were set aside
 // in the data directory: those are ErrCopiesLeft.
-func (r *Replica) PurgeLog(ctx context.Context) error { return exported(r.runtime().PurgeLog(ctx)) }
+func (r *Replica) PurgeLog(ctx context.Context) error { return r.runtime().PurgeLog(ctx) }
 
 // MoveLog moves the Raft log of the stopped server with the data directory c.Dir to c.LogDir, or back into c.Dir if
 // c.LogDir is empty. Other fields are ignored. After an error or a crash the log is whole in one of the two places, and

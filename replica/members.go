@@ -70,8 +70,7 @@ func (r *Replica) NotePeers(peers map[uint16]string, observers []uint16) {
 // returns a *NotSyncedError that names them, as they may come back with any release. Observers may not hear each other;
 // the leader hears all.
 func (r *Replica) SupportedVersion(ctx context.Context) (uint64, error) {
-	version, err := r.runtime().SupportedVersion(ctx)
-	return version, exported(err)
+	return r.runtime().SupportedVersion(ctx)
 }
 
 // Term is a term in which this member leads. It has one field and one method:

@@ -6,8 +6,8 @@ import (
 	"gopherwood/internal/engine/meter"
 )
 
-// Phase is how far a start has come.
-type Phase int32
+// Phase is how far a start has come. It is an int32, whose method String names the phase.
+type Phase = meter.Phase
 
 // The phases of a start, in their order. A member that needs a snapshot from the leader later goes through Loading and Replaying
 // again.
@@ -23,9 +23,6 @@ const (
 	// was loaded.
 	Running
 )
-
-// String names the phase.
-func (p Phase) String() string { return meter.Phase(p).String() }
 
 // Progress says how far a start has come: how much of the present phase is done, and when it should be.
 type Progress struct {
@@ -44,10 +41,7 @@ type Progress struct {
 }
 
 // Progress says how far the start of this member has come. It may be called at any time, also while the loop is busy replaying.
-func (r *Replica) Progress() Progress {
-	p := r.runtime().Progress()
-	return Progress{Phase(p.Phase), p.Done, p.Total, p.Elapsed, p.Left, p.Loaded, p.Replayed, p.Commands}
-}
+func (r *Replica) Progress() Progress { return Progress(r.runtime().Progress()) }
 
 // Metrics are a member's measurements since Start.
 type Metrics struct {

@@ -17,7 +17,7 @@ func (r *Replica) runtime() *engine.Replica { return (*engine.Replica)(r) }
 // formed; commands wait meanwhile. Unless it is Durable, sm must be empty: what the directory holds is restored into it.
 func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	r, err := engine.Start(cfg.internal(), adapt(sm, len(cfg.Peers) > 1 || cfg.Joinable))
-	return (*Replica)(r), exported(err)
+	return (*Replica)(r), err
 }
 
 // Do proposes a command and waits for its result, and for the end of its batch (Batcher). Its errors:
@@ -32,8 +32,7 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 //
 // A change of leader is no reason to try again: the replica does that itself.
 func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
-	result, err := r.runtime().Do(ctx, data)
-	return result, exported(err)
+	return r.runtime().Do(ctx, data)
 }
 
 // Propose appends a command to this server's origin stream. It is applied exactly once, in the order of the Propose
@@ -96,7 +95,7 @@ func (r *Replica) Machine() string { return r.runtime().Machine() }
 func (r *Replica) Done() <-chan struct{} { return r.runtime().Done() }
 
 // Err is why the replica stopped: nil while it runs, ErrClosed after Close.
-func (r *Replica) Err() error { return exported(r.runtime().Err()) }
+func (r *Replica) Err() error { return r.runtime().Err() }
 
 // Close stops the replica at once and returns when all is quiet. Commands under way end with ErrClosed. It waits
 // for a call of the state machine that has begun, whose reader or writer fails, and begins no further Apply. Afterwards all
@@ -110,4 +109,4 @@ func (r *Replica) Close() error { return r.runtime().Close() }
 // When ctx ends, the remaining commands get ErrClosed. If ctx has no deadline, Shutdown also stops waiting after
 // Config.SyncLimit without a quorum. Like Close, it waits for a call of the state machine that has begun, even after
 // ctx has ended.
-func (r *Replica) Shutdown(ctx context.Context) error { return exported(r.runtime().Shutdown(ctx)) }
+func (r *Replica) Shutdown(ctx context.Context) error { return r.runtime().Shutdown(ctx) }

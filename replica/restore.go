@@ -3,10 +3,8 @@ package replica
 import (
 	"io"
 	"log/slog"
-	"time"
 
 	"gopherwood/internal/engine/datadir"
-	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/engine/offline"
 )
 
@@ -44,17 +42,10 @@ type RestoreConfig struct {
 }
 
 func (c *RestoreConfig) internal() offline.RestoreConfig {
-	to := offline.RestoreConfig{
+	return offline.RestoreConfig{
 		Dir: c.Dir, ServerID: c.ServerID, Keep: c.Keep, Logger: c.Logger, LogDirs: c.LogDirs, Name: c.Name,
-		TermFloor: c.TermFloor, DryRun: c.DryRun, AllowDataLoss: c.AllowDataLoss,
-		Skip: convert(c.Skip, func(id CommandID) fsm.CommandID { return fsm.CommandID(id) }),
+		TermFloor: c.TermFloor, DryRun: c.DryRun, AllowDataLoss: c.AllowDataLoss, Skip: c.Skip, Change: c.Change,
 	}
-	if c.Change != nil {
-		to.Change = func(info offline.BackupInfo, state io.Reader, changed io.Writer) error {
-			return c.Change(BackupInfo(info), state, changed)
-		}
-	}
-	return to
 }
 
 // Restore makes a data directory out of a backup, for a server that is not running. Started with it, the server is the
@@ -73,13 +64,13 @@ func (c *RestoreConfig) internal() offline.RestoreConfig {
 // the former ensemble still has a quorum, or a server holds newer data. Such data in a subdirectory of c.Dir whose name
 // begins with "old" is ErrDataLoss. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
 func Restore(c RestoreConfig, backup io.Reader) (BackupInfo, error) {
-	return backupOf(offline.Restore(c.internal(), backup))
+	return offline.Restore(c.internal(), backup)
 }
 
 // RestoreFile is Restore from a backup file, or from a snapshot file that a server has retained (Config.RetainSnapshots).
 // Leave a snapshot file in its log directory: that says which ensemble is to be fenced.
 func RestoreFile(c RestoreConfig, name string) (BackupInfo, error) {
-	return backupOf(offline.RestoreFile(c.internal(), name))
+	return offline.RestoreFile(c.internal(), name)
 }
 
 // Seed makes a data directory whose state machine begins with a state of your own, for a server that is not running:
@@ -108,38 +99,31 @@ func Seed(c RestoreConfig, state func(io.Writer) error) error {
 // The log of a Durable state machine is always copied, and the recovered server is started with the survivor's database, or
 // a copy of it. If sm is not nil, it has that database, and Recover only checks that the two belong together.
 func Recover(from string, c RestoreConfig, sm StateMachine) error {
-	return exported(offline.Recover(from, c.internal(), adapt(sm, false)))
+	return offline.Recover(from, c.internal(), adapt(sm, false))
 }
 
-// Survivor describes the log of a stopped server.
-type Survivor struct {
-	Dir      string    `json:"dir"`
-	Server   uint16    `json:"server"`
-	Ensemble string    `json:"ensemble"`
-	Machine  string    `json:"machine,omitempty"` // Go type of the state machine; versions up to 0.2.0 don't record it
-	Index    uint64    `json:"index"`             // of the last entry
-	Term     uint64    `json:"term"`              // of the last entry
-	Commit   uint64    `json:"commit"`            // on this disk; later entries may be acknowledged all the same
-	Time     time.Time `json:"time,omitzero"`     // of the last command
-	// Durable says that the state is in a database beside the log. The recovered server needs this survivor's database.
-	Durable bool `json:"durable,omitempty"`
-	// Loss is the evidence that this log lacks acknowledged writes; "" if there is none.
-	Loss string `json:"loss,omitempty"`
-	// Running says that its server was running, so that the log may have grown since. Only a dry run without a target allows that.
-	Running bool `json:"running,omitempty"`
-	// Ancestors is as in BackupInfo.
-	Ancestors string `json:"ancestors,omitempty"`
-	// Name is the Config.Name of its last start.
-	Name string `json:"name,omitempty"`
-}
-
-// Compare orders the survivors of one ensemble as a Raft election does. The greatest has every acknowledged write that
-// any of them has, even if another log is longer.
-func (s Survivor) Compare(o Survivor) int { return datadir.Survivor(s).Compare(datadir.Survivor(o)) }
+// Survivor describes the log of a stopped server. In JSON the names of its fields are in lower case:
+//
+//	Dir       string
+//	Server    uint16
+//	Ensemble  string
+//	Name      string    // the Config.Name of its last start
+//	Machine   string    // Go type of the state machine; versions up to 0.2.0 don't record it
+//	Index     uint64    // of the last entry
+//	Term      uint64    // of the last entry
+//	Commit    uint64    // on this disk; later entries may be acknowledged all the same
+//	Time      time.Time // of the last command
+//	Durable   bool      // the state is in a database beside the log, which the recovered server needs
+//	Loss      string    // the evidence that this log lacks acknowledged writes; "" if there is none
+//	Running   bool      // its server was running, so the log may have grown; only in a dry run without a target
+//	Ancestors string    // as in BackupInfo
+//
+// Its method Compare(other Survivor) int orders the survivors of one ensemble as a Raft election does. The greatest has
+// every acknowledged write that any of them has, even if another log is longer.
+type Survivor = datadir.Survivor
 
 // Survey describes what Recover would find in from, to choose among several survivors. It changes nothing, and c may be
 // empty.
 func Survey(from string, c RestoreConfig) (Survivor, error) {
-	s, err := offline.Survey(from, c.internal())
-	return Survivor(s), err
+	return offline.Survey(from, c.internal())
 }

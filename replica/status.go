@@ -101,7 +101,7 @@ func statusOf(s engine.Status) Status {
 		DeletedFiles: s.DeletedFiles, Durable: s.Durable, Restoring: s.Restoring, Stalled: s.Stalled,
 		TimeAhead: s.TimeAhead, Disputed: s.Disputed, Blocked: s.Blocked, ApplyLag: s.ApplyLag,
 		QuorumConnected: s.QuorumPresent, WriteAge: duration(s.WriteAgeMs), CommitWait: duration(s.CommitWaitMs),
-		Leadership: leadershipOf(s.Leadership), StalledCommand: CommandID(s.StalledCommand),
+		Leadership: leadershipOf(s.Leadership), StalledCommand: s.StalledCommand,
 		Members: convert(s.Members, memberStatusOf),
 	}
 }
@@ -116,18 +116,16 @@ func memberStatusOf(m engine.MemberStatus) MemberStatus {
 
 func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-// Certificate says when a certificate or a CA that a server uses expires.
-type Certificate struct {
-	Use      string    `json:"use"`  // the connections that it is for: "members", or others of the service
-	Kind     string    `json:"kind"` // "certificate" for the server's own, "ca" for its chain and for those that it trusts
-	Subject  string    `json:"subject"`
-	Serial   string    `json:"serial"` // hexadecimal
-	File     string    `json:"file"`
-	NotAfter time.Time `json:"not_after"`
-	Required bool      `json:"required"` // it is the server's own certificate, or has signed that
-}
+// Certificate says when a certificate or a CA that a server uses expires. In JSON the names are in snake case:
+//
+//	Use      string // the connections that it is for: "members", or others of the service
+//	Kind     string // "certificate" for the server's own, "ca" for its chain and for those that it trusts
+//	Subject  string
+//	Serial   string // hexadecimal
+//	File     string
+//	NotAfter time.Time
+//	Required bool // it is the server's own certificate, or has signed that
+type Certificate = certs.Expiry
 
 // Certificates are those of Config.TLS, as they were last read.
-func (r *Replica) Certificates() []Certificate {
-	return convert(r.runtime().Certificates(), func(e certs.Expiry) Certificate { return Certificate(e) })
-}
+func (r *Replica) Certificates() []Certificate { return r.runtime().Certificates() }

@@ -154,7 +154,7 @@ func StatusOf(r *replica.Replica) *Status {
 	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumPresent, seconds(s.WriteAgeMs), seconds(s.CommitWaitMs)
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	out.OtherServices, out.FailedLogins = slices.Sorted(maps.Values(s.OtherServices)), s.FailedLogins
-	out.StalledCommand, out.TimeAheadSeconds = replica.CommandID(s.StalledCommand), s.TimeAhead.Seconds()
+	out.StalledCommand, out.TimeAheadSeconds = s.StalledCommand, s.TimeAhead.Seconds()
 	out.Ancestors, out.Certificates, out.DeletedFiles = s.Ancestors, r.Certificates(), s.DeletedFiles
 	for _, l := range s.LeftBehind {
 		out.LeftBehind = append(out.LeftBehind, LeftBehind{member.Number(l.ServerID), l.Dir, l.Amount, l.Unexpected})

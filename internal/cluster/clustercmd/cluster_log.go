@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/engine/fsm"
 	"gopherwood/internal/platform/cliutil"
 	numbers "gopherwood/internal/platform/member"
 	"gopherwood/replica"
@@ -30,7 +29,7 @@ func (c *Client) logDump() *cobra.Command {
 	var from uint64
 	var count int
 	var dir string
-	var ids []fsm.CommandID
+	var ids []replica.CommandID
 	cmd := c.Command("dump", "Print entries of a member's Raft log", logDumpHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			flags := cmd.Flags()
@@ -48,7 +47,7 @@ func (c *Client) logDump() *cobra.Command {
 			switch {
 			case err != nil:
 			case len(ids) == 1:
-				part, err = read.Command(replica.CommandID(ids[0]))
+				part, err = read.Command(ids[0])
 				shown = replica.MaxCommandBytes
 			case flags.Changed("from"):
 				part, err = read(from, count)

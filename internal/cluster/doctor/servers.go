@@ -44,11 +44,7 @@ func (r *Report) logins(all []Member) (failing bool) {
 
 // certificates reports those of a member that have expired at a time, or will soon.
 func (r *Report) certificates(s *admin.Status, at time.Time) {
-	var all []certs.Expiry
-	for _, c := range s.Certificates {
-		all = append(all, certs.Expiry(c))
-	}
-	for _, p := range certs.Problems(all, at) {
+	for _, p := range certs.Problems(s.Certificates, at) {
 		level := "warning"
 		if p.Fatal {
 			level = "error"

@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 
-	"gopherwood/internal/engine/offline"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
@@ -21,12 +20,7 @@ type Member struct {
 
 // Backup writes a backup from one of the members to w. It tries followers first, to spare the leader. If none can make a
 // complete one it fails, unless allowStale is set: then it takes the state of the member that has applied most.
-func Backup(ctx context.Context, members []Member, allowStale bool, w io.Writer) (offline.BackupInfo, error) {
-	info, err := download(ctx, members, allowStale, w)
-	return offline.BackupInfo(info), err
-}
-
-func download(ctx context.Context, members []Member, allowStale bool, w io.Writer) (info replica.BackupInfo, err error) {
+func Backup(ctx context.Context, members []Member, allowStale bool, w io.Writer) (info replica.BackupInfo, err error) {
 	if members, err = rank(members); err != nil {
 		return info, err
 	}

@@ -52,7 +52,7 @@ func (id *CommandID) UnmarshalText(text []byte) error {
 }
 
 // Remedy is for a command that cannot be applied. Commands may hold secrets, so no message has their data.
-func (id CommandID) Remedy() string {
+func Remedy(id CommandID) string {
 	return fmt.Sprintf("the command is in the log and is applied again at the next start, "+
 		"so fix or upgrade the state machine. "+
 		`To see the command, run "gopherwood cluster log dump --data-dir DIR --command %v". If it stops every member `+

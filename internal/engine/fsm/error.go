@@ -29,7 +29,7 @@ func (e *Error) Error() string {
 	}
 	remedy := "the log is intact, so fix the state machine and start it again"
 	if e.Method == "Apply" {
-		remedy = e.Command.Remedy()
+		remedy = Remedy(e.Command)
 	}
 	return fmt.Sprintf("%s: %v; %s\n%s", s, e.Panic, remedy, e.Stack)
 }

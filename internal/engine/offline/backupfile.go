@@ -35,7 +35,7 @@ type BackupInfo struct {
 }
 
 // Header is what precedes the snapshot file in a backup.
-func (info BackupInfo) Header() ([]byte, error) {
+func Header(info BackupInfo) ([]byte, error) {
 	line, err := json.Marshal(info)
 	return slices.Concat([]byte(backupMagic), line, []byte("\n")), err
 }

@@ -54,7 +54,7 @@ func (r *Replica) watchApply() {
 			last, checks = id, 0
 		} else if checks == applyChecks {
 			a.stalled.Store(&id)
-			r.log.Error("the state machine has not returned from a command; "+id.Remedy(),
+			r.log.Error("the state machine has not returned from a command; "+fsm.Remedy(id),
 				"command", id.String(), "after", r.cfg.ApplyTimeout, "machine", r.machine.sm.Name)
 		}
 	}

@@ -131,7 +131,7 @@ func (r *Replica) describeBackup(f vfs.File, info *offline.BackupInfo) (head []b
 	info.Ensemble, info.Ancestors = fmt.Sprintf("%016x", r.dir.ID.ClusterID), r.lineage.Own().Ancestors().String()
 	info.Server, info.Name, info.Machine = r.cfg.ServerID, r.cfg.Name, r.machine.sm.Name
 	info.Began, info.Time = info.Began.UTC().Truncate(time.Millisecond), time.Now().UTC().Truncate(time.Millisecond)
-	return info.Header()
+	return offline.Header(*info)
 }
 
 // contextWriter stops writing when ctx ends.

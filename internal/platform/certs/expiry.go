@@ -10,15 +10,15 @@ import (
 	"unicode"
 )
 
-// Expiry says when a certificate or a CA that a Source uses expires.
+// Expiry says when a certificate or a CA that a Source uses expires. It is the public replica.Certificate.
 type Expiry struct {
-	Use      string // Options.Name
-	Kind     string // "certificate" for the server's own, "ca" for its chain and for those that it trusts
-	Subject  string // printable
-	Serial   string // hexadecimal
-	File     string
-	NotAfter time.Time
-	Required bool // it is the server's own certificate, or has signed that
+	Use      string    `json:"use"`     // Options.Name
+	Kind     string    `json:"kind"`    // "certificate" for the server's own, "ca" for its chain and for those that it trusts
+	Subject  string    `json:"subject"` // printable
+	Serial   string    `json:"serial"`  // hexadecimal
+	File     string    `json:"file"`
+	NotAfter time.Time `json:"not_after"`
+	Required bool      `json:"required"` // it is the server's own certificate, or has signed that
 }
 
 // Expiries are those of the present material of some sources, which may be nil.
