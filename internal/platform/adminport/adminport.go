@@ -40,7 +40,7 @@ type adminConn struct {
 	config *tls.Config
 	mixed  bool
 
-	in     net.Conn                 // owned by the reader: what it reads without TLS; nil: not begun
+	in     net.Conn                 // owned by the reader: what it reads, which is secure if that is set; nil: not begun
 	secure atomic.Pointer[tls.Conn] // nil: plain, or not begun
 }
 
@@ -57,16 +57,13 @@ var errOnlyHTTPS = errors.New("a request without TLS; the admin port takes HTTPS
 
 // Read implements net.Conn.
 func (c *adminConn) Read(p []byte) (int, error) {
-	if c.in == nil && len(p) > 0 {
+	if len(p) == 0 {
+		return 0, nil
+	}
+	if c.in == nil {
 		if err := c.begin(); err != nil {
 			return 0, err
 		}
-	}
-	if t := c.secure.Load(); t != nil {
-		return t.Read(p)
-	}
-	if c.in == nil {
-		return 0, nil
 	}
 	return c.in.Read(p)
 }
@@ -81,6 +78,7 @@ func (c *adminConn) begin() error {
 	switch {
 	case certs.IsTLS(first):
 		c.secure.Store(tls.Server(c.in, c.config))
+		c.in = c.secure.Load()
 	case !c.mixed:
 		c.refuse()
 		return errOnlyHTTPS

@@ -3,7 +3,6 @@ package filewatch
 import (
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -14,9 +13,8 @@ import (
 // Deleted tracks files that a server needs at its next start, and that have been deleted while it runs. Such a server
 // must keep running: if all servers are affected, their memory and open files are the only data left.
 type Deleted struct {
-	mu    sync.Mutex
-	names map[string]bool // guarded by mu
-	dirs  sync.Map        // the fs.FileInfo of each directory, by name, from when it was first seen
+	missing sync.Map // has the names of the files that were missing when they were last checked
+	dirs    sync.Map // the fs.FileInfo of each directory, by name, from when it was first seen
 }
 
 // Check looks for files or directories, and returns those that are newly missing. One counts only if needed returns
@@ -32,7 +30,9 @@ func (d *Deleted) Check(fsys vfs.FS, needed func() bool, names ...string) (lost 
 			missing = false
 			d.dirs.Delete(name)
 		}
-		if d.note(name, missing) {
+		if !missing {
+			d.missing.Delete(name)
+		} else if _, known := d.missing.LoadOrStore(name, true); !known {
 			lost = append(lost, name)
 		}
 	}
@@ -49,25 +49,11 @@ func (d *Deleted) isReplaced(name string) bool {
 	return !os.SameFile(first.(fs.FileInfo), info)
 }
 
-// note reports whether a file is newly missing.
-func (d *Deleted) note(name string, missing bool) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !missing {
-		delete(d.names, name)
-		return false
-	}
-	if d.names == nil {
-		d.names = make(map[string]bool)
-	}
-	known := d.names[name]
-	d.names[name] = true
-	return !known
-}
-
 // List returns the files that were missing when they were last checked.
-func (d *Deleted) List() []string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Sorted(maps.Keys(d.names))
+func (d *Deleted) List() (names []string) {
+	for name := range d.missing.Range {
+		names = append(names, name.(string))
+	}
+	slices.Sort(names)
+	return names
 }

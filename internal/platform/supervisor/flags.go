@@ -70,8 +70,5 @@ func (f *Flags) dir() (dir string, remove func(), err error) {
 // IsFree reports whether a TCP port on the loopback address is free.
 func IsFree(port int) bool {
 	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
-	if err != nil {
-		return false
-	}
-	return l.Close() == nil
+	return err == nil && l.Close() == nil
 }

@@ -30,17 +30,13 @@ const maxLine = 64 << 10
 func (l *lineWriter) Write(b []byte) (int, error) {
 	l.part = append(l.part, b...)
 	for {
-		end := bytes.IndexByte(l.part, '\n')
-		next := end + 1
-		if end < 0 {
-			if len(l.part) < maxLine {
-				return len(b), nil
-			}
-			end, next = len(l.part), len(l.part)
+		line, rest, whole := bytes.Cut(l.part, []byte("\n"))
+		if !whole && len(line) < maxLine {
+			return len(b), nil
 		}
-		if l.isNews(l.part[:end]) {
-			l.out.Printf("%s | %s\n", l.name, l.part[:end])
+		if l.isNews(line) {
+			l.out.Printf("%s | %s\n", l.name, line)
 		}
-		l.part = append(l.part[:0], l.part[next:]...)
+		l.part = append(l.part[:0], rest...)
 	}
 }

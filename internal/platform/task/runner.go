@@ -109,10 +109,7 @@ func (r *Runner) Go(f func()) {
 }
 
 // Sleep waits, unless the server is closed meanwhile.
-func (r *Runner) Sleep(d time.Duration) bool {
-	_, ok := Receive[struct{}](r, nil, d)
-	return !ok && !r.Closed()
-}
+func (r *Runner) Sleep(d time.Duration) bool { return r.Wait(nil, d) }
 
 // SleepToTick is Sleep for periodic work (concurrent.UntilTick). Simulated servers keep the phases of their starts.
 func (r *Runner) SleepToTick(every time.Duration) bool {

@@ -35,7 +35,7 @@ func (b *aioBatch) close() {
 	}
 }
 
-// FetchAll implements BatchFetcher. Reads that do not succeed in full are repeated as plain ones, which also explain the error.
+// FetchAll implements Fetcher. Reads that do not succeed in full are repeated as plain ones, which also explain the error.
 func (a *aioFile) FetchAll(reads []Read, progress func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

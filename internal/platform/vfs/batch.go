@@ -9,15 +9,9 @@ type Read struct {
 	Err    error
 }
 
-// BatchFetcher may be implemented by a [File] that can submit many reads with one system call.
-type BatchFetcher interface {
-	// FetchAll does up to BatchReads reads. Like Fetch, it waits for the other operations of the same File.
-	FetchAll(reads []Read, progress func())
-}
-
 // FetchAll does up to BatchReads reads concurrently. It calls progress, from any goroutine, soon after some have completed.
 func FetchAll(f File, reads []Read, progress func()) {
-	if b, ok := f.(BatchFetcher); ok {
+	if b, ok := f.(Fetcher); ok {
 		b.FetchAll(reads, progress)
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// freeBytes knows no limit here: running out shows as ENOSPC.
-func freeBytes(string) (uint64, error) { return math.MaxUint64, nil }
+// Free knows no limit here: running out shows as ENOSPC.
+func (osFS) Free(string) (uint64, error) { return math.MaxUint64, nil }
 
-func capacityBytes(string) (uint64, error) { return 0, nil }
+func (osFS) Capacity(string) (uint64, error) { return 0, nil }

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func freeBytes(dir string) (uint64, error) {
+func (osFS) Free(dir string) (uint64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, &os.PathError{Op: "statfs", Path: dir, Err: err}
@@ -16,7 +16,7 @@ func freeBytes(dir string) (uint64, error) {
 	return uint64(st.Bavail) * blockBytes(&st), nil
 }
 
-func capacityBytes(dir string) (uint64, error) {
+func (osFS) Capacity(dir string) (uint64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, &os.PathError{Op: "statfs", Path: dir, Err: err}

@@ -148,10 +148,6 @@ func (fsys osFS) SyncDir(dir string) error {
 	return err
 }
 
-func (osFS) Free(dir string) (uint64, error) { return freeBytes(dir) }
-
-func (osFS) Capacity(dir string) (uint64, error) { return capacityBytes(dir) }
-
 func (fsys osFS) Lock(name, owner string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

@@ -38,10 +38,8 @@ func WriteFile(fsys FS, name string, data []byte) error {
 
 // SameDir reports whether two paths name one directory, also through symbolic links and bind mounts.
 func SameDir(a, b string) bool {
-	if absA, err := filepath.Abs(a); err == nil {
-		if absB, err := filepath.Abs(b); err == nil && absA == absB {
-			return true
-		}
+	if Absolute(a) == Absolute(b) {
+		return true
 	}
 	infoA, errA := os.Stat(a)
 	infoB, errB := os.Stat(b)

@@ -53,6 +53,8 @@ func Evict(f File) {
 type Fetcher interface {
 	// Fetch is ReadAt. It waits for a WriteAt or Fetch of the same File that is under way.
 	Fetch(b []byte, off int64) (int, error)
+	// FetchAll submits up to BatchReads reads with one system call. It waits as Fetch does.
+	FetchAll(reads []Read, progress func())
 }
 
 // Fetch does as [Fetcher] says where that is possible, and otherwise reads.

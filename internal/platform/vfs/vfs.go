@@ -84,10 +84,7 @@ func (e *LockedError) Is(target error) bool { return target == ErrLocked }
 // AlignedBuffer returns n zero bytes whose address is a multiple of BlockSize, as direct files want.
 func AlignedBuffer(n int) []byte {
 	b := make([]byte, n+BlockSize)
-	skip := 0
-	if over := int(uintptr(unsafe.Pointer(unsafe.SliceData(b))) % BlockSize); over != 0 {
-		skip = BlockSize - over
-	}
+	skip := int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % BlockSize)
 	return b[skip : skip+n : skip+n]
 }
 

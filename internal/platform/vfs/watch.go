@@ -143,7 +143,7 @@ func (w *Watched) wrap(f File, err error) (File, error) {
 	return &watchedFile{w: w, f: f}, nil
 }
 
-// watchedFile is a File, Spacer, Fetcher and BatchFetcher of a Watched.
+// watchedFile is a File, Spacer and Fetcher of a Watched.
 type watchedFile struct {
 	w      *Watched
 	f      File

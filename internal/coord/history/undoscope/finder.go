@@ -26,9 +26,7 @@ func (f *Finder) Add(t change.Transaction) {
 				f.restored = map[string]int64{}
 			}
 			for path := c.Path; f.restored[path] != t.Zxid; path = zk.Parent(path) {
-				if f.restored[path] = t.Zxid; path == zk.Root {
-					break
-				}
+				f.restored[path] = t.Zxid // the root is its own parent, which ends the loop
 			}
 		}
 	}
