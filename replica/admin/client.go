@@ -170,10 +170,10 @@ func (c *Client) backup(ctx context.Context, w io.Writer, query url.Values) (rep
 		return replica.BackupInfo{}, err
 	}
 	defer resp.Body.Close()
-	to := &trackingWriter{w: w}
+	to := &adminhttp.TrackingWriter{To: w}
 	info, err := replica.VerifyBackup(io.TeeReader(resp.Body, to))
-	if to.err != nil {
-		return info, fmt.Errorf("admin: the backup could not be written: %w", to.err)
+	if to.Err != nil {
+		return info, fmt.Errorf("admin: the backup could not be written: %w", to.Err)
 	}
 	if err != nil {
 		return info, fmt.Errorf("admin: the backup from %s is incomplete: %w", c.Addr, err)

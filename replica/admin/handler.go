@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -226,28 +225,15 @@ func (h *handler) backup(w http.ResponseWriter, req *http.Request) {
 		backup = h.r.BackupStale
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	body := &trackingWriter{w: w}
+	body := &adminhttp.TrackingWriter{To: w}
 	info, err := backup(req.Context(), body)
 	h.o.Logger.Info("backup taken through the admin API", "client", req.RemoteAddr, "index", info.Index, "error", err)
 	switch {
-	case err != nil && !body.began:
+	case err != nil && !body.Began:
 		fail(w, toHTTPError(err))
 	case err != nil:
 		panic(http.ErrAbortHandler) // so that the client cannot mistake a partial backup for a complete one
 	}
-}
-
-// trackingWriter records whether anything was written, and a write error: a full local disk is no corrupt backup.
-type trackingWriter struct {
-	w     io.Writer
-	began bool
-	err   error
-}
-
-func (t *trackingWriter) Write(b []byte) (int, error) {
-	n, err := t.w.Write(b)
-	t.began, t.err = true, cmp.Or(err, t.err)
-	return n, err
 }
 
 // serverParam parses a server ID from a query parameter.

@@ -256,12 +256,9 @@ func (c *Client) Emit(cmd *cobra.Command, v any, text func(w io.Writer) error) e
 
 // print is Emit for a text that is at hand.
 func (c *Client) print(cmd *cobra.Command, v any, text string) error {
-	return c.Emit(cmd, v, writing(text))
+	return emit(cmd.OutOrStdout(), c.json, cliutil.MarkDryRun(v, c.dryRun), text)
 }
 
-func writing(text string) func(io.Writer) error {
-	return func(w io.Writer) error {
-		_, err := io.WriteString(w, text)
-		return err
-	}
+func emit(w io.Writer, asJSON bool, v any, text string) error {
+	return cliutil.EmitText(w, asJSON, v, func(w io.Writer) { fmt.Fprint(w, text) })
 }

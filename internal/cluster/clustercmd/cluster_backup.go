@@ -88,7 +88,7 @@ func (c *Client) backup() *cobra.Command {
 			}
 			text := fmt.Sprintf("%s holds %s; from server %d, %d bytes\n",
 				name, summary.State(), numbers.Number(info.Server), info.Size)
-			return cliutil.Emit(told, c.json, jsonBackup{summary, numbers.Number(info.Server)}, writing(text))
+			return emit(told, c.json, jsonBackup{summary, numbers.Number(info.Server)}, text)
 		})
 	cmd.Flags().BoolVar(&allowStale, "allow-stale", false, "without a quorum, back up a member's applied state, which may lack acknowledged writes")
 	return cmd

@@ -63,7 +63,7 @@ func (f *rebuildFlags) options(cmd *cobra.Command) recovery.Options {
 }
 
 func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
-	return cliutil.Emit(cmd.OutOrStdout(), f.json, v, writing(text))
+	return emit(cmd.OutOrStdout(), f.json, v, text)
 }
 
 func newRestoreCmd(described services) *cobra.Command {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
@@ -24,7 +25,7 @@ func Backup(ctx context.Context, members []Member, allowStale bool, w io.Writer)
 	if members, err = rank(members); err != nil {
 		return info, err
 	}
-	to := &notingWriter{w: w}
+	to := &adminhttp.TrackingWriter{To: w} // once it has begun, no other member can be tried
 	for i, m := range members {
 		if m.Status.Leader == 0 && (i > 0 || allowStale) {
 			break // one wait for an election is enough
@@ -32,7 +33,7 @@ func Backup(ctx context.Context, members []Member, allowStale bool, w io.Writer)
 		if info, err = m.Client.Backup(ctx, to); err == nil && !info.Complete {
 			return info, fmt.Errorf("%s does not confirm its backups with a quorum; upgrade the servers", m.Client.Addr)
 		}
-		if err == nil || to.written || ctx.Err() != nil {
+		if err == nil || to.Began || ctx.Err() != nil {
 			return info, err
 		}
 	}
@@ -67,15 +68,4 @@ func rank(members []Member) ([]Member, error) {
 		return 2
 	}
 	return slices.SortedStableFunc(slices.Values(members), func(a, b Member) int { return cmp.Compare(cost(a.Status), cost(b.Status)) }), nil
-}
-
-// notingWriter notes whether anything was written, after which no other member can be tried.
-type notingWriter struct {
-	w       io.Writer
-	written bool
-}
-
-func (n *notingWriter) Write(b []byte) (int, error) {
-	n.written = true
-	return n.w.Write(b)
 }

@@ -2,7 +2,9 @@
 package adminhttp
 
 import (
+	"cmp"
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -34,4 +36,18 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has gone
+}
+
+// TrackingWriter records whether anything was written, and a write error: a full local disk is no corrupt backup.
+type TrackingWriter struct {
+	To    io.Writer
+	Began bool
+	Err   error
+}
+
+// Write implements io.Writer.
+func (t *TrackingWriter) Write(b []byte) (int, error) {
+	n, err := t.To.Write(b)
+	t.Began, t.Err = true, cmp.Or(err, t.Err)
+	return n, err
 }
