@@ -8,7 +8,7 @@ import (
 	"io"
 	"slices"
 
-	"gopherwood/internal/engine/offline"
+	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
@@ -21,16 +21,11 @@ type Member struct {
 
 // Backup writes a backup from one of the members to w. It tries followers first, to spare the leader. If none can make a
 // complete one it fails, unless allowStale is set: then it takes the state of the member that has applied most.
-func Backup(ctx context.Context, members []Member, allowStale bool, w io.Writer) (offline.BackupInfo, error) {
-	info, err := download(ctx, members, allowStale, w)
-	return offline.BackupInfo(info), err
-}
-
-func download(ctx context.Context, members []Member, allowStale bool, w io.Writer) (info replica.BackupInfo, err error) {
+func Backup(ctx context.Context, members []Member, allowStale bool, w io.Writer) (info replica.BackupInfo, err error) {
 	if members, err = rank(members); err != nil {
 		return info, err
 	}
-	to := &notingWriter{w: w}
+	to := &adminhttp.TrackingWriter{To: w} // once it has begun, no other member can be tried
 	for i, m := range members {
 		if m.Status.Leader == 0 && (i > 0 || allowStale) {
 			break // one wait for an election is enough
@@ -38,7 +33,7 @@ func download(ctx context.Context, members []Member, allowStale bool, w io.Write
 		if info, err = m.Client.Backup(ctx, to); err == nil && !info.Complete {
 			return info, fmt.Errorf("%s does not confirm its backups with a quorum; upgrade the servers", m.Client.Addr)
 		}
-		if err == nil || to.written || ctx.Err() != nil {
+		if err == nil || to.Began || ctx.Err() != nil {
 			return info, err
 		}
 	}
@@ -73,15 +68,4 @@ func rank(members []Member) ([]Member, error) {
 		return 2
 	}
 	return slices.SortedStableFunc(slices.Values(members), func(a, b Member) int { return cmp.Compare(cost(a.Status), cost(b.Status)) }), nil
-}
-
-// notingWriter notes whether anything was written, after which no other member can be tried.
-type notingWriter struct {
-	w       io.Writer
-	written bool
-}
-
-func (n *notingWriter) Write(b []byte) (int, error) {
-	n.written = true
-	return n.w.Write(b)
 }
