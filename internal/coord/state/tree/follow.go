@@ -142,7 +142,7 @@ func (t *Tree) follow(x *txn, c *Command) {
 
 // adopt makes what is staged the state. Sessions of clients that are here stay theirs, if ZooKeeper still has them.
 func (t *Tree) adopt(x *txn, c *Command) bool {
-	old := t.switchToStaged(x, c, func(*Tree) bool { return t.level == 0 && t.follows == nil })
+	old := switchToStaged(t, x, c, func(*Tree) bool { return t.level == 0 && t.follows == nil })
 	if old == nil {
 		return false
 	}
@@ -153,10 +153,10 @@ func (t *Tree) adopt(x *txn, c *Command) bool {
 	t.sum.digest += t.follows.digest()
 	for id, slot := range old.sessions.byID { // in any order
 		if t.sessions.byID[id] != 0 {
-			t.editSession(id, func(s *session) { s.owner = old.sessions.at(slot).owner })
+			editSession(t, id, func(s *session) { s.owner = old.sessions.at(slot).owner })
 		}
 	}
-	t.reportLost(x, old)
+	reportLost(t, x, old)
 	x.r.Zxid = t.zxid
 	t.options.Recorder.reset(old.zxid, t.zxid, x.env.TimeMs)
 	return true

@@ -91,7 +91,7 @@ func (t *Tree) importSession(id int64, timeoutMs int32, origin uint64) SessionIn
 	if t.sessions.byID[id] == 0 {
 		t.addSession(session{id: id, passwd: ForeignPassword(id)})
 	}
-	return t.editSession(id, func(s *session) { s.timeoutMs, s.owner = timeoutMs, cmp.Or(origin, s.owner) })
+	return editSession(t, id, func(s *session) { s.timeoutMs, s.owner = timeoutMs, cmp.Or(origin, s.owner) })
 }
 
 // importClose ends a session with its nodes. ZooKeeper may list them, and then lists all.

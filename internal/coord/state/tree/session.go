@@ -113,7 +113,7 @@ func (t *Tree) addSession(s session) {
 }
 
 // editSession lets do change a session that exists, and keeps the digest right.
-func (t *Tree) editSession(id int64, do func(s *session)) SessionInfo {
+func editSession(t *Tree, id int64, do func(s *session)) SessionInfo {
 	s := t.sessions.edit(t.sessions.byID[id])
 	t.sum.digest -= sessionDigest(s)
 	do(s)
@@ -152,7 +152,7 @@ func (t *Tree) attachSession(x *txn, c *Command) {
 	}
 	t.forgetPieces(c.Session)
 	previous := t.sessions.at(slot).owner
-	x.r.Session = t.editSession(c.Session, func(s *session) {
+	x.r.Session = editSession(t, c.Session, func(s *session) {
 		s.owner = x.env.Origin
 		if c.Timeout > 0 {
 			s.timeoutMs = c.Timeout

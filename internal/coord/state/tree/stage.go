@@ -110,7 +110,7 @@ func (t *Tree) forgetStaged(nowMs int64) {
 // them again.
 func (t *Tree) restoreStaged(x *txn, c *Command) {
 	// A member that does not know the level could not read it.
-	old := t.switchToStaged(x, c, func(old *Tree) bool { return t.level <= old.level })
+	old := switchToStaged(t, x, c, func(old *Tree) bool { return t.level <= old.level })
 	if old == nil {
 		return
 	}
@@ -125,7 +125,7 @@ func (t *Tree) restoreStaged(x *txn, c *Command) {
 
 // switchToStaged loads the snapshot that c names, and returns the state before it. If that fails, or fits rejects the
 // loaded tree, it returns nil, and the result has the code.
-func (t *Tree) switchToStaged(x *txn, c *Command, fits func(old *Tree) bool) *Tree {
+func switchToStaged(t *Tree, x *txn, c *Command, fits func(old *Tree) bool) *Tree {
 	s := t.staged
 	if !s.isAllOf(c) {
 		x.r.Code = zk.ErrBadArguments
@@ -214,13 +214,13 @@ func (t *Tree) settleSessions(x *txn, old *Tree) {
 			t.dropSession(x, id)
 			continue
 		}
-		t.editSession(id, func(s *session) { s.owner, s.timeoutMs = was.owner, was.timeoutMs })
+		editSession(t, id, func(s *session) { s.owner, s.timeoutMs = was.owner, was.timeoutMs })
 	}
-	t.reportLost(x, old)
+	reportLost(t, x, old)
 }
 
 // reportLost makes the closed sessions of the result those that only old has, in the order of their ids.
-func (t *Tree) reportLost(x *txn, old *Tree) {
+func reportLost(t *Tree, x *txn, old *Tree) {
 	x.r.Closed = x.r.Closed[:0]
 	for _, id := range old.sessions.ids() {
 		if t.sessions.byID[id] == 0 {
