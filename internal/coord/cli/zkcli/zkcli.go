@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,7 +34,7 @@ type zkCli struct {
 	command []string // "" reads commands from standard input
 
 	release   string    // the program's version
-	out, errs io.Writer // safe for several goroutines, as watches print, too
+	out, errs io.Writer // files or a terminal, which are safe for several goroutines: watches print, too
 	stderr    io.Writer // the process's own, for progress
 	c         *client.Client
 	auth      []client.Auth // of addauth
@@ -51,8 +50,6 @@ type zkCli struct {
 const (
 	zkCliServer  = "localhost:2181"
 	zkCliTimeout = 30 * time.Second
-	// zkCliMaxLine bounds a command read from standard input.
-	zkCliMaxLine = shell.MaxInputBytes
 )
 
 // NewCommand returns the command zkcli.
@@ -78,26 +75,13 @@ arguments exit with 2.`,
 			if len(args) == 1 && (args[0] == "--help" || args[0] == "-h") {
 				return cmd.Help()
 			}
-			z := &zkCli{release: cmd.Root().Version, out: &lockedWriter{w: cmd.OutOrStdout()}, errs: cmd.ErrOrStderr(), stderr: cmd.ErrOrStderr()}
+			z := &zkCli{release: cmd.Root().Version, out: cmd.OutOrStdout(), errs: cmd.ErrOrStderr(), stderr: cmd.ErrOrStderr()}
 			if err := z.parse(args); err != nil {
 				return err
 			}
 			return z.run(cmd.Context(), cmd.InOrStdin())
 		},
 	}
-}
-
-// lockedWriter is a writer for several goroutines.
-type lockedWriter struct {
-	mu sync.Mutex
-	w  io.Writer
-}
-
-// Write implements io.Writer.
-func (l *lockedWriter) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.w.Write(b)
 }
 
 // parse reads the arguments (MyCommandOptions.parseOptions).
@@ -151,7 +135,7 @@ func (z *zkCli) run(ctx context.Context, in io.Reader) error {
 	}
 	fmt.Fprintln(z.out, "Welcome to ZooKeeper!\nJLine support is disabled")
 	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, zkCliMaxLine)
+	lines.Buffer(nil, shell.MaxInputBytes)
 	for !z.over && lines.Scan() {
 		z.line(ctx, lines.Text())
 	}

@@ -1,6 +1,7 @@
 package zkcli
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -70,7 +71,7 @@ func TestZKComplete(t *testing.T) {
 	for _, path := range []string{"/app", "/apple", "/b"} {
 		s.Do(zk.OpCreate, path, "")
 	}
-	z := &zkCli{out: &lockedWriter{w: &strings.Builder{}}, timeout: zkCliTimeout}
+	z := &zkCli{out: io.Discard, timeout: zkCliTimeout}
 	if err := z.connect(t.Context(), os.Getenv(cliutil.ServerVariable)); err != nil {
 		t.Fatal(err)
 	}
