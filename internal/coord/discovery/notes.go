@@ -62,7 +62,7 @@ func (n *Notes) Add(path string) {
 		n.paths[strings.Clone(path)] = true
 	}
 	n.mu.Unlock()
-	n.ring()
+	concurrent.Notify(n.bell)
 }
 
 // AddAll notes that everything may be another.
@@ -71,10 +71,8 @@ func (n *Notes) AddAll() {
 	n.all = true
 	clear(n.paths)
 	n.mu.Unlock()
-	n.ring()
+	concurrent.Notify(n.bell)
 }
-
-func (n *Notes) ring() { concurrent.Notify(n.bell) }
 
 // Start looks at everything, and from then on at what is noted, until Close. A second call does nothing.
 func (n *Notes) Start(look func(paths []string, all bool)) {
@@ -85,7 +83,7 @@ func (n *Notes) Start(look func(paths []string, all bool)) {
 	}
 	n.begun.Store(true)
 	n.all = true
-	n.ring()
+	concurrent.Notify(n.bell)
 	n.wg.Go(func() {
 		for concurrent.Await(n.open, n.bell) == nil {
 			began := time.Now()

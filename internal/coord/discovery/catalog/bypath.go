@@ -19,17 +19,17 @@ func dubboProvider(n *node) (r Record, ok bool) {
 		return r, false
 	}
 	r = n.record("dubbo", 1, "")
-	text, err := url.QueryUnescape(n.base)
-	u, bad := url.Parse(text)
-	if err != nil || bad != nil {
-		r.Problem = "its name is not a URL"
-		u = &url.URL{}
-	}
 	iface, err := url.QueryUnescape(n.parent(2))
 	if err != nil {
 		iface = n.parent(2)
 	}
 	r.Service = name([]string{iface})
+	text, err := url.QueryUnescape(n.base)
+	u, bad := url.Parse(text)
+	if err != nil || bad != nil {
+		r.Problem = "its name is not a URL"
+		return r, true
+	}
 	host, port := hostPort(u.Host)
 	i := Instance{ID: u.Host, Host: host, Port: port}
 	q := u.Query()

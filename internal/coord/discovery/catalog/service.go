@@ -73,15 +73,11 @@ func (b *Book) assemble(name string, records map[string]Record) *Service {
 func (b *Book) owner(name string) (source string, conflicts []Problem) {
 	sources := slices.Sorted(maps.Keys(b.sources[name]))
 	rank := func(source string) int { return b.sources[name][source].rank }
-	var first []string
+	best := len(b.roots)
 	for _, source := range sources {
-		switch {
-		case len(first) == 0 || rank(source) < rank(first[0]):
-			first = []string{source}
-		case rank(source) == rank(first[0]):
-			first = append(first, source)
-		}
+		best = min(best, rank(source))
 	}
+	first := slices.DeleteFunc(slices.Clone(sources), func(source string) bool { return rank(source) != best })
 	exact := slices.DeleteFunc(slices.Clone(first), func(source string) bool { return source != exactPath(source) })
 	switch {
 	case len(exact) == 1:
@@ -91,7 +87,7 @@ func (b *Book) owner(name string) (source string, conflicts []Problem) {
 	}
 	for _, other := range sources {
 		why := "another service has the same name, " + name + ": rename one of them"
-		if rank(other) != rank(first[0]) {
+		if rank(other) != best {
 			why = "another subtree has a service of that name: give one of them a label, as " + b.roots[rank(other)].Path + "=label"
 		}
 		if other != source {

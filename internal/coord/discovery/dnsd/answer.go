@@ -88,11 +88,8 @@ func (r *reply) resolve() {
 // may ask him.
 func (r *reply) pointers(name string) {
 	addr, ok := addressOf(name)
-	services := []string(nil)
-	if ok {
-		services = r.cfg.Names.At(addr.String())
-	}
-	if len(services) == 0 {
+	services := r.cfg.Names.At(addr.String())
+	if !ok || len(services) == 0 {
 		r.m.Rcode = dns.RcodeRefused
 		return
 	}

@@ -23,7 +23,7 @@ const (
 )
 
 // envoy answers a discovery request.
-func (f *feeds) envoy(w http.ResponseWriter, r *http.Request) {
+func (f *Config) envoy(w http.ResponseWriter, r *http.Request) {
 	var q struct {
 		VersionInfo   string   `json:"version_info"`
 		ResourceNames []string `json:"resource_names"`
@@ -42,11 +42,7 @@ func (f *feeds) envoy(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	text, err := json.Marshal(f.assignments(clusters))
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
+	text, _ := json.Marshal(f.assignments(clusters))      // they hold only strings and integers
 	version := strconv.FormatUint(xxhash.Sum64(text), 16) // the same on all servers
 	if q.VersionInfo == version {
 		w.WriteHeader(http.StatusNotModified)
@@ -76,7 +72,7 @@ func distinctClusters(names []string) (clusters []string, err error) {
 }
 
 // assignments are the endpoints of each cluster. Envoy takes addresses only, so host names are resolved.
-func (f *feeds) assignments(clusters []string) []object {
+func (f *Config) assignments(clusters []string) []object {
 	instances := make([][]catalog.Instance, len(clusters))
 	var hosts []string
 	for i, name := range clusters {

@@ -31,11 +31,8 @@ type Config struct {
 	Stale     func() bool  // whether this server has been cut off from the quorum for too long
 }
 
-type feeds struct{ Config }
-
 // Handler answers.
-func Handler(cfg Config) http.Handler {
-	f := &feeds{cfg}
+func Handler(f Config) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /names", f.names)
 	mux.HandleFunc("GET /names/prometheus", f.prometheus)
@@ -45,7 +42,7 @@ func Handler(cfg Config) http.Handler {
 }
 
 // ready says whether the services are known and current. An empty list would take everything away from whoever reads it.
-func (f *feeds) ready(w http.ResponseWriter) bool {
+func (f *Config) ready(w http.ResponseWriter) bool {
 	if !f.Directory.Loaded() {
 		http.Error(w, "the service catalog is still loading; retry in a moment", http.StatusServiceUnavailable)
 		return false
@@ -78,7 +75,7 @@ type One struct {
 	*catalog.Service
 }
 
-func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
+func (f *Config) names(w http.ResponseWriter, r *http.Request) {
 	if !f.ready(w) || !f.wait(w, r) || !f.ready(w) {
 		return
 	}
@@ -103,7 +100,7 @@ func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
 }
 
 // wait waits for news, if somebody asks for that. false: it has answered.
-func (f *feeds) wait(w http.ResponseWriter, r *http.Request) bool {
+func (f *Config) wait(w http.ResponseWriter, r *http.Request) bool {
 	q := r.URL.Query()
 	if q.Get("index") == "" {
 		return true
@@ -134,7 +131,7 @@ func (f *feeds) wait(w http.ResponseWriter, r *http.Request) bool {
 }
 
 // chosen are the services that a request is about.
-func (f *feeds) chosen(r *http.Request) []*catalog.Service {
+func (f *Config) chosen(r *http.Request) []*catalog.Service {
 	all, _ := f.Directory.Names()
 	if text := r.URL.Query().Get("service"); text != "" {
 		all = strings.Split(text, ",")
@@ -167,7 +164,7 @@ type target struct {
 }
 
 // prometheus lists everything that has a port: whoever watches wants to see what is down, too.
-func (f *feeds) prometheus(w http.ResponseWriter, r *http.Request) {
+func (f *Config) prometheus(w http.ResponseWriter, r *http.Request) {
 	if !f.ready(w) {
 		return
 	}
@@ -196,7 +193,7 @@ func (f *feeds) prometheus(w http.ResponseWriter, r *http.Request) {
 type object = map[string]any
 
 // traefik is the part of a dynamic configuration that has services; routers are people's business.
-func (f *feeds) traefik(w http.ResponseWriter, r *http.Request) {
+func (f *Config) traefik(w http.ResponseWriter, r *http.Request) {
 	if !f.ready(w) {
 		return
 	}
