@@ -44,7 +44,7 @@ func (c *Console) clients(v *visit) (any, error) {
 	if text := v.query.Get("session"); text != "" {
 		id, err := strconv.ParseUint(strings.TrimPrefix(text, "0x"), 16, 64)
 		if err != nil {
-			return nil, trouble{status: http.StatusBadRequest, text: webui.Visible(text) + " is not a valid session ID. Example: 0x100000123abcd."}
+			return nil, trouble{status: http.StatusBadRequest, Text: webui.Visible(text) + " is not a valid session ID. Example: 0x100000123abcd."}
 		}
 		return c.session(v, int64(id))
 	}
@@ -91,7 +91,7 @@ func (c *Console) session(v *visit, id int64) (any, error) {
 		one.Client, there = &at, true
 	}
 	if !there {
-		return nil, trouble{status: http.StatusNotFound, text: "Session " + sessionID(id) + " not found. It may have been closed or expired, which deletes its ephemeral znodes."}
+		return nil, trouble{status: http.StatusNotFound, Text: "Session " + sessionID(id) + " not found. It may have been closed or expired, which deletes its ephemeral znodes."}
 	}
 	slices.Sort(one.Ephemerals)
 	one.TimeoutMs = s.TimeoutMs

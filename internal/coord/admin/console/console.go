@@ -75,11 +75,11 @@ func (c *Console) Handler() http.Handler {
 	mux.HandleFunc("POST /ui/write", c.write)
 	mux.Handle("GET /ui/static/", http.StripPrefix("/ui", webui.Assets()))
 	mux.HandleFunc("/ui/", func(w http.ResponseWriter, r *http.Request) {
-		c.fail(w, r, trouble{status: http.StatusNotFound, text: "Page not found."})
+		c.fail(w, r, trouble{status: http.StatusNotFound, Text: "Page not found."})
 	})
 	foreign := http.NewCrossOriginProtection()
 	foreign.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c.fail(w, r, trouble{status: http.StatusForbidden, text: "Cross-origin request rejected; nothing was changed. Open the console directly and try again. A reverse proxy must forward the Host header unchanged."})
+		c.fail(w, r, trouble{status: http.StatusForbidden, Text: "Cross-origin request rejected; nothing was changed. Open the console directly and try again. A reverse proxy must forward the Host header unchanged."})
 	}))
 	return webui.Secured(foreign.Handler(mux))
 }

@@ -126,9 +126,9 @@ func (c *Console) lock(v *visit, path string) (any, error) {
 	switch code {
 	case zk.OK:
 	case zk.ErrNoAuth:
-		return nil, trouble{status: http.StatusForbidden, text: "Permission denied: cannot list the children of " + webui.Name(path) + "."}
+		return nil, trouble{status: http.StatusForbidden, Text: "Permission denied: cannot list the children of " + webui.Name(path) + "."}
 	default:
-		return nil, trouble{status: http.StatusNotFound, text: "Znode " + webui.Name(path) + " does not exist, so the lock is not held."}
+		return nil, trouble{status: http.StatusNotFound, Text: "Znode " + webui.Name(path) + " does not exist, so the lock is not held."}
 	}
 	one := &lockView{Path: path, Held: c.Locks.At(path)}
 	line, ok := lockstate.Read(locks.Places(c.Server, path))
@@ -136,7 +136,7 @@ func (c *Console) lock(v *visit, path string) (any, error) {
 		one.Kind, one.By, one.Problems = line.Kind, line.By, line.Problems
 	}
 	if !ok && one.Office == "" {
-		return nil, trouble{status: http.StatusNotFound, text: "No lock holders or waiters at " + webui.Name(path) + "."}
+		return nil, trouble{status: http.StatusNotFound, Text: "No lock holders or waiters at " + webui.Name(path) + "."}
 	}
 	one.Left = max(0, len(line.Waiting)-rowsShown)
 	at := c.members.places(v)

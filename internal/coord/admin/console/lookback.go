@@ -47,7 +47,7 @@ func (l *lookback) run() error {
 	case l.c.looking <- struct{}{}:
 		defer func() { <-l.c.looking }()
 	case <-time.After(2 * lookbackTime):
-		return trouble{status: http.StatusServiceUnavailable, text: "Too many history pages are being loaded. Try again."}
+		return trouble{status: http.StatusServiceUnavailable, Text: "Too many history pages are being loaded. Try again."}
 	}
 	if err := l.begin(); err != nil {
 		return err
@@ -64,7 +64,7 @@ func (l *lookback) run() error {
 				l.complete = true
 				return nil
 			} else if err != nil {
-				return trouble{status: http.StatusServiceUnavailable, text: "Cannot read the history: " + err.Error() + "."}
+				return trouble{status: http.StatusServiceUnavailable, Text: "Cannot read the history: " + err.Error() + "."}
 			}
 			if !more || time.Now().After(deadline) {
 				return nil
@@ -79,10 +79,10 @@ func (l *lookback) run() error {
 func (l *lookback) begin() error {
 	until := change.Hex(math.MaxInt64)
 	if text := l.v.query.Get("until"); text != "" && (until.UnmarshalText([]byte(text)) != nil || until < 0) {
-		return trouble{status: http.StatusBadRequest, text: "Invalid zxid. Example: 0x1f."}
+		return trouble{status: http.StatusBadRequest, Text: "Invalid zxid. Example: 0x1f."}
 	}
 	if _, err := l.c.History.Status(); err != nil {
-		return trouble{status: http.StatusServiceUnavailable, text: "Cannot read the history: " + err.Error() + "."}
+		return trouble{status: http.StatusServiceUnavailable, Text: "Cannot read the history: " + err.Error() + "."}
 	}
 	l.intervals, l.cursor, l.span = l.c.Server.History().Journal().Intervals(l.filter), int64(until), firstSpan
 	if n := len(l.intervals); n > 0 {

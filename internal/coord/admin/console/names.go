@@ -58,7 +58,7 @@ func (c *Console) names(v *visit) (any, error) {
 	if name := v.query.Get("service"); name != "" {
 		s := catalog.Lookup(c.Names, name)
 		if s == nil || len(s.Formats)+len(s.Problems) == 0 {
-			return nil, trouble{status: http.StatusNotFound, text: fmt.Sprintf("Service %s is not registered.", webui.Name(name))}
+			return nil, trouble{status: http.StatusNotFound, Text: fmt.Sprintf("Service %s is not registered.", webui.Name(name))}
 		}
 		view.One = c.service(s)
 		return view, nil

@@ -47,29 +47,22 @@ func allPages() []page {
 // trouble is an error that a page tells: what is the case, and what to do.
 type trouble struct {
 	status int
-	text   string
-	path   string // of the node that it is about; "": none
-	typed  string // what somebody would lose
+	Text   string
+	Path   string // of the node that it is about, as it was asked for; "": none
+	Typed  string // what somebody would lose
+	There  string // the nearest node above Path that there is
+	Past   bool   // the node is missing, and may have a history
 }
 
-func (t trouble) Error() string { return t.text }
+func (t trouble) Error() string { return t.Text }
 
-// troubleView is trouble with a way out.
-type troubleView struct {
-	Text  string
-	Path  string // of the node, as it was asked for; "": none
-	There string // the nearest node above it that there is
-	Typed string
-	Past  bool // the node is missing, and may have a history
-}
-
-func (c *Console) told(v *visit, t trouble) troubleView {
-	view := troubleView{Text: t.text, Path: t.path, Typed: t.typed}
-	if t.path == "" || v.refusal != nil {
+// told is trouble with a way out.
+func (c *Console) told(v *visit, view trouble) trouble {
+	if view.Path == "" || v.refusal != nil {
 		return view
 	}
-	view.Past = t.status == http.StatusNotFound && c.hasHistory()
-	at := t.path
+	view.Past = view.status == http.StatusNotFound && c.hasHistory()
+	at := view.Path
 	if zk.ValidatePath(at) != nil {
 		at = zk.Root
 	}
@@ -130,7 +123,7 @@ func (c *Console) content(v *visit, p *page) (html []byte, status int) {
 	if err != nil {
 		t, told := errors.AsType[trouble](err)
 		if !told {
-			t = trouble{status: http.StatusInternalServerError, text: "Cannot render this page: " + err.Error()}
+			t = trouble{status: http.StatusInternalServerError, Text: "Cannot render this page: " + err.Error()}
 		}
 		name, view, status = "trouble", c.told(v, t), t.status
 	}

@@ -76,9 +76,9 @@ func (c *Console) tree(v *visit) (any, error) {
 	case zk.OK:
 		view.Children = w.collect(c.Server, path, v.auth)
 	case zk.ErrNoAuth:
-		return nil, trouble{status: http.StatusForbidden, text: "Permission denied. Log in as a user with read access to " + webui.Name(path) + ".", path: path}
+		return nil, trouble{status: http.StatusForbidden, Text: "Permission denied. Log in as a user with read access to " + webui.Name(path) + ".", Path: path}
 	default:
-		return nil, trouble{status: http.StatusNotFound, text: "Znode " + webui.Name(path) + " does not exist.", path: path}
+		return nil, trouble{status: http.StatusNotFound, Text: "Znode " + webui.Name(path) + " does not exist.", Path: path}
 	}
 	if owner := view.Stat.EphemeralOwner; owner != 0 {
 		view.Client = c.members.places(v).of(owner, time.UnixMilli(view.Stat.Ctime))
@@ -98,7 +98,7 @@ func (v *visit) path() (string, error) {
 	}
 	path := cmp.Or(v.query.Get("path"), typedPath(v.query.Get("go")))
 	if err := zk.ValidatePath(path); err != nil {
-		return "", trouble{status: http.StatusBadRequest, text: "Invalid znode path: " + reason(err) + ". Example: /app/workers.", path: path}
+		return "", trouble{status: http.StatusBadRequest, Text: "Invalid znode path: " + reason(err) + ". Example: /app/workers.", Path: path}
 	}
 	return path, nil
 }
@@ -260,7 +260,7 @@ func (c *Console) download(w http.ResponseWriter, r *http.Request) {
 		})
 	}
 	if code != zk.OK {
-		c.fail(w, r, trouble{status: http.StatusNotFound, text: "The znode does not exist, or you lack read permission."})
+		c.fail(w, r, trouble{status: http.StatusNotFound, Text: "The znode does not exist, or you lack read permission."})
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")

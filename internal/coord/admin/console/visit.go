@@ -88,9 +88,9 @@ func (v *visit) may() error {
 	case v.refusal == nil:
 		return nil
 	case adminserver.NeedsLogin(v.refusal):
-		return trouble{status: http.StatusUnauthorized, text: "Authentication required: " + v.refusal.Error() + "."}
+		return trouble{status: http.StatusUnauthorized, Text: "Authentication required: " + v.refusal.Error() + "."}
 	}
-	return trouble{status: http.StatusForbidden, text: "Access denied: " + v.refusal.Error() + "."}
+	return trouble{status: http.StatusForbidden, Text: "Access denied: " + v.refusal.Error() + "."}
 }
 
 // super may read everything. What is read so is shown only to who may, or used as it is.
@@ -205,7 +205,7 @@ func back(to string) string {
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	if err := r.ParseForm(); err != nil {
-		c.fail(w, r, trouble{status: http.StatusBadRequest, text: "Invalid login request: " + err.Error()})
+		c.fail(w, r, trouble{status: http.StatusBadRequest, Text: "Invalid login request: " + err.Error()})
 		return
 	}
 	name, password := r.PostForm.Get("name"), r.PostForm.Get("password")

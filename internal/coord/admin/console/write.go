@@ -51,7 +51,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		r.Body = http.MaxBytesReader(w, r.Body, dataShown+maxForm) // the form of a refused request is still unread
 		t := explained(err)
-		t.path, t.typed = ch.path, strings.ToValidUTF8(r.PostFormValue("data"), "\ufffd")
+		t.Path, t.Typed = ch.path, strings.ToValidUTF8(r.PostFormValue("data"), "\ufffd")
 		c.fail(w, r, t)
 	default:
 		log.Info("znode changed from the console", "what", ch.do)
@@ -64,7 +64,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 func (c *Console) perform(w http.ResponseWriter, v *visit, ch *edit) error {
 	switch {
 	case !c.Write:
-		return trouble{status: http.StatusForbidden, text: "The console is read-only. Start the server with --ui-write to allow changes."}
+		return trouble{status: http.StatusForbidden, Text: "The console is read-only. Start the server with --ui-write to allow changes."}
 	case len(v.ids) < 2 || v.refusal != nil:
 		return unchanged(http.StatusUnauthorized, "you are not logged in")
 	}
@@ -91,13 +91,13 @@ func (c *Console) perform(w http.ResponseWriter, v *visit, ch *edit) error {
 
 // unchanged is the failure of a change that has had no effect.
 func unchanged(status int, why string) trouble {
-	return trouble{status: status, text: "Nothing was changed: " + why + "."}
+	return trouble{status: status, Text: "Nothing was changed: " + why + "."}
 }
 
 // parse takes a form apart.
 func (ch *edit) parse(r *http.Request) error {
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: incomplete form: " + err.Error()}
+		return trouble{status: http.StatusBadRequest, Text: "Nothing was changed: incomplete form: " + err.Error()}
 	}
 	if r.MultipartForm != nil { // net/http removes only the files of the original request, not of a copy
 		defer func() { _ = r.MultipartForm.RemoveAll() }()
@@ -137,10 +137,10 @@ func (ch *edit) check(maxFrame int) error {
 		path = zk.Join(path, ch.name)
 	}
 	if err := zk.ValidatePath(path); err != nil {
-		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: invalid path: " + reason(err) + "."}
+		return trouble{status: http.StatusBadRequest, Text: "Nothing was changed: invalid path: " + reason(err) + "."}
 	}
 	if most := maxFrame - len(path) - frameRest; len(ch.data) > most {
-		return trouble{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("Nothing was changed: the data is %s and the limit is %s (jute.maxbuffer).", webui.Bytes(len(ch.data)), webui.Bytes(most))}
+		return trouble{status: http.StatusRequestEntityTooLarge, Text: fmt.Sprintf("Nothing was changed: the data is %s and the limit is %s (jute.maxbuffer).", webui.Bytes(len(ch.data)), webui.Bytes(most))}
 	}
 	switch {
 	case ch.do != "deleteall":
@@ -229,7 +229,7 @@ func explained(err error) trouble {
 	if !client.OutcomeUnknown(err) {
 		return unchanged(http.StatusServiceUnavailable, webui.Visible(err.Error()))
 	}
-	return trouble{status: http.StatusServiceUnavailable, text: "Outcome unknown: " + err.Error() + ". Reload the znode to see whether the change was applied."}
+	return trouble{status: http.StatusServiceUnavailable, Text: "Outcome unknown: " + err.Error() + ". Reload the znode to see whether the change was applied."}
 }
 
 // confirms reports whether typed is a name as the page shows it, apart from what a reader cannot see.
@@ -272,7 +272,7 @@ func deleteAll(ctx context.Context, cl *client.Client, ch *edit, surveyTime, del
 	if errors.Is(err, zk.ErrNoAuth) {
 		status = http.StatusForbidden
 	}
-	return trouble{status: status, text: fmt.Sprintf("Stopped after deleting at least %d znodes: %s. Submit the form again to continue.",
+	return trouble{status: status, Text: fmt.Sprintf("Stopped after deleting at least %d znodes: %s. Submit the form again to continue.",
 		ch.earlier+ch.deleted, webui.Visible(err.Error()))}
 }
 
