@@ -80,7 +80,7 @@ func (c *Config) newHTTP(h http.Handler, maxConns int) *http.Server {
 
 // listen binds the ports.
 func (a *adminPorts) listen(c *Config) error {
-	l, err := c.listenHTTP(AdminPort, c.Admin.HTTP)
+	l, err := c.listenHTTP(PartAdminPort, c.Admin.HTTP)
 	switch source := c.Admin.TLS; {
 	case err != nil:
 		return err
@@ -96,20 +96,20 @@ func (a *adminPorts) listen(c *Config) error {
 	if c.Admin.Metrics.Port == c.Admin.HTTP.Port {
 		return nil
 	}
-	if l, err = c.listenHTTP(MetricsPort, c.Admin.Metrics); l != nil {
+	if l, err = c.listenHTTP(PartMetricsPort, c.Admin.Metrics); l != nil {
 		a.listeners = append(a.listeners, adminport.Listener{Listener: l, Scheme: "http", Metrics: true})
 	}
 	return err
 }
 
 // listenHTTP returns no listener for a port that is disabled, or optional and unavailable.
-func (c *Config) listenHTTP(kind PortKind, port HTTPPort) (net.Listener, error) {
+func (c *Config) listenHTTP(kind Part, port HTTPPort) (net.Listener, error) {
 	if port.Port == 0 {
 		return nil, nil
 	}
 	l, err := c.listen(kind, port.Address)
 	if err != nil && !port.Required {
-		c.Log.Warn(string(kind)+" port disabled: "+c.Explain(err).Error(), "port", port.Port)
+		c.Log.Warn(string(kind)+" disabled: "+c.Explain(err).Error(), "port", port.Port)
 		return nil, nil
 	}
 	return l, err

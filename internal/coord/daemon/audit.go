@@ -19,7 +19,7 @@ func openAudit(name, dataDir string, maxBytes int64, log *slog.Logger) (*audit.L
 	}
 	l, err := audit.Open(name, maxBytes, log)
 	if err != nil {
-		return nil, &SetupError{PartAuditLog, err}
+		return nil, &SetupError{Part: PartAuditLog, Err: err}
 	}
 	log.Info("audit log enabled", "file", name)
 	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStart, Result: audit.Success})

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"strconv"
-	"strings"
 	"sync"
 
 	"gopherwood/internal/coord/admin/access"
@@ -30,10 +29,10 @@ type clientPorts struct {
 func openClientPorts(c *Config) (_ *clientPorts, err error) {
 	p := &clientPorts{source: c.Clients.TLS, unified: c.Clients.Unified, failed: make(chan error, 2)}
 	if !c.Clients.NoPlain {
-		p.plain, err = c.listenClients(ClientPort, c.Clients.Plain)
+		p.plain, err = c.listenClients(PartClientPort, c.Clients.Plain)
 	}
 	if err == nil && c.Clients.Secure.Port != 0 {
-		p.secure, err = c.listenClients(SecureClientPort, c.Clients.Secure)
+		p.secure, err = c.listenClients(PartSecurePort, c.Clients.Secure)
 	}
 	if err != nil {
 		p.close()
@@ -182,7 +181,7 @@ func (m *portMover) move(addr string) error {
 		host = m.cfg.Clients.Plain.Host
 	case member.Nowhere(addr):
 		host = ""
-	case self != nil && strings.HasPrefix(self.PeerAddr, net.JoinHostPort(host, "")): // every reconfig fills that in for lines without a host
+	case self != nil && self.Host == host: // every reconfig fills that in for lines without a host
 		host = m.host
 	}
 	port, err := strconv.Atoi(p)
@@ -192,7 +191,7 @@ func (m *portMover) move(addr string) error {
 	if port == m.ports.port() {
 		return m.rebind(host, port)
 	}
-	l, err := m.cfg.listenClients(ClientPort, Address{host, port})
+	l, err := m.cfg.listenClients(PartClientPort, Address{host, port})
 	if err != nil {
 		return err
 	}
@@ -207,16 +206,16 @@ func (m *portMover) move(addr string) error {
 // rebind moves the port to another interface, for which it has to be closed first. If that can't be had, it is opened again
 // where it was.
 func (m *portMover) rebind(host string, port int) error {
-	trial, err := m.cfg.listen(ClientPort, Address{Host: host})
+	trial, err := m.cfg.listen(PartClientPort, Address{Host: host})
 	if err != nil {
 		return err
 	}
 	err = errors.Join(trial.Close(), m.ports.replace(nil).Close())
-	l, why := m.cfg.listenClients(ClientPort, Address{host, port})
+	l, why := m.cfg.listenClients(PartClientPort, Address{host, port})
 	if why == nil {
 		m.host = host
 		m.cfg.Log.Info("client address changed by a reconfig", "to", l.Addr())
-	} else if l, err = m.cfg.listenClients(ClientPort, Address{m.host, port}); err != nil {
+	} else if l, err = m.cfg.listenClients(PartClientPort, Address{m.host, port}); err != nil {
 		m.ports.failed <- err
 		return err
 	}

@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -59,7 +58,7 @@ type Config struct {
 
 	File *ConfigFile // where Server.Members come from; nil: no file follows membership changes
 
-	// Explain rewords a PortError or SetupError that is logged because the server continues. Nil: it is logged as it is.
+	// Explain rewords a SetupError that is logged because the server continues. Nil: it is logged as it is.
 	Explain func(error) error
 	Log     *slog.Logger // nil: slog.Default()
 	Env     Env
@@ -102,12 +101,11 @@ type PeerConfig struct {
 
 // AdminConfig describes the admin port and the separate port for Prometheus.
 type AdminConfig struct {
-	HTTP      HTTPPort      // MaxConns 0: DefaultAdminConns
+	HTTP      HTTPPort      // MaxConns 0: DefaultAdminConns; half of them may wait for history
 	Metrics   HTTPPort      // never uses TLS; MaxConns 0: DefaultMetricsConns
 	TLS       *certs.Source // nil: plain HTTP
 	AlsoPlain bool          // with TLS, also accept plain HTTP
 	Idle      time.Duration // timeout of idle connections; 0: 30 s
-	MaxFeeds  int           // requests that may wait for history; 0: historyapi.MaxWaiting
 
 	Pprof        bool // serve Go profiles
 	Console      bool // serve the web console
@@ -208,15 +206,12 @@ func (c *Config) ClientAddr(port int) string {
 		return "" // the member list cannot describe a TLS port
 	case self == nil:
 		return net.JoinHostPort("", strconv.Itoa(port))
-	case self.ClientAddr != "":
-		return self.ClientAddr
+	case self.ClientPort != 0:
+		return self.ClientListen()
 	}
-	host, _, err := net.SplitHostPort(self.PeerAddr)
+	host := self.Host
 	if ip := net.ParseIP(bound); bound != "" && (ip == nil || !ip.IsUnspecified()) {
 		host = bound
-	}
-	if err != nil {
-		panic(fmt.Sprintf("gopherwood: peer address %q was not checked: %v", self.PeerAddr, err))
 	}
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
@@ -233,11 +228,11 @@ func (c *Config) serverConfig(port int) server.Config {
 func Check(cfg Config) error {
 	cfg.setDefaults()
 	if err := cfg.Server.Check(); err != nil {
-		return &SetupError{PartServer, err}
+		return &SetupError{Part: PartServer, Err: err}
 	}
 	if f := &cfg.Names; len(f.Roots) > 0 && f.DNS.Port != 0 {
 		if _, err := dnsd.New(dnsd.Config{Zones: strings.Split(f.Zones, ",")}); err != nil {
-			return &SetupError{PartDNSZones, err}
+			return &SetupError{Part: PartDNSZones, Err: err}
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/member"
 )
 
 // A leader waits for the members' client addresses before a new ensemble serves. It must not wait if there are none.
@@ -20,7 +21,9 @@ func TestNoWaitForAbsentClientAddresses(t *testing.T) {
 		{"advertise none", AdvertiseNone, 2181, true},
 	} {
 		c := Config{Clients: ClientConfig{Advertise: tc.advertise}}
-		c.Server = server.Config{ID: 1, Members: []server.Member{{ID: 1, PeerAddr: "a:2888"}, {ID: 2, PeerAddr: "b:2888"}}}
+		c.Server = server.Config{ID: 1, Members: []member.Line{
+			{ID: 1, Host: "a", PeerPort: 2888}, {ID: 2, Host: "b", PeerPort: 2888},
+		}}
 		if got := c.serverConfig(tc.plainPort).NoClientAddr; got != tc.want {
 			t.Errorf("%s: NoClientAddr is %v, want %v", tc.name, got, tc.want)
 		}

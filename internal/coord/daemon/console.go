@@ -17,48 +17,38 @@ import (
 type webConsole struct {
 	pages *console.Console
 	locks *locks.Locks
-	names *discovery.Directory // the usual services, once somebody looks; nil: the server reads them in any case
+	names *discovery.Directory // the published services, or else the usual ones, which are read once somebody looks
 }
 
 // newWebConsole prepares the pages; open gives them a server.
-func newWebConsole(c *Config) *webConsole {
+func newWebConsole(c *Config, naming *nameServer) *webConsole {
 	if !c.Admin.Console || c.Admin.HTTP.Port == 0 || strings.HasPrefix(c.Operator.CommandURL+"/", "/ui/") { // admin.commandURL was there first
 		return nil
 	}
-	return &webConsole{locks: locks.New()}
+	if naming != nil {
+		return &webConsole{locks: locks.New(), names: naming.dir}
+	}
+	var roots []catalog.Root
+	for subtree := range strings.SplitSeq(catalog.DefaultSubtrees, ",") {
+		roots = append(roots, catalog.Root{Path: subtree})
+	}
+	return &webConsole{locks: locks.New(), names: discovery.New(roots)}
 }
 
 // changed is server.Config.Changed: what the names want to know, and the console.
-func (w *webConsole) changed(naming *nameServer) func(string, bool) {
-	if w == nil {
-		return naming.changed()
-	}
-	names := naming.changed()
-	if names == nil {
-		var roots []catalog.Root
-		for subtree := range strings.SplitSeq(catalog.DefaultSubtrees, ",") {
-			roots = append(roots, catalog.Root{Path: subtree})
-		}
-		w.names = discovery.New(roots)
-		names = w.names.Changed
-	}
-	return func(path string, deep bool) {
-		names(path, deep)
-		w.locks.Changed(path, deep)
-	}
+func (w *webConsole) changed(path string, deep bool) {
+	w.names.Changed(path, deep)
+	w.locks.Changed(path, deep)
 }
 
 // open puts the pages on the admin port. Its root leads browsers there.
-func (w *webConsole) open(cfg *Config, mux *http.ServeMux, c console.Config, naming *nameServer) {
+func (w *webConsole) open(cfg *Config, mux *http.ServeMux, c console.Config) {
 	if w == nil {
 		return
 	}
-	c.Locks, c.DNSPort, c.Write = w.locks, cfg.Names.DNS.Port, cfg.Admin.ConsoleWrite
+	c.Locks, c.Names, c.DNSPort, c.Write = w.locks, w.names, cfg.Names.DNS.Port, cfg.Admin.ConsoleWrite
 	c.Zone, _, _ = strings.Cut(cfg.Names.Zones, ",")
 	c.Zone = cmp.Or(strings.Trim(c.Zone, "."), catalog.DefaultZone)
-	if c.Names = w.names; c.Names == nil {
-		c.Names = naming.dir
-	}
 	w.pages = console.New(c)
 	h := w.pages.Handler()
 	mux.Handle("/ui", h)
@@ -79,8 +69,6 @@ func (w *webConsole) run(ctx context.Context, srv *server.Server) {
 func (w *webConsole) close() {
 	if w != nil {
 		w.pages.Close()
-		if w.names != nil {
-			w.names.Close()
-		}
+		w.names.Close()
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/shutdown"
 	"gopherwood/internal/platform/vfs"
 	public "gopherwood/replica"
@@ -96,7 +97,7 @@ func (d *Daemon) openServer() (err error) {
 	c := &d.cfg
 	config := c.serverConfig(d.clients.port())
 	d.mover, d.files, d.election = newPortMover(c, d.clients), newListFollower(c), newElectionPort(c)
-	config.ClientMoved, config.Listed, config.Standby = d.mover.news.tell, d.files.tell, d.election.news.tell
+	config.ClientMoved, config.Listed, config.Standby = d.mover.news.tell, d.files.news.tell, d.election.news.tell
 	config.Follow, config.Rejoin = c.followed(d.running), c.rejoin()
 	config.StandbyDoor = c.Door.standby(c.ticks(c.InitLimit), c.ticks(c.SyncLimit))
 
@@ -108,15 +109,18 @@ func (d *Daemon) openServer() (err error) {
 		return err
 	}
 	d.onStop(d.names.stopDNS)
-	d.console = newWebConsole(c)
-	config.Changed = d.console.changed(d.names)
+	if d.console = newWebConsole(c, d.names); d.console != nil {
+		config.Changed = d.console.changed
+	} else if d.names != nil {
+		config.Changed = d.names.dir.Changed
+	}
 	if config.Journal, err = c.openJournal(); err != nil {
 		return err
 	}
 	d.onStop(func() { closeJournal(config.Journal, d.log) })
 
 	if d.server, err = server.New(config); err != nil {
-		return &SetupError{PartServer, err}
+		return &SetupError{Part: PartServer, Err: err}
 	}
 	return nil
 }
@@ -136,7 +140,7 @@ func (d *Daemon) openOperator() (err error) {
 	config.HistoryWaiting = func() int { return history.Waiting() }
 	d.operator = adminserver.New(config, d.server)
 	history = historyapi.New(historyapi.Config{
-		Server: d.server, Operator: d.operator, MaxWaiting: c.Admin.MaxFeeds, Log: d.log,
+		Server: d.server, Operator: d.operator, MaxWaiting: max(c.Admin.HTTP.MaxConns/2, 1), Log: d.log,
 	})
 	if d.admin, err = openAdmin(c, d.operator, history); err != nil {
 		return err
@@ -144,7 +148,7 @@ func (d *Daemon) openOperator() (err error) {
 	d.onStop(d.admin.close)
 	d.names.handle(d.admin.mux)
 	pages := console.Config{Server: d.server, Operator: d.operator, History: history, Log: d.log}
-	d.console.open(c, d.admin.mux, pages, d.names)
+	d.console.open(c, d.admin.mux, pages)
 	return nil
 }
 
@@ -177,7 +181,7 @@ func (d *Daemon) watch() {
 	case <-d.replica.Done():
 		err = fmt.Errorf("stopping after a fatal error: %w", d.replica.Err())
 	case cause := <-d.server.Migration().Failed():
-		err = &SetupError{PartMigration, cause}
+		err = &SetupError{Part: PartMigration, Err: cause}
 	case err = <-d.clients.failed:
 	}
 	if d.running.Err() == nil { // closing the replica or a port is no failure
@@ -283,13 +287,13 @@ func (d *Daemon) announce() {
 		args = append(args, "admin", l.Scheme+"://"+reachable(l.Addr()))
 	}
 	if self := c.Server.Self(); self != nil {
-		args = append(args, "members", MemberIDs(c.Server.Members), "peer", self.PeerAddr)
+		args = append(args, "members", MemberIDs(c.Server.Members), "peer", self.PeerAddr())
 	}
 	d.log.Info("serving", args...)
 }
 
 // MemberIDs lists server IDs for a message, as in "1, 2, 3".
-func MemberIDs(members []server.Member) string {
+func MemberIDs(members []member.Line) string {
 	var all []string
 	for _, m := range members {
 		all = append(all, strconv.FormatUint(m.ID, 10))

@@ -3,5 +3,5 @@
 //
 // "gopherwood serve" and the whole-system simulators all call Start, so that the simulators test the wiring and the
 // timeouts of production. A Config holds resolved values only. Flags, environment variables, key material, signals and
-// exit codes belong to the caller, which also turns a PortError or a SetupError into advice that names its settings.
+// exit codes belong to the caller, which also turns a SetupError into advice that names its settings.
 package daemon

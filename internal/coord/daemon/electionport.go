@@ -28,14 +28,13 @@ func (p *electionPort) addr() string {
 	if self == nil || !p.cfg.isEnsemble() {
 		return ""
 	}
-	line := self.Line()
-	host := line.Host
+	host := self.Host
 	if listen := p.cfg.Peers.Listen; listen != "" {
 		host, _, _ = net.SplitHostPort(listen) // it is open already
 	} else if p.cfg.Peers.AllInterfaces {
 		host = ""
 	}
-	return net.JoinHostPort(host, strconv.Itoa(line.ElectionPort()))
+	return net.JoinHostPort(host, strconv.Itoa(self.ElectionPort()))
 }
 
 // run opens and closes the port as it is told, until ctx ends.

@@ -4,10 +4,8 @@ import (
 	"context"
 	"os"
 	"slices"
-	"strconv"
 	"time"
 
-	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/replica"
@@ -39,13 +37,6 @@ func newListFollower(c *Config) *listFollower {
 	return f
 }
 
-// tell notes what /zookeeper/config says. One goroutine calls it.
-func (f *listFollower) tell(config string) {
-	if f.files != nil {
-		f.news.tell(config)
-	}
-}
-
 // run works until ctx ends.
 func (f *listFollower) run(ctx context.Context, rep *replica.Replica) {
 	if f.cfg.File == nil {
@@ -53,7 +44,7 @@ func (f *listFollower) run(ctx context.Context, rep *replica.Replica) {
 	}
 	unwritten := ""
 	for config, isNew := range f.news.watch(ctx, rereadEvery) {
-		if isNew {
+		if isNew && f.files != nil {
 			unwritten = config
 		}
 		status := rep.Status()
@@ -139,22 +130,20 @@ func (f *listFollower) reread() *zoocfg.Config {
 }
 
 // MembersInFile are the servers that a configuration lists, for the server self.
-func MembersInFile(file *zoocfg.Config, self uint64) (members []server.Member) {
+func MembersInFile(file *zoocfg.Config, self uint64) (members []member.Line) {
 	for _, l := range file.Servers {
-		m := server.Member{ID: l.ID, PeerAddr: l.PeerAddr(), ClientAddr: l.ClientAddr(), Observer: l.Observer || file.Observer && l.ID == self}
-		if l.ElectPort != 0 {
-			m.ElectPort = strconv.Itoa(l.ElectPort)
-		}
-		members = append(members, m)
+		l.SetClientAddr(l.ClientAddr()) // the server's host stands in for a wildcard
+		l.Observer = l.Observer || file.Observer && l.ID == self
+		members = append(members, l)
 	}
 	return members
 }
 
 // peersOf returns replica.Config's Peers and Observers.
-func peersOf(members []server.Member) (peers map[uint16]string, observers []uint16) {
+func peersOf(members []member.Line) (peers map[uint16]string, observers []uint16) {
 	peers = make(map[uint16]string)
 	for _, m := range members {
-		if peers[member.Inside(m.ID)] = m.PeerAddr; m.Observer {
+		if peers[member.Inside(m.ID)] = m.PeerAddr(); m.Observer {
 			observers = append(observers, member.Inside(m.ID))
 		}
 	}

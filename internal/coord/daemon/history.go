@@ -24,7 +24,7 @@ func (c *Config) openJournal() (*journal.Journal, error) {
 	if c.hasJournal() {
 		lock, err := c.Env.FS.Lock(filepath.Join(c.DataDir, lockFile), "a server that is starting")
 		if err != nil {
-			return nil, &SetupError{PartReplica, err}
+			return nil, &SetupError{Part: PartReplica, Err: err}
 		}
 		defer lock.Close()
 	}

@@ -17,24 +17,24 @@ import (
 const keepAliveEvery = 15 * time.Second
 
 // listen binds a port.
-func (c *Config) listen(kind PortKind, addr Address) (l net.Listener, err error) {
+func (c *Config) listen(kind Part, addr Address) (l net.Listener, err error) {
 	if c.Env.Listen != nil {
 		l, err = c.Env.Listen(addr.String())
 	} else {
 		lc := net.ListenConfig{KeepAlive: -1} // sessions have timeouts of their own
-		if c.Clients.KeepAlive && (kind == ClientPort || kind == SecureClientPort) {
+		if c.Clients.KeepAlive && (kind == PartClientPort || kind == PartSecurePort) {
 			lc.KeepAlive = keepAliveEvery
 		}
 		l, err = lc.Listen(context.Background(), "tcp", addr.String())
 	}
 	if err != nil {
-		return nil, &PortError{kind, addr, err}
+		return nil, &SetupError{Part: kind, Err: err, Address: addr}
 	}
 	return l, nil
 }
 
 // listenClients is listen with the socket options for clients' connections.
-func (c *Config) listenClients(kind PortKind, addr Address) (net.Listener, error) {
+func (c *Config) listenClients(kind Part, addr Address) (net.Listener, error) {
 	l, err := c.listen(kind, addr)
 	if err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func (c *Config) listenClients(kind PortKind, addr Address) (net.Listener, error
 	if c.Clients.Backlog > 0 {
 		if err := setBacklog(l, c.Clients.Backlog); err != nil {
 			l.Close()
-			return nil, &SetupError{PartBacklog, err}
+			return nil, &SetupError{Part: PartBacklog, Err: err}
 		}
 	}
 	if c.Clients.KeepAlive {

@@ -8,7 +8,7 @@ import (
 // TestListenClients: the socket options for clients work for a real listener.
 func TestListenClients(t *testing.T) {
 	cfg := &Config{Clients: ClientConfig{Backlog: 7, KeepAlive: true}}
-	l, err := cfg.listenClients(ClientPort, Address{Host: "127.0.0.1"})
+	l, err := cfg.listenClients(PartClientPort, Address{Host: "127.0.0.1"})
 	if err != nil {
 		t.Fatal(err)
 	}

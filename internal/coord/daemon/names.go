@@ -48,10 +48,10 @@ func openNames(c *Config) (_ *nameServer, err error) {
 		MaxConns: f.MaxDNSConns, Log: log,
 	})
 	if err != nil {
-		return nil, &SetupError{PartDNSZones, err}
+		return nil, &SetupError{Part: PartDNSZones, Err: err}
 	}
 	if err := n.dns.Listen(f.DNS.String()); err != nil {
-		return nil, &SetupError{PartDNSPort, err}
+		return nil, &SetupError{Part: PartDNSPort, Err: err}
 	}
 	log.Info("serving DNS", "address", n.dns.Addr(), "zones", f.Zones, "names", f.Subtrees)
 	return n, nil
@@ -85,14 +85,6 @@ func (n *nameServer) stopDNS() {
 	if n != nil && n.dns != nil {
 		n.dns.Close()
 	}
-}
-
-// changed is server.Config.Changed.
-func (n *nameServer) changed() func(string, bool) {
-	if n == nil {
-		return nil
-	}
-	return n.dir.Changed
 }
 
 // handle puts the feeds on the admin port, or a sentence in their place.

@@ -31,7 +31,7 @@ func (d *Daemon) startReplica(ctx context.Context) (*replica.Replica, error) {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case !isTransient(err) || retries > 0 && try > retries:
-			return nil, &SetupError{PartReplica, err}
+			return nil, &SetupError{Part: PartReplica, Err: err}
 		case try == 1:
 			d.log.Warn("cannot bind the peer port; retrying (electionPortBindRetry)", "address", c.PeerAddr(), "error", err)
 		}
@@ -95,7 +95,7 @@ func (c *Config) memoryPlan() memlimit.Plan {
 // PeerAddr is the configured address of the peer port; "" if there is none.
 func (c *Config) PeerAddr() string {
 	if self := c.Server.Self(); self != nil && c.Peers.Listen == "" {
-		return self.PeerAddr
+		return self.PeerAddr()
 	}
 	return c.Peers.Listen
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strconv"
 	"time"
 
 	"gopherwood/internal/coord/admission"
@@ -21,28 +20,10 @@ import (
 	"gopherwood/internal/platform/task"
 )
 
-// Member is a server of the ensemble as its configuration names it.
-type Member struct {
-	ID         uint64
-	PeerAddr   string // "host:port" on which the members talk to each other
-	ElectPort  string // second port of a server.N line, shown to clients and used for nothing; "" makes one up
-	ClientAddr string // "host:port" for clients; "" if the member has to say it
-	Observer   bool
-}
-
-// Line is the member as a server.N line.
-func (m *Member) Line() member.Line {
-	l := member.Line{ID: m.ID, Observer: m.Observer}
-	l.SetPeerAddr(m.PeerAddr)
-	l.ElectPort, _ = strconv.Atoi(m.ElectPort) // "": none
-	l.SetClientAddr(m.ClientAddr)
-	return l
-}
-
 // Config is what a server has to know. A zero field means its default; NewServer copies it.
 type Config struct {
-	ID      uint64   // this server's number, 0 to member.MaxNumber; its low byte is the high one of the session ids that it gives out
-	Members []Member // the configured ensemble; empty for a server that is alone
+	ID      uint64        // this server's number, 0 to member.MaxNumber; its low byte is the high one of the session ids that it gives out
+	Members []member.Line // the configured ensemble; empty for a server that is alone
 
 	TickMs              int64 // tickTime; 0: 2000
 	MinSessionTimeoutMs int32 // 0: two ticks
@@ -209,8 +190,8 @@ func (c *Config) validate() error {
 }
 
 // Self is this server's entry in Members, or nil.
-func (c *Config) Self() *Member {
-	i := slices.IndexFunc(c.Members, func(m Member) bool { return m.ID == c.ID })
+func (c *Config) Self() *member.Line {
+	i := slices.IndexFunc(c.Members, func(m member.Line) bool { return m.ID == c.ID })
 	if i < 0 {
 		return nil
 	}

@@ -71,7 +71,7 @@ func newEnsemble(t testing.TB, n int, change func(*Config)) *ensemble {
 		cfg := Config{ID: uint64(i + 1), Log: quietLog(t), Manual: true}
 		if n > 1 {
 			for k := range n {
-				cfg.Members = append(cfg.Members, Member{ID: uint64(k + 1), PeerAddr: "10.0.0." + string(rune('1'+k)) + ":2888", ElectPort: "3888"})
+				cfg.Members = append(cfg.Members, member.Line{ID: uint64(k + 1), Host: "10.0.0." + string(rune('1'+k)), PeerPort: 2888, ElectPort: 3888})
 			}
 		}
 		if change != nil {

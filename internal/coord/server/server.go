@@ -153,8 +153,8 @@ func New(cfg Config) (*Server, error) {
 		s.top = metrics.NewTalkers(cfg.TopDepth, 0)
 	}
 	s.configured = make(member.Lines)
-	for i := range cfg.Members {
-		s.configured[cfg.Members[i].ID] = cfg.Members[i].Line()
+	for _, line := range cfg.Members {
+		s.configured[line.ID] = line
 	}
 	if s.isMember() {
 		s.stats.Looked.Store(1)

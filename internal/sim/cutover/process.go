@@ -3,7 +3,6 @@ package cutover
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/vfs/vfstest"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
@@ -64,11 +64,11 @@ func (w *world) spawn(h *newHost) *process {
 }
 
 // newMembers are the server.N lines of the new servers.
-func newMembers() (all []server.Member) {
+func newMembers() (all []member.Line) {
 	for id := uint64(1); id <= servers; id++ {
-		all = append(all, server.Member{
-			ID: id, PeerAddr: hostPort(newName(id), zkmodel.QuorumPort), ElectPort: fmt.Sprint(zkmodel.ElectionPort),
-			ClientAddr: hostPort(newName(id), zkmodel.ClientPort),
+		all = append(all, member.Line{
+			ID: id, Host: newName(id), PeerPort: zkmodel.QuorumPort, ElectPort: zkmodel.ElectionPort,
+			ClientHost: newName(id), ClientPort: zkmodel.ClientPort,
 		})
 	}
 	return all

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/coord/daemon"
-	"gopherwood/internal/coord/server"
+	"gopherwood/internal/platform/member"
 )
 
 // serverList is the server.N lines of a configuration file. It is not changed once it is made.
@@ -33,9 +33,11 @@ func clientAddrs(ids []uint16) (addrs []string) {
 
 func (l serverList) ids() []uint16 { return slices.Sorted(maps.Keys(l)) }
 
-func (l serverList) members() (all []server.Member) {
+func (l serverList) members() (all []member.Line) {
 	for _, id := range l.ids() {
-		all = append(all, server.Member{ID: uint64(id), PeerAddr: l[id].addr, Observer: l[id].observer})
+		line := member.Line{ID: uint64(id), Observer: l[id].observer}
+		line.SetPeerAddr(l[id].addr)
+		all = append(all, line)
 	}
 	return all
 }

@@ -9,14 +9,6 @@ import (
 	"gopherwood/internal/coord/server"
 )
 
-// budget divides the process's file descriptors among its listeners, so that connections can never take those that the
-// log, the snapshots and the connections to other servers need.
-type budget struct {
-	clients, admin, metrics, dns, election int
-
-	feeds int // the part of admin that may wait for history
-}
-
 const (
 	// reservedFiles are for the data directory, the audit log, certificates and the listeners themselves.
 	reservedFiles = 96
@@ -29,8 +21,9 @@ const (
 	leastClients = 16
 )
 
-// newBudget divides limit descriptors. Listeners that are not configured get none.
-func (s *settings) newBudget(limit int) (b budget) {
+// divideFiles divides limit file descriptors among the listeners, so that connections can never take those that the
+// log, the snapshots and the connections to other servers need. Listeners that are not configured get none.
+func (s *settings) divideFiles(limit int, log *slog.Logger) {
 	share := func(wanted bool, most, fraction int) int {
 		if !wanted {
 			return 0
@@ -38,25 +31,22 @@ func (s *settings) newBudget(limit int) (b budget) {
 		return max(min(most, limit/fraction), 1)
 	}
 	ensemble := s.hasPeers()
-	b.admin = share(s.Admin.HTTP.Port != 0, daemon.DefaultAdminConns, 16)
-	b.feeds = max(b.admin/2, 1)
-	b.metrics = share(s.Admin.Metrics.Port != 0, daemon.DefaultMetricsConns, 64)
-	b.dns = share(s.Names.DNS.Port != 0, 1000, 16)
-	b.election = share(ensemble, daemon.DefaultElectionConns, 32)
-	rest := limit - reservedFiles - b.admin - b.metrics - b.dns - b.election
+	s.Admin.HTTP.MaxConns = share(s.Admin.HTTP.Port != 0, daemon.DefaultAdminConns, 16)
+	s.Admin.Metrics.MaxConns = share(s.Admin.Metrics.Port != 0, daemon.DefaultMetricsConns, 64)
+	s.Names.MaxDNSConns = share(s.Names.DNS.Port != 0, 1000, 16)
+	s.Peers.MaxElectionConns = share(ensemble, daemon.DefaultElectionConns, 32)
+	rest := limit - reservedFiles - s.Admin.HTTP.MaxConns - s.Admin.Metrics.MaxConns -
+		s.Names.MaxDNSConns - s.Peers.MaxElectionConns
 	if s.Names.DNS.Port != 0 || s.Names.Subtrees != "" {
 		rest -= 2 * hosts.MaxLookups
 	}
 	if ensemble {
 		rest -= peerFiles + oldServerFiles + memberFiles*len(s.Server.Members)
 	}
-	b.clients = min(cmp.Or(s.Server.MaxConns, server.DefaultMaxConns), max(rest, leastClients))
-	return b
-}
-
-// announce tells the operator if the limit of open files leaves room for fewer clients than are configured.
-func (b budget) announce(s *settings, limit int, log *slog.Logger) {
-	if b.clients < cmp.Or(s.Server.MaxConns, server.DefaultMaxConns) {
-		log.Info("the open file limit caps client connections; raise it (LimitNOFILE, ulimit -n) to allow more", "files", limit, "connections", b.clients)
+	wanted := cmp.Or(s.Server.MaxConns, server.DefaultMaxConns)
+	s.Server.MaxConns = min(wanted, max(rest, leastClients))
+	if s.Server.MaxConns < wanted {
+		log.Info("the open file limit caps client connections; raise it (LimitNOFILE, ulimit -n) to allow more",
+			"files", limit, "connections", s.Server.MaxConns)
 	}
 }

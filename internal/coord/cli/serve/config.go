@@ -18,7 +18,7 @@ import (
 // load reads what the settings name, and logs what is odd about them. Call closeCertificates even if it fails.
 func (s *settings) load(log *slog.Logger) (c daemon.Config, err error) {
 	s.explainKeys(log)
-	s.budget.announce(s, sock.FileLimit(), log)
+	s.divideFiles(sock.FileLimit(), log)
 	c = s.daemonConfig(log)
 	if err = s.loadSecrets(&c, log); err == nil {
 		c.Names, err = s.namesConfig(log)
@@ -38,10 +38,6 @@ func (s *settings) daemonConfig(log *slog.Logger) daemon.Config {
 	c.Admin.AlsoPlain = s.adminMixed()
 	c.Admin.HTTP.Required = s.given("admin-port") // otherwise the server starts without it, as ZooKeeper does
 	c.Admin.Metrics.Required = s.Has("metricsProvider.httpPort")
-
-	b := s.budget
-	c.Server.MaxConns, c.Peers.MaxElectionConns = b.clients, b.election
-	c.Admin.HTTP.MaxConns, c.Admin.Metrics.MaxConns, c.Admin.MaxFeeds = b.admin, b.metrics, b.feeds
 	if s.Path != "" && !s.given("peers") && len(c.Server.Members) > 0 {
 		c.File = &daemon.ConfigFile{Name: s.Path, Loaded: &s.ZooCfg, Reload: s.rereadServers}
 	}
@@ -130,7 +126,7 @@ func (s *settings) adminHosts() (h adminserver.Hosts) {
 	own, _ := os.Hostname() // "": it has none
 	h.Own = []string{own, hostOf(s.Clients.Advertise), s.Admin.HTTP.Host, s.Clients.Plain.Host}
 	for _, m := range s.Server.Members {
-		h.Own = append(h.Own, hostOf(m.PeerAddr))
+		h.Own = append(h.Own, m.Host)
 	}
 	h.Listed = strings.FieldsFunc(s.AdminHosts, func(r rune) bool { return r == ',' || r == ' ' })
 	return h

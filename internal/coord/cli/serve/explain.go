@@ -19,25 +19,22 @@ import (
 // explain rewords an error of package daemon as one sentence that names the flag, the key and what can be done. It also
 // decides the exit code.
 func (s *settings) explain(err error) error {
-	switch e := err.(type) { // not errors.As: the text around a wrapped error must not be lost
-	case *daemon.PortError:
-		return explainPort(e)
-	case *daemon.SetupError:
+	if e, ok := err.(*daemon.SetupError); ok { // not errors.As: the text around a wrapped error must not be lost
 		return s.explainSetup(e)
 	}
 	return err
 }
 
 // portSettings are the flag and the key that set each port.
-var portSettings = map[daemon.PortKind]string{
-	daemon.ClientPort:       "--client-port (clientPort)",
-	daemon.SecureClientPort: "--secure-client-port (secureClientPort)",
-	daemon.AdminPort:        "--admin-port (admin.serverPort)",
-	daemon.MetricsPort:      "--config (metricsProvider.httpPort)",
+var portSettings = map[daemon.Part]string{
+	daemon.PartClientPort:  "--client-port (clientPort)",
+	daemon.PartSecurePort:  "--secure-client-port (secureClientPort)",
+	daemon.PartAdminPort:   "--admin-port (admin.serverPort)",
+	daemon.PartMetricsPort: "--config (metricsProvider.httpPort)",
 }
 
-func explainPort(e *daemon.PortError) error {
-	setting, port := portSettings[e.Kind], e.Address.Port
+func explainPort(e *daemon.SetupError) error {
+	setting, port := portSettings[e.Part], e.Address.Port
 	switch {
 	case errors.Is(e, syscall.EADDRINUSE):
 		return fmt.Errorf("port %d is in use by another process; stop it, or give another port with %s", port, setting)
@@ -51,6 +48,8 @@ func explainPort(e *daemon.PortError) error {
 
 func (s *settings) explainSetup(e *daemon.SetupError) error {
 	switch e.Part {
+	case daemon.PartClientPort, daemon.PartSecurePort, daemon.PartAdminPort, daemon.PartMetricsPort:
+		return explainPort(e)
 	case daemon.PartBacklog:
 		return cliutil.Usagef("clientPortListenBacklog=%d: %v; remove it", s.Clients.Backlog, e.Err)
 	case daemon.PartAuditLog:

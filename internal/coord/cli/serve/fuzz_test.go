@@ -17,12 +17,12 @@ func FuzzPeers(f *testing.F) {
 		}
 		next := uint64(0)
 		for _, m := range members {
-			host, port, err := net.SplitHostPort(m.PeerAddr)
+			host, port, err := net.SplitHostPort(m.PeerAddr())
 			if m.ID < next || m.ID > 65534 || err != nil || host == "" || !isPort(port) {
 				t.Fatalf("%q is read as %+v", s, members)
 			}
 			next = m.ID + 1
-			if _, port, err := net.SplitHostPort(m.ClientAddr); m.ClientAddr != "" && (err != nil || !isPort(port)) {
+			if _, port, err := net.SplitHostPort(m.ClientListen()); m.ClientListen() != "" && (err != nil || !isPort(port)) {
 				t.Fatalf("%q is read as %+v", s, members)
 			}
 		}

@@ -284,7 +284,7 @@ func (l *logins) readPeers() error {
 		l.peers.Resolver = net.DefaultResolver
 	}
 	for _, m := range l.s.Server.Members {
-		l.peers.Hosts = append(l.peers.Hosts, hostOf(m.PeerAddr))
+		l.peers.Hosts = append(l.peers.Hosts, m.Host)
 	}
 	for _, side := range []struct {
 		name string

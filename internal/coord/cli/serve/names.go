@@ -34,7 +34,7 @@ func (s *settings) namesConfig(log *slog.Logger) (c daemon.NamesConfig, err erro
 	if c.DNS.Port != 0 && (s.Auth.Enforce || s.Auth.RequireSASL) {
 		log.Warn("clients must authenticate, but DNS is unauthenticated; restrict it with --dns-address or a firewall")
 	}
-	c.Self, c.MaxDNSConns = s.ownAddrs(net.InterfaceAddrs, log), s.budget.dns
+	c.Self = s.ownAddrs(net.InterfaceAddrs, log)
 	return c, nil
 }
 

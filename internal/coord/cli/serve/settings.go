@@ -1,9 +1,9 @@
 package serve
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
-	"maps"
 	"math"
 	"net"
 	"os"
@@ -17,13 +17,11 @@ import (
 
 	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/daemon"
-	"gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/fstab"
-	hosts "gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/shellword"
-	"gopherwood/internal/platform/sock"
 )
 
 const defaultPeerPort = 2888
@@ -33,7 +31,6 @@ type settings struct {
 	*config.Config
 	given   func(flag string) bool
 	log     *slog.Logger // set by resolve
-	budget  budget
 	secrets secrets
 	// plainGiven: somebody asked for a port without TLS.
 	plainGiven bool
@@ -87,7 +84,7 @@ func (s *settings) resolve() error {
 	}
 	s.plainGiven = s.given("client-port") || s.Has("clientPort")
 	for _, host := range []*string{&s.Clients.Plain.Host, &s.Clients.Secure.Host, &s.Admin.HTTP.Host} {
-		*host = hosts.Host(*host)
+		*host = member.Host(*host)
 	}
 	if err := checkMounted(s.DataDir, s.LogDir); err != nil {
 		return err
@@ -98,7 +95,6 @@ func (s *settings) resolve() error {
 	if err := s.resolveMembers(); err != nil {
 		return err
 	}
-	s.budget = s.newBudget(sock.FileLimit())
 	return s.check()
 }
 
@@ -139,7 +135,7 @@ func (s *settings) resolveMembers() error {
 		return cliutil.Usagef("--peers requires --id, this server's ID: one of %s", s.numbers())
 	case !hasID:
 		return cliutil.Usagef("%s is missing; write this server's ID into it, one of %s, or give --id", filepath.Join(s.DataDir, "myid"), s.numbers())
-	case !slices.ContainsFunc(s.Server.Members, func(m server.Member) bool { return !m.Observer }):
+	case !slices.ContainsFunc(s.Server.Members, func(m member.Line) bool { return !m.Observer }):
 		return cliutil.Usagef("all of the servers %s are observers; at least one must be a voter", s.numbers())
 	case s.Server.Self() == nil:
 		return cliutil.Usagef("server ID %d is not among the servers %s; correct --id (or myid), or add the server", s.Server.ID, s.numbers())
@@ -153,17 +149,17 @@ func (s *settings) hasPeers() bool { return len(s.Server.Members) > 1 || s.Serve
 func (s *settings) numbers() string { return daemon.MemberIDs(s.Server.Members) }
 
 // parsePeers reads "1=host:port,2=host:port;clientPort,3=host:port:observer".
-func parsePeers(text string) ([]server.Member, error) {
-	byID := map[uint64]server.Member{}
+func parsePeers(text string) ([]member.Line, error) {
+	var members []member.Line
 	parts := cliutil.SplitList(text)
 	if len(parts) == 0 {
 		return nil, cliutil.Usagef("--peers lists no server; use ID=host:port,ID=host:port")
 	}
 	for _, part := range parts {
 		number, addr, ok := strings.Cut(part, "=")
-		id, isNumber := hosts.ParseNumber(number)
+		id, isNumber := member.ParseNumber(number)
 		if !ok || !isNumber {
-			return nil, cliutil.Usagef("--peers: %q is not ID=host:port with an ID from 0 to %d", part, hosts.MaxNumber)
+			return nil, cliutil.Usagef("--peers: %q is not ID=host:port with an ID from 0 to %d", part, member.MaxNumber)
 		}
 		peer, client, _ := strings.Cut(addr, ";")
 		peer, observer := strings.CutSuffix(peer, ":observer")
@@ -180,24 +176,25 @@ func parsePeers(text string) ([]server.Member, error) {
 		if _, p, err := net.SplitHostPort(client); client != "" && (err != nil || !isPort(p)) {
 			return nil, cliutil.Usagef("--peers: %q has no valid client port after the semicolon", part)
 		}
-		if _, twice := byID[id]; twice {
-			return nil, cliutil.Usagef("--peers: server %d is listed twice", id)
+		line := member.Line{ID: id, Observer: observer}
+		line.SetPeerAddr(peer)
+		line.SetClientAddr(client)
+		for _, other := range members {
+			switch {
+			case other.ID == id:
+				return nil, cliutil.Usagef("--peers: server %d is listed twice", id)
+			case other.PeerAddr() == line.PeerAddr():
+				return nil, cliutil.Usagef("--peers: servers %d and %d have the same address %s", other.ID, id, peer)
+			}
 		}
-		byID[id] = server.Member{ID: id, PeerAddr: peer, ClientAddr: client, Observer: observer}
+		members = append(members, line)
 	}
-	var members []server.Member
-	for _, id := range slices.Sorted(maps.Keys(byID)) {
-		m := byID[id]
-		if k := slices.IndexFunc(members, func(o server.Member) bool { return o.PeerAddr == m.PeerAddr }); k >= 0 {
-			return nil, cliutil.Usagef("--peers: servers %d and %d have the same address %s", members[k].ID, id, m.PeerAddr)
-		}
-		members = append(members, m)
-	}
+	slices.SortFunc(members, func(a, b member.Line) int { return cmp.Compare(a.ID, b.ID) })
 	return members, nil
 }
 
 func isPort(s string) bool {
-	_, ok := hosts.ParsePort(s)
+	_, ok := member.ParsePort(s)
 	return ok
 }
 
@@ -235,7 +232,7 @@ func (s *settings) check() (err error) {
 func (s *settings) checkAdvertise() error {
 	_, port, err := net.SplitHostPort(s.Clients.Advertise)
 	switch {
-	case s.Clients.Advertise == daemon.AdvertiseNone && slices.ContainsFunc(s.Server.Members, func(m server.Member) bool { return m.ClientAddr != "" }):
+	case s.Clients.Advertise == daemon.AdvertiseNone && slices.ContainsFunc(s.Server.Members, func(m member.Line) bool { return m.ClientPort != 0 }):
 		return cliutil.Usagef("--advertise none (advertise) publishes no client ports, but the list of servers has some; remove them there, and set clientPort (--client-port)")
 	case s.Clients.Advertise != "" && s.Clients.Advertise != daemon.AdvertiseNone && (err != nil || !isPort(port)):
 		return cliutil.Usagef("--advertise %q is not host:port, nor none", s.Clients.Advertise)

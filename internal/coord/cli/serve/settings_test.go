@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/coord/cli/clitest"
-	"gopherwood/internal/coord/server"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/member"
 )
 
 // resolveArgs is the settings that a command line makes.
@@ -31,17 +31,22 @@ func resolveArgs(t *testing.T, args ...string) (*settings, error) {
 const three = "1=a:2888,2=b:2888;2182,3=c:2888;cc:2183"
 
 func TestSettings(t *testing.T) {
-	members := []server.Member{
-		{ID: 1, PeerAddr: "a:2888"}, {ID: 2, PeerAddr: "b:2888", ClientAddr: "b:2182"}, {ID: 3, PeerAddr: "c:2888", ClientAddr: "cc:2183"}}
-	fileMembers := []server.Member{
-		{ID: 1, PeerAddr: "a:2888", ElectPort: "3888"}, {ID: 2, PeerAddr: "b:2888", ElectPort: "3888", ClientAddr: "b:2182"}}
+	members := []member.Line{
+		{ID: 1, Host: "a", PeerPort: 2888},
+		{ID: 2, Host: "b", PeerPort: 2888, ClientHost: "b", ClientPort: 2182},
+		{ID: 3, Host: "c", PeerPort: 2888, ClientHost: "cc", ClientPort: 2183},
+	}
+	fileMembers := []member.Line{
+		{ID: 1, Host: "a", PeerPort: 2888, ElectPort: 3888},
+		{ID: 2, Host: "b", PeerPort: 2888, ElectPort: 3888, ClientHost: "b", ClientPort: 2182},
+	}
 	file := clitest.ZooCfg(t, "server.1=a:2888:3888\nserver.2=b:2888:3888;2182\nclientPort=2200\ntickTime=100\nadmin.serverPort=9000\nmaxClientCnxns=7", "1")
 	noClientPort := clitest.ZooCfg(t, "server.1=a:2888:3888\nserver.2=b:2888:3888;2182\nadmin.enableServer=false", "")
 	for _, tc := range []struct {
 		name    string
 		args    []string
 		id      uint64
-		members []server.Member
+		members []member.Line
 		client  int
 		admin   int
 		addr    string // that clients are told
@@ -138,7 +143,10 @@ func TestNameAndPriority(t *testing.T) {
 
 func TestParsePeersBrackets(t *testing.T) {
 	got, err := parsePeers("1=[::1]:2888;2181, 2=host")
-	want := []server.Member{{ID: 1, PeerAddr: "[::1]:2888", ClientAddr: "[::1]:2181"}, {ID: 2, PeerAddr: "host:2888"}}
+	want := []member.Line{
+		{ID: 1, Host: "::1", PeerPort: 2888, ClientHost: "::1", ClientPort: 2181},
+		{ID: 2, Host: "host", PeerPort: 2888},
+	}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Error(err, diff)
 	}

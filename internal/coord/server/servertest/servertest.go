@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/test/poll"
 	"gopherwood/zk"
 )
@@ -57,13 +58,16 @@ func Start(t testing.TB, o Options) *Ensemble {
 	e := &Ensemble{t: t}
 	var listeners, between []net.Listener
 	peers := map[uint16]string{}
-	var members []server.Member
+	var members []member.Line
 	var observing []uint16
 	for i := range n {
 		l, peer := Listen(t), Listen(t)
 		listeners, between = append(listeners, l), append(between, peer)
 		peers[uint16(i+1)] = peer.Addr().String()
-		members = append(members, server.Member{ID: uint64(i + 1), PeerAddr: peer.Addr().String(), ClientAddr: l.Addr().String(), Observer: i >= n-o.Observers})
+		line := member.Line{ID: uint64(i + 1), Observer: i >= n-o.Observers}
+		line.SetPeerAddr(peer.Addr().String())
+		line.SetClientAddr(l.Addr().String())
+		members = append(members, line)
 		if i >= n-o.Observers {
 			observing = append(observing, uint16(i+1))
 		}
