@@ -27,20 +27,14 @@ func newManCmd() *cobra.Command {
 }
 
 // writeManual writes the pages of a command and of all below it.
-func writeManual(cmd *cobra.Command, folder string) error {
-	cmd.InitDefaultHelpFlag()
-	if err := os.WriteFile(filepath.Join(folder, manName(cmd)+".1"), []byte(manPage(cmd)), 0o644); err != nil {
-		return err
-	}
-	for _, c := range cmd.Commands() {
-		if !c.IsAvailableCommand() {
-			continue
+func writeManual(root *cobra.Command, folder string) (err error) {
+	walk(root, func(cmd *cobra.Command) {
+		if err == nil && cmd.IsAvailableCommand() {
+			cmd.InitDefaultHelpFlag()
+			err = os.WriteFile(filepath.Join(folder, manName(cmd)+".1"), []byte(manPage(cmd)), 0o644)
 		}
-		if err := writeManual(c, folder); err != nil {
-			return err
-		}
-	}
-	return nil
+	})
+	return err
 }
 
 func manName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }

@@ -149,10 +149,6 @@ type portMover struct {
 	news latest[string] // is told the addresses that reconfigs give
 }
 
-func newPortMover(c *Config, ports *clientPorts) *portMover {
-	return &portMover{cfg: c, ports: ports, host: c.Clients.Plain.Host, news: newLatest[string]()}
-}
-
 // run follows what it is told, until ctx ends.
 func (m *portMover) run(ctx context.Context) {
 	pending := false

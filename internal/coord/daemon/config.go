@@ -170,6 +170,9 @@ func (c *Config) setDefaults() {
 	c.Admin.Idle = cmp.Or(c.Admin.Idle, adminIdle)
 	c.Door.network = c.Env.network()
 	c.Env.FS = cmp.Or(c.Env.FS, vfs.OS())
+	if self := c.Server.Self(); self != nil && c.isEnsemble() && c.Peers.AllInterfaces {
+		c.Peers.Listen = cmp.Or(c.Peers.Listen, Address{Port: self.PeerPort}.String())
+	}
 	if c.Explain == nil {
 		c.Explain = func(err error) error { return err }
 	}

@@ -96,7 +96,8 @@ func (d *Daemon) open(ctx context.Context) (err error) {
 func (d *Daemon) openServer() (err error) {
 	c := &d.cfg
 	config := c.serverConfig(d.clients.port())
-	d.mover, d.files, d.election = newPortMover(c, d.clients), newListFollower(c), newElectionPort(c)
+	d.mover = &portMover{cfg: c, ports: d.clients, host: c.Clients.Plain.Host, news: newLatest[string]()}
+	d.files, d.election = newListFollower(c), &electionPort{cfg: c, news: newLatest[bool]()}
 	config.ClientMoved, config.Listed, config.Standby = d.mover.news.tell, d.files.news.tell, d.election.news.tell
 	config.Follow, config.Rejoin = c.followed(d.running), c.rejoin()
 	config.StandbyDoor = c.Door.standby(c.ticks(c.InitLimit), c.ticks(c.SyncLimit))
@@ -108,7 +109,9 @@ func (d *Daemon) openServer() (err error) {
 	if d.names, err = openNames(c); err != nil {
 		return err
 	}
-	d.onStop(d.names.stopDNS)
+	if d.names != nil && d.names.dns != nil {
+		d.onStop(d.names.dns.Close)
+	}
 	if d.console = newWebConsole(c, d.names); d.console != nil {
 		config.Changed = d.console.changed
 	} else if d.names != nil {

@@ -18,22 +18,13 @@ type electionPort struct {
 	news latest[bool] // is told whether ZooKeepers may follow, so that the port is to be open
 }
 
-func newElectionPort(c *Config) *electionPort {
-	return &electionPort{cfg: c, news: newLatest[bool]()}
-}
-
 // addr is where the port is to be, beside the one for the other servers; "" if this server has none.
 func (p *electionPort) addr() string {
 	self := p.cfg.Server.Self()
 	if self == nil || !p.cfg.isEnsemble() {
 		return ""
 	}
-	host := self.Host
-	if listen := p.cfg.Peers.Listen; listen != "" {
-		host, _, _ = net.SplitHostPort(listen) // it is open already
-	} else if p.cfg.Peers.AllInterfaces {
-		host = ""
-	}
+	host, _, _ := net.SplitHostPort(p.cfg.PeerAddr()) // it is open already
 	return net.JoinHostPort(host, strconv.Itoa(self.ElectionPort()))
 }
 
@@ -46,11 +37,6 @@ func (p *electionPort) run(ctx context.Context, srv *server.Server) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	var open net.Listener
-	defer func() {
-		if open != nil {
-			_ = open.Close() // once
-		}
-	}()
 	told := false
 	for want := range p.news.watch(ctx, portRetry) {
 		switch {
@@ -71,6 +57,9 @@ func (p *electionPort) run(ctx context.Context, srv *server.Server) {
 			_ = open.Close() // once
 			open = nil
 		}
+	}
+	if open != nil {
+		_ = open.Close() // once
 	}
 }
 

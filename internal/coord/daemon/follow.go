@@ -93,10 +93,7 @@ func (d *Door) connect(dial func(string) (net.Conn, error), addr string) (net.Co
 	if err != nil || d.TLS == nil {
 		return nc, err
 	}
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, errors.Join(err, nc.Close())
-	}
+	host, _, _ := net.SplitHostPort(addr) // it could be dialed
 	c := d.TLS.Client(nc, host)
 	err = c.SetDeadline(time.Now().Add(followTimeout))
 	if err == nil {

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -62,10 +63,8 @@ func setBacklog(l net.Listener, n int) error {
 		return err
 	}
 	var failed error
-	if err := raw.Control(func(fd uintptr) { failed = syscall.Listen(int(fd), n) }); err != nil {
-		return err
-	}
-	return failed
+	err = raw.Control(func(fd uintptr) { failed = syscall.Listen(int(fd), n) })
+	return cmp.Or(err, failed)
 }
 
 // closePort closes a listener or an HTTP server, which may be closed already.

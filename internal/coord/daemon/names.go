@@ -80,13 +80,6 @@ func hasData(ctx context.Context, srv *server.Server) bool {
 	return true
 }
 
-// stopDNS lets go of the port.
-func (n *nameServer) stopDNS() {
-	if n != nil && n.dns != nil {
-		n.dns.Close()
-	}
-}
-
 // handle puts the feeds on the admin port, or a sentence in their place.
 func (n *nameServer) handle(mux *http.ServeMux) {
 	if n == nil {

@@ -44,7 +44,7 @@ func (d *Daemon) startReplica(ctx context.Context) (*replica.Replica, error) {
 // tryReplica makes one attempt. On the real network the replica binds the peer port itself, so that it can move it.
 func (c *Config) tryReplica(config replica.Config, machine replica.StateMachine) (_ *replica.Replica, err error) {
 	if c.Env.Listen != nil && c.isEnsemble() {
-		if config.Listener, err = c.Env.Listen(cmp.Or(config.Listen, c.PeerAddr())); err != nil {
+		if config.Listener, err = c.Env.Listen(c.PeerAddr()); err != nil {
 			return nil, err
 		}
 	}
@@ -77,9 +77,6 @@ func (c *Config) replicaConfig(srv *server.Server) replica.Config {
 	if c.isEnsemble() {
 		r.Peers, r.Observers = peersOf(c.Server.Members)
 		r.Joinable, r.ManualMembership = c.Server.StandaloneOff, c.Server.Reconfig
-		if _, port, err := net.SplitHostPort(c.PeerAddr()); err == nil && c.Peers.AllInterfaces && r.Listen == "" {
-			r.Listen = ":" + port
-		}
 	}
 	return r
 }

@@ -237,7 +237,7 @@ func TestLogin(t *testing.T) {
 
 // TestManyLogins: one more than there may be ends the one that was silent for longest.
 func TestManyLogins(t *testing.T) {
-	var l logins
+	l := logins{all: map[string]*user{}}
 	first := l.add(&user{name: "first"})
 	second := l.add(&user{name: "second"})
 	l.all[first].used = time.Now().Add(-time.Hour)

@@ -52,6 +52,7 @@ func New(cfg Config) *Console {
 	c := &Console{Config: cfg, deleteTime: deleteTime, surveyTime: surveyTime}
 	c.guesses, c.writing = make(chan struct{}, maxGuesses), make(chan struct{}, maxWrites)
 	c.looking = make(chan struct{}, maxLookbacks)
+	c.logins.all = map[string]*user{}
 	c.members.init(cfg.Operator, cfg.Server)
 	return c
 }

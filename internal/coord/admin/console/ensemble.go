@@ -31,7 +31,7 @@ type ensemble struct {
 	links   atomic.Int64 // members that were connected at the last look
 }
 
-// said is what mntr says, without zk_.
+// said is what mntr says, without zk_, or the fields of a line of cons.
 type said map[string]string
 
 // int is a whole number; with ZooKeeper's Prometheus provider it has a point.
@@ -154,6 +154,7 @@ func parseFigures(text string) said {
 //
 //	/192.0.2.7:4242[1](queued=0,recved=5,sent=5,sid=0x1,lop=GETD,est=1767225600000,to=10000,…)
 func parseConnections(text string, server uint64) (all []connection) {
+	fields := said{}
 	for line := range strings.Lines(text) {
 		addr, rest, ok := strings.Cut(strings.TrimSpace(line), "(")
 		if !ok {
@@ -161,29 +162,17 @@ func parseConnections(text string, server uint64) (all []connection) {
 		}
 		addr, _, _ = strings.Cut(strings.TrimPrefix(addr, "/"), "[1]")
 		addr, _, _ = strings.Cut(addr, "[5]")
-		c := connection{Client: addr, Server: server, Watches: -1}
+		clear(fields)
 		for field := range strings.SplitSeq(strings.TrimSuffix(rest, ")"), ",") {
 			key, value, _ := strings.Cut(field, "=")
-			n, _ := strconv.ParseInt(value, 10, 64) // some are no numbers
-			switch key {
-			case "queued":
-				c.Queued = int(n)
-			case "recved":
-				c.Received = n
-			case "sid":
-				id, _ := strconv.ParseUint(strings.TrimPrefix(value, "0x"), 16, 64)
-				c.Session = int64(id)
-			case "lop":
-				c.Op = value
-			case "est":
-				c.Since = time.UnixMilli(n)
-			case "avglat":
-				c.AvgMs = n
-			case "maxlat":
-				c.MaxMs = n
-			}
+			fields[key] = value
 		}
-		all = append(all, c)
+		id, _ := strconv.ParseUint(strings.TrimPrefix(fields["sid"], "0x"), 16, 64) // 0: it has no session
+		all = append(all, connection{
+			Client: addr, Session: int64(id), Server: server, Watches: -1,
+			Received: fields.int("recved"), Queued: int(fields.int("queued")), Since: time.UnixMilli(fields.int("est")),
+			Op: fields["lop"], AvgMs: fields.int("avglat"), MaxMs: fields.int("maxlat"),
+		})
 	}
 	return all
 }

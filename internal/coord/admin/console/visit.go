@@ -131,9 +131,6 @@ func (l *logins) add(in *user) (token string) {
 	token = rand.Text()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.all == nil {
-		l.all = map[string]*user{}
-	}
 	if len(l.all) >= maxLogins {
 		oldest := ""
 		for t, o := range l.all {

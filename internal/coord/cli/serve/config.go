@@ -30,7 +30,7 @@ func (s *settings) load(log *slog.Logger) (c daemon.Config, err error) {
 func (s *settings) daemonConfig(log *slog.Logger) daemon.Config {
 	c := s.Config.Config
 	c.Explain, c.Log, c.AuditLog = s.explain, log, s.auditLog()
-	c.Server.MinSessionTimeoutMs, c.Server.MaxSessionTimeoutMs = s.minSession(), s.maxSession()
+	c.Server.MinSessionTimeoutMs, c.Server.MaxSessionTimeoutMs = s.sessionTimeouts()
 	c.Server.Unobserved = !s.Observe
 	c.Operator.DirBytes, c.Operator.Hosts = dirBytes, s.adminHosts()
 	c.Clients.NoPlain, c.Clients.Unified = !s.isPlain(), s.unified()
@@ -91,20 +91,11 @@ func closeCertificates(c *daemon.Config) {
 	}
 }
 
-// minSession and maxSession are two and twenty ticks, unless one that was given lies beyond the other's default.
-func (s *settings) minSession() int32 {
-	if s.Server.MinSessionTimeoutMs > 0 {
-		return s.Server.MinSessionTimeoutMs
-	}
-	n := int32(2 * s.Server.TickMs)
-	return min(n, cmp.Or(s.Server.MaxSessionTimeoutMs, n))
-}
-
-func (s *settings) maxSession() int32 {
-	if s.Server.MaxSessionTimeoutMs > 0 {
-		return s.Server.MaxSessionTimeoutMs
-	}
-	return max(int32(20*s.Server.TickMs), s.Server.MinSessionTimeoutMs)
+// sessionTimeouts are two and twenty ticks, unless one that was given lies beyond the other's default.
+func (s *settings) sessionTimeouts() (low, high int32) {
+	tick := int32(s.Server.TickMs)
+	high = cmp.Or(s.Server.MaxSessionTimeoutMs, max(20*tick, s.Server.MinSessionTimeoutMs))
+	return cmp.Or(s.Server.MinSessionTimeoutMs, min(2*tick, high)), high
 }
 
 // dirBytes is the size of the files below a directory; those that vanish meanwhile are left out.

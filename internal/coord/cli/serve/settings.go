@@ -113,10 +113,8 @@ func (s *settings) resolveMembers() error {
 			s.Server.ID, hasID = s.ZooCfg.Servers[0].ID, true
 		}
 		s.Server.Members = daemon.MembersInFile(&s.ZooCfg, s.Server.ID)
-		for _, f := range s.ZooCfg.Servers {
-			if f.ID == s.Server.ID && f.ClientPort != 0 && !s.Has("clientPort") && !s.given("client-port") {
-				s.Clients.Plain.Port, s.plainGiven = f.ClientPort, true
-			}
+		if self := s.Server.Self(); self != nil && self.ClientPort != 0 && !s.plainGiven {
+			s.Clients.Plain.Port, s.plainGiven = self.ClientPort, true
 		}
 		own, bound := s.ZooCfg.ClientInterface(s.Server.ID), s.Clients.Plain.Host
 		everywhere := bound == "" || own != "" && net.ParseIP(bound).IsUnspecified()

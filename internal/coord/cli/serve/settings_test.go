@@ -76,7 +76,8 @@ func TestSettings(t *testing.T) {
 				t.Error(diff)
 			}
 			c := s.daemonConfig(nil)
-			got := []any{s.Server.ID, s.Clients.Plain.Port, s.Admin.HTTP.Port, c.ClientAddr(s.Clients.Plain.Port), s.minSession(), s.maxSession(), s.Server.MaxConnsPerIP}
+			low, high := s.sessionTimeouts()
+			got := []any{s.Server.ID, s.Clients.Plain.Port, s.Admin.HTTP.Port, c.ClientAddr(s.Clients.Plain.Port), low, high, s.Server.MaxConnsPerIP}
 			want := []any{tc.id, tc.client, tc.admin, tc.addr, tc.min, tc.max, tc.perIP}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Error(diff)

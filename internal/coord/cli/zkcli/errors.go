@@ -41,10 +41,7 @@ var aboutPath = map[zk.Code]string{
 	zk.ErrNoChildrenForEphemerals: "Ephemerals cannot have children: ", zk.ErrInvalidACL: "Acl is not valid : ",
 	zk.ErrNoAuth: "Insufficient permission : ", zk.ErrBadVersion: "version No is not valid : ", zk.ErrQuotaExceeded: "Quota has exceeded : ",
 	zk.ErrBadArguments: "Arguments are not valid : ", zk.ErrNotReadOnly: "Not a read-only call: ",
-}
-
-// aboutReconfig are those that have a sentence of their own. Scripts match them, so the spelling stays.
-var aboutReconfig = map[zk.Code]string{
+	// Those of a reconfig have no path. Scripts match them, so the spelling stays.
 	zk.ErrReconfigInProgress: "Another reconfiguration is in progress -- concurrent reconfigs not supported (yet)",
 	zk.ErrNewConfigNoQuorum: "No quorum of new config is connected and up-to-date with the leader of last commmitted config - " +
 		"try invoking reconfiguration after new servers are connected and synced",
@@ -78,8 +75,6 @@ func failureOf(err error) *failure {
 	switch code, _ := errors.AsType[zk.Code](err); {
 	case aboutPath[code] != "":
 		f.text = aboutPath[code] + path
-	case aboutReconfig[code] != "":
-		f.text = aboutReconfig[code]
 	case codeNames[code] != "":
 		f.text = keeperText(code, path)
 	}

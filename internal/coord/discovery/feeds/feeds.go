@@ -114,20 +114,15 @@ func (f *Config) wait(w http.ResponseWriter, r *http.Request) bool {
 		http.Error(w, "index must be a number from an earlier response, and wait a duration such as 30s", http.StatusBadRequest)
 		return false
 	}
-	late := time.After(min(patience, maxWait))
-	for {
-		index, news := f.Directory.Next()
-		if index != seen { // a smaller one is that of another server
-			return true
-		}
+	if index, news := f.Directory.Next(); index == seen { // a smaller one is that of another server
 		select {
 		case <-news:
-		case <-late:
-			return true
+		case <-time.After(min(patience, maxWait)):
 		case <-r.Context().Done():
 			return false
 		}
 	}
+	return true
 }
 
 // chosen are the services that a request is about.
