@@ -62,7 +62,9 @@ func newService(s *world, p *engine.Process) *service {
 	cfg.Journal = sv.history.open()
 	cfg.Log = p.Logger()
 	for _, v := range s.Servers {
-		cfg.Members = append(cfg.Members, front.Member{ID: uint64(v.ID), PeerAddr: engine.MemberAddr(v.ID, 2888), ElectPort: "3888"})
+		line := member.Line{ID: uint64(v.ID), ElectPort: 3888}
+		line.SetPeerAddr(engine.MemberAddr(v.ID, 2888))
+		cfg.Members = append(cfg.Members, line)
 	}
 	cfg.ClientAddr = engine.MemberAddr(p.Server.ID, 2181)
 	srv, err := front.New(cfg)
