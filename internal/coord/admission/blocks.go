@@ -33,7 +33,7 @@ func ParseSelector(text string) (Selector, error) {
 		}
 		return Selector("ip:" + network.Masked().String()), nil
 	case !slices.Contains(UserSchemes, scheme) || name == "" || len(name) > maxSelectorBytes:
-		return "", fmt.Errorf("%.100q is not a user; give a name of 1 to %d bytes, with or without digest:, sasl: or x509:",
+		return "", fmt.Errorf("%.100q is not a user; give NAME, digest:NAME, sasl:NAME or x509:SUBJECT, of up to %d bytes",
 			name, maxSelectorBytes)
 	}
 	return Selector(text), nil

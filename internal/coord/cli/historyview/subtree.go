@@ -59,7 +59,8 @@ func LoadSubtree(r io.ReadSeeker, path, fallback string) (s *history.Subtree, er
 	if err != nil {
 		return nil, err
 	}
-	if s.LeaveOutTransient(); s.Nodes[s.Path] == nil {
+	s.LeaveOutTransient()
+	if s.Nodes[s.Path] == nil {
 		return nil, fmt.Errorf("it has no %q (--source-path): %w", s.Path, zk.ErrNoNode)
 	}
 	return s, nil
