@@ -125,7 +125,8 @@ func (u *Users) addPassword(name, password string, replace bool) error {
 	if replace {
 		*v = user{}
 	}
-	return cmp.Or(add(&v.digest, digestHA1(name, u.realm, password), name), add(&v.scram, newVerifier(name, password), name))
+	return cmp.Or(add(&v.digest, digestHA1(name, u.realm, password), name),
+		add(&v.scram, newVerifier(name, password), name))
 }
 
 // entry is the user's, made if there is none.
@@ -210,7 +211,8 @@ func Lines(name, password string) (string, error) {
 //	bob    scram-sha-256  iterations:salt:StoredKey:ServerKey, the last three in base64
 //	alice  plain          her password, up to the end of the line
 //
-// A further line of the same kind gives a user a second password. An error names the line, and nothing of what it holds but the user.
+// A further line of the same kind gives a user a second password. An error names the line, and nothing of what it
+// holds but the user.
 func (u *Users) ReadFile(text string) error {
 	n := 0
 	for line := range strings.Lines(text) {

@@ -15,9 +15,9 @@ import (
 var (
 	quotaLabels = []string{"path", "limit"}
 
-	quotaLimit = Metric{"quota_limit", "gauge", "A quota's limit; of a soft and a hard one, the latter. Not in mntr.", quotaLabels}
+	quotaLimit = Metric{"quota_limit", "gauge", "A quota's limit, hard if there is one. Not in mntr.", quotaLabels}
 	quotaUsed  = Metric{"quota_used", "gauge", "Usage of a limit that is not a rate. Not in mntr.", quotaLabels}
-	quotaSpent = Metric{"quota_spent_total", "counter", "Requests or bytes that count against a rate. Not in mntr.", quotaLabels}
+	quotaSpent = Metric{"quota_spent_total", "counter", "Requests or bytes under a rate. Not in mntr.", quotaLabels}
 
 	quotaThrottled = Metric{
 		"quota_throttled_total", "counter",

@@ -30,7 +30,8 @@ func members(ctx context.Context, c *clustercmd.Client) ([]*admin.Client, error)
 // ask is admin.Client.Ask with an explanation for a route that is missing.
 func ask(ctx context.Context, m *admin.Client, method, path string, query url.Values, answer any) error {
 	err := m.Ask(ctx, method, path, query, answer)
-	if e, ok := errors.AsType[*admin.Error](err); ok && (e.Status == http.StatusNotFound || e.Status == http.StatusMethodNotAllowed) {
+	e, ok := errors.AsType[*admin.Error](err)
+	if ok && (e.Status == http.StatusNotFound || e.Status == http.StatusMethodNotAllowed) {
 		return fmt.Errorf("this is not the admin port of a Gopherwood server that has %s; it may need an upgrade", path)
 	}
 	return err
@@ -38,7 +39,7 @@ func ask(ctx context.Context, m *admin.Client, method, path string, query url.Va
 
 // askAll sends the same request to some members.
 func askAll[T any](ctx context.Context, to []*admin.Client, method, path string, query url.Values) ([]T, error) {
-	return clustercmd.AskAll(to, func(m *admin.Client, answer *T) error { return ask(ctx, m, method, path, query, answer) })
+	return clustercmd.AskAll(to, func(m *admin.Client, v *T) error { return ask(ctx, m, method, path, query, v) })
 }
 
 // selection are the flags that name clients.
@@ -115,9 +116,9 @@ func newSessionsCmd() *cobra.Command {
 	return cmd
 }
 
-const blockHelp = `All servers close the connections of these clients, end their sessions, and refuse them until "cluster unblock". Their
-ephemeral znodes are deleted and their locks pass on at once, as with "cluster end-session". A blocked user's login fails.
-Without --user and --address, the command lists the blocks.`
+const blockHelp = `All servers close the connections of these clients, end their sessions, and refuse them until
+"cluster unblock". Their ephemeral znodes are deleted and their locks pass on at once, as with "cluster end-session". A
+blocked user's login fails. Without --user and --address, the command lists the blocks.`
 
 // blockReport is what block and unblock print.
 type blockReport struct {
@@ -152,13 +153,15 @@ func newBlockCmd(method, use, short, long string) *cobra.Command {
 }
 
 // change has the first member that can do so list the blocks and change one. It then waits for the sessions to go.
-func (r *blockReport) change(ctx context.Context, reached []*admin.Client, method string, query url.Values) (err error) {
+func (r *blockReport) change(ctx context.Context, reached []*admin.Client, method string, query url.Values) error {
+	var err error
 	for _, m := range reached {
 		if err = ask(ctx, m, http.MethodGet, adminserver.BlocksPath, nil, &r.Blocks); err != nil {
 			continue
 		}
 		if who := admission.Selector(query.Get("who")); method == http.MethodDelete && !slices.Contains(r.Blocks, who) {
-			return &cliutil.CodeError{Code: cliutil.ExitNoNode, Err: fmt.Errorf("%q is not blocked; the blocks are %q", who, r.Blocks)}
+			err = fmt.Errorf("%q is not blocked; the blocks are %q", who, r.Blocks)
+			return &cliutil.CodeError{Code: cliutil.ExitNoNode, Err: err}
 		}
 		if query == nil || r.DryRun {
 			return nil
@@ -175,7 +178,7 @@ func (r *blockReport) change(ctx context.Context, reached []*admin.Client, metho
 }
 
 func (r *blockReport) write(w io.Writer, method, who string) {
-	verbs := map[string][2]string{http.MethodPost: {"blocked", "would block"}, http.MethodDelete: {"unblocked", "would unblock"}}
+	verb := map[string]string{http.MethodPost: "block", http.MethodDelete: "unblock"}[method]
 	switch {
 	case who == "":
 		for _, s := range r.Blocks {
@@ -183,12 +186,13 @@ func (r *blockReport) write(w io.Writer, method, who string) {
 		}
 	case r.DryRun:
 		defer fmt.Fprintln(w, cliutil.DryRunNote)
-		fmt.Fprintln(w, verbs[method][1], cliutil.Escaped(who))
+		fmt.Fprintln(w, "would", verb, cliutil.Escaped(who))
 	default:
-		fmt.Fprintln(w, verbs[method][0], cliutil.Escaped(who))
+		fmt.Fprintln(w, verb+"ed", cliutil.Escaped(who))
 	}
 	if who != "" && method == http.MethodPost {
-		fmt.Fprintf(w, "Connected sessions that this ends: %d. \"gopherwood cluster unblock\" admits new ones.\n", len(r.Sessions))
+		fmt.Fprintf(w, "Connected sessions that this ends: %d. \"gopherwood cluster unblock\" admits new ones.\n",
+			len(r.Sessions))
 	}
 	if len(r.Sessions) > 0 {
 		writeSessions(w, r.Sessions)
@@ -207,7 +211,8 @@ func newLogLevelCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			all, err := askAll[adminserver.LogLevel](ctx, listed, http.MethodPost, adminserver.LogLevelPath, url.Values{"level": args})
+			query := url.Values{"level": args}
+			all, err := askAll[adminserver.LogLevel](ctx, listed, http.MethodPost, adminserver.LogLevelPath, query)
 			return errors.Join(err, cliutil.EmitText(cmd.OutOrStdout(), c.JSON(), all, func(w io.Writer) {
 				for _, l := range all {
 					fmt.Fprintf(w, "server %d: %s\n", l.Server, l.Level)

@@ -19,8 +19,9 @@ import (
 	"gopherwood/replica/admin"
 )
 
-const rebalanceHelp = `Each second, the fullest server closes a few connections, whose clients resume their sessions on other servers. They
-see a brief disconnection, as in a restart. Sessions with ephemeral znodes move last, and local sessions never.
+const rebalanceHelp = `Each second, the fullest server closes a few connections, whose clients resume their sessions on
+other servers. They see a brief disconnection, as in a restart. Sessions with ephemeral znodes move last, and local
+sessions never.
 
 All servers must be ready. The command stops if clients do not come back, or return to the same server because their
 connect strings name no other. It can be interrupted and repeated.`

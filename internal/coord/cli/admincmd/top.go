@@ -18,8 +18,9 @@ import (
 	"gopherwood/replica/admin"
 )
 
-const topHelp = `It covers about the last 90 seconds, and the whole ensemble. Unless --by is given, rows are ranked by their share of the
-requests or of the bytes, whichever is larger. Bytes are those of requests (in), and of the replies to reads (out).
+const topHelp = `It covers about the last 90 seconds, and the whole ensemble. Unless --by is given, rows are ranked by
+their share of the requests or of the bytes, whichever is larger. Bytes are those of requests (in), and of the replies
+to reads (out).
 
 A request counts toward every prefix of its path, so the shares of prefixes add up to more than 100%. Paths that you
 could not list are left out, or end in "*". Users are shown to those who could take a backup.`
@@ -97,7 +98,8 @@ func (a *topAnswer) write(out io.Writer) {
 		title := [...]string{"client", "user", "path prefix", "operation", "together"}[i]
 		fmt.Fprintf(w, "\n%s\trequests/s\twrites/s\tKiB/s\tin\tout\tshare\tof bytes\n", title)
 		for _, t := range *list {
-			fmt.Fprintf(w, "%s\t%.1f\t%.1f\t%.1f\t%.1f\t%.1f\t%.0f %%\t%.0f %%\n", cliutil.Escaped(t.String()), t.Requests, t.Writes,
+			fmt.Fprintf(w, "%s\t%.1f\t%.1f\t%.1f\t%.1f\t%.1f\t%.0f %%\t%.0f %%\n",
+				cliutil.Escaped(t.String()), t.Requests, t.Writes,
 				t.Bytes/1024, max(0, t.Bytes-t.BytesOut)/1024, t.BytesOut/1024, 100*t.Share, 100*t.ByteShare)
 		}
 	}

@@ -18,8 +18,9 @@ import (
 	"gopherwood/zk"
 )
 
-const aclReplaceHelp = `OLD and NEW are identities, as scheme:id. NEW gets the permissions that OLD has, in the ACL of PATH and of every znode
-below it, and other entries stay. The command needs READ and ADMIN on those znodes, and can be repeated.
+const aclReplaceHelp = `OLD and NEW are identities, as scheme:id. NEW gets the permissions that OLD has, in the ACL of
+PATH and of every znode below it, and other entries stay. The command needs READ and ADMIN on those znodes, and can be
+repeated.
 
 To rotate a digest password, run it with --keep, restart the clients with the new password, and run it again without.`
 
@@ -32,8 +33,8 @@ type aclReplacement struct {
 
 func newACLReplaceCmd() *cobra.Command {
 	s, r := &Shell{longRunning: true}, &aclReplacement{}
-	cmd := s.command("replace PATH OLD NEW", "Replace an identity in the ACLs of a subtree", aclReplaceHelp, cobra.ExactArgs(3),
-		func(cmd *cobra.Command, args []string) error {
+	cmd := s.command("replace PATH OLD NEW", "Replace an identity in the ACLs of a subtree", aclReplaceHelp,
+		cobra.ExactArgs(3), func(cmd *cobra.Command, args []string) error {
 			for i, id := range []*zk.ID{&r.old, &r.new} {
 				id.Scheme, id.ID, _ = strings.Cut(args[1+i], ":")
 				if id.ID == "" || id.Scheme == "digest" && !digestID.MatchString(id.ID) || args[1] == args[2] {

@@ -107,7 +107,8 @@ func newQuotaCmd() *cobra.Command {
 	parent := &cobra.Command{
 		Use:   "quota",
 		Short: "Limit the size of a subtree, and the load on it",
-		Long: `Limit the znodes and bytes of a subtree, its requests and bytes per second, its watches and its ephemeral znodes.
+		Long: `Limit the znodes and bytes of a subtree, its requests and bytes per second, its watches and its ephemeral
+znodes.
 
 These are ZooKeeper's quotas: setquota, listquota and delquota in zkCli.sh operate on the same ones. Only Gopherwood
 applies the limits on rates, watches and ephemeral znodes.`,
@@ -270,7 +271,8 @@ always apply. A request beyond the last two fails with SYSTEMERROR.`, cobra.Exac
 					continue
 				}
 				if limits[i] < flag.least {
-					return cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete removes a limit", flag.name, limits[i], flag.least)
+					return cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete removes a limit",
+						flag.name, limits[i], flag.least)
 				}
 				change[flag.Figure] = limits[i]
 			}

@@ -16,15 +16,17 @@ import (
 	"gopherwood/internal/platform/cliutil"
 )
 
-const exportHelp = `The file has the data, ACLs, versions and sequence counters of one moment, and no ephemeral znodes or quotas. It needs
-READ on every znode, and ADMIN where an ACL has passwords. FILE must not exist; "-" is standard output.
+const exportHelp = `The file has the data, ACLs, versions and sequence counters of one moment, and no ephemeral znodes
+or quotas. It needs READ on every znode, and ADMIN where an ACL has passwords. FILE must not exist; "-" is standard
+output.
 
 --server may be a ZooKeeper ensemble. The subtree must then not change meanwhile, unless you add --allow-changes, and
 its containers and TTL znodes become persistent, since ZooKeeper does not show their type.`
 
-const importHelp = `SOURCE is a file of "subtree export", a file of "cluster backup", or the connect string of another ensemble, which
-may be ZooKeeper. Without --apply the command only prints the plan. It works like undo, while the ensemble serves: it
-creates what is missing, and changes or deletes existing znodes only with --overwrite. ACLs and quotas apply.
+const importHelp = `SOURCE is a file of "subtree export", a file of "cluster backup", or the connect string of another
+ensemble, which may be ZooKeeper. Without --apply the command only prints the plan. It works like undo, while the
+ensemble serves: it creates what is missing, and changes or deletes existing znodes only with --overwrite. ACLs and
+quotas apply.
 
 Another ensemble is read as "subtree export" reads ZooKeeper, without TLS, and with the credentials in --from-auth.`
 
@@ -97,8 +99,8 @@ func newImportCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, needsSession: true}
 	var u undoFlags
 	var source importSource
-	cmd := h.command("import PATH --from SOURCE", "Bring a subtree in from a file, a backup or another ensemble", importHelp,
-		cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) (err error) {
+	cmd := h.command("import PATH --from SOURCE", "Bring a subtree in from a file, a backup or another ensemble",
+		importHelp, cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) (err error) {
 			if err := cmp.Or(u.complete(h, args[0]), checkPath(cmp.Or(source.path, "/"))); err != nil {
 				return err
 			}
@@ -113,9 +115,11 @@ func newImportCmd() *cobra.Command {
 		})
 	f := cmd.Flags()
 	f.StringVar(&source.from, "from", "", "a file, or host:port,host:port")
-	f.StringVar(&source.path, "source-path", "", "the subtree's `path` in the source (default: the top of an export, otherwise PATH)")
-	f.StringVar(&source.auth, "from-auth", "", "credentials for another ensemble, as for --auth; overrides "+fromAuthVariable)
-	f.BoolVar(&source.allowChanges, "allow-changes", false, "accept a copy of another ensemble that is not of a single moment")
+	f.StringVar(&source.path, "source-path", "",
+		"the subtree's `path` in the source (default: the top of an export, otherwise PATH)")
+	f.StringVar(&source.auth, "from-auth", "",
+		"credentials for another ensemble, as for --auth; overrides "+fromAuthVariable)
+	f.BoolVar(&source.allowChanges, "allow-changes", false, "accept a copy of another ensemble that is not of one moment")
 	u.flags(cmd, h)
 	return cmd
 }
@@ -136,6 +140,7 @@ func (i *importSource) load(cmd *cobra.Command, target *Shell, path string) (*hi
 		return nil, cliutil.UsageError{Err: err}
 	}
 	// The scheme ip proves nothing. It keeps the target's credentials in the environment from being sent.
-	other := &Shell{Server: i.from, timeout: target.timeout, auth: []string{cmp.Or(i.auth, os.Getenv(fromAuthVariable), "ip:")}}
+	auth := cmp.Or(i.auth, os.Getenv(fromAuthVariable), "ip:")
+	other := &Shell{Server: i.from, timeout: target.timeout, auth: []string{auth}}
 	return other.readSubtree(cmd, cmp.Or(i.path, path), i.allowChanges)
 }

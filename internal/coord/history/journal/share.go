@@ -113,8 +113,8 @@ func (w *writer) sample(stored []*block) (charges []charge) {
 	return charges
 }
 
-// heaviest returns the subtrees to evict among the charges of one. It descends into the children that have at least half
-// as much as the largest, unless they are only a small part of the whole. Small children count as their family.
+// heaviest returns the subtrees to evict among the charges of one. It descends into the children that have at least
+// half as much as the largest, unless they are only a small part of the whole. Small children count as their family.
 func heaviest(top string, charges []charge) (subtrees []string) {
 	below, bytes := map[string][]charge{}, map[string]float64{}
 	var total, largest, chosen float64

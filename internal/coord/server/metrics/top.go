@@ -90,7 +90,8 @@ func (t *Top) Rank(order string, n int) {
 			all[i].Share, all[i].ByteShare = share(all[i].Requests, t.RequestsPerSecond), share(all[i].Bytes, t.BytesPerSecond)
 		}
 		slices.SortFunc(all, func(a, b Talker) int {
-			return cmp.Or(cmp.Compare(weight(t, &b), weight(t, &a)), cmp.Compare(b.AtLeast, a.AtLeast), cmp.Compare(a.String(), b.String()))
+			return cmp.Or(cmp.Compare(weight(t, &b), weight(t, &a)),
+				cmp.Compare(b.AtLeast, a.AtLeast), cmp.Compare(a.String(), b.String()))
 		})
 		*list = all[:min(n, len(all))]
 	}
