@@ -24,7 +24,9 @@ func (k keeperLink) flags(r *zkReply, d *wire.Decoder) {
 	if r.code == zk.ErrNoNode {
 		return
 	}
-	if flags := d.Buffer(); r.code != zk.OK || string(flags) != "\xf8\x00" {
+	flags := d.Buffer()
+	d.Stat(new(zk.Stat))
+	if r.code != zk.OK || string(flags) != "\xf8\x00" {
 		k.fail("reads the feature flags and gets %v %x", r.code, flags)
 	}
 	k.keeper, k.session.keeper = true, true
