@@ -123,7 +123,11 @@ func (h *historyVolume) resolve() {
 	// The zxid may have no changes, and be the first after the clock has stepped back. Its own stamp then counts.
 	stampMs, isStamped := r.stamps[zxid]
 	steppedBack := isStamped && stampMs <= timeMs
-	if i > 0 && r.txns[i-1].TimeMs > timeMs && !steppedBack || i < len(r.txns) && r.txns[i].TimeMs <= timeMs {
+	// An evicted record takes its time with it. Its readers get a gap, and to the others it makes no difference.
+	whole := h.journal.Intervals(change.Everything)
+	mayBeEvicted := len(whole) == 0 || zxid < whole[0].After
+	if i > 0 && r.txns[i-1].TimeMs > timeMs && !steppedBack ||
+		i < len(r.txns) && r.txns[i].TimeMs <= timeMs && !mayBeEvicted {
 		s.Fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.srv.ID, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals(change.Filter{}))
 	}
 }

@@ -165,7 +165,7 @@ func (c *zkClient) tick() {
 		}
 	case c.stalled > s.Now:
 	case s.Now-k.lastHeard > c.timeout()*2/3:
-		if s.isOnlyLimited() {
+		if s.isOnlyLimited() && s.Now < s.Params.FaultPhase { // then the quotas go, and all backlogs compete
 			k.fail("hears nothing for %d ms, and nothing but a quota holds it up", (s.Now-k.lastHeard)/millisecond)
 		}
 		c.drop("hears nothing")
