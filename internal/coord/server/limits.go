@@ -123,7 +123,7 @@ const (
 	// client gets a reply at least once in an unreadPingDivisor-th of the session's timeout.
 	minDelay          = time.Millisecond
 	delayPoll         = 100 * time.Millisecond
-	unreadPingDivisor = 4
+	unreadPingDivisor = 10
 
 	// revalidateTries is how often a handshake asks the leader about its session, if there is an election meanwhile.
 	revalidateTries = 2
