@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"cmp"
-	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -61,7 +60,13 @@ func (i *Instance) At(port string) (host string, number uint16) {
 }
 
 // Endpoint is "host:port".
-func (i *Instance) Endpoint() string { return net.JoinHostPort(i.Host, strconv.Itoa(int(i.Port))) }
+func (i *Instance) Endpoint() string {
+	host := i.Host
+	if strings.Contains(host, ":") {
+		host = "[" + host + "]"
+	}
+	return host + ":" + strconv.Itoa(int(i.Port))
+}
 
 // HasTag says whether the instance has a tag.
 func (i *Instance) HasTag(tag string) bool { return slices.Contains(i.Tags, tag) }
@@ -190,6 +195,9 @@ func Read(root, path string, data []byte) (Record, bool) {
 	}
 	for _, read := range formats {
 		if r, ok := read(n); ok {
+			if r.Problem != "" {
+				r.Instances = nil
+			}
 			if r.Service == "" {
 				r.Service, r.Instances, r.Leader = path, nil, ""
 				r.Problem = "its path is not a valid DNS name: an element is too long, or contains no letter or digit"
