@@ -226,6 +226,15 @@ func znodesDeleted(t *testing.T, book *runbook) {
 	}
 	holds(in.serveScratch(stepOpenSnapshot, s, "SNAPSHOT="+snapshots[0]))
 	in.load.advance() // the standalone server has not disturbed the ensemble
+	restore := in.shell(s, in.replace(stepImportSubtree, "/app", path))
+	restore.Env = append(restore.Env, "SNAPSHOT="+snapshots[0], "GOPHERWOOD_SERVER="+s.Addr())
+	if out, err := restore.CombinedOutput(); err != nil {
+		t.Fatalf("the import: %v\n%s", err, out)
+	}
+	holds(s.Addr())
+	conn = goConnect(t, s.Addr(), nil)
+	noError(t, conn.Delete(path, -1))
+	conn.Close()
 
 	zxid := in.createAbove("/after-snapshot", 0)
 	source := `"$DATA"/old/log/` + filepath.Base(snapshots[0])

@@ -44,7 +44,8 @@ var (
 	stepOpenLeftBehind = step{"Data that was left behind", 1}
 	stepResume         = step{"Data that was left behind", 2}
 	stepListSnapshots  = step{"Recover deleted znodes", 1}
-	stepOpenSnapshot   = step{"Recover deleted znodes", 2}
+	stepImportSubtree  = step{"Recover deleted znodes", 2}
+	stepOpenSnapshot   = step{"Recover deleted znodes", 3}
 )
 
 // runbook holds the code blocks of the page, and records which of them have been run.
