@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -69,7 +70,7 @@ func TestServerSeeds(t *testing.T) {
 		}
 	}
 	for _, f := range swarm.fields() {
-		if *f.N == 0 && f.N != &swarm.Undecided {
+		if *f.N == 0 && f.N != &swarm.Undecided && !slices.Contains(swarm.Limits.fields(), f) { // TestLimits has those
 			t.Errorf("in %d seeds there are no %s", serverSeeds, f.Name)
 		}
 	}
