@@ -178,6 +178,7 @@ func TestRollbackDoesNotWaitForALeaderWithoutFollowers(t *testing.T) {
 		op.succeed(switchByReconfig)
 		op.olds[0].disable()
 		op.until(recoverWithin, func() bool { return !op.olds[0].serves() }, "old server 1 has stopped")
+		time.Sleep(time.Millisecond) // until its client port is closed too, or the rollback would restart all servers
 		silent := op.openSockets(servers+1, nil)
 		defer silent.Close()
 		silent.Listen(zkmodel.QuorumPort)
