@@ -126,8 +126,9 @@ func (h *historyVolume) resolve() {
 	// An evicted record takes its time with it. Its readers get a gap, and to the others it makes no difference.
 	whole := h.journal.Intervals(change.Everything)
 	mayBeEvicted := len(whole) == 0 || zxid < whole[0].After
+	isLast := r.stamps[zxid+1] > timeMs // the next zxid may have no changes, and be the last before a step back
 	if i > 0 && r.txns[i-1].TimeMs > timeMs && !steppedBack ||
-		i < len(r.txns) && r.txns[i].TimeMs <= timeMs && !mayBeEvicted {
+		i < len(r.txns) && r.txns[i].TimeMs <= timeMs && !mayBeEvicted && !isLast {
 		s.Fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.srv.ID, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals(change.Filter{}))
 	}
 }
