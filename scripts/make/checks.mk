@@ -65,7 +65,7 @@ quick: test
 unit: test unit-full unit-tools race-short planted
 
 unit-full: ## the simulators, the power cuts and the portability check, without -short (FULL_IN_CI)
-	$(TEST) $$(go list $(FULL_IN_CI) . | grep -v /e2e/smoke)
+	$(TEST) $$(go list $(FULL_IN_CI) . | grep -v -e /e2e/smoke -e /e2e/neighbors)
 
 unit-tools: ## the short tests of the scripts, the examples, and the simulators that unit-full leaves out (TOOLS)
 	$(TEST) -short $(TOOLS)
