@@ -23,7 +23,7 @@ type Sparse struct {
 // An extent may include zeros, because a chunk is stored from its start.
 func (f *File) Sparse(ctx context.Context) (*Sparse, error) {
 	a := f.core.Attr()
-	if a.Inline || !a.Mapped || a.ID.Legacy() || a.Recover != 0 {
+	if a.Inline || !a.KnowsHoles() || a.Recover != 0 {
 		return nil, nil
 	}
 	size, found := f.core.ChunkBytes(), a.Holes > 0

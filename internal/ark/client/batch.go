@@ -126,7 +126,7 @@ func (c *Client) askServer(parent context.Context, pieces []*piece) (delivered i
 	q := &wire.ReadsRequest{FileSystem: c.fileSystem(), Pieces: make([]wire.Piece, len(pieces)), Unverified: true}
 	bytes := 0
 	for i, p := range pieces {
-		q.Pieces[i] = wire.Piece{Chain: p.chain.ID, Version: p.chain.Version, Inode: p.file.id, Index: p.index, Offset: p.off, Bytes: len(p.data)}
+		q.Pieces[i] = wire.Piece{Chain: p.chain.ID, Version: p.chain.Version, Inode: p.file.dataID(), Index: p.index, Offset: p.off, Bytes: len(p.data)}
 		p.asked, p.status, bytes = true, wire.PiecePostponed, bytes+len(p.data)
 	}
 	permit, err := c.downloads.acquire(ctx, bytes)
@@ -164,7 +164,7 @@ func (c *Client) askServer(parent context.Context, pieces []*piece) (delivered i
 			delivered += len(p.data)
 		} else if r.Status == wire.PieceRead {
 			c.reportMismatch(ctx, p.target, wire.ReadRequest{
-				Chain: p.chain.ID, Version: p.chain.Version, Chunk: wire.ChunkID(p.file.id, p.index),
+				Chain: p.chain.ID, Version: p.chain.Version, Chunk: wire.ChunkID(p.file.dataID(), p.index),
 				Offset: p.off, Bytes: len(p.data), FileSystem: q.FileSystem,
 			}, p.data)
 		}

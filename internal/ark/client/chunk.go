@@ -191,7 +191,8 @@ func (c *Client) read(
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
 	q := &wire.ReadRequest{
-		Chunk: wire.ChunkID(f.id, index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem(), Unverified: true,
+		Chunk: wire.ChunkID(f.dataID(), index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem(),
+		Unverified: true,
 	}
 	r, idleLimit := retry{c: c}, c.readAttemptTime()
 	var avoid, damaged []topology.TargetID

@@ -19,6 +19,7 @@ var errnos = []struct {
 	{ErrRemoved, syscall.ESTALE},
 	{ErrNoSpace, syscall.ENOSPC},
 	{ErrQuota, syscall.EDQUOT},
+	{ErrReadOnly, syscall.EROFS},
 	{wire.ErrForbidden, syscall.EACCES},
 	{namespace.Outside, syscall.EACCES},
 	{ErrLocked, syscall.EAGAIN},

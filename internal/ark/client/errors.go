@@ -25,6 +25,7 @@ var (
 	ErrNoDisks       = errclass.Unavailable.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
 	ErrUpgradeNeeded = fmt.Errorf("%w until all servers of the cluster are upgraded; gopherwood ark status lists those that remain", errors.ErrUnsupported)
 	ErrQuota         = fmt.Errorf("%w: remove files, or see gopherwood ark quota", syscall.EDQUOT)
+	ErrReadOnly      = fmt.Errorf("%w: %v", syscall.EROFS, namespace.ReadOnly)
 	ErrEvicted       = fmt.Errorf("an operator has evicted this client: start it again, or mount again%.0w", ErrSession)
 
 	ErrLocked      error = namespace.Locked
@@ -40,7 +41,10 @@ var (
 )
 
 // fileReplyOps are the commands whose replies describe at least one file.
-var fileReplyOps = []wire.Op{wire.OpOpen, wire.OpCreate, wire.OpCreateTemp, wire.OpCreateAt, wire.OpSync, wire.OpReserveAppend, wire.OpTruncate, wire.OpDiscardUnsynced}
+var fileReplyOps = []wire.Op{
+	wire.OpOpen, wire.OpCreate, wire.OpCreateTemp, wire.OpCreateAt, wire.OpSync, wire.OpReserveAppend, wire.OpTruncate,
+	wire.OpDiscardUnsynced, wire.OpBeginCopy, wire.OpUnshare,
+}
 
 // outcome returns the error in a command's reply.
 func outcome(op wire.Op, d *wire.Result) error {
@@ -70,4 +74,5 @@ var equivalents = map[namespace.Error]error{
 	0: nil, namespace.NotFound: fs.ErrNotExist, namespace.Stale: ErrStale, namespace.Exists: fs.ErrExist,
 	namespace.NotDir: syscall.ENOTDIR, namespace.IsDir: syscall.EISDIR, namespace.NotEmpty: syscall.ENOTEMPTY,
 	namespace.Loop: syscall.ELOOP, namespace.NoSpace: ErrNoSpace, namespace.OverQuota: ErrQuota,
+	namespace.ReadOnly: ErrReadOnly,
 }

@@ -146,6 +146,9 @@ func (f *File) Write(ctx context.Context, index uint32, change chain.Change) err
 
 // write applies a change to a chunk, and returns the file offset at which it ends.
 func (f *File) write(ctx context.Context, index uint32, change chain.Change) (int64, error) {
+	if err := f.unshare(ctx); err != nil {
+		return 0, err
+	}
 	leave, err := f.enter(ctx)
 	if err != nil {
 		return 0, err
@@ -193,7 +196,7 @@ func (f *File) write(ctx context.Context, index uint32, change chain.Change) (in
 func (f *File) refuseOverwritten(ctx context.Context, index uint32) error {
 	restores, a := f.c.router.Restores(), f.Reported()
 	if len(restores) == 0 || a.Inline || f.span(index, 0, 0).Start >= a.Length ||
-		uint64(f.id) > restores[len(restores)-1].Epoch<<namespace.EpochShift {
+		uint64(a.DataID()) > restores[len(restores)-1].Epoch<<namespace.EpochShift {
 		return nil
 	}
 	_, _, err := f.c.read(ctx, f, index, 0, nil, 0)
@@ -203,7 +206,7 @@ func (f *File) refuseOverwritten(ctx context.Context, index uint32) error {
 // prepare builds the request for a write that ends at offset end of its chunk. Storage pads a chunk with zeros up to a
 // write, which must not hide lost data, so the request carries the chunk's minimum length.
 func (f *File) prepare(index uint32, change chain.Change, end int64) (*wire.WriteRequest, error) {
-	w := &wire.WriteRequest{Chunk: wire.ChunkID(f.id, index), Change: change, MinLength: change.Last().Offset}
+	w := &wire.WriteRequest{Chunk: wire.ChunkID(f.dataID(), index), Change: change, MinLength: change.Last().Offset}
 	if f.locks.Lost() {
 		return nil, ErrSession
 	}

@@ -31,6 +31,7 @@ type File struct {
 	writer    atomic.Pointer[session] // the session that has it open for writing, or nil
 	allowed   atomic.Int64            // the length up to which quotas are known to allow writes
 	credit    atomic.Int64            // the same, counting the file that it will replace
+	data      atomic.Uint64           // attr.DataID()
 	inline    atomic.Pointer[inlineData]
 	gate      *semaphore.Weighted // held shared by writes and reports, exclusively to change truncations
 
@@ -54,10 +55,11 @@ func (c *Client) file(a namespace.Attr, writer *session, temp bool) *File {
 		f.truncations = a.Truncations
 	}
 	f.locks.f = f
+	f.data.Store(uint64(a.DataID()))
 	f.allow(0, nil)
 	f.writer.Store(writer)
 	if !temp {
-		c.holds.addReaders(a.ID, 1)
+		c.holds.addReaders(a.ID, 1, a.Cached && writer == nil)
 	}
 	return f
 }
@@ -132,7 +134,7 @@ func (f *File) Release() {
 // Unpin is the part of Release that allows a removed file to be collected. It neither blocks nor starts any work.
 func (f *File) Unpin() {
 	if !f.temp && !f.unpinned.Swap(true) {
-		f.c.holds.addReaders(f.id, -1)
+		f.c.holds.addReaders(f.id, -1, false)
 	}
 }
 
@@ -176,7 +178,9 @@ func (f *File) observeLocked(a namespace.Attr) {
 	case old.TrimTo == 0:
 		a.TrimTo = 0 // the reply arrived out of order
 	}
+	a.Shared = a.Shared || f.attr.Shared && a.Edits == f.attr.Edits // the reply may be from before the snapshot
 	f.attr = a
+	f.data.Store(uint64(a.DataID()))
 }
 
 // observeOwnLocked records the reply to a command by which this File changed the data.

@@ -27,6 +27,7 @@ type holds struct {
 	session *session                 // the session that pinned belongs to
 	pinned  map[namespace.Inode]bool // true unless it has no readers left
 	wanted  map[namespace.Inode]int  // have readers and no pin; the number of looks that have seen that
+	used    map[namespace.Inode]bool // files of caches that were opened since the last batch
 	closes  []closing
 }
 
@@ -38,14 +39,19 @@ type closing struct {
 
 func (h *holds) init(c *Client) {
 	h.c, h.wake, h.sending = c, make(chan struct{}, 1), make(chan struct{}, 1)
+	h.used = make(map[namespace.Inode]bool)
 	h.opened, h.busy = make(chan struct{}, 1), make(chan struct{}, 1)
 	h.readers, h.pinned, h.wanted = make(map[namespace.Inode]int), make(map[namespace.Inode]bool), make(map[namespace.Inode]int)
 }
 
-// addReaders adjusts the reader count of a file.
-func (h *holds) addReaders(id namespace.Inode, by int) {
+// addReaders adjusts the reader count of a file. used reports that as a use of a cache.
+func (h *holds) addReaders(id namespace.Inode, by int, used bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if used {
+		h.used[id] = true
+		concurrent.Notify(h.opened)
+	}
 	if h.readers[id] += by; h.readers[id] == 0 {
 		delete(h.readers, id)
 	}
@@ -79,7 +85,8 @@ func (h *holds) close(s *session, id namespace.Inode, abandon bool) {
 	concurrent.Notify(h.wake)
 }
 
-// ripen reports whether a file has waited for a pin since the last call or is to be unpinned, and whether any waits.
+// ripen reports whether a file has waited for a pin since the last call, is to be unpinned or has been used, and
+// whether any waits.
 func (h *holds) ripen() (due, waiting bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -89,7 +96,7 @@ func (h *holds) ripen() (due, waiting bool) {
 	for _, read := range h.pinned {
 		due = due || !read
 	}
-	return due, len(h.wanted) > 0
+	return due || len(h.used) > 0, len(h.wanted) > 0
 }
 
 func (h *holds) run() {
@@ -143,8 +150,16 @@ func (h *holds) findLeader(ctx context.Context) {
 	_, _ = h.c.Space(ctx, 0) // on failure, requests keep being forwarded
 }
 
-// drain sends the queued closes. Files that are still open when a session ends need length recovery.
-func (h *holds) drain(ctx context.Context) { h.flush(ctx, allCloses, false) }
+// drain sends the queued closes and uses. Files that are still open when a session ends need length recovery.
+func (h *holds) drain(ctx context.Context) {
+	h.mu.Lock()
+	used := len(h.used) > 0
+	h.mu.Unlock()
+	if used {
+		h.flush(ctx, withPins, false)
+	}
+	h.flush(ctx, allCloses, false)
+}
 
 // flushScope says what a flush sends.
 type flushScope uint8
@@ -184,6 +199,9 @@ func (h *holds) flush(ctx context.Context, what flushScope, alive bool) {
 		if b := cmd.OpenFiles; b != nil && what == someCloses && len(b.Close)+len(b.Abandon) < wire.MaxOpenFileChanges {
 			return // closes that have been queued meanwhile wait for others
 		}
+		if b := cmd.OpenFiles; b != nil && len(b.Used) > 0 && b.Longest() < wire.MaxOpenFileChanges {
+			return // likewise the uses, of which there are always more
+		}
 		alive = false
 	}
 }
@@ -191,7 +209,7 @@ func (h *holds) flush(ctx context.Context, what flushScope, alive bool) {
 func (h *holds) reading() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.readers) > 0
+	return len(h.readers)+len(h.used) > 0
 }
 
 // next returns the next batch of a session; nil if there is none.
@@ -219,14 +237,20 @@ func (h *holds) next(s *session, pins bool) *wire.Command {
 	if pins {
 		h.addPinsLocked(b)
 	}
-	if len(b.Pin)+len(b.Unpin)+len(b.Close)+len(b.Abandon) == 0 {
+	if b.Longest() == 0 {
 		return nil
 	}
 	return &wire.Command{Op: wire.OpUpdateOpenFiles, OpenFiles: b}
 }
 
-// addPinsLocked adds the pins and unpins to a batch.
+// addPinsLocked adds the pins, the unpins and the uses to a batch.
 func (h *holds) addPinsLocked(b *wire.OpenFileChanges) {
+	for id := range h.used {
+		if len(b.Used) < wire.MaxOpenFileChanges {
+			b.Used = append(b.Used, id)
+			delete(h.used, id)
+		}
+	}
 	for id, read := range h.pinned {
 		if !read && len(b.Unpin) < wire.MaxOpenFileChanges {
 			b.Unpin = append(b.Unpin, id)

@@ -94,6 +94,9 @@ func (b Buffered) WriteInline(
 	ctx context.Context, change chain.Change, set *namespace.Update, flags wire.Flags,
 ) (done bool, err error) {
 	f := b.f
+	if err := f.unshare(ctx); err != nil {
+		return false, err
+	}
 	if !f.fitsInline(&change) || flags&wire.AtEnd != 0 && f.c.Level() < topology.LevelLeases {
 		return false, nil
 	}

@@ -55,6 +55,7 @@ const (
 	minParallel     = 8       // requests of one call in flight; see Client.Parallelism
 	maxParallel     = 256
 	parallelPerDisk = 2
+	copiesAtOnce    = 8  // chunks of a shared file that are being copied
 	singlesAtOnce   = 32 // reads or lookups in flight, of those that can't be batched
 
 	combineBytes    = 128 << 10        // the largest read that is combined with concurrent ones
@@ -75,5 +76,7 @@ const (
 	firstWait    = 5 * time.Millisecond
 	longWait     = 200 * time.Millisecond // between attempts, and between refreshes of the topology for all of them
 	longestWait  = time.Second            // between attempts that have failed for several seconds
+	writersWait  = 5 * time.Second        // for the files of a snapshot to be closed
+	busyPause    = 10 * time.Millisecond  // between its looks at them
 	lockPoll     = 100 * time.Millisecond // maximum interval for polling a lock
 )

@@ -40,7 +40,7 @@ func (c *Client) askBatch(ctx context.Context, batch []*Lookup) error {
 	defer cancel()
 	q, answer := &wire.LookupsRequest{FileSystem: c.fileSystem(), Queries: make([]*wire.Query, len(batch))}, &wire.LookupsResponse{}
 	for i, l := range batch {
-		l.Query.POSIX, q.Queries[i] = true, &l.Query
+		l.Query.POSIX, l.Query.Shares, q.Queries[i] = true, true, &l.Query
 	}
 	c.holds.noteRequest()
 	err := c.identity.check()

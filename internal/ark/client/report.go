@@ -106,6 +106,9 @@ func (f *File) finishReport(d *wire.Result, covered extent) {
 
 // Extend grows the file to at least length.
 func (f *File) Extend(ctx context.Context, length int64) error {
+	if err := f.unshare(ctx); err != nil {
+		return err
+	}
 	return f.asWriter(ctx, func(s *session) (*wire.Result, error) {
 		f.mu.Lock()
 		cmd := &wire.Command{Op: wire.OpSync, Inode: f.id, Truncations: f.truncations, Length: length, Flags: wire.Edited}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -168,8 +169,8 @@ func (c *Client) received(s *session, cmd *wire.Command, d *wire.Result) (*wire.
 // addressed adds the file system's ID and the feature level to a command, and the time of its writes if it begins or
 // reports some.
 func (c *Client) addressed(cmd *wire.Command) *wire.Command {
-	cmd.FileSystem, cmd.Level = c.fileSystem(), cmd.NeededLevel()
-	if cmd.Op == wire.OpOpen || cmd.Op == wire.OpSync || cmd.Op == wire.OpLinkTemp {
+	cmd.FileSystem, cmd.Level = c.fileSystem(), max(cmd.NeededLevel(), min(c.Level(), topology.MaxLevel))
+	if cmd.Op == wire.OpOpen || cmd.Op == wire.OpSync || cmd.Op == wire.OpLinkTemp || cmd.Op == wire.OpUnshare {
 		cmd.Time = c.time.Load()
 	}
 	return cmd
@@ -204,7 +205,7 @@ func (c *Client) resolveLater(s *session, cmd wire.Command, finish func()) bool 
 			c.holds.close(s, cmd.Inode, true)
 		case opens(&cmd) && applied && d.Text == "":
 			for _, a := range d.Files {
-				if a.Kind == namespace.File {
+				if a.Kind == namespace.File || cmd.Op == wire.OpBeginCopy && a.ID != cmd.Dir {
 					c.holds.close(s, a.ID, false)
 				}
 			}

@@ -27,11 +27,16 @@ func (f *File) Truncate(ctx context.Context, length int64, set *namespace.Update
 		if err := f.catchUp(ctx); err != nil {
 			return err
 		}
-		if d, err := f.truncate(ctx, length, set); !errors.Is(err, namespace.Behind) || len(d.Files) == 0 {
-			if err != nil {
+		d, err := f.truncate(ctx, length, set)
+		switch {
+		case err == nil:
+			return f.catchUp(ctx)
+		case errors.Is(err, namespace.StillShared) && f.Reported().Shared:
+			if err := f.unshareExclusive(ctx); err != nil {
 				return err
 			}
-			return f.catchUp(ctx)
+		case !errors.Is(err, namespace.Behind) || len(d.Files) == 0:
+			return err
 		}
 	}
 }

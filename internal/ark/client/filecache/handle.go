@@ -113,7 +113,7 @@ func (h *Handle) View(ctx context.Context, p []byte, off int64) (View, error) {
 
 // ViewDirect is like View, but sees all that other clients have synced.
 func (h *Handle) ViewDirect(ctx context.Context, p []byte, off int64) (View, error) {
-	if a := h.f.placed(); a.Inline || off+int64(len(p)) > a.Length { // otherwise the chunks reveal any change
+	if a := h.f.placed(); a.Inline || a.Shared || off+int64(len(p)) > a.Length { // otherwise the chunks reveal any change
 		if err := h.f.core.Refresh(ctx); err != nil {
 			return View{}, err
 		}

@@ -88,7 +88,7 @@ func send(ctx context.Context, c Backend, a *namespace.Attr, r namespace.Range, 
 			if !chain.Writable() {
 				return fmt.Errorf("chain %d is not writable: see gopherwood ark status", chain.ID)
 			}
-			q := &wire.TrimRequest{FileSystem: f.ID, Chain: chain.ID, Inode: a.ID, ChunkBytes: size, Truncations: a.Truncations, Length: r.Start, Measure: measure}
+			q := &wire.TrimRequest{FileSystem: f.ID, Chain: chain.ID, Inode: a.DataID(), ChunkBytes: size, Truncations: a.Truncations, Length: r.Start, Measure: measure}
 			var m wire.TrimResponse
 			_, err := c.Call(ctx, chain.Head(), wire.KindTrim, q, nil, &m, nil)
 			mu.Lock()

@@ -10,8 +10,8 @@ const (
 	MinLevel uint16 = 10
 	// LevelLeases adds leases on names, the claim of a file that a client uses as shared memory, access settings on the
 	// disks, the verification of a certificate that is to be denied, a root in which every user may create entries, the
-	// refusal to read chunks that were overwritten after a restored backup, the leader's lease for lookups, and the
-	// relaying of a write's data while they arrive.
+	// refusal to read chunks that were overwritten after a restored backup, the leader's lease for lookups, the
+	// relaying of a write's data while they arrive, snapshots, and caches.
 	LevelLeases uint16 = 11
 
 	// MaxLevel is the highest level that this version supports.

@@ -16,7 +16,7 @@ const (
 	OpKeepAlive                  // keeps the session alive
 	OpMkdir                      // creates the directory Path, with its parents if All
 	OpCreate                     // creates a file at Path, replacing an existing one, and opens it
-	OpCreateTemp                 // creates and opens Count unnamed files, like O_TMPFILE
+	OpCreateTemp                 // creates and opens Count unnamed files, like O_TMPFILE; with the layout of Inode, if any
 	OpLinkTemp                   // links the unnamed Inode at Path, replacing an existing file, sets its Length, and closes it
 	OpOpen                       // opens the file at Path
 	OpExtend                     // only in old logs: extends Inode to at least Length, if Truncations is current
@@ -61,6 +61,11 @@ const (
 
 	OpUpdateLeases // applies Leases; the result has those that were granted
 	OpClaimMapped  // claims Inode, which the session uses as shared memory; see namespace.Locks.Claim
+
+	OpBeginCopy    // begins a copy of the directory Inode that is to be Name in Dir, and opens it; Set is its owner
+	OpContinueCopy // continues the copy Inode, and sets More until it is Name in Dir
+	OpUnshare      // gives Inode data of its own; ID is an unnamed copy of it as of Edits, or 0
+	OpSetCache     // sets the limits of the directory Inode to Cache; All: even if it has entries
 )
 
 // Flags modify commands.
@@ -93,6 +98,8 @@ const (
 
 	// AtEnd, with OpWriteInline, refuses data that do not begin where the next append would.
 	AtEnd
+	// Snapshot makes the copy of OpBeginCopy read-only, and OpRemove delete such a copy.
+	Snapshot
 )
 
 // Operations of servers and of the metadata leader.
@@ -137,6 +144,8 @@ const (
 	// This needs topology.LevelLeases. Any metadata server may propose it.
 
 	OpRevokeLeases // ends all leases of the sessions that have not answered the recalls in Expired
+
+	OpEvictFiles // removes those Entries of the cache Inode that have not been used after Until; it needs that level too
 )
 
 // Command is a change to the replicated metadata.
@@ -216,13 +225,19 @@ type Command struct {
 
 	Leases  *LeaseChanges         `cbor:"57,keyasint,omitempty"`
 	Expired []namespace.HeldLease `cbor:"58,keyasint,omitempty"`
+
+	Edits   uint64                 `cbor:"59,keyasint,omitempty"`
+	Cache   *namespace.CacheLimits `cbor:"60,keyasint,omitempty"`
+	Entries []namespace.Entry      `cbor:"61,keyasint,omitempty"`
 }
 
 // NeededLevel returns the lowest feature level, from topology.MinLevel on, at which every server knows the command.
 func (c *Command) NeededLevel() uint16 {
 	switch {
 	case c.Op == OpUpdateLeases, c.Op == OpClaimMapped, c.Op == OpRevokeLeases, c.Leases != nil, c.Flags&AtEnd != 0,
-		c.Edit != nil && c.Edit.Access != nil, c.Client != nil && c.Client.Prompt:
+		c.Edit != nil && c.Edit.Access != nil, c.Client != nil && c.Client.Prompt,
+		c.Op >= OpBeginCopy && c.Op <= OpSetCache, c.Op == OpEvictFiles, c.Flags&Snapshot != 0,
+		c.Edits != 0, c.Cache != nil, c.Entries != nil, c.OpenFiles != nil && c.OpenFiles.Used != nil:
 		return topology.LevelLeases
 	}
 	return topology.MinLevel
@@ -240,6 +255,12 @@ type OpenFileChanges struct {
 	Unpin   []namespace.Inode `cbor:"2,keyasint,omitempty"`
 	Close   []namespace.Inode `cbor:"3,keyasint,omitempty"`
 	Abandon []namespace.Inode `cbor:"4,keyasint,omitempty"` // are closed, and their lengths recovered
+	Used    []namespace.Inode `cbor:"5,keyasint,omitempty"` // files of caches that were read; needs topology.LevelLeases
+}
+
+// Longest returns the length of the longest list.
+func (c *OpenFileChanges) Longest() int {
+	return max(len(c.Pin), len(c.Unpin), len(c.Close), len(c.Abandon), len(c.Used))
 }
 
 // FileRange is a range of a file as of a value of its Truncations.
@@ -287,6 +308,8 @@ type Result struct {
 	Evicted  bool                 `cbor:"19,keyasint,omitempty"` // with NoSession: it has been evicted, or the session ID before it
 
 	Leases []namespace.Lease `cbor:"20,keyasint,omitempty"` // that OpUpdateLeases has granted
+
+	Recalled []namespace.HeldLease `cbor:"-"` // that have to end before OpEvictFiles has an effect
 }
 
 // Query looks up Path, or lists the directory there.
@@ -326,6 +349,9 @@ type Query struct {
 	// Within, if not 0, is a directory that Path must lead into, or the result is namespace.Outside. It needs
 	// topology.LevelLeases.
 	Within namespace.Inode `cbor:"21,keyasint,omitempty"`
+
+	// Shares says that the client knows namespace.Attr.Content. Others get no answer for a file that needs it.
+	Shares bool `cbor:"22,keyasint,omitempty"`
 }
 
 // Guard is the mode and owner of a directory that not every user may search.

@@ -306,6 +306,8 @@ type Status struct {
 	InlineBytes int64            `cbor:"20,keyasint,omitempty"`
 	// ClientCertificates are the problems of clients' certificates, by host.
 	ClientCertificates map[string]CertificateProblem `cbor:"21,keyasint,omitempty"`
+
+	SharedBytes int64 `cbor:"22,keyasint,omitempty"` // see namespace.Shares.Bytes
 }
 
 // ServerState is what a server has last reported about itself.

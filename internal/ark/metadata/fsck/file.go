@@ -75,7 +75,7 @@ func (f *file) check(ctx context.Context) error {
 	if f.Inline { // the database's checksums protect it
 		at := f.locate(0) // it may have grown into that chunk after a backup
 		if f.present(at) && f.overwritten(at, f.chunks[at].newest()) && !f.wasOnlyMoved(ctx, at) {
-			f.scan.problems[f.ID] = wire.FileProblem{Problem: wire.Overwritten, Chunks: 1}
+			f.report(wire.FileProblem{Problem: wire.Overwritten, Chunks: 1})
 		}
 		return nil
 	}
@@ -108,15 +108,22 @@ func (f *file) check(ctx context.Context) error {
 		return err
 	}
 	if f.worst.Problem != 0 {
-		f.scan.problems[f.ID] = f.worst
+		f.report(f.worst)
 	}
 	f.releaseQuarantined()
 	return nil
 }
 
+// report gives a problem to every file that has these data.
+func (f *file) report(p wire.FileProblem) {
+	for id := range (namespace.Contents{Tree: f.scan.Names}).Shares().Users(&f.Attr) {
+		f.scan.problems[id] = p
+	}
+}
+
 // wasOnlyMoved reports whether the chunk of an inline file has the same data.
 func (f *file) wasOnlyMoved(ctx context.Context, at location) bool {
-	l, want := f.chunks[at].newest(), namespace.Contents{Tree: f.scan.Names}.Inline().Read(f.ID)
+	l, want := f.chunks[at].newest(), namespace.Contents{Tree: f.scan.Names}.Inline().Read(f.DataID())
 	if l.Length != int64(len(want)) {
 		return false
 	}
@@ -191,7 +198,7 @@ func (f *file) checkUnrecorded(found bool) {
 			}
 		case s.Sources != nil && (unreported || (f.Changed+s.MaxLeadMs+clockSkew.Milliseconds())*1000 >= f.batch.servedAt[at.chain]):
 			f.note(wire.Outdated, at)
-			if f.ID.Legacy() {
+			if f.DataID().Legacy() {
 				f.assumeWritten(i)
 			}
 		}

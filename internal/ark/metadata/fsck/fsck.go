@@ -2,8 +2,8 @@
 //
 // The namespace is a snapshot taken before the disks are queried. So a range that it records as written must be on
 // every serving replica, unless the file was removed since, and a chunk whose inode number is allocated but absent is
-// an orphan. Files are compared in batches, in the order of their inode numbers, which is also the order of chunks on a
-// disk.
+// an orphan. Files are compared in batches, in the order of the numbers of their data, which is also the order of
+// chunks on a disk. Files that share their data are compared once.
 //
 // A check also records the written ranges that it sees, for files whose writers did not report them, and empties the
 // quarantine of what is certainly garbage.
@@ -131,7 +131,7 @@ func (s *scan) nextFiles(ctx context.Context, from namespace.Inode) (files []nam
 	tree, room := namespace.RecoveryOf(s.Names), s.batchChunks()
 	for a := range tree.Files(from) {
 		if room <= 0 || ctx.Err() != nil {
-			return files, a.ID
+			return files, a.DataID()
 		}
 		files, room = append(files, a), room-chunksOf(&a)
 	}
@@ -170,21 +170,21 @@ func (s *scan) compare(ctx context.Context, from namespace.Inode) (namespace.Ino
 
 // check compares files with the inventory of a batch, as far as that reaches.
 func (s *scan) check(ctx context.Context, files []namespace.StoredFile, b *batch) error {
-	for i := 0; i < len(files) && files[i].ID < b.to; i++ {
+	for i := 0; i < len(files) && files[i].DataID() < b.to; i++ {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		a := &files[i]
 		if a.Nlink > 0 {
 			s.report.Summary.Files++
-			f := &file{scan: s, batch: b, StoredFile: a, chunks: b.inodes[a.ID]}
+			f := &file{scan: s, batch: b, StoredFile: a, chunks: b.inodes[a.DataID()]}
 			if err := f.check(ctx); err != nil {
 				return err
 			}
 		} else if s.DeleteOrphans { // removed, but possibly open for a long time
-			s.discard(b.inodes[a.ID])
+			s.discard(b.inodes[a.DataID()])
 		}
-		delete(b.inodes, a.ID)
+		delete(b.inodes, a.DataID())
 	}
 	if err := s.Names.Err(); err != nil {
 		return err

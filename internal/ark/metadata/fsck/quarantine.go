@@ -27,7 +27,7 @@ func (c *chunk) best() (d displaced, ok bool) {
 }
 
 // immutable reports whether the file's contents have never changed. A restore may have lost the record of an edit.
-func (f *file) immutable() bool { return f.Sealed && f.scan.inEpoch(f.ID) }
+func (f *file) immutable() bool { return f.Sealed && f.scan.inEpoch(f.DataID()) }
 
 // inEpoch reports whether an inode was made since the last restore, so that the metadata know its whole history.
 func (s *scan) inEpoch(id namespace.Inode) bool {

@@ -39,7 +39,7 @@ func (g *garbageMeter) measure(v *state.View) map[topology.Slot]int64 {
 
 // spaceOfFile estimates the space that a file's chunks take on the disks.
 func spaceOfFile(v *state.View, a namespace.Attr) (space []diskBytes) {
-	if a.Kind != namespace.File || a.Inline {
+	if a.Kind != namespace.File || a.Inline || v.Contents().Shares().Outlive(&a) {
 		return nil
 	}
 	v.Contents().Describe(&a)

@@ -1,6 +1,6 @@
 // Package leader is the work that only the leading metadata server does. It answers heartbeats, reconfigures chains
-// (topology.Coordinator), moves replicas (package rebalance), expires sessions, collects garbage and the trash, checks
-// the disks (package fsck) and takes backups. It changes the state only by proposing commands.
+// (topology.Coordinator), moves replicas (package rebalance), expires sessions, collects garbage and the trash, evicts
+// from caches, checks the disks (package fsck) and takes backups. It changes the state only by proposing commands.
 //
 // A Leader owns the tasks. They share the term, through which they propose, and the registry of the storage servers.
 package leader
@@ -86,6 +86,7 @@ func (l *Leader) Run() {
 	l.tasks.Go(func() { l.backups.run(l.ctx) })
 	l.tasks.Go(func() { runCounter(l.ctx, l.term) })
 	l.tasks.Go(func() { settler{l.term}.run(l.ctx) })
+	l.tasks.Go(func() { evictor{term: l.term}.run(l.ctx) })
 	l.tasks.Go(func() { l.checks.run(l.ctx, l.Status) })
 	l.tasks.Go(func() { l.mover.run(l.ctx) })
 	l.tasks.Go(func() { newGroup(l.registry).run(l.ctx) })

@@ -101,6 +101,13 @@ const (
 	trimGrace          = 2 * time.Second        // time for a truncating client to trim the file before the leader does
 	settleTimeout      = time.Minute            // for one file
 
+	evictEvery      = 100 * time.Millisecond // between looks at the caches
+	evictBatch      = 128                    // files per command
+	maxEvictionList = 250_000                // files that one scan of a cache yields
+	evictRest       = 1                      // the pause after a scan, as a multiple of its duration
+	rescanEvery     = time.Minute            // or rescanRest times that duration: a list is then out of date
+	rescanRest      = 100
+
 	minRecordTime = time.Hour // for which the record of an entry outlasts its period, which it also doubles
 
 	trimEvery     = 100 * time.Millisecond // between looks at the space of the disks

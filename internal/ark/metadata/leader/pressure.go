@@ -150,7 +150,7 @@ func (r *registry) assessSpace(f *topology.Cluster, garbage map[topology.Slot]in
 			server.UsageOf(int(slot.Disk())).Mode != topology.Active {
 			continue
 		}
-		n := one.shortfall(rs.moveBytes, trash.Frees > 0 || rs.counting)
+		n := one.shortfall(rs.moveBytes, trash.Frees+trash.Size.Shared > 0 || rs.counting)
 		if n.bytes > 0 && one.backoff == nil {
 			needs[slot] = n
 		}

@@ -200,7 +200,7 @@ func (s *sweeper) purge(ctx context.Context, f *topology.Cluster, files []namesp
 			s.pendingChains[a.ID] = chainsOf(f, a)
 		}
 		for _, c := range s.pendingChains[a.ID] {
-			byChain[c] = append(byChain[c], a.ID)
+			byChain[c] = append(byChain[c], a.DataID())
 		}
 	}
 	done := make([]bool, len(f.Chains))
@@ -228,7 +228,7 @@ func (s *sweeper) purge(ctx context.Context, f *topology.Cluster, files []namesp
 
 // chainsOf returns the chains that may have chunks of a removed file.
 func chainsOf(f *topology.Cluster, a *namespace.Attr) (chains []uint32) {
-	unrestored := uint64(a.ID) > f.Epoch<<namespace.EpochShift // a restore may have lost writes
+	unrestored := uint64(a.DataID()) > f.Epoch<<namespace.EpochShift // a restore may have lost writes
 	if a.Kind != namespace.File || a.Inline && a.Moving == 0 && a.Truncations == 0 && unrestored {
 		return nil
 	}

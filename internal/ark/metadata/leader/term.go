@@ -48,7 +48,10 @@ type Config struct {
 	Storage  Storage
 	Voters   func() []uint16 // the IDs of the metadata servers; it does not wait
 	History  *History
-	Logger   *slog.Logger
+
+	AwaitRelease func(context.Context, []namespace.HeldLease) error // returns when recalled leases have ended
+
+	Logger *slog.Logger
 
 	ServerID uint16
 	Peers    map[uint16]string // the configured metadata servers

@@ -163,7 +163,7 @@ func (p *trimPlan) recordsOf(f *namespace.Attr) int64 {
 	for _, x := range namespace.XattrsOf(p.v.Names()).All(f.ID) {
 		bytes += int64(len(x.Name) + len(x.Value))
 	}
-	if f.Inline || f.Kind == namespace.Link {
+	if f.Inline && !p.v.Contents().Shares().Outlive(f) || f.Kind == namespace.Link {
 		bytes += f.Length
 	}
 	all := p.v.Contents().Inline().Bytes() + recordBytes*int64(p.v.Names().Len())

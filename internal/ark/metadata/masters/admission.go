@@ -105,6 +105,8 @@ func (m *Master) audit(c *wire.Command, by *wire.Peer) {
 	switch log := m.cfg.Logger; c.Op {
 	case wire.OpSetQuota:
 		log.Info("an operator is setting a quota", "by", by, "path", c.Path, "bytes", limitText(c.Quota.Bytes), "files", limitText(c.Quota.Files))
+	case wire.OpSetCache:
+		log.Info("a user is setting the limits of a cache", "by", by, "inode", c.Inode, "limits", *c.Cache)
 	case wire.OpDropTrash:
 		log.Info("an operator is deleting entries of the trash", "by", by, "entries", len(c.Items))
 	case wire.OpEvict:

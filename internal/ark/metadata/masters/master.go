@@ -202,7 +202,7 @@ func (m *Master) lead(term *replica.Term) {
 	peers := m.newPeers()
 	l := leader.New(ctx, leader.Config{
 		Term: term.Number, Ensemble: *m.members.ensemble(), State: m.state, Replica: m.r, Storage: peers,
-		Voters: m.members.get, History: m.history, Logger: cfg.Logger,
+		Voters: m.members.get, History: m.history, Logger: cfg.Logger, AwaitRelease: m.obstacles.awaitRelease,
 		ServerID: cfg.Replica.ServerID, Peers: cfg.Replica.Peers, FS: cfg.FS, Dir: cfg.Replica.Dir, TLS: m.tls(),
 		Servers: cfg.Servers, Copies: cfg.Copies, MinCopies: cfg.MinCopies, ChainsPerDisk: cfg.ChainsPerDisk,
 		KeepRemoved: cfg.KeepRemoved, Trash: cfg.Trash, Quarantine: cfg.Quarantine,

@@ -160,7 +160,7 @@ func (all obstacles) moveInline(ctx context.Context, id namespace.Inode) error {
 		}
 		v := all.state.Read()
 		a, _ := v.Names().Stat(id)
-		data := v.Contents().Inline().Read(id)
+		data := v.Contents().Inline().Read(a.DataID())
 		if v.Release(); a.Moving == 0 || len(data) == 0 {
 			return checkReads(all.state)
 		}
@@ -191,7 +191,7 @@ func (all obstacles) writeChunk(
 		return answer, fmt.Errorf("chain %d is not writable: see gopherwood ark status", c.ID)
 	}
 	_, err = all.peers.Call(ctx, c.Head(), wire.KindWrite, &wire.WriteRequest{
-		Request: chain.Request{Client: moveClient, Seq: a.Moving, IssuedAt: int64(a.Moving)}, Chain: c.ID, Version: c.Version, Chunk: wire.ChunkID(a.ID, 0),
+		Request: chain.Request{Client: moveClient, Seq: a.Moving, IssuedAt: int64(a.Moving)}, Chain: c.ID, Version: c.Version, Chunk: wire.ChunkID(a.DataID(), 0),
 		Change: chain.Change{Whole: true}, Sum: sum.Of(data), FileSystem: f.ID, Truncations: a.Truncations,
 	}, data, &answer, nil)
 	return answer, err

@@ -14,11 +14,11 @@ func (c Contents) Buffer(s Session, id Inode) {
 
 // Discard drops what a live writer has written or reserved beyond the length.
 func (c Contents) Discard(by Appender, id Inode) error {
-	if _, err := c.file(id, 0); err != nil {
+	if _, err := c.writable(id, 0); err != nil {
 		return err
 	}
 	c.Tree.edit(id, func(a *Attr) {
-		a.Excess, a.Edits = true, c.next(a.Edits)
+		a.Excess, a.Edits = !a.Shared, c.next(a.Edits)
 		a.releaseAppendLock(func(o Appender) bool { return o == by })
 	})
 	c.TrimIfSoleWriter(by.Session, id)

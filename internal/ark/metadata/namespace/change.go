@@ -48,6 +48,8 @@ func (t *Tree) LinkReplace(now int64, id, dir Inode, name string) (Attr, error) 
 		return a, err
 	case a.Nlink == 0 && a.Open == 0:
 		return a, NotFound
+	case a.ReadOnly:
+		return a, ReadOnly
 	}
 	if err := t.checkEntry(dir, name); err != nil {
 		return a, err
@@ -83,6 +85,8 @@ func (t *Tree) Link(now int64, id, dir Inode, name string) (Attr, error) {
 		return a, err
 	case a.Nlink == 0:
 		return a, NotFound
+	case a.ReadOnly:
+		return a, ReadOnly
 	}
 	if err := cmp.Or(t.checkNameFree(dir, name), QuotasOf(t).admitInode(id, 0, dir, name)); err != nil {
 		return a, err
@@ -110,6 +114,9 @@ func (t *Tree) Remove(now int64, dir Inode, name string, all bool) error {
 	if err != nil {
 		return err
 	}
+	if a.ReadOnly || all && t.hasSnapshot(&a) {
+		return ReadOnly
+	}
 	if a.Kind == Dir && !all && !t.isEmpty(a.ID) {
 		return NotEmpty
 	}
@@ -130,6 +137,9 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 	if err := t.checkEntry(to, newName); err != nil {
 		return err
 	}
+	if a.ReadOnly && t.checkWritable(dir) != nil { // the top of a snapshot may move
+		return ReadOnly
+	}
 	if a.Kind == Dir && t.Inside(to, a.ID) {
 		return Invalid
 	}
@@ -142,6 +152,8 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 		return IsDir
 	case old.Kind == Dir && !t.isEmpty(old.ID):
 		return NotEmpty
+	case old.ReadOnly:
+		return ReadOnly
 	case QuotasOf(t).admitInode(a.ID, dir, to, newName) != nil:
 		return OverQuota
 	case err == nil:
@@ -155,7 +167,7 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 // Set changes the mode, the owner and the times.
 func (t *Tree) Set(now int64, id Inode, change func(a *Attr)) (Attr, error) {
 	old, err := t.Stat(id)
-	if err != nil {
+	if err = cmp.Or(err, old.checkWritable()); err != nil {
 		return old, err
 	}
 	a := old
@@ -183,7 +195,7 @@ func (t *Tree) Extend(now int64, id Inode, length int64, truncations uint64) (At
 // Open opens a file for a session, which keeps it alive even if it is unlinked.
 func (t *Tree) Open(s Session, id Inode) (Attr, error) {
 	a, err := t.file(id)
-	if err != nil {
+	if err = cmp.Or(err, a.checkWritable()); err != nil {
 		return a, err
 	}
 	if a.Nlink == 0 && a.Open == 0 {
@@ -215,6 +227,9 @@ func (t *Tree) open(s Session, id Inode) {
 }
 
 func (t *Tree) close(o Opened, times uint32) {
+	if o.ID == t.totals.Copy.Top {
+		t.totals.Copy = copyJob{}
+	}
 	t.edit(o.ID, func(a *Attr) {
 		if a.Open -= times; a.Writers() == 0 {
 			a.Reserved = 0
@@ -351,13 +366,26 @@ func (t *Tree) checkNameFree(dir Inode, name string) error {
 // checkEntry returns an error unless dir can hold an entry of that name. It refuses a directory in a removed subtree,
 // where the entry would be deleted with the rest.
 func (t *Tree) checkEntry(dir Inode, name string) error {
-	if _, err := t.dir(dir); err != nil {
+	if err := t.checkWritable(dir); err != nil {
 		return err
 	}
 	if !t.Inside(dir, Root) {
 		return NotFound
 	}
 	return CheckName(name)
+}
+
+// checkWritable returns an error unless an inode is a directory outside of snapshots.
+func (t *Tree) checkWritable(dir Inode) error {
+	a, err := t.dir(dir)
+	return cmp.Or(err, a.checkWritable())
+}
+
+func (a *Attr) checkWritable() error {
+	if a.ReadOnly {
+		return ReadOnly
+	}
+	return nil
 }
 
 // CheckName returns an error unless a directory can have an entry of that name.

@@ -1,6 +1,7 @@
 package namespace
 
 import (
+	"cmp"
 	"math"
 )
 
@@ -18,6 +19,8 @@ type Contents struct {
 	Epoch uint64 // of the last restore, in seconds; stamps are in microseconds, and later
 	// Reaches means that Attr.Reach is recorded.
 	Reaches bool
+	// WritesEnd is the cluster time until which the writes that Abandon gives up may arrive; 0: they can't.
+	WritesEnd uint64
 }
 
 // extendReach records that a file may keep chunks up to an offset. It must precede a change of Attr.Truncations.
@@ -44,6 +47,12 @@ func (c Contents) file(id Inode, length int64) (Attr, error) {
 	return a, err
 }
 
+// writable is file for a change.
+func (c Contents) writable(id Inode, length int64) (Attr, error) {
+	a, err := c.file(id, length)
+	return a, cmp.Or(err, a.checkWritable())
+}
+
 // Edited records that a file's data have changed. The file must exist.
 func (c Contents) Edited(id Inode) {
 	c.Tree.edit(id, func(a *Attr) { a.Edits = c.next(a.Edits) })
@@ -51,12 +60,14 @@ func (c Contents) Edited(id Inode) {
 
 // Report records a writer's minimum length and written ranges, if its truncation counter is current.
 func (c Contents) Report(id Inode, truncations uint64, length int64, written []Range) error {
-	a, err := c.file(id, length)
-	if err != nil {
+	a, err := c.writable(id, length)
+	switch {
+	case err != nil:
 		return err
-	}
-	if a.Truncations != truncations || a.TrimTo != 0 {
+	case a.Truncations != truncations || a.TrimTo != 0:
 		return Behind
+	case a.Shared:
+		return StillShared
 	}
 	if len(written) == 0 && length-a.Length > QuotasOf(c.Tree).RoomOf(id) { // it only allocates
 		return OverQuota
@@ -96,15 +107,25 @@ func (c Contents) reserve(a *Attr, truncations uint64, length, n int64) (int64, 
 // Truncate sets a file's length, shorter or longer. own is how many times the caller has the file open for writing, and
 // it has written nothing beyond reach. The file must not be moving; see Inline.
 func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
-	a, err := c.file(id, length)
-	if err != nil {
+	a, err := c.writable(id, length)
+	switch {
+	case err != nil:
 		return err
-	}
-	if a.Unsettled() {
+	case a.Unsettled():
 		return Behind
-	}
-	if length-a.Length > QuotasOf(c.Tree).RoomOf(id) {
+	case length-a.Length > QuotasOf(c.Tree).RoomOf(id):
 		return OverQuota
+	case a.Shared && length != 0 && length != a.Length:
+		return StillShared
+	case a.Shared:
+		if length == 0 {
+			c.Shares().clear(&a)
+		}
+		c.Tree.edit(id, func(a *Attr) {
+			a.Reserved = 0
+			a.touch(c.Now)
+		})
+		return nil
 	}
 	written := WrittenOf(c.Tree).File(id).WrittenEnd(Range{Start: length, End: math.MaxInt64})
 	reach = max(reach, a.Length, a.Reserved, written)
@@ -116,7 +137,7 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 		reach = a.MaxLength()
 	}
 	if a.Inline {
-		c.Inline().truncate(id, length)
+		c.Inline().truncate(&a, length)
 	}
 	WrittenOf(c.Tree).Truncate(id, length)
 	c.Tree.edit(id, func(a *Attr) {
@@ -136,7 +157,7 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 
 // restored reports whether a file may have chunks that were written after the backup that it was restored from.
 func (c Contents) restored(a *Attr) bool {
-	return uint64(a.ID) <= c.Epoch<<EpochShift && a.Truncations < c.Epoch*stampsPerSecond
+	return uint64(a.DataID()) <= c.Epoch<<EpochShift && a.Truncations < c.Epoch*stampsPerSecond
 }
 
 // FinishTruncate records that the chunks have been trimmed for the truncation with this counter value.
@@ -151,10 +172,16 @@ func (c Contents) FinishTruncate(id Inode, truncations uint64) error {
 // Abandon records that a session, which is about to close a file, may not have reported all its writes.
 func (c Contents) Abandon(s Session, id Inode) {
 	a, err := c.file(id, 0)
-	if err == nil && c.Reaches { // a write may still be in flight
-		c.Tree.edit(id, func(a *Attr) { c.extendReach(a, a.MaxLength()) })
+	if err != nil || a.Shared { // nobody has written to a shared file
+		return
 	}
-	if err == nil && (a.Nlink > 0 || a.Open > 1 || c.Tree.inTrash(id)) {
+	if c.Reaches { // a write may still be in flight
+		c.Tree.update(id, func(n *inode) {
+			c.extendReach(&n.Attr, n.MaxLength())
+			n.quietAt = max(n.quietAt, c.WritesEnd)
+		})
+	}
+	if a.Nlink > 0 || a.Open > 1 || c.Tree.inTrash(id) {
 		o, _ := c.Tree.opened.Get(Opened{Session: s, ID: id})
 		c.Tree.edit(id, func(a *Attr) {
 			if a.Edits = c.next(a.Edits); o.Buffered {
@@ -216,7 +243,8 @@ func (c Contents) Describe(a *Attr) {
 		n, _ := c.Tree.get(a.ID)
 		a.Subdirs = uint32(n.subdirs)
 	}
-	if !a.Mapped || a.ID.Legacy() || a.Length == 0 || a.Recover != 0 {
+	a.Cached = a.Kind == File && CachesOf(c.Tree).has(a.ID)
+	if !a.KnowsHoles() || a.Length == 0 || a.Recover != 0 {
 		return
 	}
 	holes, ranges := a.Length, 0

@@ -12,6 +12,8 @@ func Exchange(t *Tree, now int64, dir Inode, name string, to Inode, toName strin
 		return err
 	case !t.Inside(dir, Root) || !t.Inside(to, Root):
 		return NotFound
+	case a.ReadOnly || b.ReadOnly:
+		return ReadOnly
 	case a.ID == b.ID:
 		return nil
 	case a.Kind == Dir && t.Inside(to, a.ID), b.Kind == Dir && t.Inside(dir, b.ID):

@@ -21,13 +21,13 @@ func (a *Attr) InlineLimit() int64 { return min(MaxInline, int64(a.Layout.ChunkB
 
 // MayWriteInline reports whether a writer can add inline data, as far as the attributes tell.
 func (a *Attr) MayWriteInline() bool {
-	return a.Moving == 0 && !a.Unsettled() && !a.Excess && (a.Inline || a.Length == 0 && a.Writers() == 1)
+	return a.Moving == 0 && !a.Shared && !a.Unsettled() && !a.Excess && (a.Inline || a.Length == 0 && a.Writers() == 1)
 }
 
 // Bytes returns the total size of all inline data.
 func (in Inline) Bytes() int64 { return in.c.Tree.totals.InlineBytes }
 
-// Read returns a file's inline data, which must not be changed.
+// Read returns the inline data with an Attr.DataID, which must not be changed.
 func (in Inline) Read(id Inode) []byte {
 	data, _ := in.c.Tree.store.Get(key(inlineTable, id))
 	return data
@@ -49,30 +49,32 @@ func (in Inline) Write(s Session, id Inode, truncations uint64, ranges []Range, 
 	}
 	var old []byte
 	if a.Inline {
-		old = in.Read(id)
+		old = in.Read(a.DataID())
 	}
 	next := make([]byte, max(int64(len(old)), end))
 	copy(next, old)
 	for _, r := range ranges {
 		data = data[copy(next[r.Start:r.End], data):]
 	}
-	in.set(id, old, next)
+	in.set(a.DataID(), old, next)
 	t.edit(id, func(a *Attr) { a.Inline = true })
 	return c.Report(id, truncations, end, []Range{{End: int64(len(next))}})
 }
 
 // truncate drops the data of an inline file beyond a length.
-func (in Inline) truncate(id Inode, length int64) {
-	t := in.c.Tree
-	if old := in.Read(id); length < int64(len(old)) {
-		in.set(id, old, slices.Clone(old[:length]))
-		t.edit(id, func(a *Attr) { a.Inline = length > 0 })
+func (in Inline) truncate(a *Attr, length int64) {
+	if old := in.Read(a.DataID()); length < int64(len(old)) {
+		in.set(a.DataID(), old, slices.Clone(old[:length]))
+		in.c.Tree.edit(a.ID, func(a *Attr) { a.Inline = length > 0 })
 	}
 }
 
 // BeginMove freezes a file's inline data, if it has any. A move that has begun keeps its identity, unless that is failed. A new
 // identity is a cluster time that is at least after.
 func (in Inline) BeginMove(id Inode, failed, after uint64) (Attr, error) {
+	if a, _ := in.c.file(id, 0); a.Inline && a.Shared {
+		_ = in.c.Shares().Unshare(id, 0, 0, 0) // it has just been found
+	}
 	a, err := in.c.file(id, 0)
 	if err == nil && a.Inline && (a.Moving == 0 || a.Moving == failed) {
 		a.Moving = max(in.c.next(a.Edits), after)
@@ -86,7 +88,7 @@ func (in Inline) BeginMove(id Inode, failed, after uint64) (Attr, error) {
 func (in Inline) FinishMove(id Inode, move uint64) {
 	t := in.c.Tree
 	if a, err := t.file(id); err == nil && a.Moving == move && move != 0 {
-		in.drop(id)
+		in.drop(a.DataID())
 		t.edit(id, func(a *Attr) { a.Inline, a.Moving, a.Edits = false, 0, in.c.next(a.Edits) })
 	}
 }

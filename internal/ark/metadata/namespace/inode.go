@@ -7,6 +7,7 @@
 //
 // An unlinked file is deleted when no session has it open: it is then [Garbage] until its chunks are gone, too.
 // While there is a [Trash], that keeps it first. [Quotas] limit what [Counts] sums up for a directory.
+// A [Copier] makes snapshots and clones, whose files have [Shares] in data. [Caches] lose their oldest files.
 // A directory may be removed recursively: its contents are deleted later, in batches, so no operation takes long.
 //
 // The metadata servers replicate a [Tree]. It has no clock and no randomness, and each operation depends only on its
@@ -110,7 +111,13 @@ type Attr struct {
 	SharedMemory bool  `cbor:"36,keyasint,omitempty"` // a client has ever claimed the file; see Locks.Claim
 	Placed       int64 `cbor:"37,keyasint,omitempty"` // when a directory last got its name, or a file a further one
 
+	Content  Inode `cbor:"38,keyasint,omitempty"` // if not 0, the number under which the data are stored; see Shares
+	Shared   bool  `cbor:"39,keyasint,omitempty"` // other files may have the same data, so they must not be changed
+	ReadOnly bool  `cbor:"40,keyasint,omitempty"` // it is part of a snapshot
+
 	// These are only in replies.
+
+	Cached bool `cbor:"41,keyasint,omitempty"` // the file is below a cache, so its readers report that they have used it
 
 	Subdirs uint32 `cbor:"29,keyasint,omitempty"` // of a directory
 	Holes   int64  `cbor:"30,keyasint,omitempty"` // bytes of a file that take no space, as far as its writers have reported
@@ -187,6 +194,10 @@ const (
 
 	MappedElsewhere // another client has claimed the file; see Locks.Claim
 	Outside         // a path leaves the directory that a query is confined to
+	ReadOnly        // a snapshot would be changed
+	NoSnapshot      // a directory is not the top of a snapshot
+	StillShared     // the file needs data of its own first; see Shares
+	Busy            // a copy waits for files that are being written
 )
 
 var errorTexts = map[Error]string{
@@ -210,6 +221,10 @@ var errorTexts = map[Error]string{
 	Revoked:         "another client took over the directory while this one was unreachable",
 	OverQuota:       "disk quota exceeded: remove files, or see gopherwood ark quota",
 	Outside:         "the path leads outside the mounted subdirectory",
+	ReadOnly:        "it is part of a snapshot, or has one below it: see gopherwood ark snapshot",
+	NoSnapshot:      "not a snapshot",
+	StillShared:     "the file has shared its data with a snapshot, which a client of version 0.5.0 can't handle",
+	Busy:            "files are being written",
 	MappedElsewhere: "another host uses the file as shared memory, which can't be shared between hosts",
 }
 

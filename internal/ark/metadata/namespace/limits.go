@@ -10,8 +10,8 @@ const (
 	MaxFollow = 40
 	// ModeBits are the permission, setuid, setgid and sticky bits, as in chmod(2).
 	ModeBits = 0o7777
-	// Setgid is the bit by which a directory passes its group to new entries.
-	Setgid = 0o2000
+	// Setuid and Setgid are two of those bits. By the latter a directory passes its group to new entries.
+	Setuid, Setgid = 0o4000, 0o2000
 	// MaxModifiedNs is the last nanosecond of a millisecond.
 	MaxModifiedNs = 999_999
 	// MaxStripe bounds the chains that a file is striped over.
@@ -27,7 +27,7 @@ const (
 	MaxLocks = 1 << 16
 	// MaxInline bounds a file's inline data.
 	MaxInline = topology.MaxInline
-	// MaxQuotas bounds the directories with a quota.
+	// MaxQuotas bounds the directories that have a quota, are a cache or are a snapshot.
 	MaxQuotas = 10_000
 	// MaxKeptPath bounds the path of what goes to the trash, to four times what a system call accepts.
 	MaxKeptPath = 16 << 10
@@ -46,6 +46,9 @@ const (
 	contendedMs    = 10_000 // for which the last recall is remembered
 
 	appendWaiterTimeoutMs = 1000 // for which an appender that was refused stays next in line
+
+	copyStallMs  = 15_000 // without a step, after which a copy gives way to another
+	maxUseLeadMs = 60_000 // by which an access time may be in the future, and still count as a use
 
 	dumpBlockBytes = 64 << 10
 	walkPage       = 1000 // entries of a directory that a walk reads at a time

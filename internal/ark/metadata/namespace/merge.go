@@ -43,12 +43,13 @@ func (r *Restorer) adopt(old, there *inode) (all bool) {
 			all = false
 		}
 	}
-	if q, had := t.quotas.Get(Quota{Dir: old.ID}); had {
-		now, has := t.quotas.Get(Quota{Dir: there.ID})
-		if has {
+	if q, _ := t.quotas.Get(Quota{Dir: old.ID}); q.Limit != (Usage{}) {
+		now, _ := t.quotas.Get(Quota{Dir: there.ID})
+		if now.Limit != (Usage{}) {
 			return all && now.Limit == q.Limit
 		}
-		t.quotas.Set(Quota{there.ID, q.Limit}) // it takes the place of the removed one, so the limit does not apply
+		now.Dir, now.Limit = there.ID, q.Limit
+		t.quotas.Set(now) // it takes the place of the removed one, so the limit does not apply
 	}
 	return all
 }

@@ -70,16 +70,22 @@ func (p Pins) CloseSession(s Session, limit int) (more bool) {
 
 // Open is [Tree.Open] for any file that can be pinned.
 func (p Pins) Open(s Session, id Inode) (Attr, error) {
-	if _, err := (Contents{Tree: p.t}).file(id, 0); err != nil {
+	if _, err := (Contents{Tree: p.t}).writable(id, 0); err != nil {
 		return Attr{}, err
 	}
 	p.t.open(s, id)
 	return p.t.Stat(id)
 }
 
-// MarkForGC marks a removed inode for garbage collection. It returns false if the inode is open or not removed.
+// MarkForGC marks a removed inode for garbage collection. It returns false if the inode is open or not removed. It
+// deletes a file at once whose data another file has, and returns false then too.
 func (p Pins) MarkForGC(id Inode) bool {
-	if n, _ := p.t.get(id); !n.isGarbage() {
+	n, _ := p.t.get(id)
+	if !n.isGarbage() {
+		return false
+	}
+	if (Contents{Tree: p.t}).Shares().Outlive(&n.Attr) {
+		p.t.deleteInode(id)
 		return false
 	}
 	p.t.update(id, func(n *inode) { n.markedForGC = true })

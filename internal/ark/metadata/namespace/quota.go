@@ -6,10 +6,13 @@ import (
 	"slices"
 )
 
-// Quota limits the Usage of a directory.
+// Quota is the record of a directory whose Usage is counted: because it is limited, is a cache, or is a snapshot.
 type Quota struct {
 	Dir   Inode `cbor:"1,keyasint"`
 	Limit Usage `cbor:"2,keyasint"` // 0: no limit
+
+	Cache    CacheLimits `cbor:"3,keyasint,omitzero"`
+	Snapshot Origin      `cbor:"4,keyasint,omitzero"`
 }
 
 func quotaKey(q Quota) []byte { return key(quotaTable, q.Dir) }
@@ -37,7 +40,7 @@ func (q QuotaUse) Room() Usage {
 		}
 		return limit - used
 	}
-	return Usage{left(q.Limit.Bytes, q.Used.Bytes), left(q.Limit.Files, q.Used.Files)}
+	return Usage{Bytes: left(q.Limit.Bytes, q.Used.Bytes), Files: left(q.Limit.Files, q.Used.Files)}
 }
 
 // Quotas are those of a tree. The tree refuses new names and truncations that would exceed one. It accepts every length that a
@@ -50,19 +53,21 @@ func QuotasOf(t *Tree) Quotas { return Quotas{t} }
 // Len returns the number of quotas, with those of removed directories.
 func (qs Quotas) Len() int { return qs.t.quotas.Len() }
 
-// Set sets the limits of a directory, or without any removes its quota. The caller has it counted.
-func (qs Quotas) Set(q Quota) error {
-	if _, err := qs.t.dir(q.Dir); err != nil {
+// Set sets the limits of a directory, or without any removes its quota. It counts up to limit entries; the caller has the
+// others counted.
+func (qs Quotas) Set(q Quota, limit int) error {
+	if err := qs.t.checkWritable(q.Dir); err != nil {
 		return err
 	}
 	_, exists := qs.t.quotas.Get(q)
 	switch {
-	case q.Limit == Usage{}:
+	case q == Quota{Dir: q.Dir}:
 		qs.t.quotas.Delete(q)
 	case !exists && qs.Len() >= MaxQuotas:
 		return TooMany
 	default:
 		qs.t.quotas.Set(q)
+		CountsOf(qs.t).Step(q.Dir, limit)
 	}
 	return nil
 }
@@ -101,9 +106,9 @@ func (qs Quotas) Above(dir Inode) iter.Seq[QuotaUse] {
 
 // RoomIn returns what may be added to a directory.
 func (qs Quotas) RoomIn(dir Inode) Usage {
-	room := Usage{Unlimited, Unlimited}
+	room := Usage{Bytes: Unlimited, Files: Unlimited}
 	for q := range qs.Above(dir) {
-		room = Usage{min(room.Bytes, q.Room().Bytes), min(room.Files, q.Room().Files)}
+		room = Usage{Bytes: min(room.Bytes, q.Room().Bytes), Files: min(room.Files, q.Room().Files)}
 	}
 	return room
 }
@@ -159,7 +164,7 @@ func (qs Quotas) MustCount(dir, to Inode) bool {
 
 // AdmitFile returns OverQuota unless a new file of a length fits in the place of a name, which may be free.
 func (qs Quotas) AdmitFile(dir Inode, name string, length int64) error {
-	return qs.admit(0, dir, name, Usage{length, 1})
+	return qs.admit(0, dir, name, Usage{Bytes: length, Files: 1})
 }
 
 // admitInode is AdmitFile for an inode that gets a further name, or comes from the directory from.

@@ -11,7 +11,7 @@ func checkUsage(t *testing.T, tree *Tree, dir Inode, path string) (sum Usage) {
 	t.Helper()
 	for _, e := range tree.entriesAfter(dir, "", 1<<20) {
 		a, _ := tree.Stat(e.ID)
-		if sum = sum.plus(Usage{a.Length, 1}); a.Kind == Dir {
+		if sum = sum.plus(Usage{Bytes: a.Length, Files: 1}); a.Kind == Dir {
 			sum = sum.plus(checkUsage(t, tree, e.ID, path+"/"+e.Name))
 		}
 	}
@@ -62,7 +62,7 @@ func changeAtRandom(r *rand.Rand, tree *Tree) {
 	case 10, 11:
 		_, _ = tree.Extend(0, any(), r.Int64N(1000), 0)
 	case 12:
-		_ = QuotasOf(tree).Set(Quota{dir(), Usage{r.Int64N(2) * 5000, r.Int64N(2) * 30}})
+		_ = QuotasOf(tree).Set(Quota{Dir: dir(), Limit: Usage{Bytes: r.Int64N(2) * 5000, Files: r.Int64N(2) * 30}}, 0)
 	case 13:
 		CountsOf(tree).Step(dir(), 1+r.IntN(5))
 	case 14:
@@ -111,7 +111,7 @@ func TestUsageEqualsARecount(t *testing.T) {
 			TrashOf(tree).Retire(0, e.ID, true, FateKept)
 			TrashOf(tree).Forget(e.ID)
 		}
-		_ = QuotasOf(tree).Set(Quota{Dir: Root})
+		_ = QuotasOf(tree).Set(Quota{Dir: Root}, 0)
 		collect(tree)
 		for k := range tree.store.Scan(allTables) {
 			if k[0] != totalsTable && string(k) != string(key(inodeTable, Root)) {
@@ -148,7 +148,7 @@ func TestRoomOfAFile(t *testing.T) {
 	DirNamesOf(tree).Begin()
 	quotas, dir := QuotasOf(tree), id(tree.Make(0, Root, "d", Attr{Kind: Dir}))
 	f := id(tree.Make(0, dir, "f", Attr{Layout: layout}))
-	_ = quotas.Set(Quota{dir, Usage{Bytes: 100}})
+	_ = quotas.Set(Quota{Dir: dir, Limit: Usage{Bytes: 100}}, 0)
 	CountsOf(tree).Step(dir, 10)
 	id(tree.Extend(0, f, 10, 0))
 	has := func(what string, want int64) {

@@ -24,9 +24,11 @@ const (
 	pinTable         = 'p' // session, inode: a Pin
 	quotaTable       = 'q' // directory: a Quota
 	rangeTable       = 'r' // inode, end: the start of a written range, unless that is 0
+	contentTable     = 's' // an Attr.Content, an inode that has it
 	trashTable       = 't' // a TrashID: a TrashEntry
 	unsettledTable   = 'u' // inode
 	uncountedTable   = 'v' // directory in the trash whose size is not known: its TrashID
+	queueTable       = 'w' // inode, part: what a Copier has to visit
 	xattrTable       = 'x' // inode, name: the value
 	endOfTables      = 'z' + 1
 )
@@ -78,6 +80,10 @@ type inode struct {
 	trashed uint64 // entries of the trash
 	expired bool   // see Trash.Drop
 	counting
+
+	borrowed bool   // it needs a copy before a change even if no other file has its data; see Shares
+	copy     Inode  // the latest that a Copier has made
+	quietAt  uint64 // cluster time until which a write of a failed writer may arrive
 }
 
 // written is what an inode's record says about its written ranges.
@@ -98,7 +104,7 @@ func (n *inode) numbers(f *fields) {
 	f.time(&n.Changed, n.Modified)
 	f.time(&n.Accessed, n.Modified)
 	f.flags(&n.HasAccessed, &n.Mapped, &n.Sealed, &n.removed, &n.markedForGC, &n.Excess, &n.Inline, &n.expired,
-		&n.tracked, &n.complete, &n.SharedMemory)
+		&n.tracked, &n.complete, &n.SharedMemory, &n.Shared, &n.borrowed, &n.ReadOnly)
 	number(f, &n.Layout.ChunkBytes)
 	number(f, &n.Layout.First)
 	number(f, &n.Layout.Stripe)
@@ -139,6 +145,10 @@ func (n *inode) numbers(f *fields) {
 	number(f, &n.used.Files)
 	number(f, &n.Reach)
 	number(f, &n.Placed)
+	number(f, &n.Content)
+	number(f, &n.copy)
+	number(f, &n.used.Shared)
+	number(f, &n.quietAt)
 	if f.decoding && lock != (AppendLock{}) {
 		n.AppendLock = new(lock)
 	}

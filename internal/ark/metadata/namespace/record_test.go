@@ -39,10 +39,11 @@ func TestRecordHasEveryField(t *testing.T) {
 		var n inode
 		if i%10 > 0 {
 			for _, field := range []any{&n.Attr, &n.entries, &n.subdirs, &n.writtenTo, &n.ranges, &n.removed, &n.removedAt, &n.markedForGC,
-				&n.lastDir, &n.trashed, &n.expired, &n.countedIn, &n.moreLinks, &n.used, &n.tracked, &n.complete} {
+				&n.lastDir, &n.trashed, &n.expired, &n.countedIn, &n.moreLinks, &n.used, &n.tracked, &n.complete,
+				&n.borrowed, &n.copy, &n.quietAt} {
 				fill(t, r, reflect.ValueOf(field).Elem())
 			}
-			n.Subdirs, n.Holes = 0, 0 // only in replies
+			n.Subdirs, n.Holes, n.Cached = 0, 0, false // only in replies
 			if n.Kind == Dir {
 				n.name, n.Target = n.Target, ""
 			}

@@ -58,9 +58,10 @@ func (r Recovery) CloseAll(now int64, limit int) {
 	}
 }
 
-// Adopt creates a file under an inode number that the tree has skipped or deleted.
+// Adopt creates a file from the chunks of an inode number that no file uses.
 func (r Recovery) Adopt(now int64, dir Inode, name string, a Attr) error {
-	if _, err := r.t.Stat(a.ID); err == nil {
+	other, taken := r.t.get(a.ID)
+	if taken && other.DataID() == a.ID {
 		return Exists
 	}
 	if a.ID > r.t.totals.Last || !a.Layout.valid() {
@@ -69,15 +70,34 @@ func (r Recovery) Adopt(now int64, dir Inode, name string, a Attr) error {
 	if err := r.t.checkNameFree(dir, name); err != nil {
 		return err
 	}
-	r.t.insert(&inode{Attr: Attr{ID: a.ID, Mode: 0o600, Layout: a.Layout, Length: a.Length, Modified: a.Modified}})
-	r.t.addEntry(now, dir, name, a.ID)
+	made := Attr{ID: a.ID, Mode: 0o600, Layout: a.Layout, Length: a.Length, Modified: a.Modified}
+	if taken { // by a file that has other data by now
+		r.t.totals.Last++
+		made.ID, made.Content = r.t.totals.Last, a.ID
+	}
+	r.t.insert(&inode{Attr: made})
+	r.t.addEntry(now, dir, name, made.ID)
+	WrittenOf(r.t).Add(made.ID, Range{End: a.Length}) // it is unknown whether a gap was a hole
 	return nil
 }
 
-// Files yields the regular files starting at inode from, including unnamed ones.
+// Files yields one regular file for each Attr.DataID, in order and from a number on. That includes unnamed files.
 func (r Recovery) Files(from Inode) iter.Seq[StoredFile] {
 	return func(yield func(StoredFile) bool) {
-		each(r.t.inodes(from), func(n *inode) bool { return n.Kind != File || yield(StoredFile{n.Attr, r.t, n.written}) })
+		next, stop := iter.Pull(Contents{Tree: r.t}.Shares().from(from))
+		defer stop()
+		other, more := next()
+		yieldUpTo := func(id Inode) bool {
+			for ; more && other.Content <= id; other, more = next() {
+				if !yield(StoredFile{other.Attr, r.t, other.written}) {
+					return false
+				}
+			}
+			return true
+		}
+		_ = each(r.t.inodes(from), func(n *inode) bool {
+			return yieldUpTo(n.ID) && (n.Kind != File || n.Content != 0 || yield(StoredFile{n.Attr, r.t, n.written}))
+		}) && yieldUpTo(r.t.totals.Last)
 	}
 }
 

@@ -51,7 +51,7 @@ func (r *Restorer) Restore(id TrashID, to string) Restored {
 	there, err := t.Lookup(dir, name)
 	switch exists := err == nil; {
 	case exists && there.ID == e.Inode:
-	case exists && (there.Kind != Dir || e.Kind != Dir):
+	case exists && (there.Kind != Dir || e.Kind != Dir || there.ReadOnly):
 		return RestoredExists
 	case exists:
 		return r.merge(&e, &n, there.ID)
@@ -88,8 +88,7 @@ func (r *Restorer) makeDirs(p string, last Owner) (Inode, error) {
 		dir = a.ID
 	}
 	t.ancestor(dir) // for the next entry, which is usually nearby
-	_, err := t.dir(dir)
-	return dir, err
+	return dir, t.checkWritable(dir)
 }
 
 // remake makes a copy of an empty directory. It needs a new number: a kernel that has seen its rmdir refuses the old one for as
@@ -108,7 +107,8 @@ func (r *Restorer) remake(old *inode, dir Inode, name string) {
 	}
 	if q, found := t.quotas.Get(Quota{Dir: old.ID}); found {
 		t.quotas.Delete(q)
-		t.quotas.Set(Quota{made.ID, q.Limit})
+		q.Dir = made.ID
+		t.quotas.Set(q)
 	}
 }
 

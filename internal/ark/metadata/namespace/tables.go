@@ -27,6 +27,10 @@ type totals struct {
 	NamedTo string      `cbor:"12,keyasint,omitempty"` // the key of the last entry that it has visited; empty: all
 	Trash   TrashTotals `cbor:"13,keyasint,omitzero"`
 	Expired int         `cbor:"14,keyasint,omitempty"` // the records of expiredTable
+
+	SharedBytes int64   `cbor:"15,keyasint,omitempty"` // see Shares.Bytes
+	Copy        copyJob `cbor:"16,keyasint,omitzero"`
+	Queued      int     `cbor:"17,keyasint,omitempty"` // the records of queueTable
 }
 
 // get returns an inode's record.
@@ -66,13 +70,15 @@ func (t *Tree) update(id Inode, change func(n *inode)) {
 	if !found { // the database has failed
 		return
 	}
-	before, length, changed := n.membership(), n.Length, n.Changed
+	before, size, changed := n.membership(), n.size(), n.Changed
+	t.noteChange(&n, itsAttributes)
 	change(&n)
 	t.dropStaleAncestor(&n)
 	n.expired, n.Changed = n.expired && n.isGarbage(), t.nextCtime(changed, n.Changed)
 	t.store.Set(key(inodeTable, id), n.encode())
-	if t.index(id, before, n.membership()); n.Length != length && n.isCounted() {
-		CountsOf(t).resized(&n, n.Length-length)
+	t.index(id, before, n.membership())
+	if n.size() != size && n.isCounted() {
+		CountsOf(t).resized(&n, n.size().minus(size))
 	}
 }
 
@@ -96,12 +102,12 @@ func (t *Tree) deleteInode(id Inode) {
 	if !found {
 		return
 	}
-	if n.Inline {
-		Contents{Tree: t}.Inline().drop(id)
-	}
 	t.store.Delete(key(inodeTable, id))
 	t.totals.Inodes--
 	t.index(id, n.membership(), membership{})
+	if c := (Contents{Tree: t}); !c.Shares().release(&n.Attr) && n.Inline {
+		c.Inline().drop(n.DataID())
+	}
 	if n.Xattrs > 0 {
 		XattrsOf(t).deleteAll(id)
 	}
@@ -113,10 +119,13 @@ func (t *Tree) deleteInode(id Inode) {
 }
 
 // membership says which indexes list an inode.
-type membership struct{ garbage, garbageDir, unsettled, expired bool }
+type membership struct {
+	garbage, garbageDir, unsettled, expired bool
+	content                                 Inode
+}
 
 func (n *inode) membership() membership {
-	return membership{n.isGarbage(), n.isGarbage() && n.Kind == Dir, n.Unsettled(), n.expired && n.Kind != Dir}
+	return membership{n.isGarbage(), n.isGarbage() && n.Kind == Dir, n.Unsettled(), n.expired && n.Kind != Dir, n.Content}
 }
 
 func (t *Tree) index(id Inode, before, after membership) {
@@ -133,6 +142,12 @@ func (t *Tree) index(id Inode, before, after membership) {
 	set(garbageDirsTable, &t.totals.GarbageDirs, before.garbageDir, after.garbageDir)
 	set(unsettledTable, &t.totals.Unsettled, before.unsettled, after.unsettled)
 	set(expiredTable, &t.totals.Expired, before.expired, after.expired)
+	if before.content != after.content && before.content != 0 {
+		t.store.Delete(key(contentTable, before.content, id))
+	}
+	if before.content != after.content && after.content != 0 {
+		t.store.Insert(key(contentTable, after.content, id), nil)
+	}
 }
 
 // indexed yields the inodes of an index that has count records, from a number on. An empty index is not scanned: it may
@@ -201,6 +216,7 @@ func (t *Tree) countEntry(e Entry, by int, change func(*Attr)) (tracked bool) {
 			d.subdirs += uint64(by)
 		}
 		change(&d.Attr)
+		t.noteChange(d, e.Name)
 		tracked = d.tracked
 	})
 	return tracked

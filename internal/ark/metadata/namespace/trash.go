@@ -172,6 +172,9 @@ func (tr Trash) pathFor(dir Inode, name string) (p string) {
 // isOff reports whether a directory does without the trash.
 func (tr Trash) isOff(dir Inode) bool {
 	for a := tr.t.ancestor(dir); tr.t.trashMarks && a != nil; a = a.up {
+		if CachesOf(tr.t).Is(a.ID) {
+			return true
+		}
 		if a.hasXattrs {
 			if value, err := XattrsOf(tr.t).Get(a.ID, TrashXattr); err == nil && value == "off" {
 				return true
@@ -193,7 +196,7 @@ func (t *Tree) discard(now int64, dir Inode, name string, id Inode, p string) {
 	if t.recovers {
 		e.Changed = n.changedBefore(now)
 	}
-	if n.Kind == Dir && n.Xattrs > 0 && TrashOf(t).isOff(id) {
+	if n.Kind == Dir && (n.Xattrs > 0 || CachesOf(t).Is(id)) && TrashOf(t).isOff(id) {
 		record := TrashEntry{ID: e.ID, Path: p + "/*", By: e.By, UID: n.UID, Dir: n.owner(), Fate: FateSkipped}
 		t.store.Insert(e.ID.key(), codec.Append(nil, record))
 		t.totals.Trash.Records++
@@ -229,8 +232,8 @@ func (tr Trash) insert(e TrashEntry) {
 	t := tr.t
 	n, _ := t.get(e.Inode)
 	e.Kind, e.UID, e.Size, e.Tree, e.Counting = n.Kind, n.UID, n.weight(), n.entries > 0, n.needsCount()
-	e.Frees, e.Placed = n.used.Bytes, n.Placed
-	if n.Kind == File && n.Nlink == 0 && !n.Inline {
+	e.Frees, e.Placed = n.used.Bytes-n.used.Shared, n.Placed
+	if n.Kind == File && n.Nlink == 0 && !n.Inline && !n.Shared {
 		Contents{Tree: t}.Describe(&n.Attr)
 		e.Frees = n.Length - n.Holes
 	}
@@ -249,7 +252,7 @@ func (tr Trash) delete(e *TrashEntry) {
 
 func (tr Trash) total(e *TrashEntry, sign int64) {
 	all := &tr.t.totals.Trash
-	all.Entries, all.Frees, all.Size = all.Entries+sign, all.Frees+sign*e.Frees, all.Size.plus(Usage{sign * e.Size.Bytes, sign * e.Size.Files})
+	all.Entries, all.Frees, all.Size = all.Entries+sign, all.Frees+sign*e.Frees, all.Size.plus(e.Size.times(sign))
 	if e.Counting {
 		all.Counting += int(sign)
 	}

@@ -11,11 +11,17 @@ import (
 type Usage struct {
 	Bytes int64 `cbor:"1,keyasint,omitempty"`
 	Files int64 `cbor:"2,keyasint,omitempty"`
+
+	Shared int64 `cbor:"3,keyasint,omitempty"` // the part of Bytes that is in files with Attr.Shared
 }
 
-func (u Usage) plus(o Usage) Usage { return Usage{u.Bytes + o.Bytes, u.Files + o.Files} }
+func (u Usage) plus(o Usage) Usage {
+	return Usage{u.Bytes + o.Bytes, u.Files + o.Files, u.Shared + o.Shared}
+}
 
-func (u Usage) minus(o Usage) Usage { return Usage{u.Bytes - o.Bytes, u.Files - o.Files} }
+func (u Usage) minus(o Usage) Usage { return u.plus(o.times(-1)) }
+
+func (u Usage) times(n int64) Usage { return Usage{n * u.Bytes, n * u.Files, n * u.Shared} }
 
 // counting is what an inode's record has for Counts.
 type counting struct {
@@ -31,8 +37,11 @@ type counting struct {
 
 func (n *inode) isCounted() bool { return n.countedIn != 0 || n.moreLinks > 0 }
 
+// size is the weight of an inode without what is below it.
+func (n *inode) size() Usage { return Usage{n.Length, 1, n.Length * int64(bit(n.Shared))} }
+
 // weight is what one entry of the inode adds to its directory.
-func (n *inode) weight() Usage { return Usage{n.Length, 1}.plus(n.used) }
+func (n *inode) weight() Usage { return n.size().plus(n.used) }
 
 // needsCount reports whether the weight is unknown.
 func (n *inode) needsCount() bool { return n.Kind == Dir && !n.complete && n.entries > 0 }
@@ -178,10 +187,10 @@ func (c Counts) linksOf(n *inode) (all []link) {
 	return all
 }
 
-// resized follows a change of a counted file's length.
-func (c Counts) resized(n *inode, by int64) {
+// resized follows a change of a counted file's size.
+func (c Counts) resized(n *inode, by Usage) {
 	for _, l := range c.linksOf(n) {
-		c.charge(l.dir, Usage{Bytes: by * l.count})
+		c.charge(l.dir, by.times(l.count))
 	}
 }
 

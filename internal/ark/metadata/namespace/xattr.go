@@ -1,6 +1,7 @@
 package namespace
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -64,7 +65,8 @@ func CheckXattr(name string, valueBytes int) error {
 
 // Set adds or replaces an attribute. The inode must exist.
 func (x Xattrs) Set(now int64, one Xattr) error {
-	if err := CheckXattr(one.Name, len(one.Value)); err != nil {
+	a, _ := x.t.Stat(one.ID)
+	if err := cmp.Or(a.checkWritable(), CheckXattr(one.Name, len(one.Value))); err != nil {
 		return err
 	}
 	count, bytes := uint32(1), one.bytes()
@@ -85,6 +87,9 @@ func (x Xattrs) Set(now int64, one Xattr) error {
 func (x Xattrs) Remove(now int64, id Inode, name string) error {
 	if _, err := x.Get(id, name); err != nil {
 		return err
+	}
+	if a, _ := x.t.Stat(id); a.ReadOnly {
+		return ReadOnly
 	}
 	x.t.store.Delete(nameKey(xattrTable, id, name))
 	x.t.edit(id, func(a *Attr) { a.Xattrs, a.Changed = a.Xattrs-1, now })

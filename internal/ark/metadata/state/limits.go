@@ -47,6 +47,8 @@ const (
 	countBatch    = 1000                 // entries that one command counts
 	nameBatch     = 2000                 // entries that one command visits to name directories
 
+	copyBatch = 64 // entries that one command copies; all other commands wait for it
+
 	trashScan = 4096 // entries that one page of the trash reads
 
 	maxEvicted  = 1024    // sessions whose clients are refused a new one

@@ -61,6 +61,8 @@ func (t txn) translate(c *wire.Command) *wire.Result {
 		if a, err := t.find(c.Path); err == nil && a.TrimTo != 0 {
 			return reply(a, errTrimming)
 		}
+	case c.Op == wire.OpCreate, c.Op == wire.OpCreateTemp && c.Level < topology.LevelLeases:
+		c.Inode = 0
 	case c.Op == wire.OpLinkAt && c.Level < levelBatched:
 		c.Replace = false
 	case c.Op == wire.OpUpgrade && c.Level < levelSharing:

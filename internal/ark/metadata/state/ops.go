@@ -110,6 +110,15 @@ var operations = map[wire.Op]operation{
 	wire.OpCount:    {fromLeader, server, nil, txn.count, noFiles},
 	wire.OpNameDirs: {fromLeader, server, nil, txn.nameDirs, noFiles},
 
+	// ops_snapshots.go
+	wire.OpBeginCopy:    {fromSession, writer, checkSizes, txn.beginCopy, addsFiles},
+	wire.OpContinueCopy: {fromSession, writer, checkSizes, txn.continueCopy, addsFiles},
+	wire.OpUnshare:      {fromSession, writer, nil, txn.unshare, changesFiles},
+
+	// ops_caches.go
+	wire.OpSetCache:   {fromSession, writer, checkSetCache, txn.setCache, changesFiles},
+	wire.OpEvictFiles: {fromLeader, server, nil, txn.evictFiles, noFiles},
+
 	// ops_trash.go
 	wire.OpRestore:   {fromSession | fromLeader, writer, checkItems, txn.restore, changesFiles},
 	wire.OpDropTrash: {fromSession | fromLeader, admin, checkItems, txn.dropTrash, noFiles},

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -65,8 +66,10 @@ func (t txn) createFiles(c *wire.Command, named bool) *wire.Result {
 		return &wire.Result{Text: ErrNoDisks.Error()}
 	}
 	d := &wire.Result{}
+	like, _ := t.names.Stat(c.Inode) // usually there is none
 	for range min(max(c.Count, 1), MaxTempFiles) {
-		a, err := t.names.CreateTemp(t.now, sessionOf(c), namespace.Attr{Mode: c.Mode, Layout: t.layoutAsLogged()})
+		layout := cmp.Or(like.Layout, t.layoutAsLogged())
+		a, err := t.names.CreateTemp(t.now, sessionOf(c), namespace.Attr{Mode: c.Mode, Layout: layout})
 		if id := a.ID; err == nil && named {
 			if a, err = t.giveName(id, c); err != nil {
 				_ = t.names.Close(sessionOf(c), id) // it is open, so this cannot fail
@@ -169,7 +172,9 @@ func (t txn) link(c *wire.Command) *wire.Result {
 
 func (t txn) remove(c *wire.Command) *wire.Result {
 	dir, name, err := t.parent(c.Path)
-	if err == nil {
+	if err == nil && c.Flags&wire.Snapshot != 0 {
+		err = t.contents().Copier().DeleteSnapshot(dir, name)
+	} else if err == nil {
 		err = t.names.Remove(t.now, dir, name, c.All)
 	}
 	return reply(namespace.Attr{}, err)

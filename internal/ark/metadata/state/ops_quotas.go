@@ -35,10 +35,7 @@ func (t txn) setQuota(c *wire.Command) *wire.Result {
 	q.Dir = a.ID
 	q.Limit.Bytes = *cmp.Or(c.Quota.Bytes, &q.Limit.Bytes)
 	q.Limit.Files = *cmp.Or(c.Quota.Files, &q.Limit.Files)
-	if err = t.quotas().Set(q.Quota); err == nil && q.Limit != (namespace.Usage{}) {
-		namespace.CountsOf(t.names).Step(a.ID, countBatch)
-	}
-	return reply(a, err)
+	return reply(a, t.quotas().Set(q.Quota, countBatch))
 }
 
 func checkSetQuota(c *wire.Command) error {

@@ -103,7 +103,6 @@ func (t txn) adoptOrphans(c *wire.Command) *wire.Result {
 		if err := namespace.RecoveryOf(t.names).Adopt(t.now, dir.ID, name, a); err != nil {
 			return &wire.Result{Text: fmt.Sprintf("%s/%s: %v", lostAndFound, name, err)}
 		}
-		t.written().Add(a.ID, namespace.Range{End: a.Length}) // it is unknown whether a gap was a hole
 	}
 	return &wire.Result{}
 }

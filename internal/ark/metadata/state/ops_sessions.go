@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -36,11 +37,18 @@ func (t txn) renew(id uint64) int64 {
 // updateOpenFiles pins, unpins and closes files, and keeps the session alive.
 func (t txn) updateOpenFiles(c *wire.Command) *wire.Result {
 	s, h, contents := sessionOf(c), cmp.Or(c.OpenFiles, &wire.OpenFileChanges{}), t.contents()
+	if t.cluster.Level >= topology.LevelLeases {
+		contents.WritesEnd = uint64(t.sessions[c.Session].Lease)
+	}
+	for _, id := range h.Used {
+		t.caches().Use(t.now, id)
+	}
 	for _, id := range h.Pin {
 		t.pins().Pin(s, id)
 	}
 	for _, id := range h.Unpin {
 		t.pins().Unpin(s, id)
+		t.caches().Use(t.now, id)
 	}
 	for _, id := range h.Close {
 		_ = contents.Close(s, id) // it fails only if the file is not open

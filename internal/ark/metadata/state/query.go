@@ -31,6 +31,9 @@ func (v *value) answer(q *wire.Query) *wire.QueryResult {
 	if a.Kind.Special() && q.Inode == 0 && !q.Special && !q.List {
 		return &wire.QueryResult{Error: namespace.NotRegular, Guards: r.Guards}
 	}
+	if a.DataID() != a.ID && !q.Shares {
+		return &wire.QueryResult{Error: namespace.StillShared, Guards: r.Guards}
+	}
 	if err == nil && q.List {
 		var list []namespace.Entry
 		list, err = v.names.List(a.ID, q.After, min(max(q.Count, 1), MaxList))
@@ -60,7 +63,7 @@ func (v *value) addDetails(q *wire.Query, r *wire.QueryResult) (err error) {
 		contents.Describe(&r.Attrs[i])
 	}
 	if q.Data && r.Attr.Inline {
-		r.Data = contents.Inline().Read(r.Attr.ID)
+		r.Data = contents.Inline().Read(r.Attr.DataID())
 	}
 	if q.Room {
 		r.Room = v.roomOf(r.Attr.ID)

@@ -36,6 +36,8 @@ func (t txn) do(c *wire.Command) *wire.Result {
 		return t.halt(fmt.Errorf("command %d is unknown", c.Op))
 	case op.effect == addsFiles && t.cluster.MetadataFull:
 		return &wire.Result{Error: namespace.NoSpace}
+	case t.misleads(c):
+		return reply(namespace.Attr{}, namespace.StillShared)
 	}
 	t.trash().SetRemover(t.removerOf(c), t.cluster.Level >= topology.LevelLeases)
 	d := op.apply(t, c)

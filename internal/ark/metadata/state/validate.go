@@ -118,7 +118,7 @@ func checkLock(c *wire.Command) error {
 
 func checkOpenFiles(c *wire.Command) error {
 	h := c.OpenFiles
-	if err := checkSizes(c); err != nil || h != nil && max(len(h.Pin), len(h.Unpin), len(h.Close), len(h.Abandon)) <= wire.MaxOpenFileChanges {
+	if err := checkSizes(c); err != nil || h != nil && h.Longest() <= wire.MaxOpenFileChanges {
 		return err
 	}
 	return wire.Refused(wire.Invalid, "a command pins, unpins or closes up to %d files", wire.MaxOpenFileChanges)
@@ -166,7 +166,7 @@ func (s *State) Admit(c *wire.Command, e Ensemble) (full bool, err error) {
 		return false, wire.Refused(wire.NotReady,
 			"the request needs feature level %d, and the cluster is at %d: upgrade all servers",
 			c.Level, s.cluster.Level)
-	case c.Op == wire.OpSetQuota && s.dirNames().Pending():
+	case (c.Op == wire.OpSetQuota || c.Op == wire.OpSetCache || c.Op == wire.OpBeginCopy) && s.dirNames().Pending():
 		return false, ErrNaming
 	case c.MakesFile() && time.Since(s.unwritableAt) < failoverWait && !allWritable(&s.cluster):
 		// A new file would use only the chains that recover first.

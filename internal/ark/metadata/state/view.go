@@ -68,9 +68,16 @@ func (s *State) Status() *wire.Status {
 	return &wire.Status{
 		Cluster: s.cluster, Sessions: len(s.sessions), InlineBytes: s.contentsAt(0).Inline().Bytes(),
 		Inodes:  s.names.Names() - int(trash.Size.Files-trash.Entries), // the entries of its trees have names
-		Removed: namespace.GarbageOf(s.names).Len(),
-		Trash:   trash.Size, TrashStatus: wire.TrashStatus{Early: trash.Early, EarlyAtMs: trash.EarlyAt},
+		Removed: namespace.GarbageOf(s.names).Len(), SharedBytes: s.contentsAt(0).Shares().Bytes(),
+		Trash: trash.Size, TrashStatus: wire.TrashStatus{Early: trash.Early, EarlyAtMs: trash.EarlyAt},
 	}
+}
+
+// Caches returns the caches that have a name.
+func (s *State) Caches() []namespace.QuotaUse {
+	v := s.Read()
+	defer v.Release()
+	return v.caches().All()
 }
 
 // TrashTotals sums up the trash.
