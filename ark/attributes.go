@@ -65,7 +65,7 @@ func (c *Client) Chown(ctx context.Context, name string, uid, gid uint32) error 
 }
 
 // Chtimes sets the modification time and leaves the access time unchanged. Access times can be set and read only
-// through a mount, and reads never update them.
+// through a mount, and reads update them only in a [Cache].
 func (c *Client) Chtimes(ctx context.Context, name string, modified time.Time) error {
 	return c.SetAttributes(ctx, name, Attributes{ModTime: modified})
 }

@@ -43,7 +43,7 @@ func (c *Client) StatFiles(ctx context.Context, names []string) []Result[fs.File
 // one to each storage server for each 4 MiB.
 func (c *Client) ReadFiles(ctx context.Context, names []string) []Result[[]byte] {
 	ranges := convert(names, func(name string) FileRange { return FileRange{Name: name} })
-	c.readNamed(ctx, ranges, func(r *Range, length int64) { r.Data = make([]byte, length) })
+	c.readNamed(ctx, ranges, func(i int, length int64) { ranges[i].Data = make([]byte, length) })
 	results := make([]Result[[]byte], len(names))
 	for i, r := range ranges {
 		if results[i].Value = r.Data[:r.N]; r.Err != io.EOF {
@@ -56,7 +56,7 @@ func (c *Client) ReadFiles(ctx context.Context, names []string) []Result[[]byte]
 // ReadRanges reads ranges of any files, with as few requests as [Client.ReadFiles]. Each file is looked up once, during
 // the call. It sets N and Err of every range, and returns the first error other than io.EOF.
 func (c *Client) ReadRanges(ctx context.Context, ranges []FileRange) error {
-	c.readNamed(ctx, ranges, func(*Range, int64) {})
+	c.readNamed(ctx, ranges, func(int, int64) {})
 	for _, r := range ranges {
 		if r.Err != nil && r.Err != io.EOF {
 			return r.Err
@@ -66,7 +66,7 @@ func (c *Client) ReadRanges(ctx context.Context, ranges []FileRange) error {
 }
 
 // readNamed implements ReadRanges. It calls prepare for each range whose file was found.
-func (c *Client) readNamed(ctx context.Context, ranges []FileRange, prepare func(r *Range, length int64)) {
+func (c *Client) readNamed(ctx context.Context, ranges []FileRange, prepare func(i int, length int64)) {
 	paths := convert(ranges, func(r FileRange) string { return clean(r.Name) })
 	files, release := c.user().Readers(ctx, paths)
 	defer release()
@@ -77,7 +77,7 @@ func (c *Client) readNamed(ctx context.Context, ranges []FileRange, prepare func
 			r.Err = pathError("read", r.Name, fs.ErrInvalid)
 		}
 		if r.Err == nil {
-			prepare(&r.Range, f.File.Attr().Length)
+			prepare(i, f.File.Attr().Length)
 			reads, of = append(reads, client.Range{File: f.File, Offset: r.Offset, Data: r.Data}), append(of, r)
 		}
 	}

@@ -32,6 +32,8 @@ var (
 	ErrUpgradeNeeded = client.ErrUpgradeNeeded
 	// ErrQuota means that the quota of a directory would be exceeded. It matches syscall.EDQUOT.
 	ErrQuota = client.ErrQuota
+	// ErrReadOnly means that a snapshot would be changed or removed. It matches syscall.EROFS.
+	ErrReadOnly = client.ErrReadOnly
 	// ErrEvicted means that an operator has evicted the client, which can only be closed. It matches ErrSession.
 	ErrEvicted = client.ErrEvicted
 	// ErrForbidden is matched by the error of a request that the certificate's role does not allow, as is fs.ErrPermission.

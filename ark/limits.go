@@ -10,6 +10,8 @@ const (
 	streamBytes = 256 << 20 // that the files of a client share for read-ahead and write-back
 
 	smallFilesAtOnce = 64 // that are being moved out of the metadata
+	valuesAtOnce     = 32 // that a batch is writing
+	maxNamedFiles    = 10 // in an error
 
 	listNames = 1000
 	openTries = 100 // attempts while other clients create and remove the same name

@@ -2,6 +2,7 @@ package ark
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"iter"
 	"path"
@@ -140,6 +141,35 @@ func (p *pager) next(ctx context.Context) ([]fs.DirEntry, error) {
 	p.done = len(page) < listNames
 	return page, nil
 }
+
+// walk calls visit for all that is below a directory, whatever its permissions. fs.SkipDir leaves out the entries of one.
+func (c *Client) walk(
+	ctx context.Context, name string, dir namespace.Inode, visit func(string, *namespace.Attr) error,
+) error {
+	for after := ""; ; {
+		page, err := c.core.Ask(ctx, &wire.Query{Inode: dir, List: true, After: after, Count: listNames})
+		if isGone(err) {
+			return nil
+		} else if err != nil {
+			return pathError("readdir", name, err)
+		}
+		for i := range page.Attrs {
+			after = page.Names[i]
+			a, below := &page.Attrs[i], path.Join(name, after)
+			if err = visit(below, a); err == nil && a.Kind == namespace.Dir {
+				err = c.walk(ctx, below, a.ID, visit)
+			}
+			if err != nil && err != fs.SkipDir {
+				return err
+			}
+		}
+		if len(page.Names) < listNames {
+			return nil
+		}
+	}
+}
+
+func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
 // nameEntry is an fs.DirEntry that was listed without attributes.
 type nameEntry struct {

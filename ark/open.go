@@ -173,6 +173,15 @@ func (c *Client) resolve(ctx context.Context, name string) (*namespace.Attr, err
 	return &found.Attr, nil
 }
 
+// resolveDir is resolve for a directory.
+func (c *Client) resolveDir(ctx context.Context, name string) (*namespace.Attr, error) {
+	a, err := c.resolve(ctx, name)
+	if err == nil && a.Kind != namespace.Dir {
+		return nil, syscall.ENOTDIR
+	}
+	return a, err
+}
+
 // Truncate changes the size of the named file. Extending a file adds a hole at its end.
 func (c *Client) Truncate(ctx context.Context, name string, size int64) error {
 	core, err := c.reader(ctx, name, unixmode.Write)

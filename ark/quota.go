@@ -42,14 +42,11 @@ func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
 	if err == nil {
 		d, err = q.c.core.Do(ctx, &wire.Command{Op: wire.OpSetQuota, Path: clean(dir), Quota: (*wire.QuotaChange)(&l)})
 	}
-	if errors.Is(err, namespace.TooMany) {
-		err = &RefusedError{fmt.Sprintf("a cluster has up to %d quotas: remove one first", namespace.MaxQuotas)}
-	}
 	for err == nil {
 		var all []wire.QuotaInfo
 		switch all, err = q.above(ctx, d.Files[0].ID); {
 		case err != nil:
-		case len(all) == 0 || all[0].Use.Dir != d.Files[0].ID:
+		case len(all) == 0 || all[0].Use.Dir != d.Files[0].ID || !isLimited(&all[0].Use.Quota):
 			return Quota{Path: clean(dir)}, nil
 		case !all[0].Use.Counting:
 			return quotaOf(all[0]), nil
@@ -57,28 +54,48 @@ func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
 			err = ctx.Err()
 		}
 	}
-	return Quota{}, pathError("set quota", dir, err)
+	return Quota{}, pathError("set quota", dir, explainTooMany(err))
 }
 
 // Of returns the quotas that apply to a directory: its own and those above it, the nearest first.
 func (q Quotas) Of(ctx context.Context, dir string) ([]Quota, error) {
-	a, err := q.c.user().Ask(ctx, &wire.Query{Path: clean(dir)}, 0)
-	if err == nil && a.Attr.Kind != namespace.Dir {
-		err = namespace.NotDir
-	}
-	if err != nil {
-		return nil, pathError("quota", dir, err)
-	}
-	all, err := q.above(ctx, a.Attr.ID)
+	all, err := q.listAbove(ctx, dir, isLimited)
 	return convert(all, quotaOf), err
 }
 
 // All returns all quotas, sorted by path. A path ends with "..." at a directory that the caller may not list.
 func (q Quotas) All(ctx context.Context) ([]Quota, error) {
+	all, err := q.list(ctx, isLimited)
+	return convert(all, quotaOf), err
+}
+
+func isLimited(q *namespace.Quota) bool { return q.Limit != namespace.Usage{} }
+
+// listAbove is Of for one kind of record. Caches and snapshots have the same records as quotas.
+func (q Quotas) listAbove(ctx context.Context, dir string, is func(*namespace.Quota) bool) ([]wire.QuotaInfo, error) {
+	a, err := q.c.resolveDir(ctx, dir)
+	if err != nil {
+		return nil, pathError("stat", dir, err)
+	}
+	all, err := q.above(ctx, a.ID)
+	return slices.DeleteFunc(all, func(q wire.QuotaInfo) bool { return !is(&q.Use.Quota) }), err
+}
+
+// list is All for one kind of record.
+func (q Quotas) list(ctx context.Context, is func(*namespace.Quota) bool) ([]wire.QuotaInfo, error) {
 	all, err := q.above(ctx, 0)
+	all = slices.DeleteFunc(all, func(q wire.QuotaInfo) bool { return !is(&q.Use.Quota) })
 	slices.SortFunc(all, func(a, b wire.QuotaInfo) int { return cmp.Compare(a.Path, b.Path) })
 	q.c.user().Redact(ctx, all, func(q *wire.QuotaInfo) *string { return &q.Path })
-	return convert(all, quotaOf), err
+	return all, err
+}
+
+func explainTooMany(err error) error {
+	if errors.Is(err, namespace.TooMany) {
+		const text = "a cluster has up to %d quotas, caches and snapshots: remove one first"
+		return &RefusedError{fmt.Sprintf(text, namespace.MaxQuotas)}
+	}
+	return err
 }
 
 func (q Quotas) above(ctx context.Context, dir namespace.Inode) (all []wire.QuotaInfo, err error) {

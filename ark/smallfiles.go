@@ -3,15 +3,11 @@ package ark
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io/fs"
-	"path"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
 
@@ -33,7 +29,12 @@ func (a Admin) MoveSmallFiles(ctx context.Context) (MovedFiles, error) {
 	m := &smallFileMover{core: a.c.core, limit: e.Settings.InlineSize, linked: make(map[namespace.Inode]bool)}
 	m.moves, ctx = errgroup.WithContext(ctx)
 	m.moves.SetLimit(smallFilesAtOnce)
-	err = m.walk(ctx, "/", namespace.Root)
+	err = a.c.walk(ctx, "/", namespace.Root, func(name string, a *namespace.Attr) error {
+		if a.Inline && a.Length > m.limit && !m.linked[a.ID] {
+			m.start(ctx, name, *a)
+		}
+		return nil
+	})
 	err = cmp.Or(m.moves.Wait(), err)
 	return MovedFiles{m.files.Load(), m.bytes.Load(), m.limit}, err
 }
@@ -44,32 +45,6 @@ type smallFileMover struct {
 	moves        *errgroup.Group
 	files, bytes atomic.Int64
 	linked       map[namespace.Inode]bool // files with several names that have been seen
-}
-
-func isGone(err error) bool { return errors.Is(err, client.ErrStale) || errors.Is(err, fs.ErrNotExist) }
-
-func (m *smallFileMover) walk(ctx context.Context, name string, dir namespace.Inode) error {
-	for after := ""; ; {
-		page, err := m.core.Ask(ctx, &wire.Query{Inode: dir, List: true, After: after, Count: listNames})
-		if isGone(err) {
-			return nil
-		} else if err != nil {
-			return pathError("readdir", name, err)
-		}
-		for i, a := range page.Attrs {
-			if after = page.Names[i]; a.Kind == namespace.Dir {
-				err = m.walk(ctx, path.Join(name, after), a.ID)
-			} else if a.Inline && a.Length > m.limit && !m.linked[a.ID] {
-				m.start(ctx, path.Join(name, after), a)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		if len(page.Names) < listNames {
-			return nil
-		}
-	}
 }
 
 func (m *smallFileMover) start(ctx context.Context, name string, a namespace.Attr) {

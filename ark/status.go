@@ -33,6 +33,8 @@ type Status struct {
 
 	TrashFiles int64 `json:"trash_files"` // including directories
 	TrashBytes int64 `json:"trash_bytes"`
+	// SharedBytes is the lengths of the files that take no space, because they share the data of another one.
+	SharedBytes int64 `json:"shared_bytes"`
 
 	// MetadataFull reports that no files can be created, because the disks of the metadata servers are full.
 	MetadataFull bool `json:"metadata_full,omitempty"`
@@ -264,5 +266,5 @@ func (s *Status) addFaults(w *wire.Status) {
 		}
 		s.ClientCertificates[host] = CertificateProblem(p)
 	}
-	s.InlineBytes = w.InlineBytes
+	s.InlineBytes, s.SharedBytes = w.InlineBytes, w.SharedBytes
 }

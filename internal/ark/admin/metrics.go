@@ -142,6 +142,7 @@ func (e emitter) cluster(s *wire.Status) {
 	e.emit("chains_unavailable", int64(h.Unavailable), "Chains without a serving replica.")
 	e.emit("fewest_replicas", int64(h.Fewest), "Lowest number of intact replicas in any chain.")
 	e.emit("files", int64(s.Inodes), "Files and directories.")
+	e.emit("shared_bytes", s.SharedBytes, "Lengths of the files that share the data of another one.")
 	e.emit("sessions", int64(s.Sessions), "Connected clients.")
 	e.emit("trash_files", s.Trash.Files, "Files and directories in the trash.")
 	e.emit("trash_bytes", s.Trash.Bytes, "Their lengths.")

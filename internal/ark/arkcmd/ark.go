@@ -61,7 +61,7 @@ clients read and write it directly on the storage servers.
 		newArkRecoverCmd())
 	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
 	cmd.AddCommand(newArkTrashCmd(), newArkQuotaCmd(), newArkClientsCmd(), newArkEvictCmd(), newArkDenyCmd(),
-		newArkCertsCmd(), newArkBenchCmd())
+		newArkCertsCmd(), newArkBenchCmd(), newArkSnapshotCmd(), newArkCacheCmd())
 	mountCmd, _ := newArkMountCmd()
 	cmd.AddCommand(mountCmd, newArkAgentCmd())
 	cmd.AddCommand(arkPut(), arkGet(), arkCat(), arkLs(), arkStat(), arkCp(), arkMv(), arkRm(), arkMkdir(),
@@ -105,6 +105,10 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 func (s *arkShell) adminCommand(use, short, long string, args cobra.PositionalArgs, run arkRun) *cobra.Command {
 	cmd := s.command(use, short, long, args, run)
 	cmd.Long = strings.TrimSuffix(cmd.Long, arkHelp) + arkAdminHelp
+	return s.withJSON(cmd)
+}
+
+func (s *arkShell) withJSON(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
 }

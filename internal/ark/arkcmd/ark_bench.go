@@ -14,8 +14,9 @@ import (
 )
 
 const arkBenchHelp = `It writes large files as a checkpoint does, reads them in sequence and at random, and creates and
-reads small files. Every byte that it reads is verified. All files are in DIR/` + bench.DirName + `, which it removes;
-their data do not go to the trash. The load slows down other clients.
+reads small files. Then it puts and gets batches of values in a cache that is as large as those large files. Every
+byte that it reads is verified. All files are in DIR/` + bench.DirName + `, which it removes; their data do not go to the
+trash. The load slows down other clients.
 
 To measure from several hosts, start the same command on each, as the same user and with --hosts. They wait for each
 other before each workload, and all print the total rates.`
@@ -37,7 +38,7 @@ func newArkBenchCmd() *cobra.Command {
 	f.IntVar(&hosts, "hosts", hosts, "number of hosts that run this command together")
 	f.IntVar(&o.Files, "files", 4, "number of large files for each host")
 	f.Var(cliutil.Size{Bytes: &o.FileBytes, Min: bench.PageBytes, Max: bench.MaxFileBytes}, "size", "size of large files")
-	cliutil.DurationVar(f, &o.Duration, "duration", 5*time.Second, "duration of the random and small workloads")
+	cliutil.DurationVar(f, &o.Duration, "duration", 5*time.Second, "duration of the random, small and cache workloads")
 	cliutil.Range(f, "hosts", 1, bench.MaxHosts)
 	cliutil.Range(f, "files", 1, bench.MaxFiles)
 	cliutil.AtLeast(f, "duration", time.Millisecond)

@@ -61,6 +61,9 @@ func (s arkStatus) write(w io.Writer) {
 	if s.Removed > 0 {
 		removed = fmt.Sprintf("; %d more await garbage collection", s.Removed)
 	}
+	if s.SharedBytes > 0 {
+		removed += fmt.Sprintf("; snapshots and clones share %s", bytesOf(s.SharedBytes))
+	}
 	if s.TrashFiles > 0 {
 		removed += fmt.Sprintf("; the trash has %d, with %s", s.TrashFiles, bytesOf(s.TrashBytes))
 	}

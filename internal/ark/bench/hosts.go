@@ -52,7 +52,8 @@ func Run(ctx context.Context, c *ark.Client, dir string, hosts int, o Options) (
 	if _, err := h.meet(ctx, Result{Workload: settings}); err != nil {
 		return nil, err
 	}
-	for _, w := range []Workload{write, read, random, create, readSmall} {
+	all := []Workload{write, read, random, create, readSmall}
+	for _, w := range append(all, cacheWorkloads(c, h.path(h.number, "cache"), o)...) {
 		began := time.Now()
 		done, err := w.Run(ctx)
 		if err != nil {

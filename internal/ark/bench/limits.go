@@ -14,6 +14,8 @@ const (
 	// MaxFiles and MaxFileBytes bound the Options, and MaxHosts the hosts of a run.
 	MaxFiles, MaxFileBytes, MaxHosts = 1024, 1 << 40, 1024
 
+	cacheWorkers, cacheBatch = 4, 16 // batches in flight, and the values of each
+
 	creators    = 8                     // of small files, at once
 	pollEvery   = 50 * time.Millisecond // for the other hosts
 	cleanupTime = time.Minute

@@ -49,6 +49,7 @@ var operations = map[string]operation{
 	"mkdir":  {1, true, serveMkdir},
 	"unlink": {1, true, serveRemove(0)},
 	"rmdir":  {1, true, serveRemove(wire.IsDir)},
+	"touch":  {1, true, serveTouch},
 	"rename": {2, true, serveRename},
 
 	"put":         {anyNames, true, servePut},

@@ -7,8 +7,10 @@ import (
 	"path"
 	"strings"
 	"syscall"
+	"time"
 
 	"gopherwood/internal/ark/client/access"
+	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -32,6 +34,21 @@ func serveMkdir(ctx context.Context, c *conn, q *request, _ *response) error {
 	if err == nil {
 		_, err = c.s.client.Change(ctx, c.creation(e, namespace.Dir, q.Perm))
 	}
+	return err
+}
+
+// serveTouch sets the times of a file to now, as its owner and anybody who may write to it can.
+func serveTouch(ctx context.Context, c *conn, q *request, _ *response) error {
+	found, err := c.caller.Ask(ctx, &wire.Query{Path: q.names[0], Special: true}, 0)
+	if err == nil && found.Attr.UID != c.caller.UID {
+		err = c.caller.Check(&found.Attr, unixmode.Write)
+	}
+	if err != nil {
+		return err
+	}
+	ms, ns := unixmode.SplitTime(time.Now())
+	now := &namespace.Update{Modified: &ms, ModifiedNs: ns, Accessed: &ms, AccessedNs: ns}
+	_, err = c.s.cache.SetAttr(ctx, found.Attr.ID, now)
 	return err
 }
 
