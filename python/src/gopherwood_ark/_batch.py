@@ -2,7 +2,7 @@
 
 import operator
 from array import array
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from functools import partial
 from typing import Any, cast
@@ -45,7 +45,7 @@ def read_each(
     count = MAX_ITEMS
     while batch := next_batch(names, first := len(results), count):
         part = ranges and (ranges[0][first : first + len(batch)], ranges[1][first : first + len(batch)])
-        items, failures, count = client.read(partial(_read_batch, batch, part, count))
+        items, failures, count = client.read(partial(read_batch, batch, part, count, lambda _, data: bytes(data)))
         if not items:
             items = [_read_large(client, batch[0], slice(part[0][0], part[1][0]) if part else slice(None))]
             failures = [items[0]] if isinstance(items[0], OSError) else []
@@ -55,10 +55,10 @@ def read_each(
     return results
 
 
-def _read_batch(
-    names: Sequence[bytes], ranges: Bounds | None, count: int, channel: Channel
-) -> tuple[list[bytes | OSError], list[OSError], int]:
-    """Read the first items that fit into the buffer. Also return their failures, and how many to ask for next."""
+def read_batch[T](
+    names: Sequence[bytes], ranges: Bounds | None, count: int, take: Callable[[int, memoryview], T], channel: Channel
+) -> tuple[list[T | OSError], list[OSError], int]:
+    """Pass the first items that fit into the buffer to take. Also return the failures, and how many to ask for next."""
     head: Head = {"op": "read"}
     distinct = names
     if ranges:
@@ -71,10 +71,10 @@ def _read_batch(
     if not response.get("sizes") and channel.reserve(response["need"]):
         response = channel.request(head, distinct)
 
-    buffer, sizes = channel.buffer, response.get("sizes", ())
-    items: list[bytes | OSError] = [
-        buffer[offset : offset + size] for offset, size in zip(response.get("offsets", ()), sizes, strict=True)
-    ]
+    buffer, sizes = memoryview(channel.buffer), response.get("sizes", ())
+    parts = enumerate(zip(response.get("offsets", ()), sizes, strict=True))
+    items: list[T | OSError] = [take(index, buffer[offset : offset + size]) for index, (offset, size) in parts]
+    buffer.release()
     failures = []
     for failure in sorted(response.get("errors", ()), key=lambda failure: failure.get("index", 0)):
         index = failure.get("index", 0)

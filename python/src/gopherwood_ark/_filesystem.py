@@ -4,7 +4,7 @@ import errno
 import os
 import posixpath
 import stat
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Buffer, Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
 from glob import has_magic
@@ -20,7 +20,7 @@ from fsspec.core import get_compression
 from fsspec.implementations.local import LocalFileSystem
 from fsspec.utils import isfilelike
 
-from . import _batch, _bulk, _entries, _limits, _modes, _transfer, _unclosed
+from . import _batch, _bulk, _entries, _limits, _modes, _transfer, _unclosed, _values
 from ._client import Client
 from ._compression import wrap_codecs
 from ._entries import Info
@@ -321,16 +321,34 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         return original.mode_in(_modes.new_group(self._client, posixpath.dirname(encode(path))))
 
     def touch(self, path: Path, truncate: bool = True, **kwargs: Any) -> None:
-        """Create an empty file. Without truncate, an existing one keeps its contents and its time."""
+        """Create an empty file. Without truncate, an existing one keeps its contents and gets the present time."""
+        with suppress(FileNotFoundError):
+            if not truncate:
+                self._client.change({"op": "touch"}, encode(path))
+                return
         if not truncate and self.islink(path) and not self.exists(path):
             self.open(path, "ab").close()
         with suppress(FileExistsError):
             self.pipe_file(path, b"", "overwrite" if truncate else "create")
 
+    # Values of a key-value cache
+
+    def put_values(self, values: Mapping[Any, Buffer]) -> None:
+        """Write files from contiguous buffers, in batches. Each is whole or absent, whatever fails."""
+        _transfer.pipe(self, ((path, memoryview(value).cast("B")) for path, value in values.items()))
+
+    def get_values(self, paths: Iterable[Path], buffers: Iterable[Buffer]) -> list[int | None]:
+        """Read whole files into contiguous buffers, in batches. Return the length of each, or None for a miss."""
+        return _values.get(self._client, encode_all(list(paths)), [memoryview(one).cast("B") for one in buffers])
+
+    def has_values(self, paths: Iterable[Path]) -> list[bool]:
+        """Report which paths are regular files, in batches. That does not count as their use."""
+        return _values.has(self._client, encode_all(list(paths)))
+
     # Copying
 
     def pipe(self, path: Path | dict[Any, Any], value: Any = None, **kwargs: Any) -> None:
-        """Write one file, or those of a dict. Small ones are batched; the last is published after all others."""
+        """Write one file, or those of a dict. Those up to 16 MiB are batched; the last is published after all others."""
         _transfer.pipe(self, path.items() if isinstance(path, dict) else [(path, value)], **kwargs)
 
     def put(

@@ -1,0 +1,59 @@
+"""Batches of whole files, as a key-value cache needs them."""
+
+import errno
+import stat
+from collections.abc import Sequence
+from contextlib import closing
+from functools import partial
+
+from . import _batch, _entries
+from ._client import Client
+from ._errors import ABSENT, path_error
+from ._handles import ReadHandle
+from ._limits import MAX_ITEMS
+
+_MISSES = ABSENT | {errno.ESTALE}  # the latter: it was evicted while it was being read
+
+
+def has(client: Client, names: Sequence[bytes]) -> list[bool]:
+    results = _entries.stat_all(client, names)
+    return [not _is_miss(attrs) if isinstance(attrs, OSError) else stat.S_ISREG(attrs["mode"]) for attrs in results]
+
+
+def _is_miss(error: OSError) -> bool:
+    """Raise any other error."""
+    if error.errno not in _MISSES or isinstance(error, ConnectionError):
+        raise error
+    return True
+
+
+def get(client: Client, names: Sequence[bytes], buffers: Sequence[memoryview]) -> list[int | None]:
+    """Read each file into its buffer, and return their lengths."""
+    if len(names) != len(buffers) or any(buffer.readonly for buffer in buffers):
+        raise ValueError("each path needs a writable buffer")
+    sizes: list[int | None] = []
+
+    def take(first: int, index: int, data: memoryview) -> int:
+        if len(data) > len(buffers[first + index]):
+            return -1
+        buffers[first + index][: len(data)] = data
+        return len(data)
+
+    count = MAX_ITEMS
+    while batch := _entries.next_batch(names, first := len(sizes), count):
+        ends = [len(buffer) + 1 for buffer in buffers[first : first + len(batch)]]  # to notice a longer value
+        request = partial(_batch.read_batch, batch, ([0] * len(batch), ends), count, partial(take, first))
+        items, _, count = client.read(request)
+        for item in items or [_get_large(client, batch[0], buffers[first])]:
+            if item == -1:
+                raise path_error(errno.EOVERFLOW, names[len(sizes)], "the value is longer than its buffer")
+            sizes.append(None if isinstance(item, OSError) and _is_miss(item) else item)
+    return sizes
+
+
+def _get_large(client: Client, name: bytes, buffer: memoryview) -> int | OSError:
+    try:
+        with closing(ReadHandle(client, name)) as handle:
+            return handle.read_into(0, buffer[: handle.size]) if handle.size <= len(buffer) else -1
+    except OSError as error:
+        return error
