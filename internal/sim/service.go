@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"context"
 	"io"
 	"time"
 
 	front "gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/replica"
@@ -286,6 +288,15 @@ func (sv *service) call(do func()) {
 // TimeAhead implements server.Replicator. The simulated server corrects its stamps after the next command.
 func (*service) TimeAhead() time.Duration { return 0 }
 
+// Reached implements server.Replicator. Simulated servers have the addresses that they are configured with.
+func (*service) Reached() string { return "" }
+
+// Times implements server.Replicator. The stages of entries are not measured.
+func (*service) Times(uint64) meter.Times { return meter.Times{} }
+
+// Snapshot implements server.Replicator. The simulation decides when snapshots are taken.
+func (*service) Snapshot(context.Context) error { return nil }
+
 // ReadIndex implements server.Replicator.
 func (sv *service) ReadIndex(w replica.Waiter) {
 	if sv.over {
@@ -366,9 +377,12 @@ func (k *zkLink) underBounds() {
 	if sv == nil {
 		return
 	}
-	l, c := sv.srv.Load(), &k.client.sim.sp.config
-	if l.Longest > c.MaxOutstanding || l.Connections > maxLines || l.OutBytes > c.MaxOutBytes+maxReply {
-		k.fail("its server holds %d requests of one connection, %d bytes of replies of one, and has %d connections", l.Longest, l.OutBytes, l.Connections)
+	conns, c := sv.srv.Connections(), &k.client.sim.sp.config
+	for _, conn := range conns {
+		if conn.Queued > c.MaxOutstanding || len(conns) > maxLines || conn.Unsent > c.MaxOutBytes+maxReply {
+			k.fail("its server holds %d requests and %d bytes of replies of one connection, and has %d connections",
+				conn.Queued, conn.Unsent, len(conns))
+		}
 	}
 }
 

@@ -81,7 +81,7 @@ func (s *Server) Account() *Account {
 		}
 		op := Operation{Name: info.metric, Count: s.stats.ops[slot].Load()}
 		if s.observed.on {
-			op.Latency = s.observed.ops[slot]
+			op.Latency = &s.observed.ops[slot]
 		}
 		a.Operations = append(a.Operations, op)
 	}
@@ -125,7 +125,7 @@ func (s *Server) Config() Config { return s.cfg }
 func (s *Server) Talkers() *metrics.Talkers { return s.top }
 
 // SlowRequests are the last requests that took long, the newest first.
-func (s *Server) SlowRequests() []metrics.LoggedRequest { return s.slow.Recent() }
+func (s *Server) SlowRequests() []metrics.SlowRequest { return s.slow.Recent() }
 
 // OutOfTouch is for how long nothing has proven that this server knows what was acknowledged elsewhere; 0 for one that is alone.
 func (s *Server) OutOfTouch() time.Duration {

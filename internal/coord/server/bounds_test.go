@@ -276,7 +276,7 @@ func TestReaderThatReadsSlowly(t *testing.T) {
 		if got, _, _ := getReply(h, d); h.Xid != i || got != data {
 			t.Fatalf("reply %d: xid %d, %d bytes", i, h.Xid, len(got))
 		}
-		if total := s.Load().OutBytes; total > outHigh+2*len(data) {
+		if total := mostOf(s, func(c Connection) int { return c.Unsent }); total > outHigh+2*len(data) {
 			t.Fatalf("%d bytes wait", total)
 		}
 	}

@@ -98,10 +98,7 @@ func (r *run) request(frame []byte) error {
 		return c.refuse(reasonMoved)
 	}
 	body := frame[d.Offset():]
-	if slot := slotOf(h.Type); r.ops.count(slot) {
-		r.ops.settle(c.srv, time.Duration(c.srv.Nanos()-r.startNs))
-		r.ops.count(slot)
-	}
+	r.ops.count(c.srv, slotOf(h.Type), r.startNs)
 	if c.untilSample--; c.untilSample < 0 {
 		c.sample(h.Type, body)
 	}
@@ -178,7 +175,7 @@ func (r *run) account() (backlog int) {
 		r.slowBurst(lat)
 	}
 	r.size.Flush(&s.stats.Replies)
-	r.seen.Flush(&s.stats.Read)
+	r.seen.Flush()
 	if r.enc != nil {
 		s.encoders.Put(r.enc)
 	}

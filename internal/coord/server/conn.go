@@ -50,7 +50,6 @@ type conn struct {
 	saidGoodbye bool   // its client has closed the session
 
 	untilSample, passed int            // requests until the top talkers look at one, and of how many that is
-	random              uint64         // not 0
 	sasl                *sasl.Exchange // nil before the client's first token
 	admitted            bool           // it has proved what Security.Enforce asks for
 
@@ -162,7 +161,6 @@ type connStats struct {
 func (s *Server) newConn(nc net.Conn, g *guard) *conn {
 	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.Nanos(), handshakeLimit: s.cfg.HandshakeTimeout}
 	c.cond.L, c.sender.c, c.delay.c = &c.mu, c, c
-	c.random = uint64(c.acceptNs)<<1 | 1
 	if s.top == nil {
 		c.untilSample = math.MaxInt
 	}

@@ -11,6 +11,7 @@ type Connection struct {
 	Client  string // its address
 	Secure  bool   // it came with TLS
 	Sending bool   // something waits to be sent
+	Unsent  int    // bytes of replies and events
 	Queued  int    // requests that are not answered
 
 	IDs         []zk.ID // its identities, which must not be changed or shown
@@ -54,7 +55,7 @@ func (c *conn) describe() Connection {
 	wall := func(ns int64) time.Time { return c.srv.Started.Add(time.Duration(ns)) }
 	return Connection{
 		Client: c.String(), Secure: c.guard != nil, Sending: c.writing || c.out != nil, Queued: c.queue.len, Received: st.received, Sent: st.sent,
-		IDs: c.auth, OldPassword: c.password.IsOld(c.srv.saslMechanisms()),
+		Unsent: c.backlogLocked(), IDs: c.auth, OldPassword: c.password.IsOld(c.srv.saslMechanisms()),
 		Session: c.session, TimeoutMs: c.timeoutMs, Accepted: wall(c.acceptNs),
 		Answered: st.answered, LastOp: opTable[slotOf(st.lastOp)].last, LastXid: st.lastXid, LastZxid: st.lastZxid, LastTime: wall(st.lastNs),
 		LastNs: st.lastLatNs, MinNs: st.minLatNs, AvgNs: st.sumLatNs / max(1, st.answered), MaxNs: st.maxLatNs,
@@ -68,23 +69,4 @@ func (s *Server) ResetConnections() {
 		c.stats = connStats{}
 		c.mu.Unlock()
 	}
-}
-
-// Load is how much of its clients' requests and replies a server holds. Each figure has its bound in Config.
-type Load struct {
-	Connections int
-	Longest     int // requests of one connection that are not answered, of the one with most; at most MaxOutstanding
-	OutBytes    int // replies and events of one connection that are not sent, of the one with most
-}
-
-// Load may be called on any goroutine that holds no lock of the server's.
-func (s *Server) Load() (l Load) {
-	for _, c := range s.conns() {
-		c.mu.Lock()
-		l.Connections++
-		l.Longest = max(l.Longest, c.queue.len)
-		l.OutBytes = max(l.OutBytes, c.backlogLocked())
-		c.mu.Unlock()
-	}
-	return l
 }

@@ -124,10 +124,4 @@ const reasonGivesWay = "this server's writes do not get through, and those of ot
 	"the client should use another server"
 
 // givesWay is replica.Replica.GivesWay.
-func (s *Server) givesWay() bool {
-	if !s.Attached.Load() {
-		return false
-	}
-	r, ok := s.rep.(interface{ GivesWay() bool })
-	return ok && r.GivesWay()
-}
+func (s *Server) givesWay() bool { return s.Attached.Load() && s.rep.GivesWay() }

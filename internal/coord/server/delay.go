@@ -49,7 +49,7 @@ func (w *delay) begin(frame []byte) bool {
 			w.charge(op.Path, len(op.Path)+len(op.Data), nowNs)
 		}
 	} else if hasPath {
-		w.charge(string(path), len(frame), nowNs)
+		w.charge(path, len(frame), nowNs)
 	}
 	l := w.limiter
 	if l != nil && showsTree.of(h.Type) { // or all readers that wait would be due at once
@@ -73,11 +73,11 @@ func (w *delay) charge(path string, bytes int, nowNs int64) {
 }
 
 // chargeReply counts what a read has seen of a znode. That delays the requests after it.
-func chargeReply(c *conn, path []byte) {
+func chargeReply(c *conn, path string) {
 	if !c.srv.quotas.HasLimiters() {
 		return
 	}
-	if l := c.srv.quotas.Limiter(string(path)); l != nil {
+	if l := c.srv.quotas.Limiter(path); l != nil {
 		l.Bytes.Add(int64(c.looked))
 		l.LastReply.Store(int64(c.looked))
 		l.Take(c.srv.Nanos(), 0, int64(c.looked))

@@ -220,7 +220,7 @@ func (c *conn) multiRead(b []byte, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Co
 			return b, code
 		}
 		if code == zk.OK && i >= c.reading.counted {
-			c.countLooked([]byte(o.Path))
+			c.countLooked(o.Path)
 			c.reading.counted = i + 1
 		}
 		c.looked = 0

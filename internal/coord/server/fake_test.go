@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"flag"
 	"io"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
@@ -50,6 +52,7 @@ type proposal struct {
 
 // replicator is one server's Replicator.
 type replicator struct {
+	timed *timed // owned by the loop; nil: no times are known
 	*ensemble
 	id     uint64
 	server *Server
@@ -292,6 +295,10 @@ func (m *replicator) Propose(data []byte, w replica.Waiter) error {
 
 func (m *replicator) TryPropose(data []byte, w replica.Waiter) error { return m.Propose(data, w) }
 func (m *replicator) TimeAhead() time.Duration                       { return 0 }
+func (m *replicator) GivesWay() bool                                 { return false }
+func (m *replicator) Reached() string                                { return "" }
+func (m *replicator) Times(uint64) meter.Times                       { return m.timed.times() }
+func (m *replicator) Snapshot(context.Context) error                 { return nil }
 func (m *replicator) ReadIndex(w replica.Waiter)                     { m.add(proposal{from: m, w: w}) }
 func (m *replicator) Origin() uint64                                 { return uint64(member.MakeID(uint16(m.id), 99)) }
 
@@ -380,4 +387,12 @@ var _ io.Writer = writerFunc(nil)
 func (s *Server) Housekeep(age time.Duration) {
 	s.house.round(s, age)
 	s.chores.round(s, age)
+}
+
+// mostOf is the highest value that a figure has among a server's connections.
+func mostOf(s *Server, figure func(Connection) int) (most int) {
+	for _, c := range s.Connections() {
+		most = max(most, figure(c))
+	}
+	return most
 }

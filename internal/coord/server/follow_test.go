@@ -89,7 +89,7 @@ func TestOutstandingAuth(t *testing.T) {
 	s := e.members[0].server
 	of := s.conns()[0]
 	poll.Until(t, "the connection stops reading", func() bool {
-		if n := s.Load().Longest; n > 5 {
+		if n := mostOf(s, func(c Connection) int { return c.Queued }); n > 5 {
 			t.Fatalf("%d requests wait, the bound is 5", n)
 		}
 		of.mu.Lock()

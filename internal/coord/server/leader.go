@@ -86,12 +86,7 @@ func reconfigOutcome(err error) (zk.Code, error) {
 }
 
 // Reached implements leadership.Host.
-func (h *leaderHost) Reached() string {
-	if r, ok := h.rep.(interface{ Reached() string }); ok {
-		return r.Reached()
-	}
-	return ""
-}
+func (h *leaderHost) Reached() string { return h.rep.Reached() }
 
 // Tell implements leadership.Host.
 func (h *leaderHost) Tell(to member.ID, data []byte) {

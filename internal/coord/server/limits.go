@@ -148,9 +148,6 @@ const (
 	// turnAwayWithin bounds the random time that a connection is held that gets no session for want of tokens.
 	turnAwayWithin = 250 * time.Millisecond
 
-	// maxNamespaces bounds the namespaces that quotas are counted for in metrics.
-	maxNamespaces = 1000
-
 	// leaderMissed is how long a leader has been silent, on average, when its followers notice it (replica.Config.Tick).
 	leaderMissed = 1500 * time.Millisecond
 

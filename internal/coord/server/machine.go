@@ -30,7 +30,6 @@ type loopState struct {
 
 	long   bool // cmd and res hold on to the memory of a write that came in pieces
 	entry  entryStages
-	way    entryWay
 	began  time.Time // of the batch's first command; only if that is observed
 	lostNs int64     // Server.Nanos when there was no leader any more; 0: since the start
 
@@ -109,7 +108,7 @@ func (s *Server) EndBatch() {
 	s.turns.Resume()
 	if l.applied > 0 {
 		s.countCommands(l.applied)
-		l.written.Flush(&s.stats.Written)
+		l.written.Flush()
 		l.proposal.Flush(&s.stats.Proposals)
 		l.reply.Flush(&s.stats.Replies)
 	}

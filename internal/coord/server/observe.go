@@ -1,55 +1,34 @@
 package server
 
 import (
-	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"strings"
 	"time"
 
 	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/zk"
 )
 
-// observing is what a server measures beyond ZooKeeper's counters. on is constant; without it nothing is measured.
+// observing is what a server measures beyond ZooKeeper's counters. on is constant; without it only ops is measured,
+// for the latencies of reads and writes.
 type observing struct {
 	on     bool
 	stages [metrics.StageCount]metrics.Latency
-	ops    [opSlots]*metrics.Latency // by slotOf; reads or writes for what is not measured by itself
-	timer  stageTimer
-
-	reads, writes metrics.Latency
-}
-
-// stageTimer is a Replicator that knows when an entry was where.
-type stageTimer interface {
-	Times(index uint64) meter.Times
-}
-
-func (o *observing) start(on bool) {
-	o.on = on
-	for slot, info := range opTable {
-		switch {
-		case on && info.metric != "":
-			o.ops[slot] = new(metrics.Latency)
-		case info.class == classWrite:
-			o.ops[slot] = &o.writes
-		default:
-			o.ops[slot] = &o.reads
-		}
-	}
+	ops    [opSlots]metrics.Latency // by slotOf
 }
 
 // latencies is how long reads and writes take, as of now.
 func (o *observing) latencies() (reads, writes *metrics.Latency) {
-	if !o.on {
-		return &o.reads, &o.writes
-	}
 	reads, writes = new(metrics.Latency), new(metrics.Latency)
 	for slot, info := range opTable {
 		if info.class == classWrite {
-			writes.Merge(o.ops[slot])
+			writes.Merge(&o.ops[slot])
 		} else if info.metric != "" {
-			reads.Merge(o.ops[slot])
+			reads.Merge(&o.ops[slot])
 		}
 	}
 	return reads, writes
@@ -59,8 +38,8 @@ func (o *observing) reset() {
 	for i := range o.stages {
 		o.stages[i].Reset()
 	}
-	for _, l := range o.ops {
-		l.Reset()
+	for i := range o.ops {
+		o.ops[i].Reset()
 	}
 }
 
@@ -77,11 +56,12 @@ var _ meter.Observer = (*Server)(nil)
 // entryStages belongs to the loop goroutine: the entry that is being applied, and what this server's writes in it have
 // in common.
 type entryStages struct {
-	index  uint64
-	asked  bool // measureEntry was called
-	known  bool // times is of index
-	writes int64
-	times  metrics.StageTimes
+	index    uint64
+	stampMs  int64
+	commands int64 // since it was last settled
+	writes   int64 // of them, those of this server's clients
+	known    bool  // times is measured
+	times    metrics.StageTimes
 }
 
 // nextEntry is called for each command; it hands in what the entry before it was.
@@ -89,20 +69,19 @@ func (s *Server) nextEntry(c *replica.Command) {
 	l := &s.loop
 	if l.entry.index != c.Index {
 		s.settleEntry()
-		l.entry.index, l.entry.asked, l.entry.known = c.Index, false, false
-		l.way.stampMs = c.TimeMs
+		l.entry = entryStages{index: c.Index, stampMs: c.TimeMs}
 	}
 	if s.observed.on && l.began.IsZero() {
 		l.began = s.Now()
 	}
-	l.way.commands++
+	l.entry.commands++
 }
 
 // settleEntry adds an entry's stages to the histograms, once for all of its writes that came from here.
 func (s *Server) settleEntry() {
 	e := &s.loop.entry
 	if s.observed.on {
-		s.measureWay(e.index, &s.loop.way)
+		s.measureWay(e)
 	}
 	if e.writes > 0 && e.known {
 		for i := metrics.StageForward; i <= metrics.StageCommit; i++ {
@@ -115,15 +94,10 @@ func (s *Server) settleEntry() {
 // observeWrite is called when a write of this server's client was applied, which came at startNs.
 func (s *Server) observeWrite(r *request, total time.Duration) {
 	e := &s.loop.entry
-	if !e.asked {
-		e.asked = true
-		e.times = metrics.StageTimes{}
-		if s.observed.timer != nil {
-			s.measureEntry(e)
-		}
+	if e.writes == 0 && !e.known {
+		s.measureEntry(e)
 	}
 	e.writes++
-	s.observed.ops[slotOf(r.op)].Add(1, total)
 	if !s.slow.Is(total) {
 		return
 	}
@@ -145,7 +119,7 @@ func (s *Server) observeWrite(r *request, total time.Duration) {
 
 // measureEntry asks when the entry was where.
 func (s *Server) measureEntry(e *entryStages) {
-	t := s.observed.timer.Times(e.index)
+	t := s.rep.Times(e.index)
 	if t.Taken.IsZero() || t.Logged.IsZero() || t.Logged.Before(t.Taken) {
 		return // it was proposed more than once, or is older than what is kept
 	}
@@ -175,33 +149,26 @@ func (s *Server) observeBatch(writes int64) (endNs int64) {
 type opCounts struct {
 	n    int
 	last int // where the last request was counted
-	list [4]struct {
-		slot  int
-		seen  int64
-		reads int64 // answered at once
-	}
+	list [4]opCount
 }
 
-// count takes a request in. full says that there is no room, and nothing was counted.
-func (o *opCounts) count(slot int) (full bool) {
-	if o.n > 0 && o.list[o.last].slot == slot {
-		o.list[o.last].seen++
-		return false
-	}
-	for i := range o.list[:o.n] {
-		if o.list[i].slot == slot {
-			o.last = i
-			o.list[i].seen++
-			return false
+type opCount struct {
+	slot  int
+	seen  int64
+	reads int64 // answered at once
+}
+
+// count takes in a request of a burst that began at startNs. If there is no room for it, the others are settled first.
+func (o *opCounts) count(s *Server, slot int, startNs int64) {
+	o.last = slices.IndexFunc(o.list[:o.n], func(c opCount) bool { return c.slot == slot })
+	if o.last < 0 {
+		if o.n == len(o.list) {
+			o.settle(s, time.Duration(s.Nanos()-startNs))
 		}
+		o.last, o.list[o.n] = o.n, opCount{slot: slot}
+		o.n++
 	}
-	if o.n == len(o.list) {
-		return true
-	}
-	o.last = o.n
-	o.list[o.n].slot, o.list[o.n].seen, o.list[o.n].reads = slot, 1, 0
-	o.n++
-	return false
+	o.list[o.last].seen++
 }
 
 // read says that the last request was a read, and was answered.
@@ -238,17 +205,13 @@ func (c *conn) observeQueued(r *request, lat time.Duration) {
 
 // slow is what the log of slow requests says of one, but for its path.
 func (c *conn) slow(op zk.OpCode, xid int32, total time.Duration) metrics.SlowRequest {
-	return metrics.SlowRequest{Client: c, Session: c.session, Op: opTable[slotOf(op)].metric, Xid: xid, Total: total}
+	return metrics.SlowRequest{Client: c.String(), Session: c.session, Op: opTable[slotOf(op)].metric, Xid: xid, Total: total}
 }
 
 // sample looks at a request for the top talkers, if it is its turn.
 func (c *conn) sample(op zk.OpCode, body []byte) {
-	t := c.srv.top
-	c.random ^= c.random << 13
-	c.random ^= c.random >> 7
-	c.random ^= c.random << 17
 	weight := float64(c.passed + 1)
-	c.passed = t.Pick(c.random)
+	c.passed = c.srv.top.Pick(rand.Uint64())
 	c.untilSample = c.passed
 	showTalkers(c, op, body, weight, int(weight)*len(body))
 }
@@ -271,30 +234,21 @@ func showTalkers(c *conn, op zk.OpCode, body []byte, requests float64, bytes int
 	c.srv.top.Look(&r, c.srv.Nanos(), requests)
 }
 
-// requestPath is the path that a request's record starts with; that of a multi is its first member's.
-func requestPath(op zk.OpCode, body []byte) (path []byte, ok bool) {
-	switch {
-	case hasNoPath.of(op):
-		return nil, false
-	case op == zk.OpMulti, op == zk.OpMultiRead:
-		const multiHeader = 9 // type, done, err
-		if len(body) < multiHeader {
-			return nil, false
-		}
-		body = body[multiHeader:]
+// requestPath is the path that a request's record starts with; that of a multi is its first member's. It aliases body.
+func requestPath(op zk.OpCode, body []byte) (path string, ok bool) {
+	if hasNoPath.of(op) {
+		return "", false
 	}
-	if len(body) < 4 {
-		return nil, false
+	d := wire.NewDecoder(body)
+	if op == zk.OpMulti || op == zk.OpMultiRead {
+		new(wire.MultiHeader).Decode(&d)
 	}
-	n := binary.BigEndian.Uint32(body)
-	if uint64(n) > uint64(len(body)-4) {
-		return nil, false
-	}
-	return body[4 : 4+n], true
+	path = d.String()
+	return path, d.Err() == nil
 }
 
 // loggedPath is a request's path as a log line has it.
 func loggedPath(op zk.OpCode, body []byte) string {
 	path, _ := requestPath(op, body)
-	return string(path[:min(len(path), maxLoggedPath)])
+	return strings.Clone(truncatePath(path))
 }

@@ -17,13 +17,15 @@ import (
 	"gopherwood/zk"
 )
 
-// timed is a member whose replica says when entries were where, relative to now.
+// timed says when entries were where, relative to now.
 type timed struct {
-	Replicator
 	taken, logged, synced time.Duration // ago
 }
 
-func (m *timed) Times(uint64) meter.Times {
+func (m *timed) times() meter.Times {
+	if m == nil {
+		return meter.Times{}
+	}
 	now := time.Now()
 	return meter.Times{Taken: now.Add(-m.taken), Logged: now.Add(-m.logged), Synced: now.Add(-m.synced)}
 }
@@ -49,7 +51,7 @@ func TestSlowLog(t *testing.T) {
 	c := e.client(0)
 	e.quiet()
 	e.do(func() {
-		s.observed.timer = &timed{taken: 300 * time.Second, logged: 200 * time.Second, synced: 150 * time.Second}
+		e.members[0].timed = &timed{taken: 300 * time.Second, logged: 200 * time.Second, synced: 150 * time.Second}
 	})
 	c.create("/a", "topsecret", zk.ModePersistent)
 	c.must(zk.OpGetData, &wire.ReadRequest{Path: "/a"})

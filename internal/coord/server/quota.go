@@ -1,8 +1,6 @@
 package server
 
 import (
-	"strings"
-
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
@@ -10,9 +8,6 @@ import (
 
 // What a server says about quotas, which package tree keeps: lines in the log, and figures per namespace, the first
 // element of a path (QuotaMetricsUtils). A limit that was exceeded is told of by the server whose client did it.
-
-// otherNamespaces stands for all beyond maxNamespaces. No path has it.
-const otherNamespaces = "/"
 
 // tellQuotas logs and counts the limits that a command of this server's clients exceeded. The loop calls it.
 func (s *Server) tellQuotas(over []tree.QuotaExcess) {
@@ -24,7 +19,7 @@ func (s *Server) tellQuotas(over []tree.QuotaExcess) {
 			s.noisy.warn("cannot parse a quota's limits, so it is ignored; set them again with setquota", "path", path)
 			continue
 		case e.Refused:
-			s.quotaRefused.Count(namespaceOf(e.Path))
+			s.quotaRefused.Count(metrics.NamespaceOf(e.Path))
 			s.noisy.warn("refused a write that would exceed a quota", "path", path, "unit", e.Unit, "now", e.Now, "limit", e.Limit)
 		case e.Hard:
 			s.noisy.warn("a hard quota is exceeded; it is not enforced (gopherwood quota list says why)",
@@ -90,12 +85,6 @@ func QuotaUses(s *Server) (all []QuotaUse, throttled map[string]int64) {
 	return all, throttled
 }
 
-// namespaceOf is the first element of a path (PathUtils.getTopNamespace).
-func namespaceOf(path string) string {
-	name, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return name
-}
-
 // QuotaFigures are the quotas' figures by namespace: nested quotas are added up, as in ZooKeeper, and a limit is the
 // hard one if there is one; -1 each that allows any number.
 type QuotaFigures struct {
@@ -109,9 +98,9 @@ func (s *Server) quotaFigures() QuotaFigures {
 	s.Mu.RLock()
 	defer s.Mu.RUnlock()
 	s.Tree.Quotas(func(q tree.Quota) bool {
-		name := namespaceOf(q.Path)
-		if _, known := f.Counts[name]; !known && len(f.Counts) >= maxNamespaces {
-			name = otherNamespaces
+		name := metrics.NamespaceOf(q.Path)
+		if _, known := f.Counts[name]; !known && len(f.Counts) >= metrics.MaxNamespaces {
+			name = metrics.OtherNamespaces
 		}
 		f.Counts[name] += q.Count
 		f.Bytes[name] += q.Bytes

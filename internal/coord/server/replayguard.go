@@ -20,11 +20,6 @@ type replayGuard struct {
 	seen    int64         // ops at the last one
 }
 
-// snapshotter is a Replicator that takes snapshots on request.
-type snapshotter interface {
-	Snapshot(ctx context.Context) error
-}
-
 // isDue reports whether the burst is over and was large, relative to a tree of so many nodes.
 func (g *replayGuard) isDue(age time.Duration, nodes func() int) bool {
 	if age < g.checkAt {
@@ -37,32 +32,19 @@ func (g *replayGuard) isDue(age time.Duration, nodes func() int) bool {
 }
 
 func (g *replayGuard) housekeep(s *Server, age time.Duration) {
-	if !s.Attached.Load() {
-		return
-	}
-	rep, ok := s.rep.(snapshotter)
 	nodes := func() int {
 		s.Mu.RLock()
 		defer s.Mu.RUnlock()
 		return s.Tree.NodeCount()
 	}
-	if !ok || !s.IsServing() || !g.isDue(age, nodes) {
+	if !s.Attached.Load() || !s.IsServing() || !g.isDue(age, nodes) {
 		return
 	}
 	g.busy.Store(true)
 	g.covered.Store(g.seen) // also if it fails: the replica reports that, and tries again
 	s.Go(func() {
 		defer g.busy.Store(false)
-		ctx, cancel := context.WithCancel(context.Background())
-		defer cancel()
-		go func() {
-			select {
-			case <-s.Quit:
-				cancel()
-			case <-ctx.Done():
-			}
-		}()
-		_ = rep.Snapshot(ctx)
+		_ = s.rep.Snapshot(context.Background())
 	})
 }
 

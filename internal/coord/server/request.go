@@ -134,10 +134,10 @@ func (r *request) Done(result any, err error) {
 			return
 		}
 		s.loop.writes++
-		if total := s.loop.since(r.startNs); s.observed.on {
+		total := s.loop.since(r.startNs)
+		s.observed.ops[slotOf(r.op)].Add(1, total)
+		if s.observed.on {
 			s.observeWrite(r, total)
-		} else {
-			s.observed.writes.Add(1, total)
 		}
 		c.popLocked()
 	}

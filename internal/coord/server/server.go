@@ -21,6 +21,7 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
@@ -49,6 +50,14 @@ type Replicator interface {
 	Status() replica.Status
 	// TimeAhead is how far the log's time is ahead of the clock. It never blocks.
 	TimeAhead() time.Duration
+	// GivesWay reports whether this server's writes do not get through, while those of others do. It never blocks.
+	GivesWay() bool
+	// Reached is leadership.Host.Reached.
+	Reached() string
+	// Times is when an entry was where, as far as that is known.
+	Times(index uint64) meter.Times
+	// Snapshot takes one, and waits until it is written or the replica is closed.
+	Snapshot(ctx context.Context) error
 }
 
 // ErrServerClosed is returned by Serve after Drain or Close.
@@ -146,7 +155,7 @@ func New(cfg Config) (*Server, error) {
 	s.large.Threshold, s.large.Max, s.large.Refused = cfg.Throttle.LargeThreshold, cfg.Throttle.LargeMaxBytes, &s.stats.LargeRejected
 	s.turns.Limit, s.openings.Limit, s.long.Limit = cfg.Throttle.MaxRequests, maxOpenings, 1
 	s.loop.clock = s.Nanos
-	s.observed.start(!cfg.Unobserved)
+	s.observed.on = !cfg.Unobserved
 	s.slow = metrics.NewSlowLog(0)
 	if !cfg.Unobserved {
 		s.slow = metrics.NewSlowLog(cfg.SlowRequest)
@@ -174,7 +183,6 @@ func New(cfg Config) (*Server, error) {
 // Attach gives the server its replica, before Serve. The replica may have begun to apply its log.
 func (s *Server) Attach(rep Replicator) {
 	s.rep = rep
-	s.observed.timer, _ = rep.(stageTimer)
 	s.Attached.Store(true)
 	s.beginToCatchUp()
 	if !s.cfg.Manual {

@@ -217,11 +217,11 @@ func TestQuotasOfAServer(t *testing.T) {
 
 func TestNamespacesAreBounded(t *testing.T) {
 	var q metrics.Namespaces
-	for i := range maxNamespaces + 5 {
+	for i := range metrics.MaxNamespaces + 5 {
 		q.Count(string(rune('一' + i)))
 	}
-	if n := q.Counts(); len(n) != maxNamespaces+1 || n[otherNamespaces] != 5 {
-		t.Errorf("%d namespaces, %d others", len(n), n[otherNamespaces])
+	if n := q.Counts(); len(n) != metrics.MaxNamespaces+1 || n[metrics.OtherNamespaces] != 5 {
+		t.Errorf("%d namespaces, %d others", len(n), n[metrics.OtherNamespaces])
 	}
 }
 

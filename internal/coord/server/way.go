@@ -27,14 +27,8 @@ type Way struct {
 	Batches     metrics.Latency // likewise, once for each batch
 }
 
-// entryWay is what the loop goroutine knows of the entry that it applies.
-type entryWay struct {
-	stampMs  int64
-	commands int64
-}
-
 // measureWay adds an entry's times, once for all of its commands.
-func (s *Server) measureWay(index uint64, e *entryWay) {
+func (s *Server) measureWay(e *entryStages) {
 	n := e.commands
 	if e.commands = 0; n == 0 || !s.CaughtUp.Load() {
 		return
@@ -50,10 +44,7 @@ func (s *Server) measureWay(index uint64, e *entryWay) {
 	if !s.isMember() {
 		return
 	}
-	var t meter.Times
-	if s.observed.timer != nil {
-		t = s.observed.timer.Times(index)
-	}
+	t := s.rep.Times(e.index)
 	leads := s.lead.Leadership().Mine
 	if !leads {
 		add(&w.Committed, sinceStamp(began))
@@ -126,30 +117,30 @@ func (s *Server) countWritten(cmd *tree.Command, res *tree.Result) {
 	to, l := &s.stats.Written, &s.loop
 	switch cmd.Kind {
 	case tree.KindConfig:
-		l.written.AddString(to, leadership.ConfigPath, len(cmd.Ops[0].Data))
+		l.written.Add(to, leadership.ConfigPath, len(cmd.Ops[0].Data))
 	case tree.KindWrite, tree.KindMulti:
 		if res.Code != zk.OK || cmd.Kind == tree.KindMulti && res.Failed() != zk.OK {
 			return
 		}
 		for i := range cmd.Ops {
 			if op := &cmd.Ops[i]; tree.EffectOf(op.Code) != tree.Checks && op.Code != zk.OpSetACL {
-				l.written.AddString(to, op.Path, len(op.Data))
+				l.written.Add(to, op.Path, len(op.Data))
 			}
 		}
 	case tree.KindExpire, tree.KindCloseSession, tree.KindReap:
 		for i := range res.Events {
 			if ev := &res.Events[i]; ev.Type == zk.EventNodeDeleted {
-				l.written.AddString(to, ev.Path, 0)
+				l.written.Add(to, ev.Path, 0)
 			}
 		}
 	}
 }
 
 // countLooked counts what a read has seen that is not one of a burst (DataTree.updateReadStat).
-func (c *conn) countLooked(path []byte) {
+func (c *conn) countLooked(path string) {
 	var one metrics.NamespaceSpan
 	one.Add(&c.srv.stats.Read, path, c.looked)
-	one.Flush(&c.srv.stats.Read)
+	one.Flush()
 	chargeReply(c, path)
 	c.looked = 0
 }

@@ -65,7 +65,7 @@ type serverRow struct {
 }
 
 type slowRow struct {
-	metrics.LoggedRequest
+	metrics.SlowRequest
 	Hidden bool // whoever looks may not know its path
 }
 

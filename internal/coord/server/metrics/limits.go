@@ -22,8 +22,8 @@ const (
 	// slowRecent is how many of the logged ones are remembered.
 	slowRecent = 50
 
-	// maxNamespaces is how many namespaces are told apart.
-	maxNamespaces = 1000
+	// MaxNamespaces is how many namespaces are told apart.
+	MaxNamespaces = 1000
 
 	// maxPathBytes is how much of a path is looked at, or logged.
 	maxPathBytes = 256

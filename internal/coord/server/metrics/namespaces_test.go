@@ -12,11 +12,11 @@ func TestNamespaces(t *testing.T) {
 	var all Namespaces
 	var span, other NamespaceSpan
 	for _, path := range []string{"/a", "/a/b", "/", "", "/b/c", "/a", "/ab"} {
-		span.Add(&all, []byte(path), 10)
-		other.AddString(&all, path, 10)
+		span.Add(&all, path, 10)
+		other.Add(&all, path, 10)
 	}
-	span.Flush(&all)
-	other.Flush(&all)
+	span.Flush()
+	other.Flush()
 	got := all.Summaries()
 	for name, want := range map[string]Summary{"a": {Count: 6, Sum: 76, Low: 12, High: 14}, "b": {Count: 2, Sum: 28, Low: 14, High: 14}, "ab": {Count: 2, Sum: 26, Low: 13, High: 13}} {
 		if s := got[name]; s.Count != want.Count || s.Sum != want.Sum || s.Low != want.Low || s.High != want.High || s.Quantile(0.5) > s.High {
@@ -26,15 +26,15 @@ func TestNamespaces(t *testing.T) {
 	if len(got) != 3 {
 		t.Errorf("%d namespaces", len(got))
 	}
-	for i := range 2 * maxNamespaces {
-		span.Add(&all, fmt.Appendf(nil, "/n%d", i), 0)
+	for i := range 2 * MaxNamespaces {
+		span.Add(&all, fmt.Sprintf("/n%d", i), 0)
 	}
-	span.Flush(&all)
+	span.Flush()
 	got = all.Summaries()
-	if len(got) != maxNamespaces+1 || got[otherNamespaces].Count != maxNamespaces+3 {
-		t.Errorf("%d namespaces, %d requests of others", len(got), got[otherNamespaces].Count)
+	if len(got) != MaxNamespaces+1 || got[OtherNamespaces].Count != MaxNamespaces+3 {
+		t.Errorf("%d namespaces, %d requests of others", len(got), got[OtherNamespaces].Count)
 	}
-	name := []byte("another")
+	name := "another"
 	if n := testing.AllocsPerRun(10, func() { all.find(name) }); n > 0 {
 		t.Errorf("%v allocations for a namespace beyond the limit", n)
 	}
@@ -56,7 +56,7 @@ func BenchmarkNamespaceSpan(b *testing.B) {
 	var all Namespaces
 	var span NamespaceSpan
 	for b.Loop() {
-		span.AddString(&all, "/bench/k000000001", 100)
+		span.Add(&all, "/bench/k000000001", 100)
 	}
-	span.Flush(&all)
+	span.Flush()
 }

@@ -24,14 +24,14 @@ func (z *Sizes) Reset() {
 }
 
 // Span gathers sizes on one goroutine, to be handed to Sizes once in a while.
-type Span struct{ seen, last, low, high int64 }
+type Span struct{ seen, sum, last, low, high int64 }
 
 // Add takes in a size.
 func (p *Span) Add(n int64) {
 	if p.seen++; p.seen == 1 || n < p.low {
 		p.low = n
 	}
-	p.last, p.high = n, max(p.high, n)
+	p.sum, p.last, p.high = p.sum+n, n, max(p.high, n)
 }
 
 // Flush hands the sizes to z and begins anew.
@@ -57,10 +57,10 @@ type Spread struct {
 // Add takes in a number.
 func (p *Spread) Add(n int64) { p.values.Add(1, time.Duration(n)*time.Microsecond) }
 
-// addSpan takes in count numbers that are sum together and lie between two others.
-func (p *Spread) addSpan(count, sum, low, high int64) {
+// addSpan takes in the numbers that a Span has gathered.
+func (p *Spread) addSpan(s Span) {
 	const one = int64(time.Microsecond)
-	p.values.addSpan(count, sum*one, low*one, high*one)
+	p.values.addSpan(s.seen, s.sum*one, s.low*one, s.high*one)
 }
 
 // Summary is what is shown of it, with its median alone.

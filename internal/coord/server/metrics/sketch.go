@@ -1,6 +1,10 @@
 package metrics
 
-import "math"
+import (
+	"math"
+	"net/netip"
+	"strings"
+)
 
 // sketch counts the heaviest of very many keys in fixed memory: the space-saving algorithm (Metwally, Agrawal, El
 // Abbadi, 2005) with counts that fade. A key that is not among the size kept ones takes the place of the lightest and
@@ -8,41 +12,48 @@ import "math"
 // 1/size of the weight is kept. Its owner guards it.
 type sketch struct {
 	size    int
-	index   map[string]int
+	index   map[key]int
 	talkers []talker
+}
+
+// key is a Name that can be made without allocating.
+type key struct {
+	client         netip.Addr
+	user, op, path string
 }
 
 // talker is a key with its faded counts.
 type talker struct {
-	key   string
+	key   key
 	count float64
 	part  float64 // of count: the writes among requests, or the replies among bytes
 	error float64 // by how much count may be too high
 }
 
 func newSketch(size int) *sketch {
-	return &sketch{size: size, index: make(map[string]int, size), talkers: make([]talker, 0, size)}
+	return &sketch{size: size, index: make(map[key]int, size), talkers: make([]talker, 0, size)}
 }
 
 // add adds to the counts of a key, which is copied if it is new.
-func (s *sketch) add(key []byte, weight, part float64) {
+func (s *sketch) add(k key, weight, part float64) {
 	if weight == 0 {
 		return
 	}
-	i, known := s.index[string(key)]
+	i, known := s.index[k]
 	if !known {
-		i = s.place(string(key))
+		k.user, k.path = strings.Clone(k.user), strings.Clone(k.path)
+		i = s.vacate()
+		s.talkers[i].key, s.index[k] = k, i
 	}
 	t := &s.talkers[i]
 	t.count += weight
 	t.part += part
 }
 
-// place makes room for a new key.
-func (s *sketch) place(key string) int {
+// vacate makes room for a new key.
+func (s *sketch) vacate() int {
 	if len(s.talkers) < s.size {
-		s.talkers = append(s.talkers, talker{key: key})
-		s.index[key] = len(s.talkers) - 1
+		s.talkers = append(s.talkers, talker{})
 		return len(s.talkers) - 1
 	}
 	lightest := 0
@@ -53,8 +64,7 @@ func (s *sketch) place(key string) int {
 	}
 	old := &s.talkers[lightest]
 	delete(s.index, old.key)
-	*old = talker{key: key, count: old.count, error: old.count}
-	s.index[key] = lightest
+	*old = talker{count: old.count, error: old.count}
 	return lightest
 }
 
@@ -69,8 +79,8 @@ func (s *sketch) fade(f float64) {
 }
 
 // of returns the counts of a key; zeros if it is not kept.
-func (s *sketch) of(key string) talker {
-	if i, known := s.index[key]; known {
+func (s *sketch) of(k key) talker {
+	if i, known := s.index[k]; known {
 		return s.talkers[i]
 	}
 	return talker{}

@@ -19,19 +19,13 @@ type SlowLog struct {
 	total     atomic.Int64
 
 	mu     sync.Mutex
-	recent []LoggedRequest // the last slowRecent; guarded by mu
-}
-
-// LoggedRequest is a slow request that has its line in the log.
-type LoggedRequest struct {
-	At     time.Time // of the line, a moment after the answer
-	Client string
-	SlowRequest
+	recent []SlowRequest // the last slowRecent, the newest first; guarded by mu
 }
 
 // SlowRequest is a request that took long. Times are zero where they are not known.
 type SlowRequest struct {
-	Client   fmt.Stringer
+	At       time.Time // of its line in the log, a moment after the answer
+	Client   string
 	Session  int64
 	Op       string
 	Xid      int32
@@ -75,30 +69,24 @@ func (l *SlowLog) Write(log *slog.Logger) {
 	}
 }
 
-// keep remembers a request, but not its client, whose connection may end.
+// keep remembers a request that was logged.
 func (l *SlowLog) keep(r SlowRequest) {
-	logged := LoggedRequest{At: time.Now(), Client: r.Client.String(), SlowRequest: r}
-	logged.SlowRequest.Client = nil
+	r.At = time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.recent) == slowRecent {
-		l.recent = slices.Delete(l.recent, 0, 1)
-	}
-	l.recent = append(l.recent, logged)
+	l.recent = slices.Insert(l.recent[:min(len(l.recent), slowRecent-1)], 0, r)
 }
 
 // Recent are the last slow requests that were logged, the newest first.
-func (l *SlowLog) Recent() []LoggedRequest {
+func (l *SlowLog) Recent() []SlowRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := slices.Clone(l.recent)
-	slices.Reverse(all)
-	return all
+	return slices.Clone(l.recent)
 }
 
 func (r *SlowRequest) write(log *slog.Logger) {
 	round := func(d time.Duration) time.Duration { return d.Round(10 * time.Microsecond) }
-	args := []any{"took", round(r.Total), "op", r.Op, "path", r.Path, "client", r.Client.String(), "session", fmt.Sprintf("%#x", uint64(r.Session)), "xid", r.Xid}
+	args := []any{"took", round(r.Total), "op", r.Op, "path", r.Path, "client", r.Client, "session", fmt.Sprintf("%#x", uint64(r.Session)), "xid", r.Xid}
 	if r.Requests > 1 {
 		args = append(args, "requests", r.Requests)
 	}

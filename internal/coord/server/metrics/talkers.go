@@ -3,7 +3,6 @@ package metrics
 import (
 	"maps"
 	"net/netip"
-	"strings"
 	"sync"
 	"sync/atomic"
 )
@@ -26,9 +25,8 @@ type Talkers struct {
 	prefixes ranking
 	ops      ranking
 	all      ranking
-	key, op  []byte // scratch
-	seen     int64  // count of requests at the last pace
-	looked   int    // requests looked at since then, or since every last grew
+	seen     int64 // count of requests at the last pace
+	looked   int   // requests looked at since then, or since every last grew
 
 	total, totalBytes float64
 }
@@ -38,21 +36,12 @@ type ranking struct{ requests, bytes *sketch }
 
 func newRanking() ranking { return ranking{newSketch(topKept), newSketch(topKept)} }
 
-func (r ranking) add(key []byte, requests, bytes, writes float64) {
-	r.requests.add(key, requests, writes)
-	if requests == 0 { // a reply
-		r.bytes.add(key, bytes, bytes)
-	} else {
-		r.bytes.add(key, bytes, 0)
-	}
-}
-
 // Request is what Talkers want to know of one.
 type Request struct {
 	Client netip.Addr
 	Users  []string
 	Op     string
-	Path   []byte // empty: it has none
+	Path   string // empty: it has none
 	Bytes  int    // of all the requests or replies that it stands for
 	Write  bool
 }
@@ -94,11 +83,16 @@ func (t *Talkers) Pace(requests int64, seconds float64) {
 // Look counts a request that stands for weight of them, or with a weight of 0 only the bytes of replies.
 func (t *Talkers) Look(r *Request, nowNs int64, weight float64) {
 	path := r.Path[:min(len(r.Path), maxPathBytes)]
-	writes := 0.0
-	if r.Write {
+	bytes, writes, replies := float64(r.Bytes), 0.0, 0.0
+	if weight == 0 {
+		replies = bytes
+	} else if r.Write {
 		writes = weight
 	}
-	bytes, level := float64(r.Bytes), 0
+	add := func(to ranking, k key) {
+		to.requests.add(k, weight, writes)
+		to.bytes.add(k, bytes, replies)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.fadeLocked(nowNs)
@@ -111,34 +105,20 @@ func (t *Talkers) Look(r *Request, nowNs int64, weight float64) {
 	}
 	t.total, t.totalBytes = t.total+weight, t.totalBytes+bytes
 	for _, user := range r.Users {
-		t.key = append(t.key[:0], user[:min(len(user), maxPathBytes)]...)
-		t.users.add(t.key, weight, bytes, writes)
+		add(t.users, key{user: user[:min(len(user), maxPathBytes)]})
 	}
-	t.op = append(t.op[:0], r.Op...)
-	t.key = r.Client.AppendTo(t.key[:0])
-	t.clients.add(t.key, weight, bytes, writes)
-	t.ops.add(t.op, weight, bytes, writes)
-	t.key = append(append(append(t.key, ' '), t.op...), ' ')
-	who := len(t.key)
-	if len(path) == 0 {
-		t.all.add(t.key, weight, bytes, writes)
+	add(t.clients, key{client: r.Client})
+	add(t.ops, key{op: r.Op})
+	if path == "" {
+		add(t.all, key{client: r.Client, op: r.Op})
 	}
-	for end := 0; end < len(path); {
-		end = nextElement(path, end)
-		t.prefixes.add(path[:end], weight, bytes, writes)
-		t.key = append(t.key[:who], path[:end]...)
-		t.all.add(t.key, weight, bytes, writes)
-		if level++; level == t.depth {
-			break
+	for end, level := 1, 0; end <= len(path) && level < t.depth; end++ {
+		if end == len(path) || path[end] == '/' {
+			add(t.prefixes, key{path: path[:end]})
+			add(t.all, key{client: r.Client, op: r.Op, path: path[:end]})
+			level++
 		}
 	}
-}
-
-// nextElement is where the element of a path ends that begins at the slash at i.
-func nextElement(path []byte, i int) int {
-	for i++; i < len(path) && path[i] != '/'; i++ {
-	}
-	return i
 }
 
 // fadeLocked lets the counts fade, in steps that cost little.
@@ -164,14 +144,15 @@ func (t *Talkers) Top(n int, nowNs int64) *Top {
 	t.fadeLocked(nowNs)
 	seconds := max(1, fadedSeconds(float64(nowNs-t.beganNs)/1e9, topHalfLife))
 	rate := func(count float64) float64 { return rounded(count / seconds) }
-	list := func(r ranking, name func(key string) Name) (all []Talker) {
+	list := func(r ranking) (all []Talker) {
 		keys := maps.Clone(r.requests.index)
 		maps.Copy(keys, r.bytes.index)
 		for key := range keys {
 			k, b := r.requests.of(key), r.bytes.of(key)
 			if rate(max(k.certain(), b.certain()/1024)) > 0 {
 				all = append(all, Talker{
-					Name: name(key), Requests: rate(k.count), AtLeast: rate(k.certain()), Writes: rate(k.part),
+					Name:     Name{string(key.client.AppendTo(nil)), key.user, key.op, key.path},
+					Requests: rate(k.count), AtLeast: rate(k.certain()), Writes: rate(k.part),
 					Bytes: rate(b.certain()), BytesOut: rate(b.part),
 				})
 			}
@@ -181,14 +162,8 @@ func (t *Talkers) Top(n int, nowNs int64) *Top {
 	top := &Top{
 		HalfLifeSeconds: topHalfLife, LookedAtOneOf: t.every.Load(),
 		RequestsPerSecond: rate(t.total), BytesPerSecond: rate(t.totalBytes),
-		Clients:    list(t.clients, func(key string) Name { return Name{Client: key} }),
-		Users:      list(t.users, func(key string) Name { return Name{User: key} }),
-		Prefixes:   list(t.prefixes, func(key string) Name { return Name{Path: key} }),
-		Operations: list(t.ops, func(key string) Name { return Name{Operation: key} }),
-		Combinations: list(t.all, func(key string) Name {
-			fields := strings.SplitN(key, " ", 3)
-			return Name{Client: fields[0], Operation: fields[1], Path: fields[2]}
-		}),
+		Clients: list(t.clients), Users: list(t.users), Prefixes: list(t.prefixes), Operations: list(t.ops),
+		Combinations: list(t.all),
 	}
 	top.Rank("", n)
 	return top

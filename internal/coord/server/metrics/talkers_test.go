@@ -18,10 +18,10 @@ func TestSketchBounds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.IntRange(1, 8).Draw(t, "size")
 		keys := rapid.SliceOfN(rapid.IntRange(0, 20), 1, 400).Draw(t, "keys")
-		s, true_, total := newSketch(size), map[string]float64{}, 0.0
+		s, true_, total := newSketch(size), map[key]float64{}, 0.0
 		for _, k := range keys {
-			key, weight := fmt.Sprint(k*k%19), float64(1+k%3)
-			s.add([]byte(key), weight, 0)
+			key, weight := key{path: fmt.Sprint(k * k % 19)}, float64(1+k%3)
+			s.add(key, weight, 0)
 			true_[key] += weight
 			total += weight
 		}
@@ -32,7 +32,7 @@ func TestSketchBounds(t *testing.T) {
 		for _, k := range s.talkers {
 			sum += k.count
 			if k.count < true_[k.key] || k.count-k.error > true_[k.key] {
-				t.Fatalf("%s: counted %v with error %v, was %v", k.key, k.count, k.error, true_[k.key])
+				t.Fatalf("%v: counted %v with error %v, was %v", k.key, k.count, k.error, true_[k.key])
 			}
 		}
 		if sum != total {
@@ -40,7 +40,7 @@ func TestSketchBounds(t *testing.T) {
 		}
 		for key, n := range true_ {
 			if _, kept := s.index[key]; !kept && n > total/float64(size) {
-				t.Fatalf("%s has %v of %v and is not kept by a sketch of %d", key, n, total, size)
+				t.Fatalf("%v has %v of %v and is not kept by a sketch of %d", key, n, total, size)
 			}
 		}
 	})
@@ -48,7 +48,7 @@ func TestSketchBounds(t *testing.T) {
 
 func TestSketchFades(t *testing.T) {
 	s := newSketch(2)
-	s.add([]byte("a"), 100, 50)
+	s.add(key{path: "a"}, 100, 50)
 	s.fade(fadeFactor(60, 60))
 	if got := s.talkers[0]; got.count != 50 || got.part != 25 {
 		t.Errorf("%+v", got)
@@ -70,9 +70,9 @@ func TestTopTalkers(t *testing.T) {
 		top.every.Store(every)
 		noisy, random, passed, until := netip.MustParseAddr("10.0.0.9"), uint64(88172645463325252), 0, 0
 		for i := range 200_000 {
-			r := Request{Client: netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}), Path: fmt.Appendf(nil, "/app%d/x/y", i%3000), Op: "get_data"}
+			r := Request{Client: netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}), Path: fmt.Sprintf("/app%d/x/y", i%3000), Op: "get_data"}
 			if i%3 == 0 { // in step with nothing
-				r = Request{Client: noisy, Path: fmt.Appendf(nil, "/hot/queue/item%d", i), Op: "create", Write: true}
+				r = Request{Client: noisy, Path: fmt.Sprintf("/hot/queue/item%d", i), Op: "create", Write: true}
 			}
 			if until--; until >= 0 {
 				continue
@@ -138,7 +138,7 @@ func TestTopPace(t *testing.T) {
 func BenchmarkTopLook(b *testing.B) {
 	top, requests := NewTalkers(2, 0), make([]Request, 1024)
 	for i := range requests {
-		requests[i] = Request{Client: netip.MustParseAddr("10.0.0.1"), Op: "get_data", Path: fmt.Appendf(nil, "/bench/k%09d", i)}
+		requests[i] = Request{Client: netip.MustParseAddr("10.0.0.1"), Op: "get_data", Path: fmt.Sprintf("/bench/k%09d", i)}
 	}
 	b.ReportAllocs()
 	for i := range b.N {
@@ -152,10 +152,10 @@ func FuzzTalkers(f *testing.F) {
 	f.Add([]byte("//\x00/"))
 	f.Fuzz(func(t *testing.T, path []byte) {
 		top := NewTalkers(3, 0)
-		top.Look(&Request{Path: path}, 0, 1)
+		top.Look(&Request{Path: string(path)}, 0, 1)
 		for _, k := range top.prefixes.requests.talkers {
-			if len(k.key) > maxPathBytes || strings.Count(k.key[min(1, len(k.key)):], "/") > 2 {
-				t.Errorf("prefix %q", k.key)
+			if len(k.key.path) > maxPathBytes || strings.Count(k.key.path[min(1, len(k.key.path)):], "/") > 2 {
+				t.Errorf("prefix %q", k.key.path)
 			}
 		}
 	})
