@@ -2,7 +2,6 @@ package admission
 
 import (
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/platform/task"
 )
@@ -14,13 +13,13 @@ type bufferLine struct {
 	room  *atomic.Int64 // Memory.Buffers
 	total *atomic.Int64 // the bytes in use
 	share int64         // total, apart from Lent, is bounded by this fraction of Memory.Buffers
-	front chan struct{} // full while a connection is the first
+	front Turnstile     // has the connection that is the first
 
 	Lent atomic.Int64 // the part of total that has passed the line
 }
 
 func (l *bufferLine) init(time *task.Runner, room, total *atomic.Int64, share int64) {
-	l.time, l.room, l.total, l.share, l.front = time, room, total, share, make(chan struct{}, 1)
+	l.time, l.room, l.total, l.share, l.front.Limit = time, room, total, share, 1
 }
 
 // fits reports whether n more bytes do. One buffer always does.
@@ -33,26 +32,21 @@ func (l *bufferLine) fits(n int64) bool {
 func (l *bufferLine) isOpen(n int64) bool { return !l.HasWaiters() && l.fits(n) }
 
 // HasWaiters reports whether a connection is waiting.
-func (l *bufferLine) HasWaiters() bool { return len(l.front) > 0 }
+func (l *bufferLine) HasWaiters() bool {
+	first, _ := l.front.Load()
+	return first > 0
+}
 
 // Await waits until n more bytes of c fit. It returns false if the connection ends first.
 func (l *bufferLine) Await(c Client, n int64) bool {
 	if l.isOpen(n) {
 		return true
 	}
-	stay, tick := c.WhileUnread(), time.NewTicker(WaitPollEvery)
-	defer tick.Stop()
-	for first := false; !first; {
-		select {
-		case l.front <- struct{}{}:
-			first = true
-		case <-tick.C:
-			if !stay() {
-				return false
-			}
-		}
+	stay := c.WhileUnread()
+	if !l.front.Pass(stay) {
+		return false
 	}
-	defer func() { <-l.front }()
+	defer l.front.Leave()
 	for !l.fits(n) {
 		if !stay() || !l.time.Sleep(bufferRetry) {
 			return false

@@ -3,7 +3,6 @@ package admission
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -55,24 +54,6 @@ func (t *Throttle) WithDefaults() {
 	t.RenewWeight = cmp.Or(t.RenewWeight, 2)
 	t.LocalWeight = cmp.Or(t.LocalWeight, 1)
 	t.LargeMaxBytes = cmp.Or(t.LargeMaxBytes, 100<<20)
-}
-
-// Validate returns an error if a setting is out of range.
-func (t *Throttle) Validate() error {
-	for _, n := range []int{t.Tokens, t.FillTimeMs, t.FillCount, t.FreezeMs, t.NewWeight, t.RenewWeight, t.LocalWeight, t.GlobalOutstanding, t.MaxRequests, t.LargeThreshold, t.LargeMaxBytes} {
-		if n < 0 {
-			return fmt.Errorf("server: invalid throttle limit %d; it must not be negative", n)
-		}
-	}
-	for _, f := range []float64{t.DropIncrease, t.DropDecrease, t.DecreaseRatio} {
-		if !(f >= 0 && f <= 1) {
-			return fmt.Errorf("server: invalid throttle ratio %v; it must be from 0 to 1", f)
-		}
-	}
-	if t.OpWait < 0 {
-		return fmt.Errorf("server: invalid throttle wait %v; it must not be negative", t.OpWait)
-	}
-	return nil
 }
 
 // TokenBucket is the bucket (BlueThrottle). The zero time is the server's start.
@@ -161,13 +142,23 @@ type Turnstile struct {
 	// guarded by mu
 	inside  int
 	pauses  int
-	waiting []Client // oldest first
+	waiting []waiter // oldest first
 }
+
+// waiter is told when it has got its place.
+type waiter interface{ GrantTurn() }
 
 // Enter waits until there is room for c. false: the connection ends, and is not in. Only c's reader calls it, with no
 // lock held.
 func (t *Turnstile) Enter(c Client) bool {
-	return t.TryEnter() || t.Await(c)
+	return t.TryEnter() || t.await(c, c.AwaitTurn)
+}
+
+func (t *Turnstile) width() int {
+	if t.Limit == gateWide {
+		return GateWidth()
+	}
+	return t.Limit
 }
 
 // Hold puts the place of a caller that has entered on its ticket.
@@ -191,43 +182,39 @@ func (t *Turnstile) TryEnter() bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.inside >= t.Limit || len(t.waiting) > 0 {
+	if t.inside >= t.width() || len(t.waiting) > 0 {
 		return false
 	}
 	t.inside++
 	return true
 }
 
-// Await waits for a place, and reports whether the client has got one.
-func (t *Turnstile) Await(c Client) bool {
+// await puts w in line. wait blocks until w is granted its turn, or gives up and returns false.
+func (t *Turnstile) await(w waiter, wait func() bool) bool {
 	t.mu.Lock()
-	if t.inside < t.Limit && len(t.waiting) == 0 { // meanwhile
-		t.inside++
-		t.mu.Unlock()
-		return true
-	}
-	t.waiting = append(t.waiting, c)
+	t.waiting = append(t.waiting, w)
 	t.mu.Unlock()
-	alive := c.AwaitTurn()
-	if !alive && !t.giveUp(c) { // it was let in meanwhile
-		t.Leave(1)
+	t.admit(0, 0) // a place may have become free meanwhile
+	alive := wait()
+	if !alive && !t.giveUp(w) { // it was let in meanwhile
+		t.Leave()
 	}
 	return alive
 }
 
-// giveUp takes c out of those who wait; false: it is not among them any more.
-func (t *Turnstile) giveUp(c Client) bool {
+// giveUp takes w out of those who wait; false: it is not among them any more.
+func (t *Turnstile) giveUp(w waiter) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	i := slices.Index(t.waiting, c)
+	i := slices.Index(t.waiting, w)
 	if i >= 0 {
 		t.waiting = slices.Delete(t.waiting, i, i+1)
 	}
 	return i >= 0
 }
 
-// Leave says that n are out again, and lets in who is next. No lock of a connection may be held.
-func (t *Turnstile) Leave(n int) { t.admit(n, 0) }
+// Leave ends a turn, and lets in who is next. No lock of a connection may be held.
+func (t *Turnstile) Leave() { t.admit(1, 0) }
 
 // Pause keeps those who wait from being let in until Resume, so that a batch of the log wakes them all at its end.
 func (t *Turnstile) Pause() { t.admit(0, +1) }
@@ -245,7 +232,7 @@ func (t *Turnstile) admit(left, pauses int) {
 	t.pauses += pauses
 	free := 0
 	if t.pauses == 0 {
-		free = max(0, min(t.Limit-t.inside, len(t.waiting)))
+		free = max(0, min(t.width()-t.inside, len(t.waiting)))
 	}
 	next := t.waiting[:free:free]
 	if t.waiting = t.waiting[free:]; len(t.waiting) == 0 {

@@ -43,7 +43,7 @@ func (t *Ticket) Return(result any) {
 		m.Locks.settle(t.grant, m.cfg.Store.Tree, result)
 	}
 	if t.turn != nil {
-		t.turn.Leave(1)
+		t.turn.Leave()
 	}
 	t.returnEphemerals()
 	*t = Ticket{}

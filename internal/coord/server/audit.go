@@ -10,7 +10,6 @@ import (
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
 
@@ -18,9 +17,9 @@ import (
 // of its changes, and for each attempt at one, when it is applied. Every server writes one for each ephemeral node that
 // goes with its session (DataTree.deleteNodes). All of this is called by the loop, which Log.Add never makes to wait.
 
-// auditWrite is the line of a client's write, or the lines of a multi.
-func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Result) {
-	if uint64(c.Origin) != s.origin() || len(cmd.Ops) == 0 {
+// auditWrite is the line of a write of this server's client, or the lines of a multi.
+func (s *Server) auditWrite(cmd *tree.Command, res *tree.Result) {
+	if s.cfg.Audit == nil || len(cmd.Ops) == 0 || cmd.Kind != tree.KindWrite && cmd.Kind != tree.KindMulti {
 		return
 	}
 	e := audit.Event{Session: cmd.Session, User: AuditUsers(cmd.Auth), Result: audit.Success}
@@ -52,12 +51,9 @@ func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Resu
 
 // auditAsked is auditWrite for what a client of this server has asked for, and ZooKeeper has answered.
 func (s *Server) auditAsked(res *tree.Result) {
-	if s.cfg.Audit == nil || len(res.Command) == 0 {
-		return
-	}
 	var cmd tree.Command
-	if err := cmd.Decode(res.Command); err == nil && (cmd.Kind == tree.KindWrite || cmd.Kind == tree.KindMulti) {
-		s.auditWrite(replica.Command{Origin: member.ID(s.origin())}, &cmd, res)
+	if s.cfg.Audit != nil && len(res.Command) > 0 && cmd.Decode(res.Command) == nil {
+		s.auditWrite(&cmd, res)
 	}
 }
 
@@ -141,8 +137,8 @@ func revived(s *Server, c *replica.Command, cmd *tree.Command, res *tree.Result)
 		if w.Action == change.ActionSetACL && code == zk.OK && s.cfg.Changed != nil {
 			s.cfg.Changed(w.Path, true)
 		}
-		if s.cfg.Audit != nil {
-			s.auditWrite(*c, &tree.Command{Kind: tree.KindWrite, Auth: cmd.Auth, Ops: []tree.Op{tree.RevivalOp(w)}}, &tree.Result{Code: code})
+		if uint64(c.Origin) == s.origin() {
+			s.auditWrite(&tree.Command{Kind: tree.KindWrite, Auth: cmd.Auth, Ops: []tree.Op{tree.RevivalOp(w)}}, &tree.Result{Code: code})
 		}
 	}
 }

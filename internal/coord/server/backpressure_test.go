@@ -58,10 +58,10 @@ func (c *rawClient) expectChildren(want int) {
 }
 
 // occupy fills a gate until the returned function is called.
-func occupy(g *admission.Gate) (free func()) {
+func occupy(g *admission.Turnstile) (free func()) {
 	n := admission.GateWidth()
 	for range n {
-		g.Enter(func() bool { return true })
+		g.Pass(func() bool { return true })
 	}
 	return func() {
 		for range n {
@@ -349,7 +349,7 @@ func TestBulkOutputTakesTurns(t *testing.T) {
 	c.create("/a", value, 0)
 	free := occupy(sends)
 	c.send(zk.OpGetData, &wire.ReadRequest{Path: "/a"})
-	poll.Until(t, "the reply waits", func() bool { return sends.Waiting() == 1 })
+	poll.Until(t, "the reply waits", func() bool { return waitingAt(sends) == 1 })
 	e.client(0).get("/", false)
 	free()
 	c.expectData(value)
@@ -401,13 +401,18 @@ func TestHandshakesTakeTurns(t *testing.T) {
 	for range admission.GateWidth() {
 		newClient(t, e.through(g)).write([]byte("\x16\x03\x01\x02\x00")) // and nothing more
 	}
-	poll.Until(t, "the stalled handshakes wait", func() bool { return s.gates.Work.Waiting() == admission.GateWidth() })
+	poll.Until(t, "the stalled handshakes wait", func() bool { return waitingAt(&s.gates.Work) == admission.GateWidth() })
 	secure, done := g.source.Client(e.through(g), "localhost"), make(chan error, 1)
 	go func() { done <- secure.Handshake() }()
-	poll.Until(t, "the handshake waits", func() bool { return s.gates.Handshakes.Waiting() == 1 })
+	poll.Until(t, "the handshake waits", func() bool { return waitingAt(&s.gates.Handshakes) == 1 })
 	s.Housekeep(s.Age() + 2*DefaultHandshakeTimeout)
 	free()
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
+}
+
+func waitingAt(g *admission.Turnstile) int {
+	_, waiting := g.Load()
+	return waiting
 }

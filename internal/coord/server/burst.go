@@ -293,7 +293,7 @@ func (r *run) sync(h *wire.RequestHeader, body []byte) error {
 		return r.malformed(h, err)
 	}
 	q := r.c.srv.newRequest(r.c, classSync, h, r.startNs)
-	q.body = append(q.body, body...)
+	q.body = wire.AppendString(q.body, req.Path)
 	if taken, err := r.enqueue(h, q, len(body)); !taken {
 		return err
 	}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -186,7 +185,7 @@ func (c *Config) validate() error {
 	if c.Follow != nil && c.LocalSessions {
 		return fmt.Errorf("server: local sessions are not supported while following ZooKeeper (localSessionsEnabled)")
 	}
-	return errors.Join(c.Security.validate(), c.Throttle.Validate())
+	return c.Security.validate()
 }
 
 // Self is this server's entry in Members, or nil.

@@ -17,7 +17,6 @@ import (
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/sock"
 	"gopherwood/zk"
 )
 
@@ -103,11 +102,10 @@ type conn struct {
 	session        int64         // 0 before the session is there
 	local          bool          // this server alone knows the session; written by the reader
 	timeoutMs      int32
-	turn           bool    // a turnstile has let it in
+	turn           bool    // a turnstile has let it in, or the connection that it follows has ended
 	overdue        bool    // it was dead already when the housekeeper came by
 	ended          bool    // its reader proposes nothing more
 	followers      []*conn // handshakes that wait for that, to take over its session
-	followed       bool    // the one that it takes its session from has ended
 	quietNs        int64   // readOnly: the server's age when its client was last heard
 	stats          connStats
 	stallLimit     time.Duration // of its handshake (stall.go); 0: none
@@ -133,8 +131,7 @@ const (
 	waitNothing     waitFor = iota
 	waitSession             // state is open, or the last reply of a failed handshake is appended
 	waitRoom                // the queue has room again
-	waitTurn                // a turnstile lets it in
-	waitEnded               // the connection that it takes its session from has ended
+	waitTurn                // a turnstile lets it in, or the connection that it takes its session from has ended
 	waitNoSync              // no sync is in the queue
 	waitAlone               // nothing is in the queue
 	waitAloneOrPoll         // that, or pollDue
@@ -271,8 +268,6 @@ func (c *conn) holdsLocked(w waitFor) bool {
 		return c.queue.len < c.srv.cfg.MaxOutstanding && c.queue.bytes < maxPending && c.srv.inTotal.Load() < c.srv.cfg.MaxInTotal
 	case waitTurn:
 		return c.turn
-	case waitEnded:
-		return c.followed
 	case waitNoSync:
 		return c.queue.syncs == 0
 	case waitAlone:
@@ -338,9 +333,7 @@ func (c *conn) isClosing() bool {
 // wakeReaderLocked ends a read, or also a write, that waits.
 func (c *conn) wakeReaderLocked(setDeadline func(time.Time) error) {
 	c.signal()
-	if err := setDeadline(longAgo); err != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.ErrClosedPipe) {
-		c.srv.log.Debug("waking a connection", "error", err)
-	}
+	_ = setDeadline(longAgo) // on a closed socket nothing waits
 }
 
 var longAgo = time.Unix(1, 0)
@@ -364,16 +357,7 @@ func (c *conn) finish() {
 // nothingUnread says whether the client has sent nothing more, as one that has closed its session does. Then closing
 // the socket destroys nothing (ZooKeeper closes it so), and lingering would cost a session a tenth more.
 func (c *conn) nothingUnread() bool {
-	if c.raw == nil || c.in.pos != c.in.end {
-		return false
-	}
-	var b [1]byte
-	n, err := 0, error(nil)
-	failed := c.raw.Read(func(fd uintptr) bool {
-		n, err = sock.Read(fd, b[:])
-		return true
-	})
-	return failed == nil && n == 0 && (err == nil || err == syscall.EAGAIN)
+	return c.raw != nil && c.in.pos == c.in.end && !c.hasUnread()
 }
 
 // linger throws away what the client still sends. Closing a socket with unread bytes would destroy the reply before
@@ -407,10 +391,7 @@ func (c *conn) teardown() {
 	c.dropOutputLocked()
 	c.mu.Unlock()
 	for _, f := range followers {
-		f.mu.Lock()
-		f.followed = true
-		f.wakeLocked()
-		f.mu.Unlock()
+		(*admittee)(f).GrantTurn()
 	}
 	c.in.release(c.srv)
 	c.srv.forgetWatches(c)
@@ -430,14 +411,7 @@ func (c *conn) follow(old *conn) bool {
 		old.followers = append(old.followers, c)
 	}
 	old.mu.Unlock()
-	if ended {
-		return true
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	alive := c.waitLocked(waitEnded)
-	c.followed = false
-	return alive
+	return ended || (*admittee)(c).AwaitTurn()
 }
 
 // explain returns a function that logs why a connection ended, if that is worth a line.

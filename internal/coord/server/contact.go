@@ -7,16 +7,11 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/leadership"
-	"gopherwood/internal/platform/task"
 )
 
 // contact tracks the probes by which this server proves that it reaches a quorum, and that its clients' sessions are
 // alive. Knowing a leader proves less: the leader may not hear this server, or may have been deposed during a pause.
 type contact struct {
-	// constant
-	runner  *task.Runner
-	flushes *sync.Pool // of *flush
-
 	renewals renewals
 	stall    stallClock
 
@@ -30,13 +25,6 @@ type contact struct {
 	// guarded by mu
 	probes []*probe // that may still be acknowledged
 	number uint64   // of the next probe
-}
-
-func (c *contact) init(runner *task.Runner, flushes *sync.Pool, newProbe func() *probe) {
-	c.runner, c.flushes = runner, flushes
-	c.renewals.runner, c.renewals.newProbe = runner, newProbe
-	// The numbers are distinct from those of an earlier start, and from those of outcomes.
-	c.number = uint64(runner.Started.UnixNano()) ^ 1<<63
 }
 
 // newProbe begins a probe.
@@ -92,17 +80,15 @@ func (c *contact) find(number uint64) *probe {
 }
 
 // flushHeld has a flusher retry the output that any of conns holds.
-func (c *contact) flushHeld(conns []*conn) {
+func (s *Server) flushHeld(conns []*conn) {
 	var held []*conn
 	for _, conn := range conns {
 		if conn.lease.holding.Load() {
 			held = append(held, conn)
 		}
 	}
-	if len(held) > 0 && !c.runner.Closed() {
-		f := c.flushes.Get().(*flush)
-		f.conns, f.endNs = append(f.conns[:0], held...), 0
-		c.runner.Go(f.run)
+	if len(held) > 0 && !s.Closed() {
+		s.Go(func() { s.flush(held, 0) })
 	}
 }
 

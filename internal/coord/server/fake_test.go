@@ -126,9 +126,11 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func (e *ensemble) close() {
 	for _, m := range e.members {
-		m.server.stopAccepting(m.server.log)
+		m.server.stopAccepting()
 		m.server.killAll(reasonQuiet)
-		m.server.closeAll()
+		for _, c := range m.server.conns() {
+			c.hangUp()
+		}
 	}
 	e.mu.Lock()
 	e.closing = true

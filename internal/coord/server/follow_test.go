@@ -55,7 +55,7 @@ func TestSessionFollowsItsConnection(t *testing.T) {
 	poll.Until(t, "the new connection waits", func() bool {
 		for _, c := range s.conns() {
 			c.mu.Lock()
-			waits, isOpen := c.waitFor == waitEnded, c.state == stateOpen
+			waits, isOpen := c.waitFor == waitTurn, c.state == stateOpen
 			c.mu.Unlock()
 			if isOpen && c != old {
 				t.Fatal("the session has a new connection, and a write of the old one is still to be proposed")

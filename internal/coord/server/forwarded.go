@@ -70,7 +70,7 @@ func (h *clientHost) passLong(r *standby.Request, data []byte, w replica.Waiter)
 			return net.ErrClosed
 		}
 	}
-	defer s.long.Leave(1)
+	defer s.long.Leave()
 	for at := 0; at < len(data); {
 		piece := data[at:min(at+s.cfg.PieceBytes, len(data))]
 		inner := tree.Command{Kind: tree.KindPiece, Session: r.Session, Size: uint64(len(data)), Offset: uint64(at), Data: piece}

@@ -11,7 +11,6 @@ import (
 	"gopherwood/internal/coord/migration"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/sock"
 	"gopherwood/zk"
@@ -45,8 +44,30 @@ func (c *conn) handshake() error {
 	if c.srv.cfg.KeeperExtensions && req.SessionID == 0 { // ClickHouse never resumes a session
 		c.dialect = dialectUndecided
 	}
+	o := &opening{
+		c: c, hasReadOnly: req.HasReadOnly, attach: req.SessionID != 0, id: req.SessionID,
+		timeoutMs: c.srv.cfg.grant(req.TimeOut),
+	}
+	if err := o.open(&req); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	alive := c.waitLocked(waitSession)
+	c.stop = c.closing
+	c.mu.Unlock()
+	if !alive {
+		return errEnded
+	}
+	c.heard.Store(true)
+	c.flushWait()
+	return nil
+}
+
+// open answers a request for a session, or proposes the command whose Done will.
+func (o *opening) open(req *wire.ConnectRequest) error {
+	c := o.c
 	if c.srv.IsReadOnly() {
-		return c.openReadOnly(&req)
+		return o.openReadOnly(req)
 	}
 	if !c.srv.ServesWithin(c.srv.cfg.ElectionGrace) {
 		c.srv.stats.Rejected.Add(1)
@@ -55,7 +76,7 @@ func (c *conn) handshake() error {
 	if err := c.limitStall(req.TimeOut); err != nil {
 		return err
 	}
-	if !c.mayOpen(req.SessionID != 0) {
+	if !c.mayOpen(o.attach) {
 		return c.refuse("too many sessions are being opened (connection_throttle_tokens)")
 	}
 	c.srv.stats.Connects.Add(1)
@@ -66,11 +87,11 @@ func (c *conn) handshake() error {
 		return err
 	}
 	if c.srv.cfg.LocalSessions {
-		if done, err := c.openLocal(&req); done || err != nil {
+		if done, err := o.openLocal(req); done || err != nil {
 			return err
 		}
 	}
-	return c.openSession(&req)
+	return o.propose(req)
 }
 
 // firstFrame reads the ConnectRequest's frame; it is gone from the inbox at the next fill. A four-letter word is
@@ -164,7 +185,7 @@ func (c *conn) catchUp(zxid int64) error {
 	return nil
 }
 
-// opening is the waiter of the command that creates or takes over a session.
+// opening is a request for a session, and the waiter of the command that creates it or takes it over.
 type opening struct {
 	c           *conn
 	hasReadOnly bool
@@ -180,14 +201,12 @@ type opening struct {
 	left        atomic.Bool // Server.openings
 }
 
-// openSession proposes the session's command and waits until it was applied here.
-func (c *conn) openSession(req *wire.ConnectRequest) error {
-	s := c.srv
+// propose proposes the session's command.
+func (o *opening) propose(req *wire.ConnectRequest) error {
+	c, s := o.c, o.c.srv
 	if c.hasGivenUp() { // it may have a connection here again, which would be ended for this one
 		return io.EOF
 	}
-	o := &opening{c: c, hasReadOnly: req.HasReadOnly, attach: req.SessionID != 0, id: req.SessionID,
-		timeoutMs: s.cfg.grant(req.TimeOut)}
 	cmd := tree.Command{Kind: tree.KindCreateSession, Timeout: o.timeoutMs}
 	if o.attach {
 		cmd.Kind = tree.KindAttachSession
@@ -198,7 +217,6 @@ func (c *conn) openSession(req *wire.ConnectRequest) error {
 			c.mu.Lock()
 			o.answerInvalid()
 			c.mu.Unlock()
-			c.stop = true
 			return nil
 		}
 		copy(o.passwd[:], req.Passwd)
@@ -221,18 +239,8 @@ func (c *conn) openSession(req *wire.ConnectRequest) error {
 	}
 	if err != nil {
 		o.leave()
-		return err
 	}
-	c.mu.Lock()
-	alive := c.waitLocked(waitSession)
-	c.stop = c.closing
-	c.mu.Unlock()
-	if !alive {
-		return errEnded
-	}
-	c.heard.Store(true)
-	c.flushWait()
-	return nil
+	return err
 }
 
 // hasGivenUp says whether the client has hung up, or was disconnected, while it waited for its session. Its reader would
@@ -299,9 +307,8 @@ func (o *opening) finish(code zk.Code) {
 			"client", c, "session", hex(o.id), "code", code)
 		o.answerInvalid()
 	default:
-		c.state = stateOpen
 		o.beginLeaseLocked()
-		o.answer(&wire.ConnectResponse{TimeOut: c.timeoutMs, SessionID: c.session, Passwd: o.passwd[:]})
+		o.acceptLocked()
 	}
 	s.loop.sent++
 	c.wakeLocked()
@@ -344,6 +351,13 @@ func (o *opening) register() {
 	}
 }
 
+// acceptLocked tells the client that it has the session, which the connection knows already.
+func (o *opening) acceptLocked() {
+	c := o.c
+	c.state = stateOpen
+	o.answer(&wire.ConnectResponse{TimeOut: c.timeoutMs, SessionID: c.session, Passwd: o.passwd[:], ReadOnly: c.readOnly})
+}
+
 // answerInvalid says that the session is not to be had; the connection then ends (ZooKeeperServer.finishSessionInit).
 func (o *opening) answerInvalid() {
 	o.answer(&wire.ConnectResponse{Passwd: make([]byte, 16)})
@@ -372,5 +386,3 @@ func (s *Server) newSessionID() int64 {
 	}
 	return int64(id<<56 | n ^ id>>8<<48)
 }
-
-var _ replica.Waiter = (*opening)(nil)

@@ -13,10 +13,13 @@ type house struct {
 	woken  time.Duration // age at the first round after a pause; 0: there was none
 }
 
-func (s *Server) runHousekeeper() {
-	for s.SleepToTick(s.reportEvery()) {
-		s.house.round(s, s.Age())
-	}
+// repeat starts the goroutine of the housekeeper or of the chores.
+func (s *Server) repeat(round func(s *Server, age time.Duration)) {
+	s.Go(func() {
+		for s.SleepToTick(s.reportEvery()) {
+			round(s, s.Age())
+		}
+	})
 }
 
 // round sends a probe with the sessions that were heard from, whether or not the previous one was answered, and ends
@@ -34,7 +37,7 @@ func (h *house) round(s *Server, age time.Duration) {
 		s.inspect(c, age, away, h.collect(c, p), slept)
 	}
 	p.send(s.migration.Housekeep(slices.Clip(p.sessions)))
-	s.contact.flushHeld(h.conns) // events that were held while the reader was busy
+	s.flushHeld(h.conns) // events that were held while the reader was busy
 	clear(h.conns)
 	if s.cfg.LocalSessions {
 		s.keepLocals(age, h.locals)
@@ -114,12 +117,6 @@ func (s *Server) patience(timeoutMs int32) time.Duration {
 // that it cannot delay the housekeeper's session reports.
 type chores struct {
 	paced time.Duration // age at which the top talkers' pace was set
-}
-
-func (s *Server) runChores() {
-	for s.SleepToTick(s.reportEvery()) {
-		s.chores.round(s, s.Age())
-	}
 }
 
 func (c *chores) round(s *Server, age time.Duration) {

@@ -1,9 +1,7 @@
 package server
 
 import (
-	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -116,21 +114,13 @@ func (s *Server) LeaderChanged(l replica.Leadership) {
 	if s.LeaderTerm.Store(0); now.Mine {
 		s.LeaderTerm.Store(now.Term)
 	}
-	if now.Leader != was.Leader && now.Leader.Number() != s.cfg.ID {
-		level, msg := slog.LevelInfo, "another server is the leader"
-		if now.Leader == 0 {
-			level, msg = slog.LevelWarn, "there is no leader; writes are blocked until one is elected"
-		}
-		s.log.Log(context.Background(), level, msg, "term", now.Term, "leader", leaderNumber(now.Leader))
+	switch {
+	case now.Leader == was.Leader:
+	case now.Leader == 0:
+		s.log.Warn("there is no leader; writes are blocked until one is elected", "term", now.Term, "leader", "none")
+	case now.Leader.Number() != s.cfg.ID:
+		s.log.Info("another server is the leader", "term", now.Term, "leader", now.Leader.Number())
 	}
-}
-
-// leaderNumber is a leader for the log.
-func leaderNumber(id member.ID) any {
-	if id == 0 {
-		return "none"
-	}
-	return id.Number()
 }
 
 // noteElection counts the times without a leader.

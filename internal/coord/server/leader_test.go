@@ -1,10 +1,14 @@
 package server
 
 import (
+	"bytes"
+	"log/slog"
 	"strings"
 	"testing"
 
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
 
@@ -72,5 +76,20 @@ func TestReaping(t *testing.T) {
 	e.tick(62_000)
 	if there("/c") || there("/t") || !there("/never") {
 		t.Errorf("container %v, TTL node %v, container that never had a child %v", there("/c"), there("/t"), there("/never"))
+	}
+}
+
+// The ID that stands for no leader has the number 0, which a server may have too.
+func TestServerZeroLogsLostLeader(t *testing.T) {
+	var log bytes.Buffer
+	s, err := New(Config{ID: 0, Log: slog.New(slog.NewTextHandler(&log, nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	s.LeaderChanged(replica.Leadership{Leader: member.MakeID(1, 1), Term: 1})
+	s.LeaderChanged(replica.Leadership{Term: 2})
+	if !strings.Contains(log.String(), "there is no leader") {
+		t.Errorf("the log has:\n%s", &log)
 	}
 }

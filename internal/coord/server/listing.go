@@ -310,7 +310,7 @@ func (r *run) readCount(h *wire.RequestHeader, body []byte) (answered bool, err 
 // countBelow counts the nodes below path, whatever their ACLs. The caller holds no lock.
 func (c *conn) countBelow(path string, stay func() bool) (n int64) {
 	q := tree.PageRequest{Path: path, Auth: []zk.ID{{Scheme: schemeSuper}}, From: tree.FirstPage(), Steps: maxPageSteps, Usage: true}
-	for more := true; more && stay() && c.srv.gates.Work.Enter(stay); {
+	for more := true; more && stay() && c.srv.gates.Work.Pass(stay); {
 		var large []string
 		c.srv.Read(func(t *tree.Tree) {
 			page, _ := tree.ListingsOf(t).Page(q, func(child *tree.PageChild) bool { // a node that is gone has none

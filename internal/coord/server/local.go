@@ -25,27 +25,23 @@ type localSession struct {
 }
 
 // openLocal makes a local session, or takes one over. done is false if the request is about another kind of session.
-func (c *conn) openLocal(req *wire.ConnectRequest) (done bool, err error) {
-	s := c.srv
-	l := &localSession{heardNs: s.Nanos(), c: c, timeoutMs: s.cfg.grant(req.TimeOut)}
-	id := req.SessionID
-	if id == 0 {
-		id = s.newSessionID()
-		l.passwd = s.newPassword(id)
+func (o *opening) openLocal(req *wire.ConnectRequest) (done bool, err error) {
+	c, s := o.c, o.c.srv
+	l := &localSession{heardNs: s.Nanos(), c: c, timeoutMs: o.timeoutMs}
+	if !o.attach {
+		o.id = s.newSessionID()
+		l.passwd = s.newPassword(o.id)
 		s.mu.Lock()
-		s.locals[id] = l
+		s.locals[o.id] = l
 		s.mu.Unlock()
-	} else if l, err = c.takeLocal(id, req.Passwd); l == nil {
+	} else if l, err = c.takeLocal(o.id, req.Passwd); l == nil {
 		return false, err
 	}
 	s.stats.ops[slotCreateSession].Add(1)
-	o := &opening{c: c, hasReadOnly: req.HasReadOnly}
 	c.mu.Lock()
-	c.state, c.session, c.timeoutMs, c.local = stateOpen, id, l.timeoutMs, true
-	o.answer(&wire.ConnectResponse{TimeOut: l.timeoutMs, SessionID: id, Passwd: l.passwd[:]})
-	c.mu.Unlock()
-	c.heard.Store(true)
-	c.flushWait()
+	defer c.mu.Unlock()
+	c.session, c.timeoutMs, c.local, o.passwd = o.id, l.timeoutMs, true, l.passwd
+	o.acceptLocked()
 	return true, nil
 }
 

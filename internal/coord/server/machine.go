@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -158,10 +159,7 @@ const (
 // endNs is when they were appended; 0: nobody wants to know.
 func (s *Server) flushAll(dirty []*conn, endNs int64) {
 	if len(dirty) <= flushAlone {
-		for _, c := range dirty {
-			c.flushNow()
-		}
-		s.observeFlush(len(dirty), endNs)
+		s.flush(dirty, endNs)
 		return
 	}
 	flushers := simulatedFlushers
@@ -169,38 +167,20 @@ func (s *Server) flushAll(dirty []*conn, endNs int64) {
 		flushers = runtime.GOMAXPROCS(0)
 	}
 	parts := min(flushers, (len(dirty)+flushEach-1)/flushEach)
+	conns := slices.Clone(dirty) // the loop reuses its own
 	for i := range parts {
-		part := s.flushes.Get().(*flush)
-		part.endNs = endNs
-		part.conns = append(part.conns[:0], dirty[len(dirty)*i/parts:len(dirty)*(i+1)/parts]...)
-		s.Go(part.run)
+		part := conns[len(conns)*i/parts : len(conns)*(i+1)/parts]
+		s.Go(func() { s.flush(part, endNs) })
 	}
 }
 
-// flush is the work of one flusher.
-type flush struct {
-	conns []*conn
-	endNs int64 // see flushAll
-	run   func()
-}
-
-func (s *Server) newFlush() any {
-	f := new(flush)
-	f.run = func() {
-		for _, c := range f.conns {
-			c.flushNow()
-		}
-		s.observeFlush(len(f.conns), f.endNs)
-		clear(f.conns)
-		s.flushes.Put(f)
+// flush is the work of one flusher. It measures how long it took since endNs, unless that is 0.
+func (s *Server) flush(conns []*conn, endNs int64) {
+	for _, c := range conns {
+		c.flushNow()
 	}
-	return f
-}
-
-// observeFlush measures how long it took until n connections had been sent what they have.
-func (s *Server) observeFlush(n int, endNs int64) {
-	if endNs != 0 && n > 0 {
-		s.observed.stages[metrics.StageReply].Add(int64(n), time.Duration(s.Nanos()-endNs))
+	if endNs != 0 && len(conns) > 0 {
+		s.observed.stages[metrics.StageReply].Add(int64(len(conns)), time.Duration(s.Nanos()-endNs))
 	}
 }
 
@@ -247,8 +227,8 @@ func (s *Server) applied(c *replica.Command, cmd *tree.Command, res *tree.Result
 	if len(res.Quotas) > 0 && uint64(c.Origin) == s.origin() {
 		s.tellQuotas(res.Quotas)
 	}
-	if s.cfg.Audit != nil && (cmd.Kind == tree.KindWrite || cmd.Kind == tree.KindMulti) {
-		s.auditWrite(*c, cmd, res)
+	if s.cfg.Audit != nil && uint64(c.Origin) == s.origin() {
+		s.auditWrite(cmd, res)
 	}
 	switch cmd.Kind {
 	case tree.KindCreateSession:

@@ -22,7 +22,7 @@ func (r *run) writeLong(h *wire.RequestHeader, body []byte) error {
 	if !s.long.Enter((*admittee)(c)) {
 		return errEnded
 	}
-	defer s.long.Leave(1)
+	defer s.long.Leave()
 	defer func() { r.enc = nil }() // it is not kept for the next request, nor is the memory that it holds on to
 	return r.propose(h, body, r.proposePieces)
 }
@@ -46,7 +46,7 @@ func (r *run) proposePieces(data []byte, q replica.Waiter) error {
 			if !c.pieceMayGo() {
 				return errEnded
 			}
-			w = (*pieceDone)(c)
+			w = replica.WaiterFunc(c.pieceDone)
 		}
 		if err := c.srv.rep.Propose(buf, w); err != nil {
 			return err
@@ -70,12 +70,8 @@ func (c *conn) pieceMayGo() bool {
 	return true
 }
 
-// pieceDone is the waiter of a piece that others follow.
-type pieceDone conn
-
-// Done implements replica.Waiter. What became of a piece shows at the last one.
-func (p *pieceDone) Done(any, error) {
-	c := (*conn)(p)
+// pieceDone is the waiter of a piece that others follow. What became of it shows at the last one.
+func (c *conn) pieceDone(any, error) {
 	c.mu.Lock()
 	c.pieces--
 	c.wakeLocked()

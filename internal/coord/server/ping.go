@@ -18,9 +18,7 @@ func (c *conn) mayPingOvertakeLocked(nowNs int64) bool {
 }
 
 func (c *conn) answerPingLocked(xid int64) {
-	out := c.outLocked()
-	b, mark := c.xids.beginReply(out.b, xid, c.srv.lastZxid(), zk.OK)
-	out.b = endFrame(b, mark)
+	c.replyLocked(xid, c.srv.lastZxid(), zk.OK, nil)
 	c.stats.sent++
 	c.delay.pingedNs = c.srv.Nanos()
 	c.srv.stats.Sent.Add(1)

@@ -13,16 +13,14 @@ type pools struct {
 	outs       sync.Pool // *outBuffer
 	scratches  sync.Pool // *scratchBuffer
 	ins        sync.Pool // *readBuffer
-	flushes    sync.Pool // *flush
 	multiReads sync.Pool // *wire.MultiRequest
 }
 
-func (p *pools) init(newFlush func() any) {
+func (p *pools) init() {
 	p.requests.New = func() any { return new(request) }
 	p.encoders.New = func() any { return new(encoder) }
 	p.outs.New = func() any { return new(outBuffer) }
 	p.scratches.New = func() any { return new(scratchBuffer) }
 	p.ins.New = func() any { return new(readBuffer) }
-	p.flushes.New = newFlush
 	p.multiReads.New = func() any { return new(wire.MultiRequest) }
 }

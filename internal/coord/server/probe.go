@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/leadership"
-	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/task"
 )
 
 // probe is a report of active sessions, followed by a barrier. It proves that a session is alive for its timeout from
@@ -36,8 +34,6 @@ type probe struct {
 	confirmed bool
 	doneNs    int64 // Nanos() plus one when the barrier ended
 }
-
-var _ replica.Waiter = (*probe)(nil)
 
 // addLocked adds the session of c, whose mu the caller holds.
 func (p *probe) addLocked(c *conn) {
@@ -102,7 +98,7 @@ func (p *probe) Done(result any, err error) {
 		for _, conn := range p.conns {
 			conn.lease.requested.Store(false)
 		}
-		c.flushHeld(p.conns) // those that still lack proof request it again
+		s.flushHeld(p.conns) // those that still lack proof request it again
 	}
 }
 
@@ -130,7 +126,7 @@ func (p *probe) update(apply func()) {
 	for _, conn := range proven {
 		conn.extendLease(p.askedNs)
 	}
-	c.flushHeld(proven)
+	s.flushHeld(proven)
 }
 
 // IsProbe implements migration.Probe.
@@ -139,10 +135,6 @@ func (*probe) IsProbe() {}
 // renewals batches the connections whose output waits for a lease, so that they need not wait for the housekeeper. Its
 // goroutine, the renewer, exists only while there are any.
 type renewals struct {
-	// constant
-	runner   *task.Runner
-	newProbe func() *probe
-
 	inFlight atomic.Int32 // probes
 
 	mu sync.Mutex
@@ -156,15 +148,15 @@ func (r *renewals) request(c *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.queued = append(r.queued, c)
-	if !r.running && !r.runner.Closed() {
+	if !r.running && !c.srv.Closed() {
 		r.running = true
-		r.runner.Go(r.run)
+		c.srv.Go(func() { r.run(c.srv) })
 	}
 }
 
 // run is the renewer.
-func (r *renewals) run() {
-	for more := true; more; more = r.runner.Sleep(renewEvery) {
+func (r *renewals) run(s *Server) {
+	for more := true; more; more = s.Sleep(renewEvery) {
 		if r.inFlight.Load() >= maxRenewals {
 			continue
 		}
@@ -172,7 +164,7 @@ func (r *renewals) run() {
 		if conns == nil {
 			return
 		}
-		r.renew(conns)
+		r.renew(s, conns)
 	}
 }
 
@@ -186,8 +178,8 @@ func (r *renewals) take() []*conn {
 }
 
 // renew sends one probe for the connections that still need it.
-func (r *renewals) renew(conns []*conn) {
-	p := r.newProbe()
+func (r *renewals) renew(s *Server, conns []*conn) {
+	p := newProbe(s, s.Age())
 	p.onDemand = true
 	for _, c := range conns {
 		c.mu.Lock()

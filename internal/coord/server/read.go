@@ -190,7 +190,7 @@ func (r *run) answerCostly(h *wire.RequestHeader, body []byte, waitsForMemory bo
 	body = r.detach(body)
 	stay := c.whileWaiting()
 	if waitsForMemory {
-		if !s.gates.Reads.Enter(stay) {
+		if !s.gates.Reads.Pass(stay) {
 			return false
 		}
 		defer s.gates.Reads.Leave()
@@ -198,7 +198,7 @@ func (r *run) answerCostly(h *wire.RequestHeader, body []byte, waitsForMemory bo
 			return alive
 		}
 	}
-	if !s.gates.Work.Enter(stay) {
+	if !s.gates.Work.Pass(stay) {
 		return false
 	}
 	defer s.gates.Work.Leave()

@@ -18,8 +18,8 @@ func (s *Server) IsReadOnly() bool {
 }
 
 // openReadOnly answers a handshake in read-only mode.
-func (c *conn) openReadOnly(req *wire.ConnectRequest) error {
-	s := c.srv
+func (o *opening) openReadOnly(req *wire.ConnectRequest) error {
+	c, s := o.c, o.c.srv
 	if !req.ReadOnly {
 		s.stats.Rejected.Add(1)
 		return c.refuse("this server has no quorum and is read-only, which its client does not accept")
@@ -27,10 +27,8 @@ func (c *conn) openReadOnly(req *wire.ConnectRequest) error {
 	if req.LastZxidSeen > s.lastZxid() {
 		return c.refuse("it has seen a newer zxid than this server, which is read-only")
 	}
-	o := &opening{c: c, hasReadOnly: req.HasReadOnly, id: req.SessionID,
-		timeoutMs: s.cfg.grant(req.TimeOut)}
 	known := true
-	if req.SessionID == 0 {
+	if !o.attach {
 		o.id = s.newSessionID()
 		o.passwd = randomPassword()
 	} else {
@@ -40,16 +38,13 @@ func (c *conn) openReadOnly(req *wire.ConnectRequest) error {
 		s.Mu.RUnlock()
 	}
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if !known {
 		o.answerInvalid()
-	} else {
-		c.state, c.session, c.timeoutMs, c.readOnly, c.bornReadOnly = stateOpen, o.id, o.timeoutMs, true, req.SessionID == 0
-		o.answer(&wire.ConnectResponse{TimeOut: c.timeoutMs, SessionID: c.session, Passwd: o.passwd[:], ReadOnly: true})
+		return nil
 	}
-	c.stop = c.closing
-	c.mu.Unlock()
-	c.heard.Store(true)
-	c.flushWait()
+	c.session, c.timeoutMs, c.readOnly, c.bornReadOnly = o.id, o.timeoutMs, true, !o.attach
+	o.acceptLocked()
 	return nil
 }
 

@@ -144,10 +144,10 @@ func (o *opening) inspectLocked(age time.Duration) {
 	case since <= timeout/3 && !s.contact.stall.exceeds(c.stallLimit, age):
 		o.placeholder = s.newRequest(c, classSync, &wire.RequestHeader{Type: opTakeover}, o.proposedNs)
 		c.pushLocked(o.placeholder)
-		c.opening, c.state, c.timeoutMs = nil, stateOpen, o.timeoutMs
+		c.opening, c.timeoutMs = nil, o.timeoutMs
 		c.movedNs.Store(0)
 		o.beginLeaseLocked()
-		o.answer(&wire.ConnectResponse{TimeOut: o.timeoutMs, SessionID: o.id, Passwd: o.passwd[:]})
+		o.acceptLocked()
 		s.stats.Sent.Add(1)
 		c.wakeLocked()
 	}
@@ -178,6 +178,6 @@ func (o *opening) releaseLocked(code zk.Code) {
 // leave gives up the opening's place among those in flight, once.
 func (o *opening) leave() {
 	if !o.left.Swap(true) {
-		o.c.srv.openings.Leave(1)
+		o.c.srv.openings.Leave()
 	}
 }

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"errors"
-	"log/slog"
 	"net"
 	"net/netip"
 	"sync"
@@ -14,13 +12,10 @@ import (
 // registry is what is open: listeners, connections by handle, and those that have a session by its id. Its mutex is
 // held for moments, and no other lock is taken under it.
 type registry struct {
-	maxConns, maxPerIP int // constant; maxPerIP 0: no limit
-
 	connCount atomic.Int64
 
 	mu sync.Mutex
 	// guarded by mu
-	closed    bool // nothing more is opened
 	listeners map[net.Listener]struct{}
 	slots     []*conn // by handle
 	freeSlots []watch.Handle
@@ -29,8 +24,8 @@ type registry struct {
 	locals    map[int64]*localSession
 	perIP     map[netip.Addr]int
 	refusals  ConnectionLimits // without Open and the limits
-	fullNs    int64            // Server.Nanos at the last refusal for maxConns; 0: none
-	crowdedNs int64            // likewise for maxPerIP
+	fullNs    int64            // Server.Nanos at the last refusal for MaxConns; 0: none
+	crowdedNs int64            // likewise for MaxConnsPerIP
 }
 
 // ConnectionLimits is how near a server is to its limits on client connections.
@@ -51,7 +46,7 @@ func ConnectionLimitsOf(s *Server) ConnectionLimits {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l, recent := r.refusals, func(ns int64) bool { return ns != 0 && s.Nanos()-ns < int64(limitNoticeLasts) }
-	l.Open, l.Max, l.MaxPerIP, l.Full = r.connCount.Load(), r.maxConns, r.maxPerIP, recent(r.fullNs)
+	l.Open, l.Max, l.MaxPerIP, l.Full = r.connCount.Load(), s.cfg.MaxConns, s.cfg.MaxConnsPerIP, recent(r.fullNs)
 	if !recent(r.crowdedNs) {
 		l.Crowded = ""
 	}
@@ -60,8 +55,7 @@ func ConnectionLimitsOf(s *Server) ConnectionLimits {
 
 const whyClosing = "the server is shutting down"
 
-func (r *registry) init(cfg *Config) {
-	r.maxConns, r.maxPerIP = cfg.MaxConns, cfg.MaxConnsPerIP
+func (r *registry) init() {
 	r.listeners, r.perIP = make(map[net.Listener]struct{}), make(map[netip.Addr]int)
 	r.sessions, r.locals = make(map[int64]*conn), make(map[int64]*localSession)
 	r.departed = make(map[int64]clientInfo)
@@ -71,18 +65,18 @@ func (r *registry) init(cfg *Config) {
 func (r *registry) addConn(c *conn) (why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	ip := c.remote.Addr()
+	cfg, ip := &c.srv.cfg, c.remote.Addr()
 	switch {
-	case r.closed:
+	case c.srv.Closed():
 		return whyClosing
-	case r.connCount.Load() >= int64(r.maxConns):
+	case r.connCount.Load() >= int64(cfg.MaxConns):
 		r.refusals.Refused, r.fullNs = r.refusals.Refused+1, max(c.acceptNs, 1)
 		return "there are too many connections to this server (maxCnxns, or its limit of open files)"
-	case r.maxPerIP > 0 && r.perIP[ip] >= r.maxPerIP:
+	case cfg.MaxConnsPerIP > 0 && r.perIP[ip] >= cfg.MaxConnsPerIP:
 		r.refusals.Refused, r.refusals.Crowded, r.crowdedNs = r.refusals.Refused+1, ip.String(), max(c.acceptNs, 1)
 		return "there are too many connections from its address (maxClientCnxns)"
 	}
-	if r.maxPerIP > 0 {
+	if cfg.MaxConnsPerIP > 0 {
 		r.perIP[ip]++
 	}
 	r.connCount.Add(1)
@@ -179,28 +173,17 @@ func (r *registry) killAll(reason string) int {
 	return len(all)
 }
 
-// closeAll closes the sockets of all connections, for readers that are not waiting for theirs.
-func (r *registry) closeAll() {
-	for _, c := range r.conns() {
-		c.hangUp()
-	}
-}
-
 // hangUp closes the socket of a connection whose reader is held up elsewhere. It waits for nobody but the kernel.
 func (c *conn) hangUp() {
-	if err := c.nc.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-		c.srv.log.Debug("closing a connection", "error", err)
-	}
+	_ = c.nc.Close() // it may be closed already
 }
 
 // stopAccepting closes the listeners.
-func (r *registry) stopAccepting(log *slog.Logger) {
+func (r *registry) stopAccepting() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for l := range r.listeners {
-		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-			log.Debug("closing a listener", "error", err)
-		}
+		_ = l.Close() // it may be closed already
 	}
 	clear(r.listeners)
 }

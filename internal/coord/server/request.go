@@ -26,7 +26,7 @@ type request struct {
 
 	startNs int64
 	auth    []zk.ID // classRead, and classSync if it is a read that waits for a barrier: the connection's identities when it came
-	body    []byte  // classRead, classSync: the request's record; classUnknown: the reply's; the request owns it
+	body    []byte  // of a read, the request's record; of a sync or a decided answer, the reply's; the request owns it
 
 	ticket admission.Ticket // of a write or a barrier, until its Done
 
@@ -48,7 +48,12 @@ type queue struct {
 	longestWrite int // in bytes, since the queue was last empty
 }
 
-func (q *queue) push(r *request) {
+// pushLocked puts a request into the queue and counts its body.
+func (c *conn) pushLocked(r *request) {
+	if len(r.body) > 0 {
+		c.srv.inTotal.Add(int64(len(r.body)))
+	}
+	q := &c.queue
 	if q.tail == nil {
 		q.head = r
 	} else {
@@ -61,14 +66,6 @@ func (q *queue) push(r *request) {
 		q.syncs++
 	}
 	q.expected += r.expected
-}
-
-// pushLocked puts a request into the queue and counts its body.
-func (c *conn) pushLocked(r *request) {
-	if len(r.body) > 0 {
-		c.srv.inTotal.Add(int64(len(r.body)))
-	}
-	c.queue.push(r)
 }
 
 func (q *queue) pop() *request {
@@ -196,7 +193,7 @@ func (c *conn) drainLocked() {
 			switch {
 			case r.op == opTakeover, r.barrierOnly:
 			case r.op == zk.OpSync:
-				c.answerSync(r)
+				c.replyLocked(r.xid, c.srv.Tree.LastZxid(), zk.OK, r.body)
 			default:
 				c.answerRead(r)
 			}
@@ -224,23 +221,20 @@ func (c *conn) answerRead(r *request) {
 	c.settleLocked() // a batch may hold those of many connections
 }
 
-// answerSync replies to a sync whose barrier was reached, with the path that was asked about.
-func (c *conn) answerSync(r *request) {
-	d := wire.NewDecoder(r.body) // it holds a wire.PathRequest
+// replyLocked appends a reply whose record is there already.
+func (c *conn) replyLocked(xid, zxid int64, code zk.Code, record []byte) {
 	out := c.outLocked()
-	b, mark := c.xids.beginReply(out.b, r.xid, c.srv.Tree.LastZxid(), zk.OK)
-	out.b = endFrame(wire.AppendString(b, d.String()), mark)
+	b, mark := c.xids.beginReply(out.b, xid, zxid, code)
+	out.b = endFrame(append(b, record...), mark)
 }
 
 // answerDecided sends a reply that holds a code and a record that is there already, mostly none.
 func (c *conn) answerDecided(r *request) {
-	out := c.outLocked()
 	zxid := int64(0)
 	if r.code == zk.ErrUnimplemented { // as ZooKeeper's UnimplementedRequestProcessor: the zxid of requests without a transaction
 		zxid = noZxid
 	}
-	b, mark := c.xids.beginReply(out.b, r.xid, zxid, r.code)
-	out.b = endFrame(append(b, r.body...), mark)
+	c.replyLocked(r.xid, zxid, r.code, r.body)
 	if r.last {
 		c.closeLocked()
 	}

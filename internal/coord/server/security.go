@@ -110,12 +110,7 @@ func (s *Server) SetSASL(mechanisms []sasl.Mechanism) error {
 	return nil
 }
 
-func (s *Server) saslMechanisms() []sasl.Mechanism {
-	if reloaded := s.mechanisms.Load(); reloaded != nil {
-		return *reloaded
-	}
-	return s.cfg.Security.SASL
-}
+func (s *Server) saslMechanisms() []sasl.Mechanism { return *s.mechanisms.Load() }
 
 // turnAway answers a request of a connection that has not proved what this server wants to know.
 func (r *run) turnAway(h *wire.RequestHeader) {

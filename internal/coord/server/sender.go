@@ -98,7 +98,7 @@ func (s *sender) updateShare() {
 func (s *sender) sendChunk(o *outBuffer) error {
 	c, srv := s.c, s.c.srv
 	if s.isBulk(o) {
-		if !srv.gates.Sends.Enter(c.keepWaiting) {
+		if !srv.gates.Sends.Pass(c.keepWaiting) {
 			return net.ErrClosed
 		}
 		defer srv.gates.Sends.Leave()

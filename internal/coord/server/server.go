@@ -108,7 +108,7 @@ type Server struct {
 	observes     atomic.Bool                      // it has no vote
 	zxid         atomic.Int64                     // the tree's last, as of the last batch
 	movedTo      atomic.Pointer[string]           // see clientAddr
-	mechanisms   atomic.Pointer[[]sasl.Mechanism] // see SetSASL; nil: those of cfg
+	mechanisms   atomic.Pointer[[]sasl.Mechanism] // see SetSASL
 	nextSession  atomic.Int64
 	inTotal      atomic.Int64 // bytes of long requests and of waiting reads
 	outstanding  atomic.Int64 // requests proposed or queued
@@ -139,21 +139,23 @@ func New(cfg Config) (*Server, error) {
 		cfg: cfg, log: cfg.Log, stint: sock.Stint{Pieces: stintBursts},
 	}
 	s.Runner.Init(cfg.Runtime)
+	s.mechanisms.Store(&s.cfg.Security.SASL)
 	s.returns = returns{recentNs: int64(ms(cfg.MinSessionTimeoutMs) / 4), atNs: make(map[int64]int64)}
 	s.outcomes = outcomes{time: &s.Runner, last: uint64(s.Started.UnixNano()), waiting: make(map[uint64]chan zk.Code)}
 	s.stats.Followers = Followers{acks: make(map[uint16]*metrics.Latency), since: make(map[uint16]time.Time)}
-	s.registry.init(&s.cfg)
+	s.registry.init()
 	s.watches = watchGuard{
 		time: &s.Runner, conns: &s.registry, table: watch.New(cfg.Watches), capped: make(map[int64]watchCap),
 	}
 	s.replies.current = make(map[segmentKey]*segment)
 	s.replies.versions = make(map[string]int)
-	s.pools.init(s.newFlush)
+	s.pools.init()
 	s.noisy = newLimiter(s.log, s.Nanos)
 	s.auditUser = audit.ServerUser()
 	s.tokens = admission.NewTokenBucket(cfg.Throttle, cfg.LocalSessions)
 	s.large.Threshold, s.large.Max, s.large.Refused = cfg.Throttle.LargeThreshold, cfg.Throttle.LargeMaxBytes, &s.stats.LargeRejected
 	s.turns.Limit, s.openings.Limit, s.long.Limit = cfg.Throttle.MaxRequests, maxOpenings, 1
+	s.gates.Init()
 	s.loop.clock = s.Nanos
 	s.observed.on = !cfg.Unobserved
 	s.slow = metrics.NewSlowLog(0)
@@ -173,7 +175,8 @@ func New(cfg Config) (*Server, error) {
 		s.contact.provedNs.Store(s.Nanos())
 		s.countAway(away, since)
 	})
-	s.contact.init(&s.Runner, &s.flushes, func() *probe { return newProbe(s, s.Age()) })
+	// The probes' numbers are distinct from those of an earlier start, and from those of outcomes.
+	s.contact.number = uint64(s.Started.UnixNano()) ^ 1<<63
 	s.initParts()
 	s.keeper.update(s.Tree)
 	s.nextSession.Store(s.Started.UnixMilli() << 16)
@@ -186,8 +189,8 @@ func (s *Server) Attach(rep Replicator) {
 	s.Attached.Store(true)
 	s.beginToCatchUp()
 	if !s.cfg.Manual {
-		s.Go(s.runHousekeeper)
-		s.Go(s.runChores)
+		s.repeat(s.house.round)
+		s.repeat(s.chores.round)
 		if s.cfg.ReapInterval < replicaTick {
 			s.Go(s.runSweeper)
 		}
@@ -215,23 +218,20 @@ func (s *Server) AnswerWords(words map[string]func(Asker) []byte) { s.words = wo
 // arrives.
 func (s *Server) beginToCatchUp() {
 	s.SetCaughtUp(false)
-	s.rep.ReadIndex((*catchingUp)(s))
+	s.rep.ReadIndex(replica.WaiterFunc(s.catchUpDone))
 }
 
-// catchingUp is the Waiter of beginToCatchUp's barrier. Its Done comes on the loop goroutine, or on another when the
+// catchUpDone is the waiter of beginToCatchUp's barrier. It is called on the loop goroutine, or on another when the
 // replica is closed.
-type catchingUp Server
-
-// Done implements replica.Waiter.
-func (c *catchingUp) Done(_ any, err error) {
-	s := (*Server)(c)
+func (s *Server) catchUpDone(_ any, err error) {
+	again := func() { s.rep.ReadIndex(replica.WaiterFunc(s.catchUpDone)) }
 	if err == nil {
 		s.migration.Replayed()
 	}
 	switch {
 	case err == nil && tree.BelowBaseLevel(s.Tree):
-		if err := s.raiseToBaseLevel(replica.WaiterFunc(func(any, error) { s.rep.ReadIndex(c) })); err != nil {
-			s.rep.ReadIndex(c)
+		if err := s.raiseToBaseLevel(replica.WaiterFunc(func(any, error) { again() })); err != nil {
+			again()
 		}
 	case err == nil && s.migration.DelaysServing():
 	case err == nil && s.lacksConfig():
@@ -241,7 +241,7 @@ func (c *catchingUp) Done(_ any, err error) {
 		s.SetCaughtUp(true)
 		s.tellListed()
 	case !errors.Is(err, replica.ErrClosed):
-		s.rep.ReadIndex(c)
+		again()
 	}
 }
 
@@ -268,7 +268,7 @@ func (s *Server) Serve(l net.Listener) error { return s.serve(l, nil) }
 
 func (s *Server) serve(l net.Listener, g *guard) error {
 	s.mu.Lock()
-	if s.closed {
+	if s.Closed() {
 		s.mu.Unlock()
 		return errors.Join(ErrServerClosed, l.Close())
 	}
@@ -328,7 +328,7 @@ func (s *Server) admitConn(c *conn) {
 // Close comes next, and between the two the replica's: a reader may wait in Propose for a quorum that is not there.
 func (s *Server) Drain(ctx context.Context) error {
 	s.draining.Store(true) // first, so that Serve knows why its listener is closed
-	s.stopAccepting(s.log)
+	s.stopAccepting()
 	for busy := s.busy(); busy > 0; busy = s.busy() {
 		if !concurrent.Sleep(ctx, drainPoll) {
 			return fmt.Errorf("server: %d connections still had requests in flight: %w", busy, ctx.Err())
@@ -356,12 +356,13 @@ func (s *Server) busy() (n int) {
 // before, so that none waits in it. It is idempotent.
 func (s *Server) Close() error {
 	s.mu.Lock()
-	s.closed = true
 	s.Stop()
 	s.mu.Unlock()
-	s.stopAccepting(s.log)
+	s.stopAccepting()
 	s.killAll(reasonQuiet)
-	s.closeAll()
+	for _, c := range s.conns() {
+		c.hangUp() // its reader may not be waiting for its socket
+	}
 	s.migration.Close()
 	s.Goroutines.Wait()
 	return nil

@@ -106,8 +106,6 @@ func (v *notedView) Close() {
 	}
 }
 
-var _ replica.View = (*notedView)(nil)
-
 // replaced is told that a restore has made another state of the tree. No watch here has seen what it brought, so all
 // clients have to come back; those whose session is no more learn it then.
 func (s *Server) replaced() {

@@ -133,7 +133,9 @@ func TestHandshakeQueuesInSlowEnsemble(t *testing.T) {
 			p.deliver()
 		}
 		p.heal()
-		p.server.openings.Leave(maxOpenings)
+		for range maxOpenings {
+			p.server.openings.Leave()
+		}
 		c.frame()
 		c.create("/a", "", zk.ModeEphemeral)
 	})

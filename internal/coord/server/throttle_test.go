@@ -1,7 +1,6 @@
 package server
 
 import (
-	"math"
 	"reflect"
 	"strings"
 	"testing"
@@ -222,13 +221,5 @@ func TestNamespacesAreBounded(t *testing.T) {
 	}
 	if n := q.Counts(); len(n) != metrics.MaxNamespaces+1 || n[metrics.OtherNamespaces] != 5 {
 		t.Errorf("%d namespaces, %d others", len(n), n[metrics.OtherNamespaces])
-	}
-}
-
-func TestThrottleValidate(t *testing.T) {
-	for _, bad := range []admission.Throttle{{Tokens: -1}, {DropIncrease: 2}, {DecreaseRatio: math.NaN()}, {OpWait: -1}, {LargeMaxBytes: -1}} {
-		if _, err := New(Config{Throttle: bad}); err == nil {
-			t.Errorf("%+v was taken", bad)
-		}
 	}
 }

@@ -8,8 +8,6 @@ import (
 	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/sock"
 	"gopherwood/zk"
 )
@@ -75,13 +73,13 @@ func (r *run) awaitTurn(h *wire.RequestHeader) (late bool, err error) {
 	s := r.c.srv
 	if !s.turns.TryEnter() {
 		start := s.Nanos()
-		if !s.turns.Await((*admittee)(r.c)) {
+		if !s.turns.Enter((*admittee)(r.c)) {
 			return false, errEnded
 		}
 		waited := time.Duration(s.Nanos() - start)
 		s.stats.Throttled.Add(1, waited)
 		if s.cfg.Throttle.OpWait > 0 && waited > s.cfg.Throttle.OpWait && h.Type != zk.OpCloseSession {
-			s.turns.Leave(1)
+			s.turns.Leave()
 			s.stats.ThrottledOps.Add(1)
 			return true, nil
 		}
@@ -94,9 +92,7 @@ func (r *run) awaitTurn(h *wire.RequestHeader) (late bool, err error) {
 func (r *run) refuseEncoded(h *wire.RequestHeader) bool {
 	s, cmd := r.c.srv, &r.enc.cmd
 	if denied := s.quotas.FirstDenied(cmd.Ops, cmd.Auth, r.release); denied >= 0 {
-		if s.cfg.Audit != nil {
-			s.auditWrite(replica.Command{Origin: member.ID(s.origin())}, cmd, &tree.Result{Code: zk.ErrNoAuth})
-		}
+		s.auditWrite(cmd, &tree.Result{Code: zk.ErrNoAuth})
 		r.refuseOp(h, denied, zk.ErrNoAuth)
 		return true
 	}

@@ -22,10 +22,10 @@ type tlsSocket struct {
 	c *conn
 
 	// owned by the reader
-	head        []byte            // what was read before TLS was recognized
-	held        []*admission.Gate // that it is in
-	answered    bool              // the server has written its first flight
-	established bool              // the handshake is over; constant from then on
+	head        []byte                 // what was read before TLS was recognized
+	held        []*admission.Turnstile // that it is in
+	answered    bool                   // the server has written its first flight
+	established bool                   // the handshake is over; constant from then on
 
 	mu sync.Mutex // the reader writes too: alerts and key updates
 	// guarded by mu
@@ -73,12 +73,12 @@ func (t *tlsSocket) enterGates() bool {
 	beganNs := s.Nanos()
 	t.extendTimeout(maxHandshakeWait)
 	defer func() { t.extendTimeout(time.Duration(s.Nanos()-beganNs) - maxHandshakeWait) }()
-	route, stay := []*admission.Gate{&s.gates.Handshakes, &s.gates.Work}, func() bool { return !c.hasGivenUp() }
+	route, stay := []*admission.Turnstile{&s.gates.Handshakes, &s.gates.Work}, func() bool { return !c.hasGivenUp() }
 	if t.answered { // its client may have sent a four-letter word, and closed its side
 		route, stay = route[1:], func() bool { return !c.isDead() }
 	}
 	for i, g := range route {
-		if !g.Enter(stay) {
+		if !g.Pass(stay) {
 			return false
 		}
 		t.held = route[:i+1]
