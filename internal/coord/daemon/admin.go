@@ -24,10 +24,10 @@ type adminPorts struct {
 
 func (a *adminPorts) close() {
 	a.history.Close()
-	closePort(a.http)
-	closePort(a.metrics)
+	_ = a.http.Close()
+	_ = a.metrics.Close()
 	for _, l := range a.listeners { // those that were not served yet
-		closePort(l)
+		_ = l.Close()
 	}
 }
 

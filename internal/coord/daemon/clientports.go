@@ -66,7 +66,7 @@ func (p *clientPorts) listeners() (all []net.Listener) {
 
 func (p *clientPorts) close() {
 	for _, l := range p.listeners() {
-		closePort(l)
+		_ = l.Close() // the server may have closed it
 	}
 }
 
@@ -194,7 +194,7 @@ func (m *portMover) move(addr string) error {
 	m.host = host
 	old := m.ports.replace(l)
 	go m.ports.servePlain(l)
-	closePort(old)
+	_ = old.Close()
 	m.cfg.Log.Info("client port changed by a reconfig", "from", old.Addr(), "to", l.Addr())
 	return nil
 }

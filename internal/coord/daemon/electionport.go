@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strconv"
 	"sync"
 	"time"
 
@@ -18,22 +17,14 @@ type electionPort struct {
 	news latest[bool] // is told whether ZooKeepers may follow, so that the port is to be open
 }
 
-// addr is where the port is to be, beside the one for the other servers; "" if this server has none.
-func (p *electionPort) addr() string {
-	self := p.cfg.Server.Self()
-	if self == nil || !p.cfg.isEnsemble() {
-		return ""
-	}
-	host, _, _ := net.SplitHostPort(p.cfg.PeerAddr()) // it is open already
-	return net.JoinHostPort(host, strconv.Itoa(self.ElectionPort()))
-}
-
 // run opens and closes the port as it is told, until ctx ends.
 func (p *electionPort) run(ctx context.Context, srv *server.Server) {
-	addr := p.addr()
-	if addr == "" {
+	self := p.cfg.Server.Self()
+	if self == nil || !p.cfg.isEnsemble() {
 		return
 	}
+	host, _, _ := net.SplitHostPort(p.cfg.PeerAddr()) // the port for the other servers, which is open already
+	addr := Address{host, self.ElectionPort()}
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	var open net.Listener
@@ -41,11 +32,11 @@ func (p *electionPort) run(ctx context.Context, srv *server.Server) {
 	for want := range p.news.watch(ctx, portRetry) {
 		switch {
 		case want && open == nil:
-			l, err := p.listen(addr)
+			l, err := p.cfg.listen(partElectionPort, addr)
 			if err != nil {
 				if !told {
 					p.cfg.Log.Warn("cannot bind the election port for ZooKeeper standbys; retrying",
-						"address", addr, "error", err)
+						"address", addr.String(), "error", errors.Unwrap(err))
 				}
 				told = true
 				continue
@@ -61,13 +52,6 @@ func (p *electionPort) run(ctx context.Context, srv *server.Server) {
 	if open != nil {
 		_ = open.Close() // once
 	}
-}
-
-func (p *electionPort) listen(addr string) (net.Listener, error) {
-	if listen := p.cfg.Env.Listen; listen != nil {
-		return listen(addr)
-	}
-	return net.Listen("tcp", addr)
 }
 
 func (p *electionPort) serve(l net.Listener, srv *server.Server, serving *sync.WaitGroup) {

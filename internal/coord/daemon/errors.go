@@ -18,6 +18,8 @@ const (
 	PartServer      Part = "server configuration"
 	PartReplica     Part = "replica"   // the data directory or the peer port
 	PartMigration   Part = "migration" // Follow contradicts the data; reported by Daemon.Err
+
+	partElectionPort Part = "election port" // its errors are only logged
 )
 
 // SetupError reports that a part of the server cannot work as configured.

@@ -3,9 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
-	"log/slog"
 	"net"
 	"syscall"
 	"time"
@@ -13,8 +10,8 @@ import (
 	"gopherwood/internal/platform/sock"
 )
 
-// keepAliveEvery is how often a silent client's connection is probed if clientTcpKeepAlive asks for it. Sessions have
-// timeouts of their own.
+// keepAliveEvery is how often a silent connection is probed at the election port, and a client's if clientTcpKeepAlive
+// asks for it. Sessions have timeouts of their own.
 const keepAliveEvery = 15 * time.Second
 
 // listen binds a port.
@@ -23,7 +20,7 @@ func (c *Config) listen(kind Part, addr Address) (l net.Listener, err error) {
 		l, err = c.Env.Listen(addr.String())
 	} else {
 		lc := net.ListenConfig{KeepAlive: -1} // sessions have timeouts of their own
-		if c.Clients.KeepAlive && (kind == PartClientPort || kind == PartSecurePort) {
+		if kind == partElectionPort || c.Clients.KeepAlive && (kind == PartClientPort || kind == PartSecurePort) {
 			lc.KeepAlive = keepAliveEvery
 		}
 		l, err = lc.Listen(context.Background(), "tcp", addr.String())
@@ -65,11 +62,4 @@ func setBacklog(l net.Listener, n int) error {
 	var failed error
 	err = raw.Control(func(fd uintptr) { failed = syscall.Listen(int(fd), n) })
 	return cmp.Or(err, failed)
-}
-
-// closePort closes a listener or an HTTP server, which may be closed already.
-func closePort(port io.Closer) {
-	if err := port.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-		slog.Debug("closing a listener", "error", err)
-	}
 }

@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"crypto/rand"
 	"crypto/subtle"
 	"errors"
 	"fmt"
@@ -76,7 +77,7 @@ func (c *Client) digestAnswer(challenge []byte) ([]byte, error) {
 	if f["algorithm"] != "md5-sess" || f["nonce"] == "" {
 		return nil, errMalformed
 	}
-	r := digestResponse{user: c.name, realm: f["realm"], nonce: f["nonce"], cnonce: newNonce(), nc: "00000001", qop: "auth", uri: c.uri}
+	r := digestResponse{user: c.name, realm: f["realm"], nonce: f["nonce"], cnonce: rand.Text(), nc: "00000001", qop: "auth", uri: c.uri}
 	ha1 := digestHA1(r.user, r.realm, c.password)
 	c.expect = "rspauth=" + r.proof(ha1, "")
 	c.step = c.last

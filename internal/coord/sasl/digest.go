@@ -4,10 +4,10 @@ import (
 	"crypto/md5"
 	"crypto/rand"
 	"crypto/subtle"
-	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -63,7 +63,7 @@ var (
 // Step implements Dialogue.
 func (d *digestServer) Step(token []byte) (answer []byte, user string, err error) {
 	if d.nonce == "" {
-		d.nonce = newNonce()
+		d.nonce = rand.Text()
 		return fmt.Appendf(nil, `realm="%s",nonce="%s",charset=utf-8,algorithm=md5-sess`, d.users.realm, d.nonce), "", nil
 	}
 	r, err := parseDigestResponse(token)
@@ -87,13 +87,6 @@ func (d *digestServer) Step(token []byte) (answer []byte, user string, err error
 		}
 	}
 	return nil, "", ErrRefused
-}
-
-// newNonce is 192 random bits as text.
-func newNonce() string {
-	var b [24]byte
-	_, _ = rand.Read(b[:]) // crypto/rand never returns an error
-	return base64.RawURLEncoding.EncodeToString(b[:])
 }
 
 // digestResponse is what a client answers to a challenge.
@@ -176,43 +169,25 @@ func parseFields(token []byte) (map[string]string, error) {
 		if s == "" {
 			return fields, nil
 		}
-		name, rest, ok := strings.Cut(s, "=")
-		name = strings.ToLower(strings.TrimRight(name, " \t\r\n"))
-		if !ok || name == "" || strings.ContainsAny(name, ",\" \t\r\n") || len(fields) == maxDigestFields {
+		match := digestField.FindStringSubmatch(s)
+		if match == nil || len(fields) == maxDigestFields {
 			return nil, errMalformed
 		}
-		value, rest, ok := cutValue(strings.TrimLeft(rest, " \t\r\n"))
-		if _, twice := fields[name]; !ok || (twice && name != "realm") {
+		name := strings.ToLower(match[1])
+		if _, twice := fields[name]; !twice {
+			fields[name] = quotedPair.ReplaceAllString(match[2], "$1") + match[3]
+		} else if name != "realm" {
 			return nil, errMalformed
-		} else if !twice {
-			fields[name] = value
 		}
-		s = rest
+		s = s[len(match[0]):]
 	}
 }
 
-// cutValue cuts a token or a quoted string, and the comma behind it.
-func cutValue(s string) (value, rest string, ok bool) {
-	if !strings.HasPrefix(s, `"`) {
-		value, rest, _ = strings.Cut(s, ",")
-		value = strings.TrimRight(value, " \t\r\n")
-		return value, rest, value != "" && !strings.ContainsAny(value, "\" \t\r\n")
-	}
-	var b strings.Builder
-	for i := 1; i < len(s); i++ {
-		switch {
-		case s[i] == '\\' && i+1 < len(s):
-			i++
-			b.WriteByte(s[i])
-		case s[i] == '"':
-			rest = strings.TrimLeft(s[i+1:], " \t\r\n")
-			return b.String(), strings.TrimPrefix(rest, ","), rest == "" || rest[0] == ','
-		default:
-			b.WriteByte(s[i])
-		}
-	}
-	return "", "", false
-}
+var (
+	// digestField matches a name, a quoted string or a token, and the comma behind it.
+	digestField = regexp.MustCompile(`(?s)^([^=,"\s]+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|([^,"\s]+))\s*(?:,|$)`)
+	quotedPair  = regexp.MustCompile(`(?s)\\(.)`)
+)
 
 // quote is a quoted string (RFC 2831, section 7.1).
 func quote(s string) string {

@@ -201,7 +201,7 @@ func (p *jaas) token() token {
 		p.text = p.text[1:]
 		return token{tokenSign, string(c)}
 	case '"', '\'':
-		return p.quoted(c)
+		return p.quoted()
 	}
 	n := strings.IndexAny(p.text, " \t\r\n\f{};=\"'")
 	if n < 0 {
@@ -219,63 +219,38 @@ func (p *jaas) token() token {
 
 // skip leaves out spaces, // comments, # comments and /* comments */.
 func (p *jaas) skip() {
-	for p.text != "" {
-		switch {
-		case p.text[0] == '\n':
-			p.line++
-			p.text = p.text[1:]
-		case strings.IndexByte(" \t\r\f", p.text[0]) >= 0:
-			p.text = p.text[1:]
-		case p.text[0] == '#' || strings.HasPrefix(p.text, "//") || strings.HasPrefix(p.text, "/ "):
-			_, rest, ok := strings.Cut(p.text, "\n")
-			if p.text = rest; ok {
-				p.line++
-			}
-		case strings.HasPrefix(p.text, "/*"):
-			comment, rest, ok := strings.Cut(p.text[2:], "*/")
-			if !ok {
-				p.fail("expected */ at the end of a comment")
-				return
-			}
-			p.line += strings.Count(comment, "\n")
-			p.text = rest
-		default:
-			return
-		}
+	skipped := blank.FindString(p.text)
+	p.line += strings.Count(skipped, "\n")
+	p.text = p.text[len(skipped):]
+	if strings.HasPrefix(p.text, "/*") {
+		p.fail("expected */ at the end of a comment")
 	}
 }
 
-var octal = regexp.MustCompile(`^([0-3][0-7]{0,2}|[4-7][0-7]?)`)
+var (
+	blank        = regexp.MustCompile(`^(?:[ \t\r\n\f]|(?:#|//|/ ).*|/\*(?s:.*?)\*/)*`)
+	quotedString = regexp.MustCompile(`(?s)^(?:"(?:\\.|[^"\\\r\n])*"|'(?:\\.|[^'\\\r\n])*')`)
+	javaEscape   = regexp.MustCompile(`(?s)\\(?:[0-3][0-7]{0,2}|[4-7][0-7]?|.)`)
+)
 
 // quoted reads a string, with Java's escapes.
-func (p *jaas) quoted(quote byte) token {
-	var b strings.Builder
-	for i := 1; i < len(p.text) && p.text[i] != '\n' && p.text[i] != '\r'; i++ {
-		switch c := p.text[i]; {
-		case c == quote:
-			p.text = p.text[i+1:]
-			return token{tokenQuoted, b.String()}
-		case c == '\\' && i+1 < len(p.text):
-			i++
-			if digits := octal.FindString(p.text[i:min(i+3, len(p.text))]); digits != "" {
-				n, _ := strconv.ParseUint(digits, 8, 8)
-				b.WriteRune(rune(n))
-				i += len(digits) - 1
-			} else {
-				b.WriteByte(unescaped(p.text[i]))
-			}
-		default:
-			b.WriteByte(c)
-		}
+func (p *jaas) quoted() token {
+	s := quotedString.FindString(p.text)
+	if s == "" {
+		p.fail("unterminated string, or a line break inside a string")
+		return token{}
 	}
-	p.fail("unterminated string, or a line break inside a string")
-	return token{}
+	p.text = p.text[len(s):]
+	return token{tokenQuoted, javaEscape.ReplaceAllStringFunc(s[1:len(s)-1], unescaped)}
 }
 
-// unescaped is the byte behind a backslash (java.io.StreamTokenizer).
-func unescaped(c byte) byte {
-	if at := strings.IndexByte("abfnrtv", c); at >= 0 {
-		return "\a\b\f\n\r\t\v"[at]
+// unescaped is what a backslash and the characters behind it stand for (java.io.StreamTokenizer).
+func unescaped(escape string) string {
+	if n, err := strconv.ParseUint(escape[1:], 8, 8); err == nil {
+		return string(rune(n))
 	}
-	return c
+	if at := strings.Index("abfnrtv", escape[1:]); at >= 0 {
+		return "\a\b\f\n\r\t\v"[at : at+1]
+	}
+	return escape[1:]
 }

@@ -27,7 +27,7 @@ type rule struct {
 	global      bool
 }
 
-var ruleSyntax = regexp.MustCompile(`^\s*(?:(DEFAULT)|RULE:\[(\d*):([^\]]*)\](?:\(([^)]*)\))?(?:s/([^/]*)/([^/]*)/(g)?)?)`)
+var ruleSyntax = regexp.MustCompile(`^(?:DEFAULT|RULE:\[(\d*):([^\]]*)\](\([^)]*\))?(s/([^/]*)/([^/]*)/(g)?)?)`)
 
 // maxRules bounds the rules of a configuration.
 const maxRules = 1000
@@ -36,56 +36,48 @@ const maxRules = 1000
 func ParseRules(text string) (Rules, error) {
 	var all Rules
 	for rest := strings.TrimSpace(text); rest != ""; {
-		at := ruleSyntax.FindStringSubmatchIndex(rest)
-		if at == nil {
+		groups := ruleSyntax.FindStringSubmatch(rest)
+		if groups == nil {
 			return nil, fmt.Errorf("%q is not a valid rule; rules are DEFAULT and RULE:[N:FORMAT](MATCH)s/FROM/TO/g", rest)
 		}
-		r, err := parseRule(rest, at)
+		r, err := parseRule(groups)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", strings.TrimSpace(rest[:at[1]]), err)
+			return nil, fmt.Errorf("%s: %w", groups[0], err)
 		}
 		if all = append(all, r); len(all) > maxRules {
 			return nil, fmt.Errorf("there are more than %d rules", maxRules)
 		}
-		rest = strings.TrimSpace(rest[at[1]:])
+		rest = strings.TrimSpace(rest[len(groups[0]):])
 	}
 	return all, nil
 }
 
-func parseRule(s string, at []int) (r rule, err error) {
-	group := func(i int) (string, bool) {
-		if at[2*i] < 0 {
-			return "", false
-		}
-		return s[at[2*i]:at[2*i+1]], true
+// parseRule takes the groups of ruleSyntax.
+func parseRule(groups []string) (r rule, err error) {
+	if groups[0] == "DEFAULT" {
+		return rule{isDefault: true}, nil
 	}
-	if _, r.isDefault = group(1); r.isDefault {
-		return r, nil
-	}
-	parts, _ := group(2)
+	parts, match, substitution, from, to := groups[1], groups[3], groups[4], groups[5], groups[6]
+	r.format, r.global = groups[2], groups[7] != ""
 	if r.parts, err = strconv.Atoi(parts); err != nil || r.parts < 1 {
 		return r, fmt.Errorf("%q is not a valid number of principal components; use 1 or more", parts)
 	}
-	r.format, _ = group(3)
 	if err := r.checkFormat(); err != nil {
 		return r, err
 	}
-	if match, ok := group(4); ok {
+	if match != "" {
+		match = match[1 : len(match)-1]
 		if r.match, err = regexp.Compile(`^(?:` + match + `)$`); err != nil {
 			return r, fmt.Errorf("the pattern %q cannot be used: %w", match, err)
 		}
 	}
-	if from, ok := group(5); ok {
+	if substitution != "" {
 		if r.from, err = regexp.Compile(from); err != nil {
 			return r, fmt.Errorf("the pattern %q cannot be used: %w", from, err)
 		}
-		to, _ := group(6)
-		if r.to, err = parseReplacement(to, r.from.NumSubexp()); err != nil {
-			return r, err
-		}
-		_, r.global = group(7)
+		r.to, err = parseReplacement(to, r.from.NumSubexp())
 	}
-	return r, nil
+	return r, err
 }
 
 var parameter = regexp.MustCompile(`\$(\d*)`)

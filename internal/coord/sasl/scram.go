@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -43,7 +44,7 @@ type scramMechanism struct{ users *Users }
 func (scramMechanism) Name() string { return nameSCRAM }
 
 func (m scramMechanism) Start() Dialogue {
-	d, nonce := &scramServer{}, newNonce()
+	d, nonce := &scramServer{}, rand.Text()
 	for i := range d.conversations {
 		server, _ := scram.SHA256.NewServer(func(name string) (scram.StoredCredentials, error) { // it never fails
 			d.verifiers, d.known = m.users.scram(name)

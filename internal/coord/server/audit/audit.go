@@ -72,7 +72,6 @@ type Log struct {
 	name string // "": to
 	to   io.Writer
 	log  *slog.Logger
-	now  func() time.Time
 
 	maxBytes int64 // of the file and its predecessor together
 
@@ -120,7 +119,6 @@ func New(w io.Writer, log *slog.Logger) *Log {
 }
 
 func (l *Log) start() {
-	l.now = time.Now
 	l.wake, l.done = make(chan struct{}, 1), make(chan struct{})
 	go l.write()
 }
@@ -136,7 +134,7 @@ func (l *Log) Add(e *Event) {
 		l.lost++
 		return
 	}
-	l.pending = append(e.append(stamp(l.pending, l.now(), e.Result)), '\n')
+	l.pending = append(e.append(stamp(l.pending, e.Result)), '\n')
 	l.lines++
 	concurrent.Notify(l.wake)
 }
@@ -170,7 +168,7 @@ func (l *Log) write() {
 		l.mu.Unlock()
 		if lost > 0 {
 			e := Event{Operation: opLost, Result: Failure}
-			batch = append(e.append(stamp(batch, l.now(), Failure)), fmt.Sprintf("\tlines=%d\n", lost)...)
+			batch = append(e.append(stamp(batch, Failure)), fmt.Sprintf("\tlines=%d\n", lost)...)
 		}
 		if len(batch) > 0 {
 			err := l.put(batch)
@@ -256,8 +254,8 @@ func (l *Log) reopen() error {
 
 // stamp appends what comes before the fields: logback's "%d{ISO8601} %p %c{2}: ", as ZooKeeper's own configuration has
 // it. Logback writes the first letters of the logger's packages.
-func stamp(b []byte, at time.Time, r Result) []byte {
-	b = at.AppendFormat(b, "2006-01-02 15:04:05,000")
+func stamp(b []byte, r Result) []byte {
+	b = time.Now().AppendFormat(b, "2006-01-02 15:04:05,000")
 	if r == Failure {
 		return append(b, " ERROR o.a.z.a.Slf4jAuditLogger: "...)
 	}
@@ -266,24 +264,20 @@ func stamp(b []byte, at time.Time, r Result) []byte {
 
 // append appends the fields in ZooKeeper's order (ZKAuditProvider.createLogEvent, AuditEvent.toString).
 func (e *Event) append(b []byte) []byte {
-	start := len(b)
+	session, separator := "", ""
 	if e.Session != 0 {
-		b = field(b, start, "session", "0x"+strconv.FormatUint(uint64(e.Session), 16))
+		session = "0x" + strconv.FormatUint(uint64(e.Session), 16)
 	}
-	for _, f := range [...][2]string{{"user", e.User}, {"ip", e.IP}, {"operation", e.Operation}, {"znode", e.Znode}, {"znode_type", e.ZnodeType}, {"acl", e.ACL},
-		{"request", e.Request}, {"result", string(e.Result)}} {
+	for _, f := range [...][2]string{
+		{"session=", session}, {"user=", e.User}, {"ip=", e.IP}, {"operation=", e.Operation}, {"znode=", e.Znode},
+		{"znode_type=", e.ZnodeType}, {"acl=", e.ACL}, {"request=", e.Request}, {"result=", string(e.Result)},
+	} {
 		if f[1] != "" {
-			b = field(b, start, f[0], f[1])
+			b = appendClean(append(append(b, separator...), f[0]...), f[1])
+			separator = "\t"
 		}
 	}
 	return b
-}
-
-func field(b []byte, start int, name, value string) []byte {
-	if len(b) > start {
-		b = append(b, '\t')
-	}
-	return appendClean(append(append(b, name...), '='), value)
 }
 
 // appendClean appends what a client has named, so that it can neither end a line nor begin a field.
