@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 )
 
 // What ZooKeeper's servers and clients agree on without saying so (SecurityUtils.createSaslServer).
@@ -115,23 +117,10 @@ func digestHA1(user, realm, password string) [md5.Size]byte {
 
 // narrow turns UTF-8 into ISO 8859-1 if all of it has a place there.
 func narrow(s string) string {
-	b := make([]byte, 0, len(s))
-	for _, r := range s {
-		if r > 0xff || r == utf8.RuneError {
-			return s
-		}
-		b = append(b, byte(r))
+	if narrowed, err := charmap.ISO8859_1.NewEncoder().String(s); err == nil {
+		return narrowed
 	}
-	return string(b)
-}
-
-// widen turns ISO 8859-1 into UTF-8.
-func widen(s string) string {
-	r := make([]rune, len(s))
-	for i := range len(s) {
-		r[i] = rune(s[i])
-	}
-	return string(r)
+	return s
 }
 
 func parseDigestResponse(token []byte) (*digestResponse, error) {
@@ -146,7 +135,7 @@ func parseDigestResponse(token []byte) (*digestResponse, error) {
 	}
 	switch charset, ok := f["charset"]; {
 	case !ok:
-		r.user = widen(r.user)
+		r.user, _ = charmap.ISO8859_1.NewDecoder().String(r.user) // every byte is a character
 	case charset != "utf-8":
 		return nil, errMalformed
 	}

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/task"
 )
 
 // What a server tells people and monitors of itself; package adminserver puts it into words. Nothing here is called by the
@@ -152,7 +153,7 @@ func (s *Server) Expiries(limit int) (due map[int64][]int64, ok bool) {
 	answer := make(chan map[int64][]int64, 1)
 	s.rep.ReadIndex(replica.WaiterFunc(func(_ any, err error) { // on the loop goroutine, unless it has failed
 		if err != nil || !s.lead.Leadership().Mine {
-			answer <- nil
+			task.Post(&s.Runner, answer, nil)
 			return
 		}
 		due, n := make(map[int64][]int64), 0
@@ -161,14 +162,10 @@ func (s *Server) Expiries(limit int) (due map[int64][]int64, ok bool) {
 			n++
 			return n < limit
 		})
-		answer <- due
+		task.Post(&s.Runner, answer, due)
 	}))
-	select {
-	case due = <-answer:
-		return due, due != nil
-	case <-time.After(askLoopTimeout):
-		return nil, false
-	}
+	due, _ = task.Receive(&s.Runner, answer, askLoopTimeout)
+	return due, due != nil
 }
 
 // Watched are this server's watches: which session watches which paths, until more returns false for one.

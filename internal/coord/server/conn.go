@@ -92,7 +92,6 @@ type conn struct {
 	counted        int        // part of replyMemory.total
 	unsampledBytes int        // of replies that the top talkers have not seen
 	queue          queue
-	pieces         int  // of the write that it proposes, under way
 	longReads      bool // the reply to its last read was long
 	reading        reading
 	pollDue        bool          // the reader is to look for pings
@@ -136,7 +135,6 @@ const (
 	waitAlone               // nothing is in the queue
 	waitAloneOrPoll         // that, or pollDue
 	waitSent                // the backlog is small again
-	waitPiece               // one more piece of its write may be under way
 	waitEnd                 // the last reply is sent
 	waitIdle                // everything is answered and sent
 )
@@ -276,8 +274,6 @@ func (c *conn) holdsLocked(w waitFor) bool {
 		return c.queue.len == 0 || c.pollDue
 	case waitSent:
 		return !c.writing || !c.srv.replies.exceedsShare(c.backlogLocked())
-	case waitPiece:
-		return c.pieces < maxPieces
 	case waitEnd:
 		return c.closing && c.idleLocked()
 	case waitIdle:
@@ -341,12 +337,8 @@ var longAgo = time.Unix(1, 0)
 // finish sends what is left, says goodbye and waits shortly for the client to hang up, so that the last reply reaches
 // it.
 func (c *conn) finish() {
+	c.flushWait()
 	c.mu.Lock()
-	for c.out != nil && !c.writing && !c.dead {
-		c.mu.Unlock()
-		c.flushWait()
-		c.mu.Lock()
-	}
 	alive := c.waitLocked(waitEnd)
 	c.mu.Unlock()
 	if alive && !(c.saidGoodbye && c.nothingUnread()) {

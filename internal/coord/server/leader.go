@@ -89,7 +89,7 @@ func (h *leaderHost) Reached() string { return h.rep.Reached() }
 // Tell implements leadership.Host.
 func (h *leaderHost) Tell(to member.ID, data []byte) {
 	if l := h.lead.Leadership(); l.Mine && to == l.Leader {
-		h.outcomes.take(data)
+		h.outcomes.take(&h.Runner, data)
 		h.contact.take(data)
 		return
 	}
@@ -186,7 +186,7 @@ func MayIdle(s *Server) func() bool {
 
 // Message implements node.MessageHandler: a datagram has come.
 func (s *Server) Message(from member.ID, data []byte) {
-	s.outcomes.take(data)
+	s.outcomes.take(&s.Runner, data)
 	s.contact.take(data)
 	s.memory.Receive(from, data)
 	s.lead.Message(from, data)

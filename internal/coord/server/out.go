@@ -132,13 +132,9 @@ func (c *conn) flushNow() {
 }
 
 // flushWait sends everything and waits for the client. Only the reader calls it, with no lock held.
-func (c *conn) flushWait() {
-	if o := c.take(); o != nil {
-		c.writeRest(o)
-	}
-}
+func (c *conn) flushWait() { c.writeRest(c.take()) }
 
-// writeRest is the writer's work from o on.
+// writeRest is the writer's work from o on, which may be nil.
 func (c *conn) writeRest(o *outBuffer) {
 	for ; o != nil; o = c.wrote(o) {
 		if err := c.sender.sendAll(o); err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
@@ -37,16 +38,18 @@ func (r *run) proposePieces(data []byte, q replica.Waiter) error {
 	}
 	var buf []byte
 	polledNs := r.startNs
+	underWay := &admission.Turnstile{Limit: maxPieces}
+	pieceDone := replica.WaiterFunc(func(any, error) { underWay.Leave() }) // what became of it shows at the last one
 	for at := 0; at < len(data); {
 		piece := data[at:min(at+c.srv.cfg.PieceBytes, len(data))]
 		cmd := tree.Command{Kind: tree.KindPiece, Session: c.session, Local: c.local, Size: uint64(len(data)), Offset: uint64(at), Data: piece}
 		buf = cmd.Append(buf[:0])
 		w := q
 		if at += len(piece); at < len(data) {
-			if !c.pieceMayGo() {
+			if !underWay.Enter((*admittee)(c)) || c.isDead() {
 				return errEnded
 			}
-			w = replica.WaiterFunc(c.pieceDone)
+			w = pieceDone
 		}
 		if err := c.srv.rep.Propose(buf, w); err != nil {
 			return err
@@ -57,25 +60,6 @@ func (r *run) proposePieces(data []byte, q replica.Waiter) error {
 		}
 	}
 	return nil
-}
-
-// pieceMayGo waits until one more piece may be under way. false: the connection has ended.
-func (c *conn) pieceMayGo() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.waitLocked(waitPiece) {
-		return false
-	}
-	c.pieces++
-	return true
-}
-
-// pieceDone is the waiter of a piece that others follow. What became of it shows at the last one.
-func (c *conn) pieceDone(any, error) {
-	c.mu.Lock()
-	c.pieces--
-	c.wakeLocked()
-	c.mu.Unlock()
 }
 
 // maxPieces bounds the pieces of one write that are under way: the origin stream has room for far more, which other

@@ -3,6 +3,7 @@ package server
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/leadership"
@@ -16,40 +17,28 @@ import (
 
 // outcomes are what the leader answers to the requests of this server's clients.
 type outcomes struct {
-	time *task.Runner // constant
-
-	mu sync.Mutex
-	// guarded by mu
-	last    uint64 // begins at the time of the start, so that it is no number of an earlier one
-	waiting map[uint64]chan zk.Code
+	last    atomic.Uint64 // begins at the time of the start, so that it is no number of an earlier one
+	waiting sync.Map      // of chan zk.Code, by number
 }
 
 // expect gives a request its number, and the channel that its outcome comes on.
 func (o *outcomes) expect() (number uint64, outcome chan zk.Code) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.last++
-	outcome = make(chan zk.Code, 1)
-	o.waiting[o.last] = outcome
-	return o.last, outcome
+	number, outcome = o.last.Add(1), make(chan zk.Code, 1)
+	o.waiting.Store(number, outcome)
+	return number, outcome
 }
 
-func (o *outcomes) forget(number uint64) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	delete(o.waiting, number)
-}
+func (o *outcomes) forget(number uint64) { o.waiting.Delete(number) }
 
-// take takes the leader's answer, if that is what the datagram is.
-func (o *outcomes) take(data []byte) {
+// take takes the leader's answer, if that is what the datagram is. The loop calls it.
+func (o *outcomes) take(runner *task.Runner, data []byte) {
 	number, code, ok := leadership.ParseOutcome(data)
 	if !ok {
 		return
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if ch := o.waiting[number]; ch != nil && len(ch) == 0 { // else nobody waits, or an answer is there already
-		task.Post(o.time, ch, code)
+	waiter, _ := o.waiting.Load(number)
+	if ch, waits := waiter.(chan zk.Code); waits && len(ch) == 0 { // or else an answer is there already
+		task.Post(runner, ch, code)
 	}
 }
 

@@ -27,7 +27,6 @@ import (
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/sock"
 	"gopherwood/internal/platform/task"
-	"gopherwood/zk"
 )
 
 // Replicator is what the server needs of the replica that it is the state machine of. *replica.Replica is one.
@@ -141,7 +140,7 @@ func New(cfg Config) (*Server, error) {
 	s.Runner.Init(cfg.Runtime)
 	s.mechanisms.Store(&s.cfg.Security.SASL)
 	s.returns = returns{recentNs: int64(ms(cfg.MinSessionTimeoutMs) / 4), atNs: make(map[int64]int64)}
-	s.outcomes = outcomes{time: &s.Runner, last: uint64(s.Started.UnixNano()), waiting: make(map[uint64]chan zk.Code)}
+	s.outcomes.last.Store(uint64(s.Started.UnixNano()))
 	s.stats.Followers = Followers{acks: make(map[uint16]*metrics.Latency), since: make(map[uint16]time.Time)}
 	s.registry.init()
 	s.watches = watchGuard{

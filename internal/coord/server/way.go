@@ -95,7 +95,6 @@ func (s *Server) isMember() bool { return len(s.cfg.Members) > 1 }
 
 // countCommands counts a batch's commands for the role in which this server applied them.
 func (s *Server) countCommands(n int64) {
-	s.stats.Applied.Add(n)
 	if !s.CaughtUp.Load() {
 		return
 	}

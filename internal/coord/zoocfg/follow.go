@@ -3,6 +3,7 @@ package zoocfg
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net"
 	"os"
@@ -83,17 +84,11 @@ func (f *Follower) Follow(config string) error {
 
 // says whether the files have these lines. What they leave out is no difference.
 func (f *Follower) says(lines member.Lines) bool {
-	if len(lines) != len(f.now) {
-		return false
-	}
-	for id, l := range lines {
-		was, ok := f.now[id]
-		if !ok || was.PeerAddr() != l.PeerAddr() || was.Observer != l.Observer ||
-			was.ElectPort != 0 && was.ElectPort != l.ElectPort || was.ClientPort != 0 && was.ClientPort != l.ClientPort {
-			return false
-		}
-	}
-	return true
+	return maps.EqualFunc(f.now, lines, func(was, l member.Line) bool {
+		return was.PeerAddr() == l.PeerAddr() && was.Observer == l.Observer &&
+			(was.ElectPort == 0 || was.ElectPort == l.ElectPort) &&
+			(was.ClientPort == 0 || was.ClientPort == l.ClientPort)
+	})
 }
 
 // point writes a new file of lines, and its name into zoo.cfg.
