@@ -305,7 +305,7 @@ func TestPureStaysPure(t *testing.T) {
 func TestTypesStaySmall(t *testing.T) {
 	allowed := map[string]int{
 		"internal/engine/node.Node": 219, "internal/coord/state/tree.Tree": 172, "internal/engine/replica.Replica": 123,
-		"internal/coord/server.Server": 114, "internal/coord/server.conn": 106,
+		"internal/coord/server.Server": 113, "internal/coord/server.conn": 106,
 	}
 	found, _ := packages(t)
 	methods := make(map[string]int)

@@ -29,7 +29,8 @@ const gateWide = -1
 // follows the load.
 func GateWidth() int { return max(1, runtime.GOMAXPROCS(0)-1) }
 
-// Pass is Enter for any goroutine. While it waits it calls stay every WaitPollEvery, and gives up if that returns false.
+// Pass is Enter for any goroutine. While it waits it calls stay every WaitPollEvery, and gives up if that returns
+// false.
 func (t *Turnstile) Pass(stay func() bool) bool {
 	// The rest of a herd may be runnable, and has to find the place taken. And a goroutine that is woken runs next, so
 	// a line of them would keep others waiting.

@@ -17,7 +17,7 @@ import (
 type clientPorts struct {
 	secure  net.Listener   // nil: there is none
 	source  *certs.Source  // nil: no TLS
-	unified bool           // plain takes TLS, too
+	unified *server.Guard  // of plain; nil: it takes no TLS
 	srv     *server.Server // set by serve
 	failed  chan error     // room for one error per port
 
@@ -27,7 +27,10 @@ type clientPorts struct {
 
 // openClientPorts takes the ports.
 func openClientPorts(c *Config) (_ *clientPorts, err error) {
-	p := &clientPorts{source: c.Clients.TLS, unified: c.Clients.Unified, failed: make(chan error, 2)}
+	p := &clientPorts{source: c.Clients.TLS, failed: make(chan error, 2)}
+	if c.Clients.Unified {
+		p.unified = &server.Guard{Source: p.source, AlsoPlain: true}
+	}
 	if !c.Clients.NoPlain {
 		p.plain, err = c.listenClients(PartClientPort, c.Clients.Plain)
 	}
@@ -77,18 +80,13 @@ func (p *clientPorts) serve(srv *server.Server) {
 		go p.servePlain(p.plain)
 	}
 	if p.secure != nil {
-		go func() { p.failed <- srv.ServeTLS(p.secure, p.source, server.OnlyTLS) }()
+		go func() { p.failed <- srv.ServeTLS(p.secure, &server.Guard{Source: p.source}) }()
 	}
 }
 
 // servePlain serves l until it is closed, which is no failure if another has taken its place.
 func (p *clientPorts) servePlain(l net.Listener) {
-	var err error
-	if p.unified {
-		err = p.srv.ServeTLS(l, p.source, server.AlsoTLS)
-	} else {
-		err = p.srv.Serve(l)
-	}
+	err := p.srv.ServeTLS(l, p.unified)
 	p.mu.Lock()
 	replaced := p.plain != l
 	p.mu.Unlock()
@@ -120,7 +118,7 @@ func (p *clientPorts) secureAddr() string {
 	switch {
 	case p.secure != nil:
 		return p.secure.Addr().String()
-	case p.unified:
+	case p.unified != nil:
 		return p.plain.Addr().String()
 	}
 	return ""
@@ -133,7 +131,7 @@ func (p *clientPorts) describe() (all []any) {
 	}
 	if p.secure != nil {
 		all = append(all, "secureClients", p.secure.Addr().String())
-	} else if p.unified {
+	} else if p.unified != nil {
 		all = append(all, "tlsOnClientPort", "true")
 	}
 	return all

@@ -402,7 +402,7 @@ func TestHandshakesTakeTurns(t *testing.T) {
 		newClient(t, e.through(g)).write([]byte("\x16\x03\x01\x02\x00")) // and nothing more
 	}
 	poll.Until(t, "the stalled handshakes wait", func() bool { return waitingAt(&s.gates.Work) == admission.GateWidth() })
-	secure, done := g.source.Client(e.through(g), "localhost"), make(chan error, 1)
+	secure, done := g.Source.Client(e.through(g), "localhost"), make(chan error, 1)
 	go func() { done <- secure.Handshake() }()
 	poll.Until(t, "the handshake waits", func() bool { return waitingAt(&s.gates.Handshakes) == 1 })
 	s.Housekeep(s.Age() + 2*DefaultHandshakeTimeout)

@@ -26,7 +26,7 @@ type conn struct {
 	// constant
 	srv      *Server
 	nc       net.Conn
-	guard    *guard // nil: no TLS
+	guard    *Guard // nil: no TLS
 	onRead   func(uintptr) bool
 	remote   netip.AddrPort // invalid for a connection that is no socket
 	handle   watch.Handle   // and slot in Server.conns
@@ -153,7 +153,7 @@ type connStats struct {
 	answered       int64
 }
 
-func (s *Server) newConn(nc net.Conn, g *guard) *conn {
+func (s *Server) newConn(nc net.Conn, g *Guard) *conn {
 	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.Nanos(), handshakeLimit: s.cfg.HandshakeTimeout}
 	c.cond.L, c.sender.c, c.delay.c = &c.mu, c, c
 	if s.top == nil {

@@ -39,7 +39,7 @@ type ensemble struct {
 
 	revalidates bool // otherwise the leader ignores such requests, as one of version 0.3.0 does; constant
 
-	guard *guard // of connections that dial makes; constant
+	guard *Guard // of connections that dial makes; constant
 }
 
 // proposal is a command, a barrier (no data), or a call of the loop.
@@ -351,7 +351,7 @@ func (e *ensemble) dial(i int) net.Conn {
 	near, far := sockets(e.t)
 	if g := e.guard; g != nil {
 		s.admitConn(s.newConn(far, g))
-		return secureTest(near, g.source)
+		return secureTest(near, g.Source)
 	}
 	s.ServeConn(far)
 	return near

@@ -355,7 +355,8 @@ func (o *opening) register() {
 func (o *opening) acceptLocked() {
 	c := o.c
 	c.state = stateOpen
-	o.answer(&wire.ConnectResponse{TimeOut: c.timeoutMs, SessionID: c.session, Passwd: o.passwd[:], ReadOnly: c.readOnly})
+	r := wire.ConnectResponse{TimeOut: c.timeoutMs, SessionID: c.session, Passwd: o.passwd[:], ReadOnly: c.readOnly}
+	o.answer(&r)
 }
 
 // answerInvalid says that the session is not to be had; the connection then ends (ZooKeeperServer.finishSessionInit).

@@ -205,7 +205,9 @@ func (c *conn) observeQueued(r *request, lat time.Duration) {
 
 // slow is what the log of slow requests says of one, but for its path.
 func (c *conn) slow(op zk.OpCode, xid int32, total time.Duration) metrics.SlowRequest {
-	return metrics.SlowRequest{Client: c.String(), Session: c.session, Op: opTable[slotOf(op)].metric, Xid: xid, Total: total}
+	return metrics.SlowRequest{
+		Client: c.String(), Session: c.session, Op: opTable[slotOf(op)].metric, Xid: xid, Total: total,
+	}
 }
 
 // sample looks at a request for the top talkers, if it is its turn.

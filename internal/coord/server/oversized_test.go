@@ -24,7 +24,7 @@ func TestOversizedRequestIsLogged(t *testing.T) {
 		"only the beginning": {set[:30], " op=setData path=/big"},
 		"only the length":    {set[:wire.FrameHeaderSize], ""},
 	} {
-		for transport, g := range map[string]*guard{"plain": nil, "TLS": anonymousGuard(t)} {
+		for transport, g := range map[string]*Guard{"plain": nil, "TLS": anonymousGuard(t)} {
 			t.Run(name+", "+transport, func(t *testing.T) {
 				t.Parallel()
 				log := &logged{}

@@ -52,7 +52,7 @@ func TestScripts(t *testing.T) {
 }
 
 // runScript is the script with what its clients see, who connect through g.
-func runScript(t *testing.T, text string, g *guard) string {
+func runScript(t *testing.T, text string, g *Guard) string {
 	s := &script{t: t, e: newEnsemble(t, 2, func(c *Config) { c.SuperDigest = (&Config{}).digestIdentities("super:duper")[0].ID }), clients: map[string]*rawClient{}}
 	s.e.guard = g
 	var out strings.Builder

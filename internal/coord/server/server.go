@@ -263,9 +263,10 @@ func (s *Server) lacksConfig() bool {
 
 // Serve accepts clients on l, which becomes the server's, until Close. It may be called for several listeners. The
 // error is never nil; after Close it is ErrServerClosed.
-func (s *Server) Serve(l net.Listener) error { return s.serve(l, nil) }
+func (s *Server) Serve(l net.Listener) error { return s.ServeTLS(l, nil) }
 
-func (s *Server) serve(l net.Listener, g *guard) error {
+// ServeTLS is Serve for a port with TLS, unless g is nil.
+func (s *Server) ServeTLS(l net.Listener, g *Guard) error {
 	s.mu.Lock()
 	if s.Closed() {
 		s.mu.Unlock()

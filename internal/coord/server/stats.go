@@ -35,7 +35,7 @@ type Stats struct {
 
 	Expired    atomic.Int64                                         // sessions that this server's commands expired
 	Reaped     atomic.Int64                                         // container and TTL nodes, likewise
-	Live       atomic.Int64                                         // commands that it has applied after it had caught up
+	Live       atomic.Int64                                         // commands applied after it had caught up
 	Led        atomic.Int64                                         // of those while this server led
 	Followed   atomic.Int64                                         // and while it followed
 	Voted      atomic.Int64                                         // and had a vote

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 
 	"gopherwood/internal/coord/state"
@@ -25,24 +24,10 @@ func KnowsScheme(scheme string) bool {
 	return slices.Contains([]string{"world", "digest", "ip", "auth", tree.SchemeSuper}, scheme) || slices.Contains(state.ACLSchemes, scheme)
 }
 
-// Mixed says whether a port with TLS takes connections without it as well.
-type Mixed bool
-
-// The two kinds of port with TLS.
-const (
-	OnlyTLS Mixed = false // secureClientPort
-	AlsoTLS Mixed = true  // clientPort with client.portUnification
-)
-
-// guard is the TLS of one port.
-type guard struct {
-	source *certs.Source
-	mixed  Mixed
-}
-
-// ServeTLS is Serve for a port with TLS.
-func (s *Server) ServeTLS(l net.Listener, source *certs.Source, m Mixed) error {
-	return s.serve(l, &guard{source, m})
+// Guard is the TLS of one port.
+type Guard struct {
+	Source    *certs.Source
+	AlsoPlain bool // it takes connections without TLS as well (client.portUnification)
 }
 
 // protect makes the connection one of TLS if its port is for that. The first byte tells whether the client speaks it.
@@ -57,7 +42,7 @@ func (c *conn) protect() error {
 		return err
 	}
 	if !certs.IsTLS(c.in.bytes()) {
-		if c.guard.mixed {
+		if c.guard.AlsoPlain {
 			return nil
 		}
 		c.srv.stats.TLSFails.Add(1)
@@ -81,7 +66,7 @@ func (c *conn) shakeHands() error {
 	under := newTLSSocket(c, sock.Wrap(c.nc), append([]byte(nil), c.in.bytes()...))
 	c.in.release(c.srv)
 	c.in.pos, c.in.end = 0, 0
-	t := c.guard.source.Server(under)
+	t := c.guard.Source.Server(under)
 	c.raw, c.stream, c.sender.tls = nil, t, under
 	err := t.Handshake()
 	under.leaveGates()
@@ -92,7 +77,7 @@ func (c *conn) shakeHands() error {
 	secured := t.ConnectionState()
 	ctx, cancel := context.WithTimeout(context.Background(), c.srv.cfg.HandshakeTimeout)
 	defer cancel()
-	if err := c.guard.source.CheckClientName(ctx, secured, c.nc.RemoteAddr()); err != nil {
+	if err := c.guard.Source.CheckClientName(ctx, secured, c.nc.RemoteAddr()); err != nil {
 		return err
 	}
 	return c.identify(&secured)

@@ -41,12 +41,12 @@ func openSource(t testing.TB, ca *certtest.Authority, name string, auth certs.Cl
 }
 
 // anonymousGuard is a port with TLS that asks for no certificate.
-func anonymousGuard(t testing.TB) *guard {
-	return &guard{source: openSource(t, certtest.NewAuthority(t, "CA"), "server", certs.ClientAuthNone)}
+func anonymousGuard(t testing.TB) *Guard {
+	return &Guard{Source: openSource(t, certtest.NewAuthority(t, "CA"), "server", certs.ClientAuthNone)}
 }
 
 // through is a connection to members[0] that comes through g, without TLS yet.
-func (e *ensemble) through(g *guard) net.Conn {
+func (e *ensemble) through(g *Guard) net.Conn {
 	e.t.Helper()
 	s := e.members[0].server
 	near := e.dial2(func(far net.Conn) { s.admitConn(s.newConn(far, g)) })
@@ -94,14 +94,14 @@ func TestTLSPorts(t *testing.T) {
 	plain := func(nc net.Conn) net.Conn { return nc }
 	for _, c := range []struct {
 		name   string
-		g      *guard
+		g      *Guard
 		client func(net.Conn) net.Conn
 		served bool
 	}{
-		{"TLS to TLS", &guard{source, OnlyTLS}, secure, true},
-		{"plain to TLS", &guard{source, OnlyTLS}, plain, false},
-		{"TLS to both", &guard{source, AlsoTLS}, secure, true},
-		{"plain to both", &guard{source, AlsoTLS}, plain, true},
+		{"TLS to TLS", &Guard{Source: source}, secure, true},
+		{"plain to TLS", &Guard{Source: source}, plain, false},
+		{"TLS to both", &Guard{Source: source, AlsoPlain: true}, secure, true},
+		{"plain to both", &Guard{Source: source, AlsoPlain: true}, plain, true},
 		{"TLS to plain", nil, secure, false},
 		{"plain to plain", nil, plain, true},
 	} {
@@ -145,7 +145,7 @@ func TestTLSPorts(t *testing.T) {
 // TestX509 shows what a certificate is good for in ACLs.
 func TestX509(t *testing.T) {
 	ca := certtest.NewAuthority(t, "CA")
-	g := &guard{source: openSource(t, ca, "server", certs.ClientAuthWant)}
+	g := &Guard{Source: openSource(t, ca, "server", certs.ClientAuthWant)}
 	e := newEnsemble(t, 1, func(c *Config) { c.X509SuperUser = "CN=root" })
 	as := func(name string) *rawClient {
 		c := newClient(t, openSource(t, ca, name, certs.ClientAuthNone).Client(e.through(g), "localhost"))
@@ -196,7 +196,7 @@ func (l *logged) String() string              { l.mu.Lock(); defer l.mu.Unlock()
 // TestTLSRefused: each kind of bad beginning ends the connection, with a line that says why.
 func TestTLSRefused(t *testing.T) {
 	ca, foreign := certtest.NewAuthority(t, "CA"), certtest.NewAuthority(t, "foreign")
-	g := &guard{source: openSource(t, ca, "server", certs.ClientAuthNeed)}
+	g := &Guard{Source: openSource(t, ca, "server", certs.ClientAuthNeed)}
 	var hello []byte
 	{
 		near, far := net.Pipe()
@@ -283,7 +283,7 @@ func TestTLSSlow(t *testing.T) {
 	}
 	second.Close()
 	poll.Until(t, "the second handshake has ended", func() bool { return s.stats.TLSHandshakes.Load() <= 1 })
-	c := newClient(t, secureTest(e.through(g), g.source))
+	c := newClient(t, secureTest(e.through(g), g.Source))
 	c.connect()
 	s.Housekeep(time.Duration(s.Nanos()) + 2*time.Minute)
 	for _, nc := range []net.Conn{silent, begun} {
@@ -300,13 +300,13 @@ func TestTLSDeaf(t *testing.T) {
 	g := anonymousGuard(t)
 	setup := e.client(0)
 	setup.create("/a", strings.Repeat("x", 500_000), zk.ModePersistent)
-	deaf := newClient(t, secureTest(e.through(g), g.source))
+	deaf := newClient(t, secureTest(e.through(g), g.Source))
 	deaf.connect()
 	for range 40 {
 		deaf.send(zk.OpGetData, &wire.ReadRequest{Path: "/a", Watch: true})
 		deaf.send(zk.OpSetData, setReq("/zookeeper", "y"))
 	}
-	other := newClient(t, secureTest(e.through(g), g.source))
+	other := newClient(t, secureTest(e.through(g), g.Source))
 	other.connect()
 	for range 100 {
 		other.must(zk.OpSetData, setReq("/zookeeper", "z"))
