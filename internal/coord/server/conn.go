@@ -17,7 +17,6 @@ import (
 	"gopherwood/internal/coord/state/watch"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/engine/replica"
-	"gopherwood/internal/platform/sock"
 	"gopherwood/zk"
 )
 
@@ -27,7 +26,7 @@ type conn struct {
 	// constant
 	srv      *Server
 	nc       net.Conn
-	guard    *guard // nil: no TLS
+	guard    *Guard // nil: no TLS
 	onRead   func(uintptr) bool
 	remote   netip.AddrPort // invalid for a connection that is no socket
 	handle   watch.Handle   // and slot in Server.conns
@@ -50,7 +49,6 @@ type conn struct {
 	saidGoodbye bool   // its client has closed the session
 
 	untilSample, passed int            // requests until the top talkers look at one, and of how many that is
-	random              uint64         // not 0
 	sasl                *sasl.Exchange // nil before the client's first token
 	admitted            bool           // it has proved what Security.Enforce asks for
 
@@ -94,7 +92,6 @@ type conn struct {
 	counted        int        // part of replyMemory.total
 	unsampledBytes int        // of replies that the top talkers have not seen
 	queue          queue
-	pieces         int  // of the write that it proposes, under way
 	longReads      bool // the reply to its last read was long
 	reading        reading
 	pollDue        bool          // the reader is to look for pings
@@ -104,11 +101,10 @@ type conn struct {
 	session        int64         // 0 before the session is there
 	local          bool          // this server alone knows the session; written by the reader
 	timeoutMs      int32
-	turn           bool    // a turnstile has let it in
+	turn           bool    // a turnstile has let it in, or the connection that it follows has ended
 	overdue        bool    // it was dead already when the housekeeper came by
 	ended          bool    // its reader proposes nothing more
 	followers      []*conn // handshakes that wait for that, to take over its session
-	followed       bool    // the one that it takes its session from has ended
 	quietNs        int64   // readOnly: the server's age when its client was last heard
 	stats          connStats
 	stallLimit     time.Duration // of its handshake (stall.go); 0: none
@@ -134,13 +130,11 @@ const (
 	waitNothing     waitFor = iota
 	waitSession             // state is open, or the last reply of a failed handshake is appended
 	waitRoom                // the queue has room again
-	waitTurn                // a turnstile lets it in
-	waitEnded               // the connection that it takes its session from has ended
+	waitTurn                // a turnstile lets it in, or the connection that it takes its session from has ended
 	waitNoSync              // no sync is in the queue
 	waitAlone               // nothing is in the queue
 	waitAloneOrPoll         // that, or pollDue
 	waitSent                // the backlog is small again
-	waitPiece               // one more piece of its write may be under way
 	waitEnd                 // the last reply is sent
 	waitIdle                // everything is answered and sent
 )
@@ -159,10 +153,9 @@ type connStats struct {
 	answered       int64
 }
 
-func (s *Server) newConn(nc net.Conn, g *guard) *conn {
+func (s *Server) newConn(nc net.Conn, g *Guard) *conn {
 	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.Nanos(), handshakeLimit: s.cfg.HandshakeTimeout}
 	c.cond.L, c.sender.c, c.delay.c = &c.mu, c, c
-	c.random = uint64(c.acceptNs)<<1 | 1
 	if s.top == nil {
 		c.untilSample = math.MaxInt
 	}
@@ -273,8 +266,6 @@ func (c *conn) holdsLocked(w waitFor) bool {
 		return c.queue.len < c.srv.cfg.MaxOutstanding && c.queue.bytes < maxPending && c.srv.inTotal.Load() < c.srv.cfg.MaxInTotal
 	case waitTurn:
 		return c.turn
-	case waitEnded:
-		return c.followed
 	case waitNoSync:
 		return c.queue.syncs == 0
 	case waitAlone:
@@ -283,8 +274,6 @@ func (c *conn) holdsLocked(w waitFor) bool {
 		return c.queue.len == 0 || c.pollDue
 	case waitSent:
 		return !c.writing || !c.srv.replies.exceedsShare(c.backlogLocked())
-	case waitPiece:
-		return c.pieces < maxPieces
 	case waitEnd:
 		return c.closing && c.idleLocked()
 	case waitIdle:
@@ -340,9 +329,7 @@ func (c *conn) isClosing() bool {
 // wakeReaderLocked ends a read, or also a write, that waits.
 func (c *conn) wakeReaderLocked(setDeadline func(time.Time) error) {
 	c.signal()
-	if err := setDeadline(longAgo); err != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.ErrClosedPipe) {
-		c.srv.log.Debug("waking a connection", "error", err)
-	}
+	_ = setDeadline(longAgo) // on a closed socket nothing waits
 }
 
 var longAgo = time.Unix(1, 0)
@@ -350,12 +337,8 @@ var longAgo = time.Unix(1, 0)
 // finish sends what is left, says goodbye and waits shortly for the client to hang up, so that the last reply reaches
 // it.
 func (c *conn) finish() {
+	c.flushWait()
 	c.mu.Lock()
-	for c.out != nil && !c.writing && !c.dead {
-		c.mu.Unlock()
-		c.flushWait()
-		c.mu.Lock()
-	}
 	alive := c.waitLocked(waitEnd)
 	c.mu.Unlock()
 	if alive && !(c.saidGoodbye && c.nothingUnread()) {
@@ -366,16 +349,7 @@ func (c *conn) finish() {
 // nothingUnread says whether the client has sent nothing more, as one that has closed its session does. Then closing
 // the socket destroys nothing (ZooKeeper closes it so), and lingering would cost a session a tenth more.
 func (c *conn) nothingUnread() bool {
-	if c.raw == nil || c.in.pos != c.in.end {
-		return false
-	}
-	var b [1]byte
-	n, err := 0, error(nil)
-	failed := c.raw.Read(func(fd uintptr) bool {
-		n, err = sock.Read(fd, b[:])
-		return true
-	})
-	return failed == nil && n == 0 && (err == nil || err == syscall.EAGAIN)
+	return c.raw != nil && c.in.pos == c.in.end && !c.hasUnread()
 }
 
 // linger throws away what the client still sends. Closing a socket with unread bytes would destroy the reply before
@@ -409,10 +383,7 @@ func (c *conn) teardown() {
 	c.dropOutputLocked()
 	c.mu.Unlock()
 	for _, f := range followers {
-		f.mu.Lock()
-		f.followed = true
-		f.wakeLocked()
-		f.mu.Unlock()
+		(*admittee)(f).GrantTurn()
 	}
 	c.in.release(c.srv)
 	c.srv.forgetWatches(c)
@@ -432,14 +403,7 @@ func (c *conn) follow(old *conn) bool {
 		old.followers = append(old.followers, c)
 	}
 	old.mu.Unlock()
-	if ended {
-		return true
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	alive := c.waitLocked(waitEnded)
-	c.followed = false
-	return alive
+	return ended || (*admittee)(c).AwaitTurn()
 }
 
 // explain returns a function that logs why a connection ended, if that is worth a line.

@@ -55,7 +55,7 @@ func TestSessionFollowsItsConnection(t *testing.T) {
 	poll.Until(t, "the new connection waits", func() bool {
 		for _, c := range s.conns() {
 			c.mu.Lock()
-			waits, isOpen := c.waitFor == waitEnded, c.state == stateOpen
+			waits, isOpen := c.waitFor == waitTurn, c.state == stateOpen
 			c.mu.Unlock()
 			if isOpen && c != old {
 				t.Fatal("the session has a new connection, and a write of the old one is still to be proposed")
@@ -89,7 +89,7 @@ func TestOutstandingAuth(t *testing.T) {
 	s := e.members[0].server
 	of := s.conns()[0]
 	poll.Until(t, "the connection stops reading", func() bool {
-		if n := s.Load().Longest; n > 5 {
+		if n := mostOf(s, func(c Connection) int { return c.Queued }); n > 5 {
 			t.Fatalf("%d requests wait, the bound is 5", n)
 		}
 		of.mu.Lock()

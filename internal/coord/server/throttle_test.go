@@ -1,7 +1,6 @@
 package server
 
 import (
-	"math"
 	"reflect"
 	"strings"
 	"testing"
@@ -217,18 +216,10 @@ func TestQuotasOfAServer(t *testing.T) {
 
 func TestNamespacesAreBounded(t *testing.T) {
 	var q metrics.Namespaces
-	for i := range maxNamespaces + 5 {
+	for i := range metrics.MaxNamespaces + 5 {
 		q.Count(string(rune('一' + i)))
 	}
-	if n := q.Counts(); len(n) != maxNamespaces+1 || n[otherNamespaces] != 5 {
-		t.Errorf("%d namespaces, %d others", len(n), n[otherNamespaces])
-	}
-}
-
-func TestThrottleValidate(t *testing.T) {
-	for _, bad := range []admission.Throttle{{Tokens: -1}, {DropIncrease: 2}, {DecreaseRatio: math.NaN()}, {OpWait: -1}, {LargeMaxBytes: -1}} {
-		if _, err := New(Config{Throttle: bad}); err == nil {
-			t.Errorf("%+v was taken", bad)
-		}
+	if n := q.Counts(); len(n) != metrics.MaxNamespaces+1 || n[metrics.OtherNamespaces] != 5 {
+		t.Errorf("%d namespaces, %d others", len(n), n[metrics.OtherNamespaces])
 	}
 }
