@@ -1,5 +1,7 @@
 package tree
 
+import "slices"
+
 // pageLen is the number of elements in a page, the unit of copy on write. 64 records are 6 KiB: small enough to copy on a
 // write, large enough that the page table is a thousandth of what it points to.
 const pageLen = 64
@@ -59,14 +61,5 @@ func (a *arena[T]) truncate(id uint32) {
 	}
 }
 
-// frozen is an arena as a View sees it.
-type frozen[T any] struct {
-	pages []*page[T]
-	next  uint32
-}
-
-func (a *arena[T]) freeze() frozen[T] {
-	return frozen[T]{pages: append([]*page[T](nil), a.pages...), next: a.next}
-}
-
-func (f *frozen[T]) at(id uint32) *T { return &f.pages[id/pageLen][id%pageLen] }
+// freeze is the arena as a View sees it. It is only for reading.
+func (a *arena[T]) freeze() arena[T] { return arena[T]{pages: slices.Clone(a.pages), next: a.next} }

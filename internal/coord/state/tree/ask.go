@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/cespare/xxhash/v2"
-
 	"gopherwood/zk"
 )
 
@@ -18,15 +16,12 @@ type ask struct {
 	command []byte
 }
 
-func (a *ask) digest() uint64 {
-	return uint64(digester(a.n ^ digestAsk).add(a.origin).add(xxhash.Sum64(a.command)))
-}
-
-// auth is the identities of the client that has asked.
-func (a *ask) auth() []zk.ID {
-	var c Command
-	_ = c.Decode(a.command) // it was encoded here
-	return c.Auth
+// decodeKept reads a command that the tree has kept, and that was therefore encoded or decoded before.
+func (c *Command) decodeKept(b []byte) *Command {
+	if err := c.Decode(b); err != nil {
+		panic(err)
+	}
+	return c
 }
 
 // ask keeps a client's command until ZooKeeper has answered it. What can't be asked gets its code at once.
@@ -56,9 +51,8 @@ func (t *Tree) ask(x *txn, c *Command) {
 func (t *Tree) keepAsk(x *txn, c *Command) {
 	f := t.follows
 	a := &ask{n: f.next, origin: x.env.Origin, session: c.Session, kind: c.Kind, command: c.Append(nil)}
-	t.changeFollowing(func(f *following) { f.next++ })
+	f.next++
 	f.asks = append(f.asks, a)
-	t.sum.digest += a.digest()
 	x.r.Asked = a.n
 }
 
@@ -67,7 +61,6 @@ func (t *Tree) answer(x *txn, i int) *ask {
 	f := t.follows
 	a := f.asks[i]
 	f.asks = slices.Delete(f.asks, i, i+1)
-	t.sum.digest -= a.digest()
 	x.r.Answers, x.r.Command = a.n, a.command
 	return a
 }
@@ -92,13 +85,9 @@ func (t *Tree) answered(x *txn, c *Command) {
 		x.r.Code = c.Code // that of a write which ZooKeeper does not know
 		return
 	}
-	var asked Command
-	if err := asked.Decode(a.command); err != nil {
-		panic(err) // it was encoded here
-	}
 	x.env.Origin = a.origin
 	if x.r.Code = c.Code; x.r.Code == zk.OK {
-		t.attachSession(x, &asked)
+		t.attachSession(x, new(Command).decodeKept(a.command))
 	}
 }
 
@@ -111,11 +100,8 @@ func (t *Tree) NextAsk(env *Env, c *Command, r *Result) bool {
 	}
 	a := t.left[0]
 	t.left = t.left[1:]
-	if err := c.Decode(a.command); err != nil {
-		panic(err) // it was encoded here
-	}
 	env.Origin = a.origin
-	t.Apply(*env, c, r)
+	t.Apply(*env, c.decodeKept(a.command), r)
 	r.Answers = a.n
 	return true
 }

@@ -243,17 +243,3 @@ func (s *blobs) unlist(no uint32) {
 	}
 	ch.listed, ch.prev, ch.next = false, 0, 0
 }
-
-// bufs is the memory of every chunk by its number, as a View keeps it.
-func (s *blobs) bufs() []frozenChunk {
-	out := make([]frozenChunk, len(s.chunks))
-	for i := range s.chunks {
-		out[i] = frozenChunk{buf: s.chunks[i].buf, size: s.chunks[i].size}
-	}
-	return out
-}
-
-type frozenChunk struct {
-	buf  []byte
-	size uint32
-}

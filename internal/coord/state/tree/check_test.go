@@ -102,19 +102,6 @@ func (c *checker) totals() error {
 			c.sum.digest += sessionDigest(s)
 		}
 	}
-	c.sum.digest += levelDigest(c.t.level) + c.t.standby.digest()
-	for _, g := range c.t.gathering {
-		c.sum.digest += g.digest()
-	}
-	if c.t.staged != nil {
-		c.sum.digest += c.t.staged.digest()
-	}
-	if c.t.replaced != 0 {
-		c.sum.digest += replacedDigest(c.t.replaced)
-	}
-	if f := c.t.follows; f != nil {
-		c.sum.digest += f.total()
-	}
 	if c.sum != c.t.sum {
 		return fmt.Errorf("totals are %+v, the nodes give %+v", c.t.sum, c.sum)
 	}

@@ -6,6 +6,8 @@ import "github.com/cespare/xxhash/v2"
 //
 //	digest = Σ over nodes (body + tail + guard) + Σ over sessions session + staged + replaced + level + Σ over gathering pieces + following + Σ over asks + standby + ZooKeeper's digest × digestForeign, then folded with the last zxid
 //
+// totals.digest has the terms of the nodes and the sessions. Digest adds the others, which are few, when it is called.
+//
 // Every term starts from the hash of the node's path: so equal digests mean equal paths, whatever the layout in memory. The
 // figures are the same on every machine and in every version that reads the same log.
 const (
@@ -78,8 +80,16 @@ func (t *Tree) nodeGuard(path uint64, r *record) uint64 {
 }
 
 // Digest is a hash over all nodes, all sessions and the last zxid: equal on servers that have applied the same log.
-func (t *Tree) Digest() uint64 { return t.sum.folded(t.zxid) }
-
-func (s *totals) folded(zxid int64) uint64 {
-	return uint64(digester(s.digest + s.foreign*digestForeign).add(uint64(zxid)))
+func (t *Tree) Digest() uint64 {
+	sum := t.sum.digest + t.sum.foreign*digestForeign + t.staged.digest() + t.follows.digest() + t.standby.digest()
+	for _, g := range t.gathering {
+		sum += g.digest()
+	}
+	if t.replaced != 0 {
+		sum += uint64(digester(digestReplaced).add(uint64(t.replaced)))
+	}
+	if t.level != 0 { // the state of level 0 is that of programs which know no levels
+		sum += uint64(digester(digestLevel).add(uint64(t.level)))
+	}
+	return uint64(digester(sum).add(uint64(t.zxid)))
 }

@@ -20,11 +20,7 @@ func ParseFigures(data []byte) (figures [4]int64, ok bool) {
 }
 
 // SetStagedSize makes what is staged as long as if more had been.
-func (t *Tree) SetStagedSize(n int64) {
-	t.sum.digest -= t.staged.digest()
-	t.staged.size = n
-	t.sum.digest += t.staged.digest()
-}
+func (t *Tree) SetStagedSize(n int64) { t.staged.size = n }
 
 // Gathering is how many writes there are pieces of.
 func (t *Tree) Gathering() int { return len(t.gathering) }

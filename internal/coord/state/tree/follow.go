@@ -1,8 +1,6 @@
 package tree
 
 import (
-	"slices"
-
 	"github.com/cespare/xxhash/v2"
 
 	"gopherwood/zk"
@@ -41,17 +39,15 @@ type following struct {
 	promised []uint8   // old voters that follow nobody else any more, ascending
 }
 
-// digest is the term of the tree's digest, without those of the asks.
+// digest is the term of the tree's digest. f may be nil.
 func (f *following) digest() uint64 {
-	return f.joinDigest() + uint64(digester(digestFollowing).add(bit[uint64](f.returned)).add(uint64(f.link)).add(f.term).add(uint64(f.epoch)).add(uint64(f.wrong)).add(f.next).
-		add(xxhash.Sum64String(f.source)))
-}
-
-// total is digest with the terms of the asks.
-func (f *following) total() uint64 {
-	sum := f.digest()
+	if f == nil {
+		return 0
+	}
+	d := digester(digestFollowing).add(bit[uint64](f.returned)).add(uint64(f.link)).add(f.term).add(uint64(f.epoch))
+	sum := f.joinDigest() + uint64(d.add(uint64(f.wrong)).add(f.next).add(xxhash.Sum64String(f.source)))
 	for _, a := range f.asks {
-		sum += a.digest()
+		sum += uint64(digester(a.n ^ digestAsk).add(a.origin).add(xxhash.Sum64(a.command)))
 	}
 	return sum
 }
@@ -99,13 +95,6 @@ func (t *Tree) Following() (Following, bool) {
 // Follows says whether a ZooKeeper ensemble has the say.
 func (t *Tree) Follows() bool { return t.follows != nil }
 
-// changeFollowing lets do change what is known of ZooKeeper.
-func (t *Tree) changeFollowing(do func(f *following)) {
-	t.sum.digest -= t.follows.digest()
-	do(t.follows)
-	t.sum.digest += t.follows.digest()
-}
-
 // follow begins to follow, or begins a new link. With a stage its bytes become the state as they are: what clients of
 // this ensemble have asked for is void then, as nobody can say any more whether it was done.
 func (t *Tree) follow(x *txn, c *Command) {
@@ -122,20 +111,19 @@ func (t *Tree) follow(x *txn, c *Command) {
 	if c.Stage != 0 && !t.adopt(x, c) {
 		return
 	}
-	t.changeFollowing(func(f *following) {
-		f.dropProposed(c.Epoch)
-		if f.returned {
-			f.returned, f.handed = false, 0
-		}
-		f.link, f.term, f.epoch = f.link+1, c.Term, max(f.epoch, c.Epoch)
-		if c.Source != "" && !(f.joining && isOther(c.Source, f.source)) { // until then who has to promise
-			f.source = c.Source
-		}
-		if c.Stage != 0 {
-			f.wrong, t.sum.foreign = 0, c.Sum
-		}
-	})
-	if !lacksMarker(t.level) && !t.follows.joining {
+	f = t.follows // which adopt has replaced
+	f.dropProposed(c.Epoch)
+	if f.returned {
+		f.returned, f.handed = false, 0
+	}
+	f.link, f.term, f.epoch = f.link+1, c.Term, max(f.epoch, c.Epoch)
+	if c.Source != "" && !(f.joining && isOther(c.Source, f.source)) { // until then who has to promise
+		f.source = c.Source
+	}
+	if c.Stage != 0 {
+		f.wrong, t.sum.foreign = 0, c.Sum
+	}
+	if !lacksMarker(t.level) && !f.joining {
 		listSource(t, x)
 	}
 }
@@ -150,7 +138,6 @@ func (t *Tree) adopt(x *txn, c *Command) bool {
 	if f := old.follows; f != nil {
 		t.follows.link, t.follows.epoch, t.follows.next = f.link, f.epoch, f.next
 	}
-	t.sum.digest += t.follows.digest()
 	for id, slot := range old.sessions.byID { // in any order
 		if t.sessions.byID[id] != 0 {
 			editSession(t, id, func(s *session) { s.owner = old.sessions.at(slot).owner })
@@ -210,12 +197,11 @@ func (t *Tree) beginEpoch(last int64) {
 
 // takeLead ends the following.
 func (t *Tree) takeLead(x *txn) {
-	t.sum.digest -= t.follows.total()
 	t.left, t.follows = t.follows.asks, nil
 	if !t.keepsForeign() {
 		t.sum.foreign = 0
 	}
-	t.setReplaced(takenOver)
+	t.replaced = takenOver
 	t.setConfig(x, &Command{Ops: []Op{{Data: []byte{}}}}) // its members have no say any more, and ours may have their numbers
 	x.r.Zxid, x.r.Leads = t.zxid, true
 }
@@ -242,7 +228,6 @@ func (t *Tree) giveBack(x *txn, c *Command) {
 	}
 	f.epoch, f.handed = t.zxid>>32, t.zxid
 	t.follows = f
-	t.sum.digest += f.digest()
 	if config, _, _ := t.Handed(); config != "" && !lacksMarker(t.level) {
 		t.setConfig(x, &Command{Ops: []Op{{Data: []byte(config)}}})
 	}
@@ -251,19 +236,7 @@ func (t *Tree) giveBack(x *txn, c *Command) {
 // Detach makes a copy of the state one that follows nobody. What clients had asked for is void: it is none of the copy's.
 func (t *Tree) Detach() {
 	if t.follows != nil {
-		t.sum.digest -= t.follows.total()
-		t.follows = nil
-		t.setReplaced(takenOver)
+		t.follows, t.replaced = nil, takenOver
 	}
 	t.setStandby(nil)
-}
-
-// shownFollowing is it for a View.
-func (t *Tree) shownFollowing() *following {
-	if t.follows == nil {
-		return nil
-	}
-	f := *t.follows
-	f.asks, f.proposed, f.promised = slices.Clone(f.asks), slices.Clone(f.proposed), slices.Clone(f.promised)
-	return &f
 }

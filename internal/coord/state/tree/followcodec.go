@@ -173,41 +173,29 @@ func (e *encoder) foreign(f *following, s *standby) {
 		flags |= hasFollowing | isReturned*bit[byte](f.returned)
 		flags |= isJoining*bit[byte](f.joining) | isElected*bit[byte](f.elected)
 	}
-	e.w.Write(binary.LittleEndian.AppendUint64(append(e.b[:0], flags), e.v.sum.foreign))
+	e.put(flags, e.t.sum.foreign)
 	if f != nil {
 		e.following(f)
 	}
 	if s != nil {
-		for _, text := range []string{s.source, s.config} {
-			b := binary.LittleEndian.AppendUint32(e.b[:0], uint32(len(text)))
-			e.w.Write(append(b, text...))
-		}
+		e.sized([]byte(s.source))
+		e.sized([]byte(s.config))
 	}
 }
 
 func (e *encoder) following(f *following) {
-	b := append(binary.LittleEndian.AppendUint32(e.b[:0], f.link), f.heir)
-	for _, v := range []uint64{f.term, uint64(f.epoch), uint64(f.wrong), f.next, uint64(f.handed)} {
-		b = binary.LittleEndian.AppendUint64(b, v)
-	}
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.source)))
-	b = append(b, f.source...)
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.asks)))
-	e.w.Write(b)
+	e.put(f.link, f.heir, f.term, f.epoch, f.wrong, f.next, f.handed)
+	e.sized([]byte(f.source))
+	e.put(uint32(len(f.asks)))
 	for _, a := range f.asks {
-		b := binary.LittleEndian.AppendUint64(e.b[:0], a.n)
-		b = binary.LittleEndian.AppendUint64(b, a.origin)
-		b = binary.LittleEndian.AppendUint32(b, uint32(len(a.command)))
-		e.w.Write(b)
-		e.w.Write(a.command)
+		e.put(a.n, a.origin)
+		e.sized(a.command)
 	}
-	b = binary.LittleEndian.AppendUint32(e.b[:0], uint32(len(f.proposed)))
-	for i := range f.proposed {
-		b = binary.LittleEndian.AppendUint32(b, uint32(len(f.proposed[i].command)))
-		b = append(b, f.proposed[i].command...)
+	e.put(uint32(len(f.proposed)))
+	for _, p := range f.proposed {
+		e.sized(p.command)
 	}
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.promised)))
-	e.w.Write(append(b, f.promised...))
+	e.sized(f.promised)
 }
 
 // foreign reads it.
@@ -246,7 +234,6 @@ func (d *loader) following() error {
 		}
 		last = a.n
 		f.asks = append(f.asks, a)
-		d.t.sum.digest += a.digest()
 	}
 	d.t.follows = f
 	return d.joined(f)

@@ -174,66 +174,34 @@ func (see NodeSink) Node(n *Foreign) error {
 }
 
 // Foreign gives to the whole state as ZooKeeper stores it. Nobody may write meanwhile.
-func (t *Tree) Foreign(to ForeignSink) error { return t.present().Foreign(to) }
-
-// fillForeign is the node id at path as ZooKeeper stores it.
-func (t *Tree) fillForeign(n *Foreign, id uint32, path string) {
-	r := t.nodes.at(id)
-	n.fill(path, r, t.data(r), t.acls.at(r.acl).list, r.foreignOwner(t.ownerValue(r)))
-}
-
-func (n *Foreign) fill(path string, r *record, data []byte, acl []zk.ACL, owner int64) {
-	*n = Foreign{Path: path, Data: data, ACL: acl, Stat: r.stat()}
-	n.Stat.Cversion, n.Stat.EphemeralOwner = r.cversion, owner
-	if n.ACL == nil {
-		n.ACL = []zk.ACL{} // a list without entries
-	}
-}
-
-// Foreign is Tree.Foreign for that moment. One goroutine may call it, or WriteTo, while the writer goes on.
-func (v *View) Foreign(to ForeignSink) error {
-	for _, slot := range v.sessionSlots() {
-		s := v.sessions.at(slot)
+func (t *Tree) Foreign(to ForeignSink) error {
+	for _, s := range t.sessions.sorted() {
 		if err := to.Session(s.id, s.timeoutMs); err != nil {
 			return err
 		}
 	}
 	var n Foreign
 	var path []byte
-	for id := uint32(root); id != 0; {
-		r := v.nodes.at(id)
-		blob := v.blob(r)
-		if id != root {
-			path = append(append(path, '/'), blob[:r.nameLen]...)
-		}
-		data, owner := blob[r.nameLen:], int64(0)
-		switch {
-		case r.dataLen < 0:
-			data = nil
-		case data == nil: // neither a name nor data
-			data = []byte{}
-		}
-		if r.kind() == ttl {
-			owner = v.reap.at(uint32(r.owner)).ttl
-		}
-		n.fill(alias(path), r, data, v.acls[r.acl].list, r.foreignOwner(owner))
+	for id := uint32(root); id != 0; id = t.after(id, root) {
+		path = t.appendPath(path[:0], id)
+		t.fillForeign(&n, id, orEmpty(alias(path)))
 		n.Stat.Cversion = foreignCounter(n.Stat.Cversion)
 		if err := to.Node(&n); err != nil {
 			return err
-		}
-		if next := v.after(r); next != 0 {
-			path, id = v.trim(path, r, v.nodes.at(next).parent), next
-		} else {
-			id = 0
 		}
 	}
 	return nil
 }
 
-// trim cuts the path of r down to that of parent, which is r or above it.
-func (v *View) trim(path []byte, r *record, parent uint32) []byte {
-	for above := v.nodes.at(parent); r != above; r = v.nodes.at(r.parent) {
-		path = path[:len(path)-1-int(r.nameLen)]
+// fillForeign is the node id at path as ZooKeeper stores it.
+func (t *Tree) fillForeign(n *Foreign, id uint32, path string) {
+	r := t.nodes.at(id)
+	*n = Foreign{Path: path, Data: t.data(r), ACL: t.acls.at(r.acl).list, Stat: r.stat()}
+	n.Stat.Cversion, n.Stat.EphemeralOwner = r.cversion, r.foreignOwner(t.ownerValue(r))
+	if n.ACL == nil {
+		n.ACL = []zk.ACL{} // a list without entries
 	}
-	return path
 }
+
+// Foreign is Tree.Foreign for that moment. One goroutine may call it, or WriteTo, while the writer goes on.
+func (v *View) Foreign(to ForeignSink) error { return v.state.Foreign(to) }

@@ -232,7 +232,7 @@ func (im *Importer) Finish() error {
 	t.acls.sweep()
 	t.commit()
 	t.SkipZxids(0)
-	t.setReplaced(takenOver)
+	t.replaced = takenOver
 	return nil
 }
 

@@ -84,7 +84,7 @@ func (t *Tree) join(x *txn, c *Command) {
 		x.r.Code = zk.ErrBadArguments
 		return
 	}
-	t.changeFollowing(func(f *following) { f.joining = c.Offset != 0 })
+	f.joining = c.Offset != 0
 }
 
 // propose keeps a transaction behind the one before it, in the place of what was proposed behind that. It is refused until all that
@@ -100,7 +100,7 @@ func (t *Tree) propose(x *txn, c *Command) {
 		keep = len(f.proposed)
 	}
 	if len(c.Data) == 0 {
-		t.changeFollowing(func(f *following) { f.proposed = f.proposed[:keep:keep] })
+		f.proposed = f.proposed[:keep:keep]
 		return
 	}
 	p, err := newPropose(bytes.Clone(c.Data), f.source)
@@ -115,7 +115,7 @@ func (t *Tree) propose(x *txn, c *Command) {
 	case !follows(last, p.zxid):
 		x.r.Code = zk.ErrBadVersion
 	default:
-		t.changeFollowing(func(f *following) { f.proposed = append(f.proposed[:keep:keep], p) })
+		f.proposed = append(f.proposed[:keep:keep], p)
 	}
 }
 
@@ -149,18 +149,15 @@ func (t *Tree) NextProposed(env Env, c *Command, r *Result) bool {
 	f := t.follows
 	for len(f.proposed) > 0 {
 		p := f.proposed[0]
-		t.changeFollowing(func(f *following) { f.proposed = f.proposed[1:] })
+		f.proposed = f.proposed[1:]
 		if p.zxid <= t.zxid {
 			continue
 		}
-		if err := c.Decode(p.command); err != nil {
-			panic(err) // it was decoded before
-		}
-		t.Apply(env, c, r)
+		t.Apply(env, c.decodeKept(p.command), r)
 		return true
 	}
 	if f.wrong == 0 {
-		t.changeFollowing(func(f *following) { f.joining, f.elected = false, true })
+		f.joining, f.elected = false, true
 		t.setStandby(&standby{source: f.source, config: string(t.data(t.nodes.at(t.find(configPath))))})
 		t.beginEpoch(f.epoch)
 	}
@@ -175,10 +172,8 @@ func (t *Tree) promise(x *txn, c *Command) {
 	}
 	lines, _ := hosts.ParseConfig(f.source) // it was written here
 	if l, there := lines[uint64(c.Via)]; there && !l.Observer && !slices.Contains(f.promised, c.Via) {
-		t.changeFollowing(func(f *following) {
-			f.promised = append(slices.Clone(f.promised), c.Via)
-			slices.Sort(f.promised)
-		})
+		f.promised = append(slices.Clone(f.promised), c.Via)
+		slices.Sort(f.promised)
 	}
 	voters, promised := lines.Voters(), 0
 	for _, l := range voters {

@@ -20,18 +20,3 @@ var ErrTooNew = errors.New("the ensemble uses a feature level that this version 
 
 // Level is the level that every server that follows the log knows.
 func (t *Tree) Level() int { return t.level }
-
-// setLevel is the only place where the level changes.
-func (t *Tree) setLevel(level int) {
-	t.sum.digest -= levelDigest(t.level)
-	t.level = level
-	t.sum.digest += levelDigest(level)
-}
-
-// levelDigest is nothing for level 0: its state is that of programs which know no levels.
-func levelDigest(level int) uint64 {
-	if level == 0 {
-		return 0
-	}
-	return uint64(digester(digestLevel).add(uint64(level)))
-}

@@ -21,10 +21,9 @@ func (t *Tree) importTxn(x *txn, c *Command) {
 	if asked >= 0 {
 		origin = f.asks[asked].origin
 		if t.options.Recorder.isOn() {
-			x.auth = f.asks[asked].auth()
+			x.auth = new(Command).decodeKept(f.asks[asked].command).Auth
 		}
 	}
-	t.sum.digest -= f.digest()
 	t.zxid = in.Zxid
 	x.zxid, x.r.Zxid, x.session, x.env.TimeMs = in.Zxid, in.Zxid, in.Session, in.TimeMs
 	fits := true
@@ -46,7 +45,6 @@ func (t *Tree) importTxn(x *txn, c *Command) {
 	if !fits || in.HasDigest && in.Digest != t.sum.foreign && !x.overflows {
 		f.wrong = in.Zxid
 	}
-	t.sum.digest += f.digest()
 	if in.Type == zk.OpReconfig && f.wrong == 0 && f.joining { // else ZooKeeper has others in the place of all its servers
 		lines, _ := hosts.ParseConfig(f.source) // it was written here
 		x.r.Elects = in.HandsOver(lines)
@@ -63,7 +61,7 @@ func (t *Tree) unstageTxn(x *txn, c *Command) bool {
 		x.r.Code = zk.ErrBadArguments
 		return false
 	}
-	t.unstage()
+	t.staged = nil
 	*c = Command{} // nothing that is kept for the next command may hold on to so much memory
 	if err := c.Decode(slices.Concat(s.chunks...)); err != nil || c.Kind != KindImport {
 		x.r.Code = zk.ErrMarshalling

@@ -70,7 +70,7 @@ func (t *Tree) gather(x *txn, c *Command) (whole bool) {
 		return false
 	case c.Offset == 0:
 		if found {
-			t.ungather(i)
+			t.gathering = slices.Delete(t.gathering, i, i+1)
 		}
 		g := newGathering(x.env.Origin, c.Session, int(c.Size))
 		g.local, g.data = c.Local, make([]byte, 0, c.Size)
@@ -79,17 +79,14 @@ func (t *Tree) gather(x *txn, c *Command) (whole bool) {
 		uint64(len(t.gathering[i].data)) != c.Offset || uint64(t.gathering[i].size) != c.Size:
 		x.r.Code = zk.ErrSystem // those before it were given up
 		return false
-	default:
-		t.sum.digest -= t.gathering[i].digest()
 	}
 	g := t.gathering[i]
 	g.add(c.Data)
 	g.timeMs = x.env.TimeMs
-	t.sum.digest += g.digest()
 	if len(g.data) < g.size {
 		return false
 	}
-	t.ungather(i)
+	t.gathering = slices.Delete(t.gathering, i, i+1)
 	session, local := c.Session, c.Local
 	*c = Command{} // nothing that is kept for the next command may hold on to so much memory
 	if err := c.Decode(g.data); err != nil || c.Session != session || c.Local != local || c.Kind != KindWrite && c.Kind != KindMulti {
@@ -99,50 +96,8 @@ func (t *Tree) gather(x *txn, c *Command) (whole bool) {
 	return true
 }
 
-// ungather throws away what has gathered in place i.
-func (t *Tree) ungather(i int) {
-	t.sum.digest -= t.gathering[i].digest()
-	t.gathering = slices.Delete(t.gathering, i, i+1)
-}
-
 // forgetPieces throws away the pieces of a session that has ended, or whose client has come back: it has given up what
 // it had sent before.
 func (t *Tree) forgetPieces(session int64) {
-	for i := len(t.gathering) - 1; i >= 0; i-- {
-		if t.gathering[i].session == session {
-			t.ungather(i)
-		}
-	}
-}
-
-// forgetOldPieces gives up those of local sessions that nobody has added to for long.
-func (t *Tree) forgetOldPieces(nowMs int64) {
-	for i := len(t.gathering) - 1; i >= 0; i-- {
-		if g := t.gathering[i]; g.local && t.clock.age(g.timeMs, nowMs) > stagedForMs {
-			t.ungather(i)
-		}
-	}
-}
-
-// shown is what has gathered, for a View.
-func (t *Tree) shown() []gathering {
-	var all []gathering
-	for _, g := range t.gathering {
-		all = append(all, *g)
-	}
-	return all
-}
-
-// keepPieces gives the tree the level and the pieces of old, whose state it takes the place of: the servers go on
-// sending.
-func (t *Tree) keepPieces(old *Tree) {
-	for len(t.gathering) > 0 {
-		t.ungather(0)
-	}
-	t.setLevel(old.level)
-	t.clock = clock{}
-	t.gathering = old.gathering
-	for _, g := range t.gathering {
-		t.sum.digest += g.digest()
-	}
+	t.gathering = slices.DeleteFunc(t.gathering, func(g *gathering) bool { return g.session == session })
 }

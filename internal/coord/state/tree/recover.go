@@ -8,7 +8,7 @@ package tree
 // emptied for the new members.
 func BeginHistory(t *Tree, floor int64) (sessions int) {
 	t.Detach()
-	t.unstage()
+	t.staged = nil
 	t.zxid = max(t.zxid, min(floor, maxRestoredZxid))
 	var r Result
 	for _, id := range t.sessions.ids() {
@@ -19,7 +19,7 @@ func BeginHistory(t *Tree, floor int64) (sessions int) {
 	t.Apply(Env{}, &Command{Kind: KindConfig, Ops: []Op{{Data: []byte{}}}}, &r)
 	t.clock = clock{}       // an archive may have added changes
 	if !t.FromZooKeeper() { // that mark keeps new sessions valid after a rollback to ZooKeeper
-		t.setReplaced(t.zxid) // for clients that carry their watches into a new session
+		t.replaced = t.zxid // for clients that carry their watches into a new session
 	}
 	return sessions
 }

@@ -171,7 +171,7 @@ func (d *loader) pieces() error {
 	case level == 0 || n > maxServers:
 		return d.in.corrupt("level %d with pieces of %d writes", level, n)
 	}
-	d.t.setLevel(int(level))
+	d.t.level = int(level)
 	for last := uint64(0); n > 0; n-- {
 		g, err := d.gathering()
 		if err != nil {
@@ -182,7 +182,6 @@ func (d *loader) pieces() error {
 		}
 		last = serverOf(g.origin)
 		d.t.gathering = append(d.t.gathering, g)
-		d.t.sum.digest += g.digest()
 	}
 	if !lacksClock(int(level)) {
 		d.t.clock = clock{latestMs: d.in.int64(), steppedMs: d.in.int64()}
@@ -217,11 +216,8 @@ func (d *loader) staged(version uint32) error {
 	}
 	if s.id != 0 {
 		d.t.staged = s
-		d.t.sum.digest += s.digest()
 	}
-	if replaced != 0 {
-		d.t.setReplaced(replaced)
-	}
+	d.t.replaced = replaced
 	return d.in.err
 }
 
@@ -244,9 +240,6 @@ func (d *loader) trailer() error {
 	b := d.in.field(8 + len(snapshotEnd))
 	if string(b[8:]) != snapshotEnd {
 		return d.in.corrupt("no end mark")
-	}
-	if f := d.t.follows; f != nil {
-		d.t.sum.digest += f.digest()
 	}
 	if want, got := binary.LittleEndian.Uint64(b), d.t.Digest(); want != got && !d.anyDigest {
 		return d.in.corrupt("digest 0x%x, the nodes give 0x%x", want, got)

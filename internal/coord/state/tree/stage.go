@@ -43,8 +43,11 @@ func newStaged(id uint64, timeMs int64) *staged {
 	return s
 }
 
-// digest is the term of the tree's digest.
+// digest is the term of the tree's digest. s may be nil.
 func (s *staged) digest() uint64 {
+	if s == nil {
+		return 0
+	}
 	return uint64(digester(s.id ^ digestStaged).add(s.sum.Sum64()).add(uint64(s.size)).add(uint64(s.timeMs)))
 }
 
@@ -68,8 +71,6 @@ func (s *staged) reader() io.Reader {
 	return io.MultiReader(all...)
 }
 
-func replacedDigest(zxid int64) uint64 { return uint64(digester(digestReplaced).add(uint64(zxid))) }
-
 // stage adds a chunk. The first chunk of another snapshot takes the place of what was staged before: the one that comes last wins.
 func (t *Tree) stage(x *txn, c *Command) {
 	s := t.staged
@@ -80,29 +81,19 @@ func (t *Tree) stage(x *txn, c *Command) {
 		x.r.Code = zk.ErrBadArguments
 		return
 	}
-	if s == t.staged {
-		t.sum.digest -= s.digest()
-	} else {
-		t.unstage()
-		t.staged = s
-	}
 	s.add(bytes.Clone(c.Data))
-	s.timeMs = x.env.TimeMs
-	t.sum.digest += s.digest()
+	s.timeMs, t.staged = x.env.TimeMs, s
 }
 
-// unstage throws away what is staged.
-func (t *Tree) unstage() {
-	if t.staged != nil {
-		t.sum.digest -= t.staged.digest()
+// forgetAbandoned gives up the staged bytes, and the pieces of local sessions, that nobody has added to for long: their
+// sender is gone.
+func (t *Tree) forgetAbandoned(nowMs int64) {
+	if t.staged != nil && t.clock.age(t.staged.timeMs, nowMs) > stagedForMs {
 		t.staged = nil
 	}
-}
-
-// forgetStaged gives up what nobody has added to for long: its sender is gone.
-func (t *Tree) forgetStaged(nowMs int64) {
-	if t.staged != nil && t.clock.age(t.staged.timeMs, nowMs) > stagedForMs {
-		t.unstage()
+	if len(t.gathering) > 0 {
+		isOld := func(g *gathering) bool { return g.local && t.clock.age(g.timeMs, nowMs) > stagedForMs }
+		t.gathering = slices.DeleteFunc(t.gathering, isOld)
 	}
 }
 
@@ -116,7 +107,7 @@ func (t *Tree) restoreStaged(x *txn, c *Command) {
 	}
 	t.zxid = max(t.zxid, old.zxid)
 	t.begin(x)
-	t.setReplaced(t.zxid)
+	t.replaced = t.zxid
 	t.keepConfig(old)
 	t.settleSessions(x, old)
 	x.r.Events = x.r.Events[:0]
@@ -131,15 +122,15 @@ func switchToStaged(t *Tree, x *txn, c *Command, fits func(old *Tree) bool) *Tre
 		x.r.Code = zk.ErrBadArguments
 		return nil
 	}
-	t.unstage()
+	t.staged = nil
 	old := *t // to be read only, or put back: its pages count on the Tree that they are of
 	if err := t.takeOver(s.reader()); err != nil || !fits(&old) {
 		*t = old
 		x.r.Code = zk.ErrMarshalling
 		return nil
 	}
-	t.unstage() // what the snapshot had staged
-	t.keepPieces(&old)
+	// What the snapshot had under way is void. The servers go on sending the pieces that old has.
+	t.staged, t.gathering, t.level, t.clock = nil, old.gathering, old.level, clock{}
 	return &old
 }
 
@@ -171,14 +162,6 @@ func CheckSnapshot(o Options, r io.Reader) (zxid int64, err error) {
 		return 0, err
 	}
 	return t.zxid, nil
-}
-
-func (t *Tree) setReplaced(zxid int64) {
-	if t.replaced != 0 {
-		t.sum.digest -= replacedDigest(t.replaced)
-	}
-	t.replaced = zxid
-	t.sum.digest += replacedDigest(zxid)
 }
 
 // keepConfig gives /zookeeper/config the data that it has in old, with their version and time, and its ACL: who the members are, and who may say so, is not for a

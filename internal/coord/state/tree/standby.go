@@ -34,7 +34,6 @@ const EpochGap = 1000
 
 // setStandby begins a standby, or ends it.
 func (t *Tree) setStandby(s *standby) {
-	t.sum.digest += s.digest() - t.standby.digest()
 	if t.standby = s; !t.keepsForeign() {
 		t.sum.foreign = 0
 	}

@@ -60,7 +60,7 @@ type Tree struct {
 
 // totals are the figures that a failed multi puts back at once.
 type totals struct {
-	digest     uint64 // sum of all terms
+	digest     uint64 // sum of the terms of nodes and sessions
 	foreign    uint64 // ZooKeeper's digest, while a ZooKeeper is followed or follows
 	count      int    // znodes, the root among them
 	ephemerals int
@@ -132,8 +132,7 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 	} else if !lacksClock(t.level) {
 		t.clock = t.clock.at(env.TimeMs)
 	}
-	t.forgetStaged(env.TimeMs)
-	t.forgetOldPieces(env.TimeMs)
+	t.forgetAbandoned(env.TimeMs)
 	r.reset(t.zxid)
 	if BelowBaseLevel(t) {
 		if r.Code = refusalAtOldLevel(t, c); r.Code != zk.OK {
@@ -171,10 +170,10 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 		t.restoreStaged(&x, c)
 	case KindUnstage:
 		if t.staged != nil && t.staged.id == c.Stage {
-			t.unstage()
+			t.staged = nil
 		}
 	case KindLevel:
-		t.setLevel(max(t.level, c.Level))
+		t.level = max(t.level, c.Level)
 	case KindRevive:
 		reviver{t, &x}.apply(c.Revivals)
 	case KindSync:

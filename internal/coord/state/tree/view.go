@@ -11,48 +11,32 @@ import (
 // View is the tree at one moment. The writer takes it, changes the tree, and closes it; meanwhile one goroutine may call WriteTo.
 // The tree then copies a page on the first write to it, and keeps the memory of nodes that the View shows.
 type View struct {
-	tree     *Tree
-	epoch    uint64
-	nodes    frozen[record]
-	sessions frozen[session]
-	reap     frozen[reapEntry]
-	chunks   []frozenChunk
-	acls     []*aclList
-	zxid     int64
-	sum      totals
-	digest   uint64
-	count    int    // of sessions
-	staged   staged // id 0: nothing
-	replaced int64
-	level    int
-	clock    clock
-	pieces   []gathering
-	follows  *following
-	standby  *standby
+	tree  *Tree
+	epoch uint64
+	state Tree // has only what a snapshot needs, and shares the pages and blobs of tree
 }
 
 // View takes a View. It costs one pointer for every 64 nodes. Only the writer may call it, between two Applies.
 func (t *Tree) View() *View {
-	v := t.present()
+	v := &View{tree: t, epoch: t.cow.epoch}
+	s := &v.state
+	s.zxid, s.sum, s.replaced, s.level, s.clock, s.standby = t.zxid, t.sum, t.replaced, t.level, t.clock, t.standby
+	s.nodes, s.sessions.arena, s.reap.arena = t.nodes.freeze(), t.sessions.freeze(), t.reap.freeze()
+	s.blobs.chunks, s.acls.lists = slices.Clone(t.blobs.chunks), slices.Clone(t.acls.lists)
+	for _, g := range t.gathering {
+		s.gathering = append(s.gathering, new(*g))
+	}
+	if t.staged != nil {
+		s.staged = new(*t.staged)
+	}
+	if t.follows != nil {
+		f := *t.follows
+		f.asks, f.proposed, f.promised = slices.Clone(f.asks), slices.Clone(f.proposed), slices.Clone(f.promised)
+		s.follows = &f
+	}
 	t.cow.shared = t.cow.epoch
 	t.cow.epoch++
 	t.views = append(t.views, v)
-	return v
-}
-
-// present is a View that the tree does not know of, and that therefore lasts only until the next write.
-func (t *Tree) present() *View {
-	v := &View{
-		tree: t, epoch: t.cow.epoch,
-		nodes: t.nodes.freeze(), sessions: t.sessions.freeze(), reap: t.reap.freeze(),
-		chunks: t.blobs.bufs(), acls: slices.Clone(t.acls.lists),
-		zxid: t.zxid, sum: t.sum, digest: t.Digest(), count: len(t.sessions.byID),
-	}
-	v.replaced, v.level, v.pieces, v.follows, v.standby = t.replaced, t.level, t.shown(), t.shownFollowing(), t.standby
-	v.clock = t.clock
-	if t.staged != nil {
-		v.staged = *t.staged
-	}
 	return v
 }
 
@@ -78,31 +62,19 @@ func (v *View) Close() {
 
 // Unstage takes out of the View what is under way, and the level, for a snapshot that is to be restored elsewhere. The writer may go on meanwhile.
 func (v *View) Unstage() {
-	if v.staged.id != 0 {
-		v.sum.digest -= v.staged.digest()
-		v.staged = staged{}
-	}
-	for i := range v.pieces {
-		v.sum.digest -= v.pieces[i].digest()
-	}
-	v.sum.digest -= levelDigest(v.level)
-	if f := v.follows; f != nil {
-		v.sum.digest -= f.total()
-	}
-	v.sum.digest -= v.standby.digest()
-	v.pieces, v.level, v.follows, v.standby, v.sum.foreign = nil, 0, nil, nil, 0
-	v.digest = v.sum.folded(v.zxid)
+	s := &v.state
+	s.staged, s.gathering, s.level, s.follows, s.standby, s.sum.foreign = nil, nil, 0, nil, nil, 0
 }
 
 // Digest is the tree's digest at that moment.
-func (v *View) Digest() uint64 { return v.digest }
+func (v *View) Digest() uint64 { return v.state.Digest() }
 
 // Zxid is the last zxid of the View.
-func (v *View) Zxid() int64 { return v.zxid }
+func (v *View) Zxid() int64 { return v.state.zxid }
 
 // shows says whether record id has its blob at p in the View.
 func (v *View) shows(id uint32, p place) bool {
-	return id < v.nodes.next && v.nodes.at(id).blob() == p
+	return id < v.state.nodes.next && v.state.nodes.at(id).blob() == p
 }
 
 // drain gives back some of the blobs that closed Views have shown.
@@ -122,12 +94,17 @@ func (t *Tree) drain() {
 // WriteTo writes the View in the format of docs/format/tree-snapshot.md, in pieces of 64 KiB. The same history gives the same
 // bytes on every server. It may run on any one goroutine while the writer goes on.
 func (v *View) WriteTo(w io.Writer) (int64, error) {
-	c := counter{w: w}
-	e := encoder{w: bufio.NewWriterSize(&c, 64<<10), v: v, acls: make([]uint32, len(v.acls))}
-	e.header()
-	e.writeSessions()
-	e.writeNodes()
-	e.trailer()
+	t, c := &v.state, counter{w: w}
+	e := encoder{w: bufio.NewWriterSize(&c, 64<<10), t: t, acls: make([]uint32, len(t.acls.lists))}
+	sessions := t.sessions.sorted()
+	e.header(len(sessions))
+	for _, s := range sessions {
+		e.session(s)
+	}
+	for id := uint32(root); id != 0; id = t.after(id, root) {
+		e.node(t.nodes.at(id))
+	}
+	e.put(t.Digest(), []byte(snapshotEnd))
 	err := e.w.Flush()
 	return c.n, err
 }
@@ -147,109 +124,76 @@ func (c *counter) Write(p []byte) (int, error) {
 // encoder writes a snapshot. Errors of w stick in it.
 type encoder struct {
 	w       *bufio.Writer
-	v       *View
+	t       *Tree
 	b       []byte
 	acls    []uint32 // number in the stream of each list, by id; 0: not written yet
 	numbers uint32   // lists written
 }
 
-func (e *encoder) header() {
-	version := uint32(snapshotVersion)
+// put writes values as they are: numbers, booleans and bytes.
+func (e *encoder) put(values ...any) {
+	for _, v := range values {
+		_ = binary.Write(e.w, binary.LittleEndian, v) // the error sticks
+	}
+}
+
+// sized writes the length of b, and b.
+func (e *encoder) sized(b []byte) { e.put(uint32(len(b)), b) }
+
+func (e *encoder) header(sessions int) {
+	t, version := e.t, uint32(snapshotVersion)
 	switch {
-	case e.v.follows != nil || e.v.standby != nil:
+	case t.keepsForeign():
 		version = snapshotFollow
-	case e.v.level != 0:
+	case t.level != 0:
 		version = snapshotLevel
-	case e.v.replaced != 0 || e.v.staged.id != 0:
+	case t.replaced != 0 || t.staged != nil:
 		version = snapshotStaged
 	}
-	b := append(e.b[:0], snapshotMagic...)
-	b = binary.LittleEndian.AppendUint32(b, version)
-	b = binary.LittleEndian.AppendUint64(b, uint64(e.v.zxid))
-	b = binary.LittleEndian.AppendUint64(b, uint64(e.v.count))
-	b = binary.LittleEndian.AppendUint64(b, uint64(e.v.sum.count))
+	e.put([]byte(snapshotMagic), version, t.zxid, uint64(sessions), uint64(t.sum.count))
 	if version >= snapshotStaged {
-		s := &e.v.staged
-		b = binary.LittleEndian.AppendUint64(b, uint64(e.v.replaced))
-		b = binary.LittleEndian.AppendUint64(b, s.id)
-		b = binary.LittleEndian.AppendUint64(b, uint64(s.timeMs))
-		b = binary.LittleEndian.AppendUint64(b, uint64(s.size))
-	}
-	e.w.Write(b)
-	for _, chunk := range e.v.staged.chunks {
-		e.w.Write(chunk)
+		s := cmp.Or(t.staged, &staged{})
+		e.put(t.replaced, s.id, s.timeMs, s.size)
+		for _, chunk := range s.chunks {
+			e.w.Write(chunk)
+		}
 	}
 	if version >= snapshotLevel {
 		e.pieces()
 	}
 	if version >= snapshotFollow {
-		e.foreign(e.v.follows, e.v.standby)
+		e.foreign(t.follows, t.standby)
 	}
 }
 
 // pieces writes what only a snapshot of version 3 has.
 func (e *encoder) pieces() {
-	b := binary.LittleEndian.AppendUint32(e.b[:0], uint32(e.v.level))
-	e.w.Write(binary.LittleEndian.AppendUint32(b, uint32(len(e.v.pieces))))
-	for i := range e.v.pieces {
-		g := &e.v.pieces[i]
-		b := binary.LittleEndian.AppendUint64(e.b[:0], g.origin)
-		b = binary.LittleEndian.AppendUint64(b, uint64(g.session))
-		b = binary.LittleEndian.AppendUint64(b, uint64(g.timeMs))
-		b = binary.LittleEndian.AppendUint32(b, uint32(g.size))
-		b = binary.LittleEndian.AppendUint32(b, uint32(len(g.data)))
-		e.w.Write(append(b, bit[byte](g.local)))
-		e.w.Write(g.data)
+	e.put(uint32(e.t.level), uint32(len(e.t.gathering)))
+	for _, g := range e.t.gathering {
+		e.put(g.origin, g.session, g.timeMs, uint32(g.size), uint32(len(g.data)), g.local, g.data)
 	}
-	if !lacksClock(e.v.level) {
-		b := binary.LittleEndian.AppendUint64(e.b[:0], uint64(e.v.clock.latestMs))
-		e.w.Write(binary.LittleEndian.AppendUint64(b, uint64(e.v.clock.steppedMs)))
+	if !lacksClock(e.t.level) {
+		e.put(e.t.clock.latestMs, e.t.clock.steppedMs)
 	}
 }
 
-// sessionSlots are the places of the sessions in the order of the ids: the places depend on restarts.
-func (v *View) sessionSlots() []uint32 {
-	slots := make([]uint32, 0, v.count)
-	for slot := uint32(1); slot < v.sessions.next; slot++ {
-		if v.sessions.at(slot).id != 0 {
-			slots = append(slots, slot)
+// sorted returns the sessions in the order of their ids: their places depend on restarts.
+func (st *sessionTable) sorted() (all []*session) {
+	for slot := uint32(1); slot < st.next; slot++ {
+		if s := st.at(slot); s.id != 0 {
+			all = append(all, s)
 		}
 	}
-	slices.SortFunc(slots, func(a, b uint32) int {
-		return cmp.Compare(v.sessions.at(a).id, v.sessions.at(b).id)
-	})
-	return slots
+	slices.SortFunc(all, func(a, b *session) int { return cmp.Compare(a.id, b.id) })
+	return all
 }
 
-func (e *encoder) writeSessions() {
-	for _, slot := range e.v.sessionSlots() {
-		s := e.v.sessions.at(slot)
-		b := binary.LittleEndian.AppendUint64(e.b[:0], uint64(s.id))
-		b = binary.LittleEndian.AppendUint64(b, s.owner)
-		b = binary.LittleEndian.AppendUint32(b, uint32(s.timeoutMs))
-		e.b = append(b, s.passwd[:]...)
-		e.w.Write(e.b)
-	}
-}
-
-// writeNodes walks the nodes, parents before children and siblings as they are linked.
-func (e *encoder) writeNodes() {
-	for id := uint32(root); id != 0; {
-		r := e.v.nodes.at(id)
-		e.node(r)
-		id = e.v.after(r)
-	}
-}
-
-// after is the node behind r: parents come before their children, and siblings as they are linked.
-func (v *View) after(r *record) uint32 {
-	if r.kind() != ephemeral && r.child != 0 {
-		return r.child
-	}
-	for r.next == 0 && r.parent != 0 {
-		r = v.nodes.at(r.parent)
-	}
-	return r.next
+func (e *encoder) session(s *session) {
+	b := binary.LittleEndian.AppendUint64(e.b[:0], uint64(s.id))
+	b = binary.LittleEndian.AppendUint64(b, s.owner)
+	b = binary.LittleEndian.AppendUint32(b, uint32(s.timeoutMs))
+	e.b = append(b, s.passwd[:]...)
+	e.w.Write(e.b)
 }
 
 func (e *encoder) node(r *record) {
@@ -275,11 +219,8 @@ func (e *encoder) node(r *record) {
 	put(hasMzxid, r.mzxid != r.czxid, uint64(r.mzxid))
 	put(hasMtime, r.mtime != r.ctime, uint64(r.mtime))
 	put(hasPzxid, r.pzxid != r.czxid, uint64(r.pzxid))
-	switch r.kind() {
-	case ephemeral:
-		b = binary.LittleEndian.AppendUint64(b, uint64(r.owner))
-	case ttl:
-		b = binary.LittleEndian.AppendUint64(b, uint64(e.v.reap.at(uint32(r.owner)).ttl))
+	if k := r.kind(); k == ephemeral || k == ttl {
+		b = binary.LittleEndian.AppendUint64(b, uint64(e.t.ownerValue(r)))
 	}
 	put32(hasVersion, uint32(r.version))
 	put32(hasCversion, uint32(r.cversion))
@@ -292,18 +233,7 @@ func (e *encoder) node(r *record) {
 	binary.LittleEndian.PutUint16(b, flags)
 	e.b = b
 	e.w.Write(b)
-	e.w.Write(e.v.blob(r))
-}
-
-// blob is a node's name and data.
-func (v *View) blob(r *record) []byte {
-	p := r.blob()
-	if p.chunk == 0 {
-		return nil
-	}
-	c := &v.chunks[p.chunk]
-	off := int(p.slot) * int(c.size)
-	return c.buf[off : off+r.blobLen()]
+	e.w.Write(e.t.blobs.at(r.blob(), r.blobLen()))
 }
 
 // acl writes the number of a list, and the list itself at its first use: numbers follow from the nodes, ids do not.
@@ -313,7 +243,7 @@ func (e *encoder) acl(b []byte, id uint32) []byte {
 	}
 	e.numbers++
 	e.acls[id] = e.numbers
-	list := e.v.acls[id].list
+	list := e.t.acls.at(id).list
 	b = binary.LittleEndian.AppendUint32(b, e.numbers)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(list)))
 	for i := range list {
@@ -324,9 +254,4 @@ func (e *encoder) acl(b []byte, id uint32) []byte {
 		b = append(b, list[i].ID.ID...)
 	}
 	return b
-}
-
-func (e *encoder) trailer() {
-	b := binary.LittleEndian.AppendUint64(e.b[:0], e.v.digest)
-	e.w.Write(append(b, snapshotEnd...))
 }
