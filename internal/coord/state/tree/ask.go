@@ -7,13 +7,14 @@ import (
 	"gopherwood/zk"
 )
 
-// ask is a command of a client's that ZooKeeper has not answered. It does not change.
-type ask struct {
-	n       uint64
-	origin  uint64
-	session int64
-	kind    Kind
-	command []byte
+// An Ask is a command of a client's that ZooKeeper has not answered, and that a leader passes on. It does not change.
+type Ask struct {
+	N       uint64
+	Kind    Kind
+	Session int64
+	Command []byte // to be decoded
+
+	origin uint64
 }
 
 // decodeKept reads a command that the tree has kept, and that was therefore encoded or decoded before.
@@ -50,18 +51,18 @@ func (t *Tree) ask(x *txn, c *Command) {
 
 func (t *Tree) keepAsk(x *txn, c *Command) {
 	f := t.follows
-	a := &ask{n: f.next, origin: x.env.Origin, session: c.Session, kind: c.Kind, command: c.Append(nil)}
+	a := &Ask{N: f.next, origin: x.env.Origin, Session: c.Session, Kind: c.Kind, Command: c.Append(nil)}
 	f.next++
 	f.asks = append(f.asks, a)
-	x.r.Asked = a.n
+	x.r.Asked = a.N
 }
 
 // answer takes an ask out: it is answered by what x is about.
-func (t *Tree) answer(x *txn, i int) *ask {
+func (t *Tree) answer(x *txn, i int) *Ask {
 	f := t.follows
 	a := f.asks[i]
 	f.asks = slices.Delete(f.asks, i, i+1)
-	x.r.Answers, x.r.Command = a.n, a.command
+	x.r.Answers, x.r.Command = a.N, a.Command
 	return a
 }
 
@@ -76,18 +77,18 @@ func (t *Tree) answered(x *txn, c *Command) {
 	if f == nil {
 		return
 	}
-	i := slices.IndexFunc(f.asks, func(a *ask) bool { return a.n == c.Offset })
-	if i < 0 || f.asks[i].kind != KindAttachSession && f.asks[i].kind != KindSync && c.Code != zk.ErrUnimplemented {
+	i := slices.IndexFunc(f.asks, func(a *Ask) bool { return a.N == c.Offset })
+	if i < 0 || f.asks[i].Kind != KindAttachSession && f.asks[i].Kind != KindSync && c.Code != zk.ErrUnimplemented {
 		return // another leader was faster
 	}
 	a := t.answer(x, i)
-	if a.kind != KindAttachSession {
+	if a.Kind != KindAttachSession {
 		x.r.Code = c.Code // that of a write which ZooKeeper does not know
 		return
 	}
 	x.env.Origin = a.origin
 	if x.r.Code = c.Code; x.r.Code == zk.OK {
-		t.attachSession(x, new(Command).decodeKept(a.command))
+		t.attachSession(x, new(Command).decodeKept(a.Command))
 	}
 }
 
@@ -101,17 +102,9 @@ func (t *Tree) NextAsk(env *Env, c *Command, r *Result) bool {
 	a := t.left[0]
 	t.left = t.left[1:]
 	env.Origin = a.origin
-	t.Apply(*env, c.decodeKept(a.command), r)
-	r.Answers = a.n
+	t.Apply(*env, c.decodeKept(a.Command), r)
+	r.Answers = a.N
 	return true
-}
-
-// An Ask is what a leader passes on to ZooKeeper.
-type Ask struct {
-	N       uint64
-	Kind    Kind
-	Session int64
-	Command []byte // to be decoded
 }
 
 // Asks calls do for the asks from number n on, in their order, until it returns false.
@@ -120,9 +113,9 @@ func (t *Tree) Asks(n uint64, do func(Ask) bool) {
 		return
 	}
 	all := t.follows.asks
-	i, _ := slices.BinarySearchFunc(all, n, func(a *ask, n uint64) int { return cmp.Compare(a.n, n) })
+	i, _ := slices.BinarySearchFunc(all, n, func(a *Ask, n uint64) int { return cmp.Compare(a.N, n) })
 	for _, a := range all[i:] {
-		if !do(Ask{N: a.n, Kind: a.kind, Session: a.session, Command: a.command}) {
+		if !do(*a) {
 			return
 		}
 	}
@@ -142,20 +135,20 @@ func AskCxid(link uint32, n uint64) int32 {
 
 // findAsk is the place of the ask that a transaction answers; -1: none.
 func (f *following) findAsk(in *Txn) int {
-	return slices.IndexFunc(f.asks, func(a *ask) bool {
-		if a.session != in.Session {
+	return slices.IndexFunc(f.asks, func(a *Ask) bool {
+		if a.Session != in.Session {
 			return false
 		}
-		switch a.kind {
+		switch a.Kind {
 		case KindCreateSession:
 			return in.Type == zk.OpCreateSession
 		case KindCloseSession:
 			return in.Type == zk.OpCloseSession
 		case KindWrite, KindMulti:
-			if in.Cxid >= 0 || uint32(in.Cxid)%(1<<askBits) != uint32(a.n%(1<<askBits)) {
+			if in.Cxid >= 0 || uint32(in.Cxid)%(1<<askBits) != uint32(a.N%(1<<askBits)) {
 				return false
 			}
-			return in.Err != zk.ErrSessionMoved || in.Cxid == AskCxid(f.link, a.n)
+			return in.Err != zk.ErrSessionMoved || in.Cxid == AskCxid(f.link, a.N)
 		}
 		return false
 	})

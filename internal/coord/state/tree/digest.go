@@ -79,6 +79,11 @@ func (t *Tree) nodeGuard(path uint64, r *record) uint64 {
 	return guardDigest(path, r, t.acls.at(r.acl).digest)
 }
 
+// nodeDigest is all three terms of a node.
+func (t *Tree) nodeDigest(path uint64, r *record) uint64 {
+	return t.nodeBody(path, r) + tailDigest(path, r) + t.nodeGuard(path, r)
+}
+
 // Digest is a hash over all nodes, all sessions and the last zxid: equal on servers that have applied the same log.
 func (t *Tree) Digest() uint64 {
 	sum := t.sum.digest + t.sum.foreign*digestForeign + t.staged.digest() + t.follows.digest() + t.standby.digest()

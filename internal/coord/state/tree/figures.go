@@ -54,11 +54,11 @@ func (t *Tree) Quotas(yield func(Quota) bool) {
 			continue
 		}
 		q := Quota{Path: on, Count: -1, Bytes: -1}
-		limit := orNone(parseFigures(t.data(r)))
+		limit, _ := parseFigures(t.data(r))
 		q.CountLimit, q.BytesLimit, q.CountHardLimit, q.BytesHardLimit = limit.count, limit.bytes, limit.countHard, limit.bytesHard
 		q.Marked, q.Usage = limit.marked, limit.usage
 		if at, d := t.quotas.covering(on); at == on && d.stats != 0 {
-			used := orNone(parseFigures(t.data(t.nodes.at(d.stats))))
+			used, _ := parseFigures(t.data(t.nodes.at(d.stats)))
 			q.Count, q.Bytes = used.count, used.bytes
 		}
 		if !yield(q) {
@@ -76,16 +76,9 @@ type figures struct {
 
 var noFigures = figures{-1, -1, -1, -1, false, NoUsageLimits}
 
-func orNone(f figures, ok bool) figures {
-	if !ok {
-		return noFigures
-	}
-	return f
-}
-
 // parseFigures reads "key=number" separated by commas or semicolons. Keys that it does not know may have any number. Behind a number may be another "="
 // and what it likes: releases before 3.7 wrote "count=1,bytes=2=;..." to be read by still older ones. ok is false where Java's
-// StatsTrack would throw.
+// StatsTrack would throw, and f says nothing then.
 func parseFigures(data []byte) (f figures, ok bool) {
 	f = noFigures
 	if len(bytes.Trim(data, ",;")) == 0 {
@@ -100,14 +93,14 @@ func parseFigures(data []byte) (f figures, ok bool) {
 		}
 		key, rest, _ := bytes.Cut(pair, []byte{'='})
 		if len(bytes.TrimRight(rest, "=")) == 0 {
-			return f, false
+			return noFigures, false
 		}
 		number, _, _ := bytes.Cut(rest, []byte{'='})
 		n := int64(-1)
 		if len(number) > 0 {
 			var err error
 			if n, err = strconv.ParseInt(alias(number), 10, 64); err != nil {
-				return f, false
+				return noFigures, false
 			}
 		}
 		switch alias(key) {

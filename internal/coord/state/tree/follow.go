@@ -31,7 +31,7 @@ type following struct {
 	source string // where ZooKeeper's servers are
 	wrong  int64  // the transaction after which the tree was not ZooKeeper's; 0: none
 	next   uint64 // number of the next ask; they begin with 1
-	asks   []*ask
+	asks   []*Ask
 
 	joining  bool      // this ensemble's servers are about to be ZooKeeper's voters; see join.go
 	elected  bool      // they are, and wait for the promises of the old ones
@@ -47,7 +47,7 @@ func (f *following) digest() uint64 {
 	d := digester(digestFollowing).add(bit[uint64](f.returned)).add(uint64(f.link)).add(f.term).add(uint64(f.epoch))
 	sum := f.joinDigest() + uint64(d.add(uint64(f.wrong)).add(f.next).add(xxhash.Sum64String(f.source)))
 	for _, a := range f.asks {
-		sum += uint64(digester(a.n ^ digestAsk).add(a.origin).add(xxhash.Sum64(a.command)))
+		sum += uint64(digester(a.N ^ digestAsk).add(a.origin).add(xxhash.Sum64(a.Command)))
 	}
 	return sum
 }

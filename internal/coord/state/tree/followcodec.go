@@ -188,8 +188,8 @@ func (e *encoder) following(f *following) {
 	e.sized([]byte(f.source))
 	e.put(uint32(len(f.asks)))
 	for _, a := range f.asks {
-		e.put(a.n, a.origin)
-		e.sized(a.command)
+		e.put(a.N, a.origin)
+		e.sized(a.Command)
 	}
 	e.put(uint32(len(f.proposed)))
 	for _, p := range f.proposed {
@@ -229,10 +229,10 @@ func (d *loader) following() error {
 		if err != nil {
 			return err
 		}
-		if a.n <= last || a.n >= f.next {
-			return d.in.corrupt("write %d that waits for a ZooKeeper, after %d and before %d", a.n, last, f.next)
+		if a.N <= last || a.N >= f.next {
+			return d.in.corrupt("write %d that waits for a ZooKeeper, after %d and before %d", a.N, last, f.next)
 		}
-		last = a.n
+		last = a.N
 		f.asks = append(f.asks, a)
 	}
 	d.t.follows = f
@@ -264,18 +264,18 @@ func (d *loader) joined(f *following) error {
 	return d.in.err
 }
 
-func (d *loader) ask() (*ask, error) {
-	a := &ask{n: d.in.uint64(), origin: d.in.uint64()}
+func (d *loader) ask() (*Ask, error) {
+	a := &Ask{N: d.in.uint64(), origin: d.in.uint64()}
 	size := d.in.uint32()
 	if size > MaxPiecesBytes {
 		return nil, d.in.corrupt("a write of %d bytes that waits for a ZooKeeper", size)
 	}
-	a.command = slices.Clip(d.in.large(nil, int(size)))
+	a.Command = slices.Clip(d.in.large(nil, int(size)))
 	var c Command
-	if err := c.Decode(a.command); errors.Is(err, ErrMalformed) {
+	if err := c.Decode(a.Command); errors.Is(err, ErrMalformed) {
 		return nil, d.in.corrupt("a write that waits for a ZooKeeper: %v", err)
 	}
-	a.session, a.kind = c.Session, c.Kind
+	a.Session, a.Kind = c.Session, c.Kind
 	return a, d.in.err
 }
 

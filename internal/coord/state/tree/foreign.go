@@ -183,8 +183,10 @@ func (t *Tree) Foreign(to ForeignSink) error {
 	var n Foreign
 	var path []byte
 	for id := uint32(root); id != 0; id = t.after(id, root) {
-		path = t.appendPath(path[:0], id)
-		t.fillForeign(&n, id, orEmpty(alias(path)))
+		if id != root { // whose path is empty here
+			path = t.appendPath(path[:0], id)
+		}
+		t.fillForeign(&n, id, alias(path))
 		n.Stat.Cversion = foreignCounter(n.Stat.Cversion)
 		if err := to.Node(&n); err != nil {
 			return err

@@ -115,30 +115,24 @@ func checkChange(c *change.Change) error {
 
 func (f *Forward) create(x *txn, c *change.Change) error {
 	t, n := f.t, c.After
-	parentPath, name, _ := split(c.Path)
-	parent, tag := t.find(parentPath), t.hash.tag(c.Path)
+	at := locate(t, c.Path, n.Data)
 	switch {
-	case parent == 0 || t.nodes.at(parent).kind() == ephemeral:
+	case at.parent == 0 || t.nodes.at(at.parent).kind() == ephemeral:
 		return errors.New("the parent does not exist, or is ephemeral")
-	case t.findTag(c.Path, tag) != 0:
+	case t.findTag(c.Path, at.tag) != 0:
 		return errors.New("the node exists")
-	case countersOf(t.nodes.at(parent)) != c.Parent.Before:
+	case countersOf(t.nodes.at(at.parent)) != c.Parent.Before:
 		return errParentDiffers
 	}
 	if x.session = n.Stat.EphemeralOwner; x.session != 0 && t.sessions.byID[x.session] == 0 {
 		t.addSession(session{id: x.session, timeoutMs: strangerTimeoutMs})
 		f.placeholders[x.session] = true
 	}
-	id := t.insert(x, newNode{
-		path: c.Path, name: name, parentPath: parentPath, tag: tag, parent: parent,
-		kind: kind(slices.Index(imageKinds[:], n.Kind)), ttl: n.TTLMs, data: n.Data, acl: t.acls.intern(n.ACL),
-	})
-	if n.Stat.Aversion != 0 {
-		t.guard(x, id, c.Path, n.ACL, n.Stat.Aversion)
-	}
+	at.kind, at.ttl, at.acl = kind(slices.Index(imageKinds[:], n.Kind)), n.TTLMs, t.acls.intern(n.ACL)
+	id := t.insert(x, &at)
 	f.setNumbers(c.Path, id, n)
-	f.setCounters(parentPath, parent, c.Parent.After)
-	t.created(c.Path, parentPath, name, id, len(n.Data))
+	f.setCounters(at.parentPath, at.parent, c.Parent.After)
+	t.created(&at, id)
 	f.noteData(c.Path, n.Excluded)
 	return nil
 }
@@ -158,20 +152,17 @@ func (f *Forward) delete(x *txn, c *change.Change, id uint32) error {
 	t.remove(x, c.Path, parentPath, t.hash.tag(c.Path), id)
 	f.setCounters(parentPath, r.parent, c.Parent.After)
 	f.noteData(c.Path, false)
-	if r.kind() == ephemeral && f.placeholders[r.owner] {
-		if s := t.sessions.at(t.sessions.byID[r.owner]); s.nodes == 0 {
-			t.sum.digest -= sessionDigest(s)
-			t.sessions.drop(r.owner)
-			delete(f.placeholders, r.owner)
-		}
+	if r.kind() == ephemeral && f.placeholders[r.owner] && t.sessions.at(t.sessions.byID[r.owner]).nodes == 0 {
+		t.removeSession(r.owner)
+		delete(f.placeholders, r.owner)
 	}
 	return nil
 }
 
-// setNumbers gives a node the Stat and the sequence counter of n, except for the ACL's version.
+// setNumbers gives a node the Stat and the sequence counter of n.
 func (f *Forward) setNumbers(path string, id uint32, n *change.Node) {
 	stat := n.Stat
-	stat.Cversion, stat.Aversion = n.Sequence, f.t.nodes.at(id).aversion
+	stat.Cversion = n.Sequence
 	f.t.importEdit(path, id, func(r *record) { r.adopt(&stat) })
 }
 

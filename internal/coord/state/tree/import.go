@@ -21,6 +21,7 @@ type Importer struct {
 	exact  bool         // it was right once; from then on it has to be
 	newest int64        // zxid of which the snapshot shows something
 	wrong  *DigestError // the last comparison, if it failed
+	result Result       // scratch
 
 	strangers map[int64]bool   // sessions in no table, of which there are ephemeral nodes
 	unlisted  map[uint32]bool  // nodes whose ACL is still to come
@@ -40,9 +41,8 @@ func (e *DigestError) Error() string {
 
 // Import makes the tree empty for a state of ZooKeeper's at a zxid. Nothing else may be done with it before Finish.
 func (t *Tree) Import(zxid int64) *Importer {
-	t.clear()
+	t.uproot()
 	im := &Importer{t: t, strangers: map[int64]bool{}, unlisted: map[uint32]bool{}, odd: map[uint32]int64{}}
-	t.plant(0, zk.Root, record{acl: openID})
 	im.sum = im.digest("", root)
 	t.zxid = zxid
 	return im
@@ -70,24 +70,22 @@ func (im *Importer) Node(n *Foreign) error {
 	}
 	if n.Path == "" || n.Path == zk.Root {
 		im.change("", root, func(r *record) {
-			im.setData(root, r, n.Data)
-			im.setACL(root, r, n.ACL)
+			putData(t, root, n.Data)
+			putACL(t, r, im.listOf(root, n.ACL))
 			r.adopt(s)
 		})
 		return nil
 	}
-	parentPath, name, _ := split(n.Path)
-	parent := t.find(parentPath)
+	at := locate(t, n.Path, n.Data)
 	switch {
-	case parent == 0:
+	case at.parent == 0:
 		return fmt.Errorf("the node %q before its parent", n.Path)
 	case t.find(n.Path) != 0:
 		return fmt.Errorf("the node %q twice", n.Path)
-	}
-	if t.nodes.at(parent).kind() == ephemeral {
+	case t.nodes.at(at.parent).kind() == ephemeral:
 		return fmt.Errorf("the node %q below an ephemeral one", n.Path)
 	}
-	return im.add(parent, n.Path, name, s, n.Data, n.ACL)
+	return im.add(&at, s, n.ACL)
 }
 
 // adopt takes over what ZooKeeper stores of a node, but for its owner.
@@ -97,54 +95,42 @@ func (r *record) adopt(s *zk.Stat) {
 }
 
 // add makes a node. Its parent's Stat is the caller's to change.
-func (im *Importer) add(parent uint32, path, name string, s *zk.Stat, data []byte, acl []zk.ACL) error {
-	if err := holds(path, name, data, acl); err != nil {
+func (im *Importer) add(n *newNode, s *zk.Stat, acl []zk.ACL) error {
+	if err := holds(n, acl); err != nil {
 		return err
 	}
-	t := im.t
+	t, owner := im.t, ForeignOwner(s.EphemeralOwner)
+	n.session, n.ttl = owner.Session(), owner.TTL()
+	if n.session != 0 && t.sessions.byID[n.session] == 0 {
+		if err := im.Session(n.session, strangerTimeoutMs); err != nil {
+			return err
+		}
+		im.strangers[n.session] = true
+	}
 	id := t.newRecord()
-	r := t.nodes.edit(id)
-	*r = record{acl: openID}
-	r.adopt(s)
-	t.counters.raise(id, r.cversion)
-	t.acls.hold(openID)
-	im.setACL(id, r, acl)
-	t.putBlob(r, name, data)
-	t.link(id, parent)
-	t.index.insert(t.hash.tag(path), id)
-	r = t.nodes.edit(id)
-	owner := ForeignOwner(s.EphemeralOwner)
-	switch sid := owner.Session(); {
+	switch {
 	case owner.Container():
-		r.setKind(container)
-		t.addReap(id, 0)
-	case owner.TTL() != 0:
-		r.setKind(ttl)
-		t.addReap(id, owner.TTL())
-		if r.foreignOwner(owner.TTL()) != int64(owner) {
+		n.kind = container
+	case n.session != 0:
+		n.kind = ephemeral
+	case n.ttl != 0:
+		n.kind = ttl
+		if foreignTTL|n.ttl != int64(owner) {
 			im.odd[id] = int64(owner)
 		}
-	case sid != 0:
-		if t.sessions.byID[sid] == 0 {
-			if err := im.Session(sid, strangerTimeoutMs); err != nil {
-				return err
-			}
-			im.strangers[sid] = true
-		}
-		r.setKind(ephemeral)
-		t.sum.countEphemeral(path, +1)
-		t.sessions.own(t, sid, id)
 	}
-	t.sum.count++
-	t.sum.size += int64(len(path) + len(data))
-	im.count(path, id, +1)
+	t.nodes.edit(id).adopt(s)
+	t.counters.raise(id, s.Cversion)
+	n.acl = t.acls.intern(im.listOf(id, acl))
+	t.plant(id, n)
+	im.sum += im.digest(n.path, id)
 	return nil
 }
 
 // holds says why a node can't be in a tree.
-func holds(path, name string, data []byte, acl []zk.ACL) error {
-	switch {
-	case !isValidPath(path) || name == "":
+func holds(n *newNode, acl []zk.ACL) error {
+	switch path, data := n.path, n.data; {
+	case !isValidPath(path) || n.name == "":
 		return fmt.Errorf("the node %.200q, whose path is invalid, has more than %d bytes, or is deeper than %d", path, MaxPathBytes, MaxDepth)
 	case len(data) > MaxDataBytes:
 		return tooLarge(path, data)
@@ -160,19 +146,9 @@ func tooLarge(path string, data []byte) error {
 
 // change lets do change a node, and keeps both digests right.
 func (im *Importer) change(path string, id uint32, do func(r *record)) {
-	im.count(path, id, -1)
-	counter := im.t.nodes.at(id).cversion
-	do(im.t.nodes.edit(id))
-	im.t.counters.changed(&im.t.nodes, id, counter)
-	im.count(path, id, +1)
-}
-
-// count adds a node to both digests, or takes it out.
-func (im *Importer) count(path string, id uint32, sign int64) {
-	t, r := im.t, im.t.nodes.at(id)
-	d := pathDigest(path)
-	t.sum.digest += uint64(sign) * (t.nodeBody(d, r) + tailDigest(d, r) + t.nodeGuard(d, r))
-	im.sum += uint64(sign) * im.digest(path, id)
+	im.sum -= im.digest(path, id)
+	im.t.importEdit(path, id, do)
+	im.sum += im.digest(path, id)
 }
 
 // digest is a node's part in ZooKeeper's digest.
@@ -185,27 +161,14 @@ func (im *Importer) digest(path string, id uint32) uint64 {
 	return ForeignDigest(&n)
 }
 
-// setData gives a node other data. The caller counts it.
-func (im *Importer) setData(id uint32, r *record, data []byte) {
-	t := im.t
-	before := r.blob()
-	t.sum.size += int64(len(data) - max(int(r.dataLen), 0))
-	t.putBlob(r, alias(t.name(r)), data)
-	t.releaseBlob(id, before)
-}
-
-// setACL gives a node a list; nil: none is known yet, and until one is, nobody may do anything.
-func (im *Importer) setACL(id uint32, r *record, acl []zk.ACL) {
-	t := im.t
-	delete(im.unlisted, id)
+// listOf is the list that a node gets for acl; nil: none is known yet, and until one is, nobody may do anything.
+func (im *Importer) listOf(id uint32, acl []zk.ACL) []zk.ACL {
 	if acl == nil {
 		im.unlisted[id] = true
-		acl = []zk.ACL{{ID: zk.WorldAnyone}}
+		return []zk.ACL{{ID: zk.WorldAnyone}}
 	}
-	before := r.acl
-	r.acl = t.acls.intern(acl)
-	t.acls.hold(r.acl)
-	t.acls.drop(before)
+	delete(im.unlisted, id)
+	return acl
 }
 
 // Compare says whether the tree has the digest that ZooKeeper has noted for this moment.
@@ -290,23 +253,22 @@ func (t *Tree) SkipZxids(n int64) { t.zxid = min((t.zxid+n)>>32+1, maxRestoredZx
 func (im *Importer) freshConfig() {
 	id := im.t.find(configPath)
 	im.change(configPath, id, func(r *record) {
-		im.setData(id, r, []byte{})
+		putData(im.t, id, []byte{})
 		r.adopt(&zk.Stat{Aversion: r.aversion, Cversion: r.cversion})
 	})
 }
 
-// complete makes the nodes that every tree has, where they are missing.
+// complete makes the nodes that every tree has, where they are missing (DataTree's constructor).
 func (t *Tree) complete() {
-	top := t.find(zookeeperPath)
-	if top == 0 {
-		top = t.plant(root, zookeeperPath, record{acl: openID})
-	}
-	if t.find(quotaPath) == 0 {
-		t.plant(top, quotaPath, record{acl: openID})
-	}
-	if t.find(configPath) == 0 {
-		readable := t.acls.intern([]zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}})
-		t.plant(top, configPath, record{acl: readable, aversion: -1}) // as DataTree.addConfigNode leaves it
+	for _, path := range []string{zookeeperPath, quotaPath, configPath} {
+		if t.find(path) != 0 {
+			continue
+		}
+		id, n := t.newRecord(), locate(t, path, []byte{})
+		if path == configPath { // as DataTree.addConfigNode leaves it
+			n.acl, t.nodes.edit(id).aversion = t.acls.intern([]zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}}), -1
+		}
+		t.plant(id, &n)
 	}
 }
 

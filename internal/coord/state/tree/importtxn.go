@@ -47,14 +47,14 @@ func (im *Importer) op(x *Txn, op *TxnOp) error {
 		if len(op.Data) > MaxDataBytes {
 			return tooLarge(op.Path, op.Data)
 		}
-		im.change(orEmpty(op.Path), id, func(r *record) {
-			im.setData(id, r, op.Data)
+		im.change(op.Path, id, func(r *record) {
+			putData(im.t, id, op.Data)
 			r.mzxid, r.mtime, r.version = x.Zxid, x.TimeMs, op.Version
 		})
 	case zk.OpSetACL:
 		if id := im.t.find(op.Path); id != 0 {
-			im.change(orEmpty(op.Path), id, func(r *record) {
-				im.setACL(id, r, op.ACL)
+			im.change(op.Path, id, func(r *record) {
+				putACL(im.t, r, im.listOf(id, op.ACL))
 				r.aversion = op.Version
 			})
 		}
@@ -62,20 +62,12 @@ func (im *Importer) op(x *Txn, op *TxnOp) error {
 	return nil
 }
 
-// orEmpty is the path that digests know the root by.
-func orEmpty(path string) string {
-	if path == zk.Root {
-		return ""
-	}
-	return path
-}
-
 // create makes a node (DataTree.createNode). If it exists, the snapshot had it already: then all that it brings is its ACL,
 // which the snapshot may lack, and what its parent has to know.
 func (im *Importer) create(x *Txn, op *TxnOp) error {
 	t := im.t
-	parentPath, name, _ := split(op.Path)
-	parent, id := t.find(parentPath), t.find(op.Path)
+	n := locate(t, op.Path, op.Data)
+	parentPath, parent, id := n.parentPath, n.parent, t.find(op.Path)
 	if parent == 0 || id == root || t.nodes.at(parent).kind() == ephemeral {
 		return nil // the snapshot knows better: the transactions that made it so are still to come
 	}
@@ -93,7 +85,7 @@ func (im *Importer) create(x *Txn, op *TxnOp) error {
 		acl = []zk.ACL{}
 	}
 	if id != 0 {
-		im.change(op.Path, id, func(r *record) { im.setACL(id, r, acl) })
+		im.change(op.Path, id, func(r *record) { putACL(t, r, im.listOf(id, acl)) })
 		return nil
 	}
 	owner := int64(0)
@@ -106,7 +98,7 @@ func (im *Importer) create(x *Txn, op *TxnOp) error {
 		owner = x.Session
 	}
 	stat := zk.Stat{Czxid: x.Zxid, Mzxid: x.Zxid, Pzxid: x.Zxid, Ctime: x.TimeMs, Mtime: x.TimeMs, EphemeralOwner: owner}
-	return im.add(parent, op.Path, name, &stat, op.Data, acl)
+	return im.add(&n, &stat, acl)
 }
 
 // delete deletes a node (DataTree.deleteNode). If the snapshot has children of it, they were made after the node was made
@@ -132,24 +124,14 @@ func (im *Importer) remove(path string, id uint32) {
 		child := t.nodes.at(id).child
 		im.remove(path+"/"+string(t.name(t.nodes.at(child))), child)
 	}
-	im.count(path, id, -1)
-	r := *t.nodes.at(id)
-	t.unlink(id)
-	t.index.remove(t.hash.tag(path), id)
-	switch r.kind() {
-	case ephemeral:
-		t.sum.countEphemeral(path, -1)
-		t.sessions.disown(t, id)
-	case container, ttl:
-		t.dropReap(id)
-	}
-	t.sum.count--
-	t.sum.size -= int64(len(path) + max(int(r.dataLen), 0))
+	im.sum -= im.digest(path, id)
 	delete(im.unlisted, id)
 	delete(im.odd, id)
-	t.acls.drop(r.acl)
-	t.releaseBlob(id, r.blob())
-	t.freeRecord(id)
+	parentPath, _, _ := split(path)
+	pzxid := t.nodes.at(t.nodes.at(id).parent).pzxid // which is to stay
+	im.result.reset(0)
+	t.remove(&txn{zxid: pzxid, r: &im.result}, path, parentPath, t.hash.tag(path), id)
+	t.commit()
 }
 
 // closeSession ends a session and deletes its nodes: those that the transaction names, and those that it still has
@@ -166,7 +148,6 @@ func (im *Importer) closeSession(x *Txn) {
 	for t.sessions.at(slot).head != 0 {
 		im.delete(alias(t.appendPath(nil, t.sessions.at(slot).head)), x.Zxid)
 	}
-	t.sum.digest -= sessionDigest(t.sessions.at(slot))
-	t.sessions.drop(x.Session)
+	t.removeSession(x.Session)
 	delete(im.strangers, x.Session)
 }

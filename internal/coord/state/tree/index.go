@@ -1,6 +1,9 @@
 package tree
 
-import "math/bits"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // segLen is the number of slots of a fresh index segment, a power of two; segFull is how many of them may be in use. A lookup
 // that finds nothing walks 15 slots of 8 bytes on average at that load.
@@ -217,13 +220,6 @@ func (h *hasher) tag(p string) uint32 {
 	return uint32(fold(s^h.k3, h.k1) >> 32)
 }
 
-func load64(s string) uint64 {
-	_ = s[7]
-	return uint64(s[0]) | uint64(s[1])<<8 | uint64(s[2])<<16 | uint64(s[3])<<24 |
-		uint64(s[4])<<32 | uint64(s[5])<<40 | uint64(s[6])<<48 | uint64(s[7])<<56
-}
-
-func load32(s string) uint32 {
-	_ = s[3]
-	return uint32(s[0]) | uint32(s[1])<<8 | uint32(s[2])<<16 | uint32(s[3])<<24
-}
+// The conversions copy nothing.
+func load64(s string) uint64 { return binary.LittleEndian.Uint64([]byte(s)) }
+func load32(s string) uint32 { return binary.LittleEndian.Uint32([]byte(s)) }

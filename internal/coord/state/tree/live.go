@@ -21,7 +21,7 @@ func (t *Tree) importTxn(x *txn, c *Command) {
 	if asked >= 0 {
 		origin = f.asks[asked].origin
 		if t.options.Recorder.isOn() {
-			x.auth = new(Command).decodeKept(f.asks[asked].command).Auth
+			x.auth = new(Command).decodeKept(f.asks[asked].Command).Auth
 		}
 	}
 	t.zxid = in.Zxid
@@ -135,12 +135,13 @@ func (t *Tree) importOps(x *txn, in *Txn) (fits bool) {
 }
 
 func (t *Tree) importCreate(x *txn, op *TxnOp) (OpResult, bool) {
-	parentPath, name, _ := split(op.Path)
-	parent, tag := t.find(parentPath), t.hash.tag(op.Path)
-	if parent == 0 || t.nodes.at(parent).kind() == ephemeral || t.findTag(op.Path, tag) != 0 || holds(op.Path, name, op.Data, op.ACL) != nil {
+	n := locate(t, op.Path, op.Data)
+	parent, parentPath := n.parent, n.parentPath
+	if parent == 0 || t.nodes.at(parent).kind() == ephemeral || t.findTag(op.Path, n.tag) != 0 ||
+		holds(&n, op.ACL) != nil {
 		return OpResult{}, false
 	}
-	n := newNode{path: op.Path, name: name, parentPath: parentPath, tag: tag, parent: parent, ttl: op.TTL, data: op.Data, acl: t.acls.intern(op.ACL)}
+	n.ttl, n.acl = op.TTL, t.acls.intern(op.ACL)
 	switch {
 	case op.Type == zk.OpCreateContainer:
 		n.kind = container
@@ -152,7 +153,7 @@ func (t *Tree) importCreate(x *txn, op *TxnOp) (OpResult, bool) {
 		}
 	}
 	counter, pzxid := t.nodes.at(parent).cversion, t.nodes.at(parent).pzxid
-	id := t.insert(x, n)
+	id := t.insert(x, &n)
 	if counter == SequenceLimit-1 && !wrapsCounters(t.level) { // ZooKeeper no longer updates this parent (DataTree.createNode)
 		t.importEdit(parentPath, parent, func(r *record) { r.cversion, r.pzxid = counter, pzxid })
 		x.overflows = true
@@ -160,7 +161,7 @@ func (t *Tree) importCreate(x *txn, op *TxnOp) (OpResult, bool) {
 		t.importEdit(parentPath, parent, func(r *record) { r.cversion = op.ParentCversion })
 	}
 	stat := t.nodes.at(id).stat()
-	t.created(op.Path, parentPath, name, id, len(op.Data))
+	t.created(&n, id)
 	x.event(zk.EventNodeCreated, op.Path, n.acl)
 	x.event(zk.EventNodeChildrenChanged, orRoot(parentPath), t.nodes.at(parent).acl)
 	return OpResult{Path: op.Path, Stat: stat}, true
@@ -202,19 +203,35 @@ func (t *Tree) importACL(x *txn, op *TxnOp) (OpResult, bool) {
 	return OpResult{Stat: t.nodes.at(id).stat()}, true
 }
 
-// importEdit lets do change numbers of a node that ZooKeeper or an undo has given, and keeps both digests right.
+// importEdit lets do change a node other than a client's write would, and keeps both digests right.
 func (t *Tree) importEdit(path string, id uint32, do func(r *record)) {
 	d := pathDigest(path)
-	terms := func(r *record) uint64 { return t.nodeBody(d, r) + tailDigest(d, r) }
 	t.foreignSum(path, id, -1)
 	r := t.nodes.edit(id)
-	t.sum.digest -= terms(r)
+	t.sum.digest -= t.nodeDigest(d, r)
 	counter := r.cversion
 	do(r)
 	t.counters.changed(&t.nodes, id, counter)
-	t.sum.digest += terms(r)
+	t.sum.digest += t.nodeDigest(d, r)
 	t.foreignSum(path, id, +1)
 	t.options.Recorder.amend(t, id)
+}
+
+// putData gives a node other data, within importEdit.
+func putData(t *Tree, id uint32, data []byte) {
+	r := t.nodes.edit(id)
+	before := r.blob()
+	t.sum.size += dataGrowth(r, data)
+	t.putBlob(r, alias(t.name(r)), data)
+	t.releaseBlob(id, before)
+}
+
+// putACL gives a node another list, within importEdit.
+func putACL(t *Tree, r *record, acl []zk.ACL) {
+	before := r.acl
+	r.acl = t.acls.intern(acl)
+	t.acls.hold(r.acl)
+	t.acls.drop(before)
 }
 
 // foreignSum adds a node to ZooKeeper's digest while one is kept, or takes it out.

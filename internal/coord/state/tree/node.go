@@ -154,7 +154,7 @@ func (t *Tree) appendPath(b []byte, id uint32) []byte {
 	return b
 }
 
-// newRecord is a record to fill in; its content is garbage.
+// newRecord is a record to fill in. It is zero but for its kind.
 func (t *Tree) newRecord() uint32 {
 	if t.vacant.count > 0 {
 		return t.vacant.take(&t.nodes)
@@ -174,26 +174,21 @@ func (t *Tree) freeRecord(id uint32) {
 
 // link makes id the newest child of parent.
 func (t *Tree) link(id, parent uint32) {
-	p := t.nodes.edit(parent)
 	r := t.nodes.edit(id)
-	r.parent, r.prev, r.next = parent, 0, p.child
-	if r.next != 0 {
-		t.nodes.edit(r.next).prev = id
-	}
-	p.child = id
-	p.children++
+	r.parent, r.prev, r.next = parent, 0, t.nodes.at(parent).child
+	t.relink(id)
 }
 
 // unlink takes id out of its siblings but lets it remember its place: relink puts it back, if all that came after is undone first.
 func (t *Tree) unlink(id uint32) {
 	r := t.nodes.at(id)
-	t.splice(*r, r.next, r.prev).children--
+	t.splice(r, r.next, r.prev).children--
 }
 
-func (t *Tree) relink(id uint32) { t.splice(*t.nodes.at(id), id, id).children++ }
+func (t *Tree) relink(id uint32) { t.splice(t.nodes.at(id), id, id).children++ }
 
 // splice points the sibling before r to next, and the one after r to prev. It returns their parent, for writing.
-func (t *Tree) splice(r record, next, prev uint32) (parent *record) {
+func (t *Tree) splice(r *record, next, prev uint32) (parent *record) {
 	parent = t.nodes.edit(r.parent)
 	if r.prev != 0 {
 		t.nodes.edit(r.prev).next = next

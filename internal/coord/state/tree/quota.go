@@ -126,14 +126,14 @@ func (t *Tree) quotaUndone(r *record, id uint32) {
 	}
 }
 
-// created brings the figures up to date after path was made: first its own, if it is where some are kept (DataTree.createNode).
-func (t *Tree) created(path, parent, name string, id uint32, bytes int) {
-	if isQuotaName(name) {
-		if on := t.quotaChanged(parent, name, id); on != "" && name == statsName {
+// created brings the figures up to date after n was made: first its own, if it is where some are kept (DataTree.createNode).
+func (t *Tree) created(n *newNode, id uint32) {
+	if isQuotaName(n.name) {
+		if on := t.quotaChanged(n.parentPath, n.name, id); on != "" && n.name == statsName {
 			t.recount(on, id)
 		}
 	}
-	t.charge(path, 1, int64(bytes))
+	t.charge(n.path, 1, int64(len(n.data)))
 }
 
 // charge adds to the figures of the quota that path is under. Of nested ones that is the deepest alone, as in ZooKeeper.

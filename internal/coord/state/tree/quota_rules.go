@@ -78,8 +78,8 @@ func MayExceed(t *Tree, ops []Op) (all QuotaBinding) {
 			sum.count, sum.bytes = sum.count+1, sum.bytes+int64(len(op.Data))
 		}
 		added[d] = sum
-		limit := orNone(parseFigures(t.data(t.nodes.at(d.limits))))
-		used := orNone(parseFigures(t.data(t.nodes.at(d.stats))))
+		limit, _ := parseFigures(t.data(t.nodes.at(d.limits)))
+		used, _ := parseFigures(t.data(t.nodes.at(d.stats)))
 		count, tooMany := limit.exceeded(QuotaCount, used.count, sum.count)
 		bytes, tooLarge := limit.exceeded(QuotaBytes, used.bytes, sum.bytes)
 		switch exceeded := tooMany && count.Hard || tooLarge && bytes.Hard; {

@@ -61,10 +61,7 @@ func (t *Tree) Children(path string, auth []zk.ID, yield func(name []byte) bool)
 	if code != zk.OK {
 		return zk.Stat{}, code
 	}
-	if r.kind() == ephemeral { // it has none, and something else in their place
-		return r.stat(), zk.OK
-	}
-	for id := r.child; id != 0; {
+	for id, left := r.child, r.numChildren(); left > 0; left-- {
 		c := t.nodes.at(id)
 		if !yield(t.name(c)) {
 			break

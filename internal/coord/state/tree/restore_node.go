@@ -213,23 +213,14 @@ func (d *loader) isTwin(a, b uint32) bool {
 	return x.parent == y.parent && bytes.Equal(d.t.name(x), d.t.name(y))
 }
 
-// register enters an ephemeral node with its session, a container or TTL node in the reap table.
+// register checks the session or the TTL of a node, and enlists it.
 func (d *loader) register(id uint32, value int64) error {
-	t := d.t
-	switch t.nodes.at(id).kind() {
-	case ephemeral:
-		if t.sessions.byID[value] == 0 {
-			return d.in.corrupt("%q belongs to no session", d.path)
-		}
-		t.sum.countEphemeral(alias(d.path), +1)
-		t.sessions.own(t, value, id)
-	case ttl:
-		if value <= 0 || value > zk.MaxTTL {
-			return d.in.corrupt("%q has a TTL of %d ms", d.path, value)
-		}
-		t.addReap(id, value)
-	case container:
-		t.addReap(id, 0)
+	switch k := d.t.nodes.at(id).kind(); {
+	case k == ephemeral && d.t.sessions.byID[value] == 0:
+		return d.in.corrupt("%q belongs to no session", d.path)
+	case k == ttl && (value <= 0 || value > zk.MaxTTL):
+		return d.in.corrupt("%q has a TTL of %d ms", d.path, value)
 	}
+	enlist(d.t, id, alias(d.path), value, value)
 	return nil
 }

@@ -97,12 +97,8 @@ func (v reviver) create(w *change.Revival) zk.Code {
 		return code
 	}
 	id := t.find(w.Path)
-	d, r := pathDigest(w.Path), t.nodes.edit(id)
-	t.sum.digest -= t.nodeGuard(d, r)
-	r.aversion = w.Aversion
-	t.sum.digest += t.nodeGuard(d, r)
 	t.importEdit(w.Path, id, func(r *record) {
-		r.version, r.cversion, r.ctime = w.Version, w.Sequence, min(w.Ctime, r.mtime)
+		r.version, r.aversion, r.cversion, r.ctime = w.Version, w.Aversion, w.Sequence, min(w.Ctime, r.mtime)
 	})
 	if parent := t.nodes.at(id).parent; t.nodes.at(parent).czxid == v.x.zxid {
 		parentPath, _, _ := split(w.Path)

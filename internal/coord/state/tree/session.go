@@ -41,24 +41,6 @@ func (st *sessionTable) check(id int64, origin uint64) zk.Code {
 	return zk.OK
 }
 
-func (st *sessionTable) add(s session) {
-	slot := st.free
-	if slot != 0 {
-		st.free = st.at(slot).head
-	} else {
-		slot = st.grow()
-	}
-	*st.edit(slot) = s
-	st.byID[s.id] = slot
-}
-
-func (st *sessionTable) drop(id int64) {
-	slot := st.byID[id]
-	delete(st.byID, id)
-	*st.edit(slot) = session{head: st.free}
-	st.free = slot
-}
-
 // own appends the ephemeral node id to the session's list.
 func (st *sessionTable) own(t *Tree, sid int64, id uint32) {
 	s := st.edit(st.byID[sid])
@@ -108,8 +90,24 @@ func (s *session) info() SessionInfo {
 
 // addSession enters a session into the table and the digest.
 func (t *Tree) addSession(s session) {
-	t.sessions.add(s)
+	st := &t.sessions
+	slot := st.free
+	if slot != 0 {
+		st.free = st.at(slot).head
+	} else {
+		slot = st.grow()
+	}
+	*st.edit(slot), st.byID[s.id] = s, slot
 	t.sum.digest += sessionDigest(&s)
+}
+
+// removeSession is the inverse of addSession.
+func (t *Tree) removeSession(id int64) {
+	st := &t.sessions
+	slot := st.byID[id]
+	t.sum.digest -= sessionDigest(st.at(slot))
+	delete(st.byID, id)
+	*st.edit(slot), st.free = session{head: st.free}, slot
 }
 
 // editSession lets do change a session that exists, and keeps the digest right.
@@ -217,7 +215,6 @@ func (t *Tree) dropSession(x *txn, sid int64) {
 	if cap(t.doomed) > maxScratch {
 		t.doomed = nil
 	}
-	t.sum.digest -= sessionDigest(&s)
-	t.sessions.drop(sid)
+	t.removeSession(sid)
 	x.r.Closed = append(x.r.Closed, ClosedSession{ID: sid, Owner: s.owner, TimeoutMs: s.timeoutMs})
 }

@@ -168,21 +168,11 @@ func CheckSnapshot(o Options, r io.Reader) (zxid int64, err error) {
 // snapshot to say.
 func (t *Tree) keepConfig(old *Tree) {
 	id, was := t.find(configPath), old.nodes.at(old.find(configPath))
-	r := t.nodes.edit(id)
-	d := pathDigest(configPath)
-	t.sum.digest -= t.nodeBody(d, r)
-	t.sum.size += int64(max(was.dataLen, 0) - max(r.dataLen, 0))
-	before := r.blob()
-	t.putBlob(r, alias(t.name(r)), old.data(was))
-	t.releaseBlob(id, before)
-	r.version, r.mzxid, r.mtime = was.version, was.mzxid, was.mtime
-	t.sum.digest -= t.nodeGuard(d, r)
-	given := r.acl
-	r.acl, r.aversion = t.acls.intern(old.acls.at(was.acl).list), was.aversion
-	t.acls.hold(r.acl)
-	t.acls.drop(given)
-	t.sum.digest += t.nodeGuard(d, r)
-	t.sum.digest += t.nodeBody(d, r)
+	t.importEdit(configPath, id, func(r *record) {
+		putData(t, id, old.data(was))
+		putACL(t, r, old.acls.at(was.acl).list)
+		r.version, r.mzxid, r.mtime, r.aversion = was.version, was.mzxid, was.mtime, was.aversion
+	})
 }
 
 // settleSessions decides about every session of the new state, and of old. The order is that of the ids.

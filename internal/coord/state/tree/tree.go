@@ -43,7 +43,7 @@ type Tree struct {
 	replaced  int64        // zxid of the last KindRestore; 0: none
 	follows   *following   // nil: nobody; see follow.go
 	standby   *standby     // nil: there is none; see standby.go
-	left      []*ask       // to be carried out by NextAsk
+	left      []*Ask       // to be carried out by NextAsk
 
 	compactor compactor
 
@@ -88,27 +88,14 @@ func (t *Tree) clear() {
 }
 
 func (t *Tree) reset() {
-	t.clear()
-	t.plant(0, zk.Root, record{acl: openID})
+	t.uproot()
 	t.complete()
 }
 
-// plant adds a node that no transaction made (DataTree's constructor). Its parent's counter does not move.
-func (t *Tree) plant(parent uint32, path string, like record) uint32 {
-	id := t.newRecord()
-	r := t.nodes.edit(id)
-	*r = like
-	t.acls.hold(r.acl)
-	t.putBlob(r, zk.Base(path), []byte{})
-	if parent != 0 {
-		t.link(id, parent)
-		t.index.insert(t.hash.tag(path), id)
-	}
-	p := pathDigest(path)
-	t.sum.digest += t.nodeBody(p, r) + tailDigest(p, r) + t.nodeGuard(p, r)
-	t.sum.count++
-	t.sum.size += int64(len(path))
-	return id
+// uproot leaves the tree only a fresh root.
+func (t *Tree) uproot() {
+	t.clear()
+	t.plant(t.newRecord(), &newNode{path: zk.Root, data: []byte{}})
 }
 
 // The special paths, which no client can delete (DataTree.isSpecialPath).

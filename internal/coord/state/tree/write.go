@@ -142,9 +142,10 @@ func (t *Tree) create(x *txn, op *Op) OpResult {
 		return failed(code)
 	}
 	aclID := t.acls.intern(acl)
-	id := t.insert(x, newNode{path: path, name: name, parentPath: parentPath, tag: tag, parent: parent, kind: k, ttl: op.TTL, data: op.Data, acl: aclID})
+	n := newNode{path: path, name: name, parentPath: parentPath, tag: tag, parent: parent, kind: k, ttl: op.TTL, data: op.Data, acl: aclID}
+	id := t.insert(x, &n)
 	stat := t.nodes.at(id).stat() // before the data of a stats node become the tree's own, as in ZooKeeper
-	t.created(path, parentPath, name, id, len(op.Data))
+	t.created(&n, id)
 	x.event(zk.EventNodeCreated, path, aclID)
 	x.event(zk.EventNodeChildrenChanged, orRoot(parentPath), t.nodes.at(parent).acl)
 	return OpResult{Path: path, Stat: stat}
@@ -160,19 +161,27 @@ func (x *txn) sequential(path string, n int32) string {
 // alias is b as a string without a copy.
 func alias(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// newNode is what insert needs to know.
+// newNode is what insert and plant need to know.
 type newNode struct {
 	path, name, parentPath string
 	tag                    uint32
 	parent                 uint32
 	kind                   kind
-	ttl                    int64
+	ttl, session           int64 // of those kinds
 	data                   []byte
 	acl                    uint32
 }
 
+// locate describes a persistent node with the open ACL. Its parent is 0 if that is missing.
+func locate(t *Tree, path string, data []byte) newNode {
+	parentPath, name, _ := split(path)
+	return newNode{
+		path: path, name: name, parentPath: parentPath, tag: t.hash.tag(path), parent: t.find(parentPath), data: data,
+	}
+}
+
 // insert makes a node and moves its parent's counters (DataTree.createNode).
-func (t *Tree) insert(x *txn, n newNode) uint32 {
+func (t *Tree) insert(x *txn, n *newNode) uint32 {
 	recorded := t.options.Recorder.begin(t, x, change.OpCreate, n.path, 0, n.parent)
 	id := t.newRecord()
 	pp := pathDigest(n.parentPath)
@@ -186,29 +195,41 @@ func (t *Tree) insert(x *txn, n newNode) uint32 {
 	p.pzxid = x.zxid
 	t.sum.digest += tailDigest(pp, p)
 
-	r := t.nodes.edit(id)
-	*r = record{czxid: x.zxid, mzxid: x.zxid, pzxid: x.zxid, ctime: x.env.TimeMs, mtime: x.env.TimeMs, acl: n.acl}
-	t.acls.hold(n.acl)
-	t.putBlob(r, n.name, n.data)
-	r.setKind(n.kind)
-	t.link(id, n.parent)
-	t.index.insert(n.tag, id)
-	switch n.kind {
-	case ephemeral:
-		t.sum.countEphemeral(n.path, +1)
-		t.sessions.own(t, x.session, id)
-	case container, ttl:
-		t.addReap(id, n.ttl)
-	}
-	t.sum.count++
-	t.sum.size += int64(len(n.path) + len(n.data))
-	d := pathDigest(n.path)
-	r = t.nodes.at(id)
-	t.sum.digest += t.nodeBody(d, r) + tailDigest(d, r) + t.nodeGuard(d, r)
+	*t.nodes.edit(id) = record{czxid: x.zxid, mzxid: x.zxid, pzxid: x.zxid, ctime: x.env.TimeMs, mtime: x.env.TimeMs}
+	n.session = x.session
+	t.plant(id, n)
 	t.foreignSum(n.parentPath, n.parent, +1)
 	t.foreignSum(n.path, id, +1)
 	recorded.end(t, id)
 	return id
+}
+
+// plant makes the new record id, which has only its numbers, the node n. Its parent's counters do not move.
+func (t *Tree) plant(id uint32, n *newNode) {
+	r := t.nodes.edit(id)
+	r.acl = n.acl
+	t.acls.hold(n.acl)
+	t.putBlob(r, n.name, n.data)
+	r.setKind(n.kind)
+	if n.parent != 0 {
+		t.link(id, n.parent)
+		t.index.insert(n.tag, id)
+	}
+	enlist(t, id, n.path, n.session, n.ttl)
+	t.sum.count++
+	t.sum.size += int64(len(n.path) + len(n.data))
+	t.sum.digest += t.nodeDigest(pathDigest(n.path), r)
+}
+
+// enlist enters an ephemeral node with its session, and a container or a TTL node in the reap table.
+func enlist(t *Tree, id uint32, path string, session, ttlMs int64) {
+	switch t.nodes.at(id).kind() {
+	case ephemeral:
+		t.sum.countEphemeral(path, +1)
+		t.sessions.own(t, session, id)
+	case container, ttl:
+		t.addReap(id, ttlMs)
+	}
 }
 
 // delete checks in ZooKeeper's order: path, parent, permission, existence, version, children.
@@ -249,7 +270,7 @@ func (t *Tree) remove(x *txn, path, parentPath string, tag, id uint32) {
 	t.foreignSum(parentPath, r.parent, -1)
 	p := t.nodes.edit(r.parent)
 	t.undo = append(t.undo, undo{op: zk.OpDelete, id: id, tag: tag, cversion: p.cversion, pzxid: p.pzxid})
-	t.sum.digest -= t.nodeBody(d, &r) + tailDigest(d, &r) + t.nodeGuard(d, &r) + tailDigest(pp, p)
+	t.sum.digest -= t.nodeDigest(d, &r) + tailDigest(pp, p)
 	p.pzxid = x.zxid
 	t.sum.digest += tailDigest(pp, p)
 	t.foreignSum(parentPath, r.parent, +1)
@@ -301,7 +322,7 @@ func (t *Tree) replace(x *txn, id uint32, path string, data []byte) *record {
 	t.undo = append(t.undo, undo{op: zk.OpSetData, id: id, before: *r})
 	d := pathDigest(path)
 	t.sum.digest -= t.nodeBody(d, r)
-	t.sum.size += int64(len(data) - max(int(r.dataLen), 0))
+	t.sum.size += dataGrowth(r, data)
 	t.putBlob(r, alias(t.name(r)), data)
 	r.version = nextVersion(r.version)
 	r.mzxid, r.mtime = x.zxid, x.env.TimeMs
@@ -389,11 +410,8 @@ func (t *Tree) setConfig(x *txn, c *Command) {
 		return
 	}
 	x.zxid = t.zxid
-	d := pathDigest(configPath)
 	r = t.replace(x, id, configPath, data)
-	t.sum.digest -= t.nodeBody(d, r)
-	r.version = -1
-	t.sum.digest += t.nodeBody(d, r)
+	t.importEdit(configPath, id, func(r *record) { r.version = -1 })
 	x.event(zk.EventNodeDataChanged, configPath, r.acl)
 	t.commit()
 }
