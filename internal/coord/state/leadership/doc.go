@@ -15,13 +15,9 @@
 //
 // # Sessions
 //
-//	due─▶  | 10 s | 12 s | 14 s | …     one bucket per tick; a session is in the bucket of its due time
-//	          │      │
-//	          ▼      ▼
-//	        a b c    d                  intrusive lists
-//
 // A session is due at its last sign of life plus its timeout, rounded up to the next tick as ZooKeeper does
-// (ExpiryQueue.roundToNextInterval): with a tick of 2 s, a timeout of 4 s takes between 4 and 6 s.
+// (ExpiryQueue.roundToNextInterval): with a tick of 2 s, a timeout of 4 s takes between 4 and 6 s. The leader looks
+// through all sessions once per tick.
 //
 // Everyone gets the full timeout again when a server becomes the leader, and when the leader itself stood still (a Tick
 // later than Options.PauseMs after the one before it, or earlier than it): in both cases nobody listened, so silence

@@ -6,10 +6,7 @@ import (
 	"slices"
 )
 
-// none ends a list; index 0 of sessions is not used.
-const none = 0
-
-// entry is a session in its bucket. A free entry links by next.
+// entry is the clock of a session.
 type entry struct {
 	id         int64
 	dueMs      int64
@@ -19,23 +16,20 @@ type entry struct {
 	forgiven   bool  // for a pause of the leader, since it was heard last
 	excused    bool  // for the silence of its server, likewise
 	expiring   bool  // Tick has reported it as due, so its expiry may be in the log
-	next, prev uint32
 }
 
 // liveness knows when each session is due. It follows everything that happens only while this server leads.
 //
-// Invariants: a session is in the bucket of its dueMs; dueMs is a multiple of the tick and >= nextMs.
+// Invariant: every dueMs is a multiple of the tick and >= nextMs.
 type liveness struct {
 	opts Options
 
 	leading bool
 	nowMs   int64
-	nextMs  int64 // the bucket that is due next
+	nextMs  int64 // the next tick
 
-	byID     map[int64]uint32
-	sessions []entry
-	free     uint32
-	buckets  map[int64]uint32 // dueMs ─▶ first session
+	byID     map[int64]int // places in sessions
+	sessions []entry       // in no order
 }
 
 // New is a liveness that does not lead.
@@ -49,8 +43,7 @@ func newLiveness(o Options) *liveness {
 func (l *liveness) Lead(nowMs int64, sessions iter.Seq2[int64, int32]) {
 	l.Follow()
 	l.leading = true
-	l.byID = make(map[int64]uint32)
-	l.sessions = make([]entry, 1)
+	l.byID = make(map[int64]int)
 	l.start(nowMs)
 	for id, timeoutMs := range sessions {
 		l.Add(id, timeoutMs)
@@ -60,11 +53,10 @@ func (l *liveness) Lead(nowMs int64, sessions iter.Seq2[int64, int32]) {
 // Follow ends: another server leads, or none. Everything is forgotten.
 func (l *liveness) Follow() { *l = liveness{opts: l.opts} }
 
-// start empties the buckets and puts the clock to nowMs.
+// start puts the clock to nowMs.
 func (l *liveness) start(nowMs int64) {
 	l.nowMs = nowMs
 	l.nextMs = l.roundUp(nowMs)
-	l.buckets = make(map[int64]uint32)
 }
 
 // roundUp is the first tick after ms.
@@ -80,16 +72,13 @@ func (l *liveness) Add(id int64, timeoutMs int32) {
 	if known && l.sessions[i].expiring {
 		return
 	}
-	if known {
-		l.unlink(i)
-	} else {
-		i = l.alloc()
+	if !known {
+		i, l.sessions = len(l.sessions), append(l.sessions, entry{})
 		l.byID[id] = i
 	}
-	e := entry{id: id, timeoutMs: max(1, int64(timeoutMs)), sinceMs: l.nowMs} // 0 marks a free entry
-	l.promise(&e)
-	l.sessions[i] = e
-	l.link(i, l.roundUp(l.nowMs+e.timeoutMs))
+	l.sessions[i] = entry{id: id, timeoutMs: max(1, int64(timeoutMs))}
+	l.promise(&l.sessions[i])
+	l.restart(i)
 }
 
 // Touch is a sign of life: the session has its full timeout again. An unknown one is ignored. So is one that is
@@ -116,13 +105,9 @@ func (l *liveness) Excuse(id int64) bool {
 }
 
 // restart makes a session's timeout count from now.
-func (l *liveness) restart(i uint32) {
+func (l *liveness) restart(i int) {
 	e := &l.sessions[i]
-	e.sinceMs = l.nowMs
-	if due := l.roundUp(l.nowMs + e.timeoutMs); due != e.dueMs {
-		l.unlink(i)
-		l.link(i, due)
-	}
+	e.sinceMs, e.dueMs = l.nowMs, l.roundUp(l.nowMs+e.timeoutMs)
 }
 
 // Revalidate is Touch, and reports whether the session is sure to have its full timeout.
@@ -146,7 +131,7 @@ func (l *liveness) promise(e *entry) {
 // Walk yields every session and when it is due, in no particular order, until yield returns false.
 func (l *liveness) Walk(yield func(id, dueMs int64) bool) {
 	for i := range l.sessions {
-		if e := &l.sessions[i]; e.timeoutMs > 0 && !yield(e.id, e.dueMs) {
+		if e := &l.sessions[i]; !yield(e.id, e.dueMs) {
 			return
 		}
 	}
@@ -158,10 +143,10 @@ func (l *liveness) Remove(id int64) {
 	if !ok {
 		return
 	}
-	l.unlink(i)
+	last := len(l.sessions) - 1
+	l.sessions[i], l.byID[l.sessions[last].id] = l.sessions[last], i
+	l.sessions = l.sessions[:last]
 	delete(l.byID, id)
-	l.sessions[i] = entry{next: l.free}
-	l.free = i
 }
 
 // Tick says that it is nowMs and appends to dst the sessions that are due, in the order of their ids. They stay known
@@ -184,19 +169,17 @@ func (l *liveness) Tick(nowMs int64, dst []int64) []int64 {
 	return dst
 }
 
-// expire empties a bucket into dst and puts its sessions into a later one.
-func (l *liveness) expire(bucket int64, dst []int64) []int64 {
-	i := l.buckets[bucket]
-	delete(l.buckets, bucket)
-	for i != none {
-		next := l.sessions[i].next
-		if e := &l.sessions[i]; l.opts.MonotonicMs != nil && l.opts.MonotonicMs() <= e.promisedMs {
-			l.link(i, bucket+l.opts.TickMs)
-		} else {
+// expire appends the sessions that are due at a tick to dst, and makes them due at a later one.
+func (l *liveness) expire(tickMs int64, dst []int64) []int64 {
+	for i := range l.sessions {
+		switch e := &l.sessions[i]; {
+		case e.dueMs > tickMs:
+		case l.opts.MonotonicMs != nil && l.opts.MonotonicMs() <= e.promisedMs:
+			e.dueMs += l.opts.TickMs
+		default:
 			dst, e.expiring = append(dst, e.id), true
-			l.link(i, bucket+retryTicks*l.opts.TickMs)
+			e.dueMs += retryTicks * l.opts.TickMs
 		}
-		i = next
 	}
 	return dst
 }
@@ -209,51 +192,11 @@ func (l *liveness) forgive(nowMs int64) {
 	l.start(nowMs)
 	for i := range l.sessions {
 		e := &l.sessions[i]
-		if e.timeoutMs == 0 {
-			continue
-		}
 		if e.forgiven {
 			e.sinceMs += gap
 		} else {
 			e.sinceMs, e.forgiven = nowMs, true
 		}
-		l.link(uint32(i), l.roundUp(max(nowMs, e.sinceMs+e.timeoutMs)))
-	}
-}
-
-func (l *liveness) alloc() uint32 {
-	i := l.free
-	if i == none {
-		l.sessions = append(l.sessions, entry{})
-		return uint32(len(l.sessions) - 1)
-	}
-	l.free = l.sessions[i].next
-	return i
-}
-
-// link puts a session at the head of the bucket of dueMs.
-func (l *liveness) link(i uint32, dueMs int64) {
-	e := &l.sessions[i]
-	e.dueMs = dueMs
-	e.prev, e.next = none, l.buckets[dueMs]
-	if e.next != none {
-		l.sessions[e.next].prev = i
-	}
-	l.buckets[dueMs] = i
-}
-
-// unlink takes a session out of its bucket.
-func (l *liveness) unlink(i uint32) {
-	e := &l.sessions[i]
-	if e.next != none {
-		l.sessions[e.next].prev = e.prev
-	}
-	switch {
-	case e.prev != none:
-		l.sessions[e.prev].next = e.next
-	case e.next != none:
-		l.buckets[e.dueMs] = e.next
-	default:
-		delete(l.buckets, e.dueMs)
+		e.dueMs = l.roundUp(max(nowMs, e.sinceMs+e.timeoutMs))
 	}
 }

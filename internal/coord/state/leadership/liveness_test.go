@@ -93,7 +93,7 @@ func run(t *testing.T, l *liveness, f []string) string {
 	return "ok"
 }
 
-// model keeps each session's due time in a map, without buckets.
+// model keeps each session's due time in a map.
 type model struct {
 	opts     Options
 	now      int64
@@ -130,7 +130,7 @@ func (m *model) tick(now int64) (due []int64) {
 	}
 	m.now = now
 	for id, at := range m.due {
-		for at <= now { // a tick may pass several buckets, and a session may be due in more than one
+		for at <= now { // a tick may pass several due times, and a session may be due at more than one
 			due, m.expiring[id] = append(due, id), true
 			at += retryTicks * m.opts.TickMs
 		}
@@ -196,26 +196,18 @@ func TestAgainstModel(t *testing.T) {
 
 var none2 iter.Seq2[int64, int32] = func(func(int64, int32) bool) {}
 
-// check compares due times and walks every bucket.
+// check compares due times, and the index with the list.
 func check(t *rapid.T, l *liveness, m *model) {
 	if len(l.byID) != len(m.timeouts) {
 		t.Fatalf("%d sessions, want %d", len(l.byID), len(m.timeouts))
 	}
-	found := 0
-	for bucket, i := range l.buckets {
-		if i == none || bucket < l.nextMs || bucket%l.opts.TickMs != 0 {
-			t.Fatalf("bucket %d (next %d) starts with %d", bucket, l.nextMs, i)
-		}
-		for prev := uint32(none); i != none; prev, i = i, l.sessions[i].next {
-			e := l.sessions[i]
-			if e.prev != prev || e.dueMs != bucket || m.due[e.id] != bucket {
-				t.Fatalf("session %+v in bucket %d after %d, due at %d", e, bucket, prev, m.due[e.id])
-			}
-			found++
+	for i, e := range l.sessions {
+		if l.byID[e.id] != i || e.dueMs != m.due[e.id] || e.dueMs < l.nextMs || e.dueMs%l.opts.TickMs != 0 {
+			t.Fatalf("session %+v at %d, indexed at %d, due at %d (next %d)", e, i, l.byID[e.id], m.due[e.id], l.nextMs)
 		}
 	}
-	if found != len(l.byID) {
-		t.Fatalf("%d of %d sessions are in buckets", found, len(l.byID))
+	if len(l.sessions) != len(l.byID) {
+		t.Fatalf("%d of %d sessions are listed", len(l.sessions), len(l.byID))
 	}
 }
 
@@ -260,7 +252,7 @@ func TestTouchAllocatesNothing(t *testing.T) {
 		for id := range int64(100) {
 			l.Touch(id)
 		}
-	}); n > 1 { // the buckets' map may move its entries once in a while
+	}); n > 0 {
 		t.Errorf("%v allocations per tick", n)
 	}
 }
