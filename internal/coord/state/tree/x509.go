@@ -8,19 +8,21 @@ const distinguished = " CN C L S ST O OU T IP STREET DC DNQUALIFIER DNQ SURNAME 
 // escapable are the characters that may follow a backslash in a value; two hexadecimal digits may, too.
 const escapable = ",=\n+<>#;\\\" "
 
+const hexDigits = "0123456789abcdefABCDEF"
+
 // isDistinguishedName says whether s is a name that an x509 entry may have, in the form of RFC 2253 or RFC 1779 (X509AuthenticationProvider.isValid
 // asks X500Principal). The empty name is one.
 func isDistinguishedName(s string) bool {
-	for first := true; s != "" || !first; first = false {
-		name, rest, ok := strings.Cut(s, "=")
+	for s != "" {
+		name, value, ok := strings.Cut(s, "=")
 		if !ok || !isAttributeType(strings.TrimSpace(name)) {
 			return false
 		}
-		end, more := attributeValue(strings.TrimLeft(rest, " \n"))
-		if !more {
-			return end == ""
+		rest, ok := skipValue(strings.TrimLeft(value, " \n"))
+		if !ok || len(rest) < 2 || !strings.Contains(",;+", rest[:1]) { // no other attribute follows
+			return ok && rest == ""
 		}
-		s = end
+		s = rest[1:]
 	}
 	return true
 }
@@ -40,68 +42,32 @@ func isAttributeType(s string) bool {
 	return len(parts) > 1 && len(parts[0]) == 1 && parts[0] <= "2"
 }
 
-// attributeValue reads a value and returns what is behind the separator that ends it. Without more there was no separator, and rest is "" if the
-// value was good.
-func attributeValue(s string) (rest string, more bool) {
-	const bad = "bad"
-	quoted := strings.HasPrefix(s, `"`)
-	if quoted {
-		s = s[1:]
+// skipValue returns what follows the value that s begins with: text in quotation marks, "#" and hexadecimal digits, or
+// plain text.
+func skipValue(s string) (rest string, ok bool) {
+	if text, quoted := strings.CutPrefix(s, `"`); quoted {
+		rest, ok = strings.CutPrefix(skipText(text, `"`), `"`)
+		return strings.TrimLeft(rest, " \n"), ok
 	}
-	hex := !quoted && strings.HasPrefix(s, "#")
-	if hex {
-		n := strings.IndexAny(s, ",;+")
-		digits := strings.TrimSpace(s[1:])
-		if n >= 0 {
-			digits = strings.TrimSpace(s[1:n])
-		}
-		if digits == "" || len(digits)%2 != 0 || strings.Trim(digits, "0123456789abcdefABCDEF") != "" {
-			return bad, false
-		}
-	}
-	for i := 0; i < len(s); i++ {
-		switch c := s[i]; {
-		case c == '\\':
-			n := escapeLength(s[i+1:])
-			if n == 0 {
-				return bad, false
-			}
-			i += n
-		case quoted && c == '"':
-			return closedQuote(s[i+1:])
-		case quoted:
-		case strings.IndexByte(",;+", c) >= 0:
-			return s[i+1:], true
-		case strings.IndexByte(`<>"`, c) >= 0:
-			return bad, false
-		}
-	}
-	if quoted {
-		return bad, false
-	}
-	return "", false
+	rest = skipText(s, `,;+<>"`)
+	digits, isHex := strings.CutPrefix(s[:len(s)-len(rest)], "#")
+	digits = strings.TrimSpace(digits)
+	return rest, !isHex || digits != "" && len(digits)%2 == 0 && strings.Trim(digits, hexDigits) == ""
 }
 
-// closedQuote is what follows the quotation mark that ends a value: spaces, and then a separator or the end.
-func closedQuote(s string) (rest string, more bool) {
-	s = strings.TrimLeft(s, " \n")
-	if s == "" {
-		return "", false
+// skipText returns s from the first of ends that is not escaped, or from the first invalid escape.
+func skipText(s, ends string) string {
+	for s != "" && strings.IndexByte(ends, s[0]) < 0 {
+		switch {
+		case s[0] != '\\':
+			s = s[1:]
+		case len(s) > 2 && strings.Trim(s[1:3], hexDigits) == "":
+			s = s[3:]
+		case len(s) > 1 && strings.IndexByte(escapable, s[1]) >= 0:
+			s = s[2:]
+		default:
+			return s
+		}
 	}
-	if strings.IndexByte(",;+", s[0]) >= 0 {
-		return s[1:], true
-	}
-	return "bad", false
-}
-
-// escapeLength is how many bytes behind a backslash belong to it; 0: what is there may not be.
-func escapeLength(s string) int {
-	isHex := func(i int) bool { return i < len(s) && strings.IndexByte("0123456789abcdefABCDEF", s[i]) >= 0 }
-	switch {
-	case isHex(0) && isHex(1):
-		return 2
-	case s != "" && strings.IndexByte(escapable, s[0]) >= 0:
-		return 1
-	}
-	return 0
+	return s
 }
