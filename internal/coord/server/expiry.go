@@ -22,7 +22,7 @@ func clientOf(c *conn) clientInfo {
 
 // expiry is a session that has expired, with its connection here, or the client of its last one.
 type expiry struct {
-	tree.ClosedSession
+	tree.SessionInfo
 	conn   *conn
 	client clientInfo
 }

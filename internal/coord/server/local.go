@@ -145,7 +145,7 @@ func (s *Server) keepLocals(age time.Duration, heard []int64) {
 	for id, l := range s.locals {
 		if age-time.Duration(l.heardNs) > ms(l.timeoutMs) {
 			delete(s.locals, id)
-			closed := tree.ClosedSession{ID: id, Owner: s.origin(), TimeoutMs: l.timeoutMs}
+			closed := tree.SessionInfo{ID: id, Owner: s.origin(), TimeoutMs: l.timeoutMs}
 			silent = append(silent, expiry{closed, l.c, l.last})
 		}
 	}

@@ -328,7 +328,7 @@ func (s *Server) attached(info *tree.SessionInfo, origin uint64) {
 
 // ended forgets sessions, and closes their connections here at once: whoever goes on with one believes that it still has
 // its ephemeral nodes. Only the connection through which a client closes its own session is left to be answered.
-func (s *Server) ended(kind tree.Kind, origin uint64, closed []tree.ClosedSession) {
+func (s *Server) ended(kind tree.Kind, origin uint64, closed []tree.SessionInfo) {
 	var expired expiries
 	for _, e := range closed {
 		s.lead.SessionEnded(e.ID)

@@ -164,8 +164,8 @@ func (c *checker) index() error {
 		}
 		used += n
 	}
-	if used != c.t.index.used || used != c.t.sum.count-1 {
-		return fmt.Errorf("index has %d entries, counted %d, for %d nodes", used, c.t.index.used, c.t.sum.count)
+	if used != c.t.sum.count-1 {
+		return fmt.Errorf("index has %d entries for %d nodes", used, c.t.sum.count)
 	}
 	return nil
 }

@@ -69,14 +69,13 @@ func (c *Command) Append(b []byte) []byte {
 		b = append(b, c.Data...)
 	case KindLevel:
 		b = binary.AppendUvarint(b, uint64(c.Level))
-	case KindFollow, KindImport, KindAnswer, KindLead, KindReturn, KindThrough, KindStandby,
-		KindJoin, KindPropose, KindElect, KindPromise:
-		b = c.appendFollow(b)
 	case KindPiece:
 		b = binary.LittleEndian.AppendUint64(b, uint64(c.Session))
 		b = binary.AppendUvarint(b, c.Size)
 		b = binary.AppendUvarint(b, c.Offset)
 		b = append(b, c.Data...)
+	default:
+		b = c.appendFollow(b)
 	}
 	return b
 }
@@ -189,16 +188,13 @@ func (c *Command) Decode(b []byte) error {
 			return fmt.Errorf("tree: %w: level %d, this version supports %d: %w", ErrMalformed, level, MaxLevel, ErrTooNew)
 		}
 		c.Level = int(level)
-	case KindFollow, KindImport, KindAnswer, KindLead, KindReturn, KindThrough, KindStandby,
-		KindJoin, KindPropose, KindElect, KindPromise:
-		c.decodeFollow(&d)
 	case KindPiece:
 		c.Session = d.Int64()
 		c.Size = d.Uvarint()
 		c.Offset = d.Uvarint()
 		c.Data = d.TakeRest()
 	default:
-		d.Fail("unknown kind")
+		c.decodeFollow(&d)
 	}
 	if len(d.Rest) > 0 {
 		d.Fail("trailing bytes")

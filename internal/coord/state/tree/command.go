@@ -141,31 +141,24 @@ type SessionInfo struct {
 	PreviousOwner uint64 // before KindAttachSession
 }
 
-// ClosedSession is a session that a command has ended.
-type ClosedSession struct {
-	ID        int64
-	Owner     uint64 // server incarnation that had it
-	TimeoutMs int32  // 0 if the whole state was replaced
-}
-
 // Result is the outcome of a command. Its slices, and the strings in them, last until the next Apply with the same Result, and
 // the strings no longer than the bytes of the command.
 type Result struct {
-	Zxid    int64           // the command's own; the last one of several; the tree's last if it took none
-	Code    zk.Code         // OK for a multi that was refused because of a member: see Ops
-	Path    string          // KindWrite: of the node, with the sequence number if it got one
-	Stat    zk.Stat         // KindWrite: after the write, for OpCreate*, OpSetData, OpSetACL
-	Ops     []OpResult      // of a KindMulti; also of a KindWrite that is one of Keeper's and has succeeded
-	Session SessionInfo     // KindCreateSession, KindAttachSession
-	Events  []Event         // in the order in which ZooKeeper fires them
-	Closed  []ClosedSession // by KindRestore, too
-	Asked   uint64          // not 0: the command is the ask with this number, and its outcome comes later (follow.go)
-	Answers uint64          // not 0: this is the outcome of that ask
-	Command []byte          // that was asked, to be decoded, if ZooKeeper has answered it
-	Quotas  []QuotaExcess   // limits that were exceeded, also of a multi that was refused; at most maxQuotaNotes
-	Cxid    int32           // KindThrough: the client's number of the request
-	Leads   bool            // the command has ended the following: NextAsk has what is left
-	Elects  bool            // this ensemble's servers are ZooKeeper's voters: NextProposed has what is left
+	Zxid    int64         // the command's own; the last one of several; the tree's last if it took none
+	Code    zk.Code       // OK for a multi that was refused because of a member: see Ops
+	Path    string        // KindWrite: of the node, with the sequence number if it got one
+	Stat    zk.Stat       // KindWrite: after the write, for OpCreate*, OpSetData, OpSetACL
+	Ops     []OpResult    // of a KindMulti; also of a KindWrite that is one of Keeper's and has succeeded
+	Session SessionInfo   // KindCreateSession, KindAttachSession
+	Events  []Event       // in the order in which ZooKeeper fires them
+	Closed  []SessionInfo // sessions that the command has ended; without TimeoutMs if the whole state was replaced
+	Asked   uint64        // not 0: the command is the ask with this number, and its outcome comes later (follow.go)
+	Answers uint64        // not 0: this is the outcome of that ask
+	Command []byte        // that was asked, to be decoded, if ZooKeeper has answered it
+	Quotas  []QuotaExcess // limits that were exceeded, also of a multi that was refused; at most maxQuotaNotes
+	Cxid    int32         // KindThrough: the client's number of the request
+	Leads   bool          // the command has ended the following: NextAsk has what is left
+	Elects  bool          // this ensemble's servers are ZooKeeper's voters: NextProposed has what is left
 
 	paths []byte // bytes of the paths that are not in the command
 	ended []int  // how many nodes went with each of Closed that a session's end took along

@@ -2,8 +2,6 @@ package tree
 
 import (
 	"encoding/binary"
-	"errors"
-	"slices"
 
 	"gopherwood/internal/coord/fields"
 	"gopherwood/zk"
@@ -79,6 +77,8 @@ func (c *Command) decodeFollow(d *fields.Decoder) {
 		c.Offset = d.Uvarint()
 	case KindPromise:
 		c.Via = d.Byte()
+	default:
+		d.Fail("unknown kind")
 	}
 	if c.Epoch < 0 || c.Epoch > maxEpoch {
 		d.Fail("epoch out of range")
@@ -246,33 +246,21 @@ func (d *loader) joined(f *following) error {
 		return d.in.corrupt("%d transactions that ZooKeeper may have committed", n)
 	}
 	for range n {
-		size := d.in.uint32()
-		if size > MaxPiecesBytes {
-			return d.in.corrupt("a transaction of %d bytes", size)
-		}
-		p, err := newPropose(d.in.large(nil, int(size)), f.source)
+		p, err := newPropose(d.in.sized("a transaction", MaxPiecesBytes), f.source)
 		if err != nil {
 			return d.in.corrupt("a transaction that ZooKeeper may have committed: %v", err)
 		}
 		f.proposed = append(f.proposed, p)
 	}
-	n = d.in.uint32()
-	if n > maxPromises {
-		return d.in.corrupt("%d promises", n)
-	}
-	f.promised = d.in.large(nil, int(n))
+	f.promised = d.in.sized("a list of promises", maxPromises)
 	return d.in.err
 }
 
 func (d *loader) ask() (*Ask, error) {
 	a := &Ask{N: d.in.uint64(), origin: d.in.uint64()}
-	size := d.in.uint32()
-	if size > MaxPiecesBytes {
-		return nil, d.in.corrupt("a write of %d bytes that waits for a ZooKeeper", size)
-	}
-	a.Command = slices.Clip(d.in.large(nil, int(size)))
+	a.Command = d.in.sized("a write that waits for a ZooKeeper", MaxPiecesBytes)
 	var c Command
-	if err := c.Decode(a.Command); errors.Is(err, ErrMalformed) {
+	if err := c.Decode(a.Command); err != nil {
 		return nil, d.in.corrupt("a write that waits for a ZooKeeper: %v", err)
 	}
 	a.Session, a.Kind = c.Session, c.Kind

@@ -81,9 +81,7 @@ func (f *Forward) change(x *txn, c *change.Change) error {
 	case change.OpDelete:
 		return f.delete(x, c, id)
 	case change.OpSetData:
-		grown := dataGrowth(t.nodes.at(id), c.After.Data)
 		t.replace(x, id, c.Path, c.After.Data)
-		t.charge(c.Path, 0, grown)
 		f.noteData(c.Path, c.After.Excluded)
 	case change.OpSetACL:
 		t.guard(x, id, c.Path, c.After.ACL, c.After.Stat.Aversion)

@@ -26,7 +26,6 @@ const (
 type index struct {
 	dir   []*segment // 1<<depth; neighbours may be the same segment
 	depth uint
-	used  int
 }
 
 // segment holds the slots whose tags agree in their upper depth bits.
@@ -50,7 +49,6 @@ func (x *index) insert(tag, id uint32) {
 		s = x.segment(tag)
 	}
 	s.put(tag, uint64(tag)<<32|uint64(id))
-	x.used++
 }
 
 func (s *segment) put(tag uint32, e uint64) {
@@ -87,7 +85,6 @@ func (x *index) remove(tag, id uint32) {
 	}
 	s.slots[i] = 0
 	s.used--
-	x.used--
 	for s.used < segSparse && x.merge(s, tag) {
 	}
 }
@@ -173,7 +170,6 @@ func (x *index) insertUnique(e uint64, isTwin func(a, b uint32) bool) bool {
 	}
 	s.slots[i] = e
 	s.used++
-	x.used++
 	return true
 }
 

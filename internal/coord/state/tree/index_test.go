@@ -2,6 +2,7 @@ package tree
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -17,6 +18,14 @@ func (x *index) lookup(tag, id uint32) bool {
 		}
 	}
 	return false
+}
+
+// used is the number of entries.
+func (x *index) used() (n int) {
+	for _, s := range slices.Compact(slices.Clone(x.dir)) {
+		n += s.used
+	}
+	return n
 }
 
 // TestIndexIsASet compares with a map while the index grows and shrinks. Tags are drawn so that many share their slot, their segment,
@@ -48,16 +57,8 @@ func TestIndexIsASet(t *testing.T) {
 				t.Fatalf("entry %d with tag %x is lost", id, tag)
 			}
 		}
-		used := 0
-		var last *segment
-		for _, s := range x.dir {
-			if s != last {
-				used += s.used
-			}
-			last = s
-		}
-		if used != len(tags) || x.used != used {
-			t.Fatalf("%d entries, %d counted, want %d", used, x.used, len(tags))
+		if x.used() != len(tags) {
+			t.Fatalf("%d entries, want %d", x.used(), len(tags))
 		}
 	})
 }
@@ -78,7 +79,7 @@ func TestIndexAtItsDepth(t *testing.T) {
 		}
 		x.remove(0x89abcdef, id+1)
 	}
-	if !x.lookup(0x12345678, 1) || x.used != 1 {
+	if !x.lookup(0x12345678, 1) || x.used() != 1 {
 		t.Fatal("the other entry is lost")
 	}
 }
@@ -101,8 +102,8 @@ func TestIndexBuild(t *testing.T) {
 			}
 			return b.build(&x, isTwin)
 		}
-		if twin := build(func(a, b uint32) bool { return false }); twin != 0 || x.used != n {
-			t.Fatalf("%d of %d entries", x.used, n)
+		if twin := build(func(a, b uint32) bool { return false }); twin != 0 || x.used() != n {
+			t.Fatalf("%d of %d entries", x.used(), n)
 		}
 		for _, e := range entries {
 			if !x.lookup(uint32(e>>32), uint32(e)) {

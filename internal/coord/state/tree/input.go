@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // inputSize is the buffer of an input; a blob in a slot and everything else that is read at once fits.
@@ -69,13 +70,15 @@ func (in *input) uint32() uint32 { return binary.LittleEndian.Uint32(in.field(4)
 func (in *input) uint64() uint64 { return binary.LittleEndian.Uint64(in.field(8)) }
 func (in *input) int64() int64   { return int64(in.uint64()) }
 
-func (in *input) string() string {
+func (in *input) string() string { return string(in.sized("string", inputSize)) }
+
+// sized reads a length, and that many bytes.
+func (in *input) sized(what string, limit uint32) []byte {
 	n := in.uint32()
-	if n > inputSize {
-		in.err = in.corrupt("string of %d bytes", n)
-		return ""
+	if n > limit {
+		in.err = in.corrupt("%s of %d bytes", what, n)
 	}
-	return string(in.field(int(n)))
+	return slices.Clip(in.large(nil, int(n)))
 }
 
 // corrupt is the error for a wrong value: err, if that is why the value is zero.

@@ -183,14 +183,10 @@ func (t *Tree) importData(x *txn, op *TxnOp) (OpResult, bool) {
 	if id == 0 || len(op.Data) > MaxDataBytes {
 		return OpResult{}, false
 	}
-	grown := dataGrowth(t.nodes.at(id), op.Data)
-	t.replace(x, id, op.Path, op.Data)
-	if t.nodes.at(id).version != op.Version {
+	r := t.replace(x, id, op.Path, op.Data)
+	if r.version != op.Version {
 		t.importEdit(op.Path, id, func(r *record) { r.version = op.Version })
 	}
-	r := t.nodes.at(id)
-	t.charge(op.Path, 0, grown)
-	x.event(zk.EventNodeDataChanged, op.Path, r.acl)
 	return OpResult{Stat: r.stat()}, true
 }
 

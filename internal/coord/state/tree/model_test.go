@@ -107,7 +107,7 @@ type outcome struct {
 	Ops     []tree.OpResult
 	Session tree.SessionInfo
 	Events  []string
-	Closed  []tree.ClosedSession
+	Closed  []tree.SessionInfo
 	Quotas  []tree.QuotaExcess
 }
 
@@ -268,7 +268,7 @@ func (m *model) end(id int64, o *outcome) {
 		m.remove(p, o)
 	}
 	s := m.sessions[id]
-	o.Closed = append(o.Closed, tree.ClosedSession{ID: id, Owner: s.owner, TimeoutMs: s.timeout})
+	o.Closed = append(o.Closed, tree.SessionInfo{ID: id, Owner: s.owner, TimeoutMs: s.timeout})
 	delete(m.sessions, id)
 }
 

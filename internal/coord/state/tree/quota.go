@@ -126,7 +126,7 @@ func (t *Tree) quotaUndone(r *record, id uint32) {
 	}
 }
 
-// created brings the figures up to date after n was made: first its own, if it is where some are kept (DataTree.createNode).
+// created updates the figures after n was made: first its own, if it is where some are kept (DataTree.createNode).
 func (t *Tree) created(n *newNode, id uint32) {
 	if isQuotaName(n.name) {
 		if on := t.quotaChanged(n.parentPath, n.name, id); on != "" && n.name == statsName {

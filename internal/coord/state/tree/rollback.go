@@ -26,11 +26,7 @@ func RollbackMarker(t *Tree) int64 {
 func writeMarker(t *Tree, x *txn) {
 	t.begin(x)
 	id := t.find(quotaPath)
-	data := t.data(t.nodes.at(id))
-	if data != nil {
-		data = append([]byte{}, data...)
-	}
-	x.event(zk.EventNodeDataChanged, quotaPath, t.replace(x, id, quotaPath, data).acl)
+	t.replace(x, id, quotaPath, t.data(t.nodes.at(id))) // the old blob lasts until the commit
 	t.commit()
 }
 

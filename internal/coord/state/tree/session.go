@@ -216,5 +216,5 @@ func (t *Tree) dropSession(x *txn, sid int64) {
 		t.doomed = nil
 	}
 	t.removeSession(sid)
-	x.r.Closed = append(x.r.Closed, ClosedSession{ID: sid, Owner: s.owner, TimeoutMs: s.timeoutMs})
+	x.r.Closed = append(x.r.Closed, s.info())
 }

@@ -198,7 +198,7 @@ func reportLost(t *Tree, x *txn, old *Tree) {
 	for _, id := range old.sessions.ids() {
 		if t.sessions.byID[id] == 0 {
 			t.forgetPieces(id)
-			x.r.Closed = append(x.r.Closed, ClosedSession{ID: id, Owner: old.sessions.at(old.sessions.byID[id]).owner})
+			x.r.Closed = append(x.r.Closed, SessionInfo{ID: id, Owner: old.sessions.at(old.sessions.byID[id]).owner})
 		}
 	}
 }

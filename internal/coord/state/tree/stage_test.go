@@ -76,7 +76,7 @@ func (m *model) restore(o *outcome) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.sessions)) {
 		if next.sessions[id] == nil {
-			o.Closed = append(o.Closed, tree.ClosedSession{ID: id, Owner: m.sessions[id].owner})
+			o.Closed = append(o.Closed, tree.SessionInfo{ID: id, Owner: m.sessions[id].owner})
 		}
 	}
 	*m = *next
@@ -216,7 +216,7 @@ func TestRestoreStaged(t *testing.T) {
 	if got := s.LastZxid(); got != seen+1 || s.r.Zxid != got || then >= seen {
 		t.Errorf("zxid 0x%x after 0x%x", got, seen)
 	}
-	if want := []tree.ClosedSession{{ID: 2, Owner: 1}, {ID: 3, Owner: 1}, {ID: 5, Owner: 1}, {ID: 6, Owner: 1}}; cmp.Diff(want, s.r.Closed) != "" || len(s.r.Events) != 0 {
+	if want := []tree.SessionInfo{{ID: 2, Owner: 1}, {ID: 3, Owner: 1}, {ID: 5, Owner: 1}, {ID: 6, Owner: 1}}; cmp.Diff(want, s.r.Closed) != "" || len(s.r.Events) != 0 {
 		t.Errorf("ended %v, events %v", s.r.Closed, s.r.Events)
 	}
 	var left []string

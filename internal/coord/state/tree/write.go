@@ -141,12 +141,12 @@ func (t *Tree) create(x *txn, op *Op) OpResult {
 	if code := t.checkQuota(x, path, 1, int64(len(op.Data))); code != zk.OK {
 		return failed(code)
 	}
-	aclID := t.acls.intern(acl)
-	n := newNode{path: path, name: name, parentPath: parentPath, tag: tag, parent: parent, kind: k, ttl: op.TTL, data: op.Data, acl: aclID}
+	n := newNode{path: path, name: name, parentPath: parentPath, tag: tag, parent: parent, data: op.Data}
+	n.kind, n.ttl, n.acl = k, op.TTL, t.acls.intern(acl)
 	id := t.insert(x, &n)
 	stat := t.nodes.at(id).stat() // before the data of a stats node become the tree's own, as in ZooKeeper
 	t.created(&n, id)
-	x.event(zk.EventNodeCreated, path, aclID)
+	x.event(zk.EventNodeCreated, path, n.acl)
 	x.event(zk.EventNodeChildrenChanged, orRoot(parentPath), t.nodes.at(parent).acl)
 	return OpResult{Path: path, Stat: stat}
 }
@@ -301,20 +301,16 @@ func (t *Tree) setData(x *txn, op *Op) OpResult {
 	if len(op.Data) > MaxDataBytes {
 		return failed(zk.ErrBadArguments)
 	}
-	grown := dataGrowth(t.nodes.at(id), op.Data)
-	if code := t.checkQuota(x, op.Path, 0, grown); code != zk.OK {
+	if code := t.checkQuota(x, op.Path, 0, dataGrowth(t.nodes.at(id), op.Data)); code != zk.OK {
 		return failed(code)
 	}
 	if v := t.nodes.at(id).version; op.Version != -1 && op.Version != v {
 		return failed(zk.ErrBadVersion)
 	}
-	r := t.replace(x, id, op.Path, op.Data)
-	t.charge(op.Path, 0, grown)
-	x.event(zk.EventNodeDataChanged, op.Path, r.acl)
-	return OpResult{Stat: r.stat()}
+	return OpResult{Stat: t.replace(x, id, op.Path, op.Data).stat()}
 }
 
-// replace puts new data into a node (DataTree.setData).
+// replace puts new data into a node and reports it (DataTree.setData).
 func (t *Tree) replace(x *txn, id uint32, path string, data []byte) *record {
 	recorded := t.options.Recorder.begin(t, x, change.OpSetData, path, id, 0)
 	t.foreignSum(path, id, -1)
@@ -322,13 +318,16 @@ func (t *Tree) replace(x *txn, id uint32, path string, data []byte) *record {
 	t.undo = append(t.undo, undo{op: zk.OpSetData, id: id, before: *r})
 	d := pathDigest(path)
 	t.sum.digest -= t.nodeBody(d, r)
-	t.sum.size += dataGrowth(r, data)
+	grown := dataGrowth(r, data)
+	t.sum.size += grown
 	t.putBlob(r, alias(t.name(r)), data)
 	r.version = nextVersion(r.version)
 	r.mzxid, r.mtime = x.zxid, x.env.TimeMs
 	t.sum.digest += t.nodeBody(d, r)
 	t.foreignSum(path, id, +1)
 	recorded.end(t, id)
+	t.charge(path, 0, grown)
+	x.event(zk.EventNodeDataChanged, path, r.acl)
 	return r
 }
 
@@ -404,14 +403,12 @@ func (t *Tree) setConfig(x *txn, c *Command) {
 		x.r.Code = zk.ErrBadArguments
 		return
 	}
-	r := t.nodes.at(id)
 	data := c.Ops[0].Data
-	if old := t.data(r); (old == nil) == (data == nil) && bytes.Equal(old, data) {
+	if old := t.data(t.nodes.at(id)); (old == nil) == (data == nil) && bytes.Equal(old, data) {
 		return
 	}
 	x.zxid = t.zxid
-	r = t.replace(x, id, configPath, data)
+	t.replace(x, id, configPath, data)
 	t.importEdit(configPath, id, func(r *record) { r.version = -1 })
-	x.event(zk.EventNodeDataChanged, configPath, r.acl)
 	t.commit()
 }
