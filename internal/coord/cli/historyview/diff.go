@@ -58,13 +58,7 @@ func (v *View) bounds(ctx context.Context, from change.Moment, to *change.Moment
 	if first, err = v.history.Resolve(ctx, from); err != nil {
 		return 0, 0, err
 	}
-	if to == nil {
-		var now history.Cursor
-		now, err = v.history.Now(ctx)
-		last = now.Zxid
-	} else {
-		last, err = v.history.Resolve(ctx, *to)
-	}
+	last, err = v.history.Resolve(ctx, *cmp.Or(to, &change.Moment{IsNow: true}))
 	if err == nil && first > last {
 		err = cliutil.Usagef("--from (zxid %#x) is later than --to (zxid %#x); swap them", first, last)
 	}

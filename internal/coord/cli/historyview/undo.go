@@ -18,16 +18,10 @@ import (
 
 // Undo is what the command undo was told.
 type Undo struct {
-	Path        string
-	To          change.Moment
-	Through     int64 // see history.UndoOptions
-	Session     int64
-	Overwrite   bool
-	Plain       bool
-	Into        string // see history.UndoOptions
-	Archive     string // the directory of Config.History.Archive, for suggested commands
-	Apply       bool
-	WidenAccess bool // see history.ApplyOptions
+	history.UndoOptions        // with the user's paths
+	Archive             string // the directory of Config.History.Archive, for suggested commands
+	Apply               bool
+	WidenAccess         bool // see history.ApplyOptions
 
 	Import *history.Subtree // replaces To; nil: this is no import
 	Source []string         // the flags that name it, beginning with --from
@@ -61,7 +55,8 @@ func (v *View) undoCommand(u Undo, to int64) string {
 
 // Undo prints the plan, and applies it if u says so. It then fails unless everything was restored.
 func (v *View) Undo(ctx context.Context, u Undo) error {
-	o := history.UndoOptions{Path: v.whole(u.Path), To: u.To, Through: u.Through, Session: u.Session, Overwrite: u.Overwrite, Plain: u.Plain}
+	o := u.UndoOptions
+	o.Path = v.whole(u.Path)
 	if u.Into != "" {
 		o.Into = v.whole(u.Into)
 	}

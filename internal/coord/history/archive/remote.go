@@ -23,7 +23,6 @@ import (
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/replica/admin"
-	"gopherwood/zk"
 )
 
 // Remote is an Ensemble reached through its members' admin ports.
@@ -150,7 +149,7 @@ func (r *Remote) Check(ctx context.Context) error {
 
 // probe finds out whether a member exports its history, with a cursor for which it reads none.
 func (r *Remote) probe(ctx context.Context, m *admin.Client) error {
-	_, err := r.export(ctx, m, historywire.Query{Filter: everything, After: history.Latest, HasAfter: true})
+	_, err := r.export(ctx, m, historywire.Query{Filter: change.Everything, After: history.Latest, HasAfter: true})
 	switch historywire.CodeOf(err) {
 	case historywire.CodeAhead:
 		return nil
@@ -184,7 +183,7 @@ func (r *Remote) Barrier(ctx context.Context) (Point, error) {
 
 // Salvage implements Ensemble. It asks the members itself, because package history begins every read with a barrier.
 func (r *Remote) Salvage(ctx context.Context, from history.Cursor) (change.Page, bool) {
-	q := historywire.Query{Filter: everything, After: from.Zxid, HasAfter: true, Ensemble: from.Ensemble}
+	q := historywire.Query{Filter: change.Everything, After: from.Zxid, HasAfter: true, Ensemble: from.Ensemble}
 	for _, m := range r.members {
 		if page, err := r.export(ctx, m, q); err == nil && page.Ensemble == from.Ensemble && page.Through > from.Zxid {
 			return page, true
@@ -213,12 +212,10 @@ func (r *Remote) export(ctx context.Context, m *admin.Client, q historywire.Quer
 	return historywire.ReadPage(response)
 }
 
-var everything = change.Filter{Path: zk.Root, Scope: change.ScopeSubtree}
-
 // Changes implements Ensemble.
 func (r *Remote) Changes(ctx context.Context, after, until int64) iter.Seq2[change.Page, error] {
 	return func(yield func(change.Page, error) bool) {
-		for page, err := range r.history.Pages(ctx, everything, after, until) {
+		for page, err := range r.history.Pages(ctx, change.Everything, after, until) {
 			if n := len(page.Transactions); n > 0 && page.Through == until {
 				r.doubt(page.Transactions[n-1].TimeMs)
 			}

@@ -61,7 +61,7 @@ func New(cfg Config) *API {
 		polls: make(slots, polls), others: make(slots, max(polls/8, minOthers)), scans: make(slots, maxScans), revives: make(slots, maxRevives),
 	}
 	a.closing, a.stop = context.WithCancel(context.Background())
-	a.waiters = waiters{journal: a.journal, isLive: a.isLive, closing: a.closing}
+	a.waiters = waiters{journal: a.journal, isLive: a.isLive, closing: a.closing, byPath: map[string]map[*waiter]bool{}}
 	return a
 }
 

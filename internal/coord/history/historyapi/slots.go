@@ -2,9 +2,9 @@ package historyapi
 
 import (
 	"context"
-	"time"
 
 	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // slots is a semaphore whose waiters are served in order.
@@ -21,16 +21,9 @@ func (s slots) tryTake() bool {
 
 // take queues for a slot, and gives up after queueTimeout or when ctx ends.
 func (s slots) take(ctx context.Context) bool {
-	if s.tryTake() {
-		return true
-	}
-	select {
-	case s <- struct{}{}:
-		return true
-	case <-time.After(queueTimeout):
-	case <-ctx.Done():
-	}
-	return false
+	ctx, cancel := context.WithTimeout(ctx, queueTimeout)
+	defer cancel()
+	return s.tryTake() || concurrent.Semaphore(s).Acquire(ctx) == nil
 }
 
 func (s slots) release() { <-s }

@@ -20,7 +20,7 @@ type waiters struct {
 	closing context.Context
 
 	mu       sync.Mutex // guards the rest
-	byPath   map[string]map[*waiter]struct{}
+	byPath   map[string]map[*waiter]bool
 	count    int
 	position int64     // the zxid through which the last pass went
 	movedAt  time.Time // when position was set
@@ -34,8 +34,7 @@ type waiter struct {
 	after, until int64
 	woken        chan struct{}
 
-	quiet   int64 // nothing is selected from where add returned through this zxid
-	removed bool
+	quiet int64 // nothing is selected from where add returned through this zxid
 }
 
 // add registers a reader, who is woken by a selected change above both after and from, when a pass reaches until (0: never),
@@ -51,13 +50,10 @@ func (ws *waiters) add(f change.Filter, after, until int64) (w *waiter, from int
 		ws.done.Go(ws.run)
 	}
 	w = &waiter{filter: f, after: after, until: until, woken: make(chan struct{})}
-	if ws.byPath == nil {
-		ws.byPath = map[string]map[*waiter]struct{}{}
-	}
 	if ws.byPath[f.Path] == nil {
-		ws.byPath[f.Path] = map[*waiter]struct{}{}
+		ws.byPath[f.Path] = map[*waiter]bool{}
 	}
-	ws.byPath[f.Path][w] = struct{}{}
+	ws.byPath[f.Path][w] = true
 	ws.count++
 	return w, ws.position
 }
@@ -66,7 +62,7 @@ func (ws *waiters) add(f change.Filter, after, until int64) (w *waiter, from int
 func (ws *waiters) remove(w *waiter) (quiet int64) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	if !w.removed {
+	if ws.byPath[w.filter.Path][w] {
 		ws.wake(w)
 	}
 	return w.quiet
@@ -79,7 +75,7 @@ func (ws *waiters) wake(w *waiter) {
 		delete(ws.byPath, w.filter.Path)
 	}
 	ws.count--
-	w.removed, w.quiet = true, ws.position
+	w.quiet = ws.position
 	close(w.woken)
 }
 

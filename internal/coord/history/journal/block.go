@@ -186,7 +186,7 @@ func parseHeader(h []byte) (*block, error) {
 
 // packer turns records into a block's payload. It keeps its buffers between blocks.
 type packer struct {
-	filter     filterBuilder
+	words      pathFilter
 	compressed []byte
 }
 
@@ -197,7 +197,7 @@ func (p *packer) pack(b *block, records []byte) []byte {
 		p.compressed = payload
 	}
 	b.payloadBytes, b.payloadSum = len(payload), checksum(payload) // first: its sequential reads fill the CPU's cache faster
-	b.filter = p.filter.build(records)
+	b.filter = p.filterOf(records)
 	return payload
 }
 

@@ -50,17 +50,14 @@ func (f pathFilter) mayMatch(q change.Filter) bool {
 	return f.has(hash * keyChangedBelow)
 }
 
-// filterBuilder builds filters in a buffer that it keeps.
-type filterBuilder struct{ words pathFilter }
-
-// build returns the filter of records. It starts large and is folded to fit the number of distinct keys.
-func (fb *filterBuilder) build(records []byte) pathFilter {
+// filterOf returns the filter of records. It starts large and is folded to fit the number of distinct keys.
+func (p *packer) filterOf(records []byte) pathFilter {
 	if len(records) == 0 {
 		return nil
 	}
 	words := min(1<<bits.Len(uint(len(records)/256)), maxFilterWords)
-	fb.words = append(fb.words[:0], make(pathFilter, words)...)
-	f := fb.words
+	p.words = append(p.words[:0], make(pathFilter, words)...)
+	f := p.words
 	var lastParent string
 	var lastDeleted bool
 	add := func(op change.Op, path string) bool {

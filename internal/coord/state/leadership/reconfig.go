@@ -65,7 +65,9 @@ func (l *Leader) askedToReconfig(from member.ID, data []byte) {
 		answer(zk.ErrBadArguments)
 		return
 	}
-	next, code, err := l.nextEnsemble(&req)
+	old := l.config()
+	now, _ := l.present(&old)
+	next, code, err := apply(&req, now, old.version, l.opts.LeastVotes)
 	if code != zk.OK {
 		l.opts.Log.Warn("refused a reconfig", "error", err)
 		answer(code)
@@ -175,13 +177,6 @@ func (l *Leader) settleReconfig() {
 	}
 	l.host.Tell(l.job.from, outcomeMessage(l.job.number, zk.OK))
 	l.done, l.job, l.asked = l.job, nil, nil
-}
-
-// nextEnsemble is the ensemble that a request asks for.
-func (l *Leader) nextEnsemble(req *wire.ReconfigRequest) (member.Lines, zk.Code, error) {
-	old := l.config()
-	now, _ := l.present(&old)
-	return apply(req, now, old.version, l.opts.LeastVotes)
 }
 
 // CheckReconfig says what is wrong with a client's request, whoever it is, as far as /zookeeper/config shows it; OK:
