@@ -2,8 +2,6 @@ package tree
 
 import (
 	"encoding/binary"
-	"errors"
-	"slices"
 
 	"gopherwood/internal/coord/fields"
 	"gopherwood/zk"
@@ -79,6 +77,8 @@ func (c *Command) decodeFollow(d *fields.Decoder) {
 		c.Offset = d.Uvarint()
 	case KindPromise:
 		c.Via = d.Byte()
+	default:
+		d.Fail("unknown kind")
 	}
 	if c.Epoch < 0 || c.Epoch > maxEpoch {
 		d.Fail("epoch out of range")
@@ -173,41 +173,29 @@ func (e *encoder) foreign(f *following, s *standby) {
 		flags |= hasFollowing | isReturned*bit[byte](f.returned)
 		flags |= isJoining*bit[byte](f.joining) | isElected*bit[byte](f.elected)
 	}
-	e.w.Write(binary.LittleEndian.AppendUint64(append(e.b[:0], flags), e.v.sum.foreign))
+	e.put(flags, e.t.sum.foreign)
 	if f != nil {
 		e.following(f)
 	}
 	if s != nil {
-		for _, text := range []string{s.source, s.config} {
-			b := binary.LittleEndian.AppendUint32(e.b[:0], uint32(len(text)))
-			e.w.Write(append(b, text...))
-		}
+		e.sized([]byte(s.source))
+		e.sized([]byte(s.config))
 	}
 }
 
 func (e *encoder) following(f *following) {
-	b := append(binary.LittleEndian.AppendUint32(e.b[:0], f.link), f.heir)
-	for _, v := range []uint64{f.term, uint64(f.epoch), uint64(f.wrong), f.next, uint64(f.handed)} {
-		b = binary.LittleEndian.AppendUint64(b, v)
-	}
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.source)))
-	b = append(b, f.source...)
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.asks)))
-	e.w.Write(b)
+	e.put(f.link, f.heir, f.term, f.epoch, f.wrong, f.next, f.handed)
+	e.sized([]byte(f.source))
+	e.put(uint32(len(f.asks)))
 	for _, a := range f.asks {
-		b := binary.LittleEndian.AppendUint64(e.b[:0], a.n)
-		b = binary.LittleEndian.AppendUint64(b, a.origin)
-		b = binary.LittleEndian.AppendUint32(b, uint32(len(a.command)))
-		e.w.Write(b)
-		e.w.Write(a.command)
+		e.put(a.N, a.origin)
+		e.sized(a.Command)
 	}
-	b = binary.LittleEndian.AppendUint32(e.b[:0], uint32(len(f.proposed)))
-	for i := range f.proposed {
-		b = binary.LittleEndian.AppendUint32(b, uint32(len(f.proposed[i].command)))
-		b = append(b, f.proposed[i].command...)
+	e.put(uint32(len(f.proposed)))
+	for _, p := range f.proposed {
+		e.sized(p.command)
 	}
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.promised)))
-	e.w.Write(append(b, f.promised...))
+	e.sized(f.promised)
 }
 
 // foreign reads it.
@@ -241,12 +229,11 @@ func (d *loader) following() error {
 		if err != nil {
 			return err
 		}
-		if a.n <= last || a.n >= f.next {
-			return d.in.corrupt("write %d that waits for a ZooKeeper, after %d and before %d", a.n, last, f.next)
+		if a.N <= last || a.N >= f.next {
+			return d.in.corrupt("write %d that waits for a ZooKeeper, after %d and before %d", a.N, last, f.next)
 		}
-		last = a.n
+		last = a.N
 		f.asks = append(f.asks, a)
-		d.t.sum.digest += a.digest()
 	}
 	d.t.follows = f
 	return d.joined(f)
@@ -259,36 +246,24 @@ func (d *loader) joined(f *following) error {
 		return d.in.corrupt("%d transactions that ZooKeeper may have committed", n)
 	}
 	for range n {
-		size := d.in.uint32()
-		if size > MaxPiecesBytes {
-			return d.in.corrupt("a transaction of %d bytes", size)
-		}
-		p, err := newPropose(d.in.large(nil, int(size)), f.source)
+		p, err := newPropose(d.in.sized("a transaction", MaxPiecesBytes), f.source)
 		if err != nil {
 			return d.in.corrupt("a transaction that ZooKeeper may have committed: %v", err)
 		}
 		f.proposed = append(f.proposed, p)
 	}
-	n = d.in.uint32()
-	if n > maxPromises {
-		return d.in.corrupt("%d promises", n)
-	}
-	f.promised = d.in.large(nil, int(n))
+	f.promised = d.in.sized("a list of promises", maxPromises)
 	return d.in.err
 }
 
-func (d *loader) ask() (*ask, error) {
-	a := &ask{n: d.in.uint64(), origin: d.in.uint64()}
-	size := d.in.uint32()
-	if size > MaxPiecesBytes {
-		return nil, d.in.corrupt("a write of %d bytes that waits for a ZooKeeper", size)
-	}
-	a.command = slices.Clip(d.in.large(nil, int(size)))
+func (d *loader) ask() (*Ask, error) {
+	a := &Ask{N: d.in.uint64(), origin: d.in.uint64()}
+	a.Command = d.in.sized("a write that waits for a ZooKeeper", MaxPiecesBytes)
 	var c Command
-	if err := c.Decode(a.command); errors.Is(err, ErrMalformed) {
+	if err := c.Decode(a.Command); err != nil {
 		return nil, d.in.corrupt("a write that waits for a ZooKeeper: %v", err)
 	}
-	a.session, a.kind = c.Session, c.Kind
+	a.Session, a.Kind = c.Session, c.Kind
 	return a, d.in.err
 }
 

@@ -1,6 +1,9 @@
 package tree
 
-import "math/bits"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // segLen is the number of slots of a fresh index segment, a power of two; segFull is how many of them may be in use. A lookup
 // that finds nothing walks 15 slots of 8 bytes on average at that load.
@@ -23,7 +26,6 @@ const (
 type index struct {
 	dir   []*segment // 1<<depth; neighbours may be the same segment
 	depth uint
-	used  int
 }
 
 // segment holds the slots whose tags agree in their upper depth bits.
@@ -47,7 +49,6 @@ func (x *index) insert(tag, id uint32) {
 		s = x.segment(tag)
 	}
 	s.put(tag, uint64(tag)<<32|uint64(id))
-	x.used++
 }
 
 func (s *segment) put(tag uint32, e uint64) {
@@ -84,7 +85,6 @@ func (x *index) remove(tag, id uint32) {
 	}
 	s.slots[i] = 0
 	s.used--
-	x.used--
 	for s.used < segSparse && x.merge(s, tag) {
 	}
 }
@@ -170,7 +170,6 @@ func (x *index) insertUnique(e uint64, isTwin func(a, b uint32) bool) bool {
 	}
 	s.slots[i] = e
 	s.used++
-	x.used++
 	return true
 }
 
@@ -217,13 +216,6 @@ func (h *hasher) tag(p string) uint32 {
 	return uint32(fold(s^h.k3, h.k1) >> 32)
 }
 
-func load64(s string) uint64 {
-	_ = s[7]
-	return uint64(s[0]) | uint64(s[1])<<8 | uint64(s[2])<<16 | uint64(s[3])<<24 |
-		uint64(s[4])<<32 | uint64(s[5])<<40 | uint64(s[6])<<48 | uint64(s[7])<<56
-}
-
-func load32(s string) uint32 {
-	_ = s[3]
-	return uint32(s[0]) | uint32(s[1])<<8 | uint32(s[2])<<16 | uint32(s[3])<<24
-}
+// The conversions copy nothing.
+func load64(s string) uint64 { return binary.LittleEndian.Uint64([]byte(s)) }
+func load32(s string) uint32 { return binary.LittleEndian.Uint32([]byte(s)) }

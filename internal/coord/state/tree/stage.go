@@ -43,8 +43,11 @@ func newStaged(id uint64, timeMs int64) *staged {
 	return s
 }
 
-// digest is the term of the tree's digest.
+// digest is the term of the tree's digest. s may be nil.
 func (s *staged) digest() uint64 {
+	if s == nil {
+		return 0
+	}
 	return uint64(digester(s.id ^ digestStaged).add(s.sum.Sum64()).add(uint64(s.size)).add(uint64(s.timeMs)))
 }
 
@@ -68,8 +71,6 @@ func (s *staged) reader() io.Reader {
 	return io.MultiReader(all...)
 }
 
-func replacedDigest(zxid int64) uint64 { return uint64(digester(digestReplaced).add(uint64(zxid))) }
-
 // stage adds a chunk. The first chunk of another snapshot takes the place of what was staged before: the one that comes last wins.
 func (t *Tree) stage(x *txn, c *Command) {
 	s := t.staged
@@ -80,29 +81,19 @@ func (t *Tree) stage(x *txn, c *Command) {
 		x.r.Code = zk.ErrBadArguments
 		return
 	}
-	if s == t.staged {
-		t.sum.digest -= s.digest()
-	} else {
-		t.unstage()
-		t.staged = s
-	}
 	s.add(bytes.Clone(c.Data))
-	s.timeMs = x.env.TimeMs
-	t.sum.digest += s.digest()
+	s.timeMs, t.staged = x.env.TimeMs, s
 }
 
-// unstage throws away what is staged.
-func (t *Tree) unstage() {
-	if t.staged != nil {
-		t.sum.digest -= t.staged.digest()
+// forgetAbandoned gives up the staged bytes, and the pieces of local sessions, that nobody has added to for long: their
+// sender is gone.
+func (t *Tree) forgetAbandoned(nowMs int64) {
+	if t.staged != nil && t.clock.age(t.staged.timeMs, nowMs) > stagedForMs {
 		t.staged = nil
 	}
-}
-
-// forgetStaged gives up what nobody has added to for long: its sender is gone.
-func (t *Tree) forgetStaged(nowMs int64) {
-	if t.staged != nil && t.clock.age(t.staged.timeMs, nowMs) > stagedForMs {
-		t.unstage()
+	if len(t.gathering) > 0 {
+		isOld := func(g *gathering) bool { return g.local && t.clock.age(g.timeMs, nowMs) > stagedForMs }
+		t.gathering = slices.DeleteFunc(t.gathering, isOld)
 	}
 }
 
@@ -116,7 +107,7 @@ func (t *Tree) restoreStaged(x *txn, c *Command) {
 	}
 	t.zxid = max(t.zxid, old.zxid)
 	t.begin(x)
-	t.setReplaced(t.zxid)
+	t.replaced = t.zxid
 	t.keepConfig(old)
 	t.settleSessions(x, old)
 	x.r.Events = x.r.Events[:0]
@@ -131,15 +122,15 @@ func switchToStaged(t *Tree, x *txn, c *Command, fits func(old *Tree) bool) *Tre
 		x.r.Code = zk.ErrBadArguments
 		return nil
 	}
-	t.unstage()
+	t.staged = nil
 	old := *t // to be read only, or put back: its pages count on the Tree that they are of
 	if err := t.takeOver(s.reader()); err != nil || !fits(&old) {
 		*t = old
 		x.r.Code = zk.ErrMarshalling
 		return nil
 	}
-	t.unstage() // what the snapshot had staged
-	t.keepPieces(&old)
+	// What the snapshot had under way is void. The servers go on sending the pieces that old has.
+	t.staged, t.gathering, t.level, t.clock = nil, old.gathering, old.level, clock{}
 	return &old
 }
 
@@ -173,33 +164,15 @@ func CheckSnapshot(o Options, r io.Reader) (zxid int64, err error) {
 	return t.zxid, nil
 }
 
-func (t *Tree) setReplaced(zxid int64) {
-	if t.replaced != 0 {
-		t.sum.digest -= replacedDigest(t.replaced)
-	}
-	t.replaced = zxid
-	t.sum.digest += replacedDigest(zxid)
-}
-
 // keepConfig gives /zookeeper/config the data that it has in old, with their version and time, and its ACL: who the members are, and who may say so, is not for a
 // snapshot to say.
 func (t *Tree) keepConfig(old *Tree) {
 	id, was := t.find(configPath), old.nodes.at(old.find(configPath))
-	r := t.nodes.edit(id)
-	d := pathDigest(configPath)
-	t.sum.digest -= t.nodeBody(d, r)
-	t.sum.size += int64(max(was.dataLen, 0) - max(r.dataLen, 0))
-	before := r.blob()
-	t.putBlob(r, alias(t.name(r)), old.data(was))
-	t.releaseBlob(id, before)
-	r.version, r.mzxid, r.mtime = was.version, was.mzxid, was.mtime
-	t.sum.digest -= t.nodeGuard(d, r)
-	given := r.acl
-	r.acl, r.aversion = t.acls.intern(old.acls.at(was.acl).list), was.aversion
-	t.acls.hold(r.acl)
-	t.acls.drop(given)
-	t.sum.digest += t.nodeGuard(d, r)
-	t.sum.digest += t.nodeBody(d, r)
+	t.importEdit(configPath, id, func(r *record) {
+		putData(t, id, old.data(was))
+		putACL(t, r, old.acls.at(was.acl).list)
+		r.version, r.mzxid, r.mtime, r.aversion = was.version, was.mzxid, was.mtime, was.aversion
+	})
 }
 
 // settleSessions decides about every session of the new state, and of old. The order is that of the ids.
@@ -225,7 +198,7 @@ func reportLost(t *Tree, x *txn, old *Tree) {
 	for _, id := range old.sessions.ids() {
 		if t.sessions.byID[id] == 0 {
 			t.forgetPieces(id)
-			x.r.Closed = append(x.r.Closed, ClosedSession{ID: id, Owner: old.sessions.at(old.sessions.byID[id]).owner})
+			x.r.Closed = append(x.r.Closed, SessionInfo{ID: id, Owner: old.sessions.at(old.sessions.byID[id]).owner})
 		}
 	}
 }

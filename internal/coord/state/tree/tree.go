@@ -43,7 +43,7 @@ type Tree struct {
 	replaced  int64        // zxid of the last KindRestore; 0: none
 	follows   *following   // nil: nobody; see follow.go
 	standby   *standby     // nil: there is none; see standby.go
-	left      []*ask       // to be carried out by NextAsk
+	left      []*Ask       // to be carried out by NextAsk
 
 	compactor compactor
 
@@ -60,7 +60,7 @@ type Tree struct {
 
 // totals are the figures that a failed multi puts back at once.
 type totals struct {
-	digest     uint64 // sum of all terms
+	digest     uint64 // sum of the terms of nodes and sessions
 	foreign    uint64 // ZooKeeper's digest, while a ZooKeeper is followed or follows
 	count      int    // znodes, the root among them
 	ephemerals int
@@ -88,27 +88,14 @@ func (t *Tree) clear() {
 }
 
 func (t *Tree) reset() {
-	t.clear()
-	t.plant(0, zk.Root, record{acl: openID})
+	t.uproot()
 	t.complete()
 }
 
-// plant adds a node that no transaction made (DataTree's constructor). Its parent's counter does not move.
-func (t *Tree) plant(parent uint32, path string, like record) uint32 {
-	id := t.newRecord()
-	r := t.nodes.edit(id)
-	*r = like
-	t.acls.hold(r.acl)
-	t.putBlob(r, zk.Base(path), []byte{})
-	if parent != 0 {
-		t.link(id, parent)
-		t.index.insert(t.hash.tag(path), id)
-	}
-	p := pathDigest(path)
-	t.sum.digest += t.nodeBody(p, r) + tailDigest(p, r) + t.nodeGuard(p, r)
-	t.sum.count++
-	t.sum.size += int64(len(path))
-	return id
+// uproot leaves the tree only a fresh root.
+func (t *Tree) uproot() {
+	t.clear()
+	t.plant(t.newRecord(), &newNode{path: zk.Root, data: []byte{}})
 }
 
 // The special paths, which no client can delete (DataTree.isSpecialPath).
@@ -132,8 +119,7 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 	} else if !lacksClock(t.level) {
 		t.clock = t.clock.at(env.TimeMs)
 	}
-	t.forgetStaged(env.TimeMs)
-	t.forgetOldPieces(env.TimeMs)
+	t.forgetAbandoned(env.TimeMs)
 	r.reset(t.zxid)
 	if BelowBaseLevel(t) {
 		if r.Code = refusalAtOldLevel(t, c); r.Code != zk.OK {
@@ -171,10 +157,10 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 		t.restoreStaged(&x, c)
 	case KindUnstage:
 		if t.staged != nil && t.staged.id == c.Stage {
-			t.unstage()
+			t.staged = nil
 		}
 	case KindLevel:
-		t.setLevel(max(t.level, c.Level))
+		t.level = max(t.level, c.Level)
 	case KindRevive:
 		reviver{t, &x}.apply(c.Revivals)
 	case KindSync:
