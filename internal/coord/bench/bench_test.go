@@ -21,16 +21,10 @@ import (
 	"gopherwood/zk"
 )
 
-// TestMain is the echo server or the minimal server when a test starts this program again.
+// TestMain is the minimal server when a test starts this program again.
 func TestMain(m *testing.M) {
-	if os.Getenv("BENCH_TEST_ECHO") != "" {
-		if err := ServeEcho(os.Stdin, os.Stdout, strings.Join(os.Args[1:], "")); err != nil {
-			os.Exit(1)
-		}
-		return
-	}
 	if os.Getenv("BENCH_TEST_MINIMAL") != "" {
-		if err := ServeMinimal(os.Stdin, os.Stdout); err != nil {
+		if err := ServeMinimal(os.Stdin, os.Stdout, strings.Join(os.Args[1:], "")); err != nil {
 			os.Exit(1)
 		}
 		return
@@ -328,9 +322,9 @@ func TestText(t *testing.T) {
 }
 
 func TestFloor(t *testing.T) {
-	t.Setenv("BENCH_TEST_ECHO", "1")
+	t.Setenv("BENCH_TEST_MINIMAL", "1")
 	_, addr := fake(t)
-	r, err := Floor(t.Context(), FloorConfig{Dir: t.TempDir(), Duration: 50 * time.Millisecond, Servers: []string{addr}, EchoCommand: []string{os.Args[0]}})
+	r, err := Floor(t.Context(), FloorConfig{Dir: t.TempDir(), Duration: 50 * time.Millisecond, Servers: []string{addr}, Command: []string{os.Args[0]}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -342,13 +336,13 @@ func TestFloor(t *testing.T) {
 		t.Errorf("%v\n%s", err, b.String())
 	}
 	if _, err := Floor(t.Context(), FloorConfig{Dir: t.TempDir()}); err == nil {
-		t.Error("no echo command")
+		t.Error("no command")
 	}
-	if _, err := Floor(t.Context(), FloorConfig{Dir: "/none/such", EchoCommand: []string{os.Args[0]}}); err == nil {
+	if _, err := Floor(t.Context(), FloorConfig{Dir: "/none/such", Command: []string{os.Args[0]}}); err == nil {
 		t.Error("no directory")
 	}
-	if err := ServeEcho(strings.NewReader(""), io.Discard, "/none/such"); err == nil {
-		t.Error("an echo server that can't append")
+	if err := ServeMinimal(strings.NewReader(""), io.Discard, "/none/such"); err == nil {
+		t.Error("a minimal server that can't append")
 	}
 }
 

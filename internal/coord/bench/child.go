@@ -3,9 +3,7 @@ package bench
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"io"
-	"net"
 	"os/exec"
 	"strings"
 )
@@ -43,25 +41,4 @@ func startChild(command []string) (*child, error) {
 func (c *child) stop() {
 	_ = c.stdin.Close()
 	_ = c.cmd.Wait()
-}
-
-// serveChild is the child's side: it prints the address of l to out, and handles connections until in ends.
-func serveChild(l net.Listener, in io.Reader, out io.Writer, handle func(net.Conn) error) error {
-	defer l.Close()
-	go func() {
-		_, _ = io.Copy(io.Discard, in)
-		_ = l.Close()
-	}()
-	_, err := fmt.Fprintln(out, l.Addr())
-	for err == nil {
-		var nc net.Conn
-		nc, err = l.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			return nil
-		}
-		if err == nil {
-			err = handle(nc)
-		}
-	}
-	return err
 }

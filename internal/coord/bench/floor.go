@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,13 +14,11 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"gopherwood/internal/coord/wire"
-	"gopherwood/internal/platform/sock"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/zk"
 )
 
 const (
-	echoBytes   = 150     // about what a set of 100 B takes on the wire
 	appendBytes = 4 << 10 // the smallest write of a log
 	appendFile  = 4 << 20 // written from front to back, again and again
 	floorRounds = 10      // the measurements take turns, so that a slow spell hits them all
@@ -33,15 +30,15 @@ type FloorConfig struct {
 	Dir      string        // where to append; on the filesystem that the servers use
 	Duration time.Duration // of each measurement, default 3 s
 	Servers  []string      // for one client's writes beside it; empty leaves them out
-	// EchoCommand starts a program that calls ServeEcho: a server in a process of its own, as real ones are. Given a directory as one argument more, it
-	// has to append there.
-	EchoCommand []string
+	// Command starts a program that calls ServeMinimal: a server in a process of its own, as real ones are. Given a
+	// directory as one argument more, it has to append there.
+	Command []string
 }
 
 // FloorResult is what Floor measured.
 type FloorResult struct {
 	FloorConfig `json:"-"`
-	Echo        Latency `json:"echoMicros"`   // round trip over loopback TCP to a process that sends back what it gets
+	Echo        Latency `json:"echoMicros"`   // round trip over loopback TCP to a process that only responds
 	Append      Latency `json:"appendMicros"` // a write of 4 KiB into a zero-filled file, durable when it returns
 	Direct      bool    `json:"direct"`       // the append used O_DIRECT|O_DSYNC; otherwise a write and an fdatasync
 	// Sum is the median round trip plus the median append. Both together may take longer: a disk, or the host of a
@@ -61,24 +58,21 @@ func Floor(ctx context.Context, cfg FloorConfig) (*FloorResult, error) {
 		return nil, err
 	}
 	defer a.close()
-	echo, stopEcho, err := startEcho(ctx, cfg.EchoCommand)
-	if err != nil {
-		return nil, err
+	var servers []string
+	for _, command := range [][]string{cfg.Command, append(slices.Clone(cfg.Command), cfg.Dir)} {
+		server, err := startChild(command)
+		if err != nil {
+			return nil, fmt.Errorf("bench: minimal server: %w", err)
+		}
+		defer server.stop()
+		servers = append(servers, server.addr)
 	}
-	defer stopEcho()
-	both, stopBoth, err := startEcho(ctx, append(slices.Clone(cfg.EchoCommand), cfg.Dir))
-	if err != nil {
-		return nil, err
-	}
-	defer stopBoth()
+	servers = append(servers, cfg.Servers...)
 	res := &FloorResult{FloorConfig: cfg, Direct: a.direct}
-	probes := []probe{
-		{echo, newHistogram(), &res.Echo},
-		{a.append, newHistogram(), &res.Append},
-		{both, newHistogram(), &res.Both},
-	}
-	if len(cfg.Servers) > 0 {
-		c, err := dial(ctx, cfg.Servers[0], minBufferBytes)
+	probes := []probe{{a.append, newHistogram(), &res.Append}}
+	results := []*Latency{&res.Echo, &res.Both, &res.Write} // in the order of servers
+	for i := range min(len(servers), len(results)) {
+		c, err := dial(ctx, servers[i], minBufferBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -89,7 +83,7 @@ func Floor(ctx context.Context, cfg FloorConfig) (*FloorResult, error) {
 			return nil, err
 		}
 		set := &wire.Op{Type: zk.OpSetData, Path: path, Data: make([]byte, floorSet), Version: -1}
-		probes = append(probes, probe{func() error { return c.call(zk.OpSetData, set) }, newHistogram(), &res.Write})
+		probes = append(probes, probe{func() error { return c.call(zk.OpSetData, set) }, newHistogram(), results[i]})
 	}
 	for _, p := range slices.Repeat(probes, floorRounds) {
 		if err := p.run(ctx, cfg.Duration/floorRounds); err != nil {
@@ -122,69 +116,6 @@ func (p *probe) run(ctx context.Context, d time.Duration) error {
 			return err
 		}
 		_ = p.hist.RecordValue(min(int64(time.Since(start)), int64(maxLatency)))
-	}
-}
-
-// startEcho starts an echo server in another process, and connects to it.
-func startEcho(ctx context.Context, command []string) (roundTrip func() error, stop func(), err error) {
-	server, err := startChild(command)
-	if err != nil {
-		return nil, nil, fmt.Errorf("bench: echo server: %w", err)
-	}
-	nc, err := new(net.Dialer).DialContext(ctx, "tcp", server.addr)
-	if err != nil {
-		server.stop()
-		return nil, nil, fmt.Errorf("bench: echo server: %w", err)
-	}
-	buf := make([]byte, echoBytes)
-	roundTrip = func() error {
-		if _, err := nc.Write(buf); err != nil {
-			return err
-		}
-		_, err := io.ReadFull(nc, buf)
-		return err
-	}
-	return roundTrip, func() {
-		_ = nc.Close()
-		server.stop()
-	}, nil
-}
-
-// ServeEcho is the echo server's main: it prints its address to out and sends back what it gets, to one client at a time, until in ends. With a dir it first
-// makes an append there that is durable: no server that keeps what it is told can do less.
-func ServeEcho(in io.Reader, out io.Writer, dir string) error {
-	before := func() error { return nil }
-	if dir != "" {
-		a, err := openAppender(dir)
-		if err != nil {
-			return err
-		}
-		defer a.close()
-		before = a.append
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return err
-	}
-	return serveChild(l, in, out, func(nc net.Conn) error { return echoTo(nc, before) })
-}
-
-// echoTo serves one client until it hangs up. Its error is before's.
-func echoTo(nc net.Conn, before func() error) error {
-	nc = sock.Wrap(nc) // as cheap as the servers have it
-	defer nc.Close()
-	buf := make([]byte, 4<<10)
-	for {
-		n, err := nc.Read(buf)
-		if err != nil {
-			return nil
-		}
-		if err := before(); err != nil {
-			return err
-		}
-		if _, err := nc.Write(buf[:n]); err != nil {
-			return nil
-		}
 	}
 }
 
@@ -243,7 +174,7 @@ func (r *FloorResult) WriteText(w io.Writer) error {
 	line := func(what string, l Latency) {
 		fmt.Fprintf(&b, "%-58s %9s   (p99 %s)\n", what, ms(l.P50), ms(l.P99))
 	}
-	line(fmt.Sprintf("loopback round trip, echo of %d B", echoBytes), r.Echo)
+	line(fmt.Sprintf("loopback round trip, a set of %d B", floorSet), r.Echo)
 	line(fmt.Sprintf("append of 4 KiB, %s, in %s", how, r.Dir), r.Append)
 	fmt.Fprintf(&b, "%-58s %9s\n", "the sum of these two", ms(r.Sum))
 	line("a minimal server that only appends and responds", r.Both)

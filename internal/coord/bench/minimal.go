@@ -2,6 +2,8 @@ package bench
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -13,9 +15,10 @@ import (
 
 // minimal is a server that exchanges the messages of OpWatch, OpNotify and OpConnect and does nothing else: it has no
 // tree, sessions, log or peers. It acknowledges every request, and a set notifies every connection that watches
-// anything.
+// anything, after an append if there is a log.
 type minimal struct {
-	mu       sync.Mutex // guards the lists, and writing to any connection
+	mu       sync.Mutex // guards the lists, the log, and writing to any connection
+	log      *appender  // nil: there is none
 	once     []net.Conn // have read with a watch since the last set
 	always   []net.Conn // have a persistent watch
 	event    []byte
@@ -23,8 +26,16 @@ type minimal struct {
 }
 
 // ServeMinimal is the minimal server's main. It prints its address to out, and serves until in ends and its clients
-// have disconnected.
-func ServeMinimal(in io.Reader, out io.Writer) error {
+// have disconnected. With a dir it makes a durable append there for each set: no server that keeps what it is told can
+// do less.
+func ServeMinimal(in io.Reader, out io.Writer, dir string) (err error) {
+	var m minimal
+	if dir != "" {
+		if m.log, err = openAppender(dir); err != nil {
+			return err
+		}
+		defer m.log.close()
+	}
 	l, err := (&net.ListenConfig{KeepAlive: -1}).Listen(context.Background(), "tcp", "127.0.0.1:0")
 	if err == nil {
 		l, err = sock.WrapListener(l) // as cheap as the servers have it
@@ -32,15 +43,23 @@ func ServeMinimal(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var m minimal
-	err = serveChild(l, in, out, func(nc net.Conn) error {
-		m.handlers.Go(func() { m.serve(sock.Wrap(nc)) })
-		return nil
-	})
-	if err == nil {
-		m.handlers.Wait()
+	defer l.Close()
+	go func() {
+		_, _ = io.Copy(io.Discard, in)
+		_ = l.Close()
+	}()
+	_, err = fmt.Fprintln(out, l.Addr())
+	for err == nil {
+		var nc net.Conn
+		if nc, err = l.Accept(); err == nil {
+			m.handlers.Go(func() { m.serve(sock.Wrap(nc)) })
+		}
 	}
-	return err
+	if !errors.Is(err, net.ErrClosed) {
+		return err
+	}
+	m.handlers.Wait()
+	return nil
 }
 
 // serve answers one client until it closes its session or disconnects.
@@ -76,6 +95,9 @@ func (m *minimal) answer(b []byte, nc net.Conn, request []byte) (_ []byte, last 
 	var h wire.RequestHeader
 	h.Decode(&d)
 	reply := wire.ReplyHeader{Xid: h.Xid}
+	if h.Type == zk.OpSetData && m.log != nil && m.log.append() != nil {
+		reply.Err = zk.ErrSystem
+	}
 	b = reply.Append(b)
 	switch h.Type {
 	case zk.OpAddWatch:

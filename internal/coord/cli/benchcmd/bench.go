@@ -74,7 +74,7 @@ Exit codes: 0 success, 1 some operations failed, 2 usage error, 8 cannot connect
 	cliutil.Range(fs, "read-ratio", 0, 1)
 	fs.BoolVar(&f.floor, "floor", false, "repeat the load on a minimal server, for comparison")
 	fs.BoolVar(&f.json, "json", false, "print JSON")
-	cmd.AddCommand(newFloorCmd(), newEchoCmd(), newMinimalCmd())
+	cmd.AddCommand(newFloorCmd(), newMinimalCmd())
 	return cmd
 }
 
@@ -139,7 +139,7 @@ func newFloorCmd() *cobra.Command {
 		Short: "Measure the latency floor: a round trip and a synced write",
 		Long: `Measure the latency floor of this machine, and compare one client's writes with it.
 
-Four measurements are interleaved: a loopback round trip to an echo process; a synced 4 KiB append to a
+Four measurements are interleaved: a loopback round trip to a minimal server; a synced 4 KiB append to a
 preallocated file in --dir; a round trip to a process that makes such an append before it responds; and a
 set by a single client on the first server.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
@@ -148,7 +148,7 @@ set by a single client on the first server.`,
 			if err != nil {
 				return err
 			}
-			cfg := bench.FloorConfig{Dir: dir, Duration: duration, EchoCommand: []string{self, "bench", "echo"}}
+			cfg := bench.FloorConfig{Dir: dir, Duration: duration, Command: []string{self, "bench", "minimal"}}
 			if !alone {
 				if cfg.Servers, _, err = client.ParseServers(server); err != nil {
 					return cliutil.UsageError{Err: err}
@@ -172,29 +172,16 @@ set by a single client on the first server.`,
 	return cmd
 }
 
-// newEchoCmd is what bench floor makes its round trips to: it starts two of them.
-func newEchoCmd() *cobra.Command {
+// newMinimalCmd is the server that --floor and bench floor start.
+func newMinimalCmd() *cobra.Command {
 	return &cobra.Command{
-		Use:    "echo [directory to append in first]",
-		Short:  "Send back what comes, until standard input ends",
+		Use:    "minimal [directory to append in]",
+		Short:  "Acknowledge requests and send watch events, until standard input ends",
 		Hidden: true,
 		Args:   cliutil.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return bench.ServeEcho(cmd.InOrStdin(), cmd.OutOrStdout(), strings.Join(args, ""))
-		},
-	}
-}
-
-// newMinimalCmd is the server that --floor starts.
-func newMinimalCmd() *cobra.Command {
-	return &cobra.Command{
-		Use:    "minimal",
-		Short:  "Acknowledge requests and send watch events, until standard input ends",
-		Hidden: true,
-		Args:   cliutil.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
 			runtime.GOMAXPROCS(1) // a second thread would only add wakeups
-			return bench.ServeMinimal(cmd.InOrStdin(), cmd.OutOrStdout())
+			return bench.ServeMinimal(cmd.InOrStdin(), cmd.OutOrStdout(), strings.Join(args, ""))
 		},
 	}
 }
