@@ -59,7 +59,7 @@ func MetricCatalog() (groups []MetricGroup, zero []Metric) {
 	return groups, zero
 }
 
-// describe agrees with collectSample.
+// describe returns the metric that Prometheus has for a figure.
 func (m *sample) describe() Metric {
 	d := Metric{Name: m.name, Type: "gauge", Help: m.help}
 	if m.kind == counter {

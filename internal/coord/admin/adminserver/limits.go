@@ -25,11 +25,9 @@ const (
 	// maxEcho bounds what an answer repeats of its request.
 	maxEcho = 128
 
-	// stageBytes is how much of a snapshot that is restored goes into one command, and stagesInFlight how many such
-	// commands are under way: the origin stream has room for more than that, so that the server's clients go on
-	// writing.
-	stageBytes     = 256 << 10
-	stagesInFlight = 4
+	// stageBytes is how much of a snapshot that is restored goes into one command. One such command is under way at a
+	// time: the origin stream has room for more than that, so that the server's clients go on writing.
+	stageBytes = 1 << 20
 
 	// restoreStall is how long a restore waits for a step: more of its snapshot to come, or a command to be applied.
 	// stageRetry is the pause while the replica takes no commands.

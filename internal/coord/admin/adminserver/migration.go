@@ -184,38 +184,37 @@ func (o *Operator) addStandby(m *Migration, zxid int64) {
 	}
 }
 
-// admitStep answers a POST below /migration that lacks the header, or else lets it take as long as its client waits.
-func (o *Operator) admitStep(w http.ResponseWriter, r *http.Request) bool {
-	if !hasAdminHeader(w, r) {
-		return false
-	}
-	rc := http.NewResponseController(w)
-	_ = rc.SetWriteDeadline(time.Time{}) // a switch waits for people
-	_ = rc.SetReadDeadline(time.Time{})
-	return true
-}
-
-// migrationStep is a POST that changes who has the say.
-func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc {
+// serveStep makes a route of a POST below /migration, which may take as long as its client waits.
+func (o *Operator) serveStep(do func(*http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !o.admitStep(w, r) {
+		if !hasAdminHeader(w, r) {
 			return
 		}
-		r.Body = io.NopCloser(upload{http.NewResponseController(w), r.Body})
-		err := migration.ErrNotLeader // another server's state may be outdated, so it does not check the step either
-		if o.srv.IsLeading() {
-			err = do(r)
-		}
-		o.cfg.Log.Info("admin request received", "what", r.URL.RequestURI(), "client", r.RemoteAddr, "error", err)
-		switch {
+		rc := http.NewResponseController(w)
+		_ = rc.SetWriteDeadline(time.Time{}) // a switch waits for people
+		_ = rc.SetReadDeadline(time.Time{})
+		r.Body = io.NopCloser(upload{rc, r.Body})
+		switch answer, err := do(r); {
 		case errors.Is(err, migration.ErrNotLeader):
 			adminhttp.WriteJSON(w, http.StatusMisdirectedRequest, admin.Error{Text: err.Error(), Leader: o.leader()})
 		case err != nil:
 			sendError(w, http.StatusConflict, err.Error())
 		default:
-			adminhttp.WriteJSON(w, http.StatusOK, o.Migration())
+			adminhttp.WriteJSON(w, http.StatusOK, answer)
 		}
 	}
+}
+
+// migrationStep is a POST that changes who has the say.
+func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc {
+	return o.serveStep(func(r *http.Request) (any, error) {
+		err := migration.ErrNotLeader // another server's state may be outdated, so it does not check the step either
+		if o.srv.IsLeading() {
+			err = do(r)
+		}
+		o.cfg.Log.Info("admin request received", "what", r.URL.RequestURI(), "client", r.RemoteAddr, "error", err)
+		return o.Migration(), err
+	})
 }
 
 // leader is who leads, as package replica counts; 0: nobody does.

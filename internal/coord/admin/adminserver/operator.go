@@ -86,7 +86,7 @@ func (o *Operator) Handler() http.Handler {
 	mux.Handle("POST "+ShedPath, operation(clientRoutes{o}.serveShed))
 	mux.Handle(BlocksPath, operation(clientRoutes{o}.serveBlocks))
 	mux.Handle("POST "+LogLevelPath, operation(clientRoutes{o}.serveLogLevel))
-	mux.HandleFunc("POST /migration/preflight", o.servePreflight)
+	mux.HandleFunc("POST /migration/preflight", o.serveStep(o.runPreflight))
 	mux.HandleFunc("POST /migration/switch", o.migrationStep(o.takeOver))
 	mux.HandleFunc("POST /migration/rest", o.migrationStep(o.takeOverRest))
 	mux.HandleFunc("POST /migration/back", o.migrationStep(o.giveBack))

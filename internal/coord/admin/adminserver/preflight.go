@@ -13,24 +13,11 @@ import (
 	"gopherwood/internal/coord/migration/preflight"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/member"
 )
 
-// servePreflight answers POST /migration/preflight.
-func (o *Operator) servePreflight(w http.ResponseWriter, r *http.Request) {
-	if !o.admitStep(w, r) {
-		return
-	}
-	check, err := o.newPreflight(r)
-	if err != nil {
-		sendError(w, http.StatusConflict, err.Error())
-		return
-	}
-	adminhttp.WriteJSON(w, http.StatusOK, check.Run(r.Context()))
-}
-
-func (o *Operator) newPreflight(r *http.Request) (*preflight.Check, error) {
+// runPreflight answers POST /migration/preflight.
+func (o *Operator) runPreflight(r *http.Request) (any, error) {
 	m := o.srv.Migration()
 	_, state, _ := m.Following()
 	_, source, _ := m.Standby()
@@ -46,14 +33,15 @@ func (o *Operator) newPreflight(r *http.Request) (*preflight.Check, error) {
 	case state.Source != "":
 		source = state.Source
 	}
-	return &preflight.Check{
+	check := &preflight.Check{
 		Method: method, ID: o.limits.ID, Leads: o.srv.IsLeading(), Settings: o.preflightSettings(),
 		Gone: gone, Closed: o.limits.StandbyDoor.Closed,
 		Old: member.ParseContacts(source), Own: migration.LinesAfter(source, o.srv.Configured())[m.NumberThere()],
 		Configured: o.srv.Configured(), Members: o.memberIDs(), Network: o.cfg.Network,
 		AskToCall: m.OldServers().AskToCall, CheckMembers: o.checkMembers, Walk: o.walk,
 		HasSession: o.hasSession, CanAuthenticate: o.canProve,
-	}, nil
+	}
+	return check.Run(r.Context()), nil
 }
 
 // goneIn are the old servers that a request declares gone.

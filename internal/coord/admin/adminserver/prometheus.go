@@ -40,19 +40,19 @@ func (c collector) Describe(chan<- *prometheus.Desc) {}
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	a := c.o.srv.Account()
 	for _, m := range c.o.samples(a) {
-		collectSample(ch, &m)
+		m.describe().send(ch, m.value)
 	}
 	c.o.collectSequences(ch)
 	collectQuotas(c.o, ch)
 	if rep, ok := c.o.srv.Replica().(*replica.Replica); ok {
-		collectCertificates(ch, rep.Certificates())
+		for _, cert := range rep.Certificates() {
+			certificateMetric.send(ch, cert.NotAfter.Unix(), cert.Use, cert.Kind, cert.Subject, cert.Serial)
+		}
 	}
 	if a.Stages != nil {
 		collectLatencies(ch, a)
 	}
-	one := func(name, help string, n int64) {
-		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.CounterValue, float64(n))
-	}
+	one := func(name, help string, n int64) { Metric{name, "counter", help, nil}.send(ch, n) }
 	one("slow_requests", "Requests at least as slow as --slow-request.", a.SlowRequests)
 	var total int64
 	for _, op := range a.Operations {
@@ -62,31 +62,28 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	one("op_count_total", "Requests of all operations.", total)
 }
 
-// collectSample shows a figure: a summary with the quantiles that ZooKeeper's Prometheus provider has, one with keys
-// with a label. Texts are left out.
-func collectSample(ch chan<- prometheus.Metric, m *sample) {
-	kind := prometheus.GaugeValue
-	if m.kind == counter {
+// send shows a value of the metric: a summary with the quantiles that ZooKeeper's Prometheus provider has, one with
+// keys with a label. Texts are left out.
+func (m Metric) send(ch chan<- prometheus.Metric, value any, labels ...string) {
+	desc, kind := prometheus.NewDesc(m.Name, m.Help, m.Labels, nil), prometheus.GaugeValue
+	if m.Type == "counter" {
 		kind = prometheus.CounterValue
 	}
-	desc, byKey := prometheus.NewDesc(m.name, m.help, nil, nil), prometheus.NewDesc(m.name, m.help, []string{"key"}, nil)
-	switch v := m.value.(type) {
+	switch v := value.(type) {
 	case metrics.Summary:
 		ch <- prometheus.MustNewConstSummary(desc, uint64(v.Count), v.Sum, quantilesOf(&v))
 	case metrics.ByKey[metrics.Summary]:
 		v.Each(func(key string, s metrics.Summary) {
-			ch <- prometheus.MustNewConstSummary(byKey, uint64(s.Count), s.Sum, quantilesOf(&s), label(key))
+			ch <- prometheus.MustNewConstSummary(desc, uint64(s.Count), s.Sum, quantilesOf(&s), label(key))
 		})
 	case metrics.Keyed:
-		v.Each(func(key string, value int64) {
-			ch <- prometheus.MustNewConstMetric(byKey, kind, float64(value), label(key))
-		})
+		v.Each(func(key string, n int64) { ch <- prometheus.MustNewConstMetric(desc, kind, float64(n), label(key)) })
 	case int:
-		ch <- prometheus.MustNewConstMetric(desc, kind, float64(v))
+		ch <- prometheus.MustNewConstMetric(desc, kind, float64(v), labels...)
 	case int64:
-		ch <- prometheus.MustNewConstMetric(desc, kind, float64(v))
+		ch <- prometheus.MustNewConstMetric(desc, kind, float64(v), labels...)
 	case float64:
-		ch <- prometheus.MustNewConstMetric(desc, kind, v)
+		ch <- prometheus.MustNewConstMetric(desc, kind, v, labels...)
 	}
 }
 

@@ -40,20 +40,17 @@ func quotaName(o *Operator, path string) string {
 }
 
 func collectQuotas(o *Operator, ch chan<- prometheus.Metric) {
-	send := func(m Metric, kind prometheus.ValueType, value int64, path string, limit ...string) {
-		desc := prometheus.NewDesc(m.Name, m.Help, m.Labels, nil)
-		ch <- prometheus.MustNewConstMetric(desc, kind, float64(value), append([]string{quotaName(o, path)}, limit...)...)
-	}
 	all, throttled := server.QuotaUses(o.srv)
 	for _, q := range all {
-		send(quotaLimit, prometheus.GaugeValue, q.Limit, q.Path, q.Name)
+		path := quotaName(o, q.Path)
+		quotaLimit.send(ch, q.Limit, path, q.Name)
 		if q.IsRate {
-			send(quotaSpent, prometheus.CounterValue, q.Used, q.Path, q.Name)
+			quotaSpent.send(ch, q.Used, path, q.Name)
 		} else {
-			send(quotaUsed, prometheus.GaugeValue, q.Used, q.Path, q.Name)
+			quotaUsed.send(ch, q.Used, path, q.Name)
 		}
 	}
 	for path, n := range throttled {
-		send(quotaThrottled, prometheus.CounterValue, n, path)
+		quotaThrottled.send(ch, n, quotaName(o, path))
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/zk"
 )
@@ -104,13 +103,6 @@ var certificateMetric = Metric{
 	Help: "When a certificate or a CA in use expires. Not in mntr.",
 }
 
-func collectCertificates(ch chan<- prometheus.Metric, all []certs.Expiry) {
-	desc := prometheus.NewDesc(certificateMetric.Name, certificateMetric.Help, certificateMetric.Labels, nil)
-	for _, c := range all {
-		ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), c.Use, c.Kind, c.Subject, c.Serial)
-	}
-}
-
 // SequencesPath is where the admin port lists the highest sequence counters, as a JSON array of tree.Sequence.
 const SequencesPath = "/sequences"
 
@@ -143,7 +135,7 @@ func sequenceSample(used int64) sample {
 // collectSequences sends the counters to Prometheus, with as much of their paths as anybody could list.
 func (o *Operator) collectSequences(ch chan<- prometheus.Metric) {
 	anybody := &access.Caller{IDs: []zk.ID{zk.WorldAnyone}}
-	desc := prometheus.NewDesc("sequence_counter", "The highest sequence counters, by parent znode.", []string{"path"}, nil)
+	metric := Metric{"sequence_counter", "gauge", "The highest sequence counters, by parent znode.", []string{"path"}}
 	seen := make(map[string]bool)
 	for _, seq := range SequencesOf(o, access.ClientPaths(anybody, o.Gate.Policy())) {
 		path := seq.Path
@@ -152,7 +144,7 @@ func (o *Operator) collectSequences(ch chan<- prometheus.Metric) {
 		}
 		if path = label(path); !seen[path] { // truncated paths may collide, and a duplicate fails the whole scrape
 			seen[path] = true
-			ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(seq.Used), path)
+			metric.send(ch, seq.Used, path)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (o *Operator) restore(c *call) {
 		c.fail(http.StatusTooManyRequests, "one restore per "+o.cfg.Interval.String()+" (admin.rateLimiterIntervalInMS), one at a time")
 		return
 	}
-	defer o.restores.leave()
+	defer o.restores.Unlock()
 	began := time.Now()
 	zxid, err := o.restoreFrom(c)
 	if err != nil {
@@ -107,90 +107,51 @@ func (u upload) Read(p []byte) (int, error) {
 
 // stageAndRestore sends size bytes through the log and makes them the state.
 func stageAndRestore(ctx context.Context, rep server.Replicator, r io.Reader, size int64) (zxid int64, err error) {
-	st := stager{rep: rep, id: rand.Uint64() | 1, done: make(chan stagerDone, stagesInFlight)}
+	id := rand.Uint64() | 1
 	defer func() {
 		if err != nil { // what is staged would be given up in time, too
-			_ = rep.TryPropose((&tree.Command{Kind: tree.KindUnstage, Stage: st.id}).Append(nil), nil)
+			_ = rep.TryPropose((&tree.Command{Kind: tree.KindUnstage, Stage: id}).Append(nil), nil)
 		}
 	}()
 	buf := make([]byte, stageBytes)
-	for at := int64(0); at < size && err == nil; at += stageBytes {
-		piece := buf[:min(size-at, stageBytes)]
-		if _, err = io.ReadFull(r, piece); err == nil {
-			err = st.propose(ctx, &tree.Command{Kind: tree.KindStage, Stage: st.id, Offset: uint64(at), Data: piece})
+	for at := int64(0); at < size; at += stageBytes {
+		piece := tree.Command{Kind: tree.KindStage, Stage: id, Offset: uint64(at), Data: buf[:min(size-at, stageBytes)]}
+		if _, err = io.ReadFull(r, piece.Data); err == nil {
+			err = commit(ctx, rep, &piece).err
+		}
+		if err != nil {
+			return 0, fmt.Errorf("%w; nothing was changed", err)
 		}
 	}
-	for st.inFlight > 0 && err == nil {
-		err = st.wait(ctx)
+	last := commit(ctx, rep, &tree.Command{Kind: tree.KindRestore, Stage: id, Offset: uint64(size)})
+	switch {
+	case last.inDoubt:
+		err = fmt.Errorf("%w; it is unknown whether the state was replaced: check before retrying", last.err)
+		return 0, statusError{err, http.StatusServiceUnavailable}
+	case last.err != nil:
+		return 0, fmt.Errorf("%w; nothing was changed", last.err)
 	}
-	if err == nil {
-		err = st.propose(ctx, &tree.Command{Kind: tree.KindRestore, Stage: st.id, Offset: uint64(size)})
-	}
-	if err != nil {
-		return 0, fmt.Errorf("%w; nothing was changed", err)
-	}
-	if err := st.wait(ctx); errors.Is(err, errStaging) {
-		return 0, fmt.Errorf("%w; nothing was changed", err)
-	} else if err != nil {
-		return 0, statusError{fmt.Errorf("%w; it is unknown whether the state was replaced: check before retrying", err), http.StatusServiceUnavailable}
-	}
-	return st.zxid, nil
+	return last.zxid, nil
 }
 
-// stager proposes the commands of one restore, a few at a time.
-type stager struct {
-	rep      server.Replicator
-	id       uint64
-	inFlight int
-	done     chan stagerDone // has room for all in flight
-	zxid     int64           // of the last one
+// verdict is the outcome of one command of a restore.
+type verdict struct {
+	zxid    int64
+	err     error
+	inDoubt bool // it may be applied in spite of err
 }
 
-// stagerDone is an outcome.
-type stagerDone struct {
-	zxid int64
-	err  error
-}
-
-// Done implements replica.Waiter.
-func (st *stager) Done(result any, err error) {
-	d := stagerDone{err: err}
-	if err == nil {
-		r := result.(*tree.Result) // lasts until the next Apply
-		d.zxid = r.Zxid
-		if r.Code == zk.ErrMarshalling {
-			d.err = fmt.Errorf("%w: the members can't read it as a snapshot", errStaging)
-		} else if r.Code != zk.OK {
-			d.err = fmt.Errorf("%w: another restore has started in the meantime", errStaging)
-		}
-	}
-	st.done <- d
-}
-
-// errStaging is a command of a restore that was refused.
-var errStaging = errors.New("the restore was refused")
-
-// propose waits until there is room for one more, and proposes it. The server's other commands have the same room, so
-// it does not wait inside Propose, which knows no end.
-func (st *stager) propose(ctx context.Context, cmd *tree.Command) error {
-	for st.inFlight == stagesInFlight {
-		if err := st.wait(ctx); err != nil {
-			return err
-		}
-	}
-	b := cmd.Append(nil)
-	for began := time.Now(); ; {
-		switch err := st.rep.TryPropose(b, st); {
-		case err == nil:
-			st.inFlight++
-			return nil
-		case !errors.Is(err, replica.ErrBusy):
-			return err
-		case time.Since(began) > restoreStall:
-			return errRestoreStalled
-		case !concurrent.Sleep(ctx, stageRetry):
-			return errRestoreLeft
-		}
+// verdictOf takes what a replica.Waiter is told.
+func verdictOf(result any, err error) verdict {
+	switch r, _ := result.(*tree.Result); { // it lasts until the next Apply
+	case err != nil:
+		return verdict{err: err, inDoubt: true}
+	case r.Code == zk.ErrMarshalling:
+		return verdict{err: errors.New("the restore was refused: the members can't read it as a snapshot")}
+	case r.Code != zk.OK:
+		return verdict{err: errors.New("the restore was refused: another restore has started in the meantime")}
+	default:
+		return verdict{zxid: r.Zxid}
 	}
 }
 
@@ -199,16 +160,28 @@ var (
 	errRestoreLeft    = statusError{errors.New("the client disconnected"), http.StatusServiceUnavailable}
 )
 
-// wait takes one outcome.
-func (st *stager) wait(ctx context.Context) error {
+// commit proposes a command once there is room for it, and waits for its verdict. The server's other commands have the
+// same room, so it does not wait inside Propose, which knows no end.
+func commit(ctx context.Context, rep server.Replicator, cmd *tree.Command) verdict {
+	b, done := cmd.Append(nil), make(chan verdict, 1)
+	waiter := replica.WaiterFunc(func(result any, err error) { done <- verdictOf(result, err) })
+	began := time.Now()
+	for err := rep.TryPropose(b, waiter); err != nil; err = rep.TryPropose(b, waiter) {
+		switch {
+		case !errors.Is(err, replica.ErrBusy):
+			return verdict{err: err}
+		case time.Since(began) > restoreStall:
+			return verdict{err: errRestoreStalled}
+		case !concurrent.Sleep(ctx, stageRetry):
+			return verdict{err: errRestoreLeft}
+		}
+	}
 	select {
-	case d := <-st.done:
-		st.inFlight--
-		st.zxid = d.zxid
-		return d.err
+	case o := <-done:
+		return o
 	case <-time.After(restoreStall):
-		return errRestoreStalled
+		return verdict{err: errRestoreStalled, inDoubt: true}
 	case <-ctx.Done():
-		return errRestoreLeft
+		return verdict{err: errRestoreLeft, inDoubt: true}
 	}
 }

@@ -38,7 +38,7 @@ func TestRestore(t *testing.T) {
 	c := r.client(leader)
 	r.create(c, "/a", "then", zk.ModePersistent)
 	for i := range 3 { // more than one command of the restore
-		r.create(c, fmt.Sprintf("/big%d", i), strings.Repeat("x", stageBytes), zk.ModePersistent)
+		r.create(c, fmt.Sprintf("/big%d", i), strings.Repeat("x", stageBytes/2), zk.ModePersistent)
 	}
 	b := r.backup(leader)
 	r.create(c, "/later", "", zk.ModePersistent)
@@ -114,7 +114,9 @@ func (broken) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 func TestTwoRestores(t *testing.T) {
 	r := newRig(t, 1, often)
 	m := r.members[0]
-	r.create(r.client(m), "/a", strings.Repeat("x", stageBytes), zk.ModePersistent)
+	for _, path := range []string{"/a", "/b"} {
+		r.create(r.client(m), path, strings.Repeat("x", stageBytes/2), zk.ModePersistent)
+	}
 	good := r.backup(m)
 	between := &interrupted{Replicator: m.rep, t: t}
 	_, err := stageAndRestore(t.Context(), between, bytes.NewReader(good), int64(len(good)))

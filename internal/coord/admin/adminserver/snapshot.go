@@ -21,28 +21,23 @@ func quorumRemedy(rep server.Replicator) string {
 	return "retry when the ensemble has a quorum. " + cause + "; for a possibly stale copy, run `gopherwood cluster backup --allow-stale`"
 }
 
-// gate admits one snapshot at a time, and one per interval.
+// gate admits one snapshot at a time, and one per interval. Whoever has entered leaves with Unlock.
 type gate struct {
-	mu   sync.Mutex
-	busy bool
+	sync.Mutex
 	last time.Time
 }
 
 // enter is false while one is under way or the last one began less than interval ago.
 func (g *gate) enter(interval time.Duration) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.busy || !g.last.IsZero() && time.Since(g.last) < interval {
+	if !g.TryLock() {
 		return false
 	}
-	g.busy, g.last = true, time.Now()
+	if time.Since(g.last) < interval {
+		g.Unlock()
+		return false
+	}
+	g.last = time.Now()
 	return true
-}
-
-func (g *gate) leave() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.busy = false
 }
 
 // snapshot is a command that streams the server's state in the format of docs/format/tree-snapshot.md (ZOOKEEPER-4570).
@@ -65,7 +60,7 @@ func (o *Operator) snapshot(c *call) {
 	v, read := o.srv.TakeView()
 	done := func() {
 		read()
-		o.snapshots.leave()
+		o.snapshots.Unlock()
 	}
 	v.Unstage()                        // what somebody else restores just now is not of this state
 	size, err := v.WriteTo(io.Discard) // so that the reader knows whether it got all of it

@@ -53,20 +53,16 @@ const notServing = "This ZooKeeper instance is not currently serving requests\n"
 // client that is connected to a server without a majority finds one with it (ZooKeeper's FourLetterCommands.isEnabled
 // and ClientCnxn).
 func (o *Operator) allows(name string) bool {
-	_, known := words[name]
-	listed := slices.Contains(o.cfg.FourLetterWords, name) || known && slices.Contains(o.cfg.FourLetterWords, "*")
+	listed := slices.Contains(o.cfg.FourLetterWords, name) || slices.Contains(o.cfg.FourLetterWords, "*")
 	return listed || name == "srvr" || name == "isro" && o.limits.ReadOnly
 }
 
-// Word is the answer to a four-letter word. Only the words that show paths call paths.
+// Word is the answer to one of words; the server passes on no other. Only the words that show paths call paths.
 func (o *Operator) Word(name string, paths func() access.Paths) []byte {
 	b := wordAnswer{paths: paths}
-	w, known := words[name]
-	switch {
+	switch w := words[name]; {
 	case !o.allows(name):
 		b.WriteString(name + " is not executed because it is not in the whitelist.\n")
-	case !known:
-		b.WriteString(name + " is not a known four-letter word.\n")
 	case w.serving && o.isSilent():
 		b.WriteString(notServing)
 	default:
