@@ -15,15 +15,10 @@ import (
 
 // deletedView is what was deleted below a path, newest first.
 type deletedView struct {
-	Path     string
-	Disabled bool
-	Entries  []deletedEntry
-	Rows     int // entries that are no breaks
-	Withheld int
-	Older    string // link; "": there is nothing older
-	Newest   string // link; "": this is the first page
-	Partial  bool   // the search ended at Reached, perhaps in the middle of a deletion
-	Reached  int64
+	lookback
+	Entries []deletedEntry
+	Rows    int  // entries that are no breaks
+	Partial bool // the search ended at Reached, perhaps in the middle of a deletion
 }
 
 // deletedEntry is a deletion, or a break.
@@ -61,30 +56,28 @@ func (c *Console) deleted(v *visit) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	view := &deletedView{Path: path, Disabled: !c.hasHistory()}
+	filter := change.Filter{Path: path, Scope: change.ScopeSubtree, Op: change.OpDelete}
+	view := &deletedView{lookback: c.lookBack(v, filter)}
 	if view.Disabled {
 		return view, nil
 	}
 	var d deletes
-	l := lookback{c: c, v: v, filter: change.Filter{Path: path, Scope: change.ScopeSubtree, Op: change.OpDelete}, take: d.take, cross: d.cross}
-	if err := l.run(); err != nil {
+	view.take, view.cross = d.take, d.cross
+	here := url.Values{"path": {path}}
+	if err := view.run("deleted", here); err != nil {
 		return nil, err
 	}
 	d.group()
-	here := url.Values{"path": {path}}
-	if v.query.Has("until") {
-		view.Newest = "deleted?" + here.Encode()
-	}
 	skip, _ := strconv.Atoi(v.query.Get("skip")) // 0 if there is none
 	skip = min(max(skip, 0), len(d.entries))
-	view.Entries, view.Withheld, view.Reached = d.entries[skip:], l.withheld, l.cursor
+	view.Entries = d.entries[skip:]
 	if len(view.Entries) > deletionsShown {
 		view.Entries = view.Entries[:deletionsShown]
-		here.Set("until", change.Hex(l.from).String())
+		here.Set("until", change.Hex(view.from).String())
 		here.Set("skip", strconv.Itoa(skip+deletionsShown))
 		view.Older = "deleted?" + here.Encode()
 	} else {
-		view.Older, view.Partial = l.older("deleted", here), !l.complete
+		view.Partial = view.Older != ""
 	}
 	for i := range view.Entries {
 		if e := &view.Entries[i]; e.Break == nil {

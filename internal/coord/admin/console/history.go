@@ -11,17 +11,12 @@ import (
 
 // historyView is the changes of a znode, newest first.
 type historyView struct {
-	Path     string
-	Above    []string
-	Disabled bool
-	Exists   bool   // as far as the visitor may know
-	Scope    string // a key of scopes, or "" for the znode alone
-	Entries  []historyEntry
-	Changes  int // in Entries
-	Withheld int
-	Older    string // link; "": there is nothing older
-	Newest   string // link; "": this is the first page
-	Reached  int64  // the zxid back to which the history was examined
+	lookback
+	Above   []string
+	Exists  bool   // as far as the visitor may know
+	Scope   string // a key of scopes, or "" for the znode alone
+	Entries []historyEntry
+	Changes int // in Entries
 }
 
 // historyEntry is a transaction, or a break.
@@ -43,31 +38,23 @@ func (c *Console) history(v *visit) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	view := &historyView{Path: path, Above: crumbs(path), Disabled: !c.hasHistory()}
+	view := &historyView{lookback: c.lookBack(v, change.Filter{Path: path}), Above: crumbs(path)}
 	c.Server.Read(func(t *tree.Tree) { view.Exists = t.Permits(path, zk.PermRead, v.auth) })
 	if view.Disabled {
 		return view, nil
 	}
-	l := lookback{c: c, v: v, filter: change.Filter{Path: path}}
 	here := url.Values{"path": {path}}
 	if scope, ok := scopes[v.query.Get("scope")]; ok {
-		l.filter.Scope, view.Scope = scope, v.query.Get("scope")
+		view.filter.Scope, view.Scope = scope, v.query.Get("scope")
 		here.Set("scope", view.Scope)
 	}
-	if v.query.Has("until") {
-		view.Newest = "history?" + here.Encode()
-	}
 	room := diffBytesShown
-	l.take = func(t *change.Transaction) bool {
+	view.take = func(t *change.Transaction) bool {
 		view.add(t, &room)
 		return view.Changes < changesShown && room > 0
 	}
-	l.cross = func(b breakView) { view.Entries = append(view.Entries, historyEntry{Break: &b}) }
-	if err := l.run(); err != nil {
-		return nil, err
-	}
-	view.Withheld, view.Older, view.Reached = l.withheld, l.older("history", here), l.cursor
-	return view, nil
+	view.cross = func(b breakView) { view.Entries = append(view.Entries, historyEntry{Break: &b}) }
+	return view, view.run("history", here)
 }
 
 // add shows a transaction, with its changes in their order. room is what is left of the page's bytes.

@@ -16,6 +16,13 @@ import (
 // lookback reads this server's history backward for one visitor. The journal reads only forward, so it takes one range of
 // zxids after another, each small enough for a single page.
 type lookback struct {
+	Path     string
+	Disabled bool  // there is no history
+	Reached  int64 // everything above this zxid has been examined
+	Withheld int
+	Older    string // link; "": there is nothing older
+	Newest   string // link; "": this is the first page
+
 	c      *Console
 	v      *visit
 	filter change.Filter
@@ -25,10 +32,7 @@ type lookback struct {
 
 	intervals []change.Interval
 	from      int64 // the newest zxid examined
-	cursor    int64 // everything above this zxid has been examined
 	span      int64 // of the next range
-	withheld  int
-	complete  bool // nothing older is held
 }
 
 // breakView is where the history does not continue.
@@ -40,8 +44,13 @@ type breakView struct {
 
 func (c *Console) hasHistory() bool { return c.History != nil && c.Server.History().Journal() != nil }
 
+func (c *Console) lookBack(v *visit, f change.Filter) lookback {
+	return lookback{Path: f.Path, Disabled: !c.hasHistory(), c: c, v: v, filter: f}
+}
+
 // run goes back from the query's zxid "until" or from now, until take has enough or lookbackTime is over.
-func (l *lookback) run() error {
+// The links lead to page, with the query here.
+func (l *lookback) run(page string, here url.Values) error {
 	ctx := l.v.request.Context()
 	select {
 	case l.c.looking <- struct{}{}:
@@ -52,27 +61,30 @@ func (l *lookback) run() error {
 	if err := l.begin(); err != nil {
 		return err
 	}
+	if l.v.query.Has("until") {
+		l.Newest = page + "?" + here.Encode()
+	}
 	deadline := time.Now().Add(lookbackTime)
 	for i, in := range slices.Backward(l.intervals) {
-		if l.cursor < in.After {
+		if l.Reached < in.After {
 			continue
 		}
-		for l.cursor = min(l.cursor, in.Through); l.cursor > in.After; {
+		for l.Reached = min(l.Reached, in.Through); l.Reached > in.After; {
 			more, err := l.step(ctx, in.After)
 			if _, gone := errors.AsType[*change.GapError](err); gone { // retention or damage, since begin
-				l.cross(breakView{Kind: "start", Through: l.cursor})
-				l.complete = true
+				l.cross(breakView{Kind: "start", Through: l.Reached})
 				return nil
 			} else if err != nil {
 				return trouble{status: http.StatusServiceUnavailable, Text: "Cannot read the history: " + err.Error() + "."}
 			}
 			if !more || time.Now().After(deadline) {
+				here.Set("until", change.Hex(l.Reached).String())
+				l.Older = page + "?" + here.Encode()
 				return nil
 			}
 		}
 		l.cross(breakBefore(l.intervals, i))
 	}
-	l.complete = true
 	return nil
 }
 
@@ -84,9 +96,9 @@ func (l *lookback) begin() error {
 	if _, err := l.c.History.Status(); err != nil {
 		return trouble{status: http.StatusServiceUnavailable, Text: "Cannot read the history: " + err.Error() + "."}
 	}
-	l.intervals, l.cursor, l.span = l.c.Server.History().Journal().Intervals(l.filter), int64(until), firstSpan
+	l.intervals, l.Reached, l.span = l.c.Server.History().Journal().Intervals(l.filter), int64(until), firstSpan
 	if n := len(l.intervals); n > 0 {
-		if l.from = min(l.cursor, l.intervals[n-1].Through); l.cursor < l.intervals[0].After {
+		if l.from = min(l.Reached, l.intervals[n-1].Through); l.Reached < l.intervals[0].After {
 			l.cross(breakBefore(l.intervals, 0))
 		}
 	}
@@ -95,20 +107,20 @@ func (l *lookback) begin() error {
 
 // step reads the next range above floor. If that does not fit into a page, it only shortens the range.
 func (l *lookback) step(ctx context.Context, floor int64) (more bool, err error) {
-	l.span = min(l.span, l.cursor-floor)
-	q := historywire.Query{Filter: l.filter, After: l.cursor - l.span, HasAfter: true, Until: l.cursor}
+	l.span = min(l.span, l.Reached-floor)
+	q := historywire.Query{Filter: l.filter, After: l.Reached - l.span, HasAfter: true, Until: l.Reached}
 	more = true
 	err = l.c.History.Read(ctx, l.v.auth, q, func(p *change.Page) {
 		if p.Through < q.Until {
 			l.span = max(l.span/4, 1)
 			return
 		}
-		l.withheld += p.Withheld
+		l.Withheld += p.Withheld
 		for i := len(p.Transactions) - 1; i >= 0 && more; i-- {
-			more, l.cursor = l.take(&p.Transactions[i]), p.Transactions[i].Zxid-1
+			more, l.Reached = l.take(&p.Transactions[i]), p.Transactions[i].Zxid-1
 		}
 		if more {
-			l.cursor, l.span = q.After, max(2*l.span, firstSpan/4)
+			l.Reached, l.span = q.After, max(2*l.span, firstSpan/4)
 		}
 	})
 	return more, err
@@ -129,15 +141,6 @@ func breakBefore(all []change.Interval, i int) breakView {
 		b.Kind = "origin"
 	}
 	return b
-}
-
-// older is the link to what run has not reached; "" if there is nothing.
-func (l *lookback) older(page string, q url.Values) string {
-	if l.complete {
-		return ""
-	}
-	q.Set("until", change.Hex(l.cursor).String())
-	return page + "?" + q.Encode()
 }
 
 // authorView is who made a change, and why.
