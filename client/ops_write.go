@@ -16,13 +16,6 @@ type CreateOptions struct {
 	TTL  time.Duration // with zk.ModeTTL and zk.ModeTTLSequential, and only then; counted in milliseconds
 }
 
-func (o *CreateOptions) acl() []zk.ACL {
-	if o.ACL == nil {
-		return zk.OpenACL()
-	}
-	return o.ACL
-}
-
 // check validates a create on the client's side.
 func (o *CreateOptions) check(path string) error {
 	validate := zk.ValidatePath
@@ -51,25 +44,28 @@ func (c *Client) Create2(ctx context.Context, path string, data []byte, o Create
 	return r.Path, r.Stat, err
 }
 
-// createCode is the operation for a mode; code is the one for ordinary nodes.
-func createCode(code zk.OpCode, mode zk.CreateMode) zk.OpCode {
+// op is the operation that creates such a node; code is the one for ordinary nodes.
+func (o *CreateOptions) op(code zk.OpCode, path string, data []byte) wire.Op {
 	switch {
-	case mode == zk.ModeContainer:
-		return zk.OpCreateContainer
-	case mode.IsTTL():
-		return zk.OpCreateTTL
+	case o.Mode == zk.ModeContainer:
+		code = zk.OpCreateContainer
+	case o.Mode.IsTTL():
+		code = zk.OpCreateTTL
 	}
-	return code
+	acl := o.ACL
+	if acl == nil {
+		acl = zk.OpenACL()
+	}
+	return wire.Op{Type: code, Path: path, Data: data, ACL: acl, Flags: o.Mode, TTL: o.TTL.Milliseconds()}
 }
 
 func (c *Client) createOp(code zk.OpCode, path string, data []byte, o *CreateOptions) op[Created] {
-	code = createCode(code, o.Mode)
-	body := &wire.Op{Type: code, Path: c.full(path), Data: data, ACL: o.acl(), Flags: o.Mode, TTL: o.TTL.Milliseconds()}
-	k := newCall(code, path, body, len(c.chroot)+len(data)+64)
+	body := o.op(code, c.full(path), data)
+	k := newCall(body.Type, path, &body, len(c.chroot)+len(data)+64)
 	k.invalid = o.check(path)
 	return op[Created]{k, func(d *wire.Decoder) (r Created) {
 		r.Path = c.local(d.String())
-		if code != zk.OpCreate {
+		if k.op != zk.OpCreate {
 			d.Stat(&r.Stat)
 		}
 		return r

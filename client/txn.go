@@ -29,14 +29,7 @@ func (t *Txn) add(o wire.Op, err error) *Txn {
 
 // Create makes a node.
 func (t *Txn) Create(path string, data []byte, o CreateOptions) *Txn {
-	return t.add(wire.Op{
-		Type:  createCode(zk.OpCreate2, o.Mode),
-		Path:  path,
-		Data:  data,
-		ACL:   o.acl(),
-		Flags: o.Mode,
-		TTL:   o.TTL.Milliseconds(),
-	}, o.check(path))
+	return t.add(o.op(zk.OpCreate2, path, data), o.check(path))
 }
 
 // Set replaces a node's data if its version is the given one, or AnyVersion.

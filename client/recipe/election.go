@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	"gopherwood/client"
+	"gopherwood/internal/coord/locks/locknode"
 	"gopherwood/zk"
 )
 
@@ -84,13 +86,8 @@ func (e *Election) watchLeader(ctx context.Context) (Leader, *client.Watch, erro
 			return Leader{}, w, nil
 		}
 		w.Stop()
-		first := &all[0]
-		for i := range all {
-			if all[i].Before(first) {
-				first = &all[i]
-			}
-		}
-		value, stat, w, err := c.GetW(ctx, zk.Join(e.Path, first.Name)) // later candidates do not matter
+		first := slices.MinFunc(all, func(a, b locknode.Waiter) int { return int(a.Seq - b.Seq) }) // the numbers wrap
+		value, stat, w, err := c.GetW(ctx, zk.Join(e.Path, first.Name))                            // later candidates do not matter
 		if errors.Is(err, zk.ErrNoNode) || connectionLost(c, err) {
 			continue
 		}
