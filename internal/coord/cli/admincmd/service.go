@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"gopherwood/history/change"
 	"gopherwood/internal/cluster/adminlookup"
 	"gopherwood/internal/cluster/clustercmd"
 	"gopherwood/internal/cluster/doctor"
@@ -55,21 +56,21 @@ func prepareLookup(ctx context.Context, member *clustercmd.Answer, o *adminlooku
 
 // restoreArchives lets the command restore take an archive and --at.
 func restoreArchives(cmd *cobra.Command) clustercmd.Restorer {
-	var at flags.Point
-	cmd.Flags().Var(&at, "at",
+	var at *change.Moment
+	cmd.Flags().Var(flags.Point(&at), "at",
 		"the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")
 	return func(o recovery.Options, source string) (any, string, error) {
 		isArchive := source != "-" && archive.IsArchive(source)
 		switch {
-		case at.Moment == nil && !isArchive:
+		case at == nil && !isArchive:
 			return nil, "", nil
 		case !isArchive:
 			return nil, "", notAnArchive(source)
-		case at.Moment != nil && at.Moment.IsNow:
+		case at != nil && at.IsNow:
 			return nil, "", cliutil.Usagef(
 				"--at now: an archive may lack the latest writes; omit --at to restore all that it has")
 		}
-		restored, err := archive.Restore(cmd.Context(), archive.Target{Options: o, Tree: state.TreeOptions}, source, at.Moment)
+		restored, err := archive.Restore(cmd.Context(), archive.Target{Options: o, Tree: state.TreeOptions}, source, at)
 		if err != nil {
 			return nil, "", err
 		}

@@ -15,28 +15,14 @@ import (
 	"gopherwood/zk"
 )
 
-// Point is the value of a flag for a point in history: a zxid or a time.
-type Point struct{ Moment *change.Moment } // nil: not given
-
-// Set implements pflag.Value.
-func (p *Point) Set(text string) error {
-	m, err := change.ParseMoment(text, time.Now())
-	if err == nil {
-		p.Moment = &m
-	}
-	return err
+// Point is the value of a flag for a point in history: a zxid or a time. *p stays nil unless the flag is given.
+func Point(p **change.Moment) pflag.Value {
+	return cliutil.Func("point", func(text string) error {
+		m, err := change.ParseMoment(text, time.Now())
+		*p = &m
+		return err
+	})
 }
-
-// String implements pflag.Value.
-func (p *Point) String() string {
-	if p.Moment == nil {
-		return ""
-	}
-	return p.Moment.String()
-}
-
-// Type implements pflag.Value.
-func (*Point) Type() string { return "point" }
 
 // ParseRoots reads the value of --names.
 func ParseRoots(text string) (roots []catalog.Root, err error) {

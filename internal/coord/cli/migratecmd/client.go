@@ -3,11 +3,9 @@ package migratecmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,7 +15,6 @@ import (
 	"gopherwood/internal/coord/migration/cutover"
 	"gopherwood/internal/coord/migration/preflight"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/concurrent"
 	"gopherwood/replica/admin"
 )
 
@@ -48,14 +45,12 @@ func (m *migrationClient) Status(ctx context.Context) (*adminserver.Migration, e
 	if err != nil {
 		return nil, err
 	}
-	all, errs := make([]*adminserver.Migration, len(alive)), make([]error, len(alive))
-	concurrent.Each(len(alive), len(alive), func(i int) {
-		if all[i], errs[i] = (ensembleMember{alive[i]}).Status(ctx); errs[i] != nil {
-			all[i], errs[i] = nil, clustercmd.PlainError(ctx, errs[i])
-		}
+	all, failed := clustercmd.AskAll(alive, func(cl *admin.Client, s **adminserver.Migration) (err error) {
+		*s, err = ensembleMember{cl}.Status(ctx)
+		return clustercmd.PlainError(ctx, err)
 	})
-	if all = slices.DeleteFunc(all, func(s *adminserver.Migration) bool { return s == nil }); len(all) == 0 {
-		return nil, cmp.Or(ctx.Err(), errors.Join(errs...))
+	if len(all) == 0 {
+		return nil, cmp.Or(ctx.Err(), failed)
 	}
 	return adminserver.MergeMigrations(all), nil
 }

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,11 +61,8 @@ With --who, 3 means that there is no leader.`,
 
 // ownName is what people know this machine by.
 func ownName() string {
-	name, err := os.Hostname()
-	if err != nil {
-		return strconv.Itoa(os.Getpid())
-	}
-	return name
+	name, _ := os.Hostname() // "": it has none
+	return cmp.Or(name, strconv.Itoa(os.Getpid()))
 }
 
 // errNobody is the outcome of --who without a leader.

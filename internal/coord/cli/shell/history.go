@@ -3,11 +3,12 @@ package shell
 import (
 	"cmp"
 	"context"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"gopherwood/history/change"
+	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/coord/cli/historyview"
 	"gopherwood/internal/coord/history/archive"
@@ -17,7 +18,7 @@ import (
 
 func newHistoryCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}}
-	var since, after flags.Point
+	var since, after *change.Moment
 	var recursive, follow, cursors bool
 	cmd := h.command("history PATH", "Show who changed or deleted a znode, and when",
 		`Lists the changes oldest first; the znode need not exist. After a deletion it prints the undo command that reverses
@@ -27,7 +28,7 @@ it. Values need READ and authors need ADMIN, both then and now.
 transaction per line. To resume, pass the last zxid to --after. With --cursors that zxid stays recent on a quiet subtree.
 
 `+momentHelp, cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) error {
-			q := historyview.Query{Path: args[0], Recursive: recursive, After: since.Moment}
+			q := historyview.Query{Path: args[0], Recursive: recursive, After: since}
 			if cursors {
 				q.Heartbeat = cursorInterval
 			}
@@ -36,13 +37,13 @@ transaction per line. To resume, pass the last zxid to --after. With --cursors t
 				return cliutil.Usagef("--cursors needs --follow and --json")
 			case h.stale && follow:
 				return cliutil.Usagef("--allow-stale and --follow exclude each other")
-			case after.Moment == nil:
-			case since.Moment != nil:
+			case after == nil:
+			case since != nil:
 				return cliutil.Usagef("--since and --after exclude each other")
-			case after.Moment.IsTime:
+			case after.IsTime:
 				return cliutil.Usagef("--after takes a zxid; use --since for a time")
 			default:
-				q.After = after.Moment
+				q.After = after
 			}
 			return h.withPath(cmd, q.Path, func(ctx context.Context, v *historyview.View) error {
 				if follow {
@@ -53,8 +54,8 @@ transaction per line. To resume, pass the last zxid to --after. With --cursors t
 		})
 	f := cmd.Flags()
 	f.BoolVarP(&recursive, "recursive", "R", false, "include all descendants")
-	f.Var(&since, "since", "show only changes after this time (default: all that is available)")
-	f.Var(&after, "after", "show only changes after this zxid")
+	f.Var(flags.Point(&since), "since", "show only changes after this time (default: all that is available)")
+	f.Var(flags.Point(&after), "after", "show only changes after this zxid")
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing changes until Ctrl-C")
 	f.BoolVar(&cursors, "cursors", false, "with --follow --json, also print the position as a transaction without changes while only other znodes change")
 	f.BoolVar(&h.stale, "allow-stale", false, "work without a quorum, from the servers in --admin; the latest changes may be missing")
@@ -73,42 +74,42 @@ func newHistoryStatusCmd() *cobra.Command {
 
 func newHistoryPurgeCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, thorough: true}
-	var before flags.Point
+	var before *change.Moment
 	cmd := h.command("purge --before TIME", "Delete old history on all servers",
 		`Deletes the history of the whole tree before a time, such as now, 7d or "2026-01-02 14:30". It needs the same right as
 "cluster add", and fails if it misses a server. The Raft log and snapshots keep their values until "cluster snapshot
 --purge", and backups and archives until you delete them.`,
 		cobra.NoArgs, func(cmd *cobra.Command, _ []string) error {
-			if before.Moment == nil || !before.Moment.IsTime {
+			if before == nil || !before.IsTime {
 				return cliutil.Usagef("purge needs --before with a time, such as 7d or now, and takes no zxid")
 			}
-			if time.Until(before.Moment.Time) > historywire.ClockSlack {
+			if time.Until(before.Time) > historywire.ClockSlack {
 				return cliutil.Usagef("nothing was purged: --before is in the future; use now for all history")
 			}
 			return h.with(cmd, func(ctx context.Context, v *historyview.View) error {
-				return v.Purge(ctx, *before.Moment, h.dryRun)
+				return v.Purge(ctx, *before, h.dryRun)
 			})
 		})
-	cmd.Flags().Var(&before, "before", "delete the history before this time")
+	cmd.Flags().Var(flags.Point(&before), "before", "delete the history before this time")
 	cliutil.DryRunVar(cmd.Flags(), &h.dryRun, "show the time and the servers")
 	return cmd
 }
 
 func newDiffCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}}
-	var from, to flags.Point
+	var from, to *change.Moment
 	cmd := h.command("diff PATH --from POINT", "Show how a subtree differs between two points in history",
 		"Lists the znodes that were created, deleted or changed, with a unified diff of each value.\n\n"+momentHelp,
 		cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) error {
-			if from.Moment == nil {
+			if from == nil {
 				return cliutil.Usagef("diff needs --from with a zxid or a time, such as 10m")
 			}
 			return h.withPath(cmd, args[0], func(ctx context.Context, v *historyview.View) error {
-				return v.Diff(ctx, args[0], *from.Moment, to.Moment)
+				return v.Diff(ctx, args[0], *from, to)
 			})
 		})
-	cmd.Flags().Var(&from, "from", "the earlier zxid or time")
-	cmd.Flags().Var(&to, "to", "the later zxid or time (default: now)")
+	cmd.Flags().Var(flags.Point(&from), "from", "the earlier zxid or time")
+	cmd.Flags().Var(flags.Point(&to), "to", "the later zxid or time (default: now)")
 	return cmd
 }
 
@@ -130,12 +131,12 @@ that it prints: that has a zxid for --to, and --through, which protects later ch
 // undoFlags are those that undo and subtree import have in common.
 type undoFlags struct {
 	historyview.Undo
-	through flags.Point
+	through *change.Moment
 }
 
 func (u *undoFlags) flags(cmd *cobra.Command, h *historyShell) {
 	f := cmd.Flags()
-	f.Var(&u.through, "through", "leave znodes alone that changed after this zxid, at which the plan was made")
+	f.Var(flags.Point(&u.through), "through", "leave znodes alone that changed after this zxid, at which the plan was made")
 	f.BoolVar(&u.Overwrite, "overwrite", false, "also revert existing znodes, and delete those created since")
 	f.BoolVar(&u.Plain, "plain", false, "use only ZooKeeper's operations, which cannot restore sequence counters and versions")
 	f.BoolVar(&u.WidenAccess, "widen-access", false, "consent to the steps that the plan shows as widening access")
@@ -146,7 +147,7 @@ func (u *undoFlags) flags(cmd *cobra.Command, h *historyShell) {
 // complete sets the fields that follow from the flags.
 func (u *undoFlags) complete(h *historyShell, path string) error {
 	u.Path, u.Apply = path, u.Apply && !h.dryRun
-	if m := u.through.Moment; m != nil {
+	if m := u.through; m != nil {
 		if u.Through = m.Zxid; m.IsTime || m.Zxid == 0 {
 			return cliutil.Usagef("--through needs the zxid that a plan has printed")
 		}
@@ -157,16 +158,16 @@ func (u *undoFlags) complete(h *historyShell, path string) error {
 func newUndoCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, needsSession: true}
 	var u undoFlags
-	var to flags.Point
+	var to *change.Moment
 	var session string
 	cmd := h.command("undo PATH --to POINT", "Return a subtree to an earlier state", undoHelp+"\n\n"+momentHelp,
 		cobra.ExactArgs(1), func(cmd *cobra.Command, args []string) (err error) {
-			if to.Moment == nil {
+			if to == nil {
 				return cliutil.Usagef(`undo needs --to with a zxid or a time; "gopherwood history PATH" prints the command for a deletion`)
 			}
-			u.To = *to.Moment
-			if u.Session, err = parseSession(session); err != nil {
-				return err
+			u.To = *to
+			if u.Session, err = adminserver.ParseSessionID(session); session != "" && err != nil {
+				return cliutil.Usagef("--session %w", err)
 			}
 			if err := cmp.Or(u.complete(h, args[0]), checkPath(cmp.Or(u.Into, "/"))); err != nil {
 				return err
@@ -179,19 +180,10 @@ func newUndoCmd() *cobra.Command {
 			return h.with(cmd, func(ctx context.Context, v *historyview.View) error { return v.Undo(ctx, u.Undo) })
 		})
 	f := cmd.Flags()
-	f.Var(&to, "to", "the zxid or time to return to")
+	f.Var(flags.Point(&to), "to", "the zxid or time to return to")
 	f.Var(cliutil.Filter(&session), "session", "undo only what the session with this ID did")
 	f.StringVar(&u.Into, "into", "", "restore the znodes that can't be put back in place below this new `path`")
 	f.StringVar(&u.Archive, "archive", "", `directory of "cluster archive", for history that the servers no longer have`)
 	u.flags(cmd, h)
 	return cmd
-}
-
-// parseSession returns 0 for "".
-func parseSession(text string) (int64, error) {
-	id, err := strconv.ParseUint(text, 0, 64)
-	if text != "" && (err != nil || id == 0) {
-		return 0, cliutil.Usagef("--session %q is not a session ID; write it as history prints it, such as 0x1000a2b3c4d0001", text)
-	}
-	return int64(id), nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/client"
+	"gopherwood/history/change"
 	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/coord/cli/historyview"
 	"gopherwood/internal/coord/wire"
@@ -107,18 +108,18 @@ func newWhoAmICmd() *cobra.Command {
 // withAt gives a reading command the flag --at, with which read runs in its place.
 func (s *Shell) withAt(cmd *cobra.Command, read func(ctx context.Context, past *historyview.Past, path string, out io.Writer) error) *cobra.Command {
 	h := &historyShell{Shell: s, needsSession: true}
-	var at flags.Point
-	cmd.Flags().Var(&at, "at", "read from history, as of this zxid or time (10m, 14:30, RFC 3339); --timeout then applies to each request")
+	var at *change.Moment
+	cmd.Flags().Var(flags.Point(&at), "at", "read from history, as of this zxid or time (10m, 14:30, RFC 3339); --timeout then applies to each request")
 	h.adminFlag(cmd)
 	cmd.Long = strings.TrimSuffix(cmd.Long, ".") + "; with --at, 12 history is not available for that point."
 	live := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if at.Moment == nil {
+		if at == nil {
 			return live(cmd, args)
 		}
 		path := append(args, zk.Root)[0]
 		return h.withPath(cmd, path, func(ctx context.Context, v *historyview.View) error {
-			past, err := v.At(ctx, *at.Moment)
+			past, err := v.At(ctx, *at)
 			if err != nil {
 				return err
 			}

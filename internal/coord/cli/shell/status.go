@@ -20,6 +20,7 @@ import (
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
+	hosts "gopherwood/internal/platform/member"
 )
 
 // errTwoLeaders is the outcome of status when the servers do not belong together.
@@ -192,23 +193,12 @@ func (m *member) readMntr(text string) {
 // readConf reads the server's id and where the others take clients: lines like
 // "server.2=host:2888:3888:participant;host:2181".
 func (m *member) readConf(text string) {
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		if name == "serverId" {
-			m.ID = value
+	m.ID = wire.WordFields(text, "=")["serverId"]
+	lines, _ := hosts.ParseConfig(text)
+	for _, id := range lines.IDs() {
+		if addr := lines[id].ClientAddr(); addr != "" {
+			m.peers = append(m.peers, addr)
 		}
-		quorum, clients, ok := strings.Cut(value, ";")
-		if !ok || !strings.HasPrefix(name, "server.") {
-			continue
-		}
-		host, port, hasHost := strings.CutLast(clients, ":")
-		if !hasHost {
-			host, port = "", clients
-		}
-		if host == "" || host == "0.0.0.0" || host == "[::]" { // any address of the machine that the quorum address names
-			host, _, _ = strings.Cut(quorum, ":")
-		}
-		m.peers = append(m.peers, net.JoinHostPort(strings.Trim(host, "[]"), port))
 	}
 }
 

@@ -69,7 +69,8 @@ func TestReadConf(t *testing.T) {
 		"server.1=h:2888:3888:participant;c.example:2182": "c.example:2182",
 		"server.1=h:2888:3888:observer;[fe80::1]:2182":    "[fe80::1]:2182",
 		"server.1=h:2888:3888:participant":                "",
-		"nonsense":                                        "",
+		"server.1=[::1]:2888:3888:participant;[::]:2181":  "[::1]:2181",
+		"nonsense": "",
 	} {
 		var m member
 		m.readConf(line)

@@ -8,14 +8,12 @@ import (
 	"strconv"
 	"strings"
 
+	"gopherwood/internal/coord/admission"
 	"gopherwood/internal/coord/cli/shell"
 	"gopherwood/zk"
 )
 
 // ZooKeeper's quota commands print most refusals, and exit with 0 nevertheless.
-
-// quotaRoot is where the quotas are.
-const quotaRoot = "/zookeeper/quota"
 
 // limitsOf is what the options of setquota ask for: the same letters as those of gopherwood quota.
 func limitsOf(a zkArgs) (limits shell.QuotaFigures, refusal string) {
@@ -41,8 +39,8 @@ func limitsOf(a zkArgs) (limits shell.QuotaFigures, refusal string) {
 func (z *zkCli) setQuota(ctx context.Context, a zkArgs) error {
 	path := a.word(0)
 	limits, refusal := limitsOf(a)
-	if strings.HasPrefix(path, quotaRoot) {
-		refusal = "cannot set a quota under the path: " + quotaRoot
+	if strings.HasPrefix(path, admission.QuotaRoot) {
+		refusal = "cannot set a quota under the path: " + admission.QuotaRoot
 	}
 	switch {
 	case len(a.options) == 0:
