@@ -86,8 +86,9 @@ func (e *Election) watchLeader(ctx context.Context) (Leader, *client.Watch, erro
 			return Leader{}, w, nil
 		}
 		w.Stop()
-		first := slices.MinFunc(all, func(a, b locknode.Waiter) int { return int(a.Seq - b.Seq) }) // the numbers wrap
-		value, stat, w, err := c.GetW(ctx, zk.Join(e.Path, first.Name))                            // later candidates do not matter
+		// The numbers wrap around, as in Waiter.Before.
+		first := slices.MinFunc(all, func(a, b locknode.Waiter) int { return int(a.Seq - b.Seq) })
+		value, stat, w, err := c.GetW(ctx, zk.Join(e.Path, first.Name)) // later candidates do not matter
 		if errors.Is(err, zk.ErrNoNode) || connectionLost(c, err) {
 			continue
 		}
