@@ -32,7 +32,7 @@ internal/coord:    discovery/dnsd discovery/catalog discovery/hosts
 internal/coord:    zoocfg history/historywire bench state/leadership state/tree history/changelog history/timeline
 internal/coord:    state/watch
 .:                 client/recipe client history/change
-internal/coord:    wire fields locks/locknode
+internal/coord:    wire locks/locknode
 .:                 zk
 internal/coord:    sasl/peerauth sasl/krb5 locks/lease sasl
 internal/ark:      arktest common/database/databasetest common/codec/codectest common/wire/wiretest arkcmd
@@ -51,7 +51,7 @@ internal/engine:   replica meter offline datadir fsm node peer membership raftlo
 internal/platform: certs/certtest test/doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
 internal/platform: task buffer governor watchdog adminport certs certs/keystore bytesize filewatch idle member
 internal/platform: memlimit test/poll logqueue shellword shutdown sock sockowner test/testenv textdiff textfile timetext vfs
-internal/platform: test/virtualtime webui adminhttp errclass concurrent fstab
+internal/platform: test/virtualtime webui adminhttp errclass concurrent fields fstab
 `
 
 // programs are the directories that may import any package, and that no listed package may import.
@@ -60,7 +60,7 @@ var programs = []string{"cmd", "e2e", "examples", "scripts"}
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
 var pure = []string{"internal/coord/state/tree", "internal/coord/state/watch", "internal/coord/history/changelog", "internal/coord/history/timeline", "internal/engine/node", "internal/engine/membership", "internal/coord/state/leadership", "internal/coord/migration/zab", "internal/coord/locks/lease", "internal/coord/discovery/catalog", "internal/coord/locks/lockstate",
-	"internal/coord/fields",
+	"internal/platform/fields",
 	"internal/ark/common/detector",
 	"internal/ark/metadata/placement", "internal/ark/metadata/rebalance", "internal/ark/common/topology", "internal/ark/common/chain", "internal/ark/metadata/namespace", "examples/fsmaster/core"}
 

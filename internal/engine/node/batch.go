@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/member"
 )
 
@@ -82,23 +83,12 @@ func (r *batchReader) next(s *segment) (bool, error) {
 	if len(r.rest) == 0 {
 		return false, nil
 	}
-	if len(r.rest) < 8 {
+	d := fields.Decoder{Rest: r.rest}
+	*s = segment{origin: member.ID(d.Uint64()), first: d.Uvarint(), count: d.Uvarint(), data: d.Take(d.Uvarint())}
+	if d.Failed() || s.count == 0 || s.count > uint64(len(s.data)) || s.first == 0 || s.first+s.count < s.first {
 		return false, errBatch
 	}
-	s.origin = member.ID(binary.LittleEndian.Uint64(r.rest))
-	b := r.rest[8:]
-	var size uint64
-	for _, p := range []*uint64{&s.first, &s.count, &size} {
-		v, k := binary.Uvarint(b)
-		if k <= 0 {
-			return false, errBatch
-		}
-		*p, b = v, b[k:]
-	}
-	if size > uint64(len(b)) || s.count == 0 || s.count > size || s.first == 0 || s.first+s.count < s.first {
-		return false, errBatch
-	}
-	s.data, r.rest = b[:size], b[size:]
+	r.rest = d.Rest
 	return true, nil
 }
 

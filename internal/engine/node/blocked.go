@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/member"
 )
 
@@ -108,9 +109,9 @@ func (b *blockage) anySays(now instant, flag uint64) bool {
 
 // receive takes a notice (peer.TopicBlocked), and reports whether it was a member's and well-formed.
 func (b *blockage) receive(now instant, from member.ID, body []byte) bool {
-	d := decoder{b: body}
-	term, flags := d.uvarint(), d.uvarint()
-	if d.bad || !now.isMember(from) {
+	d := fields.Decoder{Rest: body}
+	term, flags := d.Uvarint(), d.Uvarint()
+	if d.Failed() || !now.isMember(from) {
 		return false
 	}
 	p := b.passages[from]

@@ -2,13 +2,13 @@ package node
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/member"
 )
 
@@ -109,13 +109,13 @@ func inspect(e *pb.Entry) (Entry, error) {
 			x.Kind = EntryCheck
 			continue
 		}
-		for rest, number := s.data, s.first; number <= s.last(); number++ {
-			size, k := binary.Uvarint(rest)
-			if k <= 0 || size > uint64(len(rest)-k) {
+		d := fields.Decoder{Rest: s.data}
+		for number := s.first; number <= s.last(); number++ {
+			data := append([]byte(nil), d.Take(d.Uvarint())...)
+			if d.Failed() {
 				return x, errBatch
 			}
-			x.Commands = append(x.Commands, EntryCommand{Origin: s.origin, Number: number, Data: append([]byte(nil), rest[k:k+int(size)]...)})
-			rest = rest[k+int(size):]
+			x.Commands = append(x.Commands, EntryCommand{Origin: s.origin, Number: number, Data: data})
 		}
 	}
 }

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/platform/fields"
 )
 
 // Mark is the position that a Durable machine stores with its state (docs/format/mark.md). An index is not enough: a
@@ -62,16 +65,16 @@ func decodeMark(b []byte) (*Mark, error) {
 	if b[0] != markFormat {
 		return nil, fmt.Errorf("node: the state machine's stored position has format %d, and this version reads only %d; start the version that wrote it", b[0], markFormat)
 	}
-	d := decoder{b: b[1:end]}
-	m := &Mark{ensemble: d.uint64(), position: position{d.uvarint(), d.uvarint()}, conf: &pb.ConfState{}}
+	d := fields.Decoder{Rest: b[1:end]}
+	m := &Mark{ensemble: d.Uint64(), position: position{d.Uvarint(), d.Uvarint()}, conf: &pb.ConfState{}}
 	for _, ids := range []*[]uint64{&m.conf.Voters, &m.conf.Learners, &m.conf.VotersOutgoing, &m.conf.LearnersNext} {
-		for range d.count(8) {
-			*ids = append(*ids, d.uint64())
+		for range d.Count(math.MaxInt, 8) {
+			*ids = append(*ids, d.Uint64())
 		}
 	}
-	m.conf.AutoLeave = new(d.uvarint() == 1)
+	m.conf.AutoLeave = new(d.Uvarint() == 1)
 	var err error
-	if m.state, err = ReadState(bytes.NewReader(d.b)); err != nil || d.bad {
+	if m.state, err = ReadState(bytes.NewReader(d.Rest)); err != nil || d.Failed() {
 		return nil, errMarkCorrupt
 	}
 	return m, nil

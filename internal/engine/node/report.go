@@ -2,8 +2,10 @@ package node
 
 import (
 	"encoding/binary"
+	"math"
 
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/member"
 )
 
@@ -83,43 +85,42 @@ func (r *report) append(b []byte) []byte {
 		}
 	}
 	if a := r.application; flags&reportApplication != 0 {
-		b = append(binary.AppendUvarint(binary.AppendUvarint(b, a.Version), uint64(len(a.Name))), a.Name...)
+		b = fields.AppendString(binary.AppendUvarint(b, a.Version), a.Name)
 	}
 	return b
 }
 
 // decodeReport ignores trailing bytes and unknown flags, which later versions may add.
 func decodeReport(b []byte) (r report, ok bool) {
-	d := decoder{b: b}
-	r = report{to: d.id(), applied: position{d.uvarint(), d.uvarint()}, commit: d.uvarint(), witnessed: d.uvarint()}
-	flags := d.uvarint()
+	d := fields.Decoder{Rest: b}
+	r = report{to: member.ID(d.Uint64()), applied: position{d.Uvarint(), d.Uvarint()}, commit: d.Uvarint(), witnessed: d.Uvarint()}
+	flags := d.Uvarint()
 	r.wantsCheck, r.busy, r.isolated = flags&reportWantsCheck != 0, flags&reportBusy != 0, flags&reportIsolated != 0
 	r.readLeases = flags&reportReadLeases != 0
-	for i := range d.count(9) {
-		if next := (digest{d.uvarint(), d.uint64()}); i < keptDigests {
+	for i := range d.Count(math.MaxInt, 9) {
+		if next := (digest{d.Uvarint(), d.Uint64()}); i < keptDigests {
 			r.digests = append(r.digests, next)
 		}
 	}
-	r.anchor, r.verdict = anchor{position{d.uvarint(), d.uvarint()}, d.uint64()}, d.uint64()
-	r.finished = d.uvarint()
+	r.anchor, r.verdict = anchor{position{d.Uvarint(), d.Uvarint()}, d.Uint64()}, d.Uint64()
+	r.finished = d.Uvarint()
 	t := &r.timing
 	for _, v := range []*int64{&t.sentMs, &t.echoMs, &t.heldMs, &t.wallMs, &t.diskMs, &t.nextWriteMs} {
-		*v = int64(min(d.uvarint(), maxReportedMs))
+		*v = int64(min(d.Uvarint(), maxReportedMs))
 	}
-	r.priority = int(min(d.uvarint(), 2*MaxPriority)) - MaxPriority
-	r.lastWriteMs = int64(min(d.uvarint(), maxReportedMs))
+	r.priority = int(min(d.Uvarint(), 2*MaxPriority)) - MaxPriority
+	r.lastWriteMs = int64(min(d.Uvarint(), maxReportedMs))
 	if flags&reportUnreached != 0 {
-		for i := range d.count(8) {
-			if id := d.id(); i < maxReports {
+		for i := range d.Count(math.MaxInt, 8) {
+			if id := member.ID(d.Uint64()); i < maxReports {
 				r.unreached = append(r.unreached, id)
 			}
 		}
 	}
 	if flags&reportApplication != 0 {
-		r.application = Application{d.uvarint(), string(d.take(d.uvarint()))}
-		d.bad = d.bad || peer.CheckName(r.application.Name) != nil
+		r.application = Application{d.Uvarint(), string(d.Take(d.Uvarint()))}
 	}
-	return r, !d.bad
+	return r, !d.Failed() && peer.CheckName(r.application.Name) == nil
 }
 
 // reports holds the last report of each member. Its applied position is the highest ever reported.

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/member"
 )
 
@@ -157,15 +159,15 @@ func ReadState(r io.Reader) (*State, error) {
 	if b[0] != stateFormat && b[0] != checkpointFormat {
 		return nil, fmt.Errorf("node: replica state format %d is unknown to this version", b[0])
 	}
-	d := decoder{b: b[1:]}
-	s := &State{timeMs: int64(d.uint64()), checkpoint: b[0] == checkpointFormat}
-	for range d.count(9) {
-		s.origins = append(s.origins, originState{origin: d.id(), last: d.uvarint()})
+	d := fields.Decoder{Rest: b[1:]}
+	s := &State{timeMs: d.Int64(), checkpoint: b[0] == checkpointFormat}
+	for range d.Count(math.MaxInt, 9) {
+		s.origins = append(s.origins, originState{origin: member.ID(d.Uint64()), last: d.Uvarint()})
 	}
-	for range d.count(4) {
-		s.members = append(s.members, d.member())
+	for range d.Count(math.MaxInt, 4) {
+		s.members = append(s.members, readMember(&d))
 	}
-	if d.bad || len(d.b) != 0 {
+	if d.Failed() || len(d.Rest) != 0 {
 		return nil, errState
 	}
 	return s, nil
@@ -188,79 +190,29 @@ const (
 func appendMember(b []byte, m peer.Member) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.RaftID))
 	b = append(b, byte(flagIf(m.Learner, kindLearner)|flagIf(m.Observer, kindObserver)))
-	for _, s := range []string{m.PeerAddr, m.ClientAddr} {
-		b = binary.AppendUvarint(b, uint64(len(s)))
-		b = append(b, s...)
-	}
-	return b
+	return fields.AppendString(fields.AppendString(b, m.PeerAddr), m.ClientAddr)
 }
 
 // decodeMembers reads the context of a conf change: the members that it adds or changes, one after the other.
 func decodeMembers(b []byte) ([]peer.Member, error) {
-	d := decoder{b: b}
+	d := fields.Decoder{Rest: b}
 	var members []peer.Member
-	for len(d.b) > 0 && !d.bad {
-		members = append(members, d.member())
+	for len(d.Rest) > 0 {
+		members = append(members, readMember(&d))
 	}
-	if d.bad {
+	if d.Failed() {
 		return nil, errState
 	}
 	return members, nil
 }
 
-// decoder reads little things; after the first mistake everything is zero and bad is set.
-type decoder struct {
-	b   []byte
-	bad bool
-}
-
-func (d *decoder) take(n uint64) []byte {
-	if d.bad || n > uint64(len(d.b)) {
-		d.bad = true
-		return nil
+func readMember(d *fields.Decoder) peer.Member {
+	id, kind := member.ID(d.Uint64()), d.Byte()
+	if kind&^(kindLearner|kindObserver) != 0 {
+		d.Fail("unknown kind of member")
 	}
-	t := d.b[:n]
-	d.b = d.b[n:]
-	return t
-}
-
-func (d *decoder) uint64() uint64 {
-	if t := d.take(8); t != nil {
-		return binary.LittleEndian.Uint64(t)
+	return peer.Member{
+		RaftID: id, ServerID: id.Server(), Learner: kind&kindLearner != 0, Observer: kind&kindObserver != 0,
+		PeerAddr: string(d.Take(d.Uvarint())), ClientAddr: string(d.Take(d.Uvarint())),
 	}
-	return 0
-}
-
-func (d *decoder) id() member.ID { return member.ID(d.uint64()) }
-
-func (d *decoder) uvarint() uint64 {
-	v, k := binary.Uvarint(d.b)
-	if k <= 0 {
-		d.bad = true
-		return 0
-	}
-	d.take(uint64(k))
-	return v
-}
-
-// count reads a count of things of at least size bytes each.
-func (d *decoder) count(size uint64) int {
-	n := d.uvarint()
-	if n > uint64(len(d.b))/size {
-		d.bad = true
-		return 0
-	}
-	return int(n)
-}
-
-func (d *decoder) member() peer.Member {
-	m := peer.Member{RaftID: d.id()}
-	m.ServerID = m.RaftID.Server()
-	if t := d.take(1); t != nil {
-		m.Learner, m.Observer = t[0]&kindLearner != 0, t[0]&kindObserver != 0
-		d.bad = d.bad || t[0]&^(kindLearner|kindObserver) != 0
-	}
-	m.PeerAddr = string(d.take(d.uvarint()))
-	m.ClientAddr = string(d.take(d.uvarint()))
-	return m
 }

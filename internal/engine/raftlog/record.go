@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/platform/fields"
 )
 
 // Record is what one MsgStorageAppend wants written. Its fields are the caller's and are only read; they must not change until Stable has been
@@ -79,12 +81,7 @@ func appendRecord(b []byte, r *Record) []byte {
 	for _, e := range r.Entries {
 		b = binary.AppendUvarint(b, (e.GetTerm()-term)<<2|uint64(e.GetType()))
 		term = e.GetTerm()
-		if e.Data == nil {
-			b = append(b, 0)
-			continue
-		}
-		b = binary.AppendUvarint(b, uint64(len(e.Data))+1)
-		b = append(b, e.Data...)
+		b = fields.AppendData(b, e.Data)
 	}
 	return b
 }
@@ -107,57 +104,21 @@ func appendSnapshotMeta(b []byte, m *pb.SnapshotMetadata) []byte {
 	return b
 }
 
-// decoder reads uvarints and bytes; after the first failure it yields zeros and bad stays true.
-type decoder struct {
-	b   []byte
-	bad bool
-}
-
-func (d *decoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 {
-		d.bad, d.b = true, nil
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-// bytes aliases the payload.
-func (d *decoder) bytes(n uint64) []byte {
-	if n > uint64(len(d.b)) {
-		d.bad, d.b = true, nil
-		return nil
-	}
-	b := d.b[:n:n]
-	d.b = d.b[n:]
-	return b
-}
-
-func (d *decoder) ids() []uint64 {
-	n := d.uvarint()
-	if n > maxConfStateIDs || n > uint64(len(d.b)) { // an id is a byte at least
-		d.bad = true
-		return nil
-	}
-	if n == 0 {
-		return nil
-	}
-	ids := make([]uint64, n)
-	for i := range ids {
-		ids[i] = d.uvarint()
+func readIDs(d *fields.Decoder) (ids []uint64) {
+	for range d.Count(maxConfStateIDs, 1) {
+		ids = append(ids, d.Uvarint())
 	}
 	return ids
 }
 
-func (d *decoder) snapshotMeta() *pb.SnapshotMetadata {
-	index, term, leave := d.uvarint(), d.uvarint(), d.uvarint()
-	cs := &pb.ConfState{Voters: d.ids(), Learners: d.ids(), VotersOutgoing: d.ids(), LearnersNext: d.ids()}
+func readSnapshotMeta(d *fields.Decoder) *pb.SnapshotMetadata {
+	index, term, leave := d.Uvarint(), d.Uvarint(), d.Uvarint()
+	cs := &pb.ConfState{Voters: readIDs(d), Learners: readIDs(d), VotersOutgoing: readIDs(d), LearnersNext: readIDs(d)}
 	if leave != 0 {
 		cs.AutoLeave = new(true)
 	}
 	if leave > 1 {
-		d.bad = true
+		d.Fail("bad boolean")
 	}
 	return &pb.SnapshotMetadata{Index: &index, Term: &term, ConfState: cs}
 }
@@ -172,22 +133,22 @@ type visitor interface {
 
 // decodePayload walks through the records of a payload.
 func decodePayload(b []byte, v visitor) error {
-	d := decoder{b: b}
-	for n := 0; len(d.b) > 0; n++ {
-		flags := d.bytes(1)[0]
+	d := fields.Decoder{Rest: b}
+	for n := 0; len(d.Rest) > 0; n++ {
+		flags := d.Byte()
 		if flags&^(recordSnapshot|recordEntries) != 0 {
 			return fmt.Errorf("%w: flags %#x", errRecord, flags)
 		}
 		v.record(n)
 		if flags&recordSnapshot != 0 {
-			m := d.snapshotMeta()
-			if d.bad {
+			m := readSnapshotMeta(&d)
+			if d.Failed() {
 				return fmt.Errorf("%w: snapshot", errRecord)
 			}
 			v.restart(m)
 		}
 		if flags&recordEntries != 0 {
-			if err := d.entries(v); err != nil {
+			if err := visitEntries(&d, v); err != nil {
 				return err
 			}
 		}
@@ -195,21 +156,17 @@ func decodePayload(b []byte, v visitor) error {
 	return nil
 }
 
-func (d *decoder) entries(v visitor) error {
-	at := position{index: d.uvarint(), term: d.uvarint()}
-	count := d.uvarint()
-	if d.bad || count == 0 || count > uint64(len(d.b))/2 || at.index+count < at.index { // an entry is two bytes at least
+func visitEntries(d *fields.Decoder, v visitor) error {
+	at := position{index: d.Uvarint(), term: d.Uvarint()}
+	count := d.Uvarint()
+	if d.Failed() || count == 0 || count > uint64(len(d.Rest))/2 || at.index+count < at.index { // an entry is two bytes at least
 		return fmt.Errorf("%w: %d entries from %d", errRecord, count, at.index)
 	}
 	v.run(at.index, count)
 	for i := range count {
-		kind, size := d.uvarint(), d.uvarint()
-		var data []byte
-		if size > 0 {
-			data = d.bytes(size - 1)
-		}
+		kind, data := d.Uvarint(), d.Data()
 		at.term += kind >> 2
-		if d.bad || kind&3 > uint64(pb.EntryConfChangeV2) || (i == 0 && kind>>2 != 0) { // the first has firstTerm
+		if d.Failed() || kind&3 > uint64(pb.EntryConfChangeV2) || (i == 0 && kind>>2 != 0) { // the first has firstTerm
 			return fmt.Errorf("%w: entry %d", errRecord, at.index)
 		}
 		v.entry(at, pb.EntryType(kind&3), data)

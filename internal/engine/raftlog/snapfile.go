@@ -9,6 +9,8 @@ import (
 	"io"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/platform/fields"
 )
 
 const (
@@ -70,9 +72,9 @@ func (s *snapFrames) meta() (*pb.SnapshotMetadata, error) {
 	if s.crc != le.Uint32(h[8:]) {
 		return nil, s.corrupt("header checksum mismatch")
 	}
-	d := decoder{b: b}
-	m := d.snapshotMeta()
-	if d.bad || len(d.b) > 0 {
+	d := fields.Decoder{Rest: b}
+	m := readSnapshotMeta(&d)
+	if d.Failed() || len(d.Rest) > 0 {
 		return nil, s.corrupt("malformed header")
 	}
 	return m, nil

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/coord/fields"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 

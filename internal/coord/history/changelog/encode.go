@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/coord/fields"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 
@@ -191,7 +191,16 @@ func appendVarints(b []byte, values ...int64) []byte {
 }
 
 func appendACL(b []byte, acl []zk.ACL) []byte {
-	return fields.AppendACL(binary.AppendUvarint(b, uint64(len(acl))), acl)
+	return AppendACLEntries(binary.AppendUvarint(b, uint64(len(acl))), acl)
+}
+
+// AppendACLEntries adds the entries of a list, without their number.
+func AppendACLEntries(b []byte, acl []zk.ACL) []byte {
+	for i := range acl {
+		b = binary.AppendVarint(b, int64(acl[i].Perms))
+		b = fields.AppendString(fields.AppendString(b, acl[i].ID.Scheme), acl[i].ID.ID)
+	}
+	return b
 }
 
 func isOpen(acl []zk.ACL) bool {

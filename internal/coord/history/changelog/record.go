@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/coord/fields"
+	"gopherwood/internal/platform/fields"
 )
 
 // ErrMalformed is the error for bytes that are not records.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/coord/fields"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"gopherwood/internal/coord/fields"
+	"gopherwood/internal/coord/history/changelog"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 
@@ -135,7 +136,7 @@ func appendACL(b []byte, acl []zk.ACL) []byte {
 	if isOpen(acl) {
 		return append(b, 0)
 	}
-	return fields.AppendACL(binary.AppendUvarint(b, uint64(len(acl))+1), acl)
+	return changelog.AppendACLEntries(binary.AppendUvarint(b, uint64(len(acl))+1), acl)
 }
 
 // Decode reads a command from exactly the bytes b. The strings and the data of c alias b, and the slices that c had before are

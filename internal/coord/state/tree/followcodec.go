@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"gopherwood/internal/coord/fields"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"gopherwood/history/change"
-	"gopherwood/internal/coord/fields"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 

@@ -1,12 +1,10 @@
-// Package fields encodes the fields that the log's commands and the history's records are made of: varints, and
-// strings and data with their lengths in front.
+// Package fields encodes the fields that the Raft log, its commands and the history's records are made of: varints,
+// and strings and data with their lengths in front.
 package fields
 
 import (
 	"encoding/binary"
 	"unsafe"
-
-	"gopherwood/zk"
 )
 
 // AppendString adds the length of s, and s.
@@ -20,15 +18,6 @@ func AppendData(b, data []byte) []byte {
 		return append(b, 0)
 	}
 	return append(binary.AppendUvarint(b, uint64(len(data))+1), data...)
-}
-
-// AppendACL adds the entries of a list, without their number.
-func AppendACL(b []byte, acl []zk.ACL) []byte {
-	for i := range acl {
-		b = binary.AppendVarint(b, int64(acl[i].Perms))
-		b = AppendString(AppendString(b, acl[i].ID.Scheme), acl[i].ID.ID)
-	}
-	return b
 }
 
 // Decoder reads fields. What it returns aliases its input, and is zero after the first failure.
@@ -74,13 +63,16 @@ func (d *Decoder) Take(n uint64) []byte {
 // TakeRest reads all that remains.
 func (d *Decoder) TakeRest() []byte { return d.Take(uint64(len(d.Rest))) }
 
-// Int64 reads eight bytes in little-endian order.
-func (d *Decoder) Int64() int64 {
+// Uint64 reads eight bytes in little-endian order.
+func (d *Decoder) Uint64() uint64 {
 	if v := d.Take(8); v != nil {
-		return int64(binary.LittleEndian.Uint64(v))
+		return binary.LittleEndian.Uint64(v)
 	}
 	return 0
 }
+
+// Int64 is Uint64 for a signed number.
+func (d *Decoder) Int64() int64 { return int64(d.Uint64()) }
 
 // Uvarint reads what binary.AppendUvarint writes.
 func (d *Decoder) Uvarint() uint64 {
