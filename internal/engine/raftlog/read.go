@@ -11,13 +11,35 @@ import (
 	"gopherwood/internal/platform/vfs"
 )
 
+// window holds a part of a segment, so that reading from front to back takes few system calls.
+type window struct {
+	seg *segment // what of it is in buf; nil: nothing
+	buf []byte
+	off int64 // of buf[0] in seg
+	n   int64 // bytes in buf
+}
+
+// read returns n bytes of g from off on, which are good until the next call. If it has to read them, it reads span
+// bytes, which are at least as many. The error matches io.EOF if the file ends before the n bytes do.
+func (w *window) read(g *segment, off, n, span int64) ([]byte, error) {
+	if g == w.seg && off >= w.off && off+n <= w.off+w.n {
+		return w.buf[off-w.off:][:n], nil
+	}
+	if span > int64(len(w.buf)) {
+		w.buf = vfs.AlignedBuffer(int(span))
+	}
+	w.seg = nil
+	got, err := g.file.ReadAt(w.buf[:span], off)
+	if err != nil && (!errors.Is(err, io.EOF) || int64(got) < n) {
+		return nil, fmt.Errorf("raftlog: read segment %d: %w", g.seq, err)
+	}
+	w.seg, w.off, w.n = g, off, int64(got)
+	return w.buf[:n], nil
+}
+
 // reader reads batches that are durable, some of the following ones at the same time. Owned by the loop.
 type reader struct {
-	buf []byte
-	seg *segment // what of it is in buf; nil: nothing
-	off int64
-	n   int64
-
+	window
 	found []foundEntry // scratch of readEntries
 }
 
@@ -33,9 +55,6 @@ func (r *reader) shrink() {
 // batch returns the bytes of extents[0], which are good until the next call. Of those after it as many are read along as make up to ahead bytes.
 func (r *reader) batch(extents []extent, ahead int64) ([]byte, error) {
 	e := extents[0]
-	if r.seg == e.seg && e.off >= r.off && e.off+e.size <= r.off+r.n {
-		return r.buf[e.off-r.off:][:e.size], nil
-	}
 	n := e.size
 	for _, next := range extents[1:] {
 		if next.seg != e.seg || next.off+next.size-e.off > min(ahead, readBytes) {
@@ -43,15 +62,7 @@ func (r *reader) batch(extents []extent, ahead int64) ([]byte, error) {
 		}
 		n = next.off + next.size - e.off
 	}
-	if n > int64(len(r.buf)) {
-		r.buf = vfs.AlignedBuffer(int(max(n, min(ahead, readBytes))))
-	}
-	r.seg = nil
-	if _, err := e.seg.file.ReadAt(r.buf[:n], e.off); err != nil {
-		return nil, err
-	}
-	r.seg, r.off, r.n = e.seg, e.off, n
-	return r.buf[:e.size], nil
+	return r.read(e.seg, e.off, e.size, n)
 }
 
 // readEntries reads from [lo, hi) what fits into maxSize, but at least one entry, and returns what is left of maxSize.
@@ -87,7 +98,7 @@ func (l *Log) collect(extents []extent, ahead int64, c *collector) error {
 		return corrupt("the file ends in the middle of a batch")
 	}
 	if err != nil {
-		return fmt.Errorf("raftlog: read segment %d: %w", e.seg.seq, err)
+		return err
 	}
 	var h batchHeader
 	if !h.parse(b, l.writer.seed) || h.segment != e.seg.seq || h.size() != e.size {

@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"gopherwood/internal/platform/vfs"
 )
 
 // recovery is the opening of a log: it finds the files, follows the chain of batches to its end, and decides what the
@@ -99,7 +97,7 @@ func (r *recovery) revive() (found bool, err error) {
 	n, next := len(s.free), s.live[0].seq
 	for ; n > 0; n-- {
 		g := s.free[n-1]
-		if _, seq, ok := r.header(g); !ok || seq != g.seq || g.seq+1 != next {
+		if !r.isLabeled(g) || g.seq+1 != next {
 			break
 		}
 		next = g.seq
@@ -233,11 +231,7 @@ func (r *recovery) chain() error {
 		if err := r.checkOwner(g); err != nil {
 			return err
 		}
-		b, err := r.win.at(g, 0, blockSize)
-		if err != nil {
-			return err
-		}
-		if _, seq, ok := parseSegmentHeader(b); !ok || seq != g.seq {
+		if !r.isLabeled(g) { // checkOwner has read that block
 			if k == 0 {
 				return r.corrupt(g.name, 0, "no segment header")
 			}
@@ -421,7 +415,7 @@ func (r *recovery) finish() error {
 
 	s.live = slices.Clone(r.files[:r.end+1])
 	for i, g := range r.files[r.end+1:] {
-		if _, seq, ok := r.header(g); i == 0 && ok && seq == g.seq {
+		if i == 0 && r.isLabeled(g) {
 			s.next = g
 			continue
 		}
@@ -467,38 +461,19 @@ func (r *recovery) settle(cur *segment) error {
 	return nil
 }
 
-func (r *recovery) header(g *segment) (Identity, uint64, bool) {
+// isLabeled reports whether a file has a segment header that can be read, with the number in its name.
+func (r *recovery) isLabeled(g *segment) bool {
 	b, err := r.win.at(g, 0, blockSize)
-	if err != nil {
-		return Identity{}, 0, false
-	}
-	return parseSegmentHeader(b)
-}
-
-// window reads files from front to back in large pieces.
-type window struct {
-	seg *segment
-	buf []byte
-	off int64 // of buf[0] in seg
-	n   int64 // bytes in buf
+	_, seq, ok := parseSegmentHeader(b)
+	return err == nil && ok && seq == g.seq
 }
 
 // at returns n bytes of g from off on, which must be in it; they are good until the next call.
 func (w *window) at(g *segment, off, n int64) ([]byte, error) {
-	if g == w.seg && off >= w.off && off+n <= w.off+w.n {
-		return w.buf[off-w.off:][:n], nil
+	if span := min(max(n, scanBytes), g.size-off); span >= n {
+		if b, err := w.read(g, off, n, span); !errors.Is(err, io.EOF) {
+			return b, err
+		}
 	}
-	size := min(max(n, scanBytes), g.size-off)
-	if size < n {
-		return make([]byte, n), nil // a file that is shorter than its header: nothing valid
-	}
-	if size > int64(len(w.buf)) {
-		w.buf = vfs.AlignedBuffer(int(size))
-	}
-	w.seg = nil
-	if _, err := g.file.ReadAt(w.buf[:size], off); err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("raftlog: read segment %d: %w", g.seq, err)
-	}
-	w.seg, w.off, w.n = g, off, size
-	return w.buf[:n], nil
+	return make([]byte, n), nil // a file that is shorter than its header: nothing valid
 }

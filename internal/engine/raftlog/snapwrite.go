@@ -288,20 +288,14 @@ func (w *RawSnapshotWriter) Write(b []byte) (int, error) {
 // Commit verifies the whole file, makes it durable and gives it its name. It returns a *CorruptError if the file is not a whole snapshot at
 // the expected index and term; then, and after every other error, there is no snapshot.
 func (w *RawSnapshotWriter) Commit() error {
-	if w.file.err == nil {
-		if err := w.verify(); err != nil {
-			return errors.Join(err, w.file.abort())
+	p := w.file
+	if p.err == nil {
+		var meta *pb.SnapshotMetadata
+		if meta, p.err = p.snaps.verify(p.name, p.index); p.err == nil && meta.GetTerm() != w.term {
+			p.err = &CorruptError{File: p.name, Reason: fmt.Sprintf("its term is %d, not %d", meta.GetTerm(), w.term)}
 		}
 	}
-	return w.file.commit()
-}
-
-func (w *RawSnapshotWriter) verify() error {
-	meta, err := w.file.snaps.verify(w.file.name, w.file.index)
-	if err == nil && meta.GetTerm() != w.term {
-		return &CorruptError{File: w.file.name, Reason: fmt.Sprintf("its term is %d, not %d", meta.GetTerm(), w.term)}
-	}
-	return err
+	return p.commit()
 }
 
 // Abort removes what was written. After Commit it does nothing.

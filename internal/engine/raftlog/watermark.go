@@ -79,24 +79,10 @@ func openWatermark(segs *segments, seed uint32) (*watermark, error) {
 
 // makeWatermark makes the file of a new log.
 func makeWatermark(segs *segments, seed uint32) (*watermark, error) {
-	m := &watermark{seed: seed, buf: vfs.AlignedBuffer(2 * blockSize)}
-	f, _, err := segs.open(watermarkName+tmpSuffix, true)
-	if err != nil {
-		return nil, err
-	}
-	m.put(m.buf[:blockSize])
-	m.put(m.buf[blockSize:])
-	_, err = f.WriteAt(m.buf, 0)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return nil, err
-	}
-	if err := segs.fs.Rename(segs.path(watermarkName+tmpSuffix), segs.path(watermarkName)); err != nil {
-		return nil, err
-	}
-	if err := segs.fs.SyncDir(segs.dir); err != nil {
+	m, slots := &watermark{seed: seed}, make([]byte, 2*blockSize)
+	m.put(slots[:blockSize])
+	m.put(slots[blockSize:])
+	if err := vfs.WriteFile(segs.fs, segs.path(watermarkName), slots); err != nil {
 		return nil, err
 	}
 	return openWatermark(segs, seed)
