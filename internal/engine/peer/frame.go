@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bufio"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -70,34 +71,33 @@ func readBody(r io.Reader, body []byte, have int, sum uint32) ([]byte, error) {
 }
 
 // frameReader takes messages from a stream: as many as arrive together come from one Read. Owned by one reader goroutine.
-//
-//	buf  | read before |  unread: start … end  | free |
 type frameReader struct {
-	r          io.Reader
-	buf        []byte // of fixed size, reused: no message aliases it
-	start, end int
-	receiving  func() // told while a long message arrives slowly; nil: nobody is
+	r         io.Reader
+	buffered  *bufio.Reader // of r; no message aliases its buffer
+	receiving func()        // told while a long message arrives slowly; nil: nobody is
 }
 
 func newFrameReader(r io.Reader) *frameReader {
-	return &frameReader{r: r, buf: make([]byte, readBufferBytes)}
+	return &frameReader{r: r, buffered: bufio.NewReaderSize(r, readBufferBytes)}
 }
 
 // next returns the next message. io.EOF means that the stream ended between two frames.
 func (f *frameReader) next() (*Message, error) {
-	if err := f.need(frameHeaderBytes); err != nil {
+	header, err := f.buffered.Peek(frameHeaderBytes)
+	if err != nil && len(header) > 0 {
+		return nil, unexpectedEOF(err)
+	} else if err != nil {
 		return nil, err
 	}
-	header := f.buf[f.start : f.start+frameHeaderBytes]
 	length, sum, err := parseHeader(header, MaxMessageBytes)
 	if err != nil {
 		return nil, err
 	}
 	total := frameHeaderBytes + length
-	if total >= ownFrameBytes && f.end-f.start < total {
+	if total >= ownFrameBytes && f.buffered.Buffered() < total {
 		body := make([]byte, length)
-		have := copy(body, f.buf[f.start+frameHeaderBytes:f.end])
-		f.start, f.end = 0, 0
+		begun, _ := f.take(f.buffered.Buffered()) // they are there
+		have := copy(body, begun[frameHeaderBytes:])
 		r := f.r
 		if f.receiving != nil {
 			r = &progressReader{r: r, tell: f.receiving, last: time.Now()}
@@ -107,37 +107,22 @@ func (f *frameReader) next() (*Message, error) {
 		}
 		return DecodeMessage(body)
 	}
-	if err := f.need(total); err != nil {
+	frame, err := f.take(total)
+	if err != nil {
 		return nil, unexpectedEOF(err)
 	}
-	body := f.buf[f.start+frameHeaderBytes : f.start+total]
-	f.start += total
+	body := frame[frameHeaderBytes:]
 	if crc32.Checksum(body, castagnoli) != sum {
 		return nil, errChecksum
 	}
 	return decodeShared(body)
 }
 
-// need reads until n bytes are unread, n being at most len(f.buf).
-func (f *frameReader) need(n int) error {
-	if f.end-f.start >= n {
-		return nil
-	}
-	if unread := f.end - f.start; unread <= cheapMoveBytes || f.start+n > len(f.buf) {
-		copy(f.buf, f.buf[f.start:f.end])
-		f.start, f.end = 0, unread
-	}
-	for f.end-f.start < n {
-		read, err := f.r.Read(f.buf[f.end:])
-		f.end += read
-		if err != nil && f.end-f.start < n {
-			if err == io.EOF && f.end > f.start {
-				err = io.ErrUnexpectedEOF
-			}
-			return err
-		}
-	}
-	return nil
+// take returns the next n bytes, which must fit the buffer. They are good until the next read.
+func (f *frameReader) take(n int) ([]byte, error) {
+	b, err := f.buffered.Peek(n)
+	_, _ = f.buffered.Discard(len(b)) // it cannot fail for buffered bytes
+	return b, err
 }
 
 // unexpectedEOF is the error of a read that had to find more.

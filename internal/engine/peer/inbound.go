@@ -249,10 +249,9 @@ func (t *Transport) serveMessages(in *inbound) error {
 
 // deliver reads messages until the connection ends or something on it is not a message.
 func (t *Transport) deliver(conn net.Conn, in *inbound) error {
-	r := newFrameReader(conn)
-	var stop func()
-	r.r, stop = withReceipts(conn)
+	counted, stop := withReceipts(conn)
 	defer stop()
+	r := newFrameReader(counted)
 	if t.cfg.Receiving != nil {
 		r.receiving = func() { t.cfg.Receiving(in.hello.raftID) }
 	}

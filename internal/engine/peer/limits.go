@@ -35,8 +35,6 @@ const (
 	maxWriteBytes = 1 << 20
 	// readBufferBytes is each reader's buffer: many small messages per system call.
 	readBufferBytes = 64 << 10
-	// cheapMoveBytes: so little is moved to the front of the buffer before every read, more only when there is no room.
-	cheapMoveBytes = 1 << 10
 	// ownFrameBytes: a frame at least this long, not yet wholly read, is read into memory of its own, which the message keeps.
 	ownFrameBytes = 16 << 10
 	// defaultMaxInbound bounds the accepted connections, greeted or not.
