@@ -2,7 +2,6 @@ package clustercmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -74,9 +73,7 @@ func (c *Client) backup() *cobra.Command {
 				_, err = write(told)
 				told, name = cmd.ErrOrStderr(), "standard output"
 			}
-			if _, ok := errors.AsType[*recovery.TargetError](err); ok {
-				return cliutil.UsageError{Err: err}
-			} else if err != nil {
+			if err != nil {
 				return err
 			}
 			if kept != "" {

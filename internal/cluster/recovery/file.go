@@ -12,15 +12,17 @@ import (
 
 	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/offline"
+	"gopherwood/internal/platform/errclass"
 	"gopherwood/internal/platform/vfs"
 )
 
 // SaveBackup writes a backup under another name first, so that a failure or a refusal leaves an earlier file as it is. The backup
-// of an ancestor is kept: the ensemble may be a clone. kept is then its new name.
+// of an ancestor is kept: the ensemble may be a clone. kept is then its new name. If no file can be created there, the
+// error is an errclass.Invalid.
 func SaveBackup(name string, write func(io.Writer) (offline.BackupInfo, error)) (kept string, err error) {
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part") // of its own, should two write at a time
 	if err != nil {
-		return "", &TargetError{err}
+		return "", fmt.Errorf("%w%.0w", err, errclass.Invalid) // %.0w wraps the class without its text
 	}
 	info, err := write(f)
 	if err == nil {
@@ -38,12 +40,6 @@ func SaveBackup(name string, write func(io.Writer) (offline.BackupInfo, error)) 
 	}
 	return kept, vfs.OS().SyncDir(filepath.Dir(name))
 }
-
-// TargetError says that no file can be created where a backup is to go.
-type TargetError struct{ error }
-
-// Unwrap is the reason.
-func (e *TargetError) Unwrap() error { return e.error }
 
 // makeWay compares an existing file with the backup that is to replace it.
 func makeWay(name string, info offline.BackupInfo) (kept string, err error) {

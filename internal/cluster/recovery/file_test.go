@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/offline"
+	"gopherwood/internal/platform/errclass"
 )
 
 // Ensembles: two that were rebuilt from the original, an hour and two hours after backupEpoch, and another.
@@ -171,7 +172,7 @@ func TestSaveBackupFindsABadTargetBeforeTheDownload(t *testing.T) {
 		t.Error("the backup was requested")
 		return offline.BackupInfo{}, nil
 	})
-	if _, ok := errors.AsType[*TargetError](err); !ok {
+	if !errors.Is(err, errclass.Invalid) {
 		t.Error(err)
 	}
 }
