@@ -304,7 +304,7 @@ func TestPureStaysPure(t *testing.T) {
 // TestTypesStaySmall lets no type get more than 100 methods, and keeps those that have more from growing.
 func TestTypesStaySmall(t *testing.T) {
 	allowed := map[string]int{
-		"internal/engine/node.Node": 219, "internal/coord/state/tree.Tree": 172, "internal/engine/replica.Replica": 123,
+		"internal/engine/node.Node": 219, "internal/coord/state/tree.Tree": 172, "internal/engine/replica.Replica": 122,
 		"internal/coord/server.Server": 115, "internal/coord/server.conn": 110,
 	}
 	found, _ := packages(t)

@@ -27,11 +27,9 @@ type Times struct {
 // keptEntries is how many entries' times are kept. No more are in flight, but for a member that catches up.
 const keptEntries = 512
 
-// StageTimer follows commands and entries. It belongs to the loop goroutine. It is empty without an Observer.
+// StageTimer follows entries. It belongs to the loop goroutine. It is empty without an Observer.
 type StageTimer struct {
-	Now     time.Time   // of this round of the loop
-	taken   []time.Time // when the chunks were submitted that are not acknowledged, oldest first
-	head    int         // of taken
+	Now     time.Time // of this round of the loop
 	entries []entryTimes
 }
 
@@ -39,26 +37,6 @@ type entryTimes struct {
 	index          uint64
 	logged, synced time.Time
 }
-
-func (t *StageTimer) Submitted() {
-	if t.head > 0 && t.head == len(t.taken) {
-		t.taken, t.head = t.taken[:0], 0
-	}
-	t.taken = append(t.taken, t.Now)
-}
-
-func (t *StageTimer) Acked() {
-	if t.head < len(t.taken) {
-		t.head++
-	}
-	if t.head > maxTakenHead {
-		t.taken = append(t.taken[:0], t.taken[t.head:]...)
-		t.head = 0
-	}
-}
-
-// maxTakenHead bounds the acknowledged front of taken.
-const maxTakenHead = 4096
 
 func (t *StageTimer) Logged(rec *raftlog.Record) {
 	for _, e := range rec.Entries {
@@ -77,11 +55,8 @@ func (t *StageTimer) Persisted(rec *raftlog.Record) {
 // Init makes room for the entries' times.
 func (t *StageTimer) Init() { t.entries = make([]entryTimes, keptEntries) }
 
-// Times returns those of an entry, and when the oldest chunk that is not acknowledged was taken.
+// Times returns those of an entry, without Taken.
 func (t *StageTimer) Times(index uint64) (at Times) {
-	if t.head < len(t.taken) {
-		at.Taken = t.taken[t.head]
-	}
 	if e := &t.entries[index%keptEntries]; e.index == index {
 		at.Logged, at.Synced = e.logged, e.synced
 	}

@@ -15,6 +15,7 @@ type Chunk struct {
 	MayShrink bool  // some waiter is Withdrawable
 	Dropped   int   // bytes that were withdrawn from Data
 	BeganNs   int64 // the driver's
+	TakenNs   int64 // likewise
 	Pooled    bool  // likewise
 
 	first uint64 // number of the first command, given by Submit
@@ -108,11 +109,7 @@ func (n *Node) handOver(c *Chunk) bool {
 	if n.lead == n.cfg.RaftID {
 		return n.accept(segment{origin: n.origin.id, first: c.first, count: c.count(), data: c.Data})
 	}
-	return n.sendChunk(c)
-}
-
-// sendChunk sends one chunk as one message. The driver bounds a chunk, so that it stays below peer.MaxMessageBytes.
-func (n *Node) sendChunk(c *Chunk) bool {
+	// A chunk is one message. The driver bounds it, so that it stays below peer.MaxMessageBytes.
 	n.outOrigin = peer.Message{
 		Kind: peer.KindOrigin, From: n.cfg.RaftID, To: n.lead,
 		Origin: peer.OriginBatch{Origin: n.origin.id, First: c.first, Count: uint32(c.count()), Data: c.Data},
@@ -121,6 +118,14 @@ func (n *Node) sendChunk(c *Chunk) bool {
 		n.origin.largeSentMs = n.clock.monoMs
 	}
 	return n.host.Send(&n.outOrigin)
+}
+
+// OldestChunk returns the first chunk that is not completely applied, or nil.
+func (n *Node) OldestChunk() *Chunk {
+	if len(n.origin.chunks) == 0 {
+		return nil
+	}
+	return n.origin.chunks[0]
 }
 
 // tickOrigin sends everything again when nothing moved for a while: a message may have been lost without anyone

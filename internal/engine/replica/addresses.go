@@ -76,19 +76,14 @@ func lastIPs(d *datadir.Dir) map[uint16]netip.Addr {
 	return ips
 }
 
-// peers is the most likely address of each server that is known.
-func (r *Replica) peers() map[uint16]string {
-	first := make(map[uint16]string)
-	for server, addrs := range r.addresses() {
-		first[server] = addrs[0]
-	}
-	return first
-}
-
 // dialPeers tells the transport where the servers are.
 func (r *Replica) dialPeers() {
-	r.transport.SetPeers(r.peers())
-	r.transport.SetAlternates(r.addresses())
+	all, likeliest := r.addresses(), make(map[uint16]string)
+	for server, addrs := range all {
+		likeliest[server] = addrs[0]
+	}
+	r.transport.SetPeers(likeliest)
+	r.transport.SetAlternates(all)
 }
 
 // dialled is peer.Config.Dialled. What was sent to the server before the connection was open has been dropped.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"time"
@@ -156,3 +157,11 @@ func (c *Config) timers(n *node.Config) {
 func (c *Config) voters() int { return max(1, len(c.Peers)) - len(c.Observers) }
 
 func (c *Config) observes(server uint16) bool { return slices.Contains(c.Observers, server) }
+
+// members are the configured servers in the order of their IDs, without raft ids.
+func (c *Config) members() (all []Member) {
+	for _, server := range slices.Sorted(maps.Keys(c.Peers)) {
+		all = append(all, Member{ServerID: server, PeerAddr: c.Peers[server], Observer: c.observes(server)})
+	}
+	return all
+}

@@ -95,7 +95,7 @@ func (r *Replica) probing(yield func(replies []*peer.Message, probed bool) bool)
 
 // broadcast sends a message to all other servers that are known.
 func (r *Replica) broadcast(m *peer.Message) {
-	for server := range r.peers() {
+	for server := range r.addresses() {
 		r.transport.Send(server, m) // it drops one to this server
 	}
 }

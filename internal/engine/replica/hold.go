@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -45,13 +44,8 @@ func (h *hold) othersVote(list membership.List) bool {
 }
 
 // voters are the configured ones.
-func (h *hold) voters() (voters []peer.Member) {
-	for _, server := range slices.Sorted(maps.Keys(h.cfg.Peers)) {
-		if !h.cfg.observes(server) {
-			voters = append(voters, peer.Member{ServerID: server, PeerAddr: h.cfg.Peers[server]})
-		}
-	}
-	return voters
+func (h *hold) voters() []peer.Member {
+	return slices.DeleteFunc(h.cfg.members(), func(m peer.Member) bool { return m.Observer })
 }
 
 // step ends the hold if enough voters have joined, and otherwise logs why it lasts.

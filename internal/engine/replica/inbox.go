@@ -155,9 +155,6 @@ func (h *host) Append(rec *raftlog.Record) {
 }
 
 func (h *host) Acked(c *node.Chunk) {
-	if h.cfg.Observer != nil {
-		h.timing.Acked()
-	}
 	h.meters.Command.Add(h.published.now()-time.Duration(c.BeganNs), len(c.Waiters))
 	h.proposals.acked(c)
 }

@@ -40,17 +40,6 @@ type heardList struct {
 	round int
 }
 
-func listOf(peers map[uint16]string, observers []uint16) membership.List {
-	list := membership.List{}
-	for id, addr := range peers {
-		list[id] = membership.Entry{Role: membership.Voter, Addr: addr}
-		if slices.Contains(observers, id) {
-			list[id] = membership.Entry{Role: membership.Observer, Addr: addr}
-		}
-	}
-	return list
-}
-
 func listOfMembers(members []Member) membership.List {
 	list := membership.List{}
 	for _, m := range members {
@@ -69,7 +58,7 @@ func (l *lists) open(r *Replica) error {
 		*l.own = membership.Tracker{}
 		return nil
 	}
-	l.own.Start(listOf(r.cfg.Peers, r.cfg.Observers))
+	l.own.Start(listOfMembers(r.cfg.members()))
 	founders := membership.List{}
 	for _, id := range r.dir.ID.Bootstrap {
 		founders[id.Server()] = membership.Entry{Role: membership.Voter}
@@ -180,7 +169,7 @@ func (l *lists) send() {
 	if err != nil {
 		panic(fmt.Sprintf("replica: encode the server list: %v", err))
 	}
-	for server := range l.r.peers() {
+	for server := range l.r.addresses() {
 		l.r.transport.Send(server, peer.NewNotice(l.r.dir.ID.RaftID, server, peer.TopicList, body))
 	}
 }
@@ -279,7 +268,8 @@ func (l *lists) status() (all []ListStatus) {
 
 // NotePeers says what Config.Peers and Config.Observers will be at the next start.
 func (r *Replica) NotePeers(peers map[uint16]string, observers []uint16) {
-	list, next := listOf(peers, observers), maps.Clone(peers)
+	edited := Config{Peers: peers, Observers: observers}
+	list, next := listOfMembers(edited.members()), maps.Clone(peers)
 	r.call(func() {
 		r.lists.next = next
 		if r.transport != nil {

@@ -131,10 +131,10 @@ func (r *Replica) takeChunks(chunks []*node.Chunk, passes []pass) ([]*node.Chunk
 
 // observeTaken notes that chunks were taken.
 func (r *Replica) observeTaken(chunks []*node.Chunk) {
-	count := 0
+	count, taken := 0, r.timing.Now.Sub(r.published.base)
 	for _, c := range chunks {
 		count += len(c.Waiters)
-		r.timing.Submitted()
+		c.TakenNs = int64(taken)
 	}
-	r.cfg.Observer.Taken(count, r.timing.Now.Sub(r.published.base)-time.Duration(chunks[0].BeganNs))
+	r.cfg.Observer.Taken(count, taken-time.Duration(chunks[0].BeganNs))
 }

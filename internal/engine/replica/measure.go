@@ -15,10 +15,14 @@ func (r *Replica) Meters() (_ *meter.Recorders, staleness time.Duration) {
 // without Config.Observer or with AsyncApply. Taken is of the command of this server's whose Waiter is being told, and means nothing
 // elsewhere.
 func (r *Replica) Times(index uint64) meter.Times {
-	if r.cfg.Observer == nil || r.cfg.AsyncApply {
+	if r.cfg.Observer == nil || r.cfg.AsyncApply || r.node == nil {
 		return meter.Times{}
 	}
-	return r.timing.Times(index)
+	at := r.timing.Times(index)
+	if c := r.node.OldestChunk(); c != nil {
+		at.Taken = r.published.base.Add(time.Duration(c.TakenNs))
+	}
+	return at
 }
 
 // Progress says how far the start of this member has come. It never blocks.

@@ -30,13 +30,11 @@ func (r *Replica) introduction() []peer.Member {
 	if r.dir.ID.Formed() {
 		return r.founders()
 	}
-	var members []peer.Member
-	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
-		m := peer.Member{ServerID: server, Observer: r.cfg.observes(server), PeerAddr: r.cfg.Peers[server]}
-		if server == r.cfg.ServerID {
-			m.RaftID = r.dir.ID.RaftID
+	members := r.cfg.members()
+	for i, m := range members {
+		if m.ServerID == r.cfg.ServerID {
+			members[i].RaftID = r.dir.ID.RaftID
 		}
-		members = append(members, m)
 	}
 	return members
 }
@@ -110,9 +108,6 @@ func (r *Replica) meet(from member.ID, told []peer.Member) {
 		if _, ok := r.book.strangers[server]; !ok && len(r.book.strangers) >= maxStrangers {
 			r.log.Warn("too many join requests from unknown servers; ignoring this one", "server", member.Number(server), "addr", addr)
 			return
-		}
-		if r.book.strangers == nil {
-			r.book.strangers = make(map[uint16]string)
 		}
 		r.book.strangers[server] = addr
 		r.dialPeers()

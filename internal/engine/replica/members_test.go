@@ -8,6 +8,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -161,7 +162,8 @@ func TestObserverBehindAFirewallVotesOnlyOnceItIsReachable(t *testing.T) {
 	refusal := make(chan error, 1)
 	voter.r.BeginReconfigure(voting(1, 2), func(err error) { refusal <- err })
 	err := <-refusal
-	if _, absent := errors.AsType[*NotSyncedError](err); !absent || !errors.Is(err, unreachableError(2)) {
+	absent, ok := errors.AsType[*NotSyncedError](err)
+	if !ok || !slices.Equal(absent.Servers, []uint16{2}) || !strings.Contains(err.Error(), "server 2 cannot vote") {
 		t.Fatalf("the promotion ends with %v", err)
 	}
 	open.Store(true)

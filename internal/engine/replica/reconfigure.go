@@ -107,21 +107,13 @@ func (r *Replica) proposeMembers(target []peer.Member) error {
 		votes := func(o peer.Member) bool { return o.ServerID == m.ServerID && !o.Learner }
 		promoted := !m.Observer && r.node.Leadership().Mine && !slices.ContainsFunc(r.node.State().Members(), votes)
 		if promoted && r.transport != nil && r.transport.ConnectsOnlyOutwards(m.ServerID) {
-			return unreachableError(m.ServerID)
+			return fmt.Errorf("replica: server %d cannot vote, because the leader cannot connect to its peer port; "+
+				"open that port, or keep it as an observer%.0w",
+				member.Number(m.ServerID), &NotSyncedError{Servers: []uint16{m.ServerID}})
 		}
 	}
 	return r.node.Reconfigure(target)
 }
-
-// unreachableError is the NotSyncedError of a server that can only connect outwards.
-type unreachableError uint16
-
-func (e unreachableError) Error() string {
-	return fmt.Sprintf("replica: server %d cannot vote, because the leader cannot connect to its peer port; "+
-		"open that port, or keep it as an observer", member.Number(uint16(e)))
-}
-
-func (e unreachableError) Unwrap() error { return &NotSyncedError{Servers: []uint16{uint16(e)}} }
 
 // ensemble is every server that is not a guest, once: as a voter if one of its incarnations is. Loop goroutine.
 func (r *Replica) ensemble() []Member {

@@ -1,9 +1,6 @@
 package replica
 
 import (
-	"maps"
-	"slices"
-
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/peer"
 )
@@ -29,11 +26,11 @@ func (r *Replica) reform() {
 			target = append(target, m)
 		}
 	}
-	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
-		if r.cfg.observes(server) && r.lists.members[server].Role == membership.None && r.cfg.voters() > 1 {
+	for _, m := range r.cfg.members() {
+		if m.Observer && r.lists.members[m.ServerID].Role == membership.None && r.cfg.voters() > 1 {
 			continue // the voters don't wait for it
 		}
-		target = append(target, peer.Member{ServerID: server, PeerAddr: r.cfg.Peers[server], Observer: r.cfg.observes(server)})
+		target = append(target, m)
 	}
 	switch err := r.node.Reconfigure(target); {
 	case err != nil:

@@ -98,7 +98,7 @@ func Start(cfg Config, state StateMachine) (*Replica, error) {
 		return nil, err
 	}
 	r := &Replica{cfg: cfg, log: cfg.Logger, up: make(map[member.ID]bool)}
-	r.machine = &machine{sm: *sm, r: r}
+	r.machine, r.book.strangers = &machine{sm: *sm, r: r}, make(map[uint16]string)
 	if r.machine.sm.Durable != nil {
 		r.cfg.AsyncApply, r.database = true, &database{r: r}
 	}
