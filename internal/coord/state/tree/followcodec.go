@@ -3,7 +3,7 @@ package tree
 import (
 	"encoding/binary"
 
-	"gopherwood/internal/coord/fields"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 
