@@ -77,6 +77,6 @@ const (
 	longWait     = 200 * time.Millisecond // between attempts, and between refreshes of the topology for all of them
 	longestWait  = time.Second            // between attempts that have failed for several seconds
 	writersWait  = 5 * time.Second        // for the files of a snapshot to be closed
-	busyPause    = 10 * time.Millisecond  // between its looks at them
+	busyPause    = 10 * time.Millisecond  // before a command that has met namespace.Busy is repeated
 	lockPoll     = 100 * time.Millisecond // maximum interval for polling a lock
 )

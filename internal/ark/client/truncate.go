@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/common/settle"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // Truncate sets the file's length, and applies set, which may be nil. The file need not be open for writing.
@@ -35,6 +36,8 @@ func (f *File) Truncate(ctx context.Context, length int64, set *namespace.Update
 			if err := f.unshareExclusive(ctx); err != nil {
 				return err
 			}
+		case errors.Is(err, namespace.Busy):
+			concurrent.Sleep(ctx, busyPause)
 		case !errors.Is(err, namespace.Behind) || len(d.Files) == 0:
 			return err
 		}

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"golang.org/x/sync/errgroup"
 
@@ -10,6 +11,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/buffer"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // dataID returns the number under which the file's chunks are stored, as far as it knows.
@@ -41,6 +43,9 @@ func (f *File) unshareExclusive(ctx context.Context) (err error) {
 func (f *File) adoptCopy(ctx context.Context, cmd *wire.Command) error {
 	cmd.Op, cmd.Inode = wire.OpUnshare, f.id
 	d, err := f.c.Do(ctx, cmd)
+	for errors.Is(err, namespace.Busy) && concurrent.Sleep(ctx, busyPause) {
+		d, err = f.c.Do(ctx, cmd)
+	}
 	if err == nil {
 		f.mu.Lock()
 		defer f.mu.Unlock()

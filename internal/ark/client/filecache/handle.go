@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/common/wire"
@@ -23,6 +24,8 @@ type Handle struct {
 	locked   atomic.Bool // it has taken a lock at some time
 	stream   stream
 	direct   stream // for ViewDirect
+
+	refreshed atomic.Pointer[time.Time] // when ViewDirect last asked for the attributes
 }
 
 func (c *Cache) newHandle(f *file, how Access) *Handle {
@@ -113,10 +116,13 @@ func (h *Handle) View(ctx context.Context, p []byte, off int64) (View, error) {
 
 // ViewDirect is like View, but sees all that other clients have synced.
 func (h *Handle) ViewDirect(ctx context.Context, p []byte, off int64) (View, error) {
-	if a := h.f.placed(); a.Inline || a.Shared || off+int64(len(p)) > a.Length { // otherwise the chunks reveal any change
+	asked, now, a := h.refreshed.Load(), time.Now(), h.f.placed()
+	mayBeShared := a.Shared && !a.ReadOnly || asked == nil || now.Sub(*asked) >= namespace.UnsharedMs*time.Millisecond
+	if a.Inline || mayBeShared || off+int64(len(p)) > a.Length { // otherwise the chunks reveal any change
 		if err := h.f.core.Refresh(ctx); err != nil {
 			return View{}, err
 		}
+		h.refreshed.Store(&now)
 	}
 	return h.view(ctx, p, off, &h.direct)
 }

@@ -4,7 +4,7 @@ import "time"
 
 const (
 	version  = 1
-	revision = 2 // counts additions that older callers can ignore
+	revision = 3 // counts additions that older callers can ignore
 
 	maxItems      = 1024 // paths or ranges of a request, and entries of a listing
 	maxHeadBytes  = 256 << 10

@@ -19,8 +19,8 @@ type Contents struct {
 	Epoch uint64 // of the last restore, in seconds; stamps are in microseconds, and later
 	// Reaches means that Attr.Reach is recorded.
 	Reaches bool
-	// WritesEnd is the cluster time until which the writes that Abandon gives up may arrive; 0: they can't.
-	WritesEnd uint64
+	// LateWrites means that the writes which Abandon gives up may still arrive.
+	LateWrites bool
 }
 
 // extendReach records that a file may keep chunks up to an offset. It must precede a change of Attr.Truncations.
@@ -117,6 +117,8 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 		return OverQuota
 	case a.Shared && length != 0 && length != a.Length:
 		return StillShared
+	case a.Shared && !a.Inline && c.isDisturbed(id):
+		return Busy
 	case a.Shared:
 		if length == 0 {
 			c.Shares().clear(&a)
@@ -178,7 +180,9 @@ func (c Contents) Abandon(s Session, id Inode) {
 	if c.Reaches { // a write may still be in flight
 		c.Tree.update(id, func(n *inode) {
 			c.extendReach(&n.Attr, n.MaxLength())
-			n.quietAt = max(n.quietAt, c.WritesEnd)
+			if c.LateWrites {
+				n.quietAt = c.Now + lateWriteMs
+			}
 		})
 	}
 	if a.Nlink > 0 || a.Open > 1 || c.Tree.inTrash(id) {

@@ -196,7 +196,7 @@ func (c Copier) update(from *inode, to *Attr) bool {
 	if from.Shared && from.Content == to.Content {
 		return true
 	}
-	if from.InFlux() || from.Length > 0 && from.quietAt > c.Stamp {
+	if from.InFlux() || from.Length > 0 && !from.Shared && from.quietAt != 0 && c.isDisturbed(from.ID) {
 		t.queue(from.ID, itsAttributes, "")
 		return false
 	}

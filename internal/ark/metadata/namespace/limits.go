@@ -36,6 +36,9 @@ const (
 	// LeaseContentionMs is how long a lease is not granted after it was recalled.
 	LeaseContentionMs = 2000
 
+	// UnsharedMs is how long after it has asked a reader may rely on a file not being shared.
+	UnsharedMs = 100
+
 	maxLeases = 1 << 20 // in a cluster
 
 	maxAncestors = 1 << 14 // in an ancestry, before it starts again
@@ -47,6 +50,7 @@ const (
 
 	appendWaiterTimeoutMs = 1000 // for which an appender that was refused stays next in line
 
+	lateWriteMs  = 60_000 // longer than a write lease
 	copyStallMs  = 15_000 // without a step, after which a copy gives way to another
 	maxUseLeadMs = 60_000 // by which an access time may be in the future, and still count as a use
 

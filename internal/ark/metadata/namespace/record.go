@@ -81,9 +81,9 @@ type inode struct {
 	expired bool   // see Trash.Drop
 	counting
 
-	borrowed bool   // it needs a copy before a change even if no other file has its data; see Shares
-	copy     Inode  // the latest that a Copier has made
-	quietAt  uint64 // cluster time until which a write of a failed writer may arrive
+	borrowed bool  // it needs a copy before a change even if no other file has its data; see Shares
+	copy     Inode // the latest that a Copier has made
+	quietAt  int64 // see Contents.isDisturbed
 }
 
 // written is what an inode's record says about its written ranges.

@@ -67,6 +67,13 @@ func (s Shares) from(number Inode) iter.Seq[inode] {
 	}
 }
 
+// isDisturbed reports whether it is too early to share a file, because a write of a failed writer may arrive, or to unshare
+// it, because readers that bypass their caches may not know yet that its chunks can be replaced.
+func (c Contents) isDisturbed(id Inode) bool {
+	n, _ := c.Tree.get(id)
+	return c.Now < n.quietAt && n.quietAt-c.Now <= lateWriteMs // the clock may have been set back
+}
+
 // borrow makes an inode another user of a file's data.
 func (n *inode) borrow(a *Attr) {
 	n.Content, n.Shared, n.borrowed = a.DataID(), true, true
@@ -89,7 +96,7 @@ func (s Shares) share(from *inode, to Inode) {
 		return
 	}
 	if !from.Shared {
-		t.edit(from.ID, func(a *Attr) { a.Content, a.Shared = a.DataID(), true })
+		t.update(from.ID, func(n *inode) { n.Content, n.Shared, n.quietAt = n.DataID(), true, s.c.Now+2*UnsharedMs })
 	}
 	t.update(to, func(n *inode) { n.borrow(&from.Attr) })
 	t.totals.SharedBytes += from.Length
@@ -134,6 +141,8 @@ func (s Shares) Unshare(id Inode, by Session, copied Inode, edits uint64) error 
 	case a.Inline:
 		s.exchange(&a, 0)
 		s.c.Inline().set(t.totals.Last, nil, s.c.Inline().Read(a.DataID()))
+	case s.c.isDisturbed(id):
+		return Busy
 	case open && temp.removed && temp.Content == 0 && temp.Length == 0 && temp.Layout == a.Layout && a.Edits == edits:
 		s.exchange(&a, copied)
 		if !a.KnowsHoles() {

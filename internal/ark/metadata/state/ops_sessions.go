@@ -37,9 +37,7 @@ func (t txn) renew(id uint64) int64 {
 // updateOpenFiles pins, unpins and closes files, and keeps the session alive.
 func (t txn) updateOpenFiles(c *wire.Command) *wire.Result {
 	s, h, contents := sessionOf(c), cmp.Or(c.OpenFiles, &wire.OpenFileChanges{}), t.contents()
-	if t.cluster.Level >= topology.LevelLeases {
-		contents.WritesEnd = uint64(t.sessions[c.Session].Lease)
-	}
+	contents.LateWrites = t.cluster.Level >= topology.LevelLeases
 	for _, id := range h.Used {
 		t.caches().Use(t.now, id)
 	}
