@@ -93,7 +93,7 @@ func (c *conn) identify(secured *tls.ConnectionState) error {
 		return errTooManyIdentities
 	}
 	c.mu.Lock()
-	c.auth = append(c.auth[:1:1], c.x509...)
+	c.auth = slices.Concat(c.auth, c.x509)
 	c.mu.Unlock()
 	c.srv.log.Debug("client presented a certificate", "client", c, "subject", certs.Subject(secured.PeerCertificates[0]))
 	return nil

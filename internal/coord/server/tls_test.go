@@ -184,6 +184,19 @@ func TestX509(t *testing.T) {
 	}
 }
 
+func TestSkipACLAppliesToClientsWithCertificates(t *testing.T) {
+	ca := certtest.NewAuthority(t, "CA")
+	g := &Guard{Source: openSource(t, ca, "server", certs.ClientAuthWant)}
+	e := newEnsemble(t, 1, func(c *Config) { c.Security.SkipACL = true })
+	c := newClient(t, openSource(t, ca, "alice", certs.ClientAuthNone).Client(e.through(g), "localhost"))
+	c.connect()
+	onlyBob := []zk.ACL{{Perms: zk.PermRead, ID: zk.ID{Scheme: "x509", ID: "CN=bob"}}}
+	c.must(zk.OpCreate, &wire.Op{Type: zk.OpCreate, Path: "/bobs", ACL: onlyBob})
+	if _, _, code := c.get("/bobs", false); code != zk.OK {
+		t.Errorf("alice reads /bobs: %v", code)
+	}
+}
+
 // logged is a log that tests read.
 type logged struct {
 	mu sync.Mutex
