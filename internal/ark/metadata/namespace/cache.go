@@ -70,7 +70,8 @@ type CachedFile struct {
 	Used, Length int64
 }
 
-// Oldest returns up to limit files below a directory, the least recently used first. It leaves out snapshots.
+// Oldest returns up to limit files below a directory, the least recently used first. It leaves out open ones
+// and snapshots.
 func (c Caches) Oldest(now int64, dir Inode, limit int) (files []CachedFile) {
 	keepOldest := func() {
 		slices.SortFunc(files, func(a, b CachedFile) int { return cmp.Compare(a.Used, b.Used) })
@@ -79,7 +80,7 @@ func (c Caches) Oldest(now int64, dir Inode, limit int) (files []CachedFile) {
 	for dirs := []Inode{dir}; len(dirs) > 0; dirs = dirs[1:] {
 		for e := range c.t.entries(entriesOf(dirs[0])) {
 			switch n, _ := c.t.get(e.ID); {
-			case n.ReadOnly:
+			case n.ReadOnly, n.Open > 0:
 			case n.Kind == Dir:
 				dirs = append(dirs, n.ID)
 			default:

@@ -60,7 +60,7 @@ func (c Copier) Begin(s Session, source, dir Inode, name string, snapshot bool, 
 	}
 	*c.job = copyJob{Top: t.totals.Last + 1, Source: source, Snapshot: snapshot, Owner: owner, At: c.Now}
 	from, _ := t.get(source)
-	c.create(&from)
+	c.create(&from, 0)
 	t.update(c.job.Top, func(n *inode) { n.removed, n.removedAt, n.tracked, n.complete = true, c.Now, true, true })
 	t.open(s, c.job.Top)
 	return c.job.Top, nil
@@ -125,66 +125,95 @@ func (c Copier) visit(id Inode, part, after string, limit int) (work int) {
 		return 1
 	case part == itsListing:
 		page := t.entriesAfter(id, after, limit)
-		for _, e := range page {
-			c.link(&from, e)
-		}
+		c.link(&from, after, page)
 		if work = len(page); work == limit {
 			t.queue(id, itsListing, page[limit-1].Name)
 			c.job.Next = string(nameKey(queueTable, id, part))
 		}
 	case part != itsAttributes:
 		e, _ := t.entry(id, part)
-		c.link(&from, e)
+		c.link(&from, "", []Entry{e})
 	}
-	if !c.update(&from, &to.Attr) {
+	if !c.refresh(&from, &to) {
 		return 0
 	}
 	return work + 1
 }
 
-// link makes the copy of a directory have a copy of its entry. An entry without an inode is one that it lacks.
-func (c Copier) link(dir *inode, e Entry) {
+// link makes the copy of a directory have copies of its entries, which follow a name. An entry without an inode is one that
+// it lacks. New files are counted together, which is much faster than Tree.addEntry.
+func (c Copier) link(dir *inode, after string, entries []Entry) {
 	t := c.Tree
-	from, _ := t.get(e.ID)
-	if old, found := t.entry(dir.copy, e.Name); found {
-		if old.ID == from.copy {
-			return
+	var added Usage
+	overlaps := len(t.entriesAfter(dir.copy, after, 1)) > 0
+	for _, e := range entries {
+		from, _ := t.get(e.ID)
+		if overlaps && c.keeps(dir.copy, e.Name, from.copy) || e.ID == 0 {
+			continue
 		}
-		t.removeEntry(c.Now, dir.copy, e.Name, old.ID)
+		var other inode
+		if from.Nlink > 1 && from.copy > c.job.Top {
+			other, _ = t.get(from.copy)
+		}
+		switch {
+		case from.ReadOnly && !dir.ReadOnly: // each snapshot would otherwise double the next one
+		case other.Nlink > 0:
+			t.addEntry(c.Now, dir.copy, e.Name, other.ID)
+		case from.Kind == Dir:
+			t.addEntry(c.Now, dir.copy, e.Name, c.create(&from, 0).ID)
+		default:
+			made := c.create(&from, dir.copy)
+			e.ID, e.counted, added = made.ID, true, added.plus(made.size())
+			t.store.Insert(nameKey(entryTable, dir.copy, e.Name), e.encode())
+		}
 	}
-	if e.ID == 0 || from.ReadOnly && !dir.ReadOnly { // each snapshot would otherwise double the next one
-		return
-	}
-	var to inode
-	if from.Nlink > 1 && from.copy > c.job.Top {
-		to, _ = t.get(from.copy)
-	}
-	if to.Nlink == 0 {
-		to.ID = c.create(&from)
-	}
-	t.addEntry(c.Now, dir.copy, e.Name, to.ID)
+	t.totals.Names += int(added.Files)
+	t.update(dir.copy, func(n *inode) { n.entries += uint64(added.Files) })
+	CountsOf(t).charge(dir.copy, added)
 }
 
-// create makes a new copy of an inode, without a name.
-func (c Copier) create(from *inode) Inode {
+// keeps reports whether a name leads to an inode. It removes one that leads to another.
+func (c Copier) keeps(dir Inode, name string, id Inode) bool {
+	old, found := c.Tree.entry(dir, name)
+	if found && old.ID != id {
+		c.Tree.removeEntry(c.Now, dir, name, old.ID)
+	}
+	return found && old.ID == id
+}
+
+// create makes a new copy of an inode, for a counted entry of a directory or for none.
+func (c Copier) create(from *inode, dir Inode) *inode {
 	t := c.Tree
 	t.totals.Last++
-	to := Attr{
+	to := &inode{Attr: Attr{
 		ID: t.totals.Last, Kind: from.Kind, Target: from.Target, Major: from.Major, Minor: from.Minor,
-		Layout: from.Layout, ReadOnly: c.job.Snapshot,
-	}
-	t.insert(&inode{Attr: to})
-	c.update(from, &to)
-	t.update(from.ID, func(n *inode) { n.copy = to.ID })
+		Layout: from.Layout, Nlink: uint32(bit(dir != 0)), Changed: c.Now, ReadOnly: c.job.Snapshot,
+	}, lastDir: dir, counting: counting{countedIn: dir}}
+	c.fill(from, to)
+	t.insert(to)
+	c.record(from, to)
 	if from.entries > 0 {
 		t.queue(from.ID, itsListing, "")
 	}
-	return to.ID
+	return to
 }
 
-// update gives a copy the attributes and the data of its source. If it has to wait for a writer, it queues the source and
-// returns false.
-func (c Copier) update(from *inode, to *Attr) bool {
+// refresh brings a copy up to date, and reports whether that was possible.
+func (c Copier) refresh(from, to *inode) (done bool) {
+	if to.Length > 0 && (!from.Shared || from.Content != to.Content) {
+		c.Shares().clear(&to.Attr)
+	}
+	c.Tree.update(to.ID, func(n *inode) {
+		done = c.fill(from, n)
+		*to = *n
+	})
+	c.record(from, to)
+	return done
+}
+
+// fill gives a copy the attributes of its source, and if it is empty the data. If those have to wait for a writer, it queues
+// the source and returns false.
+func (c Copier) fill(from, to *inode) bool {
 	t := c.Tree
 	if from.Xattrs+to.Xattrs > 0 {
 		XattrsOf(t).deleteAll(to.ID)
@@ -192,21 +221,28 @@ func (c Copier) update(from *inode, to *Attr) bool {
 			t.store.Set(nameKey(xattrTable, to.ID, x.Name), []byte(x.Value))
 		}
 	}
-	t.edit(to.ID, func(a *Attr) { c.copyAttributes(&from.Attr, a) })
-	if from.Shared && from.Content == to.Content {
-		return true
-	}
-	if from.InFlux() || from.Length > 0 && !from.Shared && from.quietAt != 0 && c.isDisturbed(from.ID) {
+	c.copyAttributes(&from.Attr, &to.Attr)
+	switch {
+	case from.Length == 0 || to.Length > 0:
+	case from.InFlux() || !from.Shared && c.isDisturbed(from):
 		t.queue(from.ID, itsAttributes, "")
 		return false
-	}
-	if to.Length > 0 {
-		c.Shares().clear(to)
-	}
-	if from.Length > 0 {
-		c.Shares().share(from, to.ID)
+	default:
+		c.Shares().share(from, to)
 	}
 	return true
+}
+
+// record tells a source of its copy, and that it shares its data if it does.
+func (c Copier) record(from, to *inode) {
+	if from.copy != to.ID || to.Shared && !from.Shared {
+		c.Tree.update(from.ID, func(n *inode) {
+			n.copy = to.ID
+			if to.Shared && !n.Shared {
+				n.Content, n.Shared, n.quietAt = to.Content, true, c.Now+2*UnsharedMs
+			}
+		})
+	}
 }
 
 // InFlux reports whether a file has chunks that may be changing.

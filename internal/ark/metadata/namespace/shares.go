@@ -69,9 +69,13 @@ func (s Shares) from(number Inode) iter.Seq[inode] {
 
 // isDisturbed reports whether it is too early to share a file, because a write of a failed writer may arrive, or to unshare
 // it, because readers that bypass their caches may not know yet that its chunks can be replaced.
-func (c Contents) isDisturbed(id Inode) bool {
-	n, _ := c.Tree.get(id)
+func (c Contents) isDisturbed(n *inode) bool {
 	return c.Now < n.quietAt && n.quietAt-c.Now <= lateWriteMs // the clock may have been set back
+}
+
+func (s Shares) tooEarly(id Inode) bool {
+	n, _ := s.c.Tree.get(id)
+	return s.c.isDisturbed(&n)
 }
 
 // borrow makes an inode another user of a file's data.
@@ -81,24 +85,23 @@ func (n *inode) borrow(a *Attr) {
 	n.Truncations, n.Reach = max(n.Truncations, a.Truncations), a.Extent()
 }
 
-// share gives an empty file the data of another, which must be settled. If that has a writer and is not shared yet, its
-// data must be inline, and are copied.
-func (s Shares) share(from *inode, to Inode) {
+// share gives the record of an empty file the data of another file, which the caller marks as shared if this one then is.
+// The inline data of a file that is being written are copied instead.
+func (s Shares) share(from, to *inode) {
 	t := s.c.Tree
+	to.written = from.written
 	for _, r := range slices.Collect(WrittenOf(t).from(from.ID, from.written, 0)) {
-		WrittenOf(t).Add(to, r)
+		t.totals.Ranges++
+		if r.Start > 0 {
+			t.store.Insert(rangeKey(to.ID, r.End), binary.AppendUvarint(nil, uint64(r.Start)))
+		}
 	}
 	if from.Writers() > 0 && !from.Shared {
-		t.edit(to, func(a *Attr) {
-			a.Length, a.Inline, a.Mapped = from.Length, true, true
-			s.c.Inline().set(a.DataID(), nil, s.c.Inline().Read(from.DataID()))
-		})
+		to.Length, to.Inline, to.Mapped = from.Length, true, true
+		s.c.Inline().set(to.DataID(), nil, s.c.Inline().Read(from.DataID()))
 		return
 	}
-	if !from.Shared {
-		t.update(from.ID, func(n *inode) { n.Content, n.Shared, n.quietAt = n.DataID(), true, s.c.Now+2*UnsharedMs })
-	}
-	t.update(to, func(n *inode) { n.borrow(&from.Attr) })
+	to.borrow(&from.Attr)
 	t.totals.SharedBytes += from.Length
 }
 
@@ -141,7 +144,7 @@ func (s Shares) Unshare(id Inode, by Session, copied Inode, edits uint64) error 
 	case a.Inline:
 		s.exchange(&a, 0)
 		s.c.Inline().set(t.totals.Last, nil, s.c.Inline().Read(a.DataID()))
-	case s.c.isDisturbed(id):
+	case s.tooEarly(id):
 		return Busy
 	case open && temp.removed && temp.Content == 0 && temp.Length == 0 && temp.Layout == a.Layout && a.Edits == edits:
 		s.exchange(&a, copied)
