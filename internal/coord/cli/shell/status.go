@@ -9,6 +9,7 @@ import (
 	"io"
 	"math"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -194,13 +195,15 @@ func (m *member) readMntr(text string) {
 // "server.2=host:2888:3888:participant;host:2181".
 func (m *member) readConf(text string) {
 	m.ID = wire.WordFields(text, "=")["serverId"]
-	lines, _ := hosts.ParseConfig(text)
-	for _, id := range lines.IDs() {
-		if addr := lines[id].ClientAddr(); addr != "" {
-			m.peers = append(m.peers, addr)
+	for _, found := range serverLine.FindAllStringSubmatch(text, -1) {
+		if line, err := hosts.ParseLine("1", found[1]+found[2]); err == nil && line.ClientPort != 0 {
+			m.peers = append(m.peers, line.ClientAddr())
 		}
 	}
 }
+
+// serverLine leaves out what only ZooKeeper's lines may have: an ID of any size, and further addresses behind "|".
+var serverLine = regexp.MustCompile(`(?m)^server\..*?=([^|;\n]*)[^;\n]*(;.*)`)
 
 func number(s string) *int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(s), 10, 64)

@@ -70,6 +70,9 @@ func TestReadConf(t *testing.T) {
 		"server.1=h:2888:3888:observer;[fe80::1]:2182":    "[fe80::1]:2182",
 		"server.1=h:2888:3888:participant":                "",
 		"server.1=[::1]:2888:3888:participant;[::]:2181":  "[::1]:2181",
+		"server.1=a:2888:3888|b:2889:3889:observer;2181":  "a:2181", // ZooKeeper's multiAddress.enabled
+		"server.1=a:2888:3888|b:2889:3889;c.example:2182": "c.example:2182",
+		"server.100000=h:2888:3888:participant;2181":      "h:2181", // ZooKeeper's IDs have 64 bits
 		"nonsense": "",
 	} {
 		var m member
