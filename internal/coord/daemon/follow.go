@@ -95,9 +95,14 @@ func (d *Door) connect(dial func(string) (net.Conn, error), addr string) (net.Co
 	}
 	host, _, _ := net.SplitHostPort(addr) // it could be dialed
 	c := d.TLS.Client(nc, host)
-	ctx, cancel := context.WithTimeout(context.Background(), followTimeout)
-	defer cancel()
-	if err := c.HandshakeContext(ctx); err != nil {
+	err = c.SetDeadline(time.Now().Add(followTimeout))
+	if err == nil {
+		err = c.Handshake()
+	}
+	if err == nil {
+		err = c.SetDeadline(time.Time{})
+	}
+	if err != nil {
 		_ = c.Close() // what was wrong before counts
 		return nil, fmt.Errorf("TLS with the ZooKeeper server at %s: %w; if ZooKeeper does not use quorum TLS, set --follow-tls=false", addr, err)
 	}
