@@ -20,8 +20,7 @@ import (
 // backups copies the metadata to the disks of several storage servers. Those report what they have in their heartbeats,
 // so a new leader continues where the last one has stopped.
 type backups struct {
-	*term
-	registry *registry
+	*registry
 
 	covered state.Fingerprint // of the last complete backup
 	took    time.Duration

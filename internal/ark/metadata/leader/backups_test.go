@@ -21,7 +21,8 @@ func TestBackupsAreSpreadOverRacks(t *testing.T) {
 }
 
 func TestOverlookedBackup(t *testing.T) {
-	b := &backups{term: &term{log: slog.New(slog.DiscardHandler)}, source: wire.StoredBackup{Epoch: 5, Index: 100}}
+	b := &backups{registry: &registry{term: &term{log: slog.New(slog.DiscardHandler)}},
+		source: wire.StoredBackup{Epoch: 5, Index: 100}}
 	for server, one := range []wire.StoredBackup{
 		{}, {Epoch: 5, Index: 100}, {Epoch: 5, Index: 130}, {Epoch: 5, Index: 120}, {Epoch: 4, Index: 200},
 		{Epoch: 6, Index: 200},

@@ -16,9 +16,8 @@ import (
 // checks compares the namespace with the disks (package fsck), for operators and in the background, one at a time.
 // An operator's check cancels the one in the background.
 type checks struct {
-	*term
-	registry *registry
-	queue    chan *job
+	*registry
+	queue chan *job
 
 	mu      sync.Mutex // guards the following fields, and the reports of jobs
 	jobs    map[uint64]*job
@@ -38,7 +37,7 @@ type job struct {
 
 func newChecks(r *registry) *checks {
 	return &checks{
-		term: r.term, registry: r, summary: r.state.Lineage().Checked,
+		registry: r, summary: r.state.Lineage().Checked,
 		queue: make(chan *job, maxChecks), jobs: make(map[uint64]*job), preempt: func() {},
 	}
 }

@@ -13,9 +13,8 @@ import (
 
 // group watches the Raft group for the leader, and hands over the leadership when the failure detector suspects it.
 type group struct {
-	*term
-	registry *registry
-	members  map[uint16]*memberProgress
+	*registry
+	members map[uint16]*memberProgress
 }
 
 type memberProgress struct {
@@ -24,9 +23,8 @@ type memberProgress struct {
 	caughtUp time.Time // when it had reached the target before
 }
 
-func newGroup(r *registry) *group { return &group{r.term, r, make(map[uint16]*memberProgress)} }
-
 func (g *group) run(ctx context.Context) {
+	g.members = make(map[uint16]*memberProgress)
 	for r := g.registry; ; {
 		voters, hosts := g.survey(g.cfg.Replica.Status()), g.state.ActiveClientHosts()
 		r.mu.Lock()

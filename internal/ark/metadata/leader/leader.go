@@ -55,8 +55,8 @@ func New(ctx context.Context, cfg Config) *Leader {
 	reservedUntil, extraLeaseMs := t.state.Reservations()
 	l := &Leader{
 		registry: r, clock: clusterClock{term: t, lastIssued: reservedUntil}, checks: newChecks(r), mover: newMover(r),
-		sweeper: sweeper{term: t, registry: r}, trash: trashCollector{term: t, registry: r},
-		backups: backups{term: t, registry: r, refused: make(map[uint16]bool)},
+		sweeper: sweeper{registry: r}, trash: trashCollector{registry: r},
+		backups: backups{registry: r, refused: make(map[uint16]bool)},
 		leases:  leases{agreed: extraLeaseMs, granted: extraLeaseMs, needed: t.began},
 		marks:   make(map[uint64]uint64), unsaved: make(map[uint64]uint64), lastReportSet: rand.Uint64N(1 << 62),
 	}
@@ -89,8 +89,8 @@ func (l *Leader) Run() {
 	l.tasks.Go(func() { evictor{term: l.term}.run(l.ctx) })
 	l.tasks.Go(func() { l.checks.run(l.ctx, l.Status) })
 	l.tasks.Go(func() { l.mover.run(l.ctx) })
-	l.tasks.Go(func() { newGroup(l.registry).run(l.ctx) })
-	l.tasks.Go(func() { newMonitor(l.registry).run(l.ctx, l.Status) })
+	l.tasks.Go(func() { (&group{registry: l.registry}).run(l.ctx) })
+	l.tasks.Go(func() { (&monitor{registry: l.registry}).run(l.ctx, l.Status) })
 	for maintained := (time.Time{}); l.state.Err() == nil; {
 		l.decide()
 		if time.Since(maintained) >= maintainEvery {

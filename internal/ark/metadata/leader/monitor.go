@@ -13,14 +13,12 @@ import (
 
 // monitor logs failures and recoveries of servers, disks and chains.
 type monitor struct {
-	*term
-	registry *registry
+	*registry
 	warnings map[any]string // the last warning, by server, disk or topic
 }
 
-func newMonitor(r *registry) *monitor { return &monitor{r.term, r, make(map[any]string)} }
-
 func (m *monitor) run(ctx context.Context, status func() *wire.Status) {
+	m.warnings = make(map[any]string)
 	for wait := SilentAfter; concurrent.Sleep(ctx, wait); wait = SilentAfter / 2 {
 		if m.awake.resumedWithin(SilentAfter) {
 			continue // all servers still seem silent

@@ -11,7 +11,8 @@ import (
 
 func TestServerIsNotLoggedAsDownWhileTheLeaderMayBeAtFault(t *testing.T) {
 	var log strings.Builder
-	m := &monitor{term: &term{log: slog.New(slog.NewTextHandler(&log, nil))}, warnings: map[any]string{}}
+	m := &monitor{registry: &registry{term: &term{log: slog.New(slog.NewTextHandler(&log, nil))}},
+		warnings: map[any]string{}}
 	for _, step := range []struct {
 		silentMs, patienceMs int64
 		want                 string

@@ -15,10 +15,9 @@ import (
 // mover starts and cancels replica moves. The coordinator completes them, and the chains record them, so a new leader
 // needs nothing from its predecessor.
 type mover struct {
-	*term
-	registry *registry
-	reach    reachability
-	current  atomic.Pointer[progress] // nil before the first step
+	*registry
+	reach   reachability
+	current atomic.Pointer[progress] // nil before the first step
 
 	// sem guards the following fields for a whole step or request. These wait for the log, and a mutex would stop a
 	// simulation's clock meanwhile.
@@ -32,10 +31,10 @@ type mover struct {
 }
 
 func newMover(r *registry) *mover {
-	m := &mover{term: r.term, registry: r, sem: make(chan struct{}, 1)}
-	m.reach = reachability{term: r.term, registry: r, probes: make(map[uint16]probe), silent: make(map[uint16]probe)}
+	m := &mover{registry: r, sem: make(chan struct{}, 1)}
+	m.reach = reachability{registry: r, probes: make(map[uint16]probe), silent: make(map[uint16]probe)}
 	m.surveyor = surveyor{
-		term: r.term, registry: r, reach: &m.reach,
+		registry: r, reach: &m.reach,
 		since: make(map[topology.Slot]time.Time), filled: make(map[topology.Slot]overflow),
 	}
 	return m

@@ -15,9 +15,8 @@ import (
 // reachability checks who answers at a server's advertised address: before the server gets its first replica, and when
 // its heartbeats have stopped. It evicts nobody; that is up to the failure detector.
 type reachability struct {
-	*term
-	registry *registry
-	tasks    sync.WaitGroup
+	*registry
+	tasks sync.WaitGroup
 
 	mu     sync.Mutex
 	probes map[uint16]probe // of servers without replicas; guarded by mu

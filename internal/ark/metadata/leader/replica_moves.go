@@ -11,9 +11,8 @@ import (
 
 // moveDispatcher runs one round of cancelling and starting replica moves.
 type moveDispatcher struct {
-	*term
-	registry *registry
-	s        *survey
+	*registry
+	s *survey
 
 	stable, awaited, outage bool // stable: no recent disk change; see survey for the others
 
@@ -39,7 +38,7 @@ func repairs(why topology.Reason) bool { return why <= topology.Replicate }
 
 func newMoveDispatcher(r *registry, s *survey, stable bool) *moveDispatcher {
 	return &moveDispatcher{
-		term: r.term, registry: r, s: s, stable: stable, awaited: s.awaitsDisk(), outage: s.massOutage(),
+		registry: r, s: s, stable: stable, awaited: s.awaitsDisk(), outage: s.massOutage(),
 		in: make(map[load]int), out: make(map[load]int), blocked: make(map[string]map[uint32]bool), leaving: make(map[uint32]bool),
 	}
 }

@@ -88,13 +88,12 @@ func (s *survey) massOutage() bool {
 
 // surveyor takes surveys, and keeps the history that a single survey lacks.
 type surveyor struct {
-	*term
-	registry *registry
-	reach    *reachability
-	since    map[topology.Slot]time.Time // when disks that are down were last seen working
-	filled   map[topology.Slot]overflow  // when a move last ran out of space there
-	rev      uint64                      // of the topology that inUse is for
-	inUse    map[topology.Slot]bool
+	*registry
+	reach  *reachability
+	since  map[topology.Slot]time.Time // when disks that are down were last seen working
+	filled map[topology.Slot]overflow  // when a move last ran out of space there
+	rev    uint64                      // of the topology that inUse is for
+	inUse  map[topology.Slot]bool
 }
 
 func (v *surveyor) survey(f topology.Cluster) *survey {

@@ -20,8 +20,7 @@ import (
 // A file is due once this leader has known it to be removed for long enough: its readers have then had time to pin it,
 // regardless of clocks. That takes no memory per file, as the sweeper keeps old views of the namespace.
 type sweeper struct {
-	*term
-	registry      *registry
+	*registry
 	epoch         uint64
 	views         []agedView                   // oldest first; at most the first is due
 	pendingChains map[namespace.Inode][]uint32 // of up to maxPending files, the chains that have not purged them yet

@@ -20,8 +20,7 @@ import (
 //
 // What it has known to be there for registry.pinTime is collected at once, as its readers have pinned it by then.
 type trashCollector struct {
-	*term
-	registry    *registry
+	*registry
 	quarantined atomic.Bool // an entry is in quarantine
 
 	epoch      uint64
