@@ -36,7 +36,7 @@ import (
 	"gopherwood/internal/platform/vfs"
 )
 
-// Config describes a server.
+// Config describes a server. The command that starts it has validated the values.
 type Config struct {
 	ID      uint16
 	Dir     string            // of the metadata, and of the disk if Disks is empty
@@ -118,14 +118,8 @@ func Open(cfg Config) (*Server, error) {
 	if len(cfg.Disks) == 0 {
 		cfg.Disks = []string{DefaultDisk(cfg.Dir)}
 	}
-	if err := topology.CheckRack(cfg.Rack); err != nil {
-		return nil, err
-	}
 	own, isMaster := cfg.Masters[cfg.ID]
 	cfg.Addr = cmp.Or(cfg.Addr, own)
-	if cfg.Addr == "" {
-		return nil, fmt.Errorf("server %d is not a metadata server, so it needs an advertised address", cfg.ID)
-	}
 	cfg.Listen = cmp.Or(cfg.Listen, cfg.Addr)
 	if err := checkRoom(&cfg); err != nil {
 		return nil, err

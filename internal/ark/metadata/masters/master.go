@@ -93,9 +93,7 @@ func Start(cfg Config) (*Master, error) {
 	if cfg.Copies > cfg.Servers {
 		return nil, fmt.Errorf("a replication factor of %d needs as many servers, but %d are expected", cfg.Copies, cfg.Servers)
 	}
-	if cfg.MinCopies = cmp.Or(cfg.MinCopies, MaxMinCopies); cfg.MinCopies < 1 || cfg.MinCopies > MaxMinCopies {
-		return nil, fmt.Errorf("the minimum number of replicas for a write must be 1 or %d, not %d", MaxMinCopies, cfg.MinCopies)
-	}
+	cfg.MinCopies = cmp.Or(cfg.MinCopies, MaxMinCopies)
 	cfg.ChainsPerDisk = cmp.Or(cfg.ChainsPerDisk, chainsPerDisk)
 	cfg.KeepRemoved = cmp.Or(cfg.KeepRemoved, keepRemoved)
 	cfg.Trash = max(0, cmp.Or(cfg.Trash, topology.DefaultTrashMs*time.Millisecond))
