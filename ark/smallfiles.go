@@ -7,7 +7,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/metadata/namespace"
 )
 
@@ -26,39 +25,30 @@ func (a Admin) MoveSmallFiles(ctx context.Context) (MovedFiles, error) {
 	if err != nil {
 		return MovedFiles{}, err
 	}
-	m := &smallFileMover{core: a.c.core, limit: e.Settings.InlineSize, linked: make(map[namespace.Inode]bool)}
-	m.moves, ctx = errgroup.WithContext(ctx)
-	m.moves.SetLimit(smallFilesAtOnce)
-	err = a.c.walk(ctx, "/", namespace.Root, func(name string, a *namespace.Attr) error {
-		if a.Inline && a.Length > m.limit && !m.linked[a.ID] {
-			m.start(ctx, name, *a)
+	limit := e.Settings.InlineSize
+	var files, bytes atomic.Int64
+	linked := make(map[namespace.Inode]bool) // files with several names that have been seen
+	moves, ctx := errgroup.WithContext(ctx)
+	moves.SetLimit(smallFilesAtOnce)
+	err = a.c.walk(ctx, "/", namespace.Root, func(name string, file *namespace.Attr) error {
+		if !file.Inline || file.Length <= limit || linked[file.ID] {
+			return nil
 		}
+		if file.Nlink > 1 {
+			linked[file.ID] = true
+		}
+		moves.Go(func() error {
+			switch _, err := a.c.core.MoveInline(ctx, file.ID); {
+			case err == nil:
+				files.Add(1)
+				bytes.Add(file.Length)
+			case !isGone(err):
+				return pathError("move", name, err)
+			}
+			return nil
+		})
 		return nil
 	})
-	err = cmp.Or(m.moves.Wait(), err)
-	return MovedFiles{m.files.Load(), m.bytes.Load(), m.limit}, err
-}
-
-type smallFileMover struct {
-	core         *client.Client
-	limit        int64
-	moves        *errgroup.Group
-	files, bytes atomic.Int64
-	linked       map[namespace.Inode]bool // files with several names that have been seen
-}
-
-func (m *smallFileMover) start(ctx context.Context, name string, a namespace.Attr) {
-	if a.Nlink > 1 {
-		m.linked[a.ID] = true
-	}
-	m.moves.Go(func() error {
-		switch _, err := m.core.MoveInline(ctx, a.ID); {
-		case err == nil:
-			m.files.Add(1)
-			m.bytes.Add(a.Length)
-		case !isGone(err):
-			return pathError("move", name, err)
-		}
-		return nil
-	})
+	err = cmp.Or(moves.Wait(), err)
+	return MovedFiles{files.Load(), bytes.Load(), limit}, err
 }

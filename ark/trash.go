@@ -101,12 +101,9 @@ func (t Trash) Removals(ctx context.Context, f TrashFilter) (all []Removal, hidd
 // SetKept says whether what is removed in a directory, and below it, goes to the trash. It sets the extended attribute
 // user.ark.trash to "off", or removes it. It fails if kept can have no effect, because of a directory above.
 func (t Trash) SetKept(ctx context.Context, dir string, kept bool) error {
-	info, err := t.c.Stat(ctx, dir)
-	if err != nil {
-		return err
-	}
-	if err = t.c.core.Require(ctx, topology.LevelLeases); err == nil && !info.IsDir() {
-		err = syscall.ENOTDIR
+	_, err := t.c.resolveDir(ctx, dir)
+	if err == nil {
+		err = t.c.core.Require(ctx, topology.LevelLeases)
 	}
 	if err != nil {
 		return pathError("setxattr", dir, err)

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -90,34 +89,31 @@ func (s arkStatus) write(w io.Writer) {
 }
 
 // diskColumns are the headings of the table of disks. Scripts may count the first seven.
-var diskColumns = []string{"SERVER", "ADDRESS", "DISK", "STATE", "FREE", "WHOLE", "BEHIND", "USED", "CAPACITY", "MODE", "RACK", "INCOMING", "HEALING"}
+var diskColumns = []any{"SERVER", "ADDRESS", "DISK", "STATE", "FREE", "WHOLE", "BEHIND", "USED", "CAPACITY", "MODE", "RACK", "INCOMING", "HEALING"}
 
 // writeDisks leaves out the columns that are empty for all disks.
 func (s arkStatus) writeDisks(w io.Writer) {
-	rows, filled := [][]string{diskColumns}, make([]bool, len(diskColumns))
+	rows := [][]any{slices.Clone(diskColumns)}
 	for _, one := range s.Servers {
 		for i := range one.Disks {
-			row := s.diskRow(one, i)
-			for column, cell := range row {
-				filled[column] = filled[column] || cell != ""
-			}
-			rows = append(rows, row)
+			rows = append(rows, s.diskRow(one, i))
 		}
 	}
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	for _, row := range rows {
-		var cells []string
-		for column, cell := range row {
-			if filled[column] || len(rows) == 1 {
-				cells = append(cells, cliutil.OrDash(cell))
+	for column := range slices.Backward(diskColumns) {
+		if len(rows) > 1 && !slices.ContainsFunc(rows[1:], func(row []any) bool { return row[column] != "" }) {
+			for i := range rows {
+				rows[i] = slices.Delete(rows[i], column, column+1)
 			}
 		}
-		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
-	_ = t.Flush() // see cliutil.EmitText
+	t := newTable(w, rows[0]...)
+	for _, row := range rows[1:] {
+		t.row(row...)
+	}
+	t.flush()
 }
 
-func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {
+func (s arkStatus) diskRow(server ark.ServerStatus, i int) []any {
 	d := server.Disks[i]
 	var capacity, incoming, healing string
 	free, stored := bytesOf(d.FreeBytes), bytesOf(d.StoredBytes)
@@ -139,9 +135,8 @@ func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {
 	case d.HealInMs > 0:
 		healing = "in " + arkadmin.Roughly(d.HealInMs)
 	}
-	return []string{
-		strconv.Itoa(int(server.ID)), cliutil.Printable(server.Addr), strconv.Itoa(i), s.state(server, d), free,
-		strconv.Itoa(d.Serving), strconv.Itoa(d.Behind), stored, capacity, d.Mode, cliutil.Printable(server.Rack),
+	return []any{
+		server.ID, server.Addr, i, s.state(server, d), free, d.Serving, d.Behind, stored, capacity, d.Mode, server.Rack,
 		incoming, healing,
 	}
 }

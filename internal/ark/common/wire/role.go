@@ -29,14 +29,11 @@ const RolePrefix = "ark:"
 // String returns the role's name; it is empty for NoRole.
 func (r Role) String() string { return roleNames[min(r, RoleServer)] }
 
-// ParseRole is the inverse of [Role.String]. It returns NoRole for any other text.
-func ParseRole(name string) Role { return Role(max(0, slices.Index(roleNames, name))) }
-
 // RoleOf returns the lowest role that a certificate names. A misspelled one counts as RoleReader, and so does not give full access.
 func RoleOf(c *x509.Certificate) (role Role) {
 	for _, unit := range c.Subject.OrganizationalUnit {
 		if name, ok := strings.CutPrefix(unit, RolePrefix); ok {
-			if one := max(ParseRole(name), RoleReader); role == NoRole || one < role {
+			if one := Role(max(slices.Index(roleNames, name), int(RoleReader))); role == NoRole || one < role {
 				role = one
 			}
 		}
