@@ -43,7 +43,7 @@ internal/ark:      storage/backup client metadata/masters metadata/leader metada
 internal/ark:      common/database metadata/fsck storage/heartbeat
 internal/ark:      common/routing common/settle common/wire common/chain common/detector metadata/rebalance
 internal/ark:      client/fusedev metadata/namespace common/kv common/topology common/codec
-internal/ark:      common/leaseclock common/recent metadata/placement common/sum client/unixmode common/foreground
+internal/ark:      common/leaseclock common/recent common/sum client/unixmode common/foreground
 internal/ark:      common/workerpool
 internal/cluster:  clustercmd adminlookup service doctor recovery machine
 .:                 replica/service replica/admin replica
@@ -62,7 +62,7 @@ var programs = []string{"cmd", "e2e", "examples", "scripts"}
 var pure = []string{"internal/coord/state/tree", "internal/coord/state/watch", "internal/coord/history/changelog", "internal/coord/history/timeline", "internal/engine/node", "internal/engine/membership", "internal/coord/state/leadership", "internal/coord/migration/zab", "internal/coord/locks/lease", "internal/coord/discovery/catalog", "internal/coord/locks/lockstate",
 	"internal/coord/fields",
 	"internal/ark/common/detector",
-	"internal/ark/metadata/placement", "internal/ark/metadata/rebalance", "internal/ark/common/topology", "internal/ark/common/chain", "internal/ark/metadata/namespace", "examples/fsmaster/core"}
+	"internal/ark/metadata/rebalance", "internal/ark/common/topology", "internal/ark/common/chain", "internal/ark/metadata/namespace", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.
 var (

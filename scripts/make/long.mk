@@ -9,7 +9,7 @@
 # The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test
 # other processes.
 NO_RACE := . ./cmd/gopherwood-sim $(addprefix ./internal/,sim sim/ark sim/engine sim/history sim/migration) \
-	./internal/sim/planted ./internal/ark/metadata/namespace ./internal/ark/metadata/placement ./internal/ark/metadata/rebalance \
+	./internal/sim/planted ./internal/ark/metadata/namespace ./internal/ark/metadata/rebalance \
 	./internal/ark/common/topology ./internal/engine/membership ./internal/engine/node ./internal/coord/state/... \
 	./internal/coord/migration/zkdata ./internal/coord/wire ./internal/coord/history/historywire ./history/change ./zk ./internal/platform/test/doccheck \
 	./scripts/... ./e2e/...

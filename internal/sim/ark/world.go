@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/detector"
 	"gopherwood/internal/ark/common/topology"
-	"gopherwood/internal/ark/metadata/placement"
+	"gopherwood/internal/ark/metadata/rebalance"
 )
 
 // Times in milliseconds.
@@ -146,16 +146,14 @@ func Run(seed uint64, traced bool) (violation string, trace []string, stats Stat
 	w.times = chain.Times{Lease: evict / 2, Resend: resend, SuccessorTimeout: 60, Retention: w.between(150, 1500)}
 	nodes := 3 + w.r.IntN(4)
 	copies := min(nodes, 2+w.r.IntN(3))
-	table, _, err := placement.New(nodes, 1+w.r.IntN(4), copies, w.r)
-	if err != nil {
-		w.fail("%v", err)
-	}
+	table := rebalance.Design(nodes, 1+w.r.IntN(4), copies)
 	for i := range nodes {
 		w.nodes = append(w.nodes, newNode(w, i))
 	}
 	for i, disks := range table {
 		c := topology.Chain{ID: uint32(i), Version: 1}
-		for _, d := range disks {
+		for _, slot := range disks {
+			d := int(slot.Server()) - 1
 			c.Members = append(c.Members, topology.Member{Target: targetOf(i, d), Disk: 1, Incarnation: 1})
 			w.nodes[d].chains = append(w.nodes[d].chains, i)
 		}

@@ -8,7 +8,6 @@ import (
 
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
-	"gopherwood/internal/ark/metadata/placement"
 	"gopherwood/internal/ark/metadata/rebalance"
 	"gopherwood/internal/platform/concurrent"
 )
@@ -128,7 +127,7 @@ func (l *Leader) adjustPlacement(servers []topology.Server, chains [][]topology.
 // plainTables spreads chains over the disks that have the same index on their servers, for each index that enough have.
 // The search takes seconds in a large cluster, so indexes with as many disks share its result, in another order.
 func plainTables(servers []topology.Server, perDisk, copies int, r *rand.Rand) (tables [][][]topology.Slot, err error) {
-	var design placement.Table
+	var design [][]topology.Slot
 	for disk, before := 0, 0; ; disk++ {
 		var slots []topology.Slot
 		for _, s := range servers {
@@ -139,17 +138,18 @@ func plainTables(servers []topology.Server, perDisk, copies int, r *rand.Rand) (
 		if len(slots) < copies && disk > 0 {
 			return tables, nil
 		}
-		if len(slots) != before || disk == 0 {
-			if design, _, err = placement.New(len(slots), (perDisk*len(slots)+copies-1)/copies, copies, r); err != nil {
-				return nil, err
-			}
+		if len(slots) != before {
+			design = rebalance.Design(len(slots), (perDisk*len(slots)+copies-1)/copies, copies)
+		}
+		if design == nil {
+			return nil, fmt.Errorf("%d replicas need as many disks, on different machines; there are %d", copies, len(slots))
 		}
 		before = len(slots)
 		r.Shuffle(len(slots), func(i, j int) { slots[i], slots[j] = slots[j], slots[i] })
 		chains := make([][]topology.Slot, len(design))
 		for i, members := range design {
 			for _, d := range members {
-				chains[i] = append(chains[i], slots[d])
+				chains[i] = append(chains[i], slots[d.Server()-1])
 			}
 		}
 		tables = append(tables, chains)

@@ -8,7 +8,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/ark/metadata/placement"
+	"gopherwood/internal/ark/metadata/rebalance"
 	"gopherwood/internal/ark/metadata/state"
 )
 
@@ -37,12 +37,12 @@ func (l *Leader) detectRollback(f *topology.Cluster, p *wire.Heartbeat) {
 	}
 	l.newest.inode = max(l.newest.inode, p.Inode)
 	if p.PlainChains > 0 {
-		l.onDisks.plainChains = max(l.onDisks.plainChains, min(p.PlainChains, placement.MaxChains))
+		l.onDisks.plainChains = max(l.onDisks.plainChains, min(p.PlainChains, rebalance.MaxChains))
 	}
 	for _, r := range p.Reports {
 		id := int(r.Target.Chain())
 		if id >= len(f.Chains) {
-			if r.Fresh.Served > 0 && id < placement.MaxChains {
+			if r.Fresh.Served > 0 && id < rebalance.MaxChains {
 				l.onDisks.chains = max(l.onDisks.chains, id+1)
 			}
 			if r.Fresh.Served > f.Epoch<<topology.EpochShift { // since the last restore

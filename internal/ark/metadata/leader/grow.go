@@ -7,7 +7,6 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
-	"gopherwood/internal/ark/metadata/placement"
 	"gopherwood/internal/ark/metadata/rebalance"
 )
 
@@ -33,7 +32,7 @@ func (m *mover) grow(ctx context.Context, s *survey, stable bool) (due bool) {
 	scarce := 2*have*s.policy.Copies < active*m.cfg.ChainsPerDisk &&
 		!s.policy.Paused && !s.inMaintenance() && !s.awaitsDisk()
 	c, size := nextTable(&s.cluster, lost)
-	if size > 0 && ((!forgotten && !scarce) || have+size > placement.MaxChains) {
+	if size > 0 && ((!forgotten && !scarce) || have+size > rebalance.MaxChains) {
 		return false
 	}
 	if !stable {

@@ -13,7 +13,7 @@ type layout struct {
 	unit         float64 // bytes of the mean chain
 	destinations []*disk // the disks that may get replicas
 	chains       []chain
-	shared       map[[2]topology.Slot]int // chains that two disks have in common
+	shared       map[[2]topology.Slot]int // chains that two disks, or two servers, have in common
 }
 
 type disk struct {
@@ -22,6 +22,7 @@ type disk struct {
 	weight float64 // its capacity; the mean is 1
 	chains []*chain
 	size   float64 // of those, in units
+	heads  int     // of those; only Place counts them
 }
 
 type chain struct {
@@ -83,14 +84,29 @@ func (l *layout) addDisks(all []Disk) map[topology.Slot]*disk {
 	return disks
 }
 
+// pairKey returns a key of layout.shared.
+type pairKey func(a, b *disk) [2]topology.Slot
+
 func pair(a, b *disk) [2]topology.Slot {
 	return [2]topology.Slot{min(a.Slot, b.Slot), max(a.Slot, b.Slot)}
 }
 
-func (l *layout) put(c *chain, d *disk) {
+// serverPair is pair for the disks' servers. No disk has the index that stands for a server.
+func serverPair(a, b *disk) [2]topology.Slot {
+	const wholeServer = 0xff
+	return [2]topology.Slot{min(a.Slot, b.Slot) | wholeServer, max(a.Slot, b.Slot) | wholeServer}
+}
+
+// share counts a disk as a partner of a chain's members (1), or no longer (-1).
+func (l *layout) share(c *chain, d *disk, by int) {
 	for _, o := range c.planned {
-		l.shared[pair(d, o)]++
+		l.shared[pair(d, o)] += by
+		l.shared[serverPair(d, o)] += by
 	}
+}
+
+func (l *layout) put(c *chain, d *disk) {
+	l.share(c, d, 1)
 	c.planned, d.chains, d.size = append(c.planned, d), append(d.chains, c), d.size+c.size
 }
 
@@ -100,9 +116,7 @@ func (l *layout) move(c *chain, from, to *disk) {
 	if from != nil {
 		c.planned = slices.DeleteFunc(c.planned, func(d *disk) bool { return d == from })
 		from.chains, from.size = slices.DeleteFunc(from.chains, func(o *chain) bool { return o == c }), from.size-c.size
-		for _, o := range c.planned {
-			l.shared[pair(from, o)]--
-		}
+		l.share(c, from, -1)
 		from.Free += c.spaceNeeded(from)
 	}
 	if to != nil {

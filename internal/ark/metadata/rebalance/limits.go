@@ -1,5 +1,8 @@
 package rebalance
 
+// MaxChains bounds the chains of a cluster.
+const MaxChains = 1 << 18
+
 const (
 	maxSkew      = 0.1       // by which the usage of two disks may differ before replicas move for that alone
 	minSkewBytes = 256 << 20 // and the least difference in bytes, on disks of the mean capacity
@@ -13,6 +16,10 @@ const (
 	overlapPenalty   = 0.02
 	extraCopyPenalty = 0.5
 	tieBreak         = 1e-4 // weight of the bytes among disks with equal replica counts
+
+	swapsPerChain = 300       // that layout.limitSharing tries
+	maxMixSteps   = 5_000_000 // chains that it looks at: about a second
+	headPasses    = 100       // over the new chains
 
 	sequenceSample = 512 // chains among which Sequence chooses the next
 

@@ -99,26 +99,6 @@ func Make(c Cluster) Plan {
 	return Plan{moves, stuck}
 }
 
-// Place returns the disks of new, empty chains, the head first; nil if there are too few servers with room.
-func Place(disks []Disk, chains, copies int) [][]topology.Slot {
-	c := Cluster{Disks: disks, Chains: slices.Repeat([]Chain{{Serving: 1, Healthy: true}}, chains), Copies: copies}
-	l := newLayout(c)
-	if len(l.evacuate()) > 0 {
-		return nil
-	}
-	l.balance()
-	placed, heads := make([][]topology.Slot, chains), make(map[*disk]int)
-	for i, c := range l.chains {
-		head := slices.MinFunc(c.planned, func(a, b *disk) int { return heads[a]*len(b.chains) - heads[b]*len(a.chains) })
-		heads[head]++
-		first := slices.Index(c.planned, head)
-		for k := range c.planned {
-			placed[i] = append(placed[i], c.planned[(first+k)%len(c.planned)].Slot)
-		}
-	}
-	return Sequence(placed)
-}
-
 // difference returns the moves that take a chain from where it is to where it should be. A replica is replaced within
 // its server or rack if it can be, so that no step in between puts two of them together.
 func (l *layout) difference(c *chain) (moves []Move) {
