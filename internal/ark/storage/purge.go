@@ -1,10 +1,9 @@
 package storage
 
 import (
-	"sync"
-
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/concurrent"
 )
 
 // purge removes the chunks of files, as the head of their chain.
@@ -17,38 +16,55 @@ func (s *Server) purge(r *wire.Request, p *wire.PurgeRequest) error {
 		return wire.Refused(wire.NotReady, "chain %d is not on this server", p.Chain)
 	}
 	s.tasks.Go(func() {
-		failed := false // guarded by t.mu
-		var wg sync.WaitGroup
-		free := make(chan struct{}, purgesAtOnce)
 		prefixes := make([]chain.ChunkID, len(p.Inodes))
 		for i, id := range p.Inodes {
 			prefixes[i] = wire.ChunkPrefix(id)
 		}
+		writes := t.newOwnWrites()
 		for _, chunk := range t.disk.Chunks(t.id, prefixes...) {
-			free <- struct{}{}
-			wg.Add(1)
-			t.remove(chunk, func(a chain.Answer) {
-				failed = failed || a.Outcome != chain.OK
-				<-free
-				wg.Done()
-			})
+			writes.start(chain.Write{Chunk: chunk, Change: chain.Change{Remove: true}}, func() {})
 		}
-		wg.Wait()
-		if failed || t.broken() {
-			r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", p.Chain))
-			return
-		}
-		r.Reply(nil, nil, nil)
+		writes.reply(r, nil)
 	})
 	return nil
 }
 
-// remove removes a chunk from all replicas, by a write through its chain.
-func (t *target) remove(chunk chain.ChunkID, answer func(chain.Answer)) {
-	t.request(chunk, answer, func(core *chain.Target, now int64, from any) {
-		core.Write(now, chain.Write{
-			Request: chain.Request{Client: 1<<63 | t.disk.number, Seq: t.s.seq.Add(1), IssuedAt: t.clusterTime},
-			Chain:   t.chain.Version, Chunk: chunk, Change: chain.Change{Remove: true}, From: from,
-		})
+// ownWrites are the writes that the head of a chain makes for a purge or a trim.
+type ownWrites struct {
+	t       *target
+	running concurrent.Semaphore
+	failed  bool // guarded by t.mu
+}
+
+func (t *target) newOwnWrites() *ownWrites {
+	return &ownWrites{t: t, running: make(concurrent.Semaphore, purgesAtOnce)}
+}
+
+// start begins a write once there is room for it. committed is called with the target's lock held.
+func (o *ownWrites) start(w chain.Write, committed func()) {
+	t := o.t
+	o.running.Lock()
+	t.request(w.Chunk, func(a chain.Answer) {
+		o.failed = o.failed || a.Outcome != chain.OK
+		if !o.failed {
+			committed()
+		}
+		o.running.Unlock()
+	}, func(now int64, c *call) {
+		w.Request = chain.Request{Client: 1<<63 | t.disk.number, Seq: t.s.seq.Add(1), IssuedAt: t.clusterTime}
+		w.Chain, w.From = t.chain.Version, c
+		t.core.Write(now, w)
 	})
+}
+
+// reply waits for all writes, and answers the request that they were for.
+func (o *ownWrites) reply(r *wire.Request, response any) {
+	for range purgesAtOnce {
+		o.running.Lock()
+	}
+	if o.failed || o.t.broken() {
+		r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", o.t.id.Chain()))
+		return
+	}
+	r.Reply(response, nil, nil)
 }

@@ -148,8 +148,8 @@ func (s *Server) read(r *wire.Request, q *wire.ReadRequest) error {
 			return
 		}
 		s.startRead(func() { t.disk.serveRead(r, q, a, c) })
-	}, func(core *chain.Target, now int64, from any) {
-		core.Read(now, chain.Read{Chain: q.Version, Chunk: q.Chunk, From: from})
+	}, func(now int64, from *call) {
+		t.core.Read(now, chain.Read{Chain: q.Version, Chunk: q.Chunk, From: from})
 	})
 	return nil
 }

@@ -180,10 +180,10 @@ func (t *target) register(c *call) bool {
 
 // request registers a client's request for a chunk and runs f, which passes it to the chain. answer is called once, with the
 // result.
-func (t *target) request(id chain.ChunkID, answer func(chain.Answer), f func(core *chain.Target, now int64, from any)) {
+func (t *target) request(id chain.ChunkID, answer func(chain.Answer), f func(now int64, c *call)) {
 	t.withRow(id, answer, func(c *call) {
 		t.disk.yield.noteClient(c.at)
-		f(t.core, t.s.now(), c)
+		f(t.s.now(), c)
 	})
 }
 

@@ -92,7 +92,7 @@ func TestRowOnHungDisk(t *testing.T) {
 	fs.hangs.Store(true)
 	var answers atomic.Int32
 	a.returns("the request and the message are accepted", func() {
-		target.request(coldChunk, func(chain.Answer) { answers.Add(1) }, func(*chain.Target, int64, any) {
+		target.request(coldChunk, func(chain.Answer) { answers.Add(1) }, func(int64, *call) {
 			t.Error("a request is passed on after it was answered")
 		})
 		target.receive(&chain.Message{Kind: chain.Update, Chunk: coldChunk}, func() { answers.Add(1) })
@@ -118,9 +118,9 @@ func TestWaitingKeepsRow(t *testing.T) {
 	var received atomic.Bool
 	target.receive(&chain.Message{Kind: chain.Compare, Chain: 2, From: from, To: id, Seq: 1, Chunk: coldChunk}, func() { received.Store(true) })
 	promptly.Until(a, "the message is buffered", received.Load)
-	target.request(other, func(chain.Answer) {}, func(_ *chain.Target, now int64, from any) {
-		from.(*call).at += testTimeout.Milliseconds() // it stays parked
-		target.submit(now, &clientWrite{call: from.(*call), WriteRequest: &wire.WriteRequest{Version: 2, Chunk: other, Change: chain.Change{Data: make([]byte, 1<<20)}}})
+	target.request(other, func(chain.Answer) {}, func(now int64, from *call) {
+		from.at += testTimeout.Milliseconds() // it stays parked
+		target.submit(now, &clientWrite{call: from, WriteRequest: &wire.WriteRequest{Version: 2, Chunk: other, Change: chain.Change{Data: make([]byte, 1<<20)}}})
 	})
 	promptly.Until(a, "the write is parked", func() bool {
 		target.mu.Lock()

@@ -1,8 +1,6 @@
 package storage
 
 import (
-	"sync"
-
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
@@ -21,13 +19,7 @@ func (s *Server) serveTrim(r *wire.Request, q *wire.TrimRequest) error {
 	if t == nil || !t.isHead() {
 		return wire.Refused(wire.NotReady, "this server is not the head of chain %d", q.Chain)
 	}
-	s.tasks.Go(func() {
-		if m, ok := t.trim(q); ok {
-			r.Reply(m, nil, nil)
-		} else {
-			r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", q.Chain))
-		}
-	})
+	s.tasks.Go(func() { t.trim(r, q) })
 	return nil
 }
 
@@ -39,10 +31,8 @@ func (t *target) isHead() bool {
 	return t.core.Current(t.s.now()) && t.chain.Head() == t.id && !me.Fenced
 }
 
-func (t *target) trim(q *wire.TrimRequest) (m *wire.TrimResponse, ok bool) {
-	m, ok = &wire.TrimResponse{}, true // guarded by t.mu
-	var all sync.WaitGroup
-	free := make(chan struct{}, purgesAtOnce)
+func (t *target) trim(r *wire.Request, q *wire.TrimRequest) {
+	m, writes := &wire.TrimResponse{}, t.newOwnWrites() // m is guarded by t.mu
 	for _, chunk := range t.disk.Chunks(t.id, wire.ChunkPrefix(q.Inode)) {
 		_, index := wire.SplitChunkID(chunk)
 		start := int64(index) * q.ChunkBytes
@@ -59,20 +49,15 @@ func (t *target) trim(q *wire.TrimRequest) (m *wire.TrimResponse, ok bool) {
 		if keep > 0 && c.Pending == 0 && t.s.cfg.Router.Restores().Overwritten(c.At, c.Version.Chain) {
 			continue // a new version would hide that it is overwritten
 		}
-		free <- struct{}{}
-		all.Add(1)
-		t.request(chunk, func(a chain.Answer) {
-			if ok = ok && a.Outcome == chain.OK; ok && q.Measure {
-				if n := t.disk.Describe(t.id, chunk).Length; n > 0 {
-					m.Written = append(m.Written, namespace.Range{Start: start, End: start + n})
-				}
+		change := chain.Change{Truncate: true, Offset: keep}
+		writes.start(chain.Write{Chunk: chunk, Change: change, Truncations: q.Truncations, Trim: true}, func() {
+			if !q.Measure {
+				return
 			}
-			<-free
-			all.Done()
-		}, func(core *chain.Target, now int64, from any) {
-			core.Write(now, chain.Write{Chain: t.chain.Version, Chunk: chunk, Change: chain.Change{Truncate: true, Offset: keep}, Truncations: q.Truncations, Trim: true, From: from})
+			if n := t.disk.Describe(t.id, chunk).Length; n > 0 {
+				m.Written = append(m.Written, namespace.Range{Start: start, End: start + n})
+			}
 		})
 	}
-	all.Wait()
-	return m, ok && !t.broken()
+	writes.reply(r, m)
 }

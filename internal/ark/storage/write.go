@@ -27,8 +27,8 @@ func (t *target) write(r *wire.Request, q *wire.WriteRequest) {
 			w.response = wire.WriteResponse{NoSpace: true}
 		}
 		r.Reply(&w.response, nil, nil)
-	}, func(_ *chain.Target, now int64, from any) {
-		w.call = from.(*call)
+	}, func(now int64, c *call) {
+		w.call = c
 		t.submit(now, w)
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/vfs"
 )
@@ -16,7 +17,7 @@ import (
 type blockFile struct {
 	name    string
 	block   int64
-	sums    sumFile
+	sums    vfs.File // see sumFiles; may be nil
 	direct  bool
 	handles *handles
 
@@ -37,7 +38,7 @@ func openBlockFile(fs vfs.FS, name string, block int64, budget *semaphore.Weight
 		return nil, errors.Join(err, first.Close())
 	}
 	f.handles = newHandles(first, f.reopen(fs), budget)
-	f.sums.open(fs, name)
+	f.sums = openSumFile(fs, name, block)
 	return f, nil
 }
 
@@ -131,7 +132,9 @@ func (f *blockFile) shrink(needed func() int64) (done bool, err error) {
 			return err
 		}
 		f.size = size
-		f.sums.shrink(size)
+		if f.sums != nil {
+			_ = f.sums.Truncate(size / sum.PageBytes * pageSumBytes)
+		}
 		return h.Sync()
 	})
 	return done, err
@@ -139,7 +142,9 @@ func (f *blockFile) shrink(needed func() int64) (done bool, err error) {
 
 // close waits for I/O in flight, and closes the handles.
 func (f *blockFile) close() error {
-	defer f.sums.close()
+	if f.sums != nil {
+		defer f.sums.Close()
+	}
 	return f.handles.close()
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io/fs"
 	"sync"
-	"sync/atomic"
 
 	"gopherwood/internal/ark/common/sum"
 	"gopherwood/internal/platform/concurrent"
@@ -38,23 +37,20 @@ const pageSumBytes = 4
 func newSumFiles(b *blocks) *sumFiles { return &sumFiles{blocks: b, wake: make(chan struct{}, 1)} }
 
 // hasSumFile is false for blocks that are smaller than a part. They are read whole.
-func hasSumFile(p place) bool { return smallestBlock<<p.class() >= sum.PartBytes }
+func hasSumFile(block int64) bool { return block >= sum.PartBytes }
 
 // locate returns the file and offset of a part's page checksums. The file is nil if it is missing.
-func (s *sumFiles) locate(p place, part int64, open func(*sumFile) vfs.File) (vfs.File, int64) {
+func (s *sumFiles) locate(p place, part int64) (vfs.File, int64) {
 	f, at, err := s.blocks.file(p)
 	if err != nil {
 		return nil, 0
 	}
-	return open(&f.sums), (at + part*sum.PartBytes) / sum.PageBytes * pageSumBytes
+	return f.sums, (at + part*sum.PartBytes) / sum.PageBytes * pageSumBytes
 }
 
 // load returns the checksums of a part's pages, or nil if the file does not have the right ones.
 func (s *sumFiles) load(i *item, part int64) *pageSums {
-	if !hasSumFile(i.Place) {
-		return nil
-	}
-	f, at := s.locate(i.Place, part, (*sumFile).existing)
+	f, at := s.locate(i.Place, part)
 	if f == nil {
 		return nil
 	}
@@ -72,7 +68,7 @@ func (s *sumFiles) load(i *item, part int64) *pageSums {
 
 // store queues the checksums of consecutive pages, starting at the beginning of a part. It never waits for the disk.
 func (s *sumFiles) store(p place, part int64, pages []uint32) {
-	if !hasSumFile(p) || len(pages) == 0 {
+	if !hasSumFile(smallestBlock<<p.class()) || len(pages) == 0 {
 		return
 	}
 	data := make([]byte, 0, len(pages)*pageSumBytes)
@@ -112,56 +108,24 @@ func (s *sumFiles) flush() {
 	s.queue, s.queued = nil, 0
 	s.mu.Unlock()
 	for _, w := range queue {
-		if f, at := s.locate(w.place, w.part, (*sumFile).created); f != nil {
+		if f, at := s.locate(w.place, w.part); f != nil {
 			_, _ = f.WriteAt(w.data, at)
 		}
 	}
 }
 
-// sumFile is the checksum file of one file of blocks. It uses the page cache.
-type sumFile struct {
-	fs      vfs.FS
-	name    string
-	missing bool // it was not found, as opposed to unreadable
-	handle  atomic.Pointer[vfs.File]
-}
-
-func (f *sumFile) open(fsys vfs.FS, blocks string) {
-	f.fs, f.name = fsys, blocks+sumFileSuffix
-	h, err := fsys.Open(f.name)
-	if f.missing = errors.Is(err, fs.ErrNotExist); err == nil {
-		f.handle.Store(&h)
+// openSumFile opens or creates the checksum file for a file of blocks. It uses the page cache. It is nil if there
+// is to be none, and after an error.
+func openSumFile(fsys vfs.FS, blocks string, block int64) vfs.File {
+	if !hasSumFile(block) {
+		return nil
 	}
-}
-
-// existing returns the open file, or nil.
-func (f *sumFile) existing() vfs.File {
-	if h := f.handle.Load(); h != nil {
-		return *h
+	f, err := fsys.Open(blocks + sumFileSuffix)
+	if errors.Is(err, fs.ErrNotExist) {
+		f, err = fsys.Create(blocks + sumFileSuffix)
 	}
-	return nil
-}
-
-// created is like existing, but creates a missing file. Only sumFiles.flush calls it.
-func (f *sumFile) created() vfs.File {
-	if f.missing {
-		if h, err := f.fs.Create(f.name); err == nil {
-			f.missing = false
-			f.handle.Store(&h)
-		}
+	if err != nil {
+		return nil
 	}
-	return f.existing()
-}
-
-// shrink follows a truncation of the file of blocks.
-func (f *sumFile) shrink(blocksBytes int64) {
-	if h := f.existing(); h != nil {
-		_ = h.Truncate(blocksBytes / sum.PageBytes * pageSumBytes)
-	}
-}
-
-func (f *sumFile) close() {
-	if h := f.existing(); h != nil {
-		_ = h.Close()
-	}
+	return f
 }

@@ -31,12 +31,12 @@ type Handler func(sent int64, a *wire.HeartbeatResponse, grants []Grant)
 type Loop struct {
 	cfg    Config
 	sender Sender
-	trips  roundTrips
 	wakeup chan struct{}
 	tasks  sync.WaitGroup
 
 	mu        sync.Mutex // guards the fields below
-	leader    string     // that the heartbeats in flight were sent to
+	trips     roundTrips
+	leader    string // that the heartbeats in flight were sent to
 	term      context.Context
 	endTerm   context.CancelFunc // abandons them
 	lost      bool               // the last one has failed
@@ -56,7 +56,11 @@ func NewLoop(cfg Config) *Loop {
 func (l *Loop) Trigger() { concurrent.Notify(l.wakeup) }
 
 // Age returns the time since the leader has last answered.
-func (l *Loop) Age() time.Duration { return l.trips.age(l.cfg.Now()) }
+func (l *Loop) Age() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Duration(l.cfg.Now()-l.trips.answered) * time.Millisecond
+}
 
 // Run sends heartbeats until ctx ends.
 func (l *Loop) Run(ctx context.Context) {
@@ -64,7 +68,9 @@ func (l *Loop) Run(ctx context.Context) {
 	clock := time.NewTimer(0)
 	defer clock.Stop()
 	for {
-		lease := l.cfg.Lease + l.trips.extension()
+		l.mu.Lock()
+		lease := l.cfg.Lease + time.Duration(l.trips.extraLease)*time.Millisecond
+		l.mu.Unlock()
 		select {
 		case <-clock.C:
 			clock.Reset(max(Interval, lease/beatsPerLease))
@@ -86,7 +92,7 @@ func (l *Loop) step(ctx context.Context, lease time.Duration, early bool) {
 		l.term, l.endTerm = context.WithCancel(ctx)
 		l.leader, l.inFlight, l.reporting = leader, 0, false
 	}
-	overdue := time.Since(l.progress) > overdueAfter+2*time.Duration(l.trips.delay())*time.Millisecond
+	overdue := time.Since(l.progress) > overdueAfter+2*time.Duration(l.trips.last)*time.Millisecond
 	if !l.searching && !early && (l.lost || (l.inFlight > 0 && overdue)) {
 		l.searching = true
 		l.tasks.Go(func() { l.search(ctx) })
@@ -157,14 +163,18 @@ func (l *Loop) search(ctx context.Context) {
 // beat sends one heartbeat through call, and reports whether the next should follow at once.
 func (l *Loop) beat(brief bool, call func(*wire.Heartbeat, *wire.HeartbeatResponse) error) (again bool, err error) {
 	p, reports, handle := l.cfg.Collect()
+	l.mu.Lock()
 	l.trips.expire(l.cfg.Now() - 2*l.cfg.MaxLease.Milliseconds())
-	p.DelayMs = l.trips.delay()
+	p.DelayMs = l.trips.last
+	l.mu.Unlock()
 	sent, a := l.cfg.Now(), &wire.HeartbeatResponse{}
 	b := l.sender.Compose(sent, p, reports, brief)
 	if err := call(p, a); err != nil {
 		return false, err
 	}
+	l.mu.Lock()
 	l.trips.add(sent, l.cfg.Now(), a.ExtraLeaseMs)
+	l.mu.Unlock()
 	grants, again := l.sender.HandleResponse(b, a)
 	handle(sent, a, grants)
 	return again, nil

@@ -1,13 +1,7 @@
 package heartbeat
 
-import (
-	"sync"
-	"time"
-)
-
 // roundTrips measures answered heartbeats. Times are in milliseconds.
 type roundTrips struct {
-	mu         sync.Mutex
 	answered   int64 // time of the last response
 	extraLease int64 // granted by that response
 	began      int64 // time of the current window's first response
@@ -16,8 +10,6 @@ type roundTrips struct {
 }
 
 func (r *roundTrips) add(sent, now, extraLease int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	r.answered, r.extraLease, r.fastest = now, extraLease, min(r.fastest, now-sent)
 	if sent-r.began >= tripWindow {
 		r.last, r.began, r.fastest = r.fastest, now, now-sent
@@ -27,28 +19,7 @@ func (r *roundTrips) add(sent, now, extraLease int64) {
 // expire forgets the delay if nothing has been answered since a time. The last responses before an outage are often
 // slow, and would lengthen the failover of the whole cluster after it.
 func (r *roundTrips) expire(since int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	if r.answered < since {
 		r.last, r.fastest = 0, 0
 	}
-}
-
-func (r *roundTrips) delay() int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.last
-}
-
-// extension returns by how much the lease is longer than usual.
-func (r *roundTrips) extension() time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return time.Duration(r.extraLease) * time.Millisecond
-}
-
-func (r *roundTrips) age(now int64) time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return time.Duration(now-r.answered) * time.Millisecond
 }
