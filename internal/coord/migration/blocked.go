@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/coord/migration/follow"
 	"gopherwood/internal/platform/member"
 )
 
@@ -27,7 +27,8 @@ func (m *Migration) Blocked() string {
 	case a.Stale != "":
 		return a.Stale
 	case state.Elected:
-		return fmt.Sprintf("ZooKeeper has handed over, and the cutover is waiting for a majority of its voters to connect to this ensemble; missing: %v", unpromised(&state))
+		missing := follow.Unpromised(member.ParseContacts(state.Source), state.Promised)
+		return fmt.Sprintf("ZooKeeper has handed over, and the cutover is waiting for a majority of its voters to connect to this ensemble; missing: %v", missing)
 	case state.Pending && !m.CanFollow():
 		return "a rollback has disabled writes on this ensemble, and without follow (--follow) this server cannot see whether ZooKeeper has taken over"
 	case state.Pending:
@@ -44,16 +45,4 @@ func (m *Migration) Blocked() string {
 		return "writes are forwarded to ZooKeeper, but this server can't reach it without follow (--follow)"
 	}
 	return "writes are forwarded to ZooKeeper, but it does not respond"
-}
-
-// unpromised are the old voters that have not accepted this ensemble's epoch.
-func unpromised(state *tree.Following) (ids []uint64) {
-	lines, _ := member.ParseConfig(state.Source)
-	for _, id := range state.Promised {
-		delete(lines, uint64(id))
-	}
-	for _, l := range lines.Voters() {
-		ids = append(ids, l.ID)
-	}
-	return ids
 }

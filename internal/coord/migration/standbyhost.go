@@ -59,6 +59,9 @@ func (h standbyHost) View() (*tree.View, func()) { return h.m.cfg.Store.TakeView
 
 // Submit implements standby.Ensemble.
 func (h standbyHost) Submit(r *standby.Request, done func(zk.Code, int64, error)) error {
+	if r.Op == zk.OpSync { // in the log, as the requests before it
+		return h.m.cfg.Ensemble.Propose((&tree.Command{Kind: tree.KindSync}).Append(nil), forwardedWaiter{h.m, done})
+	}
 	return h.m.cfg.Clients.Submit(r, forwardedWaiter{h.m, done})
 }
 
@@ -79,12 +82,6 @@ func (p forwardedWaiter) Done(result any, err error) {
 	}
 	r, _ := result.(*tree.Result)
 	p.done(r.Code, p.m.cfg.Store.Tree.LastZxid(), nil)
-}
-
-// Barrier implements standby.Ensemble.
-func (h standbyHost) Barrier(done func(int64, error)) error {
-	c := tree.Command{Kind: tree.KindSync} // in the log, as the requests before it
-	return h.m.cfg.Ensemble.Propose(c.Append(nil), forwardedWaiter{h.m, func(_ zk.Code, zxid int64, err error) { done(zxid, err) }})
 }
 
 // Begin implements standby.Ensemble.

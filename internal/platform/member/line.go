@@ -74,6 +74,9 @@ func (l Line) ElectionPort() int {
 	return l.PeerPort - usual
 }
 
+// ElectionAddr is "host:port" of the election port.
+func (l Line) ElectionAddr() string { return net.JoinHostPort(l.Host, strconv.Itoa(l.ElectionPort())) }
+
 // SetPeerAddr puts in "host:port"; without a port the port is 0.
 func (l *Line) SetPeerAddr(addr string) { l.Host, l.PeerPort = splitAddr(addr) }
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"gopherwood/internal/coord/admin/adminserver"
+	"gopherwood/internal/coord/migration/follow"
 	"gopherwood/internal/platform/member"
 )
 
@@ -62,11 +63,6 @@ func standbyVoters(s *adminserver.Migration, gone Gone) []adminserver.Standby {
 }
 
 // MissingPromises are the old voters that have not connected to an ensemble in the state "elected".
-func MissingPromises(s *adminserver.Migration) (ids []uint64) {
-	for _, l := range oldLines(s).Voters() {
-		if !slices.ContainsFunc(s.Promised, func(id uint8) bool { return uint64(id) == l.ID }) {
-			ids = append(ids, l.ID)
-		}
-	}
-	return ids
+func MissingPromises(s *adminserver.Migration) []uint64 {
+	return follow.Unpromised(oldLines(s), s.Promised)
 }

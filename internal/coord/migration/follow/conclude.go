@@ -44,13 +44,15 @@ func (f *Follower) Conclude(ctx context.Context, timeout time.Duration, p Proces
 
 // stoppedVoters returns the old voters that are down and have not promised, and how many more a majority needs.
 func stoppedVoters(s *tree.Following, p Processes) (down []uint64, missing int) {
-	voters := member.ParseContacts(s.Source).Voters()
-	for _, l := range voters {
-		if !slices.Contains(s.Promised, uint8(l.ID)) && p.IsDown(l) {
-			down = append(down, l.ID)
-		}
-	}
-	return down, len(voters)/2 + 1 - len(s.Promised) - len(down)
+	lines := member.ParseContacts(s.Source)
+	down = slices.DeleteFunc(Unpromised(lines, s.Promised), func(id uint64) bool { return !p.IsDown(lines[id]) })
+	return down, len(lines.Voters())/2 + 1 - len(s.Promised) - len(down)
+}
+
+// Unpromised returns the old voters that have not accepted this ensemble's epoch.
+func Unpromised(old member.Lines, promised []uint8) []uint64 {
+	isExempt := func(id uint64) bool { return old[id].Observer || slices.Contains(promised, uint8(id)) }
+	return slices.DeleteFunc(old.IDs(), isExempt)
 }
 
 // CheckMembers returns nil if ZooKeeper's set of voters is known for certain.

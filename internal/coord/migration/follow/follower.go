@@ -69,16 +69,14 @@ type Follower struct {
 	e      Ensemble
 	signal Signal
 
-	voteSignal Signal // wakes Vote
-
 	switching atomic.Bool  // a cutover has begun, and its outcome is not known
 	ready     atomic.Bool  // ZooKeeper's servers may be stopped for it
 	handover  atomic.Int64 // see HandoverEpoch
 
-	mu sync.Mutex
-	// guarded by mu
-	link   *link
-	status Status
+	link atomic.Pointer[link] // once its peer has answered as the leader
+
+	mu     sync.Mutex
+	status Status // guarded by mu
 
 	joinUntil time.Time // when the lease of a join ends; guarded by mu
 
@@ -113,7 +111,7 @@ type Status struct {
 // New returns the Follower of a server.
 func New(o Options, e Ensemble) *Follower {
 	o.Log = cmp.Or(o.Log, slog.Default())
-	return &Follower{o: o, e: e, signal: NewSignal(), voteSignal: NewSignal()}
+	return &Follower{o: o, e: e, signal: NewSignal()}
 }
 
 // Status returns the current status.
@@ -137,10 +135,7 @@ func (f *Follower) updateStatus(do func(*Status)) {
 
 // Wake signals that there are new client requests, or that the leader has changed. It does not block.
 func (f *Follower) Wake() {
-	f.mu.Lock()
-	l := f.link
-	f.mu.Unlock()
-	if l != nil {
+	if l := f.link.Load(); l != nil {
 		f.e.Notify(l.signal)
 	} else {
 		f.e.Notify(f.signal)
@@ -319,20 +314,4 @@ func (f *Follower) candidates(s *position) (member.Lines, error) {
 		return known, nil
 	}
 	return nil, err
-}
-
-// linked and unlink set the link that Wake notifies.
-func (f *Follower) linked(l *link) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.link = l
-	f.status.Leader, f.status.Links = l.line.PeerAddr(), f.status.Links+1
-}
-
-func (f *Follower) unlink(l *link) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.link == l {
-		f.link = nil
-	}
 }

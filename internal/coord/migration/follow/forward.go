@@ -2,6 +2,7 @@ package follow
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -27,11 +28,10 @@ type forwarder struct {
 
 	mu sync.Mutex
 	// guarded by mu
-	claimed     []int64       // sessions that ZooKeeper has confirmed
-	confirmed   []int64       // those after which this server's leadership was confirmed
-	revalidates []uint64      // requests that await a REVALIDATE response, in order; 0: no request
-	syncs       []uint64      // likewise for a sync; 0: the barrier; probeID: a cutover
-	idle        chan struct{} // closed when the cutover's sync is answered
+	claimed     []int64  // sessions that ZooKeeper has confirmed
+	confirmed   []int64  // those after which this server's leadership was confirmed
+	revalidates []uint64 // requests that await a REVALIDATE response, in order; 0: no request
+	syncs       []uint64 // likewise for a sync; 0: the barrier; probeID: a cutover
 }
 
 // pendingRequest is a client request with its session's timeout.
@@ -177,15 +177,12 @@ func (l *link) forward(p *pendingRequest, number uint32) error {
 // probeID stands in for a request number in forwarder.syncs.
 const probeID = ^uint64(0)
 
-// probe sends a sync. The returned channel is closed once ZooKeeper has no proposal in flight, and all earlier ones
-// have arrived. Only one cutover probes at a time.
-func (a *forwarder) probe(l *link) (idle chan struct{}) {
-	idle = make(chan struct{})
+// isProbing reports whether a cutover's sync is unanswered. ZooKeeper answers once it has no proposal in flight, and
+// all earlier ones have arrived.
+func (a *forwarder) isProbing() bool {
 	a.mu.Lock()
-	a.idle = idle
-	a.mu.Unlock()
-	l.sync(0, probeID)
-	return idle
+	defer a.mu.Unlock()
+	return slices.Contains(a.syncs, probeID)
 }
 
 // Revalidated implements zab.Host.
@@ -247,12 +244,6 @@ func (l *link) Synced() {
 	case n == 0:
 		l.confirmLeadership(func() {}, func() { l.fwd.resolved.Store(true) })
 	case n == probeID:
-		l.fwd.mu.Lock()
-		if l.fwd.idle != nil {
-			close(l.fwd.idle)
-			l.fwd.idle = nil // an earlier cutover may have probed, too
-		}
-		l.fwd.mu.Unlock()
 		l.e.Notify(l.switching)
 	}
 }

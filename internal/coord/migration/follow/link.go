@@ -88,7 +88,7 @@ func (l *link) run() error {
 	failed := l.failed
 	l.closedByPeer = errors.Is(err, io.EOF) // a reset may have discarded received data
 	l.mu.Unlock()
-	l.f.unlink(l)
+	l.f.link.Store(nil)
 	l.queue.close(l.e)
 	l.e.Notify(l.signal)
 	_ = l.nc.Close() // failed or err has the cause
@@ -102,7 +102,7 @@ func (l *link) read() error {
 		if err := r.Read(&p); err != nil {
 			return err
 		}
-		if term, leads := l.e.Leads(); !leads || term != l.term {
+		if l.isDeposed() {
 			return nil
 		}
 		if err := l.learner.Receive(&p); err != nil {
@@ -110,7 +110,8 @@ func (l *link) read() error {
 		}
 		if !l.joined {
 			l.joined, l.timeout = true, joinTimeout
-			l.f.linked(l)
+			l.f.link.Store(l)
+			l.f.updateStatus(func(a *Status) { a.Leader, a.Links = l.line.PeerAddr(), a.Links+1 })
 		}
 		if l.learner.Loads() {
 			if err := l.load(r, p.Zxid); err != nil {

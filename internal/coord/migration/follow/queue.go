@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/zk"
@@ -17,9 +18,9 @@ type jobQueue struct {
 	jobs   []job
 	bytes  int
 	closed bool
-	busy   bool // a job was taken and is not done
 
 	todo, room Signal
+	over       atomic.Bool // no job is running, and none will
 }
 
 type job struct {
@@ -58,56 +59,30 @@ func (w *jobQueue) close(e Ensemble) {
 	e.Notify(w.todo)
 }
 
-// isOver reports whether the queue is closed and no job is running.
-func (w *jobQueue) isOver() bool {
+// take removes the first job, which is zero if there is none. ok is false when the link has ended.
+func (w *jobQueue) take() (j job, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.closed && !w.busy
-}
-
-// next waits for a job; ok is false when the link has ended.
-func (w *jobQueue) next(e Ensemble) (j job, ok bool) {
-	for {
-		w.mu.Lock()
-		w.busy = false
-		if w.closed {
-			w.mu.Unlock()
-			return j, false
-		}
-		if len(w.jobs) > 0 {
-			j = w.jobs[0]
-			if w.jobs = w.jobs[1:]; len(w.jobs) == 0 {
-				w.jobs = nil
-			}
-			w.bytes -= j.bytes
-			w.busy = true
-			w.mu.Unlock()
-			e.Notify(w.room)
-			return j, true
-		}
-		w.mu.Unlock()
-		if !e.Wait(w.todo, idle) {
-			return j, false
-		}
+	if len(w.jobs) > 0 {
+		j, w.jobs[0] = w.jobs[0], job{}
+		w.jobs, w.bytes = w.jobs[1:], w.bytes-j.bytes
 	}
-}
-
-// end records that the queue's goroutine has exited.
-func (w *jobQueue) end() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.closed, w.busy, w.jobs = true, false, nil
+	return j, !w.closed
 }
 
 // runQueue runs the link's jobs.
 func (l *link) runQueue() {
-	defer l.queue.end()
-	for {
-		j, ok := l.queue.next(l.e)
-		if !ok {
-			return
+	defer l.queue.over.Store(true)
+	defer l.queue.close(l.e)
+	for j, ok := l.queue.take(); ok; j, ok = l.queue.take() {
+		if j.do == nil {
+			if !l.e.Wait(l.queue.todo, idle) {
+				return
+			}
+			continue
 		}
-		if term, leads := l.e.Leads(); !leads || term != l.term {
+		l.e.Notify(l.queue.room)
+		if l.isDeposed() {
 			l.fail(errDeposed)
 			return
 		}
@@ -116,6 +91,12 @@ func (l *link) runQueue() {
 			return
 		}
 	}
+}
+
+// isDeposed reports whether the term in which the link began has ended.
+func (l *link) isDeposed() bool {
+	term, leads := l.e.Leads()
+	return !leads || term != l.term
 }
 
 var errDeposed = errors.New("this server is no longer the leader")
@@ -148,7 +129,7 @@ func (l *link) proposeAndWait(command []byte) error {
 		if !l.e.Wait(done, time.Second) {
 			return errLinkEnded
 		}
-		if term, leads := l.e.Leads(); !leads || term != l.term {
+		if l.isDeposed() {
 			return errDeposed
 		}
 	}

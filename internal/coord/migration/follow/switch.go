@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gopherwood/internal/coord/state/tree"
-	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
 
@@ -77,7 +76,7 @@ func (f *Follower) Switch(ctx context.Context, timeout time.Duration, p Processe
 		return err
 	})
 	for err == nil {
-		over := l.queue.isOver()
+		over := l.queue.over.Load()
 		select {
 		case err := <-taken:
 			return err
@@ -107,15 +106,14 @@ var errLeaderGone = fmt.Errorf("%w: the link to its leader was lost before all t
 
 // syncedLink returns the link, if it is fully synced and so fit for a cutover.
 func (f *Follower) syncedLink() (*link, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	l := f.link.Load()
 	switch {
-	case f.link == nil:
+	case l == nil:
 		return nil, fmt.Errorf("%w: there is no link to its leader; see migrate status", ErrRetryable)
-	case !f.status.Follows:
+	case !f.Status().Follows:
 		return nil, fmt.Errorf("%w: its state is not fully loaded yet; see migrate status", ErrRetryable)
 	}
-	return f.link, nil
+	return l, nil
 }
 
 // checkMembership verifies that ZooKeeper's members, which define the majority, are unchanged since the link began.
@@ -150,10 +148,10 @@ func (l *link) votersToStop(p Processes) int {
 func (l *link) drain(ctx context.Context, until time.Time, p Processes) error {
 	l.fwd.paused.Store(true)
 	defer l.fwd.paused.Store(false)
-	idle := l.fwd.probe(l)
+	l.sync(0, probeID)
 	for {
 		switch {
-		case concurrent.IsClosed(idle), l.isClosed() && l.steppedDown(p):
+		case !l.fwd.isProbing(), l.isClosed() && l.steppedDown(p):
 			return nil
 		case l.isClosed():
 			return errLeaderGone

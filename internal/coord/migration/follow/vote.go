@@ -74,7 +74,7 @@ var errInDoubt = errors.New("ZooKeeper's leader offers a full snapshot, which do
 
 // Vote acts as a ZooKeeper follower whenever this ensemble is joining, until the server is closed.
 func (f *Follower) Vote() {
-	for f.e.Wait(f.voteSignal, idle) {
+	for signal := NewSignal(); f.e.Wait(signal, idle); {
 		s, last := f.state()
 		if !s.Joining {
 			continue

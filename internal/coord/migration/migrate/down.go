@@ -14,7 +14,7 @@ import (
 // IsDown reports whether a ZooKeeper's process is certainly gone: its host refuses connections to the ports on which
 // every server listens. A silent host may be partitioned, with its ZooKeeper still running.
 func (n Network) IsDown(l member.Line) bool {
-	ports := []string{net.JoinHostPort(l.Host, strconv.Itoa(l.ElectionPort()))}
+	ports := []string{l.ElectionAddr()}
 	if l.ClientPort != 0 {
 		ports = append(ports, net.JoinHostPort(l.Host, strconv.Itoa(l.ClientPort)))
 	}

@@ -3,9 +3,7 @@ package preflight
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -35,7 +33,7 @@ func (c *Check) checkNetwork(ctx context.Context) findings {
 // checkOutbound tests this server's connections to an old one. A refusal proves the path: only ZooKeeper's leader listens
 // on its quorum port, and whether a server runs is for the command to judge.
 func (c *Check) checkOutbound(ctx context.Context, old member.Line) (f findings) {
-	addrs := []string{net.JoinHostPort(old.Host, strconv.Itoa(old.ElectionPort()))}
+	addrs := []string{old.ElectionAddr()}
 	if old.ClientAddr() != "" {
 		addrs = append(addrs, old.ClientAddr())
 	}
@@ -61,7 +59,7 @@ func (c *Check) checkInbound(old member.Line) (f findings) {
 	for _, election := range []bool{false, true} {
 		addr := c.Own.PeerAddr()
 		if election {
-			addr = net.JoinHostPort(c.Own.Host, strconv.Itoa(c.Own.ElectionPort()))
+			addr = c.Own.ElectionAddr()
 		}
 		switch _, err := c.AskToCall(old, c.Own, election); {
 		case errors.Is(err, standby.ErrNoCall):

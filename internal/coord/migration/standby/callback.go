@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"strconv"
 
 	"gopherwood/internal/coord/migration/zab"
 	"gopherwood/internal/platform/member"
@@ -21,14 +20,9 @@ type callback struct {
 	from   net.Addr // guarded by Standby.mu
 }
 
-// electionAddr returns "host:port" of a server's election port.
-func electionAddr(l member.Line) string {
-	return net.JoinHostPort(l.Host, strconv.Itoa(l.ElectionPort()))
-}
-
 // greet connects to an old server's election port.
 func (s *Standby) greet(line member.Line, g zab.Greeting) (net.Conn, error) {
-	nc, err := s.o.Dial(electionAddr(line))
+	nc, err := s.o.Dial(line.ElectionAddr())
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +51,7 @@ func (s *Standby) greet(line member.Line, g zab.Greeting) (net.Conn, error) {
 func (s *Standby) AskToCall(old, own member.Line, election bool) (net.Addr, error) {
 	g := zab.Greeting{SID: -callerBase - 2*s.e.Number(), Addrs: []string{own.PeerAddr()}}
 	if election { // ZooKeeper makes one connection at a time to each ID
-		g = zab.Greeting{SID: g.SID - 1, Addrs: []string{electionAddr(own)}}
+		g = zab.Greeting{SID: g.SID - 1, Addrs: []string{own.ElectionAddr()}}
 	}
 	call, sid := &callback{signal: make(chan struct{}, 1)}, int64(old.ID)
 	s.mu.Lock()

@@ -160,18 +160,11 @@ func (l *link) revalidate(session int64, timeoutMs int32) error {
 
 // request passes on a client's request. The response to a write is the transaction with the same session and cxid.
 func (l *link) request(r *Request) error {
-	if r.Op == zk.OpSync {
-		return l.e.Barrier(func(zxid int64, err error) {
-			if err != nil {
-				l.fail(err)
-				return
-			}
-			l.respondAfter(zxid, zab.Packet{Kind: zab.KindSync})
-		})
-	}
-	return l.e.Submit(r, func(_ zk.Code, _ int64, err error) {
+	return l.e.Submit(r, func(_ zk.Code, zxid int64, err error) {
 		if err != nil {
 			l.fail(err)
+		} else if r.Op == zk.OpSync {
+			l.respondAfter(zxid, zab.Packet{Kind: zab.KindSync})
 		}
 	})
 }

@@ -194,6 +194,9 @@ func (s *server) Submit(r *Request, done func(zk.Code, int64, error)) error {
 	switch d := wire.NewDecoder(r.Body); r.Op {
 	case 0:
 		c.Kind, c.Timeout = tree.KindAttachSession, r.Timeout
+	case zk.OpSync:
+		s.propose(tree.Command{Kind: tree.KindSync}, done)
+		return nil
 	case zk.OpCreateSession:
 		c.Kind, c.Timeout = tree.KindCreateSession, d.Int32()
 	case zk.OpSetData:
@@ -203,11 +206,6 @@ func (s *server) Submit(r *Request, done func(zk.Code, int64, error)) error {
 		return errors.New("the test knows no such request")
 	}
 	s.propose(tree.Command{Kind: tree.KindThrough, Via: r.Via, Cxid: r.Cxid, Data: c.Append(nil)}, done)
-	return nil
-}
-
-func (s *server) Barrier(done func(int64, error)) error {
-	s.propose(tree.Command{Kind: tree.KindSync}, func(_ zk.Code, zxid int64, err error) { done(zxid, err) })
 	return nil
 }
 

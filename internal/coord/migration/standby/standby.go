@@ -29,11 +29,9 @@ type Ensemble interface {
 	// View returns the current state, which is valid until done is called.
 	View() (v *tree.View, done func())
 	// Submit proposes a client's request, and blocks under back-pressure. done gets the last zxid once the request is
-	// applied; it must not block.
+	// applied; it must not block. A sync is applied after every write that was acknowledged before, and after every
+	// submitted request: a ZooKeeper that gets the response to a sync before that to an earlier request hangs.
 	Submit(r *Request, done func(code zk.Code, zxid int64, err error)) error
-	// Barrier calls done once this server has applied every write that was acknowledged before, and every submitted
-	// request: a ZooKeeper that gets the response to a sync before that to an earlier request hangs.
-	Barrier(done func(zxid int64, err error)) error
 	// Begin ensures that the next transaction has at least the given epoch.
 	Begin(epoch int64) error
 	// Joins reports whether the servers here are about to become ZooKeeper's voters. Members takes the configuration

@@ -25,10 +25,7 @@ const versionDir = "version-2"
 type Files struct {
 	Snapshots []File // newest first; if one cannot be read, ZooKeeper takes the one before
 	Logs      []File // oldest first
-
-	MyID          int64 // Absent if there is none, and so are the epochs
-	CurrentEpoch  int64 // a standalone server has none
-	AcceptedEpoch int64
+	MyID      int64  // Absent if there is none
 
 	// NextConfig is the path of a zoo.cfg.dynamic.next, or empty. That file exists while a reconfig is uncommitted, and
 	// can keep an ensemble from electing a leader. It is next to zoo.cfg, so Find may miss it.
@@ -68,17 +65,8 @@ func Find(dataDir, logDir string) (*Files, error) {
 	if next, _ := filepath.Glob(filepath.Join(escaped(top), "*.dynamic.next")); len(next) > 0 {
 		f.NextConfig = next[0]
 	}
-	for _, n := range []struct {
-		into *int64
-		path string
-	}{
-		{&f.MyID, filepath.Join(top, "myid")},
-		{&f.CurrentEpoch, filepath.Join(data, "currentEpoch")},
-		{&f.AcceptedEpoch, filepath.Join(data, "acceptedEpoch")},
-	} {
-		if *n.into, err = readNumber(n.path); err != nil {
-			return nil, err
-		}
+	if f.MyID, err = readNumber(filepath.Join(top, "myid")); err != nil {
+		return nil, err
 	}
 	return f, nil
 }

@@ -46,7 +46,7 @@ func TestFind(t *testing.T) {
 			file("data/version-2/log.1", 1), file("data/version-2/log.f", 15),
 			file("data/version-2/log.300000001", 0x300000001),
 		},
-		MyID: 12, CurrentEpoch: 3, AcceptedEpoch: 4, NextConfig: filepath.Join(top, "data/zoo.cfg.dynamic.next"),
+		MyID: 12, NextConfig: filepath.Join(top, "data/zoo.cfg.dynamic.next"),
 	}
 	for _, dir := range []string{"data", "data/", "data/version-2"} {
 		got, err := zkdata.Find(top+"/"+dir, "")
@@ -63,7 +63,7 @@ func TestFind(t *testing.T) {
 	}
 	got, err := zkdata.Find(top+"/copy", "")
 	want = &zkdata.Files{
-		Snapshots: []zkdata.File{file("copy/snapshot.1", 1)}, MyID: 1, CurrentEpoch: 5, AcceptedEpoch: zkdata.Absent,
+		Snapshots: []zkdata.File{file("copy/snapshot.1", 1)}, MyID: 1,
 	}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("%v\n%s", err, diff)
@@ -73,7 +73,7 @@ func TestFind(t *testing.T) {
 // A wrong directory is answered with the right one, or with how to find it.
 func TestFindNothing(t *testing.T) {
 	const dataDir = "specify the dataDir from zoo.cfg"
-	top := lay(t, "zk[1]/data/version-2/log.1", "zk[1]/data/version-2/currentEpoch three",
+	top := lay(t, "zk[1]/data/version-2/log.1", "zk[1]/data/myid three",
 		"ours/identity", "ours/log/x")
 	if err := os.Mkdir(top+"/empty", 0o700); err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func TestFindNothing(t *testing.T) {
 		"zk[1]":                        top + "/zk[1]/data?",
 		"ours/log":                     "has no ZooKeeper snapshots or logs: " + dataDir,
 		"ours/identity":                "is a file: specify the dataDir from zoo.cfg",
-		"zk[1]/data":                   `currentEpoch is corrupt at byte 0: it should contain one number but contains`,
+		"zk[1]/data":                   `myid is corrupt at byte 0: it should contain one number but contains`,
 		"zk[1]/data/version-2/log.1/x": "is a file",
 	} {
 		if _, err := zkdata.Find(top+"/"+dir, ""); err == nil || !strings.Contains(err.Error(), want) {

@@ -16,7 +16,7 @@ const (
 	minPadding = 4096
 	// sector is the unit that is written atomically across a power loss.
 	sector = vfs.SectorSize
-	// maxSmallFile bounds myid and the epoch files, which hold one number.
+	// maxSmallFile bounds myid, which holds one number.
 	maxSmallFile = 256
 )
 

@@ -123,36 +123,21 @@ func (in *input) sessions(s tree.ForeignSink) error {
 	return nil
 }
 
-// aclTable holds the lists that nodes refer to. It caches the last one, because neighbors mostly share it.
-type aclTable struct {
-	lists map[int64][]zk.ACL
-	key   int64
-	last  []zk.ACL
-}
-
-func (t *aclTable) list(key int64) []zk.ACL {
-	if key != t.key {
-		t.key, t.last = key, t.lists[key]
-	}
-	return t.last
-}
-
-func (in *input) acls() (*aclTable, error) {
-	t := &aclTable{lists: map[int64][]zk.ACL{openACLKey: zk.OpenACL()}}
-	t.key, t.last = openACLKey, t.lists[openACLKey]
+// acls reads the lists that nodes refer to, by their keys.
+func (in *input) acls() (map[int64][]zk.ACL, error) {
+	lists := map[int64][]zk.ACL{}
 	for n := in.int32(); n > 0 && in.err == nil; n-- {
 		key, list := in.int64(), []zk.ACL{}
 		for entries := in.int32(); entries > 0 && in.err == nil; entries-- {
 			list = append(list, zk.ACL{Perms: zk.Perms(in.int32()), ID: zk.ID{Scheme: in.string(), ID: in.string()}})
 		}
-		if key != openACLKey {
-			t.lists[key] = list
-		}
+		lists[key] = list
 	}
 	if in.err != nil {
 		return nil, in.failed(in.err, "the ACL lists")
 	}
-	return t, nil
+	lists[openACLKey] = zk.OpenACL()
+	return lists, nil
 }
 
 // string reads a string that stays valid; "" for null.
@@ -167,7 +152,7 @@ func (in *input) string() string {
 // node reads the next node into n; false at the "/" after the last one.
 //
 //	string path │ buffer data │ long ACL │ stat
-func (in *input) node(n *tree.Foreign, acls *aclTable) (more bool, err error) {
+func (in *input) node(n *tree.Foreign, acls map[int64][]zk.ACL) (more bool, err error) {
 	const what = "the nodes"
 	if err := in.need(4 + 1); err != nil { // the closing "/" is as long
 		return false, in.failed(err, what)
@@ -196,7 +181,7 @@ func (in *input) node(n *tree.Foreign, acls *aclTable) (more bool, err error) {
 		n.Data = nil
 	}
 	b := in.take(8 + statSize)
-	n.ACL = acls.list(int64(binary.BigEndian.Uint64(b)))
+	n.ACL = acls[int64(binary.BigEndian.Uint64(b))]
 	decodeStat(&n.Stat, b[8:])
 	return true, nil
 }

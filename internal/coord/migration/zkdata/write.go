@@ -75,11 +75,7 @@ type census struct {
 	sessions int
 	lists    []byte           // encoded, each after its key
 	keys     map[string]int64 // of the encoded lists
-
-	// The last list and its key are cached, because neighbors mostly share them.
-	last    []byte
-	lastKey int64
-	scratch []byte
+	scratch  []byte
 }
 
 func (c *census) Session(int64, int32) error {
@@ -92,9 +88,9 @@ func (c *census) Node(n *tree.Foreign) error {
 	if err != nil || key != 0 {
 		return err
 	}
-	c.lastKey = int64(len(c.keys) + 1)
-	c.keys[string(c.scratch)] = c.lastKey
-	c.lists = append(wire.AppendInt64(c.lists, c.lastKey), c.scratch...)
+	key = int64(len(c.keys) + 1)
+	c.keys[string(c.scratch)] = key
+	c.lists = append(wire.AppendInt64(c.lists, key), c.scratch...)
 	return nil
 }
 
@@ -110,10 +106,7 @@ func (c *census) key(n *tree.Foreign) (int64, error) {
 		return openACLKey, nil
 	}
 	c.scratch = wire.AppendACLs(c.scratch[:0], n.ACL)
-	if string(c.scratch) != string(c.last) {
-		c.last, c.lastKey = append(c.last[:0], c.scratch...), c.keys[string(c.scratch)]
-	}
-	return c.lastKey, nil
+	return c.keys[string(c.scratch)], nil
 }
 
 // errChanged means that the caller's two passes differed.

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -151,7 +152,12 @@ func TestWriteDir(t *testing.T) {
 	got, err := zkdata.Find(dir, "")
 	want := &zkdata.Files{
 		Snapshots: []zkdata.File{{Path: filepath.Join(dir, "version-2", "snapshot.100000004"), Zxid: 0x100000004}},
-		MyID:      3, CurrentEpoch: 1, AcceptedEpoch: 1,
+		MyID:      3,
+	}
+	for _, name := range []string{"currentEpoch", "acceptedEpoch"} {
+		if text, err := os.ReadFile(filepath.Join(dir, "version-2", name)); string(text) != "1" {
+			t.Errorf("%s has %q: %v", name, text, err)
+		}
 	}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("%v\n%s", err, diff)
