@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -28,7 +30,10 @@ func Read(sources []*Source, cfg Config) (*tree.Tree, *Summary, error) {
 			m.notes = append(m.notes, strings.ReplaceAll(fmt.Sprintf("%v. It was skipped", err), "zkdata: ", ""))
 			continue
 		}
-		m.add(r)
+		if len(m.all) > 0 { // only the first keeps its tree
+			r.drop()
+		}
+		m.all = append(m.all, r)
 	}
 	if len(m.all) == 0 || len(sources) == 1 && failed != nil {
 		return nil, nil, failed
@@ -48,14 +53,6 @@ type members struct {
 	cfg   *Config
 	all   []*reading
 	notes []string
-}
-
-// add keeps a state, and its tree if it is the first.
-func (m *members) add(r *reading) {
-	if len(m.all) > 0 {
-		r.drop()
-	}
-	m.all = append(m.all, r)
 }
 
 func (r *reading) drop() { r.tree, r.im = nil, nil }
@@ -104,7 +101,7 @@ func (m *members) agree(given int) (*reading, error) {
 	if err := m.ensureLoaded(best, upTo); err != nil {
 		return nil, err
 	}
-	times := timesIn(best.tree)
+	times := maps.Collect(timesIn(best.tree))
 	for _, c := range m.all {
 		if c.last == upTo && c.digest == best.digest {
 			continue
@@ -112,9 +109,11 @@ func (m *members) agree(given int) (*reading, error) {
 		if err := m.ensureLoaded(c, upTo); err != nil {
 			return nil, err
 		}
-		if zxid := times.conflict(c.tree); zxid != 0 {
-			return nil, fmt.Errorf("%s and %s belong to different ensembles: their transactions 0x%x differ. Specify directories of one ensemble only",
-				best.src.Name, c.src.Name, zxid)
+		for zxid, ms := range timesIn(c.tree) {
+			if was, ok := times[zxid]; ok && was != ms {
+				return nil, fmt.Errorf("%s and %s belong to different ensembles: their transactions 0x%x differ. "+
+					"Specify directories of one ensemble only", best.src.Name, c.src.Name, zxid)
+			}
 		}
 		if c.last < upTo {
 			c.drop()
@@ -196,6 +195,21 @@ func isSameIn(t *tree.Tree, n *tree.Foreign) bool {
 	mine.Cversion, mine.EphemeralOwner = stat.Cversion, stat.EphemeralOwner
 	sameData := bytes.Equal(n.Data, data) && (n.Data == nil) == (data == nil)
 	return code == zk.OK && mine == stat && sameData && slices.Equal(acl, n.ACL)
+}
+
+// timesIn yields the zxid and the timestamp of the creation and the last change of each znode. Within one ensemble, a
+// zxid has one timestamp. Nodes that no transaction created have zxid 0.
+func timesIn(t *tree.Tree) iter.Seq2[int64, int64] {
+	return func(yield func(zxid, ms int64) bool) {
+		more := true
+		eachNode(t, func(n *tree.Foreign) {
+			for _, at := range [...]struct{ zxid, ms int64 }{{n.Stat.Czxid, n.Stat.Ctime}, {n.Stat.Mzxid, n.Stat.Mtime}} {
+				if more && at.zxid != 0 && n.Path != leadership.ConfigPath && n.Path != zk.Root {
+					more = yield(at.zxid, at.ms)
+				}
+			}
+		})
+	}
 }
 
 // eachNode calls see for each znode of a tree. The sink has no errors.

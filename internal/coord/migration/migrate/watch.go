@@ -25,7 +25,6 @@ type Watch struct {
 	stop context.CancelFunc
 	all  sync.WaitGroup
 	net  Network
-	dial func(addr string) error
 
 	mu sync.Mutex
 	// guarded by mu
@@ -41,9 +40,8 @@ type watched struct {
 
 // NewWatch returns a Watch that ends with ctx, or with Close.
 func NewWatch(ctx context.Context, n Network) *Watch {
-	dial := func(addr string) error { return n.Probe(context.Background(), addr, downTimeout) }
 	ctx, stop := context.WithCancel(ctx)
-	return &Watch{ctx: ctx, stop: stop, net: n, servers: make(map[uint64]*watched), begun: make(chan struct{}), dial: dial}
+	return &Watch{ctx: ctx, stop: stop, net: n, servers: make(map[uint64]*watched), begun: make(chan struct{})}
 }
 
 // Begin probes all servers once, and keeps probing in the background. gone lists those that the operator has declared
@@ -125,7 +123,7 @@ func (w *Watch) probe(l member.Line, s *watched) (up, refused bool) {
 	refused = len(s.answered) > 0
 	for _, ip := range s.ips {
 		for _, port := range slices.Compact([]int{l.ElectionPort(), cmp.Or(l.ClientPort, l.ElectionPort())}) {
-			err := w.dial(net.JoinHostPort(ip, strconv.Itoa(port)))
+			err := w.net.Probe(context.Background(), net.JoinHostPort(ip, strconv.Itoa(port)), downTimeout)
 			if err == nil {
 				up, s.answered[port] = true, true
 			}

@@ -1,7 +1,9 @@
 package migrate
 
 import (
+	"context"
 	"errors"
+	"net"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -16,9 +18,11 @@ func TestWatch(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var answer atomic.Pointer[error]
 		say := func(err error) { answer.Store(&err) }
-		w := NewWatch(t.Context(), Network{})
+		w := NewWatch(t.Context(), Network{Dial: func(context.Context, string) (net.Conn, error) {
+			nc, _ := net.Pipe()
+			return nc, *answer.Load()
+		}})
 		defer w.Close()
-		w.dial = func(string) error { return *answer.Load() }
 		l := member.Line{ID: 1, Host: "127.0.0.1", PeerPort: 2888, ClientPort: 2181}
 		say(syscall.ECONNREFUSED)
 		w.Begin(member.Lines{1: l, 2: l}, map[uint64]bool{2: true})

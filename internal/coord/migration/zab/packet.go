@@ -2,9 +2,9 @@ package zab
 
 import (
 	"bufio"
-	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 
 	"gopherwood/internal/coord/wire"
 	"gopherwood/zk"
@@ -58,6 +58,7 @@ func (p *Packet) Append(b []byte) []byte {
 type Reader struct {
 	*bufio.Reader
 	buf []byte
+	err error // of the packet that is being read
 }
 
 // NewReader returns a Reader for a connection.
@@ -65,79 +66,50 @@ func NewReader(r io.Reader) *Reader { return &Reader{Reader: bufio.NewReaderSize
 
 // Read reads the next packet. Its data are valid until the next call.
 func (r *Reader) Read(p *Packet) error {
-	r.buf = r.buf[:0]
-	head, err := r.take(4 + 8 + 4)
-	if err != nil {
-		return err
-	}
-	*p = Packet{Kind: Kind(binary.BigEndian.Uint32(head)), Zxid: int64(binary.BigEndian.Uint64(head[4:]))}
-	n := int32(binary.BigEndian.Uint32(head[12:]))
+	r.buf, r.err = r.buf[:0], nil
+	head := wire.NewDecoder(r.take(4 + 8 + 4))
+	*p = Packet{Kind: Kind(head.Int32()), Zxid: head.Int64()}
+	n := head.Int32()
 	if n > MaxPacketBytes || n < -1 {
 		return fmt.Errorf("zab: a packet of kind %d with %d bytes, and the limit is %d", p.Kind, n, MaxPacketBytes)
 	}
-	from := len(r.buf)
-	if n > 0 {
-		if _, err := r.take(int(n)); err != nil {
-			return err
-		}
-	}
-	count, err := r.length(maxIdentities, "zab: a packet with %d identities, and the limit is %d")
-	if err != nil {
-		return err
-	}
-	for range count {
-		var id zk.ID
-		if id.Scheme, err = r.text(); err == nil {
-			id.ID, err = r.text()
-		}
-		if err != nil {
-			return err
-		}
-		p.Auth = append(p.Auth, id)
-	}
 	if n >= 0 {
-		p.Data = r.buf[from : from+int(n) : from+int(n)]
+		p.Data = slices.Clip(r.take(int(n)))
 	}
-	return nil
+	for range r.length(maxIdentities, "zab: a packet with %d identities, and the limit is %d") {
+		p.Auth = append(p.Auth, zk.ID{Scheme: r.text(), ID: r.text()})
+	}
+	return r.err
 }
 
-// take appends n bytes of input to buf, which grows only as they arrive.
-func (r *Reader) take(n int) ([]byte, error) {
+// take appends n bytes of input to buf, which grows only as they arrive. From the first error on it returns nil.
+func (r *Reader) take(n int) []byte {
 	from := len(r.buf)
-	for n > 0 {
-		step := min(n, readBytes)
+	for ; n > 0 && r.err == nil; n -= readBytes {
 		at := len(r.buf)
-		r.buf = append(r.buf, make([]byte, step)...)
-		if _, err := io.ReadFull(r.Reader, r.buf[at:]); err != nil {
-			if at > 0 && err == io.EOF {
-				err = io.ErrUnexpectedEOF
-			}
-			return nil, err
+		r.buf = append(r.buf, make([]byte, min(n, readBytes))...)
+		if _, r.err = io.ReadFull(r.Reader, r.buf[at:]); at > 0 && r.err == io.EOF {
+			r.err = io.ErrUnexpectedEOF
 		}
-		n -= step
 	}
-	return r.buf[from:], nil
+	if r.err != nil {
+		return nil
+	}
+	return r.buf[from:]
 }
 
 // length reads a number of elements, of which null has none. tooMany formats the number and the limit.
-func (r *Reader) length(limit int32, tooMany string) (int, error) {
-	b, err := r.take(4)
-	if err != nil {
-		return 0, err
-	}
-	n := int32(binary.BigEndian.Uint32(b))
+func (r *Reader) length(limit int32, tooMany string) int {
+	d := wire.NewDecoder(r.take(4))
+	n := d.Int32()
 	if n > limit {
-		return 0, fmt.Errorf(tooMany, n, limit)
+		r.err = fmt.Errorf(tooMany, n, limit)
+		return 0
 	}
-	return max(0, int(n)), nil
+	return max(0, int(n))
 }
 
 // text reads a string.
-func (r *Reader) text() (string, error) {
-	n, err := r.length(maxIdentityBytes, "zab: an identity of %d bytes, and the limit is %d")
-	if err != nil {
-		return "", err
-	}
-	b, err := r.take(n)
-	return string(b), err
+func (r *Reader) text() string {
+	return string(r.take(r.length(maxIdentityBytes, "zab: an identity of %d bytes, and the limit is %d")))
 }
