@@ -26,18 +26,14 @@ type decompressError struct{ err error }
 func (e *decompressError) Error() string { return e.err.Error() }
 
 // decompressed returns r, or a reader that decompresses it. It goes by the first bytes, because a copy may be renamed.
-func decompressed(r *bufio.Reader) (*bufio.Reader, error) {
+func decompressed(r *bufio.Reader) (io.Reader, error) {
 	head, err := r.Peek(len(snappyMagic))
 	if err != nil && !isShort(err) {
 		return nil, err
 	}
 	switch {
 	case bytes.HasPrefix(head, []byte(gzipMagic)):
-		z, err := gzip.NewReader(r)
-		if err != nil {
-			return nil, err
-		}
-		return bufio.NewReaderSize(z, bufferBytes), nil
+		return gzip.NewReader(r)
 	case string(head) == snappyMagic:
 		var header [len(snappyMagic) + 8]byte
 		if _, err := io.ReadFull(r, header[:]); err != nil {
@@ -46,7 +42,7 @@ func decompressed(r *bufio.Reader) (*bufio.Reader, error) {
 		if v := binary.BigEndian.Uint32(header[len(snappyMagic)+4:]); v != 1 {
 			return nil, &decompressError{fmt.Errorf("snappy framing of version %d, only version 1 is supported", v)}
 		}
-		return bufio.NewReaderSize(&snappyReader{r: r}, bufferBytes), nil
+		return &snappyReader{r: r}, nil
 	}
 	return r, nil
 }

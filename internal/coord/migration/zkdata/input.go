@@ -1,41 +1,29 @@
 package zkdata
 
 import (
-	"bufio"
 	"encoding/binary"
 	"fmt"
 	"hash"
-	"hash/adler32"
 	"io"
 	"slices"
 )
 
 // input reads a stream record by record. The bytes requested by need are contiguous from window[at] on, and valid until
-// the next need. No more than that is consumed from r, so that the caller may continue to read it.
+// the next need.
 //
 // Invariant: 0 <= summed <= at <= len(window).
 type input struct {
-	r       *bufio.Reader
-	name    string // of the file, for errors; may be empty
-	window  []byte // what r has buffered; or spill, if spilled
-	at      int    // start of what has not been taken yet
-	base    int64  // offset of window[0] in the stream
-	spill   []byte // a record that is longer than r's buffer
-	spilled bool
+	r      io.Reader
+	exact  bool   // no more is read than is needed, so that the caller may continue to read r
+	name   string // of the file, for errors; may be empty
+	window []byte // what has been read from r
+	at     int    // start of what has not been taken yet
+	base   int64  // offset of window[0] in the stream
 
 	sum    hash.Hash32 // Adler-32 of all that was taken, up to window[summed]; nil: not wanted
 	summed int
 
 	err error // the first failure of field
-}
-
-// newInput returns an input that reads r. With sealed it maintains the checksum for a snapshot's seals.
-func newInput(r *bufio.Reader, name string, sealed bool) *input {
-	in := &input{r: r, name: name}
-	if sealed {
-		in.sum = adler32.New()
-	}
-	return in
 }
 
 // offset returns the offset of the next byte.
@@ -51,39 +39,22 @@ func (in *input) need(n int) error {
 
 // fill is need for bytes that are not in the window.
 func (in *input) fill(n int) error {
-	rest := in.consume()
-	if len(rest) == 0 && n <= in.r.Size() {
-		_, err := in.r.Peek(n)
-		in.window, _ = in.r.Peek(in.r.Buffered())
-		return err
-	}
-	in.spill, in.spilled = append(in.spill[:0], rest...), true
-	for len(in.spill) < n {
-		have := len(in.spill)
-		step := min(n-have, max(have, bufferBytes)) // at most double, so that a bad length can't exhaust memory
-		in.spill = slices.Grow(in.spill, step)[:have+step]
-		got, err := io.ReadFull(in.r, in.spill[have:])
-		in.spill = in.spill[:have+got]
-		in.window = in.spill
-		if err != nil {
+	in.addSum()
+	in.base += int64(in.at)
+	in.window, in.at, in.summed = append(in.window[:0], in.window[in.at:]...), 0, 0
+	for have := len(in.window); have < n; have = len(in.window) {
+		step := max(have, bufferBytes) // at most double, so that a bad length can't exhaust memory
+		if in.exact {
+			step = min(step, n-have)
+		}
+		in.window = slices.Grow(in.window, step)
+		got, err := in.r.Read(in.window[have : have+step])
+		in.window = in.window[:have+got]
+		if err != nil && have+got < n {
 			return err
 		}
 	}
 	return nil
-}
-
-// consume discards the taken bytes from r's buffer, and returns what is left of a spilled record.
-func (in *input) consume() []byte {
-	in.addSum()
-	rest := in.window[in.at:]
-	if !in.spilled {
-		_, _ = in.r.Discard(in.at) // cannot fail: it is buffered
-		rest = nil
-	}
-	in.base += int64(in.at)
-	in.window, in.at, in.summed = rest, 0, 0
-	in.spilled = len(rest) > 0
-	return rest
 }
 
 // addSum brings the checksum up to the next byte.

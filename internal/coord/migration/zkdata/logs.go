@@ -1,7 +1,6 @@
 package zkdata
 
 import (
-	"bufio"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -87,7 +86,7 @@ func (l *logReader) read(path string) error {
 	defer f.Close()
 	l.end = LogEnd{Zxid: l.end.Zxid, File: path}
 	in := inputAt(f, path, 0)
-	if _, err := in.r.Peek(1); err == io.EOF {
+	if in.need(1) == io.EOF {
 		l.end.Abrupt = true // the server was killed before it wrote the header
 		return nil
 	}
@@ -120,9 +119,7 @@ func (l *logReader) read(path string) error {
 
 // inputAt returns an input that reads a file from an offset on.
 func inputAt(f io.ReaderAt, path string, offset int64) *input {
-	in := newInput(bufio.NewReaderSize(io.NewSectionReader(f, offset, math.MaxInt64-offset), bufferBytes), path, false)
-	in.base = offset
-	return in
+	return &input{r: io.NewSectionReader(f, offset, math.MaxInt64-offset), name: path, base: offset}
 }
 
 // record reads the next record; nil if no whole one is there. f is the file that in reads.

@@ -3,6 +3,7 @@ package zkdata
 import (
 	"bufio"
 	"encoding/binary"
+	"hash/adler32"
 	"io"
 	"unsafe"
 
@@ -47,10 +48,10 @@ type SnapshotEnd struct {
 func ReadSnapshot(r io.Reader, name string, s tree.ForeignSink) (SnapshotEnd, error) {
 	var end SnapshotEnd
 	plain, err := decompressed(bufio.NewReaderSize(r, bufferBytes))
+	in := &input{r: plain, name: name, sum: adler32.New()}
 	if err != nil {
-		return end, newInput(nil, name, false).failed(err, "its header")
+		return end, in.failed(err, "its header")
 	}
-	in := newInput(plain, name, true)
 	if err := in.header(snapshotMagic, "snapshot"); err != nil {
 		return end, err
 	}
@@ -66,10 +67,7 @@ func ReadSnapshot(r io.Reader, name string, s tree.ForeignSink) (SnapshotEnd, er
 // ReadState reads sessions, ACL lists and nodes up to the closing "/" into s: the part of a snapshot between its header
 // and its first seal, which is also what a leader sends after SNAP. What follows can then be read from r.
 func ReadState(r *bufio.Reader, s tree.ForeignSink) error {
-	in := newInput(r, "", false)
-	err := in.state(s)
-	in.consume()
-	return err
+	return (&input{r: r, exact: true}).state(s)
 }
 
 // header reads the first bytes of a file.
