@@ -125,7 +125,7 @@ func (l *Leader) adjustPlacement(servers []topology.Server, chains [][]topology.
 }
 
 // plainTables spreads chains over the disks that have the same index on their servers, for each index that enough have.
-// The search takes seconds in a large cluster, so indexes with as many disks share its result, in another order.
+// The search may take seconds, so indexes with as many disks share its result, in another order.
 func plainTables(servers []topology.Server, perDisk, copies int, r *rand.Rand) (tables [][][]topology.Slot, err error) {
 	var design [][]topology.Slot
 	for disk, before := 0, 0; ; disk++ {
@@ -142,7 +142,8 @@ func plainTables(servers []topology.Server, perDisk, copies int, r *rand.Rand) (
 			design = rebalance.Design(len(slots), (perDisk*len(slots)+copies-1)/copies, copies)
 		}
 		if design == nil {
-			return nil, fmt.Errorf("%d replicas need as many disks, on different machines; there are %d", copies, len(slots))
+			return nil, fmt.Errorf("%d replicas need as many disks, on different machines; there are %d",
+				copies, len(slots))
 		}
 		before = len(slots)
 		r.Shuffle(len(slots), func(i, j int) { slots[i], slots[j] = slots[j], slots[i] })

@@ -200,10 +200,11 @@ func isSameIn(t *tree.Tree, n *tree.Foreign) bool {
 // timesIn yields the zxid and the timestamp of the creation and the last change of each znode. Within one ensemble, a
 // zxid has one timestamp. Nodes that no transaction created have zxid 0.
 func timesIn(t *tree.Tree) iter.Seq2[int64, int64] {
+	type stamp struct{ zxid, ms int64 }
 	return func(yield func(zxid, ms int64) bool) {
 		more := true
 		eachNode(t, func(n *tree.Foreign) {
-			for _, at := range [...]struct{ zxid, ms int64 }{{n.Stat.Czxid, n.Stat.Ctime}, {n.Stat.Mzxid, n.Stat.Mtime}} {
+			for _, at := range [...]stamp{{n.Stat.Czxid, n.Stat.Ctime}, {n.Stat.Mzxid, n.Stat.Mtime}} {
 				if more && at.zxid != 0 && n.Path != leadership.ConfigPath && n.Path != zk.Root {
 					more = yield(at.zxid, at.ms)
 				}
