@@ -3,6 +3,7 @@ package zkdata
 import (
 	"bufio"
 	"encoding/binary"
+	"hash/adler32"
 	"io"
 	"unsafe"
 
@@ -47,10 +48,10 @@ type SnapshotEnd struct {
 func ReadSnapshot(r io.Reader, name string, s tree.ForeignSink) (SnapshotEnd, error) {
 	var end SnapshotEnd
 	plain, err := decompressed(bufio.NewReaderSize(r, bufferBytes))
+	in := &input{r: plain, name: name, sum: adler32.New()}
 	if err != nil {
-		return end, newInput(nil, name, false).failed(err, "its header")
+		return end, in.failed(err, "its header")
 	}
-	in := newInput(plain, name, true)
 	if err := in.header(snapshotMagic, "snapshot"); err != nil {
 		return end, err
 	}
@@ -66,10 +67,7 @@ func ReadSnapshot(r io.Reader, name string, s tree.ForeignSink) (SnapshotEnd, er
 // ReadState reads sessions, ACL lists and nodes up to the closing "/" into s: the part of a snapshot between its header
 // and its first seal, which is also what a leader sends after SNAP. What follows can then be read from r.
 func ReadState(r *bufio.Reader, s tree.ForeignSink) error {
-	in := newInput(r, "", false)
-	err := in.state(s)
-	in.consume()
-	return err
+	return (&input{r: r, exact: true}).state(s)
 }
 
 // header reads the first bytes of a file.
@@ -123,36 +121,21 @@ func (in *input) sessions(s tree.ForeignSink) error {
 	return nil
 }
 
-// aclTable holds the lists that nodes refer to. It caches the last one, because neighbors mostly share it.
-type aclTable struct {
-	lists map[int64][]zk.ACL
-	key   int64
-	last  []zk.ACL
-}
-
-func (t *aclTable) list(key int64) []zk.ACL {
-	if key != t.key {
-		t.key, t.last = key, t.lists[key]
-	}
-	return t.last
-}
-
-func (in *input) acls() (*aclTable, error) {
-	t := &aclTable{lists: map[int64][]zk.ACL{openACLKey: zk.OpenACL()}}
-	t.key, t.last = openACLKey, t.lists[openACLKey]
+// acls reads the lists that nodes refer to, by their keys.
+func (in *input) acls() (map[int64][]zk.ACL, error) {
+	lists := map[int64][]zk.ACL{}
 	for n := in.int32(); n > 0 && in.err == nil; n-- {
 		key, list := in.int64(), []zk.ACL{}
 		for entries := in.int32(); entries > 0 && in.err == nil; entries-- {
 			list = append(list, zk.ACL{Perms: zk.Perms(in.int32()), ID: zk.ID{Scheme: in.string(), ID: in.string()}})
 		}
-		if key != openACLKey {
-			t.lists[key] = list
-		}
+		lists[key] = list
 	}
 	if in.err != nil {
 		return nil, in.failed(in.err, "the ACL lists")
 	}
-	return t, nil
+	lists[openACLKey] = zk.OpenACL()
+	return lists, nil
 }
 
 // string reads a string that stays valid; "" for null.
@@ -167,7 +150,7 @@ func (in *input) string() string {
 // node reads the next node into n; false at the "/" after the last one.
 //
 //	string path │ buffer data │ long ACL │ stat
-func (in *input) node(n *tree.Foreign, acls *aclTable) (more bool, err error) {
+func (in *input) node(n *tree.Foreign, acls map[int64][]zk.ACL) (more bool, err error) {
 	const what = "the nodes"
 	if err := in.need(4 + 1); err != nil { // the closing "/" is as long
 		return false, in.failed(err, what)
@@ -196,7 +179,7 @@ func (in *input) node(n *tree.Foreign, acls *aclTable) (more bool, err error) {
 		n.Data = nil
 	}
 	b := in.take(8 + statSize)
-	n.ACL = acls.list(int64(binary.BigEndian.Uint64(b)))
+	n.ACL = acls[int64(binary.BigEndian.Uint64(b))]
 	decodeStat(&n.Stat, b[8:])
 	return true, nil
 }
