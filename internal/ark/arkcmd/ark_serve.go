@@ -197,7 +197,7 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if c.Masters[c.ID] == "" && c.Addr == "" {
 		return c, cliutil.Usagef("server %d is not in --masters, so it needs --address: the host:port that it advertises", s.id)
 	}
-	if s.given.Copies > max(s.given.Servers, len(c.Masters)) {
+	if s.given.Copies > cmp.Or(s.given.Servers, len(c.Masters)) {
 		return c, cliutil.Usagef("--copies %d exceeds the number of servers; use --wait-for %d, or fewer copies", s.given.Copies, s.given.Copies)
 	}
 	if s.tls.Cert != "" {

@@ -30,7 +30,7 @@ var lowestRoles = map[wire.Role]string{
 	wire.RoleWriter: `KindRenew KindWrite KindTrim
 		OpMkdir OpCreate OpCreateTemp OpLinkTemp OpOpen OpExtend OpClose OpRemove OpRename OpMknod OpLink OpSetAttr OpCreateAt OpLinkAt OpUnlinkAt
 		OpRenameAt OpSync OpReserveAppend OpTruncate OpFinishTruncate OpRecoverLength OpSetXattr OpRemoveXattr OpDiscardUnsynced OpWriteInline
-		OpBatch OpRestore OpClaimMapped`,
+		OpBatch OpRestore OpClaimMapped OpBeginCopy OpContinueCopy OpUnshare OpSetCache`,
 	wire.RoleAdmin: `KindCheck KindManage OpSetQuota OpDropTrash OpEvict`,
 	wire.RoleServer: `KindHeartbeat KindRelay KindCopy KindForward KindPurge KindList KindFetch KindRelease KindIdentify
 		KindBackup
@@ -38,7 +38,7 @@ var lowestRoles = map[wire.Role]string{
 	nobody: `OpDeferredCreate OpDeferredUnlink OpRelease
 		OpBootstrap OpCreateTables OpUpdateChain OpReserveTime OpPurgeDir OpDeleteInodes OpUpgrade OpNewEpoch OpSetWatermarks OpRecordWritten
 		OpRecordOrphans OpAdoptOrphans OpExtendLeases OpUpdateChains OpConfigure OpAddTables OpMarkForGC OpInvalidateCaches OpBeginMove
-		OpFinishMove OpRecall OpRevoke OpNameDirs OpCount OpRecordCheck OpStripe OpRevokeLeases`,
+		OpFinishMove OpRecall OpRevoke OpNameDirs OpCount OpRecordCheck OpStripe OpRevokeLeases OpEvictFiles`,
 }
 
 // nobody may send a command by itself: it is part of a batch, or a metadata server proposes it.

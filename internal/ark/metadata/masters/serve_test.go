@@ -30,7 +30,7 @@ func TestRequests(t *testing.T) {
 	}{
 		{wire.KindCommand, openSession, 99},
 		{wire.KindCommand, &wire.Command{Op: wire.OpReserveTime, Session: 1, Until: 1 << 60}, wire.Unknown},
-		{wire.KindCommand, &wire.Command{Op: wire.OpClaimMapped + 1, Session: 1}, wire.Unknown},
+		{wire.KindCommand, &wire.Command{Op: wire.OpSetCache + 1, Session: 1}, wire.Unknown},
 		{wire.KindCommand, &wire.Command{Op: wire.OpRegisterServer}, wire.Unknown},
 		{wire.KindCommand, &wire.Command{Op: wire.OpMkdir, Path: "/a"}, wire.Unknown},
 		{wire.KindCommand, &wire.Command{Op: wire.OpMkdir, Session: 1, Path: "a"}, wire.Invalid},
