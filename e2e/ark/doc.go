@@ -22,6 +22,7 @@
 // TestLinks measures the throughput of 3 to 24 servers on limited links.
 //
 // TestManyFiles grows a cluster to millions of files, and measures its memory, restarts and maintenance.
+// TestLargeSnapshot measures a snapshot of that many.
 //
 // The other tests are what users do: the commands, wrong directories, certificates, a client that is killed, a disk
 // that fills.
@@ -39,4 +40,5 @@
 //	GOPHERWOOD_E2E_MIB=1536      how much data TestScaling moves around; if set, it also measures a round without kills
 //	GOPHERWOOD_E2E_FILES='9 99'  the numbers of files at which TestManyFiles measures; if set, it drops the page cache
 //	GOPHERWOOD_E2E_KEEP=/srv/x   where TestManyFiles keeps its cluster; a later run creates only the missing files
+//	GOPHERWOOD_E2E_SNAPSHOT_FILES=9   how many files TestLargeSnapshot has
 package ark

@@ -22,6 +22,11 @@ const (
 	sampleFiles   = 500 // that are verified, and as many again with data
 	sampleShare   = 50  // but no more than one in this many
 
+	shortSnapshotFiles = 3000 // unless GOPHERWOOD_E2E_SNAPSHOT_FILES is set
+	idleProbes         = 2000 // of each kind, before the snapshot
+	shortIdleProbes    = 20
+	probePause         = 2 * time.Millisecond
+
 	// phaseLimit replaces stepLimit for whatever takes longer with more files.
 	phaseLimit   = 30 * time.Minute
 	collectLimit = 10 * time.Minute // for garbage collection; then its progress is reported

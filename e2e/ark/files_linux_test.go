@@ -48,7 +48,7 @@ func TestManyFiles(t *testing.T) {
 			if list == "" {
 				large, limit = shortEntries, stepLimit
 			}
-			p := startPopulation(t, filepath.Join(root, fmt.Sprint(n)), n, large, limit)
+			p := startPopulation(t, filepath.Join(root, fmt.Sprint(n)), manifest{Size: n, Large: large}, limit)
 			m := &measurement{population: p, short: list == ""}
 			m.run(i == len(sizes)-1)
 		})

@@ -29,6 +29,7 @@ const largeDir = "/large"
 // manifest is what a later run needs to know to reuse a cluster's directory.
 type manifest struct {
 	Ports [maxMasters]struct{ Client, Admin int } // the cluster's metadata has the addresses
+	Top   string                                  // the directory in the root that has all others; empty: the root itself
 	Large int                                     // files with lower numbers are in largeDir
 	Size  int                                     // the files in the end
 	Files int                                     // those with lower numbers have been created; 0 until the cluster is seeded
@@ -45,10 +46,9 @@ type population struct {
 	dirs    []namespace.Inode // by number; 0 is largeDir
 }
 
-// startPopulation starts the cluster in root. If that is new, it has the empty ones of size files, of which large are in its
-// large directory.
-func startPopulation(t *testing.T, root string, size, large int, limit time.Duration) *population {
-	p := &population{fleet: &fleet{T: t}, manifest: manifest{Size: size, Large: large}, root: root, limit: limit}
+// startPopulation starts the cluster in root. If that is new, it has the empty ones of the files that shape describes.
+func startPopulation(t *testing.T, root string, shape manifest, limit time.Duration) *population {
+	p := &population{fleet: &fleet{T: t}, manifest: shape, root: root, limit: limit}
 	saved, err := os.ReadFile(p.manifestPath())
 	if !errors.Is(err, fs.ErrNotExist) {
 		p.must(err, json.Unmarshal(saved, &p.manifest))
@@ -167,7 +167,7 @@ func dirPath(dir int) string {
 
 func fileName(i int) string { return fmt.Sprintf("file-%07d", i) }
 
-func (p *population) path(i int) string { return dirPath(p.dirOf(i)) + "/" + fileName(i) }
+func (p *population) path(i int) string { return p.Top + dirPath(p.dirOf(i)) + "/" + fileName(i) }
 
 // contents derives a file's data from its path.
 func contents(path string) []byte {
@@ -202,7 +202,7 @@ func (p *population) findDirs(n int) {
 	from := len(p.dirs)
 	p.dirs = append(p.dirs, make([]namespace.Inode, n-from)...)
 	p.must(inParallel(p.Context(), rateInFlight, from, n, func(ctx context.Context, dir int) error {
-		found, err := p.core.Ask(ctx, &wire.Query{Path: dirPath(dir)})
+		found, err := p.core.Ask(ctx, &wire.Query{Path: p.Top + dirPath(dir)})
 		if err == nil {
 			p.dirs[dir] = found.Attr.ID
 		}

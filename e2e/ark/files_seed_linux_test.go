@@ -33,11 +33,16 @@ func (p *population) seed() {
 	tree := namespace.Open(db)
 	defer func() { tree.Release() }()
 	namespace.RecoveryOf(tree).Skip(namespace.Inode(time.Now().Unix()) << namespace.EpochShift)
+	top := namespace.Attr{ID: namespace.Root}
+	if p.Top != "" {
+		top, err = tree.Make(time.Now().UnixMilli(), top.ID, p.Top[1:], namespace.Attr{Kind: namespace.Dir, Mode: 0o755})
+		p.must(err)
+	}
 	var parent namespace.Attr
 	for i := range p.Size {
 		now := time.Now().UnixMilli()
 		if i == 0 || p.dirOf(i) != p.dirOf(i-1) {
-			parent, err = tree.Make(now, namespace.Root, dirPath(p.dirOf(i))[1:], namespace.Attr{Kind: namespace.Dir, Mode: 0o755})
+			parent, err = tree.Make(now, top.ID, dirPath(p.dirOf(i))[1:], namespace.Attr{Kind: namespace.Dir, Mode: 0o755})
 		}
 		if layout := (namespace.Layout{ChunkBytes: metadata.ChunkBytes, First: uint32(i % seedChains), Stripe: seedChains}); err == nil && i%dataEvery != 0 {
 			_, err = tree.Make(now, parent.ID, fileName(i), namespace.Attr{Mode: 0o644, Layout: layout})

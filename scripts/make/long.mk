@@ -3,7 +3,7 @@
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-pairs sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic sim-ark-pairs planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
-	ark-coherence soak churn python-integration python-seeds split-brain ledger-kills ledger-sizes ledger-build \
+	ark-snapshot ark-coherence soak churn python-integration python-seeds split-brain ledger-kills ledger-sizes ledger-build \
 	sim-leases sim-loading unit-long race race-slowest race-others sim-race examples-lint
 
 # The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test
@@ -181,6 +181,9 @@ ark-scaling: ## take Ark from three servers to six to four under load, with and 
 ark-files: ## measure Ark's memory, restarts, fsck, backup and catch-up with FILES ('1000000 10000000') files; drops the page cache if root; KEEP is a directory that keeps the cluster for the next run
 	GOPHERWOOD_E2E_FILES='$(or $(FILES),1000000 10000000)' GOPHERWOOD_E2E_KEEP='$(abspath $(or $(KEEP),$(GOPHERWOOD_E2E_KEEP)))' \
 		$(call e2e_test,0,./e2e/ark,TestManyFiles)
+
+ark-snapshot: ## measure a snapshot of FILES (1000000) files in Ark: its time, memory and space, another client's latency, and its deletion
+	GOPHERWOOD_E2E_SNAPSHOT_FILES=$(or $(FILES),1000000) $(call e2e_test,0,./e2e/ark,TestLargeSnapshot)
 
 python-integration: e2e-program $(CACHE)/python-integration/package.stamp ## test the Python package with pandas, PyArrow, zarr and other libraries, and PyTorch under kills (needs FUSE)
 	@scripts/deps python-integration

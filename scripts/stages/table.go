@@ -206,7 +206,7 @@ func ark() []stage {
 	const seeded = " GOPHERWOOD_E2E_SEED=$START"
 	return slices.Concat(
 		byTest(stage{name: "ark", run: "make ark GOPHERWOOD_E2E_SECONDS=300" + seeded, seeds: 1,
-			skip: "TestMount.* TestScaling TestManyFiles"},
+			skip: "TestMount.* TestScaling TestManyFiles TestLargeSnapshot"},
 			stage{name: "upgrade", minutes: 6, tests: "TestUpgrade", after: "build-releases"},
 			stage{name: "others", minutes: 9}),
 		[]stage{
@@ -216,6 +216,7 @@ func ark() []stage {
 			{name: "ark-links", minutes: 10, run: "make ark-links SERVERS=6 ROUNDS=1", needs: sandbox},
 			{name: "ark-scaling", minutes: 11, run: "make ark-scaling" + seeded, seeds: 1},
 			{name: "ark-files", minutes: 7, run: "make ark-files FILES=1000000", needs: sandbox},
+			{name: "ark-snapshot", minutes: 6, run: "make ark-snapshot"},
 			{name: "mount-install", minutes: 2, run: "make .cache/fstools/stamp", needs: "cargo"},
 		},
 		byTest(stage{name: "mount", run: "make ark-mount" + seeded, seeds: 1, needs: sandbox, after: "mount-install"},
