@@ -28,6 +28,7 @@ type bench struct {
 	buffers [mountThreads][]byte
 	written map[fileSet]int // how many files of a set this job has written
 	archive []byte
+	cache   valueCache // of the current workload, if it has one
 	workers []pythonWorker
 }
 
@@ -60,10 +61,13 @@ func (b *bench) run(ctx context.Context, report func(result) error) error {
 	for i := 0; i < len(rows) && ctx.Err() == nil; i++ {
 		w := &rows[i]
 		var failed error
-		if b.Round == 0 {
-			failed = b.provide(ctx, w)
-		} else {
+		switch {
+		case b.Round > 0:
 			failed = b.measure(ctx, w, i > 0 && w.readOnly, report)
+		case w.cache:
+			failed = b.fillCache(ctx, w)
+		default:
+			failed = b.provide(ctx, w)
 		}
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", w.name, failed))

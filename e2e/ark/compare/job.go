@@ -26,6 +26,7 @@ type job struct {
 	System    string
 	Program   string // of Ark or SeaweedFS
 	HasSocket bool   // Ark's mount can serve the Python package
+	HasCaches bool   // Ark has cache directories
 	Dir       string
 	Rows      []string
 	Sizes     sizes

@@ -31,6 +31,14 @@ const (
 	rangeBatch   = 256
 	noisyCPUs    = 0.3 // used by everything else, above which a result is marked
 
+	cacheThreads    = 32 // the default of -threads
+	cacheDirs       = 16 // the kernel locks a directory for each create, rename and unlink in it
+	valueBatch      = 16
+	valueBatchBytes = 64 << 20 // at most
+	maxValueBytes   = 16 << 20
+	cleanerThreads  = 8
+	cleanerBacklog  = 1 << 20 // files; beyond it, writers wait
+
 	diskBytes  = files * fileBytes
 	blockBytes = arkbench.BlockBytes
 	diskAtOnce = 8 // blocks

@@ -28,6 +28,12 @@
 // mount is restarted, too. What servers keep in their own memory lasts until the end of the turn, so only its first
 // workload finds them entirely cold. Each turn has private process, mount and network namespaces.
 //
+// The kv rows count the values of a cache that is full: it holds -mib, but at most -files values. Ark has a cache
+// directory, and four goroutines with batches of its Go package. The others use their mounts like the file back end of
+// a cache layer, with -threads threads: they write a temporary file, sync it and rename it, and a cleaner removes the
+// oldest files. The cleaner knows their order without a scan, and no writer waits for it. The time of kv-put ends with
+// the last write; what a system then still has to evict or to free is not in it.
+//
 // The Python workloads run the package in python/src, in a virtual environment in .cache/ark-compare.
 //
 // The servers that write profiles are processes of this program. They have the same packages as `gopherwood ark serve`,

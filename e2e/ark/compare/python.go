@@ -30,6 +30,7 @@ type pythonTask struct {
 	Starts    []int    `json:"starts"`
 	FileBytes int64    `json:"file_bytes"`
 	Batches   [][]int  `json:"batches"`
+	Values    bool     `json:"values"`
 	Block     int      `json:"block"`
 	Ranges    int      `json:"ranges"`
 	Seconds   float64  `json:"seconds"`
@@ -66,7 +67,7 @@ func (b *bench) startPython(ctx context.Context, w *workload) error {
 	script := filepath.Join(b.Dir, "worker.py")
 	task := pythonTask{
 		Mount: b.reader, Socket: b.socket, Probe: probe.path(0), Ring: filepath.Join(b.Dir, "ring"), Period: arkbench.Period,
-		FileBytes: w.files.bytes, Block: w.block, Ranges: rangeBatch, Seconds: w.limit.Seconds(),
+		FileBytes: w.files.bytes, Block: w.block, Ranges: rangeBatch, Seconds: w.limit.Seconds(), Values: w.cache,
 	}
 	if err := errors.Join(os.WriteFile(script, workerScript, 0o644), os.WriteFile(task.Ring, arkbench.Ring(), 0o644)); err != nil {
 		return err
@@ -74,7 +75,11 @@ func (b *bench) startPython(ctx context.Context, w *workload) error {
 	for i := range w.files.count {
 		task.Paths, task.Starts = append(task.Paths, w.files.path(i)), append(task.Starts, i*pageBytes)
 	}
-	for _, task.Batches = range deal(rand.Perm(w.files.count), sampleBatch, w.threads) {
+	batchSize := sampleBatch
+	if w.cache {
+		batchSize = valueBatch
+	}
+	for _, task.Batches = range deal(rand.Perm(w.files.count), batchSize, w.threads) {
 		cmd := exec.CommandContext(ctx, b.Python, "-B", script)
 		cmd.Env, cmd.Stderr = append(os.Environ(), "PYTHONPATH="+b.PythonPath), os.Stderr
 		input, inputErr := cmd.StdinPipe()

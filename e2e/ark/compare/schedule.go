@@ -99,10 +99,18 @@ func (s *schedule) plan(ctx context.Context, dir string) error {
 			if j.HasSocket = strings.Contains(string(help), "--socket"); !j.HasSocket && j.Python != "" {
 				version += "; no Python rows, as its mount has no --socket"
 			}
+			if j.HasCaches = hasCaches(j.Program); !j.HasCaches {
+				version += "; no kv rows, as it has no caches"
+			}
 		}
 		s.systems, s.notes = append(s.systems, j), append(s.notes, m.title+": "+version)
 	}
 	return nil
+}
+
+func hasCaches(program string) bool {
+	help, _ := exec.Command(program, "ark", "cache", "--help").Output() // an older program fails
+	return strings.Contains(string(help), "ark cache")
 }
 
 func firstLine(program string, args ...string) (string, error) {
@@ -121,7 +129,7 @@ func isArk(system string) bool {
 func (j job) with(rows []workload, readOnly bool) job {
 	j.Rows = nil
 	for _, w := range rows {
-		unable := w.versus != "" && !j.isArk() || w.python && j.isArk() && !j.HasSocket
+		unable := w.versus != "" && !j.isArk() || j.isArk() && (w.python && !j.HasSocket || w.cache && !j.HasCaches)
 		if w.readOnly == readOnly && !unable {
 			j.Rows = append(j.Rows, w.name)
 		}
@@ -182,9 +190,9 @@ func (s *schedule) print() {
 Medians (min–max). CPU time and disk reads are those of the servers, the mounts and the load, per operation or MiB.
 "requests" are the TCP segments that the mounts have sent, and "flushes" those of the disk's cache.
 "other CPUs" is everything else, with kernel threads and the hypervisor; distrust a row above %v, which has a "!".
-Sizes: -mib %d -files %d -entries %d -samples %d -span %v
+Sizes: -mib %d -files %d -entries %d -samples %d -threads %d -span %v
 Data is durable: %s.
 %s
-`, s.report.table(s.rows), noisyCPUs, s.sizes.MiB, s.sizes.Files, s.sizes.Entries, s.sizes.Samples, s.sizes.Span,
-		strings.Join(durable, "; "), strings.Join(s.notes, "\n"))
+`, s.report.table(s.rows), noisyCPUs, s.sizes.MiB, s.sizes.Files, s.sizes.Entries, s.sizes.Samples,
+		s.sizes.Threads, s.sizes.Span, strings.Join(durable, "; "), strings.Join(s.notes, "\n"))
 }

@@ -23,6 +23,7 @@ class Task:
     starts: list[int]  # of each file in the ring
     file_bytes: int
     batches: list[list[int]] | None  # this worker's share of an epoch
+    values: bool  # the files are the values of a cache
     block: int  # bytes of a random read; 0: read an epoch
     ranges: int  # in a batch of random reads
     seconds: float  # of random reads
@@ -33,7 +34,7 @@ class Verifier:
         self.task = task
         self.ring = Path(task.ring).read_bytes()
 
-    def __call__(self, index: int, offset: int, size: int, data: bytes) -> None:
+    def __call__(self, index: int, offset: int, size: int, data: bytes | bytearray) -> None:
         start = (self.task.starts[index] + offset) % self.task.period
         if len(data) != size or not self.ring.startswith(data, start):
             sys.exit(f"{self.task.paths[index]}, offset {offset}: these are not the data that were written")
@@ -89,9 +90,27 @@ def prepare_ranges(task: Task) -> Callable[[], int]:
     return run
 
 
+def prepare_values(task: Task) -> Callable[[], int]:
+    from gopherwood_ark import ArkFileSystem
+
+    fs, verify, batches = ArkFileSystem(socket=task.socket), Verifier(task), task.batches or []
+    fs.has_values([task.probe])
+    buffers = [bytearray(b"-" * task.file_bytes) for _ in range(max(map(len, batches), default=0))]
+
+    def run() -> int:
+        for batch in batches:
+            sizes = fs.get_values([task.paths[index] for index in batch], buffers[: len(batch)])
+            for index, size, data in zip(batch, sizes, buffers, strict=False):
+                verify(index, 0, size or 0, data)
+        return sum(map(len, batches))
+
+    return run
+
+
 def main() -> None:
     task = Task(**json.loads(sys.stdin.readline()))
-    run = prepare_ranges(task) if task.block else prepare_epoch(task)
+    prepare = prepare_values if task.values else prepare_ranges if task.block else prepare_epoch
+    run = prepare(task)
     print(0, flush=True)
     sys.stdin.readline()
     print(run(), flush=True)

@@ -11,6 +11,7 @@ import (
 // sizes are the flags that scale the workloads of -mount.
 type sizes struct {
 	MiB, Files, Entries, Samples int
+	Threads                      int // that put or get the values of a cache through a mount
 	Span                         time.Duration
 }
 
@@ -26,6 +27,7 @@ type workload struct {
 	sync        bool          // it calls fsync after each file, or after each random write
 
 	readOnly bool   // its files are a data set that is written once
+	cache    bool   // its files are as many values as fit into a cache
 	python   bool   // it runs in Python processes
 	tree     string // if set, the operations are the entries in this directory afterward
 	versus   string // if set, only Ark runs it, and is compared with this row of the peers
@@ -37,7 +39,7 @@ type workload struct {
 
 // workloads returns all rows, in the order in which they run.
 func workloads(z sizes) []workload {
-	return slices.Concat(dataReads(z), metadataReads(z), dataWrites(z), metadataWrites(z))
+	return slices.Concat(dataReads(z), metadataReads(z), cacheReads(z), dataWrites(z), metadataWrites(z), cacheWrites(z))
 }
 
 func largeFiles(z sizes, n int) fileSet {

@@ -11,6 +11,7 @@ func TestSelectWorkloads(t *testing.T) {
 		"write1,read1,read1": "read1 write1",
 		"remove,ls":          "ls remove-1x1 remove-8x1 remove-8x8",
 		"reads":              "randread batch-go batch-python randread-128k read1 epoch epoch-python",
+		"kv-put,kv-get-1m":   "kv-get-1m kv-put-64k kv-put-1m kv-put-16m",
 		"ls,nothing":         "",
 	} {
 		selected, err := selectWorkloads(sizes{}, strings.Split(rows, ","))
@@ -32,7 +33,7 @@ func TestReleasedRowsExist(t *testing.T) {
 }
 
 func TestRowsOfSystems(t *testing.T) {
-	rows, err := selectWorkloads(sizes{}, []string{"batch-go", "batch-python", "epoch-python", "untar"})
+	rows, err := selectWorkloads(sizes{}, []string{"batch-go", "batch-python", "epoch-python", "kv-get-1m", "untar"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,9 +41,9 @@ func TestRowsOfSystems(t *testing.T) {
 		job  job
 		want []string
 	}{
-		{job{System: onlyArk, HasSocket: true}, []string{"batch-go", "batch-python", "epoch-python"}},
+		{job{System: onlyArk, HasSocket: true, HasCaches: true}, []string{"batch-go", "batch-python", "epoch-python", "kv-get-1m"}},
 		{job{System: arkBaseline}, []string{"batch-go"}},
-		{job{System: onlyMoose}, []string{"epoch-python"}},
+		{job{System: onlyMoose}, []string{"epoch-python", "kv-get-1m"}},
 	} {
 		if got := c.job.with(rows, true).Rows; !slices.Equal(got, c.want) {
 			t.Errorf("%s reads with %v, want %v", c.job.System, got, c.want)
