@@ -100,6 +100,15 @@ $(CACHE)/python-integration/stamp: python/tests/integration/requirements.txt | d
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
+# LMCache has no build for Python 3.15, and this build of torch needs 3.13.
+$(CACHE)/lmcache/stamp: python/tests/kvcache/requirements.txt
+	rm -rf $(@D)
+	micromamba create --yes --quiet --prefix "$(abspath $(@D))" --override-channels --channel conda-forge \
+		python=3.13 pip pytorch-cpu=2.14.1
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps lmcache==0.5.7.post1
+	touch $@
+
 $(CACHE)/configs/stamp: e2e/configs/pom.xml | deps-java
 	rm -rf $(@D)
 	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(CURDIR)/$(@D)/lib"

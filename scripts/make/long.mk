@@ -4,7 +4,7 @@
 	sim-ark-elastic sim-ark-pairs planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
 	ark-snapshot ark-coherence soak churn python-integration python-seeds split-brain ledger-kills ledger-sizes ledger-build \
-	sim-leases sim-loading unit-long race race-slowest race-others sim-race examples-lint
+	python-lmcache sim-leases sim-loading unit-long race race-slowest race-others sim-race examples-lint
 
 # The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test
 # other processes.
@@ -188,6 +188,10 @@ ark-snapshot: ## measure a snapshot of FILES (1000000) files in Ark: its time, m
 python-integration: e2e-program $(CACHE)/python-integration/package.stamp ## test the Python package with pandas, PyArrow, zarr and other libraries, and PyTorch under kills (needs FUSE)
 	@scripts/deps python-integration
 	$(call PYTEST,python-integration) python/tests/integration
+
+python-lmcache: e2e-program $(CACHE)/lmcache/stamp ## run two LMCache servers without a GPU on a cache directory of Ark (needs FUSE and micromamba; installs about 2 GB)
+	@scripts/deps python-integration
+	$(call PYTEST,lmcache) --noconftest python/tests/kvcache
 
 python-seeds: e2e-program $(CACHE)/python/package.stamp ## test the Python package with SEEDS (20) random runs
 	START=$(FIRST_SEED) SEEDS=$(or $(SEEDS),20) $(call PYTEST,python) python/tests

@@ -140,6 +140,7 @@ func compatibility() []stage {
 			{name: "configs", minutes: 3, run: "make configs"},
 			{name: "clickhouse", minutes: 4, run: "make clickhouse"},
 			{name: "python-integration", minutes: 5, run: "make python-integration", needs: "/dev/fuse"},
+			{name: "python-lmcache", minutes: 5, run: "make python-lmcache", needs: "/dev/fuse micromamba"},
 			{name: "python-seeds", minutes: 4, run: "make python-seeds"},
 			{name: "names-install", minutes: 6, run: "make .cache/names/stamp"},
 			{name: "names", minutes: 2, run: "make names", after: "names-install", skip: "Test.*Cost"},
