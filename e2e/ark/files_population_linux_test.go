@@ -29,7 +29,7 @@ const largeDir = "/large"
 // manifest is what a later run needs to know to reuse a cluster's directory.
 type manifest struct {
 	Ports [maxMasters]struct{ Client, Admin int } // the cluster's metadata has the addresses
-	Top   string                                  // the directory in the root that has all others; empty: the root itself
+	Top   string                                  // the parent of all directories; empty: the root
 	Large int                                     // files with lower numbers are in largeDir
 	Size  int                                     // the files in the end
 	Files int                                     // those with lower numbers have been created; 0 until the cluster is seeded

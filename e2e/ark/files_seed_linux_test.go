@@ -42,7 +42,8 @@ func (p *population) seed() {
 	for i := range p.Size {
 		now := time.Now().UnixMilli()
 		if i == 0 || p.dirOf(i) != p.dirOf(i-1) {
-			parent, err = tree.Make(now, top.ID, dirPath(p.dirOf(i))[1:], namespace.Attr{Kind: namespace.Dir, Mode: 0o755})
+			name := dirPath(p.dirOf(i))[1:]
+			parent, err = tree.Make(now, top.ID, name, namespace.Attr{Kind: namespace.Dir, Mode: 0o755})
 		}
 		if layout := (namespace.Layout{ChunkBytes: metadata.ChunkBytes, First: uint32(i % seedChains), Stripe: seedChains}); err == nil && i%dataEvery != 0 {
 			_, err = tree.Make(now, parent.ID, fileName(i), namespace.Attr{Mode: 0o644, Layout: layout})

@@ -183,7 +183,8 @@ func (m *snapshotMeasurement) spaceUsed() spaceUsed {
 		}
 		return sum / int64(len(m.Servers))
 	}
-	return spaceUsed{average("master/database"), average("master"), average("disk"), m.total(m.Servers, "ark_disk_chunks")}
+	chunks := m.total(m.Servers, "ark_disk_chunks")
+	return spaceUsed{average("master/database"), average("master"), average("disk"), chunks}
 }
 
 func (m *snapshotMeasurement) growth(what string, before, after int64) {

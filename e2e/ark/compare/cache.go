@@ -52,7 +52,8 @@ func cacheReads(z sizes) []workload {
 	all := cacheRows(z, "get", "get values of %s in batches",
 		workload{readOnly: true, prepare: (*bench).openCache, run: (*bench).getValues})
 	python := all[1]
-	python.name, python.title, python.versus = "kv-get-python", "get values of 1 MiB, get_values, 4 processes", python.name
+	python.versus = python.name
+	python.name, python.title = "kv-get-python", "get values of 1 MiB, get_values, 4 processes"
 	python.python, python.threads = true, batchWorkers
 	python.prepare, python.run = (*bench).startPython, (*bench).runPython
 	return append(all, python)

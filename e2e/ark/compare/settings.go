@@ -54,12 +54,16 @@ func parse() (*settings, error) {
 	flag.StringVar(&o.profiles, "profile", "", "directory for CPU profiles of Ark; its servers are then built from this tree")
 	flag.BoolVar(&o.mount, "mount", false, "measure through the FUSE mounts")
 	flag.StringVar(&rows, "rows", "all", "with -mount: the workloads to measure, or groups of them\n"+rowsHelp())
-	flag.IntVar(&o.sizes.MiB, "mib", mountMiB, "with -mount: MiB that each sequential workload moves, and that a cache holds")
-	flag.IntVar(&o.sizes.Files, "files", mountFiles, "with -mount: number of small files, and the most that a cache holds")
+	flag.IntVar(&o.sizes.MiB, "mib", mountMiB,
+		"with -mount: MiB that each sequential workload moves, and that a cache holds")
+	flag.IntVar(&o.sizes.Files, "files", mountFiles,
+		"with -mount: number of small files, and the most that a cache holds")
 	flag.IntVar(&o.sizes.Entries, "entries", mountEntries, "with -mount: number of files for ls -l")
 	flag.IntVar(&o.sizes.Samples, "samples", mountSamples, "with -mount: number of files in an epoch")
-	flag.IntVar(&o.sizes.Threads, "threads", cacheThreads, "with -mount: threads of the kv rows, for systems other than Ark")
-	flag.DurationVar(&o.sizes.Span, "span", mountSpan, "with -mount: duration of each random or kv-put workload, and limit of each with small files")
+	flag.IntVar(&o.sizes.Threads, "threads", cacheThreads,
+		"with -mount: threads of the kv rows, for systems other than Ark")
+	flag.DurationVar(&o.sizes.Span, "span", mountSpan,
+		"with -mount: duration of each random or kv-put workload, and limit of each with small files")
 	flag.StringVar(&o.baseline, "baseline", "", "with -mount: a second Ark binary to measure")
 	flag.DurationVar(&o.timeout, "timeout", mountTimeout, "with -mount: limit for writing a system's data sets, and for each turn")
 	flag.Parse()
@@ -69,8 +73,10 @@ func parse() (*settings, error) {
 	if !o.mount && (rows != "all" || o.baseline != "") {
 		return nil, errors.New("-rows and -baseline need -mount")
 	}
-	if z := o.sizes; z.MiB < files || min(z.Files, z.Entries, z.Samples, z.Threads) < 1 || min(z.Span, o.timeout) < time.Millisecond {
-		return nil, fmt.Errorf("-mib must be at least %d; -files, -entries, -samples, -threads, -span and -timeout must be positive", files)
+	z := o.sizes
+	if z.MiB < files || min(z.Files, z.Entries, z.Samples, z.Threads) < 1 || min(z.Span, o.timeout) < time.Millisecond {
+		return nil, fmt.Errorf("-mib must be at least %d; "+
+			"-files, -entries, -samples, -threads, -span and -timeout must be positive", files)
 	}
 	if o.only, err = selectSystems(only, o.mount); err != nil {
 		return nil, err

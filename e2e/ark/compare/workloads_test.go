@@ -41,7 +41,8 @@ func TestRowsOfSystems(t *testing.T) {
 		job  job
 		want []string
 	}{
-		{job{System: onlyArk, HasSocket: true, HasCaches: true}, []string{"batch-go", "batch-python", "epoch-python", "kv-get-1m"}},
+		{job{System: onlyArk, HasSocket: true, HasCaches: true},
+			[]string{"batch-go", "batch-python", "epoch-python", "kv-get-1m"}},
 		{job{System: arkBaseline}, []string{"batch-go"}},
 		{job{System: onlyMoose}, []string{"epoch-python", "kv-get-1m"}},
 	} {
