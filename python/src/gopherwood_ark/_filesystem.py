@@ -348,7 +348,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
     # Copying
 
     def pipe(self, path: Path | dict[Any, Any], value: Any = None, **kwargs: Any) -> None:
-        """Write one file, or those of a dict. Those up to 16 MiB are batched; the last is published after all others."""
+        """Write one file, or those of a dict. Those up to 16 MiB are batched; the last is published after the rest."""
         _transfer.pipe(self, path.items() if isinstance(path, dict) else [(path, value)], **kwargs)
 
     def put(

@@ -17,14 +17,15 @@ _MISSES = ABSENT | {errno.ESTALE}  # the latter: it was evicted while it was bei
 
 def has(client: Client, names: Sequence[bytes]) -> list[bool]:
     results = _entries.stat_all(client, names)
-    return [not _is_miss(attrs) if isinstance(attrs, OSError) else stat.S_ISREG(attrs["mode"]) for attrs in results]
+    for attrs in results:
+        _check_miss(attrs)
+    return [not isinstance(attrs, OSError) and stat.S_ISREG(attrs["mode"]) for attrs in results]
 
 
-def _is_miss(error: OSError) -> bool:
-    """Raise any other error."""
-    if error.errno not in _MISSES or isinstance(error, ConnectionError):
-        raise error
-    return True
+def _check_miss(result: object) -> None:
+    """Raise a result that is an error other than a miss."""
+    if isinstance(result, OSError) and (result.errno not in _MISSES or isinstance(result, ConnectionError)):
+        raise result
 
 
 def get(client: Client, names: Sequence[bytes], buffers: Sequence[memoryview]) -> list[int | None]:
@@ -47,7 +48,8 @@ def get(client: Client, names: Sequence[bytes], buffers: Sequence[memoryview]) -
         for item in items or [_get_large(client, batch[0], buffers[first])]:
             if item == -1:
                 raise path_error(errno.EOVERFLOW, names[len(sizes)], "the value is longer than its buffer")
-            sizes.append(None if isinstance(item, OSError) and _is_miss(item) else item)
+            _check_miss(item)
+            sizes.append(None if isinstance(item, OSError) else item)
     return sizes
 
 
