@@ -2,6 +2,7 @@ import errno
 import glob
 import os
 import pickle
+import random
 import tracemalloc
 
 import pytest
@@ -23,6 +24,31 @@ def test_dataset(fs, root):
     for call in (lambda: dataset[1], lambda: ArkDataset(f"{root}/none"), lambda: ArkDataset(f"{root}/*.none")):
         with pytest.raises(FileNotFoundError):
             call()
+
+
+def test_epoch_from_a_snapshot(cluster, fs, root):
+    """The live dataset changes in every way between the batches of an epoch, and is then removed."""
+    rand, live = random.Random(1), f"{root}/live"
+    old = {f"{i:03}": rand.randbytes(rand.choice([0, 100, 70_000, 300_000])) for i in range(96)}
+    fs.mkdir(live)
+    fs.pipe({f"{live}/{name}": data for name, data in old.items()})
+    cluster.run("snapshot", "create", live, f"{root}/v1")
+    dataset = ArkDataset(f"{root}/v1", lambda path, data: (os.path.basename(path), data))
+    order, seen = rand.sample(range(len(dataset)), len(dataset)), []
+    for first in range(0, len(order), 4):
+        batch = order[first : first + 4]
+        replaced, appended, removed, emptied = (f"{live}/{i:03}" for i in batch)
+        fs.pipe({replaced: b"new", f"{replaced}.added": b"new"})
+        with fs.open(appended, "ab") as file:
+            file.write(b"new")
+        assert fs.cat(appended) == old[os.path.basename(appended)] + b"new"
+        fs.rm(removed)
+        fs.touch(emptied)
+        seen += dataset.__getitems__(batch)
+    assert sorted(seen) == list(old.items())
+    fs.rm(live, recursive=True)
+    cluster.run("trash", "empty", live)
+    assert list(ArkDataset(f"{root}/v1")) == list(old.values())
 
 
 def test_dataset_omits_no_directory(fs, root, monkeypatch):

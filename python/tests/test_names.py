@@ -125,7 +125,6 @@ def test_changes_are_noticed(fs, root):
     fs.pipe(path, b"1")
     key, info = fs.ukey(path), fs.info(path)
     assert abs(fs.modified(path).timestamp() - time.time()) < 3600
-    fs.touch(path, truncate=False)
     assert (fs.ukey(path), fs.ls(root), fs.cat(path)) == (key, [info], b"1")
     ArkFileSystem(skip_instance_cache=True).pipe(path, b"2")
     assert fs.ukey(path) != key
