@@ -10,6 +10,7 @@ func (t txn) open(c *wire.Command) *wire.Result {
 	a, err := t.addWriter(c)
 	if err == nil {
 		namespace.RecoveryOf(t.names).Seal(a.ID, false)
+		t.caches().Use(t.now, a.ID) // clients report only their readers
 	}
 	return reply(a, err)
 }
