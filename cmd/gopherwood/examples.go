@@ -239,6 +239,18 @@ gopherwood ark trash off /cache`,
 gopherwood ark trash on /cache`,
 	"gopherwood ark trash empty": `
 gopherwood ark trash empty /scratch`,
+	"gopherwood ark snapshot": `
+gopherwood ark snapshot create /data /versions/v1
+gopherwood ark snapshot list`,
+	"gopherwood ark snapshot create": `gopherwood ark snapshot create /data /versions/v1`,
+	"gopherwood ark snapshot list":   `gopherwood ark snapshot list --json`,
+	"gopherwood ark snapshot diff":   `gopherwood ark snapshot diff /versions/v1 /data`,
+	"gopherwood ark snapshot clone":  `gopherwood ark snapshot clone /versions/v1 /experiment`,
+	"gopherwood ark snapshot delete": `gopherwood ark snapshot delete /versions/v1`,
+	"gopherwood ark cache": `
+gopherwood ark cache
+gopherwood ark cache /kv --bytes 500GiB --max-age 1d
+gopherwood ark cache /kv --off`,
 	"gopherwood ark quota": `
 gopherwood ark quota
 gopherwood ark quota /projects/a --bytes 2TiB --files 1000000

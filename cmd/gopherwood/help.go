@@ -39,7 +39,7 @@ var sections = map[string][]struct{ title, commands string }{
 		{"Files", "mount agent put get cat ls stat cp mv rm mkdir chmod chown"},
 		{"Operations", "status fsck bench promote recover"},
 		{"Scaling and data movement", "drain remove rebalance maintenance config"},
-		{"Sharing", "trash quota certs clients evict deny"},
+		{"Sharing", "trash snapshot cache quota certs clients evict deny"},
 	},
 }
 
