@@ -74,7 +74,8 @@ func TestHostsGetTheSameTotals(t *testing.T) {
 			for _, r := range all {
 				done = append(done, r.Done)
 			}
-			if want := []float64{6, 6, 3 * Readers, 3 * creators, 3 * creators}; !slices.Equal(done, want) {
+			const values = 3 * cacheWorkers * cacheBatch
+			if want := []float64{6, 6, 3 * Readers, 3 * creators, 3 * creators, values, values}; !slices.Equal(done, want) {
 				t.Errorf("%v were done, want %v", done, want)
 			}
 		}

@@ -51,7 +51,7 @@ var closedDirectory, privateFiles = layout{"directory", 0o770, 0o777, 0o666}, la
 // can't be reached from outside without root.
 func TestEveryEntranceHasARow(t *testing.T) {
 	var all []string
-	for _, v := range []any{&ark.Client{}, ark.Trash{}, ark.Quotas{}, ark.Sessions{}} {
+	for _, v := range []any{&ark.Client{}, ark.Trash{}, ark.Quotas{}, ark.Sessions{}, ark.Snapshots{}, ark.Caches{}} {
 		receiver := reflect.Indirect(reflect.ValueOf(v)).Type().Name()
 		for method := range reflect.TypeOf(v).Methods() {
 			all = append(all, receiver+"."+method.Name)
@@ -216,7 +216,8 @@ func (c *cluster) certOf(user unixmode.User) *ark.TLS {
 }
 
 // plant makes a directory with "drop", which is everybody's, and the owner's "own". The rival owns a file that was
-// removed from there. The first such directory also has a quota and a locked file with secret names.
+// removed from there. "old" is a snapshot of "own". The first such directory also has a quota, a cache, the source of a
+// snapshot and a locked file with secret names.
 func (c *cluster) plant(l layout) string {
 	c.trees++
 	ctx, root, dir := c.Context(), c.clients[0], fmt.Sprint("/", c.trees)
@@ -238,6 +239,8 @@ func (c *cluster) plant(l layout) string {
 	}
 	c.must(root.Remove(ctx, removed), root.Symlink(ctx, "file", dir+"/own/link"),
 		root.Setxattr(ctx, dir+"/own/file", "user.note", []byte(secret), ark.XattrAny))
+	_, err := root.Snapshots().Create(ctx, dir+"/own", dir+"/old")
+	c.must(err)
 	if c.holder == 0 {
 		c.hold(dir + "/own/sub/" + secret)
 	}
@@ -248,6 +251,8 @@ func (c *cluster) hold(dir string) {
 	ctx, root := c.Context(), c.clients[0]
 	_, err := root.Quotas().Set(ctx, dir, ark.Limits{Files: new(int64(100))})
 	c.must(err)
+	_, err = root.Snapshots().Create(ctx, dir, "/snapshot")
+	c.must(err, root.Caches().Set(ctx, ark.Cache{Path: dir, MaxBytes: 1 << 30}, false))
 	f, err := root.Create(ctx, dir+"/held", 0o666)
 	c.must(err)
 	c.Cleanup(func() { f.Close() })
@@ -271,8 +276,9 @@ func (c *cluster) describe(dir string) string {
 	note, err := root.Getxattr(ctx, dir+"/own/file", "user.note")
 	quotas, quotaErr := root.Quotas().Of(ctx, dir+"/own/empty")
 	removals, _, trashErr := root.Trash().Removals(ctx, ark.TrashFilter{Path: dir})
-	c.must(quotaErr, trashErr)
-	fmt.Fprintln(&text, note, err, quotas)
+	caches, cacheErr := root.Caches().Of(ctx, dir+"/own/empty")
+	c.must(quotaErr, trashErr, cacheErr)
+	fmt.Fprintln(&text, note, err, quotas, caches)
 	for _, r := range removals {
 		fmt.Fprintln(&text, r.ID, r.Files)
 	}

@@ -34,6 +34,7 @@ const (
 var withoutFiles = []string{
 	// They give access to other entrances.
 	"Client.Admin", "Client.Quotas", "Client.Sessions", "Client.Trash", "ark agent", "ark mount", "ark serve", "ark dev",
+	"Client.Snapshots", "Client.Caches",
 	// They use what an open request has checked; see Request.
 	"api buffer", "api write", "api close",
 	// They concern the cluster, and roles govern them.
@@ -73,6 +74,11 @@ var rows = []row{
 		data := make([]byte, 100)
 		return text(data, v.ReadRanges(v.ctx, []ark.FileRange{{Name: v.file, Range: ark.Range{Data: data}}}))
 	}},
+	{"Client.GetValues", reveals, func(v *visitor) (any, error) {
+		data := make([]byte, 100)
+		return text(data, v.GetValues(v.ctx, []ark.Value{{Name: v.file, Data: data}}))
+	}},
+	{"Client.HasValues", looks, func(v *visitor) (any, error) { return v.HasValues(v.ctx, []string{v.file}) }},
 	{"Client.Get", reveals, func(v *visitor) (any, error) {
 		var data strings.Builder
 		_, err := v.Get(v.ctx, v.file, &data)
@@ -98,6 +104,7 @@ var rows = []row{
 		return v.PutSparse(v.ctx, v.fresh, strings.NewReader(""), &ark.Sparse{Size: 9}, public)
 	}},
 	change("Client.WriteFile", func(v *visitor) error { return v.WriteFile(v.ctx, v.file, nil) }),
+	change("Client.PutValues", func(v *visitor) error { return v.PutValues(v.ctx, []ark.Value{{Name: v.file}}) }),
 	change("Client.Truncate", func(v *visitor) error { return v.Truncate(v.ctx, v.file, 1) }),
 	change("Client.Mkdir", func(v *visitor) error { return v.Mkdir(v.ctx, v.fresh, 0o777) }),
 	change("Client.MkdirAll", func(v *visitor) error { return v.MkdirAll(v.ctx, v.fresh+"/a/b", 0o777) }),
@@ -162,6 +169,23 @@ var rows = []row{
 		}
 		return nil, err
 	}},
+	{"Snapshots.Create", changes, func(v *visitor) (any, error) { return v.Snapshots().Create(v.ctx, v.own, v.drop) }},
+	change("Snapshots.Clone", func(v *visitor) error { return v.Snapshots().Clone(v.ctx, v.dir+"/old", v.drop) }),
+	change("Snapshots.Delete", func(v *visitor) error { return v.Snapshots().Delete(v.ctx, v.dir+"/old") }),
+	{"Snapshots.All", filters | reveals, func(v *visitor) (any, error) { return v.Snapshots().All(v.ctx) }},
+	{"Snapshots.Diff", reveals, func(v *visitor) (any, error) {
+		var all []ark.Difference
+		err := v.Snapshots().Diff(v.ctx, v.dir+"/drop", v.dir+"/old", func(d ark.Difference) error {
+			all = append(all, d)
+			return nil
+		})
+		return all, err
+	}},
+	change("Caches.Set", func(v *visitor) error {
+		return v.Caches().Set(v.ctx, ark.Cache{Path: v.empty, MaxAge: time.Hour}, false)
+	}),
+	{"Caches.All", filters | reveals, func(v *visitor) (any, error) { return v.Caches().All(v.ctx) }},
+	{"Caches.Of", looks, func(v *visitor) (any, error) { return v.Caches().Of(v.ctx, v.empty) }},
 	{"Sessions.All", filters, func(v *visitor) (any, error) { return v.Sessions().All(v.ctx) }},
 	{"Sessions.Get", filters | reveals, func(v *visitor) (any, error) {
 		return v.Sessions().Get(v.ctx, v.cluster.holder)
@@ -186,6 +210,13 @@ var rows = []row{
 	command("ark trash on", "@/own/sub", changes),
 	command("ark trash empty", "@", filters|changes|needsAdmin),
 	command("ark quota", "", filters|reveals),
+	command("ark snapshot create", "@/own @/drop/taken", changes),
+	command("ark snapshot clone", "@/old @/drop/taken", changes),
+	command("ark snapshot delete", "@/old", changes),
+	command("ark snapshot diff", "@/drop @/old", reveals),
+	command("ark snapshot list", "", filters|reveals),
+	command("ark cache", "", filters|reveals),
+	command("ark cache", "@/own/empty --max-age 1h --force", changes),
 	command("ark clients", "HOLDER", filters|reveals),
 	command("ark fsck", "--quick", filters|needsAdmin),
 	command("ark promote", "", filters|needsAdmin),
@@ -200,6 +231,7 @@ var rows = []row{
 	request("open", "a", "@/own/file", changes),
 	request("open", "x", "@/own/fresh", changes),
 	request("put", "w", "@/own/file", changes),
+	request("touch", "", "@/own/file", changes),
 	request("mkdir", "", "@/own/fresh", changes),
 	request("unlink", "", "@/own/file", changes),
 	request("unlink_all", "", "@/own/file", changes),
