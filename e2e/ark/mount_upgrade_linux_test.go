@@ -15,6 +15,7 @@ import (
 )
 
 // TestMountUpgrade upgrades the servers under a mount of 0.5.0 that defers its changes, and so holds delegations.
+// Its files then get a snapshot.
 func TestMountUpgrade(t *testing.T) {
 	needFUSE(t)
 	f := newFleet(t, 3)
@@ -33,6 +34,7 @@ func TestMountUpgrade(t *testing.T) {
 		return f.defersRemoval(old.path(dir, "0")), ""
 	})
 
+	f.writeVersioned(old)
 	f.busyDir(old, "churn")
 	churn := f.begin("python3", "testdata/churn.py", old.path("churn"))
 	f.upgradeUnder(churn)
@@ -48,6 +50,7 @@ func TestMountUpgrade(t *testing.T) {
 	if f.defersRemoval(old.path("after/0")) {
 		t.Error("the old mount has got a new delegation")
 	}
+	f.snapshotUnder(old)
 	f.must(old.Terminate())
 	if old.ExitCode() != 0 {
 		t.Errorf("the old mount exited with code %d:\n%s", old.ExitCode(), old.LogTail())

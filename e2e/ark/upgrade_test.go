@@ -117,6 +117,7 @@ func upgradeWithoutConversion(t *testing.T, release ensemble.Target, level uint1
 	u.old.cluster(0, "", "backup", "backup", "--admin", u.Servers[0].AdminURL())
 	u.rollWithoutConversion()
 	u.checkStriping()
+	u.checkSnapshot()
 	u.verify()
 	u.restore()
 }
