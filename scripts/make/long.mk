@@ -1,7 +1,7 @@
 # The long tests, at full size. make qualify runs all of them in parts, and some at a smaller size.
 
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-pairs sim-ops sim-migration sim-ark sim-ark-fixed \
-	sim-ark-elastic sim-ark-pairs planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
+	sim-ark-elastic sim-ark-pairs sim-ark-versions planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
 	ark-coherence soak churn python-integration python-seeds split-brain ledger-kills ledger-sizes ledger-build \
 	sim-leases sim-loading unit-long race race-slowest race-others sim-race examples-lint
@@ -71,7 +71,7 @@ sim-ops: ## simulate an operator's backups, recoveries and membership changes un
 sim-migration: ## simulate a migration from ZooKeeper with interrupted, repeated and out-of-order commands (a quarter of an hour); SEEDS, START
 	$(call simulate,sim/cutover)
 
-sim-ark: sim-ark-fixed sim-ark-elastic sim-ark-pairs ## simulate Ark's servers and clients under crashes, corruption, stale disks and restores, while data moves, and under pairs of faults; SEEDS, START
+sim-ark: sim-ark-fixed sim-ark-elastic sim-ark-pairs sim-ark-versions ## simulate Ark's servers and clients under crashes, corruption, stale disks and restores, while data moves, under pairs of faults, and with snapshots; SEEDS, START
 
 sim-ark-fixed:
 	$(call simulate,sim/arkfs)
@@ -81,6 +81,9 @@ sim-ark-elastic:
 
 sim-ark-pairs:
 	$(call simulate,sim/arkfs,-arkfs.actions pairs)
+
+sim-ark-versions:
+	$(call simulate,sim/arkfs,-arkfs.actions versions)
 
 SIMULATORS := $(addprefix ./internal/,sim sim/migration sim/ark sim/ops sim/cutover sim/arkfs)
 planted: ## plant bugs that the SIMULATORS must find

@@ -126,6 +126,7 @@ func simulations() []stage {
 		withCoverage(8, sim("sim-ark-fixed", 125, 5)),
 		withCoverage(8, sim("sim-ark-elastic", 125, 5)),
 		times(8, sim("sim-ark-pairs", 125, 5)),
+		times(4, sim("sim-ark-versions", 250, 5)),
 	)
 }
 

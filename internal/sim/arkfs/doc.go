@@ -27,6 +27,10 @@
 // The action "pairs" repeats a lasting fault (lastingFaultTable) and adds a second one, while clients write to every
 // chain.
 //
+// The action "versions" makes snapshots and clones (versionStepTable) of files that two mounts write, append to,
+// truncate, link, rename, remove and restore. Servers and clients are killed, also during a copy and during the first
+// write to shared data, and a quarter of the runs restore the metadata from a backup.
+//
 // Most runs give the embedded databases (the namespace and the chunk tables) tiny caches and frequent checkpoints, so that
 // rows are saved, evicted and read again, and power cuts fall into flushes and compactions. The actions
 // "damaged-namespace" and "damaged-table" tamper with the files of one database (damageTable).
@@ -66,6 +70,14 @@
 //   - A restore brings back or names every file of the last removal, and none of an earlier version.
 //   - The trash of restored metadata outlasts its period.
 //
+// Of snapshots and clones:
+//
+//   - A snapshot appears whole or not at all, shows a state that its source had during the call, and never changes.
+//   - Live files and clones have their own bytes and hard links on both mounts, and Check finds nothing.
+//   - After a restore, a read returns the bytes of the backup, or an error that Check explains. Snapshots that were
+//     never deleted are intact.
+//   - When everything has been deleted, no disk has a chunk.
+//
 // Of pairs of faults:
 //
 //   - A chain stays writable, and its writes succeed, if two of its servers reach each other, the leader and the client.
@@ -82,7 +94,8 @@
 // One seed in eight covers small files, the linearizability of cached names, truncation, open files and locks; with
 // -arkfs.sharing, all do. -arkfs.buffering does the same for the mount's cache under failed write-backs, full disks,
 // kills and outages. -arkfs.actions selects others: team for the trash, quotas and eviction, half-broken for closed
-// ports and slow parts, pairs for two at once, and together for the trash, quotas, full disks and restores at once.
+// ports and slow parts, pairs for two at once, together for the trash, quotas, full disks and restores at once, and
+// versions for snapshots and clones.
 //
 // A seed fixes the cluster, the actions, and the random numbers behind faults and clients. It does not fix the order of
 // goroutines, of select cases or of map iteration, nor the chain placement and the client's choice of replicas. So a

@@ -162,6 +162,20 @@ const (
 	maxFrozenTime  = 20 * time.Second
 )
 
+// The snapshots and clones.
+const (
+	// versionMounts change firstVersionFiles files, and further ones, in versionSteps steps.
+	versionMounts, firstVersionFiles, versionSteps = 2, 4, 24
+	// One run in restoreOneIn restores a backup, and takes stepsAroundRestore steps before and after that.
+	restoreOneIn, stepsAroundRestore = 4, 8
+	// paddingLinks are more entries than one command copies.
+	paddingLinks = 70
+	// changesDuringCopy are made while a snapshot is.
+	changesDuringCopy = 3
+	// copyRoundTrips is about how many requests a copy or a first write takes.
+	copyRoundTrips = 8
+)
+
 // The pairs of faults.
 const (
 	// The first fault occurs up to maxRepeats times before it stays. maxRepeatTime bounds each time, and each pause.

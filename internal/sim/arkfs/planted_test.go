@@ -42,6 +42,9 @@ var symptoms = map[string]struct{ action, failure string }{
 	"exclusion-stops-writes":  {"pairs+dead server+most clients without a route", "a safeguard refuses writes"},
 	"one-exclusion":           {"pairs+closed port+closed port", "writes wait needlessly"},
 	"stall-looks-healthy":     {"pairs+one client without a route+slow disk", "the health is false"},
+	"write-skips-unshare":     {"versions", "wrong version"},
+	"shared-data-purged":      {"versions", "read the version"},
+	"shared-data-leaked":      {"versions", "no chunk is left"},
 }
 
 func TestPlanted(t *testing.T) {

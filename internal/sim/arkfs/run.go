@@ -23,7 +23,7 @@ func init() { buffer.Poison = true }
 type Options struct {
 	Seed uint64
 	// Actions are, in order, names from actionTable or operationTable, or shareAction, bufferAction, teamAction,
-	// togetherAction or pairsAction. "OPERATION+INTERRUPTION" also fixes the latter.
+	// togetherAction, versionsAction or pairsAction. "OPERATION+INTERRUPTION" also fixes the latter.
 	Actions   []string
 	Elastic   bool // the first action that is drawn is an operation
 	Sharing   bool // the action that is drawn, after any operation, is shareAction
@@ -40,13 +40,18 @@ func Run(t *testing.T, o Options) (r bubble.Result) {
 		if found, _, ok := findOperation(o.Actions[0]); ok {
 			first = &found
 		}
-		w := newWorld(ctx, o.Seed, first)
+		shape := first
+		if o.Actions[0] == versionsAction { // further servers would only cost CPU time
+			shape = &operation{cluster: smallestCluster}
+		}
+		w := newWorld(ctx, o.Seed, shape)
 		if slices.ContainsFunc(o.Actions, func(name string) bool {
 			return name == teamAction || len(findWorkloads(name))+len(findMishaps(name)) > 0
 		}) {
 			w.keepRemoved = sharedKeepRemoved
 		}
-		if strings.HasPrefix(o.Actions[0], pairsAction) { // these runs are long, and have no use for constant flushes
+		// These runs are long or many, and have no use for constant flushes.
+		if strings.HasPrefix(o.Actions[0], pairsAction) || o.Actions[0] == versionsAction {
 			w.databases = databaseSettings{cacheBytes: database.MinCacheBytes}
 		}
 		op := &operator{world: w, probe: newProbe(w), noFaults: o.NoFaults}
@@ -174,6 +179,9 @@ func (op *operator) choose(name string) action {
 	}
 	if strings.HasPrefix(name, pairsAction) {
 		return action{pairsAction, func(op *operator) { breakTwice(op, name) }}
+	}
+	if name == versionsAction {
+		return action{name, keepVersions}
 	}
 	if name == togetherAction {
 		return action{name, combineFeatures}

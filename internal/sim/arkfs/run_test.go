@@ -165,6 +165,14 @@ func TestTogether(t *testing.T) {
 	}
 }
 
+// TestVersions makes snapshots and clones of files that change; -arkfs.actions versions runs more seeds.
+func TestVersions(t *testing.T) {
+	skipUnderRace(t)
+	for seed := range uint64(3) {
+		mustPass(t, Options{Seed: seed + 1, Actions: []string{versionsAction}})
+	}
+}
+
 // TestBuffering runs each mishap of buffered writers once; -arkfs.buffering runs more seeds.
 func TestBuffering(t *testing.T) {
 	testenv.Long(t)
