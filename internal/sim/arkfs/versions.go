@@ -18,8 +18,8 @@ const liveDir = sharedDir + "/live"
 type versioner struct {
 	*scene
 	tree    versionTree
-	serial  int           // of the last name
-	readers []handle      // stay open, so that the mounts keep what they know of these files
+	serial  int // of the last name
+	readers []*openReader
 	crashes chan struct{} // asks the operator to end servers at once
 }
 
@@ -98,8 +98,8 @@ func (v *versioner) check(o ark.CheckOptions) (r *ark.Report) {
 
 // unmount closes the mounts.
 func (v *versioner) unmount() {
-	for _, f := range v.readers {
-		v.did(f.Close(), "close a reader")
+	for _, r := range v.readers {
+		v.did(r.file.Close(), "close a reader")
 	}
 	for _, p := range v.peers {
 		v.did(p.Close(), "close %s", p.name)

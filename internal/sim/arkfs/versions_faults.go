@@ -34,24 +34,23 @@ func (v *versioner) interrupt(what string, call func(*scene, *peer) error) (unkn
 		return false
 	}
 	victim, sessions := v.newMarkedVictim()
-	var err error
-	v.each(2, func(s *scene, i int) {
-		if i == 0 {
-			err = call(s, victim)
-			return
-		}
-		s.sleep(s.anyMoment())
-		s.Count("fault: killed client", victim.name)
-		victim.kill()
-	})
-	v.Trace.Logf(victim.name, "%s: %v", what, err)
-	if err != nil {
-		v.CountSilently("timing: client dies during " + what)
+	result := make(chan error, 1)
+	forked := v.fork()
+	v.Tasks.Go(func() { result <- call(forked, victim) })
+	v.sleep(v.anyMoment())
+	select {
+	case err := <-result:
+		v.did(err, "%s", what)
+	default:
+		v.Count("timing: client dies during " + what)
+		unknown = true
 	}
+	v.Count("fault: killed client", victim.name)
+	victim.kill()
 	v.each(len(sessions), func(s *scene, i int) { // they would take a minute to expire
 		s.found(s.anyPeer().Sessions().Evict(s.ctx, sessions[i]), "evict a client")
 	})
-	return err != nil
+	return unknown
 }
 
 // newMarkedVictim returns a client that is going to be killed, and its sessions. It finds those by a file that they
@@ -89,7 +88,7 @@ func (v *versioner) killDuringCopy() {
 		if !snapshot {
 			return p.Snapshots().Clone(p.ctx, from, name)
 		}
-		if slices.Contains(v.peers, p) {
+		if slices.Contains(s.peers, p) {
 			v.createSnapshot(s, p, from, name)
 			return nil
 		}
@@ -173,10 +172,8 @@ func (v *versioner) restoreBackup() {
 	v.verifyRestored(named, kept)
 	v.removeDamaged(named)
 	v.verifyAll()
-	op.settle()
 	op.orphans = nil
 	v.check(ark.CheckOptions{DeleteOrphans: true})
-	op.pauseClients()
 	resume()
 }
 

@@ -33,7 +33,7 @@ var changeTable = []versionStep{
 
 var versionStepTable = append([]versionStep{
 	{"edit from both mounts", 4, (*versioner).editTogether},
-	{"keep open", 2, (*versioner).keepOpen},
+	{"keep open", 3, (*versioner).keepOpen},
 	{"remove and restore", 2, (*versioner).removeAndRestore},
 	{"empty the trash", 1, (*versioner).emptyTrash},
 	{"snapshot", 3, (*versioner).snapshot},
@@ -49,6 +49,7 @@ var versionStepTable = append([]versionStep{
 func (v *versioner) takeSteps(n int) {
 	for range n {
 		v.takeStep(versionStepTable)
+		v.rereadOpenFiles()
 	}
 }
 
@@ -180,15 +181,6 @@ func (v *versioner) awaitCollector() {
 	if v.OneIn(3) {
 		v.sleep(v.keepRemoved + reportWithin)
 	}
-}
-
-// keepOpen leaves a file in the cache of a mount, which must not serve its old data to a later open.
-func (v *versioner) keepOpen() {
-	p, name := v.anyPeer(), v.anyFile()
-	f, err := p.openCached(name, os.O_RDONLY)
-	v.did(err, "%s keeps %s open", p.name, name)
-	v.readers = append(v.readers, f)
-	v.verifyFile(name)
 }
 
 // verifyFile reads a file through each mount.
