@@ -63,6 +63,21 @@ func (t versionTree) cut(top string) versionTree {
 	return removed
 }
 
+// partlyWritten returns the tree in the middle of the write that has led to it, if got shows that. A mount writes back
+// each chunk on its own, and a snapshot does not wait for the writer of a file that has only the first one, inline.
+func (t versionTree) partlyWritten(before, got versionTree, chunkBytes int) versionTree {
+	partial := t.copied(sharedDir, sharedDir)
+	for p, n := range partial {
+		if before[p] == nil || got[p] == nil || len(got[p].data) != chunkBytes || len(before[p].data) > chunkBytes {
+			continue
+		}
+		if len(t[p].data) > chunkBytes {
+			n.data = t[p].data[:chunkBytes]
+		}
+	}
+	return partial
+}
+
 // compare returns the first difference between two trees.
 func (t versionTree) compare(want versionTree) error {
 	names := slices.Sorted(maps.Keys(want))

@@ -247,8 +247,11 @@ func (v *versioner) snapshotDuringChanges() {
 	})
 	got := v.observe(name)
 	var all []error
-	for _, want := range states {
+	for i, want := range states {
 		all = append(all, got.compare(want))
+		if i > 0 {
+			all = append(all, got.compare(want.partlyWritten(states[i-1], got, v.chunkBytes)))
+		}
 	}
 	if !slices.Contains(all, nil) {
 		v.Fatalf("wrong version: the snapshot %s shows no state of its source: %v", name, errors.Join(all...))
