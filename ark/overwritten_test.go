@@ -112,3 +112,30 @@ func TestFilesChangedAfterARestoredBackup(t *testing.T) {
 		c.wantOverwritten(0)
 	})
 }
+
+func TestHolesDoNotShowWhatWasAppendedAfterARestoredBackup(t *testing.T) {
+	withSecuredCluster(t, func(c *securedCluster) {
+		const at = 70_000
+		ctx := c.Context()
+		extensions := map[string]func(name string) error{
+			"/written":   func(name string) error { return c.edit(name, patching([]byte{0}, at+9)) },
+			"/truncated": func(name string) error { return c.client.Truncate(ctx, name, at+10) },
+		}
+		for name := range extensions {
+			c.must(c.client.WriteFile(ctx, name, nil))
+		}
+		c.restoreAfter(func() {
+			for name := range extensions {
+				c.must(c.edit(name, patching([]byte("lost"), at)))
+			}
+		})
+		c.startAll()
+		for name, extend := range extensions {
+			c.must(extend(name))
+			got, err := c.client.ReadFile(ctx, name)
+			if err != nil || !bytes.Equal(got, make([]byte, at+10)) {
+				t.Errorf("%s has %d bytes with %q: %v", name, len(got), bytes.Trim(got, "\x00"), err)
+			}
+		}
+	})
+}

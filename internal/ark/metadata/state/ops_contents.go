@@ -1,6 +1,7 @@
 package state
 
 import (
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -11,8 +12,15 @@ func (t txn) open(c *wire.Command) *wire.Result {
 	if err == nil {
 		namespace.RecoveryOf(t.names).Seal(a.ID, false)
 		t.caches().Use(t.now, a.ID) // clients report only their readers
+		t.trimRestored(&a, 1)
 	}
 	return reply(a, err)
+}
+
+func (t txn) trimRestored(a *namespace.Attr, writers uint32) {
+	if t.cluster.Level >= topology.LevelLeases {
+		t.contents().TrimRestored(a, writers)
+	}
 }
 
 func (t txn) addWriter(c *wire.Command) (namespace.Attr, error) {
@@ -40,6 +48,9 @@ func (t txn) sync(c *wire.Command) *wire.Result {
 // truncate sets a file's length. Its chunks are trimmed afterwards, by the client or the leader, until finishTruncate.
 func (t txn) truncate(c *wire.Command) *wire.Result {
 	before, err := t.pins().Stat(c.Inode)
+	if err == nil && c.Length > before.Length {
+		t.trimRestored(&before, 0) // the client then waits for that, and asks again
+	}
 	if err == nil {
 		err = t.contents().Truncate(before.ID, c.Length, c.Bytes, uint32(c.Count))
 	}
