@@ -14,8 +14,9 @@ import (
 // Difference is an entry in which two trees differ.
 type Difference struct {
 	Path string `json:"path"` // from the top of the trees
-	// Change is "added", "removed", "modified" or "attributes". A file is modified if it has been written or replaced, even
-	// with the same bytes. Attributes are the mode, the owner, extended attributes, and a file's modification time.
+	// Change is "added", "removed", "modified" or "attributes". A file is modified if it has been written or replaced,
+	// even with the same bytes, or was open for writing at the snapshot. Attributes are the mode, the owner, extended
+	// attributes, and a file's modification time.
 	Change string `json:"change"`
 	IsDir  bool   `json:"is_dir,omitempty"`
 }

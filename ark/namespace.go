@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"strings"
 	"path"
 	"slices"
 
@@ -82,13 +83,20 @@ func (c *Client) RemoveAll(ctx context.Context, name string) error {
 	return err
 }
 
-// CheckRemoveAll returns the error with which modes and owners would refuse [Client.RemoveAll]. It changes nothing.
+// CheckRemoveAll returns the error with which modes, owners or a snapshot would refuse [Client.RemoveAll]. It changes
+// nothing.
 func (c *Client) CheckRemoveAll(ctx context.Context, name string) error {
 	err := c.user().Permit(ctx, &wire.Command{Op: wire.OpRemove, Path: clean(name), All: true})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return pathError("remove", name, err)
+	snapshots, failure := c.Snapshots().All(ctx)
+	for _, s := range snapshots {
+		if a, b := s.Path+"/", clean(name)+"/"; strings.HasPrefix(a, b) || strings.HasPrefix(b, a) {
+			failure = ErrReadOnly
+		}
+	}
+	return pathError("remove", name, cmp.Or(err, failure))
 }
 
 // Rename atomically moves a file or directory. It replaces a file or an empty directory at the destination.

@@ -160,6 +160,7 @@ func (l *liveTree) everyChange(top string) map[string]func() error {
 		"remove":            func() error { return c.Remove(ctx, top+"/large") },
 		"rmdir":             func() error { return c.Remove(ctx, top+"/hollow") },
 		"remove subtree":    func() error { return c.RemoveAll(ctx, top+"/sub") },
+		"check removal":     func() error { return c.CheckRemoveAll(ctx, top+"/sub") },
 		"remove all":        func() error { return c.RemoveAll(ctx, top) },
 		"rename within":     func() error { return c.Rename(ctx, top+"/large", top+"/new") },
 		"rename into":       func() error { return c.Rename(ctx, "/outside", top+"/new") },
@@ -179,6 +180,7 @@ func TestSnapshotRefusesEveryChange(t *testing.T) {
 		want := l.snapshot("/snaps/s")
 		l.shows("/live", want)
 		changes := l.everyChange("/snaps/s")
+		changes["check parent"] = func() error { return l.c.CheckRemoveAll(l.ctx, "/snaps") }
 		changes["remove parent"] = func() error { return l.c.RemoveAll(l.ctx, "/snaps") }
 		for _, name := range slices.Sorted(maps.Keys(changes)) {
 			if err := changes[name](); !errors.Is(err, ark.ErrReadOnly) || !errors.Is(err, syscall.EROFS) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"syscall"
 
 	"gopherwood/internal/platform/concurrent"
 )
@@ -66,7 +67,8 @@ func (c *Client) HasValues(ctx context.Context, names []string) (found []bool, e
 
 // isMiss reports whether a value is absent, or was evicted or truncated while it was being read.
 func isMiss(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrRemoved) || errors.Is(err, io.EOF)
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.ELOOP) ||
+		errors.Is(err, ErrRemoved) || errors.Is(err, io.EOF)
 }
 
 func firstError(values []Value) (err error) {

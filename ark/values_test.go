@@ -42,7 +42,7 @@ func TestValuesHaveOutcomesOfTheirOwn(t *testing.T) {
 
 		stale := errors.New("from an earlier call")
 		gets := []ark.Value{
-			{Name: "/miss", Data: make([]byte, 9), Found: true, N: 9, Err: stale}, {Name: "/none/f"},
+			{Name: "/miss", Data: make([]byte, 9), Found: true, N: 9, Err: stale}, {Name: "/f/below"},
 			{Name: "/f", Data: []byte("....")}, {Name: "/f", Data: []byte(".......")}, {Name: "/empty", Err: stale},
 		}
 		m.fails(c.GetValues(m.ctx, gets), io.ErrShortBuffer)

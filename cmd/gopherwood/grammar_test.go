@@ -86,7 +86,8 @@ func TestDestructiveCommandsHaveDryRun(t *testing.T) {
 		"cluster log-level,cluster sessions,subtree export,"+
 		"ark agent,ark cat,ark certs,ark clients,ark cp,ark dev,ark ls,ark maintenance,ark mkdir,ark mount,ark mv,"+
 		"ark quota,ark rebalance,ark stat,ark status,ark trash list,ark trash restore,ark trash off,"+
-		"ark trash on,ark bench,ark snapshot create,ark snapshot clone,ark snapshot diff,ark snapshot list", ",")
+		"ark trash on,ark bench,ark snapshot create,ark snapshot clone,ark snapshot diff,ark snapshot list,"+
+		"ark cache", ",") // it refuses a directory with files without --force
 	walk(newRootCmd(), func(cmd *cobra.Command) {
 		name := strings.TrimPrefix(cmd.CommandPath(), "gopherwood ")
 		if cmd.HasSubCommands() || strings.HasPrefix(name, "completion") {

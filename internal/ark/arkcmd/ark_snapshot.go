@@ -7,12 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"path"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/cliutil"
 )
 
@@ -29,7 +33,7 @@ has been written or replaced, even with the same bytes. --json prints one object
 
 func newArkSnapshotCmd() *cobra.Command {
 	cmd := &cobra.Command{Use: "snapshot", Short: "Keep read-only versions of directories", Long: arkSnapshotHelp}
-	s := &arkShell{}
+	s := &arkShell{role: wire.RoleWriter}
 	create := func(ctx context.Context, c *ark.Client, args []string) (ark.Snapshot, error) {
 		return c.Snapshots().Create(ctx, args[0], args[1])
 	}
@@ -39,9 +43,9 @@ func newArkSnapshotCmd() *cobra.Command {
 	clone := func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 		return c.Snapshots().Clone(ctx, args[0], args[1])
 	}
-	remove := func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
-		return c.Snapshots().Delete(ctx, args[0])
-	}
+	remove := s.command("delete SNAPSHOT", "Delete a snapshot for good",
+		"It does not go to the trash. Data that no other file has are freed.", paths(1), s.deleteSnapshot)
+	cliutil.DryRunVar(remove.Flags(), &s.dryRun, "show the snapshot")
 	writeOne := func(w io.Writer, one ark.Snapshot) { writeSnapshots(w, []ark.Snapshot{one}) }
 	cmd.AddCommand(
 		s.withJSON(s.command("create DIR SNAPSHOT", "Make a snapshot of a directory", arkSnapshotCreateHelp, paths(2),
@@ -50,9 +54,20 @@ func newArkSnapshotCmd() *cobra.Command {
 		s.withJSON(s.command("diff OLD NEW", "Compare two versions", arkSnapshotDiffHelp, paths(2), s.diff)),
 		s.command("clone SNAPSHOT DIR", "Make a writable copy of a snapshot",
 			"DIR must not exist. Its files belong to the caller, unless that is root.", paths(2), clone),
-		s.command("delete SNAPSHOT", "Delete a snapshot for good",
-			"It does not go to the trash. Data that no other file has are freed.", paths(1), remove))
+		remove)
 	return cmd
+}
+
+func (s *arkShell) deleteSnapshot(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+	if !s.dryRun {
+		return c.Snapshots().Delete(ctx, args[0])
+	}
+	all, err := c.Snapshots().All(ctx)
+	all = slices.DeleteFunc(all, func(one ark.Snapshot) bool { return one.Path != path.Clean("/"+args[0]) })
+	if len(all) == 0 {
+		return cmp.Or[error](err, &fs.PathError{Op: "delete", Path: args[0], Err: namespace.NoSnapshot})
+	}
+	return s.show(cmd.OutOrStdout(), all[0], func(w io.Writer) { writeSnapshots(w, all) })
 }
 
 // paths is cobra.ExactArgs that refuses an empty argument, as from an unset variable.
