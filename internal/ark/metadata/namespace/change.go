@@ -42,11 +42,20 @@ func (t *Tree) CreateTemp(now int64, s Session, a Attr) (Attr, error) {
 
 // LinkReplace links a file into a directory, replacing any file with that name.
 func (t *Tree) LinkReplace(now int64, id, dir Inode, name string) (Attr, error) {
+	return t.link(now, id, dir, name, true)
+}
+
+// Link creates a hard link.
+func (t *Tree) Link(now int64, id, dir Inode, name string) (Attr, error) {
+	return t.link(now, id, dir, name, false)
+}
+
+func (t *Tree) link(now int64, id, dir Inode, name string, replace bool) (Attr, error) {
 	a, err := t.statNonDir(id)
 	switch {
 	case err != nil:
 		return a, err
-	case a.Nlink == 0 && a.Open == 0:
+	case a.Nlink == 0 && (a.Open == 0 || !replace):
 		return a, NotFound
 	case a.ReadOnly:
 		return a, ReadOnly
@@ -55,6 +64,8 @@ func (t *Tree) LinkReplace(now int64, id, dir Inode, name string) (Attr, error) 
 		return a, err
 	}
 	switch old, err := t.Lookup(dir, name); {
+	case err == nil && !replace:
+		return a, Exists
 	case old.ID == id:
 		return a, nil
 	case old.Kind == Dir:
@@ -75,24 +86,6 @@ func (t *Tree) statNonDir(id Inode) (Attr, error) {
 		err = IsDir
 	}
 	return a, err
-}
-
-// Link creates a hard link.
-func (t *Tree) Link(now int64, id, dir Inode, name string) (Attr, error) {
-	a, err := t.statNonDir(id)
-	switch {
-	case err != nil:
-		return a, err
-	case a.Nlink == 0:
-		return a, NotFound
-	case a.ReadOnly:
-		return a, ReadOnly
-	}
-	if err := cmp.Or(t.checkNameFree(dir, name), QuotasOf(t).admitInode(id, 0, dir, name)); err != nil {
-		return a, err
-	}
-	t.addEntry(now, dir, name, id)
-	return t.Stat(id)
 }
 
 // LinkTemp gives an open, unnamed file a name that is free, whatever the quotas.
@@ -337,7 +330,8 @@ func (t *Tree) unlink(now int64, e Entry, toTrash bool) {
 	if counted {
 		CountsOf(t).unlinking(e)
 	}
-	t.deleteEntry(e, func(d *Attr) { d.touch(now) })
+	t.store.Delete(nameKey(entryTable, e.Dir, e.Name))
+	t.countEntry(e, -1, func(d *Attr) { d.touch(now) })
 }
 
 // file returns the attributes of a regular file.

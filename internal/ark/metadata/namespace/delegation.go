@@ -103,33 +103,24 @@ func (ds Delegations) Recall(dir Inode) {
 	}
 }
 
-// End ends the delegations of some directories, if ends returns true for them.
-func (ds Delegations) End(now int64, dirs []Inode, ends func(Delegation) bool) {
-	for _, dir := range dirs {
-		switch d := ds.Of(dir); {
-		case d.Holder == 0 || !ends(d):
+// End ends the delegations for which ends returns true.
+func (ds Delegations) End(now int64, ends func(Delegation) bool) {
+	for _, d := range slices.Collect(ds.All) {
+		switch {
+		case !ends(d):
 		case d.Recalled:
-			ds.setRecalled(Delegation{Dir: dir, EndedAt: now, Recalls: d.Recalls + 1})
+			ds.setRecalled(Delegation{Dir: d.Dir, EndedAt: now, Recalls: d.Recalls + 1})
 		default:
 			ds.t.delegations.Delete(d)
 		}
 	}
 }
 
-// EndAll is End for all directories.
-func (ds Delegations) EndAll(now int64, ends func(Delegation) bool) {
-	var dirs []Inode
-	for d := range ds.All {
-		dirs = append(dirs, d.Dir)
-	}
-	ds.End(now, dirs, ends)
-}
-
 // Revoke ends all delegations of the holder that has the recalled one with a serial number. So an unresponsive holder delays
 // others only once.
 func (ds Delegations) Revoke(now int64, dir Inode, serial uint64) {
 	if one := ds.Of(dir); one.Serial == serial && one.Recalled {
-		ds.EndAll(now, func(d Delegation) bool { return d.Holder == one.Holder })
+		ds.End(now, func(d Delegation) bool { return d.Holder == one.Holder })
 	}
 }
 

@@ -76,18 +76,14 @@ func (d DirNames) FilePaths(files []Inode, limit int) map[Inode]string {
 		}
 	}
 	for dir, left := range wanted {
-		var found []Entry
 		for e := range d.t.entries(entriesOf(dir)) {
 			if left[e.ID] {
-				found = append(found, e)
+				paths[e.ID], _ = d.Path(dir, e.Name)
 				delete(left, e.ID)
 			}
 			if limit--; limit <= 0 || len(left) == 0 {
 				break
 			}
-		}
-		for _, e := range found {
-			paths[e.ID], _ = d.Path(dir, e.Name)
 		}
 	}
 	return paths

@@ -203,12 +203,6 @@ func (t *Tree) insertEntry(e Entry, change func(*Attr)) {
 	}
 }
 
-// deleteEntry undoes insertEntry.
-func (t *Tree) deleteEntry(e Entry, change func(*Attr)) {
-	t.store.Delete(nameKey(entryTable, e.Dir, e.Name))
-	t.countEntry(e, -1, change)
-}
-
 func (t *Tree) countEntry(e Entry, by int, change func(*Attr)) (tracked bool) {
 	t.totals.Names += by
 	t.update(e.Dir, func(d *inode) {

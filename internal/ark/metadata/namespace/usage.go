@@ -129,7 +129,7 @@ func (c Counts) add(e Entry) {
 		if n.countedIn == 0 {
 			n.countedIn = e.Dir
 		} else {
-			c.setLinks(e, c.links(e)+1)
+			c.addLinks(e, 1)
 			n.moreLinks++
 		}
 	})
@@ -146,21 +146,18 @@ func (c Counts) unlinking(e Entry) {
 		if weight = n.weight(); n.countedIn == e.Dir {
 			n.countedIn = 0
 		} else {
-			c.setLinks(e, c.links(e)-1)
+			c.addLinks(e, -1)
 			n.moreLinks--
 		}
 	})
 	c.charge(e.Dir, Usage{}.minus(weight))
 }
 
-func (c Counts) links(e Entry) uint64 {
-	value, _ := c.t.store.Get(key(linkTable, e.ID, e.Dir))
+func (c Counts) addLinks(e Entry, by int) {
+	k := key(linkTable, e.ID, e.Dir)
+	value, _ := c.t.store.Get(k)
 	n, _ := binary.Uvarint(value)
-	return n
-}
-
-func (c Counts) setLinks(e Entry, n uint64) {
-	if k := key(linkTable, e.ID, e.Dir); n == 0 {
+	if n += uint64(by); n == 0 {
 		c.t.store.Delete(k)
 	} else {
 		c.t.store.Set(k, binary.AppendUvarint(nil, n))

@@ -73,16 +73,3 @@ func (v *value) visitSubjects(c *wire.Command, conflicts *namespace.Conflicts) {
 	}
 	conflicts.Add(c.Inode)
 }
-
-// obstacleToQuery returns what makes the answer to a query void, or nil. A client that asks about a missing chunk
-// then reads it again.
-func obstacleToQuery(q *wire.Query, r *wire.QueryResult, conflicts *namespace.Conflicts) *Obstacle {
-	conflicts.Add(r.Attr.ID)
-	if o := delegationObstacle(conflicts); o != nil {
-		return o
-	}
-	if r.Attr.Inline && q.Range != nil {
-		return &Obstacle{Inline: r.Attr.ID}
-	}
-	return nil
-}

@@ -58,7 +58,7 @@ var operations = map[wire.Op]operation{
 	// ops_paths.go: names, by path
 	wire.OpMkdir:      {fromSession, writer, checkPath, txn.mkdir, addsFiles},
 	wire.OpCreate:     {fromSession, writer, checkPath, txn.create, addsFiles},
-	wire.OpCreateTemp: {fromSession, writer, nil, txn.createTemp, addsFiles},
+	wire.OpCreateTemp: {fromSession, writer, nil, txn.create, addsFiles},
 	wire.OpLinkTemp:   {fromSession, writer, checkPath, txn.linkTemp, changesFiles},
 	wire.OpMknod:      {fromSession, writer, checkMknod, txn.mknod, addsFiles},
 	wire.OpLink:       {fromSession, writer, checkLink, txn.link, addsFiles},

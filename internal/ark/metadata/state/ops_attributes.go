@@ -20,11 +20,9 @@ func (t txn) setAttr(c *wire.Command) *wire.Result {
 
 func (t txn) setXattr(c *wire.Command) *wire.Result {
 	_, err := t.pins().Stat(c.Inode)
-	if err != nil {
-		return t.describe(c, err, c.Inode)
-	}
 	xattrs := namespace.XattrsOf(t.names)
 	switch _, missing := xattrs.Get(c.Inode, c.Name); {
+	case err != nil:
 	case c.Name == namespace.TrashXattr && c.Value != "off" && t.cluster.Level >= topology.LevelLeases:
 		err = namespace.Invalid
 	case c.Flags&wire.NoReplace != 0 && missing == nil:

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"slices"
+
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -57,7 +59,8 @@ func (t txn) deferredUnlink(c *wire.Command) *wire.Result {
 }
 
 func (t txn) release(c *wire.Command) *wire.Result {
-	t.delegations().End(t.now, c.Inodes, func(d namespace.Delegation) bool { return d.Holder == c.Holder })
+	released := func(d namespace.Delegation) bool { return d.Holder == c.Holder && slices.Contains(c.Inodes, d.Dir) }
+	t.delegations().End(t.now, released)
 	return &wire.Result{}
 }
 

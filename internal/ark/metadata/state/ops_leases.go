@@ -46,19 +46,16 @@ func (t txn) recallLeases(c *wire.Command) (pending []namespace.HeldLease) {
 		own = sessionOf(c)
 	}
 	for _, e := range t.entriesAtStake(c) {
-		if e.Kind != namespace.Dir {
-			pending = append(pending, leases.RecallSubtrees(t.now, e.Dir, own)...)
-			continue
+		isDir, except := e.Kind == namespace.Dir, own
+		if isDir {
+			pending = append(pending, leases.Recall(t.now, namespace.Lease{Dir: e.Dir}, own)...)
 		}
-		pending = append(pending, leases.Recall(t.now, namespace.Lease{Dir: e.Dir}, own)...)
-		switch c.Op {
-		case wire.OpRenameAt:
-			pending = append(pending, leases.RecallSubtrees(t.now, e.Dir, 0)...)
-		case wire.OpRemove: // all below it goes with it
-			pending = append(pending, leases.RecallSubtrees(t.now, e.Dir, own)...)
+		if isDir && c.Op == wire.OpRenameAt {
+			except = 0
+		}
+		pending = append(pending, leases.RecallSubtrees(t.now, e.Dir, except)...)
+		if isDir && c.Op == wire.OpRemove { // all below it goes with it
 			pending = append(pending, leases.RecallBelow(t.now, e.ID)...)
-		default:
-			pending = append(pending, leases.RecallSubtrees(t.now, e.Dir, own)...)
 		}
 	}
 	return pending

@@ -55,13 +55,9 @@ func (t txn) makeDirs(c *wire.Command) (namespace.Attr, error) {
 	return made, nil
 }
 
-// create makes a file at Path, in place of any that is there. The session has it open.
-func (t txn) create(c *wire.Command) *wire.Result { return t.createFiles(c, true) }
-
-// createTemp makes Count files without a name. The session has them open.
-func (t txn) createTemp(c *wire.Command) *wire.Result { return t.createFiles(c, false) }
-
-func (t txn) createFiles(c *wire.Command, named bool) *wire.Result {
+// create makes Count files without a name, or for wire.OpCreate a file at Path, in place of any that is there. The
+// session has them open.
+func (t txn) create(c *wire.Command) *wire.Result {
 	if len(t.cluster.Tables) == 0 {
 		return &wire.Result{Text: ErrNoDisks.Error()}
 	}
@@ -70,7 +66,7 @@ func (t txn) createFiles(c *wire.Command, named bool) *wire.Result {
 	for range min(max(c.Count, 1), MaxTempFiles) {
 		layout := cmp.Or(like.Layout, t.layoutAsLogged())
 		a, err := t.names.CreateTemp(t.now, sessionOf(c), namespace.Attr{Mode: c.Mode, Layout: layout})
-		if id := a.ID; err == nil && named {
+		if id := a.ID; err == nil && c.Op == wire.OpCreate {
 			if a, err = t.giveName(id, c); err != nil {
 				_ = t.names.Close(sessionOf(c), id) // it is open, so this cannot fail
 			}

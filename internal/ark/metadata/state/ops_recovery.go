@@ -40,7 +40,7 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 	t.advanceGeneration()
 	t.publishRestores()
 	namespace.RecoveryOf(t.names).CloseAll(t.now, t.forgetLimit())
-	t.delegations().EndAll(t.now, func(namespace.Delegation) bool { return true })
+	t.delegations().End(t.now, func(namespace.Delegation) bool { return true })
 	for _, id := range slices.Sorted(maps.Keys(t.sessions)) {
 		t.nameLeases().ReleaseAll(t.now, namespace.Session(id))
 	}

@@ -86,7 +86,7 @@ func (t txn) closeSession(c *wire.Command) *wire.Result {
 	if !more {
 		namespace.LocksOf(t.names).CloseSession(id)
 		t.nameLeases().ReleaseAll(t.now, id)
-		t.delegations().EndAll(t.now, func(d namespace.Delegation) bool { return d.Session == id })
+		t.delegations().End(t.now, func(d namespace.Delegation) bool { return d.Session == id })
 		delete(t.sessions, c.ID)
 		delete(t.lastActive, c.ID)
 	}

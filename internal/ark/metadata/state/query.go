@@ -16,7 +16,12 @@ func (s *State) Query(q *wire.Query) (*wire.QueryResult, *Obstacle) {
 func (v *value) tryQuery(q *wire.Query) (*wire.QueryResult, *Obstacle) {
 	conflicts := v.delegations().Watch(q.Holder)
 	r := v.answer(q)
-	return r, obstacleToQuery(q, r, conflicts)
+	conflicts.Add(r.Attr.ID)
+	o := delegationObstacle(conflicts)
+	if o == nil && r.Attr.Inline && q.Range != nil { // a client that asks about a missing chunk then reads it again
+		o = &Obstacle{Inline: r.Attr.ID}
+	}
+	return r, o
 }
 
 func (v *value) answer(q *wire.Query) *wire.QueryResult {

@@ -99,23 +99,24 @@ func (s *State) Yielded() time.Duration { return time.Duration(s.yielded.Load())
 // Close implements replica.View.
 func (v snapshot) Close() { v.Release() }
 
+func readHeader(in codec.Reader) (h snapshotHeader, err error) {
+	if err := in.Read(&h); err != nil {
+		return snapshotHeader{}, fmt.Errorf("masters: invalid snapshot header: %w", err)
+	}
+	return h, h.checkFormat()
+}
+
 // FileSystemOf returns the ID of the file system in a snapshot, of which it reads the beginning.
 func FileSystemOf(r io.Reader) (uint64, error) {
-	var h snapshotHeader
-	if err := codec.NewReader(r).Read(&h); err != nil {
-		return 0, fmt.Errorf("masters: invalid snapshot header: %w", err)
-	}
-	return h.Cluster.ID, h.checkFormat()
+	h, err := readHeader(codec.NewReader(r))
+	return h.Cluster.ID, err
 }
 
 // Restore implements replica.StateMachine. Readers see the old state until it returns.
 func (s *State) Restore(r io.Reader) error {
 	in := codec.NewReader(r)
-	var h snapshotHeader
-	if err := in.Read(&h); err != nil {
-		return fmt.Errorf("masters: invalid snapshot header: %w", err)
-	}
-	if err := h.checkFormat(); err != nil {
+	h, err := readHeader(in)
+	if err != nil {
 		return err
 	}
 	v := h.value()
@@ -129,7 +130,6 @@ func (s *State) Restore(r io.Reader) error {
 	st := &s.storage
 	st.turn.Lock()
 	defer st.turn.Unlock()
-	var err error
 	if h.Format >= dumpFormat {
 		v.names, err = namespace.LoadDump(st.db, in)
 	} else {
