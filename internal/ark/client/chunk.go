@@ -221,34 +221,31 @@ func (c *Client) read(
 				idleLimit = min(2*idleLimit, c.cfg.Timeout, defaultTimeout)
 			}
 			avoid, damaged = nil, nil
-			if err := r.backoff(ctx, changed, nil); err != nil {
-				return 0, version, err
-			}
 		case errors.Is(err, wire.ErrForbidden):
 			return 0, version, err
 		case err != nil:
 			if r.last, avoid = err, append(avoid, t); ctx.Err() != nil {
 				return 0, version, r.timedOut()
 			}
-		case answer.Overwritten:
+			continue
+		case answer.Overwritten: // without a restore, the server has yet to learn that the file was accepted
 			if err := c.router.Refresh(ctx); err != nil || len(c.Cluster().Restores) > 0 {
 				return 0, version, ErrOverwritten
 			}
-			if err := r.backoff(ctx, changed, nil); err != nil { // the server has yet to learn that it was accepted
-				return 0, version, err
-			}
 		case answer.Lost:
 			avoid, damaged = append(avoid, t), append(damaged, t)
-		case answer.Outcome != chain.OK:
-			if err := r.backoff(ctx, changed, nil); err != nil {
-				return 0, version, err
-			}
+			continue
+		case answer.Outcome != chain.OK: // retry
 		case sum.Of(p[:n]) != answer.Sum:
 			c.reportMismatch(ctx, t, *q, p)
 			r.last, avoid = errChecksum, append(avoid, t)
+			continue
 		default:
 			c.identity.read.Add(int64(n))
 			return n, answer.Version, nil
+		}
+		if err := r.backoff(ctx, changed, nil); err != nil {
+			return 0, version, err
 		}
 	}
 }

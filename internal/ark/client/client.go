@@ -67,7 +67,6 @@ type Client struct {
 	refresher       refresher
 	holds           holds
 	names           Names
-	pool            *workerpool.Pool // for batches; it ends with ctx
 
 	started sync.Once
 	files   atomic.Uint64 // the number of files opened so far
@@ -131,11 +130,11 @@ func New(cfg Config) (*Client, error) {
 	c.identity.init(cfg.Purpose, cfg.UID)
 	c.holds.init(c)
 	c.names.init(c)
-	c.pool = workerpool.Until(c.ctx.Done())
+	pool := workerpool.Until(c.ctx.Done())
 	read := func(ctx context.Context, pieces []*piece) { c.askServer(ctx, pieces) }
-	c.smallReads.init(c.ctx, c.pool, wire.SmallBytes, read) // they stay on the shared connection, ahead of bulk data
-	c.bulkReads.init(c.ctx, c.pool, combinedBytes, read)
-	c.lookups.init(c.ctx, c.pool, combinedLookups, func(ctx context.Context, batch []*Lookup) { _ = c.askBatch(ctx, batch) }) // each gets the error
+	c.smallReads.init(c.ctx, pool, wire.SmallBytes, read) // they stay on the shared connection, ahead of bulk data
+	c.bulkReads.init(c.ctx, pool, combinedBytes, read)
+	c.lookups.init(c.ctx, pool, combinedLookups, func(ctx context.Context, batch []*Lookup) { _ = c.askBatch(ctx, batch) }) // each gets the error
 	for i := range uint32(maxCommands) {
 		c.commandChannels <- &channel{number: i}
 	}

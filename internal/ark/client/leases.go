@@ -45,9 +45,8 @@ func (ls *leases) init(c *Client) {
 
 // wantLocked asks for a lease, unless it is held or would be refused.
 func (ls *leases) wantLocked(l namespace.Lease) {
-	_, asked := ls.wanted[l]
 	refusedAt, _ := ls.refused.Get(l)
-	if asked || ls.held[l] != nil || time.Since(refusedAt) < namespace.LeaseContentionMs*time.Millisecond {
+	if ls.wanted[l] || ls.held[l] != nil || time.Since(refusedAt) < namespace.LeaseContentionMs*time.Millisecond {
 		return
 	}
 	inUse := len(ls.held) + len(ls.wanted) + len(ls.releases)
@@ -134,12 +133,12 @@ func (ls *leases) renew() {
 		request := &wire.LeasesRequest{FileSystem: c.fileSystem(), Session: s.id}
 		err := c.router.Call(ctx, wire.KindLeases, request, &answer)
 		cancel()
-		if err == nil {
-			ls.noteRenewal(asked, &answer, sent)
-		}
 		if err != nil {
 			c.sleep(longWait)
-		} else if answer.Recalled { // so are the answers until the release is committed
+			continue
+		}
+		ls.noteRenewal(asked, &answer, sent)
+		if answer.Recalled { // so are the answers until the release is committed
 			c.sleep(firstWait)
 		}
 	}

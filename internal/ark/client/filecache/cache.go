@@ -72,18 +72,18 @@ func New(c *client.Client, cfg Config) *Cache {
 }
 
 func newCache(c *client.Client, cfg Config) *Cache {
+	if cfg.Path == nil {
+		cfg.Path = func(namespace.Inode) string { return "" }
+	}
 	return &Cache{cfg: cfg, client: c, ctx: c.Context(), dirty: new(atomic.Int64), ahead: new(atomic.Int64)}
 }
 
 // LoggerOf returns a logger that names an inode, with its path if that is known.
 func (c *Cache) LoggerOf(id namespace.Inode) *slog.Logger {
-	log := c.cfg.Logger
-	if c.cfg.Path != nil {
-		if path := c.cfg.Path(id); path != "" {
-			log = log.With("path", path)
-		}
+	if path := c.cfg.Path(id); path != "" {
+		return c.cfg.Logger.With("path", path, "inode", uint64(id))
 	}
-	return log.With("inode", uint64(id))
+	return c.cfg.Logger.With("inode", uint64(id))
 }
 
 // Access is the mode in which a file is opened.

@@ -69,10 +69,8 @@ func (c *Cache) explain(ctx context.Context) error {
 }
 
 func (c *Cache) nameOf(id namespace.Inode) string {
-	if c.cfg.Path != nil {
-		if path := c.cfg.Path(id); path != "" {
-			return strconv.Quote(path)
-		}
+	if path := c.cfg.Path(id); path != "" {
+		return strconv.Quote(path)
 	}
 	return fmt.Sprint("inode ", uint64(id))
 }

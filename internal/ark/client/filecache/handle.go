@@ -161,16 +161,13 @@ func (f *file) read(ctx context.Context, p []byte, off int64) error {
 
 // Write writes at an offset. The data are durable after Sync.
 func (h *Handle) Write(ctx context.Context, p []byte, off int64) error {
+	if off < 0 || off > h.f.core.ChunkBytes()<<32-int64(len(p)) {
+		return namespace.TooLarge
+	}
 	if err := h.f.placeTail(ctx); err != nil {
 		return err
 	}
-	return h.write(ctx, off+int64(len(p)), func(f *file) error {
-		if off < 0 || off > f.core.ChunkBytes()<<32-int64(len(p)) {
-			return namespace.TooLarge
-		}
-		f.dirty.putLocked(p, off)
-		return nil
-	})
+	return h.write(ctx, off+int64(len(p)), func(f *file) { f.dirty.putLocked(p, off) })
 }
 
 // Append writes at the end of the file, wherever that is when the data are written back.
@@ -183,16 +180,15 @@ func (h *Handle) Append(ctx context.Context, p []byte) error {
 			return err
 		}
 	}
-	return h.write(ctx, h.Attr().Length+int64(len(p)), func(f *file) error {
+	return h.write(ctx, h.Attr().Length+int64(len(p)), func(f *file) {
 		f.tail = append(f.tail, p...)
 		f.c.dirty.Add(int64(len(p)))
-		return nil
 	})
 }
 
 // write calls put with the file locked, when there is room for data up to an offset. While the disks are full it also waits for the write-back:
 // many programs, and all shells, check only write(2).
-func (h *Handle) write(ctx context.Context, end int64, put func(*file) error) error {
+func (h *Handle) write(ctx context.Context, end int64, put func(*file)) error {
 	f := h.f
 	if !h.how.Writes {
 		return fs.ErrInvalid
@@ -216,7 +212,7 @@ func (h *Handle) write(ctx context.Context, end int64, put func(*file) error) er
 }
 
 // change calls put with the file locked, unless the cache is closed or the handle has failed.
-func (h *Handle) change(put func(*file) error) error {
+func (h *Handle) change(put func(*file)) error {
 	f := h.f
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -226,11 +222,9 @@ func (h *Handle) change(put func(*file) error) error {
 	if err := h.failureLocked(); err != nil {
 		return err
 	}
-	err := put(f)
-	if err == nil {
-		f.touchLocked()
-	}
-	return err
+	put(f)
+	f.touchLocked()
+	return nil
 }
 
 // Sync returns when all that has been written to the file is durable, and other clients that open it will see it.
