@@ -50,7 +50,7 @@ func TestEveryKey(t *testing.T) {
 			t.Errorf("%s: the table says %q; honoured: %v", key.name, key.here, honoured)
 		}
 		if honoured && ignored && !shown {
-			t.Errorf("%s has a row in the table and is still in meaningless or pending", key.name)
+			t.Errorf("%s has a row in the table and is still in meaningless", key.name)
 		}
 		if bad := c.set(key.name, key.name, "\x00"); bad == "" && len(c.Unknown) > 0 {
 			t.Errorf("%s is unknown", key.name)

@@ -116,8 +116,9 @@ func (s *Setting) FlagUsage() string {
 // Resolve gives every setting its value: the flag's if that was given, else the key's in the file of --config or in the
 // environment, else the default. Call it once, after the flags were parsed into Arg.
 func (c *Config) Resolve(given func(flag string) bool, getenv func(string) string) error {
-	path := *c.byFlag("config").Arg().(*string)
-	for _, s := range c.Settings() {
+	all := c.Settings()
+	path := *all[slices.IndexFunc(all, func(s *Setting) bool { return s.Flag == "config" })].Arg().(*string)
+	for _, s := range all {
 		initial := s.Initial
 		if path != "" && s.InFile != nil {
 			initial = s.InFile
@@ -135,7 +136,7 @@ func (c *Config) Resolve(given func(flag string) bool, getenv func(string) strin
 	if c.AdminDisabled {
 		c.Admin.HTTP.Port = 0
 	}
-	for _, s := range c.Settings() {
+	for _, s := range all {
 		if s.Flag == "" || !given(s.Flag) {
 			continue
 		}
@@ -148,11 +149,6 @@ func (c *Config) Resolve(given func(flag string) bool, getenv func(string) strin
 		}
 	}
 	return c.mergeExclusions()
-}
-
-func (c *Config) byFlag(flag string) *Setting {
-	all := c.Settings()
-	return all[slices.IndexFunc(all, func(s *Setting) bool { return s.Flag == flag })]
 }
 
 // assign checks a value of the flag, and puts it into the field.

@@ -170,7 +170,7 @@ func (c *Config) setDefaults() {
 	c.Admin.Idle = cmp.Or(c.Admin.Idle, adminIdle)
 	c.Door.network = c.Env.network()
 	c.Env.FS = cmp.Or(c.Env.FS, vfs.OS())
-	if self := c.Server.Self(); self != nil && c.isEnsemble() && c.Peers.AllInterfaces {
+	if self := c.Server.Self(); self != nil && c.IsEnsemble() && c.Peers.AllInterfaces {
 		c.Peers.Listen = cmp.Or(c.Peers.Listen, Address{Port: self.PeerPort}.String())
 	}
 	if c.Explain == nil {
@@ -187,8 +187,8 @@ func (c *Config) Certificates() []*certs.Source {
 	return sources
 }
 
-// isEnsemble reports whether the server has a peer port.
-func (c *Config) isEnsemble() bool {
+// IsEnsemble reports whether the server has a peer port.
+func (c *Config) IsEnsemble() bool {
 	return len(c.Server.Members) > 1 || len(c.Server.Members) == 1 && c.Server.StandaloneOff
 }
 

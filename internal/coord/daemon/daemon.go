@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,9 +19,9 @@ import (
 	"gopherwood/internal/coord/admin/health"
 	"gopherwood/internal/coord/history/historyapi"
 	"gopherwood/internal/coord/server"
+	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
-	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/shutdown"
 	"gopherwood/internal/platform/vfs"
 	public "gopherwood/replica"
@@ -290,18 +289,9 @@ func (d *Daemon) announce() {
 		args = append(args, "admin", l.Scheme+"://"+reachable(l.Addr()))
 	}
 	if self := c.Server.Self(); self != nil {
-		args = append(args, "members", MemberIDs(c.Server.Members), "peer", self.PeerAddr())
+		args = append(args, "members", zoocfg.ServerIDs(c.Server.Members), "peer", self.PeerAddr())
 	}
 	d.log.Info("serving", args...)
-}
-
-// MemberIDs lists server IDs for a message, as in "1, 2, 3".
-func MemberIDs(members []member.Line) string {
-	var all []string
-	for _, m := range members {
-		all = append(all, strconv.FormatUint(m.ID, 10))
-	}
-	return strings.Join(all, ", ")
 }
 
 // reachable is a listener's address as a browser on this machine needs it.

@@ -20,7 +20,7 @@ type electionPort struct {
 // run opens and closes the port as it is told, until ctx ends.
 func (p *electionPort) run(ctx context.Context, srv *server.Server) {
 	self := p.cfg.Server.Self()
-	if self == nil || !p.cfg.isEnsemble() {
+	if self == nil || !p.cfg.IsEnsemble() {
 		return
 	}
 	host, _, _ := net.SplitHostPort(p.cfg.PeerAddr()) // the port for the other servers, which is open already

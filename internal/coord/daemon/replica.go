@@ -43,7 +43,7 @@ func (d *Daemon) startReplica(ctx context.Context) (*replica.Replica, error) {
 
 // tryReplica makes one attempt. On the real network the replica binds the peer port itself, so that it can move it.
 func (c *Config) tryReplica(config replica.Config, machine replica.StateMachine) (_ *replica.Replica, err error) {
-	if c.Env.Listen != nil && c.isEnsemble() {
+	if c.Env.Listen != nil && c.IsEnsemble() {
 		if config.Listener, err = c.Env.Listen(c.PeerAddr()); err != nil {
 			return nil, err
 		}
@@ -74,7 +74,7 @@ func (c *Config) replicaConfig(srv *server.Server) replica.Config {
 	if !c.Server.Unobserved {
 		r.Observer = srv
 	}
-	if c.isEnsemble() {
+	if c.IsEnsemble() {
 		r.Peers, r.Observers = peersOf(c.Server.Members)
 		r.Joinable, r.ManualMembership = c.Server.StandaloneOff, c.Server.Reconfig
 	}

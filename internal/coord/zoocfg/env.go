@@ -67,9 +67,9 @@ func ReadJVM(getenv func(string) string, dir string) (*JVM, error) {
 	}
 	for _, line := range vars.skipped {
 		j.warn("%s:%d sets JVM flags with a condition or a command, which is not evaluated; use literal values",
-			line.file, line.number)
-		for _, match := range propertyName.FindAllStringSubmatch(line.text, -1) {
-			j.Unevaluated = append(j.Unevaluated, Property{File: line.file, Line: line.number, Key: match[1]})
+			line.File, line.Line)
+		for _, match := range propertyName.FindAllStringSubmatch(line.Value, -1) {
+			j.Unevaluated = append(j.Unevaluated, Property{File: line.File, Line: line.Line, Key: match[1]})
 		}
 	}
 	return j, nil
@@ -118,7 +118,7 @@ func (j *JVM) add(variable, option string) {
 	case isProperty:
 		_, repeated := j.System[name]
 		j.System[name] = value
-		if !isJDKSecurity(name) {
+		if !jdkSecurity.MatchString(name) {
 			j.Properties = slices.DeleteFunc(j.Properties, func(p Property) bool { return p.Key == name })
 			j.Properties = append(j.Properties, Property{File: variable, Key: name, Value: value})
 		} else if !repeated {
@@ -141,9 +141,5 @@ func UsesCommand(value string) bool { return strings.Contains(value, unknowable)
 
 var propertyName = regexp.MustCompile(`-D([\w.-]+)=`)
 
-// isJDKSecurity reports whether a system property configures the JDK's own TLS.
-func isJDKSecurity(name string) bool {
-	return name == "java.security.properties" || slices.ContainsFunc([]string{"jdk.tls.", "jdk.certpath.", "javax.net.ssl."}, func(prefix string) bool {
-		return strings.HasPrefix(name, prefix)
-	})
-}
+// jdkSecurity matches the system properties that configure the JDK's own TLS.
+var jdkSecurity = regexp.MustCompile(`^(java\.security\.properties$|jdk\.tls\.|jdk\.certpath\.|javax\.net\.ssl\.)`)

@@ -165,20 +165,16 @@ var meaningless = map[string]string{
 	"watcherCleanIntervalInSeconds":                         whyWatchTables,
 	"watcherCleanThreadsNum":                                whyWatchTables,
 	"watcherCleanThreshold":                                 whyWatchTables,
-}
-
-// pending are ZooKeeper's keys that should mean something here and do not yet. They are named in a warning. One line per key,
-// sorted; a key that gets a meaning moves to package config.
-var pending = map[string]bool{
-	"znode.container.maxNeverUsedIntervalMs": true,
+	"znode.container.maxNeverUsedIntervalMs":                whyUnsupported + "a container that was never used stays",
 }
 
 // IsMeaningless reports whether a key is one of ZooKeeper's that can have no effect here.
 func IsMeaningless(key string) bool { return meaningless[key] != "" }
 
-// IsUnsupported reports whether a key is pending, or of a family of which only some keys have a setting.
+// IsUnsupported reports whether a key is marked so, or is of a family of which only some keys have a setting.
 func IsUnsupported(key string) bool {
-	return pending[key] || strings.HasPrefix(key, "quorum.auth.") || strings.HasPrefix(key, "metricsProvider.")
+	return strings.HasPrefix(meaningless[key], whyUnsupported) ||
+		strings.HasPrefix(key, "quorum.auth.") || strings.HasPrefix(key, "metricsProvider.")
 }
 
 // IgnoredKeys returns ZooKeeper's keys that have no effect, with the reason as the value.
@@ -186,11 +182,7 @@ func IgnoredKeys() (all []Property) {
 	for _, key := range slices.Sorted(maps.Keys(meaningless)) {
 		all = append(all, Property{Key: key, Value: meaningless[key]})
 	}
-	all = append(all, Property{Key: "metricsProvider.*", Value: whyMetrics})
-	for _, key := range slices.Sorted(maps.Keys(pending)) {
-		all = append(all, Property{Key: key, Value: "not supported; logs a warning"})
-	}
-	return all
+	return append(all, Property{Key: "metricsProvider.*", Value: whyMetrics})
 }
 
 // Why says, as a sentence, why an ignored key does nothing, and whether there is something that its owner

@@ -15,22 +15,19 @@ func TestListedKeysAreZooKeepers(t *testing.T) {
 	}
 	for name, keys := range map[string][]string{
 		"meaningless": slices.Collect(maps.Keys(meaningless)),
-		"pending":     slices.Collect(maps.Keys(pending)),
 		"fileKeys":    slices.Collect(maps.Keys(fileKeys)),
 	} {
 		for _, key := range keys {
 			if !strings.Contains(string(text), "\n"+key+" ") {
 				t.Errorf("%s is in %s, but it is no key of ZooKeeper", key, name)
 			}
-			if meaningless[key] != "" && pending[key] {
-				t.Errorf("%s is in meaningless and in pending", key)
-			}
 		}
 	}
 }
 
 func TestUnsupportedKeysWarn(t *testing.T) {
-	for _, key := range []string{"db.autocreate", "multiAddress.enabled", "observerMasterPort", "oraclePath"} {
+	for _, key := range []string{"db.autocreate", "multiAddress.enabled", "observerMasterPort", "oraclePath",
+		"znode.container.maxNeverUsedIntervalMs"} {
 		if why, warns := Why(key); !warns {
 			t.Error(why)
 		}

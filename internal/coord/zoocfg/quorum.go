@@ -11,8 +11,7 @@ import (
 // hierarchy is what group.N and weight.N lines ask for (QuorumHierarchical): a majority of groups, each by a majority of
 // its servers' weights. A plain majority of servers is all that there is here, so they are taken if they come to that.
 type hierarchy struct {
-	given   bool
-	groupOf map[uint64]string // by server: the group's number
+	groupOf map[uint64]string // by server: the group's number; nil without any such line
 	weight  map[uint64]uint64 // by server; 1 if it has none
 }
 
@@ -21,8 +20,8 @@ const maxHierarchy = 16
 
 // set reads a group or weight line.
 func (h *hierarchy) set(p Property) error {
-	if !h.given {
-		*h = hierarchy{given: true, groupOf: map[uint64]string{}, weight: map[uint64]uint64{}}
+	if h.groupOf == nil {
+		*h = hierarchy{groupOf: map[uint64]string{}, weight: map[uint64]uint64{}}
 	}
 	kind, number, _ := strings.Cut(p.Key, ".")
 	n, err := strconv.ParseUint(number, 10, 32)
@@ -52,10 +51,10 @@ func (h *hierarchy) set(p Property) error {
 
 // check says why the lines can't be followed; "" if they come to a plain majority.
 func (h *hierarchy) check(servers []member.Line) (bad string) {
-	if !h.given {
+	if h.groupOf == nil {
 		return ""
 	}
-	var voters []uint64
+	var voters []member.Line
 	for _, s := range servers {
 		if s.Observer {
 			continue
@@ -63,22 +62,23 @@ func (h *hierarchy) check(servers []member.Line) (bad string) {
 		if h.groupOf[s.ID] == "" {
 			return fmt.Sprintf("server.%d is in no group; add it to a group line, or remove all group and weight lines", s.ID)
 		}
-		voters = append(voters, s.ID)
+		voters = append(voters, s)
 	}
 	const remedy = "only simple majority quorums are supported; remove all group and weight lines, or use one group with equal weights"
 	if len(voters) > maxHierarchy {
 		return fmt.Sprintf("group lines for %d voters are not supported: %s", len(voters), remedy)
 	}
 	for set := range uint(1) << len(voters) {
-		var some []uint64
-		for i, id := range voters {
+		var some []member.Line
+		for i, s := range voters {
 			if set&(1<<i) != 0 {
-				some = append(some, id)
+				some = append(some, s)
 			}
 		}
 		if plain := len(some) > len(voters)/2; plain != h.isQuorum(some) {
 			verb := map[bool]string{true: "are not", false: "are"}[plain]
-			return fmt.Sprintf("by the group and weight lines the servers %s %s a quorum, and %s", numbers(some), verb, remedy)
+			return fmt.Sprintf("by the group and weight lines the servers %s %s a quorum, and %s",
+				ServerIDs(some), verb, remedy)
 		}
 	}
 	return ""
@@ -92,13 +92,13 @@ func (h *hierarchy) weightOf(id uint64) uint64 {
 }
 
 // isQuorum says whether some servers are one for ZooKeeper. Groups without weight don't count.
-func (h *hierarchy) isQuorum(some []uint64) bool {
+func (h *hierarchy) isQuorum(some []member.Line) bool {
 	whole, there := map[string]uint64{}, map[string]uint64{}
 	for id, group := range h.groupOf {
 		whole[group] += h.weightOf(id)
 	}
-	for _, id := range some {
-		there[h.groupOf[id]] += h.weightOf(id)
+	for _, s := range some {
+		there[h.groupOf[s.ID]] += h.weightOf(s.ID)
 	}
 	groups, won := 0, 0
 	for group, weight := range whole {
@@ -112,10 +112,11 @@ func (h *hierarchy) isQuorum(some []uint64) bool {
 	return won > groups/2
 }
 
-func numbers(ids []uint64) string {
+// ServerIDs lists the IDs of servers for a message, as in "1, 2, 3".
+func ServerIDs(servers []member.Line) string {
 	var all []string
-	for _, id := range ids {
-		all = append(all, strconv.FormatUint(id, 10))
+	for _, s := range servers {
+		all = append(all, strconv.FormatUint(s.ID, 10))
 	}
 	return strings.Join(all, ", ")
 }

@@ -29,7 +29,7 @@ const maxSourceDepth = 4
 type shell struct {
 	getenv     func(string) string
 	vars       map[string]string
-	skipped    []skippedLine
+	skipped    []Property // with the words of each line as the value
 	warnings   []string
 	unreadable []*Error // files, which may hold security settings
 
@@ -38,12 +38,6 @@ type shell struct {
 	conditional bool     // one of them does so under a condition
 	guarded     bool     // the current statement is under a condition, so the files that it names need not exist
 	lastTest    []string // the words of the last test command
-}
-
-type skippedLine struct {
-	file   string
-	number int
-	text   string
 }
 
 // newShell has the variables that ZooKeeper's scripts and bash define, for a zoo.cfg in dir.
@@ -154,7 +148,7 @@ func (s *shell) statement(stmt *syntax.Stmt, depth int, conditional bool) {
 		}
 		s.include(words[1], conditional && (s.conditional || depth > 1 || !slices.Contains(s.lastTest, words[1])))
 	case (conditional || len(body) > 0 || !s.assign(words)) && isAboutFlags(source):
-		s.skipped = append(s.skipped, skippedLine{s.file, line, strings.Join(words, " ")})
+		s.skipped = append(s.skipped, Property{File: s.file, Line: line, Value: strings.Join(words, " ")})
 	}
 	if slices.Contains(words, "[") || slices.Contains(words, "test") {
 		s.lastTest = words

@@ -41,7 +41,7 @@ func TestShell(t *testing.T) {
 			got += " skipped"
 		}
 		for _, line := range s.skipped {
-			got += " " + string(rune('0'+line.number))
+			got += " " + string(rune('0'+line.Line))
 		}
 		if got != want {
 			t.Errorf("%s\n got %q\nwant %q", text, got, want)

@@ -59,7 +59,7 @@ func Load(path string) (*Config, error) {
 
 // Read is Load that passes each line to set, except for the server list. Of a key that is set twice it passes only the
 // last line, unless that is the repeatable one.
-func (c *Config) Read(path, repeatable string, set func(Property) error) error {
+func (c *Config) Read(path, repeatable string, set func(Property) error) (err error) {
 	if err := c.readFile(path, false, repeatable, set); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (c *Config) Read(path, repeatable string, set func(Property) error) error {
 	if c.DataDir == "" {
 		return &Error{File: path, Text: "dataDir is missing; add a line such as dataDir=/var/lib/gopherwood"}
 	}
-	if err := c.readMyID(); err != nil {
+	if c.MyID, c.HasMyID, err = ReadMyID(c.DataDir); err != nil {
 		return err
 	}
 	slices.SortFunc(c.Servers, func(a, b member.Line) int { return cmp.Compare(a.ID, b.ID) })
@@ -189,23 +189,22 @@ func unreadable(file, what, remedy string, err error) *Error {
 	return &Error{File: file, Text: fmt.Sprintf("%s cannot be read (%v); %s", what, err, remedy)}
 }
 
-// readMyID reads dataDir/myid. A file that is not there is no mistake as long as the id comes from elsewhere.
-func (c *Config) readMyID() error {
-	file := filepath.Join(c.DataDir, "myid")
+// ReadMyID reads dataDir/myid. A file that is not there is no mistake as long as the id comes from elsewhere.
+func ReadMyID(dataDir string) (id uint64, found bool, err error) {
+	file := filepath.Join(dataDir, "myid")
 	text, err := textfile.Read(file, maxFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return 0, false, nil
 	}
 	if err != nil {
-		return unreadable(file, "myid", "it holds the server ID", err)
+		return 0, false, unreadable(file, "myid", "it holds the server ID", err)
 	}
 	text, _, _ = strings.Cut(strings.TrimSpace(text), "\n") // the rest is a remark, as in ZooKeeper
 	id, ok := member.ParseNumber(strings.TrimSpace(text))
 	if !ok {
-		return &Error{File: file, Text: fmt.Sprintf("myid holds %q; it must hold the server ID, from 0 to 65534", text)}
+		return 0, false, Property{File: file}.Errorf("myid holds %q; it must hold the server ID, from 0 to 65534", text)
 	}
-	c.MyID, c.HasMyID = id, true
-	return nil
+	return id, true, nil
 }
 
 // checkDistinct finds servers with the same ID or address in a sorted list.

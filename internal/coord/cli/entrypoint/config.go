@@ -118,18 +118,16 @@ func (l lines) load(draft string) (*config.Config, error) {
 
 // checkListed refuses a list of servers without this one.
 func (l lines) checkListed(cfg *config.Config, id string) error {
-	var all []string
-	for _, s := range cfg.ZooCfg.Servers {
-		all = append(all, strconv.FormatUint(s.ID, 10))
-	}
-	if len(all) == 0 || slices.Contains(all, id) {
+	all := cfg.ZooCfg.Servers
+	if len(all) == 0 || slices.ContainsFunc(all, func(s member.Line) bool { return fmt.Sprint(s.ID) == id }) {
 		return nil
 	}
 	variable := "dynamicConfigFile"
 	if i := slices.IndexFunc(l, func(s line) bool { return strings.HasPrefix(s.key, "server.") }); i >= 0 {
 		variable = l[i].variable
 	}
-	return fmt.Errorf("this is server %s, and %s has only %s; correct it, or the server ID", id, variable, strings.Join(all, ", "))
+	return fmt.Errorf("this is server %s, and %s has only %s; correct it, or the server ID",
+		id, variable, zoocfg.ServerIDs(all))
 }
 
 // isLoneOfficialServer says whether a list is a single server in the official image's format. The other images run
@@ -169,18 +167,14 @@ func (c *call) identity(dataDir, variable string) (id string, isNew bool, err er
 	if _, ok := member.ParseNumber(told); told != "" && !ok {
 		return "", false, fmt.Errorf("%s=%s is not a server ID; give one from 0 to %d", variable, told, member.MaxNumber)
 	}
-	file := filepath.Join(dataDir, "myid")
-	text, err := os.ReadFile(file)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return cmp.Or(told, "1"), true, nil
-	case err != nil:
-		return "", false, fmt.Errorf("%s can't be read: %w", file, err)
+	number, found, err := zoocfg.ReadMyID(dataDir)
+	if !found {
+		return cmp.Or(told, "1"), true, err
 	}
-	id, _, _ = strings.Cut(strings.TrimSpace(string(text)), "\n")
-	id = strings.TrimSpace(id)
+	id = strconv.FormatUint(number, 10)
 	if told != "" && told != id {
-		c.say("%s says that this is server %s, and %s=%s; the file takes precedence", file, id, variable, told)
+		c.say("%s says that this is server %s, and %s=%s; the file takes precedence",
+			filepath.Join(dataDir, "myid"), id, variable, told)
 	}
 	return id, false, nil
 }

@@ -30,7 +30,7 @@ func (s *settings) divideFiles(limit int, log *slog.Logger) {
 		}
 		return max(min(most, limit/fraction), 1)
 	}
-	ensemble := s.hasPeers()
+	ensemble := s.IsEnsemble()
 	s.Admin.HTTP.MaxConns = share(s.Admin.HTTP.Port != 0, daemon.DefaultAdminConns, 16)
 	s.Admin.Metrics.MaxConns = share(s.Admin.Metrics.Port != 0, daemon.DefaultMetricsConns, 64)
 	s.Names.MaxDNSConns = share(s.Names.DNS.Port != 0, 1000, 16)

@@ -19,10 +19,25 @@ import (
 // explain rewords an error of package daemon as one sentence that names the flag, the key and what can be done. It also
 // decides the exit code.
 func (s *settings) explain(err error) error {
-	if e, ok := err.(*daemon.SetupError); ok { // not errors.As: the text around a wrapped error must not be lost
-		return s.explainSetup(e)
+	e, ok := err.(*daemon.SetupError) // not errors.As: the text around a wrapped error must not be lost
+	if !ok {
+		return err
 	}
-	return err
+	switch e.Part {
+	case daemon.PartClientPort, daemon.PartSecurePort, daemon.PartAdminPort, daemon.PartMetricsPort:
+		return explainPort(e)
+	case daemon.PartBacklog:
+		return cliutil.Usagef("clientPortListenBacklog=%d: %v; remove it", s.Clients.Backlog, e.Err)
+	case daemon.PartAuditLog:
+		return cliutil.Usagef("the audit log (--audit-log, audit.enable): %w", e.Err)
+	case daemon.PartDNSZones:
+		return cliutil.Usagef("--dns-zone: %w", e.Err)
+	case daemon.PartDNSPort:
+		return cliutil.Usagef("cannot bind the DNS port (--dns-port, --dns-address): %w", e.Err)
+	case daemon.PartReplica:
+		return s.explainStart(e.Err)
+	}
+	return cliutil.UsageError{Err: e.Err}
 }
 
 // portSettings are the flag and the key that set each port.
@@ -44,24 +59,6 @@ func explainPort(e *daemon.SetupError) error {
 		return cliutil.Usagef("%s is not an address of this machine; correct the interface for %s", e.Address.Host, setting)
 	}
 	return cliutil.Usagef("%s: %v", setting, e.Err)
-}
-
-func (s *settings) explainSetup(e *daemon.SetupError) error {
-	switch e.Part {
-	case daemon.PartClientPort, daemon.PartSecurePort, daemon.PartAdminPort, daemon.PartMetricsPort:
-		return explainPort(e)
-	case daemon.PartBacklog:
-		return cliutil.Usagef("clientPortListenBacklog=%d: %v; remove it", s.Clients.Backlog, e.Err)
-	case daemon.PartAuditLog:
-		return cliutil.Usagef("the audit log (--audit-log, audit.enable): %w", e.Err)
-	case daemon.PartDNSZones:
-		return cliutil.Usagef("--dns-zone: %w", e.Err)
-	case daemon.PartDNSPort:
-		return cliutil.Usagef("cannot bind the DNS port (--dns-port, --dns-address): %w", e.Err)
-	case daemon.PartReplica:
-		return s.explainStart(e.Err)
-	}
-	return cliutil.UsageError{Err: e.Err}
 }
 
 // explainStart turns what replica says into a sentence for whoever starts a server.

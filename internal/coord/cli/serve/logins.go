@@ -60,7 +60,7 @@ func (l *logins) read() error {
 	if err := l.readClients(); err != nil {
 		return err
 	}
-	if q := l.s.Auth.Quorum; !q.Enabled || !l.s.hasPeers() {
+	if q := l.s.Auth.Quorum; !q.Enabled || !l.s.IsEnsemble() {
 		return nil
 	}
 	return l.readPeers()

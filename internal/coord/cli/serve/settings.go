@@ -17,6 +17,7 @@ import (
 
 	"gopherwood/internal/coord/config"
 	"gopherwood/internal/coord/daemon"
+	"gopherwood/internal/coord/zoocfg"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/fstab"
@@ -141,10 +142,7 @@ func (s *settings) resolveMembers() error {
 	return nil
 }
 
-// hasPeers reports whether other servers may connect.
-func (s *settings) hasPeers() bool { return len(s.Server.Members) > 1 || s.Server.StandaloneOff }
-
-func (s *settings) numbers() string { return daemon.MemberIDs(s.Server.Members) }
+func (s *settings) numbers() string { return zoocfg.ServerIDs(s.Server.Members) }
 
 // parsePeers reads "1=host:port,2=host:port;clientPort,3=host:port:observer".
 func parsePeers(text string) ([]member.Line, error) {

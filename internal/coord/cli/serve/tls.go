@@ -65,7 +65,7 @@ func (s *settings) memberMaterial(log *slog.Logger) (*peer.TLS, error) {
 	if f.QuorumUnified && !f.Quorum && s.TLS.PeerFiles.Cert == "" && f.Peer.Key.File == "" {
 		return nil, nil // portUnification alone asks for what there is without TLS
 	}
-	if s.TLS.PeerFiles.Cert == "" && f.Peer.Key.File == "" && !s.hasPeers() && s.Follow == "" {
+	if s.TLS.PeerFiles.Cert == "" && f.Peer.Key.File == "" && !s.IsEnsemble() && s.Follow == "" {
 		log.Warn("sslQuorum is ignored: this server is standalone")
 		return nil, nil
 	}
