@@ -31,9 +31,6 @@ type stateHub struct {
 func (h *stateHub) publish(s StateChange) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if isFinal(h.last.State) {
-		return
-	}
 	h.last = s
 	for ch := range h.subs {
 		if len(ch) == cap(ch) {

@@ -48,7 +48,7 @@ func newRecoverCmd(described services) *cobra.Command {
 			}
 			report, err := recovery.Recover(f.options(cmd), args)
 			if err == nil {
-				return f.print(cmd, report, report.String())
+				return emit(cmd.OutOrStdout(), f.json, report, report.String())
 			}
 			if report != nil {
 				fmt.Fprint(cmd.ErrOrStderr(), report.Table())

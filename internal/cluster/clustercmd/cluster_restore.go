@@ -62,10 +62,6 @@ func (f *rebuildFlags) options(cmd *cobra.Command) recovery.Options {
 	return o
 }
 
-func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
-	return emit(cmd.OutOrStdout(), f.json, v, text)
-}
-
 func newRestoreCmd(described services) *cobra.Command {
 	f := rebuildFlags{Options: recovery.Options{Services: described.recoveries()}}
 	var restorers []Restorer
@@ -88,7 +84,7 @@ func newRestoreCmd(described services) *cobra.Command {
 					return err
 				}
 				if report != nil {
-					return f.print(cmd, report, text)
+					return emit(cmd.OutOrStdout(), f.json, report, text)
 				}
 			}
 			var info recovery.Summary
@@ -100,7 +96,8 @@ func newRestoreCmd(described services) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return f.print(cmd, jsonBackup{&info, numbers.Number(info.Server)}, recovery.DescribeRestore(o, &info))
+			report := jsonBackup{&info, numbers.Number(info.Server)}
+			return emit(cmd.OutOrStdout(), f.json, report, recovery.DescribeRestore(o, &info))
 		},
 	}
 	f.declare(cmd, "the ID of the server that will use it")

@@ -3,6 +3,7 @@ package adminserver
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/logqueue"
 	"gopherwood/internal/platform/member"
+	"gopherwood/internal/platform/sock"
 	"gopherwood/zk"
 )
 
@@ -61,7 +63,10 @@ func (o *Operator) more() (all []sample) {
 
 // general is what the server is and has.
 func (o *Operator) general(a *server.Account) []sample {
-	open, limit := descriptors()
+	open := -1 // where it is not known
+	if entries, err := os.ReadDir("/proc/self/fd"); err == nil {
+		open = len(entries)
+	}
 	return []sample{
 		{"uptime", a.Uptime.Milliseconds(), gauge, "Uptime, in ms."},
 		{"znode_count", nodeCount(a), gauge, "Znodes; the root counts twice, as in ZooKeeper."},
@@ -71,7 +76,7 @@ func (o *Operator) general(a *server.Account) []sample {
 		{"global_sessions", a.Sessions, gauge, "Sessions in the ensemble."},
 		{"local_sessions", 0, gauge, "Always 0: local sessions are not counted."},
 		{"open_file_descriptor_count", open, gauge, "Open file descriptors of the process."},
-		{"max_file_descriptor_count", limit, gauge, "Limit of open file descriptors."},
+		{"max_file_descriptor_count", sock.FileLimit(), gauge, "Limit of open file descriptors."},
 		{"log_lines_dropped", logqueue.Dropped(), counter, logqueue.DroppedHelp},
 		{"last_zxid", a.Zxid, gauge, "Zxid of the last transaction that this server has applied."},
 	}
