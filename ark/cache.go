@@ -1,6 +1,7 @@
 package ark
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -31,15 +32,15 @@ type Caches struct{ c *Client }
 // Caches returns the file system's caches.
 func (c *Client) Caches() Caches { return Caches{c} }
 
-// Set gives the directory at cache.Path its MaxBytes and MaxAge. Without either it is no longer a cache. A directory that
-// has entries becomes one only with force, and otherwise gives a [*RefusedError]. The caller must own it.
+// Set gives the directory at cache.Path its MaxBytes and MaxAge. Without either it is no longer a cache. A directory
+// that has entries becomes one only with force, and otherwise gives a [*RefusedError]. The caller must own it.
 func (c Caches) Set(ctx context.Context, cache Cache, force bool) error {
 	if cache.MaxBytes < 0 || cache.MaxAge != 0 && cache.MaxAge < time.Millisecond {
 		return pathError("set cache", cache.Path, fs.ErrInvalid)
 	}
 	dir, err := c.c.resolveDir(ctx, cache.Path)
 	if err == nil {
-		err = errors.Join(c.c.core.Require(ctx, topology.LevelLeases), c.c.user().PermitUpdate(dir, &namespace.Update{}))
+		err = cmp.Or(c.c.core.Require(ctx, topology.LevelLeases), c.c.user().PermitUpdate(dir, &namespace.Update{}))
 	}
 	if err == nil && force {
 		err = c.c.user().CheckEmptying(ctx, dir)

@@ -225,7 +225,7 @@ func TestMarkingACache(t *testing.T) {
 		if all, err := caches.All(k.ctx); err != nil || !reflect.DeepEqual(all, []ark.Cache{outer, inner, data}) {
 			k.Errorf("all: %+v, %v", all, err)
 		}
-		if all, err := caches.Of(k.ctx, "/cache/inner"); err != nil || !reflect.DeepEqual(all, []ark.Cache{inner, outer}) {
+		if all, err := caches.Of(k.ctx, "/cache/inner"); err != nil || !slices.Equal(all, []ark.Cache{inner, outer}) {
 			k.Errorf("above a directory: %+v, %v", all, err)
 		}
 		if all, err := k.c.Quotas().All(k.ctx); err != nil || len(all) != 0 {

@@ -21,8 +21,8 @@ type Difference struct {
 	IsDir  bool   `json:"is_dir,omitempty"`
 }
 
-// Diff calls report for each difference from one tree to another, depth first and by name. Each is a snapshot, a clone or
-// the live directory. It reads no data. Everything below a directory that was added or removed is reported too.
+// Diff calls report for each difference from one tree to another, depth first and by name. Each is a snapshot, a clone
+// or the live directory. It reads no data. Everything below a directory that was added or removed is reported too.
 func (s Snapshots) Diff(ctx context.Context, from, to string, report func(Difference) error) error {
 	d := differ{s.c, [2]string{from, to}, report}
 	var tops [2]*info

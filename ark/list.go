@@ -142,7 +142,8 @@ func (p *pager) next(ctx context.Context) ([]fs.DirEntry, error) {
 	return page, nil
 }
 
-// walk calls visit for all that is below a directory, whatever its permissions. fs.SkipDir leaves out the entries of one.
+// walk calls visit for all that is below a directory, whatever its permissions. fs.SkipDir leaves out the entries of
+// one.
 func (c *Client) walk(
 	ctx context.Context, name string, dir namespace.Inode, visit func(string, *namespace.Attr) error,
 ) error {

@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"strings"
 	"path"
 	"slices"
+	"strings"
 
 	"gopherwood/internal/ark/client/unixmode"
 	"gopherwood/internal/ark/common/wire"

@@ -261,7 +261,8 @@ func TestSnapshotsOfAnOrdinaryUser(t *testing.T) {
 		l.must(l.c.Chown(l.ctx, "/home", uid, gid))
 		l.must(l.c.Chmod(l.ctx, "/live/large", 0o755|fs.ModeSetuid|fs.ModeSetgid))
 		l.fails(create("/locked/s"), fs.ErrPermission)
-		for name, modes := range map[string][2]fs.FileMode{"/live/sub/small": {0o600, 0o644}, "/live/sub": {0o711, 0o755}} {
+		closedAndOpen := map[string][2]fs.FileMode{"/live/sub/small": {0o600, 0o644}, "/live/sub": {0o711, 0o755}}
+		for name, modes := range closedAndOpen {
 			l.must(l.c.Chmod(l.ctx, name, modes[0]))
 			l.fails(create("/home/s"), fs.ErrPermission)
 			l.snapshot("/locked/s")

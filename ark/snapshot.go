@@ -35,8 +35,8 @@ func (c *Client) Snapshots() Snapshots { return Snapshots{c} }
 // Create makes name a snapshot of a directory, without any snapshots below that. It shows the directory as it is just
 // before Create returns, and appears whole or not at all. The caller must be allowed to read all of it.
 //
-// A file that is open for writing is taken as of its last sync if it is empty or in the metadata. For others Create waits
-// some seconds, and then returns a [*RefusedError] that names them.
+// A file that is open for writing is taken as of its last sync if it is empty or in the metadata. For others Create
+// waits some seconds, and then returns a [*RefusedError] that names them.
 func (s Snapshots) Create(ctx context.Context, dir, name string) (Snapshot, error) {
 	top, err := s.copy(ctx, dir, name, wire.Snapshot)
 	if err != nil {
@@ -49,7 +49,8 @@ func (s Snapshots) Create(ctx context.Context, dir, name string) (Snapshot, erro
 	return snapshotOf(own[0]), nil
 }
 
-// Clone makes name a writable copy of a snapshot, or of a directory in one. It belongs to the caller, unless that is root.
+// Clone makes name a writable copy of a snapshot, or of a directory in one. It belongs to the caller, unless that is
+// root.
 func (s Snapshots) Clone(ctx context.Context, snapshot, name string) error {
 	_, err := s.copy(ctx, snapshot, name, 0)
 	return err

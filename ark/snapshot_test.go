@@ -267,8 +267,9 @@ func TestSnapshotCallsRefuseWrongPaths(t *testing.T) {
 		l.fails(s.Delete(l.ctx, "/none"), fs.ErrNotExist)
 		for what, err := range map[string]error{
 			"a snapshot as the root": create("/live", "/"), "a clone of a live tree": s.Clone(l.ctx, "/live", "/new"),
-			"a live tree": s.Delete(l.ctx, "/live"), "a part": s.Delete(l.ctx, "/s/sub"), "the root": s.Delete(l.ctx, "/"),
-			"a file": s.Delete(l.ctx, "/live/large"), "a link": s.Delete(l.ctx, "/latest"),
+			"a live tree": s.Delete(l.ctx, "/live"), "a part": s.Delete(l.ctx, "/s/sub"),
+			"the root": s.Delete(l.ctx, "/"),
+			"a file":   s.Delete(l.ctx, "/live/large"), "a link": s.Delete(l.ctx, "/latest"),
 		} {
 			if err == nil {
 				l.Errorf("%s is accepted", what)
@@ -298,7 +299,8 @@ func TestSnapshotOfOpenFiles(t *testing.T) {
 		writer := l.open(other, "/live/large", os.O_WRONLY)
 		l.must(second(writer.WriteAt([]byte("half"), 0)))
 		_, err := l.c.Snapshots().Create(l.ctx, "/live", "/s")
-		if refused, ok := errors.AsType[*ark.RefusedError](err); !ok || !strings.Contains(refused.Reason, `"/live/large"`) {
+		refused, ok := errors.AsType[*ark.RefusedError](err)
+		if !ok || !strings.Contains(refused.Reason, `"/live/large"`) {
 			l.Fatalf("while a file is being written: %v", err)
 		}
 		l.lists(l.c, "/", "live")
@@ -358,7 +360,8 @@ func TestDiff(t *testing.T) {
 		l.must(l.c.Symlink(l.ctx, "other", "/live/link"))
 		l.must(l.c.Chmod(l.ctx, "/live/hollow", 0o700))
 		want := []string{
-			"modified empty/", "added empty/f", "attributes hollow/", "modified inline", "modified large", "modified link",
+			"modified empty/", "added empty/f", "attributes hollow/",
+			"modified inline", "modified large", "modified link",
 			"added new/", "added new/f", "removed sub/small", "modified sub/twin",
 		}
 		l.snapshot("/new")

@@ -30,8 +30,8 @@ func (c *Client) PutValues(ctx context.Context, values []Value) error {
 	return firstError(values)
 }
 
-// GetValues reads whole files into the caller's buffers, with as few requests as [Client.ReadFiles]. A value that does not
-// fit gets io.ErrShortBuffer. It returns the first error.
+// GetValues reads whole files into the caller's buffers, with as few requests as [Client.ReadFiles]. A value that does
+// not fit gets io.ErrShortBuffer. It returns the first error.
 func (c *Client) GetValues(ctx context.Context, values []Value) error {
 	ranges := convert(values, func(v Value) FileRange { return FileRange{Name: v.Name} })
 	c.readNamed(ctx, ranges, func(i int, length int64) {

@@ -144,7 +144,8 @@ func TestArkCache(t *testing.T) {
 		{"cache /c --bytes 1GiB --max-age 1d --force", 0, `DIRECTORY\n8 B +1.0 GiB +2 +24h\S* +/c\n$`},
 		{"cache /c/sub", 0, " /c\n$"},
 		{"quota --json", 0, `^\[\]\n$`},
-		{"cache /c --max-age 1h --json", 0, `{"path":"/c","max_bytes":0,"max_age_ns":3600000000000,"bytes":8,"files":2}`},
+		{"cache /c --max-age 1h --json", 0,
+			`{"path":"/c","max_bytes":0,"max_age_ns":3600000000000,"bytes":8,"files":2}`},
 		{"cache /c --max-age 1s", 0, ""},
 	})
 	awaitArkStep(t, arkStep{"stat /c/sub/old", cliutil.ExitNoNode, ""})

@@ -35,7 +35,8 @@ func (p *population) seed() {
 	namespace.RecoveryOf(tree).Skip(namespace.Inode(time.Now().Unix()) << namespace.EpochShift)
 	top := namespace.Attr{ID: namespace.Root}
 	if p.Top != "" {
-		top, err = tree.Make(time.Now().UnixMilli(), top.ID, p.Top[1:], namespace.Attr{Kind: namespace.Dir, Mode: 0o755})
+		dir := namespace.Attr{Kind: namespace.Dir, Mode: 0o755}
+		top, err = tree.Make(time.Now().UnixMilli(), top.ID, p.Top[1:], dir)
 		p.must(err)
 	}
 	var parent namespace.Attr

@@ -39,7 +39,8 @@ type workload struct {
 
 // workloads returns all rows, in the order in which they run.
 func workloads(z sizes) []workload {
-	return slices.Concat(dataReads(z), metadataReads(z), cacheReads(z), dataWrites(z), metadataWrites(z), cacheWrites(z))
+	return slices.Concat(dataReads(z), metadataReads(z), cacheReads(z),
+		dataWrites(z), metadataWrites(z), cacheWrites(z))
 }
 
 func largeFiles(z sizes, n int) fileSet {

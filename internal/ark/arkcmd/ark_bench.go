@@ -15,8 +15,8 @@ import (
 
 const arkBenchHelp = `It writes large files as a checkpoint does, reads them in sequence and at random, and creates and
 reads small files. Then it puts and gets batches of values in a cache that is as large as those large files. Every
-byte that it reads is verified. All files are in DIR/` + bench.DirName + `, which it removes; their data do not go to the
-trash. The load slows down other clients.
+byte that it reads is verified. All files are in DIR/` + bench.DirName + `, which it removes; their data do not go to
+the trash. The load slows down other clients.
 
 To measure from several hosts, start the same command on each, as the same user and with --hosts. They wait for each
 other before each workload, and all print the total rates.`

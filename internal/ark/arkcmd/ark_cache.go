@@ -13,10 +13,10 @@ import (
 	"gopherwood/internal/platform/cliutil"
 )
 
-const arkCacheHelp = `Without DIR it lists all caches, and with DIR those that it is in. --bytes and --max-age make DIR a cache,
-and replace both of its limits. Files below a cache do without the trash, and are deleted for good when they
-have not been used for --max-age, or are the least recently used beyond --bytes. Opening, changing or touching a
-file uses it. Open files and directories stay. --off makes DIR an ordinary directory again.`
+const arkCacheHelp = `Without DIR it lists all caches, and with DIR those that it is in. --bytes and --max-age make DIR
+a cache, and replace both of its limits. Files below a cache do without the trash, and are deleted for good when they
+have not been used for --max-age, or are the least recently used beyond --bytes. Opening, changing or touching a file
+uses it. Open files and directories stay. --off makes DIR an ordinary directory again.`
 
 func newArkCacheCmd() *cobra.Command {
 	s := &arkShell{}

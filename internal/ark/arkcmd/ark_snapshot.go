@@ -20,16 +20,17 @@ import (
 	"gopherwood/internal/platform/cliutil"
 )
 
-const arkSnapshotHelp = `A snapshot is a read-only version of a directory, at an ordinary path. Its files share their data with the
-originals, so it takes no space until those are replaced. The first change in place of a shared file copies all
-of that file. Paths are those in Ark, not in a mount.`
+const arkSnapshotHelp = `A snapshot is a read-only version of a directory, at an ordinary path. Its files share their
+data with the originals, so it takes no space until those are replaced. The first change in place of a shared file
+copies all of that file. Paths are those in Ark, not in a mount.`
 
-const arkSnapshotCreateHelp = `SNAPSHOT must not exist. It shows DIR as it is when the command ends, without the snapshots below DIR.
-A file that is open for writing is taken as of its last sync if it is empty or small. The command waits five
-seconds for other files to be closed, and then names them and fails with exit code 10.`
+const arkSnapshotCreateHelp = `SNAPSHOT must not exist. It shows DIR as it is when the command ends, without the
+snapshots below DIR. A file that is open for writing is taken as of its last sync if it is empty or small. The command
+waits five seconds for other files to be closed, and then names them and fails with exit code 10.`
 
-const arkSnapshotDiffHelp = `Each of OLD and NEW is a snapshot, a clone or the live directory. No data are read: a file is modified if it
-has been written or replaced, even with the same bytes. --json prints one object for each line.`
+const arkSnapshotDiffHelp = `Each of OLD and NEW is a snapshot, a clone or the live directory. No data are read: a file
+is modified if it has been written or replaced, even with the same bytes, or was open for writing. --json prints one
+object for each line.`
 
 func newArkSnapshotCmd() *cobra.Command {
 	cmd := &cobra.Command{Use: "snapshot", Short: "Keep read-only versions of directories", Long: arkSnapshotHelp}

@@ -75,7 +75,8 @@ func TestHostsGetTheSameTotals(t *testing.T) {
 				done = append(done, r.Done)
 			}
 			const values = 3 * cacheWorkers * cacheBatch
-			if want := []float64{6, 6, 3 * Readers, 3 * creators, 3 * creators, values, values}; !slices.Equal(done, want) {
+			want := []float64{6, 6, 3 * Readers, 3 * creators, 3 * creators, values, values}
+			if !slices.Equal(done, want) {
 				t.Errorf("%v were done, want %v", done, want)
 			}
 		}

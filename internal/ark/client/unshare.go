@@ -54,8 +54,8 @@ func (f *File) adoptCopy(ctx context.Context, cmd *wire.Command) error {
 	return err
 }
 
-// copyChunks writes the file's data to an unnamed file, from the end and without its holes, and then adopts those. After a
-// failure nothing has changed.
+// copyChunks writes the file's data to an unnamed file, from the end and without its holes, and then adopts those.
+// After a failure nothing has changed.
 func (f *File) copyChunks(ctx context.Context, a *namespace.Attr) error {
 	d, s, err := f.c.doInAnySession(ctx, &wire.Command{Op: wire.OpCreateTemp, Inode: f.id})
 	if err != nil {

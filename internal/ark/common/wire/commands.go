@@ -16,7 +16,7 @@ const (
 	OpKeepAlive                  // keeps the session alive
 	OpMkdir                      // creates the directory Path, with its parents if All
 	OpCreate                     // creates a file at Path, replacing an existing one, and opens it
-	OpCreateTemp                 // creates and opens Count unnamed files, like O_TMPFILE; with the layout of Inode, if any
+	OpCreateTemp                 // creates and opens Count unnamed files, like O_TMPFILE; with the layout of any Inode
 	OpLinkTemp                   // links the unnamed Inode at Path, replacing an existing file, sets its Length, and closes it
 	OpOpen                       // opens the file at Path
 	OpExtend                     // only in old logs: extends Inode to at least Length, if Truncations is current
@@ -145,7 +145,7 @@ const (
 
 	OpRevokeLeases // ends all leases of the sessions that have not answered the recalls in Expired
 
-	OpEvictFiles // removes those Entries of the cache Inode that have not been used after Until; it needs that level too
+	OpEvictFiles // removes those Entries of the cache Inode that were not used after Until; it needs that level too
 )
 
 // Command is a change to the replicated metadata.
@@ -255,7 +255,7 @@ type OpenFileChanges struct {
 	Unpin   []namespace.Inode `cbor:"2,keyasint,omitempty"`
 	Close   []namespace.Inode `cbor:"3,keyasint,omitempty"`
 	Abandon []namespace.Inode `cbor:"4,keyasint,omitempty"` // are closed, and their lengths recovered
-	Used    []namespace.Inode `cbor:"5,keyasint,omitempty"` // files of caches that were read; needs topology.LevelLeases
+	Used    []namespace.Inode `cbor:"5,keyasint,omitempty"` // cached files that were read; needs topology.LevelLeases
 }
 
 // Longest returns the length of the longest list.

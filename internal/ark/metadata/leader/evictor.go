@@ -9,8 +9,8 @@ import (
 	"gopherwood/internal/platform/concurrent"
 )
 
-// evictor keeps the caches within their limits. It scans a cache for its oldest files, and evicts from that list until it
-// is empty. The state machine spares a file that has been used since, so the order is exact without an index.
+// evictor keeps the caches within their limits. It scans a cache for its oldest files, and evicts from that list until
+// it is empty. The state machine spares a file that has been used since, so the order is exact without an index.
 type evictor struct {
 	*term
 	lists map[namespace.Inode]evictionList // by cache

@@ -162,8 +162,8 @@ func (c Contents) restored(a *Attr) bool {
 	return uint64(a.DataID()) <= c.Epoch<<EpochShift && a.Truncations < c.Epoch*stampsPerSecond
 }
 
-// TrimRestored begins to trim what was written beyond a file's length after the backup that it was restored from, since a
-// new hole would expose that. The file may have a number of writers, which have written nothing.
+// TrimRestored begins to trim what was written beyond a file's length after the backup that it was restored from, since
+// a new hole would expose that. The file may have a number of writers, which have written nothing.
 func (c Contents) TrimRestored(a *Attr, writers uint32) {
 	if a.Kind == File && c.restored(a) && !a.Shared && !a.Unsettled() && a.Writers() <= writers {
 		c.Tree.edit(a.ID, func(a *Attr) { a.Excess = true })

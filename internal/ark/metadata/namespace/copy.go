@@ -3,8 +3,8 @@ package namespace
 // Copier makes snapshots and clones: copies of a directory whose files share their data (see Shares).
 //
 // A copy is made in short steps, while its source changes. Each inode that has been visited knows its copy, and a later
-// change of it or of its entries is queued again. The copy gets its name in the step that empties the queue, so it is the
-// source as of that step. Until then it is an unnamed directory that a session has open. There is one at a time.
+// change of it or of its entries is queued again. The copy gets its name in the step that empties the queue, so it is
+// the source as of that step. Until then it is an unnamed directory that a session has open. There is one at a time.
 type Copier struct {
 	Contents
 	job *copyJob
@@ -18,7 +18,7 @@ type copyJob struct {
 	Top      Inode   `cbor:"1,keyasint,omitempty"` // 0: there is none; the inodes below it have higher numbers
 	Source   Inode   `cbor:"2,keyasint,omitempty"`
 	Snapshot bool    `cbor:"3,keyasint,omitempty"`
-	Owner    *Update `cbor:"4,keyasint,omitempty"` // of the top of a snapshot, or of all of a clone; nil: as in the source
+	Owner    *Update `cbor:"4,keyasint,omitempty"` // of a snapshot's top, or all of a clone; nil: as in the source
 	Next     string  `cbor:"5,keyasint,omitempty"` // the key in the queue at which the next step begins
 	At       int64   `cbor:"6,keyasint,omitempty"` // of the last step
 }
@@ -66,8 +66,8 @@ func (c Copier) Begin(s Session, source, dir Inode, name string, snapshot bool, 
 	return c.job.Top, nil
 }
 
-// Step does about limit more work, and gives a complete copy its name. It returns Busy if it has mostly met files that are
-// being written.
+// Step does about limit more work, and gives a complete copy its name. It returns Busy if it has mostly met files that
+// are being written.
 func (c Copier) Step(top, dir Inode, name string, limit int) (more bool, err error) {
 	t := c.Tree
 	switch {
@@ -140,8 +140,8 @@ func (c Copier) visit(id Inode, part, after string, limit int) (work int) {
 	return work + 1
 }
 
-// link makes the copy of a directory have copies of its entries, which follow a name. An entry without an inode is one that
-// it lacks. New files are counted together, which is much faster than Tree.addEntry.
+// link makes the copy of a directory have copies of its entries, which follow a name. An entry without an inode is one
+// that it lacks. New files are counted together, which is much faster than Tree.addEntry.
 func (c Copier) link(dir *inode, after string, entries []Entry) {
 	t := c.Tree
 	var added Usage
@@ -211,8 +211,8 @@ func (c Copier) refresh(from, to *inode) (done bool) {
 	return done
 }
 
-// fill gives a copy the attributes of its source, and if it is empty the data. If those have to wait for a writer, it queues
-// the source and returns false.
+// fill gives a copy the attributes of its source, and if it is empty the data. If those have to wait for a writer, it
+// queues the source and returns false.
 func (c Copier) fill(from, to *inode) bool {
 	t := c.Tree
 	if from.Xattrs+to.Xattrs > 0 {

@@ -117,7 +117,7 @@ type Attr struct {
 
 	// These are only in replies.
 
-	Cached bool `cbor:"41,keyasint,omitempty"` // the file is below a cache, so its readers report that they have used it
+	Cached bool `cbor:"41,keyasint,omitempty"` // the file is below a cache, so its readers report their use of it
 
 	Subdirs uint32 `cbor:"29,keyasint,omitempty"` // of a directory
 	Holes   int64  `cbor:"30,keyasint,omitempty"` // bytes of a file that take no space, as far as its writers have reported

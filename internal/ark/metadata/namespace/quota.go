@@ -53,8 +53,8 @@ func QuotasOf(t *Tree) Quotas { return Quotas{t} }
 // Len returns the number of quotas, with those of removed directories.
 func (qs Quotas) Len() int { return qs.t.quotas.Len() }
 
-// Set sets the limits of a directory, or without any removes its quota. It counts up to limit entries; the caller has the
-// others counted.
+// Set sets the limits of a directory, or without any removes its quota. It counts up to limit entries; the caller has
+// the others counted.
 func (qs Quotas) Set(q Quota, limit int) error {
 	if err := qs.t.checkWritable(q.Dir); err != nil {
 		return err

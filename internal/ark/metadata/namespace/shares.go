@@ -67,8 +67,8 @@ func (s Shares) from(number Inode) iter.Seq[inode] {
 	}
 }
 
-// isDisturbed reports whether it is too early to share a file, because a write of a failed writer may arrive, or to unshare
-// it, because readers that bypass their caches may not know yet that its chunks can be replaced.
+// isDisturbed reports whether it is too early to share a file, because a write of a failed writer may arrive, or to
+// unshare it, because readers that bypass their caches may not know yet that its chunks can be replaced.
 func (c Contents) isDisturbed(n *inode) bool {
 	return c.Now < n.quietAt && n.quietAt-c.Now <= lateWriteMs // the clock may have been set back
 }
@@ -85,8 +85,8 @@ func (n *inode) borrow(a *Attr) {
 	n.Truncations, n.Reach = max(n.Truncations, a.Truncations), a.Extent()
 }
 
-// share gives the record of an empty file the data of another file, which the caller marks as shared if this one then is.
-// The inline data of a file that is being written are copied instead.
+// share gives the record of an empty file the data of another file, which the caller marks as shared if this one then
+// is. The inline data of a file that is being written are copied instead.
 func (s Shares) share(from, to *inode) {
 	t := s.c.Tree
 	to.written = from.written

@@ -125,7 +125,8 @@ type membership struct {
 }
 
 func (n *inode) membership() membership {
-	return membership{n.isGarbage(), n.isGarbage() && n.Kind == Dir, n.Unsettled(), n.expired && n.Kind != Dir, n.Content}
+	garbage := n.isGarbage()
+	return membership{garbage, garbage && n.Kind == Dir, n.Unsettled(), n.expired && n.Kind != Dir, n.Content}
 }
 
 func (t *Tree) index(id Inode, before, after membership) {
