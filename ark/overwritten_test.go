@@ -120,6 +120,7 @@ func TestHolesDoNotShowWhatWasAppendedAfterARestoredBackup(t *testing.T) {
 		extensions := map[string]func(name string) error{
 			"/written":   func(name string) error { return c.edit(name, patching([]byte{0}, at+9)) },
 			"/truncated": func(name string) error { return c.client.Truncate(ctx, name, at+10) },
+			"/emptied":   func(name string) error { return c.client.Truncate(ctx, name, at+10) },
 		}
 		for name := range extensions {
 			c.must(c.client.WriteFile(ctx, name, nil))
@@ -128,6 +129,7 @@ func TestHolesDoNotShowWhatWasAppendedAfterARestoredBackup(t *testing.T) {
 			for name := range extensions {
 				c.must(c.edit(name, patching([]byte("lost"), at)))
 			}
+			c.must(c.client.Truncate(ctx, "/emptied", 0))
 		})
 		c.startAll()
 		for name, extend := range extensions {

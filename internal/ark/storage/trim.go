@@ -41,12 +41,13 @@ func (t *target) trim(r *wire.Request, q *wire.TrimRequest) {
 			continue
 		}
 		c := t.disk.Describe(t.id, chunk)
+		overwritten := t.s.cfg.Router.Restores().Overwritten(c.At, c.Version.Chain)
 		if q.Measure {
 			keep = chunkstore.MaxChunkBytes
-		} else if max(c.Length, c.Pending) <= keep {
+		} else if max(c.Length, c.Pending) <= keep && (keep > 0 || !overwritten) { // even an empty one is unreadable
 			continue
 		}
-		if keep > 0 && c.Pending == 0 && t.s.cfg.Router.Restores().Overwritten(c.At, c.Version.Chain) {
+		if keep > 0 && c.Pending == 0 && overwritten {
 			continue // a new version would hide that it is overwritten
 		}
 		change := chain.Change{Truncate: true, Offset: keep}
