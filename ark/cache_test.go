@@ -18,6 +18,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/client/unixmode"
+	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/platform/test/poll"
 	"gopherwood/internal/platform/test/virtualtime"
@@ -158,6 +159,19 @@ func TestFileThatLeavesACacheStays(t *testing.T) {
 		k.has(k.c, "/b", some(1, valueBytes))
 		k.remove(k.c, "/sub/a")
 		k.restore(k.c, under("/sub/a"))
+	})
+}
+
+func TestDirectoryWithFilesCannotEnterACache(t *testing.T) {
+	withCache(t, ark.Cache{MaxBytes: 1 << 20}, func(k *cacheTest) {
+		k.plant(k.c, "/tree/sub/f")
+		k.must(k.c.Mkdir(k.ctx, "/empty", 0o755))
+		k.must(k.c.Rename(k.ctx, "/empty", "/cache/dir"))
+		k.fails(k.c.Rename(k.ctx, "/tree", "/cache/tree"), namespace.IntoCache)
+		k.fails(k.c.Rename(k.ctx, "/tree/sub", "/cache/dir/sub"), namespace.IntoCache)
+		k.must(k.c.Rename(k.ctx, "/tree/sub/f", "/cache/dir/f"))
+		k.must(k.c.Rename(k.ctx, "/cache/dir", "/cache/published"))
+		k.keeps("published")
 	})
 }
 

@@ -1,6 +1,7 @@
 package ark
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io/fs"
@@ -15,14 +16,14 @@ import (
 type Difference struct {
 	Path string `json:"path"` // from the top of the trees
 	// Change is "added", "removed", "modified" or "attributes". A file is modified if it has been written or replaced,
-	// even with the same bytes, or was open for writing at the snapshot. Attributes are the mode, the owner, extended
-	// attributes, and a file's modification time.
+	// even with the same bytes. Attributes are the mode, the owner, extended attributes, and a file's
+	// modification time.
 	Change string `json:"change"`
 	IsDir  bool   `json:"is_dir,omitempty"`
 }
 
 // Diff calls report for each difference from one tree to another, depth first and by name. Each is a snapshot, a clone
-// or the live directory. It reads no data. Everything below a directory that was added or removed is reported too.
+// or the live directory. It reads no chunks. Everything below a directory that was added or removed is reported too.
 func (s Snapshots) Diff(ctx context.Context, from, to string, report func(Difference) error) error {
 	d := differ{s.c, [2]string{from, to}, report}
 	var tops [2]*info
@@ -101,12 +102,12 @@ func (d differ) compare(ctx context.Context, dir string, pair [2]*info) (err err
 }
 
 func (d differ) changeOf(ctx context.Context, name string, a, b *namespace.Attr) (string, error) {
+	sameTime := a.Modified == b.Modified && a.ModifiedNs == b.ModifiedNs
 	switch {
-	case a.Kind != b.Kind, a.Length != b.Length, a.Length > 0 && a.DataID() != b.DataID(),
-		a.Target != b.Target, a.Major != b.Major, a.Minor != b.Minor:
+	case a.Kind != b.Kind, a.Length != b.Length, a.Target != b.Target, a.Major != b.Major, a.Minor != b.Minor,
+		a.Length > 0 && a.DataID() != b.DataID() && !(sameTime && (a.Inline || b.Inline) && d.hasSameData(ctx, name)):
 		return "modified", nil
-	case a.Mode != b.Mode, a.UID != b.UID, a.GID != b.GID, a.Xattrs != b.Xattrs,
-		a.Kind != namespace.Dir && (a.Modified != b.Modified || a.ModifiedNs != b.ModifiedNs):
+	case a.Mode != b.Mode, a.UID != b.UID, a.GID != b.GID, a.Xattrs != b.Xattrs, a.Kind != namespace.Dir && !sameTime:
 		return "attributes", nil
 	case a.Xattrs == 0 || a.Kind == namespace.Link:
 		return "", nil
@@ -117,6 +118,13 @@ func (d differ) changeOf(ctx context.Context, name string, a, b *namespace.Attr)
 		return "", err
 	}
 	return "attributes", nil
+}
+
+// hasSameData compares small files. A snapshot has a copy of one that was open for writing.
+func (d differ) hasSameData(ctx context.Context, name string) bool {
+	before, err := d.c.ReadFile(ctx, path.Join(d.tops[0], name))
+	after, other := d.c.ReadFile(ctx, path.Join(d.tops[1], name))
+	return err == nil && other == nil && bytes.Equal(before, after)
 }
 
 // xattrs returns the extended attributes that the caller may read.

@@ -271,19 +271,23 @@ func TestSnapshotsOfAnOrdinaryUser(t *testing.T) {
 			l.must(l.c.Snapshots().Delete(l.ctx, "/locked/s"))
 			l.must(l.c.Chmod(l.ctx, name, modes[1]))
 		}
+		l.must(l.c.Mknod(l.ctx, "/live/device", ark.Node{Type: fs.ModeDevice | fs.ModeCharDevice, Major: 1, Minor: 3}))
 		l.must(create("/home/s"))
 		l.must(user.Snapshots().Clone(l.ctx, "/home/s", "/home/clone"))
 		l.must(l.c.Snapshots().Clone(l.ctx, "/home/s", "/by-root"))
 		for name, want := range map[string][2]uint32{
 			"/home/s": {uid, 0}, "/home/s/large": {}, "/by-root/large": {},
-			"/home/clone": {uid, gid}, "/home/clone/sub": {uid, gid}, "/home/clone/large": {uid, gid},
+			"/home/clone": {uid, 0}, "/home/clone/sub": {uid, 0}, "/home/clone/large": {uid, 0},
+			"/home/clone/device": {},
 		} {
 			if n := l.inode(name); [2]uint32{n.UID, n.GID} != want {
 				l.Errorf("%s belongs to %d:%d, want %v", name, n.UID, n.GID, want)
 			}
 		}
-		if info, err := user.Stat(l.ctx, "/home/clone/large"); err != nil || info.Mode() != 0o755 {
-			l.Errorf("a setuid file of a clone: %v, %v", info, err)
+		for _, name := range []string{"/home/s/large", "/home/clone/large"} {
+			if info, err := user.Stat(l.ctx, name); err != nil || info.Mode() != 0o755 {
+				l.Errorf("%s, a copy of a setuid file: %v, %v", name, info, err)
+			}
 		}
 		l.must(user.Truncate(l.ctx, "/home/clone/large", 10))
 		l.must(user.Snapshots().Delete(l.ctx, "/home/s"))

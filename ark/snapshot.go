@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"strings"
 	"time"
 
@@ -69,18 +70,14 @@ func (s Snapshots) copy(ctx context.Context, from, to string, flags wire.Flags) 
 		return 0, pathError(op, from, err)
 	}
 	cmd := &wire.Command{Op: wire.OpBeginCopy, Inode: source.ID, Flags: flags | wire.Opens}
-	cmd.Dir, cmd.Name, err = s.c.parent(ctx, to)
-	if err == nil {
-		err = user.Permit(ctx, &wire.Command{Op: wire.OpMkdir, Path: clean(to)})
+	if cmd.Dir, cmd.Name, err = s.c.parent(ctx, to); err != nil {
+		return 0, pathError(op+" into", path.Dir(clean(to)), err)
 	}
-	if err != nil {
+	if err := user.Permit(ctx, &wire.Command{Op: wire.OpMkdir, Path: clean(to)}); err != nil {
 		return 0, pathError(op, to, err)
 	}
 	if !user.Privileged() {
 		cmd.Set = &namespace.Update{UID: &user.UID}
-		if flags == 0 {
-			cmd.Set.GID = &user.GID
-		}
 		if err := s.checkReadable(ctx, from, source); err != nil {
 			return 0, err
 		}
@@ -89,7 +86,7 @@ func (s Snapshots) copy(ctx context.Context, from, to string, flags wire.Flags) 
 	if errors.Is(err, namespace.Busy) {
 		return 0, s.nameWriters(ctx, from, source)
 	}
-	return top, pathError(op, to, explainTooMany(err))
+	return top, pathError(op+" "+from+" as", to, explainTooMany(err))
 }
 
 func (s Snapshots) checkReadable(ctx context.Context, dir string, top *namespace.Attr) error {

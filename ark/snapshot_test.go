@@ -346,7 +346,9 @@ func TestDiff(t *testing.T) {
 				l.Errorf("from %s to %s:\n%q, want\n%q", from, to, got, want)
 			}
 		}
+		writer := l.open(l.c, "/live/inline", os.O_WRONLY) // it changes nothing
 		l.snapshot("/live/old")
+		l.must(writer.Close())
 		l.must(l.c.Snapshots().Clone(l.ctx, "/live/old", "/clone"))
 		differs("/live/old", "/live")
 		differs("/clone", "/live/old")

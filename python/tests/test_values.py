@@ -66,6 +66,8 @@ def test_invalid_arguments(fs, root):
     for value in ("text", memoryview(b"strided")[::2]):
         with pytest.raises(TypeError):
             fs.put_values({path: value})
+    with pytest.raises(TypeError, match="list of paths"):
+        fs.has_values(path)
     with pytest.raises(IsADirectoryError):
         fs.get_values([root], [bytearray(9)])
     with pytest.raises(FileNotFoundError):

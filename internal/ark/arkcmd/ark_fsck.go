@@ -71,7 +71,8 @@ func (r arkReport) checkVerdict() error {
 	case r.AffectedFiles > 0 && r.QuarantinedChunks > 0 && r.AbsentReplicas == 0:
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems, and the quarantine may have their data: try --salvage before you remove them", r.AffectedFiles)}
 	case r.DamagedFiles > 0 && r.AbsentReplicas == 0:
-		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have lost data: put them again, or remove them; then run this again", r.DamagedFiles)}
+		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have lost data: put them "+
+			"again, or remove them or their snapshots; then run this again", r.DamagedFiles)}
 	case r.AbsentReplicas > 0:
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d chain replicas are down or resyncing, and were not checked: see gopherwood ark status", r.AbsentReplicas)}
 	case slices.ContainsFunc(r.Files, func(f ark.FileProblem) bool { return f.Problem == "overwritten" }):

@@ -28,9 +28,8 @@ const arkSnapshotCreateHelp = `SNAPSHOT must not exist. It shows DIR as it is wh
 snapshots below DIR. A file that is open for writing is taken as of its last sync if it is empty or small. The command
 waits five seconds for other files to be closed, and then names them and fails with exit code 10.`
 
-const arkSnapshotDiffHelp = `Each of OLD and NEW is a snapshot, a clone or the live directory. No data are read: a file
-is modified if it has been written or replaced, even with the same bytes, or was open for writing. --json prints one
-object for each line.`
+const arkSnapshotDiffHelp = `Each of OLD and NEW is a snapshot, a clone or the live directory. A file is modified if it
+has been written or replaced, even with the same bytes. --json prints one object for each line.`
 
 func newArkSnapshotCmd() *cobra.Command {
 	cmd := &cobra.Command{Use: "snapshot", Short: "Keep read-only versions of directories", Long: arkSnapshotHelp}
@@ -62,6 +61,9 @@ func newArkSnapshotCmd() *cobra.Command {
 func (s *arkShell) deleteSnapshot(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
 	if !s.dryRun {
 		return c.Snapshots().Delete(ctx, args[0])
+	}
+	if _, err := c.Lstat(ctx, args[0]); err != nil {
+		return err
 	}
 	all, err := c.Snapshots().All(ctx)
 	all = slices.DeleteFunc(all, func(one ark.Snapshot) bool { return one.Path != path.Clean("/"+args[0]) })

@@ -20,6 +20,7 @@ var errnos = []struct {
 	{ErrNoSpace, syscall.ENOSPC},
 	{ErrQuota, syscall.EDQUOT},
 	{ErrReadOnly, syscall.EROFS},
+	{namespace.IntoCache, syscall.EXDEV},
 	{wire.ErrForbidden, syscall.EACCES},
 	{namespace.Outside, syscall.EACCES},
 	{ErrLocked, syscall.EAGAIN},

@@ -334,16 +334,16 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
     # Values of a key-value cache
 
     def put_values(self, values: Mapping[Any, Buffer]) -> None:
-        """Write files from contiguous buffers, in batches. Each is whole or absent, whatever fails."""
-        _transfer.pipe(self, ((path, memoryview(value).cast("B")) for path, value in values.items()))
+        """Write files from C-contiguous buffers, in batches. Each is whole or absent, whatever fails."""
+        _transfer.pipe(self, ((path, _values.view(value)) for path, value in values.items()))
 
     def get_values(self, paths: Iterable[Path], buffers: Iterable[Buffer]) -> list[int | None]:
-        """Read whole files into contiguous buffers, in batches. Return the length of each, or None for a miss."""
-        return _values.get(self._client, encode_all(list(paths)), [memoryview(one).cast("B") for one in buffers])
+        """Read whole files into C-contiguous buffers, in batches. Return the length of each, or None for a miss."""
+        return _values.get(self._client, _values.encode(paths), list(map(_values.view, buffers)))
 
     def has_values(self, paths: Iterable[Path]) -> list[bool]:
         """Report which paths are regular files, in batches. That does not count as their use."""
-        return _values.has(self._client, encode_all(list(paths)))
+        return _values.has(self._client, _values.encode(paths))
 
     # Copying
 

@@ -2,7 +2,7 @@
 
 import errno
 import stat
-from collections.abc import Sequence
+from collections.abc import Buffer, Iterable, Sequence
 from contextlib import closing
 from functools import partial
 
@@ -11,8 +11,23 @@ from ._client import Client
 from ._errors import ABSENT, path_error
 from ._handles import ReadHandle
 from ._limits import MAX_ITEMS
+from ._paths import encode_all, is_single
 
 _MISSES = ABSENT | {errno.ESTALE}  # the latter: it was evicted while it was being read
+
+
+def encode(paths: Iterable[object]) -> list[bytes]:
+    if is_single(paths):
+        raise TypeError("a batch needs a list of paths, not one path")
+    return encode_all(list(paths))
+
+
+def view(buffer: Buffer) -> memoryview:
+    """Return the bytes of a buffer."""
+    data = memoryview(buffer)
+    if data.format == "O":
+        raise TypeError("an array of objects has only their addresses: serialize it")
+    return data.cast("B") if data.nbytes else memoryview(bytearray())
 
 
 def has(client: Client, names: Sequence[bytes]) -> list[bool]:

@@ -40,13 +40,22 @@ func (c Caches) has(id Inode) bool {
 		return false
 	}
 	n, _ := c.t.get(id)
-	return !n.ReadOnly && slices.ContainsFunc(CountsOf(c.t).linksOf(&n), func(l link) bool {
-		a := c.t.ancestor(l.dir)
-		for a != nil && !c.Is(a.ID) {
-			a = a.up
-		}
-		return a != nil
-	})
+	return !n.ReadOnly && slices.ContainsFunc(CountsOf(c.t).linksOf(&n), func(l link) bool { return c.covers(l.dir) })
+}
+
+// covers reports whether a directory is a cache, or below one.
+func (c Caches) covers(dir Inode) bool {
+	a := c.t.ancestor(dir)
+	for a != nil && !c.Is(a.ID) {
+		a = a.up
+	}
+	return a != nil
+}
+
+// endangers reports whether a move would expose the entries of a directory to eviction. Whoever may rename a directory
+// need not be allowed to remove those.
+func (c Caches) endangers(a *Attr, to Inode) bool {
+	return a.Kind == Dir && !a.ReadOnly && c.t.quotas.Len() > 0 && c.covers(to) && !c.covers(a.ID) && !c.t.isEmpty(a.ID)
 }
 
 // Use records that a file has been read, if it is below a cache.

@@ -147,6 +147,8 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 		return NotEmpty
 	case old.ReadOnly:
 		return ReadOnly
+	case CachesOf(t).endangers(&a, to):
+		return IntoCache
 	case QuotasOf(t).admitInode(a.ID, dir, to, newName) != nil:
 		return OverQuota
 	case err == nil:

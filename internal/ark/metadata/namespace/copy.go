@@ -254,11 +254,14 @@ func (c Copier) copyAttributes(from, to *Attr) {
 	to.Mode, to.UID, to.GID, to.Xattrs = from.Mode, from.UID, from.GID, from.Xattrs
 	to.Modified, to.ModifiedNs = from.Modified, from.ModifiedNs
 	to.Accessed, to.AccessedNs, to.HasAccessed = from.Accessed, from.AccessedNs, from.HasAccessed
-	if c.job.Owner != nil && (!c.job.Snapshot || to.ID == c.job.Top) {
+	if c.job.Owner == nil {
+		return
+	}
+	if to.Kind != Dir { // the copy would outlive a correction of the program
+		to.Mode &^= Setuid | Setgid
+	}
+	if to.ID == c.job.Top || !c.job.Snapshot && to.Kind != CharDevice && to.Kind != BlockDevice {
 		c.job.Owner.Apply(to)
-		if to.Kind != Dir {
-			to.Mode &^= Setuid | Setgid
-		}
 	}
 }
 

@@ -18,6 +18,8 @@ func Exchange(t *Tree, now int64, dir Inode, name string, to Inode, toName strin
 		return nil
 	case a.Kind == Dir && t.Inside(to, a.ID), b.Kind == Dir && t.Inside(dir, b.ID):
 		return Invalid
+	case CachesOf(t).endangers(&a, to), CachesOf(t).endangers(&b, dir):
+		return IntoCache
 	case QuotasOf(t).admitInode(a.ID, dir, to, toName) != nil, QuotasOf(t).admitInode(b.ID, to, dir, name) != nil:
 		return OverQuota
 	}

@@ -198,6 +198,7 @@ const (
 	NoSnapshot      // a directory is not the top of a snapshot
 	StillShared     // the file needs data of its own first; see Shares
 	Busy            // a copy waits for files that are being written
+	IntoCache       // a directory with entries would be moved into a cache
 )
 
 var errorTexts = map[Error]string{
@@ -224,6 +225,7 @@ var errorTexts = map[Error]string{
 	ReadOnly:        "it is part of a snapshot, or has one below it: see gopherwood ark snapshot",
 	NoSnapshot:      "not a snapshot",
 	StillShared:     "the file has shared its data with a snapshot, which a client of version 0.5.0 can't handle",
+	IntoCache:       "a cache deletes files for good, so a directory can't be moved into one: copy it, or move its files",
 	Busy:            "files are being written",
 	MappedElsewhere: "another host uses the file as shared memory, which can't be shared between hosts",
 }
