@@ -63,6 +63,7 @@ func TestArkSnapshotAndCacheUsageErrors(t *testing.T) {
 		"cache /c --force":           "give --bytes or --max-age",
 		"cache /c --off --bytes 1Gi": "or else --off",
 		"cache /c --bytes -1GiB":     "--bytes",
+		"cache /c --bytes none":      "--bytes",
 		"cache /c --bytes 0":         "--bytes",
 		"cache /c --max-age 0":       "out of range",
 		"cache /c --max-age 10ms":    "out of range",

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
-	"gopherwood/internal/platform/bytesize"
 	"gopherwood/internal/platform/cliutil"
 )
 
@@ -20,11 +19,10 @@ uses it. Open files and directories stay. --off makes DIR an ordinary directory 
 
 func newArkCacheCmd() *cobra.Command {
 	s := &arkShell{}
-	var bytes *int64
-	var age time.Duration
+	var cache ark.Cache
 	var off, force bool
 	validate := func(cmd *cobra.Command, args []string) error {
-		switch limited := bytes != nil || age != 0; {
+		switch limited := cache != (ark.Cache{}); {
 		case limited && off, force && !limited:
 			return errors.New("give --bytes or --max-age, perhaps with --force, or else --off")
 		case limited || off || len(args) > 0:
@@ -36,10 +34,8 @@ func newArkCacheCmd() *cobra.Command {
 		if len(args) == 0 {
 			return c.Caches().All(ctx)
 		}
-		if cache := (ark.Cache{Path: args[0], MaxAge: age}); bytes != nil || age != 0 || off {
-			if bytes != nil {
-				cache.MaxBytes = *bytes
-			}
+		if off || cache != (ark.Cache{}) {
+			cache.Path = args[0]
 			if err := c.Caches().Set(ctx, cache, force); err != nil {
 				return nil, err
 			}
@@ -49,8 +45,8 @@ func newArkCacheCmd() *cobra.Command {
 	cmd := s.adminCommand("cache [DIR]", "Show or set the directories that are caches", arkCacheHelp, validate,
 		s.reporting(showOrSet, writeCaches))
 	f := cmd.Flags()
-	f.Var(limitFlag(&bytes, "size", bytesize.Parse), "bytes", "limit for the lengths of the files, such as 500GiB")
-	cliutil.DurationVar(f, &age, "max-age", 0, "time after its last use at which a file is deleted")
+	f.Var(cliutil.Size{Bytes: &cache.MaxBytes, Min: 1, Max: 1 << 60}, "bytes", "limit for all files, such as 500GiB")
+	cliutil.DurationVar(f, &cache.MaxAge, "max-age", 0, "time after its last use at which a file is deleted")
 	cliutil.AtLeast(f, "max-age", time.Second)
 	f.BoolVar(&force, "force", false, "mark a directory that has files, which can then be deleted")
 	f.BoolVar(&off, "off", false, "stop evicting files, and keep them")

@@ -7,6 +7,7 @@
 package locks
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -200,9 +201,7 @@ func Places(src discovery.Source, path string) (all []lockstate.Node) {
 	stranger := ""
 	discovery.EachChild(src, path, super, func(name []byte) { // the newest first
 		if !lockstate.IsPlace(string(name)) {
-			if stranger == "" {
-				stranger = string(name)
-			}
+			stranger = cmp.Or(stranger, string(name))
 			return
 		}
 		if all = append(all, lockstate.Node{Name: string(name)}); len(all) == 2*MaxPlaces {

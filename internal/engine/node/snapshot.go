@@ -321,12 +321,8 @@ func (n *Node) sendSnapshot(m *pb.Message) {
 }
 
 func inConfState(cs *pb.ConfState, raftID uint64) bool {
-	for _, ids := range [][]uint64{cs.GetVoters(), cs.GetLearners(), cs.GetVotersOutgoing(), cs.GetLearnersNext()} {
-		if slices.Contains(ids, raftID) {
-			return true
-		}
-	}
-	return false
+	all := slices.Concat(cs.GetVoters(), cs.GetLearners(), cs.GetVotersOutgoing(), cs.GetLearnersNext())
+	return slices.Contains(all, raftID)
 }
 
 // SnapshotSent says how the streaming of a snapshot to a member ended.

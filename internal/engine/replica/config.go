@@ -122,9 +122,7 @@ func (c *Config) validate() error {
 	}
 	c.ApplyTimeout = cmp.Or(c.ApplyTimeout, defaultApplyTimeout)
 	own := c.Peers[c.ServerID]
-	if c.Listen == "" {
-		c.Listen = own
-	}
+	c.Listen = cmp.Or(c.Listen, own)
 	c.ownPort = c.Listener == nil && portOf(c.Listen) == portOf(own)
 	c.Tick = cmp.Or(c.Tick, defaultTick)
 	c.ElectionTimeout, c.SyncLimit = cmp.Or(c.ElectionTimeout, defaultElectionTicks*c.Tick), cmp.Or(c.SyncLimit, defaultSyncLimit)

@@ -190,10 +190,7 @@ func (l *lists) reports(index uint64) map[uint16]membership.Report {
 // apply makes the change that the lists agree on.
 func (l *lists) apply() {
 	plan := membership.Plan(l.members, l.reports(l.changed))
-	if plan == nil {
-		return
-	}
-	if plan[l.r.cfg.ServerID].Role == membership.None && l.handOver(plan) {
+	if plan == nil || plan[l.r.cfg.ServerID].Role == membership.None && l.handOver(plan) {
 		return
 	}
 	var target []peer.Member

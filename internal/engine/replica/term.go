@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -177,9 +178,7 @@ func (r *Replica) notLeader() error {
 				e.Leader = m
 			}
 		}
-		if e.Leader.PeerAddr == "" {
-			e.Leader.PeerAddr = r.cfg.Peers[e.Leader.ServerID]
-		}
+		e.Leader.PeerAddr = cmp.Or(e.Leader.PeerAddr, r.cfg.Peers[e.Leader.ServerID])
 	}
 	return e
 }

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -113,9 +114,7 @@ func (ls Lines) Add(joining string) error {
 		case l.ClientPort == 0 || l.ElectPort == 0:
 			return fmt.Errorf("%s needs three ports, as in server.N=host:2888:3888;2181", spec)
 		}
-		if l.ClientHost == "" {
-			l.ClientHost = "0.0.0.0"
-		}
+		l.ClientHost = cmp.Or(l.ClientHost, "0.0.0.0")
 		for id, other := range ls {
 			if id != l.ID && other.PeerAddr() == l.PeerAddr() {
 				return fmt.Errorf("%s has the address of server %d", spec, id)

@@ -1,6 +1,7 @@
 package localapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"sync"
@@ -81,9 +82,7 @@ func (all *handles) missingLocked(number uint64) error {
 func (all *handles) add(number uint64, h handle) (uint64, error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if number == 0 {
-		number = all.last + 1
-	}
+	number = cmp.Or(number, all.last+1)
 	switch {
 	case all.open == nil:
 		return 0, errOwnerClosed

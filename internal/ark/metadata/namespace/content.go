@@ -117,7 +117,7 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 		return OverQuota
 	case a.Shared && length != 0 && length != a.Length:
 		return StillShared
-	case a.Shared && !a.Inline && c.Shares().tooEarly(id):
+	case a.Shared && !a.Inline && c.isDisturbed(id):
 		return Busy
 	case a.Shared:
 		if length == 0 {

@@ -224,7 +224,7 @@ func (c Copier) fill(from, to *inode) bool {
 	c.copyAttributes(&from.Attr, &to.Attr)
 	switch {
 	case from.Length == 0 || to.Length > 0:
-	case from.InFlux() || !from.Shared && c.isDisturbed(from):
+	case from.InFlux() || !from.Shared && from.quietAt != 0 && c.isDisturbed(from.ID):
 		t.queue(from.ID, itsAttributes, "")
 		return false
 	default:

@@ -69,13 +69,9 @@ func (s Shares) from(number Inode) iter.Seq[inode] {
 
 // isDisturbed reports whether it is too early to share a file, because a write of a failed writer may arrive, or to
 // unshare it, because readers that bypass their caches may not know yet that its chunks can be replaced.
-func (c Contents) isDisturbed(n *inode) bool {
+func (c Contents) isDisturbed(id Inode) bool {
+	n, _ := c.Tree.get(id)
 	return c.Now < n.quietAt && n.quietAt-c.Now <= lateWriteMs // the clock may have been set back
-}
-
-func (s Shares) tooEarly(id Inode) bool {
-	n, _ := s.c.Tree.get(id)
-	return s.c.isDisturbed(&n)
 }
 
 // borrow makes an inode another user of a file's data.
@@ -144,7 +140,7 @@ func (s Shares) Unshare(id Inode, by Session, copied Inode, edits uint64) error 
 	case a.Inline:
 		s.exchange(&a, 0)
 		s.c.Inline().set(t.totals.Last, nil, s.c.Inline().Read(a.DataID()))
-	case s.tooEarly(id):
+	case s.c.isDisturbed(id):
 		return Busy
 	case open && temp.removed && temp.Content == 0 && temp.Length == 0 && temp.Layout == a.Layout && a.Edits == edits:
 		s.exchange(&a, copied)

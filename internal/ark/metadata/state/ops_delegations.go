@@ -11,10 +11,8 @@ func (v *value) delegations() namespace.Delegations { return namespace.Delegatio
 
 // withGrant delegates the directory of a successful command, if the command asks for that and the directory is available.
 func (t txn) withGrant(c *wire.Command, d *wire.Result) *wire.Result {
-	if c.Flags&wire.Delegate == 0 || c.Holder == 0 || d.Error != 0 || d.Text != "" || !t.hasRoomToDefer(c.Dir) {
-		return d
-	}
-	if !t.delegations().Grant(c.Dir, c.Holder, sessionOf(c)) {
+	if c.Flags&wire.Delegate == 0 || c.Holder == 0 || d.Error != 0 || d.Text != "" || !t.hasRoomToDefer(c.Dir) ||
+		!t.delegations().Grant(c.Dir, c.Holder, sessionOf(c)) {
 		return d
 	}
 	all, complete := t.delegations().Entries(c.Dir, maxGrantList)

@@ -1,6 +1,7 @@
 package chunkstore
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -170,9 +171,7 @@ func (d *Disk) NoteTopology(f *topology.Cluster) error {
 	if f.Policy.CopiesAtMs > id.CopiesAtMs {
 		id.Copies, id.CopiesAtMs = f.Policy.Copies, f.Policy.CopiesAtMs
 	}
-	if id.PlainChains == 0 {
-		id.PlainChains = f.PlainChains()
-	}
+	id.PlainChains = cmp.Or(id.PlainChains, f.PlainChains())
 	return d.identity.write(id)
 }
 

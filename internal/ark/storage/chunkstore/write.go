@@ -271,10 +271,8 @@ func (w *write) tryExtend(end int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	base := w.base
-	if base == nil || base.image == nil || base.image.block.end != base.Length || base.image.block.awaitsSmall() {
-		return false
-	}
-	if base.unmerged().of(base.Length/sum.PageBytes) != nil {
+	if base == nil || base.image == nil || base.image.block.end != base.Length || base.image.block.awaitsSmall() ||
+		base.unmerged().of(base.Length/sum.PageBytes) != nil {
 		return false
 	}
 	if i.image = d.images.deriveLocked(base.image, end, nil); i.image == nil {

@@ -235,10 +235,8 @@ func (o *Options) Grants(list []zk.ACL, perm zk.Perms, auth []zk.ID) bool {
 			continue
 		}
 		for j := range auth {
-			if auth[j].Scheme == a.ID.Scheme && matches(a.ID.Scheme, auth[j].ID, a.ID.ID) {
-				return true
-			}
-			if auth[j].Scheme == SchemeAnySASL && a.ID.Scheme == schemeSASL && auth[j].ID == a.ID.ID {
+			if auth[j].Scheme == a.ID.Scheme && matches(a.ID.Scheme, auth[j].ID, a.ID.ID) ||
+				auth[j].Scheme == SchemeAnySASL && a.ID.Scheme == schemeSASL && auth[j].ID == a.ID.ID {
 				return true
 			}
 		}

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"math/rand/v2"
 
 	"gopherwood/history/change"
@@ -78,9 +79,7 @@ func New(o Options) *Tree {
 // clear makes the tree empty, without even a root.
 func (t *Tree) clear() {
 	o := t.options
-	if o.Seed == 0 {
-		o.Seed = rand.Uint64()
-	}
+	o.Seed = cmp.Or(o.Seed, rand.Uint64())
 	*t = Tree{options: t.options, hash: newHasher(o.Seed), cow: cow{epoch: 1}, blobs: newBlobs(), index: newIndex(), acls: newACLTable()}
 	t.nodes = newArena[record](&t.cow)
 	t.sessions = newSessionTable(&t.cow)

@@ -174,10 +174,8 @@ func decrypt(parameters, b []byte, password string) ([]byte, error) {
 	}
 	keyBytes, iv := aesKeyBytes[scheme.Encrypt.Algorithm.String()], scheme.Encrypt.Parameters.Bytes
 	prf, known := prfs[derive.PRF.Algorithm.String()]
-	if !known {
-		return nil, errOldCipher
-	}
-	if keyBytes == 0 || len(iv) != aes.BlockSize || len(b) == 0 || len(b)%aes.BlockSize != 0 || derive.Iterations < 1 || derive.Iterations > maxIterations {
+	if !known || keyBytes == 0 || len(iv) != aes.BlockSize || len(b) == 0 || len(b)%aes.BlockSize != 0 ||
+		derive.Iterations < 1 || derive.Iterations > maxIterations {
 		return nil, errOldCipher
 	}
 	key, err := pbkdf2.Key(prf, password, derive.Salt, derive.Iterations, keyBytes)
