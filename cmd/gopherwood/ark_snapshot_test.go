@@ -91,7 +91,7 @@ func TestArkSnapshot(t *testing.T) {
 		{"snapshot diff /v/2 /v/1 --json", 0, `^{"path":"new","change":"removed","is_dir":true}\n({.*}\n){2}$`},
 		{"snapshot diff /v/1 /none", cliutil.ExitNoNode, "/none"},
 		{"snapshot create /none /v/3", cliutil.ExitNoNode, "/none"},
-		{"snapshot create /d /none/3", cliutil.ExitNoNode, "/none/3"},
+		{"snapshot create /d /none/3", cliutil.ExitNoNode, "into /none:"},
 		{"snapshot create /d /v/1", cliutil.ExitExists, "/v/1"},
 		{"snapshot create /d/sub/file /v/3", cliutil.ExitOther, "not a directory"},
 		{"put - /v/1/sub/file", cliutil.ExitOther, "snapshot"},
