@@ -51,7 +51,7 @@ func (v *versionRun) listOldest() {
 	}
 	var all []CachedFile
 	for _, e := range v.below(cache) {
-		if a := stat(v.T, v.tree, e.ID); a.Kind != Dir && !a.ReadOnly {
+		if a := stat(v.T, v.tree, e.ID); a.Kind != Dir && !a.ReadOnly && a.Open == 0 {
 			all = append(all, CachedFile{e, max(a.Changed, a.Accessed), a.Length})
 		}
 	}

@@ -91,6 +91,7 @@ func (v *versionRun) emptyQueue() {
 		if steps > versionSteps {
 			v.Fatal("a copy of a tree that does not change never ends")
 		}
+		v.now++ // a file that was shared a moment ago has to wait
 		v.stepCopy(8)
 	}
 }

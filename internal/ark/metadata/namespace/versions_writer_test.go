@@ -60,7 +60,8 @@ func (v *versionRun) unshare(w *versionWriter) bool {
 	if !w.shared {
 		return true
 	}
-	v.must(v.contents().Shares().Unshare(w.file, w.session, w.temp, w.edits), "unshare", w.file, w.temp)
+	unshare := func() error { return v.contents().Shares().Unshare(w.file, w.session, w.temp, w.edits) }
+	v.must(v.retryIfBusy(unshare), "unshare", w.file, w.temp)
 	if w.temp != 0 {
 		v.must(v.tree.Close(w.session, w.temp), "close a copy of chunks", w.temp)
 	}
@@ -71,6 +72,15 @@ func (v *versionRun) unshare(w *versionWriter) bool {
 		v.chunks[w.temp] = v.chunks[a.DataID()]
 	}
 	return !w.shared
+}
+
+// retryIfBusy repeats a change once readers have had time to learn that the file is shared.
+func (v *versionRun) retryIfBusy(change func() error) error {
+	if err := change(); err != Busy {
+		return err
+	}
+	v.now += 2 * UnsharedMs
+	return change()
 }
 
 // withLength cuts data, or pads them with zeros.
@@ -113,8 +123,7 @@ func (v *versionRun) truncate() {
 	if w == nil {
 		return
 	}
-	c := v.contents()
-	err := c.Truncate(w.file, length, 0, 1)
+	err := v.retryIfBusy(func() error { return v.contents().Truncate(w.file, length, 0, 1) })
 	if err == StillShared && w.shared {
 		v.unshare(w)
 		return
@@ -123,6 +132,6 @@ func (v *versionRun) truncate() {
 	v.want[w.file] = withLength(v.want[w.file], length)
 	if a := stat(v.T, v.tree, w.file); a.TrimTo != 0 {
 		v.chunks[a.DataID()] = withLength(v.chunks[a.DataID()], length)
-		v.must(c.FinishTruncate(a.ID, a.Truncations), "trim", a.ID)
+		v.must(v.contents().FinishTruncate(a.ID, a.Truncations), "trim", a.ID)
 	}
 }
