@@ -30,7 +30,7 @@ const (
 // roleOf tells a task's role by the name of its function. TestStalls fails if a role is no longer recognized.
 func roleOf(f func()) role {
 	name := runtime.FuncForPC(reflect.ValueOf(f).Pointer()).Name()
-	parts := []string{"runHousekeeper", "runChores", "renewals).run", "conn).serve", "newFlush", "flushNow"}
+	parts := []string{"runHousekeeper", "runChores", "renewals).request", "conn).serve", "Server).flush", "flushNow"}
 	for i, part := range parts {
 		if strings.Contains(name, part) {
 			return 1 << i

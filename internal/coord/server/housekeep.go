@@ -13,13 +13,13 @@ type house struct {
 	woken  time.Duration // age at the first round after a pause; 0: there was none
 }
 
-// repeat starts the goroutine of the housekeeper or of the chores.
+func (s *Server) runHousekeeper() { s.repeat(s.house.round) }
+func (s *Server) runChores()      { s.repeat(s.chores.round) }
+
 func (s *Server) repeat(round func(s *Server, age time.Duration)) {
-	s.Go(func() {
-		for s.SleepToTick(s.reportEvery()) {
-			round(s, s.Age())
-		}
-	})
+	for s.SleepToTick(s.reportEvery()) {
+		round(s, s.Age())
+	}
 }
 
 // round sends a probe with the sessions that were heard from, whether or not the previous one was answered, and ends

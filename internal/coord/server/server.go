@@ -188,8 +188,8 @@ func (s *Server) Attach(rep Replicator) {
 	s.Attached.Store(true)
 	s.beginToCatchUp()
 	if !s.cfg.Manual {
-		s.repeat(s.house.round)
-		s.repeat(s.chores.round)
+		s.Go(s.runHousekeeper)
+		s.Go(s.runChores)
 		if s.cfg.ReapInterval < replicaTick {
 			s.Go(s.runSweeper)
 		}
