@@ -29,6 +29,8 @@ def put_all(client: Client, files: Sequence[File], mode: str, perm: int) -> None
             channel.buffer[used : used + len(data)] = data
             sizes.append(len(data))
             used += len(data)
+        if not sizes:
+            raise OSError(errno.ENOMEM, "this user's buffers in the mount or agent are full: use fewer processes")
         _raise_first(request_once(channel, {**head, "sizes": sizes}, names[: len(sizes)]), names)
         return len(sizes)
 

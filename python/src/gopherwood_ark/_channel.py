@@ -140,6 +140,10 @@ class Channel:
             return False
         raise from_failure(response)
 
+    def makes_room(self, size: int) -> bool:
+        self.reserve(size)  # the user's quota may not allow it
+        return self.capacity >= size
+
     def _map(self, descriptors: list[int], size: int) -> None:
         if not descriptors:  # the kernel drops one that it cannot install
             raise path_error(errno.EMFILE, None)

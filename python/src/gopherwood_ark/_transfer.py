@@ -167,15 +167,16 @@ def pipe(fs: ArkFileSystem, files: Iterable[tuple[Any, Any]], **options: Any) ->
     with Publisher(fs._client, options.get("mode", "overwrite"), makes_parents=fs.auto_mkdir) as publisher:
         batches = not fs._intrans and options.keys() <= {"mode"} and _is_inherited(fs, "pipe_file")
         for path, value in files:
-            if batches and isinstance(value, bytes | memoryview) and _is_batched(value):
+            if batches and isinstance(value, bytes | memoryview) and _is_batched(fs._client, value):
                 publisher.add(path, value)
             else:
                 publisher.flush()
                 fs.pipe_file(normalize(path), value, **options)
 
 
-def _is_batched(value: bytes | memoryview) -> bool:
-    return len(value) <= MAX_BUFFER_BYTES and (isinstance(value, bytes) or value.nbytes == len(value))
+def _is_batched(client: Client, value: bytes | memoryview) -> bool:
+    size = memoryview(value).nbytes
+    return size == len(value) and (size <= SMALL_FILE_BYTES or client.read(lambda channel: channel.makes_room(size)))
 
 
 def put(fs: ArkFileSystem, pairs: Pairs, callback: Any, **options: Any) -> None:

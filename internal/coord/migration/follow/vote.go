@@ -248,10 +248,8 @@ func (v *voter) send() {
 				return
 			}
 		}
-		if propose != nil && v.e.Propose(propose, func(zk.Code, error) { v.e.Notify(v.signal) }) != nil {
-			return
-		}
-		if !v.e.Wait(v.signal, wait) {
+		if propose != nil && v.e.Propose(propose, func(zk.Code, error) { v.e.Notify(v.signal) }) != nil ||
+			!v.e.Wait(v.signal, wait) {
 			return
 		}
 	}
