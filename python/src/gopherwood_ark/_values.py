@@ -23,7 +23,6 @@ def encode(paths: Iterable[object]) -> list[bytes]:
 
 
 def view(buffer: Buffer) -> memoryview:
-    """Return the bytes of a buffer."""
     data = memoryview(buffer)
     if data.format == "O":
         raise TypeError("an array of objects has only their addresses: serialize it")
