@@ -34,7 +34,7 @@ type Snapshots struct{ c *Client }
 func (c *Client) Snapshots() Snapshots { return Snapshots{c} }
 
 // Create makes name a snapshot of a directory, without any snapshots below that. It shows the directory as it is just
-// before Create returns, and appears whole or not at all. The caller must be allowed to read all of it.
+// before Create returns, and appears atomically. The caller must be allowed to read all of it.
 //
 // A file that is open for writing is taken as of its last sync if it is empty or in the metadata. For others Create
 // waits some seconds, and then returns a [*RefusedError] that names them.

@@ -72,7 +72,7 @@
 //
 // Of snapshots and clones:
 //
-//   - A snapshot appears whole or not at all, shows a state that its source had during the call, and never changes.
+//   - A snapshot appears atomically, shows a state that its source had during the call, and never changes.
 //   - Live files and clones have their own bytes and hard links on both mounts, and Check finds nothing.
 //   - After a restore, a read returns the bytes of the backup, or an error that Check explains. Snapshots that were
 //     never deleted are intact.

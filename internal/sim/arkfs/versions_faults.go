@@ -78,7 +78,7 @@ func (v *versioner) newMarkedVictim() (victim *peer, sessions []uint64) {
 	return victim, sessions
 }
 
-// killDuringCopy expects a snapshot or a clone to appear whole or not at all.
+// killDuringCopy expects a snapshot or a clone to appear atomically.
 func (v *versioner) killDuringCopy() {
 	from, name, snapshot := topOf(v.anyDir()), v.newName(sharedDir), v.OneIn(2)
 	if !snapshot {

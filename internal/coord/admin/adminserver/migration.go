@@ -205,7 +205,7 @@ func (o *Operator) serveStep(do func(*http.Request) (any, error)) http.HandlerFu
 	}
 }
 
-// migrationStep is a POST that changes who has the say.
+// migrationStep is a POST that changes the source of truth.
 func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc {
 	return o.serveStep(func(r *http.Request) (any, error) {
 		err := migration.ErrNotLeader // another server's state may be outdated, so it does not check the step either
