@@ -12,7 +12,7 @@ const stintShare = 0.5
 //
 // The kernel takes a processor from a process that always has something to do only at its tick, up to 10 ms later, and a server whose clients answer at
 // once always has. Whoever waits for the processor then, the clients and the next server among them, waits for all of that. It does not yield when it is not busy, since it would then give away a turn that it has
-// just been given. docs/decisions/processors.md has the figures.
+// just been given. docs/decisions/processors.md has the reasons.
 //
 // Its method may be called by many goroutines at a time.
 type Stint struct {
