@@ -35,5 +35,5 @@
 //	connection-1, and up                   those of one existing connection between the leader and one other server
 //	connection-all                         those of all its existing peer connections
 //
-// It needs Linux and root, and skips with the reason otherwise. See docs/testing.md for how to run it and what its faults are.
+// It needs Linux and root, and skips with the reason otherwise. See docs/testing.md for how to run it.
 package chaos

@@ -10,7 +10,7 @@
 //
 // A run draws ZooKeeper's version and settings, and performs a few actions (actionTable). Each command (commandTable) may
 // meet a mishap at one of its steps, among them a crash or a firewall (faultTable). Now and then the faults end, and the
-// operator applies the documented remedies until the system serves. docs/testing.md lists the checks.
+// operator applies the documented remedies until the system serves.
 //
 // # Second ensembles
 //
