@@ -1,5 +1,5 @@
 // Package registry is a registry of addresses with leases and a feed, as an example of package replica/service.
-// docs/guides/replica-service.md explains it, and cmd/registry has its server and clients.
+// docs/replica/service.md explains it, and cmd/registry has its server and clients.
 package registry
 
 import "gopherwood/replica/service"

@@ -75,14 +75,14 @@ func TestKeyEndsWithItsLease(t *testing.T) {
 	}
 }
 
-// The sections from "Upgrades" on, and the Options for other machines, go beyond the example.
+// The Options for other machines go beyond the example.
 func TestGuideQuotesTheSource(t *testing.T) {
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	var source string
 	for _, name := range []string{"registry.go", "cmd/registry/main.go", "registry_test.go"} {
 		source += words(string(must(os.ReadFile(name))))
 	}
-	guide, _, _ := strings.Cut(string(must(os.ReadFile("../../docs/guides/replica-service.md"))), "## Upgrades")
+	guide := string(must(os.ReadFile("../../docs/replica/service.md")))
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(guide, -1)
 	for _, block := range blocks {
 		if code := block[1]; !strings.Contains(source, words(code)) && !strings.HasPrefix(code, "service.Options{") {

@@ -24,7 +24,7 @@
 //	n, err = Total.Read(ctx, client, "visits")  // linearizable
 //
 // [Grant] keeps a lease alive, [Definition.Watch] follows the feed, and replicatest.NewCluster runs an ensemble in a
-// test. The guide is docs/guides/replica-service.md, and docs/reference/service-api.md has the HTTP API.
+// test. The guide is docs/replica/service.md, and docs/replica/service-api.md has the HTTP API.
 //
 // The state is kept in memory, and commands wait while it is encoded for a snapshot. For a larger one, implement
 // replica.StateMachine yourself.

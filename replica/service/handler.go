@@ -23,7 +23,7 @@ import (
 // Prefix is the path of the operations.
 const Prefix = "/service/"
 
-// The HTTP API (docs/reference/service-api.md).
+// The HTTP API (docs/replica/service-api.md).
 const (
 	typeJSON = "application/json"
 	typeCBOR = "application/cbor"

@@ -58,7 +58,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// grown is an ensemble that was made as docs/guides/replica-members.md says.
+// grown is an ensemble that was made as docs/replica/members.md says.
 func grown(t *testing.T, name string) []*storeServer {
 	servers := storeEnsemble(t, 3)
 	all := servers[0].cfg.Peers

@@ -1,4 +1,4 @@
-// Command registry runs a server or a client of the example in docs/guides/replica-service.md.
+// Command registry runs a server or a client of the example in docs/replica/service.md.
 //
 //	registry --id 1 --dir r1 --addr localhost:8001 --peers 1=localhost:7001,2=localhost:7002,3=localhost:7003
 //	registry --addr localhost:8001 --claim a:80    becomes the master, until it is ended
