@@ -15,7 +15,7 @@
 //
 // # What is not compared as it is
 //
-// Rules, each named where it is applied (normal.go, reply.go) and listed in docs/reference/compatibility.md:
+// Rules, each named where it is applied (normal.go, reply.go):
 //
 //	ruleZxid      a zxid is its rank among those that the run's own writes and nodes show
 //	ruleReadZxid  the zxid of a read's reply is the newest of those that it is not older than
