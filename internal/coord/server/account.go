@@ -56,7 +56,7 @@ type Operation struct {
 func (s *Server) Account() *Account {
 	a := &Account{
 		Mode: s.Mode(), Leader: -1, LeadingFor: s.LeadingFor(), Uptime: s.Age(), ClientAddr: s.Client(),
-		Quotas: s.quotaFigures(), Connections: s.connCount.Load(), Outstanding: s.outstanding.Load(), DropChance: s.tokens.DropChance(), Deficit: s.tokens.Deficit.Summary(),
+		Quotas: quotaFigures(&s.Store, s.quotaRefused.Counts()), Connections: s.connCount.Load(), Outstanding: s.outstanding.Load(), DropChance: s.tokens.DropChance(), Deficit: s.tokens.Deficit.Summary(),
 		Stats: &s.stats, SlowRequests: s.slow.Total(),
 	}
 	if id := member.ID(s.LeaderID.Load()); id != 0 {

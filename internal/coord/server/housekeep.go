@@ -13,10 +13,10 @@ type house struct {
 	woken  time.Duration // age at the first round after a pause; 0: there was none
 }
 
-func (s *Server) runHousekeeper() { s.repeat(s.house.round) }
-func (s *Server) runChores()      { s.repeat(s.chores.round) }
+func (s *Server) runHousekeeper() { repeat(s, s.house.round) }
+func (s *Server) runChores()      { repeat(s, s.chores.round) }
 
-func (s *Server) repeat(round func(s *Server, age time.Duration)) {
+func repeat(s *Server, round func(s *Server, age time.Duration)) {
 	for s.SleepToTick(s.reportEvery()) {
 		round(s, s.Age())
 	}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"gopherwood/internal/coord/server/metrics"
+	"gopherwood/internal/coord/state"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/zk"
 )
@@ -93,8 +94,8 @@ type QuotaFigures struct {
 	Refused                 metrics.Keyed // writes of this server's clients
 }
 
-func (s *Server) quotaFigures() QuotaFigures {
-	f := QuotaFigures{CountLimits: metrics.Keyed{}, ByteLimits: metrics.Keyed{}, Counts: metrics.Keyed{}, Bytes: metrics.Keyed{}, Refused: s.quotaRefused.Counts()}
+func quotaFigures(s *state.Store, refused metrics.Keyed) QuotaFigures {
+	f := QuotaFigures{CountLimits: metrics.Keyed{}, ByteLimits: metrics.Keyed{}, Counts: metrics.Keyed{}, Bytes: metrics.Keyed{}, Refused: refused}
 	s.Mu.RLock()
 	defer s.Mu.RUnlock()
 	s.Tree.Quotas(func(q tree.Quota) bool {
