@@ -213,7 +213,7 @@ func znodesDeleted(t *testing.T, book *runbook) {
 	var snapshots []string
 	poll.NoError(t, "three retained snapshots", func() error { // older ones are purged in the background
 		out, err := in.try(stepListSnapshots, s)
-		if snapshots = regexp.MustCompile(`(?m)^/.*\.snap$`).FindAllString(out, -1); len(snapshots) != 3 {
+		if snapshots = regexp.MustCompile(`(?m)/.*\.snap$`).FindAllString(out, -1); len(snapshots) != 3 {
 			return errors.New(out)
 		}
 		return err
@@ -269,8 +269,8 @@ func znodesDeleted(t *testing.T, book *runbook) {
 	in.createAbove("/after-snapshot", zxid)
 	in.load.verifyExpired(in.Servers, writes)
 
-	for _, s := range in.Servers {
-		noError(t, os.Rename(filepath.Join(s.DataDir(), "old"), filepath.Join(s.DataDir(), "old-first")))
+	if out, err := in.try(stepGoBack, s); err == nil || !strings.Contains(out, "zxids could repeat") {
+		t.Fatalf("going back after a start: %v\n%s", err, out)
 	}
 	in.do(stepSetAside, in.Servers...)
 	in.do(stepResume, s)
@@ -297,7 +297,9 @@ func (in *incident) serveScratch(at step, s *ensemble.Server, env ...string) str
 	t := in.t
 	port, err := socktest.FreePort()
 	noError(t, err)
-	cmd := in.shell(s, regexp.MustCompile(`--client-port \d+`).ReplaceAllString(in.book.take(t, at), fmt.Sprint("--client-port ", port)))
+	noError(t, os.WriteFile(filepath.Join(in.dir, "password"), []byte("secret\n"), 0o600))
+	script := in.book.take(t, at) + in.replace(stepServeScratch, "2281", fmt.Sprint(port))
+	cmd := in.shell(s, strings.ReplaceAll(script, "scratch", fmt.Sprint("scratch-", port)))
 	var out strings.Builder
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, env...), &out, &out
 	noError(t, cmd.Start())

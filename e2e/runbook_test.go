@@ -45,7 +45,8 @@ var (
 	stepResume         = step{"Data that was left behind", 2}
 	stepListSnapshots  = step{"Recover deleted znodes", 1}
 	stepImportSubtree  = step{"Recover deleted znodes", 2}
-	stepOpenSnapshot   = step{"Recover deleted znodes", 3}
+	stepOpenSnapshot   = step{"Browse old data", 1}
+	stepServeScratch   = step{"Browse old data", 2}
 )
 
 // runbook holds the code blocks of the page, and records which of them have been run.

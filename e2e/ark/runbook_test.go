@@ -183,6 +183,11 @@ func (r *runbook) run(s *ensemble.Server, command, comment string) (output strin
 		r.must(s.Start())
 		return ""
 	}
+	if dir, is := strings.CutPrefix(command, "gopherwood cluster set-aside "); is {
+		if _, err := os.Stat(dir); err != nil {
+			return "" // as the page says
+		}
+	}
 	try := func() (bool, string) {
 		c := exec.CommandContext(r.Context(), "sh", "-c", `gopherwood() { "$BINARY" "$@"; }; `+command)
 		c.Env = append(append(os.Environ(), r.shell.env...), "BINARY="+r.shell.path)

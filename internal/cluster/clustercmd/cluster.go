@@ -61,7 +61,8 @@ func NewCommand(described ...Service) *cobra.Command {
 	log := &cobra.Command{Use: "log", Short: "Inspect the Raft log"}
 	log.AddCommand(c.logDump())
 	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.snapshot(), c.backup())
-	cmd.AddCommand(newRestoreCmd(described), newRecoverCmd(described), newMoveLogCmd(), c.doctor(), c.checkRestart(), log)
+	cmd.AddCommand(newRestoreCmd(described), newRecoverCmd(described), newMoveLogCmd(), newSetAsideCmd())
+	cmd.AddCommand(c.doctor(), c.checkRestart(), log)
 	for _, s := range described {
 		cmd.AddCommand(s.Commands...)
 	}

@@ -18,7 +18,7 @@ the most up-to-date survivor, and so every acknowledged write on any of the give
 and zxids continue above the old ones.
 
   1. Compare survivors with --dry-run: highest TERM wins, then highest INDEX.
-  2. Stop all servers, and set their data aside in DIR/old.
+  2. Stop all servers, and run "gopherwood cluster set-aside" on each.
   3. Recover on ONE server.
   4. Start it, then the others. They become voters once all of them have
      joined.

@@ -21,7 +21,7 @@ keeps more. All sessions end, and zxids continue above the old ones. "-" reads t
 input.
 
   1. Check the source with --dry-run.
-  2. Stop all servers, and set their data aside in DIR/old.
+  2. Stop all servers, and run "gopherwood cluster set-aside" on each.
   3. Restore on ONE server. Its ID is written to DIR/myid.
   4. Start it, then the others. They become voters once all of them have
      joined.

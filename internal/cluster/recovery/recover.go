@@ -13,7 +13,7 @@ import (
 // Recover builds a new ensemble from the best of the survivors: data directories of stopped servers. All of them must be
 // readable, for the one that is not might be the best. If the survey has succeeded, there is a report even with an error.
 func Recover(o Options, sources []string) (*Report, error) {
-	report, err := survey(&o, sources)
+	report, err := Survey(&o, sources)
 	if err != nil {
 		return report, err
 	}
@@ -40,8 +40,8 @@ func Recover(o Options, sources []string) (*Report, error) {
 	return report, o.finish(c, o.recoverFrom(best, c, report))
 }
 
-// survey ranks the survivors.
-func survey(o *Options, sources []string) (*Report, error) {
+// Survey ranks the survivors.
+func Survey(o *Options, sources []string) (*Report, error) {
 	report := &Report{DryRun: o.DryRun}
 	for _, dir := range sources {
 		if o.Dir != "" && topInside(dir, o.Dir) != "" {

@@ -7,9 +7,7 @@ import (
 	"hash/fnv"
 	"io"
 	"io/fs"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -56,14 +54,14 @@ func (d *Dir) MustBeEmpty(keep []string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("replica: data directory: %w", err)
 	}
-	allowed := append([]string{lockName, "lost+found", incompleteFile + ".tmp"}, keep...)
+	allowed := append([]string{incompleteFile + ".tmp"}, keep...)
 	if slices.Contains(names, incompleteFile) || d.neverFormed() {
 		allowed = append(allowed, incompleteFile, "log", IdentityFile, IdentityFile+".tmp", localFile, localFile+".tmp", predecessorsFile, predecessorsFile+".tmp")
 	} else if slices.Contains(names, IdentityFile) {
 		return fmt.Errorf("replica: %s already contains a server's data; move it away, or restore to an empty directory", d.Path)
 	}
 	for _, name := range names {
-		if !slices.Contains(allowed, name) && !strings.HasPrefix(name, asidePrefix) && !isLogDir(d.FS, filepath.Join(d.Path, name)) {
+		if !slices.Contains(allowed, name) && !isNoData(d.FS, d.Path, name) {
 			return fmt.Errorf("replica: %s is not empty (it contains %s); restore to an empty directory or a new one", d.Path, name)
 		}
 	}

@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"gopherwood/internal/engine/lineage"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/platform/errclass"
 	"gopherwood/internal/platform/vfs"
 )
 
@@ -129,4 +131,34 @@ func (d *Dir) Copies() []string {
 		copies = append(copies, a.Dir)
 	}
 	return append(copies, d.otherLogs()...)
+}
+
+// LockOwnFiles locks the data directory of a stopped server, and returns the names that make up its data.
+func LockOwnFiles(fsys vfs.FS, dir string) (own []string, lock io.Closer, err error) {
+	names, err := fsys.List(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	own = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "myid" || isNoData(fsys, dir, name) })
+	if len(own) > 0 && !slices.ContainsFunc(names, func(name string) bool {
+		return slices.Contains([]string{IdentityFile, localFile, incompleteFile, "myid", "old-partial"}, name)
+	}) {
+		return nil, nil, fmt.Errorf("%s is not a server's data directory: it has no file %q", dir, IdentityFile)
+	}
+	if lock, err = fsys.Lock(filepath.Join(dir, lockName), "set-aside"); errors.Is(err, vfs.ErrLocked) {
+		err = errclass.Refused.New(err.Error() + "; stop that server first")
+	}
+	return own, lock, err
+}
+
+// isNoData reports whether an entry of a data directory is compatible with a new log there.
+func isNoData(fsys vfs.FS, dir, name string) bool {
+	return name == lockName || name == "lost+found" || strings.HasPrefix(name, asidePrefix) ||
+		isLogDir(fsys, filepath.Join(dir, name))
+}
+
+// HasServed reports whether a member of an ensemble has been started with a data directory.
+func HasServed(fsys vfs.FS, dir string) bool {
+	id, _ := readIdentity(fsys, dir) // no server starts with one that can't be read
+	return id != nil && id.Formed() && id.Origin != 0
 }

@@ -178,7 +178,8 @@ func (o *Options) rebuild(r *Report) error {
 	}
 	master := filepath.Join(o.DataDir, arkserver.MasterDirName)
 	if _, missing := os.Lstat(master); err == nil && missing == nil {
-		r.SetAside, err = setAside(master)
+		r.SetAside = recovery.FreeName(master + ".old")
+		err = os.Rename(master, r.SetAside)
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(built))
@@ -187,16 +188,6 @@ func (o *Options) rebuild(r *Report) error {
 		return err
 	}
 	return fsys.SyncDir(o.DataDir)
-}
-
-// setAside renames a directory to the first name of its series that is free.
-func setAside(dir string) (string, error) {
-	for n := 1; ; n++ {
-		aside := fmt.Sprintf("%s.old-%d", dir, n)
-		if _, err := os.Lstat(aside); err != nil {
-			return aside, os.Rename(dir, aside)
-		}
-	}
 }
 
 // Table lists the sources.
