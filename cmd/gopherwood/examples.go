@@ -133,6 +133,8 @@ gopherwood cluster restore /backup/gw --at 14:30 --data-dir ./restored --id 1`,
 gopherwood cluster recover --dry-run /mnt/server1 /mnt/server4
 gopherwood cluster recover /mnt/server1 --data-dir /var/lib/gopherwood`,
 	"gopherwood cluster move-log":      `gopherwood cluster move-log --data-dir /var/lib/gopherwood --to /datalog`,
+	"gopherwood cluster set-aside":     `gopherwood cluster set-aside /var/lib/gopherwood --dry-run`,
+	"gopherwood migrate install":       `gopherwood migrate install ./rollback /etc/zookeeper/conf/zoo.cfg`,
 	"gopherwood cluster end-session":   `gopherwood cluster end-session 0x1000a2b3c4d0001`,
 	"gopherwood cluster sessions":      `gopherwood cluster sessions --user bob`,
 	"gopherwood cluster block":         `gopherwood cluster block --address 192.0.2.0/24 --dry-run`,

@@ -26,13 +26,13 @@ var sections = map[string][]struct{ title, commands string }{
 	},
 	"gopherwood cluster": {
 		{"Membership", "members add promote remove transfer"},
-		{"Backup and recovery", "backup archive restore recover snapshot move-log"},
+		{"Backup and recovery", "backup archive restore recover set-aside snapshot move-log"},
 		{"Diagnostics", "doctor check-restart log log-level"},
 		{"Clients", "sessions end-session block unblock rebalance"},
 	},
 	"gopherwood migrate": {
 		{"Live migration", "check status switch back finish"},
-		{"Offline migration", "import export"},
+		{"Offline migration", "import export install"},
 	},
 	"gopherwood ark": {
 		{"Servers", "serve dev"},

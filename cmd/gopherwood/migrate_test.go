@@ -59,7 +59,7 @@ func TestMigrate(t *testing.T) {
 	try(cliutil.ExitUsage, "--for is required", "export", back, "--data-dir", ours)
 	try(cliutil.ExitUsage, "--for: \"4\" is not a supported ZooKeeper version", "export", back, "--data-dir", ours, "--for", "4")
 	try(cliutil.ExitUsage, "no such file", "export", back, "--backup", back, "--for", "3.9")
-	try(cliutil.ExitOther, "is not an initialized data directory", "export", back, "--data-dir", dir, "--for", "3.9")
+	try(cliutil.ExitOther, "holds no data", "export", back, "--data-dir", dir, "--for", "3.9")
 	try(0, "4 znodes", "export", back, "--data-dir", ours, "--for", "3.9")
 	try(cliutil.ExitOther, "is not empty", "export", back, "--data-dir", ours, "--for", "3.9")
 

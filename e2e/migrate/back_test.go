@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -40,12 +39,7 @@ func testBack(t *testing.T, version string) {
 	out := filepath.Join(t.TempDir(), "back")
 	run(t, "migrate", "back", "--admin", admins(ours), "--by-files", out, "--for", version)
 	for _, s := range theirs.Servers {
-		if err := os.RemoveAll(filepath.Join(s.DataDir(), "version-2")); err != nil {
-			t.Fatal(err)
-		}
-		if err := copyData(filepath.Join(out, fmt.Sprintf("server.%d", s.ID)), s.DataDir()); err != nil {
-			t.Fatal(err)
-		}
+		run(t, "migrate", "install", out, s.ConfigPath())
 	}
 	if err := theirs.StartAll(); err != nil {
 		t.Fatal(err)

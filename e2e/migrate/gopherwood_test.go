@@ -76,7 +76,7 @@ func importInto(t *testing.T, e *ensemble.Ensemble, dirs ...string) cost {
 	return run(t, append(args, "--data-dir", data, "--id", "1")...)
 }
 
-// moveOut stops Gopherwoods and returns what the last one that was left writes for ZooKeepers of a version.
+// moveOut stops Gopherwoods and returns what their directories give for ZooKeepers of a version.
 func moveOut(t *testing.T, e *ensemble.Ensemble, version string) string {
 	t.Helper()
 	for _, s := range slices.Backward(e.Servers) {
@@ -85,7 +85,11 @@ func moveOut(t *testing.T, e *ensemble.Ensemble, version string) string {
 		}
 	}
 	out := filepath.Join(t.TempDir(), "exported")
-	run(t, "migrate", "export", "--data-dir", e.Servers[0].DataDir(), "--for", version, out)
+	args := []string{"migrate", "export", "--for", version, out}
+	for _, s := range e.Servers {
+		args = append(args, "--data-dir", s.DataDir())
+	}
+	run(t, args...)
 	return out
 }
 

@@ -1,6 +1,7 @@
 package migratecmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -30,7 +31,7 @@ func NewCommand() *cobra.Command {
 		Use:   "migrate",
 		Short: "Migrate from ZooKeeper, live or offline, and roll back",
 	}
-	cmd.AddCommand(newImportCmd(), newExportCmd())
+	cmd.AddCommand(newImportCmd(), newExportCmd(), newInstallCmd())
 	cmd.AddCommand(newCheckCmd(), newStatusCmd(), newSwitchCmd(), newBackCmd(), newFinishCmd())
 	return cmd
 }
@@ -43,6 +44,7 @@ type importFlags struct {
 	json      bool
 	anyDigest bool
 	noLog     bool
+	lossy     bool
 }
 
 func newImportCmd() *cobra.Command {
@@ -56,12 +58,12 @@ DIR is ZooKeeper's dataDir, or its zoo.cfg, which also locates the transaction l
 later writes are not imported. Znodes keep their data, stat and ACL, and sessions are preserved, so clients
 reconnect as after a restart.
 
-For an ensemble, give the directories of as many members as you have. Differences are reported, and the
+For an ensemble, give the directories of a majority of the voters. Differences are reported, and the
 state that a majority has is imported. Import on ONE server only. Then start it, and the others with empty
 directories. The ensemble serves once a majority of the configured voters, including that server, has
 joined.
 
-Exit codes: 0 success, 1 other failure, 2 usage error.`,
+Exit codes: 0 success, 1 other failure, 2 usage error, 10 writes may be lost without --allow-data-loss.`,
 		Args: cliutil.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: f.run,
 	}
@@ -73,18 +75,22 @@ Exit codes: 0 success, 1 other failure, 2 usage error.`,
 	fs.BoolVar(&f.json, "json", false, "print JSON")
 	fs.BoolVar(&f.anyDigest, "any-digest", false, "import even if the data does not match ZooKeeper's digests")
 	fs.BoolVar(&f.noLog, "no-log", false, "import a snapshot that has no transaction log")
+	fs.BoolVar(&f.lossy, "allow-data-loss", false, "import a minority of an ensemble, or a ZooKeeper that is running")
 	return cmd
 }
 
-// checkZooCfg refuses a zoo.cfg that serve would refuse. The path may also be a data directory.
-func checkZooCfg(path string) error {
+// checkZooCfg refuses a zoo.cfg that serve would refuse, or whose server runs. The path may also be a data directory.
+func (f *importFlags) checkZooCfg(ctx context.Context, path string) error {
 	if info, err := os.Stat(path); err != nil || info.IsDir() {
 		return nil
 	}
 	if _, err := config.Load(path); err != nil {
 		return cliutil.UsageError{Err: err}
 	}
-	return nil
+	if f.dryRun || f.lossy {
+		return nil
+	}
+	return checkStopped(ctx, path)
 }
 
 func (f *importFlags) run(cmd *cobra.Command, args []string) error {
@@ -93,7 +99,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	var sources []*migrate.Source
 	for _, path := range args {
-		if err := checkZooCfg(path); err != nil {
+		if err := f.checkZooCfg(cmd.Context(), path); err != nil {
 			return err
 		}
 		s, err := migrate.Open(path)
@@ -110,6 +116,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	t, sum, err := migrate.Read(sources, migrate.Config{
 		Tree: state.TreeOptions, AnyDigest: f.anyDigest, NoLog: f.noLog, Progress: newProgress(cmd.ErrOrStderr()),
+		AllowMinority: f.lossy || f.dryRun,
 	})
 	if err != nil {
 		return err
@@ -178,7 +185,8 @@ func newProgress(w io.Writer) func(file string, znodes, transactions int) {
 
 // exportFlags are those of migrate export.
 type exportFlags struct {
-	dir      string
+	dirs     []string
+	lossy    bool
 	backup   string
 	version  string
 	noDigest bool
@@ -193,18 +201,19 @@ func newExportCmd() *cobra.Command {
 		Long: `Write data files for a given ZooKeeper version, from a stopped server's data directory or from a backup
 (gopherwood cluster backup).
 
-For a standalone server, OUT becomes ZooKeeper's dataDir. For an ensemble, copy each OUT/server.N to its
-server. From a stopped ensemble, export the member that was stopped last.
+Copy OUT to each ZooKeeper server, and run "gopherwood migrate install" there. From a stopped ensemble, give the
+directories of a majority of the voters; the newest is exported.
 
 Sessions are preserved, so clients reconnect as after a restart. Anything that the version cannot represent
 is reported.
 
-Exit codes: 0 success, 1 other failure, 2 usage error.`,
+Exit codes: 0 success, 1 other failure, 2 usage error, 10 writes may be lost without --allow-data-loss.`,
 		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0]) },
 	}
 	fs := cmd.Flags()
-	fs.StringVar(&f.dir, "data-dir", "", "data directory of a stopped server")
+	fs.StringArrayVar(&f.dirs, "data-dir", nil, "data directory of a stopped server, or a copy; repeatable")
+	fs.BoolVar(&f.lossy, "allow-data-loss", false, "export from a minority of the voters")
 	fs.StringVar(&f.backup, "backup", "", "backup file to export instead of a data directory")
 	fs.StringVar(&f.version, "for", "", "target ZooKeeper version, such as 3.9.5")
 	fs.BoolVar(&f.noDigest, "no-digest", false, "omit the digest, which ZooKeeper 3.9 with digest.enabled=false cannot read")
@@ -213,7 +222,7 @@ Exit codes: 0 success, 1 other failure, 2 usage error.`,
 }
 
 func (f *exportFlags) run(cmd *cobra.Command, out string) error {
-	if (f.dir == "") == (f.backup == "") {
+	if (len(f.dirs) == 0) == (f.backup == "") {
 		return cliutil.Usagef("give either --data-dir, the data directory of a stopped server, or --backup, a backup file")
 	}
 	if f.version == "" {
@@ -246,8 +255,20 @@ func (f *exportFlags) run(cmd *cobra.Command, out string) error {
 
 // read is the state that is to be written.
 func (f *exportFlags) read() (*tree.Tree, error) {
-	if f.dir != "" {
-		return treerecovery.ReadData(f.dir, state.TreeOptions)
+	if len(f.dirs) > 0 {
+		report, err := recovery.Survey(&recovery.Options{}, f.dirs)
+		if err != nil {
+			return nil, err
+		}
+		servers := make(map[uint64]bool)
+		for _, s := range report.Survivors {
+			servers[s.Server] = true
+		}
+		t, err := treerecovery.ReadData(report.Chosen, state.TreeOptions)
+		if err != nil || f.lossy {
+			return t, err
+		}
+		return t, migrate.CheckMajority(len(servers), migrate.VotersIn(t))
 	}
 	b, err := os.Open(f.backup)
 	if err != nil {

@@ -24,7 +24,7 @@ ZK_HOST, ZK_CLIENT (host:port) and the lines as ZK_SERVERS in the environment. I
 this ensemble keeps its own, and the commands are used to undo the rollback.
 
 --by-files needs no standby. Stop the old servers first. This ensemble stops serving, and writes the files from which
-ZooKeeper starts: copy one DIR/server.N to each old server, and start them. Clients find their sessions there.
+ZooKeeper starts: run "gopherwood migrate install" on each old server, and start them. Clients keep their sessions.
 
 --undo has this ensemble serve again, if ZooKeeper has not taken over and can't.
 
@@ -106,7 +106,7 @@ func writeExported(w io.Writer, done *migrate.Exported, version string) error {
 	for _, note := range done.Notes {
 		fmt.Fprintf(w, "note: %s\n", cliutil.Printable(note))
 	}
-	_, err := fmt.Fprintf(w, "%d znodes up to transaction %s, for ZooKeeper %s: %s\nnext: copy one to the dataDir of each old server, and start them\n",
+	_, err := fmt.Fprintf(w, "%d znodes up to transaction %s, for ZooKeeper %s: %s\nnext: run gopherwood migrate install on each old server, and start them\n",
 		done.Nodes, cliutil.Hex(done.Zxid), version, cliutil.Printable(strings.Join(done.Dirs, ", ")))
 	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/errclass"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
@@ -45,7 +46,22 @@ func Read(sources []*Source, cfg Config) (*tree.Tree, *Summary, error) {
 			return nil, nil, err
 		}
 	}
+	if err := CheckMajority(len(m.all), max(best.src.Voters, best.voters)); err != nil {
+		if !cfg.AllowMinority {
+			return nil, nil, err
+		}
+		m.notes = append(m.notes, err.Error())
+	}
 	return best.tree, summarize(best, m.notes), nil
+}
+
+// CheckMajority refuses the directories of too few voters. Only a majority is certain to have each acknowledged write.
+func CheckMajority(directories, voters int) error {
+	if 2*directories >= voters { // half of them overlap with every majority
+		return nil
+	}
+	return errclass.Refused.New(fmt.Sprintf("the data of only %d of %d voters may lack acknowledged writes; "+
+		"give the directories of at least %d, or add --allow-data-loss", directories, voters, (voters+1)/2))
 }
 
 // members are the directories of one ensemble. Only one has its tree in memory at a time, as long as they don't differ.
@@ -148,8 +164,8 @@ func (m *members) confirmed(given int) int64 {
 	return last[needed-1]
 }
 
-// votersIn returns how many voters /zookeeper/config lists; 0 before ZooKeeper 3.5.
-func votersIn(t *tree.Tree) int {
+// VotersIn returns how many voters /zookeeper/config lists; 0 before ZooKeeper 3.5.
+func VotersIn(t *tree.Tree) int {
 	data, _, _ := t.Get(leadership.ConfigPath, superuser)
 	lines, _ := member.ParseConfig(string(data))
 	return len(lines.Voters())

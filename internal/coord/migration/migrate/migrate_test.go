@@ -3,6 +3,7 @@ package migrate
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/adler32"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/wire"
+	"gopherwood/internal/platform/errclass"
 	"gopherwood/internal/platform/vfs"
 	"gopherwood/zk"
 )
@@ -243,6 +245,26 @@ func TestParseVersion(t *testing.T) {
 	for _, bad := range []string{"", "3", "4.0", "3.3.6", "3.x", "3.9.x", "3.9.5.1", "3.-1", "v3.9"} {
 		if v, err := ParseVersion(bad); err == nil {
 			t.Errorf("%q is %v", bad, v)
+		}
+	}
+}
+
+func TestMinorityIsRefused(t *testing.T) {
+	for _, c := range []struct {
+		given, voters int
+		refused       bool
+	}{{1, 1, false}, {1, 2, false}, {1, 3, true}, {2, 3, false}, {2, 4, false}, {2, 5, true}, {3, 5, false}} {
+		var sources []*Source
+		for range c.given {
+			s := memberWith(t, zkLog(1, 9, "x"))
+			s.Voters = c.voters
+			sources = append(sources, s)
+		}
+		if _, _, err := Read(sources, Config{}); errors.Is(err, errclass.Refused) != c.refused {
+			t.Errorf("%+v: %v", c, err)
+		}
+		if _, sum, err := Read(sources, Config{AllowMinority: true}); err != nil || (len(sum.Notes) > 0) != c.refused {
+			t.Errorf("%+v with consent: %+v, %v", c, sum, err)
 		}
 	}
 }

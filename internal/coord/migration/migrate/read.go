@@ -19,6 +19,8 @@ type Config struct {
 	AnyDigest bool
 	// NoLog accepts a snapshot without a log as the complete state.
 	NoLog bool
+	// AllowMinority accepts directories that fail CheckMajority.
+	AllowMinority bool
 	// Progress is called periodically with the number of znodes and transactions read so far.
 	Progress func(file string, znodes, transactions int)
 }
@@ -84,7 +86,7 @@ func load(src *Source, cfg *Config, upTo int64) (*reading, error) {
 			"again, its snapshots before its logs", src.Name, max(r.end.DigestZxid, r.end.LastZxid), r.last)
 	}
 	r.noteEnd()
-	r.voters = votersIn(r.tree)
+	r.voters = VotersIn(r.tree)
 	if err := r.im.Finish(); err != nil {
 		return nil, fmt.Errorf("%s: %w", src.Name, explainDigest(err))
 	}
