@@ -68,7 +68,7 @@ func TestTwoPasswords(t *testing.T) {
 	}{
 		"one":                {one, "one", "one", false},
 		"two":                {one + two, "one two", "one two", true},
-		"in the clear":       {"bob plain one\nbob plain two\n", "one two", "one two", true},
+		"in the clear":       {"bob plain one\nbob plain two\n", "two", "two", false},
 		"of both kinds":      {"bob plain one\n" + two, "one two", "one two", true},
 		"the same twice":     {one + one + "bob plain one\n", "one", "one", false},
 		"of 0.5.0":           {saltedOne, "one", "one", false},
@@ -98,7 +98,7 @@ func TestTwoPasswords(t *testing.T) {
 
 func TestThirdPasswordIsRefused(t *testing.T) {
 	for _, file := range []string{
-		linesOf(t, "one") + linesOf(t, "two") + linesOf(t, "three"), "bob plain one\nbob plain two\nbob plain three\n",
+		linesOf(t, "one") + linesOf(t, "two") + linesOf(t, "three"), "bob plain one\n" + linesOf(t, "two") + linesOf(t, "three"),
 	} {
 		err := NewUsers().ReadFile(file)
 		if err == nil || !strings.Contains(err.Error(), "remove the oldest") || strings.Contains(err.Error(), "three") {

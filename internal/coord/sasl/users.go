@@ -1,7 +1,6 @@
 package sasl
 
 import (
-	"cmp"
 	"crypto/hmac"
 	"crypto/md5"
 	"crypto/rand"
@@ -109,9 +108,7 @@ func (u *Users) Mechanisms() (all []Mechanism) {
 }
 
 // SetPassword adds a user, or replaces its passwords, for both mechanisms.
-func (u *Users) SetPassword(name, password string) error { return u.addPassword(name, password, true) }
-
-func (u *Users) addPassword(name, password string, replace bool) error {
+func (u *Users) SetPassword(name, password string) error {
 	if password == "" || len(password) > maxPasswordBytes {
 		return fmt.Errorf("the password of user %q is empty or longer than %d bytes", name, maxPasswordBytes)
 	}
@@ -122,11 +119,9 @@ func (u *Users) addPassword(name, password string, replace bool) error {
 	if err != nil {
 		return err
 	}
-	if replace {
-		*v = user{}
-	}
-	return cmp.Or(add(&v.digest, digestHA1(name, u.realm, password), name),
-		add(&v.scram, newVerifier(name, password), name))
+	v.digest = append(v.digest[:0], digestHA1(name, u.realm, password))
+	v.scram = append(v.scram[:0], newVerifier(name, password))
+	return nil
 }
 
 // entry is the user's, made if there is none.
@@ -211,8 +206,8 @@ func Lines(name, password string) (string, error) {
 //	bob    scram-sha-256  iterations:salt:StoredKey:ServerKey, the last three in base64
 //	alice  plain          her password, up to the end of the line
 //
-// A further line of the same kind gives a user a second password. An error names the line, and nothing of what it
-// holds but the user.
+// A further pair of verifiers gives a user a second password, whereas a plain line replaces those before it. An error
+// names the line, and nothing of what it holds but the user.
 func (u *Users) ReadFile(text string) error {
 	n := 0
 	for line := range strings.Lines(text) {
@@ -241,7 +236,7 @@ func (u *Users) line(line string) error {
 	}
 	switch strings.ToLower(kind) {
 	case kindPlain:
-		return u.addPassword(name, value, false)
+		return u.SetPassword(name, value)
 	case kindDigest:
 		ha1, err := hex.DecodeString(value)
 		if err != nil || len(ha1) != md5.Size {
