@@ -175,6 +175,8 @@ func (c *call) bitnamiLines(conf, data string) (lines, error) {
 		l.set("ZOO_ENABLE_ADMIN_SERVER", "admin.serverAddress", "127.0.0.1")
 	case !c.is("ZOO_ENABLE_ADMIN_SERVER"):
 		l.set("ZOO_ENABLE_ADMIN_SERVER", "admin.enableServer", "false")
+	case c.isForCurrentBitnami() && c.getenv("ZOO_ADMIN_SERVER_ADDRESS") == "":
+		l.set("ZOO_ENABLE_ADMIN_SERVER", "admin.serverAddress", "127.0.0.1")
 	}
 	if c.is("ZOO_ENABLE_PROMETHEUS_METRICS") {
 		l.set("ZOO_ENABLE_PROMETHEUS_METRICS", "metricsProvider.className", "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider")

@@ -52,6 +52,7 @@ func TestRestrictions(t *testing.T) {
 		{images: all, variables: "ZOO_ENABLE_ADMIN_SERVER=yes|ZOO_ADMIN_SERVER_ADDRESS=127.0.0.1", want: "[--admin-address 127.0.0.1]"},
 		{images: all, variables: "ZOO_ENABLE_ADMIN_SERVER=yes|ZOO_ADMIN_SERVER_ADDRESS_FILE=DIR/file", file: "::1\n", want: "[--admin-address ::1]"},
 		{images: all, variables: "ZOO_ENABLE_ADMIN_SERVER=yes|ZOO_ADMIN_SERVER_ADDRESS=0.0.0.0", want: "flags=[] client=; admin=;"},
+		{images: "bitnami", variables: "ZOO_ENABLE_ADMIN_SERVER=yes|ZOO_FIPS_MODE=no", want: "flags=[] client=; admin=127.0.0.1;"},
 		{images: "bitnami", variables: "ZOO_ADMIN_SERVER_ADDRESS=192.0.2.1", want: "flags=[] client=; admin=127.0.0.1;"},
 		{images: "bitnami", variables: "ZOO_ADMIN_SERVER_ADDRESS=127.0.0.1", mounted: "admin.serverAddress=0.0.0.0", want: "[--admin-address 127.0.0.1]"},
 		{images: "bitnami", variables: "ZOO_ENABLE_ADMIN_SERVER_FILE=DIR/file", file: "off", mounted: "#", want: "[--admin-port 0]"},
