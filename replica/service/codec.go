@@ -1,11 +1,13 @@
 package service
 
 import (
+	"cmp"
 	"encoding"
 	"fmt"
 	"math"
 	"math/big"
 	"reflect"
+	"strings"
 
 	"github.com/fxamacker/cbor/v2"
 )
@@ -60,6 +62,9 @@ func checkEncodable(t reflect.Type, path string, seen map[reflect.Type]bool) {
 			if f.Name != "_" && (hidden || !f.IsExported() && !promotes) {
 				panic(fmt.Sprintf(`service: %s.%s would be lost; it must be exported, and not tagged "-"`, path, f.Name))
 			}
+			if f.Type.Kind() == reflect.Map && strings.Contains(cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json")), ",omitempty") {
+				panic(fmt.Sprintf("service: %s.%s would be decoded as nil if it is empty; use omitzero", path, f.Name))
+			}
 			checkEncodable(f.Type, path+"."+f.Name, seen)
 		}
 	}
@@ -75,4 +80,56 @@ func makeMaps(v reflect.Value) {
 			makeMaps(field)
 		}
 	}
+}
+
+// item is one encoded value. Unlike cbor.RawMessage, it can be the key of a map.
+type item string
+
+func (i *item) UnmarshalCBOR(b []byte) error {
+	*i = item(b)
+	return nil
+}
+
+// decodeState refuses data for which the state has no field, because the next snapshot would lose them. The unused
+// fields of a later release are no such data.
+func decodeState(encoded item, state any) error {
+	err := lenient.Unmarshal([]byte(encoded), state)
+	if err != nil {
+		return err
+	}
+	kept, err := encoder.Marshal(state)
+	if path, lost := findLost(encoded, item(kept)); err == nil && lost {
+		return fmt.Errorf("the snapshot has data in %T%s, a field that this release lacks; put the field back", state, path)
+	}
+	return err
+}
+
+// findLost returns the path of a value other than zero that was in a state, and is no longer.
+func findLost(was, is item) (path string, lost bool) {
+	var before, after map[item]item
+	var oldList, newList []item
+	switch {
+	case was == is:
+	case lenient.Unmarshal([]byte(was), &before) == nil:
+		_ = lenient.Unmarshal([]byte(is), &after) // it may be absent
+		for key, value := range before {
+			if path, lost = findLost(value, after[key]); lost {
+				name, _ := cbor.Diagnose([]byte(key))
+				return "[" + name + "]" + path, true
+			}
+		}
+	case lenient.Unmarshal([]byte(was), &oldList) == nil:
+		_ = lenient.Unmarshal([]byte(is), &newList) // likewise
+		newList = append(newList, make([]item, len(oldList))...)
+		for i := 0; i < len(oldList) && !lost; i++ {
+			path, lost = findLost(oldList[i], newList[i])
+		}
+	case is == "":
+		var value any
+		lost = lenient.Unmarshal([]byte(was), &value) != nil || value != nil && !reflect.ValueOf(value).IsZero()
+		if data, isBytes := value.([]byte); isBytes { // such as an array
+			lost = strings.Trim(string(data), "\x00") != ""
+		}
+	}
+	return path, lost
 }

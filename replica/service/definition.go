@@ -26,7 +26,7 @@ type definition struct {
 // the keys. It may be nil.
 //
 // Like arguments and results, S and E are encoded by their field names, with the tags of encoding/json. Define panics
-// if they have unexported fields or interfaces, which would be lost. Two pointers to one value are decoded as two
+// if they have unexported fields, interfaces or maps with omitempty. Two pointers to one value are decoded as two
 // values, so refer to other parts of the state by their keys.
 func Define[S, E any](onExpire func(tx *Tx[S, E], key string)) *Definition[S, E] {
 	mustBeEncodable[S]()

@@ -141,15 +141,19 @@ func (m *machine) encode(w io.Writer) error {
 func (m *machine) Restore(from io.Reader) error {
 	var format int
 	var r replicated
+	var encoded item
 	d, state := lenient.NewDecoder(from), m.newState()
 	if err := d.Decode(&format); err != nil || format != snapshotFormat {
 		return errors.Join(errors.New("the snapshot is from a later release, or not from package service"), err)
 	}
-	if err := errors.Join(d.Decode(&r), d.Decode(state)); err != nil {
+	if err := errors.Join(d.Decode(&r), d.Decode(&encoded)); err != nil {
 		return err
 	}
 	if r.Version > m.supported {
 		return fmt.Errorf("the snapshot has version %d, and this release supports only %d", r.Version, m.supported)
+	}
+	if err := decodeState(encoded, state); err != nil {
+		return err
 	}
 	m.BeginBatch()
 	defer m.EndBatch()

@@ -103,7 +103,14 @@ func TestStoredSnapshot(t *testing.T) {
 		}
 	}
 
-	type changed struct{ Totals, Added map[string]int }
+	type renamed struct{ Sums map[string]int }
+	if newMachine(&Define[renamed, string](nil).definition, 1).Restore(bytes.NewReader(stored)) == nil {
+		t.Error("a release that has renamed a field has restored it")
+	}
+	type changed struct {
+		state
+		Added map[string]int
+	}
 	m := newMachine(&Define[changed, string](nil).definition, 1)
 	check(t, m.Restore(bytes.NewReader(stored)))
 	m.state.(*changed).Added["made"]++

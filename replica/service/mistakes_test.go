@@ -3,6 +3,9 @@ package service
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"gopherwood/replica"
 )
 
 func TestClientKeepsToItsDeployment(t *testing.T) {
@@ -35,4 +38,47 @@ func TestQueryThatPanicsReturnsAnError(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	got(add.Do(bounded(t), client, "a")).is(t, 1)
+}
+
+func TestOpenPeerPortNeedsConsent(t *testing.T) {
+	cfg := replica.Config{Dir: t.TempDir(), ServerID: 1, Peers: map[uint16]string{1: "192.0.2.1:7001"}, Listen: ":0"}
+	if _, err := Start(cfg, counters, Options{}); err == nil || !strings.Contains(err.Error(), "set Config.TLS") {
+		t.Fatalf("got %v", err)
+	}
+}
+
+func TestMapWithOmitemptyIsRefused(t *testing.T) {
+	type state struct {
+		Tags map[string]int `json:"tags,omitempty"`
+	}
+	if text := panicOf(func() { Define[map[int]state, none](nil) }); !strings.Contains(text, "Tags would be decoded as nil") {
+		t.Error(text)
+	}
+}
+
+func TestSnapshotWithDataOfAnUnknownFieldIsRefused(t *testing.T) {
+	type key struct{ A, B int }
+	type kept struct{ Name string }
+	type entry struct {
+		Name  string
+		Count float64
+		Hash  [4]byte
+		Time  time.Time
+		List  []int
+		Inner *struct{ On bool }
+	}
+	for want, e := range map[string]entry{
+		"":        {Name: "unused fields", List: []int{}},
+		`"Count"`: {Count: 0.5},
+		`"Hash"`:  {Hash: [4]byte{3: 1}},
+		`"Time"`:  {Time: time.Unix(1, 0)},
+		`"List"`:  {List: []int{0, 1}},
+		`"On"`:    {Inner: &struct{ On bool }{true}},
+	} {
+		var state map[key][]kept
+		err := decodeState(item(must(encoder.Marshal(map[key][]entry{{1, 2}: {e, {}}}))), &state)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v", e, err)
+		}
+	}
 }

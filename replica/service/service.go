@@ -34,6 +34,9 @@ type Options struct {
 	Authenticate func(req *http.Request) (caller string, err error)
 	// TLS, if not nil, protects the connections to Listen.
 	TLS *tls.Config
+	// TrustedNetwork allows members on other machines without Config.TLS. Whoever reaches their ports in Config.Peers
+	// can then read and change the state.
+	TrustedNetwork bool
 	// Admin guards the routes of package admin.
 	Admin admin.Options
 	// Lead, if not nil, is called for each term in which this member leads. It must return when the term's context ends.
@@ -54,6 +57,10 @@ type Service struct {
 // Start starts a member, and returns before there is a leader. It sets cfg.AsyncApply, and raises cfg.Version to the
 // highest Command.Since.
 func Start[S, E any](cfg replica.Config, d *Definition[S, E], o Options) (*Service, error) {
+	peerAddress := cmp.Or(cfg.Listen, cfg.Peers[cfg.ServerID])
+	if cfg.TLS == nil && cfg.Dial == nil && !o.TrustedNetwork && peerAddress != "" && isExposed(peerAddress) {
+		return nil, fmt.Errorf("service: %s is open to other machines; set Config.TLS, or Options.TrustedNetwork", peerAddress)
+	}
 	listener, err := o.listen(cfg.Peers[cfg.ServerID])
 	if err != nil {
 		return nil, fmt.Errorf("service: %w", err)
@@ -91,14 +98,10 @@ func (o *Options) listen(peerAddress string) (net.Listener, error) {
 	if o.Listen == "" {
 		return nil, nil
 	}
-	address, err := net.ResolveTCPAddr("tcp", o.Listen)
-	if err != nil {
-		return nil, err
-	}
-	if o.Authenticate == nil && !address.IP.IsLoopback() {
+	if o.Authenticate == nil && isExposed(o.Listen) {
 		return nil, fmt.Errorf("%s is open to other machines; set Options.Authenticate, or listen on localhost", o.Listen)
 	}
-	l, err := net.ListenTCP("tcp", address)
+	l, err := net.Listen("tcp", o.Listen)
 	if err != nil {
 		return nil, err
 	}
@@ -107,6 +110,13 @@ func (o *Options) listen(peerAddress string) (net.Listener, error) {
 		return tls.NewListener(l, o.TLS), nil
 	}
 	return l, nil
+}
+
+// isExposed reports whether other machines may reach a listener. It is false for a malformed address, which has none.
+func isExposed(address string) bool {
+	resolved, err := net.ResolveTCPAddr("tcp", address)
+	_, malformed := errors.AsType[*net.AddrError](err)
+	return !malformed && (err != nil || !resolved.IP.IsLoopback())
 }
 
 // advertised returns the default of Options.Advertise, or "" if no host is known.
