@@ -2,6 +2,7 @@ package ark
 
 import (
 	"crypto/tls"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/platform/certs/certtest"
+	"gopherwood/internal/platform/test/poll"
 )
 
 // TestRoles starts a cluster with the certificates of ark certs, and uses it with each, and with one that has no role.
@@ -51,6 +53,14 @@ func TestRoles(t *testing.T) {
 	s.cluster(5, "role admin", as("writer", "backup", "backup", "--admin", port)...)
 	s.cluster(0, "", as("admin", "backup", "backup", "--admin", port)...)
 
+	s.refused(5, "requires a certificate with a role", as("released", "cat", "/file")...)
+	s.ok(as("admin", "config", "--roles", "off")...)
+	poll.NoError(t, "access without a role", func() error {
+		if out, code := s.run(as("released", "cat", "/file")...); code != 0 {
+			return errors.New(out)
+		}
+		return nil
+	})
 	s.ok(as("released", "config", "--heal-after", "10m")...)
 	s.refused(10, "role admin", as("released", "config", "--roles", "on")...)
 	s.ok(as("admin", "config", "--roles", "on")...)

@@ -111,7 +111,7 @@ const (
 	OpReserveTime                   // records that no timestamp from Until on has been issued
 	OpPurgeDir                      // removes entries of the removed directory Inode
 	OpDeleteInodes                  // deletes the removed Inodes, whose chunks are gone
-	OpUpgrade                       // raises the feature level to Level; ID is the metadata ensemble's, and Until a new cluster's Policy.TrashMs
+	OpUpgrade                       // raises the feature level to Level; ID is the metadata ensemble's, and Until and Replace a new cluster's TrashMs and Roles
 	OpNewEpoch                      // begins Epoch after the metadata were restored into ensemble ID
 	OpSetWatermarks                 // records that disks have reached Marks
 	OpRecordWritten                 // records that the chains were seen to hold these ranges of Files

@@ -33,6 +33,7 @@ func (l *Leader) upgrade() {
 
 func (l *Leader) raiseLevel(f *topology.Cluster, level uint16) error {
 	c := &wire.Command{Op: wire.OpUpgrade, Level: level, Until: l.cfg.Trash.Milliseconds(), Mode: l.rootMode(f, level)}
+	c.Replace = level >= topology.LevelLeases && l.cfg.TLS != nil && wire.RoleOf(l.cfg.TLS.Own()) == wire.RoleServer
 	if !l.rolledBack.Load() { // restored metadata has to remain recognizable until its new epoch
 		c.ID = l.cfg.Ensemble.ID
 	}

@@ -84,6 +84,7 @@ func (t txn) upgrade(c *wire.Command) *wire.Result {
 	t.raiseLevel(c)
 	if len(t.cluster.Tables) == 0 {
 		t.cluster.Policy.TrashMs = c.Until
+		t.cluster.Policy.Roles = t.cluster.Policy.Roles || c.Replace
 	}
 	t.cluster.Rev++
 	t.lineage.Ensemble = cmp.Or(t.lineage.Ensemble, c.ID)
