@@ -45,7 +45,7 @@ func newArkFsckCmd() *cobra.Command {
 				}
 			}
 			if s.dryRun {
-				o.Salvage, o.DeleteOrphans = false, false
+				o.Salvage, o.DeleteOrphans, o.AcceptOverwritten = false, false, false
 			}
 			r, err := c.Check(ctx, o)
 			if display.Clear(); err != nil {
@@ -55,10 +55,11 @@ func newArkFsckCmd() *cobra.Command {
 		})
 	f := cmd.Flags()
 	f.BoolVar(&o.Quick, "quick", false, "compare with the disks' chunk tables only, and read no data")
-	f.BoolVar(&o.Salvage, "salvage", false, "turn orphaned chunks into files in /lost+found, and put quarantined chunks back where a file's are lost or older; also accepts overwritten files")
+	f.BoolVar(&o.Salvage, "salvage", false, "turn orphaned chunks into files in /lost+found, and put quarantined chunks back where a file's are lost or older")
+	f.BoolVar(&o.AcceptOverwritten, "accept-overwritten", false, "make overwritten files readable as they are")
 	f.BoolVar(&o.DeleteOrphans, "delete-orphans", false, "delete orphaned chunks now, and the quarantined chunks of healthy files")
 	f.BoolVar(&s.dryRun, "dry-run", false,
-		"only list what --salvage or --delete-orphans would act on; corrupt replicas are still repaired")
+		"only list what the other flags would act on; corrupt replicas are still repaired")
 	f.BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
 }
@@ -78,7 +79,7 @@ func (r arkReport) checkVerdict() error {
 	case slices.ContainsFunc(r.Files, func(f ark.FileProblem) bool { return f.Problem == "overwritten" }):
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems; overwritten ones were changed after the restored backup, "+
 			"and may have a wrong length: replace or remove them, or keep this list; "+
-			"--salvage lists them a last time, and makes them readable", r.AffectedFiles)}
+			"--accept-overwritten lists them a last time, and makes them readable", r.AffectedFiles)}
 	case r.AffectedFiles > 0:
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems", r.AffectedFiles)}
 	}

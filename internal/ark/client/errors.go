@@ -19,7 +19,7 @@ var (
 	ErrDamaged     = errors.New("no replica has an intact copy of this data: run gopherwood ark fsck")
 	ErrMissing     = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
 	ErrOverwritten = errors.New("the file was changed after the restored backup of the metadata, and may be " +
-		"incomplete: replace it, remove it, or accept it with gopherwood ark fsck --salvage")
+		"incomplete: replace it, remove it, or accept it with gopherwood ark fsck --accept-overwritten")
 	ErrRemoved       = errors.New("the file was removed or replaced, and its data have been deleted")
 	ErrSession       = errors.New("this client's session expired: its locks are released, files that it was writing are closed, and unnamed ones are deleted")
 	ErrNoDisks       = errclass.Unavailable.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")

@@ -58,6 +58,7 @@ type CheckRequest struct {
 	Salvage       bool   `cbor:"4,keyasint,omitempty"`
 	Promote       bool   `cbor:"5,keyasint,omitempty"` // check what promoting older replicas would lose
 	Apply         bool   `cbor:"6,keyasint,omitempty"` // and promote them
+	Accept        bool   `cbor:"7,keyasint,omitempty"` // the overwritten files
 }
 
 // Problem is what is wrong with a file. See Rank.

@@ -45,6 +45,7 @@ type View struct {
 type Options struct {
 	Verify        bool  // read every replica
 	Salvage       bool  // put quarantined chunks back where they are better than the chain's, and orphans into /lost+found
+	Accept        bool  // the caller makes the overwritten files readable afterwards
 	DeleteOrphans bool  // all, and the quarantined chunks of files without a problem
 	ExpiredBefore int64 // orphans that were last written before this time, in microseconds, are deleted
 

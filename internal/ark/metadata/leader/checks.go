@@ -91,9 +91,9 @@ func (c *checks) job(q wire.CheckRequest, by *wire.Peer) (*job, error) {
 		defer c.mu.Unlock()
 		delete(c.jobs, q.ID)
 	})}
-	if q.DeleteOrphans || q.Salvage || q.Apply {
+	if q.DeleteOrphans || q.Salvage || q.Apply || q.Accept {
 		c.log.Info("an operator has started a repair", "by", by,
-			"delete_orphans", q.DeleteOrphans, "salvage", q.Salvage, "promote", q.Apply)
+			"delete_orphans", q.DeleteOrphans, "salvage", q.Salvage, "accept_overwritten", q.Accept, "promote", q.Apply)
 	}
 	c.jobs[q.ID] = j
 	c.queue <- j
@@ -166,7 +166,7 @@ func (c *checks) checkInBackground(ctx context.Context) (wire.CheckReport, error
 func (c *checks) serve(j *job) {
 	defer close(j.done)
 	q := j.request
-	o := fsck.Options{Verify: q.Verify, DeleteOrphans: q.DeleteOrphans, Salvage: q.Salvage, Progress: func(s wire.CheckSummary) {
+	o := fsck.Options{Verify: q.Verify, DeleteOrphans: q.DeleteOrphans, Salvage: q.Salvage, Accept: q.Accept, Progress: func(s wire.CheckSummary) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		j.report.Summary = s
@@ -193,11 +193,11 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 		o.ExpiredBefore = since
 	}
 	r, err := fsck.Run(ctx, c, v, o)
-	accepted := o.Salvage && err == nil && r.Summary.Unchecked == 0
+	accepted := o.Accept && err == nil && r.Summary.Unchecked == 0
 	if accepted {
 		r.Summary.Overwritten = 0
 	}
-	if o.Salvage || r.Summary.Salvaged > 0 {
+	if o.Salvage || accepted || r.Summary.Salvaged > 0 {
 		err = cmp.Or(err, c.invalidateCaches(accepted))
 	}
 	if err != nil {
