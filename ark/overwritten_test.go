@@ -3,6 +3,7 @@ package ark_test
 import (
 	"bytes"
 	"errors"
+	"path"
 	"slices"
 	"testing"
 	"time"
@@ -108,6 +109,9 @@ func TestFilesChangedAfterARestoredBackup(t *testing.T) {
 
 		_, err = c.client.Check(ctx, ark.CheckOptions{Salvage: true})
 		c.must(err)
+		c.wantOverwritten(1)
+		_, err = c.client.Check(ctx, ark.CheckOptions{AcceptOverwritten: true})
+		c.must(err)
 		wantContents("/patched", slices.Concat(old[:5], fresh[:10], old[15:]))
 		c.wantOverwritten(0)
 	})
@@ -115,16 +119,27 @@ func TestFilesChangedAfterARestoredBackup(t *testing.T) {
 
 func TestHolesDoNotShowWhatWasAppendedAfterARestoredBackup(t *testing.T) {
 	withSecuredCluster(t, func(c *securedCluster) {
-		const at = 70_000
+		const at = 4<<20 + 70_000
 		ctx := c.Context()
 		extensions := map[string]func(name string) error{
 			"/written":   func(name string) error { return c.edit(name, patching([]byte{0}, at+9)) },
 			"/truncated": func(name string) error { return c.client.Truncate(ctx, name, at+10) },
 			"/emptied":   func(name string) error { return c.client.Truncate(ctx, name, at+10) },
+			"/data/unshared": func(name string) error {
+				_, err := c.client.Snapshots().Create(ctx, "/data", "/version")
+				c.must(err)
+				return c.edit(name, func(f *ark.File) error {
+					c.must(c.client.Snapshots().Delete(ctx, "/version"))
+					time.Sleep(time.Minute) // its files are collected
+					return patching([]byte{0}, at+9)(f)
+				})
+			},
 		}
 		for name := range extensions {
+			c.must(c.client.MkdirAll(ctx, path.Dir(name), 0o755))
 			c.must(c.client.WriteFile(ctx, name, nil))
 		}
+		c.must(c.edit("/data/unshared", patching(make([]byte, 1<<16), 0))) // an empty file is never shared
 		c.restoreAfter(func() {
 			for name := range extensions {
 				c.must(c.edit(name, patching([]byte("lost"), at)))

@@ -22,6 +22,9 @@ func (t txn) continueCopy(c *wire.Command) *wire.Result {
 func (t txn) unshare(c *wire.Command) *wire.Result {
 	before, _ := t.names.Stat(c.Inode) // Unshare has the error
 	err := t.contents().Shares().Unshare(c.Inode, sessionOf(c), namespace.Inode(c.ID), c.Edits)
+	if err == nil && !before.Shared { // it was when it was opened
+		t.trimRestored(&before, 1)
+	}
 	return t.applySetAndClose(c, before, err)
 }
 
