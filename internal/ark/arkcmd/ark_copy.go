@@ -49,7 +49,7 @@ input. A pipe or device on the command line is read too.`+arkCopyHelp, cobra.Min
 
 func arkGet() *cobra.Command {
 	s := &arkCopy{}
-	return s.flags(s.command("get PATH [FILE]", "Download a file or directory",
+	cmd := s.flags(s.command("get PATH [FILE]", "Download a file or directory",
 		`FILE is the new name, a directory (default: the current one), or a pipe or device to write to. "-" writes to standard output. Files are
 synced to disk before they appear, and blocks of zeros become holes.`+arkCopyHelp, cobra.RangeArgs(1, 2),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
@@ -57,6 +57,8 @@ synced to disk before they appear, and blocks of zeros become holes.`+arkCopyHel
 				return transfer.Get(ctx, c, args[0], append(args, ".")[1], cmd.OutOrStdout(), o)
 			})
 		}))
+	cmd.Flags().BoolVar(&s.options.Privileged, "privileged", false, "keep setuid and setgid bits, and create devices")
+	return cmd
 }
 
 func arkCp() *cobra.Command {

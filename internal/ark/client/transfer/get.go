@@ -138,6 +138,9 @@ func (d *localDestination) makeDir(_ context.Context, e *entry) error {
 }
 
 func (d *localDestination) create(ctx context.Context, e *entry) error {
+	if e.mode&fs.ModeDevice != 0 && !d.report.options.Privileged {
+		return fmt.Errorf("%s: a device is created only with --privileged", e.to.path())
+	}
 	var attrErr error // does not keep the data from being published
 	err := publish(ctx, e.to, "create "+unixmode.TypeName(e.mode), func(temp localName) error {
 		if !e.mode.IsRegular() {
@@ -239,13 +242,18 @@ func (d *localDestination) apply(f attributeSetter, m metadata, l location) erro
 		return err
 	}
 	mode := m.mode
+	if bits := mode & (fs.ModeSetuid | fs.ModeSetgid); bits != 0 && !mode.IsDir() && !d.report.options.Privileged {
+		mode &^= bits
+		d.report.warn(fmt.Errorf("%s: setuid or setgid bit cleared; --privileged keeps it", l.path()))
+	}
+	wanted := mode
 	if ownerErr != nil && !mode.IsDir() {
 		mode &^= fs.ModeSetuid
 	}
 	if groupErr != nil && !mode.IsDir() {
 		mode &^= fs.ModeSetgid
 	}
-	if mode != m.mode {
+	if mode != wanted {
 		d.report.warn(fmt.Errorf("%s: setuid or setgid bit cleared, because the owner cannot be set to %d:%d", l.path(), m.uid, m.gid))
 	}
 	if groupErr != nil {

@@ -21,7 +21,7 @@ func (u *unprivileged) chmod(bits uint32) error {
 
 func TestSetuidNeedsTheOwner(t *testing.T) {
 	var warning error
-	d := &localDestination{report: &report{options: Options{Warn: func(err error) { warning = err }}}}
+	d := &localDestination{report: &report{options: Options{Privileged: true, Warn: func(err error) { warning = err }}}}
 	f := &unprivileged{}
 	err := d.apply(f, metadata{mode: fs.ModeSetuid | fs.ModeSetgid | 0o755}, location{root: "file"})
 	if err != nil || f.bits != 0o755 || warning == nil {

@@ -37,6 +37,8 @@ type Options struct {
 	Exact     bool // the destination is the name of the copy, even if it is an existing directory
 	Resume    bool // keep the data of files that have the source's size and modification time
 	Follow    Follow
+	// Privileged lets Get create devices, and setuid and setgid files. Any writer can store those.
+	Privileged bool
 
 	Delete     bool // after a copy without failures, delete what the copied directories have and their sources lack
 	AllowEmpty bool // Delete accepts an empty source

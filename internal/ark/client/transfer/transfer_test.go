@@ -45,9 +45,21 @@ func roundTrip(f *fixture) {
 		os.Chtimes("in/-rf", time.Time{}, time.Unix(0, 0)), os.Chtimes("in/ro", time.Time{}, time.Unix(-86400, 123456789)))
 	for _, o := range []Options{{}, {Exact: true}, {Exact: true, Resume: true, Progress: &Progress{}}} {
 		f.must(f.put("in", "/t", o))
+		o.Privileged = true
 		f.must(f.get("/t", "out", o))
 		f.wantSameTrees("in", "out")
 	}
+	_, noDevice := os.Lstat("in/device")
+	if err := f.get("/t", "plain", Options{}); (err == nil) == (noDevice == nil) {
+		f.Errorf("a download without privileges: %v", err)
+	}
+	if _, err := os.Lstat("plain/device"); err == nil {
+		f.Error("a device was created")
+	}
+	if i, err := os.Stat("plain/suid"); err != nil || i.Mode() != 0o755 {
+		f.Errorf("the setuid file: %v, %v", i, err)
+	}
+	f.must(os.Chmod("plain/ro", 0o755))
 	f.wantData("/t/latest/file", "ro/file")
 }
 
