@@ -64,9 +64,9 @@ func TestRemovedMetadataServerStaysRemovedWithoutItsDisk(t *testing.T) {
 	}
 }
 
-func TestAddedDiskDoesNotReplaceTheOnlyReplicas(t *testing.T) {
+func TestAddedDiskDoesNotReplaceTheDefaultOne(t *testing.T) {
 	t.Parallel()
-	f := start(t, 1)
+	f := start(t, 3)
 	awaitStatus(t, f.dial(), "the cluster is bootstrapped", func(s *ark.Status) bool { return s.Chains.All > 0 })
 	f.Stop(0)
 	c := f.Configs[0]

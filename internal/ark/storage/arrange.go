@@ -35,7 +35,7 @@ func (r *registration) arrange(f *topology.Cluster) error {
 	for _, inUse := range []bool{true, false} {
 		for p := range placed {
 			if placed[p] == nil && used(p) == inUse && len(others) > 0 {
-				if err := r.checkReplacement(f, others[0], inUse); err != nil {
+				if err := r.checkReplacement(others[0], inUse); err != nil {
 					return err
 				}
 				placed[p], others = others[0], others[1:]
@@ -71,15 +71,11 @@ func (r *registration) fillGaps(f *topology.Cluster, placed []*disk, used func(p
 	return nil
 }
 
-// checkReplacement notices a disk that was meant to be added, and would replace the default disk instead.
-func (r *registration) checkReplacement(f *topology.Cluster, d *disk, replaces bool) error {
+// checkReplacement refuses a disk that was meant to be added, and would replace the default disk instead.
+func (r *registration) checkReplacement(d *disk, replaces bool) error {
 	unlisted := r.s.cfg.UnlistedDir
 	if !replaces || unlisted == "" || d.Err() != nil {
 		return nil
 	}
-	if f.Settings().Copies == 1 {
-		return fmt.Errorf("%s would replace the disk in %s, which has the only replicas: give both with --disk", d.dir, unlisted)
-	}
-	d.log.Warn("this disk replaces the default one, which is no longer used; to add a disk, give both with --disk", "unused", unlisted)
-	return nil
+	return fmt.Errorf("%s would replace the disk in %s: give both with --disk, or move that away to replace it", d.dir, unlisted)
 }
