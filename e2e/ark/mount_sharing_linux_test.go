@@ -1,6 +1,7 @@
 package ark
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +25,7 @@ func TestMountSharing(t *testing.T) {
 		run  func(f *fleet, a, b *mount)
 	}{
 		{"CloseToOpen", closeToOpen}, {"RemovedWhileOpen", removedWhileOpen}, {"Append", appendFromBoth},
+		{"AppendAfterFcntl", appendAfterFcntl},
 		{"Locks", locksExclude}, {"LockedCounter", lockedCounter}, {"SQLite", sqliteFromBoth},
 		{"ReadOnly", readOnlyMount}, {"SIGTERM", sigtermFlushes},
 	} {
@@ -244,4 +246,26 @@ func sigtermFlushes(f *fleet, _, b *mount) {
 		f.Errorf("exit code %d, still mounted: %t\n%s", m.ExitCode(), m.isMounted(), m.LogTail())
 	}
 	f.expect(b.path("dirty"), want)
+}
+
+// appendAfterFcntl has both mounts append through descriptors that got O_APPEND after the open, as with fdopen.
+func appendAfterFcntl(f *fleet, a, b *mount) {
+	const records, size = 40, 333
+	f.must(os.WriteFile(a.path("late"), nil, 0o644))
+	files := []*os.File{f.open(a.path("late"), os.O_RDWR), f.open(b.path("late"), os.O_RDWR)}
+	for _, w := range files {
+		_, err := unix.FcntlInt(w.Fd(), unix.F_SETFL, unix.O_APPEND)
+		f.must(err)
+	}
+	var want []byte
+	for n := range records {
+		record := bytes.Repeat([]byte{byte('A' + n)}, size)
+		_, err := files[n%2].Write(record)
+		f.must(err, files[n%2].Sync())
+		want = append(want, record...)
+		_, _ = files[n%2].ReadAt(make([]byte, len(want)), 0) // fills the page cache; the length may lag
+	}
+	f.must(files[0].Close(), files[1].Close())
+	f.expect(a.path("late"), want)
+	f.expect(b.path("late"), want)
 }

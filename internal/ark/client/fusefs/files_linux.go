@@ -121,7 +121,7 @@ func (f files) write(ctx context.Context, h *handle, in *fuse.WriteIn, data []by
 	}
 	h.wrote.Store(true)
 	defer f.m.noteExtension(h.id, int64(in.Offset)+int64(len(data))) // only when reads find the data
-	if h.Access().Appends && in.Flags&syscall.O_APPEND != 0 {
+	if in.Flags&syscall.O_APPEND != 0 {
 		return f.append(ctx, h, in, data)
 	}
 	if err := h.Write(ctx, data, int64(in.Offset)); err != nil || !needsSync(h, in) {
@@ -166,7 +166,9 @@ func (f files) append(ctx context.Context, h *handle, in *fuse.WriteIn, data []b
 	if err := h.AppendPart(ctx, data, int64(in.Offset)); err != nil {
 		return err
 	}
-	if f.m.stalls.await(ctx, h.id, opRead) == nil {
+	if !h.uncached { // fcntl has set the flag, and the kernel keeps the pages locked until the reply
+		go f.m.kernel.Invalidate(uint64(h.id), int64(in.Offset), int64(len(data)))
+	} else if f.m.stalls.await(ctx, h.id, opRead) == nil {
 		f.m.kernel.Invalidate(uint64(h.id), int64(in.Offset), int64(len(data))) // Linux before 6.6 keeps the last page
 	}
 	if in.Flags&syscall.O_DSYNC == 0 {
