@@ -151,7 +151,7 @@ class FakeAgent:
 
     def __init__(self, path, **greeting):
         self.socket = str(path)
-        self.greeting = {"version": 1, "revision": 2, "file_system": "7", "servers": ["fake:1"], **greeting}
+        self.greeting = {"version": 1, "revision": 3, "file_system": "7", "servers": ["fake:1"], **greeting}
         self.greeted = 0
         self.requests = []
         self._listener = socket.create_server(self.socket, family=socket.AF_UNIX)

@@ -21,11 +21,11 @@ def test_none(sockets):
     with (
         FakeAgent(sockets / "closed.sock", errno=13, error="start it with --allow-other"),
         FakeAgent(sockets / "new.sock", version=2),
-        FakeAgent(sockets / "old.sock", revision=1),
+        FakeAgent(sockets / "old.sock", revision=2),
         pytest.raises(ConnectionError) as caught,
     ):
         ArkFileSystem(timeout=FOREVER).exists("/")
-    for part in ("gopherwood ark agent", "dead.sock", "closed.sock", "--allow-other", "version 2", "older than 0.5.0"):
+    for part in ("gopherwood ark agent", "dead.sock", "closed.sock", "--allow-other", "version 2", "older than 0.6.0"):
         assert part in str(caught.value)
     with pytest.raises(ConnectionError, match=r"missing\.sock.*gopherwood ark agent"):
         ArkFileSystem(socket=sockets / "missing.sock", timeout=FOREVER).exists("/")

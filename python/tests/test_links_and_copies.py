@@ -101,6 +101,20 @@ def test_lost_attributes_are_named(cluster, fs, root, tmp_path):
         transfer(ignore_xattrs=True)
 
 
+def test_writing_keeps_attributes(cluster, fs, root, tmp_path):
+    (tmp_path / "tagged").write_bytes(b"old")
+    os.setxattr(tmp_path / "tagged", "user.note", b"1")
+    cluster.run("put", "-r", "-T", tmp_path, root)
+    with fs.open(f"{root}/tagged", "wb") as f:
+        f.write(b"new")
+    cluster.run("get", f"{root}/tagged", tmp_path / "written")
+    fs.pipe_file(f"{root}/tagged", b"piped")
+    cluster.run("get", f"{root}/tagged", tmp_path / "piped")
+    for name, data in ("written", b"new"), ("piped", b"piped"):
+        assert (tmp_path / name).read_bytes() == data
+        assert os.getxattr(tmp_path / name, "user.note") == b"1"
+
+
 def test_copies_keep_holes(cluster, fs, root, tmp_path):
     def used():
         return int(subprocess.run(["du", "-sm", cluster.directory], capture_output=True).stdout.split()[0])

@@ -71,7 +71,7 @@ class Channel:
         if greeting.get("version") != _limits.VERSION:
             raise OSError(errno.EPROTO, f"speaks version {greeting.get('version')}; upgrade gopherwood-ark")
         if greeting.get("revision", 1) < _limits.REVISION:
-            raise OSError(errno.EPROTO, "is older than 0.5.0; upgrade the mount or agent")
+            raise OSError(errno.EPROTO, "is older than 0.6.0; upgrade the mount or agent")
         self._socket.settimeout(None)
         return greeting
 

@@ -2,7 +2,7 @@
 
 # Of the protocol.
 VERSION = 1
-REVISION = 2
+REVISION = 3
 MAX_ITEMS = 1024  # paths or ranges of a request
 MAX_NAMES_BYTES = 1 << 20
 MAX_FAREWELL_BYTES = 1 << 20

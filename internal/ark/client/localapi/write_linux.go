@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -60,10 +61,33 @@ func openUnnamed(ctx context.Context, c *conn, e *access.Entry, q *request) (w *
 	if replaces { // like writing in place, which the caller may do
 		*cmd.Set.Mode, *cmd.Set.UID, *cmd.Set.GID = old.Mode&uint32(fs.ModePerm), old.UID, old.GID
 	}
-	if w.file, _, err = c.s.cache.Create(ctx, cmd, how); err == nil && replaces {
-		w.file.WillReplace(old.Length)
+	if w.file, _, err = c.s.cache.Create(ctx, cmd, how); err != nil || !replaces {
+		return w, err
+	}
+	w.file.WillReplace(old.Length)
+	if old.Xattrs > 0 {
+		if err = c.copyUserXattrs(ctx, old.ID, w.attr().ID); err != nil {
+			w.close()
+		}
 	}
 	return w, err
+}
+
+// copyUserXattrs gives a new file the user.* attributes of the one that it will replace.
+func (c *conn) copyUserXattrs(ctx context.Context, from, to namespace.Inode) error {
+	list, err := c.s.client.Ask(ctx, &wire.Query{Inode: from, Xattrs: true})
+	for i := 0; err == nil && i < len(list.Names); i++ {
+		if name := list.Names[i]; strings.HasPrefix(name, "user.") {
+			var found *wire.QueryResult
+			if found, err = c.s.client.Ask(ctx, &wire.Query{Inode: from, Xattr: name}); err == nil {
+				_, err = c.s.client.Do(ctx, &wire.Command{Op: wire.OpSetXattr, Inode: to, Name: name, Value: found.Value})
+			}
+		}
+	}
+	if errors.Is(err, fs.ErrNotExist) { // another writer has replaced the file
+		return nil
+	}
+	return err
 }
 
 // checkName checks that the file may get its name.
