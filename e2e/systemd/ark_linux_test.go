@@ -20,7 +20,7 @@ const (
 func TestArkStandalone(t *testing.T) {
 	m := boot(t, 1)[0]
 	m.run(installCurrent + ";" + addDisks)
-	follow(manual.Steps(t, page, "## Ark"), m)
+	follow(manual.Steps(t, "ark/deploy.md", "## systemd"), m)
 	m.run("test -e /srv/disk1/ark/blocks; test -e /var/lib/gopherwood-ark/master; test ! -e /var/lib/gopherwood-ark/disk")
 	w := m.startWriter("127.0.0.1:7400")
 	m.survivesReload("gopherwood-ark")
