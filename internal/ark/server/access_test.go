@@ -52,7 +52,7 @@ func lowestRole(t *testing.T, name string) wire.Role {
 			}
 		}
 	}
-	t.Fatalf("wire.%s needs a row in lowestRoles, and in the table of docs/ark/sharing.md if it is a new kind of access", name)
+	t.Fatalf("wire.%s needs a row in lowestRoles, and in the table of docs/ark/security.md if it is a new kind of access", name)
 	return 0
 }
 

@@ -102,7 +102,7 @@ func (d *disk) open(ctx context.Context) {
 	}
 	d.Disk, d.number, d.generation = opened, opened.Identity().Disk, opened.Generation()
 	if d.Identity().FileSystem == 0 && d.Summary().Stored.Chunks > 0 {
-		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: rebuild that file (docs/ark/operations.md), or empty the directory if gopherwood ark fsck lists no files")
+		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: rebuild that file (docs/ark/failures.md), or empty the directory if gopherwood ark fsck lists no files")
 		d.failed.Store(&err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 // Connection is what people and monitors see of a client's connection.
 type Connection struct {
 	Client  string // its address
-	Secure  bool   // it came with TLS
+	Secure  bool   // its port takes only TLS
 	Sending bool   // something waits to be sent
 	Unsent  int    // bytes of replies and events
 	Queued  int    // requests that are not answered
@@ -54,7 +54,7 @@ func (c *conn) describe() Connection {
 	st := &c.stats
 	wall := func(ns int64) time.Time { return c.srv.Started.Add(time.Duration(ns)) }
 	return Connection{
-		Client: c.String(), Secure: c.guard != nil, Sending: c.writing || c.out != nil, Queued: c.queue.len, Received: st.received, Sent: st.sent,
+		Client: c.String(), Secure: c.guard != nil && !c.guard.AlsoPlain, Sending: c.writing || c.out != nil, Queued: c.queue.len, Received: st.received, Sent: st.sent,
 		Unsent: c.backlogLocked(), IDs: c.auth, OldPassword: c.password.IsOld(c.srv.saslMechanisms()),
 		Session: c.session, TimeoutMs: c.timeoutMs, Accepted: wall(c.acceptNs),
 		Answered: st.answered, LastOp: opTable[slotOf(st.lastOp)].last, LastXid: st.lastXid, LastZxid: st.lastZxid, LastTime: wall(st.lastNs),

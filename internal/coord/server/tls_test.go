@@ -118,6 +118,9 @@ func TestTLSPorts(t *testing.T) {
 			}
 			zc := newClient(t, c.client(e.through(c.g)))
 			zc.connect()
+			if got := e.members[0].server.Connections()[0].Secure; got != (c.g != nil && !c.g.AlsoPlain) {
+				t.Errorf("the connection is listed as secure: %v", got)
+			}
 			zc.create("/a", strings.Repeat("x", 900_000), zk.ModePersistent)
 			for range 8 { // more than fits into the socket's buffers
 				zc.send(zk.OpGetData, &wire.ReadRequest{Path: "/a", Watch: true})
