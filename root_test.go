@@ -51,7 +51,7 @@ internal/engine:   replica meter offline datadir fsm node peer membership raftlo
 internal/platform: certs/certtest test/doccheck sock/socktest textfile/texttest vfs/vfstest reference supervisor cliutil
 internal/platform: task buffer governor watchdog adminport certs certs/keystore bytesize filewatch idle member
 internal/platform: memlimit test/poll logqueue shellword shutdown sock sockowner test/testenv textdiff textfile timetext vfs
-internal/platform: test/virtualtime webui adminhttp errclass concurrent fields fstab
+internal/platform: test/virtualtime webui adminhttp errclass concurrent fields fstab lists
 `
 
 // programs are the directories that may import any package, and that no listed package may import.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/platform/lists"
 )
 
 // Errors for errors.Is. They are returned wrapped, with details.
@@ -60,11 +61,7 @@ func (e *UnavailableError) Error() string { return list(e.Servers) }
 
 // Unwrap is each server's failure.
 func (e *UnavailableError) Unwrap() []error {
-	errs := make([]error, len(e.Servers))
-	for i, s := range e.Servers {
-		errs[i] = s
-	}
-	return errs
+	return lists.Map(e.Servers, func(s *ServerError) error { return s })
 }
 
 // GapError says that no server that answered has the changes right after a zxid, or those at a time. Its Intervals are
@@ -120,9 +117,5 @@ func (e *explained) Error() string { return e.text }
 func (e *explained) Unwrap() error { return e.kind }
 
 func list(errs []*ServerError) string {
-	texts := make([]string, len(errs))
-	for i, e := range errs {
-		texts[i] = e.Error()
-	}
-	return strings.Join(texts, "; ")
+	return lists.Join(errs, "; ", (*ServerError).Error)
 }

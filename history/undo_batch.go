@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/historywire"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -115,10 +116,7 @@ var refusals = map[historywire.Code]error{
 // revive sends writes as one batch of revivals, and sets their outcomes. With an error, sent says that they may be
 // applied.
 func (a *applier) revive(ctx context.Context, writes []*write) (zxid int64, sent bool, err error) {
-	revivals := make([]change.Revival, len(writes))
-	for i, w := range writes {
-		revivals[i] = w.revival()
-	}
+	revivals := lists.Map(writes, (*write).revival)
 	r := request{path: historywire.PathRevive, values: historywire.ReviveValues(a.options.RaiseLevel), post: true}
 	r.body = historywire.EncodeRevivals(revivals)
 	var result historywire.ReviveResult

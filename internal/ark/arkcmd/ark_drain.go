@@ -13,6 +13,7 @@ import (
 	"gopherwood/ark"
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 )
 
 const arkDrainWaitHelp = `Each new replica is complete before the old one is deleted. The servers may be down. The command is refused
@@ -129,11 +130,7 @@ func (d *arkDrain) request(ctx context.Context, a ark.Admin) (*ark.Estimate, err
 
 // outcome is the result of a command that has succeeded, for scripts and for people.
 func (d *arkDrain) outcome(e *ark.Estimate) (state, text string) {
-	var names []string
-	for _, t := range d.targets {
-		names = append(names, describeTarget(t))
-	}
-	all, during, after := strings.Join(names, ", "), arkadmin.Draining, arkadmin.Drained
+	all, during, after := lists.Join(d.targets, ", ", describeTarget), arkadmin.Draining, arkadmin.Drained
 	if d.options.Remove {
 		during, after = arkadmin.Removing, arkadmin.Removed
 	}
@@ -171,11 +168,8 @@ func (d *arkDrain) reached(s *ark.Status) (bool, error) {
 	return all, nil
 }
 
-func (d *arkDrain) names() (all []string) {
-	for _, t := range d.targets {
-		all = append(all, t.String())
-	}
-	return all
+func (d *arkDrain) names() []string {
+	return lists.Map(d.targets, ark.Target.String)
 }
 
 func describeTarget(t ark.Target) string {

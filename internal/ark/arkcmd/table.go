@@ -3,11 +3,11 @@ package arkcmd
 import (
 	"fmt"
 	"io"
-	"strings"
 	"text/tabwriter"
 
 	"gopherwood/ark"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 )
 
 // table aligns columns of users' text.
@@ -20,11 +20,8 @@ func newTable(w io.Writer, headings ...any) table {
 }
 
 func (t table) row(values ...any) {
-	cells := make([]string, len(values))
-	for i, v := range values {
-		cells[i] = cliutil.OrDash(cliutil.Printable(fmt.Sprint(v)))
-	}
-	fmt.Fprintln(t.w, strings.Join(cells, "\t"))
+	cell := func(v any) string { return cliutil.OrDash(cliutil.Printable(fmt.Sprint(v))) }
+	fmt.Fprintln(t.w, lists.Join(values, "\t", cell))
 }
 
 func (t table) flush() { _ = t.w.Flush() } // see cliutil.EmitText

@@ -32,6 +32,7 @@ import (
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/certs"
 	"gopherwood/internal/platform/fstab"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/sock"
 	"gopherwood/internal/platform/vfs"
 )
@@ -161,10 +162,7 @@ func (s *Server) start(isMaster bool) (err error) {
 		}
 		s.access.Note(s.master.State().Cluster()) // it knows even without a quorum
 	}
-	var all []string
-	for _, id := range slices.Sorted(maps.Keys(s.cfg.Masters)) {
-		all = append(all, s.cfg.Masters[id])
-	}
+	all := lists.Map(slices.Sorted(maps.Keys(s.cfg.Masters)), func(id uint16) string { return s.cfg.Masters[id] })
 	s.router = routing.New(all, dialer)
 	s.router.Enforce = s.access.Note
 	s.wire = &wire.Server{

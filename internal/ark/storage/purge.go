@@ -4,6 +4,7 @@ import (
 	"gopherwood/internal/ark/common/chain"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/lists"
 )
 
 // purge removes the chunks of files, as the head of their chain.
@@ -16,10 +17,7 @@ func (s *Server) purge(r *wire.Request, p *wire.PurgeRequest) error {
 		return wire.Refused(wire.NotReady, "chain %d is not on this server", p.Chain)
 	}
 	s.tasks.Go(func() {
-		prefixes := make([]chain.ChunkID, len(p.Inodes))
-		for i, id := range p.Inodes {
-			prefixes[i] = wire.ChunkPrefix(id)
-		}
+		prefixes := lists.Map(p.Inodes, wire.ChunkPrefix)
 		writes := t.newOwnWrites()
 		for _, chunk := range t.disk.Chunks(t.id, prefixes...) {
 			writes.start(chain.Write{Chunk: chunk, Change: chain.Change{Remove: true}}, func() {})

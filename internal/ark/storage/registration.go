@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/storage/chunkstore"
 	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/lists"
 )
 
 // registration registers a server and its disks with the metadata servers.
@@ -194,9 +195,7 @@ func (d *disk) generationSeen(f *topology.Cluster) bool {
 func (r *registration) register(ctx context.Context, f *topology.Cluster) ([]uint64, error) {
 	cfg := &r.s.cfg
 	me := topology.Server{ID: cfg.Server, Addr: cfg.Addr, Level: topology.MaxLevel}
-	for _, d := range r.s.disks {
-		me.Disks = append(me.Disks, d.number)
-	}
+	me.Disks = lists.Map(r.s.disks, func(d *disk) uint64 { return d.number })
 	join, done := &wire.Command{Op: wire.OpRegisterServer, Server: &me}, &wire.Result{}
 	if old, known := f.Server(cfg.Server); known && old.IsRemoved() && cfg.DefaultDir && cfg.MasterDir != "" { // it runs only as a metadata server
 		me.Usage, join.Level = slices.Repeat([]topology.Usage{{Mode: topology.Removed}}, len(me.Disks)), topology.MinLevel

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
@@ -61,11 +62,7 @@ type Missing struct {
 
 // URLs returns those of the ports.
 func (e *Ensemble) URLs() []string {
-	urls := make([]string, len(e.Ports))
-	for i, p := range e.Ports {
-		urls[i] = p.URL
-	}
-	return urls
+	return lists.Map(e.Ports, func(p Port) string { return p.URL })
 }
 
 // Why a server has no usable admin port.
@@ -79,11 +76,7 @@ type NotFoundError struct{ Reasons []error }
 
 // Error gives the reasons, and the remedy if another address could help.
 func (e *NotFoundError) Error() string {
-	texts := make([]string, len(e.Reasons))
-	for i, err := range e.Reasons {
-		texts[i] = err.Error()
-	}
-	list := strings.Join(texts, "; ")
+	list := lists.Join(e.Reasons, "; ", error.Error)
 	if !slices.ContainsFunc(e.Reasons, func(err error) bool { return !errors.Is(err, ErrZooKeeper) }) {
 		return list
 	}
@@ -224,9 +217,7 @@ func (l *lookup) outcome() (*Ensemble, error) {
 			urls[id] = r.found
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(urls)) {
-		e.Ports = append(e.Ports, Port{id, urls[id]})
-	}
+	e.Ports = lists.Map(slices.Sorted(maps.Keys(urls)), func(id uint64) Port { return Port{id, urls[id]} })
 	for _, m := range l.all[first].status.Members {
 		if id := member.Number(m.Server); urls[id] == "" {
 			e.Missing = append(e.Missing, Missing{id, l.whyMissing(m, l.all[first])})

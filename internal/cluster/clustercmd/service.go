@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/cluster/adminlookup"
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/cluster/recovery"
+	"gopherwood/internal/platform/lists"
 )
 
 // Service is how a product describes itself to the commands. They also work for services that are not described.
@@ -30,16 +31,10 @@ type Restorer func(o recovery.Options, source string) (report any, text string, 
 
 type services []Service
 
-func (all services) doctors(ctx context.Context) (described []doctor.Service) {
-	for _, s := range all {
-		described = append(described, s.Doctor(ctx))
-	}
-	return described
+func (all services) doctors(ctx context.Context) []doctor.Service {
+	return lists.Map(all, func(s Service) doctor.Service { return s.Doctor(ctx) })
 }
 
-func (all services) recoveries() (described []recovery.Service) {
-	for _, s := range all {
-		described = append(described, s.Recovery)
-	}
-	return described
+func (all services) recoveries() []recovery.Service {
+	return lists.Map(all, func(s Service) recovery.Service { return s.Recovery })
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
@@ -237,10 +238,7 @@ func rejoining(s *admin.Status, m admin.Member) bool {
 
 // ServerList names servers.
 func ServerList(servers []uint16) string {
-	names := make([]string, len(servers))
-	for i, s := range servers {
-		names[i] = fmt.Sprintf("server %d", member.Number(s))
-	}
+	names := lists.Map(servers, func(s uint16) string { return fmt.Sprintf("server %d", member.Number(s)) })
 	return english.WordSeries(names, "and")
 }
 

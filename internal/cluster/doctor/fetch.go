@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gopherwood/internal/platform/lists"
 )
 
 // Route is a route of the admin port that a check reads.
@@ -146,10 +148,7 @@ func (e *Exam) reportFailures(i int, routes []*Route) {
 		}
 	}
 	for _, cause := range slices.Sorted(maps.Keys(failed)) {
-		var subjects []string
-		for _, r := range failed[cause] {
-			subjects = append(subjects, r.Subject)
-		}
+		subjects := lists.Join(failed[cause], ", ", func(r *Route) string { return r.Subject })
 		err := e.responses[failed[cause][0]][i].err
 		if request, ok := errors.AsType[*url.Error](err); ok {
 			err = request.Err
@@ -171,6 +170,6 @@ func (e *Exam) reportFailures(i int, routes []*Route) {
 			}
 		}
 		e.Add(level, e.Members[i].Status.Server, do, "some checks could not run on it (%s): %s",
-			strings.Join(subjects, ", "), strings.Map(Printable, why))
+			subjects, strings.Map(Printable, why))
 	}
 }

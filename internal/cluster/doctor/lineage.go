@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
@@ -71,10 +72,7 @@ func checkLineage(e *Exam) {
 func (r *Report) split(ensembles map[string][]*admin.Status) {
 	var groups []string
 	for _, id := range slices.Sorted(maps.Keys(ensembles)) {
-		var servers []uint16
-		for _, s := range ensembles[id] {
-			servers = append(servers, s.Server)
-		}
+		servers := lists.Map(ensembles[id], func(s *admin.Status) uint16 { return s.Server })
 		groups = append(groups, ServerList(servers)+" in "+id)
 	}
 	r.Add("error", 0, "list the members of one ensemble in --admin; if these should be one, each side may have writes of its "+

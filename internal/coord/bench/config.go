@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"gopherwood/internal/platform/lists"
 )
 
 // Op is the kind of load.
@@ -64,11 +65,8 @@ type Progress struct {
 // Validate puts defaults in place of zeros and says in one sentence what cannot be. Run does it, too.
 func (c *Config) Validate() error {
 	if !slices.Contains(Ops, c.Op) {
-		names := make([]string, len(Ops))
-		for i, op := range Ops {
-			names[i] = string(op)
-		}
-		return fmt.Errorf("bench: operation %q, must be one of %s", c.Op, strings.Join(names, ", "))
+		names := lists.Join(Ops, ", ", func(op Op) string { return string(op) })
+		return fmt.Errorf("bench: operation %q, must be one of %s", c.Op, names)
 	}
 	if len(c.Servers) == 0 {
 		return fmt.Errorf("bench: no servers")

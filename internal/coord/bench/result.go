@@ -10,6 +10,8 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/dustin/go-humanize"
+
+	"gopherwood/internal/platform/lists"
 )
 
 // Result is what a run measured. Times per operation are in microseconds.
@@ -169,11 +171,7 @@ func (r *Result) failures() string {
 	codes := slices.SortedFunc(maps.Keys(r.Errors), func(a, b string) int {
 		return int(r.Errors[b]) - int(r.Errors[a])
 	})
-	parts := make([]string, len(codes))
-	for i, c := range codes {
-		parts[i] = grouped(r.Errors[c]) + " " + c
-	}
-	return "ERRORS: " + strings.Join(parts, ", ")
+	return "ERRORS: " + lists.Join(codes, ", ", func(c string) string { return grouped(r.Errors[c]) + " " + c })
 }
 
 // ms formats microseconds.

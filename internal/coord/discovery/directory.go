@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/internal/coord/discovery/catalog"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -136,10 +137,7 @@ func (d *Directory) isShown(t *tree.Tree, path string) bool {
 // load reads everything anew. What is asked meanwhile is answered as before.
 func (d *Directory) load(src Source) {
 	book, full := catalog.NewBook(d.roots), false
-	var todo []string
-	for _, r := range d.roots {
-		todo = append(todo, r.Path)
-	}
+	todo := lists.Map(d.roots, func(r catalog.Root) string { return r.Path })
 	for len(todo) > 0 && !full {
 		n := min(len(todo), readAtOnce)
 		var below []string

@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -36,10 +37,7 @@ type Connection struct {
 // Connections is all connections, in no order that means anything.
 func (s *Server) Connections() []Connection {
 	conns := s.conns()
-	all := make([]Connection, len(conns))
-	for i, c := range conns {
-		all[i] = c.describe()
-	}
+	all := lists.Map(conns, (*conn).describe)
 	s.watches.mu.Lock()
 	defer s.watches.mu.Unlock()
 	for i, c := range conns {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/member"
 )
 
@@ -114,9 +115,5 @@ func (h *hierarchy) isQuorum(some []member.Line) bool {
 
 // ServerIDs lists the IDs of servers for a message, as in "1, 2, 3".
 func ServerIDs(servers []member.Line) string {
-	var all []string
-	for _, s := range servers {
-		all = append(all, strconv.FormatUint(s.ID, 10))
-	}
-	return strings.Join(all, ", ")
+	return lists.Join(servers, ", ", func(s member.Line) string { return strconv.FormatUint(s.ID, 10) })
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/textfile"
 )
 
@@ -129,9 +130,7 @@ func (s *Store) pair(others KeyStores) (none tls.Certificate, err error) {
 		return none, s.fail(s.File, "%w", err)
 	}
 	cert := tls.Certificate{PrivateKey: key, Leaf: chain[0]}
-	for _, c := range chain {
-		cert.Certificate = append(cert.Certificate, c.Raw)
-	}
+	cert.Certificate = lists.Map(chain, func(c *x509.Certificate) []byte { return c.Raw })
 	own, ok := key.(crypto.Signer)
 	if !ok {
 		return none, s.fail(s.File, "its private key cannot sign")

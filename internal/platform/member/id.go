@@ -4,6 +4,8 @@ package member
 import (
 	"fmt"
 	"strconv"
+
+	"gopherwood/internal/platform/lists"
 )
 
 // ID names one incarnation of a server, as raft knows it: the server's number in the upper 16 bits, and below them 48
@@ -68,11 +70,7 @@ func Number(inside uint16) uint64 {
 
 // Numbers is Number for several.
 func Numbers(inside []uint16) []uint64 {
-	all := make([]uint64, 0, len(inside))
-	for _, id := range inside {
-		all = append(all, Number(id))
-	}
-	return all
+	return lists.Map(inside, Number)
 }
 
 // ParseNumber reads a server's number as people write it.

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 )
 
 // Help is the text of a command's --help for a terminal of the given width; 0 if it is unknown.
@@ -29,17 +30,10 @@ func Help(cmd *cobra.Command, columns int) string {
 		fmt.Fprintf(h, "\nExamples:\n%s\n", cmd.Example)
 	}
 	for _, g := range CommandGroups(cmd) {
-		var rows [][2]string
-		for _, c := range g.Commands {
-			rows = append(rows, [2]string{c.Name(), c.Short})
-		}
-		h.list(g.Title, rows)
+		h.list(g.Title, lists.Map(g.Commands, func(c *cobra.Command) [2]string { return [2]string{c.Name(), c.Short} }))
 	}
 	for _, g := range cliutil.FlagGroups(cmd.Flags()) {
-		var rows [][2]string
-		for _, f := range g.Flags {
-			rows = append(rows, [2]string{FlagSyntax(f), FlagUsage(f)})
-		}
+		rows := lists.Map(g.Flags, func(f *pflag.Flag) [2]string { return [2]string{FlagSyntax(f), FlagUsage(f)} })
 		h.list(g.Title, rows)
 	}
 	if !cmd.HasParent() {

@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/platform/lists"
 )
 
 // OS returns the machine's filesystem. New files are readable and writable by their owner only.
@@ -113,11 +115,7 @@ func (osFS) List(dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := make([]string, len(entries))
-	for i, e := range entries {
-		names[i] = e.Name()
-	}
-	return names, nil
+	return lists.Map(entries, os.DirEntry.Name), nil
 }
 
 func (osFS) Stat(name string) (int64, error) {

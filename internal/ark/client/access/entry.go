@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/lists"
 )
 
 // toChange is what adding or removing an entry needs of its directory.
@@ -31,10 +32,7 @@ type Entry struct {
 // symbolic link in between therefore can't have one directory checked and another one changed.
 func (c *Caller) Entries(ctx context.Context, paths []string) ([]*Entry, []error) {
 	entries, errs := make([]*Entry, len(paths)), make([]error, len(paths))
-	dirs := make([]string, len(paths))
-	for i, p := range paths {
-		dirs[i] = path.Dir(p)
-	}
+	dirs := lists.Map(paths, path.Dir)
 	parents, parentOf := c.lookupDistinct(ctx, dirs, wire.Query{Special: true}, 0)
 	var names []client.Lookup
 	var found []int

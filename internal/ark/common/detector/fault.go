@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/ark/common/topology"
+	"gopherwood/internal/platform/lists"
 )
 
 // Fault is something that is wrong with a server that runs.
@@ -53,10 +54,7 @@ func (f Fault) String() string {
 
 // observers lists the first of the servers and clients.
 func (f Fault) observers() string {
-	var all []string
-	for _, id := range f.Servers {
-		all = append(all, fmt.Sprint("server ", id))
-	}
+	all := lists.Map(f.Servers, func(id uint16) string { return fmt.Sprint("server ", id) })
 	for _, host := range f.Clients {
 		all = append(all, fmt.Sprintf("the client at %q", host))
 	}

@@ -3,6 +3,8 @@ package topology
 import (
 	"cmp"
 	"slices"
+
+	"gopherwood/internal/platform/lists"
 )
 
 // Before version 0.5.0, every chain is in one table, which is called plain. From then on, each new table lists all
@@ -56,9 +58,5 @@ func interleave(tables []Table) []uint32 {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b entry) int { return cmp.Compare(a.position*b.of, b.position*a.of) })
-	chains := make([]uint32, len(all))
-	for i, e := range all {
-		chains[i] = e.chain
-	}
-	return chains
+	return lists.Map(all, func(e entry) uint32 { return e.chain })
 }

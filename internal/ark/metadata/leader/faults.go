@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/common/detector"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
+	"gopherwood/internal/platform/lists"
 )
 
 // faults drives the leader's failure detector. The registry's mu guards it.
@@ -57,11 +58,8 @@ func (s *faults) observe(now int64, o *wire.Observation) {
 	}
 }
 
-func serversInUse(f *topology.Cluster) (ids []uint16) {
-	for _, disk := range slices.Sorted(maps.Keys(f.DisksInUse())) {
-		ids = append(ids, disk.Server())
-	}
-	return slices.Compact(ids)
+func serversInUse(f *topology.Cluster) []uint16 {
+	return slices.Compact(lists.Map(slices.Sorted(maps.Keys(f.DisksInUse())), topology.Slot.Server))
 }
 
 // isDown reports whether a disk counts as down although its heartbeats arrive.

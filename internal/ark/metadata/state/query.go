@@ -3,6 +3,7 @@ package state
 import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/lists"
 )
 
 // Query serves a query from this server's state. The result is void if there is an obstacle, or if Err returns an error
@@ -82,9 +83,7 @@ func (v *value) addDetails(q *wire.Query, r *wire.QueryResult) (err error) {
 	case q.Xattr != "":
 		r.Value, err = xattrs.Get(r.Attr.ID, q.Xattr)
 	case q.Xattrs:
-		for _, x := range xattrs.All(r.Attr.ID) {
-			r.Names = append(r.Names, x.Name)
-		}
+		r.Names = lists.Map(xattrs.All(r.Attr.ID), func(x namespace.Xattr) string { return x.Name })
 	case q.Lock != nil:
 		r.Conflict = namespace.LocksOf(v.names).Conflict(*q.Lock)
 	}

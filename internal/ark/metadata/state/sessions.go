@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
+	"gopherwood/internal/platform/lists"
 )
 
 // session is a client session.
@@ -125,10 +126,7 @@ func (v *value) openFiles(s *wire.SessionInfo, locks []namespace.Lock) (files []
 }
 
 func (v *value) withPaths(files []wire.OpenFile) []wire.OpenFile {
-	ids := make([]namespace.Inode, len(files))
-	for i := range files {
-		ids[i] = files[i].Inode
-	}
+	ids := lists.Map(files, func(f wire.OpenFile) namespace.Inode { return f.Inode })
 	paths := v.dirNames().FilePaths(ids, pathScan)
 	for i := range files {
 		files[i].Path = paths[files[i].Inode]

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/textdiff"
 	"gopherwood/internal/platform/webui"
 	"gopherwood/zk"
@@ -79,11 +80,7 @@ func (v *changeView) describe(n *change.Node) {
 		v.Facts = append(v.Facts, sizeOf(n))
 	}
 	if !slices.Equal(n.ACL, zk.OpenACL()) {
-		var entries []string
-		for _, a := range n.ACL {
-			entries = append(entries, rights(a))
-		}
-		v.Facts = append(v.Facts, "ACL "+shortened(strings.Join(entries, "; ")))
+		v.Facts = append(v.Facts, "ACL "+shortened(lists.Join(n.ACL, "; ", rights)))
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"gopherwood/internal/coord/discovery"
 	"gopherwood/internal/coord/locks/lockstate"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/webui"
 	"gopherwood/zk"
 )
@@ -68,9 +69,7 @@ func (c *Console) tree(v *visit) (any, error) {
 		}
 		data = slices.Clone(data)
 		acl, _, _ := t.ACL(path, v.auth) // who may read may see it
-		for _, a := range acl {
-			view.ACL = append(view.ACL, rights(a))
-		}
+		view.ACL = lists.Map(acl, rights)
 	})
 	switch code {
 	case zk.OK:

@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/coord/admin/adminserver"
 	"gopherwood/internal/platform/cliutil"
 	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/replica/admin"
 )
 
@@ -61,10 +62,7 @@ func newRebalanceCmd() *cobra.Command {
 func shed(ctx context.Context, from []*admin.Client, count int) (had []int, err error) {
 	query := url.Values{"count": {strconv.Itoa(count)}}
 	all, err := askAll[adminserver.Shedding](ctx, from, http.MethodPost, adminserver.ShedPath, query)
-	for _, s := range all {
-		had = append(had, s.Movable)
-	}
-	return had, err
+	return lists.Map(all, func(s adminserver.Shedding) int { return s.Movable }), err
 }
 
 func (r *rebalancing) run(ctx context.Context) error {

@@ -15,6 +15,7 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/textdiff"
 )
 
@@ -35,7 +36,7 @@ func (v *View) Diff(ctx context.Context, path string, from change.Moment, to *ch
 	if err != nil {
 		return err
 	}
-	nodes := mapped(d.Nodes, func(n history.Difference) difference {
+	nodes := lists.Map(d.Nodes, func(n history.Difference) difference {
 		return difference{v.local(n.Path), n.Before, n.After}
 	})
 	report := struct {

@@ -12,6 +12,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/history/undoscope"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -140,7 +141,7 @@ func (l *listing) hints(ctx context.Context, window change.Interval) (hints []hi
 		}
 	}
 	shown := hints[:min(len(hints), maxHints)]
-	runs := mapped(shown, func(h hint) history.Run { return h.run })
+	runs := lists.Map(shown, func(h hint) history.Run { return h.run })
 	if len(hints) > maxHints || len(candidates) > maxSearches || l.deletions.LeavesOut(candidates, runs) {
 		l.note("There are more deletions than commands below; narrow the path or --since, or look again after the undo.")
 	}

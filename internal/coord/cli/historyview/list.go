@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/cluster/adminlookup"
 	"gopherwood/internal/coord/history/undoscope"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 )
 
 // Query selects changes.
@@ -170,7 +171,7 @@ func (l *listing) add(page change.Page) error {
 }
 
 func (v *View) transactionJSON(t change.Transaction) ([]byte, error) {
-	t.Changes = mapped(t.Changes, func(c change.Change) change.Change {
+	t.Changes = lists.Map(t.Changes, func(c change.Change) change.Change {
 		c.Path = v.local(c.Path)
 		return c
 	})
@@ -186,7 +187,7 @@ func (l *listing) endJSON(window change.Interval, after int64, hints []hint) err
 		Unreached []uint64        `json:"unreached,omitempty"`
 		Withheld  int             `json:"withheld"`
 		Undo      []hint          `json:"undo,omitempty"`
-	}{l.ensemble.ID, change.Hex(after), change.Hex(l.through), window, mapped(l.ensemble.Missing, func(m adminlookup.Missing) uint64 { return m.Server }), l.withheld.changes, hints})
+	}{l.ensemble.ID, change.Hex(after), change.Hex(l.through), window, lists.Map(l.ensemble.Missing, func(m adminlookup.Missing) uint64 { return m.Server }), l.withheld.changes, hints})
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 )
 
 // writePlan prints a bounded summary.
@@ -251,13 +252,13 @@ func (r *undoReport) json() planJSON {
 	j := planJSON{
 		Path: r.undo.Path, Ensemble: p.Ensemble, To: change.Hex(p.To), Point: r.point, Through: change.Hex(p.Through), Withheld: p.Withheld,
 		RaisesLevel: r.raisesLevel(), NeedsPlain: p.Revive == change.ReviveMigrating,
-		Steps:        mapped(p.Steps, func(s history.Step) stepJSON { return stepJSON{s.Action, r.local(s.Path), s.Current, s.Target} }),
-		Skipped:      mapped(p.Skipped, r.skipJSON),
-		Access:       mapped(p.Access, r.accessJSON),
-		LostCounters: mapped(p.LostCounters, func(c history.Counter) counterJSON { return counterJSON{r.local(c.Path), c.Sequence, c.Collides} }),
+		Steps:        lists.Map(p.Steps, func(s history.Step) stepJSON { return stepJSON{s.Action, r.local(s.Path), s.Current, s.Target} }),
+		Skipped:      lists.Map(p.Skipped, r.skipJSON),
+		Access:       lists.Map(p.Access, r.accessJSON),
+		LostCounters: lists.Map(p.LostCounters, func(c history.Counter) counterJSON { return counterJSON{r.local(c.Path), c.Sequence, c.Collides} }),
 	}
 	if r.result != nil {
-		j.Result = &resultJSON{r.result.Done, mapped(r.result.Failed, func(f history.Failure) failureJSON {
+		j.Result = &resultJSON{r.result.Done, lists.Map(r.result.Failed, func(f history.Failure) failureJSON {
 			return failureJSON{f.Action, r.local(f.Path), cliutil.Explain(f.Err)}
 		})}
 	}
@@ -273,13 +274,4 @@ func (r *undoReport) skipJSON(s history.Skip) skipJSON {
 
 func (r *undoReport) accessJSON(a history.AccessChange) accessJSON {
 	return accessJSON{a.Action, r.local(a.Path), r.cfg.ACLText(a.From), r.cfg.ACLText(a.To), a.Widens}
-}
-
-// mapped never returns nil, so that JSON shows [].
-func mapped[From, To any](from []From, convert func(From) To) []To {
-	to := make([]To, len(from))
-	for i, v := range from {
-		to[i] = convert(v)
-	}
-	return to
 }

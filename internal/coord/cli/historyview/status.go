@@ -13,6 +13,7 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/webui"
 )
 
@@ -166,6 +167,6 @@ func (v *View) Purge(ctx context.Context, before change.Moment, dryRun bool) err
 	if len(missed) == 0 {
 		return errors.Join(err, printed)
 	}
-	texts := mapped(missed, func(m serverStatus) string { return fmt.Sprintf("server %d (%s)", m.Server, m.Error) })
+	texts := lists.Map(missed, func(m serverStatus) string { return fmt.Sprintf("server %d (%s)", m.Server, m.Error) })
 	return &cliutil.CodeError{Code: cliutil.ExitNoServer, Err: fmt.Errorf("not purged: %s; repeat the command when all servers are up and upgraded", strings.Join(texts, ", "))}
 }

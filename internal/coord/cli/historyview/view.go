@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/cluster/adminlookup"
 	"gopherwood/internal/coord/admin/adminprobe"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/shellword"
 	"gopherwood/internal/platform/shutdown"
 	"gopherwood/internal/platform/timetext"
@@ -150,7 +151,7 @@ func (v *View) local(path string) string {
 
 // command is a gopherwood command line for the same ensemble, ready to be pasted into a shell.
 func (v *View) command(args ...string) string {
-	return "gopherwood " + strings.Join(mapped(append(args, v.cfg.Flags...), shellword.Quote), " ")
+	return "gopherwood " + lists.Join(append(args, v.cfg.Flags...), " ", shellword.Quote)
 }
 
 // suggest writes a command on a line of its own.
@@ -173,11 +174,9 @@ func (v *View) note(format string, args ...any) {
 
 // missing describes the members whose admin ports were not found; "" if there are none.
 func (v *View) missing() string {
-	var texts []string
-	for _, m := range v.ensemble.Missing {
-		texts = append(texts, fmt.Sprintf("server %d (%s)", m.Server, m.Reason))
-	}
-	return strings.Join(texts, ", ")
+	return lists.Join(v.ensemble.Missing, ", ", func(m adminlookup.Missing) string {
+		return fmt.Sprintf("server %d (%s)", m.Server, m.Reason)
+	})
 }
 
 // Explain adds the remedy and the exit code to an error of the view's methods.

@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/coord/migration/cutover"
 	"gopherwood/internal/coord/migration/preflight"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/replica/admin"
 )
 
@@ -78,10 +79,7 @@ func (m *migrationClient) SendRest(ctx context.Context, write func(io.Writer) er
 // Members implements cutover.Ensemble.
 func (m *migrationClient) Members() (members []cutover.Member, err error) {
 	clients, err := m.Clients()
-	for _, cl := range clients {
-		members = append(members, ensembleMember{cl})
-	}
-	return members, err
+	return lists.Map(clients, func(cl *admin.Client) cutover.Member { return ensembleMember{cl} }), err
 }
 
 // ensembleMember implements cutover.Member over one admin port.

@@ -19,6 +19,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	hosts "gopherwood/internal/platform/member"
 )
 
@@ -126,9 +127,7 @@ func checkZooKeeper(ctx context.Context, from string, door *daemon.Door) *checkR
 	if c.lines = lines; len(lines) == 0 {
 		return c
 	}
-	for _, id := range lines.IDs() {
-		c.Servers = append(c.Servers, c.server(ctx, lines[id]))
-	}
+	c.Servers = lists.Map(lines.IDs(), func(id uint64) checkedServer { return c.server(ctx, lines[id]) })
 	found, leader, err := migrate.Try(lines, door.Dial, visit)
 	if err != nil {
 		c.Problems = append(c.Problems, err.Error())

@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/coord/sasl/krb5"
 	"gopherwood/internal/coord/sasl/peerauth"
 	"gopherwood/internal/platform/filewatch"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/textfile"
 )
 
@@ -168,10 +169,7 @@ func (l *logins) readClients() error {
 	if err := l.addClientKeys(kerberosIn(modules), name); err != nil {
 		return err
 	}
-	var names []string
-	for _, m := range l.clients {
-		names = append(names, m.Name())
-	}
+	names := lists.Map(l.clients, sasl.Mechanism.Name)
 	if len(names) > 0 {
 		l.log.Info("SASL authentication enabled", "mechanisms", names, "users", users.Len())
 	} else if len(modules) > 0 {

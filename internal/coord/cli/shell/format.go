@@ -8,6 +8,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -29,12 +30,10 @@ func WriteStat(w io.Writer, s zk.Stat, when func(ms int64) string) {
 
 // aclText is an ACL as parseACL takes it.
 func aclText(list []zk.ACL) string {
-	parts := make([]string, len(list))
-	for i, a := range list {
-		parts[i] = a.ID.Scheme + ":" + a.ID.ID + ":" + wire.PermText(a.Perms)
-	}
-	return strings.Join(parts, ",")
+	return lists.Join(list, ",", aclEntryText)
 }
+
+func aclEntryText(a zk.ACL) string { return a.ID.Scheme + ":" + a.ID.ID + ":" + wire.PermText(a.Perms) }
 
 // ParseACL reads "scheme:id:perms,…" as ZooKeeper's shell does: the id may hold colons (IPv6 addresses, digests).
 func ParseACL(s string) ([]zk.ACL, error) {

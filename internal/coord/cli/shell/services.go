@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/coord/cli/flags"
 	"gopherwood/internal/coord/discovery/catalog"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -50,10 +51,7 @@ func (f *servicesFlags) run(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			return f.one(cmd.OutOrStdout(), book, args[0])
 		}
-		services := []*catalog.Service{}
-		for _, name := range book.Names() {
-			services = append(services, book.Service(name))
-		}
+		services := lists.Map(book.Names(), book.Service)
 		return f.emit(cmd.OutOrStdout(), services, func(w io.Writer) { f.list(w, services, book.Shadowing()) })
 	})
 }

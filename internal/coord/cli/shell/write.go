@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -256,10 +256,9 @@ func newACLCmd() *cobra.Command {
 				ID     string `json:"id"`
 				Perms  string `json:"perms"`
 			}
-			entries := []entry{}
-			for _, a := range list {
-				entries = append(entries, entry{a.ID.Scheme, a.ID.ID, wire.PermText(a.Perms)})
-			}
+			entries := lists.Map(list, func(a zk.ACL) entry {
+				return entry{a.ID.Scheme, a.ID.ID, wire.PermText(a.Perms)}
+			})
 			v := struct {
 				Path     string  `json:"path"`
 				ACL      []entry `json:"acl"`
@@ -295,9 +294,5 @@ func newACLCmd() *cobra.Command {
 
 // aclLines is an ACL with a line for each entry. An identity may have commas, as those of certificates do.
 func aclLines(list []zk.ACL) string {
-	lines := make([]string, len(list))
-	for i := range list {
-		lines[i] = cliutil.Escaped(aclText(list[i : i+1]))
-	}
-	return strings.Join(lines, "\n")
+	return lists.Join(list, "\n", func(a zk.ACL) string { return cliutil.Escaped(aclEntryText(a)) })
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gopherwood/client"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/textfile"
 	"gopherwood/zk"
@@ -35,11 +36,8 @@ func (z *zkCli) config(ctx context.Context, a zkArgs) error {
 func connectString(config string) string {
 	lines, _ := member.ParseConfig(config)
 	_, version, _ := strings.Cut(config, member.VersionKey)
-	var addrs []string
-	for _, id := range lines.IDs() {
-		addrs = append(addrs, lines[id].ClientListen())
-	}
-	return strings.TrimSpace(version) + " " + strings.Join(addrs, ",")
+	addrs := lists.Join(lines.IDs(), ",", func(id uint64) string { return lines[id].ClientListen() })
+	return strings.TrimSpace(version) + " " + addrs
 }
 
 func (z *zkCli) reconfig(ctx context.Context, a zkArgs) error {

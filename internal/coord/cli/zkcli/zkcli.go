@@ -21,6 +21,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/coord/cli/shell"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -191,11 +192,8 @@ var zkWord = regexp.MustCompile(`"([^"]*)"|'([^']*)'|([^ \t\r]+)`)
 
 // zkWords splits a line at spaces outside of quotes. A quote counts at the beginning of a word only, and there are no
 // escapes (ARGS_PATTERN).
-func zkWords(line string) (words []string) {
-	for _, match := range zkWord.FindAllStringSubmatch(line, -1) {
-		words = append(words, cmp.Or(match[1:]...))
-	}
-	return words
+func zkWords(line string) []string {
+	return lists.Map(zkWord.FindAllStringSubmatch(line, -1), func(m []string) string { return cmp.Or(m[1:]...) })
 }
 
 // finish says what went wrong with a command, and notes its exit code. quit leaves that of the command before it.

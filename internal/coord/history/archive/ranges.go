@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/platform/lists"
 )
 
 // Range is a stretch in which every point can be restored. Its bounds are included. One without times can be restored
@@ -87,10 +88,7 @@ func (c *catalog) uncovered(point string) error {
 	for _, d := range append(c.problems(), c.futureEnds()...) {
 		text += "; " + d.Error()
 	}
-	var ranges []string
-	for _, r := range c.ranges() {
-		ranges = append(ranges, r.String())
-	}
+	ranges := lists.Map(c.ranges(), Range.String)
 	remedy := "it has no usable backup"
 	if len(ranges) > 0 {
 		remedy = "pass --at with a point in one of these ranges: " + strings.Join(ranges, ", ")

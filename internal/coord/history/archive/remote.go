@@ -22,6 +22,7 @@ import (
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/replica/admin"
 )
 
@@ -112,10 +113,7 @@ func (r *Remote) survey(ctx context.Context) ([]answer, error) {
 		return nil, &admin.Error{Status: http.StatusServiceUnavailable, Text: "the servers have not formed an ensemble yet"}
 	}
 	if id != r.ensemble {
-		var addrs []string
-		for _, m := range r.members {
-			addrs = append(addrs, m.Addr)
-		}
+		addrs := lists.Map(r.members, func(m *admin.Client) string { return m.Addr })
 		o := history.Options{HTTP: r.http, Timeout: r.timeout, Ensemble: ensembleName(id), Export: true}
 		if auth := best.Client.Authorization; auth != "" {
 			o.Authorization = []string{auth}
@@ -239,10 +237,7 @@ func (r *Remote) Backup(ctx context.Context, w io.Writer) (offline.BackupInfo, e
 	if err != nil {
 		return offline.BackupInfo{}, err
 	}
-	members := make([]recovery.Member, len(answers))
-	for i, a := range answers {
-		members[i] = a.Member
-	}
+	members := lists.Map(answers, func(a answer) recovery.Member { return a.Member })
 	info, err := recovery.Backup(ctx, members, false, w)
 	if e, ok := errors.AsType[*admin.Error](err); ok && (e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden) {
 		err = refusedf("the servers refuse a backup: %w", err)

@@ -28,6 +28,7 @@ import (
 	"gopherwood/internal/coord/server"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/platform/adminhttp"
+	"gopherwood/internal/platform/lists"
 )
 
 // Config is what an API serves.
@@ -146,9 +147,7 @@ func (a *API) status(_ http.ResponseWriter, r *http.Request) (any, error) {
 
 func (a *API) maskPaths(paths []string, shown access.Paths) (masked []string) {
 	a.cfg.Server.Read(func(t *tree.Tree) {
-		for _, path := range paths {
-			masked = append(masked, shown.Mask(t, path))
-		}
+		masked = lists.Map(paths, func(path string) string { return shown.Mask(t, path) })
 	})
 	return masked
 }

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"gopherwood/internal/platform/lists"
 )
 
 // Printable escapes what a terminal would interpret, except line ends and tabs. Messages quote servers and files.
@@ -31,9 +33,5 @@ func indent(lines string) string {
 }
 
 func joinIDs(ids []uint64) string {
-	var text []string
-	for _, id := range ids {
-		text = append(text, strconv.FormatUint(id, 10))
-	}
-	return strings.Join(text, ",")
+	return lists.Join(ids, ",", func(id uint64) string { return strconv.FormatUint(id, 10) })
 }

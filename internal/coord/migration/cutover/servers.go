@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/coord/migration/migrate"
 	"gopherwood/internal/coord/wire"
 	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/member"
 )
 
@@ -92,11 +93,7 @@ func (all oldServers) asGone() (g Gone) {
 }
 
 func (all oldServers) join(separator string) string {
-	var names []string
-	for _, z := range all {
-		names = append(names, z.String())
-	}
-	return strings.Join(names, separator)
+	return lists.Join(all, separator, oldServer.String)
 }
 
 func (all oldServers) String() string { return all.join(", ") }

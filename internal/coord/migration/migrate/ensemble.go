@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/coord/state/leadership"
 	"gopherwood/internal/coord/state/tree"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/member"
 	"gopherwood/zk"
 )
@@ -138,10 +139,7 @@ func (m *members) confirmed(given int) int64 {
 			voters = n
 		}
 	}
-	var last []int64
-	for _, c := range m.all {
-		last = append(last, c.last)
-	}
+	last := lists.Map(m.all, func(c *reading) int64 { return c.last })
 	slices.Sort(last)
 	slices.Reverse(last)
 	needed := max(1, voters/2+1-(voters-len(m.all)))

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/textfile"
 )
 
@@ -96,11 +97,7 @@ func list(dir string) ([]string, error) {
 	case err != nil:
 		return nil, fmt.Errorf("cannot list ZooKeeper's files: %w", err)
 	}
-	names := make([]string, len(entries))
-	for i, e := range entries {
-		names[i] = e.Name()
-	}
-	return names, nil
+	return lists.Map(entries, os.DirEntry.Name), nil
 }
 
 // matching returns the files whose name has a zxid, in ascending order.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/platform/lists"
 	"gopherwood/zk"
 )
 
@@ -64,11 +65,7 @@ func (s *staged) isAllOf(c *Command) bool {
 
 // reader reads the bytes from the first.
 func (s *staged) reader() io.Reader {
-	all := make([]io.Reader, len(s.chunks))
-	for i, c := range s.chunks {
-		all[i] = bytes.NewReader(c)
-	}
-	return io.MultiReader(all...)
+	return io.MultiReader(lists.Map(s.chunks, func(c []byte) io.Reader { return bytes.NewReader(c) })...)
 }
 
 // stage adds a chunk. The first chunk of another snapshot takes the place of what was staged before: the one that comes last wins.
