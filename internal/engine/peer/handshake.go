@@ -191,7 +191,7 @@ func parseHello(version uint16, body []byte) (h hello, err error) {
 	h.raftID, h.clusterID = d.id(), d.uint64()
 	if version < instanceVersion {
 		if d.err == nil && (version != greetingVersion || h != versionQuery(h.from, h.to)) {
-			return h, &RefusedError{Refusal: RefusedVersion, Reason: "the caller " + tooOld}
+			return h, refuse(RefusedVersion, "the caller runs Gopherwood 0.4.0 or older; %s", upgradeStep)
 		}
 		return h, d.finish()
 	}

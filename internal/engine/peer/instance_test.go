@@ -1,12 +1,13 @@
 package peer
 
 import (
-	"errors"
 	"net"
+	"strings"
 	"testing"
+	"time"
 )
 
-// answerAsOlder answers a query as an older version does: 0.4.0 with an offer, and earlier ones without.
+// answerAsOlder refuses a hello as an older version does: 0.4.0 with an offer, and earlier ones without.
 func answerAsOlder(t *testing.T, l net.Listener, o *offer) {
 	t.Helper()
 	conn, err := l.Accept()
@@ -14,12 +15,13 @@ func answerAsOlder(t *testing.T, l net.Listener, o *offer) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if h, err := readHello(conn); err != nil || h != versionQuery(1, 2) {
-		t.Fatalf("hello %+v, %v", h, err)
+	if version, _, err := readGreeting(conn); err != nil || version != instanceVersion {
+		t.Fatalf("a hello of version %d, %v", version, err)
 	}
-	answer := appendAnswer(0, "")
+	refused := refuse(RefusedVersion, "peer format version 4; this server speaks 1")
+	answer := appendAnswer(refused.Refusal, refused.Reason)
 	if o != nil {
-		answer = appendExtendedAnswer(nil, *o)
+		answer = appendExtendedAnswer(refused, *o)
 	}
 	if _, err := conn.Write(answer); err != nil {
 		t.Fatal(err)
@@ -58,7 +60,7 @@ func TestCopyIsRefused(t *testing.T) {
 	a.wantEvents(t, "up 2 2-a2")
 }
 
-// An older version would take a copy for a member, so it gets only queries.
+// An older version would take a copy for a member, so it gets only a hello that it refuses.
 func TestOlderPeerIsRefused(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -70,8 +72,27 @@ func TestOlderPeerIsRefused(t *testing.T) {
 	a.SetPeers(map[uint16]string{2: l.Addr().String()})
 	for _, o := range []*offer{nil, {}} { // 0.3.0 and 0.4.0
 		answerAsOlder(t, l, o)
-		if err := receive(t, outcomes, "outcome"); !errors.Is(err, errOlder) {
+		err := receive(t, outcomes, "outcome")
+		if refusalOf(err) != RefusedVersion || !strings.Contains(err.Error(), upgradeStep) {
 			t.Fatal(err)
 		}
+	}
+}
+
+// Servers of 0.5.0 begin their first connection with a query.
+func TestHelloFollowsQuery(t *testing.T) {
+	a := start(t, 1, nil)
+	a.SetPeers(nil)
+	conn, err := net.Dial("tcp", a.listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if answer, err := exchange(conn, versionQuery(2, 1), time.Minute); err != nil || answer.instance == 0 {
+		t.Fatalf("the query got %+v, %v", answer, err)
+	}
+	h := hello{purpose: purposeMessages, from: 2, to: 1, instance: Instance{ID: 7}}
+	if err := greet(conn, h, time.Minute); err != nil {
+		t.Fatal(err)
 	}
 }

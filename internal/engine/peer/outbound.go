@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -50,7 +51,6 @@ type outbound struct {
 	wasDialled bool // some main connection was not
 
 	// Owned by run.
-	current  bool                  // the peer has shown that it is not too old
 	attempts int                   // to connect, since there was a stable connection
 	loggedAt map[Refusal]time.Time // by kind of failure, as the addresses of a peer may fail differently
 	doubted  time.Time             // of the first RefusedInstance since the last connection
@@ -239,14 +239,11 @@ func (p *outbound) hello(purpose purpose, r route) hello {
 
 // greet does the handshake of the main connection, and returns the instance that has answered.
 func (p *outbound) greet(conn net.Conn, r route, own identity) (instance uint64, err error) {
-	if err := p.checkVersion(conn); err != nil {
-		return 0, err
-	}
 	h := p.hello(purposeMessages, r)
 	h.identity = own // shake finds out whether it has changed since
 	a, err := exchange(conn, h, p.t.cfg.HandshakeTimeout)
-	if refusalOf(err) == RefusedVersion { // it was downgraded
-		p.current = false
+	if refusalOf(err) == RefusedVersion {
+		return 0, fmt.Errorf("%w; if it runs Gopherwood 0.4.0 or older, %s", err, upgradeStep)
 	}
 	if !p.t.cfg.Service.fits(a.service) {
 		return 0, refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)

@@ -360,7 +360,6 @@ func (c *gatedConn) Write(b []byte) (int, error) {
 // All that is sent during one system call leaves in the next.
 func TestOneWriteForAllThatWaits(t *testing.T) {
 	tokens, started := make(chan struct{}, 10), make(chan struct{}, 10)
-	tokens <- struct{}{} // for the version query
 	tokens <- struct{}{} // for the handshake
 	b := start(t, 2, nil)
 	a := start(t, 1, func(c *Config, _ *recorder) {
@@ -375,7 +374,6 @@ func TestOneWriteForAllThatWaits(t *testing.T) {
 	})
 	a.SetPeers(map[uint16]string{2: b.addr()})
 	guarded.Until(t, "connected", func() bool { return a.Connected(2) })
-	receive(t, started, "version query")
 	receive(t, started, "handshake")
 	a.Send(2, numbered(0))
 	receive(t, started, "write")

@@ -1,22 +1,16 @@
 package peer
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"time"
 )
 
-// Older versions refuse a hello that they don't know, and take any that they know for a member's. So a server first
-// asks which version the other one reads, with a hello that all read and that changes nothing: it announces a snapshot,
-// and has no IDs. A server of this version answers with its instance, and reads the real hello on the same connection.
+// upgradeStep is for servers that are too old. They refuse this version's hello, and it refuses theirs.
+const upgradeStep = "upgrade the servers to 0.5.0 first, or stop them all and start this version on their data"
 
-const tooOld = "runs Gopherwood 0.4.0 or older; upgrade the servers to 0.5.0 first, " +
-	"or stop them all and start this version on their data"
-
-var errOlder = errors.New("peer: it " + tooOld)
-
+// versionQuery is a hello that changes nothing: it announces a snapshot, and has no IDs. A server answers with its
+// instance, and reads any real hello on the same connection. Servers of 0.5.0 send one before their first hello.
 func versionQuery(from, to uint16) hello { return hello{purpose: purposeSnapshot, from: from, to: to} }
 
 // answerVersionQuery returns the hello that follows h if that is a query, and otherwise h.
@@ -35,22 +29,6 @@ func (t *Transport) answerVersionQuery(conn net.Conn, h hello) (hello, error) {
 		err = fmt.Errorf("%w: a second version query", ErrMalformed)
 	}
 	return h, err
-}
-
-// checkVersion refuses a peer that is too old. It asks only once.
-func (p *outbound) checkVersion(conn net.Conn) error {
-	if p.current {
-		return nil
-	}
-	a, err := exchange(conn, versionQuery(p.t.cfg.ServerID, p.server), p.t.cfg.HandshakeTimeout)
-	if err != nil && refusalOf(err) != RefusedBusy {
-		return err
-	}
-	if a.instance == 0 {
-		return cmp.Or(err, errOlder)
-	}
-	p.current = true
-	return nil
 }
 
 // isListed reports whether a route is the one in this server's configuration.
