@@ -90,15 +90,15 @@ func checkMembership(e *Exam) {
 	}
 }
 
-// member looks at what a member said of itself at that time.
-func (r *Report) member(s *admin.Status, at time.Time) {
+// standing reports why a member takes no part in the ensemble, if it does not.
+func (r *Report) standing(s *admin.Status) {
 	switch {
 	case s.Stopped != "":
 		r.Add("error", s.Server, "read its log, fix the cause, and restart it", "it has stopped: %s", s.Stopped)
 	case r.loginsFail:
 	case s.Forming != "" && s.Durable:
 		r.Add("error", s.Server, "check the paths of its database and data directory, and start the other servers; delete nothing: its log says how to recover", "it has not joined an ensemble yet: %s", s.Forming)
-	case s.Role == "loading": // see below
+	case s.Role == "loading": // member reports that
 	case s.Initializing:
 		r.Add("error", s.Server, "wait; if it lasts, check its storage", "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Forming != "":
@@ -114,6 +114,11 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	case s.Leader == 0:
 		r.Add("error", s.Server, r.orRecover("make sure that a majority of the voters is running and reachable"), "it has no leader")
 	}
+}
+
+// member looks at what a member said of itself at that time.
+func (r *Report) member(s *admin.Status, at time.Time) {
+	r.standing(s)
 	if s.DiskFull {
 		r.Add("error", s.Server, "free space on its data directory's filesystem, or on its log directory's", "its disk is full; writes are blocked")
 	}

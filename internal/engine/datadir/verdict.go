@@ -136,7 +136,13 @@ func (d *Dir) explain(reason Reason, f *findings) error {
 			"To change the name, start once without one", d.Path, d.Local.Name, d.Name)
 	case WasDurable:
 		return ErrDurableHidden(d.Path, d.Local.Machine, d.Machine)
+	}
+	return d.explainStorage(reason, f)
+}
 
+// explainStorage is explain for the verdicts on the Raft log and the database.
+func (d *Dir) explainStorage(reason Reason, f *findings) error {
+	switch reason {
 	// The Raft log cannot be used.
 	case NoLogDisk, WrongLogDir:
 		return d.explainLogDir(f.log)

@@ -46,6 +46,7 @@ type ProgressTracker struct {
 	started          atomic.Bool // it has been Running
 }
 
+// Begin enters a phase, in which done of total units are complete already.
 func (p *ProgressTracker) Begin(phase Phase, done, total int64) {
 	if Phase(p.phase.Load()) == Loading && !p.started.Load() {
 		p.loaded.Store(time.Now().UnixNano() - p.began.Load())

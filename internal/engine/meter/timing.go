@@ -38,12 +38,14 @@ type entryTimes struct {
 	logged, synced time.Time
 }
 
+// Logged notes that the entries of a record have been handed to the log.
 func (t *StageTimer) Logged(rec *raftlog.Record) {
 	for _, e := range rec.Entries {
 		t.entries[e.GetIndex()%keptEntries] = entryTimes{index: e.GetIndex(), logged: t.Now}
 	}
 }
 
+// Persisted notes that the entries of a record are durable.
 func (t *StageTimer) Persisted(rec *raftlog.Record) {
 	for _, e := range rec.Entries {
 		if kept := &t.entries[e.GetIndex()%keptEntries]; kept.index == e.GetIndex() {

@@ -308,29 +308,35 @@ func (n *Node) Deliver(m *peer.Message) {
 	}
 }
 
+// flawOf says why raft would panic on a message to the member own, or returns "".
+func flawOf(m *peer.Message, own member.ID) string {
+	r := m.Raft
+	forwarded := r.GetType() == pb.MsgReadIndex // by a member that led until a moment ago: it keeps the name of the one who asked
+	switch {
+	case r.GetFrom() != uint64(m.From) && !forwarded || r.GetTo() != uint64(m.To) || m.From == own:
+		return "its ids are inconsistent"
+	case r.GetType() == pb.MsgReadIndex && len(r.GetEntries()) != 1:
+		return "it carries no request"
+	}
+	for i, e := range r.GetEntries() {
+		if r.GetType() == pb.MsgApp && e.GetIndex() != r.GetIndex()+1+uint64(i) {
+			return "its entries are not consecutive"
+		}
+	}
+	return ""
+}
+
 // receiveRaft steps a message of another member's raft. Raft takes its peers' word for much and panics on what makes no
 // sense, so only what members send each other comes through: no proposal, no status of a local thread, and no snapshot
 // but by SnapshotReceived, which has its file.
 func (n *Node) receiveRaft(m *peer.Message) {
 	r := m.Raft
-	forwarded := r.GetType() == pb.MsgReadIndex // by a member that led until a moment ago: it keeps the name of the one who asked
-	if r.GetFrom() != uint64(m.From) && !forwarded || r.GetTo() != uint64(m.To) || m.From == n.cfg.RaftID {
-		n.refuse(m, "its ids are inconsistent")
+	if flaw := flawOf(m, n.cfg.RaftID); flaw != "" {
+		n.refuse(m, flaw)
 		return
 	}
 	switch r.GetType() {
-	case pb.MsgApp:
-		for i, e := range r.GetEntries() {
-			if e.GetIndex() != r.GetIndex()+1+uint64(i) {
-				n.refuse(m, "its entries are not consecutive")
-				return
-			}
-		}
 	case pb.MsgReadIndex:
-		if len(r.GetEntries()) != 1 {
-			n.refuse(m, "it carries no request")
-			return
-		}
 		n.delayer.noteClient(uint64(m.From), n.clock.monoMs)
 		if n.lead == n.cfg.RaftID && (n.held || !n.intake.ready && n.roster().onlyVoter()) {
 			return // as in askBarrier; the asker tries again. Otherwise raft itself waits
@@ -357,7 +363,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 		if r.GetTerm() < n.linkTo(m.From).campaignTerm {
 			return // it was delayed on the urgent connection
 		}
-	case pb.MsgAppResp, pb.MsgTimeoutNow, pb.MsgReadIndexResp:
+	case pb.MsgApp, pb.MsgAppResp, pb.MsgTimeoutNow, pb.MsgReadIndexResp:
 	default:
 		n.refuse(m, "its type is not valid between members")
 		return

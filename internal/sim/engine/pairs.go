@@ -48,6 +48,7 @@ func (o Outage) disablesServer() bool { return o <= OutageFullDisk }
 func (o Outage) breaksLink() bool     { return o == OutageLink || o == OutageOneWayLink }
 func (o Outage) blocksDisk() bool     { return o == OutageStalledDisk || o == OutageFullDisk }
 
+// DrawFaultPair returns the two overlapping faults that a seed gives an ensemble of that many servers.
 func DrawFaultPair(seed uint64, servers int) *FaultPair {
 	r := newRandom(seed, streamPairs, 1)
 	first := drawTimedFault(r, servers)

@@ -100,11 +100,13 @@ func (s *Stats) Add(o *Stats) {
 	}
 }
 
+// StatField is a counter of Stats, with its name in reports.
 type StatField struct {
 	Name string
 	N    *int
 }
 
+// Fields are the figures that ApplyFields does not list.
 func (s *Stats) Fields() []StatField {
 	fields := []StatField{
 		{"commands", &s.Commands}, {"acked", &s.Acked}, {"unknown", &s.Unknown}, {"barriers", &s.Barriers}, {"expiries", &s.Expiries},
