@@ -92,14 +92,7 @@ func New(addrs []string, o Options) (*Client, error) {
 }
 
 func parseServer(addr string, secure bool) (server, error) {
-	base := addr
-	switch {
-	case strings.Contains(addr, "://"):
-	case secure:
-		base = "https://" + addr
-	default:
-		base = "http://" + addr
-	}
+	base := adminhttp.URL(addr, secure)
 	u, err := url.Parse(base)
 	if err == nil && u.User != nil {
 		return server{}, fmt.Errorf("history: the admin address %q must not contain credentials", u.Redacted())

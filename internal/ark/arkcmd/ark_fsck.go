@@ -59,8 +59,7 @@ func newArkFsckCmd() *cobra.Command {
 	f.BoolVar(&o.DeleteOrphans, "delete-orphans", false, "delete orphaned chunks now, and the quarantined chunks of healthy files")
 	f.BoolVar(&s.dryRun, "dry-run", false,
 		"only list what --salvage or --delete-orphans would act on; corrupt replicas are still repaired")
-	f.BoolVar(&s.json, "json", false, "print JSON")
-	return cmd
+	return s.withJSON(cmd)
 }
 
 // arkReport presents the result of fsck or promote.
@@ -146,8 +145,7 @@ func newArkPromoteCmd() *cobra.Command {
 		})
 	cmd.Flags().BoolVar(&o.Apply, "apply", false, "promote, and accept the loss")
 	cliutil.DryRunVar(cmd.Flags(), &s.dryRun, "list the files even with --apply")
-	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
-	return cmd
+	return s.withJSON(cmd)
 }
 
 func (r arkReport) writePromotions(w io.Writer, o ark.PromoteOptions) {

@@ -95,8 +95,7 @@ func arkLs() *cobra.Command {
 			return s.print(cmd.OutOrStdout(), s.entries(ctx, c, append(args, "/")[0]))
 		})
 	cmd.Flags().BoolVarP(&s.long, "long", "l", false, "show mode, size, modification time and link target")
-	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
-	return cmd
+	return s.withJSON(cmd)
 }
 
 // entries yields what ls prints. Without -l and --json, only Name and Dir may be set.
@@ -195,6 +194,5 @@ func arkStat() *cobra.Command {
 			return s.show(cmd.OutOrStdout(), e, e.writeDetails)
 		})
 	cmd.Flags().BoolVarP(&follow, "dereference", "L", false, "describe the target of a symbolic link")
-	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
-	return cmd
+	return s.withJSON(cmd)
 }

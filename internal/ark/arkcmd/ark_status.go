@@ -43,9 +43,8 @@ func newArkStatusCmd() *cobra.Command {
 			}
 			return all.verdict()
 		})
-	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	cmd.Flags().BoolVar(&check, "check", false, "exit with 11 if data is at risk, unavailable or lost")
-	return cmd
+	return s.withJSON(cmd)
 }
 
 func (s arkStatus) verdict() error {

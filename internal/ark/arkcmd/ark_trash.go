@@ -66,8 +66,7 @@ func (s *arkShell) trashCommand(use, short, long string, args cobra.PositionalAr
 	})
 	cmd.Flags().Var(cliutil.Filter(&f.Removal), "removal", `only this removal, by its ID in "gopherwood ark trash list"`)
 	cmd.Flags().Var(cliutil.Time(&f.Since), "since", "only what was removed since this time, such as 30m or 14:30")
-	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
-	return cmd
+	return s.withJSON(cmd)
 }
 
 // onePath is cobra.ExactArgs(1) that refuses an empty argument, as from an unset variable.

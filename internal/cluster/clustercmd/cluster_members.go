@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,8 +47,7 @@ func membersText(s *admin.Status) string {
 		return fmt.Sprintf("server %d is bootstrapping: %s\n", numbers.Number(s.Server), s.Forming)
 	}
 	var b strings.Builder
-	t := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SERVER\tKIND\tROLE\tSTATE\tLAG\tADDRESS\tVERSION\tPRIORITY\tNAME")
+	t := cliutil.NewTable(&b, "SERVER\tKIND\tROLE\tSTATE\tLAG\tADDRESS\tVERSION\tPRIORITY\tNAME")
 	for _, m := range s.Members {
 		role, state, lag := "follower", "away", "-"
 		switch {

@@ -23,13 +23,19 @@ func Proxy(r *http.Request) (*url.URL, error) {
 	return http.ProxyFromEnvironment(r)
 }
 
-// BaseURL returns the URL of an admin address, which is host:port or a URL, without a final slash.
-func BaseURL(addr string) string {
-	if !strings.Contains(addr, "://") {
-		addr = "http://" + addr
+// URL returns the URL of an admin address. If that is only host:port, secure chooses the scheme.
+func URL(addr string, secure bool) string {
+	switch {
+	case strings.Contains(addr, "://"):
+		return addr
+	case secure:
+		return "https://" + addr
 	}
-	return strings.TrimSuffix(addr, "/")
+	return "http://" + addr
 }
+
+// BaseURL returns the URL of an admin address, which is host:port or a URL, without a final slash.
+func BaseURL(addr string) string { return strings.TrimSuffix(URL(addr, false), "/") }
 
 // WriteJSON sends a response.
 func WriteJSON(w http.ResponseWriter, status int, v any) {

@@ -23,7 +23,7 @@ func AdminList(parts []string) (all []string, err error) {
 		if strings.ContainsAny(a, " ;") {
 			return nil, Usagef("--admin %q is not host:port; separate servers with commas", a)
 		}
-		u, err := url.Parse(AdminURL(a, false))
+		u, err := url.Parse(adminhttp.URL(a, false))
 		if err != nil || u.Hostname() == "" || !isPortOrEmpty(u.Port()) || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, Usagef("--admin %q is not host:port", a)
 		}
@@ -38,17 +38,6 @@ func AdminList(parts []string) (all []string, err error) {
 func isPortOrEmpty(text string) bool {
 	n, err := strconv.Atoi(text)
 	return text == "" || err == nil && n >= 1 && n <= MaxPort
-}
-
-// AdminURL is the address of an admin port that may have been given without a scheme.
-func AdminURL(admin string, secure bool) string {
-	switch {
-	case strings.Contains(admin, "://"):
-		return admin
-	case secure:
-		return "https://" + admin
-	}
-	return "http://" + admin
 }
 
 // AdminClient is how all commands reach admin ports. It follows no redirect, which could lead a password elsewhere.
@@ -83,9 +72,9 @@ func AdminURLs(addrs []string, t *ClientTLS, config *tls.Config, authorization s
 	needsTLS := authorization != adminhttp.NoCredentials &&
 		(config != nil || AnyHTTPS(addrs) || strings.HasPrefix(authorization, "sasl "))
 	for _, addr := range addrs {
-		u, _ := url.Parse(AdminURL(addr, false)) // AdminList has checked it
+		u, _ := url.Parse(adminhttp.URL(addr, false)) // AdminList has checked it
 		isLocal := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
-		urls = append(urls, AdminURL(addr, t.Asked() || needsTLS && !isLocal))
+		urls = append(urls, adminhttp.URL(addr, t.Asked() || needsTLS && !isLocal))
 	}
 	return urls
 }

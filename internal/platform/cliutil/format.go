@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"text/tabwriter"
 	"unicode"
 	"unicode/utf8"
 )
@@ -106,4 +107,11 @@ func (e escaping) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	return len(b), nil
+}
+
+// NewTable returns a writer that aligns columns, and has their headings. Tabs separate the cells of a row.
+func NewTable(w io.Writer, headings string) *tabwriter.Writer {
+	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(t, headings)
+	return t
 }

@@ -17,16 +17,25 @@ func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, limit))
 }
 
-// WriteFile replaces a file atomically and durably, by way of name + ".tmp".
-func WriteFile(fsys FS, name string, data []byte) error {
-	f, err := fsys.Create(name + ".tmp")
+// WriteSynced creates, writes and syncs a file, but does not sync its directory entry.
+func WriteSynced(fsys FS, name string, write func(io.Writer) error) error {
+	f, err := fsys.Create(name)
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(data); err == nil {
+	err = write(f)
+	if err == nil {
 		err = f.Sync()
 	}
-	err = cmp.Or(err, f.Close())
+	return cmp.Or(err, f.Close())
+}
+
+// WriteFile replaces a file atomically and durably, by way of name + ".tmp".
+func WriteFile(fsys FS, name string, data []byte) error {
+	err := WriteSynced(fsys, name+".tmp", func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	})
 	if err == nil {
 		err = fsys.Rename(name+".tmp", name)
 	}

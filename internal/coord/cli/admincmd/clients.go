@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -76,8 +75,7 @@ func listSessions(ctx context.Context, from []*admin.Client, query url.Values) (
 }
 
 func writeSessions(w io.Writer, all []adminserver.Session) {
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SESSION\tSERVER\tCLIENT\tREQUESTS\tWATCHES\tUSERS")
+	t := cliutil.NewTable(w, "SESSION\tSERVER\tCLIENT\tREQUESTS\tWATCHES\tUSERS")
 	for _, s := range all {
 		users := cliutil.OrDash(cliutil.Escaped(strings.Join(s.Users, ",")))
 		if s.Users == nil {

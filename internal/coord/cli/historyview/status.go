@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"gopherwood/history"
@@ -62,8 +61,7 @@ var reviveTexts = map[change.ReviveState]string{
 }
 
 func writeServers(w io.Writer, servers []serverStatus) {
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SERVER\tADMIN\tSIZE\tLIMITS\tSINCE\tZXIDS")
+	t := cliutil.NewTable(w, "SERVER\tADMIN\tSIZE\tLIMITS\tSINCE\tZXIDS")
 	var remarks []string
 	remark := func(s serverStatus, text string) {
 		remarks = append(remarks, fmt.Sprintf("server %d: %s\n", s.Server, cliutil.Escaped(text)))

@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -94,8 +93,7 @@ func (u *diskUsage) compare(a, b subtree) int {
 }
 
 func (r *usageReport) writeText(w io.Writer) {
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "ZNODES\tBYTES\tCHILDREN\tPATH")
+	t := cliutil.NewTable(w, "ZNODES\tBYTES\tCHILDREN\tPATH")
 	for _, s := range append([]subtree{r.subtree}, r.Subtrees...) {
 		fmt.Fprintf(t, "%d\t%d\t%d\t%s\n", s.Nodes, s.Bytes, s.Children, s.Path)
 	}

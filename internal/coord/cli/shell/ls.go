@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -136,8 +135,7 @@ func (l *lister) write(w *bufio.Writer, path string) error {
 }
 
 func (l *lister) writeTable(w io.Writer) error {
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "VERSION\tBYTES\tCHILDREN\tCHANGED\tOWNER\tNAME")
+	t := cliutil.NewTable(w, "VERSION\tBYTES\tCHILDREN\tCHANGED\tOWNER\tNAME")
 	rows, bytes := 0, 0
 	err := l.rows.Each(func(row string) error {
 		if e := longRowOf(row); e.Stat == nil {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -232,8 +231,7 @@ func quotaPaths(ctx context.Context, c *client.Client) ([]string, error) {
 }
 
 func writeQuotas(w io.Writer, all []quota) {
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "NODES\tSOFT\tHARD\tBYTES\tSOFT\tHARD\tPATH")
+	t := cliutil.NewTable(w, "NODES\tSOFT\tHARD\tBYTES\tSOFT\tHARD\tPATH")
 	limit := func(n int64) string {
 		if n < 0 {
 			return "-"

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -85,8 +84,7 @@ func readInto(ctx context.Context, c *client.Client, book *catalog.Book, root st
 }
 
 func (f *servicesFlags) list(w io.Writer, services []*catalog.Service, shadowing []string) {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NAME\tUP\tALL\tAS")
+	t := cliutil.NewTable(w, "NAME\tUP\tALL\tAS")
 	for _, s := range services {
 		if len(s.Instances) > 0 {
 			fmt.Fprintf(t, "%s\t%d\t%d\t%s\n", s.Name, s.Up(), len(s.Instances), strings.Join(s.Formats, ", "))
@@ -118,8 +116,7 @@ func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error 
 		return fmt.Errorf("no service named %s: %w", name, zk.ErrNoNode)
 	}
 	return f.emit(w, s, func(w io.Writer) {
-		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(t, "ID\tADDRESS\tSTATE\tTAGS")
+		t := cliutil.NewTable(w, "ID\tADDRESS\tSTATE\tTAGS")
 		for i := range s.Instances {
 			in := &s.Instances[i]
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", cliutil.Printable(in.ID), in.Endpoint(), in.State, strings.Join(in.Tags, " "))

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -237,8 +236,7 @@ func (e *overview) compare() {
 }
 
 func (e *overview) writeText(w io.Writer) {
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SERVER\tROLE\tZXID\tLAG\tCONNS\tQUEUED\tNODES\tWATCHES\tLATENCY")
+	t := cliutil.NewTable(w, "SERVER\tROLE\tZXID\tLAG\tCONNS\tQUEUED\tNODES\tWATCHES\tLATENCY")
 	names := e.names()
 	for i, m := range e.Members {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", names[i], m.Role, cliutil.OrDash(m.Zxid), show(m.Lag), show(m.Connections),

@@ -55,16 +55,16 @@ func (d *newDir) write(myID int64, s *Snapshot) error {
 		return err
 	}
 	snapshot := func(w io.Writer) error { return WriteSnapshot(w, s) }
-	if err := d.file(filepath.Join(dir, fmt.Sprintf("snapshot.%x", s.Zxid)), snapshot); err != nil {
+	if err := vfs.WriteSynced(d.fs, filepath.Join(dir, fmt.Sprintf("snapshot.%x", s.Zxid)), snapshot); err != nil {
 		return err
 	}
 	for _, name := range []string{"currentEpoch", "acceptedEpoch"} {
-		if err := d.file(filepath.Join(dir, name), number(s.Zxid>>32)); err != nil {
+		if err := vfs.WriteSynced(d.fs, filepath.Join(dir, name), number(s.Zxid>>32)); err != nil {
 			return err
 		}
 	}
 	if myID != Absent {
-		if err := d.file(d.myID+tempSuffix, number(myID)); err != nil {
+		if err := vfs.WriteSynced(d.fs, d.myID+tempSuffix, number(myID)); err != nil {
 			return err
 		}
 	}
@@ -77,19 +77,6 @@ func number(n int64) func(io.Writer) error {
 		_, err := io.WriteString(w, strconv.FormatInt(n, 10))
 		return err
 	}
-}
-
-// file writes and syncs a file, but not its directory entry.
-func (d *newDir) file(path string, write func(io.Writer) error) error {
-	f, err := d.fs.Create(path)
-	if err != nil {
-		return err
-	}
-	err = write(f)
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
 }
 
 // finish renames the files into place, each durably before the next.
