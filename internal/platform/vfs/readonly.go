@@ -75,8 +75,13 @@ func CopyFile(fsys FS, from, to string) error {
 		return err
 	}
 	defer src.Close()
-	return WriteSynced(fsys, to, func(dst io.Writer) error {
-		_, err := io.CopyBuffer(struct{ io.Writer }{dst}, struct{ io.Reader }{src}, make([]byte, copyBytes))
+	dst, err := fsys.Create(to)
+	if err != nil {
 		return err
-	})
+	}
+	_, err = io.CopyBuffer(struct{ io.Writer }{dst}, struct{ io.Reader }{src}, make([]byte, copyBytes))
+	if err == nil {
+		err = dst.Sync()
+	}
+	return errors.Join(err, dst.Close())
 }
