@@ -7,12 +7,12 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/platform/cliutil"
+	"gopherwood/internal/platform/lists"
 	"gopherwood/internal/platform/webui"
 )
 
@@ -61,8 +61,7 @@ var reviveTexts = map[change.ReviveState]string{
 }
 
 func writeServers(w io.Writer, servers []serverStatus) {
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SERVER\tADMIN\tSIZE\tLIMITS\tSINCE\tZXIDS")
+	t := cliutil.NewTable(w, "SERVER\tADMIN\tSIZE\tLIMITS\tSINCE\tZXIDS")
 	var remarks []string
 	remark := func(s serverStatus, text string) {
 		remarks = append(remarks, fmt.Sprintf("server %d: %s\n", s.Server, cliutil.Escaped(text)))
@@ -166,6 +165,6 @@ func (v *View) Purge(ctx context.Context, before change.Moment, dryRun bool) err
 	if len(missed) == 0 {
 		return errors.Join(err, printed)
 	}
-	texts := mapped(missed, func(m serverStatus) string { return fmt.Sprintf("server %d (%s)", m.Server, m.Error) })
+	texts := lists.Map(missed, func(m serverStatus) string { return fmt.Sprintf("server %d (%s)", m.Server, m.Error) })
 	return &cliutil.CodeError{Code: cliutil.ExitNoServer, Err: fmt.Errorf("not purged: %s; repeat the command when all servers are up and upgraded", strings.Join(texts, ", "))}
 }
