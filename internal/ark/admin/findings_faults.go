@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/common/detector"
 )
 
 // faultRemedies has the kind of finding and the remedy for each kind of fault.
@@ -89,11 +90,9 @@ func (f *findings) slowDisks(s *ark.Status) {
 			}
 		}
 	}
-	if slices.Sort(all); len(all) > 0 {
-		usual := all[(len(all)-1)/2]
-		f.add(usual >= slowDiskMs, "slow_disk", Warning, "check the load of the disks, and the storage beneath them",
-			"most disks are slow: a sync takes %d ms", usual)
-	}
+	usual := detector.Median(all)
+	f.add(usual >= slowDiskMs, "slow_disk", Warning, "check the load of the disks, and the storage beneath them",
+		"most disks are slow: a sync takes %d ms", usual)
 }
 
 // metadata adds the problems of the Raft group and of its disks.

@@ -81,14 +81,12 @@ type emitter struct {
 	labels prometheus.Labels
 }
 
-func (e emitter) emit(name string, value int64, help string) { e.emitFloat(name, float64(value), help) }
-
-func (e emitter) emitFloat(name string, value float64, help string) {
+func (e emitter) emit[T int | int64 | uint64 | float64](name string, value T, help string) {
 	kind := prometheus.GaugeValue
 	if strings.HasSuffix(name, "_total") {
 		kind = prometheus.CounterValue
 	}
-	e.to <- prometheus.MustNewConstMetric(prometheus.NewDesc("ark_"+name, help, nil, e.labels), kind, value)
+	e.to <- prometheus.MustNewConstMetric(prometheus.NewDesc("ark_"+name, help, nil, e.labels), kind, float64(value))
 }
 
 func flag(b bool) int64 {
@@ -113,18 +111,18 @@ func (e emitter) certificate(c certs.Expiry) {
 func (e emitter) disk(index int, d storage.DiskStats) {
 	e.labels = prometheus.Labels{"disk": strconv.Itoa(index), "dir": strings.ToValidUTF8(d.Dir, "?")}
 	if e.emit("disk_up", flag(d.State.Bad == ""), "0 if the disk has failed or hangs."); d.State.Bad == "" {
-		e.emit("disk_free_bytes", int64(d.State.Free), "Free space.")
-		e.emitFloat("disk_sync_seconds", float64(d.SyncMs)/1000, "Second longest of its last five syncs.")
-		e.emit("disk_capacity_bytes", int64(d.State.Capacity), "Size of the disk's file system.")
+		e.emit("disk_free_bytes", d.State.Free, "Free space.")
+		e.emit("disk_sync_seconds", float64(d.SyncMs)/1000, "Second longest of its last five syncs.")
+		e.emit("disk_capacity_bytes", d.State.Capacity, "Size of the disk's file system.")
 	}
 	e.emit("disk_full", flag(d.State.Full), "1 if writes are refused for lack of space.")
 	e.emit("disk_refilling", flag(d.State.Warning != ""), "1 while a disk that was empty or stale at the start is refilled.")
 	e.emit("disk_stored_bytes", d.Stored.Bytes, "Data in chunks.")
 	e.emit("disk_chunks", d.Stored.Chunks, "Stored chunks.")
-	e.emit("disk_corrupt_chunks", int64(d.Corrupt), "Corrupt chunks that are not repaired yet.")
+	e.emit("disk_corrupt_chunks", d.Corrupt, "Corrupt chunks that are not repaired yet.")
 	e.emit("disk_quarantined_bytes", d.Quarantined.Bytes, "Data that a resync has displaced.")
-	e.emit("disk_replicas", int64(d.Replicas), "Replication chains that include this disk.")
-	e.emit("disk_replicas_serving", int64(d.Serving), "Chains in which this disk is up to date.")
+	e.emit("disk_replicas", d.Replicas, "Replication chains that include this disk.")
+	e.emit("disk_replicas_serving", d.Serving, "Chains in which this disk is up to date.")
 	e.emit("disk_read_bytes_total", d.ReadBytes, "Data read for clients.")
 	e.emit("disk_written_bytes_total", d.WrittenBytes, "Data written for clients and resyncs.")
 	e.emit("disk_moved_bytes_total", d.MovedBytes, "Data sent to fill new replicas.")
@@ -136,14 +134,14 @@ func (e emitter) disk(index int, d storage.DiskStats) {
 
 func (e emitter) cluster(s *wire.Status) {
 	h := s.Health()
-	e.emit("chains", int64(len(s.Cluster.Chains)), "Replication chains.")
-	e.emit("chains_degraded", int64(h.Degraded), "Readable chains with fewer intact replicas than the replication factor.")
-	e.emit("chains_read_only", int64(h.ReadOnly), "Degraded chains with too few replicas for a write.")
-	e.emit("chains_unavailable", int64(h.Unavailable), "Chains without a serving replica.")
-	e.emit("fewest_replicas", int64(h.Fewest), "Lowest number of intact replicas in any chain.")
-	e.emit("files", int64(s.Inodes), "Files and directories.")
+	e.emit("chains", len(s.Cluster.Chains), "Replication chains.")
+	e.emit("chains_degraded", h.Degraded, "Readable chains with fewer intact replicas than the replication factor.")
+	e.emit("chains_read_only", h.ReadOnly, "Degraded chains with too few replicas for a write.")
+	e.emit("chains_unavailable", h.Unavailable, "Chains without a serving replica.")
+	e.emit("fewest_replicas", h.Fewest, "Lowest number of intact replicas in any chain.")
+	e.emit("files", s.Inodes, "Files and directories.")
 	e.emit("shared_bytes", s.SharedBytes, "Lengths of the files that share the data of another one.")
-	e.emit("sessions", int64(s.Sessions), "Connected clients.")
+	e.emit("sessions", s.Sessions, "Connected clients.")
 	e.emit("trash_files", s.Trash.Files, "Files and directories in the trash.")
 	e.emit("trash_bytes", s.Trash.Bytes, "Their lengths.")
 	e.emit("trash_deleted_early_files_total", s.TrashStatus.Early.Files,
@@ -151,19 +149,19 @@ func (e emitter) cluster(s *wire.Status) {
 	e.emit("trash_deleted_early_timestamp_seconds", s.TrashStatus.EarlyAtMs/1000, "When it last did; 0 if never.")
 	e.emit("backup_age_seconds", s.Backup.AgeMs/1000,
 		"For how long the metadata may have had changes that no backup has.")
-	e.emit("backup_servers", int64(len(s.Backup.Servers)), "Running servers that have the newest metadata backup.")
+	e.emit("backup_servers", len(s.Backup.Servers), "Running servers that have the newest metadata backup.")
 	e.emit("backup_failing", flag(s.Backup.Problem != ""),
 		"1 while metadata backups are overdue, or reach too few servers.")
-	e.emit("foreign_servers", int64(len(s.Strangers)), "Running servers whose disks belong to another file system.")
+	e.emit("foreign_servers", len(s.Strangers), "Running servers whose disks belong to another file system.")
 	e.emit("damaged_files", s.Checked.Damaged, "Files with missing or corrupt data at the last check.")
 	e.emit("overwritten_files", s.Checked.Overwritten, "Files that changed after a restored backup, at the last check.")
 	e.emit("orphaned_bytes", s.Checked.OrphanBytes, "Data without a file at the last check.")
-	e.emit("gc_deferred_files", int64(s.Deferred), "Deleted files whose space cannot be reclaimed until a chain is writable.")
-	e.emit("upgrade_waiting_servers", int64(len(s.UpgradeWaits)), "Servers that block a feature level upgrade.")
+	e.emit("gc_deferred_files", s.Deferred, "Deleted files whose space cannot be reclaimed until a chain is writable.")
+	e.emit("upgrade_waiting_servers", len(s.UpgradeWaits), "Servers that block a feature level upgrade.")
 	for i, one := range s.Cluster.Servers {
 		server := emitter{e.to, prometheus.Labels{"server": strconv.Itoa(int(one.ID))}}
 		server.emit("server_up", flag(!Down(s.Seen[i].AgoMs)), "0 if the server sends no heartbeats.")
-		server.emit("server_deleted_files", int64(len(s.Seen[i].Deleted)), "Files that the server needs at its next start, and that have been deleted.")
+		server.emit("server_deleted_files", len(s.Seen[i].Deleted), "Files that the server needs at its next start, and that have been deleted.")
 	}
 }
 
@@ -196,11 +194,11 @@ func (e emitter) quota(q wire.QuotaInfo) {
 
 func (e emitter) movement(s *wire.Status) {
 	m, policy := &s.Movement, s.Cluster.Settings()
-	e.emit("replication_factor", int64(policy.Copies), "Replicas that each chain should have.")
+	e.emit("replication_factor", policy.Copies, "Replicas that each chain should have.")
 	e.emit("maintenance", flag(policy.MaintenanceUntilMs != 0), "1 in maintenance mode, which suspends self-healing and rebalancing.")
 	e.emit("rebalancing_paused", flag(policy.Paused), "1 while rebalancing is paused.")
-	e.emit("moves_running", int64(len(m.Running)), "New replicas that are being filled.")
-	e.emit("moves_queued", int64(m.Queued), "Planned moves that have not begun.")
+	e.emit("moves_running", len(m.Running), "New replicas that are being filled.")
+	e.emit("moves_queued", m.Queued, "Planned moves that have not begun.")
 	e.emit("moves_left_bytes", m.LeftBytes, "Data that running and queued moves have yet to copy.")
 	var lost int64
 	for _, one := range s.Cluster.Servers {

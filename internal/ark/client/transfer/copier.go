@@ -96,14 +96,6 @@ func (c *copier) run(ctx context.Context, roots []entry) {
 	}
 }
 
-// prepare must precede any change of the destination.
-func (c *copier) prepare(ctx context.Context, roots []entry) (err error) {
-	if c.options.Delete {
-		c.pruner, err = newPruner(ctx, c, roots)
-	}
-	return err
-}
-
 func (c *copier) visit(ctx context.Context, e *entry) (descend bool) {
 	if c.pruner != nil {
 		if err := c.pruner.keep(e); err != nil {

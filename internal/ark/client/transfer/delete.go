@@ -35,24 +35,29 @@ type surplus struct {
 
 func (l location) key() string { return path.Clean(l.path()) }
 
-// newPruner refuses an empty source, which is often a file system that is not mounted.
-func newPruner(ctx context.Context, c *copier, roots []entry) (*pruner, error) {
+// prepare must precede any change of the destination. With Options.Delete, it refuses an empty source, which is often a
+// file system that is not mounted.
+func (c *copier) prepare(ctx context.Context, roots []entry) error {
+	if !c.options.Delete {
+		return nil
+	}
 	for _, root := range roots {
-		empty := root.mode.IsDir() && !c.options.AllowEmpty
-		if empty {
-			for first, err := range c.source.list(ctx, &root) { // the walk reports an error
-				if err != nil || first.name != "lost+found" && !isTempName(first.name) {
-					empty = false
-					break
-				}
-			}
-		}
-		if empty {
-			return nil, usagef("%s is empty, so --delete would empty %s; add --allow-empty to do that",
+		if root.mode.IsDir() && !c.options.AllowEmpty && c.isEmpty(ctx, &root) {
+			return usagef("%s is empty, so --delete would empty %s; add --allow-empty to do that",
 				root.from, root.to.key())
 		}
 	}
-	return &pruner{copier: c, roots: roots, listed: map[string]*entry{}, surplus: map[string]*surplus{}}, nil
+	c.pruner = &pruner{copier: c, roots: roots, listed: map[string]*entry{}, surplus: map[string]*surplus{}}
+	return nil
+}
+
+func (c *copier) isEmpty(ctx context.Context, dir *entry) bool {
+	for first, err := range c.source.list(ctx, dir) { // the walk reports an error
+		if err != nil || first.name != "lost+found" && !isTempName(first.name) {
+			return false
+		}
+	}
+	return true
 }
 
 // keep strikes out an entry's name. A directory and a file cannot replace each other, so e gets a temporary name then.
