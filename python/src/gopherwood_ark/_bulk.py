@@ -64,7 +64,7 @@ def remove_tree(client: Client, directory: bytes, depth: int | None) -> None:
             client.change({"op": "remove_tree"}, directory)
             return
         except OSError as error:
-            if error.errno not in (errno.ENOTSUP, errno.ENOSYS, errno.EACCES, errno.EPERM):
+            if error.errno not in (errno.ENOTSUP, errno.EACCES, errno.EPERM):
                 raise
     _remove_entry_by_entry(client, directory, depth)
 

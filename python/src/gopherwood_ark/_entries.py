@@ -94,13 +94,6 @@ def _pages(client: Client, directory: bytes, **options: bool) -> Iterator[Head]:
         after = page["names"][-1]
 
 
-def entries(client: Client, directory: bytes) -> Iterator[tuple[bytes, Head]]:
-    """Yield the path and the attributes of each entry. Links are not followed."""
-    prefix = directory.rstrip(b"/") + b"/"
-    for page in _pages(client, directory):
-        yield from zip([prefix + name for name in page["names"]], page.get("attrs", ()), strict=True)
-
-
 def kind_pages(client: Client, directory: bytes) -> Iterator[tuple[list[bytes], Iterator[int]]]:
     """Yield some names at a time, with their S_IFMT bits. Links are not followed."""
     for page in _pages(client, directory, kinds=True):
@@ -115,7 +108,9 @@ def list_paths(client: Client, directory: bytes) -> list[str]:
 
 def list_directory(client: Client, directory: bytes) -> list[Info]:
     """Describe the entries. As in LocalFileSystem, a link has the type "other" and the size of its target."""
-    infos = [describe(os.fsdecode(name), attrs) for name, attrs in entries(client, directory)]
+    prefix = directory.rstrip(b"/") + b"/"
+    pages = (zip(page["names"], page.get("attrs", ()), strict=True) for page in _pages(client, directory))
+    infos = [describe(os.fsdecode(prefix + name), attrs) for page in pages for name, attrs in page]
     links = [info for info in infos if info["islink"]]
     for info, target in zip(links, stat_all(client, [os.fsencode(info["name"]) for info in links]), strict=True):
         info["size"] = 0 if isinstance(target, OSError) else target.get("size", 0)

@@ -39,7 +39,6 @@ class Handle:
             if error.errno and not isinstance(error, ConnectionError):
                 self._number = 0
             raise
-        self._number = response["handle"]
         attrs: Head = response["attrs"][0]
         return attrs
 

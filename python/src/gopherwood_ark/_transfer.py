@@ -7,6 +7,7 @@ import stat
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from glob import has_magic
+from itertools import batched
 from typing import TYPE_CHECKING, Any, BinaryIO
 
 from fsspec import AbstractFileSystem
@@ -239,31 +240,28 @@ def copy(fs: ArkFileSystem, pairs: Pairs, *, missing_ok: bool, **options: Any) -
 
 def _small_contents(client: Client, pairs: Pairs) -> Iterator[tuple[bytes, Original] | None]:
     """Yield the contents and permissions of each source, or None unless it is a small file that can be read."""
-    for names, originals in _sized_batches(client, encode_all([source for source, _ in pairs])):
-        small = [name for name, original in zip(names, originals, strict=True) if original]
-        results = iter(_batch.read_each(client, small))
-        for original in originals:
+    for batch in _sized_batches(client, encode_all([source for source, _ in pairs])):
+        results = iter(_batch.read_each(client, [name for name, original in batch if original]))
+        for _, original in batch:
             data = next(results) if original else None
             yield (data, original) if original and isinstance(data, bytes) else None
 
 
-def _sized_batches(client: Client, names: list[bytes]) -> Iterator[tuple[list[bytes], list[Original | None]]]:
+def _sized_batches(client: Client, names: list[bytes]) -> Iterator[list[tuple[bytes, Original | None]]]:
     """Group paths so that their small files fit into a buffer. Only those are described."""
-    for start in range(0, len(names), MAX_ITEMS):
-        batch: list[bytes] = []
-        originals: list[Original | None] = []
-        total, page = 0, names[start : start + MAX_ITEMS]
+    for page in batched(names, MAX_ITEMS, strict=False):
+        batch: list[tuple[bytes, Original | None]] = []
+        total = 0
         for name, attrs in zip(page, _entries.stat_all(client, page), strict=True):
             size, original = 0, None
             if not isinstance(attrs, OSError) and stat.S_ISREG(attrs["mode"]) and attrs["size"] <= SMALL_FILE_BYTES:
                 size, original = attrs["size"], Original(attrs["mode"], attrs["gid"])
             if total + size > MAX_BUFFER_BYTES:
-                yield batch, originals
-                batch, originals, total = [], [], 0
-            batch.append(name)
-            originals.append(original)
+                yield batch
+                batch, total = [], 0
+            batch.append((name, original))
             total += size
-        yield batch, originals
+        yield batch
 
 
 def _with_progress(pairs: Pairs, callback: Any) -> Iterator[tuple[str, str, Any]]:
