@@ -5,7 +5,6 @@ import os
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Protocol
 
 from . import _discovery, _limits
 from ._channel import Channel, Head
@@ -120,9 +119,3 @@ def request_once(channel: Channel, head: Head, names: Sequence[bytes], subject: 
         raise
     except LostError:
         raise unknown_outcome(head["op"], subject or names[0]) from None
-
-
-class HasClient(Protocol):
-    """What open files need of their file system, besides what fsspec does with it."""
-
-    _client: Client

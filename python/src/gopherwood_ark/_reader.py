@@ -4,11 +4,11 @@ import os
 from collections.abc import Buffer
 from typing import Any
 
-from ._client import HasClient
 from ._entries import describe
 from ._file import ArkFile
 from ._handles import ReadHandle
 from ._limits import DIRECT_BYTES, MIN_READ_BYTES
+lazy from ._filesystem import ArkFileSystem
 
 
 class _ReadAhead:
@@ -40,7 +40,7 @@ class Reader(ArkFile):
 
     def __init__(
         self,
-        fs: HasClient,
+        fs: ArkFileSystem,
         path: str,
         block_size: int,
         cache_type: str | None = None,

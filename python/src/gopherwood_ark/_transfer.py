@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from glob import has_magic
 from itertools import batched
-from typing import TYPE_CHECKING, Any, BinaryIO
+from typing import Any, BinaryIO
 
 from fsspec import AbstractFileSystem
 from fsspec.utils import other_paths
@@ -19,9 +19,7 @@ from ._errors import path_error
 from ._limits import BLOCK_BYTES, HOLE_BYTES, MAX_BUFFER_BYTES, MAX_ITEMS, SMALL_FILE_BYTES
 from ._modes import Original
 from ._paths import encode, encode_all, is_single, normalize
-
-if TYPE_CHECKING:
-    from ._filesystem import ArkFileSystem
+lazy from ._filesystem import ArkFileSystem
 
 Pairs = list[tuple[str, str]]  # sources and their targets
 

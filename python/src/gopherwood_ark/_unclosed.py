@@ -11,13 +11,11 @@ import weakref
 import zipfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _channel, _entries, _limits, _program
 from ._paths import encode
-
-if TYPE_CHECKING:
-    from ._writer import Writer
+lazy from ._writer import Writer
 
 _WRAPPERS = io.IOBase, zipfile.ZipFile, tarfile.TarFile, tarfile._Stream  # type: ignore[attr-defined]
 

@@ -12,11 +12,11 @@ from typing import Any
 from fsspec.transaction import Transaction
 
 from . import _entries, _program, _unclosed
-from ._client import HasClient
 from ._errors import path_error
 from ._exits import Exit, exit_by, leaving_exception
 from ._file import ArkFile
 from ._upload import Upload
+lazy from ._filesystem import ArkFileSystem
 
 # Without any configuration, its warnings go to standard error. Unlike those of the warnings module, they are rarely
 # switched off, and cannot replace the exception that a program is handling.
@@ -33,7 +33,7 @@ class Writer(ArkFile):
     _saved = False  # published for a program that has not closed it
     _moved = False  # the program has renamed its path, and may expect the data at the new one
 
-    def __init__(self, fs: HasClient, path: str, mode: str, block_size: int, autocommit: bool, how: Any) -> None:
+    def __init__(self, fs: ArkFileSystem, path: str, mode: str, block_size: int, autocommit: bool, how: Any) -> None:
         self._version, self._is_link = _entries.version(fs._client, os.fsencode(path))  # of what it replaces
         self._number, self._thread = next(_numbers), threading.current_thread()
         self._upload = Upload(fs._client, os.fsencode(path), mode[0], block_size, **how)
