@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"gopherwood/client"
 	"gopherwood/history/change"
@@ -90,10 +91,6 @@ func importTrails(from, live *Subtree, o UndoOptions, held budget) *trails {
 		tr.current, tr.counter, tr.sequence = n, n.Sequence, higher(tr.sequence, n.Sequence)
 		tr.aclAsCreated = tr.target != nil && n.Stat.Ctime == tr.target.Stat.Ctime
 	}
-	for path := range t.byPath {
-		if change.Within(path, reservedPath) {
-			delete(t.byPath, path)
-		}
-	}
+	maps.DeleteFunc(t.byPath, func(path string, _ *trail) bool { return change.Within(path, reservedPath) })
 	return t
 }

@@ -120,8 +120,7 @@ func (r *rewinder) takeBackCounters(path string, p *change.Parent) error {
 		}
 	}
 	if !n.settled && n.counters == nil {
-		before := p.Before
-		n.counters, n.withheld = &before, n.withheld || isRedacted(p)
+		n.counters, n.withheld = new(p.Before), n.withheld || isRedacted(p)
 	}
 	return nil
 }

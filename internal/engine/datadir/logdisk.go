@@ -57,11 +57,10 @@ func (d *Dir) attachLog() error {
 		if _, err := raftlog.Attach(d.FS, d.logPath(), d.LogDir); err != nil {
 			return d.noteMissingLog(err)
 		}
-		at, _ := filepath.Abs(filepath.Dir(segments)) // Attach has done the same
 		d.Findings.Log = LogElsewhere
 		d.Findings.log = fmt.Errorf("the Raft log of %s is in %s, which is not the configured log directory "+
 			"(dataLogDir); configure that one, or run: %s",
-			vfs.Absolute(d.Path), at, moveCommand(d.Path, cmp.Or(d.LogDir, d.Path)))
+			vfs.Absolute(d.Path), vfs.Absolute(filepath.Dir(segments)), moveCommand(d.Path, cmp.Or(d.LogDir, d.Path)))
 		return nil
 	default:
 		if err := d.lockLogDir(); err != nil {

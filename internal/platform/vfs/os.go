@@ -212,9 +212,13 @@ func writeOwner(f *os.File, owner string) error {
 
 // flock takes the lock or fails with EWOULDBLOCK.
 func flock(f *os.File, how int) error {
+	return uninterrupted(func() error { return unix.Flock(int(f.Fd()), how|unix.LOCK_NB) })
+}
+
+// uninterrupted repeats a system call while signals interrupt it.
+func uninterrupted(call func() error) error {
 	for {
-		err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB)
-		if !errors.Is(err, unix.EINTR) {
+		if err := call(); !errors.Is(err, unix.EINTR) {
 			return err
 		}
 	}

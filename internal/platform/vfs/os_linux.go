@@ -12,12 +12,7 @@ import (
 )
 
 func fdatasync(f *os.File) error {
-	for {
-		err := unix.Fdatasync(int(f.Fd()))
-		if !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
+	return uninterrupted(func() error { return unix.Fdatasync(int(f.Fd())) })
 }
 
 // openDirect opens an existing file O_DIRECT|O_DSYNC. It says no where the filesystem does, be it at open (tmpfs), in what it

@@ -28,13 +28,11 @@ func (f osFile) evict() { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED
 
 func (f osFile) fallocate(mode uint32, off, n int64) error {
 	err := f.refuse.ask(callAllocate)
-	for err == nil {
-		if err = unix.Fallocate(int(f.Fd()), mode, off, n); err == nil {
-			return nil
-		}
-		if err == unix.EINTR {
-			err = nil
-		}
+	if err == nil {
+		err = uninterrupted(func() error { return unix.Fallocate(int(f.Fd()), mode, off, n) })
+	}
+	if err == nil {
+		return nil
 	}
 	return &os.PathError{Op: "allocate", Path: f.Name(), Err: err}
 }

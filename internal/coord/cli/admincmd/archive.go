@@ -93,10 +93,7 @@ func verifyArchive(ctx context.Context, c *clustercmd.Client, cmd *cobra.Command
 	if err != nil {
 		return err
 	}
-	err = c.Emit(cmd, report, func(w io.Writer) error {
-		_, err := io.WriteString(w, report.String())
-		return err
-	})
+	err = cliutil.EmitText(cmd.OutOrStdout(), c.JSON(), report, func(w io.Writer) { fmt.Fprint(w, report.String()) })
 	if err == nil && len(report.Damage) > 0 {
 		return fmt.Errorf("%s has failed verification", dir)
 	}

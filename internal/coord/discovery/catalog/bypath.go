@@ -131,21 +131,15 @@ func hostPort(text string) (host string, port uint16) {
 	if a, err := netip.ParseAddrPort(text); err == nil {
 		return a.Addr().Unmap().String(), a.Port()
 	}
-	host, number, ok := strings.Cut(text, ":")
-	if ok {
-		p, err := strconv.ParseUint(number, 10, 16)
-		if err != nil {
-			if a, err := netip.ParseAddr(text); err == nil {
-				return a.String(), 0
-			}
-			return "", 0
-		}
-		port = uint16(p)
+	if a, err := netip.ParseAddr(text); err == nil {
+		return a.String(), 0
 	}
-	if !isHost(host) {
+	host, number, hasPort := strings.Cut(text, ":")
+	p, err := strconv.ParseUint(number, 10, 16)
+	if hasPort && err != nil || !isHost(host) {
 		return "", 0
 	}
-	return host, port
+	return host, uint16(p)
 }
 
 // small is a port; 0 for what is none.

@@ -195,9 +195,6 @@ func Read(root, path string, data []byte) (Record, bool) {
 	}
 	for _, read := range formats {
 		if r, ok := read(n); ok {
-			if r.Problem != "" {
-				r.Instances = nil
-			}
 			if r.Service == "" {
 				r.Service, r.Instances, r.Leader = path, nil, ""
 				r.Problem = "its path is not a valid DNS name: an element is too long, or contains no letter or digit"

@@ -34,10 +34,6 @@ type response struct {
 	dropped bool
 }
 
-func (o *outbox) newResponse(w http.ResponseWriter) *response {
-	return &response{outbox: o, w: w, mediaType: historywire.JSONType}
-}
-
 // isCrowded reports whether the largest page would not fit, even after dropping stalled clients.
 func (o *outbox) isCrowded() bool {
 	o.mu.Lock()
@@ -52,11 +48,10 @@ func (r *response) isStalled() bool {
 
 // fit shortens an unredacted page to what may be sent now, and reserves that.
 func (r *response) fit(p *change.Page) error {
-	if size := cut(p, pageBytes, r.mediaType); size <= smallPageBytes || r.reserve(size) {
-		return nil
-	}
-	if size := cut(p, smallPageBytes, r.mediaType); size <= smallPageBytes || r.reserve(size) {
-		return nil
+	for _, limit := range [...]int{pageBytes, smallPageBytes} {
+		if size := cut(p, limit, r.mediaType); size <= smallPageBytes || r.reserve(size) {
+			return nil
+		}
 	}
 	return historywire.Errorf(historywire.CodeBusy, "too much history is being sent to other clients; try again later, or use another server")
 }

@@ -218,7 +218,7 @@ func (a *API) servePage(w http.ResponseWriter, r *http.Request, redact func(chan
 	}
 	defer pool.release()
 
-	out := a.outbox.newResponse(w)
+	out := &response{outbox: &a.outbox, w: w, mediaType: historywire.JSONType}
 	defer out.release()
 	if strings.Contains(r.Header.Get("Accept"), historywire.BinaryType) {
 		out.mediaType = historywire.BinaryType
