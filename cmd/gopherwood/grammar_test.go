@@ -79,7 +79,7 @@ func TestServerFlagHasBothNames(t *testing.T) {
 // TestDestructiveCommandsHaveDryRun makes whoever adds a command decide whether it deletes data or takes access away.
 func TestDestructiveCommandsHaveDryRun(t *testing.T) {
 	others := strings.Split("acl get,acl-digest,bench,bench floor,bench minimal,create,dev,diff,du,"+
-		"elect,ephemerals,get,history,history status,lock,ls,man,quota list,quota set,register,sasl-user,services,set,"+
+		"elect,ephemerals,get,history,history status,lock,ls,quota list,quota set,register,sasl-user,services,set,"+
 		"stat,status,sync,top,version,watch,whoami,zkcli,help,migrate check,migrate export,migrate status,"+
 		"cluster add,cluster archive,cluster backup,cluster check-restart,cluster doctor,cluster log dump,"+
 		"cluster members,cluster move-log,cluster promote,cluster transfer,"+

@@ -1,7 +1,7 @@
 // Command gopherwood is the whole of Gopherwood in one binary: the server, its tools, and the file system Ark.
 // "gopherwood help" lists the commands.
 //
-// This package only assembles the products' commands, and has help, man pages and the version. Called by a name
+// This package only assembles the products' commands, and has the help and the version. Called by a name
 // that ZooKeeper's images have, the binary does what that name does there (package entrypoint). It is also the
 // helper that mount(8) runs for Ark.
 //
@@ -57,7 +57,7 @@ func newRootCmd() *cobra.Command {
 	}
 	root.AddCommand(serve.NewCommand(), dev.NewCommand(), serve.NewSASLUserCommand(), shell.NewACLDigestCommand())
 	root.AddCommand(append(shell.Commands(), admincmd.NewTopCommand())...)
-	root.AddCommand(benchcmd.NewCommand(), clustercmd.NewCommand(admincmd.Service(), arkcmd.Service()), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand(), newManCmd())
+	root.AddCommand(benchcmd.NewCommand(), clustercmd.NewCommand(admincmd.Service(), arkcmd.Service()), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand())
 	addHelp(root)
 	checkUsage(root)
 	return root
