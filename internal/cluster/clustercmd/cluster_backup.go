@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"time"
 
@@ -66,7 +67,7 @@ func (c *Client) backup() *cobra.Command {
 			told, name, kept := cmd.OutOrStdout(), args[0], ""
 			switch {
 			case name != "-":
-				kept, err = recovery.SaveBackup(name, write)
+				kept, err = recovery.SaveBackup(name, func(f *os.File) (offline.BackupInfo, error) { return write(f) })
 			case cliutil.IsTerminal(told):
 				return cliutil.Usagef("refusing to write a backup to a terminal; give a file name, or redirect standard output")
 			default:

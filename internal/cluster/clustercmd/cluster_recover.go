@@ -28,11 +28,8 @@ recover: start those, and the others with empty directories. This works for any 
 replica. If the service keeps its state in a database, the recovered server needs the chosen survivor's;
 Ark's is verified and copied.
 
-If a command makes every server panic or hang, the best remedy is a corrected release, which loses nothing.
-Otherwise take the command's ID from a server's log, look at it with "gopherwood cluster log dump", and
-add --skip-command ID to the steps above, and --allow-data-loss to step 3. The dry run lists later copies of
-the command; skip those in the same run. Later commands may get other results than their clients were told.
-Keep the client from sending the command again.
+If a command makes every server panic or hang, prefer a corrected release. Otherwise add --skip-command with the ID in a
+server's log, and with those of the copies that the dry run lists. Later commands may then get other results.
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 10 known data loss without --allow-data-loss.`
 

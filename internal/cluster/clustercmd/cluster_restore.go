@@ -31,9 +31,6 @@ that return with their data are fenced. To replace one lost disk, do not restore
 empty directory. This works for any service that embeds package replica; use the directory that the service
 passes to it. If the service keeps its state in a database, move that aside too, on every server.
 
-The new directory keeps the name of the source's service, and a server with another name refuses it. For a
-deliberate copy, give the new name with --rename.
-
 Exit codes: 0 success, 1 other failure, 2 usage error, 10 data would be left behind without --allow-data-loss.`
 
 // rebuildFlags are those of restore and recover.
@@ -49,7 +46,7 @@ func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
 	flags.Uint16Var(&f.id, "id", 0, idUsage)
 	cliutil.Range(flags, "id", 0, numbers.MaxNumber)
 	flags.StringVar(&f.Name, "rename", "",
-		"the name of the service that will use it, if that differs from the source's")
+		"the name of the service that will use it, if that differs from the source's; otherwise it refuses the directory")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "verify and describe the source, and write nothing")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 }

@@ -5,16 +5,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"gopherwood/internal/cluster/adminlookup"
 	"gopherwood/internal/cluster/doctor"
 	"gopherwood/internal/platform/adminhttp"
 	"gopherwood/internal/platform/cliutil"
-	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica/admin"
 )
@@ -77,42 +74,16 @@ func (c *Client) askFound(
 	return askStatus(ctx, &client), ""
 }
 
-// discoverTimeout is how long a member that --admin leaves out may take to answer.
-const discoverTimeout = 2 * time.Second
-
-// Discover adds the members that --admin leaves out. It looks for each on its quorum host, with the scheme and port of
-// an admin port that has answered. Credentials go there only after it has shown to be that member of this ensemble.
+// Discover adds the members that --admin leaves out, if they use the same admin port and may get the credentials.
 func (c *Client) Discover(ctx context.Context) error {
-	known, all, err := c.askBest(ctx)
-	if err != nil {
-		return PlainError(ctx, err)
-	}
-	ctx, cancel := context.WithTimeout(ctx, discoverTimeout)
-	defer cancel()
-	found := concurrent.Map(known.Status.Members, func(o admin.Member) string {
-		addr := adminAddrOf(o, known.Addr)
-		named := func(a *Answer) bool { return a.Addr == addr || a.Status != nil && a.Status.Server == o.Server }
-		if addr == "" || known.Status.Ensemble == "" || slices.ContainsFunc(all, named) {
-			return ""
+	all, _, err := c.askMembers(ctx)
+	listed, _ := c.Clients() // askMembers has its error
+	for _, a := range all[min(len(listed), len(all)):] {
+		if a.err == nil && a.Client.Authorization == listed[0].Authorization {
+			c.addrs += "," + a.Addr
 		}
-		s, err := (&admin.Client{Addr: addr, HTTP: known.Client.HTTP}).Status(ctx)
-		if err != nil || s.Ensemble != known.Status.Ensemble || s.Server != o.Server {
-			return ""
-		}
-		return "," + addr
-	})
-	c.addrs += strings.Join(found, "")
-	return nil
-}
-
-// adminAddrOf is the URL like, on the quorum host of o; "" if that is unknown.
-func adminAddrOf(o admin.Member, like string) string {
-	host, _, err := net.SplitHostPort(o.PeerAddr)
-	u, badURL := url.Parse(like)
-	if err != nil || badURL != nil || u.Port() == "" || member.Nowhere(o.PeerAddr) {
-		return ""
 	}
-	return (&url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(host, u.Port())}).String()
+	return PlainError(ctx, err)
 }
 
 // MissingLeader says which server leads, if that is known and it has not answered; otherwise it is nil.

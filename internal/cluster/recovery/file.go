@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -19,7 +18,7 @@ import (
 // SaveBackup writes a backup under another name first, so that a failure or a refusal leaves an earlier file as it is. The backup
 // of an ancestor is kept: the ensemble may be a clone. kept is then its new name. If no file can be created there, the
 // error is an errclass.Invalid.
-func SaveBackup(name string, write func(io.Writer) (offline.BackupInfo, error)) (kept string, err error) {
+func SaveBackup(name string, write func(*os.File) (offline.BackupInfo, error)) (kept string, err error) {
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part") // of its own, should two write at a time
 	if err != nil {
 		return "", fmt.Errorf("%w%.0w", err, errclass.Invalid) // %.0w wraps the class without its text

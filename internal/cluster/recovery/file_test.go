@@ -150,7 +150,7 @@ func TestSaveBackup(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			kept, err := SaveBackup(filepath.Join(dir, name), func(w io.Writer) (offline.BackupInfo, error) {
+			kept, err := SaveBackup(filepath.Join(dir, name), func(w *os.File) (offline.BackupInfo, error) {
 				_, err := io.WriteString(w, fresh)
 				return c.new, errors.Join(err, c.fails)
 			})
@@ -168,7 +168,7 @@ func TestSaveBackup(t *testing.T) {
 }
 
 func TestSaveBackupFindsABadTargetBeforeTheDownload(t *testing.T) {
-	_, err := SaveBackup(filepath.Join(t.TempDir(), "missing", "backup.gw"), func(io.Writer) (offline.BackupInfo, error) {
+	_, err := SaveBackup(filepath.Join(t.TempDir(), "missing", "backup.gw"), func(*os.File) (offline.BackupInfo, error) {
 		t.Error("the backup was requested")
 		return offline.BackupInfo{}, nil
 	})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -135,7 +134,7 @@ func (op *operator) backUpTo(name string, ids []uint16) (err error) {
 			if members == nil {
 				return errKilled
 			}
-			_, err := recovery.SaveBackup(name, func(w io.Writer) (offline.BackupInfo, error) {
+			_, err := recovery.SaveBackup(name, func(w *os.File) (offline.BackupInfo, error) {
 				return recovery.Backup(ctx, members, false, w)
 			})
 			return err

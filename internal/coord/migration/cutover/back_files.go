@@ -61,7 +61,7 @@ func (m *Migration) checkExport(ctx context.Context, s *adminserver.Migration) e
 	f := &findings{}
 	m.checkBackups(f)
 	checkKeeperExtensions(f, s)
-	if err := m.Files.checkWritable(); err != nil {
+	if err := checkWritable(m.Files.FS, m.Files.nearest()); err != nil {
 		f.errorf("specify another directory", "--by-files %s can't be written: %v", m.Files.Dir, err)
 	}
 	switch {

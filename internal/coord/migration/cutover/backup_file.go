@@ -2,14 +2,14 @@ package cutover
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
 
+	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/vfs"
 )
@@ -25,80 +25,39 @@ type BackupFile struct {
 
 // Check implements Backups.
 func (b *BackupFile) Check() error {
-	f, err := b.createTemp()
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Close(), os.Remove(f.Name()))
-}
-
-// createTemp creates a file in the directory that the backup goes to.
-func (b *BackupFile) createTemp() (*os.File, error) {
-	const pattern = ".gopherwood-backup-*.part"
-	switch {
-	case b.Saved != "":
-		return os.CreateTemp(filepath.Dir(b.Saved), pattern)
-	case b.Path != "":
-		if info, err := os.Lstat(b.Path); err == nil && !info.Mode().IsRegular() {
-			return nil, fmt.Errorf("%s is not a regular file", b.Path)
-		}
-		return os.CreateTemp(filepath.Dir(b.Path), pattern)
-	}
-	if f, err := os.CreateTemp(".", pattern); err == nil {
-		return f, nil
-	}
-	return os.CreateTemp("", pattern)
+	_, err := b.name()
+	return err
 }
 
 // Save implements Backups.
 func (b *BackupFile) Save(write func(io.Writer) error) (string, error) {
-	f, err := b.createTemp()
+	name, err := b.name()
 	if err != nil {
 		return "", err
 	}
-	defer os.Remove(f.Name())
-	if err := errors.Join(writeVerified(f, write), f.Close()); err != nil {
-		return "", err
-	}
-	name, err := b.finalName(filepath.Dir(f.Name()))
-	if err == nil {
-		err = os.Rename(f.Name(), name)
-	}
-	if err != nil {
-		return "", err
-	}
-	b.Saved = name
-	return name, vfs.OS().SyncDir(filepath.Dir(name))
-}
-
-func writeVerified(f *os.File, write func(io.Writer) error) error {
-	if err := write(f); err != nil {
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		return err
-	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	_, err := offline.VerifyBackup(f)
-	return err
-}
-
-// finalName is the backup's absolute path. It names no existing file, except one that Save has written: that of an
-// earlier command may be the only copy of its data.
-func (b *BackupFile) finalName(dir string) (string, error) {
-	if b.Saved != "" {
-		return b.Saved, nil
-	}
-	stamp := time.Now().UTC().Format("20060102T150405Z")
-	wanted := cmp.Or(b.Path, filepath.Join(dir, "gopherwood-rollback-"+stamp+".backup"))
-	for n, name := 2, wanted; ; n, name = n+1, fmt.Sprintf("%s.%d", wanted, n) {
-		switch _, err := os.Lstat(name); {
-		case errors.Is(err, fs.ErrNotExist):
-			return filepath.Abs(name)
-		case err != nil:
-			return "", err
+	_, err = recovery.SaveBackup(name, func(f *os.File) (offline.BackupInfo, error) {
+		if err := write(f); err != nil {
+			return offline.BackupInfo{}, err
 		}
+		return offline.VerifyBackup(io.NewSectionReader(f, 0, math.MaxInt64))
+	})
+	if err == nil {
+		b.Saved = name
 	}
+	return b.Saved, err
+}
+
+// name returns an absolute path in a writable directory. It names no existing file, except one that Save has written:
+// that of an earlier command may be the only copy of its data.
+func (b *BackupFile) name() (string, error) {
+	wanted := cmp.Or(b.Saved, b.Path, "gopherwood-rollback-"+time.Now().UTC().Format("20060102T150405Z")+".backup")
+	if b.Path == "" && b.Saved == "" && checkWritable(vfs.OS(), ".") != nil {
+		wanted = filepath.Join(os.TempDir(), wanted)
+	}
+	if info, err := os.Lstat(wanted); err == nil && !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s is not a regular file", wanted)
+	} else if err == nil && b.Saved == "" {
+		wanted = recovery.FreeName(wanted)
+	}
+	return vfs.Absolute(wanted), checkWritable(vfs.OS(), filepath.Dir(wanted))
 }

@@ -40,7 +40,7 @@ func TestBackupFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	second, err := saveBytes(&BackupFile{Path: name}, early)
-	if err != nil || second != name+".2" {
+	if err != nil || second != name+"-1" {
 		t.Fatal(second, err)
 	}
 	wantFile(t, name, final)

@@ -113,14 +113,14 @@ func (d ExportDir) nearest() string {
 }
 
 // checkWritable leaves nothing behind.
-func (d ExportDir) checkWritable() error {
-	name := filepath.Join(d.nearest(), manifestName+".probe")
-	f, err := d.FS.Create(name)
+func checkWritable(fsys vfs.FS, dir string) error {
+	name := filepath.Join(dir, manifestName+".probe")
+	f, err := fsys.Create(name)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write([]byte{0})
-	return errors.Join(err, f.Close(), d.FS.Remove(name))
+	return errors.Join(err, f.Close(), fsys.Remove(name))
 }
 
 // checkSpace refuses a file system that is known to have less than size bytes free.
