@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -31,5 +32,20 @@ func TestMountTables(t *testing.T) {
 		if err := tables.check(disk); (err == nil) != usable {
 			t.Errorf("%s: %v", disk, err)
 		}
+	}
+}
+
+func TestParseMounts(t *testing.T) {
+	const table = `30 1 0:40 / /mnt/my\040ark rw shared:7 - autofs systemd-1 rw,fd=5
+31 30 0:41 /sub /mnt/my\040ark rw,nosuid - fuse.gopherwood a:7400,b:7400 rw,user_id=0
+32 1 0:42 / /mnt/other rw shared:8 master:2 - tmpfs  rw
+`
+	want := []Mount{
+		{"0:40", "/", "/mnt/my ark", "autofs", "systemd-1", "rw,fd=5"},
+		{"0:41", "/sub", "/mnt/my ark", "fuse.gopherwood", "a:7400,b:7400", "rw,user_id=0"},
+		{"0:42", "/", "/mnt/other", "tmpfs", "", "rw"},
+	}
+	if got := ParseMounts([]byte(table)); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
 	}
 }

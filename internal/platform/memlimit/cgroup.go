@@ -24,14 +24,10 @@ func cgroupDirs(root fs.FS) (dirs []string) {
 		if len(f) < 3 || f[1] != "" && !slices.Contains(strings.Split(f[1], ","), "memory") {
 			continue
 		}
-		for mount := range strings.Lines(string(mounts)) {
-			before, after, _ := strings.Cut(mount, " - ")
-			where, what := strings.Fields(before), strings.Fields(after)
-			if len(where) < 5 || len(what) < 3 {
-				continue
-			}
-			if f[1] == "" && what[0] == "cgroup2" || f[1] != "" && what[0] == "cgroup" && slices.Contains(strings.Split(what[2], ","), "memory") {
-				dirs = append(dirs, ancestors(fstab.Unescape(where[4]), fstab.Unescape(where[3]), f[2])...)
+		for _, m := range fstab.ParseMounts(mounts) {
+			hasMemory := m.Type == "cgroup" && slices.Contains(strings.Split(m.Options, ","), "memory")
+			if f[1] == "" && m.Type == "cgroup2" || f[1] != "" && hasMemory {
+				dirs = append(dirs, ancestors(m.Dir, m.Root, f[2])...)
 			}
 		}
 	}

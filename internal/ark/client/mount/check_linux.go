@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -70,7 +68,7 @@ func checkPoint(dir string) error {
 	if err != nil {
 		return err
 	}
-	if mounted != nil && mounted.fsType != "autofs" { // an automounter expects to be mounted over
+	if mounted != nil && mounted.Type != "autofs" { // an automounter expects to be mounted over
 		return occupied(mounted, probe(dir))
 	}
 	info, err := os.Stat(dir)
@@ -94,24 +92,24 @@ func probe(dir string) error {
 }
 
 // occupied explains an existing mount, given the result of probing it.
-func occupied(e *entry, probed error) error {
+func occupied(e *fstab.Mount, probed error) error {
 	unmount, detach := "umount ", "umount -l "
 	if !isRoot() {
 		unmount, detach = "fusermount3 -u ", "fusermount3 -uz "
 	}
-	dir := shellword.Quote(e.dir)
+	dir := shellword.Quote(e.Dir)
 	switch {
 	case probed == unix.ENOTCONN || probed == unix.ECONNABORTED:
 		return fmt.Errorf("%q is a stale mount whose process has ended (Transport endpoint is not connected); "+
-			"run %s%s and mount again", e.dir, detach, dir)
+			"run %s%s and mount again", e.Dir, detach, dir)
 	case probed == os.ErrDeadlineExceeded:
 		return fmt.Errorf("%q is already mounted from %s and does not respond; check its process and servers, or run %s%s",
-			e.dir, e.source, detach, dir)
-	case e.fsType == "fuse."+Subtype:
-		return fmt.Errorf("%q is already mounted from %s; to mount it again, first run %s%s", e.dir, e.source, unmount, dir)
+			e.Dir, e.Source, detach, dir)
+	case e.Type == "fuse."+Subtype:
+		return fmt.Errorf("%q is already mounted from %s; to mount it again, first run %s%s", e.Dir, e.Source, unmount, dir)
 	}
 	return fmt.Errorf("%q is already the mount point of a %s file system; use another directory, such as one inside it",
-		e.dir, e.fsType)
+		e.Dir, e.Type)
 }
 
 func openDevice(name string) (int, error) {
@@ -140,30 +138,16 @@ func hasEntries(dir string) bool {
 	return len(names) > 0
 }
 
-// entry is a line of the kernel's mount table.
-type entry struct {
-	device string // major:minor
-	dir    string
-	fsType string
-	source string
-}
-
 // mountedAt returns the topmost mount on a resolved path, or nil.
-func mountedAt(dir string) (*entry, error) {
+func mountedAt(dir string) (top *fstab.Mount, err error) {
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the mount table (%v); mount /proc", err)
 	}
-	return findEntry(string(table), dir), nil
-}
-
-// findEntry searches a table in the format of proc_pid_mountinfo(5).
-func findEntry(table, dir string) (top *entry) {
-	for line := range strings.SplitSeq(table, "\n") {
-		f := strings.Split(line, " ")
-		if end := slices.Index(f, "-"); end >= 6 && end+2 < len(f) && fstab.Unescape(f[4]) == dir {
-			top = &entry{device: f[2], dir: dir, fsType: f[end+1], source: fstab.Unescape(f[end+2])}
+	for _, m := range fstab.ParseMounts(table) {
+		if m.Dir == dir {
+			top = &m
 		}
 	}
-	return top
+	return top, nil
 }

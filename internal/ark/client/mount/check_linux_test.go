@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/platform/fstab"
 )
 
 func wantError(t *testing.T, err error, text string) {
@@ -17,22 +19,8 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-func TestFindEntry(t *testing.T) {
-	const table = `30 1 0:40 / /mnt/my\040ark rw shared:7 - autofs systemd-1 rw,fd=5
-31 30 0:41 / /mnt/my\040ark rw,nosuid - fuse.gopherwood a:7400,b:7400 rw,user_id=0
-32 1 0:42 / /mnt/other rw shared:8 master:2 - tmpfs  rw
-`
-	want := entry{device: "0:41", dir: "/mnt/my ark", fsType: "fuse.gopherwood", source: "a:7400,b:7400"}
-	if e := findEntry(table, "/mnt/my ark"); e == nil || *e != want {
-		t.Errorf("got %+v", e)
-	}
-	if e := findEntry(table, "/mnt"); e != nil {
-		t.Errorf("got %+v", e)
-	}
-}
-
 func TestDiagnosis(t *testing.T) {
-	e := &entry{dir: "/mnt/my ark", fsType: "fuse.gopherwood", source: "a:7400"}
+	e := &fstab.Mount{Dir: "/mnt/my ark", Type: "fuse.gopherwood", Source: "a:7400"}
 	wantError(t, occupied(e, unix.ENOTCONN), "(Transport endpoint is not connected); run ")
 	wantError(t, occupied(e, unix.ENOTCONN), " '/mnt/my ark' and mount again")
 	wantError(t, occupied(e, os.ErrDeadlineExceeded), "does not respond")

@@ -47,7 +47,7 @@ type Mount struct {
 func New(fs FileSystem, cfg Config) (*Mount, error) {
 	dir, err := cfg.Dir, error(nil)
 	if e, _ := mountedAt(dir); cfg.Permanent && e != nil { // prepare reports an error
-		cfg.Replaces = e.device
+		cfg.Replaces = e.Device
 	}
 	if cfg.Replaces == "" {
 		if dir, err = prepare(cfg); err != nil {
@@ -116,7 +116,7 @@ func (m *Mount) serve(fd int, opts *fuse.MountOptions) error {
 	if e == nil { // without an error, it has already been unmounted
 		return err
 	}
-	m.device = e.device
+	m.device = e.Device
 	return nil
 }
 
@@ -191,5 +191,5 @@ func (m *Mount) isOnTop() bool { return isOnTop(m.dir, m.device) }
 
 func isOnTop(dir, device string) bool {
 	e, _ := mountedAt(dir) // Check could read the table
-	return e != nil && e.device == device
+	return e != nil && e.Device == device
 }

@@ -124,7 +124,7 @@ func remount(dir string, flags uintptr) error {
 }
 
 func ensureTmpfs(dir string) error {
-	if e, err := mountedAt(dir); err != nil || (e != nil && e.source == volumeSource) {
+	if e, err := mountedAt(dir); err != nil || (e != nil && e.Source == volumeSource) {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {

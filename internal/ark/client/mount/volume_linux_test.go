@@ -58,7 +58,7 @@ func TestVolume(t *testing.T) {
 			t.Fatal(err)
 		}
 		expectReadOnly(t, container)
-		if e, err := mountedAt(container + "/read-only/fs"); e == nil || e.device != m.device {
+		if e, err := mountedAt(container + "/read-only/fs"); e == nil || e.Device != m.device {
 			t.Fatalf("the container has %+v, not the new mount: %v", e, err)
 		}
 	}

@@ -22,40 +22,30 @@ func (c *call) wantsLogDir(dir string) bool {
 
 // logDirFlags keeps the server from using a dataLogDir that nobody has mounted.
 func (c *call) logDirFlags(cfg *config.Config) []string {
-	if dir := cfg.LogDir; dir != "" && !c.isDurable(dir) && c.mountOf(dir).point != c.mountOf(cfg.DataDir).point {
+	if dir := cfg.LogDir; dir != "" && !c.isDurable(dir) && c.mountOf(dir).Dir != c.mountOf(cfg.DataDir).Dir {
 		c.say("dataLogDir=%s is not a mounted volume, so the Raft log stays in %s; mount a named volume or a directory there to use it", dir, cfg.DataDir)
 		return []string{"--data-log-dir="}
 	}
 	return nil
 }
 
-// mount is a line of /proc/self/mountinfo.
-type mount struct{ root, point, kind string }
-
 // disposable matches the sources of anonymous volumes, which have a 64-digit ID, and of Kubernetes' emptyDir.
 var disposable = regexp.MustCompile(`/[0-9a-f]{64}(/|$)|/kubernetes\.io~empty-dir/`)
 
 func (c *call) isDurable(dir string) bool {
 	m := c.mountOf(dir)
-	return len(m.point) > 1 && m.kind != "tmpfs" && m.kind != "ramfs" && !disposable.MatchString(m.root)
+	return len(m.Dir) > 1 && m.Type != "tmpfs" && m.Type != "ramfs" && !disposable.MatchString(m.Root)
 }
 
 // mountOf is the mount that holds dir, or would.
-func (c *call) mountOf(dir string) (found mount) {
+func (c *call) mountOf(dir string) (found fstab.Mount) {
 	dir, _ = filepath.Abs(dir) // "" is on no mount
 	if target, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = target
 	}
 	text, _ := os.ReadFile(c.root + "/proc/self/mountinfo") // without it nothing is known to be mounted
-	for line := range strings.Lines(string(text)) {
-		before, after, _ := strings.Cut(line, " - ")
-		fields := strings.Fields(before)
-		if len(fields) < 5 {
-			continue
-		}
-		m := mount{root: fields[3], point: fstab.Unescape(fields[4])}
-		m.kind, _, _ = strings.Cut(after, " ")
-		if strings.HasPrefix(dir+"/", strings.TrimSuffix(m.point, "/")+"/") && len(m.point) >= len(found.point) {
+	for _, m := range fstab.ParseMounts(text) {
+		if strings.HasPrefix(dir+"/", strings.TrimSuffix(m.Dir, "/")+"/") && len(m.Dir) >= len(found.Dir) {
 			found = m
 		}
 	}
