@@ -47,6 +47,7 @@ endif
 is_on = $(filter-out 0 no off false,$($(1)))
 
 docs: ## regenerate the reference pages and the benchmark chart
+	go test -pgo=off -count=1 -run '^TestReference$$' ./internal/coord/admin/adminserver -reference.write
 	go test -pgo=off -count=1 -run '^TestReference$$' ./cmd/gopherwood -reference.write
 	go run ./scripts/benchmark-chart
 

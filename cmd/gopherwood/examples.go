@@ -1,6 +1,6 @@
 package main
 
-// examples are shown in the help, the man pages and the reference, by command path. Every visible command has one.
+// examples are shown in the help, the man pages and the reference, by command path.
 var examples = map[string]string{
 	"gopherwood": `
 gopherwood dev
@@ -45,7 +45,6 @@ gopherwood history /app -R --follow --json --after 0x1f`,
 	"gopherwood diff": `
 gopherwood diff /app --from 10m
 gopherwood diff /app/config --from 14:00 --to 14:30`,
-	"gopherwood subtree":        `gopherwood subtree export /app app.jsonl`,
 	"gopherwood subtree export": `gopherwood subtree export /app app.jsonl --server zk1:2181`,
 	"gopherwood subtree import": `gopherwood subtree import /app --from nightly.backup --apply`,
 	"gopherwood undo": `
@@ -62,9 +61,6 @@ gopherwood multi 'check /app/config 3' 'set /app/mode active'
 gopherwood multi @operations.txt`,
 	"gopherwood sync":       `gopherwood sync --server gw2:2181`,
 	"gopherwood ephemerals": `gopherwood ephemerals /services`,
-	"gopherwood quota": `
-gopherwood quota set /app --nodes 1000
-gopherwood quota list`,
 	"gopherwood quota list": `gopherwood quota list /app`,
 	"gopherwood quota set":  `gopherwood quota set /app --nodes 1000 --hard-bytes 10000000`,
 	"gopherwood quota delete": `
@@ -87,9 +83,6 @@ gopherwood services web --json`,
 gopherwood bench set --connections 64 --duration 30s
 gopherwood bench mixed --read-ratio 0.9 --server gw1:2181`,
 	"gopherwood bench floor": `gopherwood bench floor --dir /var/lib/gopherwood`,
-	"gopherwood acl": `
-gopherwood acl get /app
-gopherwood acl set /app world:anyone:r`,
 	"gopherwood acl get":     `gopherwood acl get /app`,
 	"gopherwood acl set":     `gopherwood acl set /app auth::cdrwa,world:anyone:r --auth digest:bob:secret`,
 	"gopherwood acl replace": `gopherwood acl replace /app sasl:bob sasl:billing --keep`,
@@ -143,13 +136,9 @@ gopherwood cluster recover /mnt/server1 --data-dir /var/lib/gopherwood`,
 	"gopherwood cluster log-level":     `gopherwood cluster log-level debug --admin gw1:8080`,
 	"gopherwood cluster doctor":        `gopherwood cluster doctor --admin gw1:8080,gw2:8080,gw3:8080`,
 	"gopherwood cluster check-restart": `gopherwood cluster check-restart --admin gw1:8080,gw2:8080,gw3:8080`,
-	"gopherwood cluster log":           `gopherwood cluster log dump`,
 	"gopherwood cluster log dump":      `gopherwood cluster log dump --from 1200 -n 50`,
-	"gopherwood migrate": `
-gopherwood migrate check --from zk1:2181,zk2:2181,zk3:2181
-gopherwood migrate status --admin gw1:8080`,
-	"gopherwood migrate check":  `gopherwood migrate check --from zk1:2181,zk2:2181,zk3:2181`,
-	"gopherwood migrate status": `gopherwood migrate status --admin gw1:8080`,
+	"gopherwood migrate check":         `gopherwood migrate check --from zk1:2181,zk2:2181,zk3:2181`,
+	"gopherwood migrate status":        `gopherwood migrate status --admin gw1:8080`,
 	"gopherwood migrate switch": `
 gopherwood migrate switch --zookeeper-auth-file super.auth --dry-run
 gopherwood migrate switch --zookeeper-auth-file super.auth`,
@@ -226,24 +215,15 @@ gopherwood ark config
 gopherwood ark config --heal-after 15m --move-rate 500MiB
 gopherwood ark config --copies 3 --dry-run
 gopherwood ark config --trash 72h`,
-	"gopherwood ark trash": `
-gopherwood ark trash list
-gopherwood ark trash restore /data`,
 	"gopherwood ark trash list": `
 gopherwood ark trash list --since 2h
 gopherwood ark trash list /data --files`,
 	"gopherwood ark trash restore": `
 gopherwood ark trash restore /data
 gopherwood ark trash restore /data --removal 12-40-5f0c2a9e --into /old`,
-	"gopherwood ark trash off": `
-gopherwood ark trash off /cache`,
-	"gopherwood ark trash on": `
-gopherwood ark trash on /cache`,
-	"gopherwood ark trash empty": `
-gopherwood ark trash empty /scratch`,
-	"gopherwood ark snapshot": `
-gopherwood ark snapshot create /data /versions/v1
-gopherwood ark snapshot list`,
+	"gopherwood ark trash off":       `gopherwood ark trash off /cache`,
+	"gopherwood ark trash on":        `gopherwood ark trash on /cache`,
+	"gopherwood ark trash empty":     `gopherwood ark trash empty /scratch`,
 	"gopherwood ark snapshot create": `gopherwood ark snapshot create /data /versions/v1`,
 	"gopherwood ark snapshot list":   `gopherwood ark snapshot list --json`,
 	"gopherwood ark snapshot diff":   `gopherwood ark snapshot diff /versions/v1 /data`,
@@ -266,8 +246,7 @@ gopherwood ark certs certs --writer alice`,
 	"gopherwood ark clients": `
 gopherwood ark clients
 gopherwood ark clients 29467711478307`,
-	"gopherwood ark evict": `
-gopherwood ark evict 29467711478307`,
+	"gopherwood ark evict": `gopherwood ark evict 29467711478307`,
 	"gopherwood ark deny": `
 gopherwood ark deny certs/writer-alice.pem
 gopherwood ark deny 29467711478307

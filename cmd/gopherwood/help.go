@@ -54,7 +54,7 @@ func addHelp(root *cobra.Command) {
 	root.InitDefaultVersionFlag()
 	root.Flags().Lookup("version").Usage = "print the version"
 	walk(root, func(cmd *cobra.Command) {
-		cmd.Example = indent(examples[cmd.CommandPath()])
+		cmd.Example = exampleOf(cmd)
 		addSections(cmd)
 		switch {
 		case cmd.Name() == "help":
@@ -76,11 +76,13 @@ func addSections(parent *cobra.Command) {
 	}
 }
 
-func indent(text string) string {
-	if text == "" {
-		return ""
+// exampleOf returns a command's examples, indented. A group without any has those of its first command.
+func exampleOf(cmd *cobra.Command) string {
+	text := strings.TrimSpace(examples[cmd.CommandPath()])
+	if text == "" && cmd.HasSubCommands() {
+		return exampleOf(cmd.Commands()[0])
 	}
-	return "  " + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n  ")
+	return "  " + strings.ReplaceAll(text, "\n", "\n  ")
 }
 
 // help is cobra's help command, except that an unknown command is an error.

@@ -27,7 +27,7 @@ func TestHelpLayout(t *testing.T) {
 		}
 		var out strings.Builder
 		cmd.SetOut(&out)
-		if err := cmd.Help(); err != nil || !strings.Contains(out.String(), "\nExamples:\n  ") {
+		if err := cmd.Help(); err != nil || !strings.Contains(out.String(), "\nExamples:\n  ") || cmd.Example == "  " {
 			t.Errorf("%s has no example; add one to examples.go (%v)", cmd.CommandPath(), err)
 		}
 		for line := range strings.SplitSeq(out.String(), "\n") {

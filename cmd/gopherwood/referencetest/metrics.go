@@ -1,8 +1,11 @@
 package referencetest
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,10 +23,26 @@ var (
 	labelPair       = regexp.MustCompile(`(\w+)="(?:[^"\\]|\\.)*"`)
 )
 
+// catalogPath has the metrics of all roles, which the tests of package adminserver write. It is relative to package main.
+const catalogPath = "../../internal/coord/admin/adminserver/testdata/metrics.json"
+
+type metricGroup struct {
+	Title   string
+	Metrics []adminserver.Metric
+}
+
 // Metrics is the page metrics.md. server and replica are what a leader with DNS enabled serves at /metrics and
 // /replica/metrics after a write. They supply the metrics that are in no catalog, and must agree with the catalog.
 func Metrics(server, replica string) (string, error) {
-	groups, zero := adminserver.MetricCatalog()
+	var catalog struct {
+		Groups []metricGroup
+		Zero   []adminserver.Metric
+	}
+	text, err := os.ReadFile(catalogPath)
+	if err := cmp.Or(err, json.Unmarshal(text, &catalog)); err != nil {
+		return "", err
+	}
+	groups, zero := catalog.Groups, catalog.Zero
 	listed := slices.Clone(zero)
 	for _, g := range groups {
 		listed = append(listed, g.Metrics...)
@@ -49,7 +68,7 @@ func Metrics(server, replica string) (string, error) {
 		"the metric measures the Raft counterpart. `mntr` shows the same metrics with the prefix `zk_`, and splits a summary " +
 		"into `avg_`, `min_`, `max_`, `cnt_`, `sum_` and percentiles. It also has the text values `version`, `server_state`, " +
 		"`peer_state` and `admin_port`. The `migration_*` and `standby_*` metrics exist only during and after a live migration.")
-	groups = append(groups, adminserver.MetricGroup{Title: "Service discovery", Metrics: discovery}, adminserver.MetricGroup{Title: "Prometheus only", Metrics: operations})
+	groups = append(groups, metricGroup{Title: "Service discovery", Metrics: discovery}, metricGroup{Title: "Prometheus only", Metrics: operations})
 	for _, g := range groups {
 		p.heading(3, g.Title)
 		p.metrics(g.Metrics)

@@ -125,3 +125,26 @@ func collectLatencies(ch chan<- prometheus.Metric, a *server.Account) {
 		histogram(&a.Stages[i], stages, metrics.Stage(i).String())
 	}
 }
+
+// Metric describes a metric as Prometheus sees it.
+type Metric struct {
+	Name, Type, Help string
+	Labels           []string
+}
+
+// describe returns the metric that Prometheus has for a figure.
+func (m *sample) describe() Metric {
+	d := Metric{Name: m.name, Type: "gauge", Help: m.help}
+	if m.kind == counter {
+		d.Type = "counter"
+	}
+	switch m.value.(type) {
+	case metrics.Summary:
+		d.Type = "summary"
+	case metrics.ByKey[metrics.Summary]:
+		d.Type, d.Labels = "summary", []string{"key"}
+	case metrics.Keyed:
+		d.Labels = []string{"key"}
+	}
+	return d
+}

@@ -1,7 +1,11 @@
 package adminserver
 
 import (
+	"encoding/json"
+	"flag"
+	"os"
 	"slices"
+	"testing"
 
 	"gopherwood/internal/coord/history/journal"
 	"gopherwood/internal/coord/server"
@@ -10,28 +14,37 @@ import (
 	"gopherwood/internal/engine/replica"
 )
 
-// Metric describes a metric as Prometheus sees it.
-type Metric struct {
-	Name, Type, Help string
-	Labels           []string
+var writeCatalog = flag.Bool("reference.write", false, "write the catalog from which docs/reference/metrics.md is made")
+
+// TestReference fails if the stored catalog differs from the metrics.
+func TestReference(t *testing.T) {
+	const path = "testdata/metrics.json"
+	groups, zero := metricCatalog()
+	want, err := json.MarshalIndent(map[string]any{"Groups": groups, "Zero": zero}, "", "\t")
+	if err == nil && *writeCatalog {
+		err = os.WriteFile(path, want, 0o644)
+	}
+	if got, _ := os.ReadFile(path); err != nil || string(got) != string(want) {
+		t.Errorf(`%s is out of date; run "make docs": %v`, path, err)
+	}
 }
 
-// MetricGroup is the metrics of one topic.
-type MetricGroup struct {
+// metricGroup is the metrics of one topic.
+type metricGroup struct {
 	Title   string
 	Metrics []Metric
 }
 
-// MetricCatalog describes the metrics that both mntr and /metrics have, in any role and any state of a migration. Those
+// metricCatalog describes the metrics that both mntr and /metrics have, in any role and any state of a migration. Those
 // in zero exist only for ZooKeeper's dashboards, and are always 0.
-func MetricCatalog() (groups []MetricGroup, zero []Metric) {
+func metricCatalog() (groups []metricGroup, zero []Metric) {
 	o := &Operator{Gate: &Gate{}}
 	a := &server.Account{
 		Mode: "leader", Stats: &server.Stats{}, Reads: &metrics.Latency{}, Writes: &metrics.Latency{}, Stages: &[metrics.StageCount]metrics.Latency{},
 	}
 	var all []sample
 	add := func(title string, samples ...[]sample) {
-		g := MetricGroup{Title: title}
+		g := metricGroup{Title: title}
 		for _, s := range slices.Concat(samples...) {
 			if s.kind != text && !slices.ContainsFunc(all, func(known sample) bool { return known.name == s.name }) {
 				all, g.Metrics = append(all, s), append(g.Metrics, s.describe())
@@ -57,21 +70,4 @@ func MetricCatalog() (groups []MetricGroup, zero []Metric) {
 		zero = append(zero, s.describe())
 	}
 	return groups, zero
-}
-
-// describe returns the metric that Prometheus has for a figure.
-func (m *sample) describe() Metric {
-	d := Metric{Name: m.name, Type: "gauge", Help: m.help}
-	if m.kind == counter {
-		d.Type = "counter"
-	}
-	switch m.value.(type) {
-	case metrics.Summary:
-		d.Type = "summary"
-	case metrics.ByKey[metrics.Summary]:
-		d.Type, d.Labels = "summary", []string{"key"}
-	case metrics.Keyed:
-		d.Labels = []string{"key"}
-	}
-	return d
 }
