@@ -261,7 +261,7 @@ func TestMountRestore(t *testing.T) {
 		t.Errorf("fsck names %q, want /end and /start as overwritten", named)
 	}
 	s.prints(11, "overwritten  /start", "fsck")
-	s.run("fsck", "--accept-overwritten")
+	s.ok("fsck", "--accept-overwritten")
 	expectAll(reader)
 	expectAll(writer)
 	f.expectHealthy(c)

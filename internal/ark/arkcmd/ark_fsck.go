@@ -51,7 +51,15 @@ func newArkFsckCmd() *cobra.Command {
 			if display.Clear(); err != nil {
 				return err
 			}
-			return cmp.Or(s.show(cmd.OutOrStdout(), r, arkReport{r}.writeCheck), arkReport{r}.checkVerdict())
+			err = s.show(cmd.OutOrStdout(), r, arkReport{r}.writeCheck)
+			if err == nil && o.AcceptOverwritten && r.AbsentReplicas == 0 {
+				cmd.PrintErrln("the overwritten files are readable now; checking again")
+				r, err = c.Check(ctx, ark.CheckOptions{Quick: o.Quick})
+			}
+			if err != nil {
+				return err
+			}
+			return arkReport{r}.checkVerdict()
 		})
 	f := cmd.Flags()
 	f.BoolVar(&o.Quick, "quick", false, "compare with the disks' chunk tables only, and read no data")
