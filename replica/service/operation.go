@@ -122,7 +122,7 @@ func newHandled[A, R any](name string, f func(m *machine, caller string, argumen
 	op.run = func(m *machine, caller string, encoded []byte) reply {
 		var argument A
 		if err := strict.Unmarshal(encoded, &argument); err != nil {
-			panic(fmt.Sprintf("the argument of %q is from another release; upgrade this member: %v", name, err))
+			panic(fmt.Sprintf("the argument of %q is from another release; run that one here: %v", name, err))
 		}
 		result, err := f(m, caller, argument)
 		return replyOf(&result, err)
