@@ -15,7 +15,7 @@ type CheckOptions struct {
 	// Salvage turns orphaned chunks into files in /lost+found, and restores quarantined chunks where a file's current
 	// chunks are lost or older. Salvaged data may not include the latest writes.
 	Salvage bool
-	// AcceptOverwritten makes the files that fail with [ErrOverwritten] readable as they are, unless a replica is absent.
+	// AcceptOverwritten makes the files that fail with [ErrOverwritten] readable, unless a replica is absent.
 	AcceptOverwritten bool
 	// DeleteOrphans deletes orphaned chunks, and the quarantined chunks of healthy files, without waiting for expiry.
 	DeleteOrphans bool
@@ -91,7 +91,8 @@ type Promotion struct {
 // Check compares all files with the disks while the file system is in use, and repairs corrupt replicas. It runs on the
 // metadata leader, and blocks until it is complete or ctx is done.
 func (c *Client) Check(ctx context.Context, o CheckOptions) (*Report, error) {
-	q := wire.CheckRequest{Verify: !o.Quick, Salvage: o.Salvage, DeleteOrphans: o.DeleteOrphans, Accept: o.AcceptOverwritten}
+	q := wire.CheckRequest{Verify: !o.Quick, Salvage: o.Salvage, DeleteOrphans: o.DeleteOrphans}
+	q.Accept = o.AcceptOverwritten
 	return c.check(ctx, &q, o.Progress)
 }
 

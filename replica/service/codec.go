@@ -58,11 +58,11 @@ func checkEncodable(t reflect.Type, path string, seen map[reflect.Type]bool) {
 	case reflect.Struct:
 		for f := range t.Fields() {
 			promotes := f.Anonymous && f.Type.Kind() == reflect.Struct
-			hidden := f.Tag.Get("cbor") == "-" || f.Tag.Get("cbor") == "" && f.Tag.Get("json") == "-"
-			if f.Name != "_" && (hidden || !f.IsExported() && !promotes) {
+			tag := cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json"))
+			if f.Name != "_" && (tag == "-" || !f.IsExported() && !promotes) {
 				panic(fmt.Sprintf(`service: %s.%s would be lost; it must be exported, and not tagged "-"`, path, f.Name))
 			}
-			if f.Type.Kind() == reflect.Map && strings.Contains(cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json")), ",omitempty") {
+			if f.Type.Kind() == reflect.Map && strings.Contains(tag, ",omitempty") {
 				panic(fmt.Sprintf("service: %s.%s would be decoded as nil if it is empty; use omitzero", path, f.Name))
 			}
 			checkEncodable(f.Type, path+"."+f.Name, seen)
@@ -99,8 +99,8 @@ func decodeState(encoded item, state any) error {
 	}
 	kept, err := encoder.Marshal(state)
 	if path, lost := findLost(encoded, item(kept)); err == nil && lost {
-		return fmt.Errorf("the snapshot has data in %T%s, a field that this release lacks; start the release that wrote it, "+
-			"or if that one was a mistake, set this member's data aside", state, path)
+		return fmt.Errorf("the snapshot has data in %T%s, a field that this release lacks; start the release "+
+			"that wrote it, or if that one was a mistake, set this member's data aside", state, path)
 	}
 	return err
 }

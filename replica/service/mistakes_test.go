@@ -51,7 +51,8 @@ func TestMapWithOmitemptyIsRefused(t *testing.T) {
 	type state struct {
 		Tags map[string]int `json:"tags,omitempty"`
 	}
-	if text := panicOf(func() { Define[map[int]state, none](nil) }); !strings.Contains(text, "Tags would be decoded as nil") {
+	text := panicOf(func() { Define[map[int]state, none](nil) })
+	if !strings.Contains(text, "Tags would be decoded as nil") {
 		t.Error(text)
 	}
 }

@@ -59,7 +59,7 @@ type Service struct {
 func Start[S, E any](cfg replica.Config, d *Definition[S, E], o Options) (*Service, error) {
 	peerAddress := cmp.Or(cfg.Listen, cfg.Peers[cfg.ServerID])
 	if cfg.TLS == nil && cfg.Dial == nil && !o.TrustedNetwork && peerAddress != "" && isExposed(peerAddress) {
-		return nil, fmt.Errorf("service: %s is open to other machines; set Config.TLS, or Options.TrustedNetwork", peerAddress)
+		return nil, fmt.Errorf("service: %s is not loopback; set Config.TLS, or Options.TrustedNetwork", peerAddress)
 	}
 	listener, err := o.listen(cfg.Peers[cfg.ServerID])
 	if err != nil {

@@ -23,7 +23,7 @@ var (
 	labelPair       = regexp.MustCompile(`(\w+)="(?:[^"\\]|\\.)*"`)
 )
 
-// catalogPath has the metrics of all roles, which the tests of package adminserver write. It is relative to package main.
+// catalogPath has the metrics of all roles, as the tests of package adminserver write them.
 const catalogPath = "../../internal/coord/admin/adminserver/testdata/metrics.json"
 
 type metricGroup struct {

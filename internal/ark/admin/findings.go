@@ -45,7 +45,7 @@ func Examine(s *ark.Status) []Finding {
 	f.add(checked.DamagedFiles > 0, "damaged_files", Error, "gopherwood ark fsck lists them",
 		"%d files have missing or corrupt data", checked.DamagedFiles)
 	f.add(checked.OverwrittenFiles > 0, "overwritten_files", Error,
-		"gopherwood ark fsck lists them; replace or remove them and run it again, or accept them with --accept-overwritten",
+		"gopherwood ark fsck lists them; replace or remove them and run it again, or add --accept-overwritten",
 		"%d files were changed after the restored backup of the metadata", checked.OverwrittenFiles)
 	f.add(s.AwaitsCheck, "overwritten_files", Error, "wait for the check in the background, or run gopherwood ark fsck",
 		"the restored metadata has not been compared with all chains yet")

@@ -77,5 +77,5 @@ func (r *registration) checkReplacement(d *disk, replaces bool) error {
 	if !replaces || unlisted == "" || d.Err() != nil {
 		return nil
 	}
-	return fmt.Errorf("%s would replace the disk in %s: give both with --disk, or move that away to replace it", d.dir, unlisted)
+	return fmt.Errorf("%s would replace the disk in %s: give both with --disk, or move that away", d.dir, unlisted)
 }

@@ -46,7 +46,7 @@ func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
 	flags.Uint16Var(&f.id, "id", 0, idUsage)
 	cliutil.Range(flags, "id", 0, numbers.MaxNumber)
 	flags.StringVar(&f.Name, "rename", "",
-		"the name of the service that will use it, if that differs from the source's; otherwise it refuses the directory")
+		"the name of the service that will use it, which refuses the directory if the source has another")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "verify and describe the source, and write nothing")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 }

@@ -24,7 +24,7 @@ func inheritOwner(dir string, keep []string) error {
 	})
 }
 
-// GiveToOwner gives dir and what is in it to the owner of the data directory, except for the entries to keep.
+// GiveToOwner gives dir and what is in it to the owner of the data directory, except for any entries to keep.
 func GiveToOwner(dataDir, dir string, keep func(name string) bool) error {
 	if os.Geteuid() != 0 {
 		return nil
@@ -43,7 +43,7 @@ func GiveToOwner(dataDir, dir string, keep func(name string) bool) error {
 		return nil
 	}
 	return fs.WalkDir(root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
-		switch kept := keep(name); {
+		switch kept := keep != nil && keep(name); {
 		case err != nil:
 			return err
 		case kept && e.IsDir():

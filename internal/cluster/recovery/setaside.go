@@ -70,7 +70,7 @@ func planReturn(dir string, own []string) (moves []Move, err error) {
 		return nil, errclass.Refused.New(fmt.Sprintf("no data was set aside in %q: %v", dir, err))
 	}
 	if from == asideDir && datadir.HasServed(vfs.OS(), dir) {
-		return nil, errclass.Refused.New(fmt.Sprintf("a server has run with the present data of %q, so zxids could repeat; "+
+		return nil, errclass.Refused.New(fmt.Sprintf("a server has run with the data in %q, so zxids could repeat; "+
 			`to return to the older data, set this aside too, and use "gopherwood cluster recover"`, dir))
 	}
 	return append(moves, moveAll(names, partialDir, "")...), nil
@@ -87,7 +87,7 @@ func moveAll(names []string, from, to string) (moves []Move) {
 func (m Move) apply(dir string) error {
 	from, to := filepath.Join(dir, m.From), filepath.Join(dir, m.To)
 	if parent := filepath.Dir(to); !exists(parent, "") {
-		if err := cmp.Or(os.Mkdir(parent, 0o700), GiveToOwner(dir, parent, func(string) bool { return false })); err != nil {
+		if err := cmp.Or(os.Mkdir(parent, 0o700), GiveToOwner(dir, parent, nil)); err != nil {
 			return err
 		}
 	}

@@ -139,10 +139,10 @@ func LockOwnFiles(fsys vfs.FS, dir string) (own []string, lock io.Closer, err er
 	if err != nil {
 		return nil, nil, err
 	}
-	own = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "myid" || isNoData(fsys, dir, name) })
-	if len(own) > 0 && !slices.ContainsFunc(names, func(name string) bool {
-		return slices.Contains([]string{IdentityFile, localFile, incompleteFile, "myid", "old-partial"}, name)
-	}) {
+	marks := []string{IdentityFile, localFile, incompleteFile, "myid", "old-partial"}
+	isServers := slices.ContainsFunc(names, func(name string) bool { return slices.Contains(marks, name) })
+	own = slices.DeleteFunc(names, func(name string) bool { return name == "myid" || isNoData(fsys, dir, name) })
+	if len(own) > 0 && !isServers {
 		return nil, nil, fmt.Errorf("%s is not a server's data directory: it has no file %q", dir, IdentityFile)
 	}
 	if lock, err = fsys.Lock(filepath.Join(dir, lockName), "set-aside"); errors.Is(err, vfs.ErrLocked) {

@@ -78,9 +78,9 @@ func (c *conn) copyUserXattrs(ctx context.Context, from, to namespace.Inode) err
 	list, err := c.s.client.Ask(ctx, &wire.Query{Inode: from, Xattrs: true})
 	for i := 0; err == nil && i < len(list.Names); i++ {
 		if name := list.Names[i]; strings.HasPrefix(name, "user.") {
-			var found *wire.QueryResult
-			if found, err = c.s.client.Ask(ctx, &wire.Query{Inode: from, Xattr: name}); err == nil {
-				_, err = c.s.client.Do(ctx, &wire.Command{Op: wire.OpSetXattr, Inode: to, Name: name, Value: found.Value})
+			var got *wire.QueryResult
+			if got, err = c.s.client.Ask(ctx, &wire.Query{Inode: from, Xattr: name}); err == nil {
+				_, err = c.s.client.Do(ctx, &wire.Command{Op: wire.OpSetXattr, Inode: to, Name: name, Value: got.Value})
 			}
 		}
 	}

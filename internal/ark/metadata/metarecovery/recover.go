@@ -174,7 +174,7 @@ func (o *Options) rebuild(r *Report) error {
 		_, err = recovery.Recover(target, []string{r.Chosen.Path})
 	}
 	if err == nil {
-		err = recovery.GiveToOwner(o.DataDir, built, func(string) bool { return false })
+		err = recovery.GiveToOwner(o.DataDir, built, nil)
 	}
 	master := filepath.Join(o.DataDir, arkserver.MasterDirName)
 	if _, missing := os.Lstat(master); err == nil && missing == nil {
@@ -222,8 +222,8 @@ func (r *Report) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\nSource: %q.\n", r.Table(), r.Chosen.Path)
 	if !r.Chosen.named && slices.ContainsFunc(r.Sources, (*Source).isNamedBackup) {
-		b.WriteString("That was in use later than the SOURCE that you have given. To go back to a backup, run \"gopherwood " +
-			"cluster set-aside DATA-DIR/master\" on all metadata servers, and \"cluster restore\" on one.\n")
+		b.WriteString("That was in use later than the SOURCE that you have given. To go back to a backup, run " +
+			"\"gopherwood cluster set-aside DATA-DIR/master\" on all metadata servers, and restore it on one.\n")
 	}
 	if at := recovery.BothZones(r.Chosen.Time); r.Chosen.Backup {
 		fmt.Fprintf(&b,
@@ -240,7 +240,7 @@ func (r *Report) String() string {
 		fmt.Fprintf(&b, "The previous metadata is kept in %q.\n", r.SetAside)
 	}
 	fmt.Fprintf(&b, `Server %d has the recovered metadata. Next:
-  1. On each other metadata server, stop the server, and run "gopherwood cluster set-aside DATA-DIR/master" if that exists.
+  1. Stop each other metadata server, and run "gopherwood cluster set-aside DATA-DIR/master" if that exists.
   2. Start all servers as usual. Server %[1]d must be in --masters.
   3. Run "gopherwood ark fsck". It lists the files that could not be brought back.
 `, r.Server)

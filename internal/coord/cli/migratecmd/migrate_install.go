@@ -70,7 +70,7 @@ func (in *installation) run(ctx context.Context, w io.Writer, export, zooCfg str
 	own, absent := zkdata.Find(c.DataDir, c.DataLogDir)
 	newer := func(f zkdata.File) bool { return f.Zxid > snapshot.Zxid }
 	if absent == nil && !in.allowDataLoss && slices.ContainsFunc(slices.Concat(own.Snapshots, own.Logs), newer) {
-		return errclass.Refused.New("ZooKeeper's files are newer than the export; to replace them, add --allow-data-loss")
+		return errclass.Refused.New("ZooKeeper's files are newer than the export; to go on, add --allow-data-loss")
 	}
 	from, to := filepath.Dir(snapshot.Path), filepath.Join(c.DataDir, "version-2")
 	var renames [][2]string
@@ -87,7 +87,7 @@ func (in *installation) run(ctx context.Context, w io.Writer, export, zooCfg str
 	}
 	staged := to + ".unfinished"
 	err = errors.Join(os.RemoveAll(staged), os.Mkdir(staged, 0o700), os.CopyFS(staged, os.DirFS(from)),
-		recovery.GiveToOwner(c.DataDir, staged, func(string) bool { return false }))
+		recovery.GiveToOwner(c.DataDir, staged, nil))
 	for _, r := range append(renames, [2]string{staged, to}) {
 		if err == nil {
 			unix.Sync()
