@@ -104,7 +104,7 @@ func isLoopback(host string) bool { return net.ParseIP(host).IsLoopback() }
 // authorizeLocal allows local requests from root and from this process's user.
 func authorizeLocal(req *http.Request) error {
 	if !FromOwner(req) {
-		return errors.New("only local requests from root or the server's user are allowed; send the request from the server's host (sudo), or configure the service to authorize other clients")
+		return errors.New("only local requests from root or the server's user are allowed; send the request to localhost on the server's host (sudo), or configure the service to authorize other clients")
 	}
 	return nil
 }

@@ -99,8 +99,8 @@ func decodeState(encoded item, state any) error {
 	}
 	kept, err := encoder.Marshal(state)
 	if path, lost := findLost(encoded, item(kept)); err == nil && lost {
-		return fmt.Errorf("the snapshot has data in %T%s, a field that this release lacks; start the release "+
-			"that wrote it, or if that one was a mistake, set this member's data aside", state, path)
+		return fmt.Errorf("this release has no field for the snapshot's %T%s; run the release that wrote it. If that "+
+			`was a mistake, run "gopherwood cluster set-aside" on this member's directory`, state, path)
 	}
 	return err
 }

@@ -125,7 +125,7 @@ func (h *Handler) authorizeChange(r *http.Request) error {
 		return err
 	}
 	if !replicaadmin.FromOwner(r) {
-		return errors.New("only local requests from root or the server's user are allowed; send the request from the server's host (sudo)")
+		return errors.New("only local requests from root or the server's user are allowed; send the request to localhost on the server's host (sudo)")
 	}
 	h.s.Config().Logger.Info("an operator has sent a request to the admin port", "by", by.String(), "what", r.URL.RequestURI())
 	return nil

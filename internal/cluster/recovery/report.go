@@ -126,7 +126,7 @@ const DryRunNote = "Dry run: nothing was written.\n"
 
 func nextSteps(dir string, server uint64) string {
 	return fmt.Sprintf("%q holds a new ensemble. Only if it is to replace the old one, run \"gopherwood cluster "+
-		"set-aside\" on all servers of that; start server %d with it, and then the others; then run "+
+		"set-aside\" on every other server; start server %d with it, and then the others; then run "+
 		"\"gopherwood cluster doctor\".\n", dir, server)
 }
 
