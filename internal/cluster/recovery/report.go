@@ -125,9 +125,9 @@ func NextSteps(o Options) string {
 const DryRunNote = "Dry run: nothing was written.\n"
 
 func nextSteps(dir string, server uint64) string {
-	return fmt.Sprintf("%q holds a new ensemble. Only if it is to replace the old one, run \"gopherwood cluster "+
-		"set-aside\" on every other server; start server %d with it, and then the others; then run "+
-		"\"gopherwood cluster doctor\".\n", dir, server)
+	return fmt.Sprintf("%q holds a new ensemble. If it is to replace the old one, every other server needs "+
+		"\"gopherwood cluster set-aside\" once; start server %d with it, and then the others; then "+
+		"run \"gopherwood cluster doctor\".\n", dir, server)
 }
 
 // Stamp writes a time for a table.

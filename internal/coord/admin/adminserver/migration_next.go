@@ -32,7 +32,7 @@ func (m *Migration) Next() string {
 	case m.State == "leading":
 		return `move the remaining clients to this ensemble, then "gopherwood migrate finish"; to roll back, "gopherwood migrate back --by-files"`
 	}
-	return `start the servers with empty data directories and --follow zk1:2181,zk2:2181,zk3:2181, or "gopherwood migrate import" the files of a stopped ZooKeeper server`
+	return `if follow is set, start ZooKeeper; else start the servers with empty data directories and --follow zk1:2181,zk2:2181,zk3:2181, or "gopherwood migrate import" the files of a stopped ZooKeeper server`
 }
 
 // MergeMigrations adds to the leader's status what only the other members know: a standby stays with its member

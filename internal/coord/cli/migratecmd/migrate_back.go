@@ -106,7 +106,7 @@ func writeExported(w io.Writer, done *migrate.Exported, version string) error {
 	for _, note := range done.Notes {
 		fmt.Fprintf(w, "note: %s\n", cliutil.Printable(note))
 	}
-	_, err := fmt.Fprintf(w, "%d znodes up to transaction %s, for ZooKeeper %s: %s\nnext: run gopherwood migrate install on each old server, and start them\n",
+	_, err := fmt.Fprintf(w, "%d znodes up to transaction %s, for ZooKeeper %s: %s\nnext: run gopherwood migrate install on each old server, restore its zoo.cfg, and start it\n",
 		done.Nodes, cliutil.Hex(done.Zxid), version, cliutil.Printable(strings.Join(done.Dirs, ", ")))
 	return err
 }

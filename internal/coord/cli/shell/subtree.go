@@ -28,7 +28,7 @@ ensemble, which may be ZooKeeper. Without --apply the command only prints the pl
 ensemble serves: it creates what is missing, and changes or deletes existing znodes only with --overwrite. ACLs and
 quotas apply.
 
-Another ensemble is read as "subtree export" reads ZooKeeper, without TLS, and with the credentials in --from-auth.`
+Another ensemble is read as "subtree export" reads it, with --from-auth, and with TLS if GOPHERWOOD_TLS_CA is set.`
 
 func newSubtreeCmd() *cobra.Command {
 	parent := &cobra.Command{Use: "subtree", Short: "Export one subtree, import it, or restore it from a backup"}
