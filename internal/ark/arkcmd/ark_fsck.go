@@ -53,7 +53,7 @@ func newArkFsckCmd() *cobra.Command {
 			}
 			err = s.show(cmd.OutOrStdout(), r, arkReport{r}.writeCheck)
 			if err == nil && o.AcceptOverwritten && r.AbsentReplicas == 0 {
-				cmd.PrintErrln("the overwritten files are readable now; checking again")
+				cmd.PrintErrln("the overwritten files are readable now; the exit code is that of a second check")
 				r, err = c.Check(ctx, ark.CheckOptions{Quick: o.Quick})
 			}
 			if err != nil {

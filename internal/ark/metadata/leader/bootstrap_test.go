@@ -43,6 +43,9 @@ func (c *newCluster) await(holds func(*wire.Status) bool) (s *wire.Status) {
 		}
 		s = &wire.Status{}
 		_, err := c.link.Call(c.t.Context(), wire.KindStatus, nil, nil, s, nil)
+		if err == nil && len(s.Cluster.Tables) == 0 && s.Waits == "" {
+			c.t.Errorf("a cluster without chains waits for nothing: %+v", s)
+		}
 		return poll.Expect(err == nil && holds(s), "%+v, %v", s, err)
 	})
 	return s

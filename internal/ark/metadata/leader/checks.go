@@ -193,7 +193,8 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 		o.ExpiredBefore = since
 	}
 	r, err := fsck.Run(ctx, c, v, o)
-	accepted := o.Accept && err == nil && r.Summary.Unchecked == 0
+	// Salvaged files were written after the backup too, and acceptance covers all files at once.
+	accepted := (o.Accept || o.Salvage && r.Summary.Overwritten == 0) && err == nil && r.Summary.Unchecked == 0
 	if accepted {
 		r.Summary.Overwritten = 0
 	}

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -41,7 +42,7 @@ func (l *Leader) Status() *wire.Status {
 	case l.rolledBack.Load():
 		s.Waits = "the metadata was restored, and a new epoch is beginning"
 	case len(s.Cluster.Tables) == 0:
-		s.Waits = l.waitReason
+		s.Waits = cmp.Or(l.waitReason, "the servers are registering their disks")
 	}
 	for _, one := range s.Cluster.Servers {
 		seen := wire.ServerState{AgoMs: -1}

@@ -49,9 +49,9 @@ func (s *session) label() string {
 	return label
 }
 
-// describe records what a command says about its client. The first certificate stays, as a reader's commands are checked against it.
+// describe records what a command says about its client. The first role stays, as admits depends on it.
 func (s *session) describe(c *wire.Command, now int64) {
-	if c.Peer != nil && s.Peer == (wire.Peer{}) {
+	if c.Peer != nil && (s.Peer == wire.Peer{} || c.Level >= topology.LevelLeases && c.Peer.Role == s.Peer.Role) {
 		s.Peer = *c.Peer
 	}
 	if c.Client == nil {

@@ -79,3 +79,22 @@ func TestFormat9(t *testing.T) {
 		t.Errorf("%+v, %+v, %+v", trash, quotas, s.sessions[c.id])
 	}
 }
+
+func TestSessionShowsARenewedCertificate(t *testing.T) {
+	var s session
+	for _, step := range []struct {
+		level     uint16
+		role      wire.Role
+		key, want string
+	}{
+		{topology.LevelLeases, writer, "first", "first"},
+		{topology.MinLevel, writer, "in an old log", "first"},
+		{topology.LevelLeases, wire.RoleAdmin, "another role", "first"},
+		{topology.LevelLeases, writer, "renewed", "renewed"},
+	} {
+		s.describe(&wire.Command{Level: step.level, Peer: &wire.Peer{Role: step.role, Key: step.key}}, 0)
+		if s.Peer.Key != step.want {
+			t.Errorf("after %+v the session has the key %q", step, s.Peer.Key)
+		}
+	}
+}
