@@ -200,8 +200,7 @@ func wrapSnapshot(w io.Writer, disk vfs.FS, dir string, ensemble uint64, nowMs i
 
 // rig steps an archiver of a fake.
 type rig struct {
-	allowsLoss bool // in restores
-	sources    []string
+	sources []string
 	*fake
 	t    *testing.T
 	disk *vfstest.Mem
@@ -259,8 +258,7 @@ func (r *rig) rollOver() { r.a.store.opened = r.a.store.opened.Add(-segmentAge) 
 func (r *rig) restore(at *change.Moment) (*Restored, *tree.Tree, error) {
 	r.t.Helper()
 	disk := r.disk.Crash(nil)
-	options := recovery.Options{FS: disk, Dir: "/new", ServerID: 1, AllowDataLoss: r.allowsLoss}
-	result, err := Restore(r.t.Context(), Target{Options: options}, archiveDir, at)
+	result, err := Restore(r.t.Context(), Target{Options: recovery.Options{FS: disk, Dir: "/new", ServerID: 1}}, archiveDir, at)
 	if err != nil {
 		if names, _ := disk.List("/new"); len(names) > 0 {
 			r.t.Errorf("a failed restore has left %v", names)

@@ -16,7 +16,6 @@ import (
 	"gopherwood/internal/cluster/recovery"
 	"gopherwood/internal/coord/state/tree"
 	"gopherwood/internal/coord/treerecovery"
-	"gopherwood/internal/engine/offline"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/timetext"
 )
@@ -104,10 +103,6 @@ func (c *catalog) restore(ctx context.Context, o Target, at *change.Moment) (*Re
 		return nil, c.uncovered(point)
 	}
 	r.describe(c, ch, b, s)
-	if len(r.Excluded) > 0 && !o.AllowDataLoss && !o.DryRun {
-		return nil, fmt.Errorf("%w: the archive lacks the values of %d znodes, which --dry-run lists; "+
-			"to restore them empty, add --allow-data-loss", offline.ErrDataLoss, len(r.Excluded))
-	}
 	f, err := c.fs.Open(filepath.Join(c.dir, b.name()))
 	if err != nil {
 		return nil, errors.Join(errExpired, err)

@@ -99,10 +99,6 @@ func TestRestoreBeginsANewHistory(t *testing.T) {
 	r.poll()
 	r.backup()
 
-	if _, _, err := r.restore(point.byTime()); !errors.Is(err, offline.ErrDataLoss) {
-		t.Fatalf("a restore that empties a znode: %v", err)
-	}
-	r.allowsLoss = true
 	result, restored, err := r.restore(point.byTime())
 	must(t, err)
 	_, locked := restored.Exists("/lock", nil)
