@@ -203,7 +203,8 @@ func TestQuotaOnUsage(t *testing.T) {
 }
 
 func TestSessionsWithAnOldPassword(t *testing.T) {
-	s := newHistoryServer(t, "--sasl-users", clitest.SecretFile(t, "bob plain one\nbob plain two\n"))
+	second := run(t.Context(), "two\n", "sasl-user", "bob").out
+	s := newHistoryServer(t, "--sasl-users", clitest.SecretFile(t, "bob plain one\n"+second))
 	var want []string
 	for _, mechanism := range []string{"DIGEST-MD5", "SCRAM-SHA-256"} {
 		for _, password := range []string{"one", "two"} {

@@ -48,9 +48,13 @@ func (p *adminPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	status.Leads = p.id == 2
 	var answer any = status
 	if r.URL.Path == admin.Prefix+"status" {
-		answer = admin.Status{Server: member.Inside(p.id), Ensemble: p.ensemble, Leader: member.Inside(2), Leads: p.id == 2, Members: []admin.Member{
-			{Server: member.Inside(1), Kind: "voter", PeerAddr: "127.0.0.1:2888"}, {Server: member.Inside(2), Kind: "voter", PeerAddr: "127.0.0.2:2888"},
-		}}
+		answer = admin.Status{
+			Server: member.Inside(p.id), RaftID: "1-2", Ensemble: p.ensemble, Leader: member.Inside(2), Leads: p.id == 2,
+			Members: []admin.Member{
+				{Server: member.Inside(1), Kind: "voter", PeerAddr: "127.0.0.1:2888"},
+				{Server: member.Inside(2), Kind: "voter", PeerAddr: "127.0.0.2:2888"},
+			},
+		}
 	}
 	_ = json.NewEncoder(w).Encode(answer)
 }
