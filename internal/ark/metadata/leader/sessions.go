@@ -22,9 +22,10 @@ type fence struct {
 
 // silent returns the sessions to expire.
 func (r *reaper) silent() []state.Expiring {
-	// The bound keeps evictions in a row from driving cluster time further ahead.
+	// The bound keeps evictions in a row from driving cluster time further ahead than failovers have.
+	reserved, _ := r.state.Reservations()
 	maxLease := r.state.Clock().Now().Add(state.WriteLease + clockAhead + state.ClockSkew).UnixMicro()
-	return r.state.ExpiringSessions(maxLease, SessionTimeout-MaxLease, r.began)
+	return r.state.ExpiringSessions(max(maxLease, reserved), SessionTimeout-MaxLease, r.began)
 }
 
 func (r *reaper) expire() {
