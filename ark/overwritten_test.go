@@ -2,7 +2,9 @@ package ark_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"io/fs"
 	"path"
 	"slices"
 	"testing"
@@ -153,6 +155,51 @@ func TestHolesDoNotShowWhatWasAppendedAfterARestoredBackup(t *testing.T) {
 			if err != nil || !bytes.Equal(got, make([]byte, at+10)) {
 				t.Errorf("%s has %d bytes with %q: %v", name, len(got), bytes.Trim(got, "\x00"), err)
 			}
+		}
+	})
+}
+
+// restartOften moves cluster time ahead of the clocks, since each new leader skips what the last one had reserved.
+func (c *securedCluster) restartOften(times int) {
+	for range times {
+		c.stopAll()
+		c.startAll()
+		c.must(c.client.WriteFile(c.Context(), "/restarted", nil))
+	}
+}
+
+func TestTruncationBeforeABackupIsNoOverwrite(t *testing.T) {
+	withSecuredCluster(t, func(c *securedCluster) {
+		ctx, data := c.Context(), bytes.Repeat([]byte("data"), 50_000)
+		c.restartOften(6)
+		c.awaitHealthy()
+		c.must(c.client.WriteFile(ctx, "/truncated", data))
+		time.Sleep(time.Second)
+		c.must(c.client.Truncate(ctx, "/truncated", 100_000))
+		c.restoreAfter(func() {})
+		c.startAll()
+		if got, err := c.client.ReadFile(ctx, "/truncated"); err != nil || !bytes.Equal(got, data[:100_000]) {
+			c.Errorf("it has %d bytes: %v", len(got), err)
+		}
+	})
+}
+
+func TestEvictionEndsAlthoughLeadersKeepChanging(t *testing.T) {
+	withSecuredCluster(t, func(c *securedCluster) {
+		c.restartOften(30)
+		victim := c.dialAs("victim", time.Time{})
+		all, err := victim.Sessions().All(c.Context())
+		c.must(err)
+		id := all[slices.IndexFunc(all, func(s ark.Session) bool { return s.Certificate == "victim" })].ID
+		brief, cancel := context.WithTimeout(c.Context(), time.Second)
+		defer cancel()
+		_ = c.client.Sessions().Evict(brief, id) // it is committed, and takes longer
+		for range 8 {
+			c.restartOften(1)
+			time.Sleep(4 * time.Second)
+		}
+		if s, err := c.client.Sessions().Get(c.Context(), id); !errors.Is(err, fs.ErrNotExist) {
+			c.Errorf("the session is %+v, %v", s, err)
 		}
 	})
 }

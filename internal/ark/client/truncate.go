@@ -130,7 +130,7 @@ func (f *File) step(ctx context.Context) error {
 	f.mu.Lock()
 	a, unsure, trims, chunks := f.attr, f.truncateUnknown, f.mayTrimLocked() && f.attr.Truncations == f.truncations, slices.Sorted(maps.Keys(f.unreported))
 	f.mu.Unlock()
-	var written []namespace.Range
+	var measured wire.TrimResponse
 	var err error
 	switch {
 	case unsure:
@@ -142,10 +142,11 @@ func (f *File) step(ctx context.Context) error {
 	default:
 		if len(chunks) > 0 {
 			r := namespace.Range{Start: f.span(chunks[0], 0, 0).Start, End: f.span(chunks[len(chunks)-1], 0, 1).End}
-			written, err = settle.Measure(ctx, f.c, &a, r)
+			measured, err = settle.Measure(ctx, f.c, &a, r)
+			f.c.observeTime(measured.Time)
 		}
 		if err == nil {
-			f.adopt(a.Truncations, written)
+			f.adopt(a.Truncations, measured.Written)
 		}
 		return err
 	}

@@ -32,7 +32,9 @@ func (t *target) isHead() bool {
 }
 
 func (t *target) trim(r *wire.Request, q *wire.TrimRequest) {
-	m, writes := &wire.TrimResponse{}, t.newOwnWrites() // m is guarded by t.mu
+	t.mu.Lock()
+	m, writes := &wire.TrimResponse{Time: t.clusterTime}, t.newOwnWrites() // m is guarded by t.mu
+	t.mu.Unlock()
 	for _, chunk := range t.disk.Chunks(t.id, wire.ChunkPrefix(q.Inode)) {
 		_, index := wire.SplitChunkID(chunk)
 		start := int64(index) * q.ChunkBytes
@@ -52,11 +54,10 @@ func (t *target) trim(r *wire.Request, q *wire.TrimRequest) {
 		}
 		change := chain.Change{Truncate: true, Offset: keep}
 		writes.start(chain.Write{Chunk: chunk, Change: change, Truncations: q.Truncations, Trim: true}, func() {
-			if !q.Measure {
-				return
-			}
-			if n := t.disk.Describe(t.id, chunk).Length; n > 0 {
-				m.Written = append(m.Written, namespace.Range{Start: start, End: start + n})
+			now := t.disk.Describe(t.id, chunk)
+			m.Time = max(m.Time, now.At)
+			if q.Measure && now.Length > 0 {
+				m.Written = append(m.Written, namespace.Range{Start: start, End: start + now.Length})
 			}
 		})
 	}

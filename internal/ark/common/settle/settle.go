@@ -31,17 +31,18 @@ type Backend interface {
 // Step makes one attempt at the next step for an unsettled file, and returns the file's new attributes.
 func Step(ctx context.Context, c Backend, a namespace.Attr) (namespace.Attr, error) {
 	cmd := &wire.Command{Op: wire.OpFinishTruncate, Inode: a.ID, Truncations: a.Truncations}
+	var m wire.TrimResponse
 	var err error
 	if a.TrimTo != 0 {
-		_, err = send(ctx, c, &a, namespace.Range{Start: a.Length, End: a.TrimTo}, false)
+		m, err = send(ctx, c, &a, namespace.Range{Start: a.Length, End: a.TrimTo}, false)
 	} else {
 		cmd.Op, cmd.ID = wire.OpRecoverLength, a.Recover
-		cmd.Written, err = Measure(ctx, c, &a, namespace.Range{Start: a.Length, End: a.MaxLength()})
-		cmd.Written = coalesce(cmd.Written)
+		m, err = Measure(ctx, c, &a, namespace.Range{Start: a.Length, End: a.MaxLength()})
 	}
 	if err != nil {
 		return a, err
 	}
+	cmd.Written, cmd.Time = coalesce(m.Written), m.Time // a later backup must not take the trims for newer writes
 	d, err := c.Do(ctx, cmd)
 	switch {
 	case err != nil:
@@ -54,9 +55,9 @@ func Step(ctx context.Context, c Backend, a namespace.Attr) (namespace.Attr, err
 
 // Measure returns, in order, a range for each chunk of a file that touches r, and perhaps for later ones. No trim up to
 // a.Truncations will affect these chunks afterwards.
-func Measure(ctx context.Context, c Backend, a *namespace.Attr, r namespace.Range) ([]namespace.Range, error) {
+func Measure(ctx context.Context, c Backend, a *namespace.Attr, r namespace.Range) (wire.TrimResponse, error) {
 	all, err := send(ctx, c, a, r, true)
-	slices.SortFunc(all, func(a, b namespace.Range) int { return cmp.Compare(a.Start, b.Start) })
+	slices.SortFunc(all.Written, func(a, b namespace.Range) int { return cmp.Compare(a.Start, b.Start) })
 	return all, err
 }
 
@@ -73,10 +74,10 @@ func coalesce(ranges []namespace.Range) (all []namespace.Range) {
 }
 
 // send sends a trim request to the head of each chain that stores part of r.
-func send(ctx context.Context, c Backend, a *namespace.Attr, r namespace.Range, measure bool) (all []namespace.Range, err error) {
+func send(ctx context.Context, c Backend, a *namespace.Attr, r namespace.Range, measure bool) (all wire.TrimResponse, err error) {
 	f, size := c.Cluster(), int64(a.Layout.ChunkBytes)
 	if int(a.Layout.Table) >= len(f.Tables) {
-		return nil, fmt.Errorf("chain table %d is not known yet", a.Layout.Table)
+		return all, fmt.Errorf("chain table %d is not known yet", a.Layout.Table)
 	}
 	var g errgroup.Group
 	var mu sync.Mutex
@@ -93,7 +94,7 @@ func send(ctx context.Context, c Backend, a *namespace.Attr, r namespace.Range, 
 			_, err := c.Call(ctx, chain.Head(), wire.KindTrim, q, nil, &m, nil)
 			mu.Lock()
 			defer mu.Unlock()
-			all = append(all, m.Written...)
+			all.Written, all.Time = append(all.Written, m.Written...), max(all.Time, m.Time)
 			return err
 		})
 	}

@@ -104,6 +104,7 @@ type TrimRequest struct {
 // TrimResponse is the response to a [TrimRequest].
 type TrimResponse struct {
 	Written []namespace.Range `cbor:"1,keyasint,omitempty"` // with Measure: one for each chunk, in no order
+	Time    int64             `cbor:"2,keyasint,omitempty"` // cluster time; no chunk has been trimmed later
 }
 
 // Space is the total and free capacity for file data, in bytes.
