@@ -78,6 +78,7 @@ func (v *versioner) beginEdit(p *peer, name string, e fileEdit) handle {
 func (v *versioner) finishEdit(f handle, name string, e fileEdit) {
 	v.did(e.finish(f), "edit %s: %v", name, e)
 	v.tree[name].data = e.applied(v.tree[name].data)
+	v.noteContents()
 }
 
 func (v *versioner) edit() {

@@ -24,12 +24,19 @@ func (v *versioner) keepOpen() {
 	v.verifyFile(name)
 }
 
-// rereadOpenFiles reads some of the open files that still have a name. A reader may see any contents since its open.
-func (v *versioner) rereadOpenFiles() {
+// noteContents follows each change, also within a step.
+func (v *versioner) noteContents() {
 	for _, r := range v.readers {
 		if len(r.past) == 0 || !bytes.Equal(r.past[len(r.past)-1], r.node.data) {
 			r.past = append(r.past, r.node.data)
 		}
+	}
+}
+
+// rereadOpenFiles reads some of the open files that still have a name. A reader may see any contents since its open.
+func (v *versioner) rereadOpenFiles() {
+	v.noteContents()
+	for _, r := range v.readers {
 		names := v.tree.paths(func(n *versionNode) bool { return n == r.node })
 		if len(names) == 0 || !v.OneIn(6) {
 			continue
