@@ -89,11 +89,10 @@ gopherwood bench mixed --read-ratio 0.9 --server gw1:2181`,
 	"gopherwood acl-digest": `
 id=$(gopherwood acl-digest bob <password-file)
 gopherwood create /secret --acl "digest:$id:cdrwa"`,
-	"gopherwood sasl-user":  `gopherwood sasl-user bob <password-file >>sasl-users`,
-	"gopherwood whoami":     `gopherwood whoami --auth digest:bob:secret`,
-	"gopherwood version":    `gopherwood version --json`,
-	"gopherwood help":       `gopherwood help cluster backup`,
-	"gopherwood completion": `source <(gopherwood completion bash)`,
+	"gopherwood sasl-user": `gopherwood sasl-user bob <password-file >>sasl-users`,
+	"gopherwood whoami":    `gopherwood whoami --auth digest:bob:secret`,
+	"gopherwood version":   `gopherwood version --json`,
+	"gopherwood help":      `gopherwood help cluster backup`,
 	"gopherwood completion bash": `
 # requires the bash-completion package
 source <(gopherwood completion bash)`,

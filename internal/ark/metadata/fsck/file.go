@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"gopherwood/internal/ark/common/chain"
+	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 )
@@ -136,6 +137,9 @@ func (f *file) wasOnlyMoved(ctx context.Context, at location) bool {
 
 // overwritten reports whether a chunk within the length was written between a backup and its restore.
 func (f *file) overwritten(at location, l chain.Listed) bool {
+	if f.Inline { // an edit since a restore supersedes the chunk; edits count in microseconds, and epochs in seconds
+		l.Version.Chain = max(l.Version.Chain, f.Edits/1e6<<topology.EpochShift)
+	}
 	return int64(at.index) < f.count() && f.scan.Sources == nil && f.scan.Restores.Overwritten(l.At, l.Version.Chain)
 }
 

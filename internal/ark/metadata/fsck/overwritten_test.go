@@ -77,3 +77,17 @@ func TestInlineFileThatWasMovedSinceTheBackup(t *testing.T) {
 	}
 	f.run(Options{}, "/edited overwritten 0")
 }
+
+func TestInlineFileThatWasEditedSinceTheRestore(t *testing.T) {
+	f := newFake(t)
+	f.Restores = topology.Restores{{Epoch: 5, BackupAt: 100}}
+	for name, stamp := range map[string]uint64{"before": 4_999_999, "since": 5_000_000} {
+		id, contents := f.file(name, 0), namespace.Contents{Tree: f.Names, Stamp: stamp}
+		_, _ = f.Names.Open(1, id)
+		if err := contents.Inline().Write(1, id, 0, []namespace.Range{{End: 1}}, []byte("a")); err != nil {
+			t.Fatal(err)
+		}
+		f.storeAt(id, 0, 101, 4)
+	}
+	f.run(Options{}, "/before overwritten 0")
+}

@@ -31,9 +31,7 @@ version-2 directories, in dataDir and dataLogDir, are renamed and kept. If it is
 Exit codes: 0 success, 1 other failure, 2 usage error, 10 ZooKeeper is running or has newer files.`
 
 // installation puts an export into the directories of a ZooKeeper server.
-type installation struct {
-	dryRun, allowDataLoss bool
-}
+type installation struct{ dryRun, allowDataLoss bool }
 
 func newInstallCmd() *cobra.Command {
 	var in installation
