@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,8 +49,9 @@ var soakMessages = slices.Concat(
 	soak.Against("detail", "a server has a faulty link"), // one complaint does not show which end is at fault
 )
 
-// TestSoak runs a training loop and a churn of files and sessions on four servers and a mount, with TLS and otherwise
-// the defaults. Every byte that is read is compared with what was written. See package soak.
+// TestSoak runs a training loop and a churn of files, snapshots, cached values and sessions on four servers and a mount.
+// They have TLS, the least memory that they accept, and otherwise the defaults. Every byte that is read is compared
+// with what was written. See package soak.
 func TestSoak(t *testing.T) {
 	if os.Getenv(soak.Variable) != "" {
 		needFUSE(t)
@@ -64,12 +66,13 @@ func TestSoak(t *testing.T) {
 		for i, server := range e.Servers {
 			server.Place(s.Hosts[i])
 		}
-		return serveArgs(e, one, append(as("server-"+one.Host), "--wait-for", fmt.Sprint(soakServers))...)
+		flags := append(as("server-"+one.Host), "--wait-for", fmt.Sprint(soakServers), "--metadata-cache", "8MiB")
+		return serveArgs(e, one, flags...)
 	})
 	f.start()
 	sh.env = []string{"GOPHERWOOD_ARK=" + f.Connect()}
 	socket := filepath.Join(publicDir(t), "socket")
-	m := f.mount(append(as("writer"), "--socket", socket, "--metrics-address", soakMetrics)...)
+	m := f.mount(append(as("writer"), "--socket", socket, "--metrics-address", soakMetrics, "--memory", "64MiB")...)
 	admin := f.dial()
 
 	s.Client("epoch", soakEpochPause, f.startTraining(socket))
@@ -80,6 +83,9 @@ func TestSoak(t *testing.T) {
 		writers = append(writers, w)
 		s.Client("file", soakFilePause, w.step)
 	}
+	versions, cache := &versionChurn{source: writers[0], admin: admin}, f.startCache()
+	s.Client("snapshot", soakVersionPause, versions.step)
+	s.Client("cache", soakCachePause, cache.step)
 	s.Client("short session", soakSessionPause, f.visit)
 	killed := 0
 	s.Client("killed upload", soakKillPause, func(ctx context.Context) error {
@@ -105,11 +111,14 @@ func TestSoak(t *testing.T) {
 	if t.Logf("%d clients were killed, and %d sessions expired", killed, silent); silent > killed {
 		t.Error("the session of a running client has expired")
 	}
+	f.checkCache(cache)
+	t.Logf("FIGURE %d snapshots and their clones verified, %d refused", versions.verified, versions.refused)
+	if versions.refused >= versions.verified {
+		t.Error("more snapshots were refused than the faults explain")
+	}
 	changes := uint64(0)
 	for _, w := range writers {
-		for i := range soakFiles {
-			f.must(w.verify(t.Context(), i))
-		}
+		f.must(w.verifyAll(t.Context()))
 		changes += w.version
 	}
 	if _, err := admin.Stat(t.Context(), "/killed"); !errors.Is(err, os.ErrNotExist) {
@@ -163,6 +172,7 @@ type fileChurn struct {
 	reader  *ark.Client
 	dir     string
 	rand    *rand.Rand
+	mu      sync.Mutex // held during a change
 	version uint64
 	files   [soakFiles][]byte // nil: it does not exist
 }
@@ -170,6 +180,8 @@ type fileChurn struct {
 func (w *fileChurn) name(i int) string { return fmt.Sprint(w.dir, "/", i) }
 
 func (w *fileChurn) step(ctx context.Context) (err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.version++
 	i := w.rand.IntN(soakFiles)
 	path, data := w.mount.path(w.name(i)), pattern(w.version, 1+w.rand.IntN(soakMaxBytes>>w.rand.IntN(10)))
@@ -210,6 +222,15 @@ func (w *fileChurn) verify(ctx context.Context, i int) error {
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", w.name(i), err)
+	}
+	return nil
+}
+
+func (w *fileChurn) verifyAll(ctx context.Context) error {
+	for i := range soakFiles {
+		if err := w.verify(ctx, i); err != nil {
+			return err
+		}
 	}
 	return nil
 }

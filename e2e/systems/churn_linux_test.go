@@ -17,7 +17,7 @@ import (
 	"gopherwood/zk"
 )
 
-// This load fills the history to its limit within the two hours, and causes a snapshot every few minutes.
+// This load fills the history and the audit log within the first quarter of the run, and causes frequent snapshots.
 const (
 	registers, registerBytes = 8, 2 << 10
 	registerPause            = 50 * time.Millisecond
@@ -41,8 +41,8 @@ type churn struct {
 
 // startChurn adds the clients. check compares their records with the tree after the run, and returns how many
 // sessions may have been left to expire.
-func startChurn(s *soak.Test, servers string, config *tls.Config) (check func() int) {
-	c := &churn{Test: s, servers: servers, tls: config}
+func startChurn(s *soak.Test, b *stage, config *tls.Config) (check func() int) {
+	c := &churn{Test: s, servers: b.servers.Connect(), tls: config}
 	admin := c.steady()
 	for _, path := range []string{"/registers", "/visitors"} {
 		_, err := admin.Create(s.Context(), path, nil, client.CreateOptions{})
@@ -67,7 +67,9 @@ func startChurn(s *soak.Test, servers string, config *tls.Config) (check func() 
 		lock := &recipe.Lock{Client: c.steady(), Path: "/lock"}
 		s.Client("lock", lockPause, func(ctx context.Context) error { return c.contend(ctx, lock) })
 	}
+	checkTenants := startTenants(c, b)
 	return func() int {
+		checkTenants()
 		writes := 0
 		for _, r := range all {
 			c.must(admin.Sync(s.Context(), r.path))

@@ -36,8 +36,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// historyLimit is the default of --history-bytes.
-const historyLimit = 1 << 30
+const historyLimit, auditLimit = 64 << 20, 4 << 20
 
 // pauseLimit is well above a failover, which takes Patroni's session timeout of 30 s and a cycle of 10 s.
 const pauseLimit = 2 * time.Minute
@@ -51,8 +50,9 @@ var soakMessages = slices.Concat(
 		"too many slow requests", "a server stopped reporting session activity", "closed a client's connection: "),
 )
 
-// TestSoak runs Kafka, Patroni and a churn of sessions, znodes and locks on three servers, with TLS and otherwise the
-// defaults. Neither Kafka nor Patroni may lose a session or a write. See package soak.
+// TestSoak runs Kafka, Patroni, a churn of sessions, znodes and locks, and an operator's commands on three servers. They
+// have TLS, a small history and audit log, and otherwise the defaults. Neither Kafka nor Patroni may lose a session or
+// a write. See package soak.
 func TestSoak(t *testing.T) {
 	if noSandbox != nil {
 		testenv.Missing(t, noSandbox)
@@ -61,7 +61,11 @@ func TestSoak(t *testing.T) {
 	keys, config := makeKeys(t, s.Addresses())
 	o := ensemble.Options{
 		Servers: len(s.Hosts), TickMs: 2000, InitLimit: 10, SyncLimit: 5, ReapMs: 60000, MaxConnections: 60,
-		Config: []string{"sslQuorum=true", "client.portUnification=true"}, // the test's probes are plain text
+		Config: []string{
+			"sslQuorum=true", "client.portUnification=true", // the test's probes are plain text
+			fmt.Sprint("history.maxBytes=", historyLimit), "audit.enable=true", fmt.Sprint("audit.maxBytes=", auditLimit),
+			"DigestAuthenticationProvider.superDigest=" + superDigest(),
+		},
 	}
 	for _, prefix := range []string{"ssl.", "ssl.quorum."} {
 		o.Config = append(o.Config, prefix+"keyStore.location="+keys.own, prefix+"trustStore.location="+keys.ca)
@@ -75,12 +79,11 @@ func TestSoak(t *testing.T) {
 
 	k, p := startKafka(b, b.servers.Connect()), startPatroni(b)
 	before := b.bornAll(slices.Concat(kafkaNodes, patroniNodes))
-	check := startChurn(s, b.servers.Connect(), config)
+	check := startChurn(s, b, config)
 	service := soak.Service{Servers: b.servers.Servers, Expected: soakMessages}
 	for _, server := range b.servers.Servers {
 		service.Watched = append(service.Watched, soak.Process{
 			Server: server, Name: fmt.Sprint("server-", server.ID), Metrics: server.AdminURL() + "/metrics",
-			Retained: "history",
 		})
 	}
 	s.Run(service)
@@ -93,6 +96,14 @@ func TestSoak(t *testing.T) {
 		used := soak.DiskUse(filepath.Join(server.DataDir(), "history"))
 		if t.Logf("server %d has %d MiB of history", server.ID, used>>20); used == 0 || used > historyLimit*21/20 {
 			t.Errorf("that is not within the limit of %d MiB", historyLimit>>20)
+		}
+		logs, _ := filepath.Glob(filepath.Join(server.Dir, "*audit.log*")) // the pattern is valid
+		used = 0
+		for _, log := range logs {
+			used += soak.DiskUse(log)
+		}
+		if used == 0 || used > auditLimit*21/20 {
+			t.Errorf("server %d has an audit log of %d KiB; the limit is %d", server.ID, used>>10, auditLimit>>10)
 		}
 	}
 	k.finish()

@@ -121,8 +121,8 @@ slow: $(JAVA)/lib.stamp ## compare with ZooKeeper on slow disks and slow links (
 	GOPHERWOOD_SLOW_CELLS='$(value CELLS)' GOPHERWOOD_SLOW_TARGET='$(ONLY)' GOPHERWOOD_SLOW_PARALLEL='$(PARALLEL)' \
 		$(call e2e_test,3h,./e2e/slow,TestTable)
 
-soak: e2e-program $(SYSTEMS)/kafka/stamp $(SYSTEMS)/patroni/stamp $(CACHE)/python-integration/package.stamp ## run both services for MINUTES (120) under real clients and partial faults; reports and plots in .cache/soak (needs root and micromamba); START, PACKAGES
-	GOPHERWOOD_SOAK_MINUTES=$(or $(MINUTES),120) GOPHERWOOD_SOAK_SEED=$(FIRST_SEED) GOPHERWOOD_E2E_BINARY="$(abspath $(RUN))" \
+soak: e2e-program $(SYSTEMS)/kafka/stamp $(SYSTEMS)/patroni/stamp $(CACHE)/python-integration/package.stamp ## run both services for MINUTES (45) under real clients and partial faults; reports and plots in .cache/soak (needs root and micromamba); START, PACKAGES
+	GOPHERWOOD_SOAK_MINUTES=$(or $(MINUTES),45) GOPHERWOOD_SOAK_SEED=$(FIRST_SEED) GOPHERWOOD_E2E_BINARY="$(abspath $(RUN))" \
 		$(call e2e_test,0,-p 2 $(or $(PACKAGES),./e2e/systems ./e2e/ark),^TestSoak$$)
 
 churn: ## create, resize and delete znodes under a memory limit of 256 MiB for CHURN_SECONDS (3600); needs root

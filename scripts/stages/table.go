@@ -267,7 +267,7 @@ func deployments() []stage {
 
 func soak() []stage {
 	one := func(service, pkg string) stage {
-		return stage{name: "soak-" + service, minutes: 125, limit: 170 * time.Minute, seeds: 1,
+		return stage{name: "soak-" + service, minutes: 50, limit: 90 * time.Minute, seeds: 1,
 			run: "make soak PACKAGES=" + pkg, needs: sandbox + " micromamba"}
 	}
 	return []stage{one("coordination", "./e2e/systems"), one("ark", "./e2e/ark")}

@@ -1,4 +1,4 @@
-// Package soak runs a service for hours on the same processes, under clients and partial network faults, to find what
+// Package soak runs a service for a long time on the same processes, under clients and partial network faults, to find what
 // short tests cannot: slow leaks, and safeguards that act without a cause.
 //
 // Each server has a host on a simulated network (package lan). Every three minutes, a part of one server's network
@@ -8,7 +8,7 @@
 //   - memory, goroutines, descriptors, disk use or latency are higher in the last quarter than in the second, or
 //   - a log has a line that is neither routine nor an expected reaction to the fault of that moment.
 //
-// GOPHERWOOD_SOAK_MINUTES is the duration, of which trends need about an hour. GOPHERWOOD_SOAK_SEED chooses the faults.
+// GOPHERWOOD_SOAK_MINUTES is the duration, of which trends need 45 minutes. GOPHERWOOD_SOAK_SEED chooses the faults.
 // The samples, their plots and the logs are kept in .cache/soak. They include CPU use and the speed of the machine,
 // which are not judged, but help to explain a rise in latency.
 //

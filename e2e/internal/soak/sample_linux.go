@@ -75,9 +75,6 @@ func (s *samples) take(client *http.Client, p Process) error {
 	s.add(descriptors, p.Name, metrics["process_open_fds"])
 	s.addCPU(p.Name, metrics["process_cpu_seconds_total"])
 	if used := DiskUse(p.DataDir()); used > 0 {
-		if p.Retained != "" {
-			used -= DiskUse(filepath.Join(p.DataDir(), p.Retained))
-		}
 		s.add(disk, p.Name, float64(used)/mebibyte)
 	}
 	return nil

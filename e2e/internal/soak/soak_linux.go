@@ -47,8 +47,6 @@ type Process struct {
 	*ensemble.Server
 	Name    string
 	Metrics string // the URL
-	// Retained is a part of the data directory that grows until its own limit. It is left out of the trend.
-	Retained string
 }
 
 // Service is what a test watches.
