@@ -107,7 +107,7 @@ func TestSoak(t *testing.T) {
 		soak.Process{Server: m.Server, Name: "mount", Metrics: "http://" + soakMetrics + "/metrics"})
 	s.Run(service)
 
-	silent := s.CountLogged(f.Servers, silentSession)
+	silent := s.CountSessions(f.Servers, silentSession)
 	if t.Logf("%d clients were killed, and %d sessions expired", killed, silent); silent > killed {
 		t.Error("the session of a running client has expired")
 	}

@@ -89,7 +89,7 @@ func TestSoak(t *testing.T) {
 	s.Run(service)
 
 	b.compareBorn(before)
-	if abandoned, expired := check(), s.CountLogged(b.servers.Servers, sessionExpired); expired > abandoned {
+	if abandoned, expired := check(), s.CountSessions(b.servers.Servers, sessionExpired); expired > abandoned {
 		t.Errorf("%d sessions have expired, but only %d were abandoned", expired, abandoned)
 	}
 	for _, server := range b.servers.Servers {

@@ -134,33 +134,35 @@ func (t *tenants) command(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// block admits a guest, and checks that a block takes its ephemeral znode away.
+// block checks that a block takes away the ephemeral znode of a new user, and lifts it again.
 func (t *tenants) block(ctx context.Context) error {
-	if err := t.command(ctx, "cluster", "unblock", "--user", "guest", "--admin", t.admin); err != nil {
-		return err
-	}
-	login := []client.Auth{{Scheme: "digest", Auth: []byte("guest:soak")}}
+	user := fmt.Sprint("guest-", t.tried["block"])
+	login := []client.Auth{{Scheme: "digest", Auth: []byte(user + ":soak")}}
+	began := time.Now()
 	guest, err := client.Connect(ctx, t.servers, client.Options{TLS: t.tls, Auth: login})
-	t.abandoned.Add(1) // until it is blocked
-	if errors.Is(err, zk.ErrAuthFailed) {
-		return errUnavailable // its server has not applied the unblock yet
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
+	t.abandoned.Add(1 + int64(time.Since(began)/time.Second)) // as in visit
 	defer guest.Detach()
 	path, err := guest.Create(ctx, "/guests/", nil, client.CreateOptions{Mode: zk.ModeEphemeralSequential})
-	if errors.Is(err, zk.ErrAuthFailed) || errors.Is(err, zk.ErrSessionExpired) {
+	if errors.Is(err, zk.ErrSessionExpired) {
 		return errUnavailable
 	} else if err != nil {
 		return err
 	}
-	if err := t.command(ctx, "cluster", "block", "--user", "guest", "--admin", t.admin); err != nil {
+	if err := t.command(ctx, "cluster", "block", "--user", user, "--admin", t.admin); err != nil {
+		return err
+	}
+	if err := t.client.Sync(ctx, path); err != nil {
 		return err
 	}
 	for {
 		_, there, deleted, err := t.client.ExistsW(ctx, path)
-		if err != nil || !there {
+		if err != nil {
 			return err
+		} else if !there {
+			return t.command(ctx, "cluster", "unblock", "--user", user, "--admin", t.admin)
 		}
 		select {
 		case <-deleted.Events():

@@ -203,14 +203,19 @@ func (t *Test) report(s Service) {
 		t.name, t.line.ended.Sub(t.line.began).Minutes(), len(t.line.incidents), dir)
 }
 
-// CountLogged returns how often the servers have logged a message.
-func (t *Test) CountLogged(servers []*ensemble.Server, message string) (n int) {
+// CountSessions returns the number of sessions that any of the servers has named in a message.
+func (t *Test) CountSessions(servers []*ensemble.Server, message string) int {
+	sessions := map[string]bool{}
 	for _, s := range servers {
 		log, err := os.ReadFile(s.LogPath())
 		t.must(err)
-		n += strings.Count(string(log), `msg="`+message)
+		for line := range strings.Lines(string(log)) {
+			if fields := parseLine(line); strings.HasPrefix(fields["msg"], message) {
+				sessions[cmp.Or(fields["session"], line)] = true
+			}
+		}
 	}
-	return n
+	return len(sessions)
 }
 
 func (t *Test) must(err error) {
