@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-const historyLimit, auditLimit = 64 << 20, 4 << 20
+const historyLimit, auditLimit = 64 << 20, 2 << 20
 
 // pauseLimit is well above a failover, which takes Patroni's session timeout of 30 s and a cycle of 10 s.
 const pauseLimit = 2 * time.Minute
@@ -45,7 +45,10 @@ const sessionExpired = "session expired"
 
 var soakMessages = slices.Concat(
 	soak.RaftMessages,
-	soak.Routine(sessionExpired),
+	soak.Routine(sessionExpired, "rotated the audit log", "closed client connections at an operator's request"),
+	// A blocked guest tries to resume its session. The count of expired sessions shows if any other client lost one.
+	soak.Routine("admin request to change a block", "closed a client's connection: an operator has blocked",
+		"closed a client's connection: its session has expired", "a client's session has expired or is unknown"),
 	soak.Reactions("this server is the leader", "another server is the leader", "slow request",
 		"too many slow requests", "a server stopped reporting session activity", "closed a client's connection: "),
 )
