@@ -126,7 +126,7 @@ func TestMistakes(t *testing.T) {
 		{defaults("GOPHERWOOD_ARG='--client-port 2182'"), serves, []string{"GOPHERWOOD_ARG ", "GOPHERWOOD_ARGS"}},
 		{defaults("GOPHERWOOD_ARGS='--client-port many'"), "2", []string{"--client-port", "many"}},
 		{defaults("GOPHERWOOD_ARGS=2182"), "2", []string{"2182"}},
-		{defaults("JVMFLAGS=-Dzookeeper.maxCnxns=many"), serves, []string{"maxCnxns", "many"}}, // as ZooKeeper does
+		{defaults("JVMFLAGS=-Dzookeeper.maxCnxns=many"), "2", []string{"maxCnxns", "many"}},
 		{"chmod 600 " + settings, "2", []string{settings, "make it readable for the server's user"}},
 		{"mkdir /srv/data; " + defaults("GOPHERWOOD_ARGS='--data-dir /srv/data'"), "1", []string{"/srv/data", "owner"}},
 		{"install -d -o gopherwood /usr/data; " + defaults("GOPHERWOOD_ARGS='--data-dir /usr/data'"), "1", []string{"/usr/data", "read-only"}},
