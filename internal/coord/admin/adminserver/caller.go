@@ -33,8 +33,9 @@ func (g *Gate) Caller(r *http.Request) (*access.Caller, error) {
 	c := &access.Caller{
 		IDs: []zk.ID{{Scheme: "ip", ID: g.address(r)}}, OnHost: g.isOnHost(from), Via: to.Addr(), TLS: r.TLS != nil,
 	}
+	ownEnvoy := c.OnHost && r.URL.Path == "/v3/discovery:endpoints" && isForwardedForThisHost(r)
 	c.Proxied = slices.ContainsFunc([]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"}, func(h string) bool {
-		return r.Header.Get(h) != ""
+		return r.Header.Get(h) != "" && (h != "X-Forwarded-For" || !ownEnvoy)
 	})
 	if (c.OnHost || g.cfg.ForwardedFor) && r.Header.Get("X-Forwarded-Proto") == "https" {
 		c.TLS = true
@@ -48,6 +49,13 @@ func (g *Gate) Caller(r *http.Request) (*access.Caller, error) {
 	}
 	c.IDs = append(c.IDs, proved...)
 	return c, err
+}
+
+// isForwardedForThisHost reports whether X-Forwarded-For names only this host, as in the requests of Envoy itself.
+func isForwardedForThisHost(r *http.Request) bool {
+	own, _ := net.InterfaceAddrs() // without them, the request counts as a proxy's
+	prefix := strings.Join(r.Header.Values("X-Forwarded-For"), ",") + "/"
+	return slices.ContainsFunc(own, func(a net.Addr) bool { return strings.HasPrefix(a.String(), prefix) })
 }
 
 // address is the caller's. A proxy appends its client to X-Forwarded-For; the rest of that header is the client's text.

@@ -99,6 +99,31 @@ func TestForwardedFor(t *testing.T) {
 	}
 }
 
+// Envoy names its own host in X-Forwarded-For when it fetches endpoints, although it forwards nobody's request.
+func TestLocalEnvoyIsNoProxy(t *testing.T) {
+	const endpoints = "/v3/discovery:endpoints"
+	m := newRig(t, 1, nil).members[0]
+	for _, c := range []struct {
+		path    string
+		header  http.Header
+		proxied bool
+	}{
+		{endpoints, http.Header{"X-Forwarded-For": {"127.0.0.1"}}, false},
+		{endpoints, http.Header{"X-Forwarded-For": {"203.0.113.7"}}, true},
+		{endpoints, http.Header{"X-Forwarded-For": {"127.0.0"}}, true},
+		{endpoints, http.Header{"X-Forwarded-For": {"127.0.0.1, 203.0.113.7"}}, true},
+		{endpoints, http.Header{"X-Forwarded-For": {"127.0.0.1", "203.0.113.7"}}, true},
+		{endpoints, http.Header{"X-Forwarded-For": {"127.0.0.1"}, "X-Real-Ip": {"203.0.113.7"}}, true},
+		{"/replica/backup", http.Header{"X-Forwarded-For": {"127.0.0.1"}}, true},
+	} {
+		r := httptest.NewRequest("POST", c.path, nil)
+		r.RemoteAddr, r.Header = "127.0.0.1:4711", c.header
+		if got, _ := m.op.Gate.Caller(r); got.Proxied != c.proxied {
+			t.Errorf("%s with %v: Proxied is %v", c.path, c.header, got.Proxied)
+		}
+	}
+}
+
 // A server that is behind may not know of an ACL when the request arrives, but does when its backup is ready.
 func TestExportIsDecidedOnItsData(t *testing.T) {
 	r := newRig(t, 1, nil)
