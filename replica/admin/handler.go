@@ -9,9 +9,9 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"gopherwood/internal/platform/adminhttp"
@@ -72,12 +72,9 @@ func FromHere(req *http.Request) bool {
 			return false
 		}
 	}
-	name := req.Host
-	if host, _, err := net.SplitHostPort(name); err == nil {
-		name = host
-	}
+	name := (&url.URL{Host: req.Host}).Hostname()
 	from, _, err := net.SplitHostPort(req.RemoteAddr)
-	return err == nil && isLoopback(from) && (name == "localhost" || isLoopback(strings.Trim(name, "[]")))
+	return err == nil && isLoopback(from) && (name == "localhost" || isLoopback(name))
 }
 
 // FromOwner reports whether a request is local ([FromHere]) and was made by root or by the user that runs this process.

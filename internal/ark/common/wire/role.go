@@ -2,7 +2,7 @@ package wire
 
 import (
 	"crypto/x509"
-	"net"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -51,10 +51,7 @@ type Peer struct {
 
 // NewPeer describes who has connected from host:port with a verified chain of certificates, which may be empty.
 func NewPeer(addr string, chain []*x509.Certificate) Peer {
-	p := Peer{Address: addr}
-	if host, _, err := net.SplitHostPort(addr); err == nil {
-		p.Address = host
-	}
+	p := Peer{Address: (&url.URL{Host: addr}).Hostname()}
 	if len(chain) > 0 {
 		if p.Certificate, p.Role = chain[0].Subject.CommonName, RoleOf(chain[0]); p.Certificate == "" {
 			p.Certificate = certs.Subject(chain[0])

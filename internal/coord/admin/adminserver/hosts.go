@@ -3,6 +3,7 @@ package adminserver
 import (
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 )
@@ -28,10 +29,7 @@ func (h *Hosts) foreign(r *http.Request) string {
 
 // unknown is the name in a Host header if it is neither this server's nor private; else "".
 func (h *Hosts) unknown(name string) string {
-	if host, _, err := net.SplitHostPort(name); err == nil {
-		name = host
-	}
-	name = strings.ToLower(strings.Trim(name, "[]"))
+	name = strings.ToLower((&url.URL{Host: name}).Hostname())
 	if !strings.Contains(name, ".") || net.ParseIP(name) != nil {
 		return ""
 	}
