@@ -28,6 +28,10 @@ func TestMonitoring(t *testing.T) {
 		t.Fatalf("the dashboard has no panels: %v", err)
 	}
 
+	// Only a quota has the metrics of quotas.
+	n.run("kubectl exec gopherwood-1 -- gopherwood create /team")
+	n.run("kubectl exec gopherwood-1 -- gopherwood quota set /team --hard-nodes 100 --request-rate 100")
+
 	var targets []string
 	for _, p := range n.pods() {
 		targets = append(targets, p.Status.PodIP+":8080")
