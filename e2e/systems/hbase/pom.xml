@@ -8,7 +8,18 @@
     <dependency>
       <groupId>org.apache.hbase</groupId>
       <artifactId>hbase-server</artifactId>
-      <version>2.6.3</version>
+      <version>2.6.4-hadoop3</version>
+    </dependency>
+    <!-- Older versions of Hadoop do not run on Java 25. -->
+    <dependency>
+      <groupId>org.apache.hadoop</groupId>
+      <artifactId>hadoop-common</artifactId>
+      <version>3.4.3</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.hadoop</groupId>
+      <artifactId>hadoop-auth</artifactId>
+      <version>3.4.3</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
