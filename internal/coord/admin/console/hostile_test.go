@@ -203,16 +203,21 @@ func TestStoredTextStaysText(t *testing.T) {
 	b.get("history?path=/data&scope=subtree").harmless("old values")
 
 	// who logs in may call himself anything
-	want := skeleton(r.sites[0].loggedIn(t, "plain:x").get("").doc)
+	plain := r.sites[0].loggedIn(t, "plain:x")
 	for name, text := range hostile {
 		if strings.Contains(text, ":") {
 			continue
 		}
-		a := r.sites[0].loggedIn(t, text+":x").get("")
-		a.harmless("the user " + name)
-		if got := skeleton(a.doc); got != want {
-			t.Errorf("the user %s changes the page: %s", name, difference(got, want))
-		}
+		user := r.sites[0].loggedIn(t, text+":x")
+		// The overview's tables change by themselves, so a difference counts only if it lasts.
+		poll.Options{}.NoError(t, "the user "+name+" gets the plain user's page", func() error {
+			want, a := skeleton(plain.get("").doc), user.get("")
+			a.harmless("the user " + name)
+			if got := skeleton(a.doc); got != want {
+				return fmt.Errorf("it differs: %s", difference(got, want))
+			}
+			return nil
+		})
 	}
 }
 
