@@ -123,7 +123,7 @@ func (c *Client) askServer(parent context.Context, pieces []*piece) (delivered i
 	ctx, cancel := c.opContext(parent)
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
-	q := &wire.ReadsRequest{FileSystem: c.fileSystem(), Pieces: make([]wire.Piece, len(pieces)), Unverified: true}
+	q := &wire.ReadsRequest{FileSystem: c.Cluster().ID, Pieces: make([]wire.Piece, len(pieces)), Unverified: true}
 	bytes := 0
 	for i, p := range pieces {
 		q.Pieces[i] = wire.Piece{Chain: p.chain.ID, Version: p.chain.Version, Inode: p.file.dataID(), Index: p.index, Offset: p.off, Bytes: len(p.data)}

@@ -35,9 +35,6 @@ func (c *Client) chain(l namespace.Layout, index uint32) (topology.Chain, <-chan
 	return f.Chains[t[l.Chain(uint64(index), len(t))]], changed
 }
 
-// fileSystem returns the file system ID for requests.
-func (c *Client) fileSystem() uint64 { return c.Cluster().ID }
-
 // acquireChannel acquires the channel for a chunk's writes. A chunk always uses the same channel, because disks keep
 // deduplication state for each channel that has recently written it.
 func (c *Client) acquireChannel(ctx *wire.IdleContext, id namespace.Inode, index uint32) (*channel, error) {
@@ -64,7 +61,7 @@ func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Wr
 	}
 	defer func() { ch.free <- struct{}{} }()
 	w.Request = chain.Request{Client: s.id<<16 | uint64(ch.number), Seq: ch.seq}
-	w.Sum, w.FileSystem = sum.Of(w.Change.Data), c.fileSystem()
+	w.Sum, w.FileSystem = sum.Of(w.Change.Data), c.Cluster().ID
 	r, sent := retry{c: c}, 0 // sent counts the attempts that may have been applied
 	defer func() {
 		if sent > 0 && errors.Is(err, ErrUnknown) {
@@ -191,7 +188,7 @@ func (c *Client) read(
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
 	q := &wire.ReadRequest{
-		Chunk: wire.ChunkID(f.dataID(), index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem(),
+		Chunk: wire.ChunkID(f.dataID(), index), Offset: off, Bytes: len(p), FileSystem: c.Cluster().ID,
 		Unverified: true,
 	}
 	r, idleLimit := retry{c: c}, c.readAttemptTime()

@@ -262,7 +262,7 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 	ctx, cancel := c.opContext(ctx)
 	defer cancel()
 	a := &wire.QueryResult{}
-	q.POSIX, q.Shares, q.FileSystem = true, true, c.fileSystem()
+	q.POSIX, q.Shares, q.FileSystem = true, true, c.Cluster().ID
 	c.holds.noteRequest()
 	if err := c.router.Lookup(ctx, wire.KindQuery, q, a); err != nil {
 		return nil, mapRefusal(err)

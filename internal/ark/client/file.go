@@ -199,9 +199,12 @@ func (f *File) Unchanged(edits uint64) bool {
 	return f.since <= edits && edits <= f.attr.Edits
 }
 
-// Refresh fetches the attributes, and any inline data.
+// Refresh fetches the attributes, and any inline data that are not in memory yet.
 func (f *File) Refresh(ctx context.Context) error {
-	r, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Data: true})
+	r, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Data: f.inline.Load() == nil})
+	if err == nil && r.Attr.Inline && r.Data == nil && f.loaded(r.Attr.Edits) == nil {
+		r, err = f.c.Ask(ctx, &wire.Query{Inode: f.id, Data: true})
+	}
 	if err == nil {
 		f.Observe(r.Attr)
 		f.Preload(r)

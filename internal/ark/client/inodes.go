@@ -32,7 +32,7 @@ func (c *Client) Change(ctx context.Context, cmd *wire.Command) ([]namespace.Att
 
 // Space returns the capacity of the file system, within the quotas of dir unless that is 0. As a side effect, later requests go directly to the leader.
 func (c *Client) Space(ctx context.Context, dir namespace.Inode) (s wire.Space, err error) {
-	if err = c.Lead(ctx, wire.KindStatFS, &wire.SpaceRequest{FileSystem: c.fileSystem(), Dir: dir}, &s); err == nil {
+	if err = c.Lead(ctx, wire.KindStatFS, &wire.SpaceRequest{FileSystem: c.Cluster().ID, Dir: dir}, &s); err == nil {
 		c.router.FollowLeader()
 	}
 	return s, err

@@ -130,7 +130,7 @@ func (ls *leases) renew() {
 		s, sent := asked[0].session, c.cfg.LeaseClock()
 		var answer wire.LeasesResponse
 		ctx, cancel := context.WithTimeout(c.ctx, wire.NameLease)
-		request := &wire.LeasesRequest{FileSystem: c.fileSystem(), Session: s.id}
+		request := &wire.LeasesRequest{FileSystem: c.Cluster().ID, Session: s.id}
 		err := c.router.Call(ctx, wire.KindLeases, request, &answer)
 		cancel()
 		if err != nil {

@@ -38,7 +38,7 @@ func (c *Client) LookupAll(ctx context.Context, all []Lookup) {
 func (c *Client) askBatch(ctx context.Context, batch []*Lookup) error {
 	ctx, cancel := c.opContext(ctx)
 	defer cancel()
-	q, answer := &wire.LookupsRequest{FileSystem: c.fileSystem(), Queries: make([]*wire.Query, len(batch))}, &wire.LookupsResponse{}
+	q, answer := &wire.LookupsRequest{FileSystem: c.Cluster().ID, Queries: make([]*wire.Query, len(batch))}, &wire.LookupsResponse{}
 	for i, l := range batch {
 		l.Query.POSIX, l.Query.Shares, q.Queries[i] = true, true, &l.Query
 	}

@@ -169,7 +169,7 @@ func (c *Client) received(s *session, cmd *wire.Command, d *wire.Result) (*wire.
 // addressed adds the file system's ID and the feature level to a command, and the time of its writes if it begins or
 // reports some.
 func (c *Client) addressed(cmd *wire.Command) *wire.Command {
-	cmd.FileSystem, cmd.Level = c.fileSystem(), max(cmd.NeededLevel(), min(c.Level(), topology.MaxLevel))
+	cmd.FileSystem, cmd.Level = c.Cluster().ID, max(cmd.NeededLevel(), min(c.Level(), topology.MaxLevel))
 	if cmd.Op == wire.OpOpen || cmd.Op == wire.OpSync || cmd.Op == wire.OpLinkTemp || cmd.Op == wire.OpUnshare {
 		cmd.Time = c.time.Load()
 	}

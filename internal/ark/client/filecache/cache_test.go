@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"math/rand/v2"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -65,7 +66,12 @@ func (c *cluster) fails(err, want error) {
 // cache returns that of a new client.
 func (c *cluster) cache(cfg Config) *Cache {
 	c.Helper()
-	one, err := client.Dial(c.ctx, client.Config{Servers: c.Addrs(), Dial: c.network.Dial})
+	return c.cacheVia(c.network.Dial, cfg)
+}
+
+func (c *cluster) cacheVia(dial func(context.Context, string) (net.Conn, error), cfg Config) *Cache {
+	c.Helper()
+	one, err := client.Dial(c.ctx, client.Config{Servers: c.Addrs(), Dial: dial})
 	c.must(err)
 	c.Cleanup(func() { one.Close() })
 	c.must(one.AwaitUsable(c.ctx))

@@ -13,6 +13,7 @@ func TestViewDirectSeesWhatOthersHaveSynced(t *testing.T) {
 			inMemory(t, chunk, func(c *cluster) {
 				cache, other := c.cache(roomy), c.cache(roomy)
 				id := c.create(other, "f")
+				time.Sleep(time.Second) // until its close has arrived: only a sole writer makes a file inline
 				writer := c.open(other, id, writes)
 				write := func(data []byte) {
 					c.must(writer.Write(c.ctx, data, 0))
@@ -20,6 +21,9 @@ func TestViewDirectSeesWhatOthersHaveSynced(t *testing.T) {
 				}
 				write(some(1, size))
 				reader := c.open(cache, id, reads)
+				if inline := reader.Attr().Inline; inline != (name == "inline") {
+					c.Fatalf("the file is inline: %t", inline)
+				}
 				for off := range 2 { // this starts the read-ahead
 					_, err := reader.Read(c.ctx, make([]byte, size/4), int64(off*size/4))
 					c.must(err)
@@ -38,9 +42,36 @@ func TestViewDirectSeesWhatOthersHaveSynced(t *testing.T) {
 				_, err := other.Truncate(c.ctx, id, int64(size), nil)
 				c.must(err)
 				sees("a truncation", size, some(3, 2*size)[:size])
-			})
+			}, withRoomyMetadata)
 		})
 	}
+}
+
+func TestViewDirectFetchesInlineDataOnce(t *testing.T) {
+	inMemory(t, chunk, func(c *cluster) {
+		c.network.BytesPerSecond = 1 << 30
+		cache, other := c.cacheVia(c.network.DialSlow, roomy), c.cache(roomy)
+		id, want := c.create(other, "f"), some(1, 8000)
+		time.Sleep(time.Second) // until its close has arrived: only a sole writer makes a file inline
+		writer := c.open(other, id, writes)
+		c.must(writer.Write(c.ctx, want, 0))
+		c.must(writer.Sync(c.ctx))
+		reader := c.open(cache, id, reads)
+		if !reader.Attr().Inline {
+			c.Fatal("the file is not inline")
+		}
+		before := c.network.Carried.Load()
+		for range 3 {
+			v, err := reader.ViewDirect(c.ctx, make([]byte, chunk), 0)
+			c.must(err)
+			if !bytes.Equal(slices.Concat(v.Parts...), want) {
+				c.Error("the data differ")
+			}
+		}
+		if carried := c.network.Carried.Load() - before; carried >= 2*int64(len(want)) {
+			c.Errorf("three reads of %d unchanged bytes took %d bytes on the network", len(want), carried)
+		}
+	}, withRoomyMetadata)
 }
 
 // Direct reads in sequence are read ahead, and still see what another client or this one has written just before.
