@@ -49,9 +49,9 @@ var soakMessages = slices.Concat(
 	soak.Against("detail", "a server has a faulty link"), // one complaint does not show which end is at fault
 )
 
-// TestSoak runs a training loop and a churn of files, snapshots, cached values and sessions on four servers and a mount.
-// They have TLS, the least memory that they accept, and otherwise the defaults. Every byte that is read is compared
-// with what was written. See package soak.
+// TestSoak runs a training loop and a churn of files, snapshots, cached values and sessions on four servers and a
+// mount. They have TLS, the least memory that they accept, and otherwise the defaults. Every byte that is read is
+// compared with what was written. See package soak.
 func TestSoak(t *testing.T) {
 	if os.Getenv(soak.Variable) != "" {
 		needFUSE(t)
@@ -78,7 +78,8 @@ func TestSoak(t *testing.T) {
 	s.Client("epoch", soakEpochPause, f.startTraining(socket))
 	var writers []*fileChurn
 	for i := range soakWriters {
-		w := &fileChurn{mount: m, reader: admin, dir: fmt.Sprint("/files", i), rand: rand.New(rand.NewPCG(uint64(i), 0))}
+		random := rand.New(rand.NewPCG(uint64(i), 0))
+		w := &fileChurn{mount: m, reader: admin, dir: fmt.Sprint("/files", i), rand: random}
 		f.must(os.Mkdir(m.path(w.dir), 0o755))
 		writers = append(writers, w)
 		s.Client("file", soakFilePause, w.step)

@@ -53,9 +53,9 @@ var soakMessages = slices.Concat(
 		"too many slow requests", "a server stopped reporting session activity", "closed a client's connection: "),
 )
 
-// TestSoak runs Kafka, Patroni, a churn of sessions, znodes and locks, and an operator's commands on three servers. They
-// have TLS, a small history and audit log, and otherwise the defaults. Neither Kafka nor Patroni may lose a session or
-// a write. See package soak.
+// TestSoak runs Kafka, Patroni, a churn of sessions, znodes and locks, and an operator's commands on three servers.
+// They have TLS, a small history and audit log, and otherwise the defaults. Neither Kafka nor Patroni may lose a
+// session or a write. See package soak.
 func TestSoak(t *testing.T) {
 	if noSandbox != nil {
 		testenv.Missing(t, noSandbox)
@@ -66,7 +66,8 @@ func TestSoak(t *testing.T) {
 		Servers: len(s.Hosts), TickMs: 2000, InitLimit: 10, SyncLimit: 5, ReapMs: 60000, MaxConnections: 60,
 		Config: []string{
 			"sslQuorum=true", "client.portUnification=true", // the test's probes are plain text
-			fmt.Sprint("history.maxBytes=", historyLimit), "audit.enable=true", fmt.Sprint("audit.maxBytes=", auditLimit),
+			fmt.Sprint("history.maxBytes=", historyLimit),
+			"audit.enable=true", fmt.Sprint("audit.maxBytes=", auditLimit),
 			"DigestAuthenticationProvider.superDigest=" + superDigest(),
 		},
 	}

@@ -1,5 +1,5 @@
-// Package soak runs a service for a long time on the same processes, under clients and partial network faults, to find what
-// short tests cannot: slow leaks, and safeguards that act without a cause.
+// Package soak runs a service for a long time on the same processes, under clients and partial network faults, to
+// find what short tests cannot: slow leaks, and safeguards that act without a cause.
 //
 // Each server has a host on a simulated network (package lan). Every three minutes, a part of one server's network
 // fails for a while. A test fails if
