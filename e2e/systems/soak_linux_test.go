@@ -51,6 +51,10 @@ var soakMessages = slices.Concat(
 		"closed a client's connection: its session has expired", "a client's session has expired or is unknown"),
 	soak.Reactions("this server is the leader", "another server is the leader", "slow request",
 		"too many slow requests", "a server stopped reporting session activity", "closed a client's connection: "),
+	[]soak.Expected{
+		{Message: "client authentication failed", Error: "an operator has blocked", Routine: true},
+		{Message: "closed a client's connection", Error: "connection timed out", Blames: "server"},
+	},
 )
 
 // TestSoak runs Kafka, Patroni, a churn of sessions, znodes and locks, and an operator's commands on three servers.

@@ -14,6 +14,8 @@ import (
 type Expected struct {
 	// Message is what the message begins with.
 	Message string
+	// Error, if set, is a part of the attribute "error".
+	Error string
 	// Routine says that the load causes it. Otherwise it needs a fault.
 	Routine bool
 	// Blames is the attribute that names the server which the action is against. That must be one with the fault.
@@ -99,7 +101,9 @@ func (a *audit) read(log string) {
 }
 
 func (a *audit) cause(at time.Time, fields map[string]string) (cause string, explained bool) {
-	i := slices.IndexFunc(a.expected, func(e Expected) bool { return strings.HasPrefix(fields["msg"], e.Message) })
+	i := slices.IndexFunc(a.expected, func(e Expected) bool {
+		return strings.HasPrefix(fields["msg"], e.Message) && strings.Contains(fields["error"], e.Error)
+	})
 	fault, disturbed := a.at(at)
 	switch {
 	case i >= 0 && a.expected[i].Routine:

@@ -56,6 +56,7 @@ func TestTrends(t *testing.T) {
 func TestAudit(t *testing.T) {
 	l := twoHours()
 	expected := slices.Concat(Routine("snapshot written"), Against("which", "excluded"), Reactions("new leader"))
+	expected = append(expected, Expected{Message: "login failed", Error: "blocked", Routine: true})
 	for _, c := range []struct {
 		second    int
 		line      string
@@ -71,6 +72,8 @@ func TestAudit(t *testing.T) {
 		{70, `msg=excluded which=2 why="which=3"`, true},
 		{70, `msg=excluded which=3`, false},
 		{70, `msg=excluded`, false},
+		{10, `msg="login failed" error="the user is blocked"`, true},
+		{70, `msg="login failed" error="wrong password"`, false},
 		{70, `msg=excluded which="server 1 can't reach server 2"`, true},
 		{70, `msg=excluded which="disk 2 of server 1 does not acknowledge the writes of server 3"`, false},
 		{10, "msg=\"snapshot written\"\npanic: oops", false},
