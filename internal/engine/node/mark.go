@@ -52,7 +52,7 @@ func (m *Mark) encode() []byte {
 			b = binary.LittleEndian.AppendUint64(b, id)
 		}
 	}
-	b = m.state.append(append(b, byte(flagIf(m.conf.GetAutoLeave(), 1))))
+	b = m.state.append(append(b, fields.Flag[byte](m.conf.GetAutoLeave(), 1)))
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, markTable))
 }
 

@@ -53,17 +53,11 @@ const (
 	reportReadLeases  = 32
 )
 
-func flagIf(set bool, flag uint64) uint64 {
-	if set {
-		return flag
-	}
-	return 0
-}
-
 func (r *report) append(b []byte) []byte {
-	flags := flagIf(r.wantsCheck, reportWantsCheck) | flagIf(r.busy, reportBusy) | flagIf(r.isolated, reportIsolated) |
-		flagIf(len(r.unreached) > 0, reportUnreached) | flagIf(r.application != Application{}, reportApplication) |
-		flagIf(r.readLeases, reportReadLeases)
+	flag := fields.Flag[uint64]
+	flags := flag(r.wantsCheck, reportWantsCheck) | flag(r.busy, reportBusy) | flag(r.isolated, reportIsolated) |
+		flag(len(r.unreached) > 0, reportUnreached) | flag(r.application != Application{}, reportApplication) |
+		flag(r.readLeases, reportReadLeases)
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.to))
 	for _, v := range []uint64{r.applied.index, r.applied.term, r.commit, r.witnessed, flags, uint64(len(r.digests))} {
 		b = binary.AppendUvarint(b, v)

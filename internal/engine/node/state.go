@@ -189,7 +189,7 @@ const (
 
 func appendMember(b []byte, m peer.Member) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.RaftID))
-	b = append(b, byte(flagIf(m.Learner, kindLearner)|flagIf(m.Observer, kindObserver)))
+	b = append(b, fields.Flag[byte](m.Learner, kindLearner)|fields.Flag[byte](m.Observer, kindObserver))
 	return fields.AppendString(fields.AppendString(b, m.PeerAddr), m.ClientAddr)
 }
 

@@ -173,9 +173,4 @@ func appendBytes[T []byte | string](b []byte, v T) []byte {
 	return append(b, v...)
 }
 
-func appendBool(b []byte, v bool) []byte {
-	if v {
-		return append(b, 1)
-	}
-	return append(b, 0)
-}
+func appendBool(b []byte, v bool) []byte { return append(b, byte(flag(v, 1))) }

@@ -20,6 +20,14 @@ func AppendData(b, data []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(data))+1), data...)
 }
 
+// Flag returns flag if set is true, and otherwise 0.
+func Flag[T byte | uint64](set bool, flag T) T {
+	if set {
+		return flag
+	}
+	return 0
+}
+
 // Decoder reads fields. What it returns aliases its input, and is zero after the first failure.
 type Decoder struct {
 	Rest    []byte // what remains

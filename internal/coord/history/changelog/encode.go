@@ -81,7 +81,7 @@ func (e *Encoder) Begin(t *change.Transaction) {
 	b := append(e.Records, 0, 0, 0, 0)
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.Zxid))
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.TimeMs))
-	b = append(b, byte(t.Cause), flagIf(t.Author.Withheld, flagWithheld))
+	b = append(b, byte(t.Cause), fields.Flag[byte](t.Author.Withheld, flagWithheld))
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.Author.Session))
 	b = fields.AppendString(b, t.Author.Address)
 	b = binary.AppendUvarint(b, uint64(len(t.Author.Users)))
@@ -119,7 +119,7 @@ func (e *Encoder) After(n *change.Node, parent *change.Parent) {
 	if e.op == change.OpCreate || e.op == change.OpDelete {
 		b = e.appendCounters(e.appendCounters(b, parent.Before), parent.After)
 		open := isOpen(parent.ACL)
-		if b = append(b, flagIf(open, flagOpenACL)); !open {
+		if b = append(b, fields.Flag[byte](open, flagOpenACL)); !open {
 			b = appendACL(b, parent.ACL)
 		}
 	}
@@ -141,8 +141,9 @@ func (e *Encoder) appendNode(b []byte, n *change.Node, sameData bool) []byte {
 	}
 	open, s := isOpen(n.ACL), &n.Stat
 	detached := !sameData && e.Detach != nil && e.Detach(n.Data)
-	flags := flagIf(n.Excluded, flagExcluded) | flagIf(n.ACLMasked, flagACLMasked) | flagIf(sameData, flagSameData)
-	b = append(b, flags|flagIf(open, flagOpenACL)|flagIf(detached, flagDetached), byte(n.Kind))
+	flags := fields.Flag[byte](n.Excluded, flagExcluded) | fields.Flag[byte](n.ACLMasked, flagACLMasked)
+	flags |= fields.Flag[byte](sameData, flagSameData) | fields.Flag[byte](open, flagOpenACL)
+	b = append(b, flags|fields.Flag[byte](detached, flagDetached), byte(n.Kind))
 	b = appendVarints(b, e.zxid-s.Czxid, e.zxid-s.Mzxid, e.timeMs-s.Ctime, e.timeMs-s.Mtime, int64(s.Version), int64(s.Aversion),
 		int64(n.Sequence), int64(s.NumChildren), e.zxid-s.Pzxid)
 	switch n.Kind {
@@ -205,11 +206,4 @@ func AppendACLEntries(b []byte, acl []zk.ACL) []byte {
 
 func isOpen(acl []zk.ACL) bool {
 	return len(acl) == 1 && acl[0].Perms == zk.PermAll && acl[0].ID.Scheme == "world" && acl[0].ID.ID == "anyone"
-}
-
-func flagIf(set bool, flag byte) byte {
-	if set {
-		return flag
-	}
-	return 0
 }
