@@ -43,7 +43,6 @@ type Disk struct {
 	table     *chunkTable
 	images    *imageSet
 	blocks    *blocks
-	pages     pageSumCache
 	sums      *sumFiles
 	callbacks *callbackQueue
 	pool      *workerpool.Pool // for writes and for reads of rows, which also count in tasks

@@ -66,7 +66,8 @@ func (b *block) awaitsSmall() bool {
 
 // imageSet counts the uses of a disk's images, and frees their blocks. It holds the data that those blocks lack so far.
 type imageSet struct {
-	life *lifetime
+	life  *lifetime
+	pages pageSumCache
 
 	mu      *sync.Mutex      // Disk.mu; guards what follows, and the images and their blocks
 	blocks  *blocks          // nil until the log has been replayed, and constant from then on
@@ -77,7 +78,7 @@ type imageSet struct {
 
 func newImageSet(life *lifetime, mu *sync.Mutex) *imageSet {
 	s := &imageSet{life: life, mu: mu, inUse: make(map[place]*block)}
-	s.small.more.L, s.patches.changed.L = mu, mu
+	s.small.more.L, s.patches.changed.L, s.pages.parts.Limit = mu, mu, maxPages
 	return s
 }
 
@@ -148,6 +149,7 @@ func (s *imageSet) useImage(im *image, by int) (last bool) {
 	case end < b.end:
 		s.blocks.shorten(b.place, end)
 	}
+	s.pages.forget(b, end)
 	b.end = end
 	return true
 }

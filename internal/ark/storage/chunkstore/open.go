@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/common/database"
-	"gopherwood/internal/ark/common/recent"
 	"gopherwood/internal/ark/common/topology"
 	"gopherwood/internal/ark/common/workerpool"
 	"gopherwood/internal/engine/background"
@@ -75,8 +74,7 @@ func newDisk(cfg Config) *Disk {
 	return &Disk{
 		cfg: cfg, life: life, identity: identityStore{fs: cfg.FS, dir: cfg.Dir}, table: table, images: images,
 		log: &tableLog{table: table, callbacks: callbacks}, callbacks: callbacks,
-		pages: pageSumCache{parts: recent.Map[pageKey, *stampedSums]{Limit: maxPages}},
-		mu:    mu, writing: make(map[key]*write), torn: make(map[topology.TargetID]bool),
+		mu: mu, writing: make(map[key]*write), torn: make(map[topology.TargetID]bool),
 	}
 }
 

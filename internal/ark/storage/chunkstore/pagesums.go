@@ -50,15 +50,24 @@ func (p *pageSumCache) note(i *item, part int64, pages []uint32) {
 	}
 }
 
+// forget drops the parts of a block that begin at or after an offset. Disk.mu is held.
+func (p *pageSumCache) forget(b *block, from int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for at := roundUp(from, sum.PartBytes); at < b.end; at += sum.PartBytes {
+		p.parts.Delete(pageKey{b, at / sum.PartBytes})
+	}
+}
+
 // notePages records the checksums of consecutive pages that are being written, starting at the beginning of a part.
 func (d *Disk) notePages(i *item, part int64, pages []uint32) {
-	d.pages.note(i, part, pages)
+	d.images.pages.note(i, part, pages)
 	d.sums.store(i.Place, part, pages)
 }
 
 // knownPageSums returns the checksums of a part's pages from memory or from the disk, or nil.
 func (c *Chunk) knownPageSums(part int64) *pageSums {
-	if known := c.d.pages.of(c.item, part); known != nil {
+	if known := c.d.images.pages.of(c.item, part); known != nil {
 		return known
 	}
 	return c.d.sums.load(c.item, part)
@@ -67,7 +76,7 @@ func (c *Chunk) knownPageSums(part int64) *pageSums {
 // pageSums gets the checksums of a part's pages for an overwrite. It reads the part unless they are in memory: the
 // checksum file is right only with high probability, and an error here would spoil the new version.
 func (c *Chunk) pageSums(part int64, into *pageSums) error {
-	if known := c.d.pages.of(c.item, part); known != nil {
+	if known := c.d.images.pages.of(c.item, part); known != nil {
 		*into = *known
 		return nil
 	}

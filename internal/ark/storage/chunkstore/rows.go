@@ -220,6 +220,7 @@ func (t *chunkTable) evict(e *entry) bool {
 			return false
 		}
 		delete(t.images.inUse, i.Place)
+		t.images.pages.forget(i.image.block, 0)
 	}
 	delete(t.rows.all, e.key)
 	return true

@@ -91,7 +91,7 @@ func (c *Chunk) verify(s *span, b []byte) (checksum uint32, ok bool) {
 		return 0, false
 	}
 	if s.head == nil && s.tail == nil {
-		c.d.pages.note(c.item, s.from/sum.PartBytes, pages)
+		c.d.images.pages.note(c.item, s.from/sum.PartBytes, pages)
 	}
 	first, last := s.from/sum.PartBytes, (s.to-1)/sum.PartBytes
 	if s.off-s.from >= sum.PageBytes && first < last {
