@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/member"
 	"gopherwood/replica"
 )
@@ -67,12 +68,7 @@ func (h *handler) metrics(w http.ResponseWriter, _ *http.Request) {
 	_, _ = w.Write([]byte(b.String())) // the client may have gone
 }
 
-func bit(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
+func bit(b bool) uint64 { return fields.Flag(b, uint64(1)) }
 
 // exposition is a page in Prometheus's text format.
 type exposition struct {

@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/coord/server/metrics"
 	"gopherwood/internal/engine/meter"
 	"gopherwood/internal/engine/replica"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/logqueue"
 	"gopherwood/internal/platform/member"
 	"gopherwood/internal/platform/sock"
@@ -281,12 +282,7 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 	)
 }
 
-func boolean(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
+func boolean(b bool) int { return int(fields.Flag(b, byte(1))) }
 
 const neverQueues = "Always 0: there is no per-follower packet queue. Leader only."
 

@@ -143,7 +143,7 @@ var (
 	digests = regexp.MustCompile(`^[0-9a-f]+: -?\d+$`)
 	members = regexp.MustCompile(`_\d+_(ack_latency|learner_handler)`)
 	numbers = regexp.MustCompile(`-?\d+(\.\d+)?`)
-	fields  = regexp.MustCompile(`[(,]([a-z]+)=`)
+	details = regexp.MustCompile(`[(,]([a-z]+)=`)
 )
 
 // wordNames is what stays the same of a word's lines: the keys, or the line without its values.
@@ -159,7 +159,7 @@ func wordNames(word, text string) (names []string) {
 		case "hash":
 			line = digests.ReplaceAllString(line, "ZXID: N")
 		case "srvr", "stat", "cons":
-			if m := fields.FindAllStringSubmatch(line, -1); m != nil {
+			if m := details.FindAllStringSubmatch(line, -1); m != nil {
 				for _, f := range m {
 					names = append(names, "("+f[1])
 				}
