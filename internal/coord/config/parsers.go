@@ -95,12 +95,17 @@ func parsePasswords(text string) (server.Passwords, string) {
 }
 
 var fourLetterWord = regexp.MustCompile(`^([a-z]{4}|\*)$`)
+var commentMark = regexp.MustCompile(`(^|[\sa-z*])(#|;|//)`)
 
+// parseWords refuses what looks like a comment, whose words would be enabled. Other stray text enables nothing.
 func (c *Config) parseWords(in *input) string {
 	c.Operator.FourLetterWords = append([]string{}, in.items()...) // nil would be the default
 	for _, word := range c.Operator.FourLetterWords {
-		if !fourLetterWord.MatchString(word) {
+		switch {
+		case commentMark.MatchString(word):
 			return fmt.Sprintf("has %q, which is not a four-letter word; give only words and commas", word)
+		case !fourLetterWord.MatchString(word):
+			in.tolerate("has %q, which is not a four-letter word and is ignored, as in ZooKeeper", word)
 		}
 	}
 	return ""

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +16,8 @@ func TestRestrictionsAreAppliedWholeOrRefused(t *testing.T) {
 		"history.exclude=/certs:/tokens", "sessionRequireClientSASLAuth=true # note", "enforce.auth.enabled=yes",
 		"admin.forceHttps=1", "admin.needClientAuth=on", "admin.snapshot.enabled=no", "admin.enableServer=false#",
 		"audit.enable=yes", "enforceQuota=", "maxCnxns=100;", "4lw.commands.whitelist=ruok #, dump",
+		"4lw.commands.whitelist=ruok#,dump", "4lw.commands.whitelist=ruok, #stat, dump",
+		"4lw.commands.whitelist=ruok // stat, dump", "4lw.commands.whitelist=ruok ; stat, dump",
 		"metricsProvider.httpsPort=7443", "metricsProvider.ssl.keyStore.location=/own.pem",
 	} {
 		key, _, _ := strings.Cut(line, "=")
@@ -26,6 +29,21 @@ func TestRestrictionsAreAppliedWholeOrRefused(t *testing.T) {
 	}
 	if got := said("ssl.crl=true # note"); got != "ends" {
 		t.Errorf("ssl.crl with a comment: %q", got)
+	}
+}
+
+func TestStrayTextAmongFourLetterWordsIsIgnored(t *testing.T) {
+	for _, stray := range []string{"ruok dump", `"*"`, "watches", "@#$%^&*()"} {
+		c, err := Load(write(t, "4lw.commands.whitelist="+stray+",,stat,"))
+		if err != nil {
+			t.Fatalf("%s: %v", stray, err)
+		}
+		if want := []string{stray, "stat"}; !slices.Equal(c.Operator.FourLetterWords, want) {
+			t.Errorf("words %q, want %q", c.Operator.FourLetterWords, want)
+		}
+		if !strings.Contains(fmt.Sprint(c.Warnings), "not a four-letter word") {
+			t.Errorf("%s: warnings %q", stray, c.Warnings)
+		}
 	}
 }
 
