@@ -46,13 +46,14 @@ func (b *ballot) noteGrants(own uint64, responses []*pb.Message) (waits bool) {
 
 func (b *ballot) grantSent(tick uint64) { b.unsent, b.sentTick = b.unsent-1, tick }
 
-// isOvertaken reports whether m grants a pre-vote for a term that this member has entered while m waited for the disk.
+// isOvertaken reports whether m grants a pre-vote for a term that was decided here while m waited for the disk. To be
+// in the term is not enough: a refusal can bring a member there, and the candidate would never learn of that term.
 func (n *Node) isOvertaken(m *pb.Message) bool {
 	if m.GetType() != pb.MsgPreVoteResp || m.GetReject() {
 		return false
 	}
 	s := n.raw.BasicStatus()
-	return s.GetTerm() >= m.GetTerm()
+	return s.GetTerm() > m.GetTerm() || s.GetTerm() == m.GetTerm() && (s.GetVote() != raft.None || s.Lead != raft.None)
 }
 
 // awaitsElection reports whether the election that this member supports may still succeed.

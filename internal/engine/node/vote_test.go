@@ -125,6 +125,38 @@ func TestNoCampaignBetweenAPreVoteAndItsGrant(t *testing.T) {
 	}
 }
 
+// The member with the shorter log is one term ahead, and has not voted in it. Only the other one can be elected.
+func TestCandidateOneTermBehindIsElected(t *testing.T) {
+	c := newCluster(t, 3)
+	c.tick(10)
+	lost := c.leader()
+	followers := slices.DeleteFunc(slices.Clone(c.members), func(m *replica) bool { return m == lost })
+	longer, shorter := followers[0], followers[1]
+	lost.submit("x")
+	lost.work()
+	for _, m := range c.rafts(pb.MsgApp) {
+		if m.GetTo() == longer.node.own {
+			longer.node.Deliver(&peer.Message{Kind: peer.KindRaft, From: lost.id, To: longer.id, Raft: m})
+		}
+	}
+	longer.work()
+	refusal := &pb.Message{
+		Type: pb.MsgPreVoteResp.Enum(), From: &lost.node.own, To: &shorter.node.own,
+		Term: new(shorter.node.term + 1), Reject: new(true),
+	}
+	shorter.node.Deliver(&peer.Message{Kind: peer.KindRaft, From: lost.id, To: shorter.id, Raft: refusal})
+	shorter.work()
+	if shorter.node.term != longer.node.term+1 || !shorter.node.lastEntry().before(longer.node.lastEntry()) {
+		t.Fatal("the member with the shorter log is not one term ahead")
+	}
+	c.wire = nil
+	c.kill(lost)
+	c.tick(200)
+	if c.leader() != longer {
+		t.Error("the member with the shorter log leads")
+	}
+}
+
 // A member that led until a moment ago passes on a follower's ReadIndex under the follower's name.
 func TestForwardedReadIndexIsAnswered(t *testing.T) {
 	c := newCluster(t, 3)
