@@ -12,6 +12,8 @@ const (
 	// maxLines is more connections than a server of the simulation can have if it lets go of dead ones.
 	maxLines = 500
 	maxReply = 4 << 20
+	// handshakeDelays is how many one-way delays a handshake may take after the faults. It has a barrier and a write.
+	handshakeDelays = 24
 
 	// stallSessionMs is the timeout of sessions in the profile Stalls.
 	stallSessionMs = 3000

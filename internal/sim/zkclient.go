@@ -160,7 +160,8 @@ func (c *zkClient) tick() {
 			c.connect()
 		}
 	case !k.established:
-		if s.Now-k.openedAt > max(50*millisecond, c.timeout()/int64(len(s.Servers))) {
+		wait := max(50*millisecond, c.timeout()/int64(len(s.Servers)))
+		if s.Now-k.openedAt > wait && (!s.Calm || s.Now-k.openedAt > handshakeDelays*s.Params.DelayUs) {
 			c.drop("has not got through")
 		}
 	case c.stalled > s.Now:
