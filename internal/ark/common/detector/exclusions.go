@@ -69,7 +69,7 @@ func (d *Detector) checkLinks(now int64, v View, verdict *Verdict) {
 func (d *Detector) begin(now int64, v View, suspects []suspect) {
 	faulty, live := 0, len(d.live(now, v))
 	for _, s := range suspects {
-		if s.unreachable || s.stalled {
+		if (s.unreachable || s.stalled) && d.isLive(now, s.id) { // a silent server counts as a dead one
 			faulty++
 		}
 	}

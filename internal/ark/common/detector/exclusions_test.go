@@ -38,6 +38,23 @@ func TestTwoStalledLinksAmongFourServers(t *testing.T) {
 		topology.Exclusion{Server: 4, Disk: topology.AllDisks, Peer: 3})
 }
 
+func TestServerWithoutHeartbeatsDoesNotPreventAnExclusion(t *testing.T) {
+	for _, probed := range []bool{false, true} {
+		r := newRig(t, 4)
+		r.vitals[2] = nil
+		r.cut(1, 2)
+		r.run(6000)
+		r.stall(3, 4, 0)
+		want := topology.Exclusion{Server: 4, Disk: 0, Peer: 3}
+		if probed {
+			r.cut(4, 3)
+			want.Disk = topology.AllDisks
+		}
+		r.run(3000)
+		r.wantExcluded(want)
+	}
+}
+
 // excludedAfterRepair keeps a fault for ms after it has led to an exclusion, and returns how much longer that lasts.
 func (r *rig) excludedAfterRepair(ms int64) int64 {
 	r.cut(4, 2, 3)
