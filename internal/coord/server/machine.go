@@ -314,8 +314,8 @@ func (s *Server) ended(kind tree.Kind, origin uint64, closed []tree.SessionInfo)
 		c, last := s.forgetSession(e.ID)
 		if kind == tree.KindExpire {
 			expired = append(expired, expiry{e, c, last})
-		} else if c != nil && origin != s.origin() {
-			c.kill("its session was closed on another server")
+		} else if c != nil && (origin != s.origin() || !c.lease.closed.Load()) {
+			c.kill("its session was closed on another server or connection")
 		}
 	}
 	expired.finish(s)

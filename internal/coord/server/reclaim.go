@@ -89,9 +89,7 @@ func (o *opening) refuseIfSuperseded() error {
 // partition heals, and take the session from the server that its client has found meanwhile.
 func (o *opening) revalidate() (again bool, err error) {
 	c, s := o.c, o.c.srv
-	s.Mu.RLock()
-	timeoutMs, known := s.Tree.SessionTimeout(o.id, o.passwd)
-	s.Mu.RUnlock()
+	timeoutMs, known := o.lookUp()
 	number, answer := s.outcomes.expect()
 	defer s.outcomes.forget(number)
 	changes := s.LeaderChanges.Load()
@@ -109,6 +107,12 @@ func (o *opening) revalidate() (again bool, err error) {
 	return changed || !o.revalidated && took > impatience || took > ms(o.timeoutMs)/4, nil
 }
 
+func (o *opening) lookUp() (timeoutMs int32, known bool) {
+	o.c.srv.Mu.RLock()
+	defer o.c.srv.Mu.RUnlock()
+	return o.c.srv.Tree.SessionTimeout(o.id, o.passwd)
+}
+
 // begin precedes the proposal. A connection that may be answered before that is applied is its session's from now on: if
 // another one takes the session over after the answer, the client may have gone there, and none of the requests that it has
 // sent here must be carried out.
@@ -121,6 +125,9 @@ func (o *opening) begin() {
 	c.mu.Unlock()
 	if o.revalidated {
 		o.register()
+		if _, known := o.lookUp(); !known { // a revalidation does not hold up a close
+			c.kill(reasonEndedInResume)
+		}
 	}
 }
 
@@ -154,6 +161,7 @@ func (o *opening) inspectLocked(age time.Duration) {
 }
 
 const reasonTakeoverLate = "the takeover of its session timed out waiting for a quorum"
+const reasonEndedInResume = "its session ended while it was being resumed"
 
 // opTakeover marks the request that stands for a takeover in a queue. It has no reply.
 const opTakeover = zk.OpCreateSession
@@ -165,7 +173,7 @@ func (o *opening) releaseLocked(code zk.Code) {
 	c := o.c
 	switch {
 	case code != 0:
-		c.killLocked("its session ended while it was being resumed")
+		c.killLocked(reasonEndedInResume)
 	case c.movedNs.Load() != 0:
 		c.killLocked(reasonMoved)
 	default:

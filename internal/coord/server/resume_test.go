@@ -1,6 +1,7 @@
 package server
 
 import (
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,6 +89,48 @@ func TestExpiringSessionIsNotResumedEarly(t *testing.T) {
 		}
 		old.ended()
 	})
+}
+
+// The leader has revalidated the session, and its close is applied before the takeover is proposed.
+func TestClosedSessionIsNotResumedEarly(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		p, old, req := stall(t)
+		c := p.hello(req)
+		old.replyIsTo(old.send(zk.OpCloseSession, nil))
+		p.housekeep(time.Second)
+		c.endedUnanswered()
+	})
+}
+
+// The close and the takeover both wait for the disks, and only the close commits.
+func TestCloseEndsALaterConnectionOfTheSameServer(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		p, _, _ := stall(t)
+		p.heal()
+		old := newClient(t, p.pipe(1))
+		old.connect()
+		synctest.Wait()
+		p.cut = true
+		old.send(zk.OpCloseSession, nil)
+		synctest.Wait()
+		c := p.hello(wire.ConnectRequest{SessionID: old.session, Passwd: old.passwd})
+		time.Sleep(10 * time.Millisecond)
+		if len(p.pending) != 2 {
+			t.Fatalf("%d commands wait, want the close and the takeover", len(p.pending))
+		}
+		p.add(p.pending[0])
+		p.pending = p.pending[1:]
+		p.housekeep(time.Second)
+		c.endedUnanswered()
+	})
+}
+
+func (c *rawClient) endedUnanswered() {
+	c.t.Helper()
+	defer c.nc.Close()
+	if got, err := io.ReadAll(c.nc); len(got) > 0 || err != nil {
+		c.t.Errorf("the client gets %x and %v, want the end of the connection", got, err)
+	}
 }
 
 // stalledLeader holds up the leader's own commands too.
