@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/platform/certs"
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/logqueue"
 )
 
@@ -89,12 +90,7 @@ func (e emitter) emit[T int | int64 | uint64 | float64](name string, value T, he
 	e.to <- prometheus.MustNewConstMetric(prometheus.NewDesc("ark_"+name, help, nil, e.labels), kind, float64(value))
 }
 
-func flag(b bool) int64 {
-	if b {
-		return 1
-	}
-	return 0
-}
+func flag(b bool) int64 { return int64(fields.Flag(b, byte(1))) }
 
 func (e emitter) server(ready, leader, level int64) {
 	e.emit("ready", ready, "1 if /readyz succeeds.")

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/platform/fields"
 	"gopherwood/internal/platform/member"
 )
 
@@ -312,12 +313,7 @@ func (d *decoder) optional(there bool, v *uint64) *uint64 {
 	return v
 }
 
-func flag(set bool, bit uint64) uint64 {
-	if set {
-		return bit
-	}
-	return 0
-}
+func flag(set bool, bit uint64) uint64 { return fields.Flag(set, bit) }
 
 func knownType(t int32) bool {
 	return t >= 0 && t <= int32(pb.MsgForgetLeader)
