@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	front "gopherwood/internal/coord/server"
@@ -38,7 +39,7 @@ type service struct {
 	open    []proposal // waits for the loop
 	window  int        // bytes proposed and not yet given back
 	due     bool       // the loop will take it
-	waiting []*int     // tasks that wait for the window, in any order
+	waiting []*int     // tasks that wait for the window, oldest first
 	early   []node.Waiter
 	callAt  int64 // when the last call arrives at the loop
 	over    bool
@@ -202,12 +203,14 @@ func (sv *service) Expiry(uint64, engine.Random) []byte { return nil } // the se
 // Propose implements server.Replicator: as package replica's, it makes who proposes wait while too much is under way.
 func (sv *service) Propose(data []byte, w replica.Waiter) error {
 	sv.tasks.yieldNow(sv.sim.taskRand)
-	for sv.window > 0 && sv.window+len(data) > sv.sim.sp.originWindow && !sv.over {
-		key := new(int)
-		sv.waiting = append(sv.waiting, key)
+	key := new(int)
+	sv.waiting = append(sv.waiting, key)
+	for (sv.waiting[0] != key || sv.window > 0 && sv.window+len(data) > sv.sim.sp.originWindow) && !sv.over {
 		sv.sim.swarmStats.Proposers++
 		sv.tasks.Park(key, 0)
 	}
+	sv.waiting = slices.DeleteFunc(sv.waiting, func(other *int) bool { return other == key })
+	defer sv.wakeProposers()
 	return sv.propose(data, w)
 }
 
@@ -267,12 +270,11 @@ func (w *proposed) Done(result any, err error) {
 	}
 }
 
-// wakeProposers lets all look who wait for the window, as a broadcast does: who is first is chance.
+// wakeProposers wakes the first task that waits for the window, which then wakes the next.
 func (sv *service) wakeProposers() {
-	for _, key := range sv.waiting {
-		sv.tasks.Wake(key)
+	if len(sv.waiting) > 0 {
+		sv.tasks.Wake(sv.waiting[0])
 	}
-	sv.waiting = sv.waiting[:0]
 }
 
 // call does something on the loop, in the order of the calls.

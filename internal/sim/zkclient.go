@@ -166,7 +166,7 @@ func (c *zkClient) tick() {
 		}
 	case c.stalled > s.Now:
 	case s.Now-k.lastHeard > c.timeout()*2/3:
-		// When the quotas go, all backlogs compete. In a tiny window, short writes can starve a long one.
+		// When the quotas go, all backlogs compete. In a tiny window, a write can wait long for its turn.
 		if s.isOnlyLimited() && s.Now < s.Params.FaultPhase && s.sp.originWindow > 1024 {
 			k.fail("hears nothing for %d ms, and nothing but a quota holds it up", (s.Now-k.lastHeard)/millisecond)
 		}
