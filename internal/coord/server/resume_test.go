@@ -115,6 +115,7 @@ func TestCloseEndsALaterConnectionOfTheSameServer(t *testing.T) {
 		synctest.Wait()
 		c := p.hello(wire.ConnectRequest{SessionID: old.session, Passwd: old.passwd})
 		time.Sleep(10 * time.Millisecond)
+		synctest.Wait()
 		if len(p.pending) != 2 {
 			t.Fatalf("%d commands wait, want the close and the takeover", len(p.pending))
 		}
