@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
@@ -380,6 +381,31 @@ func ask[T any](ctx context.Context, r *Replica, f func() T) (none T, _ error) {
 	case <-ctx.Done():
 		return none, ctx.Err()
 	}
+}
+
+// attempt is the result of one step of retry.
+type attempt[T any] struct {
+	value   T
+	err     error
+	mayPass bool // err is likely to go away by itself
+}
+
+// retry runs step on the loop, and repeats it after each pause for as long as its error may pass and patience lasts.
+// If ctx ends first, the error also says what was waited for.
+func retry[T any](ctx context.Context, r *Replica, patience, pause time.Duration, step func() attempt[T]) (T, error) {
+	until := time.Now().Add(patience)
+	last, err := ask(ctx, r, step)
+	for last.mayPass && time.Now().Before(until) {
+		previous := last
+		slept := concurrent.Sleep(ctx, pause)
+		if slept {
+			last, err = ask(ctx, r, step)
+		}
+		if !slept || err != nil && err != ErrClosed {
+			return previous.value, fmt.Errorf("%w (%w)", previous.err, ctx.Err())
+		}
+	}
+	return last.value, cmp.Or(err, last.err)
 }
 
 // errNotYet makes poll try again.

@@ -119,10 +119,21 @@ func TestAnotherServiceFencesNoFounder(t *testing.T) {
 func TestChangeMembersNamesTheAbsentServer(t *testing.T) {
 	s := storeEnsemble(t, 1)[0].start()
 	s.add(1)
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if _, ok := errors.AsType[*NotSyncedError](s.r.Reconfigure(ctx, []Member{{ServerID: 1}, {ServerID: 2}})); !ok {
-		t.Error("the end of the context hides what was waited for")
+	attempts, returned := 0, make(chan struct{})
+	err := s.r.ChangeMembers(ctx, func([]Member) ([]Member, error) {
+		attempts++
+		if attempts == 2 { // The context ends during an attempt, not in the pause between two.
+			cancel()
+			<-returned
+		}
+		return []Member{{ServerID: 1}, {ServerID: 2}}, nil
+	})
+	close(returned)
+	_, absent := errors.AsType[*NotSyncedError](err)
+	if !absent || !errors.Is(err, context.Canceled) {
+		t.Errorf("the error must name both the absent server and the end of the context: %v", err)
 	}
 }
 

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/platform/concurrent"
 	"gopherwood/internal/platform/member"
 )
 
@@ -22,38 +20,23 @@ func (r *Replica) Reconfigure(ctx context.Context, target []Member) error {
 // ChangeMembers calls change with the present ensemble, each server once and without guests, and then does what
 // Reconfigure does with what change returns.
 func (r *Replica) ChangeMembers(ctx context.Context, change func(present []Member) ([]Member, error)) error {
-	for until := time.Now().Add(max(changePatienceTicks*r.cfg.Tick, r.cfg.SyncLimit/2)); ; {
-		try, err := ask(ctx, r, func() attempt { return r.attemptChange(change) })
-		switch {
-		case err != nil:
-			return err
-		case try.err == nil:
-			want := listOfMembers(try.target)
-			return r.poll(ctx, func() error { return r.changeOutcome(want) })
-		case !try.mayPass || time.Now().After(until):
-			return try.err
-		}
-		if !concurrent.Sleep(ctx, maxHeartbeatTicks*r.cfg.Tick) {
-			return fmt.Errorf("%w (%w)", try.err, ctx.Err())
-		}
+	patience, pause := max(changePatienceTicks*r.cfg.Tick, r.cfg.SyncLimit/2), maxHeartbeatTicks*r.cfg.Tick
+	target, err := retry(ctx, r, patience, pause, func() attempt[[]Member] { return r.attemptChange(change) })
+	if err != nil {
+		return err
 	}
-}
-
-// attempt is one try to begin a change of members.
-type attempt struct {
-	target  []Member
-	err     error
-	mayPass bool // err is likely to go away by itself
+	want := listOfMembers(target)
+	return r.poll(ctx, func() error { return r.changeOutcome(want) })
 }
 
 // attemptChange runs on the loop goroutine.
-func (r *Replica) attemptChange(change func([]Member) ([]Member, error)) (a attempt) {
+func (r *Replica) attemptChange(change func([]Member) ([]Member, error)) (a attempt[[]Member]) {
 	if r.node == nil || r.node.Held() || !r.node.Leadership().Mine {
 		a.err = r.notLeader()
-	} else if a.target, a.err = change(r.ensemble()); a.err != nil {
+	} else if a.value, a.err = change(r.ensemble()); a.err != nil {
 		return a
 	} else {
-		a.err = r.reconfigure(a.target)
+		a.err = r.reconfigure(a.value)
 	}
 	_, absent := errors.AsType[*NotSyncedError](a.err)
 	other, refused := errors.AsType[*NotLeaderError](a.err)

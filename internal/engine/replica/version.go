@@ -2,12 +2,8 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
-	"time"
-
-	"gopherwood/internal/platform/concurrent"
 )
 
 // SupportedVersion returns the lowest Config.Version of all members, including observers and guests.
@@ -15,19 +11,10 @@ func (r *Replica) SupportedVersion(ctx context.Context) (uint64, error) {
 	if err := r.Sync(ctx); err != nil { // so that the members are the present ones
 		return 0, err
 	}
-	for deadline := time.Now().Add(2 * r.cfg.ElectionTimeout); ; {
-		members, err := ask(ctx, r, func() []MemberStatus { return r.loopStatus().Members })
-		if err != nil {
-			return 0, err
-		}
-		version, err := lowestVersion(members)
-		if err == nil || time.Now().After(deadline) {
-			return version, err
-		}
-		if !concurrent.Sleep(ctx, r.cfg.Tick) {
-			return 0, errors.Join(err, ctx.Err())
-		}
-	}
+	return retry(ctx, r, 2*r.cfg.ElectionTimeout, r.cfg.Tick, func() attempt[uint64] {
+		version, err := lowestVersion(r.loopStatus().Members)
+		return attempt[uint64]{value: version, err: err, mayPass: err != nil}
+	})
 }
 
 func lowestVersion(members []MemberStatus) (uint64, error) {
