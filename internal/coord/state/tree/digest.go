@@ -28,14 +28,6 @@ const (
 	digestMix       = 0xe7037ed1a0b428db
 )
 
-// bit is a boolean as digests and snapshots have it.
-func bit[T byte | uint64](is bool) T {
-	if is {
-		return 1
-	}
-	return 0
-}
-
 // digester chains words.
 type digester uint64
 

@@ -3,6 +3,7 @@ package tree
 import (
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 
@@ -44,7 +45,8 @@ func (f *following) digest() uint64 {
 	if f == nil {
 		return 0
 	}
-	d := digester(digestFollowing).add(bit[uint64](f.returned)).add(uint64(f.link)).add(f.term).add(uint64(f.epoch))
+	d := digester(digestFollowing).add(fields.Flag[uint64](f.returned, 1)).add(uint64(f.link)).add(f.term).
+		add(uint64(f.epoch))
 	sum := f.joinDigest() + uint64(d.add(uint64(f.wrong)).add(f.next).add(xxhash.Sum64String(f.source)))
 	for _, a := range f.asks {
 		sum += uint64(digester(a.N ^ digestAsk).add(a.origin).add(xxhash.Sum64(a.Command)))

@@ -118,7 +118,7 @@ func (o *TxnOp) append(b []byte) []byte {
 	b = fields.AppendString(b, o.Path)
 	b = fields.AppendData(b, o.Data)
 	b = appendACL(b, o.ACL)
-	b = binary.AppendVarint(append(b, bit[byte](o.Ephemeral)), o.TTL)
+	b = binary.AppendVarint(append(b, fields.Flag[byte](o.Ephemeral, 1)), o.TTL)
 	b = binary.AppendVarint(b, int64(o.ParentCversion))
 	return binary.AppendVarint(b, int64(o.Version))
 }
@@ -168,10 +168,10 @@ const (
 
 // foreign writes what only a snapshot of version 4 has.
 func (e *encoder) foreign(f *following, s *standby) {
-	flags := hasStandby * bit[byte](s != nil)
+	flags := fields.Flag[byte](s != nil, hasStandby)
 	if f != nil {
-		flags |= hasFollowing | isReturned*bit[byte](f.returned)
-		flags |= isJoining*bit[byte](f.joining) | isElected*bit[byte](f.elected)
+		flags |= hasFollowing | fields.Flag[byte](f.returned, isReturned)
+		flags |= fields.Flag[byte](f.joining, isJoining) | fields.Flag[byte](f.elected, isElected)
 	}
 	e.put(flags, e.t.sum.foreign)
 	if f != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/platform/fields"
 	hosts "gopherwood/internal/platform/member" // member is a function here
 	"gopherwood/zk"
 )
@@ -70,7 +71,7 @@ func (f *following) joinDigest() uint64 {
 		return 0
 	}
 	d := digester(digestJoin).add(uint64(f.handed)).add(uint64(f.heir))
-	d = d.add(2 - bit[uint64](f.joining)).add(2 - bit[uint64](f.elected))
+	d = d.add(2 - fields.Flag[uint64](f.joining, 1)).add(2 - fields.Flag[uint64](f.elected, 1))
 	for i := range f.proposed {
 		d = d.add(xxhash.Sum64(f.proposed[i].command))
 	}

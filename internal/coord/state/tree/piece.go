@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/platform/fields"
 	"gopherwood/zk"
 )
 
@@ -46,8 +47,8 @@ func (g *gathering) add(piece []byte) {
 
 // digest is the term of the tree's digest.
 func (g *gathering) digest() uint64 {
-	return uint64(digester(g.origin ^ digestPieces).add(uint64(g.session)).add(bit[uint64](g.local)).add(uint64(g.timeMs)).
-		add(uint64(g.size)).add(uint64(len(g.data))).add(g.sum.Sum64()))
+	return uint64(digester(g.origin ^ digestPieces).add(uint64(g.session)).add(fields.Flag[uint64](g.local, 1)).
+		add(uint64(g.timeMs)).add(uint64(g.size)).add(uint64(len(g.data))).add(g.sum.Sum64()))
 }
 
 // serverOf is the server that an origin is a start of.
