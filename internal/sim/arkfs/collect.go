@@ -58,7 +58,7 @@ func (op *operator) verifyUnrouted() {
 	all := takeImages(op.hosts, bubble.Clone)
 	defer all.close()
 	for _, f := range files {
-		for i, data := range slices.Collect(slices.Chunk(f.contents(never), op.chunkBytes)) {
+		for i, data := range slices.Collect(slices.Chunk(f.contents(never, false), op.chunkBytes)) {
 			if !bubble.IsZero(data) && !op.anyHas(all, wire.ChunkID(f.attr.ID, uint32(i))) {
 				op.Fatalf("an orphan has not survived its quarantine: no disk has chunk %d of inode %d", i, f.attr.ID)
 			}

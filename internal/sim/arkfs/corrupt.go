@@ -53,7 +53,7 @@ func corruptAndNewDisk(op *operator) {
 func (op *operator) corrupt(e entry, n int) ([]*host, []*disk) {
 	var f file
 	var data []byte
-	op.model.locked(func() { f, data = *e.file, e.file.contents(never)[:e.file.synced] })
+	op.model.locked(func() { f, data = *e.file, e.file.contents(never, false)[:e.file.synced] })
 	if f.attr.ID == 0 || len(data) < patternBytes {
 		return nil, nil
 	}

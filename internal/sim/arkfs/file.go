@@ -38,6 +38,7 @@ type write struct {
 	after  moment // when its handle's last Sync, or else its opening, began
 	acked  moment
 	synced moment // when the metadata got to know of it
+	excess int    // how many of its last bytes may lie beyond a restored length, where the next writer trims them
 }
 
 func newFile(data []byte) *file { return &file{initial: data, synced: len(data)} }
@@ -51,12 +52,15 @@ func (f *file) maxLength() int {
 	return n
 }
 
-// contents is the result of the writes that were acknowledged before a moment, padded to maxLength.
-func (f *file) contents(at moment) []byte {
+// contents is the result of the writes that were acknowledged before a moment, padded to maxLength. If trimmed
+// is true, it lacks their excess.
+func (f *file) contents(at moment, trimmed bool) []byte {
 	data := make([]byte, f.maxLength())
 	copy(data, f.initial)
 	for _, w := range f.writes {
-		if w.acked < at {
+		if w.acked < at && trimmed {
+			copy(data[w.off:], w.data[:len(w.data)-w.excess])
+		} else if w.acked < at {
 			copy(data[w.off:], w.data)
 		}
 	}
@@ -64,18 +68,19 @@ func (f *file) contents(at moment) []byte {
 }
 
 // compare judges the bytes of a read. Each is from the last write that was acknowledged when the read began, or from
-// one that was not acknowledged by then.
+// one that was not acknowledged by then. What a restore has left beyond the length may have been trimmed.
 func (f *file) compare(began moment, off int, got []byte) error {
-	want := f.contents(began)[off:][:len(got)]
+	want := f.contents(began, false)[off:][:len(got)]
 	if bytes.Equal(got, want) {
 		return nil
 	}
+	trimmed := f.contents(began, true)[off:]
 	for i, b := range got {
 		explains := func(w *write) bool {
 			k := off + i - w.off
 			return w.acked >= began && k >= 0 && k < len(w.data) && w.data[k] == b
 		}
-		if b != want[i] && !slices.ContainsFunc(f.writes, explains) {
+		if b != want[i] && b != trimmed[i] && !slices.ContainsFunc(f.writes, explains) {
 			return fmt.Errorf("inode %d has %.8x at offset %d, want %.8x", f.attr.ID, got[i:], off+i, want[i:])
 		}
 	}
@@ -93,11 +98,14 @@ func (f *file) sync(opened, now moment, length int) {
 }
 
 // goBackTo notes that restored metadata have no record of the later writes, although the chunks have their data.
-func (f *file) goBackTo(s snapshot) {
+func (f *file) goBackTo(s snapshot, named bool) {
 	f.synced = s.synced[f]
 	for _, w := range f.writes {
 		if w.synced > s.began {
 			w.synced = never
+		}
+		if named { // Nothing trims an orphan.
+			w.excess = max(w.excess, min(len(w.data), w.off+len(w.data)-max(f.synced, len(f.initial))))
 		}
 	}
 }

@@ -52,7 +52,7 @@ func (m *model) restore(s snapshot) (orphans []*file) {
 		}
 		named := m.namedLocked()
 		for _, f := range m.files {
-			f.goBackTo(s)
+			f.goBackTo(s, named[f])
 			switch {
 			case named[f] && !existed[f]:
 				f.mayLose(s.began)

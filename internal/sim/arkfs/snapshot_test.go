@@ -17,8 +17,8 @@ func TestWritesAfterTwoRestores(t *testing.T) {
 		if dropped {
 			m.restore(first)
 		}
-		if zerosAccepted() {
-			t.Errorf("dropped=%v: zeros are accepted although the chunk was never deleted", dropped)
+		if zerosAccepted() != dropped { // The next writer trims a dropped range.
+			t.Errorf("dropped=%v: zeros accepted before the removal: %v", dropped, !dropped)
 		}
 		second := m.snapshot(1, func() {})
 		_ = m.remove("/f", succeed)
@@ -26,5 +26,26 @@ func TestWritesAfterTwoRestores(t *testing.T) {
 		if got := zerosAccepted(); got != dropped {
 			t.Errorf("dropped=%v: zeros accepted: %v", dropped, got)
 		}
+	}
+}
+
+func TestOnlyTheExcessOfANamedFileMayBeTrimmed(t *testing.T) {
+	m, named, orphan, succeed := newModel(), newFile([]byte("old")), newFile(nil), func() error { return nil }
+	_ = m.create("/named", named, succeed)
+	backup := m.snapshot(1, func() {})
+	_ = m.create("/orphan", orphan, succeed)
+	for _, f := range []*file{named, orphan} {
+		_ = m.write(f, 0, []byte("longer"), m.tick(), succeed)
+	}
+	m.restore(backup)
+	cases := map[string]bool{"longer": true, "lon\x00\x00\x00": true, "lo\x00ger": false, "oldger": false}
+	for data, accepted := range cases {
+		err := named.compare(never, 0, []byte(data))
+		if (err == nil) != accepted {
+			t.Errorf("%q: accepted should be %v: %v", data, accepted, err)
+		}
+	}
+	if orphan.compare(never, 0, []byte("lon\x00\x00\x00")) == nil {
+		t.Error("an orphan may lose bytes")
 	}
 }
