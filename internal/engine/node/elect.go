@@ -76,6 +76,9 @@ func (n *Node) tryEager() {
 		(n.queue != nil && n.queue.stalled) || n.awaitsElection() || n.standsBack() {
 		return
 	}
+	if n.raw.BasicStatus().Lead != raft.None {
+		return // A leader's first message has arrived since the last Flush.
+	}
 	e.tries++
 	if e.tries > eagerTries {
 		*e = eager{}

@@ -125,6 +125,23 @@ func TestNoCampaignBetweenAPreVoteAndItsGrant(t *testing.T) {
 	}
 }
 
+// A tick may come between the first message of a leader and the Flush that notes it.
+func TestNoCampaignAgainstALeaderThatWasJustHeard(t *testing.T) {
+	c := newCluster(t, 3)
+	c.tick(10)
+	l := c.leader()
+	m := c.members[(slices.Index(c.members, l)+1)%3]
+	m.node.forgetLeader(0)
+	m.node.eager = eager{armed: true}
+	heartbeat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &l.node.own, To: &m.node.own, Term: new(l.node.term)}
+	m.node.Deliver(&peer.Message{Kind: peer.KindRaft, From: l.id, To: m.id, Raft: heartbeat})
+	m.node.Tick()
+	m.node.Flush()
+	if own := c.rafts(pb.MsgPreVote); len(own) != 0 || m.node.lead != l.id {
+		t.Errorf("it follows %v, and campaigns with %v", m.node.lead, own)
+	}
+}
+
 // The member with the shorter log is one term ahead, and has not voted in it. Only the other one can be elected.
 func TestCandidateOneTermBehindIsElected(t *testing.T) {
 	c := newCluster(t, 3)
