@@ -24,15 +24,15 @@ func (c *Router) learn(f *topology.Cluster, ids []uint16) {
 }
 
 func (c *Router) setMembers(members []string) {
-	next := addresses{all: slices.Clone(c.seeds), members: members}
-	for _, addr := range members {
-		if !slices.Contains(next.all, addr) {
-			next.all = append(next.all, addr)
-		}
-	}
 	if len(members) > 0 {
-		c.masters.Store(&next)
+		c.masters.Store(&addresses{all: union(c.seeds, members), members: members})
 	}
+}
+
+// union returns first, followed by those of second that it lacks.
+func union(first, second []string) []string {
+	inFirst := func(addr string) bool { return slices.Contains(first, addr) }
+	return slices.Concat(first, slices.DeleteFunc(slices.Clone(second), inFirst))
 }
 
 // replaced reports whether all metadata servers are in foreign.

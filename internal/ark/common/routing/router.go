@@ -63,12 +63,17 @@ func New(masters []string, d *wire.Dialer) *Router {
 // one without changes.
 func (c *Router) Run(ctx context.Context) { concurrent.Each(2, 2, func(i int) { c.follow(ctx, i) }) }
 
-// follow polls one metadata server, and skips ahead by two when that fails.
-func (c *Router) follow(ctx context.Context, at int) {
-	for wait := minBackoff; ctx.Err() == nil; {
+// follow polls one metadata server, and skips ahead by two when that fails, so the two pollers never meet. A seed may
+// be another name of any member, so it is polled only after the members have failed, and only once.
+func (c *Router) follow(ctx context.Context, first int) {
+	for at, wait := first, minBackoff; ctx.Err() == nil; {
 		f, changed := c.Cluster()
-		masters := c.masters.Load().all
-		if len(masters) == 1 && at%2 == 1 {
+		members := c.masters.Load().members
+		masters := union(members, c.seeds)
+		if at >= len(masters) {
+			at = first
+		}
+		if at >= len(masters) {
 			select {
 			case <-changed:
 			case <-time.After(pollTime):
@@ -78,11 +83,14 @@ func (c *Router) follow(ctx context.Context, at int) {
 		}
 		var n topology.Cluster
 		one := wire.WithIdleTimeout(ctx, pollTime+attemptTimeout)
-		err := c.Link(masters[at%len(masters)]).Poll(one, wire.KindWatch, &wire.WatchRequest{FileSystem: f.ID, Rev: f.Rev, WaitMs: pollTime.Milliseconds()}, &n, pollTime)
+		err := c.Link(masters[at]).Poll(one, wire.KindWatch, &wire.WatchRequest{FileSystem: f.ID, Rev: f.Rev, WaitMs: pollTime.Milliseconds()}, &n, pollTime)
 		one.Cancel()
 		if err == nil {
 			c.merge(n)
 			wait = minBackoff
+			if at >= len(members) {
+				at = first
+			}
 			continue
 		}
 		at += 2
