@@ -20,6 +20,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/soak"
+	"gopherwood/internal/platform/test/poll"
 )
 
 const (
@@ -106,12 +107,13 @@ func TestSoak(t *testing.T) {
 	}
 	service.Watched = append(service.Watched,
 		soak.Process{Server: m.Server, Name: "mount", Metrics: "http://" + soakMetrics + "/metrics"})
+	_, _, err := admin.Trash().Empty(t.Context(), ark.TrashFilter{}) // A client has a session from its first change.
+	f.must(err)
+	running := f.sessionIDs(admin)
 	s.Run(service)
 
-	silent := s.CountSessions(f.Servers, silentSession)
-	if t.Logf("%d clients were killed, and %d sessions expired", killed, silent); silent > killed {
-		t.Error("the session of a running client has expired")
-	}
+	t.Logf("%d clients were killed, and %d sessions expired", killed, s.CountSessions(f.Servers, silentSession))
+	f.checkSessions(admin, running)
 	f.checkCache(cache)
 	t.Logf("FIGURE %d snapshots and their clones verified, %d refused", versions.verified, versions.refused)
 	if versions.refused >= versions.verified {
@@ -128,6 +130,33 @@ func TestSoak(t *testing.T) {
 	f.until("all chains are whole", func() (bool, string) { return whole(t.Context(), admin) })
 	sh.ok(append([]string{"status", "--check"}, as("admin")...)...)
 	t.Logf("FIGURE %d changes of files verified; fsck: %s", changes, sh.ok(append([]string{"fsck"}, as("admin")...)...))
+}
+
+func (f *fleet) sessionIDs(admin *ark.Client) (ids []uint64) {
+	sessions, err := admin.Sessions().All(f.Context())
+	f.must(err)
+	for _, s := range sessions {
+		ids = append(ids, s.ID)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// checkSessions fails unless the mount and the two Go clients have kept their sessions, and all others have ended.
+// The number of expiries proves neither: a repeated request to open a session leaves an unused one behind.
+func (f *fleet) checkSessions(admin *ark.Client, running []uint64) {
+	if len(running) != 3 {
+		f.Errorf("three clients began with the sessions %v", running)
+	}
+	poll.Options{Timeout: 2 * time.Minute, Interval: time.Second}.Until(f, "the other sessions have ended", func() bool {
+		now := f.sessionIDs(admin)
+		for _, id := range running {
+			if !slices.Contains(now, id) {
+				f.Fatalf("the session %d of a running client has expired", id)
+			}
+		}
+		return len(now) == len(running)
+	})
 }
 
 func (f *fleet) adminTLS() *tls.Config {
