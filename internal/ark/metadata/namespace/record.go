@@ -3,6 +3,8 @@ package namespace
 import (
 	"encoding/binary"
 	"errors"
+
+	"gopherwood/internal/platform/fields"
 )
 
 // The first byte of a key selects its table; see docs/format/ark-masters.md. Numbers in keys are big-endian, so that
@@ -47,12 +49,7 @@ func key[N ~uint64](table byte, numbers ...N) []byte {
 	return b
 }
 
-func bit(set bool) uint64 {
-	if set {
-		return 1
-	}
-	return 0
-}
+func bit(set bool) uint64 { return fields.Flag[uint64](set, 1) }
 
 // nameKey returns the key of a name that belongs to an inode.
 func nameKey(table byte, id Inode, name string) []byte {
@@ -96,7 +93,7 @@ type written struct {
 func (n *inode) isGarbage() bool { return n.removed && n.Open == 0 && n.trashed == 0 }
 
 // numbers visits the fields in the order of their encoding, the usual ones first. New ones go at the end.
-func (n *inode) numbers(f *fields) {
+func (n *inode) numbers(f *numberCodec) {
 	lock := n.appendLock()
 	number(f, &n.Mode)
 	number(f, &n.Nlink)
@@ -157,7 +154,7 @@ func (n *inode) numbers(f *fields) {
 // encode returns a bit for each number that is not 0, those numbers, and a link's target or a directory's name. CBOR takes ten times as long
 // to decode.
 func (n *inode) encode() []byte {
-	var f fields
+	var f numberCodec
 	n.numbers(&f)
 	var room [len(f.values) * binary.MaxVarintLen64]byte
 	var present uint64
@@ -172,7 +169,7 @@ func (n *inode) encode() []byte {
 }
 
 func (n *inode) decode(id Inode, b []byte) error {
-	f := fields{decoding: true}
+	f := numberCodec{decoding: true}
 	present, size := binary.Uvarint(b)
 	for i := 0; size > 0 && present>>i != 0; i++ {
 		if present>>i&1 != 0 {
@@ -194,14 +191,14 @@ func (n *inode) decode(id Inode, b []byte) error {
 	return nil
 }
 
-// fields copies the numbers of a record from or to values.
-type fields struct {
+// numberCodec copies the numbers of a record from or to values.
+type numberCodec struct {
 	decoding bool
 	values   [64]uint64
 	next     int
 }
 
-func number[N ~uint8 | ~uint32 | ~uint64 | ~int64](f *fields, n *N) {
+func number[N ~uint8 | ~uint32 | ~uint64 | ~int64](f *numberCodec, n *N) {
 	if f.decoding {
 		*n = N(f.values[f.next])
 	} else {
@@ -211,7 +208,7 @@ func number[N ~uint8 | ~uint32 | ~uint64 | ~int64](f *fields, n *N) {
 }
 
 // time stores a time as its distance from another, with the sign in the lowest bit.
-func (f *fields) time(t *int64, base int64) {
+func (f *numberCodec) time(t *int64, base int64) {
 	distance := *t - base
 	folded := uint64(distance<<1 ^ distance>>63)
 	number(f, &folded)
@@ -219,7 +216,7 @@ func (f *fields) time(t *int64, base int64) {
 }
 
 // flags stores booleans as the bits of one number.
-func (f *fields) flags(all ...*bool) {
+func (f *numberCodec) flags(all ...*bool) {
 	var bits uint64
 	for i, set := range all {
 		bits |= bit(*set) << i
