@@ -48,7 +48,8 @@ var soakMessages = slices.Concat(
 	soak.Routine(sessionExpired, "rotated the audit log", "closed client connections at an operator's request"),
 	// A blocked guest tries to resume its session. The count of expired sessions shows if any other client lost one.
 	soak.Routine("admin request to change a block", "closed a client's connection: an operator has blocked",
-		"closed a client's connection: its session has expired", "a client's session has expired or is unknown"),
+		"closed a client's connection: its session has expired", "a client's session has expired or is unknown",
+		"closed a client's connection: its session ended while it was being resumed"),
 	soak.Reactions("this server is the leader", "another server is the leader", "slow request",
 		"too many slow requests", "a server stopped reporting session activity", "closed a client's connection: "),
 	[]soak.Expected{
