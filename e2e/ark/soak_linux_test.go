@@ -107,9 +107,11 @@ func TestSoak(t *testing.T) {
 	}
 	service.Watched = append(service.Watched,
 		soak.Process{Server: m.Server, Name: "mount", Metrics: "http://" + soakMetrics + "/metrics"})
-	_, _, err := admin.Trash().Empty(t.Context(), ark.TrashFilter{}) // A client has a session from its first change.
-	f.must(err)
+	f.must(admin.MkdirAll(t.Context(), "/admin", 0o755)) // A client has a session from its first change.
 	running := f.sessionIDs(admin)
+	if len(running) != 3 {
+		t.Fatalf("three clients begin with the sessions %v", running)
+	}
 	s.Run(service)
 
 	t.Logf("%d clients were killed, and %d sessions expired", killed, s.CountSessions(f.Servers, silentSession))
@@ -145,9 +147,6 @@ func (f *fleet) sessionIDs(admin *ark.Client) (ids []uint64) {
 // checkSessions fails unless the mount and the two Go clients have kept their sessions, and all others have ended.
 // The number of expiries proves neither: a repeated request to open a session leaves an unused one behind.
 func (f *fleet) checkSessions(admin *ark.Client, running []uint64) {
-	if len(running) != 3 {
-		f.Errorf("three clients began with the sessions %v", running)
-	}
 	poll.Options{Timeout: 2 * time.Minute, Interval: time.Second}.Until(f, "the other sessions have ended", func() bool {
 		now := f.sessionIDs(admin)
 		for _, id := range running {
