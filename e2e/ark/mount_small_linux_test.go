@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -99,8 +100,13 @@ func releasedClients(f *fleet, a, _ *mount) {
 		dir := fmt.Sprint("released", i)
 		f.busyDir(a, dir)
 		f.must(os.WriteFile(a.path(dir, "text"), []byte("inline"), 0o644))
-		if got := f.tool(program, "ark", "cat", "--servers", f.Connect(), "/"+dir+"/text"); got != "inline" {
-			f.Errorf("%s reads %q", program, got)
+		got, err := runTool(f.Context(), program, "ark", "cat", "--servers", f.Connect(), "/"+dir+"/text")
+		if release == ensemble.SecondRelease {
+			if err == nil || !strings.Contains(err.Error(), "this client is too old") {
+				f.Errorf("%s is not told to upgrade, but reads %q: %v", program, got, err)
+			}
+		} else if err != nil || got != "inline" {
+			f.Errorf("%s reads %q: %v", program, got, err)
 		}
 		f.expect(a.path(dir, "text"), []byte("inline"))
 	}
