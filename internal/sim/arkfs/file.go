@@ -105,9 +105,14 @@ func (f *file) goBackTo(s snapshot, named bool) {
 			w.synced = never
 		}
 		if named { // Nothing trims an orphan.
-			w.excess = max(w.excess, min(len(w.data), w.off+len(w.data)-max(f.synced, len(f.initial))))
+			f.mayTrim(w)
 		}
 	}
+}
+
+// mayTrim accepts the loss of what a write has put beyond the length that the metadata are certain to have.
+func (f *file) mayTrim(w *write) {
+	w.excess = max(w.excess, min(len(w.data), w.off+len(w.data)-max(f.synced, len(f.initial))))
 }
 
 // mayLose accepts read errors, and the loss of the writes that were synced after a moment.

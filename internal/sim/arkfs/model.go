@@ -120,7 +120,12 @@ func (m *model) remove(root string, operation func() error) error {
 
 func (m *model) write(f *file, off int, data []byte, after moment, operation func() error) error {
 	w := &write{off: off, data: data, after: after, acked: never, synced: never}
-	m.locked(func() { f.writes = append(f.writes, w) })
+	m.locked(func() {
+		f.writes = append(f.writes, w)
+		if after < m.restored { // The handle has lost its session, so it can't report a greater length.
+			f.mayTrim(w)
+		}
+	})
 	err := operation()
 	if err == nil {
 		m.locked(func() { w.acked = m.now })

@@ -49,3 +49,20 @@ func TestOnlyTheExcessOfANamedFileMayBeTrimmed(t *testing.T) {
 		t.Error("an orphan may lose bytes")
 	}
 }
+
+func TestWriteThroughAHandleFromBeforeARestoreMayBeTrimmed(t *testing.T) {
+	for _, reopened := range []bool{false, true} {
+		m, f, succeed := newModel(), newFile([]byte("old")), func() error { return nil }
+		_ = m.create("/f", f, succeed)
+		opened := m.tick()
+		m.restore(m.snapshot(1, func() {}))
+		if reopened {
+			opened = m.tick()
+		}
+		_ = m.write(f, 3, []byte("new"), opened, succeed)
+		err := f.compare(never, 3, make([]byte, 3))
+		if (err != nil) != reopened {
+			t.Errorf("reopened=%v: zeros are judged as %v", reopened, err)
+		}
+	}
+}
