@@ -146,11 +146,8 @@ func (d *Detector) reset(id uint16) {
 	delete(d.exclusions, id)
 }
 
-// sortedSet sorts a list, and drops its duplicates.
-func sortedSet[T cmp.Ordered](all []T) []T {
-	slices.Sort(all)
-	return slices.Compact(all)
-}
+// sortedSet returns a sorted copy of a list, without duplicates.
+func sortedSet[T cmp.Ordered](all []T) []T { return slices.Compact(slices.Sorted(slices.Values(all))) }
 
 // Median returns the lower median of a list, which it sorts; 0 if that is empty.
 func Median[T int64 | float64](all []T) T {

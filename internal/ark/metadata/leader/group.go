@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/ark/common/detector"
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/engine/replica"
 	"gopherwood/internal/platform/concurrent"
@@ -36,12 +37,23 @@ func (g *group) run(ctx context.Context) {
 		successors := slices.DeleteFunc(slices.Clone(verdict.Successors), r.isLeftOut)
 		r.mu.Unlock()
 		if verdict.StepDown && len(successors) > 0 {
-			g.cfg.History.handovers.try(ctx, g.term, successors[rand.N(len(successors))], verdict.Urgent)
+			g.cfg.History.handovers.try(ctx, g.term, chooseSuccessor(successors, verdict.Faults), verdict.Urgent)
 		}
 		if !concurrent.Sleep(ctx, groupEvery) {
 			return
 		}
 	}
+}
+
+// chooseSuccessor prefers a server without any fault. One that this server can't reach would hand over again.
+func chooseSuccessor(all []uint16, faults []detector.Fault) uint16 {
+	healthy := slices.DeleteFunc(slices.Clone(all), func(id uint16) bool {
+		return slices.ContainsFunc(faults, func(f detector.Fault) bool { return f.Server == id })
+	})
+	if len(healthy) > 0 {
+		all = healthy
+	}
+	return all[rand.N(len(all))]
 }
 
 func (g *group) survey(s replica.Status) (voters []wire.MetadataServer) {
