@@ -237,11 +237,9 @@ func (c *Client) authenticated(cn *conn, code zk.Code) error {
 
 // notified hands a watch event to the watches that it is for.
 func (c *Client) notified(h *wire.ReplyHeader, body []byte) error {
-	d := wire.NewDecoder(body)
 	var e wire.WatcherEvent
-	e.Decode(&d)
-	if d.Err() != nil {
-		return d.Err()
+	if err := wire.Decode(body, &e); err != nil {
+		return err
 	}
 	if e.Type == zk.EventNone { // the server's view of the connection, which the client knows better
 		return nil

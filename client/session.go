@@ -205,11 +205,9 @@ func (c *Client) handshake(nc net.Conn, resp *wire.ConnectResponse) error {
 	if err != nil {
 		return err
 	}
-	d := wire.NewDecoder(frame)
-	resp.Decode(&d)
-	switch {
-	case d.Err() != nil:
-		return d.Err()
+	switch err := wire.Decode(frame, resp); {
+	case err != nil:
+		return err
 	case resp.TimeOut <= 0 || resp.SessionID == 0:
 		return zk.ErrSessionExpired
 	case resp.ReadOnly:

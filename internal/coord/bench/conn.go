@@ -71,13 +71,11 @@ func (c *conn) handshake() error {
 	if err != nil {
 		return err
 	}
-	d := wire.NewDecoder(frame)
 	var resp wire.ConnectResponse
-	resp.Decode(&d)
-	if d.Err() == nil && resp.SessionID == 0 {
-		return zk.ErrSessionExpired
+	if err := wire.Decode(frame, &resp); err != nil || resp.SessionID != 0 {
+		return err
 	}
-	return d.Err()
+	return zk.ErrSessionExpired
 }
 
 // send is flush for a request whose answer is awaited. It moves the deadline for reads, now and then.

@@ -210,9 +210,7 @@ func (s *Server) SASLIdentities(name, password string) ([]zk.ID, error) {
 // requests that are sent behind the last token have the identity, those before do not.
 func (r *run) sasl(h *wire.RequestHeader, body []byte) error {
 	var req wire.SASLToken
-	d := wire.NewDecoder(body)
-	req.Decode(&d)
-	if err := d.Err(); err != nil {
+	if err := wire.Decode(body, &req); err != nil {
 		return r.malformed(h, err)
 	}
 	c := r.c

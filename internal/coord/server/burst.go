@@ -287,9 +287,7 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 // sync asks for a barrier. The reply waits for it and for the writes before it.
 func (r *run) sync(h *wire.RequestHeader, body []byte) error {
 	var req wire.PathRequest
-	d := wire.NewDecoder(body)
-	req.Decode(&d)
-	if err := d.Err(); err != nil {
+	if err := wire.Decode(body, &req); err != nil {
 		return r.malformed(h, err)
 	}
 	q := r.c.srv.newRequest(r.c, classSync, h, r.startNs)
@@ -304,9 +302,7 @@ func (r *run) sync(h *wire.RequestHeader, body []byte) error {
 // auth adds an identity to the connection, at once: requests that were sent later have it, those before do not.
 func (r *run) auth(h *wire.RequestHeader, body []byte) error {
 	var req wire.AuthPacket
-	d := wire.NewDecoder(body)
-	req.Decode(&d)
-	if err := d.Err(); err != nil {
+	if err := wire.Decode(body, &req); err != nil {
 		return r.malformed(h, err)
 	}
 	c := r.c

@@ -30,9 +30,7 @@ func (c *conn) handshake() error {
 		return err
 	}
 	var req wire.ConnectRequest
-	d := wire.NewDecoder(frame)
-	req.Decode(&d)
-	if err := d.Err(); err != nil {
+	if err := wire.Decode(frame, &req); err != nil {
 		return &badRequest{"its first frame is not a ConnectRequest", err}
 	}
 	c.srv.stats.Received.Add(1)

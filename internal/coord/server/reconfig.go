@@ -45,9 +45,7 @@ func (o *outcomes) take(runner *task.Runner, data []byte) {
 // reconfig handles a client's request on its reader, which waits for the outcome.
 func (r *run) reconfig(h *wire.RequestHeader, body []byte) error {
 	var req wire.ReconfigRequest
-	d := wire.NewDecoder(body)
-	req.Decode(&d)
-	if err := d.Err(); err != nil {
+	if err := wire.Decode(body, &req); err != nil {
 		return r.malformed(h, err)
 	}
 	c := r.c

@@ -31,6 +31,13 @@ type Decoder struct {
 // NewDecoder is a Decoder of frame. It is small enough to live on the caller's stack: d := NewDecoder(frame).
 func NewDecoder(frame []byte) Decoder { return Decoder{buf: frame} }
 
+// Decode reads one record from the start of a frame.
+func Decode(frame []byte, record interface{ Decode(*Decoder) }) error {
+	d := NewDecoder(frame)
+	record.Decode(&d)
+	return d.Err()
+}
+
 // Reset makes d read frame from its start and forgets its error.
 func (d *Decoder) Reset(frame []byte) { *d = Decoder{buf: frame} }
 
