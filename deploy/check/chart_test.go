@@ -11,10 +11,10 @@ import (
 	"helm.sh/helm/v4/pkg/chart/common"
 	"helm.sh/helm/v4/pkg/chart/v2/lint"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 
 	"gopherwood/deploy/check/chart"
@@ -357,7 +357,7 @@ func TestVersionWithRevision(t *testing.T) {
 		t.Fatalf("%d labels: %v", len(found), err)
 	}
 	for _, label := range found {
-		if problems := validation.IsValidLabelValue(label[1]); len(problems) > 0 {
+		if problems := content.IsLabelValue(label[1]); len(problems) > 0 {
 			t.Errorf("%s: %v", label[1], problems)
 		}
 	}
