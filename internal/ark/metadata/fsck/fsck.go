@@ -76,7 +76,7 @@ type scan struct {
 	unchecked map[topology.TargetID]bool
 }
 
-// Run checks all files.
+// Run checks all files. After an error, the report counts what has been done so far.
 func Run(ctx context.Context, c Backend, v View, o Options) (wire.CheckReport, error) {
 	return run(ctx, c, v, o, maxProblems)
 }
@@ -89,18 +89,18 @@ func run(ctx context.Context, c Backend, v View, o Options, keep int) (wire.Chec
 	}
 	for from, last := namespace.Inode(0), namespace.RecoveryOf(v.Names).Last(); from <= last; {
 		if !s.rest(ctx) {
-			return wire.CheckReport{}, ctx.Err()
+			return s.report, ctx.Err()
 		}
 		var err error
 		if from, err = s.compare(ctx, from); err != nil {
-			return wire.CheckReport{}, err
+			return s.report, err
 		}
 		if len(s.problems) >= keep {
 			s.resolvePaths(ctx)
 		}
 	}
 	if s.resolvePaths(ctx); ctx.Err() != nil {
-		return wire.CheckReport{}, ctx.Err()
+		return s.report, ctx.Err()
 	}
 	s.report.Summary.Unchecked, s.report.Summary.AtMs = int64(len(s.unchecked)), time.Now().UnixMilli()
 	if len(v.Topology.Restores) > 0 && !s.partial {

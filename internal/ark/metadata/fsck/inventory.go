@@ -125,8 +125,10 @@ func (s *scan) listReplica(ctx context.Context, b *batch, q *wire.ListRequest) e
 	all, err := s.list(ctx, b, q)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch t := q.Target; {
-	case s.Sources == nil && s.hasLeft(t): // what it has listed no longer matters
+	t := q.Target
+	_, member := s.cluster.Cluster().Chains[t.Chain()].Member(t)
+	switch {
+	case s.Sources == nil && !member: // it has moved, so what it has listed no longer matters
 	case err == nil:
 		s.report.Summary.Quarantined += b.add(t, all)
 	case s.Sources != nil:
@@ -135,12 +137,6 @@ func (s *scan) listReplica(ctx context.Context, b *batch, q *wire.ListRequest) e
 		s.unchecked[t] = true
 	}
 	return nil
-}
-
-// hasLeft reports whether a replica has moved.
-func (s *scan) hasLeft(t topology.TargetID) bool {
-	_, member := s.cluster.Cluster().Chains[t.Chain()].Member(t)
-	return !member
 }
 
 // add adds a target's chunks, and returns how many of them are quarantined.

@@ -12,6 +12,7 @@ const (
 	listPause      = 100 * time.Millisecond
 	maxRest        = 5 * time.Second  // between batches of minBatchChunks
 	callTime       = time.Minute      // for one request to a storage server
+	writeGrace     = 2 * time.Second  // for a write that is under way when its check is cancelled
 	clockSkew      = 10 * time.Second // between the clocks of metadata servers
 
 	maxGaps      = 1 << 20  // absent chunks of one file that are looked at

@@ -82,7 +82,11 @@ func (s *scan) putBack(ctx context.Context, q displaced, have chain.Version) err
 		return errors.New("the quarantined copy is corrupt")
 	}
 	c, now, wrote := s.cluster.Cluster().Chains[q.target.Chain()], time.Now().UnixMicro(), &wire.WriteResponse{}
-	_, err := s.call(ctx, c.Head(), wire.KindWrite, &wire.WriteRequest{
+	// A cancelled check waits for the write. Otherwise the next check could find the chunk on only some replicas.
+	writing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(writeGrace, cancel) })()
+	_, err := s.call(writing, c.Head(), wire.KindWrite, &wire.WriteRequest{
 		Request: chain.Request{Client: salvageClient, Seq: uint64(now), IssuedAt: now}, Chain: c.ID, Version: c.Version, Chunk: q.Chunk,
 		Change: chain.Change{Whole: true}, Sum: got.Sum, FileSystem: s.Topology.ID, IfVersion: &have,
 	}, data, wrote, nil)
