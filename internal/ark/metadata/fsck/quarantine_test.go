@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/ark/common/chain"
@@ -12,6 +11,7 @@ import (
 	"gopherwood/internal/ark/common/wire"
 	"gopherwood/internal/ark/metadata/namespace"
 	"gopherwood/internal/platform/concurrent"
+	"gopherwood/internal/platform/test/virtualtime"
 )
 
 // TestQuarantineOfRemovedFile: a removed file can stay open indefinitely, and its quarantined chunks block moves.
@@ -52,7 +52,7 @@ func (s slowWrites) Call(
 // It would report a chunk that is still on its way along the chain as degraded.
 func TestCancelledSalvage(t *testing.T) {
 	for duration, want := range map[time.Duration]int{writeGrace / 2: 1, 2 * writeGrace: 0} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			f := newFake(t)
 			f.store(f.put("lost", 100), 0, chain.Listed{Quarantined: 1, Version: chain.Version{Seq: 9}}, 1)
 			ctx, cancel := context.WithCancel(t.Context())
