@@ -114,12 +114,12 @@
     <dependency>
       <groupId>net.bytebuddy</groupId>
       <artifactId>byte-buddy</artifactId>
-      <version>1.12.16</version>
+      <version>1.18.17</version>
     </dependency>
     <dependency>
       <groupId>net.bytebuddy</groupId>
       <artifactId>byte-buddy-agent</artifactId>
-      <version>1.12.16</version>
+      <version>1.18.17</version>
     </dependency>
     <dependency>
       <groupId>org.assertj</groupId>

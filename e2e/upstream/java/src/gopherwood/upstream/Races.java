@@ -85,11 +85,17 @@ public final class Races implements TestExecutionListener {
         if (pause == null) {
             return;
         }
-        Class<?> type = find(pause);
-        ByteBuddyAgent.install();
-        new ByteBuddy().redefine(type).visit(Advice.to(Sleep.class).on(named(pause.method()))).make()
-                .load(type.getClassLoader(), ClassReloadingStrategy.fromInstalledAgent());
-        changed.put(test, type);
+        try {
+            Class<?> type = find(pause);
+            ByteBuddyAgent.install();
+            new ByteBuddy().redefine(type).visit(Advice.to(Sleep.class).on(named(pause.method()))).make()
+                    .load(type.getClassLoader(), ClassReloadingStrategy.fromInstalledAgent());
+            changed.put(test, type);
+        } catch (RuntimeException e) {
+            // JUnit would only log the exception, and run the test without its pause.
+            e.printStackTrace();
+            System.exit(2);
+        }
     }
 
     @Override
@@ -112,7 +118,7 @@ public final class Races implements TestExecutionListener {
         return source instanceof ClassSource type ? type.getClassName() : null;
     }
 
-    /** Returns the class of a pause. If a new release has renamed the class or method, JUnit logs the exception. */
+    /** Returns the class of a pause. It throws if a new release has renamed the class or method. */
     private static Class<?> find(Pause pause) {
         Class<?> type;
         try {
