@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gopherwood/internal/platform/test/poll"
+	"gopherwood/internal/platform/vfs/vfstest"
 )
 
 // batchCounter counts the batches of a sum.
@@ -37,20 +37,19 @@ func TestSyncBeginsNoBatch(t *testing.T) {
 
 func TestSyncDoesNotWaitForLaterCommits(t *testing.T) {
 	t.Parallel()
-	s := storeEnsemble(t, 1)[0].start()
-	s.add(1)
-	s.db.applying.shut(t)
-	resume := s.holdLoop()
+	s, disk := storeEnsemble(t, 1)[0], &stallingDisk{Mem: vfstest.NewMem(1)}
+	s.cfg.FS = disk
+	s.start().add(1)
+	disk.appending.shut(t)
 	if err := s.r.Propose(number(2), nil); err != nil {
 		t.Fatal(err)
 	}
-	synced := make(chan error, 1)
-	go func() { synced <- s.r.Sync(within(t)) }()
-	poll.Until(t, "Sync was called", func() bool { return s.r.freshness.next.Load().wanted.Load() })
-	resume()
-	if err := receive(t, synced); err != nil {
+	disk.appending.await(t)
+	if err := s.r.Sync(within(t)); err != nil {
 		t.Errorf("beside a command that was not committed before it: %v", err)
 	}
+	disk.appending.open()
+	s.want(3, 2)
 }
 
 func TestSyncProposalsWaitsForThem(t *testing.T) {
