@@ -16,8 +16,9 @@ NO_RACE := . ./cmd/gopherwood-sim $(addprefix ./internal/,sim sim/ark sim/engine
 # These simulators run goroutines, and take minutes under the race detector.
 RACE_SIMULATORS := $(addprefix ./internal/sim/,ops cutover arkfs arkscale)
 
+# e2e/neighbors has only a benchmark, and a stage fails if a package with test files runs no test.
 unit-long: ## all Go tests without -short, except the end-to-end suites
-	$(TEST) $(SLOWEST) ./...
+	$(TEST) $(SLOWEST) $(call except,./e2e/neighbors $(SLOWEST))
 
 race: race-slowest race-others ## the same under the race detector, except those in NO_RACE and RACE_SIMULATORS
 
