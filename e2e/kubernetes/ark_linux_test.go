@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -140,7 +141,7 @@ func TestArkMountRestarts(t *testing.T) {
 }
 
 // The servers get their racks from a node label, and have the least memory that the chart allows. Prometheus has data
-// for each panel, and no alert.
+// for each panel. Its only alert is that the servers share a rack, because the cluster has one node.
 func TestArkUnderLoad(t *testing.T) {
 	newTerminal(t, page, "ark").run("kubectl label --overwrite node node topology.kubernetes.io/zone=zone-a")
 	a := installArk(t, "--set failureDomain=topology.kubernetes.io/zone,resources.limits.memory=512Mi "+
@@ -167,8 +168,8 @@ func TestArkUnderLoad(t *testing.T) {
 	a.awaitServers(3)
 	a.check("24 writers and readers")
 	a.await("data in all panels", func() error { return checkPanels(dashboard.Panels) })
-	a.await("no alerts", func() error {
-		if names := a.alerts(); len(names) > 0 {
+	a.await("only the alert about the rack", func() error {
+		if names := a.alerts(); !slices.Equal(names, []string{"ArkImpaired one_rack"}) {
 			return fmt.Errorf("healthy servers have the alerts %v", names)
 		}
 		return nil

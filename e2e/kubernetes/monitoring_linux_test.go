@@ -159,7 +159,7 @@ func (n *namespace) checkRuleMetrics() {
 	}
 }
 
-// alerts returns the names of the pending and firing alerts.
+// alerts returns the names of the pending and firing alerts, each followed by its kind if it has one.
 func (n *namespace) alerts() (names []string) {
 	n.Helper()
 	var data struct {
@@ -169,7 +169,7 @@ func (n *namespace) alerts() (names []string) {
 		n.Fatal(err)
 	}
 	for _, a := range data.Alerts {
-		names = append(names, a.Labels["alertname"])
+		names = append(names, strings.TrimSpace(a.Labels["alertname"]+" "+a.Labels["kind"]))
 	}
 	return names
 }
